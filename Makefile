@@ -62,7 +62,7 @@ else
 endif
 
 .PHONY: test-all
-test-all: ## every test, with the race detector and in random order: half an hour, and a C compiler
+test-all: ## every test, with the race detector and in random order: twenty minutes, and a C compiler
 	$(GO_TEST) -race -shuffle=on -timeout 40m $(GOTESTFLAGS) $(FIRST) ./...
 
 .PHONY: conformance
@@ -70,7 +70,7 @@ conformance: ## the suite of all storage drivers, as one table: driver by case
 	go run ./internal/dev/citool conformance
 
 .PHONY: specification
-specification: ## ask the running program for all that its specification wants, as one table: command and answer
+specification: ## check each requirement of internal/dev/testproc/specification_*_test.go, as one table: command and answer
 	@table=$$(mktemp); OPRC_SPECIFICATION_TABLE="$$table" go test -count=1 -run '^TestSpecification$$' ./internal/dev/testproc >&2; \
 	  result=$$?; cat "$$table"; rm "$$table"; exit $$result
 
@@ -86,7 +86,7 @@ test-proc: ## only the tests that run the built program
 BENCHFLAGS ?=
 
 .PHONY: bench
-bench: build bench-etcd ## measure what is promised about speed: twenty minutes, a table and bench/results/latest.html
+bench: build bench-etcd ## measure the targets for speed: twenty minutes, a table and bench/results/latest.html
 	@$(BIN) bench suite --out bench/results/latest.json $(BENCHFLAGS)
 
 .PHONY: bench-smoke
@@ -172,18 +172,18 @@ httpapi/ui/node_modules/.package-lock.json: httpapi/ui/package-lock.json
 manifests: ## render deploy/chart into deploy/kubernetes
 	@CGO_ENABLED=0 go -C deploy/tools run -trimpath ./chart $(CURDIR)
 
-CRDS = CGO_ENABLED=0 go -C deploy/tools run -trimpath ./crds
+CRDS = CGO_ENABLED=0 go -C deploy/tools run -trimpath ./schemas
 
 .PHONY: crds
-crds: ## write the definitions of resources for Kubernetes, deploy/crds, from the Go sources
+crds: ## write deploy/crds, docs/fields.md and the JSON Schema, from package model and openapi.yaml
 	@$(CRDS) $(CURDIR)
 
 .PHONY: crds-check
-crds-check: ## check that they are as the sources say, and that Kubernetes takes them
+crds-check: ## check that none of them is stale, and that Kubernetes takes the CRDs
 	@$(CRDS) -check $(CURDIR)
 
 .PHONY: crds-deploy
-crds-deploy: crds-check ## give them to the Kubernetes of KUBECONFIG
+crds-deploy: crds-check ## give the CRDs to the Kubernetes of KUBECONFIG
 	@kubectl apply --server-side -f deploy/crds/templates
 	@kubectl wait --for=condition=Established --timeout=60s -f deploy/crds/templates
 
@@ -217,7 +217,7 @@ datadir: ## keep data as this program stores it: directories, a backup, keys in 
 	@ls -l cluster/testdata/datadirs/$(NAME)-* storage/etcd/testdata/released/$(NAME).json
 
 .PHONY: generate
-generate: proto crds ## write all that follows from a new field: crm/crmpb and deploy/crds
+generate: proto crds ## write all that follows from a new field: crm/crmpb, deploy/crds, docs/fields.md, the JSON Schema
 
 .PHONY: proto
 proto: ## generate crm/crmpb from crm/proto

@@ -1,3 +1,4 @@
+# yaml-language-server: $schema=http://127.0.0.1:8080/schema.json
 # Two packages, one of which depends on the other, and a deployment: several
 # documents in one file, applied from top to bottom. A package can only be
 # stored when its dependencies are, and not be deleted while others depend on

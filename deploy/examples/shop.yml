@@ -1,3 +1,4 @@
+# yaml-language-server: $schema=http://127.0.0.1:8080/schema.json
 # A shop: two classes in one package, with resources and state.
 # Everything that is left out has a default; `oprc-pm get package shop -o yaml`
 # shows the whole document.

@@ -1,3 +1,4 @@
+# yaml-language-server: $schema=http://127.0.0.1:8080/schema.json
 # A WebAssembly function, and a deployment that says what it needs instead of
 # where it runs.
 name: thumbnails

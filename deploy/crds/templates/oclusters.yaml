@@ -1,4 +1,4 @@
-# Made from the Go sources by make crds.
+# Generated from package model and httpapi/openapi.yaml by make crds.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -45,15 +45,28 @@ spec:
             description: The document, as the API takes it.
             properties:
               auth:
-                description: Configures how the control plane authenticates to a CRM.
+                description: 'How the control plane authenticates to the CRM. The
+                  credentials are not part of this document. Put them on every node,
+                  in the folder with the cluster''s name below `crm.secrets_dir`.
+                  Its other name is `authentication`. Default: a bearer token if the
+                  node has one for the cluster, otherwise no authentication. A change
+                  restarts nothing.'
                 properties:
                   auth_type:
                     description: Another name for type.
                     type: string
                   type:
+                    description: '`bearer` sends the token from the file `token`,
+                      and `basic` sends `username` with the password from the file
+                      `password`. `certificate` uses the client certificate in the
+                      files `tls.crt` and `tls.key`, and needs an `https://` address.
+                      `none` sends no token or password. Its other name is `auth_type`.
+                      Default: `none` if `auth` is present. A change restarts nothing.'
                     type: string
                   username:
-                    description: username for basic authentication.
+                    description: The user name for the type `basic`, which requires
+                      it; other types refuse it. It has at most 256 bytes and no colon.
+                      A change restarts nothing.
                     type: string
                 type: object
                 x-kubernetes-validations:
@@ -66,114 +79,167 @@ spec:
                     description: Another name for type.
                     type: string
                   type:
+                    description: '`bearer` sends the token from the file `token`,
+                      and `basic` sends `username` with the password from the file
+                      `password`. `certificate` uses the client certificate in the
+                      files `tls.crt` and `tls.key`, and needs an `https://` address.
+                      `none` sends no token or password. Its other name is `auth_type`.
+                      Default: `none` if `auth` is present. A change restarts nothing.'
                     type: string
                   username:
-                    description: username for basic authentication.
+                    description: The user name for the type `basic`, which requires
+                      it; other types refuse it. It has at most 256 bytes and no colon.
+                      A change restarts nothing.
                     type: string
                 type: object
                 x-kubernetes-validations:
                 - message: 'type and auth_type are the same: give one of them'
                   rule: '!(has(self.type) && has(self.auth_type))'
               base_url:
-                description: base_url is the CRM's address, http:// or https://. Input
-                  may also call it url.
+                description: The address of the cluster's CRM, such as `http://crm.edge-1:8088`;
+                  you can also write this field as `url`. It begins with `http://`
+                  or `https://` and has no credentials, query or fragment, and for
+                  gRPC no path. If a new address leads to another CRM, the units are
+                  created there without their objects, and nothing stops those at
+                  the old address. A change restarts nothing.
                 type: string
               capacity:
-                description: capacity is the maximum number of units in the cluster.
-                  If unset, the limit that the CRM reports applies, if any.
+                description: 'The largest number of units in the cluster, from 1 to
+                  1,000,000. A full cluster gets no new deployments, not even those
+                  that name it. Lowering the number does not remove existing units.
+                  Default: the limit that the CRM reports, otherwise no limit. A change
+                  restarts nothing.'
                 format: int64
                 maximum: 4294967295
                 minimum: 0
                 type: integer
               cordoned:
-                description: cordoned means that nothing new is placed here. draining
-                  also moves existing units away, if there is room elsewhere.
+                description: If true, the cluster gets no new deployments, and those
+                  that it has stay. `oprc-pm cordon` and `oprc-pm uncordon` set this
+                  field. `oprc-pm apply` never ends a cordon, even if the file says
+                  `false`. A change restarts nothing.
                 type: boolean
               detected:
-                description: detected lists the fields (protocol, kubernetes) that
-                  the user left out. The control plane detects them and fills them
-                  in.
+                description: The fields, `protocol` or `kubernetes`, whose values
+                  the control plane detects because you left them out. The control
+                  plane maintains this list, so you do not need to write it. To set
+                  such a field yourself in an exported file, also remove it from this
+                  list. A change restarts nothing.
                 items:
                   type: string
                 type: array
               draining:
-                description: cordoned means that nothing new is placed here. draining
-                  also moves existing units away, if there is room elsewhere.
+                description: If true, the cluster gets no new deployments, and those
+                  that it has move away, unless they fit nowhere else or would lose
+                  objects. `oprc-pm drain` sets this field and `oprc-pm uncordon`
+                  clears it. `oprc-pm apply` never ends a drain, even if the file
+                  says `false`. A change may move deployments to other clusters.
                 type: boolean
               environments:
-                description: environments are additional names by which deployments
-                  may target the cluster.
+                description: The environments that the cluster belongs to, such as
+                  `[production]`; a deployment that targets an environment runs in
+                  some of its clusters. A name has at most 63 letters, digits, `_`
+                  and `-`. If a cluster has the same name as an environment, a target
+                  with that name means the cluster. A change may move deployments
+                  to other clusters.
                 items:
                   type: string
                 type: array
               kubernetes:
-                description: kubernetes is where the CRM creates its units. If unset,
-                  this control plane has no access to it.
+                description: 'Access to the Kubernetes API of a cluster with the protocol
+                  `grpc`. The control plane needs it to change functions without losing
+                  objects, and for volumes, secrets, logs and `invoke`. Each node
+                  uses the file `kubeconfig` in the cluster''s folder below `crm.secrets_dir`,
+                  or else the service account of its own pod. Default: detected by
+                  the control plane. A change restarts nothing.'
                 properties:
                   context:
-                    description: context is the kubeconfig context. If empty, the
-                      current context is used.
+                    description: 'The context to use from the cluster''s kubeconfig.
+                      Default: the kubeconfig''s current context. A change restarts
+                      nothing.'
                     type: string
                   namespace:
-                    description: namespace is the CRM's namespace. If empty, the namespace
-                      of the credentials is used.
+                    description: 'The Kubernetes namespace in which the CRM creates
+                      its units. Default: the namespace of the kubeconfig''s context,
+                      or of the node''s own pod. A change restarts nothing.'
                     type: string
                 type: object
               labels:
                 additionalProperties:
                   x-kubernetes-preserve-unknown-fields: true
-                description: labels describe the cluster to selectors and spread constraints.
+                description: 'Up to 100 labels that a deployment''s `placement` can
+                  refer to, such as `{zone: eu-1}`. Names and values follow the rules
+                  for Kubernetes labels. If a changed label no longer meets a deployment''s
+                  `selector` or `requirements`, the deployment leaves the cluster,
+                  unless no other cluster fits. A change may move deployments to other
+                  clusters.'
                 type: object
               max_concurrency:
-                description: timeout applies to one call, retry_attempts to a read,
-                  and max_concurrency to the calls in flight. If unset, the node's
-                  defaults apply.
+                description: 'The largest number of calls that the leader makes to
+                  the CRM at the same time to manage units, from 1 to 10,000. On each
+                  node, reads for users have a separate limit of the same size. Default:
+                  8. A change restarts nothing.'
                 format: int64
                 maximum: 4294967295
                 minimum: 0
                 type: integer
               name:
+                description: The name by which deployments target the cluster. It
+                  has at most 63 letters, digits, `_` and `-`. Another value names
+                  another document.
                 type: string
                 x-kubernetes-validations:
                 - message: 'name stays: make another resource, and delete this one'
                   rule: self == oldSelf
               protocol:
+                description: 'How the control plane calls the CRM. The platform''s
+                  CRM uses `grpc`, and `http` is for CRMs with a REST API. Default:
+                  detected: `http` until the CRM turns out to use gRPC; `grpc` if
+                  `kubernetes` is set. A change restarts nothing.'
                 type: string
               retry_attempts:
-                description: timeout applies to one call, retry_attempts to a read,
-                  and max_concurrency to the calls in flight. If unset, the node's
-                  defaults apply.
+                description: 'How many times in total a read from the CRM is attempted
+                  before it fails, up to 100; 0 and 1 both mean once. It does not
+                  limit the calls that deploy, change or delete units, which are repeated
+                  until they succeed. Default: 3. A change restarts nothing.'
                 format: int64
                 maximum: 4294967295
                 minimum: 0
                 type: integer
               timeout:
-                description: timeout applies to one call, retry_attempts to a read,
-                  and max_concurrency to the calls in flight. If unset, the node's
-                  defaults apply. Text, or a number.
+                description: 'How long one call to the CRM can take. Write a duration
+                  above zero such as `30s`, or a number of seconds. Default: `10s`.
+                  A change restarts nothing. Write a string or a number.'
                 x-kubernetes-preserve-unknown-fields: true
               tls:
-                description: Configures which server certificates of a CRM are trusted.
+                description: How the control plane verifies the CRM's certificate.
+                  It applies only if `base_url` begins with `https://`; otherwise
+                  calls are not encrypted. A change restarts nothing.
                 properties:
                   ca_pem:
-                    description: ca_pem are the trusted certificates; empty means
-                      the system's.
+                    description: 'The certificates of the authorities to trust, as
+                      PEM text. Any other content, such as a private key, is refused.
+                      Default: the file `ca.crt` in the cluster''s folder below `crm.secrets_dir`,
+                      otherwise the system''s authorities. A change restarts nothing.'
                     type: string
                   insecure:
-                    description: insecure turns verification off.
+                    description: If true, the CRM's certificate is not verified. Anyone
+                      on the network path can then pose as the CRM, so use this only
+                      for tests. A change restarts nothing.
                     type: boolean
                   server_name:
-                    description: server_name is expected in the certificate; empty
-                      means the URL's host.
+                    description: 'The host name that the CRM''s certificate must contain.
+                      Default: the host in `base_url`. A change restarts nothing.'
                     type: string
                 type: object
               url:
                 description: Another name for base_url.
                 type: string
               weight:
-                description: 'weight shifts the balance of load: a cluster of weight
-                  200 gets twice as many units as one of 100. With 0, it only gets
-                  deployments that target it by name. The default is 100.'
+                description: 'The cluster''s share of new units, from 0 to 10,000:
+                  with 200 it gets about twice as many as a cluster of the same size
+                  with 100. With 0, it gets only the deployments that name it. A change
+                  does not move existing units. Default: 100. A change restarts nothing.'
                 format: int64
                 maximum: 4294967295
                 minimum: 0

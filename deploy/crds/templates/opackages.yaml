@@ -1,4 +1,4 @@
-# Made from the Go sources by make crds.
+# Generated from package model and httpapi/openapi.yaml by make crds.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -48,31 +48,55 @@ spec:
             description: The document, as the API takes it.
             properties:
               classes:
-                description: '(OClass) is a type of object: its state and the functions
-                  bound to it.'
+                description: The classes of the package, at most 1,000. A class is
+                  a type of object together with the methods that callers can invoke
+                  on it. Removing a class that is still deployed is refused unless
+                  you use `--force`.
                 items:
                   properties:
                     description:
+                      description: Has no effect. It is stored to explain the class
+                        to its users.
                       type: string
                     function_bindings:
-                      description: Makes a function callable on the objects of a class.
+                      description: The methods of the class, at most 1,000. Each binding
+                        gives a method a name and says which function serves it. Adding
+                        or removing a binding replaces the data grid, but changing
+                        their order does not.
                       items:
                         properties:
                           access_modifier:
+                            description: 'Has no effect. `PUBLIC`, `INTERNAL` and
+                              `PRIVATE` are stored, but anyone who can reach the gateway
+                              can call the method. Default: `PUBLIC`.'
                             enum:
                             - PUBLIC
                             - INTERNAL
                             - PRIVATE
                             type: string
                           function_key:
+                            description: The `key` of the function that serves the
+                              method. The function must be in the same package. Several
+                              bindings can name the same function. A change ends the
+                              data grid.
                             type: string
                           name:
+                            description: The name by which callers invoke the method,
+                              unique within the class. It has at most 253 letters,
+                              digits, `.`, `_` and `-`. A change ends the data grid.
                             type: string
                           parameters:
+                            description: Has no effect. It is stored to list the names
+                              of the method's parameters, but calls are not checked
+                              against it.
                             items:
                               type: string
                             type: array
                           stateless:
+                            description: If true, callers invoke the method on the
+                              class, without an object. If false, each call names
+                              the object that the method works on. A change ends the
+                              data grid.
                             type: boolean
                         required:
                         - function_key
@@ -80,18 +104,38 @@ spec:
                         type: object
                       type: array
                     key:
+                      description: The name of the class, unique within the package,
+                        made of letters, digits, `.`, `_` and `-`. To be deployed,
+                        it must end with a letter or digit, and `PACKAGE.CLASS` must
+                        have at most 63 characters. Another key is another class,
+                        so its deployments start without the old objects, even on
+                        a volume. A change ends the data grid.
                       type: string
                     options:
                       additionalProperties:
                         x-kubernetes-preserve-unknown-fields: true
-                      description: options configure the data grid of every deployment
-                        of the class.
+                      description: 'Settings for the data grid of every deployment
+                        of the class, as names and text values, such as `{offload_max_pool_size:
+                        "32"}`. A deployment''s `odgm.options` override them by name.
+                        On a volume, another `storage_path` or `storage_backend` makes
+                        the stored objects unreachable. A change ends the data grid.'
                       type: object
                     state_spec:
-                      description: Describes how the objects of a class keep their
-                        state.
+                      description: 'How the class stores its objects. Every class
+                        has a data grid, even without this field. But if you leave
+                        it out, bind all methods with `stateless: true` and name no
+                        `odgm.collections`, the control plane assumes that there are
+                        no objects and replaces the data grid without asking for permission.'
                       properties:
                         consistency_model:
+                          description: 'With `STRONG`, a majority of the deployment''s
+                            clusters must be up to meet its availability, so the control
+                            plane chooses an odd number of clusters, at least 3. A
+                            new `STRONG` deployment in a single cluster also gets
+                            the shard type `raft` by default, unless it is on a volume.
+                            `NONE` needs only one cluster to be up, and `READ_YOUR_WRITE`
+                            and `BOUNDED_STALENESS` act like `NONE`. Default: `NONE`.
+                            A change may move deployments to other clusters.'
                           enum:
                           - NONE
                           - READ_YOUR_WRITE
@@ -99,14 +143,22 @@ spec:
                           - STRONG
                           type: string
                         default_provider:
+                          description: Has no effect. It is stored, and `apply` warns
+                            about it.
                           type: string
                         key_specs:
-                          description: Names one key of an object's state.
+                          description: Has no effect. It is stored to list the keys
+                            of an object's state, but objects are not checked against
+                            it.
                           items:
                             properties:
                               key_type:
+                                description: Has no effect. It is stored as the type
+                                  of the key, and can be any line of text.
                                 type: string
                               name:
+                                description: Has no effect. It is stored as the name
+                                  of the key.
                                 type: string
                             required:
                             - key_type
@@ -114,8 +166,19 @@ spec:
                             type: object
                           type: array
                         persistent:
+                          description: If true, a new deployment of the class runs
+                            in one cluster and keeps its objects on a volume, so they
+                            survive a restart of the data grid. It uses memory instead
+                            if it asks for several clusters or its cluster cannot
+                            provide a volume, and the condition `Persistent` says
+                            why. Turning this on does not move an existing deployment
+                            to a volume, and turning it off leaves the objects behind
+                            on the volume, so it waits for permission. A change ends
+                            the data grid.
                           type: boolean
                         serialization_format:
+                          description: Has no effect. It is stored, and `apply` warns
+                            about it.
                           type: string
                       type: object
                   required:
@@ -123,12 +186,18 @@ spec:
                   type: object
                 type: array
               dependencies:
+                description: 'The names of other packages that must exist before this
+                  one, without a cycle. Deleting a package is refused while another
+                  package depends on it. A dependency does not import anything: a
+                  class can bind only the functions of its own package. A change restarts
+                  nothing.'
                 items:
                   type: string
                 type: array
               deployments:
-                description: deployments may be embedded in input. A stored package
-                  has none, because they are separate resources.
+                description: Deployments to apply together with the package, at most
+                  1,000. Here they can leave out `package_name`. Each is stored as
+                  a document of its own, so this list is empty in the stored package.
                 items:
                   properties:
                     available_clusters:
@@ -137,10 +206,20 @@ spec:
                         type: string
                       type: array
                     available_envs:
+                      description: 'The clusters or environments from which the control
+                        plane can choose if `target_envs` is empty. With `target_envs`,
+                        it only limits which clusters can replace a named cluster
+                        that is drained or lost. Unknown names are ignored. Its other
+                        name is `available_clusters`. Default: all clusters. A change
+                        may move deployments to other clusters.'
                       items:
                         type: string
                       type: array
                     class_key:
+                      description: The `key` of the class to run. Together with the
+                        package, as `PACKAGE.CLASS`, it must have at most 63 characters.
+                        With another class, the deployment starts without the old
+                        objects, even on a volume. A change ends the data grid.
                       type: string
                     env_overrides:
                       additionalProperties:
@@ -148,264 +227,590 @@ spec:
                           config:
                             additionalProperties:
                               x-kubernetes-preserve-unknown-fields: true
-                            description: provision_config and config apply to every
-                              function. Values set here replace the function's values;
-                              the rest are kept.
+                            description: Environment variables to add to every function's
+                              container in this cluster or environment. They replace
+                              variables of the same name. A change restarts functions;
+                              the objects stay.
                             type: object
                           functions:
-                            description: functions override single functions and take
-                              precedence.
+                            description: Settings for single functions in this cluster
+                              or environment. They override the entry's settings for
+                              all functions.
                             items:
                               properties:
                                 config:
                                   additionalProperties:
                                     x-kubernetes-preserve-unknown-fields: true
+                                  description: Environment variables to add to this
+                                    function's container in this cluster or environment.
+                                    They replace variables of the same name. A change
+                                    restarts functions; the objects stay.
                                   type: object
                                 function_key:
+                                  description: The `key` of the function that these
+                                    settings apply to. Each key can appear only once
+                                    in the list. A change restarts functions; the
+                                    objects stay.
                                   type: string
                                 provision_config:
-                                  description: Describes how a function is run.
+                                  description: What a function runs, with which resources,
+                                    and in how many pods. A function needs `container_image`
+                                    or `wasm_module_url` to run; a module ignores
+                                    all other fields here except `wasm_fuel`. In `env_overrides`,
+                                    a field that is left out, `0` for `max_concurrency`
+                                    and `false` for `need_http2` keep the function's
+                                    own value. A change restarts functions; the objects
+                                    stay.
                                   properties:
                                     container_image:
+                                      description: The container image that the function
+                                        runs, such as `ghcr.io/me/shop:1.4`. After
+                                        a change, the old pods keep serving until
+                                        the new ones are ready. Switching between
+                                        an image and a module replaces the data grid.
+                                        A change restarts functions; the objects stay.
                                       type: string
                                     cpu_limit:
-                                      description: A Kubernetes resource quantity
-                                        such as 500m or 1Gi, as text. Text, or a number.
+                                      description: The most CPU that each pod of the
+                                        function can use, in cores, such as `"2"`
+                                        or `500m` (half a core). If an override lowers
+                                        only the limit below the request, the request
+                                        is lowered to match. A change restarts functions;
+                                        the objects stay. Write a string or a number.
                                       x-kubernetes-preserve-unknown-fields: true
                                     cpu_request:
-                                      description: A Kubernetes resource quantity
-                                        such as 500m or 1Gi, as text. Text, or a number.
+                                      description: The CPU that Kubernetes reserves
+                                        for each pod of the function, in cores, such
+                                        as `"2"` or `500m` (half a core). It must
+                                        not exceed `cpu_limit`. If an override raises
+                                        only the request above the limit, the limit
+                                        is raised to match. A change restarts functions;
+                                        the objects stay. Write a string or a number.
                                       x-kubernetes-preserve-unknown-fields: true
                                     max_concurrency:
+                                      description: 'The largest number of requests
+                                        that one pod handles at the same time; 0 sets
+                                        no limit. Only Knative uses it. Without Knative,
+                                        a change restarts nothing. Default: 0. A change
+                                        restarts functions; the objects stay.'
                                       format: int64
                                       maximum: 4294967295
                                       minimum: 0
                                       type: integer
                                     max_scale:
+                                      description: 'The largest number of pods that
+                                        the function can have in each cluster. Only
+                                        Knative adds pods under load, and there a
+                                        change restarts the pods. Without Knative,
+                                        it only limits the number of pods that `replicas`
+                                        and `nfr_requirements.min_throughput_rps`
+                                        ask for. Default: the deployment''s `replicas.max`,
+                                        otherwise no limit. A change adds or removes
+                                        pods, and restarts none.'
                                       format: int64
                                       maximum: 4294967295
                                       minimum: 0
                                       type: integer
                                     memory_limit:
-                                      description: A Kubernetes resource quantity
-                                        such as 500m or 1Gi, as text. Text, or a number.
+                                      description: The most memory that each pod of
+                                        the function can use, such as `512Mi` or `1Gi`;
+                                        Kubernetes kills a container that uses more.
+                                        `512m` is refused, because `m` means thousandths
+                                        of a byte. If an override lowers only the
+                                        limit below the request, the request is lowered
+                                        to match. A change restarts functions; the
+                                        objects stay. Write a string or a number.
                                       x-kubernetes-preserve-unknown-fields: true
                                     memory_request:
-                                      description: A Kubernetes resource quantity
-                                        such as 500m or 1Gi, as text. Text, or a number.
+                                      description: The memory that Kubernetes reserves
+                                        for each pod of the function, such as `256Mi`
+                                        or `1Gi`. It must not exceed `memory_limit`.
+                                        If an override raises only the request above
+                                        the limit, the limit is raised to match. A
+                                        change restarts functions; the objects stay.
+                                        Write a string or a number.
                                       x-kubernetes-preserve-unknown-fields: true
                                     min_scale:
+                                      description: 'The number of pods that the function
+                                        runs in each cluster; `nfr_requirements.min_throughput_rps`
+                                        can raise it. It overrides the deployment''s
+                                        `replicas.target` and `replicas.min`, and
+                                        must not exceed `max_scale`. On Knative it
+                                        is only the minimum, and a change restarts
+                                        the pods; without Knative, 0 means that the
+                                        function does not run. Default: the deployment''s
+                                        `replicas.target` or `replicas.min`, otherwise
+                                        1 (Knative may scale to 0). A change adds
+                                        or removes pods, and restarts none.'
                                       format: int64
                                       maximum: 4294967295
                                       minimum: 0
                                       type: integer
                                     need_http2:
+                                      description: If true, the function's pods get
+                                        the annotation `oaas.io/http2`, or `networking.knative.dev/http2`
+                                        on Knative, for other tools to read. The platform
+                                        itself calls the function in the same way
+                                        with either value. A change restarts functions;
+                                        the objects stay.
                                       type: boolean
                                     port:
+                                      description: 'The TCP port on which the function''s
+                                        container listens, from 1 to 65535. Default:
+                                        80, or 8080 on Knative. A change restarts
+                                        functions; the objects stay.'
                                       format: int64
                                       maximum: 65535
                                       minimum: 0
                                       type: integer
                                     wasm_fuel:
-                                      description: wasm_fuel bounds the work of one
-                                        invocation of a module.
+                                      description: 'The most work that one invocation
+                                        of a WebAssembly module can do, in units of
+                                        about one instruction. An invocation that
+                                        uses up its fuel fails. A container ignores
+                                        this field, and then a change restarts nothing.
+                                        Default: 1000000000. A change ends the data
+                                        grid.'
                                       format: int64
                                       minimum: 0
                                       type: integer
                                     wasm_module_url:
+                                      description: The address of a WebAssembly module,
+                                        which the data grid downloads at each start
+                                        and runs in place of a container. It begins
+                                        with `http://`, `https://`, `oci://`, `oci+http://`,
+                                        or `file://` for a file in the data grid's
+                                        pod. With `oprc-pm apply` you can also give
+                                        a path relative to your YAML file, such as
+                                        `./dist/counter.wasm`, and the command uploads
+                                        that module (up to 64 MiB). A change ends
+                                        the data grid.
                                       type: string
                                   type: object
                                 pull_secrets:
-                                  description: pull_secrets are added to those of
-                                    the function.
+                                  description: 'Kubernetes Secrets with the registry
+                                    credentials for pulling the function''s image,
+                                    at most 32. They are used in place of those of
+                                    the service account. Names and limits are the
+                                    same as for `secrets`: in the project `shop`,
+                                    `registry` means the Secret `oaas.shop.registry`.
+                                    A change restarts functions; the objects stay.'
                                   items:
                                     type: string
                                   type: array
                                 secrets:
-                                  description: secrets are added to those of the function.
+                                  description: Kubernetes Secrets whose keys become
+                                    environment variables of the function's container,
+                                    at most 32; a WebAssembly module or a function
+                                    on Knative cannot have any. In the project `shop`,
+                                    the name `db` means the Secret `oaas.shop.db`
+                                    (without a project, `oaas.default.db`), which
+                                    you create in the CRM's namespace of each cluster.
+                                    A later Secret overrides an earlier one, `config`
+                                    overrides both, and a list in `env_overrides`
+                                    adds to the function's list. A change restarts
+                                    functions; the objects stay.
                                   items:
                                     type: string
                                   type: array
                               type: object
                             type: array
                           provision_config:
-                            description: provision_config and config apply to every
-                              function. Values set here replace the function's values;
-                              the rest are kept.
+                            description: What a function runs, with which resources,
+                              and in how many pods. A function needs `container_image`
+                              or `wasm_module_url` to run; a module ignores all other
+                              fields here except `wasm_fuel`. In `env_overrides`,
+                              a field that is left out, `0` for `max_concurrency`
+                              and `false` for `need_http2` keep the function's own
+                              value. A change restarts functions; the objects stay.
                             properties:
                               container_image:
+                                description: The container image that the function
+                                  runs, such as `ghcr.io/me/shop:1.4`. After a change,
+                                  the old pods keep serving until the new ones are
+                                  ready. Switching between an image and a module replaces
+                                  the data grid. A change restarts functions; the
+                                  objects stay.
                                 type: string
                               cpu_limit:
-                                description: A Kubernetes resource quantity such as
-                                  500m or 1Gi, as text. Text, or a number.
+                                description: The most CPU that each pod of the function
+                                  can use, in cores, such as `"2"` or `500m` (half
+                                  a core). If an override lowers only the limit below
+                                  the request, the request is lowered to match. A
+                                  change restarts functions; the objects stay. Write
+                                  a string or a number.
                                 x-kubernetes-preserve-unknown-fields: true
                               cpu_request:
-                                description: A Kubernetes resource quantity such as
-                                  500m or 1Gi, as text. Text, or a number.
+                                description: The CPU that Kubernetes reserves for
+                                  each pod of the function, in cores, such as `"2"`
+                                  or `500m` (half a core). It must not exceed `cpu_limit`.
+                                  If an override raises only the request above the
+                                  limit, the limit is raised to match. A change restarts
+                                  functions; the objects stay. Write a string or a
+                                  number.
                                 x-kubernetes-preserve-unknown-fields: true
                               max_concurrency:
+                                description: 'The largest number of requests that
+                                  one pod handles at the same time; 0 sets no limit.
+                                  Only Knative uses it. Without Knative, a change
+                                  restarts nothing. Default: 0. A change restarts
+                                  functions; the objects stay.'
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               max_scale:
+                                description: 'The largest number of pods that the
+                                  function can have in each cluster. Only Knative
+                                  adds pods under load, and there a change restarts
+                                  the pods. Without Knative, it only limits the number
+                                  of pods that `replicas` and `nfr_requirements.min_throughput_rps`
+                                  ask for. Default: the deployment''s `replicas.max`,
+                                  otherwise no limit. A change adds or removes pods,
+                                  and restarts none.'
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               memory_limit:
-                                description: A Kubernetes resource quantity such as
-                                  500m or 1Gi, as text. Text, or a number.
+                                description: The most memory that each pod of the
+                                  function can use, such as `512Mi` or `1Gi`; Kubernetes
+                                  kills a container that uses more. `512m` is refused,
+                                  because `m` means thousandths of a byte. If an override
+                                  lowers only the limit below the request, the request
+                                  is lowered to match. A change restarts functions;
+                                  the objects stay. Write a string or a number.
                                 x-kubernetes-preserve-unknown-fields: true
                               memory_request:
-                                description: A Kubernetes resource quantity such as
-                                  500m or 1Gi, as text. Text, or a number.
+                                description: The memory that Kubernetes reserves for
+                                  each pod of the function, such as `256Mi` or `1Gi`.
+                                  It must not exceed `memory_limit`. If an override
+                                  raises only the request above the limit, the limit
+                                  is raised to match. A change restarts functions;
+                                  the objects stay. Write a string or a number.
                                 x-kubernetes-preserve-unknown-fields: true
                               min_scale:
+                                description: 'The number of pods that the function
+                                  runs in each cluster; `nfr_requirements.min_throughput_rps`
+                                  can raise it. It overrides the deployment''s `replicas.target`
+                                  and `replicas.min`, and must not exceed `max_scale`.
+                                  On Knative it is only the minimum, and a change
+                                  restarts the pods; without Knative, 0 means that
+                                  the function does not run. Default: the deployment''s
+                                  `replicas.target` or `replicas.min`, otherwise 1
+                                  (Knative may scale to 0). A change adds or removes
+                                  pods, and restarts none.'
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               need_http2:
+                                description: If true, the function's pods get the
+                                  annotation `oaas.io/http2`, or `networking.knative.dev/http2`
+                                  on Knative, for other tools to read. The platform
+                                  itself calls the function in the same way with either
+                                  value. A change restarts functions; the objects
+                                  stay.
                                 type: boolean
                               port:
+                                description: 'The TCP port on which the function''s
+                                  container listens, from 1 to 65535. Default: 80,
+                                  or 8080 on Knative. A change restarts functions;
+                                  the objects stay.'
                                 format: int64
                                 maximum: 65535
                                 minimum: 0
                                 type: integer
                               wasm_fuel:
-                                description: wasm_fuel bounds the work of one invocation
-                                  of a module.
+                                description: 'The most work that one invocation of
+                                  a WebAssembly module can do, in units of about one
+                                  instruction. An invocation that uses up its fuel
+                                  fails. A container ignores this field, and then
+                                  a change restarts nothing. Default: 1000000000.
+                                  A change ends the data grid.'
                                 format: int64
                                 minimum: 0
                                 type: integer
                               wasm_module_url:
+                                description: The address of a WebAssembly module,
+                                  which the data grid downloads at each start and
+                                  runs in place of a container. It begins with `http://`,
+                                  `https://`, `oci://`, `oci+http://`, or `file://`
+                                  for a file in the data grid's pod. With `oprc-pm
+                                  apply` you can also give a path relative to your
+                                  YAML file, such as `./dist/counter.wasm`, and the
+                                  command uploads that module (up to 64 MiB). A change
+                                  ends the data grid.
                                 type: string
                             type: object
                           pull_secrets:
-                            description: pull_secrets are added to those of every
-                              function.
+                            description: 'Kubernetes Secrets with the registry credentials
+                              for pulling the function''s image, at most 32. They
+                              are used in place of those of the service account. Names
+                              and limits are the same as for `secrets`: in the project
+                              `shop`, `registry` means the Secret `oaas.shop.registry`.
+                              A change restarts functions; the objects stay.'
                             items:
                               type: string
                             type: array
                           secrets:
-                            description: secrets are added to those of every function.
+                            description: Kubernetes Secrets whose keys become environment
+                              variables of the function's container, at most 32; a
+                              WebAssembly module or a function on Knative cannot have
+                              any. In the project `shop`, the name `db` means the
+                              Secret `oaas.shop.db` (without a project, `oaas.default.db`),
+                              which you create in the CRM's namespace of each cluster.
+                              A later Secret overrides an earlier one, `config` overrides
+                              both, and a list in `env_overrides` adds to the function's
+                              list. A change restarts functions; the objects stay.
                             items:
                               type: string
                             type: array
                         type: object
-                      description: env_overrides are settings that differ by cluster
-                        or by targeted environment.
+                      description: 'Function settings that differ in one cluster or
+                        targeted environment, such as `{edge-1: {provision_config:
+                        {cpu_limit: 500m}}}`; settings that an entry leaves out keep
+                        their values. Each cluster uses only one entry: its own, or
+                        else that of the target that it replaces, or else that of
+                        its environment. An entry for an unknown cluster or function
+                        has no effect and gets a warning.'
                       type: object
                     env_templates:
                       additionalProperties:
                         x-kubernetes-preserve-unknown-fields: true
+                      description: 'The template with which the CRM runs the functions,
+                        for each cluster or targeted environment, such as `{edge-1:
+                        k8s_deployment}`. `knative` runs them as Knative services,
+                        and `k8s_deployment`, `edge` and `dev` run them as Kubernetes
+                        Deployments. If the CRM does not know the name, it chooses
+                        a template itself. Default: the CRM chooses. A change ends
+                        the data grid.'
                       type: object
                     failover:
-                      description: Configures what happens when one of a deployment's
-                        clusters is lost.
+                      description: What happens when one of the deployment's clusters
+                        is lost. By default, the deployment waits for the cluster
+                        to return. If a cluster is already lost, a change here can
+                        start a move at once. A change restarts nothing.
                       properties:
                         backups:
-                          description: backups lists clusters that replace lost targets,
-                            in order, even when the deployment is first placed. If
-                            empty, any candidate is used.
+                          description: 'The clusters that can replace a target that
+                            is lost or drained, in order of preference. If none of
+                            them fits, the deployment stays where it is. A name must
+                            not also be in `target_envs`. Default: for a named cluster,
+                            any cluster in `available_envs` that fits; for an environment,
+                            its other clusters. A change restarts nothing.'
                           items:
                             type: string
                           type: array
                         enabled:
-                          description: enabled moves the units of a lost cluster to
-                            another cluster.
+                          description: If true, another cluster replaces a cluster
+                            that has been `Unhealthy` for the time in `toleration`.
+                            The old unit is removed once the new one runs and the
+                            old cluster is reachable again. A deployment on a volume
+                            waits for permission instead, because the volume cannot
+                            move. A change restarts nothing.
                           type: boolean
                         failback:
-                          description: failback moves units back to a named target
-                            once it has recovered. The default is true. Units never
-                            move back to a cluster that was not targeted by name.
+                          description: 'If true, the deployment returns from a replacement
+                            to the cluster or environment that `target_envs` names,
+                            once that target is healthy again. If false, it stays
+                            in the replacement. A deployment without targets never
+                            moves back. Default: true. A change may move deployments
+                            to other clusters.'
                           type: boolean
                         toleration:
-                          description: toleration is how long a cluster must be unhealthy
-                            before units move. If unset, the policy's value applies
-                            (5 minutes by default). Text, or a number.
+                          description: 'How long a cluster must be `Unhealthy` before
+                            the deployment leaves it. Write a duration such as `90s`
+                            or `2m`, or a number of seconds. Default: the setting
+                            `crm.failover.toleration` (5 minutes). A change restarts
+                            nothing. Write a string or a number.'
                           x-kubernetes-preserve-unknown-fields: true
                       type: object
                     functions:
-                      description: Overrides how one function is run.
+                      description: 'The complete list of functions to run, in place
+                        of those that the class binds in the package. An entry inherits
+                        nothing from the package, so it must repeat the image, variables
+                        and secrets, and later changes to the package''s functions
+                        do not reach it. To change only a few settings, use `env_overrides`
+                        or `replicas` instead. Default: the functions that the class
+                        binds, as the package defines them.'
                       items:
                         properties:
                           available_location:
+                            description: Has no effect. It is stored and sent to the
+                              CRM, which does not use it. To choose clusters, use
+                              `target_envs` or `placement`.
                             type: string
                           config:
                             additionalProperties:
                               x-kubernetes-preserve-unknown-fields: true
+                            description: 'Environment variables for the function''s
+                              container, such as `{LOG_LEVEL: debug}`; a WebAssembly
+                              module does not get them. They replace all of the function''s
+                              `config` in the package. Everyone who can read the deployment
+                              can read the values, so put passwords in `secrets`.
+                              A change restarts functions; the objects stay.'
                             type: object
                           description:
+                            description: Has no effect. It is stored to explain the
+                              function to its users.
                             type: string
                           function_key:
+                            description: The `key` of the function, as the class's
+                              bindings name it. If the list has the same key twice,
+                              the first entry is used. A change ends the data grid.
                             type: string
                           provision_config:
-                            description: Describes how a function is run.
+                            description: What a function runs, with which resources,
+                              and in how many pods. A function needs `container_image`
+                              or `wasm_module_url` to run; a module ignores all other
+                              fields here except `wasm_fuel`. In `env_overrides`,
+                              a field that is left out, `0` for `max_concurrency`
+                              and `false` for `need_http2` keep the function's own
+                              value. A change restarts functions; the objects stay.
                             properties:
                               container_image:
+                                description: The container image that the function
+                                  runs, such as `ghcr.io/me/shop:1.4`. After a change,
+                                  the old pods keep serving until the new ones are
+                                  ready. Switching between an image and a module replaces
+                                  the data grid. A change restarts functions; the
+                                  objects stay.
                                 type: string
                               cpu_limit:
-                                description: A Kubernetes resource quantity such as
-                                  500m or 1Gi, as text. Text, or a number.
+                                description: The most CPU that each pod of the function
+                                  can use, in cores, such as `"2"` or `500m` (half
+                                  a core). If an override lowers only the limit below
+                                  the request, the request is lowered to match. A
+                                  change restarts functions; the objects stay. Write
+                                  a string or a number.
                                 x-kubernetes-preserve-unknown-fields: true
                               cpu_request:
-                                description: A Kubernetes resource quantity such as
-                                  500m or 1Gi, as text. Text, or a number.
+                                description: The CPU that Kubernetes reserves for
+                                  each pod of the function, in cores, such as `"2"`
+                                  or `500m` (half a core). It must not exceed `cpu_limit`.
+                                  If an override raises only the request above the
+                                  limit, the limit is raised to match. A change restarts
+                                  functions; the objects stay. Write a string or a
+                                  number.
                                 x-kubernetes-preserve-unknown-fields: true
                               max_concurrency:
+                                description: 'The largest number of requests that
+                                  one pod handles at the same time; 0 sets no limit.
+                                  Only Knative uses it. Without Knative, a change
+                                  restarts nothing. Default: 0. A change restarts
+                                  functions; the objects stay.'
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               max_scale:
+                                description: 'The largest number of pods that the
+                                  function can have in each cluster. Only Knative
+                                  adds pods under load, and there a change restarts
+                                  the pods. Without Knative, it only limits the number
+                                  of pods that `replicas` and `nfr_requirements.min_throughput_rps`
+                                  ask for. Default: the deployment''s `replicas.max`,
+                                  otherwise no limit. A change adds or removes pods,
+                                  and restarts none.'
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               memory_limit:
-                                description: A Kubernetes resource quantity such as
-                                  500m or 1Gi, as text. Text, or a number.
+                                description: The most memory that each pod of the
+                                  function can use, such as `512Mi` or `1Gi`; Kubernetes
+                                  kills a container that uses more. `512m` is refused,
+                                  because `m` means thousandths of a byte. If an override
+                                  lowers only the limit below the request, the request
+                                  is lowered to match. A change restarts functions;
+                                  the objects stay. Write a string or a number.
                                 x-kubernetes-preserve-unknown-fields: true
                               memory_request:
-                                description: A Kubernetes resource quantity such as
-                                  500m or 1Gi, as text. Text, or a number.
+                                description: The memory that Kubernetes reserves for
+                                  each pod of the function, such as `256Mi` or `1Gi`.
+                                  It must not exceed `memory_limit`. If an override
+                                  raises only the request above the limit, the limit
+                                  is raised to match. A change restarts functions;
+                                  the objects stay. Write a string or a number.
                                 x-kubernetes-preserve-unknown-fields: true
                               min_scale:
+                                description: 'The number of pods that the function
+                                  runs in each cluster; `nfr_requirements.min_throughput_rps`
+                                  can raise it. It overrides the deployment''s `replicas.target`
+                                  and `replicas.min`, and must not exceed `max_scale`.
+                                  On Knative it is only the minimum, and a change
+                                  restarts the pods; without Knative, 0 means that
+                                  the function does not run. Default: the deployment''s
+                                  `replicas.target` or `replicas.min`, otherwise 1
+                                  (Knative may scale to 0). A change adds or removes
+                                  pods, and restarts none.'
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               need_http2:
+                                description: If true, the function's pods get the
+                                  annotation `oaas.io/http2`, or `networking.knative.dev/http2`
+                                  on Knative, for other tools to read. The platform
+                                  itself calls the function in the same way with either
+                                  value. A change restarts functions; the objects
+                                  stay.
                                 type: boolean
                               port:
+                                description: 'The TCP port on which the function''s
+                                  container listens, from 1 to 65535. Default: 80,
+                                  or 8080 on Knative. A change restarts functions;
+                                  the objects stay.'
                                 format: int64
                                 maximum: 65535
                                 minimum: 0
                                 type: integer
                               wasm_fuel:
-                                description: wasm_fuel bounds the work of one invocation
-                                  of a module.
+                                description: 'The most work that one invocation of
+                                  a WebAssembly module can do, in units of about one
+                                  instruction. An invocation that uses up its fuel
+                                  fails. A container ignores this field, and then
+                                  a change restarts nothing. Default: 1000000000.
+                                  A change ends the data grid.'
                                 format: int64
                                 minimum: 0
                                 type: integer
                               wasm_module_url:
+                                description: The address of a WebAssembly module,
+                                  which the data grid downloads at each start and
+                                  runs in place of a container. It begins with `http://`,
+                                  `https://`, `oci://`, `oci+http://`, or `file://`
+                                  for a file in the data grid's pod. With `oprc-pm
+                                  apply` you can also give a path relative to your
+                                  YAML file, such as `./dist/counter.wasm`, and the
+                                  command uploads that module (up to 64 MiB). A change
+                                  ends the data grid.
                                 type: string
                             type: object
                           pull_secrets:
-                            description: pull_secrets name the secrets with which
-                              the image is pulled, in the same way.
+                            description: 'Kubernetes Secrets with the registry credentials
+                              for pulling the function''s image, at most 32. They
+                              are used in place of those of the service account. Names
+                              and limits are the same as for `secrets`: in the project
+                              `shop`, `registry` means the Secret `oaas.shop.registry`.
+                              A change restarts functions; the objects stay.'
                             items:
                               type: string
                             type: array
                           qos_requirement:
-                            description: Accepted on a function and stored; it never
-                              reaches a CRM.
+                            description: Has no effect. It is stored, and `apply`
+                              warns about it. Use the deployment's `nfr_requirements`
+                              instead.
                             properties:
                               availability:
+                                description: Has no effect. If you write `qos_requirement`,
+                                  this field is required and must be between 0 and
+                                  1. Use `nfr_requirements.availability` instead.
                                 type: number
                               throughput:
+                                description: Has no effect. Use `nfr_requirements.min_throughput_rps`
+                                  instead.
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
@@ -414,9 +819,15 @@ spec:
                             - availability
                             type: object
                           secrets:
-                            description: secrets name Kubernetes secrets whose keys
-                              become variables. In the project shop, db means the
-                              Secret oaas.shop.db; only a unit holds the full names.
+                            description: Kubernetes Secrets whose keys become environment
+                              variables of the function's container, at most 32; a
+                              WebAssembly module or a function on Knative cannot have
+                              any. In the project `shop`, the name `db` means the
+                              Secret `oaas.shop.db` (without a project, `oaas.default.db`),
+                              which you create in the CRM's namespace of each cluster.
+                              A later Secret overrides an earlier one, `config` overrides
+                              both, and a list in `env_overrides` adds to the function's
+                              list. A change restarts functions; the objects stay.
                             items:
                               type: string
                             type: array
@@ -425,26 +836,57 @@ spec:
                         type: object
                       type: array
                     key:
+                      description: The name of the deployment, unique across all packages
+                        and projects. It has at most 253 letters, digits, `.`, `_`
+                        and `-`. Another value names another document.
                       type: string
                     nfr_requirements:
-                      description: Are the non-functional requirements of a deployment.
-                        Availability and CPUUtilizationTarget may be in percent, see
-                        Fractions.
+                      description: The availability and throughput that the deployment
+                        needs. The control plane uses them to choose the number of
+                        clusters and pods. It does not measure whether they are met.
                       properties:
                         availability:
+                          description: 'The share of the time for which the deployment
+                            should be available, as a fraction (`0.999`) or, above
+                            1 and up to 100, as a percentage (`99.9`). The control
+                            plane chooses as many clusters as it needs to reach this
+                            value. It does not change the number of clusters if `target_envs`
+                            names only clusters, `placement.clusters` is set, or the
+                            objects are on a volume. Default: the setting `crm.planning.availability`
+                            (0.99). A change may move deployments to other clusters.'
                           type: number
                         cpu_utilization_target:
+                          description: Has no effect. It is stored and sent to the
+                            CRM, but the platform's CRM drops it. It must be a fraction,
+                            or a percentage above 1 and up to 100.
                           type: number
                         min_throughput_rps:
+                          description: The requests per second that each function
+                            must be able to serve in all clusters together, at least
+                            1. The control plane divides it by the number of clusters
+                            and by the setting `crm.planning.replica_throughput` (100
+                            by default), and runs at least that many pods in each
+                            cluster, up to `max_scale`. For example, 500 in two clusters
+                            gives each function 3 pods in each cluster. A change adds
+                            or removes pods, and restarts none.
                           format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                       type: object
                     odgm:
-                      description: Configures the object data grid of a deployment.
+                      description: Settings for the data grid (ODGM), which stores
+                        the objects of the class and routes calls to its functions.
+                        Each cluster of the deployment runs one data grid.
                       properties:
                         collections:
+                          description: 'The names under which the data grid stores
+                            objects, at most 1,000. Callers use such a name in the
+                            gateway''s paths, as in `/api/class/NAME/0/objects/ID`.
+                            On a volume, removing or renaming a collection makes its
+                            objects unreachable, so that change waits for permission
+                            too. Default: one collection named `PACKAGE.CLASS`. A
+                            change ends the data grid.'
                           items:
                             type: string
                           type: array
@@ -455,77 +897,151 @@ spec:
                               minimum: 0
                               type: integer
                             type: array
+                          description: 'The numeric ids by which the data grids know
+                            each other, for each cluster or targeted environment,
+                            such as `{edge-1: [1], edge-2: [2]}`. A cluster''s data
+                            grid takes the first id of its list, and 0 and repeated
+                            ids are skipped. You rarely need to set this. Default:
+                            ids that the control plane generates. A change ends the
+                            data grid.'
                           type: object
                         log:
+                          description: 'The log level of the data grid: `error`, `warn`,
+                            `info`, `debug` or `trace`, or a filter such as `warn,openraft=error`.
+                            Avoid `info`, `debug` and `trace`, because under load
+                            they can make the data grid stop accepting writes until
+                            it restarts. With `error`, the control plane cannot verify
+                            that WebAssembly modules have loaded. Default: `warn`.
+                            A change ends the data grid.'
                           type: string
                         options:
                           additionalProperties:
                             x-kubernetes-preserve-unknown-fields: true
-                          description: options configure the data grid and override
-                            the options of the class.
+                          description: 'Settings for the data grid, as names and text
+                            values, such as `{offload_max_pool_size: "32"}`. They
+                            override the class''s `options` by name. On a volume,
+                            `storage_path` must be below `/data` and `storage_backend`
+                            must be `fjall`, and changing either makes the stored
+                            objects unreachable. A change ends the data grid.'
                           type: object
                         partition_count:
+                          description: 'The number of partitions into which each collection
+                            is divided, at least 1. Callers choose the partition of
+                            an object by its number, from 0, as in `/api/class/NAME/PARTITION/objects/ID`.
+                            On a volume, lowering the number makes the objects of
+                            the removed partitions unreachable, so that change waits
+                            for permission too. Default: 1. A change ends the data
+                            grid.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         replica_count:
+                          description: 'The number of data grids that hold each partition,
+                            at least 1. A value above the number of clusters counts
+                            as that number, and on a volume it is always 1. With the
+                            shard type `mst`, a change replaces only the data grids
+                            that gain or lose a partition. Default: the number of
+                            clusters. A change ends the data grid.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         shard_type:
+                          description: 'How the data grids replicate objects: `mst`
+                            copies them between all clusters every five seconds, `raft`
+                            uses Raft consensus, and `none` does not replicate. Only
+                            `mst` keeps the objects when a deployment moves to another
+                            cluster or changes its number of clusters. The data grid
+                            treats an unknown value as `none`, and on a volume the
+                            type is always `none`. Default: `mst`, or `raft` for a
+                            `STRONG` class in one cluster; an existing deployment
+                            keeps its default. A change ends the data grid.'
                           type: string
                         volume:
-                          description: volume is applied directly in Kubernetes and
-                            is never sent to a CRM.
+                          description: 'The volume for the objects of a class with
+                            `state_spec.persistent: true`; it outlives the deployment.
+                            If you set this field, even to `{}`, the deployment waits
+                            until its cluster can provide a volume instead of starting
+                            in memory. It is refused for a deployment in several clusters.
+                            Default: for a persistent class, 10Gi of the cluster''s
+                            default storage class. A change restarts nothing.'
                           properties:
                             size:
-                              description: size is the minimum size. The default for
-                                a new claim is 10Gi. A claim can grow but never shrinks.
-                                Text, or a number.
+                              description: 'The minimum size of the volume, such as
+                                `20Gi`, and at least `1Mi`. A volume never shrinks,
+                                and it grows only if its storage class allows that;
+                                otherwise the rollout fails while the class keeps
+                                running. If the disk was full, raise the size and
+                                then run `oprc-pm rollout restart`. Default: `10Gi`.
+                                A change restarts nothing. Write a string or a number.'
                               x-kubernetes-preserve-unknown-fields: true
                             storage_class:
-                              description: storage_class is the claim's storage class.
-                                If unset, the cluster's default is used.
+                              description: 'The Kubernetes storage class of the volume,
+                                as `kubectl get storageclasses` lists it. It must
+                                support the access mode `ReadWriteOncePod`. An existing
+                                volume cannot change its class: if you name another
+                                one, each rollout fails until you correct it, while
+                                the objects stay available. Default: the cluster''s
+                                default storage class. A change restarts nothing.'
                               type: string
                           type: object
                         zenoh_mode:
-                          description: 'zenoh_mode is how the data grid joins the
-                            platform''s network: peer or client.'
+                          description: 'How the data grid joins Zenoh, the platform''s
+                            messaging network. A `client` sends everything through
+                            the cluster''s router, a `peer` also connects directly
+                            to other peers, and a `router` also forwards messages
+                            for others. Adding `peer` to a file that left this field
+                            out also replaces the data grid. Default: `peer`, or `client`
+                            on a volume. A change ends the data grid.'
                           type: string
                       type: object
                     package_name:
+                      description: The name of the package that defines the class.
+                        You can leave it out in a package's own `deployments` list.
+                        Moving a deployment to another package needs `apply --take-over`
+                        or files that describe both packages, and it starts without
+                        the old objects, even on a volume. A change ends the data
+                        grid.
                       type: string
                     placement:
-                      description: Controls which clusters a deployment may run in
-                        and which it prefers. It filters and ranks the candidates
-                        that follow from target_envs, or from its absence.
+                      description: Rules for choosing the deployment's clusters. `selector`,
+                        `requirements` and required affinity rules also apply to the
+                        clusters that `target_envs` names. `oprc-pm plan -o wide`
+                        shows why each cluster is chosen or not.
                       properties:
                         affinity:
-                          description: affinity attracts the deployment to clusters
-                            that run certain other deployments. anti_affinity keeps
-                            it away from such clusters.
+                          description: 'Rules that attract the deployment to clusters
+                            where certain other deployments run, such as `[{class:
+                            shop.Catalogue, weight: 80}]`. Only a change to a required
+                            rule can move existing units. The deployment does not
+                            follow the others when they move later. A change may move
+                            deployments to other clusters.'
                           items:
                             properties:
                               class:
-                                description: class is PACKAGE.CLASS, or a class of
-                                  the deployment's own package.
+                                description: The class whose deployments the rule
+                                  refers to, as `PACKAGE.CLASS`, or as `CLASS` for
+                                  a class of the same package. Set either this field
+                                  or `deployment`. A change may move deployments to
+                                  other clusters.
                                 type: string
                               deployment:
-                                description: deployment is a deployment's key.
+                                description: The `key` of another deployment that
+                                  the rule refers to. Set either this field or `class`.
+                                  A change may move deployments to other clusters.
                                 type: string
                               required:
-                                description: required means that only clusters that
-                                  satisfy the term are candidates. Otherwise the term
-                                  is a preference with weight, from 1 to 100 (default
-                                  50).
+                                description: If true, only clusters that satisfy the
+                                  rule can be chosen. If false, the rule is a preference
+                                  with the given `weight`. A change may move deployments
+                                  to other clusters.
                                 type: boolean
                               weight:
-                                description: required means that only clusters that
-                                  satisfy the term are candidates. Otherwise the term
-                                  is a preference with weight, from 1 to 100 (default
-                                  50).
+                                description: 'How much the rule counts if it is not
+                                  required, from 1 to 100. At 75, it counts as much
+                                  as the number of units that a cluster already has.
+                                  Default: 50. A change restarts nothing.'
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
@@ -538,29 +1054,37 @@ spec:
                           maxItems: 100
                           type: array
                         anti_affinity:
-                          description: affinity attracts the deployment to clusters
-                            that run certain other deployments. anti_affinity keeps
-                            it away from such clusters.
+                          description: 'Rules that keep the deployment away from clusters
+                            where certain other deployments run, such as `[{deployment:
+                            batch, required: true}]`. Only a change to a required
+                            rule can move existing units. The deployment does not
+                            leave when one of the others arrives later. A change may
+                            move deployments to other clusters.'
                           items:
                             properties:
                               class:
-                                description: class is PACKAGE.CLASS, or a class of
-                                  the deployment's own package.
+                                description: The class whose deployments the rule
+                                  refers to, as `PACKAGE.CLASS`, or as `CLASS` for
+                                  a class of the same package. Set either this field
+                                  or `deployment`. A change may move deployments to
+                                  other clusters.
                                 type: string
                               deployment:
-                                description: deployment is a deployment's key.
+                                description: The `key` of another deployment that
+                                  the rule refers to. Set either this field or `class`.
+                                  A change may move deployments to other clusters.
                                 type: string
                               required:
-                                description: required means that only clusters that
-                                  satisfy the term are candidates. Otherwise the term
-                                  is a preference with weight, from 1 to 100 (default
-                                  50).
+                                description: If true, only clusters that satisfy the
+                                  rule can be chosen. If false, the rule is a preference
+                                  with the given `weight`. A change may move deployments
+                                  to other clusters.
                                 type: boolean
                               weight:
-                                description: required means that only clusters that
-                                  satisfy the term are candidates. Otherwise the term
-                                  is a preference with weight, from 1 to 100 (default
-                                  50).
+                                description: 'How much the rule counts if it is not
+                                  required, from 1 to 100. At 75, it counts as much
+                                  as the number of units that a cluster already has.
+                                  Default: 50. A change restarts nothing.'
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
@@ -573,21 +1097,37 @@ spec:
                           maxItems: 100
                           type: array
                         clusters:
-                          description: clusters is the number of clusters to run in
-                            if the deployment does not name them. The default is as
-                            many as its availability requires.
+                          description: 'The number of clusters to choose, at least
+                            1 and limited by the setting `crm.planning.max_clusters`
+                            (50 by default). It applies to each environment in `target_envs`,
+                            or to the whole deployment if there are no targets; named
+                            clusters are used whatever it says. Unless the shard type
+                            is `mst`, another number of clusters replaces all data
+                            grids. Default: as many as `nfr_requirements.availability`
+                            needs. A change may move deployments to other clusters.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         requirements:
-                          description: selector lists labels that a cluster must have.
-                            requirements allow more complex conditions.
+                          description: 'Conditions on a cluster''s labels, such as
+                            `[{key: region, operator: NotIn, values: [us]}]`. A cluster
+                            must meet all of them, as well as `selector`. The list
+                            has at most 100 entries. A change may move deployments
+                            to other clusters.'
                           items:
                             properties:
                               key:
+                                description: The name of the cluster label to check,
+                                  such as `region`. A change may move deployments
+                                  to other clusters.
                                 type: string
                               operator:
+                                description: With `In`, the label must have one of
+                                  the `values`; with `NotIn`, it must be absent or
+                                  have none of them. With `Exists`, the label must
+                                  be present; with `DoesNotExist`, it must be absent.
+                                  A change may move deployments to other clusters.
                                 enum:
                                 - In
                                 - NotIn
@@ -595,8 +1135,10 @@ spec:
                                 - DoesNotExist
                                 type: string
                               values:
-                                description: values is used by In and NotIn, and is
-                                  empty for the other operators.
+                                description: The label values to compare with, at
+                                  most 100. `In` and `NotIn` need at least one, and
+                                  `Exists` and `DoesNotExist` allow none. A change
+                                  may move deployments to other clusters.
                                 items:
                                   type: string
                                 type: array
@@ -608,28 +1150,39 @@ spec:
                         selector:
                           additionalProperties:
                             x-kubernetes-preserve-unknown-fields: true
-                          description: selector lists labels that a cluster must have.
-                            requirements allow more complex conditions.
+                          description: 'Labels that a cluster must have, with exactly
+                            these values, such as `{tier: edge}`. The deployment leaves
+                            a cluster that no longer matches, unless no other cluster
+                            fits. A change may move deployments to other clusters.'
                           type: object
                         spread:
-                          description: spread lists constraints that keep the chosen
-                            clusters apart, the most important first.
+                          description: 'Rules that spread the chosen clusters evenly
+                            over the values of a label, such as `[{label: zone}]`.
+                            List the most important rule first. The rules apply when
+                            a cluster is chosen, so a change does not move existing
+                            units. A change restarts nothing.'
                           items:
                             properties:
                               label:
+                                description: The name of the cluster label to spread
+                                  over, such as `zone`. Each label can appear only
+                                  once in the list. A change restarts nothing.
                                 type: string
                               max_skew:
-                                description: max_skew is the largest allowed difference
-                                  in the number of clusters between any two values
-                                  of the label. The default is 1.
+                                description: 'The largest allowed difference between
+                                  the numbers of chosen clusters for any two values
+                                  of the label, at least 1. It is enforced only with
+                                  `required: true`. Default: 1. A change restarts
+                                  nothing.'
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               required:
-                                description: required means that the deployment uses
-                                  fewer clusters rather than exceed the maximum skew.
-                                  Otherwise the skew is kept as small as possible.
+                                description: If true, the deployment runs in fewer
+                                  clusters rather than exceed `max_skew`. If false,
+                                  the control plane spreads the clusters as evenly
+                                  as it can. A change restarts nothing.
                                 type: boolean
                             required:
                             - label
@@ -641,87 +1194,137 @@ spec:
                             maximum: 4294967295
                             minimum: 0
                             type: integer
-                          description: weights replace the weight of clusters for
-                            this deployment.
+                          description: 'Weights that replace the clusters'' own `weight`
+                            for this deployment, by cluster name, such as `{edge-7:
+                            200}`. A weight is between 0 and 10,000, and a higher
+                            one makes the cluster a more likely choice. With 0, the
+                            cluster is chosen only if the deployment names it. Default:
+                            each cluster''s own `weight`. A change restarts nothing.'
                           type: object
                       type: object
                     replicas:
-                      description: The desired number of replicas of each function
-                        in each cluster, unless the function sets its own. The number
-                        is Target if set, otherwise Min, and at most Max.
+                      description: The number of pods that each function runs in each
+                        cluster. A function's own `min_scale` and `max_scale` override
+                        it. It does not apply to the data grid or to WebAssembly modules,
+                        and on Knative a change restarts the pods. A change adds or
+                        removes pods, and restarts none.
                       properties:
                         max:
+                          description: 'The largest number of pods of each function.
+                            Only Knative adds pods under load. Without Knative, it
+                            only limits the number of pods that `min_scale` and `nfr_requirements.min_throughput_rps`
+                            ask for. Default: no limit. A change adds or removes pods,
+                            and restarts none.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         min:
+                          description: 'The number of pods of each function if `target`
+                            is not set. It must not exceed `target` or `max`. Default:
+                            1 (Knative may scale to 0). A change adds or removes pods,
+                            and restarts none.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         target:
+                          description: 'The number of pods of each function; on Knative
+                            it is the minimum. It must be between `min` and `max`.
+                            Default: the value of `min`. A change adds or removes
+                            pods, and restarts none.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                       type: object
                     rollback_on_partial:
-                      description: rollback_on_partial rolls a generation back in
-                        all clusters if it fails to start in some of them. If unset,
-                        the policy decides.
+                      description: 'If true, a rollout that fails in one cluster is
+                        rolled back in all clusters, whatever `rollout.on_failure`
+                        says. It has the same effect as `rollout.on_failure: rollback`.
+                        Default: the setting `crm.deploy.rollback_on_partial` (false).
+                        A change restarts nothing.'
                       type: boolean
                     rollout:
-                      description: Configures how a change to a deployment reaches
-                        its clusters. If unset, all clusters change at once.
+                      description: How a change reaches the deployment's clusters.
+                        By default, all clusters change at once. A new deployment
+                        always starts in all its clusters at once. A change restarts
+                        nothing.
                       properties:
                         lose_objects:
-                          description: lose_objects names the plan that is allowed
-                            to stop data grids and lose their objects, and the latest
-                            generation that had units when a user allowed it.
+                          description: Your permission for one waiting change to replace
+                            data grids and lose their objects. The flag `--lose-objects`
+                            of `oprc-pm rollout resume` and `oprc-pm apply` writes
+                            this value, so do not write it yourself. It identifies
+                            exactly that change, and the next such change waits again.
+                            A change restarts nothing.
                           type: string
                         max_unavailable:
-                          description: max_unavailable is how many clusters may lack
-                            a running unit before the rollout stops changing further
-                            clusters. The default is 1. Text, or a number.
+                          description: 'While this many of the deployment''s clusters
+                            have no running unit, the rollout changes no further cluster
+                            that is still serving. Write a number such as `2`, or
+                            a percentage such as `25%`, which is rounded up. Default:
+                            1. A change restarts nothing. Write a string or a number.'
                           x-kubernetes-preserve-unknown-fields: true
                         on_failure:
-                          description: on_failure is the action to take if the rollout
-                            fails. The default is pause.
+                          description: 'What happens when a cluster refuses the change
+                            or `progress_deadline` passes. `pause` starts no further
+                            wave until you run `oprc-pm rollout resume`, and `continue`
+                            changes the remaining clusters and reports the failure
+                            at the end. `rollback` returns to the last revision that
+                            ran in all clusters or, if there is none, removes the
+                            new units. Default: `pause`. A change restarts nothing.'
                           enum:
                           - pause
                           - rollback
                           - continue
                           type: string
                         paused:
-                          description: 'paused suspends the rollout: changes in progress
-                            finish, and no further unit is changed.'
+                          description: If true, clusters that have begun to change
+                            finish, and no further cluster changes. `oprc-pm rollout
+                            pause` and `oprc-pm rollout resume` set this field. `oprc-pm
+                            apply` never ends a pause, even if the file says `false`.
+                            A change restarts nothing.
                           type: boolean
                         progress_deadline:
-                          description: progress_deadline is how long a wave may take
-                            to start running before the rollout fails. The default
-                            is 10 minutes. Text, or a number.
+                          description: 'How long the rollout can go without progress
+                            before it fails, such as `90s` or `10m`. The time starts
+                            again whenever a wave begins, a cluster finishes, or a
+                            data grid has compiled its modules for another partition.
+                            Default: `10m`. A change restarts nothing. Write a string
+                            or a number.'
                           x-kubernetes-preserve-unknown-fields: true
                         return_to:
-                          description: return_to is the revision that a rollback restored.
-                            It only affects the recorded cause of the resulting revision.
+                          description: The number of the revision that a rollback
+                            restored. A rollback writes this field, and applying the
+                            deployment's own file clears it. Setting it yourself does
+                            not roll anything back; use `oprc-pm rollout undo` for
+                            that. A change restarts nothing.
                           format: int64
                           minimum: 0
                           type: integer
                         soak:
-                          description: soak is how long a wave must run before the
-                            next begins. The default is 0. Text, or a number.
+                          description: 'How long the units of a wave must run before
+                            the next wave starts. Write a duration such as `90s` or
+                            `2m`, or a number of seconds. Default: `0s`. A change
+                            restarts nothing. Write a string or a number.'
                           x-kubernetes-preserve-unknown-fields: true
                         strategy:
-                          description: strategy is parallel or waves. The default
-                            is waves if any wave setting is present, otherwise parallel.
+                          description: 'With `parallel`, all clusters change at once,
+                            and `wave`, `max_unavailable` and `soak` are ignored.
+                            With `waves`, a few clusters change at a time, and the
+                            next wave starts when their units run. Default: `waves`
+                            if `wave`, `max_unavailable` or `soak` is set, otherwise
+                            `parallel`. A change restarts nothing.'
                           enum:
                           - parallel
                           - waves
                           type: string
                         wave:
-                          description: wave is how many clusters change together.
-                            The default is 1. Text, or a number.
+                          description: 'How many clusters change together in one wave.
+                            Write a number such as `2`, or a percentage of the deployment''s
+                            clusters such as `25%`, which is rounded up. Default:
+                            1. A change restarts nothing. Write a string or a number.'
                           x-kubernetes-preserve-unknown-fields: true
                       type: object
                     target_clusters:
@@ -730,28 +1333,65 @@ spec:
                         type: string
                       type: array
                     target_envs:
+                      description: 'The clusters or environments to run in, such as
+                        `[edge-1, production]`; an unknown name is stored with a warning.
+                        The deployment runs in each named cluster, and in as many
+                        clusters of each named environment as `placement.clusters`
+                        or `nfr_requirements.availability` requires. Objects move
+                        to a new cluster only with the shard type `mst`, never from
+                        a volume, and a change that would lose them waits for permission.
+                        Its other name is `target_clusters`. Default: for a new deployment
+                        without `available_envs` or `placement`, the setting `crm.default_cluster`
+                        if it is set; otherwise the control plane chooses. A change
+                        may move deployments to other clusters.'
                       items:
                         type: string
                       type: array
                     telemetry:
-                      description: Configures what the deployed functions export.
-                        Enabled defaults to true when the object is present.
+                      description: 'OpenTelemetry settings for the data grid and the
+                        functions'' containers, which get them as `OTEL_` environment
+                        variables. The CRM''s own settings name the collector that
+                        receives the data. Default: the CRM''s setting `OPRC_CRM_OTEL_ENABLED`
+                        decides. A change ends the data grid.'
                       properties:
                         enabled:
+                          description: 'If true, the data grid and the functions are
+                            told to export telemetry. If false, they are not, whatever
+                            the CRM''s own settings say. Default: true if `telemetry`
+                            is present. A change ends the data grid.'
                           type: boolean
                         logs:
+                          description: If true, logs are exported. It sets the variable
+                            `OTEL_LOGS_ENABLED`. A change ends the data grid.
                           type: boolean
                         metrics:
+                          description: Has no effect. The platform's CRM does not
+                            pass it on to the pods, but a change still replaces the
+                            data grid. A change ends the data grid.
                           type: boolean
                         resource_attributes:
                           additionalProperties:
                             x-kubernetes-preserve-unknown-fields: true
+                          description: 'Attributes that are added to all exported
+                            data, such as `{team: shop}`. A name must not contain
+                            `,` or `=`. In a value, write a comma as `%2C`. A change
+                            ends the data grid.'
                           type: object
                         sampling_rate:
+                          description: 'The fraction of traces that are recorded,
+                            from 0 (none) to 1 (all). Default: 0.1. A change ends
+                            the data grid.'
                           type: number
                         service_name:
+                          description: 'The service name under which the data grid
+                            and all functions report. It sets the variable `OTEL_SERVICE_NAME`.
+                            Default: the unit''s id, with `-odgm` added for the data
+                            grid. A change ends the data grid.'
                           type: string
                         traces:
+                          description: 'If true, traces are exported. It sets the
+                            variable `OTEL_TRACES_ENABLED`. Default: true. A change
+                            ends the data grid.'
                           type: boolean
                       type: object
                   required:
@@ -768,18 +1408,36 @@ spec:
                 maxItems: 1000
                 type: array
               disabled:
+                description: 'If true, the package''s deployments are frozen: no unit
+                  is created, changed or moved, and they report `PackageDisabled`.
+                  Units that already run keep running. Changes that you make in the
+                  meantime take effect when you enable the package again. A change
+                  restarts nothing.'
                 type: boolean
               functions:
-                description: (OFunction) is code that a cluster can run.
+                description: The functions of the package, at most 10,000. A function
+                  is a container image or a WebAssembly module. It runs in each deployment
+                  of a class that binds it.
                 items:
                   properties:
                     config:
                       additionalProperties:
                         x-kubernetes-preserve-unknown-fields: true
+                      description: 'Environment variables for the function''s container,
+                        such as `{LOG_LEVEL: debug}`; a WebAssembly module does not
+                        get them. A name can have any printable ASCII characters except
+                        `=`. Everyone who can read the package can read the values,
+                        so put passwords in `secrets`. A change restarts functions;
+                        the objects stay.'
                       type: object
                     description:
+                      description: Has no effect. It is stored to explain the function
+                        to its users.
                       type: string
                     function_type:
+                      description: 'Has no effect. `BUILTIN`, `CUSTOM`, `MACRO`, `LOGICAL`
+                        and `WASM` are stored, but only `provision_config` decides
+                        whether a container or a module runs. Default: `CUSTOM`.'
                       enum:
                       - BUILTIN
                       - CUSTOM
@@ -788,68 +1446,148 @@ spec:
                       - WASM
                       type: string
                     key:
+                      description: The name of the function, unique within the package.
+                        Bindings and deployments refer to it as `function_key`. It
+                        has at most 253 letters, digits, `.`, `_` and `-`. A change
+                        ends the data grid.
                       type: string
                     provision_config:
-                      description: Describes how a function is run.
+                      description: What a function runs, with which resources, and
+                        in how many pods. A function needs `container_image` or `wasm_module_url`
+                        to run; a module ignores all other fields here except `wasm_fuel`.
+                        In `env_overrides`, a field that is left out, `0` for `max_concurrency`
+                        and `false` for `need_http2` keep the function's own value.
+                        A change restarts functions; the objects stay.
                       properties:
                         container_image:
+                          description: The container image that the function runs,
+                            such as `ghcr.io/me/shop:1.4`. After a change, the old
+                            pods keep serving until the new ones are ready. Switching
+                            between an image and a module replaces the data grid.
+                            A change restarts functions; the objects stay.
                           type: string
                         cpu_limit:
-                          description: A Kubernetes resource quantity such as 500m
-                            or 1Gi, as text. Text, or a number.
+                          description: The most CPU that each pod of the function
+                            can use, in cores, such as `"2"` or `500m` (half a core).
+                            If an override lowers only the limit below the request,
+                            the request is lowered to match. A change restarts functions;
+                            the objects stay. Write a string or a number.
                           x-kubernetes-preserve-unknown-fields: true
                         cpu_request:
-                          description: A Kubernetes resource quantity such as 500m
-                            or 1Gi, as text. Text, or a number.
+                          description: The CPU that Kubernetes reserves for each pod
+                            of the function, in cores, such as `"2"` or `500m` (half
+                            a core). It must not exceed `cpu_limit`. If an override
+                            raises only the request above the limit, the limit is
+                            raised to match. A change restarts functions; the objects
+                            stay. Write a string or a number.
                           x-kubernetes-preserve-unknown-fields: true
                         max_concurrency:
+                          description: 'The largest number of requests that one pod
+                            handles at the same time; 0 sets no limit. Only Knative
+                            uses it. Without Knative, a change restarts nothing. Default:
+                            0. A change restarts functions; the objects stay.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         max_scale:
+                          description: 'The largest number of pods that the function
+                            can have in each cluster. Only Knative adds pods under
+                            load, and there a change restarts the pods. Without Knative,
+                            it only limits the number of pods that `replicas` and
+                            `nfr_requirements.min_throughput_rps` ask for. Default:
+                            the deployment''s `replicas.max`, otherwise no limit.
+                            A change adds or removes pods, and restarts none.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         memory_limit:
-                          description: A Kubernetes resource quantity such as 500m
-                            or 1Gi, as text. Text, or a number.
+                          description: The most memory that each pod of the function
+                            can use, such as `512Mi` or `1Gi`; Kubernetes kills a
+                            container that uses more. `512m` is refused, because `m`
+                            means thousandths of a byte. If an override lowers only
+                            the limit below the request, the request is lowered to
+                            match. A change restarts functions; the objects stay.
+                            Write a string or a number.
                           x-kubernetes-preserve-unknown-fields: true
                         memory_request:
-                          description: A Kubernetes resource quantity such as 500m
-                            or 1Gi, as text. Text, or a number.
+                          description: The memory that Kubernetes reserves for each
+                            pod of the function, such as `256Mi` or `1Gi`. It must
+                            not exceed `memory_limit`. If an override raises only
+                            the request above the limit, the limit is raised to match.
+                            A change restarts functions; the objects stay. Write a
+                            string or a number.
                           x-kubernetes-preserve-unknown-fields: true
                         min_scale:
+                          description: 'The number of pods that the function runs
+                            in each cluster; `nfr_requirements.min_throughput_rps`
+                            can raise it. It overrides the deployment''s `replicas.target`
+                            and `replicas.min`, and must not exceed `max_scale`. On
+                            Knative it is only the minimum, and a change restarts
+                            the pods; without Knative, 0 means that the function does
+                            not run. Default: the deployment''s `replicas.target`
+                            or `replicas.min`, otherwise 1 (Knative may scale to 0).
+                            A change adds or removes pods, and restarts none.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         need_http2:
+                          description: If true, the function's pods get the annotation
+                            `oaas.io/http2`, or `networking.knative.dev/http2` on
+                            Knative, for other tools to read. The platform itself
+                            calls the function in the same way with either value.
+                            A change restarts functions; the objects stay.
                           type: boolean
                         port:
+                          description: 'The TCP port on which the function''s container
+                            listens, from 1 to 65535. Default: 80, or 8080 on Knative.
+                            A change restarts functions; the objects stay.'
                           format: int64
                           maximum: 65535
                           minimum: 0
                           type: integer
                         wasm_fuel:
-                          description: wasm_fuel bounds the work of one invocation
-                            of a module.
+                          description: 'The most work that one invocation of a WebAssembly
+                            module can do, in units of about one instruction. An invocation
+                            that uses up its fuel fails. A container ignores this
+                            field, and then a change restarts nothing. Default: 1000000000.
+                            A change ends the data grid.'
                           format: int64
                           minimum: 0
                           type: integer
                         wasm_module_url:
+                          description: The address of a WebAssembly module, which
+                            the data grid downloads at each start and runs in place
+                            of a container. It begins with `http://`, `https://`,
+                            `oci://`, `oci+http://`, or `file://` for a file in the
+                            data grid's pod. With `oprc-pm apply` you can also give
+                            a path relative to your YAML file, such as `./dist/counter.wasm`,
+                            and the command uploads that module (up to 64 MiB). A
+                            change ends the data grid.
                           type: string
                       type: object
                     pull_secrets:
-                      description: pull_secrets name the secrets with which the image
-                        is pulled, in the same way.
+                      description: 'Kubernetes Secrets with the registry credentials
+                        for pulling the function''s image, at most 32. They are used
+                        in place of those of the service account. Names and limits
+                        are the same as for `secrets`: in the project `shop`, `registry`
+                        means the Secret `oaas.shop.registry`. A change restarts functions;
+                        the objects stay.'
                       items:
                         type: string
                       type: array
                     secrets:
-                      description: secrets name Kubernetes secrets whose keys become
-                        variables. In the project shop, db means the Secret oaas.shop.db.
+                      description: Kubernetes Secrets whose keys become environment
+                        variables of the function's container, at most 32; a WebAssembly
+                        module or a function on Knative cannot have any. In the project
+                        `shop`, the name `db` means the Secret `oaas.shop.db` (without
+                        a project, `oaas.default.db`), which you create in the CRM's
+                        namespace of each cluster. A later Secret overrides an earlier
+                        one, `config` overrides both, and a list in `env_overrides`
+                        adds to the function's list. A change restarts functions;
+                        the objects stay.
                       items:
                         type: string
                       type: array
@@ -858,28 +1596,49 @@ spec:
                   type: object
                 type: array
               metadata:
-                description: Describes a package to people.
+                description: Information about the package for its users. It does
+                  not change what runs. A change restarts nothing.
                 properties:
                   author:
+                    description: Has no effect. It is stored to name the author of
+                      the package, in one line of text.
                     type: string
                   created_at:
+                    description: Has no effect. It is stored as you write it, and
+                      must be an RFC 3339 time such as `2026-03-27T15:04:05Z`. The
+                      control plane records its own time in the package's top-level
+                      `created_at`.
                     type: string
                   description:
+                    description: Has no effect. It is stored to explain the package
+                      to its users.
                     type: string
                   tags:
+                    description: Words by which you can filter the list of packages.
+                      A package can have up to 1,000 tags of at most 128 bytes each.
+                      A change restarts nothing.
                     items:
                       type: string
                     type: array
                   updated_at:
+                    description: Has no effect. It is stored as you write it, and
+                      must be an RFC 3339 time such as `2026-03-27T15:04:05Z`. The
+                      control plane records its own time in the package's top-level
+                      `updated_at`.
                     type: string
                 type: object
               name:
+                description: The name of the package, unique across all projects.
+                  It has at most 253 letters, digits, `.`, `_` and `-`. To be deployed,
+                  it must begin with a letter or digit, and `PACKAGE.CLASS` must have
+                  at most 63 characters. Another value names another document.
                 type: string
                 x-kubernetes-validations:
                 - message: 'name stays: make another resource, and delete this one'
                   rule: self == oldSelf
               version:
-                description: Text, or a number.
+                description: Has no effect. It is stored and shown to users, and can
+                  be any line of text, such as `"1.4"`. Write a string or a number.
                 x-kubernetes-preserve-unknown-fields: true
             required:
             - name

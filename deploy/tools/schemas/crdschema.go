@@ -130,10 +130,6 @@ func (s *source) object(t reflect.Type) (schema, error) {
 			property = anyScalar()
 		}
 		property.Description = s.describe(t, field)
-		if property.XPreserveUnknownFields != nil {
-			// Kubernetes calls these objects, for want of a better word.
-			property.Description = strings.TrimSpace(property.Description + " Text, or a number.")
-		}
 		if most, ok := longest[name]; ok && property.Type == "array" {
 			property.MaxItems = &most
 		}

@@ -53,12 +53,8 @@ func (r resource) file() string {
 	return filepath.Join("deploy/crds/templates", r.plural()+".yaml")
 }
 
-// definitions generates all files, by name.
-func definitions(top string) (map[string]string, error) {
-	documents, err := readSource(filepath.Join(top, "model"))
-	if err != nil {
-		return nil, err
-	}
+// definitions generates the CRDs, by the names of their files. documents are in the order of resources.
+func definitions(top string, src *source, documents []*field) (map[string]string, error) {
 	states, err := readSource(filepath.Join(top, "internal/gitops"))
 	if err != nil {
 		return nil, err
@@ -77,8 +73,8 @@ func definitions(top string) (map[string]string, error) {
 	status.Properties["conditions"] = conditions
 
 	files := map[string]string{}
-	for _, r := range resources {
-		text, err := r.definition(documents, status)
+	for i, r := range resources {
+		text, err := r.definition(src, documents[i], status)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", r.kind, err)
 		}
@@ -87,11 +83,12 @@ func definitions(top string) (map[string]string, error) {
 	return files, nil
 }
 
-func (r resource) definition(documents *source, status schema) (string, error) {
-	spec, err := documents.schemaOf(r.spec)
+func (r resource) definition(src *source, document *field, status schema) (string, error) {
+	spec, err := src.schemaOf(r.spec)
 	if err != nil {
 		return "", err
 	}
+	describeProperties(&spec, document)
 	spec.Description = "The document, as the API takes it."
 	spec.Required = append(spec.Required, r.also...)
 	name := spec.Properties[r.name]
@@ -132,7 +129,28 @@ func (r resource) definition(documents *source, status schema) (string, error) {
 	// Drop the status, which the API server writes.
 	plain, _, _ := strings.Cut(string(text), "\nstatus:\n")
 	if strings.Contains(plain, "{{") {
-		return "", fmt.Errorf("a comment holds {{, which Helm would take for its own")
+		return "", fmt.Errorf("a description holds {{, which Helm would take for its own")
 	}
-	return "# Made from the Go sources by make crds.\n" + strings.TrimSuffix(plain, "\n") + "\n", nil
+	return "# Generated from package model and httpapi/openapi.yaml by make crds.\n" + strings.TrimSuffix(plain, "\n") + "\n", nil
+}
+
+// describeProperties gives the properties of a schema the descriptions of a field's fields.
+func describeProperties(s *schema, f *field) {
+	switch {
+	case s.Items != nil:
+		describeProperties(s.Items.Schema, f)
+	case s.AdditionalProperties != nil:
+		describeProperties(s.AdditionalProperties.Schema, f)
+	default:
+		for _, child := range f.fields {
+			property := s.Properties[child.name]
+			property.Description = child.text()
+			if property.XPreserveUnknownFields != nil {
+				// Kubernetes calls these objects, for want of a better word.
+				property.Description += " Write a string or a number."
+			}
+			describeProperties(&property, child)
+			s.Properties[child.name] = property
+		}
+	}
 }
