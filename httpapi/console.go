@@ -120,7 +120,7 @@ func (s *Server) handleOpenAPI(rq request) error {
 
 // handleSchema returns the JSON Schema with which editors complete and check users' files.
 func (s *Server) handleSchema(rq request) error {
-	rq.ctx.SetContentType(contentJSON)
+	rq.ctx.SetContentType("application/schema+json")
 	rq.ctx.Response.SetBodyRaw(manifest.Schema)
 	return nil
 }

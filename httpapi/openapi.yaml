@@ -2752,7 +2752,7 @@ paths:
         '200':
           description: A JSON Schema of draft 7.
           content:
-            application/json:
+            application/schema+json:
               schema: {description: "A JSON Schema."}
         default:
           $ref: '#/components/responses/Error'
