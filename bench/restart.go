@@ -204,7 +204,7 @@ func (b *restarting) restart(ctx context.Context, way *restartWay) (err error) {
 }
 
 // bootMark is the file in a data directory that records under which kernel boot the state file was
-// open (docs/architecture.md, the power-loss rule). anotherBoot is its content after a power loss.
+// open (see fsm/boot.go). anotherBoot is its content after a power loss.
 var bootMark = filepath.Join("fsm", "boot")
 
 const anotherBoot = "00000000-0000-0000-0000-000000000000\n"

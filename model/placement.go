@@ -73,7 +73,7 @@ type Failover struct {
 	// Backups lists clusters that replace lost targets, in order, even when the deployment is first
 	// placed. If empty, any candidate is used.
 	Backups []string `json:"backups,omitempty"`
-	// Failback moves units back to a named target once it has recovered. The default is true. Units
-	// never move back to a cluster that was not targeted by name.
+	// Failback moves units back to a targeted cluster or environment once it has recovered. The default
+	// is true. Units never move back to a cluster that the planner chose freely.
 	Failback *bool `json:"failback,omitempty"`
 }

@@ -3,7 +3,7 @@
 //
 // Guarantees: The intent is stored before a CRM is called and the result afterward, so a crash
 // never loses or orphans a unit. A desired unit is never deleted, and a replaced unit is deleted
-// only when its replacement runs. A steady state causes no writes and no calls. A slow or dead
+// only when its replacement runs. A steady state causes no writes. A slow or dead
 // cluster does not delay other clusters. Every call of a leader run carries the run's term and ends
 // with the run.
 //

@@ -4,7 +4,7 @@
 //
 // The package owns the brake. If most clusters look lost at once, the cause is more likely our own
 // connection to them, and moving everything into the few remaining clusters would make the outage
-// complete. So nothing is evicted, and an alarm calls for an operator.
+// complete. So no deployment leaves a lost cluster, and an alarm calls for an operator.
 //
 // It must never call a CRM, choose where a deployment goes, or write to a deployment. It asks the
 // dispatcher, which moves a deployment only if the planner finds a place for it. Decide is pure.

@@ -370,10 +370,11 @@ crm:
     # After this many consecutive failures, the breaker opens and the CRM is no longer called.
     # CRM_CIRCUIT_BREAKER_FAILURE_THRESHOLD.
     failure_threshold: 5
-    # The breaker stays open for this long before it allows one trial call.
+    # The breaker stays open for this long before it allows one trial call, but never for more than
+    # 10s, so that a recovery is noticed. A higher value acts like 10s.
     # CRM_CIRCUIT_BREAKER_TIMEOUT.
     timeout: 60s
-    # The wait before a trial call never exceeds this, however many trial calls fail.
+    # The wait doubles after each failed trial call, up to this value or 10s, whichever is less.
     # CRM_CIRCUIT_BREAKER_RETRY_TIMEOUT.
     retry_timeout: 300s
   # This directory has one subdirectory per cluster, named after it, with any of the files token,

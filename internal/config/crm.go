@@ -57,9 +57,10 @@ type CRM struct {
 type Breaker struct {
 	// After this many consecutive failures, the breaker opens and the CRM is no longer called.
 	FailureThreshold int `yaml:"failure_threshold" default:"5" must:">=1" env:"CRM_CIRCUIT_BREAKER_FAILURE_THRESHOLD"`
-	// The breaker stays open for this long before it allows one trial call.
+	// The breaker stays open for this long before it allows one trial call, but never for more than
+	// 10s, so that a recovery is noticed. A higher value acts like 10s.
 	Timeout time.Duration `yaml:"timeout" default:"60s" must:">0" env:"CRM_CIRCUIT_BREAKER_TIMEOUT"`
-	// The wait before a trial call never exceeds this, however many trial calls fail.
+	// The wait doubles after each failed trial call, up to this value or 10s, whichever is less.
 	RetryTimeout time.Duration `yaml:"retry_timeout" default:"300s" env:"CRM_CIRCUIT_BREAKER_RETRY_TIMEOUT"`
 }
 

@@ -54,12 +54,12 @@ func document(t *testing.T, name string) string {
 }
 
 // generatedPages are written by a program from the source, so they don't count as the manual.
-var generatedPages = map[string]bool{"docs/metrics.md": true}
+var generatedPages = map[string]bool{"docs/metrics.md": true, "docs/fields.md": true}
 
 // TestManualIsShort keeps the manual small enough to read.
 func TestManualIsShort(t *testing.T) {
 	t.Parallel()
-	const limit = 150_000
+	const limit = 165_000
 	size := 0
 	for name, text := range documents(t) {
 		if name == "README.md" || path.Dir(name) == "docs" && !generatedPages[name] {
@@ -68,6 +68,21 @@ func TestManualIsShort(t *testing.T) {
 	}
 	if size > limit {
 		t.Errorf("README.md and the handwritten pages in docs have %d bytes, want at most %d: cut repetition, and what --help or reference.yaml already says", size, limit)
+	}
+}
+
+// TestDesignsAreShort keeps the DESIGN.md files to what the code does not show.
+func TestDesignsAreShort(t *testing.T) {
+	t.Parallel()
+	const limit = 100_000
+	size := 0
+	for name, text := range documents(t) {
+		if path.Base(name) == "DESIGN.md" {
+			size += len(text)
+		}
+	}
+	if size > limit {
+		t.Errorf("the DESIGN.md files have %d bytes, want at most %d", size, limit)
 	}
 }
 

@@ -99,6 +99,18 @@ func (n *newcomer) sees(printed, want map[string]string) {
 	}
 }
 
+// seesExcerpt fails unless the output has each line of an excerpt. In the excerpt, … stands for any
+// text, and the number of spaces does not matter.
+func (n *newcomer) seesExcerpt(output, excerpt string) {
+	n.t.Helper()
+	for line := range strings.SplitSeq(excerpt, "\n") {
+		pattern := strings.ReplaceAll(strings.Join(strings.Fields(regexp.QuoteMeta(line)), " +"), "…", ".*")
+		if !regexp.MustCompile("(?m)^" + pattern + " *$").MatchString(output) {
+			n.t.Errorf("the tutorial shows %q, but its commands print\n%s", line, output)
+		}
+	}
+}
+
 // TestReadme types the README's table of commands after make run.
 func TestReadme(t *testing.T) {
 	t.Parallel()
@@ -112,23 +124,29 @@ func TestReadme(t *testing.T) {
 	n.sees(printed, map[string]string{"invoke": "runs no code", "logs": `invoked "echo"`, "delete": "deleted"})
 }
 
-// TestTutorial saves the files and types the commands of the tutorial, up to its three nodes. Then
-// it stops make run, with ^C and with kill -9.
+// TestTutorial saves the files, types the commands and compares the output of the tutorial, up to its
+// three nodes. Then it stops make run, with ^C and with kill -9.
 //
 // Expected: each next run has the same pods and objects, and records no event.
 func TestTutorial(t *testing.T) {
 	t.Parallel()
 	n, printed := makeRun(t), map[string]string{}
 	tutorial, _, _ := strings.Cut(readTop(t, "docs/tutorial.md"), "## Three nodes")
-	for _, block := range regexp.MustCompile("(?s)(?:Save this as `([^`]+)`:\n\n)?```\\w*\n(.*?)\n```").FindAllStringSubmatch(tutorial, -1) {
-		if block[1] != "" {
-			if err := os.WriteFile(filepath.Join(n.dir, block[1]), []byte(block[2]+"\n"), 0o600); err != nil {
+	output := "" // of the last block of commands
+	for _, block := range regexp.MustCompile("(?s)(?:Save this as `([^`]+)`:\n\n)?```(\\w*)\n(.*?)\n```").FindAllStringSubmatch(tutorial, -1) {
+		switch file, language, text := block[1], block[2], block[3]; {
+		case file != "":
+			if err := os.WriteFile(filepath.Join(n.dir, file), []byte(text+"\n"), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			continue
-		}
-		for line := range strings.SplitSeq(block[2], "\n") {
-			printed[strings.TrimPrefix(line, "bin/oprc-pm ")] = n.typeLine(line)
+		case language == "text":
+			n.seesExcerpt(output, text)
+		default:
+			output = ""
+			for line := range strings.SplitSeq(text, "\n") {
+				said := n.typeLine(line)
+				printed[strings.TrimPrefix(line, "bin/oprc-pm ")], output = said, output+said+"\n"
+			}
 		}
 	}
 	const call = "invoke disk plus --object c1 --data 5"
