@@ -8,5 +8,5 @@
 // A run owns one goroutine that schedules, one that records, and one for each probe in flight, up
 // to a limit. All have ended when Run returns. One mutex guards the state of a run and is never
 // held during a call. A cluster's next state after an observation is a pure function, see advance.
-// DESIGN.md has a diagram.
+// DESIGN.md explains the rules.
 package health
