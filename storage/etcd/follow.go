@@ -89,7 +89,8 @@ func (s *Store) follow(ctx context.Context) error {
 }
 
 // take processes one watch response. All changes of a transaction arrive in one response, because
-// the watch does not request fragments.
+// the watch does not request fragments. After a reconnect, etcd's client resumes after the last
+// whole transaction.
 func (s *Store) take(resp clientv3.WatchResponse) error {
 	if err := resp.Err(); err != nil {
 		return err

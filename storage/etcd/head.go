@@ -35,7 +35,8 @@ type head struct {
 	// was built; see removal.go.
 	Removed int64 `json:"removed,omitempty"`
 	// Gone lists the keys that the entry deletes but that another writer had already deleted. etcd
-	// sends no event for deleting a key that does not exist.
+	// sends no event for deleting a key that does not exist. A release that does not know this
+	// field finds that the digest differs, and reloads the state.
 	Gone []string `json:"gone,omitempty"`
 	// Staged, if not empty, names an entry that is committed, but whose changes must still be
 	// copied from its Parts under staged/ to their keys.
