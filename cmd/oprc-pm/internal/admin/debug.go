@@ -43,7 +43,7 @@ Nodes that don't respond are listed in index.txt. You need the admin role, or th
 of a node on this machine (--data-dir).`,
 		Example: `  oprc-pm debug --data-dir /var/lib/oprc-pm
   oprc-pm debug --server https://pm.example.com --out fault.tar.gz
-  kubectl exec oprc-pm-0 -- oprc-pm debug --data-dir /data --out - > fault.tar.gz`,
+  kubectl exec oprc-pm-0 -- oprc-pm debug --data-dir /data/node --out - > fault.tar.gz`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
