@@ -110,6 +110,11 @@ gitops:
   # with its certificate.
   caSecret: ""
 
+# A pod that runs one command on the volume of a stopped node, such as {node: 1, command: check}.
+# Use it only with `helm template`, as docs/kubernetes.md shows. `helm install` and `helm upgrade`
+# refuse it. Do not put it into a values file.
+repair: {}
+
 # Nodes talk among themselves, and nobody else to their ports for that.
 networkPolicy: true
 

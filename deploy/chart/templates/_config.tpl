@@ -44,7 +44,8 @@ off
 {{- $name := include "oprc-pm.name" . -}}
 {{- $mode := include "oprc-pm.mode" . -}}
 {{- $tls := ne .Values.tls.source "none" -}}
-{{- if and (ne $mode "off") (not $tls) -}}
+{{- /* A repair is rendered without a cluster, so it can't look up the mode that runs. */ -}}
+{{- if and (ne $mode "off") (not $tls) (not .Values.repair) -}}
 {{- fail (printf "auth.mode %s needs encryption: set tls.source to generate, cert-manager or secret, or auth.mode to off, which lets everybody in who reaches the API" $mode) -}}
 {{- end -}}
 server:

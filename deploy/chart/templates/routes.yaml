@@ -30,7 +30,8 @@ spec:
       host: {{ . | quote }}
       {{- end }}
 {{- end }}
-{{- if .Values.gateway.parentRefs }}
+{{- /* A repair is rendered without a cluster, so it can't see which kinds are served. */}}
+{{- if and .Values.gateway.parentRefs (not .Values.repair) }}
 ---
 apiVersion: gateway.networking.k8s.io/v1
 kind: HTTPRoute

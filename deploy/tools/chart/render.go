@@ -89,6 +89,8 @@ type target struct {
 	// kinds lists the kinds that the cluster has in addition to the built-in ones, as
 	// GROUP/VERSION/KIND.
 	kinds []string
+	// upgrade renders the chart as helm upgrade does.
+	upgrade bool
 }
 
 func (to target) render(dir string, values map[string]any) ([]string, error) {
@@ -100,7 +102,7 @@ func (to target) render(dir string, values map[string]any) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	options := common.ReleaseOptions{Name: to.release, Namespace: to.namespace, Revision: 1, IsInstall: true}
+	options := common.ReleaseOptions{Name: to.release, Namespace: to.namespace, Revision: 1, IsInstall: !to.upgrade, IsUpgrade: to.upgrade}
 	cluster := common.DefaultCapabilities.Copy()
 	cluster.APIVersions = slices.Concat(cluster.APIVersions, to.kinds)
 	all, err := util.ToRenderValues(chart, values, options, cluster)
