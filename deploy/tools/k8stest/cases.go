@@ -51,6 +51,7 @@ var cases = []testCase{
 	// A gap of 0 means that the case runs without load.
 	{name: "resources", voters: 3, strike: gitops},
 	{name: "backup and restore", voters: 3, strike: restore},
+	{name: "a lost quorum", voters: 3, strike: lostQuorum},
 	{name: "a team's account", voters: 3, strike: aTeamsAccount},
 	{name: "open to closed to open", gap: unnoticed, voters: 3, before: openInstallation, strike: secure},
 }
