@@ -100,7 +100,7 @@ func (d *Deployment) judge() (state DeploymentState, why string, since *time.Tim
 	case d.Condition == DeploymentDown:
 		why := firstText(unmet(planned), lastError, hurdle(progressing), ready.Message)
 		if r := d.RolloutStatus; r != nil && 0 < r.Updated && r.Updated < r.Total {
-			return StateDegraded, fmt.Sprintf("runs in %d of %d clusters; %s", r.Updated, r.Total, why), ready.since()
+			return StateDegraded, fmt.Sprintf("revision %d runs in %d of %d clusters; %s", r.Revision, r.Updated, r.Total, why), ready.since()
 		}
 		return StateDown, why, ready.since()
 	case reachable.Status == ConditionFalse:

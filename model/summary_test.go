@@ -36,7 +36,7 @@ func TestDeploymentSummary(t *testing.T) {
 		"down in one of two clusters": {func(d *Deployment) {
 			d.Condition, d.RolloutStatus.Updated, d.Status.LastError = DeploymentDown, 1, "a: image x not found"
 			set(d, ConditionReady, ConditionFalse, "UnitsNotRunning", "1 of 2 units run")
-		}, StateDegraded, "runs in 1 of 2 clusters; a: image x not found", ill},
+		}, StateDegraded, "revision 4 runs in 1 of 2 clusters; a: image x not found", ill},
 		"no cluster is known": {func(d *Deployment) {
 			d.Condition, d.RolloutStatus.Updated = DeploymentDown, 0
 			set(d, ConditionPlanned, ConditionFalse, "UnknownEnvironment", "not registered: z")
