@@ -126,8 +126,10 @@ func TestControlPlaneInTrouble(t *testing.T) {
 	}}}, nil)
 	b.open(p.url)
 	b.see("2 items need attention", "node-3", "does not answer for 4m12s", "the bucket does not exist", "2 of 3 healthy, no redundancy")
+	b.wait("the kind of each item", `/Server\s+node-3/.test(document.querySelector("[aria-label='Needs attention']").innerText)`)
 	b.goTo("#/control-plane")
 	b.see("2 of 3 healthy, no redundancy", "does not answer for 4m12s", "Backups have failed since", "Latest warnings")
+	b.roomForReasons("control plane")
 	const backups = `document.querySelectorAll("table[aria-label=Backups] tbody tr").length`
 	b.wait("the newest backups", backups+" === 5")
 	b.click("Show all 30 backups")

@@ -53,4 +53,15 @@ func TestEventLog(t *testing.T) {
 	if got, want := eval[string](b, "location.hash"), "#/events?q=deployment%3Acart+by%3Aana+STORM&type=Warning%2CAlarm"; got != want {
 		t.Errorf("the address is %s, want %s", got, want)
 	}
+
+	// Fault: a phone left out the type, so an alarm looked like a normal event.
+	// Expected: each screen shows the type once.
+	for page, route := range map[string]string{"deployment": "#/deployments/cart/events", "overview": "#/"} {
+		b.goTo(route)
+		b.wait(page, `!document.querySelector("input.filter") && !!document.querySelector(".tabs") === `+fmt.Sprint(page == "deployment"))
+		for _, width := range []int64{390, 1280} {
+			b.size(width, 800).wait("one Alarm in the row", `[...document.querySelectorAll("[aria-label=Events] tr")].find(r => r.innerText.includes("storm 3")).innerText.match(/Alarm/g).length === 1`)
+		}
+		b.picture(page, "alarm", "light")
+	}
 }

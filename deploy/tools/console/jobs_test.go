@@ -85,7 +85,7 @@ func TestTakingBack(t *testing.T) {
 	b.goTo("#/")
 	b.click("cart")
 	b.click("History")
-	b.see("ran everywhere", "never ran everywhere", "Current")
+	b.see("Revision 1", "reached all its clusters", "never ran everywhere", "Current")
 	b.click("Diff")
 	b.see("container_image: broken:1")
 	b.clicks = 0
@@ -130,6 +130,16 @@ func TestDraining(t *testing.T) {
 	b.see("2 running")
 	home := eval[string](b, `fetch("/api/v1/deployments/cart?view=summary").then(r => r.json()).then(d => d.clusters[0])`)
 	other := map[string]string{"oaas-1": "oaas-2", "oaas-2": "oaas-1"}[home]
+
+	// A refused deletion leads to the drain, if that would move something.
+	b.goTo("#/clusters/" + home)
+	b.click("Delete…")
+	b.click("Drain first…")
+	b.see("oprc-pm drain "+home, "can't leave")
+	b.wait("one dialog", `document.querySelectorAll("dialog").length === 1`)
+	b.click("Edit Record")
+	b.wait("Record in the editor", `document.querySelector("textarea").value.includes("key: Record")`)
+	b.clicks = 0
 
 	b.click("Clusters")
 	b.click(home)

@@ -97,7 +97,7 @@ func TestObjects(t *testing.T) {
 	b := newTab(t)
 	p := newProgram(t, "--as", "platform")
 	p.send(http.MethodPost, p.url+"/api/v1/apply", "application/json", counters)
-	for _, key := range []string{"spread", "apart"} {
+	for _, key := range []string{"spread", "apart", "Record"} {
 		p.until(key+" runs", func() error {
 			if answer := p.send(http.MethodGet, p.url+"/api/v1/deployments/"+key, "", ""); !strings.Contains(answer, `"condition":"RUNNING"`) {
 				return errors.New(answer)
@@ -105,9 +105,12 @@ func TestObjects(t *testing.T) {
 			return nil
 		})
 	}
-	b.open(p.url + "/#/deployments/spread")
-	b.click("Objects")
-	b.see("There are no objects yet", "oprc-pm invoke spread METHOD --object ID", "oprc-pm objects import spread -f FILE")
+	// Fault: the page advised a call, although the only method is stateless.
+	// Expected: it advises a call only if it can name a method that works on an object.
+	b.open(p.url + "/#/deployments/Record/objects")
+	b.see("no method that works on an object", "oprc-pm objects import Record -f FILE")
+	b.goTo("#/deployments/spread/objects")
+	b.see("There are no objects yet", "oprc-pm invoke spread add --object ID", "oprc-pm objects import spread -f FILE")
 	b.sound("objects-none")
 
 	// The steps share the browser and the program, which take longer to start than the steps to run.

@@ -61,15 +61,17 @@ func TestDeleting(t *testing.T) {
 	b.see("2 running")
 
 	// Fault: the dialog refused to delete a cluster that is in use, and offered only Retry.
-	// Expected: it leads to the drain.
+	// Expected: it leads to the deployments that name the cluster. A drain would move none of them.
 	b.goTo("#/clusters/oaas-2")
 	b.click("Delete…")
-	b.see("Drain the cluster to move its deployments elsewhere.")
-	b.click("Drain first…")
-	b.see("oprc-pm drain oaas-2", "can't leave")
-	b.wait("one dialog", `document.querySelectorAll("dialog").length === 1`)
-	b.click("Cancel")
+	b.see("Edit Record", "oprc-pm delete cluster oaas-2 --force")
+	if eval[bool](b, `document.body.innerText.includes("Drain first")`) {
+		t.Error("the dialog offers a drain that moves nothing")
+	}
+	b.click("Edit cart")
+	b.wait("cart in the editor", `document.querySelector("textarea").value.includes("key: cart")`)
 
+	b.goTo("#/clusters/oaas-2")
 	b.click("cart")
 	b.click("Delete…")
 	b.see("This stops 1 unit in oaas-2. The objects there are lost.", "oprc-pm delete deployment cart")

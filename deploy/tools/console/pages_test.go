@@ -59,6 +59,9 @@ func TestPages(t *testing.T) {
 			for _, violation := range b.violations(rules...) {
 				t.Errorf("%s, %s: %s", r.name, scheme, violation)
 			}
+			if scheme == "light" {
+				b.roomForReasons(r.name)
+			}
 			b.picture(r.name, "few", scheme)
 		}
 	}
@@ -112,6 +115,19 @@ func TestLargePages(t *testing.T) {
 				b.wait(r.name, `document.querySelector("main table, main .map")`)
 				b.picture(r.name, "many", scheme)
 			}
+		}
+	}
+}
+
+// roomForReasons checks the tables on a tablet and on laptops.
+//
+// Fault: the other columns left 25 pixels for the reason why a server is unhealthy.
+// Expected: a column of reasons has room for a few words.
+func (b *tab) roomForReasons(page string) {
+	b.Helper()
+	for _, width := range []int64{768, 1024, 1280} {
+		if tight := eval[[]string](b.size(width, 800), `[...document.querySelectorAll("th.why")].filter(h => h.offsetWidth < 160).map(h => h.innerText + ": " + h.offsetWidth)`); len(tight) > 0 {
+			b.Errorf("%s, %d px: columns are too narrow: %q", page, width, tight)
 		}
 	}
 }

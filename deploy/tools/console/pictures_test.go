@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/oprc/oprc-pm/model"
@@ -41,6 +42,12 @@ func TestFleetPictures(t *testing.T) {
 					b.wait(page, route.ready)
 					if cut := eval[[]string](b, misfits); len(cut) > 0 {
 						t.Errorf("%s, %d pixels wide: cut off: %.200q", page, width, cut)
+					}
+					// Fault: the zones went by name, so one that was lost as a whole was out of sight.
+					// Expected: the worst zone comes first.
+					if page == "overview" && strings.HasSuffix(name, "-lost") {
+						b.wait("the worst zone first", `[...document.querySelectorAll(".map strong")].map(z => z.innerText).join() === "south,core,north"`)
+						b.wait("a red sign for the clusters", `document.querySelector(".figures .card:nth-child(2) .sign.bad")`)
 					}
 					b.bothSchemes(fmt.Sprintf("fleet-%s-%s-%d", name, page, width))
 				}

@@ -106,10 +106,10 @@ function Buttons({ told, possible, done }: { told: Told; possible: boolean; done
       <p class="soft hint">
         {possible && (
           <>
-            <code>oprc-pm cluster snapshot run</code>{" "}
+            To back up, run <code>oprc-pm cluster snapshot run</code>.{" "}
           </>
         )}
-        <code>oprc-pm cluster snapshot save FILE</code>
+        To download, run <code>oprc-pm cluster snapshot save FILE</code>
       </p>
       {(making.busy || told.running) && <Progress running={told.running} />}
       {saving.busy && <p role="status">Downloading: {bytes(fetched)} so far.</p>}

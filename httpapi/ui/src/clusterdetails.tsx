@@ -25,6 +25,9 @@ function loadText({ units, capacity, cpu, memory }: NonNullable<Cluster["health"
   return [held, share("CPU", cpu), share("memory", memory)].filter(Boolean).join(", ");
 }
 
+/** What each state of the circuit breaker means. "Closed" is the good one, but does not sound so. */
+const circuits: Record<string, string> = { closed: "allowed", open: "paused after failures", half_open: "being tried again" };
+
 /** The settings of a cluster, and what its CRM last reported. */
 export function ClusterFacts({ cluster: c }: { cluster: Cluster }) {
   const h = c.health;
@@ -40,7 +43,7 @@ export function ClusterFacts({ cluster: c }: { cluster: Cluster }) {
         ["Availability", h.availability != null && `${Number((100 * h.availability).toPrecision(6))} %`],
         ["Last seen", Date.parse(h.last_seen ?? "") > 0 ? <Moment at={h.last_seen!} /> : "never"],
         ["Reason", h.reason],
-        ["Circuit", h.circuit],
+        ["Calls to the CRM", h.circuit && (circuits[h.circuit] ?? h.circuit)],
         ["Labels", labelsOf(c).join(", ")],
         ["Environments", c.environments?.join(", ")],
         ["Weight", c.weight?.toString()],

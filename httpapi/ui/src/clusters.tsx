@@ -1,10 +1,10 @@
 import { useState } from "preact/hooks";
 import { Act, Dialog, Lack, preview, useDoing } from "./actions";
-import { send } from "./api";
+import { deploymentPath, send } from "./api";
 import { ClusterEvents, ClusterFacts, ClusterUnits, clusterPath, labelsOf, nodesText, readClusterYaml } from "./clusterdetails";
 import { YamlTab } from "./code";
 import { DeploymentTable } from "./deployments";
-import { New } from "./draft";
+import { Edit, New } from "./draft";
 import { clusters, connection, deployments, session } from "./live";
 import { Named, Names, Why } from "./cells";
 import { FleetMap, GroupBy, byHealth, clusterWhy, unitsText } from "./map";
@@ -162,19 +162,32 @@ function ClusterActions({ cluster }: { cluster: Cluster }) {
     (click.target as Element).closest("dialog")?.close();
     setDraining(true);
   };
-  const inUse = (
-    <>
-      <p>
-        {cluster.draining ? "The cluster is being drained." : "Drain the cluster to move its deployments elsewhere."} If a deployment names it in <code>target_envs</code>, edit that
-        deployment. Delete the cluster when it is empty.
-      </p>
-      <p>
-        <Act kind="clusters" look="main" onClick={drainInstead}>
-          {cluster.draining ? "See what is left…" : "Drain first…"}
-        </Act>
-      </p>
-    </>
-  );
+  const inUse = (refusal: string) => {
+    // A drain does not change target_envs. Only the refusal says which deployments name the cluster there.
+    const naming = /target_envs by (.+?)(?: and \d+ more)?: /.exec(refusal)?.[1]?.split(", ") ?? [];
+    return (
+      <>
+        {naming.length > 0 && (
+          <p class="buttons">
+            {naming.map((key, i) => (
+              <Edit key={key} kind="deployment" name={key} path={deploymentPath(key)} main={i === 0} named />
+            ))}
+          </p>
+        )}
+        {(naming.length === 0 || cluster.draining || cluster.units > naming.length) && (
+          <>
+            <p>{cluster.draining ? "The cluster is being drained." : `Drain the cluster to move its ${naming.length > 0 ? "other " : ""}deployments elsewhere.`} Delete it when it is empty.</p>
+            <p>
+              <Act kind="clusters" look={naming.length === 0 ? "main" : undefined} onClick={drainInstead}>
+                {cluster.draining ? "See what is left…" : "Drain first…"}
+              </Act>
+            </p>
+          </>
+        )}
+        <p>If the cluster is gone for good, force the deletion with this command. It forgets the units there, and does not stop them.</p>
+      </>
+    );
+  };
   return (
     <div class="actions">
       <Lack kind="clusters" />
@@ -219,6 +232,9 @@ function Drain({ name, path, close }: { name: string; path: string; close: () =>
                 {stay.slice(0, mostMoves).map((m) => (
                   <li key={m.deployment}>
                     <a href={deploymentHref(m.deployment)}>{m.deployment}</a>: {m.stays}
+                    <p>
+                      <Edit kind="deployment" name={m.deployment} path={deploymentPath(m.deployment)} main={false} named />
+                    </p>
                   </li>
                 ))}
                 {stay.length > mostMoves && <li>and {count(stay.length - mostMoves)} more</li>}

@@ -13,9 +13,10 @@ const mostColoured = 200_000;
 /** YAML with colours for keys, numbers and comments. The text itself stays as it is. */
 export function Yaml({ text, label }: { text: string; label: string }) {
   const coloured = (line: string) => {
-    const [, indent, key, rest = ""] = yamlLine.exec(line)!;
+    const [, indent = "", key, rest = ""] = yamlLine.exec(line)!;
     const kind = literal.test(rest) ? "literal" : !key && rest.startsWith("#") ? "soft" : "";
-    return [indent, key && <span class="field">{key}</span>, kind ? <span class={kind}>{rest}</span> : rest, "\n"];
+    const parts = [indent, key && <span class="field">{key}</span>, kind ? <span class={kind}>{rest}</span> : rest];
+    return [<span style={`--hang:${Math.min(indent.length + 2, 20)}ch`}>{parts}</span>, "\n"];
   };
   return (
     <pre class="yaml" tabIndex={0} role="region" aria-label={label}>

@@ -74,15 +74,14 @@ function Servers({ plane }: { plane: ControlPlane }) {
             cell: (s) => (
               <>
                 {s.name || s.id}
-                <span class="below">{[roleText(s), s.version, s.reason || (s.lag > 0 && counted(s.lag, "change") + " behind")].filter(Boolean).join(", ")}</span>
+                <span class="below">{[roleText(s), s.version, s.reason || lagText(s)].filter(Boolean).join(", ")}</span>
               </>
             ),
           },
           { title: "Role", kind: "number wide", cell: roleText },
-          { title: "Version", kind: "version wide", cell: (s) => s.version },
-          { title: "Replication", kind: "moment wide", cell: (s) => s.alive && (s.lag > 0 ? counted(s.lag, "change") + " behind" : "Up to date") },
-          { title: "Last contact", kind: "moment wide", has: contactText, cell: contactText },
-          { title: "Why", kind: "why", has: (s) => s.reason, cell: (s) => s.reason && <Why text={s.reason} /> },
+          { title: "Version", kind: "class wide", cell: (s) => s.version },
+          { title: "Last contact", kind: "number wide extra", has: contactText, cell: contactText },
+          { title: "Details", kind: "why", cell: (s) => <Why text={s.reason || lagText(s) || (s.alive ? "Up to date" : "")} /> },
           {
             title: "",
             kind: "act",
@@ -105,6 +104,8 @@ function roleText(s: Server): string {
   if (!s.voter) return "no vote";
   return s.alive ? s.role : "";
 }
+
+const lagText = (s: Server): string => (s.lag > 0 ? counted(s.lag, "change") + " behind" : "");
 
 function contactText(s: Server): string {
   if (s.role === "leader" && s.alive) return "";

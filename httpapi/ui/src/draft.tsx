@@ -103,7 +103,7 @@ export function New({ kind }: { kind: keyof typeof examples }) {
 }
 
 /** Opens the YAML of a package or deployment on the Apply page. */
-export function Edit({ main, ...edited }: Omit<Origin, "yaml"> & { main: boolean }) {
+export function Edit({ main, named, ...edited }: Omit<Origin, "yaml"> & { main: boolean; named?: boolean }) {
   const { busy, error, run } = useDoing();
   const open = async (): Promise<void> => {
     const yaml = await readYaml(edited.path);
@@ -112,7 +112,7 @@ export function Edit({ main, ...edited }: Omit<Origin, "yaml"> & { main: boolean
   return (
     <>
       <Act kind={`${edited.kind}s`} look={main ? "main" : undefined} busy={busy} onClick={() => void run(open)}>
-        Edit
+        Edit{named && " " + edited.name}
       </Act>
       {error && <Failure error={error} />}
     </>

@@ -37,14 +37,14 @@ export function Events() {
           value={typed}
           onInput={(e) => replace(address({ q: e.currentTarget.value }))}
         />
-        <div class="choices" role="group" aria-label="Type">
+        <div class="choices titled" role="group" aria-label="Type">
           {eventTypes.map((t) => (
             <button type="button" key={t} aria-pressed={filter.types.includes(t)} onClick={() => replace(address({ type: toggled(t) }))}>
               {t}
             </button>
           ))}
         </div>
-        <nav class="choices" aria-label="About">
+        <nav class="choices titled" aria-label="About">
           {([["", "All"], ...subjects] as const).map(([kind, title]) => (
             <a key={kind} href={address({ q: withSubject(typed, kind) })} aria-current={filter.kind === kind ? "true" : undefined}>
               {title}

@@ -19,6 +19,20 @@ function subjectHref(e: PlatformEvent): string {
 /** The cluster in which something happened, unless the event is about that cluster. */
 const clusterOf = (e: PlatformEvent) => e.cluster !== "*" && e.cluster !== e.name && e.cluster;
 
+/** The message of an event. A narrow screen has no column for the type, so a warning or an alarm stands before it. */
+function What({ event: e }: { event: PlatformEvent }) {
+  return (
+    <>
+      {e.type !== "Normal" && (
+        <span class="narrow">
+          <Mark look={lookOf(e.type)} />{" "}
+        </span>
+      )}
+      <Said text={e.message || e.reason} />
+    </>
+  );
+}
+
 export function EventTable({ events, about = true }: { events: PlatformEvent[]; about?: boolean }) {
   return (
     <Table
@@ -40,7 +54,7 @@ export function EventTable({ events, about = true }: { events: PlatformEvent[]; 
                       {e.name === "*" ? "all clusters" : e.name}
                     </a>
                     <span class="below">
-                      <Said text={e.message || e.reason} />
+                      <What event={e} />
                     </span>
                   </>
                 ),
@@ -52,7 +66,7 @@ export function EventTable({ events, about = true }: { events: PlatformEvent[]; 
           kind: about ? "why" : "why alone",
           cell: (e) => (
             <span title={e.reason + (e.message ? ": " + e.message : "")}>
-              <Said text={e.message || e.reason} />
+              <What event={e} />
             </span>
           ),
         },

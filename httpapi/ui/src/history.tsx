@@ -36,7 +36,7 @@ export function Revisions({ name, document }: { name: string; document: Deployme
           return (
             <li key={r.revision}>
               <div class="revision">
-                <strong>{r.revision}</strong>
+                <strong>Revision {r.revision}</strong>
                 <Moment at={r.created_at} />
                 <Sender of={r} />
                 <span class="what">
@@ -45,7 +45,7 @@ export function Revisions({ name, document }: { name: string; document: Deployme
                     {r.good_since ? (
                       <>
                         {" "}
-                        ran everywhere <Ago at={r.good_since} /> ago
+                        reached all its clusters <Ago at={r.good_since} /> ago
                       </>
                     ) : (
                       " never ran everywhere"

@@ -3,6 +3,7 @@ import { Act, Lack, useDoing } from "./actions";
 import { ApiError, callStatus, deploymentPath, read, send, words } from "./api";
 import { Empty, Failure, Loading, Mark, bytes } from "./parts";
 import { useRead } from "./read";
+import { route } from "./route";
 import type { Deployment } from "./types";
 
 export interface Method {
@@ -71,7 +72,7 @@ function gatewayAddress(method: Method, { object = "ID", partition = "0" }: Targ
 export function Invoke({ document, clusters, only, called }: { document: Deployment; clusters: string[]; only?: Target; called?: () => void }) {
   const { key } = document;
   const { value, error: unread, retry } = useRead(() => readMethods(key), [key, document.resource_version]);
-  const [form, setForm] = useState({ method: "", object: "", cluster: "", partition: "", data: "" });
+  const [form, setForm] = useState({ method: route.value.query.get("method") ?? "", object: "", cluster: "", partition: "", data: "" });
   const [result, setResult] = useState<Result | null>(null);
   const { busy, error, run } = useDoing();
   const calling = useRef(false); // busy disables the button only with the next drawing

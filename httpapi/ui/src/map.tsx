@@ -102,21 +102,27 @@ export function FleetMap({ clusters, label }: { clusters: Cluster[]; label: stri
       </ul>
       {!named && (
         <p class="readout soft" aria-hidden="true">
-          {shown ? describe(shown) : "Point at a tile to see its cluster."}
+          {shown ? describe(shown) : "Each tile is a link to a cluster."}
         </p>
       )}
     </div>
   );
 }
 
-/** The groups by the value of a label; clusters without the label come last. */
+/** Ranks a group: all lost, half lost, some trouble, none. The steps are coarse, so that groups seldom change places. */
+function groupRank(members: Cluster[]): number {
+  const lost = members.filter((c) => rank(c) === 0).length;
+  return lost === members.length ? 0 : 2 * lost >= members.length ? 1 : members.some((c) => rank(c) < 2) ? 2 : 3;
+}
+
+/** The groups by the value of a label, the worst first. Equals go by name, and clusters without the label follow them. */
 function groupsOf(clusters: Cluster[], label: string): [string, Cluster[]][] {
   const groups = new Map<string, Cluster[]>();
   for (const c of [...clusters].sort(byHealth)) {
     const value = (label && c.labels && Object.hasOwn(c.labels, label) && c.labels[label]) || "";
     if (!groups.get(value)?.push(c)) groups.set(value, [c]);
   }
-  return [...groups].sort(([a], [b]) => Number(!a) - Number(!b) || (a < b ? -1 : 1));
+  return [...groups].sort(([a, inA], [b, inB]) => groupRank(inA) - groupRank(inB) || Number(!a) - Number(!b) || (a < b ? -1 : 1));
 }
 
 function Heading({ value, members }: { value: string; members: Cluster[] }) {

@@ -1,11 +1,11 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Lack, useLack } from "./actions";
 import { deploymentPath } from "./api";
-import { quote } from "./invoke";
+import { quote, readMethods } from "./invoke";
 import { session } from "./live";
 import { ObjectView, Refresh, Refusal, Verbatim } from "./object";
 import { Empty, Loading, clock, count, counted } from "./parts";
-import { useOnDemand } from "./read";
+import { useOnDemand, useRead } from "./read";
 import { href, route, search } from "./route";
 import { useStore } from "./store";
 import { Table } from "./table";
@@ -24,6 +24,23 @@ export function Objects(props: { document: Deployment; clusters: string[] }) {
       </Empty>
     );
   return <Browser {...props} />;
+}
+
+/** Names a method that can create an object. A stateless one can't. */
+function HowToCreate({ name }: { name: string }) {
+  const { value } = useRead(() => readMethods(name), [name]);
+  if (!value) return null;
+  const method = value.find((m) => !m.stateless)?.name;
+  if (!method) return <>The class has no method that works on an object, so a call can't create one.</>;
+  return (
+    <>
+      To create one, <a href={href(["deployments", name, "invoke"], { method })}>call a method such as {method}</a>, or run{" "}
+      <code>
+        oprc-pm invoke {quote(name)} {quote(method)} --object ID
+      </code>
+      .
+    </>
+  );
 }
 
 function Browser({ document, clusters }: { document: Deployment; clusters: string[] }) {
@@ -108,8 +125,7 @@ function Browser({ document, clusters }: { document: Deployment; clusters: strin
             </>
           ) : (
             <>
-              There are no objects yet. To create one, <a href={href(["deployments", key, "invoke"])}>call a method</a>, or run <code>oprc-pm invoke {quote(key)} METHOD --object ID</code>. To load objects from a file, run{" "}
-              <code>{command("import")} -f FILE</code>.
+              There are no objects yet. <HowToCreate name={key} /> To load objects from a file, run <code>{command("import")} -f FILE</code>
             </>
           )}
         </Empty>

@@ -17,6 +17,7 @@ import { worstFirst } from "./filter";
 /** Something that needs a person. */
 interface Need {
   id: string;
+  kind: "Deployment" | "Cluster" | "Server" | "Control plane";
   look: Look;
   name: string;
   href: string;
@@ -33,7 +34,7 @@ function deploymentNeeds(all: Summary[], clusters: Cluster[]): Need[] {
   return all
     .filter((d) => d.state === "down" || d.state === "degraded" || (d.state === "unconfirmed" && d.clusters.some((c) => !known.has(c))))
     .sort(worstFirst)
-    .map((d) => ({ id: "d/" + d.key, look: stateLooks[d.state], name: d.key, href: deploymentHref(d.key), why: d.why ?? "", since: d.since }));
+    .map((d) => ({ id: "d/" + d.key, kind: "Deployment", look: stateLooks[d.state], name: d.key, href: deploymentHref(d.key), why: d.why ?? "", since: d.since }));
 }
 
 function clusterNeeds(all: Cluster[]): Need[] {
@@ -43,7 +44,7 @@ function clusterNeeds(all: Cluster[]): Need[] {
       const told = c.health.message || c.health.reason || "does not answer";
       const silent = c.health.status === "Unhealthy" && c.units > 0;
       const units = silent ? `; it had ${counted(c.units, "unit")} when it last answered` : "";
-      return { id: "c/" + c.name, look: lookOf(c.health.status), name: c.name, href: clusterHref(c.name), why: told + units, since: c.health.since };
+      return { id: "c/" + c.name, kind: "Cluster", look: lookOf(c.health.status), name: c.name, href: clusterHref(c.name), why: told + units, since: c.health.since };
     });
 }
 
@@ -52,7 +53,7 @@ function drainNeeds(all: Cluster[], deployments: Summary[]): Need[] {
   return all.filter((c) => c.draining && c.health.status === "Healthy").flatMap((c) => {
     const left = deployments.filter((d) => d.clusters.includes(c.name));
     if (left.length === 0 || !left.every((d) => d.stranded)) return [];
-    return [{ id: "drain/" + c.name, look: lookOf("Warning"), name: c.name, href: clusterHref(c.name), why: `being drained, but ${counted(left.length, "deployment")} can't leave` }];
+    return [{ id: "drain/" + c.name, kind: "Cluster", look: lookOf("Warning"), name: c.name, href: clusterHref(c.name), why: `being drained, but ${counted(left.length, "deployment")} can't leave` }];
   });
 }
 
@@ -61,9 +62,9 @@ function platformNeeds(plane: ControlPlane | ApiError | null, told: Platform | n
   const needs: Need[] = [];
   if (plane && !(plane instanceof ApiError))
     for (const s of plane.servers)
-      if (!s.healthy) needs.push({ id: "s/" + s.id, look: lookOf("Unhealthy"), name: s.name || s.id, href: address, why: s.reason || "does not answer" });
+      if (!s.healthy) needs.push({ id: "s/" + s.id, kind: "Server", look: lookOf("Unhealthy"), name: s.name || s.id, href: address, why: s.reason || "does not answer" });
   if (told?.backup.last_error)
-    needs.push({ id: "backup", look: lookOf("Warning"), name: "Backups", href: address, why: told.backup.last_error, since: told.backup.failing_since });
+    needs.push({ id: "backup", kind: "Control plane", look: lookOf("Warning"), name: "Backups", href: address, why: told.backup.last_error, since: told.backup.failing_since });
   return needs;
 }
 
@@ -116,7 +117,8 @@ function Attention() {
           rows={shown}
           columns={[
             { title: "State", kind: "state", cell: (n) => <Mark look={n.look} /> },
-            { title: "Name", kind: "name", cell: (n) => <Named name={n.name} href={n.href} why={n.why} /> },
+            { title: "Kind", kind: "moment wide", cell: (n) => <span class="soft">{n.kind}</span> },
+            { title: "Name", kind: "name", cell: (n) => <Named name={n.name} href={n.href} why={`${n.kind}: ${n.why}`} /> },
             { title: "Why", kind: "why", cell: (n) => <Why text={n.why} /> },
             { title: "Since", kind: "time", cell: (n) => <Ago at={n.since} /> },
           ]}
@@ -183,6 +185,7 @@ function tallyOf(list: Summary[]): Record<State, number> {
 function Figures({ tally, more, clusters, plane, told }: { tally: Record<State, number>; more: boolean; clusters: Cluster[]; plane: ControlPlane | ApiError | null; told: Platform | null }) {
   const projects = useStore(session)?.projects;
   const healthy = clusters.filter((c) => c.health.status === "Healthy").length;
+  const lost = clusters.filter((c) => c.health.status === "Unhealthy").length;
   const words: [State, string][] = [
     ["running", "running"],
     ["moving", "moving"],
@@ -209,7 +212,7 @@ function Figures({ tally, more, clusters, plane, told }: { tally: Record<State, 
         </dd>
       </div>
       <div class="card">
-        <Topic name="Clusters" look={healthy < clusters.length ? unwell : healthy > 0 ? well : neutral} />
+        <Topic name="Clusters" look={lost > 0 && 2 * lost >= clusters.length ? lookOf("Unhealthy") : healthy < clusters.length ? unwell : healthy > 0 ? well : neutral} />
         <dd>
           <a href={href(["clusters"])}>
             {healthy === clusters.length ? `${count(healthy)} healthy` : `${count(healthy)} of ${count(clusters.length)} healthy`}

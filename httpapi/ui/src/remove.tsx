@@ -17,8 +17,8 @@ interface Removed {
   command: string;
   /** The page that comes afterwards; "": this one. */
   next: string;
-  /** What to do if it is still in use. */
-  inUse?: ComponentChildren;
+  /** What to do if the server refuses because it is still in use. The command then gets --force. */
+  inUse?: (refusal: string) => ComponentChildren;
 }
 
 export function Removal(removed: Removed) {
@@ -40,17 +40,18 @@ function Question({ kind, name, path, query = "", shown, command, next, inUse, c
   const { value, error, retry } = useRead(() => preview<DeletionPlan>("DELETE", path + (query && "?" + query)), [path]);
   const [typed, setTyped] = useState("");
   const many = value ? value.deployments.length + value.omitted : 0;
+  const refused = inUse && error?.status === 409;
   const remove = async (): Promise<void> => {
     const act = (match?: string): Promise<unknown> => send(path + (query && "?" + query), { method: "DELETE", headers: match ? { "If-Match": match } : {} });
     await (shown ? asShown(path, shown, act) : act());
     if (next) location.hash = next;
   };
   return (
-    <Dialog title={"Delete " + name} command={command} close={close} ready={value !== null} held={many > 0 && typed.trim() !== name} act={{ name: "Delete " + name, kind, run: remove, destroys: true }}>
-      {inUse && error?.status === 409 ? (
+    <Dialog title={"Delete " + name} command={refused ? command + " --force" : command} close={close} ready={value !== null} held={many > 0 && typed.trim() !== name} act={{ name: "Delete " + name, kind, run: remove, destroys: true }}>
+      {refused ? (
         <>
           <p class="note">{error.message}.</p>
-          {inUse}
+          {inUse(error.message)}
         </>
       ) : (
         error && <Failure error={error} retry={retry} />
@@ -78,7 +79,9 @@ function Question({ kind, name, path, query = "", shown, command, next, inUse, c
           {many > 0 && (
             <p>
               <label>
-                To continue, type {name}
+                <span>
+                  To continue, type <code>{name}</code>
+                </span>
                 <input type="text" autocomplete="off" spellcheck={false} value={typed} onInput={(e) => setTyped(e.currentTarget.value)} />
               </label>
             </p>

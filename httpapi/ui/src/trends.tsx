@@ -51,7 +51,7 @@ export function LastHour() {
         </div>
       )}
       <p class="readout soft">
-        {edited && (edited.edits ? `▲ ${minuteOf(edited)}: ${editsText(edited, news)}. ` : `${minuteOf(edited)}. `)}
+        {edited && (edited.edits ? `▲ marks when users changed something. At ${minuteOf(edited)} they made ${editsText(edited, news)}. ` : `${minuteOf(edited)}. `)}
         {minutes.some((m) => m.partial) && "A dotted line means that some nodes have no figures for that time. "}
         {value?.missing && `The figures leave out ${value.missing.join(", ")}, which did not answer. `}
         {value?.only && `Only ${value.only} is counted: nodes that share an etcd can't ask each other. `}
