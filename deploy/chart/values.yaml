@@ -1,4 +1,4 @@
-# What can be said of an installation. docs/kubernetes.md shows the way; a wrong name or
+# The values of the chart. docs/kubernetes.md explains the installation. A wrong name or
 # value is refused (values.schema.json).
 
 # Where your nodes get the image: `make image PUSH=REPOSITORY` sends it there, and prints its tag.
@@ -24,7 +24,16 @@ resources:
   # No limit of CPU: a node that is throttled loses elections.
   limits: {memory: 2Gi}
 
-# Any setting of deploy/config/reference.yaml, over what the chart says.
+# Any setting of deploy/config/reference.yaml; it overrides the chart's own. This example lets pods
+# sign in with their service account, as edge:system:serviceaccount:NAMESPACE:NAME:
+#   auth:
+#     issuers:
+#       edge:
+#         url: https://kubernetes.default.svc.cluster.local  # kubectl get --raw /.well-known/openid-configuration
+#         audiences: [oprc-pm]
+#         jwks_url: https://kubernetes.default.svc/openid/v1/jwks
+#         jwks_token_file: /var/run/secrets/kubernetes.io/serviceaccount/token
+#         ca_file: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt
 config: {}
 
 # The platform's runtime manager (CRM) beside this control plane. Its url is enough, such as
@@ -51,8 +60,12 @@ auth:
 
 tls:
   # generate: a Job makes all certificates and renews them, every week.
-  # cert-manager: `issuer` makes them. secret: they are in the Secrets that docs/kubernetes.md
-  # names. none: nothing is encrypted, which needs auth.mode off.
+  # cert-manager: `issuer` makes them. none: nothing is encrypted, which needs auth.mode off.
+  # secret: you create these Secrets yourself:
+  #   oprc-pm-nodes   tls.crt, tls.key, ca.crt: a server and client certificate for server.oprc-pm,
+  #                   from an authority that signs nothing else
+  #   oprc-pm-api     tls.crt, tls.key: for the names by which clients reach the Service
+  #   oprc-pm-gossip  gossip.keys: a line from `oprc-pm tls gossip-key`
   source: generate
   # For cert-manager: kind, and the names of those for the nodes among themselves and for clients.
   issuer: {kind: Issuer, nodes: "", api: ""}
@@ -111,7 +124,7 @@ gitops:
   caSecret: ""
 
 # A pod that runs one command on the volume of a stopped node, such as {node: 1, command: check}.
-# Use it only with `helm template`, as docs/kubernetes.md shows. `helm install` and `helm upgrade`
+# Use it only with `helm template`, as docs/recovery.md shows. `helm install` and `helm upgrade`
 # refuse it. Do not put it into a values file.
 repair: {}
 

@@ -3,7 +3,7 @@ release would remember the values, and run the command again with the next upgra
 {{- with .Values.repair }}
 {{- /* lookup finds nothing in `helm template`. */ -}}
 {{- if or $.Release.IsUpgrade (lookup "v1" "Namespace" "" "kube-system") }}
-{{- fail "repair is only for `helm template --show-only templates/repair.yaml`, because a release would repeat it with every upgrade: see docs/kubernetes.md" }}
+{{- fail "repair is only for `helm template --show-only templates/repair.yaml`, because a release would repeat it with every upgrade: see docs/recovery.md" }}
 {{- end }}
 {{- if not (and (hasKey . "node") (regexMatch "^(check|cluster (rebuild|compact|rejoin( --force)?|recover( --accept-data-loss| --yes)*))$" (.command | default ""))) }}
 {{- fail "repair needs repair.node, the number at the end of the pod's name, and repair.command, which is one of: check, cluster rebuild, cluster compact, cluster rejoin [--force], cluster recover [--accept-data-loss] [--yes]. The chart adds the data directory" }}

@@ -104,7 +104,7 @@ func TestValues(t *testing.T) {
 	if err != nil || len(files) < 9 {
 		t.Fatalf("got %d sets of values (%v)", len(files), err)
 	}
-	for _, file := range append(files, filepath.Join(top, "deploy/chart/trial.yaml")) {
+	for _, file := range append(files, filepath.Join(top, "deploy/chart/trial.yaml"), filepath.Join(top, "deploy/chart/etcd.yaml")) {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".yaml"), func(t *testing.T) {
 			t.Parallel()
 			values := valuesOf(t, file)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,7 +14,7 @@ import (
 // checkConfig reads what the nodes would read, as they do.
 func checkConfig(t *testing.T, files map[string]string) config.Config {
 	t.Helper()
-	// The pods' variables; the last is of testdata/etcd.yaml.
+	// The pods' variables; the last is of deploy/chart/etcd.yaml.
 	environ := []string{"POD_NAME=oprc-pm-0", "POD_IP=10.0.0.7", "ETCD_PASSWORD=secret"}
 	read, err := config.Load("oprc-pm.yaml", []byte(files["oprc-pm.yaml"]), environ)
 	if err == nil {
@@ -28,22 +27,6 @@ func checkConfig(t *testing.T, files map[string]string) config.Config {
 		t.Errorf("grants.yaml is there: %t, but auth.grants_file is %q", there, read.Auth.GrantsFile)
 	}
 	return read
-}
-
-// TestEtcdAsDocumented: the values for a shared etcd that people copy are those that are tested.
-func TestEtcdAsDocumented(t *testing.T) {
-	t.Parallel()
-	page, err := os.ReadFile(filepath.Join(top, "docs/kubernetes.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	values, err := os.ReadFile("testdata/etcd.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, tested, _ := strings.Cut(string(values), "\n"); !strings.Contains(string(page), "```\n"+tested+"```\n") {
-		t.Error("docs/kubernetes.md has other values than testdata/etcd.yaml")
-	}
 }
 
 // TestGrants: what `token create --grants-file` writes is what the values take and the nodes get.

@@ -9,7 +9,7 @@ import (
 )
 
 // lostQuorum deletes the volumes of two nodes, and recovers the control plane from the third as
-// docs/kubernetes.md says. Afterwards the documents must be the same, and three voters must accept a
+// docs/recovery.md says. Afterwards the documents must be the same, and three voters must accept a
 // change.
 func lostQuorum(ctx context.Context, t *test) error {
 	// A node answers a write only after it has applied it. So the survivor has this document.
@@ -68,7 +68,7 @@ func (t *test) recoverFrom(ctx context.Context, node string) error {
 }
 
 // repair runs a command on the volume of a stopped node, and returns what it prints. The steps are
-// those of the shell function in docs/kubernetes.md.
+// those of the shell function in docs/recovery.md.
 func (t *test) repair(ctx context.Context, node, command string) (string, error) {
 	installed, err := run(ctx, "", t.helm, "get", "values", "oprc-pm", "-o", "yaml")
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// issuer lets the cluster's own service accounts call the control plane, as docs/kubernetes.md
+// issuer lets the cluster's own service accounts call the control plane, as deploy/chart/values.yaml
 // describes.
 func issuer(ctx context.Context, t *test) ([]string, error) {
 	announced, err := t.output(ctx, "get", "--raw", "/.well-known/openid-configuration")

@@ -223,7 +223,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	}
 }
 
-// verified checks a signature as docs/webhooks.md says, without the code that makes it.
+// verified checks a signature as Standard Webhooks specifies, without the code that makes it.
 func verified(secret string, header http.Header, body []byte) bool {
 	key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(secret, "whsec_"))
 	if err != nil {

@@ -1,4 +1,5 @@
-# As docs/kubernetes.md has it.
+# Values for an existing etcd. Change the endpoints and the user, and pass the file with -f.
+# The Secret etcd-client must have the keys password, ca.crt, tls.crt and tls.key.
 config:
   storage:
     type: etcd
