@@ -547,6 +547,7 @@ paths:
       summary: "Delete a deployment"
       description: >-
         Deletes the deployment and its units in all clusters. With `cluster`, the deployment is removed from that cluster only.
+        If that is its only cluster, the whole deployment is deleted.
         The units are removed asynchronously. Use `wait` to wait until they are gone.
       parameters:
         - $ref: '#/components/parameters/key'
@@ -1214,7 +1215,7 @@ paths:
       tags: [deployments]
       summary: "Delete a held unit"
       description: >-
-        A held unit is one that an earlier package manager replaced with another unit but left running. Only held units can be
+        A held unit is one that the legacy package manager replaced with another unit but left running. Only held units can be
         deleted this way. For any other unit, the response is 409.
       parameters:
         - $ref: '#/components/parameters/key'
@@ -1222,6 +1223,10 @@ paths:
       responses:
         '204':
           description: The unit is being deleted.
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
         default:
           $ref: '#/components/responses/Error'
   /api/v1/deployments/{key}/cluster-mappings:
@@ -2115,8 +2120,8 @@ paths:
       description: >-
         Stores all documents in the request body, like `oprc-pm apply`. Clusters are stored first, then packages and
         deployments, then runtime states. Packages and deployments are stored in one atomic write. If they exceed 768 KiB in
-        total, they are split into several writes. During an upgrade, while the nodes run different releases, each document is
-        stored separately. Storing clusters requires the operator role.
+        total, they are split into several writes. If some node still runs a release that does not support atomic writes, each
+        document is stored separately. Storing clusters requires the operator role.
 
 
         To apply exactly what you previewed, send the `ETag` of a dry run in `If-Match`. The request is then refused if any of
@@ -2746,11 +2751,11 @@ paths:
     get:
       operationId: schema
       tags: [node]
-      summary: "Get the JSON Schema of users' files"
+      summary: "Get the JSON Schema for manifests"
       description: With this schema, an editor completes and checks the packages, deployments and clusters in a file for `oprc-pm apply`.
       responses:
         '200':
-          description: A JSON Schema of draft 7.
+          description: The schema, in JSON Schema draft 7.
           content:
             application/schema+json:
               schema: {description: "A JSON Schema."}
@@ -2840,6 +2845,8 @@ paths:
                   id: {type: string}
                   url: {type: string, description: "The URL to use as `wasm_module_url` in a package or deployment."}
                   stored: {type: boolean, description: "Whether a majority of the nodes has the module. If false, the module must still be uploaded."}
+        '412':
+          $ref: '#/components/responses/E412'
         default:
           $ref: '#/components/responses/Error'
   /api/v1/scripts/compile:
@@ -3172,7 +3179,7 @@ paths:
       operationId: deleteProject
       tags: [access]
       summary: "Delete a project"
-      description: The project must have no packages, deployments or grants.
+      description: The project must have no packages, deployments or grants. The roles of tokens that were created for the project do not count, and are deleted with it. The default project cannot be deleted.
       parameters:
         - $ref: '#/components/parameters/projectName'
       responses:
@@ -3225,6 +3232,10 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/ProjectMove'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
         '503':
           $ref: '#/components/responses/E503'
         default:
@@ -3605,7 +3616,7 @@ components:
     name:
       in: path
       name: name
-      description: "The name of the package or cluster."
+      description: "The name of the package, cluster or webhook."
       required: true
       schema:
         type: string
@@ -3837,7 +3848,7 @@ components:
     id:
       in: path
       name: id
-      description: "The ID of the unit, or the ID that the cluster's CRM assigned to it."
+      description: "The ID of the unit. A read also accepts the ID that the cluster's CRM assigned to the unit, or the key of a deployment."
       required: true
       schema:
         type: string
@@ -3941,7 +3952,7 @@ components:
     deleteCluster:
       in: query
       name: cluster
-      description: "Delete the deployment from this cluster only, by removing the cluster from `target_envs`. If omitted, the deployment is deleted from all clusters. An empty value is rejected."
+      description: "Delete the deployment from this cluster only, by removing the cluster from `target_envs`. If that is its only cluster, the whole deployment is deleted. If omitted, the deployment is deleted from all clusters. An empty value is rejected."
       schema:
         type: string
     deleteEnv:
@@ -4178,7 +4189,7 @@ components:
           schema:
             $ref: '#/components/schemas/Error'
     E504:
-      description: "The outcome is unknown: the write may or may not have been applied. Retry it with the same `Idempotency-Key`."
+      description: "The request timed out. With the code `unknown_outcome`, a write may or may not have been applied, so retry it with the same `Idempotency-Key`. A method call may have run, and a retry can run it again. With the code `cluster_timeout`, a CRM or a data grid did not respond in time."
       content:
         application/json:
           schema:
@@ -4551,7 +4562,7 @@ components:
       properties:
         key:
           type: string
-          description: 'The name of the class, unique within the package, made of letters, digits, `.`, `_` and `-`. To be deployed, it must end with a letter or digit, and `PACKAGE.CLASS` must have at most 63 characters. Another key is another class, so its deployments start without the old objects, even on a volume.'
+          description: 'The name of the class, unique within the package, made of letters, digits, `.`, `_` and `-`. To be deployed, it must end with a letter or digit, and `PACKAGE.CLASS` must have at most 63 characters. Changing the key creates a new class, so its deployments start without the old objects, even on a volume.'
           x-change: grid
         description:
           type: string
@@ -4561,7 +4572,7 @@ components:
         state_spec:
           type: object
           nullable: true
-          description: 'How the class stores its objects. Every class has a data grid, even without this field. But if you leave it out, bind all methods with `stateless: true` and name no `odgm.collections`, the control plane assumes that there are no objects and replaces the data grid without asking for permission.'
+          description: 'How the class stores its objects. Every class has a data grid, even without this field. The control plane assumes that a class has no objects if this field is absent, the class has methods and all are `stateless`, and the deployment names no `odgm.collections`. It then replaces the data grid without asking for permission.'
           properties:
             consistency_model:
               type: string
@@ -4571,7 +4582,7 @@ components:
               x-change: placement
             persistent:
               type: boolean
-              description: 'If true, a new deployment of the class runs in one cluster and keeps its objects on a volume, so they survive a restart of the data grid. It uses memory instead if it asks for several clusters or its cluster cannot provide a volume, and the condition `Persistent` says why. Turning this on does not move an existing deployment to a volume, and turning it off leaves the objects behind on the volume, so it waits for permission.'
+              description: 'If true, a new deployment of the class runs in one cluster and keeps its objects on a volume, so they survive a restart of the data grid. A deployment uses memory instead if it asks for several clusters or its cluster cannot provide a volume. The condition `Persistent` then says why. Turning this on does not move an existing deployment to a volume. Turning it off leaves the objects behind on the volume, so that change waits for permission.'
               x-change: grid
             serialization_format:
               type: string
@@ -4668,11 +4679,11 @@ components:
     Secrets:
       type: array
       maxItems: 32
-      description: 'Kubernetes Secrets whose keys become environment variables of the function''s container, at most 32; a WebAssembly module or a function on Knative cannot have any. In the project `shop`, the name `db` means the Secret `oaas.shop.db` (without a project, `oaas.default.db`), which you create in the CRM''s namespace of each cluster. A later Secret overrides an earlier one, `config` overrides both, and a list in `env_overrides` adds to the function''s list.'
+      description: 'Kubernetes Secrets whose keys become environment variables of the function''s container, at most 32. A WebAssembly module or a function on Knative cannot have any. The name `db` means the Secret `oaas.shop.db` in the project `shop`, and `oaas.default.db` in the default project. Create that Secret in the CRM''s namespace of each cluster. A later Secret overrides an earlier one, and `config` overrides both. A list in `env_overrides` adds to the function''s list.'
       x-change: functions
       items:
         type: string
-        description: 'The short name of a Secret, with at most 63 lower-case letters, digits and `-`.'
+        description: 'The short name of a Secret, with at most 63 lower-case letters, digits and `-`. It must not begin or end with `-`.'
     PullSecrets:
       type: array
       maxItems: 32
@@ -4680,11 +4691,11 @@ components:
       x-change: functions
       items:
         type: string
-        description: 'The short name of a Secret, with at most 63 lower-case letters, digits and `-`.'
+        description: 'The short name of a Secret, with at most 63 lower-case letters, digits and `-`. It must not begin or end with `-`.'
     ProvisionConfig:
       type: object
       nullable: true
-      description: 'What a function runs, with which resources, and in how many pods. A function needs `container_image` or `wasm_module_url` to run; a module ignores all other fields here except `wasm_fuel`. In `env_overrides`, a field that is left out, `0` for `max_concurrency` and `false` for `need_http2` keep the function''s own value.'
+      description: 'What a function runs, with which resources, and in how many pods. A function needs `container_image` or `wasm_module_url` to run. A module ignores all other fields here except `wasm_fuel`. In `env_overrides`, a field that is left out keeps the function''s own value. There, `max_concurrency: 0` and `need_http2: false` count as left out.'
       x-change: functions
       properties:
         container_image:
@@ -4727,7 +4738,7 @@ components:
         min_scale:
           type: integer
           nullable: true
-          description: 'The number of pods that the function runs in each cluster; `nfr_requirements.min_throughput_rps` can raise it. It overrides the deployment''s `replicas.target` and `replicas.min`, and must not exceed `max_scale`. On Knative it is only the minimum, and a change restarts the pods; without Knative, 0 means that the function does not run.'
+          description: 'The number of pods that the function runs in each cluster; `nfr_requirements.min_throughput_rps` can raise it. It overrides the deployment''s `replicas.target` and `replicas.min`, and must not exceed `max_scale`. On Knative it is only the minimum, and a change restarts the pods. Without Knative, 0 means that the function does not run.'
           x-default: 'the deployment''s `replicas.target` or `replicas.min`, otherwise 1 (Knative may scale to 0)'
           x-change: scale
         max_scale:
@@ -4793,7 +4804,7 @@ components:
         availability:
           type: number
           nullable: true
-          description: 'The share of the time for which the deployment should be available, as a fraction (`0.999`) or, above 1 and up to 100, as a percentage (`99.9`). The control plane chooses as many clusters as it needs to reach this value. It does not change the number of clusters if `target_envs` names only clusters, `placement.clusters` is set, or the objects are on a volume.'
+          description: 'The share of the time for which the deployment should be available, as a fraction (`0.999`) or, above 1 and up to 100, as a percentage (`99.9`). The control plane chooses as many clusters as it needs to reach this value. This value does not affect the number of clusters if `target_envs` names clusters and no environments, `placement.clusters` is set, or the objects are on a volume.'
           x-default: 'the setting `crm.planning.availability` (0.99)'
           x-change: placement
         cpu_utilization_target:
@@ -5006,13 +5017,13 @@ components:
       properties:
         collections:
           type: array
-          description: 'The names under which the data grid stores objects, at most 1,000. Callers use such a name in the gateway''s paths, as in `/api/class/NAME/0/objects/ID`. On a volume, removing or renaming a collection makes its objects unreachable, so that change waits for permission too.'
+          description: 'The names under which the data grid stores objects, at most 1,000. Callers use such a name in the gateway''s paths, as in `/api/class/NAME/0/objects/ID`. On a volume, removing or renaming a collection makes its objects unreachable, so that change waits for permission.'
           x-default: 'one collection named `PACKAGE.CLASS`'
           x-change: grid
           items: {type: string}
         partition_count:
           type: integer
-          description: 'The number of partitions into which each collection is divided, at least 1. Callers choose the partition of an object by its number, from 0, as in `/api/class/NAME/PARTITION/objects/ID`. On a volume, lowering the number makes the objects of the removed partitions unreachable, so that change waits for permission too.'
+          description: 'The number of partitions into which each collection is divided, at least 1. Callers choose the partition of an object by its number, from 0, as in `/api/class/NAME/PARTITION/objects/ID`. On a volume, lowering the number makes the objects of the removed partitions unreachable, so that change waits for permission.'
           x-default: '1'
           x-change: grid
         replica_count:
@@ -5033,7 +5044,7 @@ components:
         zenoh_mode:
           type: string
           enum: [peer, client, router]
-          description: 'How the data grid joins Zenoh, the platform''s messaging network. A `client` sends everything through the cluster''s router, a `peer` also connects directly to other peers, and a `router` also forwards messages for others. Adding `peer` to a file that left this field out also replaces the data grid.'
+          description: 'How the data grid joins Zenoh, the platform''s messaging network. A `client` sends everything through the cluster''s router, a `peer` also connects directly to other peers, and a `router` also forwards messages for others. Setting `peer` where this field was absent counts as a change, although `peer` is the default.'
           x-default: '`peer`, or `client` on a volume'
           x-change: grid
         volume:
@@ -5176,7 +5187,7 @@ components:
           x-change: grid
         target_envs:
           type: array
-          description: 'The clusters or environments to run in, such as `[edge-1, production]`; an unknown name is stored with a warning. The deployment runs in each named cluster, and in as many clusters of each named environment as `placement.clusters` or `nfr_requirements.availability` requires. Objects move to a new cluster only with the shard type `mst`, never from a volume, and a change that would lose them waits for permission.'
+          description: 'The clusters or environments to run in, such as `[edge-1, production]`; an unknown name is stored with a warning. The deployment runs in each named cluster, and in as many clusters of each named environment as `placement.clusters` or `nfr_requirements.availability` requires. Objects move to a new cluster only with the shard type `mst`, and never from a volume. A change that would lose objects waits for permission.'
           x-default: 'for a new deployment without `available_envs` or `placement`, the setting `crm.default_cluster` if it is set; otherwise the control plane chooses'
           x-change: placement
           items: {type: string}
@@ -5196,7 +5207,7 @@ components:
           additionalProperties: {type: string}
         env_overrides:
           type: object
-          description: 'Function settings that differ in one cluster or targeted environment, such as `{edge-1: {provision_config: {cpu_limit: 500m}}}`; settings that an entry leaves out keep their values. Each cluster uses only one entry: its own, or else that of the target that it replaces, or else that of its environment. An entry for an unknown cluster or function has no effect and gets a warning.'
+          description: 'Function settings that differ in one cluster or targeted environment, such as `{edge-1: {provision_config: {cpu_limit: 500m}}}`. Settings that an entry leaves out keep their values. Each cluster uses only one entry, the first that exists of these: its own, that of the target that it replaces, and that of its environment. An entry for an unknown cluster or function has no effect and gets a warning.'
           additionalProperties:
             type: object
             properties:
@@ -5347,7 +5358,7 @@ components:
       properties:
         clusters:
           type: integer
-          description: 'The number of clusters to choose, at least 1 and limited by the setting `crm.planning.max_clusters` (50 by default). It applies to each environment in `target_envs`, or to the whole deployment if there are no targets; named clusters are used whatever it says. Unless the shard type is `mst`, another number of clusters replaces all data grids.'
+          description: 'The number of clusters to choose, at least 1 and limited by the setting `crm.planning.max_clusters` (50 by default). It applies to each environment in `target_envs`, or to the whole deployment if there are no targets. Clusters that `target_envs` names are always used, regardless of this number. Unless the shard type is `mst`, changing the number of clusters replaces all data grids.'
           x-default: 'as many as `nfr_requirements.availability` needs'
           x-change: placement
         selector:
@@ -5425,7 +5436,7 @@ components:
           type: integer
           minimum: 1
           maximum: 100
-          description: 'How much the rule counts if it is not required, from 1 to 100. At 75, it counts as much as the number of units that a cluster already has.'
+          description: 'How much the rule counts if it is not required, from 1 to 100. At 75, the rule influences the choice of a cluster as much as the number of units that the cluster already has.'
           x-default: '50'
           x-change: nothing
     Failover:
@@ -5466,7 +5477,7 @@ components:
           x-default: '1'
         max_unavailable:
           type: string
-          description: 'While this many of the deployment''s clusters have no running unit, the rollout changes no further cluster that is still serving. Write a number such as `2`, or a percentage such as `25%`, which is rounded up.'
+          description: 'How many of the deployment''s clusters can be without a running unit during a rollout. Once this limit is reached, the rollout does not start to change any cluster that is still serving. Write a number such as `2`, or a percentage such as `25%`, which is rounded up.'
           x-default: '1'
         soak:
           type: string
@@ -5493,7 +5504,7 @@ components:
     Rollback:
       type: object
       properties:
-        revision: {type: integer, description: "The revision to restore. If 0 or absent, the last good revision is restored. A revision is good once it has run in all its clusters."}
+        revision: {type: integer, description: "The revision to restore. If 0 or absent, the target is the newest earlier revision that ran in all its clusters and differs from the current one."}
     Revision:
       type: object
       description: "A desired state that a deployment has had, with everything needed to restore it."
@@ -5650,6 +5661,8 @@ components:
                       stateless: {type: boolean}
         telemetry:
           $ref: '#/components/schemas/Telemetry'
+        volume:
+          $ref: '#/components/schemas/UnitVolume'
         selected_template: {type: string}
     Rehearsal:
       type: object
@@ -5763,7 +5776,7 @@ components:
         waits: {type: string, description: "Why the change is on hold. It proceeds once a user allows the loss of objects, or once secrets can be set. Absent if it is not on hold."}
         ways:
           type: array
-          description: "The actions that you can take if the change is on hold."
+          description: "Never sent. To get the actions that you can take if a stored change is on hold, read `ways` from `GET /api/v1/deployments/{key}/plan`."
           items: {type: string}
         changes:
           type: array
@@ -5788,7 +5801,7 @@ components:
         would: {type: string, enum: [create, update, nothing], description: "What the request would do to the package."}
         deployments:
           type: array
-          description: "The effect on the package's deployments. The fields have the same meaning as in `Plan`."
+          description: "The effect on the package's deployments. The fields have the same meaning as in `Plan`, but `changes` omits the units that stay as they are."
           items:
             type: object
             properties:
@@ -5801,6 +5814,10 @@ components:
                 items:
                   $ref: '#/components/schemas/PlanChange'
               shortfall: {type: string}
+              waits: {type: string}
+              ways:
+                type: array
+                items: {type: string}
         plans:
           type: array
           description: "The full plans of the deployments that are embedded in the package."
@@ -5949,7 +5966,7 @@ components:
         last_transition_time: {type: string, format: date-time}
         next_retry_at: {type: string, format: date-time, description: "When the last failed call to the CRM will be retried. Absent if no call failed."}
         revision: {type: integer, description: "The revision of the deployment to which the unit belongs."}
-        stands_for: {type: string, description: "The ID that a new unit with the same desired content would have. It differs from `id` if the unit was changed in place."}
+        stands_for: {type: string, description: "The ID that a new unit with the same desired content would have. Absent if that is the unit's own `id`, as it is for a unit that was never changed in place."}
         runs: {type: string, description: "Identifies the unit's previous content until the cluster has accepted the change to `stands_for`. Absent if no change is in progress."}
         grid: {type: string, description: "A digest of the settings with which the unit's data grid was created. Absent if unknown."}
         stateful: {type: boolean, description: "True if the unit's data grid holds objects. Objects that exist only in its memory are lost when it stops."}
@@ -5964,12 +5981,12 @@ components:
             message: {type: string, description: "An explanation of any state other than `loaded`."}
             grid_pod: {type: string, description: "Identifies the data grid process that was checked."}
             shards: {type: integer, description: "The highest number of shards that were seen open while the modules were compiling."}
-            retries: {type: integer, description: "The number of data grid processes that followed a failed one since the modules last loaded."}
+            retries: {type: integer, description: "How many times the data grid has started again after a failure, counted since the modules last loaded."}
             never_ran: {type: boolean, description: "True if the unit was seen before its data grid first started, and has not run since."}
             inherited: {type: boolean, description: "True if the data grid process may have started before this release of the control plane was running."}
         volume:
           $ref: '#/components/schemas/UnitVolume'
-        adoption: {type: string, description: "Present only while a unit of the platform's legacy package manager is being taken over. `open`: the unit is adopted as soon as the deployment's plan has a unit in this cluster. `held`: the legacy package manager replaced the unit, and it is left unchanged until its deployment is deleted."}
+        adoption: {type: string, description: "Present only while a unit of the platform's legacy package manager is being taken over. `open`: the unit is adopted as soon as the deployment's plan has a unit in this cluster. `held`: the legacy package manager replaced the unit, and it is left unchanged until you delete it or its deployment."}
     RuntimeState:
       type: object
       description: "The status, health and metrics of a class runtime. The control plane writes runtime states for its units, and clients can write their own."
@@ -6079,7 +6096,7 @@ components:
           items: {type: string}
         weight:
           type: integer
-          description: 'The cluster''s share of new units, from 0 to 10,000: with 200 it gets about twice as many as a cluster of the same size with 100. With 0, it gets only the deployments that name it. A change does not move existing units.'
+          description: 'The cluster''s share of new units, from 0 to 10,000. A cluster of weight 200 gets about twice as many units as a cluster of the same size with weight 100. With 0, it gets only the deployments that name it. A change does not move existing units.'
           x-default: '100'
           x-change: nothing
         capacity:

@@ -100,13 +100,14 @@ spec:
                               A change restarts functions; the objects stay.
                             type: string
                           provision_config:
-                            description: What a function runs, with which resources,
+                            description: 'What a function runs, with which resources,
                               and in how many pods. A function needs `container_image`
-                              or `wasm_module_url` to run; a module ignores all other
+                              or `wasm_module_url` to run. A module ignores all other
                               fields here except `wasm_fuel`. In `env_overrides`,
-                              a field that is left out, `0` for `max_concurrency`
-                              and `false` for `need_http2` keep the function's own
-                              value. A change restarts functions; the objects stay.
+                              a field that is left out keeps the function''s own value.
+                              There, `max_concurrency: 0` and `need_http2: false`
+                              count as left out. A change restarts functions; the
+                              objects stay.'
                             properties:
                               container_image:
                                 description: The container image that the function
@@ -179,7 +180,7 @@ spec:
                                   can raise it. It overrides the deployment''s `replicas.target`
                                   and `replicas.min`, and must not exceed `max_scale`.
                                   On Knative it is only the minimum, and a change
-                                  restarts the pods; without Knative, 0 means that
+                                  restarts the pods. Without Knative, 0 means that
                                   the function does not run. Default: the deployment''s
                                   `replicas.target` or `replicas.min`, otherwise 1
                                   (Knative may scale to 0). A change adds or removes
@@ -239,26 +240,28 @@ spec:
                             type: array
                           secrets:
                             description: Kubernetes Secrets whose keys become environment
-                              variables of the function's container, at most 32; a
+                              variables of the function's container, at most 32. A
                               WebAssembly module or a function on Knative cannot have
-                              any. In the project `shop`, the name `db` means the
-                              Secret `oaas.shop.db` (without a project, `oaas.default.db`),
-                              which you create in the CRM's namespace of each cluster.
-                              A later Secret overrides an earlier one, `config` overrides
-                              both, and a list in `env_overrides` adds to the function's
-                              list. A change restarts functions; the objects stay.
+                              any. The name `db` means the Secret `oaas.shop.db` in
+                              the project `shop`, and `oaas.default.db` in the default
+                              project. Create that Secret in the CRM's namespace of
+                              each cluster. A later Secret overrides an earlier one,
+                              and `config` overrides both. A list in `env_overrides`
+                              adds to the function's list. A change restarts functions;
+                              the objects stay.
                             items:
                               type: string
                             type: array
                         type: object
                       type: array
                     provision_config:
-                      description: What a function runs, with which resources, and
+                      description: 'What a function runs, with which resources, and
                         in how many pods. A function needs `container_image` or `wasm_module_url`
-                        to run; a module ignores all other fields here except `wasm_fuel`.
-                        In `env_overrides`, a field that is left out, `0` for `max_concurrency`
-                        and `false` for `need_http2` keep the function's own value.
-                        A change restarts functions; the objects stay.
+                        to run. A module ignores all other fields here except `wasm_fuel`.
+                        In `env_overrides`, a field that is left out keeps the function''s
+                        own value. There, `max_concurrency: 0` and `need_http2: false`
+                        count as left out. A change restarts functions; the objects
+                        stay.'
                       properties:
                         container_image:
                           description: The container image that the function runs,
@@ -326,7 +329,7 @@ spec:
                             can raise it. It overrides the deployment''s `replicas.target`
                             and `replicas.min`, and must not exceed `max_scale`. On
                             Knative it is only the minimum, and a change restarts
-                            the pods; without Knative, 0 means that the function does
+                            the pods. Without Knative, 0 means that the function does
                             not run. Default: the deployment''s `replicas.target`
                             or `replicas.min`, otherwise 1 (Knative may scale to 0).
                             A change adds or removes pods, and restarts none.'
@@ -381,24 +384,25 @@ spec:
                       type: array
                     secrets:
                       description: Kubernetes Secrets whose keys become environment
-                        variables of the function's container, at most 32; a WebAssembly
-                        module or a function on Knative cannot have any. In the project
-                        `shop`, the name `db` means the Secret `oaas.shop.db` (without
-                        a project, `oaas.default.db`), which you create in the CRM's
-                        namespace of each cluster. A later Secret overrides an earlier
-                        one, `config` overrides both, and a list in `env_overrides`
-                        adds to the function's list. A change restarts functions;
-                        the objects stay.
+                        variables of the function's container, at most 32. A WebAssembly
+                        module or a function on Knative cannot have any. The name
+                        `db` means the Secret `oaas.shop.db` in the project `shop`,
+                        and `oaas.default.db` in the default project. Create that
+                        Secret in the CRM's namespace of each cluster. A later Secret
+                        overrides an earlier one, and `config` overrides both. A list
+                        in `env_overrides` adds to the function's list. A change restarts
+                        functions; the objects stay.
                       items:
                         type: string
                       type: array
                   type: object
                 description: 'Function settings that differ in one cluster or targeted
-                  environment, such as `{edge-1: {provision_config: {cpu_limit: 500m}}}`;
-                  settings that an entry leaves out keep their values. Each cluster
-                  uses only one entry: its own, or else that of the target that it
-                  replaces, or else that of its environment. An entry for an unknown
-                  cluster or function has no effect and gets a warning.'
+                  environment, such as `{edge-1: {provision_config: {cpu_limit: 500m}}}`.
+                  Settings that an entry leaves out keep their values. Each cluster
+                  uses only one entry, the first that exists of these: its own, that
+                  of the target that it replaces, and that of its environment. An
+                  entry for an unknown cluster or function has no effect and gets
+                  a warning.'
                 type: object
               env_templates:
                 additionalProperties:
@@ -483,12 +487,13 @@ spec:
                         is used. A change ends the data grid.
                       type: string
                     provision_config:
-                      description: What a function runs, with which resources, and
+                      description: 'What a function runs, with which resources, and
                         in how many pods. A function needs `container_image` or `wasm_module_url`
-                        to run; a module ignores all other fields here except `wasm_fuel`.
-                        In `env_overrides`, a field that is left out, `0` for `max_concurrency`
-                        and `false` for `need_http2` keep the function's own value.
-                        A change restarts functions; the objects stay.
+                        to run. A module ignores all other fields here except `wasm_fuel`.
+                        In `env_overrides`, a field that is left out keeps the function''s
+                        own value. There, `max_concurrency: 0` and `need_http2: false`
+                        count as left out. A change restarts functions; the objects
+                        stay.'
                       properties:
                         container_image:
                           description: The container image that the function runs,
@@ -556,7 +561,7 @@ spec:
                             can raise it. It overrides the deployment''s `replicas.target`
                             and `replicas.min`, and must not exceed `max_scale`. On
                             Knative it is only the minimum, and a change restarts
-                            the pods; without Knative, 0 means that the function does
+                            the pods. Without Knative, 0 means that the function does
                             not run. Default: the deployment''s `replicas.target`
                             or `replicas.min`, otherwise 1 (Knative may scale to 0).
                             A change adds or removes pods, and restarts none.'
@@ -630,14 +635,14 @@ spec:
                       type: object
                     secrets:
                       description: Kubernetes Secrets whose keys become environment
-                        variables of the function's container, at most 32; a WebAssembly
-                        module or a function on Knative cannot have any. In the project
-                        `shop`, the name `db` means the Secret `oaas.shop.db` (without
-                        a project, `oaas.default.db`), which you create in the CRM's
-                        namespace of each cluster. A later Secret overrides an earlier
-                        one, `config` overrides both, and a list in `env_overrides`
-                        adds to the function's list. A change restarts functions;
-                        the objects stay.
+                        variables of the function's container, at most 32. A WebAssembly
+                        module or a function on Knative cannot have any. The name
+                        `db` means the Secret `oaas.shop.db` in the project `shop`,
+                        and `oaas.default.db` in the default project. Create that
+                        Secret in the CRM's namespace of each cluster. A later Secret
+                        overrides an earlier one, and `config` overrides both. A list
+                        in `env_overrides` adds to the function's list. A change restarts
+                        functions; the objects stay.
                       items:
                         type: string
                       type: array
@@ -662,11 +667,11 @@ spec:
                     description: 'The share of the time for which the deployment should
                       be available, as a fraction (`0.999`) or, above 1 and up to
                       100, as a percentage (`99.9`). The control plane chooses as
-                      many clusters as it needs to reach this value. It does not change
-                      the number of clusters if `target_envs` names only clusters,
-                      `placement.clusters` is set, or the objects are on a volume.
-                      Default: the setting `crm.planning.availability` (0.99). A change
-                      may move deployments to other clusters.'
+                      many clusters as it needs to reach this value. This value does
+                      not affect the number of clusters if `target_envs` names clusters
+                      and no environments, `placement.clusters` is set, or the objects
+                      are on a volume. Default: the setting `crm.planning.availability`
+                      (0.99). A change may move deployments to other clusters.'
                     type: number
                   cpu_utilization_target:
                     description: Has no effect. It is stored and sent to the CRM,
@@ -697,8 +702,8 @@ spec:
                       at most 1,000. Callers use such a name in the gateway''s paths,
                       as in `/api/class/NAME/0/objects/ID`. On a volume, removing
                       or renaming a collection makes its objects unreachable, so that
-                      change waits for permission too. Default: one collection named
-                      `PACKAGE.CLASS`. A change ends the data grid.'
+                      change waits for permission. Default: one collection named `PACKAGE.CLASS`.
+                      A change ends the data grid.'
                     items:
                       type: string
                     type: array
@@ -740,8 +745,8 @@ spec:
                       is divided, at least 1. Callers choose the partition of an object
                       by its number, from 0, as in `/api/class/NAME/PARTITION/objects/ID`.
                       On a volume, lowering the number makes the objects of the removed
-                      partitions unreachable, so that change waits for permission
-                      too. Default: 1. A change ends the data grid.'
+                      partitions unreachable, so that change waits for permission.
+                      Default: 1. A change ends the data grid.'
                     format: int64
                     maximum: 4294967295
                     minimum: 0
@@ -798,10 +803,10 @@ spec:
                     description: 'How the data grid joins Zenoh, the platform''s messaging
                       network. A `client` sends everything through the cluster''s
                       router, a `peer` also connects directly to other peers, and
-                      a `router` also forwards messages for others. Adding `peer`
-                      to a file that left this field out also replaces the data grid.
-                      Default: `peer`, or `client` on a volume. A change ends the
-                      data grid.'
+                      a `router` also forwards messages for others. Setting `peer`
+                      where this field was absent counts as a change, although `peer`
+                      is the default. Default: `peer`, or `client` on a volume. A
+                      change ends the data grid.'
                     type: string
                 type: object
               package_name:
@@ -844,9 +849,9 @@ spec:
                           type: boolean
                         weight:
                           description: 'How much the rule counts if it is not required,
-                            from 1 to 100. At 75, it counts as much as the number
-                            of units that a cluster already has. Default: 50. A change
-                            restarts nothing.'
+                            from 1 to 100. At 75, the rule influences the choice of
+                            a cluster as much as the number of units that the cluster
+                            already has. Default: 50. A change restarts nothing.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
@@ -885,9 +890,9 @@ spec:
                           type: boolean
                         weight:
                           description: 'How much the rule counts if it is not required,
-                            from 1 to 100. At 75, it counts as much as the number
-                            of units that a cluster already has. Default: 50. A change
-                            restarts nothing.'
+                            from 1 to 100. At 75, the rule influences the choice of
+                            a cluster as much as the number of units that the cluster
+                            already has. Default: 50. A change restarts nothing.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
@@ -902,9 +907,10 @@ spec:
                     description: 'The number of clusters to choose, at least 1 and
                       limited by the setting `crm.planning.max_clusters` (50 by default).
                       It applies to each environment in `target_envs`, or to the whole
-                      deployment if there are no targets; named clusters are used
-                      whatever it says. Unless the shard type is `mst`, another number
-                      of clusters replaces all data grids. Default: as many as `nfr_requirements.availability`
+                      deployment if there are no targets. Clusters that `target_envs`
+                      names are always used, regardless of this number. Unless the
+                      shard type is `mst`, changing the number of clusters replaces
+                      all data grids. Default: as many as `nfr_requirements.availability`
                       needs. A change may move deployments to other clusters.'
                     format: int64
                     maximum: 4294967295
@@ -1056,11 +1062,12 @@ spec:
                       nothing.
                     type: string
                   max_unavailable:
-                    description: 'While this many of the deployment''s clusters have
-                      no running unit, the rollout changes no further cluster that
-                      is still serving. Write a number such as `2`, or a percentage
-                      such as `25%`, which is rounded up. Default: 1. A change restarts
-                      nothing. Write a string or a number.'
+                    description: 'How many of the deployment''s clusters can be without
+                      a running unit during a rollout. Once this limit is reached,
+                      the rollout does not start to change any cluster that is still
+                      serving. Write a number such as `2`, or a percentage such as
+                      `25%`, which is rounded up. Default: 1. A change restarts nothing.
+                      Write a string or a number.'
                     x-kubernetes-preserve-unknown-fields: true
                   on_failure:
                     description: 'What happens when a cluster refuses the change or
@@ -1132,11 +1139,11 @@ spec:
                   runs in each named cluster, and in as many clusters of each named
                   environment as `placement.clusters` or `nfr_requirements.availability`
                   requires. Objects move to a new cluster only with the shard type
-                  `mst`, never from a volume, and a change that would lose them waits
-                  for permission. Its other name is `target_clusters`. Default: for
-                  a new deployment without `available_envs` or `placement`, the setting
-                  `crm.default_cluster` if it is set; otherwise the control plane
-                  chooses. A change may move deployments to other clusters.'
+                  `mst`, and never from a volume. A change that would lose objects
+                  waits for permission. Its other name is `target_clusters`. Default:
+                  for a new deployment without `available_envs` or `placement`, the
+                  setting `crm.default_cluster` if it is set; otherwise the control
+                  plane chooses. A change may move deployments to other clusters.'
                 items:
                   type: string
                 type: array

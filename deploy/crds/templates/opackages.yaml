@@ -107,9 +107,9 @@ spec:
                       description: The name of the class, unique within the package,
                         made of letters, digits, `.`, `_` and `-`. To be deployed,
                         it must end with a letter or digit, and `PACKAGE.CLASS` must
-                        have at most 63 characters. Another key is another class,
-                        so its deployments start without the old objects, even on
-                        a volume. A change ends the data grid.
+                        have at most 63 characters. Changing the key creates a new
+                        class, so its deployments start without the old objects, even
+                        on a volume. A change ends the data grid.
                       type: string
                     options:
                       additionalProperties:
@@ -121,11 +121,12 @@ spec:
                         the stored objects unreachable. A change ends the data grid.'
                       type: object
                     state_spec:
-                      description: 'How the class stores its objects. Every class
-                        has a data grid, even without this field. But if you leave
-                        it out, bind all methods with `stateless: true` and name no
-                        `odgm.collections`, the control plane assumes that there are
-                        no objects and replaces the data grid without asking for permission.'
+                      description: How the class stores its objects. Every class has
+                        a data grid, even without this field. The control plane assumes
+                        that a class has no objects if this field is absent, the class
+                        has methods and all are `stateless`, and the deployment names
+                        no `odgm.collections`. It then replaces the data grid without
+                        asking for permission.
                       properties:
                         consistency_model:
                           description: 'With `STRONG`, a majority of the deployment''s
@@ -168,13 +169,13 @@ spec:
                         persistent:
                           description: If true, a new deployment of the class runs
                             in one cluster and keeps its objects on a volume, so they
-                            survive a restart of the data grid. It uses memory instead
-                            if it asks for several clusters or its cluster cannot
-                            provide a volume, and the condition `Persistent` says
-                            why. Turning this on does not move an existing deployment
-                            to a volume, and turning it off leaves the objects behind
-                            on the volume, so it waits for permission. A change ends
-                            the data grid.
+                            survive a restart of the data grid. A deployment uses
+                            memory instead if it asks for several clusters or its
+                            cluster cannot provide a volume. The condition `Persistent`
+                            then says why. Turning this on does not move an existing
+                            deployment to a volume. Turning it off leaves the objects
+                            behind on the volume, so that change waits for permission.
+                            A change ends the data grid.
                           type: boolean
                         serialization_format:
                           description: Has no effect. It is stored, and `apply` warns
@@ -253,14 +254,14 @@ spec:
                                     objects stay.
                                   type: string
                                 provision_config:
-                                  description: What a function runs, with which resources,
+                                  description: 'What a function runs, with which resources,
                                     and in how many pods. A function needs `container_image`
-                                    or `wasm_module_url` to run; a module ignores
+                                    or `wasm_module_url` to run. A module ignores
                                     all other fields here except `wasm_fuel`. In `env_overrides`,
-                                    a field that is left out, `0` for `max_concurrency`
-                                    and `false` for `need_http2` keep the function's
-                                    own value. A change restarts functions; the objects
-                                    stay.
+                                    a field that is left out keeps the function''s
+                                    own value. There, `max_concurrency: 0` and `need_http2:
+                                    false` count as left out. A change restarts functions;
+                                    the objects stay.'
                                   properties:
                                     container_image:
                                       description: The container image that the function
@@ -337,7 +338,7 @@ spec:
                                         `replicas.target` and `replicas.min`, and
                                         must not exceed `max_scale`. On Knative it
                                         is only the minimum, and a change restarts
-                                        the pods; without Knative, 0 means that the
+                                        the pods. Without Knative, 0 means that the
                                         function does not run. Default: the deployment''s
                                         `replicas.target` or `replicas.min`, otherwise
                                         1 (Knative may scale to 0). A change adds
@@ -401,13 +402,13 @@ spec:
                                 secrets:
                                   description: Kubernetes Secrets whose keys become
                                     environment variables of the function's container,
-                                    at most 32; a WebAssembly module or a function
-                                    on Knative cannot have any. In the project `shop`,
-                                    the name `db` means the Secret `oaas.shop.db`
-                                    (without a project, `oaas.default.db`), which
-                                    you create in the CRM's namespace of each cluster.
-                                    A later Secret overrides an earlier one, `config`
-                                    overrides both, and a list in `env_overrides`
+                                    at most 32. A WebAssembly module or a function
+                                    on Knative cannot have any. The name `db` means
+                                    the Secret `oaas.shop.db` in the project `shop`,
+                                    and `oaas.default.db` in the default project.
+                                    Create that Secret in the CRM's namespace of each
+                                    cluster. A later Secret overrides an earlier one,
+                                    and `config` overrides both. A list in `env_overrides`
                                     adds to the function's list. A change restarts
                                     functions; the objects stay.
                                   items:
@@ -416,13 +417,14 @@ spec:
                               type: object
                             type: array
                           provision_config:
-                            description: What a function runs, with which resources,
+                            description: 'What a function runs, with which resources,
                               and in how many pods. A function needs `container_image`
-                              or `wasm_module_url` to run; a module ignores all other
+                              or `wasm_module_url` to run. A module ignores all other
                               fields here except `wasm_fuel`. In `env_overrides`,
-                              a field that is left out, `0` for `max_concurrency`
-                              and `false` for `need_http2` keep the function's own
-                              value. A change restarts functions; the objects stay.
+                              a field that is left out keeps the function''s own value.
+                              There, `max_concurrency: 0` and `need_http2: false`
+                              count as left out. A change restarts functions; the
+                              objects stay.'
                             properties:
                               container_image:
                                 description: The container image that the function
@@ -495,7 +497,7 @@ spec:
                                   can raise it. It overrides the deployment''s `replicas.target`
                                   and `replicas.min`, and must not exceed `max_scale`.
                                   On Knative it is only the minimum, and a change
-                                  restarts the pods; without Knative, 0 means that
+                                  restarts the pods. Without Knative, 0 means that
                                   the function does not run. Default: the deployment''s
                                   `replicas.target` or `replicas.min`, otherwise 1
                                   (Knative may scale to 0). A change adds or removes
@@ -555,25 +557,26 @@ spec:
                             type: array
                           secrets:
                             description: Kubernetes Secrets whose keys become environment
-                              variables of the function's container, at most 32; a
+                              variables of the function's container, at most 32. A
                               WebAssembly module or a function on Knative cannot have
-                              any. In the project `shop`, the name `db` means the
-                              Secret `oaas.shop.db` (without a project, `oaas.default.db`),
-                              which you create in the CRM's namespace of each cluster.
-                              A later Secret overrides an earlier one, `config` overrides
-                              both, and a list in `env_overrides` adds to the function's
-                              list. A change restarts functions; the objects stay.
+                              any. The name `db` means the Secret `oaas.shop.db` in
+                              the project `shop`, and `oaas.default.db` in the default
+                              project. Create that Secret in the CRM's namespace of
+                              each cluster. A later Secret overrides an earlier one,
+                              and `config` overrides both. A list in `env_overrides`
+                              adds to the function's list. A change restarts functions;
+                              the objects stay.
                             items:
                               type: string
                             type: array
                         type: object
                       description: 'Function settings that differ in one cluster or
                         targeted environment, such as `{edge-1: {provision_config:
-                        {cpu_limit: 500m}}}`; settings that an entry leaves out keep
-                        their values. Each cluster uses only one entry: its own, or
-                        else that of the target that it replaces, or else that of
-                        its environment. An entry for an unknown cluster or function
-                        has no effect and gets a warning.'
+                        {cpu_limit: 500m}}}`. Settings that an entry leaves out keep
+                        their values. Each cluster uses only one entry, the first
+                        that exists of these: its own, that of the target that it
+                        replaces, and that of its environment. An entry for an unknown
+                        cluster or function has no effect and gets a warning.'
                       type: object
                     env_templates:
                       additionalProperties:
@@ -661,13 +664,14 @@ spec:
                               the first entry is used. A change ends the data grid.
                             type: string
                           provision_config:
-                            description: What a function runs, with which resources,
+                            description: 'What a function runs, with which resources,
                               and in how many pods. A function needs `container_image`
-                              or `wasm_module_url` to run; a module ignores all other
+                              or `wasm_module_url` to run. A module ignores all other
                               fields here except `wasm_fuel`. In `env_overrides`,
-                              a field that is left out, `0` for `max_concurrency`
-                              and `false` for `need_http2` keep the function's own
-                              value. A change restarts functions; the objects stay.
+                              a field that is left out keeps the function''s own value.
+                              There, `max_concurrency: 0` and `need_http2: false`
+                              count as left out. A change restarts functions; the
+                              objects stay.'
                             properties:
                               container_image:
                                 description: The container image that the function
@@ -740,7 +744,7 @@ spec:
                                   can raise it. It overrides the deployment''s `replicas.target`
                                   and `replicas.min`, and must not exceed `max_scale`.
                                   On Knative it is only the minimum, and a change
-                                  restarts the pods; without Knative, 0 means that
+                                  restarts the pods. Without Knative, 0 means that
                                   the function does not run. Default: the deployment''s
                                   `replicas.target` or `replicas.min`, otherwise 1
                                   (Knative may scale to 0). A change adds or removes
@@ -820,14 +824,15 @@ spec:
                             type: object
                           secrets:
                             description: Kubernetes Secrets whose keys become environment
-                              variables of the function's container, at most 32; a
+                              variables of the function's container, at most 32. A
                               WebAssembly module or a function on Knative cannot have
-                              any. In the project `shop`, the name `db` means the
-                              Secret `oaas.shop.db` (without a project, `oaas.default.db`),
-                              which you create in the CRM's namespace of each cluster.
-                              A later Secret overrides an earlier one, `config` overrides
-                              both, and a list in `env_overrides` adds to the function's
-                              list. A change restarts functions; the objects stay.
+                              any. The name `db` means the Secret `oaas.shop.db` in
+                              the project `shop`, and `oaas.default.db` in the default
+                              project. Create that Secret in the CRM's namespace of
+                              each cluster. A later Secret overrides an earlier one,
+                              and `config` overrides both. A list in `env_overrides`
+                              adds to the function's list. A change restarts functions;
+                              the objects stay.
                             items:
                               type: string
                             type: array
@@ -850,10 +855,11 @@ spec:
                             should be available, as a fraction (`0.999`) or, above
                             1 and up to 100, as a percentage (`99.9`). The control
                             plane chooses as many clusters as it needs to reach this
-                            value. It does not change the number of clusters if `target_envs`
-                            names only clusters, `placement.clusters` is set, or the
-                            objects are on a volume. Default: the setting `crm.planning.availability`
-                            (0.99). A change may move deployments to other clusters.'
+                            value. This value does not affect the number of clusters
+                            if `target_envs` names clusters and no environments, `placement.clusters`
+                            is set, or the objects are on a volume. Default: the setting
+                            `crm.planning.availability` (0.99). A change may move
+                            deployments to other clusters.'
                           type: number
                         cpu_utilization_target:
                           description: Has no effect. It is stored and sent to the
@@ -884,9 +890,9 @@ spec:
                             objects, at most 1,000. Callers use such a name in the
                             gateway''s paths, as in `/api/class/NAME/0/objects/ID`.
                             On a volume, removing or renaming a collection makes its
-                            objects unreachable, so that change waits for permission
-                            too. Default: one collection named `PACKAGE.CLASS`. A
-                            change ends the data grid.'
+                            objects unreachable, so that change waits for permission.
+                            Default: one collection named `PACKAGE.CLASS`. A change
+                            ends the data grid.'
                           items:
                             type: string
                           type: array
@@ -930,8 +936,7 @@ spec:
                             an object by its number, from 0, as in `/api/class/NAME/PARTITION/objects/ID`.
                             On a volume, lowering the number makes the objects of
                             the removed partitions unreachable, so that change waits
-                            for permission too. Default: 1. A change ends the data
-                            grid.'
+                            for permission. Default: 1. A change ends the data grid.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
@@ -991,9 +996,10 @@ spec:
                             messaging network. A `client` sends everything through
                             the cluster''s router, a `peer` also connects directly
                             to other peers, and a `router` also forwards messages
-                            for others. Adding `peer` to a file that left this field
-                            out also replaces the data grid. Default: `peer`, or `client`
-                            on a volume. A change ends the data grid.'
+                            for others. Setting `peer` where this field was absent
+                            counts as a change, although `peer` is the default. Default:
+                            `peer`, or `client` on a volume. A change ends the data
+                            grid.'
                           type: string
                       type: object
                     package_name:
@@ -1039,9 +1045,10 @@ spec:
                                 type: boolean
                               weight:
                                 description: 'How much the rule counts if it is not
-                                  required, from 1 to 100. At 75, it counts as much
-                                  as the number of units that a cluster already has.
-                                  Default: 50. A change restarts nothing.'
+                                  required, from 1 to 100. At 75, the rule influences
+                                  the choice of a cluster as much as the number of
+                                  units that the cluster already has. Default: 50.
+                                  A change restarts nothing.'
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
@@ -1082,9 +1089,10 @@ spec:
                                 type: boolean
                               weight:
                                 description: 'How much the rule counts if it is not
-                                  required, from 1 to 100. At 75, it counts as much
-                                  as the number of units that a cluster already has.
-                                  Default: 50. A change restarts nothing.'
+                                  required, from 1 to 100. At 75, the rule influences
+                                  the choice of a cluster as much as the number of
+                                  units that the cluster already has. Default: 50.
+                                  A change restarts nothing.'
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
@@ -1100,11 +1108,12 @@ spec:
                           description: 'The number of clusters to choose, at least
                             1 and limited by the setting `crm.planning.max_clusters`
                             (50 by default). It applies to each environment in `target_envs`,
-                            or to the whole deployment if there are no targets; named
-                            clusters are used whatever it says. Unless the shard type
-                            is `mst`, another number of clusters replaces all data
-                            grids. Default: as many as `nfr_requirements.availability`
-                            needs. A change may move deployments to other clusters.'
+                            or to the whole deployment if there are no targets. Clusters
+                            that `target_envs` names are always used, regardless of
+                            this number. Unless the shard type is `mst`, changing
+                            the number of clusters replaces all data grids. Default:
+                            as many as `nfr_requirements.availability` needs. A change
+                            may move deployments to other clusters.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
@@ -1260,11 +1269,13 @@ spec:
                             A change restarts nothing.
                           type: string
                         max_unavailable:
-                          description: 'While this many of the deployment''s clusters
-                            have no running unit, the rollout changes no further cluster
-                            that is still serving. Write a number such as `2`, or
-                            a percentage such as `25%`, which is rounded up. Default:
-                            1. A change restarts nothing. Write a string or a number.'
+                          description: 'How many of the deployment''s clusters can
+                            be without a running unit during a rollout. Once this
+                            limit is reached, the rollout does not start to change
+                            any cluster that is still serving. Write a number such
+                            as `2`, or a percentage such as `25%`, which is rounded
+                            up. Default: 1. A change restarts nothing. Write a string
+                            or a number.'
                           x-kubernetes-preserve-unknown-fields: true
                         on_failure:
                           description: 'What happens when a cluster refuses the change
@@ -1338,12 +1349,13 @@ spec:
                         The deployment runs in each named cluster, and in as many
                         clusters of each named environment as `placement.clusters`
                         or `nfr_requirements.availability` requires. Objects move
-                        to a new cluster only with the shard type `mst`, never from
-                        a volume, and a change that would lose them waits for permission.
-                        Its other name is `target_clusters`. Default: for a new deployment
-                        without `available_envs` or `placement`, the setting `crm.default_cluster`
-                        if it is set; otherwise the control plane chooses. A change
-                        may move deployments to other clusters.'
+                        to a new cluster only with the shard type `mst`, and never
+                        from a volume. A change that would lose objects waits for
+                        permission. Its other name is `target_clusters`. Default:
+                        for a new deployment without `available_envs` or `placement`,
+                        the setting `crm.default_cluster` if it is set; otherwise
+                        the control plane chooses. A change may move deployments to
+                        other clusters.'
                       items:
                         type: string
                       type: array
@@ -1452,12 +1464,13 @@ spec:
                         ends the data grid.
                       type: string
                     provision_config:
-                      description: What a function runs, with which resources, and
+                      description: 'What a function runs, with which resources, and
                         in how many pods. A function needs `container_image` or `wasm_module_url`
-                        to run; a module ignores all other fields here except `wasm_fuel`.
-                        In `env_overrides`, a field that is left out, `0` for `max_concurrency`
-                        and `false` for `need_http2` keep the function's own value.
-                        A change restarts functions; the objects stay.
+                        to run. A module ignores all other fields here except `wasm_fuel`.
+                        In `env_overrides`, a field that is left out keeps the function''s
+                        own value. There, `max_concurrency: 0` and `need_http2: false`
+                        count as left out. A change restarts functions; the objects
+                        stay.'
                       properties:
                         container_image:
                           description: The container image that the function runs,
@@ -1525,7 +1538,7 @@ spec:
                             can raise it. It overrides the deployment''s `replicas.target`
                             and `replicas.min`, and must not exceed `max_scale`. On
                             Knative it is only the minimum, and a change restarts
-                            the pods; without Knative, 0 means that the function does
+                            the pods. Without Knative, 0 means that the function does
                             not run. Default: the deployment''s `replicas.target`
                             or `replicas.min`, otherwise 1 (Knative may scale to 0).
                             A change adds or removes pods, and restarts none.'
@@ -1580,14 +1593,14 @@ spec:
                       type: array
                     secrets:
                       description: Kubernetes Secrets whose keys become environment
-                        variables of the function's container, at most 32; a WebAssembly
-                        module or a function on Knative cannot have any. In the project
-                        `shop`, the name `db` means the Secret `oaas.shop.db` (without
-                        a project, `oaas.default.db`), which you create in the CRM's
-                        namespace of each cluster. A later Secret overrides an earlier
-                        one, `config` overrides both, and a list in `env_overrides`
-                        adds to the function's list. A change restarts functions;
-                        the objects stay.
+                        variables of the function's container, at most 32. A WebAssembly
+                        module or a function on Knative cannot have any. The name
+                        `db` means the Secret `oaas.shop.db` in the project `shop`,
+                        and `oaas.default.db` in the default project. Create that
+                        Secret in the CRM's namespace of each cluster. A later Secret
+                        overrides an earlier one, and `config` overrides both. A list
+                        in `env_overrides` adds to the function's list. A change restarts
+                        functions; the objects stay.
                       items:
                         type: string
                       type: array
