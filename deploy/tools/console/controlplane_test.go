@@ -71,7 +71,7 @@ func TestControlPlane(t *testing.T) {
 	b.picture("backup", "real", "light")
 
 	dir := b.keepDownloads()
-	b.click("Download a backup")
+	b.click("Download a fresh backup")
 	if name, h := b.savedBackup(dir); !strings.HasPrefix(name, "oprc-") || h.Index == 0 {
 		t.Errorf("downloaded %s: %+v", name, h)
 	}
@@ -104,7 +104,7 @@ func TestDownloadWithToken(t *testing.T) {
 	b.open(p.url + "/#/control-plane")
 	b.signIn(token)
 	b.see("node-3", "Back up now")
-	b.click("Download a backup")
+	b.click("Download a fresh backup")
 	if _, h := b.savedBackup(dir); h.Documents["package"] != 5 {
 		t.Errorf("the backup has %v", h.Documents)
 	}

@@ -98,18 +98,19 @@ function Buttons({ told, possible, done }: { told: Told; possible: boolean; done
           </Act>
         )}
         <Act kind="state" look={possible ? undefined : "main"} busy={saving.busy} onClick={() => void saving.run(save)}>
-          Download a backup
+          Download a fresh backup
         </Act>
         {possible && <Lack kind="backups" what="make a backup" />}
         <Lack kind="state" what="download a backup" />
       </div>
       <p class="soft hint">
+        Command line:{" "}
         {possible && (
           <>
-            To back up, run <code>oprc-pm cluster snapshot run</code>.{" "}
+            <code>oprc-pm cluster snapshot run</code> or{" "}
           </>
         )}
-        To download, run <code>oprc-pm cluster snapshot save FILE</code>
+        <code>oprc-pm cluster snapshot save FILE</code>
       </p>
       {(making.busy || told.running) && <Progress running={told.running} />}
       {saving.busy && <p role="status">Downloading: {bytes(fetched)} so far.</p>}

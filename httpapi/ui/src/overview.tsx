@@ -109,6 +109,7 @@ function Attention() {
           To deploy a class, <a href={href(["apply"])}>apply its YAML</a>, or run <code>oprc-pm apply -f FILE</code>
         </Empty>
       )}
+      <Outage clusters={all} unconfirmed={tally.unconfirmed} />
       {needs.length > 0 && (
         <Table
           label="Needs attention"
@@ -174,6 +175,25 @@ const unwell = lookOf("Warning");
 const neutral = lookOf("Normal");
 
 const severity = (n: Need): number => (n.look.tone === "bad" ? 0 : 1);
+
+/** Sums up an outage that has more clusters than the table has rows, and names the groups that are lost entirely. */
+function Outage({ clusters, unconfirmed }: { clusters: Cluster[]; unconfirmed: number }) {
+  const lost = clusters.filter((c) => c.health.status === "Unhealthy");
+  if (lost.length <= mostNeeds) return null;
+  const labelsOf = (c: Cluster): string[] => Object.entries(c.labels ?? {}).map(([key, value]) => `${key}=${value}`);
+  const alive = new Set(clusters.filter((c) => c.health.status !== "Unhealthy").flatMap(labelsOf));
+  const sizes = new Map<string, number>();
+  for (const label of lost.flatMap(labelsOf)) if (!alive.has(label)) sizes.set(label, (sizes.get(label) ?? 0) + 1);
+  const groups = [...sizes].filter(([, size]) => size > 1 && alive.size > 0).sort((a, b) => b[1] - a[1]).slice(0, 3);
+  return (
+    <p class="reason bad">
+      <span>
+        {count(lost.length)} of {counted(clusters.length, "cluster")} are unhealthy{groups.length > 0 && `, including all with ${groups.map(([label]) => label).join(" or ")}`}.
+        {unconfirmed > 0 && ` It is not known whether ${counted(unconfirmed, "deployment")} still ${unconfirmed === 1 ? "runs" : "run"} there.`}
+      </span>
+    </p>
+  );
+}
 
 function tallyOf(list: Summary[]): Record<State, number> {
   const tally = { running: 0, moving: 0, degraded: 0, down: 0, unconfirmed: 0 };
