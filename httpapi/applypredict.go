@@ -280,7 +280,7 @@ const maxTogether = 768 << 10
 
 // changes returns the commands, in order. Packages and deployments are validated by their combined
 // result and stored atomically. They are stored in parts if they are too large for that, and one by
-// one while nodes run different releases. exactly is for changes that the user previewed: only
+// one while a node lacks atomic writes. exactly is for changes that the user previewed: only
 // changed documents are sent, and each must still have its previewed version.
 func (f *prediction) changes(exactly bool) []change {
 	var changes []change

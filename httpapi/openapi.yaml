@@ -6042,7 +6042,7 @@ components:
     Cluster:
       type: object
       required: [name, base_url]
-      description: 'A cluster is a Kubernetes cluster with a CRM, in which deployments can run. This document says how to reach the CRM and which deployments the cluster can get. It holds no credentials: each node of the control plane reads them from the folder with the cluster''s name below `crm.secrets_dir`.'
+      description: 'A cluster is a Kubernetes cluster, or a namespace of one, with a CRM, in which deployments can run. This document says how to reach the CRM and which deployments the cluster can get. It holds no credentials: each node of the control plane reads them from the folder with the cluster''s name below `crm.secrets_dir`.'
       properties:
         resource_version:
           type: integer

@@ -36,7 +36,7 @@ not be a majority.
 set was scaled down below this pod, and joins again when the set is scaled up. The pod's
 name is POD_NAME, or else the host name. Its service account needs the right to get its
 StatefulSet.`,
-		Example: `  oprc-pm cluster leave --server http://n3:8080
+		Example: `  oprc-pm cluster leave --server unix:///var/lib/oprc-pm/admin.sock
   oprc-pm cluster leave --if-scaled-down --timeout 10s`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.leave(cmd.Context(), o) },

@@ -143,7 +143,7 @@ has caught up. A node that belongs to another control plane is refused. A node t
 earlier is added back.
 
 Nodes that were started with --join do this automatically, and keep retrying.`,
-		Example: `  oprc-pm cluster join n1:7946 --server http://n4:8080`,
+		Example: `  oprc-pm cluster join n1:7946 --server unix:///var/lib/oprc-pm/admin.sock`,
 		Args:    cli.UsageArgs(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(p.Servers) != 1 {
