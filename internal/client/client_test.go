@@ -252,6 +252,49 @@ func TestUnreachable(t *testing.T) {
 	}
 }
 
+// Fault: a node without a quorum says so, and the last attempt meets the deadline or a dead node.
+// Expected: the error has the node's reason. It said "cannot reach", as if that node were dead too.
+func TestReasonOutlivesTheLastAttempt(t *testing.T) {
+	t.Parallel()
+	const reason = `{"error":"there is no leader","code":"unavailable"}`
+	leaderless := serve(t, func(w http.ResponseWriter, _ *http.Request) { answer(w, 503, reason) })
+	c := newClient(t, func(cfg *Config) { cfg.RefusedRounds = 1 }, leaderless, refusing(t))
+	if _, err := c.GetPackage(t.Context(), "p"); model.CodeOf(err) != model.CodeUnavailable || !strings.Contains(err.Error(), "there is no leader") {
+		t.Errorf("beside a dead node: got %v", err)
+	}
+	for method, want := range map[string]model.Code{http.MethodGet: model.CodeUnavailable, http.MethodPut: model.CodeUnknownOutcome} {
+		ctx := &expiring{Context: context.Background(), done: make(chan struct{})}
+		attempts := 0
+		err := newClient(t, nil, leaderless).repeat(ctx, Request{Method: method}, func(server string) error {
+			if attempts++; attempts == 1 {
+				return &Error{Status: 503, Server: server, Code: model.CodeUnavailable, Message: "there is no leader"}
+			}
+			close(ctx.done)
+			return ctx.Err()
+		})
+		if model.CodeOf(err) != want || !strings.Contains(err.Error(), "there is no leader") {
+			t.Errorf("%s at the deadline: got %v, want %s with the reason", method, err, want)
+		}
+	}
+}
+
+// expiring is a context whose deadline passes when done is closed.
+type expiring struct {
+	context.Context
+	done chan struct{}
+}
+
+func (e *expiring) Done() <-chan struct{} { return e.done }
+
+func (e *expiring) Err() error {
+	select {
+	case <-e.done:
+		return context.DeadlineExceeded
+	default:
+		return nil
+	}
+}
+
 // A server that accepts and says nothing does not use up all the time.
 func TestSilentServerIsLeft(t *testing.T) {
 	t.Parallel()

@@ -116,6 +116,9 @@ func (c *Client) EachPart(ctx context.Context, path string, query url.Values, fn
 func (c *Client) repeat(ctx context.Context, r Request, once func(server string) error) error {
 	first := int(c.preferred.Load())
 	sent := false // a write may have arrived somewhere
+	// heard is the newest refusal of a server that still answers. It tells why the request failed, such as
+	// for lack of a leader, so it must not be hidden by a dead server or by our own deadline.
+	var heard *Error
 	for attempt := 0; ; attempt++ {
 		index := (first + attempt) % len(c.servers)
 		err := once(c.servers[index])
@@ -125,15 +128,19 @@ func (c *Client) repeat(ctx context.Context, r Request, once func(server string)
 		}
 		refused := notDialled(err)
 		err = c.failure(err, r, &sent)
+		if answered, is := errors.AsType[*Error](err); is {
+			heard = answered
+		} else if heard != nil && heard.Server == c.servers[index] && !errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			heard = nil
+		}
 		round, last := (attempt+1)/len(c.servers), (attempt+1)%len(c.servers) == 0
-		switch {
-		case r.Once || !again(err) || r.NotTwice && model.CodeOf(err) == model.CodeUnknownOutcome:
+		if r.Once || !again(err) || r.NotTwice && model.CodeOf(err) == model.CodeUnknownOutcome {
 			return err
-		case refused && last && round >= c.cfg.RefusedRounds:
-			return err
-		case last && !pause(ctx, backoff(round, err)):
-			return err
-		case ctx.Err() != nil && !r.each:
+		}
+		if refused && last && round >= c.cfg.RefusedRounds || last && !pause(ctx, backoff(round, err)) || ctx.Err() != nil && !r.each {
+			if heard != nil && !errors.Is(ctx.Err(), context.Canceled) {
+				return c.failure(heard, r, &sent)
+			}
 			return err
 		}
 	}
