@@ -49,6 +49,9 @@ func TestFleetPictures(t *testing.T) {
 						b.wait("the worst zone first", `[...document.querySelectorAll(".map strong")].map(z => z.innerText).join() === "south,core,north"`)
 						b.wait("a red sign for the clusters", `document.querySelector(".figures .card:nth-child(2) .sign.bad")`)
 					}
+					if page == "package" && name == "many-lost" {
+						b.see("cart is degraded: revision 7 runs in")
+					}
 					if page == "overview" && name == "many-lost" {
 						b.see("500 of 1,000 clusters are unhealthy, including all with zone=south. It is not known whether 500 deployments still run there.")
 					}

@@ -41,7 +41,8 @@ export function ClusterFacts({ cluster: c }: { cluster: Cluster }) {
         ["Units", unitsText(c)],
         ["Load", loadText(h.load)],
         ["Availability", h.availability != null && `${Number((100 * h.availability).toPrecision(6))} %`],
-        ["Last seen", Date.parse(h.last_seen ?? "") > 0 ? <Moment at={h.last_seen!} /> : "never"],
+        // The page hears only of changes of health, so the time of a healthy cluster would look old.
+        ["Last seen", h.status === "Healthy" ? "at the latest probe" : Date.parse(h.last_seen ?? "") > 0 ? <Moment at={h.last_seen!} /> : "never"],
         ["Reason", h.reason],
         ["Calls to the CRM", h.circuit && (circuits[h.circuit] ?? h.circuit)],
         ["Labels", labelsOf(c).join(", ")],

@@ -6,10 +6,10 @@ import { Edit } from "./draft";
 import { worstFirst } from "./filter";
 import { clusters, deployments, packageChanges } from "./live";
 import { type Tally, TallyLink, calmMillis, portion, readPackages } from "./packages";
-import { Ago, Empty, Facts, Failure, Loading, Missing, Tabs, count } from "./parts";
+import { Ago, Empty, Facts, Failure, Loading, Missing, Said, Tabs, count, stateLooks } from "./parts";
 import { useCalm, useRead } from "./read";
 import { Removal } from "./remove";
-import { filterHref, href, packageHref } from "./route";
+import { deploymentHref, filterHref, href, packageHref } from "./route";
 import { useNow, useStore } from "./store";
 import { Table } from "./table";
 import { Resources } from "./tree";
@@ -44,9 +44,23 @@ export function PackagePage({ name, tab }: { name: string; tab: string }) {
         </div>
       </div>
       {error && <Failure error={error} retry={retry} />}
+      <Trouble name={name} />
       <Tabs label={name} tabs={tabs} chosen={tab} hrefOf={(id) => packageHref(name, id)} />
       {tab === "yaml" ? <YamlTab name={name} get={() => readYaml(path)} version={value.resource_version} /> : <Contents document={value} changes={changes} />}
     </>
+  );
+}
+
+/** The worst deployment of a package, if it needs attention. */
+function Trouble({ name }: { name: string }) {
+  const [worst] = [...useStore(deployments).byKey.values()].filter((d) => d.package_name === name && d.state !== "running" && d.state !== "moving").sort(worstFirst);
+  if (!worst) return null;
+  return (
+    <p class={"reason " + stateLooks[worst.state].tone}>
+      <span>
+        <a href={deploymentHref(worst.key)}>{worst.key}</a> is {worst.state}: <Said text={worst.why ?? ""} />
+      </span>
+    </p>
   );
 }
 

@@ -25,6 +25,7 @@ export function Rollout({ of, rollout }: { of: string; rollout: ResourceRollout 
         {of && <a href={deploymentHref(of)}>{of}</a>}{" "}
         <strong class={phase === "Failed" ? "bad" : undefined}>
           Rollout of revision {revision}: {phase.toLowerCase()}
+          {message && ";"}
         </strong>{" "}
         <span class="soft">
           <Said text={message ?? ""} />
