@@ -18,7 +18,7 @@ a [cluster](#cluster); or several clusters under ~clusters:~. [Concepts](concept
 # yaml-language-server: $schema=http://127.0.0.1:8080/schema.json
 ~~~
 
-Every node serves that schema without a token. You can also save it, and name the file instead.
+Every node serves that schema without a token. If your editor can't reach a node, save it, as in ~curl --cacert ca.crt -O https://localhost:8443/schema.json~, and write ~$schema=./schema.json~.
 
 Each field says what a change does to a running deployment:
 
