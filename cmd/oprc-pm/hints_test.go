@@ -15,7 +15,6 @@ func TestSlipsOnTheCommandLine(t *testing.T) {
 		"aply -f good.yml":       "did you mean apply?",
 		"rollout undoo D --wait": "did you mean undo?",
 		"rollback D":             "oprc-pm rollout undo NAME",
-		"explain package":        "dev --print-example",
 		"get objects cart":       "oprc-pm objects list DEPLOYMENT",
 		"apply good.yml":         "did you mean -f good.yml?",
 		"apply -f a b c":         "did you mean -f b -f c?",

@@ -17,7 +17,6 @@ var foreignCommands = map[string]string{
 	"oprc-pm rollback":         "use oprc-pm rollout undo NAME",
 	"oprc-pm rollout rollback": "use oprc-pm rollout undo NAME",
 	"oprc-pm undo":             "use oprc-pm rollout undo NAME",
-	"oprc-pm explain":          "oprc-pm dev --print-example prints a package to begin with, and docs/tutorial.md explains one",
 	"oprc-pm scale":            "set provision_config.min_scale of the function in its file, and run oprc-pm apply -f FILE",
 	"oprc-pm edit":             "save it with oprc-pm get KIND NAME -o yaml > FILE, change that, and run oprc-pm apply -f FILE",
 	"oprc-pm label":            "save the cluster with oprc-pm get cluster NAME -o yaml > FILE, change its labels, and run oprc-pm apply -f FILE",
