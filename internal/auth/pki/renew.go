@@ -13,7 +13,8 @@ import (
 )
 
 // Renew replaces the certificates in a file, or in all files of a folder, with new ones for the
-// same keys. hosts, if any, are the new hosts of the API certificate.
+// same keys. It keeps the keys so that a certificate file and its key file always match, whenever a
+// node reloads them. hosts, if any, are the new hosts of the API certificate.
 func (f Folder) Renew(path string, hosts []string, life time.Duration) (renewed []string, err error) {
 	for _, host := range hosts {
 		if err := CheckHost(host); err != nil {
