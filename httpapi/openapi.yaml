@@ -864,8 +864,8 @@ paths:
       tags: [deployments]
       summary: "Get the progress of a function restart"
       description: >-
-        Reports the progress of the last restart that each cluster accepted. If a cluster did not accept the latest restart, it
-        may report an earlier one as done. The caller needs the developer role.
+        For each cluster, reports the progress of the last restart that it accepted. So a cluster that did not accept your
+        restart may report an earlier one as done. The caller needs the developer role.
       parameters:
         - $ref: '#/components/parameters/key'
       responses:
@@ -1041,7 +1041,7 @@ paths:
 
 
         The body has one `Object` per line, and up to 1,000 lines. Leave out the first and last lines of an export. Send about 1
-        MiB per request, and send a larger object in a request of its own. The objects in a batch can total 64 MiB. For this
+        MiB per request, and send a larger object in a request of its own. The hard limit is 64 MiB of objects per request. For this
         limit, each entry and each trigger counts as 64 bytes plus the size of its key and value.
       parameters:
         - $ref: '#/components/parameters/key'
@@ -1473,7 +1473,7 @@ paths:
         For a deployment, pass its key as `id`. The response has the status that the control plane has recorded.
 
 
-        For a unit, pass its ID, the ID that its CRM gave it, or the deployment's key together with `cluster`. The response has
+        For a unit, pass one of three things: the unit's own ID, the ID that its CRM gave it, or the deployment's key (with `cluster`). The response has
         the status that the unit's CRM reports.
       parameters:
         - $ref: '#/components/parameters/id'
@@ -3179,7 +3179,7 @@ paths:
       operationId: deleteProject
       tags: [access]
       summary: "Delete a project"
-      description: The project must have no packages, deployments or grants. The roles of tokens that were created for the project do not count, and are deleted with it. The default project cannot be deleted.
+      description: The project must have no packages, deployments or grants. Grants to tokens that were created for the project are an exception, and are deleted with the project. The default project cannot be deleted.
       parameters:
         - $ref: '#/components/parameters/projectName'
       responses:
@@ -3576,7 +3576,7 @@ components:
     callObject: {name: object, in: query, schema: {type: string, pattern: '^[A-Za-z0-9._:-]{1,160}$'}, description: "The ID of the object to call, case-insensitive. The object does not have to exist yet. Omit it for a stateless method."}
     callCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster in which to call the method. Required if the deployment runs in more than one cluster."}
     callPartition: {name: partition, in: query, schema: {type: integer, minimum: 0, default: 0}, description: "The partition number, as in the path of a request to the platform's gateway."}
-    objectCluster: {name: cluster, in: query, schema: {type: string}, description: "Use only this cluster for the partitions that it holds. Required if several clusters hold the same partition and do not replicate it to each other."}
+    objectCluster: {name: cluster, in: query, schema: {type: string}, description: "If this cluster holds a partition, use its copy and no other. Required if several clusters hold the same partition and do not replicate it to each other."}
     objectId: {name: id, in: query, required: true, schema: {type: string, pattern: '^[A-Za-z0-9._:-]{1,160}$'}, description: "The ID of the object, case-insensitive."}
     objectCollection: {name: collection, in: query, schema: {type: string}, description: "The collection that holds the object. Defaults to the deployment's first collection."}
     objectAsText: {name: as_text, in: query, schema: {type: boolean}, description: "If true, JSON values are returned as strings in `text` instead of in `entries`. Use this if your JSON parser would round numbers."}
@@ -3717,7 +3717,7 @@ components:
     viewList:
       in: query
       name: view
-      description: "The form in which deployments are returned. `full` (the default) returns whole documents. `summary` returns a short entry for each deployment, with its state and the reason for that state. A page of summaries may hold 20 times as many items."
+      description: "The form in which deployments are returned. `full` (the default) returns whole documents. `summary` returns a short entry for each deployment, with its state and the reason for that state. A page may hold 20 times as many summaries as whole documents."
       schema:
         type: string
         enum: [full, summary]
@@ -3896,8 +3896,8 @@ components:
       description: >-
         If true, delete nothing, and return what would be deleted, or the error that the deletion would cause. Nodes of release 0.2 ignore
         `dry_run` on deletions, drains and rollbacks, and really perform them. If your request may reach such a node, also send
-        `If-Match: "9223372036854775807"`. No document has that version, so the old node rejects the request. Newer nodes
-        ignore that version in a dry run.
+        `If-Match: "9223372036854775807"`. No document has that resource version, so the old node rejects the request. Newer nodes
+        ignore that value in a dry run.
       schema:
         type: boolean
     takeOver:
@@ -3933,7 +3933,7 @@ components:
     forceMember:
       in: query
       name: force
-      description: "If true, proceed even if the control plane needs the node's vote for a quorum. A node that is asked to leave then proceeds even if it is the last voter. This can make the control plane unable to accept writes."
+      description: "If true, proceed even if the control plane needs the node's vote for a quorum. In a request to leave, it lets even the last voter go. This can make the control plane unable to accept writes."
       schema:
         type: boolean
     serverName:
@@ -4533,7 +4533,7 @@ components:
               description: 'Has no effect. It is stored as you write it, and must be an RFC 3339 time such as `2026-03-27T15:04:05Z`. The control plane records its own time in the package''s top-level `updated_at`.'
         dependencies:
           type: array
-          description: 'The names of other packages that must exist before this one, without a cycle. Deleting a package is refused while another package depends on it. A dependency does not import anything: a class can bind only the functions of its own package.'
+          description: 'The names of other packages that must already exist. Dependencies must not form a cycle. Deleting a package is refused while another package depends on it. A dependency does not import anything: a class can bind only the functions of its own package.'
           x-change: nothing
           items: {type: string}
         disabled:
@@ -4572,12 +4572,12 @@ components:
         state_spec:
           type: object
           nullable: true
-          description: 'How the class stores its objects. Every class has a data grid, even without this field. The control plane assumes that a class has no objects if this field is absent, the class has methods and all are `stateless`, and the deployment names no `odgm.collections`. It then replaces the data grid without asking for permission.'
+          description: 'How the class stores its objects. Every class has a data grid, even without this field. The control plane assumes that a class has no objects if three things hold: this field is absent; the class has methods, all `stateless`; and the deployment names no `odgm.collections`. It then replaces the data grid without asking for permission.'
           properties:
             consistency_model:
               type: string
               enum: [NONE, READ_YOUR_WRITE, BOUNDED_STALENESS, STRONG]
-              description: 'With `STRONG`, a majority of the deployment''s clusters must be up to meet its availability, so the control plane chooses an odd number of clusters, at least 3. A new `STRONG` deployment in a single cluster also gets the shard type `raft` by default, unless it is on a volume. `NONE` needs only one cluster to be up, and `READ_YOUR_WRITE` and `BOUNDED_STALENESS` act like `NONE`.'
+              description: 'With `STRONG`, a deployment counts as available only while a majority of its clusters are up, so the control plane chooses an odd number of clusters, at least 3. A new `STRONG` deployment in a single cluster also gets the shard type `raft` by default, unless it is on a volume. `NONE` needs only one cluster to be up, and `READ_YOUR_WRITE` and `BOUNDED_STALENESS` act like `NONE`.'
               x-default: '`NONE`'
               x-change: placement
             persistent:
@@ -4608,7 +4608,7 @@ components:
                     description: 'Has no effect. It is stored as the type of the key, and can be any line of text.'
         options:
           type: object
-          description: 'Settings for the data grid of every deployment of the class, as names and text values, such as `{offload_max_pool_size: "32"}`. A deployment''s `odgm.options` override them by name. On a volume, another `storage_path` or `storage_backend` makes the stored objects unreachable.'
+          description: 'Settings for the data grid of every deployment of the class, as names and text values, such as `{offload_max_pool_size: "32"}`. A deployment''s `odgm.options` override them by name. Changing `storage_path` or `storage_backend` makes the objects on a volume unreachable.'
           x-change: grid
           additionalProperties: {type: string}
         function_bindings:
@@ -4679,7 +4679,7 @@ components:
     Secrets:
       type: array
       maxItems: 32
-      description: 'Kubernetes Secrets whose keys become environment variables of the function''s container, at most 32. A WebAssembly module or a function on Knative cannot have any. The name `db` means the Secret `oaas.shop.db` in the project `shop`, and `oaas.default.db` in the default project. Create that Secret in the CRM''s namespace of each cluster. A later Secret overrides an earlier one, and `config` overrides both. A list in `env_overrides` adds to the function''s list.'
+      description: 'Up to 32 Kubernetes Secrets whose keys become environment variables of the function''s container. A WebAssembly module or a function on Knative cannot have any. The name `db` means the Secret `oaas.shop.db` in the project `shop`, and `oaas.default.db` in the default project. Create that Secret in the CRM''s namespace of each cluster. A Secret later in the list overrides an earlier one, and `config` overrides both. A list in `env_overrides` adds to the function''s list.'
       x-change: functions
       items:
         type: string
@@ -4722,41 +4722,41 @@ components:
         cpu_request:
           type: string
           nullable: true
-          description: 'The CPU that Kubernetes reserves for each pod of the function, in cores, such as `"2"` or `500m` (half a core). It must not exceed `cpu_limit`. If an override raises only the request above the limit, the limit is raised to match.'
+          description: 'The CPU that Kubernetes reserves for each pod of the function, in cores, such as `"2"` or `500m` (half a core). It must not exceed `cpu_limit`. If `env_overrides` sets a request above the limit but no new limit, the limit is raised to match.'
         memory_request:
           type: string
           nullable: true
-          description: 'The memory that Kubernetes reserves for each pod of the function, such as `256Mi` or `1Gi`. It must not exceed `memory_limit`. If an override raises only the request above the limit, the limit is raised to match.'
+          description: 'The memory that Kubernetes reserves for each pod of the function, such as `256Mi` or `1Gi`. It must not exceed `memory_limit`. If `env_overrides` sets a request above the limit but no new limit, the limit is raised to match.'
         cpu_limit:
           type: string
           nullable: true
-          description: 'The most CPU that each pod of the function can use, in cores, such as `"2"` or `500m` (half a core). If an override lowers only the limit below the request, the request is lowered to match.'
+          description: 'The most CPU that each pod of the function can use, in cores, such as `"2"` or `500m` (half a core). If `env_overrides` sets a limit below the request but no new request, the request is lowered to match.'
         memory_limit:
           type: string
           nullable: true
-          description: 'The most memory that each pod of the function can use, such as `512Mi` or `1Gi`; Kubernetes kills a container that uses more. `512m` is refused, because `m` means thousandths of a byte. If an override lowers only the limit below the request, the request is lowered to match.'
+          description: 'The most memory that each pod of the function can use, such as `512Mi` or `1Gi`; Kubernetes kills a container that uses more. `512m` is refused, because `m` means thousandths of a byte. If `env_overrides` sets a limit below the request but no new request, the request is lowered to match.'
         min_scale:
           type: integer
           nullable: true
-          description: 'The number of pods that the function runs in each cluster; `nfr_requirements.min_throughput_rps` can raise it. It overrides the deployment''s `replicas.target` and `replicas.min`, and must not exceed `max_scale`. On Knative it is only the minimum, and a change restarts the pods. Without Knative, 0 means that the function does not run.'
+          description: 'The number of pods that the function runs in each cluster; `nfr_requirements.min_throughput_rps` can raise it. This field overrides the deployment''s `replicas.target` and `replicas.min`, and must not exceed `max_scale`. On Knative it is only the minimum, and a change restarts the pods. Without Knative, 0 means that the function does not run.'
           x-default: 'the deployment''s `replicas.target` or `replicas.min`, otherwise 1 (Knative may scale to 0)'
           x-change: scale
         max_scale:
           type: integer
           nullable: true
-          description: 'The largest number of pods that the function can have in each cluster. Only Knative adds pods under load, and there a change restarts the pods. Without Knative, it only limits the number of pods that `replicas` and `nfr_requirements.min_throughput_rps` ask for.'
+          description: 'The largest number of pods that the function can have in each cluster. Only Knative adds pods under load. On Knative, changing this field restarts the pods. Without Knative, it only limits the number of pods that `replicas` and `nfr_requirements.min_throughput_rps` ask for.'
           x-default: 'the deployment''s `replicas.max`, otherwise no limit'
           x-change: scale
         wasm_fuel:
           type: integer
           format: int64
-          description: 'The most work that one invocation of a WebAssembly module can do, in units of about one instruction. An invocation that uses up its fuel fails. A container ignores this field, and then a change restarts nothing.'
+          description: 'The most work that one invocation of a WebAssembly module can do, in units of about one instruction. An invocation that uses up its fuel fails. For a container, this field is ignored, and changing it restarts nothing.'
           x-default: '1000000000'
           x-change: grid
     FunctionDeployment:
       type: object
       required: [function_key]
-      description: 'A function as one deployment runs it. It replaces the function''s definition in the package, and inherits nothing from it.'
+      description: 'One deployment''s own definition of a function. It replaces the definition in the package, and inherits nothing from it.'
       properties:
         function_key:
           type: string
@@ -4804,7 +4804,7 @@ components:
         availability:
           type: number
           nullable: true
-          description: 'The share of the time for which the deployment should be available, as a fraction (`0.999`) or, above 1 and up to 100, as a percentage (`99.9`). The control plane chooses as many clusters as it needs to reach this value. This value does not affect the number of clusters if `target_envs` names clusters and no environments, `placement.clusters` is set, or the objects are on a volume.'
+          description: 'The share of the time for which the deployment should be available, as a fraction (`0.999`) or, above 1 and up to 100, as a percentage (`99.9`). The control plane chooses as many clusters as it needs to reach this value. The value does not affect the number of clusters if `placement.clusters` is set, if the objects are on a volume, or if `target_envs` names only clusters.'
           x-default: 'the setting `crm.planning.availability` (0.99)'
           x-change: placement
         cpu_utilization_target:
@@ -4986,11 +4986,11 @@ components:
       properties:
         size:
           type: string
-          description: 'The minimum size of the volume, such as `20Gi`, and at least `1Mi`. A volume never shrinks, and it grows only if its storage class allows that; otherwise the rollout fails while the class keeps running. If the disk was full, raise the size and then run `oprc-pm rollout restart`.'
+          description: 'The minimum size of the volume, such as `20Gi`, and at least `1Mi`. A volume never shrinks, and it grows only if its storage class allows that. If the volume cannot grow, the rollout fails, but the deployment keeps running. If the disk was full, raise the size and then run `oprc-pm rollout restart`.'
           x-default: '`10Gi`'
         storage_class:
           type: string
-          description: 'The Kubernetes storage class of the volume, as `kubectl get storageclasses` lists it. It must support the access mode `ReadWriteOncePod`. An existing volume cannot change its class: if you name another one, each rollout fails until you correct it, while the objects stay available.'
+          description: 'The Kubernetes storage class of the volume, as `kubectl get storageclasses` lists it. It must support the access mode `ReadWriteOncePod`. An existing volume cannot change its storage class. If you name another one, the objects stay available, but each rollout fails until you correct the name.'
           x-default: 'the cluster''s default storage class'
     UnitVolume:
       type: object
@@ -5017,18 +5017,18 @@ components:
       properties:
         collections:
           type: array
-          description: 'The names under which the data grid stores objects, at most 1,000. Callers use such a name in the gateway''s paths, as in `/api/class/NAME/0/objects/ID`. On a volume, removing or renaming a collection makes its objects unreachable, so that change waits for permission.'
+          description: 'The names under which the data grid stores objects, at most 1,000. Callers use such a name in the gateway''s paths, as in `/api/class/NAME/0/objects/ID`. On a volume, removing or renaming a collection makes its objects unreachable, so such a change waits until you allow it.'
           x-default: 'one collection named `PACKAGE.CLASS`'
           x-change: grid
           items: {type: string}
         partition_count:
           type: integer
-          description: 'The number of partitions into which each collection is divided, at least 1. Callers choose the partition of an object by its number, from 0, as in `/api/class/NAME/PARTITION/objects/ID`. On a volume, lowering the number makes the objects of the removed partitions unreachable, so that change waits for permission.'
+          description: 'The number of partitions into which each collection is divided, at least 1. Callers choose the partition of an object by its number, from 0, as in `/api/class/NAME/PARTITION/objects/ID`. On a volume, lowering the number makes the objects of the removed partitions unreachable, so such a change waits until you allow it.'
           x-default: '1'
           x-change: grid
         replica_count:
           type: integer
-          description: 'The number of data grids that hold each partition, at least 1. A value above the number of clusters counts as that number, and on a volume it is always 1. With the shard type `mst`, a change replaces only the data grids that gain or lose a partition.'
+          description: 'The number of data grids that hold each partition, at least 1. A value above the number of clusters is capped at the number of clusters. On a volume, the count is always 1. With the shard type `mst`, changing the count replaces only the data grids that gain or lose a partition.'
           x-default: 'the number of clusters'
           x-change: grid
         shard_type:
@@ -5056,7 +5056,7 @@ components:
           x-change: grid
         env_node_ids:
           type: object
-          description: 'The numeric ids by which the data grids know each other, for each cluster or targeted environment, such as `{edge-1: [1], edge-2: [2]}`. A cluster''s data grid takes the first id of its list, and 0 and repeated ids are skipped. You rarely need to set this.'
+          description: 'The numeric ids by which the data grids know each other, for each cluster or targeted environment, such as `{edge-1: [1], edge-2: [2]}`. A cluster''s data grid takes the first id of its list, skipping 0 and repeated ids. You rarely need to set this.'
           x-default: 'ids that the control plane generates'
           x-change: grid
           additionalProperties:
@@ -5126,7 +5126,7 @@ components:
           type: string
           enum: [PENDING, DEPLOYING, RUNNING, DOWN, DELETED]
           readOnly: true
-          description: 'The worst state of any of the deployment''s clusters. `PENDING` means that a unit is not accepted yet, `DEPLOYING` that a unit is starting or an older one still serves, and `RUNNING` that this generation runs in every selected cluster. `DOWN` means that no unit runs in some selected cluster, and `DELETED` that the deployment is being removed.'
+          description: 'The worst state of any of the deployment''s clusters. `PENDING` means that a unit is not accepted yet, `DEPLOYING` that a unit is starting or an older one still serves, and `RUNNING` that this generation runs in every selected cluster. `DOWN` means that at least one selected cluster has no running unit, and `DELETED` that the deployment is being removed.'
         conditions:
           type: array
           readOnly: true
@@ -5179,11 +5179,11 @@ components:
           x-change: identity
         package_name:
           type: string
-          description: 'The name of the package that defines the class. You can leave it out in a package''s own `deployments` list. Moving a deployment to another package needs `apply --take-over` or files that describe both packages, and it starts without the old objects, even on a volume.'
+          description: 'The name of the package that defines the class. You can leave it out in a package''s own `deployments` list. Moving a deployment to another package needs `apply --take-over` or files that describe both packages. The moved deployment starts without the old objects, even on a volume.'
           x-change: grid
         class_key:
           type: string
-          description: 'The `key` of the class to run. Together with the package, as `PACKAGE.CLASS`, it must have at most 63 characters. With another class, the deployment starts without the old objects, even on a volume.'
+          description: 'The `key` of the class to run. The full name, `PACKAGE.CLASS`, must have at most 63 characters. If you change the class, the deployment starts without the old objects, even on a volume.'
           x-change: grid
         target_envs:
           type: array
@@ -5193,7 +5193,7 @@ components:
           items: {type: string}
         available_envs:
           type: array
-          description: 'The clusters or environments from which the control plane can choose if `target_envs` is empty. With `target_envs`, it only limits which clusters can replace a named cluster that is drained or lost. Unknown names are ignored.'
+          description: 'The clusters or environments from which the control plane can choose if `target_envs` is empty. If `target_envs` is set, this list only limits which clusters can replace a named cluster that is drained or lost. Unknown names are ignored.'
           x-default: 'all clusters'
           x-change: placement
           items: {type: string}
@@ -5207,7 +5207,7 @@ components:
           additionalProperties: {type: string}
         env_overrides:
           type: object
-          description: 'Function settings that differ in one cluster or targeted environment, such as `{edge-1: {provision_config: {cpu_limit: 500m}}}`. Settings that an entry leaves out keep their values. Each cluster uses only one entry, the first that exists of these: its own, that of the target that it replaces, and that of its environment. An entry for an unknown cluster or function has no effect and gets a warning.'
+          description: 'Function settings that differ in one cluster or targeted environment, such as `{edge-1: {provision_config: {cpu_limit: 500m}}}`. Settings that an entry leaves out keep their values. Each cluster uses only one entry. It looks first under its own name, then under the target that it stands in for, and then under its environment. An entry for an unknown cluster or function has no effect and gets a warning.'
           additionalProperties:
             type: object
             properties:
@@ -5261,7 +5261,7 @@ components:
               x-default: '1 (Knative may scale to 0)'
             max:
               type: integer
-              description: 'The largest number of pods of each function. Only Knative adds pods under load. Without Knative, it only limits the number of pods that `min_scale` and `nfr_requirements.min_throughput_rps` ask for.'
+              description: 'The largest number of pods of each function. Only Knative adds pods under load. Without Knative, this value only limits the number of pods that `min_scale` and `nfr_requirements.min_throughput_rps` ask for.'
               x-default: 'no limit'
             target:
               type: integer
@@ -5396,7 +5396,7 @@ components:
                 description: 'The name of the cluster label to spread over, such as `zone`. Each label can appear only once in the list.'
               max_skew:
                 type: integer
-                description: 'The largest allowed difference between the numbers of chosen clusters for any two values of the label, at least 1. It is enforced only with `required: true`.'
+                description: 'How many more clusters may be chosen with one value of the label than with another, at least 1. With `label: zone` and a skew of 1, two zones can get 3 and 2 clusters, but not 3 and 1. It is enforced only with `required: true`.'
                 x-default: '1'
               required:
                 type: boolean
@@ -5436,7 +5436,7 @@ components:
           type: integer
           minimum: 1
           maximum: 100
-          description: 'How much the rule counts if it is not required, from 1 to 100. At 75, the rule influences the choice of a cluster as much as the number of units that the cluster already has.'
+          description: 'How much the rule counts if it is not required, from 1 to 100. At 75, the rule influences the choice of a cluster as much as the cluster''s load (its number of units) does.'
           x-default: '50'
           x-change: nothing
     Failover:
@@ -5453,12 +5453,12 @@ components:
           x-default: 'the setting `crm.failover.toleration` (5 minutes)'
         backups:
           type: array
-          description: 'The clusters that can replace a target that is lost or drained, in order of preference. If none of them fits, the deployment stays where it is. A name must not also be in `target_envs`.'
+          description: 'The clusters that can replace a target that is lost or drained, in order of preference. If none of them fits, the deployment stays where it is. A cluster cannot be both in this list and in `target_envs`.'
           x-default: 'for a named cluster, any cluster in `available_envs` that fits; for an environment, its other clusters'
           items: {type: string}
         failback:
           type: boolean
-          description: 'If true, the deployment returns from a replacement to the cluster or environment that `target_envs` names, once that target is healthy again. If false, it stays in the replacement. A deployment without targets never moves back.'
+          description: 'If true, the deployment moves back to its target (the cluster or environment in `target_envs`) once that target is healthy again. If false, it stays in the stand-in cluster. A deployment without targets never moves back.'
           x-default: 'true'
           x-change: placement
     Rollout:
@@ -5494,7 +5494,7 @@ components:
           x-default: '`pause`'
         paused:
           type: boolean
-          description: 'If true, clusters that have begun to change finish, and no further cluster changes. `oprc-pm rollout pause` and `oprc-pm rollout resume` set this field. `oprc-pm apply` never ends a pause, even if the file says `false`.'
+          description: 'If true, changes that are already under way in a cluster are completed, but the rollout starts in no further cluster. `oprc-pm rollout pause` and `oprc-pm rollout resume` set this field. `oprc-pm apply` never ends a pause, even if the file says `false`.'
         return_to:
           type: integer
           description: 'The number of the revision that a rollback restored. A rollback writes this field, and applying the deployment''s own file clears it. Setting it yourself does not roll anything back; use `oprc-pm rollout undo` for that.'
@@ -5518,7 +5518,7 @@ components:
         created_at: {type: string, format: date-time}
         good_since: {type: string, format: date-time, description: "When the revision first ran in all its clusters. Absent if it never did."}
         cause: {type: string, description: "A note that a rollback created the revision, or that the revision equals an earlier one."}
-        changed: {type: string, description: "What changed in this revision: `deployment`, `package`, or `deployment and package`. Absent for the first revision, and if only the planning changed."}
+        changed: {type: string, description: "What changed in this revision: `deployment`, `package`, or `deployment and package`. Absent for the first revision, and for one that arose only because the control plane planned the deployment again."}
         request_id: {type: string, description: "The `X-Request-Id` of the request that created the revision. Absent if unknown."}
         by: {type: string, description: "The principal that changed the deployment or its package, such as `token:ID` or `local:UID`. Absent if unknown."}
         by_name: {type: string, description: "The display name of that principal at the time. Absent if it had none."}
@@ -5776,7 +5776,7 @@ components:
         waits: {type: string, description: "Why the change is on hold. It proceeds once a user allows the loss of objects, or once secrets can be set. Absent if it is not on hold."}
         ways:
           type: array
-          description: "Never sent. To get the actions that you can take if a stored change is on hold, read `ways` from `GET /api/v1/deployments/{key}/plan`."
+          description: "Never present in this response. If a stored change is on hold and you want to know your options, read `ways` from `GET /api/v1/deployments/{key}/plan`."
           items: {type: string}
         changes:
           type: array
@@ -5966,8 +5966,8 @@ components:
         last_transition_time: {type: string, format: date-time}
         next_retry_at: {type: string, format: date-time, description: "When the last failed call to the CRM will be retried. Absent if no call failed."}
         revision: {type: integer, description: "The revision of the deployment to which the unit belongs."}
-        stands_for: {type: string, description: "The ID that a new unit with the same desired content would have. Absent if that is the unit's own `id`, as it is for a unit that was never changed in place."}
-        runs: {type: string, description: "Identifies the unit's previous content until the cluster has accepted the change to `stands_for`. Absent if no change is in progress."}
+        stands_for: {type: string, description: "Identifies the unit's desired content: it is the ID that the unit would get if it were created anew. Absent if it equals `id`, as it does for a unit that was never changed in place."}
+        runs: {type: string, description: "Identifies the unit's previous content. Present until the cluster has accepted the new content, which `stands_for` identifies. Absent if no change is in progress."}
         grid: {type: string, description: "A digest of the settings with which the unit's data grid was created. Absent if unknown."}
         stateful: {type: boolean, description: "True if the unit's data grid holds objects. Objects that exist only in its memory are lost when it stops."}
         copies: {type: boolean, description: "True if the unit's data grid replicates its objects to the data grids of the deployment's other units."}
@@ -5986,7 +5986,7 @@ components:
             inherited: {type: boolean, description: "True if the data grid process may have started before this release of the control plane was running."}
         volume:
           $ref: '#/components/schemas/UnitVolume'
-        adoption: {type: string, description: "Present only while a unit of the platform's legacy package manager is being taken over. `open`: the unit is adopted as soon as the deployment's plan has a unit in this cluster. `held`: the legacy package manager replaced the unit, and it is left unchanged until you delete it or its deployment."}
+        adoption: {type: string, description: "Present only while a unit of the platform's legacy package manager is being taken over. `open`: the unit is adopted as soon as the deployment's plan has a unit in this cluster. `held`: the legacy package manager replaced this unit with another; this one is left unchanged until you delete it or its deployment."}
     RuntimeState:
       type: object
       description: "The status, health and metrics of a class runtime. The control plane writes runtime states for its units, and clients can write their own."
@@ -6076,7 +6076,7 @@ components:
           x-change: identity
         base_url:
           type: string
-          description: 'The address of the cluster''s CRM, such as `http://crm.edge-1:8088`; you can also write this field as `url`. It begins with `http://` or `https://` and has no credentials, query or fragment, and for gRPC no path. If a new address leads to another CRM, the units are created there without their objects, and nothing stops those at the old address.'
+          description: 'The address of the cluster''s CRM, such as `http://crm.edge-1:8088`; you can also write this field as `url`. It begins with `http://` or `https://` and has no credentials, query or fragment. For gRPC, it has no path either. If a new address leads to another CRM, the units are created there without their objects, and the units at the old address are left running.'
           x-change: nothing
         protocol:
           type: string
@@ -6173,7 +6173,7 @@ components:
               x-default: 'the kubeconfig''s current context'
         detected:
           type: array
-          description: 'The fields, `protocol` or `kubernetes`, whose values the control plane detects because you left them out. The control plane maintains this list, so you do not need to write it. To set such a field yourself in an exported file, also remove it from this list.'
+          description: 'Lists which of the fields `protocol` and `kubernetes` you left out, so that the control plane detects their values. The control plane maintains this list, so you do not need to write it. To set such a field yourself in an exported file, also remove it from this list.'
           x-change: nothing
           items: {type: string, enum: [protocol, kubernetes]}
         managed_by:
@@ -6216,7 +6216,7 @@ components:
             holder: {type: string, description: "The last control plane that the CRM is known to have obeyed."}
             address: {type: string, description: "The address of the CRM at that time."}
             base: {type: integer, description: "The offset that is added to the terms sent to the CRM, because it has seen higher terms than this control plane's."}
-            proven: {type: boolean, description: "True if the CRM has made a change for the holder. A successful read is not proof, because not every CRM checks the term of a read."}
+            proven: {type: boolean, description: "True if the CRM has carried out a change requested by the control plane in `holder`. A successful read is not proof, because not every CRM checks the term of a read."}
         load:
           type: object
           description: "The load of the cluster. Absent if the CRM does not report it."
@@ -6398,7 +6398,7 @@ components:
       type: object
       required: [name]
       properties:
-        name: {type: string, description: "The name of the project: up to 63 lower-case letters, digits and dashes, starting with a letter. The project named `shared` is special, because anyone who can read any project can also read it."}
+        name: {type: string, description: "The name of the project: up to 63 lower-case letters, digits and dashes, starting with a letter. The project named `shared` is special, because anyone who can read at least one project can also read `shared`."}
         limits: {$ref: '#/components/schemas/ProjectLimits'}
     NewGrant:
       type: object

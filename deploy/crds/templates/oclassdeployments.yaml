@@ -57,18 +57,19 @@ spec:
                 type: array
               available_envs:
                 description: 'The clusters or environments from which the control
-                  plane can choose if `target_envs` is empty. With `target_envs`,
-                  it only limits which clusters can replace a named cluster that is
-                  drained or lost. Unknown names are ignored. Its other name is `available_clusters`.
-                  Default: all clusters. A change may move deployments to other clusters.'
+                  plane can choose if `target_envs` is empty. If `target_envs` is
+                  set, this list only limits which clusters can replace a named cluster
+                  that is drained or lost. Unknown names are ignored. Its other name
+                  is `available_clusters`. Default: all clusters. A change may move
+                  deployments to other clusters.'
                 items:
                   type: string
                 type: array
               class_key:
-                description: The `key` of the class to run. Together with the package,
-                  as `PACKAGE.CLASS`, it must have at most 63 characters. With another
-                  class, the deployment starts without the old objects, even on a
-                  volume. A change ends the data grid.
+                description: The `key` of the class to run. The full name, `PACKAGE.CLASS`,
+                  must have at most 63 characters. If you change the class, the deployment
+                  starts without the old objects, even on a volume. A change ends
+                  the data grid.
                 type: string
               env_overrides:
                 additionalProperties:
@@ -120,19 +121,19 @@ spec:
                               cpu_limit:
                                 description: The most CPU that each pod of the function
                                   can use, in cores, such as `"2"` or `500m` (half
-                                  a core). If an override lowers only the limit below
-                                  the request, the request is lowered to match. A
-                                  change restarts functions; the objects stay. Write
-                                  a string or a number.
+                                  a core). If `env_overrides` sets a limit below the
+                                  request but no new request, the request is lowered
+                                  to match. A change restarts functions; the objects
+                                  stay. Write a string or a number.
                                 x-kubernetes-preserve-unknown-fields: true
                               cpu_request:
                                 description: The CPU that Kubernetes reserves for
                                   each pod of the function, in cores, such as `"2"`
                                   or `500m` (half a core). It must not exceed `cpu_limit`.
-                                  If an override raises only the request above the
-                                  limit, the limit is raised to match. A change restarts
-                                  functions; the objects stay. Write a string or a
-                                  number.
+                                  If `env_overrides` sets a request above the limit
+                                  but no new limit, the limit is raised to match.
+                                  A change restarts functions; the objects stay. Write
+                                  a string or a number.
                                 x-kubernetes-preserve-unknown-fields: true
                               max_concurrency:
                                 description: 'The largest number of requests that
@@ -147,9 +148,9 @@ spec:
                               max_scale:
                                 description: 'The largest number of pods that the
                                   function can have in each cluster. Only Knative
-                                  adds pods under load, and there a change restarts
-                                  the pods. Without Knative, it only limits the number
-                                  of pods that `replicas` and `nfr_requirements.min_throughput_rps`
+                                  adds pods under load. On Knative, changing this
+                                  field restarts the pods. Without Knative, it only
+                                  limits the number of pods that `replicas` and `nfr_requirements.min_throughput_rps`
                                   ask for. Default: the deployment''s `replicas.max`,
                                   otherwise no limit. A change adds or removes pods,
                                   and restarts none.'
@@ -161,30 +162,32 @@ spec:
                                 description: The most memory that each pod of the
                                   function can use, such as `512Mi` or `1Gi`; Kubernetes
                                   kills a container that uses more. `512m` is refused,
-                                  because `m` means thousandths of a byte. If an override
-                                  lowers only the limit below the request, the request
-                                  is lowered to match. A change restarts functions;
-                                  the objects stay. Write a string or a number.
+                                  because `m` means thousandths of a byte. If `env_overrides`
+                                  sets a limit below the request but no new request,
+                                  the request is lowered to match. A change restarts
+                                  functions; the objects stay. Write a string or a
+                                  number.
                                 x-kubernetes-preserve-unknown-fields: true
                               memory_request:
                                 description: The memory that Kubernetes reserves for
                                   each pod of the function, such as `256Mi` or `1Gi`.
-                                  It must not exceed `memory_limit`. If an override
-                                  raises only the request above the limit, the limit
-                                  is raised to match. A change restarts functions;
-                                  the objects stay. Write a string or a number.
+                                  It must not exceed `memory_limit`. If `env_overrides`
+                                  sets a request above the limit but no new limit,
+                                  the limit is raised to match. A change restarts
+                                  functions; the objects stay. Write a string or a
+                                  number.
                                 x-kubernetes-preserve-unknown-fields: true
                               min_scale:
                                 description: 'The number of pods that the function
                                   runs in each cluster; `nfr_requirements.min_throughput_rps`
-                                  can raise it. It overrides the deployment''s `replicas.target`
-                                  and `replicas.min`, and must not exceed `max_scale`.
-                                  On Knative it is only the minimum, and a change
-                                  restarts the pods. Without Knative, 0 means that
-                                  the function does not run. Default: the deployment''s
-                                  `replicas.target` or `replicas.min`, otherwise 1
-                                  (Knative may scale to 0). A change adds or removes
-                                  pods, and restarts none.'
+                                  can raise it. This field overrides the deployment''s
+                                  `replicas.target` and `replicas.min`, and must not
+                                  exceed `max_scale`. On Knative it is only the minimum,
+                                  and a change restarts the pods. Without Knative,
+                                  0 means that the function does not run. Default:
+                                  the deployment''s `replicas.target` or `replicas.min`,
+                                  otherwise 1 (Knative may scale to 0). A change adds
+                                  or removes pods, and restarts none.'
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
@@ -210,8 +213,8 @@ spec:
                                 description: 'The most work that one invocation of
                                   a WebAssembly module can do, in units of about one
                                   instruction. An invocation that uses up its fuel
-                                  fails. A container ignores this field, and then
-                                  a change restarts nothing. Default: 1000000000.
+                                  fails. For a container, this field is ignored, and
+                                  changing it restarts nothing. Default: 1000000000.
                                   A change ends the data grid.'
                                 format: int64
                                 minimum: 0
@@ -239,16 +242,16 @@ spec:
                               type: string
                             type: array
                           secrets:
-                            description: Kubernetes Secrets whose keys become environment
-                              variables of the function's container, at most 32. A
+                            description: Up to 32 Kubernetes Secrets whose keys become
+                              environment variables of the function's container. A
                               WebAssembly module or a function on Knative cannot have
                               any. The name `db` means the Secret `oaas.shop.db` in
                               the project `shop`, and `oaas.default.db` in the default
                               project. Create that Secret in the CRM's namespace of
-                              each cluster. A later Secret overrides an earlier one,
-                              and `config` overrides both. A list in `env_overrides`
-                              adds to the function's list. A change restarts functions;
-                              the objects stay.
+                              each cluster. A Secret later in the list overrides an
+                              earlier one, and `config` overrides both. A list in
+                              `env_overrides` adds to the function's list. A change
+                              restarts functions; the objects stay.
                             items:
                               type: string
                             type: array
@@ -273,16 +276,17 @@ spec:
                         cpu_limit:
                           description: The most CPU that each pod of the function
                             can use, in cores, such as `"2"` or `500m` (half a core).
-                            If an override lowers only the limit below the request,
-                            the request is lowered to match. A change restarts functions;
-                            the objects stay. Write a string or a number.
+                            If `env_overrides` sets a limit below the request but
+                            no new request, the request is lowered to match. A change
+                            restarts functions; the objects stay. Write a string or
+                            a number.
                           x-kubernetes-preserve-unknown-fields: true
                         cpu_request:
                           description: The CPU that Kubernetes reserves for each pod
                             of the function, in cores, such as `"2"` or `500m` (half
-                            a core). It must not exceed `cpu_limit`. If an override
-                            raises only the request above the limit, the limit is
-                            raised to match. A change restarts functions; the objects
+                            a core). It must not exceed `cpu_limit`. If `env_overrides`
+                            sets a request above the limit but no new limit, the limit
+                            is raised to match. A change restarts functions; the objects
                             stay. Write a string or a number.
                           x-kubernetes-preserve-unknown-fields: true
                         max_concurrency:
@@ -297,11 +301,12 @@ spec:
                         max_scale:
                           description: 'The largest number of pods that the function
                             can have in each cluster. Only Knative adds pods under
-                            load, and there a change restarts the pods. Without Knative,
-                            it only limits the number of pods that `replicas` and
-                            `nfr_requirements.min_throughput_rps` ask for. Default:
-                            the deployment''s `replicas.max`, otherwise no limit.
-                            A change adds or removes pods, and restarts none.'
+                            load. On Knative, changing this field restarts the pods.
+                            Without Knative, it only limits the number of pods that
+                            `replicas` and `nfr_requirements.min_throughput_rps` ask
+                            for. Default: the deployment''s `replicas.max`, otherwise
+                            no limit. A change adds or removes pods, and restarts
+                            none.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
@@ -310,23 +315,23 @@ spec:
                           description: The most memory that each pod of the function
                             can use, such as `512Mi` or `1Gi`; Kubernetes kills a
                             container that uses more. `512m` is refused, because `m`
-                            means thousandths of a byte. If an override lowers only
-                            the limit below the request, the request is lowered to
-                            match. A change restarts functions; the objects stay.
-                            Write a string or a number.
+                            means thousandths of a byte. If `env_overrides` sets a
+                            limit below the request but no new request, the request
+                            is lowered to match. A change restarts functions; the
+                            objects stay. Write a string or a number.
                           x-kubernetes-preserve-unknown-fields: true
                         memory_request:
                           description: The memory that Kubernetes reserves for each
                             pod of the function, such as `256Mi` or `1Gi`. It must
-                            not exceed `memory_limit`. If an override raises only
-                            the request above the limit, the limit is raised to match.
-                            A change restarts functions; the objects stay. Write a
-                            string or a number.
+                            not exceed `memory_limit`. If `env_overrides` sets a request
+                            above the limit but no new limit, the limit is raised
+                            to match. A change restarts functions; the objects stay.
+                            Write a string or a number.
                           x-kubernetes-preserve-unknown-fields: true
                         min_scale:
                           description: 'The number of pods that the function runs
                             in each cluster; `nfr_requirements.min_throughput_rps`
-                            can raise it. It overrides the deployment''s `replicas.target`
+                            can raise it. This field overrides the deployment''s `replicas.target`
                             and `replicas.min`, and must not exceed `max_scale`. On
                             Knative it is only the minimum, and a change restarts
                             the pods. Without Knative, 0 means that the function does
@@ -355,9 +360,9 @@ spec:
                         wasm_fuel:
                           description: 'The most work that one invocation of a WebAssembly
                             module can do, in units of about one instruction. An invocation
-                            that uses up its fuel fails. A container ignores this
-                            field, and then a change restarts nothing. Default: 1000000000.
-                            A change ends the data grid.'
+                            that uses up its fuel fails. For a container, this field
+                            is ignored, and changing it restarts nothing. Default:
+                            1000000000. A change ends the data grid.'
                           format: int64
                           minimum: 0
                           type: integer
@@ -383,15 +388,15 @@ spec:
                         type: string
                       type: array
                     secrets:
-                      description: Kubernetes Secrets whose keys become environment
-                        variables of the function's container, at most 32. A WebAssembly
-                        module or a function on Knative cannot have any. The name
-                        `db` means the Secret `oaas.shop.db` in the project `shop`,
-                        and `oaas.default.db` in the default project. Create that
-                        Secret in the CRM's namespace of each cluster. A later Secret
-                        overrides an earlier one, and `config` overrides both. A list
-                        in `env_overrides` adds to the function's list. A change restarts
-                        functions; the objects stay.
+                      description: Up to 32 Kubernetes Secrets whose keys become environment
+                        variables of the function's container. A WebAssembly module
+                        or a function on Knative cannot have any. The name `db` means
+                        the Secret `oaas.shop.db` in the project `shop`, and `oaas.default.db`
+                        in the default project. Create that Secret in the CRM's namespace
+                        of each cluster. A Secret later in the list overrides an earlier
+                        one, and `config` overrides both. A list in `env_overrides`
+                        adds to the function's list. A change restarts functions;
+                        the objects stay.
                       items:
                         type: string
                       type: array
@@ -399,9 +404,9 @@ spec:
                 description: 'Function settings that differ in one cluster or targeted
                   environment, such as `{edge-1: {provision_config: {cpu_limit: 500m}}}`.
                   Settings that an entry leaves out keep their values. Each cluster
-                  uses only one entry, the first that exists of these: its own, that
-                  of the target that it replaces, and that of its environment. An
-                  entry for an unknown cluster or function has no effect and gets
+                  uses only one entry. It looks first under its own name, then under
+                  the target that it stands in for, and then under its environment.
+                  An entry for an unknown cluster or function has no effect and gets
                   a warning.'
                 type: object
               env_templates:
@@ -423,10 +428,10 @@ spec:
                   backups:
                     description: 'The clusters that can replace a target that is lost
                       or drained, in order of preference. If none of them fits, the
-                      deployment stays where it is. A name must not also be in `target_envs`.
-                      Default: for a named cluster, any cluster in `available_envs`
-                      that fits; for an environment, its other clusters. A change
-                      restarts nothing.'
+                      deployment stays where it is. A cluster cannot be both in this
+                      list and in `target_envs`. Default: for a named cluster, any
+                      cluster in `available_envs` that fits; for an environment, its
+                      other clusters. A change restarts nothing.'
                     items:
                       type: string
                     type: array
@@ -438,9 +443,9 @@ spec:
                       because the volume cannot move. A change restarts nothing.
                     type: boolean
                   failback:
-                    description: 'If true, the deployment returns from a replacement
-                      to the cluster or environment that `target_envs` names, once
-                      that target is healthy again. If false, it stays in the replacement.
+                    description: 'If true, the deployment moves back to its target
+                      (the cluster or environment in `target_envs`) once that target
+                      is healthy again. If false, it stays in the stand-in cluster.
                       A deployment without targets never moves back. Default: true.
                       A change may move deployments to other clusters.'
                     type: boolean
@@ -505,16 +510,17 @@ spec:
                         cpu_limit:
                           description: The most CPU that each pod of the function
                             can use, in cores, such as `"2"` or `500m` (half a core).
-                            If an override lowers only the limit below the request,
-                            the request is lowered to match. A change restarts functions;
-                            the objects stay. Write a string or a number.
+                            If `env_overrides` sets a limit below the request but
+                            no new request, the request is lowered to match. A change
+                            restarts functions; the objects stay. Write a string or
+                            a number.
                           x-kubernetes-preserve-unknown-fields: true
                         cpu_request:
                           description: The CPU that Kubernetes reserves for each pod
                             of the function, in cores, such as `"2"` or `500m` (half
-                            a core). It must not exceed `cpu_limit`. If an override
-                            raises only the request above the limit, the limit is
-                            raised to match. A change restarts functions; the objects
+                            a core). It must not exceed `cpu_limit`. If `env_overrides`
+                            sets a request above the limit but no new limit, the limit
+                            is raised to match. A change restarts functions; the objects
                             stay. Write a string or a number.
                           x-kubernetes-preserve-unknown-fields: true
                         max_concurrency:
@@ -529,11 +535,12 @@ spec:
                         max_scale:
                           description: 'The largest number of pods that the function
                             can have in each cluster. Only Knative adds pods under
-                            load, and there a change restarts the pods. Without Knative,
-                            it only limits the number of pods that `replicas` and
-                            `nfr_requirements.min_throughput_rps` ask for. Default:
-                            the deployment''s `replicas.max`, otherwise no limit.
-                            A change adds or removes pods, and restarts none.'
+                            load. On Knative, changing this field restarts the pods.
+                            Without Knative, it only limits the number of pods that
+                            `replicas` and `nfr_requirements.min_throughput_rps` ask
+                            for. Default: the deployment''s `replicas.max`, otherwise
+                            no limit. A change adds or removes pods, and restarts
+                            none.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
@@ -542,23 +549,23 @@ spec:
                           description: The most memory that each pod of the function
                             can use, such as `512Mi` or `1Gi`; Kubernetes kills a
                             container that uses more. `512m` is refused, because `m`
-                            means thousandths of a byte. If an override lowers only
-                            the limit below the request, the request is lowered to
-                            match. A change restarts functions; the objects stay.
-                            Write a string or a number.
+                            means thousandths of a byte. If `env_overrides` sets a
+                            limit below the request but no new request, the request
+                            is lowered to match. A change restarts functions; the
+                            objects stay. Write a string or a number.
                           x-kubernetes-preserve-unknown-fields: true
                         memory_request:
                           description: The memory that Kubernetes reserves for each
                             pod of the function, such as `256Mi` or `1Gi`. It must
-                            not exceed `memory_limit`. If an override raises only
-                            the request above the limit, the limit is raised to match.
-                            A change restarts functions; the objects stay. Write a
-                            string or a number.
+                            not exceed `memory_limit`. If `env_overrides` sets a request
+                            above the limit but no new limit, the limit is raised
+                            to match. A change restarts functions; the objects stay.
+                            Write a string or a number.
                           x-kubernetes-preserve-unknown-fields: true
                         min_scale:
                           description: 'The number of pods that the function runs
                             in each cluster; `nfr_requirements.min_throughput_rps`
-                            can raise it. It overrides the deployment''s `replicas.target`
+                            can raise it. This field overrides the deployment''s `replicas.target`
                             and `replicas.min`, and must not exceed `max_scale`. On
                             Knative it is only the minimum, and a change restarts
                             the pods. Without Knative, 0 means that the function does
@@ -587,9 +594,9 @@ spec:
                         wasm_fuel:
                           description: 'The most work that one invocation of a WebAssembly
                             module can do, in units of about one instruction. An invocation
-                            that uses up its fuel fails. A container ignores this
-                            field, and then a change restarts nothing. Default: 1000000000.
-                            A change ends the data grid.'
+                            that uses up its fuel fails. For a container, this field
+                            is ignored, and changing it restarts nothing. Default:
+                            1000000000. A change ends the data grid.'
                           format: int64
                           minimum: 0
                           type: integer
@@ -634,15 +641,15 @@ spec:
                       - availability
                       type: object
                     secrets:
-                      description: Kubernetes Secrets whose keys become environment
-                        variables of the function's container, at most 32. A WebAssembly
-                        module or a function on Knative cannot have any. The name
-                        `db` means the Secret `oaas.shop.db` in the project `shop`,
-                        and `oaas.default.db` in the default project. Create that
-                        Secret in the CRM's namespace of each cluster. A later Secret
-                        overrides an earlier one, and `config` overrides both. A list
-                        in `env_overrides` adds to the function's list. A change restarts
-                        functions; the objects stay.
+                      description: Up to 32 Kubernetes Secrets whose keys become environment
+                        variables of the function's container. A WebAssembly module
+                        or a function on Knative cannot have any. The name `db` means
+                        the Secret `oaas.shop.db` in the project `shop`, and `oaas.default.db`
+                        in the default project. Create that Secret in the CRM's namespace
+                        of each cluster. A Secret later in the list overrides an earlier
+                        one, and `config` overrides both. A list in `env_overrides`
+                        adds to the function's list. A change restarts functions;
+                        the objects stay.
                       items:
                         type: string
                       type: array
@@ -667,10 +674,10 @@ spec:
                     description: 'The share of the time for which the deployment should
                       be available, as a fraction (`0.999`) or, above 1 and up to
                       100, as a percentage (`99.9`). The control plane chooses as
-                      many clusters as it needs to reach this value. This value does
-                      not affect the number of clusters if `target_envs` names clusters
-                      and no environments, `placement.clusters` is set, or the objects
-                      are on a volume. Default: the setting `crm.planning.availability`
+                      many clusters as it needs to reach this value. The value does
+                      not affect the number of clusters if `placement.clusters` is
+                      set, if the objects are on a volume, or if `target_envs` names
+                      only clusters. Default: the setting `crm.planning.availability`
                       (0.99). A change may move deployments to other clusters.'
                     type: number
                   cpu_utilization_target:
@@ -701,9 +708,9 @@ spec:
                     description: 'The names under which the data grid stores objects,
                       at most 1,000. Callers use such a name in the gateway''s paths,
                       as in `/api/class/NAME/0/objects/ID`. On a volume, removing
-                      or renaming a collection makes its objects unreachable, so that
-                      change waits for permission. Default: one collection named `PACKAGE.CLASS`.
-                      A change ends the data grid.'
+                      or renaming a collection makes its objects unreachable, so such
+                      a change waits until you allow it. Default: one collection named
+                      `PACKAGE.CLASS`. A change ends the data grid.'
                     items:
                       type: string
                     type: array
@@ -717,9 +724,9 @@ spec:
                     description: 'The numeric ids by which the data grids know each
                       other, for each cluster or targeted environment, such as `{edge-1:
                       [1], edge-2: [2]}`. A cluster''s data grid takes the first id
-                      of its list, and 0 and repeated ids are skipped. You rarely
-                      need to set this. Default: ids that the control plane generates.
-                      A change ends the data grid.'
+                      of its list, skipping 0 and repeated ids. You rarely need to
+                      set this. Default: ids that the control plane generates. A change
+                      ends the data grid.'
                     type: object
                   log:
                     description: 'The log level of the data grid: `error`, `warn`,
@@ -745,19 +752,19 @@ spec:
                       is divided, at least 1. Callers choose the partition of an object
                       by its number, from 0, as in `/api/class/NAME/PARTITION/objects/ID`.
                       On a volume, lowering the number makes the objects of the removed
-                      partitions unreachable, so that change waits for permission.
-                      Default: 1. A change ends the data grid.'
+                      partitions unreachable, so such a change waits until you allow
+                      it. Default: 1. A change ends the data grid.'
                     format: int64
                     maximum: 4294967295
                     minimum: 0
                     type: integer
                   replica_count:
                     description: 'The number of data grids that hold each partition,
-                      at least 1. A value above the number of clusters counts as that
-                      number, and on a volume it is always 1. With the shard type
-                      `mst`, a change replaces only the data grids that gain or lose
-                      a partition. Default: the number of clusters. A change ends
-                      the data grid.'
+                      at least 1. A value above the number of clusters is capped at
+                      the number of clusters. On a volume, the count is always 1.
+                      With the shard type `mst`, changing the count replaces only
+                      the data grids that gain or lose a partition. Default: the number
+                      of clusters. A change ends the data grid.'
                     format: int64
                     maximum: 4294967295
                     minimum: 0
@@ -784,19 +791,20 @@ spec:
                       size:
                         description: 'The minimum size of the volume, such as `20Gi`,
                           and at least `1Mi`. A volume never shrinks, and it grows
-                          only if its storage class allows that; otherwise the rollout
-                          fails while the class keeps running. If the disk was full,
-                          raise the size and then run `oprc-pm rollout restart`. Default:
-                          `10Gi`. A change restarts nothing. Write a string or a number.'
+                          only if its storage class allows that. If the volume cannot
+                          grow, the rollout fails, but the deployment keeps running.
+                          If the disk was full, raise the size and then run `oprc-pm
+                          rollout restart`. Default: `10Gi`. A change restarts nothing.
+                          Write a string or a number.'
                         x-kubernetes-preserve-unknown-fields: true
                       storage_class:
                         description: 'The Kubernetes storage class of the volume,
                           as `kubectl get storageclasses` lists it. It must support
                           the access mode `ReadWriteOncePod`. An existing volume cannot
-                          change its class: if you name another one, each rollout
-                          fails until you correct it, while the objects stay available.
-                          Default: the cluster''s default storage class. A change
-                          restarts nothing.'
+                          change its storage class. If you name another one, the objects
+                          stay available, but each rollout fails until you correct
+                          the name. Default: the cluster''s default storage class.
+                          A change restarts nothing.'
                         type: string
                     type: object
                   zenoh_mode:
@@ -813,8 +821,8 @@ spec:
                 description: The name of the package that defines the class. You can
                   leave it out in a package's own `deployments` list. Moving a deployment
                   to another package needs `apply --take-over` or files that describe
-                  both packages, and it starts without the old objects, even on a
-                  volume. A change ends the data grid.
+                  both packages. The moved deployment starts without the old objects,
+                  even on a volume. A change ends the data grid.
                 type: string
               placement:
                 description: Rules for choosing the deployment's clusters. `selector`,
@@ -850,8 +858,8 @@ spec:
                         weight:
                           description: 'How much the rule counts if it is not required,
                             from 1 to 100. At 75, the rule influences the choice of
-                            a cluster as much as the number of units that the cluster
-                            already has. Default: 50. A change restarts nothing.'
+                            a cluster as much as the cluster''s load (its number of
+                            units) does. Default: 50. A change restarts nothing.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
@@ -891,8 +899,8 @@ spec:
                         weight:
                           description: 'How much the rule counts if it is not required,
                             from 1 to 100. At 75, the rule influences the choice of
-                            a cluster as much as the number of units that the cluster
-                            already has. Default: 50. A change restarts nothing.'
+                            a cluster as much as the cluster''s load (its number of
+                            units) does. Default: 50. A change restarts nothing.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
@@ -973,10 +981,11 @@ spec:
                             list. A change restarts nothing.
                           type: string
                         max_skew:
-                          description: 'The largest allowed difference between the
-                            numbers of chosen clusters for any two values of the label,
-                            at least 1. It is enforced only with `required: true`.
-                            Default: 1. A change restarts nothing.'
+                          description: 'How many more clusters may be chosen with
+                            one value of the label than with another, at least 1.
+                            With `label: zone` and a skew of 1, two zones can get
+                            3 and 2 clusters, but not 3 and 1. It is enforced only
+                            with `required: true`. Default: 1. A change restarts nothing.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
@@ -1014,8 +1023,8 @@ spec:
                 properties:
                   max:
                     description: 'The largest number of pods of each function. Only
-                      Knative adds pods under load. Without Knative, it only limits
-                      the number of pods that `min_scale` and `nfr_requirements.min_throughput_rps`
+                      Knative adds pods under load. Without Knative, this value only
+                      limits the number of pods that `min_scale` and `nfr_requirements.min_throughput_rps`
                       ask for. Default: no limit. A change adds or removes pods, and
                       restarts none.'
                     format: int64
@@ -1083,11 +1092,11 @@ spec:
                     - continue
                     type: string
                   paused:
-                    description: If true, clusters that have begun to change finish,
-                      and no further cluster changes. `oprc-pm rollout pause` and
-                      `oprc-pm rollout resume` set this field. `oprc-pm apply` never
-                      ends a pause, even if the file says `false`. A change restarts
-                      nothing.
+                    description: If true, changes that are already under way in a
+                      cluster are completed, but the rollout starts in no further
+                      cluster. `oprc-pm rollout pause` and `oprc-pm rollout resume`
+                      set this field. `oprc-pm apply` never ends a pause, even if
+                      the file says `false`. A change restarts nothing.
                     type: boolean
                   progress_deadline:
                     description: 'How long the rollout can go without progress before

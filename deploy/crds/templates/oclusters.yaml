@@ -98,10 +98,10 @@ spec:
               base_url:
                 description: The address of the cluster's CRM, such as `http://crm.edge-1:8088`;
                   you can also write this field as `url`. It begins with `http://`
-                  or `https://` and has no credentials, query or fragment, and for
-                  gRPC no path. If a new address leads to another CRM, the units are
-                  created there without their objects, and nothing stops those at
-                  the old address. A change restarts nothing.
+                  or `https://` and has no credentials, query or fragment. For gRPC,
+                  it has no path either. If a new address leads to another CRM, the
+                  units are created there without their objects, and the units at
+                  the old address are left running. A change restarts nothing.
                 type: string
               capacity:
                 description: 'The largest number of units in the cluster, from 1 to
@@ -120,11 +120,11 @@ spec:
                   `false`. A change restarts nothing.
                 type: boolean
               detected:
-                description: The fields, `protocol` or `kubernetes`, whose values
-                  the control plane detects because you left them out. The control
-                  plane maintains this list, so you do not need to write it. To set
-                  such a field yourself in an exported file, also remove it from this
-                  list. A change restarts nothing.
+                description: Lists which of the fields `protocol` and `kubernetes`
+                  you left out, so that the control plane detects their values. The
+                  control plane maintains this list, so you do not need to write it.
+                  To set such a field yourself in an exported file, also remove it
+                  from this list. A change restarts nothing.
                 items:
                   type: string
                 type: array

@@ -117,20 +117,20 @@ spec:
                       description: 'Settings for the data grid of every deployment
                         of the class, as names and text values, such as `{offload_max_pool_size:
                         "32"}`. A deployment''s `odgm.options` override them by name.
-                        On a volume, another `storage_path` or `storage_backend` makes
-                        the stored objects unreachable. A change ends the data grid.'
+                        Changing `storage_path` or `storage_backend` makes the objects
+                        on a volume unreachable. A change ends the data grid.'
                       type: object
                     state_spec:
-                      description: How the class stores its objects. Every class has
-                        a data grid, even without this field. The control plane assumes
-                        that a class has no objects if this field is absent, the class
-                        has methods and all are `stateless`, and the deployment names
-                        no `odgm.collections`. It then replaces the data grid without
-                        asking for permission.
+                      description: 'How the class stores its objects. Every class
+                        has a data grid, even without this field. The control plane
+                        assumes that a class has no objects if three things hold:
+                        this field is absent; the class has methods, all `stateless`;
+                        and the deployment names no `odgm.collections`. It then replaces
+                        the data grid without asking for permission.'
                       properties:
                         consistency_model:
-                          description: 'With `STRONG`, a majority of the deployment''s
-                            clusters must be up to meet its availability, so the control
+                          description: 'With `STRONG`, a deployment counts as available
+                            only while a majority of its clusters are up, so the control
                             plane chooses an odd number of clusters, at least 3. A
                             new `STRONG` deployment in a single cluster also gets
                             the shard type `raft` by default, unless it is on a volume.
@@ -187,11 +187,11 @@ spec:
                   type: object
                 type: array
               dependencies:
-                description: 'The names of other packages that must exist before this
-                  one, without a cycle. Deleting a package is refused while another
-                  package depends on it. A dependency does not import anything: a
-                  class can bind only the functions of its own package. A change restarts
-                  nothing.'
+                description: 'The names of other packages that must already exist.
+                  Dependencies must not form a cycle. Deleting a package is refused
+                  while another package depends on it. A dependency does not import
+                  anything: a class can bind only the functions of its own package.
+                  A change restarts nothing.'
                 items:
                   type: string
                 type: array
@@ -208,19 +208,19 @@ spec:
                       type: array
                     available_envs:
                       description: 'The clusters or environments from which the control
-                        plane can choose if `target_envs` is empty. With `target_envs`,
-                        it only limits which clusters can replace a named cluster
-                        that is drained or lost. Unknown names are ignored. Its other
-                        name is `available_clusters`. Default: all clusters. A change
-                        may move deployments to other clusters.'
+                        plane can choose if `target_envs` is empty. If `target_envs`
+                        is set, this list only limits which clusters can replace a
+                        named cluster that is drained or lost. Unknown names are ignored.
+                        Its other name is `available_clusters`. Default: all clusters.
+                        A change may move deployments to other clusters.'
                       items:
                         type: string
                       type: array
                     class_key:
-                      description: The `key` of the class to run. Together with the
-                        package, as `PACKAGE.CLASS`, it must have at most 63 characters.
-                        With another class, the deployment starts without the old
-                        objects, even on a volume. A change ends the data grid.
+                      description: The `key` of the class to run. The full name, `PACKAGE.CLASS`,
+                        must have at most 63 characters. If you change the class,
+                        the deployment starts without the old objects, even on a volume.
+                        A change ends the data grid.
                       type: string
                     env_overrides:
                       additionalProperties:
@@ -274,19 +274,21 @@ spec:
                                     cpu_limit:
                                       description: The most CPU that each pod of the
                                         function can use, in cores, such as `"2"`
-                                        or `500m` (half a core). If an override lowers
-                                        only the limit below the request, the request
-                                        is lowered to match. A change restarts functions;
-                                        the objects stay. Write a string or a number.
+                                        or `500m` (half a core). If `env_overrides`
+                                        sets a limit below the request but no new
+                                        request, the request is lowered to match.
+                                        A change restarts functions; the objects stay.
+                                        Write a string or a number.
                                       x-kubernetes-preserve-unknown-fields: true
                                     cpu_request:
                                       description: The CPU that Kubernetes reserves
                                         for each pod of the function, in cores, such
                                         as `"2"` or `500m` (half a core). It must
-                                        not exceed `cpu_limit`. If an override raises
-                                        only the request above the limit, the limit
-                                        is raised to match. A change restarts functions;
-                                        the objects stay. Write a string or a number.
+                                        not exceed `cpu_limit`. If `env_overrides`
+                                        sets a request above the limit but no new
+                                        limit, the limit is raised to match. A change
+                                        restarts functions; the objects stay. Write
+                                        a string or a number.
                                       x-kubernetes-preserve-unknown-fields: true
                                     max_concurrency:
                                       description: 'The largest number of requests
@@ -301,10 +303,10 @@ spec:
                                     max_scale:
                                       description: 'The largest number of pods that
                                         the function can have in each cluster. Only
-                                        Knative adds pods under load, and there a
-                                        change restarts the pods. Without Knative,
-                                        it only limits the number of pods that `replicas`
-                                        and `nfr_requirements.min_throughput_rps`
+                                        Knative adds pods under load. On Knative,
+                                        changing this field restarts the pods. Without
+                                        Knative, it only limits the number of pods
+                                        that `replicas` and `nfr_requirements.min_throughput_rps`
                                         ask for. Default: the deployment''s `replicas.max`,
                                         otherwise no limit. A change adds or removes
                                         pods, and restarts none.'
@@ -317,24 +319,25 @@ spec:
                                         the function can use, such as `512Mi` or `1Gi`;
                                         Kubernetes kills a container that uses more.
                                         `512m` is refused, because `m` means thousandths
-                                        of a byte. If an override lowers only the
-                                        limit below the request, the request is lowered
-                                        to match. A change restarts functions; the
-                                        objects stay. Write a string or a number.
+                                        of a byte. If `env_overrides` sets a limit
+                                        below the request but no new request, the
+                                        request is lowered to match. A change restarts
+                                        functions; the objects stay. Write a string
+                                        or a number.
                                       x-kubernetes-preserve-unknown-fields: true
                                     memory_request:
                                       description: The memory that Kubernetes reserves
                                         for each pod of the function, such as `256Mi`
                                         or `1Gi`. It must not exceed `memory_limit`.
-                                        If an override raises only the request above
-                                        the limit, the limit is raised to match. A
-                                        change restarts functions; the objects stay.
-                                        Write a string or a number.
+                                        If `env_overrides` sets a request above the
+                                        limit but no new limit, the limit is raised
+                                        to match. A change restarts functions; the
+                                        objects stay. Write a string or a number.
                                       x-kubernetes-preserve-unknown-fields: true
                                     min_scale:
                                       description: 'The number of pods that the function
                                         runs in each cluster; `nfr_requirements.min_throughput_rps`
-                                        can raise it. It overrides the deployment''s
+                                        can raise it. This field overrides the deployment''s
                                         `replicas.target` and `replicas.min`, and
                                         must not exceed `max_scale`. On Knative it
                                         is only the minimum, and a change restarts
@@ -368,10 +371,10 @@ spec:
                                       description: 'The most work that one invocation
                                         of a WebAssembly module can do, in units of
                                         about one instruction. An invocation that
-                                        uses up its fuel fails. A container ignores
-                                        this field, and then a change restarts nothing.
-                                        Default: 1000000000. A change ends the data
-                                        grid.'
+                                        uses up its fuel fails. For a container, this
+                                        field is ignored, and changing it restarts
+                                        nothing. Default: 1000000000. A change ends
+                                        the data grid.'
                                       format: int64
                                       minimum: 0
                                       type: integer
@@ -400,17 +403,18 @@ spec:
                                     type: string
                                   type: array
                                 secrets:
-                                  description: Kubernetes Secrets whose keys become
-                                    environment variables of the function's container,
-                                    at most 32. A WebAssembly module or a function
+                                  description: Up to 32 Kubernetes Secrets whose keys
+                                    become environment variables of the function's
+                                    container. A WebAssembly module or a function
                                     on Knative cannot have any. The name `db` means
                                     the Secret `oaas.shop.db` in the project `shop`,
                                     and `oaas.default.db` in the default project.
                                     Create that Secret in the CRM's namespace of each
-                                    cluster. A later Secret overrides an earlier one,
-                                    and `config` overrides both. A list in `env_overrides`
-                                    adds to the function's list. A change restarts
-                                    functions; the objects stay.
+                                    cluster. A Secret later in the list overrides
+                                    an earlier one, and `config` overrides both. A
+                                    list in `env_overrides` adds to the function's
+                                    list. A change restarts functions; the objects
+                                    stay.
                                   items:
                                     type: string
                                   type: array
@@ -437,19 +441,19 @@ spec:
                               cpu_limit:
                                 description: The most CPU that each pod of the function
                                   can use, in cores, such as `"2"` or `500m` (half
-                                  a core). If an override lowers only the limit below
-                                  the request, the request is lowered to match. A
-                                  change restarts functions; the objects stay. Write
-                                  a string or a number.
+                                  a core). If `env_overrides` sets a limit below the
+                                  request but no new request, the request is lowered
+                                  to match. A change restarts functions; the objects
+                                  stay. Write a string or a number.
                                 x-kubernetes-preserve-unknown-fields: true
                               cpu_request:
                                 description: The CPU that Kubernetes reserves for
                                   each pod of the function, in cores, such as `"2"`
                                   or `500m` (half a core). It must not exceed `cpu_limit`.
-                                  If an override raises only the request above the
-                                  limit, the limit is raised to match. A change restarts
-                                  functions; the objects stay. Write a string or a
-                                  number.
+                                  If `env_overrides` sets a request above the limit
+                                  but no new limit, the limit is raised to match.
+                                  A change restarts functions; the objects stay. Write
+                                  a string or a number.
                                 x-kubernetes-preserve-unknown-fields: true
                               max_concurrency:
                                 description: 'The largest number of requests that
@@ -464,9 +468,9 @@ spec:
                               max_scale:
                                 description: 'The largest number of pods that the
                                   function can have in each cluster. Only Knative
-                                  adds pods under load, and there a change restarts
-                                  the pods. Without Knative, it only limits the number
-                                  of pods that `replicas` and `nfr_requirements.min_throughput_rps`
+                                  adds pods under load. On Knative, changing this
+                                  field restarts the pods. Without Knative, it only
+                                  limits the number of pods that `replicas` and `nfr_requirements.min_throughput_rps`
                                   ask for. Default: the deployment''s `replicas.max`,
                                   otherwise no limit. A change adds or removes pods,
                                   and restarts none.'
@@ -478,30 +482,32 @@ spec:
                                 description: The most memory that each pod of the
                                   function can use, such as `512Mi` or `1Gi`; Kubernetes
                                   kills a container that uses more. `512m` is refused,
-                                  because `m` means thousandths of a byte. If an override
-                                  lowers only the limit below the request, the request
-                                  is lowered to match. A change restarts functions;
-                                  the objects stay. Write a string or a number.
+                                  because `m` means thousandths of a byte. If `env_overrides`
+                                  sets a limit below the request but no new request,
+                                  the request is lowered to match. A change restarts
+                                  functions; the objects stay. Write a string or a
+                                  number.
                                 x-kubernetes-preserve-unknown-fields: true
                               memory_request:
                                 description: The memory that Kubernetes reserves for
                                   each pod of the function, such as `256Mi` or `1Gi`.
-                                  It must not exceed `memory_limit`. If an override
-                                  raises only the request above the limit, the limit
-                                  is raised to match. A change restarts functions;
-                                  the objects stay. Write a string or a number.
+                                  It must not exceed `memory_limit`. If `env_overrides`
+                                  sets a request above the limit but no new limit,
+                                  the limit is raised to match. A change restarts
+                                  functions; the objects stay. Write a string or a
+                                  number.
                                 x-kubernetes-preserve-unknown-fields: true
                               min_scale:
                                 description: 'The number of pods that the function
                                   runs in each cluster; `nfr_requirements.min_throughput_rps`
-                                  can raise it. It overrides the deployment''s `replicas.target`
-                                  and `replicas.min`, and must not exceed `max_scale`.
-                                  On Knative it is only the minimum, and a change
-                                  restarts the pods. Without Knative, 0 means that
-                                  the function does not run. Default: the deployment''s
-                                  `replicas.target` or `replicas.min`, otherwise 1
-                                  (Knative may scale to 0). A change adds or removes
-                                  pods, and restarts none.'
+                                  can raise it. This field overrides the deployment''s
+                                  `replicas.target` and `replicas.min`, and must not
+                                  exceed `max_scale`. On Knative it is only the minimum,
+                                  and a change restarts the pods. Without Knative,
+                                  0 means that the function does not run. Default:
+                                  the deployment''s `replicas.target` or `replicas.min`,
+                                  otherwise 1 (Knative may scale to 0). A change adds
+                                  or removes pods, and restarts none.'
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
@@ -527,8 +533,8 @@ spec:
                                 description: 'The most work that one invocation of
                                   a WebAssembly module can do, in units of about one
                                   instruction. An invocation that uses up its fuel
-                                  fails. A container ignores this field, and then
-                                  a change restarts nothing. Default: 1000000000.
+                                  fails. For a container, this field is ignored, and
+                                  changing it restarts nothing. Default: 1000000000.
                                   A change ends the data grid.'
                                 format: int64
                                 minimum: 0
@@ -556,16 +562,16 @@ spec:
                               type: string
                             type: array
                           secrets:
-                            description: Kubernetes Secrets whose keys become environment
-                              variables of the function's container, at most 32. A
+                            description: Up to 32 Kubernetes Secrets whose keys become
+                              environment variables of the function's container. A
                               WebAssembly module or a function on Knative cannot have
                               any. The name `db` means the Secret `oaas.shop.db` in
                               the project `shop`, and `oaas.default.db` in the default
                               project. Create that Secret in the CRM's namespace of
-                              each cluster. A later Secret overrides an earlier one,
-                              and `config` overrides both. A list in `env_overrides`
-                              adds to the function's list. A change restarts functions;
-                              the objects stay.
+                              each cluster. A Secret later in the list overrides an
+                              earlier one, and `config` overrides both. A list in
+                              `env_overrides` adds to the function's list. A change
+                              restarts functions; the objects stay.
                             items:
                               type: string
                             type: array
@@ -573,9 +579,9 @@ spec:
                       description: 'Function settings that differ in one cluster or
                         targeted environment, such as `{edge-1: {provision_config:
                         {cpu_limit: 500m}}}`. Settings that an entry leaves out keep
-                        their values. Each cluster uses only one entry, the first
-                        that exists of these: its own, that of the target that it
-                        replaces, and that of its environment. An entry for an unknown
+                        their values. Each cluster uses only one entry. It looks first
+                        under its own name, then under the target that it stands in
+                        for, and then under its environment. An entry for an unknown
                         cluster or function has no effect and gets a warning.'
                       type: object
                     env_templates:
@@ -598,10 +604,11 @@ spec:
                         backups:
                           description: 'The clusters that can replace a target that
                             is lost or drained, in order of preference. If none of
-                            them fits, the deployment stays where it is. A name must
-                            not also be in `target_envs`. Default: for a named cluster,
-                            any cluster in `available_envs` that fits; for an environment,
-                            its other clusters. A change restarts nothing.'
+                            them fits, the deployment stays where it is. A cluster
+                            cannot be both in this list and in `target_envs`. Default:
+                            for a named cluster, any cluster in `available_envs` that
+                            fits; for an environment, its other clusters. A change
+                            restarts nothing.'
                           items:
                             type: string
                           type: array
@@ -614,12 +621,12 @@ spec:
                             move. A change restarts nothing.
                           type: boolean
                         failback:
-                          description: 'If true, the deployment returns from a replacement
-                            to the cluster or environment that `target_envs` names,
-                            once that target is healthy again. If false, it stays
-                            in the replacement. A deployment without targets never
-                            moves back. Default: true. A change may move deployments
-                            to other clusters.'
+                          description: 'If true, the deployment moves back to its
+                            target (the cluster or environment in `target_envs`) once
+                            that target is healthy again. If false, it stays in the
+                            stand-in cluster. A deployment without targets never moves
+                            back. Default: true. A change may move deployments to
+                            other clusters.'
                           type: boolean
                         toleration:
                           description: 'How long a cluster must be `Unhealthy` before
@@ -684,19 +691,19 @@ spec:
                               cpu_limit:
                                 description: The most CPU that each pod of the function
                                   can use, in cores, such as `"2"` or `500m` (half
-                                  a core). If an override lowers only the limit below
-                                  the request, the request is lowered to match. A
-                                  change restarts functions; the objects stay. Write
-                                  a string or a number.
+                                  a core). If `env_overrides` sets a limit below the
+                                  request but no new request, the request is lowered
+                                  to match. A change restarts functions; the objects
+                                  stay. Write a string or a number.
                                 x-kubernetes-preserve-unknown-fields: true
                               cpu_request:
                                 description: The CPU that Kubernetes reserves for
                                   each pod of the function, in cores, such as `"2"`
                                   or `500m` (half a core). It must not exceed `cpu_limit`.
-                                  If an override raises only the request above the
-                                  limit, the limit is raised to match. A change restarts
-                                  functions; the objects stay. Write a string or a
-                                  number.
+                                  If `env_overrides` sets a request above the limit
+                                  but no new limit, the limit is raised to match.
+                                  A change restarts functions; the objects stay. Write
+                                  a string or a number.
                                 x-kubernetes-preserve-unknown-fields: true
                               max_concurrency:
                                 description: 'The largest number of requests that
@@ -711,9 +718,9 @@ spec:
                               max_scale:
                                 description: 'The largest number of pods that the
                                   function can have in each cluster. Only Knative
-                                  adds pods under load, and there a change restarts
-                                  the pods. Without Knative, it only limits the number
-                                  of pods that `replicas` and `nfr_requirements.min_throughput_rps`
+                                  adds pods under load. On Knative, changing this
+                                  field restarts the pods. Without Knative, it only
+                                  limits the number of pods that `replicas` and `nfr_requirements.min_throughput_rps`
                                   ask for. Default: the deployment''s `replicas.max`,
                                   otherwise no limit. A change adds or removes pods,
                                   and restarts none.'
@@ -725,30 +732,32 @@ spec:
                                 description: The most memory that each pod of the
                                   function can use, such as `512Mi` or `1Gi`; Kubernetes
                                   kills a container that uses more. `512m` is refused,
-                                  because `m` means thousandths of a byte. If an override
-                                  lowers only the limit below the request, the request
-                                  is lowered to match. A change restarts functions;
-                                  the objects stay. Write a string or a number.
+                                  because `m` means thousandths of a byte. If `env_overrides`
+                                  sets a limit below the request but no new request,
+                                  the request is lowered to match. A change restarts
+                                  functions; the objects stay. Write a string or a
+                                  number.
                                 x-kubernetes-preserve-unknown-fields: true
                               memory_request:
                                 description: The memory that Kubernetes reserves for
                                   each pod of the function, such as `256Mi` or `1Gi`.
-                                  It must not exceed `memory_limit`. If an override
-                                  raises only the request above the limit, the limit
-                                  is raised to match. A change restarts functions;
-                                  the objects stay. Write a string or a number.
+                                  It must not exceed `memory_limit`. If `env_overrides`
+                                  sets a request above the limit but no new limit,
+                                  the limit is raised to match. A change restarts
+                                  functions; the objects stay. Write a string or a
+                                  number.
                                 x-kubernetes-preserve-unknown-fields: true
                               min_scale:
                                 description: 'The number of pods that the function
                                   runs in each cluster; `nfr_requirements.min_throughput_rps`
-                                  can raise it. It overrides the deployment''s `replicas.target`
-                                  and `replicas.min`, and must not exceed `max_scale`.
-                                  On Knative it is only the minimum, and a change
-                                  restarts the pods. Without Knative, 0 means that
-                                  the function does not run. Default: the deployment''s
-                                  `replicas.target` or `replicas.min`, otherwise 1
-                                  (Knative may scale to 0). A change adds or removes
-                                  pods, and restarts none.'
+                                  can raise it. This field overrides the deployment''s
+                                  `replicas.target` and `replicas.min`, and must not
+                                  exceed `max_scale`. On Knative it is only the minimum,
+                                  and a change restarts the pods. Without Knative,
+                                  0 means that the function does not run. Default:
+                                  the deployment''s `replicas.target` or `replicas.min`,
+                                  otherwise 1 (Knative may scale to 0). A change adds
+                                  or removes pods, and restarts none.'
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
@@ -774,8 +783,8 @@ spec:
                                 description: 'The most work that one invocation of
                                   a WebAssembly module can do, in units of about one
                                   instruction. An invocation that uses up its fuel
-                                  fails. A container ignores this field, and then
-                                  a change restarts nothing. Default: 1000000000.
+                                  fails. For a container, this field is ignored, and
+                                  changing it restarts nothing. Default: 1000000000.
                                   A change ends the data grid.'
                                 format: int64
                                 minimum: 0
@@ -823,16 +832,16 @@ spec:
                             - availability
                             type: object
                           secrets:
-                            description: Kubernetes Secrets whose keys become environment
-                              variables of the function's container, at most 32. A
+                            description: Up to 32 Kubernetes Secrets whose keys become
+                              environment variables of the function's container. A
                               WebAssembly module or a function on Knative cannot have
                               any. The name `db` means the Secret `oaas.shop.db` in
                               the project `shop`, and `oaas.default.db` in the default
                               project. Create that Secret in the CRM's namespace of
-                              each cluster. A later Secret overrides an earlier one,
-                              and `config` overrides both. A list in `env_overrides`
-                              adds to the function's list. A change restarts functions;
-                              the objects stay.
+                              each cluster. A Secret later in the list overrides an
+                              earlier one, and `config` overrides both. A list in
+                              `env_overrides` adds to the function's list. A change
+                              restarts functions; the objects stay.
                             items:
                               type: string
                             type: array
@@ -855,11 +864,11 @@ spec:
                             should be available, as a fraction (`0.999`) or, above
                             1 and up to 100, as a percentage (`99.9`). The control
                             plane chooses as many clusters as it needs to reach this
-                            value. This value does not affect the number of clusters
-                            if `target_envs` names clusters and no environments, `placement.clusters`
-                            is set, or the objects are on a volume. Default: the setting
-                            `crm.planning.availability` (0.99). A change may move
-                            deployments to other clusters.'
+                            value. The value does not affect the number of clusters
+                            if `placement.clusters` is set, if the objects are on
+                            a volume, or if `target_envs` names only clusters. Default:
+                            the setting `crm.planning.availability` (0.99). A change
+                            may move deployments to other clusters.'
                           type: number
                         cpu_utilization_target:
                           description: Has no effect. It is stored and sent to the
@@ -890,9 +899,9 @@ spec:
                             objects, at most 1,000. Callers use such a name in the
                             gateway''s paths, as in `/api/class/NAME/0/objects/ID`.
                             On a volume, removing or renaming a collection makes its
-                            objects unreachable, so that change waits for permission.
-                            Default: one collection named `PACKAGE.CLASS`. A change
-                            ends the data grid.'
+                            objects unreachable, so such a change waits until you
+                            allow it. Default: one collection named `PACKAGE.CLASS`.
+                            A change ends the data grid.'
                           items:
                             type: string
                           type: array
@@ -906,10 +915,9 @@ spec:
                           description: 'The numeric ids by which the data grids know
                             each other, for each cluster or targeted environment,
                             such as `{edge-1: [1], edge-2: [2]}`. A cluster''s data
-                            grid takes the first id of its list, and 0 and repeated
-                            ids are skipped. You rarely need to set this. Default:
-                            ids that the control plane generates. A change ends the
-                            data grid.'
+                            grid takes the first id of its list, skipping 0 and repeated
+                            ids. You rarely need to set this. Default: ids that the
+                            control plane generates. A change ends the data grid.'
                           type: object
                         log:
                           description: 'The log level of the data grid: `error`, `warn`,
@@ -935,19 +943,20 @@ spec:
                             is divided, at least 1. Callers choose the partition of
                             an object by its number, from 0, as in `/api/class/NAME/PARTITION/objects/ID`.
                             On a volume, lowering the number makes the objects of
-                            the removed partitions unreachable, so that change waits
-                            for permission. Default: 1. A change ends the data grid.'
+                            the removed partitions unreachable, so such a change waits
+                            until you allow it. Default: 1. A change ends the data
+                            grid.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         replica_count:
                           description: 'The number of data grids that hold each partition,
-                            at least 1. A value above the number of clusters counts
-                            as that number, and on a volume it is always 1. With the
-                            shard type `mst`, a change replaces only the data grids
-                            that gain or lose a partition. Default: the number of
-                            clusters. A change ends the data grid.'
+                            at least 1. A value above the number of clusters is capped
+                            at the number of clusters. On a volume, the count is always
+                            1. With the shard type `mst`, changing the count replaces
+                            only the data grids that gain or lose a partition. Default:
+                            the number of clusters. A change ends the data grid.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
@@ -975,20 +984,22 @@ spec:
                             size:
                               description: 'The minimum size of the volume, such as
                                 `20Gi`, and at least `1Mi`. A volume never shrinks,
-                                and it grows only if its storage class allows that;
-                                otherwise the rollout fails while the class keeps
-                                running. If the disk was full, raise the size and
-                                then run `oprc-pm rollout restart`. Default: `10Gi`.
-                                A change restarts nothing. Write a string or a number.'
+                                and it grows only if its storage class allows that.
+                                If the volume cannot grow, the rollout fails, but
+                                the deployment keeps running. If the disk was full,
+                                raise the size and then run `oprc-pm rollout restart`.
+                                Default: `10Gi`. A change restarts nothing. Write
+                                a string or a number.'
                               x-kubernetes-preserve-unknown-fields: true
                             storage_class:
                               description: 'The Kubernetes storage class of the volume,
                                 as `kubectl get storageclasses` lists it. It must
                                 support the access mode `ReadWriteOncePod`. An existing
-                                volume cannot change its class: if you name another
-                                one, each rollout fails until you correct it, while
-                                the objects stay available. Default: the cluster''s
-                                default storage class. A change restarts nothing.'
+                                volume cannot change its storage class. If you name
+                                another one, the objects stay available, but each
+                                rollout fails until you correct the name. Default:
+                                the cluster''s default storage class. A change restarts
+                                nothing.'
                               type: string
                           type: object
                         zenoh_mode:
@@ -1006,9 +1017,9 @@ spec:
                       description: The name of the package that defines the class.
                         You can leave it out in a package's own `deployments` list.
                         Moving a deployment to another package needs `apply --take-over`
-                        or files that describe both packages, and it starts without
-                        the old objects, even on a volume. A change ends the data
-                        grid.
+                        or files that describe both packages. The moved deployment
+                        starts without the old objects, even on a volume. A change
+                        ends the data grid.
                       type: string
                     placement:
                       description: Rules for choosing the deployment's clusters. `selector`,
@@ -1046,9 +1057,9 @@ spec:
                               weight:
                                 description: 'How much the rule counts if it is not
                                   required, from 1 to 100. At 75, the rule influences
-                                  the choice of a cluster as much as the number of
-                                  units that the cluster already has. Default: 50.
-                                  A change restarts nothing.'
+                                  the choice of a cluster as much as the cluster''s
+                                  load (its number of units) does. Default: 50. A
+                                  change restarts nothing.'
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
@@ -1090,9 +1101,9 @@ spec:
                               weight:
                                 description: 'How much the rule counts if it is not
                                   required, from 1 to 100. At 75, the rule influences
-                                  the choice of a cluster as much as the number of
-                                  units that the cluster already has. Default: 50.
-                                  A change restarts nothing.'
+                                  the choice of a cluster as much as the cluster''s
+                                  load (its number of units) does. Default: 50. A
+                                  change restarts nothing.'
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
@@ -1178,11 +1189,12 @@ spec:
                                   once in the list. A change restarts nothing.
                                 type: string
                               max_skew:
-                                description: 'The largest allowed difference between
-                                  the numbers of chosen clusters for any two values
-                                  of the label, at least 1. It is enforced only with
-                                  `required: true`. Default: 1. A change restarts
-                                  nothing.'
+                                description: 'How many more clusters may be chosen
+                                  with one value of the label than with another, at
+                                  least 1. With `label: zone` and a skew of 1, two
+                                  zones can get 3 and 2 clusters, but not 3 and 1.
+                                  It is enforced only with `required: true`. Default:
+                                  1. A change restarts nothing.'
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
@@ -1220,10 +1232,11 @@ spec:
                       properties:
                         max:
                           description: 'The largest number of pods of each function.
-                            Only Knative adds pods under load. Without Knative, it
-                            only limits the number of pods that `min_scale` and `nfr_requirements.min_throughput_rps`
-                            ask for. Default: no limit. A change adds or removes pods,
-                            and restarts none.'
+                            Only Knative adds pods under load. Without Knative, this
+                            value only limits the number of pods that `min_scale`
+                            and `nfr_requirements.min_throughput_rps` ask for. Default:
+                            no limit. A change adds or removes pods, and restarts
+                            none.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
@@ -1291,11 +1304,12 @@ spec:
                           - continue
                           type: string
                         paused:
-                          description: If true, clusters that have begun to change
-                            finish, and no further cluster changes. `oprc-pm rollout
-                            pause` and `oprc-pm rollout resume` set this field. `oprc-pm
-                            apply` never ends a pause, even if the file says `false`.
-                            A change restarts nothing.
+                          description: If true, changes that are already under way
+                            in a cluster are completed, but the rollout starts in
+                            no further cluster. `oprc-pm rollout pause` and `oprc-pm
+                            rollout resume` set this field. `oprc-pm apply` never
+                            ends a pause, even if the file says `false`. A change
+                            restarts nothing.
                           type: boolean
                         progress_deadline:
                           description: 'How long the rollout can go without progress
@@ -1482,16 +1496,17 @@ spec:
                         cpu_limit:
                           description: The most CPU that each pod of the function
                             can use, in cores, such as `"2"` or `500m` (half a core).
-                            If an override lowers only the limit below the request,
-                            the request is lowered to match. A change restarts functions;
-                            the objects stay. Write a string or a number.
+                            If `env_overrides` sets a limit below the request but
+                            no new request, the request is lowered to match. A change
+                            restarts functions; the objects stay. Write a string or
+                            a number.
                           x-kubernetes-preserve-unknown-fields: true
                         cpu_request:
                           description: The CPU that Kubernetes reserves for each pod
                             of the function, in cores, such as `"2"` or `500m` (half
-                            a core). It must not exceed `cpu_limit`. If an override
-                            raises only the request above the limit, the limit is
-                            raised to match. A change restarts functions; the objects
+                            a core). It must not exceed `cpu_limit`. If `env_overrides`
+                            sets a request above the limit but no new limit, the limit
+                            is raised to match. A change restarts functions; the objects
                             stay. Write a string or a number.
                           x-kubernetes-preserve-unknown-fields: true
                         max_concurrency:
@@ -1506,11 +1521,12 @@ spec:
                         max_scale:
                           description: 'The largest number of pods that the function
                             can have in each cluster. Only Knative adds pods under
-                            load, and there a change restarts the pods. Without Knative,
-                            it only limits the number of pods that `replicas` and
-                            `nfr_requirements.min_throughput_rps` ask for. Default:
-                            the deployment''s `replicas.max`, otherwise no limit.
-                            A change adds or removes pods, and restarts none.'
+                            load. On Knative, changing this field restarts the pods.
+                            Without Knative, it only limits the number of pods that
+                            `replicas` and `nfr_requirements.min_throughput_rps` ask
+                            for. Default: the deployment''s `replicas.max`, otherwise
+                            no limit. A change adds or removes pods, and restarts
+                            none.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0
@@ -1519,23 +1535,23 @@ spec:
                           description: The most memory that each pod of the function
                             can use, such as `512Mi` or `1Gi`; Kubernetes kills a
                             container that uses more. `512m` is refused, because `m`
-                            means thousandths of a byte. If an override lowers only
-                            the limit below the request, the request is lowered to
-                            match. A change restarts functions; the objects stay.
-                            Write a string or a number.
+                            means thousandths of a byte. If `env_overrides` sets a
+                            limit below the request but no new request, the request
+                            is lowered to match. A change restarts functions; the
+                            objects stay. Write a string or a number.
                           x-kubernetes-preserve-unknown-fields: true
                         memory_request:
                           description: The memory that Kubernetes reserves for each
                             pod of the function, such as `256Mi` or `1Gi`. It must
-                            not exceed `memory_limit`. If an override raises only
-                            the request above the limit, the limit is raised to match.
-                            A change restarts functions; the objects stay. Write a
-                            string or a number.
+                            not exceed `memory_limit`. If `env_overrides` sets a request
+                            above the limit but no new limit, the limit is raised
+                            to match. A change restarts functions; the objects stay.
+                            Write a string or a number.
                           x-kubernetes-preserve-unknown-fields: true
                         min_scale:
                           description: 'The number of pods that the function runs
                             in each cluster; `nfr_requirements.min_throughput_rps`
-                            can raise it. It overrides the deployment''s `replicas.target`
+                            can raise it. This field overrides the deployment''s `replicas.target`
                             and `replicas.min`, and must not exceed `max_scale`. On
                             Knative it is only the minimum, and a change restarts
                             the pods. Without Knative, 0 means that the function does
@@ -1564,9 +1580,9 @@ spec:
                         wasm_fuel:
                           description: 'The most work that one invocation of a WebAssembly
                             module can do, in units of about one instruction. An invocation
-                            that uses up its fuel fails. A container ignores this
-                            field, and then a change restarts nothing. Default: 1000000000.
-                            A change ends the data grid.'
+                            that uses up its fuel fails. For a container, this field
+                            is ignored, and changing it restarts nothing. Default:
+                            1000000000. A change ends the data grid.'
                           format: int64
                           minimum: 0
                           type: integer
@@ -1592,15 +1608,15 @@ spec:
                         type: string
                       type: array
                     secrets:
-                      description: Kubernetes Secrets whose keys become environment
-                        variables of the function's container, at most 32. A WebAssembly
-                        module or a function on Knative cannot have any. The name
-                        `db` means the Secret `oaas.shop.db` in the project `shop`,
-                        and `oaas.default.db` in the default project. Create that
-                        Secret in the CRM's namespace of each cluster. A later Secret
-                        overrides an earlier one, and `config` overrides both. A list
-                        in `env_overrides` adds to the function's list. A change restarts
-                        functions; the objects stay.
+                      description: Up to 32 Kubernetes Secrets whose keys become environment
+                        variables of the function's container. A WebAssembly module
+                        or a function on Knative cannot have any. The name `db` means
+                        the Secret `oaas.shop.db` in the project `shop`, and `oaas.default.db`
+                        in the default project. Create that Secret in the CRM's namespace
+                        of each cluster. A Secret later in the list overrides an earlier
+                        one, and `config` overrides both. A list in `env_overrides`
+                        adds to the function's list. A change restarts functions;
+                        the objects stay.
                       items:
                         type: string
                       type: array
