@@ -29,8 +29,8 @@ var implementation = chapter{"Implementation plan", []requirement{
 	ask("CRD generation: k8s/crds", `for f in $TOP/deploy/crds/templates/*.yaml; do yq -r .spec.names.kind < $f; done`, "OClassDeployment\nOCluster\nOPackage").
 		but("no ORuntimeState: nobody asks for one, it is what clusters report"),
 	ask("CRD generation: validation schemas, OpenAPI", `yq -c '.spec.versions[0].schema.openAPIV3Schema.properties.spec|[.required,.properties.functions.type]' < $TOP/deploy/crds/templates/opackages.yaml`, `[["name"],"array"]`),
-	ask("generate-crds.sh", `make --no-print-directory -nC $TOP crds | jq -Rs 'test("run -trimpath ./crds ")'`, `true`).but("`make crds`"),
-	ask("validate-crds.sh", `make --no-print-directory -nC $TOP crds-check | jq -Rs 'test("./crds -check ")'`, `true`).but("`make crds-check`"),
+	ask("generate-crds.sh", `make --no-print-directory -nC $TOP crds | jq -Rs 'test("run -trimpath ./schemas ")'`, `true`).but("`make crds`"),
+	ask("validate-crds.sh", `make --no-print-directory -nC $TOP crds-check | jq -Rs 'test("./schemas -check ")'`, `true`).but("`make crds-check`"),
 	ask("deploy-crds.sh", `make --no-print-directory -nC $TOP crds-deploy | jq -Rs 'test("\nkubectl apply --server-side -f deploy/crds/templates\n")'`, `true`).but("`make crds-deploy`"),
 	await("Runtime state tracking: RuntimeState", `get runtime-states 'map(select(.deployment_id=="cart")|[.class_key,.status,.health])'`, `[["shop.Cart","RUNNING","HEALTHY"]]`),
 	ask("Runtime state tracking: RuntimeMetrics", `get runtime-states 'map(select(.deployment_id=="cart").metrics|keys)'`, `[["average_latency","cpu_usage","error_count","memory_usage","request_count"]]`),
