@@ -38,7 +38,7 @@ func TestApplying(t *testing.T) {
 	b.see("All is well")
 	b.click("Apply")
 	b.paste(twoChanges)
-	b.see("2 changes to make", "Record", "−   - oaas-2", "second", "oaas-1 gets a unit", "oprc-pm apply -f FILE", "Apply 2 changes")
+	b.see("2 changes to make; 1 unit will be removed", "Record", "−   - oaas-2", "second", "oaas-1 gets a unit", "oprc-pm apply -f FILE", "Apply 2 changes")
 	b.asked("what would this change do?", 1)
 	b.wait("the removal stands out", `document.querySelector(".changes .reason.bad").innerText === "This stops and removes 1 unit in oaas-2."`)
 	b.wait("a red line with its sign", `document.querySelector(".diff .bad").innerText.startsWith("−")`)
@@ -130,7 +130,7 @@ func TestEditing(t *testing.T) {
 	b.paste("name: mine\n")
 
 	b.goTo("#/deployments/cart")
-	b.see("Replicas wanted", "the platform's default", "/api/class/shop.Cart/0/objects/ID/invokes/open")
+	b.see("Replicas wanted", "not set (1 without Knative)", "/api/class/shop.Cart/0/objects/ID/invokes/open")
 	b.click("YAML")
 	b.wait("coloured keys", `[...document.querySelectorAll("pre .field")].some(e => e.innerText === "package_name:")`)
 	b.click("Edit")

@@ -145,6 +145,8 @@ func TestLayout(t *testing.T) {
 	for _, link := range eval[[][]string](b.tab, `layout.links("nav a")`) {
 		b.page(link[0], link[1])
 	}
+	b.goTo("#/deployments/Record")
+	b.see("1/1 pods ready, image mirror.example.com/")
 	b.page("deployment", "#/deployments/Record")
 	b.page("package", "#/packages/example")
 	b.page("cluster", "#/clusters/oaas-1")

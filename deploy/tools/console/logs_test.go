@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -24,6 +25,11 @@ func (talkingPods) Logs(_ context.Context, _ []model.UnitStatus, q model.LogQuer
 		logs.Notes = []string{"lines of pod cart-1 may be missing"}
 	}
 	return logs, nil
+}
+
+// CountPods fails, so that the pages show their trees without counts. TestLayout has a cluster that counts.
+func (talkingPods) CountPods(context.Context, model.UnitStatus) (map[string]model.PodCount, error) {
+	return nil, errors.ErrUnsupported
 }
 
 func TestLogsFollow(t *testing.T) {

@@ -74,7 +74,7 @@ func TestDeleting(t *testing.T) {
 	b.goTo("#/clusters/oaas-2")
 	b.click("cart")
 	b.click("Delete…")
-	b.see("This stops 1 unit in oaas-2. The objects there are lost.", "oprc-pm delete deployment cart")
+	b.see("Delete deployment cart", "This stops 1 unit in oaas-2. The objects there are lost.", "oprc-pm delete deployment cart")
 	b.loadAxe()
 	for _, violation := range b.violations() {
 		t.Error(violation)

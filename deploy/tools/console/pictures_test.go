@@ -52,6 +52,9 @@ func TestFleetPictures(t *testing.T) {
 					if page == "package" && name == "many-lost" {
 						b.see("cart is degraded: revision 7 runs in")
 					}
+					if page == "overview" && name == "few-lost" {
+						b.see("6 of 12 clusters are unhealthy, including all with zone=south. It is not known whether 6 deployments still run there.")
+					}
 					if page == "overview" && name == "many-lost" {
 						b.see("500 of 1,000 clusters are unhealthy, including all with zone=south. It is not known whether 500 deployments still run there.")
 					}

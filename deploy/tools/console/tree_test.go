@@ -60,7 +60,7 @@ func TestOneBrokenUnit(t *testing.T) {
 	}
 
 	reason := func() {
-		b.wait("the broken function", selected+`.startsWith("function open Down pods of registry.example.com/shop/open:1.1.0 `+pullFailure+`")`)
+		b.wait("the broken function", selected+`.startsWith("function open Down image registry.example.com/shop/open:1.1.0 `+pullFailure+`")`)
 		b.wait("its reason in sight", `document.querySelector("[aria-selected=true] p").getBoundingClientRect().bottom < innerHeight`)
 	}
 	b.click("cart")
@@ -136,7 +136,7 @@ func TestKeyboard(t *testing.T) {
 	b.see(names[perRow+1])
 	b.press(kb.Enter)
 	name, _, _ := strings.Cut(names[perRow+1], ":")
-	b.wait("the cluster's page", `document.querySelector("h1").innerText === `+quoted(name))
+	b.wait("the cluster's page", `document.querySelector("h1").innerText === `+quoted("Cluster "+name))
 }
 
 // TestTreeIsLive: with the real program, an open tree shows a unit break and recover, and the overview

@@ -50,10 +50,15 @@ const mostShown = 100;
 /** Up to this many changes show their diff without a click. */
 const fewChanges = 4;
 
-/** How much changes. */
+/** The number of units that the changes stop and remove. */
+export const removals = (applied: Applied): number =>
+  applied.things.flatMap((t) => [t.plan, ...(t.others ?? [])]).flatMap((plan) => plan?.changes ?? []).filter((c) => c.action === "remove").length;
+
+/** How much changes. It names removals, because the button stands above the list of changes. */
 export function Outcome({ applied }: { applied: Applied }) {
   const changed = applied.things.filter((t) => t.outcome !== "unchanged").length;
-  const words = applied.stored ? `Applied ${counted(changed, "change")}` : `${counted(changed, "change")} to make`;
+  const removed = removals(applied);
+  const words = applied.stored ? `Applied ${counted(changed, "change")}` : `${counted(changed, "change")} to make${removed ? `; ${counted(removed, "unit")} will be removed` : ""}`;
   return (
     <div role="status">
       <h2>{changed === 0 ? "Nothing changes: everything is up to date" : words}</h2>

@@ -1,7 +1,7 @@
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Act, Lack, useDoing, useLack } from "./actions";
 import { type ApiError, send, words } from "./api";
-import { Changes, Mistakes, Outcome, Problems, lineOf } from "./applied";
+import { Changes, Mistakes, Outcome, Problems, lineOf, removals } from "./applied";
 import { Yaml } from "./code";
 import { type Conflict, Conflicting, accept, conflictOf } from "./conflict";
 import { Rescued, draft, edit, safe, wholeExample } from "./draft";
@@ -94,7 +94,7 @@ export function ApplyPage() {
           {!text.trim() && !lack && (
             <>
               <h2>Paste YAML, or start with an example</h2>
-              <p class="soft">The changes appear here, before anything is stored.</p>
+              <p class="soft">You see the changes before anything is stored. This is an example:</p>
               <Yaml text={wholeExample} label="Example" />
               <div class="buttons">
                 <Act kind="packages" look="main" onClick={() => edit(wholeExample)}>
@@ -112,7 +112,7 @@ export function ApplyPage() {
               <Mistakes problems={applied.problems.filter((p) => p.mistake)} goTo={(line) => goToLine(editor.current, line)} />
               {!applied.stored && changes > 0 && (
                 <div class="buttons">
-                  <Act kind="packages" look="main" busy={busy || !current || !!conflict} onClick={() => void apply()}>
+                  <Act kind="packages" look={removals(applied) ? "main danger" : "main"} busy={busy || !current || !!conflict} onClick={() => void apply()}>
                     Apply {counted(changes, "change")}
                   </Act>
                   <code>oprc-pm apply -f FILE</code>

@@ -28,7 +28,7 @@ export function Why({ text }: { text: string }) {
 export const deeds: Record<string, string> = {
   create: "gets a unit",
   replace: "gets a new unit in place of the old one",
-  change: "changes its unit in place",
+  change: "changes its unit in place and keeps its objects",
   remove: "loses its unit",
   keep: "keeps its unit",
 };

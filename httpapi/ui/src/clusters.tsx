@@ -8,7 +8,7 @@ import { Edit, New } from "./draft";
 import { clusters, connection, deployments, session } from "./live";
 import { Named, Names, Why } from "./cells";
 import { FleetMap, GroupBy, byHealth, clusterWhy, unitsText } from "./map";
-import { Ago, Empty, Failure, Loading, Mark, Missing, Said, Tabs, count, counted, lookOf } from "./parts";
+import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title, count, counted, lookOf } from "./parts";
 import { useRead } from "./read";
 import { Removal } from "./remove";
 import { clusterHref, deploymentHref, filterHref, href, replace, route } from "./route";
@@ -74,10 +74,13 @@ export function Clusters() {
   );
 }
 
+const capacityText = (c: Cluster): string => (c.capacity === undefined ? "" : count(c.capacity));
+
 const clusterColumns = [
   { title: "State", kind: "state", cell: (c: Cluster) => <Mark look={lookOf(c.health.status)} /> },
   { title: "Name", kind: "name", cell: (c: Cluster) => <Named name={c.name} href={clusterHref(c.name)} why={clusterWhy(c) || unitsText(c)} /> },
-  { title: "Units", kind: "number wide", cell: (c: Cluster) => count(c.units) + (c.capacity === undefined ? "" : ` of ${count(c.capacity)}`) },
+  { title: "Units", kind: "number wide", cell: (c: Cluster) => count(c.units) },
+  { title: "Capacity", kind: "number wide extra", has: capacityText, cell: capacityText },
   { title: "Nodes", kind: "number wide", has: nodesText, cell: nodesText },
   { title: "Why", kind: "why", has: clusterWhy, cell: (c: Cluster) => <Why text={clusterWhy(c)} /> },
   { title: "Labels", kind: "class wide", has: (c: Cluster) => labelsOf(c).length, cell: (c: Cluster) => <Names of={labelsOf(c)} /> },
@@ -105,11 +108,9 @@ export function ClusterPage({ name, tab }: { name: string; tab: string }) {
   return (
     <>
       <div class="title">
-        <h1>{name}</h1>
+        <Title kind="Cluster" name={name} />
         <Mark look={lookOf(cluster.health.status)} />
-        <span class="soft">
-          <Ago at={cluster.health.since} />
-        </span>
+        <Lasting since={cluster.health.since} />
         <ClusterActions cluster={cluster} />
       </div>
       {why && (

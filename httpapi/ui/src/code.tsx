@@ -56,7 +56,7 @@ export function Diff({ lines, label }: { lines: string[]; label: string }) {
   return (
     <pre class="diff" tabIndex={0} role="region" aria-label={label}>
       {lines.map((line, i) => (
-        <div key={i} class={tones[line.charAt(0)] ?? "soft"}>
+        <div key={i} class={tones[line.charAt(0)] ?? "soft"} style={`--hang:${Math.min(/^.? */s.exec(line)![0].length + 2, 20)}ch`}>
           {line}
         </div>
       ))}

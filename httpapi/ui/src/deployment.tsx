@@ -11,7 +11,7 @@ import { Invoke } from "./invoke";
 import { clusters, watchDeployment } from "./live";
 import { Logs } from "./logs";
 import { Objects } from "./objects";
-import { Ago, Empty, Failure, Loading, Mark, Missing, Said, Tabs, Until, counted, lookOf, secretCommand, stateLooks } from "./parts";
+import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title, Until, counted, lookOf, secretCommand, stateLooks } from "./parts";
 import { clusterHref, deploymentHref, href, packageHref, route } from "./route";
 import { useRead } from "./read";
 import { Removal } from "./remove";
@@ -73,13 +73,9 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
   return (
     <>
       <div class="title">
-        <h1>{name}</h1>
+        <Title kind="Deployment" name={name} />
         <Mark look={stateLooks[summary.state]} />
-        {summary.since && (
-          <span class="soft">
-            <Ago at={summary.since} />
-          </span>
-        )}
+        <Lasting since={summary.since} />
         <a href={packageHref(document.package_name)}>
           {document.package_name}.{document.class_key}
         </a>
@@ -326,7 +322,7 @@ function Placement({ name, document, version }: { name: string; document: Deploy
           <tbody>
             {shown.map((p) => (
               <tr key={p.cluster}>
-                <td class="state">{p.chosen ? <Mark look={{ word: "Here", sign: "check", tone: "good" }} /> : <span class="soft">Not here</span>}</td>
+                <td class="state">{p.chosen ? <Mark look={{ word: "Yes", sign: "check", tone: "good" }} /> : <span class="soft">No</span>}</td>
                 <td class="name last">
                   <Named name={p.cluster} href={clusterHref(p.cluster)} why={p.reasons.join("; ")} />
                 </td>

@@ -19,9 +19,9 @@ async function readScales(d: Deployment): Promise<[string, Scale | null | undefi
   return (functions ?? []).filter((f) => bound?.includes(f.key)).map((f) => [f.key, f.provision_config]);
 }
 
-/** The replicas that the YAML asks for; a function's own numbers win. The API does not say how many pods run. */
+/** The replicas that the YAML asks for; a function's own numbers win. */
 async function readReplicas(d: Deployment): Promise<string> {
-  const ranges = (await readScales(d)).map(([key, own]) => [key, rangeText(own?.min_scale ?? d.replicas?.target ?? d.replicas?.min, own?.max_scale ?? d.replicas?.max) || "the platform's default"]);
+  const ranges = (await readScales(d)).map(([key, own]) => [key, rangeText(own?.min_scale ?? d.replicas?.target ?? d.replicas?.min, own?.max_scale ?? d.replicas?.max) || "not set (1 without Knative)"]);
   const text = new Set(ranges.map(([, range]) => range)).size > 1 ? ranges.map((r) => r.join(": ")).join("; ") : ranges[0]?.[1];
   if (!text) return "";
   return [text, d.nfr_requirements?.min_throughput_rps && "more if its throughput needs them", d.env_overrides && "env_overrides may change that"].filter(Boolean).join("; ");

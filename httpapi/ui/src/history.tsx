@@ -4,7 +4,7 @@ import { deploymentPath, read } from "./api";
 import { Waits, deeds } from "./cells";
 import { Comparison, readYaml } from "./code";
 import { compare, shorten } from "./diff";
-import { Ago, Empty, Failure, Loading, Moment, Sender, counted } from "./parts";
+import { Ago, Empty, Failure, Loading, Mark, Moment, Sender, counted } from "./parts";
 import { useRead } from "./read";
 import { deploymentHref } from "./route";
 import type { Deployment, Plan, Revision } from "./types";
@@ -37,6 +37,7 @@ export function Revisions({ name, document }: { name: string; document: Deployme
             <li key={r.revision}>
               <div class="revision">
                 <strong>Revision {r.revision}</strong>
+                {r.revision === present && <Mark look={{ word: "Current", sign: "info", tone: "busy" }} />}
                 <Moment at={r.created_at} />
                 <Sender of={r} />
                 <span class="what">
@@ -63,9 +64,7 @@ export function Revisions({ name, document }: { name: string; document: Deployme
                       Diff
                     </button>
                   )}
-                  {r.revision === present ? (
-                    <strong>Current</strong>
-                  ) : (
+                  {r.revision !== present && (
                     <Act kind="deployments" onClick={() => setWanted(r.revision)}>
                       Roll back…
                     </Act>
@@ -113,6 +112,9 @@ export function RollBack({ name, document, revision, close }: { name: string; do
       {value && (
         <>
           <Consequences plan={value} />
+          <p>
+            Package {document.package_name} does not change. {name} runs the functions of revision {to} until you apply the deployment's own file again.
+          </p>
           {present > 0 && present !== to && <Difference name={name} from={present} to={to} />}
         </>
       )}

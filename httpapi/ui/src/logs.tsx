@@ -85,7 +85,7 @@ function Lines({ name, clusters }: { name: string; clusters: string[] }) {
     <>
       <div class="tools">
         <label class="beside">
-          <input type="checkbox" checked={grid} onChange={() => setGrid(!grid)} /> Data grid
+          <input type="checkbox" checked={grid} onChange={() => setGrid(!grid)} /> Logs of the data grid
         </label>
         <label class="beside">
           <input type="checkbox" checked={previous} onChange={() => setPrevious(!previous)} /> Before the last crash

@@ -25,7 +25,8 @@ export function clusterWhy(c: Cluster): string {
   return [wish, told].filter(Boolean).join("; ");
 }
 
-export const unitsText = (c: Cluster): string => (c.capacity === undefined ? counted(c.units, "unit") : `${count(c.units)} of ${counted(c.capacity, "unit")}`);
+/** Avoids "6 of 60", which means ready of wanted everywhere else. */
+export const unitsText = (c: Cluster): string => counted(c.units, "unit") + (c.capacity === undefined ? "" : ` (capacity ${count(c.capacity)})`);
 
 const describe = (c: Cluster): string => [`${c.name}: ${unitsText(c)}`, c.health.status, clusterWhy(c)].filter(Boolean).join(", ");
 
@@ -78,16 +79,6 @@ export function FleetMap({ clusters, label }: { clusters: Cluster[]; label: stri
   };
   return (
     <div class="fleet card">
-      <div class={named ? "map named" : "map"} role="group" aria-label="Map of the clusters" ref={box} onKeyDown={(e) => move(e, box.current!)} onFocusIn={focus} onPointerOver={(e) => setPointed(nameAt(e) || pointed)}>
-        {groups.map(([value, members]) => (
-          <section key={value}>
-            {label && <Heading value={value || "without " + label} members={members} />}
-            <div>
-              {members.map((c) => room-- > 0 && <Tile key={c.name} cluster={c} named={named} isStop={c.name === tabStop} />)}
-            </div>
-          </section>
-        ))}
-      </div>
       {/* Tiles with names explain themselves, except for a filling or a cordon. */}
       <ul class="legend" aria-hidden="true" hidden={named && !clusters.some((c) => fillOf(c) || shapeOf(c) === "Cordoned")}>
         {Object.entries(shapes).map(([shape, word]) => {
@@ -98,8 +89,18 @@ export function FleetMap({ clusters, label }: { clusters: Cluster[]; label: stri
             </li>
           );
         })}
-        {clusters.some(fillOf) && <li class="soft">The filling shows how full a cluster is.</li>}
+        {clusters.some(fillOf) && <li class="soft">A tile's filling shows how much of the cluster's capacity is in use.</li>}
       </ul>
+      <div class={named ? "map named" : "map"} role="group" aria-label="Map of the clusters" ref={box} onKeyDown={(e) => move(e, box.current!)} onFocusIn={focus} onPointerOver={(e) => setPointed(nameAt(e) || pointed)}>
+        {groups.map(([value, members]) => (
+          <section key={value}>
+            {label && <Heading value={value || "without " + label} members={members} />}
+            <div>
+              {members.map((c) => room-- > 0 && <Tile key={c.name} cluster={c} named={named} isStop={c.name === tabStop} />)}
+            </div>
+          </section>
+        ))}
+      </div>
       {!named && (
         <p class="readout soft" aria-hidden="true">
           {shown ? describe(shown) : "Each tile is a link to a cluster."}
@@ -159,7 +160,7 @@ class Tile extends Component<TileProps> {
         <span>
           {cluster.name}{" "}
           <small>
-            {unitsText(cluster)}, {cluster.health.status}
+            {counted(cluster.units, "unit")}, {cluster.health.status}
           </small>
         </span>
       </a>

@@ -176,10 +176,10 @@ const neutral = lookOf("Normal");
 
 const severity = (n: Need): number => (n.look.tone === "bad" ? 0 : 1);
 
-/** Sums up an outage that has more clusters than the table has rows, and names the groups that are lost entirely. */
+/** Sums up an outage if the table can't show all its clusters or its effect on deployments. It names the groups that are lost entirely. */
 function Outage({ clusters, unconfirmed }: { clusters: Cluster[]; unconfirmed: number }) {
   const lost = clusters.filter((c) => c.health.status === "Unhealthy");
-  if (lost.length <= mostNeeds) return null;
+  if (lost.length === 0 || (lost.length <= mostNeeds && unconfirmed === 0)) return null;
   const labelsOf = (c: Cluster): string[] => Object.entries(c.labels ?? {}).map(([key, value]) => `${key}=${value}`);
   const alive = new Set(clusters.filter((c) => c.health.status !== "Unhealthy").flatMap(labelsOf));
   const sizes = new Map<string, number>();
@@ -188,7 +188,7 @@ function Outage({ clusters, unconfirmed }: { clusters: Cluster[]; unconfirmed: n
   return (
     <p class="reason bad">
       <span>
-        {count(lost.length)} of {counted(clusters.length, "cluster")} are unhealthy{groups.length > 0 && `, including all with ${groups.map(([label]) => label).join(" or ")}`}.
+        {count(lost.length)} of {counted(clusters.length, "cluster")} {lost.length === 1 ? "is" : "are"} unhealthy{groups.length > 0 && `, including all with ${groups.map(([label]) => label).join(" or ")}`}.
         {unconfirmed > 0 && ` It is not known whether ${counted(unconfirmed, "deployment")} still ${unconfirmed === 1 ? "runs" : "run"} there.`}
       </span>
     </p>

@@ -6,7 +6,7 @@ import { Edit } from "./draft";
 import { worstFirst } from "./filter";
 import { clusters, deployments, packageChanges } from "./live";
 import { type Tally, TallyLink, calmMillis, portion, readPackages } from "./packages";
-import { Ago, Empty, Facts, Failure, Loading, Missing, Said, Tabs, count, stateLooks } from "./parts";
+import { Ago, Empty, Facts, Failure, Loading, Missing, Said, Tabs, Title, count, stateLooks } from "./parts";
 import { useCalm, useRead } from "./read";
 import { Removal } from "./remove";
 import { deploymentHref, filterHref, href, packageHref } from "./route";
@@ -31,7 +31,7 @@ export function PackagePage({ name, tab }: { name: string; tab: string }) {
   return (
     <>
       <div class="title">
-        <h1>{name}</h1>
+        <Title kind="Package" name={name} />
         {value.version && <span>{value.version}</span>}
         {value.disabled && <span class="warn">disabled: no new units start</span>}
         <span class="soft">

@@ -104,6 +104,16 @@ export function Ago({ at }: { at?: string | undefined }) {
   );
 }
 
+/** How long a state has lasted: for 4 min. */
+export function Lasting({ since }: { since?: string | undefined }) {
+  if (!known(since)) return null;
+  return (
+    <span class="soft">
+      for <Ago at={since} />
+    </span>
+  );
+}
+
 /** What is still to come: in 20 s. */
 export function Until({ at }: { at?: string | undefined }) {
   const now = useNow(1);
@@ -188,6 +198,15 @@ export function Loading() {
     <p class="loading" role="status">
       {slow ? "Loading…" : ""}
     </p>
+  );
+}
+
+/** The heading of a page about one resource. It names the kind, because a class and a deployment often share a name. */
+export function Title({ kind, name }: { kind: string; name: string }) {
+  return (
+    <h1>
+      <span class="soft">{kind}</span> {name}
+    </h1>
   );
 }
 

@@ -49,7 +49,7 @@ export function Rehearse({ text, ready }: { text: string; ready: boolean }) {
   };
   return (
     <div class="rehearsal card">
-      <h2>{blank ? "Rehearse the loss of a cluster" : "Try it on a simulated copy first"}</h2>
+      <h2>{blank ? "Rehearse the loss of a cluster on a simulated copy" : "Try it on a simulated copy first"}</h2>
       <div class="buttons">
         <label class="beside">
           {blank ? "Lose" : "Also lose"}

@@ -47,7 +47,7 @@ function Question({ kind, name, path, query = "", shown, command, next, inUse, c
     if (next) location.hash = next;
   };
   return (
-    <Dialog title={"Delete " + name} command={refused ? command + " --force" : command} close={close} ready={value !== null} held={many > 0 && typed.trim() !== name} act={{ name: "Delete " + name, kind, run: remove, destroys: true }}>
+    <Dialog title={`Delete ${kind.slice(0, -1)} ${name}`} command={refused ? command + " --force" : command} close={close} ready={value !== null} held={many > 0 && typed.trim() !== name} act={{ name: "Delete " + name, kind, run: remove, destroys: true }}>
       {refused ? (
         <>
           <p class="note">{error.message}.</p>
@@ -65,7 +65,7 @@ function Question({ kind, name, path, query = "", shown, command, next, inUse, c
               {many > mostNamed && ` and ${counted(many - mostNamed, "other")}`}.
             </p>
           )}
-          <p class={value.units > 0 ? "warn" : undefined}>
+          <p class={value.units > 0 ? "reason bad" : undefined}>
             {value.units > 0
               ? `This stops ${counted(value.units, "unit")} in ${value.clusters.join(", ")}.${!value.claims ? " The objects there are lost." : value.units > value.claims.length ? " The objects in memory are lost." : ""}`
               : "No running units are affected."}

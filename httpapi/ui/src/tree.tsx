@@ -2,9 +2,11 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useFollowed } from "./follow";
 import { Ago, Failure, Loading, Mark, Said, lookOf, stateLooks } from "./parts";
 import type { Look } from "./parts";
+import { useCalm } from "./read";
 import { Rollout } from "./rollout";
 import { clusterHref, deploymentHref, filterHref, href } from "./route";
-import { type Item, arrange, firstBroken, inSight, repeats, rolloutsIn } from "./treeitems";
+import { useNow } from "./store";
+import { type Item, arrange, firstBroken, inSight, repeats, rolloutsIn, withReplicas } from "./treeitems";
 import type { State, ResourceNode } from "./types";
 
 /** What runs for a package or deployment. It is read again when one of versions changes. */
@@ -19,9 +21,18 @@ export function Resources({ path, versions }: { path: string; versions: unknown[
       {rolloutsIn(value).map((d) => (
         <Rollout key={d.name} of={d === value ? "" : d.name!} rollout={d.rollout!} />
       ))}
-      <Tree root={value} />
+      {value.kind === "deployment" ? <CountedTree root={value} path={path} /> : <Tree root={value} />}
     </>
   );
+}
+
+/**
+ * Adds the pod counts with a request of their own, so that a slow Kubernetes does not delay the tree.
+ * The control plane does not report a change of a count, so the page also asks every ten seconds.
+ */
+function CountedTree({ root, path }: { root: ResourceNode; path: string }) {
+  const { value, error } = useFollowed<ResourceNode>(path + "/tree?replicas=true", [useCalm(root, 2000), useNow(10)]);
+  return <Tree root={value && !error ? withReplicas(root, value) : root} />;
 }
 
 /** Follows the tree pattern of WAI-ARIA: one tab stop, arrows to move, and the selection follows the focus. */
@@ -85,7 +96,9 @@ function Branch({ item, selected, toggle }: { item: Item; selected: Item; toggle
   const why = node.why && (isSelected || !item.open || !repeats(node.why, node)) ? node.why : "";
   // A closed cluster still says what runs in it.
   const units = node.kind === "cluster" && !item.open ? (node.children ?? []).map((u) => `${u.detail ?? "unit"} ${u.state}`) : [];
-  const detail = [unitLook && "the cluster itself is healthy", node.detail, ...units].filter(Boolean).join(", ");
+  const pods = node.replicas && `${node.replicas.ready}/${node.replicas.desired} pods ready`;
+  // The API says "pods of IMAGE", which reads as if a number were missing.
+  const detail = [unitLook && "the cluster itself is healthy", pods, node.detail?.replace(/^pods of /, "image "), ...units].filter(Boolean).join(", ");
   const click = (event: MouseEvent): void => {
     const target = event.target as Element;
     if (target.closest("a") || getSelection()?.toString()) return; // a reason can be copied

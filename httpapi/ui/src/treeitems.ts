@@ -54,6 +54,13 @@ export function arrange(root: ResourceNode, opened: Record<string, boolean>): It
   return make(root, 0);
 }
 
+/** Returns a tree with the pod counts that another answer for the same deployment has. */
+export function withReplicas(node: ResourceNode, counted: ResourceNode | undefined): ResourceNode {
+  if (!counted || !some(counted, (n) => !!n.replicas)) return node;
+  const twins = new Map(counted.children?.map((child) => [child.kind + child.name, child]));
+  return { ...node, replicas: counted.replicas, children: (node.children ?? []).map((child) => withReplicas(child, twins.get(child.kind + child.name))) };
+}
+
 /** The items that can be seen, from top to bottom. */
 export const inSight = (item: Item): Item[] => [item, ...item.children.flatMap(inSight)];
 

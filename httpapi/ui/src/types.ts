@@ -184,6 +184,8 @@ export interface ResourceNode {
   why?: string;
   detail?: string;
   since?: string;
+  /** The pods of a function, if the request asked for them and its Kubernetes answered. */
+  replicas?: { ready: number; desired: number } | undefined;
   /** It needs attention, or a node below it does. */
   broken?: boolean;
   rollout?: ResourceRollout;
