@@ -40,7 +40,8 @@ func TestApplying(t *testing.T) {
 	b.paste(twoChanges)
 	b.see("2 changes to make; 1 unit will be removed", "Record", "−   - oaas-2", "second", "oaas-1 gets a unit", "oprc-pm apply -f FILE", "Apply 2 changes")
 	b.asked("what would this change do?", 1)
-	b.wait("the removal stands out", `document.querySelector(".changes .reason.bad").innerText === "This stops and removes 1 unit in oaas-2."`)
+	b.wait("the removal stands out", `document.querySelector(".changes .reason.bad strong").innerText === "This stops and removes 1 unit in oaas-2."`)
+	b.see("its data grid is deleted, with the objects that only it holds.")
 	b.wait("a red line with its sign", `document.querySelector(".diff .bad").innerText.startsWith("−")`)
 	b.loadAxe()
 	for scheme, rules := range map[string][]string{"light": nil, "dark": {"color-contrast"}} {

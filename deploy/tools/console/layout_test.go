@@ -149,13 +149,15 @@ func TestLayout(t *testing.T) {
 	b.see("1/1 pods ready, image mirror.example.com/")
 	b.page("deployment", "#/deployments/Record")
 	b.page("package", "#/packages/example")
+	b.goTo("#/clusters/oaas-1")
+	b.wait("the time of the latest probe", `document.querySelector(".facts time")`)
 	b.page("cluster", "#/clusters/oaas-1")
 	b.page("missing", "#/deployments/none")
 
 	b.goTo("#/apply")
 	b.click(editor)
 	b.paste(twoChanges)
-	b.see("Apply 2 changes")
+	b.see("Apply 2 changes", "another unit receives them first")
 	b.look("apply preview")
 	b.shortcut("k", 2) // with Ctrl
 	b.wait("the search", `document.activeElement.closest("dialog")`)
@@ -169,7 +171,7 @@ func TestLayout(t *testing.T) {
 	b.enter(team.url+"/#/control-plane", "Sign in")
 	b.look("sign in")
 	b.signIn(token)
-	b.see("node-3")
+	b.see("node-3", "admin (token id ")
 	b.page("three servers", "#/control-plane")
 
 	// The tour finds most views by itself, so it could miss them in silence.

@@ -137,7 +137,7 @@ export function Dialog({ title, command, close, act, ready, held, children }: {
       <div class="preview">{children}</div>
       {error && <Failure error={error} />}
       <p class="soft">
-        <code>{command.split(" ").map((word, i) => [i > 0 && " ", <span>{word}</span>])}</code>
+        Command line: <code>{command.split(" ").map((word, i) => [i > 0 && " ", <span>{word}</span>])}</code>
       </p>
       <div class="buttons">
         {ready && (

@@ -1,7 +1,7 @@
 import { Waits, deeds } from "./cells";
 import { Diff } from "./code";
 import { deployments, clusters } from "./live";
-import { Mark, Said, count, counted, lookOf, stateLooks } from "./parts";
+import { Mark, Said, capital, count, counted, lookOf, stateLooks } from "./parts";
 import { clusterHref, deploymentHref, href } from "./route";
 import { useStore } from "./store";
 import type { Applied, AppliedPlan, AppliedThing, Problem } from "./types";
@@ -155,9 +155,15 @@ function Consequence({ thing }: { thing: AppliedThing }) {
 
 const mostClusters = 8;
 
+/** What becomes of the objects in removed units. The planner's reason mentions them unless another unit receives them first. */
+function objectsText(removed: AppliedPlan["changes"]): string {
+  const told = [...new Set(removed.flatMap((c) => (c.reason?.includes("objects") ? capital(c.reason) + "." : [])))];
+  return told.slice(0, mostClusters).join(" ") || "If there are objects, another unit receives them first.";
+}
+
 /** Removals come first and stand out, because they stop something that runs. */
 function Units({ plan }: { plan: AppliedPlan }) {
-  const removed = plan.changes.filter((c) => c.action === "remove").map((c) => c.cluster);
+  const removed = plan.changes.filter((c) => c.action === "remove");
   const told = plan.changes.filter((c) => c.action !== "remove").map((c) => `${c.cluster} ${deeds[c.action] ?? c.action}`);
   const list = (all: string[]): string => all.slice(0, mostClusters).join(", ") + (all.length > mostClusters ? ` and ${count(all.length - mostClusters)} more` : "");
   return (
@@ -165,8 +171,9 @@ function Units({ plan }: { plan: AppliedPlan }) {
       {removed.length > 0 && (
         <p class="reason bad">
           <strong>
-            This stops and removes {counted(removed.length, "unit")} in {list(removed)}.
-          </strong>
+            This stops and removes {counted(removed.length, "unit")} in {list(removed.map((c) => c.cluster))}.
+          </strong>{" "}
+          <span>{objectsText(removed)}</span>
         </p>
       )}
       {told.length > 0 && <p>{list(told)}.</p>}

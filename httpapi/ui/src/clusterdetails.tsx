@@ -21,30 +21,32 @@ export const nodesText = ({ health: h }: Cluster): string => (h.node_count == nu
 
 function loadText({ units, capacity, cpu, memory }: NonNullable<Cluster["health"]["load"]> = {}): string {
   const share = (name: string, n?: number) => n !== undefined && `${name} ${Math.round(100 * n)} %`;
-  const held = units !== undefined && `units ${count(units)}${capacity === undefined ? "" : " of " + count(capacity)}`;
+  const held = units !== undefined && `units ${count(units)}${capacity === undefined ? "" : ` (capacity ${count(capacity)})`}`;
   return [held, share("CPU", cpu), share("memory", memory)].filter(Boolean).join(", ");
 }
 
-/** What each state of the circuit breaker means. "Closed" is the good one, but does not sound so. */
-const circuits: Record<string, string> = { closed: "allowed", open: "paused after failures", half_open: "being tried again" };
+/** What the circuit breaker does while it is not closed. */
+const circuits: Record<string, string> = { open: "paused after failures", half_open: "being tried again" };
 
 /** The settings of a cluster, and what its CRM last reported. */
 export function ClusterFacts({ cluster: c }: { cluster: Cluster }) {
   const h = c.health;
+  // The page hears only of changes of health, so it must ask for the time of the latest probe.
+  const latest = useRead(async () => (await read<Cluster["health"]>(clusterPath(c.name) + "/health")).body, [c.name, h.status, useNow(10)]);
+  const seen = latest.error ? h : latest.value;
   return (
     <Facts
       of={[
         ["URL", c.base_url && <code class="whole">{c.base_url}</code>, "long"],
         ["Protocol", c.protocol],
-        ["CRM version", h.crm_version],
+        ["Version of its Class Runtime Manager (CRM)", h.crm_version, "long"],
         ["Nodes ready", nodesText(c)],
         ["Units", unitsText(c)],
         ["Load", loadText(h.load)],
-        ["Availability", h.availability != null && `${Number((100 * h.availability).toPrecision(6))} %`],
-        // The page hears only of changes of health, so the time of a healthy cluster would look old.
-        ["Last seen", h.status === "Healthy" ? "at the latest probe" : Date.parse(h.last_seen ?? "") > 0 ? <Moment at={h.last_seen!} /> : "never"],
+        ["Availability, by its CRM", h.availability != null && `${Number((100 * h.availability).toPrecision(6))} %`],
+        ["Last seen", seen && (Date.parse(seen.last_seen ?? "") > 0 ? <Moment at={seen.last_seen!} /> : "never")],
         ["Reason", h.reason],
-        ["Calls to the CRM", h.circuit && (circuits[h.circuit] ?? h.circuit)],
+        ["Calls to the CRM", circuits[h.circuit ?? ""]],
         ["Labels", labelsOf(c).join(", ")],
         ["Environments", c.environments?.join(", ")],
         ["Weight", c.weight?.toString()],

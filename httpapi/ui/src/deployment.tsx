@@ -97,6 +97,11 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
       {tab === "logs" && <Logs name={name} clusters={homes} />}
       {tab === "objects" && <Objects document={document} clusters={homes} />}
       {tab === "invoke" && <Invoke document={document} clusters={homes} />}
+      {tab === "yaml" && !document.functions?.length && (
+        <p class="soft">
+          This is the stored document. Its list <code>functions</code> is empty, so it runs the functions of package <a href={packageHref(document.package_name)}>{document.package_name}</a>.
+        </p>
+      )}
       {tab === "yaml" && <YamlTab name={name} get={() => readYaml(deploymentPath(name))} version={document.generation} />}
       {tabs.every(([id]) => id !== tab) && <Empty>{name} has no such page.</Empty>}
     </>

@@ -46,6 +46,11 @@ export function PackagePage({ name, tab }: { name: string; tab: string }) {
       {error && <Failure error={error} retry={retry} />}
       <Trouble name={name} />
       <Tabs label={name} tabs={tabs} chosen={tab} hrefOf={(id) => packageHref(name, id)} />
+      {tab === "yaml" && (
+        <p class="soft">
+          This is the stored document. Its list <code>deployments</code> is empty, because each deployment is a document of its own.
+        </p>
+      )}
       {tab === "yaml" ? <YamlTab name={name} get={() => readYaml(path)} version={value.resource_version} /> : <Contents document={value} changes={changes} />}
     </>
   );

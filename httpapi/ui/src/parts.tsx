@@ -220,7 +220,7 @@ export function Missing({ text, list }: { text: string; list?: string }) {
     <>
       <h1>Not found</h1>
       <Empty>
-        {text}. <a href={href(list ? [list] : [])}>Go to the {list ?? "overview"}</a>
+        {capital(text)}. <a href={href(list ? [list] : [])}>Go to the {list ?? "overview"}</a>
       </Empty>
     </>
   );
@@ -258,6 +258,9 @@ export function Tabs({ label, tabs, chosen, hrefOf }: { label: string; tabs: rea
     </nav>
   );
 }
+
+/** A text as the start of a sentence. */
+export const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 
 /** 1,000. toLocaleString would do the same, a hundred times slower. */
 export const count = (n: number): string => (n < 1000 ? String(n) : String(n).replace(/\B(?=(\d{3})+$)/g, ","));

@@ -2,7 +2,7 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Act } from "./actions";
 import { ApiError, send, words } from "./api";
 import { clusters } from "./live";
-import { Failure, Mark, Said, count, counted, lookOf, span } from "./parts";
+import { Failure, Mark, Said, capital, count, counted, lookOf, span } from "./parts";
 import { deploymentHref } from "./route";
 import { useStore } from "./store";
 import type { Rehearsal } from "./types";
@@ -97,7 +97,7 @@ function Report({ report }: { report: Rehearsal }) {
       {report.steps.map((s) => (
         <div key={s.step}>
           <p>
-            <strong>{s.step.charAt(0).toUpperCase() + s.step.slice(1)}:</strong>{" "}
+            <strong>{capital(s.step)}:</strong>{" "}
             {!s.rested
               ? "the platform did not settle within two hours"
               : s.units.length === 0

@@ -1,4 +1,4 @@
-import { Said, count } from "./parts";
+import { Said, count, counted } from "./parts";
 import { clusterHref, deploymentHref } from "./route";
 import type { Stage, ResourceRollout } from "./types";
 
@@ -19,18 +19,26 @@ const mostNames = 4;
 export function Rollout({ of, rollout }: { of: string; rollout: ResourceRollout }) {
   const { revision, phase, message, steps } = rollout;
   const groups = stages.map(([stage, word]) => ({ stage, word, clusters: steps.filter((s) => s.stage === stage).map((s) => s.cluster) })).filter((g) => g.clusters.length > 0);
+  const sizeOf = (stage: Stage): number => groups.find((g) => g.stage === stage)?.clusters.length ?? 0;
+  // The phase stays Progressing until the deadline passes, so it alone would hide a failure.
+  const failing = phase === "Progressing" ? sizeOf("failed") : 0;
   return (
     <section class="rollout card" aria-label={`Rollout of ${of || "revision " + revision}`}>
       <p>
         {of && <a href={deploymentHref(of)}>{of}</a>}{" "}
-        <strong class={phase === "Failed" ? "bad" : undefined}>
-          Rollout of revision {revision}: {phase.toLowerCase()}
+        <strong class={phase === "Failed" || failing ? "bad" : undefined}>
+          Rollout of revision {revision}: {failing ? `failing in ${counted(failing, "cluster")}` : phase.toLowerCase()}
           {message && ";"}
         </strong>{" "}
         <span class="soft">
           <Said text={message ?? ""} />
         </span>
       </p>
+      {failing > 0 && sizeOf("next") > 0 && (
+        <p>
+          The next clusters keep the old revision until this failure is over, unless the deployment sets <code>on_failure: continue</code>.
+        </p>
+      )}
       <div class="segments" aria-hidden="true">
         {steps.length <= mostSegments
           ? steps.map((s) => <i key={s.cluster} class={"is-" + s.stage} title={s.cluster} />)

@@ -52,7 +52,8 @@ export function Account() {
     <>
       {known?.principal && (
         <span class="account" title={known.principal}>
-          {known.principal}
+          {/* "token:ID" looks like the secret itself. */}
+          {known.principal.replace(/^token:(.*)/, `${known.role || "user"} (token id $1)`)}
         </span>
       )}
       <button type="button" class="plain" onClick={() => void signOut()}>

@@ -1,6 +1,6 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useFollowed } from "./follow";
-import { Ago, Failure, Loading, Mark, Said, lookOf, stateLooks } from "./parts";
+import { Ago, Failure, Loading, Mark, Said, capital, lookOf, stateLooks } from "./parts";
 import type { Look } from "./parts";
 import { useCalm } from "./read";
 import { Rollout } from "./rollout";
@@ -88,8 +88,8 @@ function Tree({ root }: { root: ResourceNode }) {
 
 function Branch({ item, selected, toggle }: { item: Item; selected: Item; toggle: (item: Item, open: boolean) => void }) {
   const { node } = item;
-  // A green badge would say that all is well in a cluster whose unit is broken.
-  const unit = node.state === "healthy" && node.children?.find((u) => u.broken);
+  // A green badge would say that all is well in a cluster whose unit is broken or still changing.
+  const unit = node.state === "healthy" && node.children?.find((u) => u.broken || u.state === "moving");
   const unitLook = unit && lookOfNode(unit);
   const look = unitLook ? { ...unitLook, word: "Unit " + unit.state } : lookOfNode(node);
   const isSelected = item === selected;
@@ -149,7 +149,7 @@ const unreported: Look = { word: "Not reported", sign: "question", tone: "calm" 
 /** A cluster has its own health; everything else has the state of a deployment. */
 function lookOfNode({ kind, state }: ResourceNode): Look | undefined {
   if (!state) return ["function", "data grid", "volume"].includes(kind) ? unreported : undefined;
-  return kind === "cluster" ? lookOf(state.charAt(0).toUpperCase() + state.slice(1)) : stateLooks[state as State];
+  return kind === "cluster" ? lookOf(capital(state)) : stateLooks[state as State];
 }
 
 /** The pages that tell more about an item: its own, its events and its logs. */

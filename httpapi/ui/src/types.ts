@@ -245,7 +245,7 @@ export interface AppliedPlan {
   shortfall?: string;
   waits?: string;
   ways?: string[];
-  changes: { action: string; cluster: string }[];
+  changes: { action: string; cluster: string; reason?: string }[];
 }
 
 export interface AppliedThing {
