@@ -101,8 +101,8 @@ func (d *Deployment) judge() (state DeploymentState, why string, since *time.Tim
 		why := firstText(unmet(planned), lastError, hurdle(progressing), ready.Message)
 		if r := d.RolloutStatus; r != nil && 0 < r.Updated && r.Updated < r.Total {
 			format := "revision %d runs in %d of %d clusters; %s"
-			if r.Phase != RolloutComplete { // the other clusters may still serve an earlier revision
-				format = "the rollout of revision %d has reached %d of %d clusters; %s"
+			if r.Phase != RolloutComplete && r.Phase != RolloutRolledBack { // the other clusters may still serve an earlier revision
+				format = "the rollout of revision %d is done in %d of %d clusters; %s"
 			}
 			return StateDegraded, fmt.Sprintf(format, r.Revision, r.Updated, r.Total, why), ready.since()
 		}

@@ -41,7 +41,7 @@ func TestDeploymentSummary(t *testing.T) {
 			d.Condition, d.RolloutStatus.Updated, d.Status.LastError = DeploymentDown, 1, "a: image x not found"
 			d.RolloutStatus.Phase = RolloutProgressing
 			set(d, ConditionReady, ConditionFalse, "UnitsNotRunning", "1 of 2 units run")
-		}, StateDegraded, "the rollout of revision 4 has reached 1 of 2 clusters; a: image x not found", ill},
+		}, StateDegraded, "the rollout of revision 4 is done in 1 of 2 clusters; a: image x not found", ill},
 		"no cluster is known": {func(d *Deployment) {
 			d.Condition, d.RolloutStatus.Updated = DeploymentDown, 0
 			set(d, ConditionPlanned, ConditionFalse, "UnknownEnvironment", "not registered: z")

@@ -113,7 +113,9 @@ func departure(p Plan, unit *model.DeploymentUnit, record model.UnitStatus) Chan
 		}
 	}
 	switch {
-	case change.Action != ChangeRemove, !HoldsObjects(p, record, Capabilities{}), slices.ContainsFunc(p.Leaving, isRecord):
+	case change.Action != ChangeRemove, !HoldsObjects(p, record, Capabilities{}):
+	case slices.ContainsFunc(p.Leaving, isRecord):
+		change.Reason += "; another unit first receives its objects, except for the very last writes"
 	case p.TakesOver(&record):
 		change.Reason += ", which keeps its objects"
 	case record.Volume != nil:
