@@ -157,7 +157,7 @@ func TestLayout(t *testing.T) {
 	b.goTo("#/apply")
 	b.click(editor)
 	b.paste(twoChanges)
-	b.see("Apply 2 changes", "another unit receives them first")
+	b.see("Apply 2 changes", "another unit first receives its objects", "in place and keeps its objects")
 	b.look("apply preview")
 	b.shortcut("k", 2) // with Ctrl
 	b.wait("the search", `document.activeElement.closest("dialog")`)
@@ -171,7 +171,8 @@ func TestLayout(t *testing.T) {
 	b.enter(team.url+"/#/control-plane", "Sign in")
 	b.look("sign in")
 	b.signIn(token)
-	b.see("node-3", "admin (token id ")
+	b.see("node-3", "Role: admin")
+	b.wait("the whole navigation", `(nav => nav.scrollWidth <= nav.clientWidth)(document.querySelector("header nav"))`)
 	b.page("three servers", "#/control-plane")
 
 	// The tour finds most views by itself, so it could miss them in silence.

@@ -79,6 +79,9 @@ func TestDeleting(t *testing.T) {
 	for _, violation := range b.violations() {
 		t.Error(violation)
 	}
+	b.wait("the button waits", `document.querySelector("dialog button.danger").disabled`)
+	eval[string](b, `document.querySelector("dialog input").focus() ?? ""`)
+	b.press("cart")
 	b.click("Delete cart")
 	b.see("cart was deleted")
 

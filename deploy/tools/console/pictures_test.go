@@ -50,7 +50,7 @@ func TestFleetPictures(t *testing.T) {
 						b.wait("a red sign for the clusters", `document.querySelector(".figures .card:nth-child(2) .sign.bad")`)
 					}
 					if page == "package" && name == "many-lost" {
-						b.see("cart is degraded: the rollout of revision 7 has reached")
+						b.see("cart is degraded: the rollout of revision 7 is done in")
 					}
 					if page == "overview" && name == "few-lost" {
 						b.see("6 of 12 clusters are unhealthy, including all with zone=south. It is not known whether 6 deployments still run there.")

@@ -1,4 +1,4 @@
-import { Waits, deeds } from "./cells";
+import { Waits, deedText } from "./cells";
 import { Diff } from "./code";
 import { deployments, clusters } from "./live";
 import { Mark, Said, capital, count, counted, lookOf, stateLooks } from "./parts";
@@ -50,15 +50,18 @@ const mostShown = 100;
 /** Up to this many changes show their diff without a click. */
 const fewChanges = 4;
 
+/** The steps that stop and remove a unit, without the removals that are already under way. */
+const removalsOf = (plan: AppliedPlan | undefined): AppliedPlan["changes"] => plan?.changes.filter((c) => c.action === "remove" && c.reason !== "being removed") ?? [];
+
 /** The number of units that the changes stop and remove. */
 export const removals = (applied: Applied): number =>
-  applied.things.flatMap((t) => [t.plan, ...(t.others ?? [])]).flatMap((plan) => plan?.changes ?? []).filter((c) => c.action === "remove").length;
+  applied.things.flatMap((t) => (t.outcome === "unchanged" ? [] : [t.plan, ...(t.others ?? [])].flatMap(removalsOf))).length;
 
 /** How much changes. It names removals, because the button stands above the list of changes. */
 export function Outcome({ applied }: { applied: Applied }) {
   const changed = applied.things.filter((t) => t.outcome !== "unchanged").length;
   const removed = removals(applied);
-  const words = applied.stored ? `Applied ${counted(changed, "change")}` : `${counted(changed, "change")} to make${removed ? `; ${counted(removed, "unit")} will be removed` : ""}`;
+  const words = applied.stored ? `Applied ${counted(changed, "change")}` : `${counted(changed, "change")} to make${removed ? `; ${applied.things.some((t) => t.omitted) ? "at least " : ""}${counted(removed, "unit")} will be removed` : ""}`;
   return (
     <div role="status">
       <h2>{changed === 0 ? "Nothing changes: everything is up to date" : words}</h2>
@@ -148,34 +151,40 @@ function Consequence({ thing }: { thing: AppliedThing }) {
           {named.length > 0 && ` The YAML does not name these: ${named.join(", ")}${others.length > named.length ? ` and ${count(others.length - named.length)} more` : ""}`}
         </p>
       )}
+      {others.map((o) => (
+        <Removals key={o.id} plan={o} of={o.id} />
+      ))}
       {(thing.omitted ?? 0) > 0 && <p class="note">This preview leaves out {counted(thing.omitted!, "more deployment")}.</p>}
     </>
   );
 }
 
 const mostClusters = 8;
+const list = (all: string[]): string => all.slice(0, mostClusters).join(", ") + (all.length > mostClusters ? ` and ${count(all.length - mostClusters)} more` : "");
 
-/** What becomes of the objects in removed units. The planner's reason mentions them unless another unit receives them first. */
-function objectsText(removed: AppliedPlan["changes"]): string {
-  const told = [...new Set(removed.flatMap((c) => (c.reason?.includes("objects") ? capital(c.reason) + "." : [])))];
-  return told.slice(0, mostClusters).join(" ") || "If there are objects, another unit receives them first.";
+/** Removals stand out, because they stop something that runs. of names the deployment, unless the heading does. */
+function Removals({ plan, of }: { plan: AppliedPlan; of?: string }) {
+  const removed = removalsOf(plan);
+  if (removed.length === 0) return null;
+  // A reason mentions objects if the unit may hold some.
+  const fates = [...new Set(removed.flatMap((c) => (c.reason?.includes("objects") ? capital(c.reason) + "." : [])))];
+  return (
+    <p class="reason bad">
+      <strong>
+        This stops and removes {counted(removed.length, "unit")}
+        {of && ` of ${of}`} in {list(removed.map((c) => c.cluster))}.
+      </strong>{" "}
+      <span>{fates.slice(0, mostClusters).join(" ")}</span>
+    </p>
+  );
 }
 
-/** Removals come first and stand out, because they stop something that runs. */
+/** The planned changes to the units of one deployment, removals first. */
 function Units({ plan }: { plan: AppliedPlan }) {
-  const removed = plan.changes.filter((c) => c.action === "remove");
-  const told = plan.changes.filter((c) => c.action !== "remove").map((c) => `${c.cluster} ${deeds[c.action] ?? c.action}`);
-  const list = (all: string[]): string => all.slice(0, mostClusters).join(", ") + (all.length > mostClusters ? ` and ${count(all.length - mostClusters)} more` : "");
+  const told = plan.changes.filter((c) => c.action !== "remove").map(deedText);
   return (
     <>
-      {removed.length > 0 && (
-        <p class="reason bad">
-          <strong>
-            This stops and removes {counted(removed.length, "unit")} in {list(removed.map((c) => c.cluster))}.
-          </strong>{" "}
-          <span>{objectsText(removed)}</span>
-        </p>
-      )}
+      <Removals plan={plan} />
       {told.length > 0 && <p>{list(told)}.</p>}
       {[plan.message, plan.message?.includes(plan.shortfall ?? "") ? "" : plan.shortfall].map(
         (text, i) =>

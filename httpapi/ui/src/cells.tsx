@@ -1,3 +1,4 @@
+import { clusters } from "./live";
 import { Said } from "./parts";
 
 /** A linked name; on narrow screens the reason stands below it. */
@@ -25,13 +26,19 @@ export function Why({ text }: { text: string }) {
 }
 
 /** What each action of a plan means for a cluster. */
-export const deeds: Record<string, string> = {
+const deeds: Record<string, string> = {
   create: "gets a unit",
   replace: "gets a new unit in place of the old one",
-  change: "changes its unit in place and keeps its objects",
+  change: "changes its unit in place",
   remove: "loses its unit",
   keep: "keeps its unit",
 };
+
+/** A step of a plan in words. Only for the platform's CRM, which speaks gRPC, does the planner make sure that the data grid stays. */
+export function deedText({ cluster, action }: { cluster: string; action: string }): string {
+  const keeps = action === "change" && clusters.value.find((c) => c.name === cluster)?.protocol === "grpc";
+  return `${cluster} ${deeds[action] ?? action}${keeps ? " and keeps its objects" : ""}`;
+}
 
 /** What a change waits for, and what can be done about it. */
 export function Waits({ plan }: { plan: { waits?: string; ways?: string[] } }) {

@@ -2,6 +2,7 @@ import { read } from "./api";
 import { Named, Why } from "./cells";
 import { asYaml } from "./code";
 import { EventTable } from "./events";
+import { useFollowed } from "./follow";
 import { events } from "./live";
 import { unitsText } from "./map";
 import { Ago, Empty, Facts, Failure, Loading, Mark, Moment, count, lookOf } from "./parts";
@@ -32,8 +33,8 @@ const circuits: Record<string, string> = { open: "paused after failures", half_o
 export function ClusterFacts({ cluster: c }: { cluster: Cluster }) {
   const h = c.health;
   // The page hears only of changes of health, so it must ask for the time of the latest probe.
-  const latest = useRead(async () => (await read<Cluster["health"]>(clusterPath(c.name) + "/health")).body, [c.name, h.status, useNow(10)]);
-  const seen = latest.error ? h : latest.value;
+  const latest = useFollowed<Cluster["health"]>(clusterPath(c.name) + "/health", [h.status, useNow(10)]);
+  const seen = latest.value ?? (latest.error && h);
   return (
     <Facts
       of={[

@@ -53,7 +53,7 @@ function Servers({ plane }: { plane: ControlPlane }) {
   const movable = (s: Server): boolean => leader !== undefined && s !== leader && s.voter && s.healthy;
   return (
     <>
-      <p class={plane.healthy ? "reason good" : "reason bad"}>
+      <p class={"reason " + (!plane.healthy ? "bad" : plane.failure_tolerance > 0 ? "good" : "busy")}>
         <span>{serversText(plane)}</span> <Lack kind="nodes" />
       </p>
       {(plane.warnings ?? []).map((text) => (

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { Act, Dialog, change, preview } from "./actions";
 import { deploymentPath, read } from "./api";
-import { Waits, deeds } from "./cells";
+import { Waits, deedText } from "./cells";
 import { Comparison, readYaml } from "./code";
 import { compare, shorten } from "./diff";
 import { Ago, Empty, Failure, Loading, Mark, Moment, Sender, counted } from "./parts";
@@ -112,9 +112,11 @@ export function RollBack({ name, document, revision, close }: { name: string; do
       {value && (
         <>
           <Consequences plan={value} />
-          <p>
-            Package {document.package_name} does not change. {name} runs the functions of revision {to} until you apply the deployment's own file again.
-          </p>
+          {!value.waits && !value.message && (
+            <p>
+              Package <strong>{document.package_name}</strong> does not change. The deployment runs the functions of revision {to} until you apply its own file again.
+            </p>
+          )}
           {present > 0 && present !== to && <Difference name={name} from={present} to={to} />}
         </>
       )}
@@ -137,9 +139,7 @@ function Consequences({ plan }: { plan: Plan }) {
       ) : (
         <ul>
           {changes.slice(0, mostDeeds).map((c) => (
-            <li key={c.cluster + c.unit}>
-              {c.cluster} {deeds[c.action] ?? c.action}
-            </li>
+            <li key={c.cluster + c.unit}>{deedText(c)}</li>
           ))}
           {changes.length > mostDeeds && <li>and {counted(changes.length - mostDeeds, "more change")}</li>}
         </ul>

@@ -109,7 +109,7 @@ function Attention() {
           To deploy a class, <a href={href(["apply"])}>apply its YAML</a>, or run <code>oprc-pm apply -f FILE</code>
         </Empty>
       )}
-      <Outage clusters={all} unconfirmed={tally.unconfirmed} />
+      <Outage clusters={all} deployments={list} />
       {needs.length > 0 && (
         <Table
           label="Needs attention"
@@ -177,9 +177,11 @@ const neutral = lookOf("Normal");
 const severity = (n: Need): number => (n.look.tone === "bad" ? 0 : 1);
 
 /** Sums up an outage if the table can't show all its clusters or its effect on deployments. It names the groups that are lost entirely. */
-function Outage({ clusters, unconfirmed }: { clusters: Cluster[]; unconfirmed: number }) {
+function Outage({ clusters, deployments }: { clusters: Cluster[]; deployments: Summary[] }) {
   const lost = clusters.filter((c) => c.health.status === "Unhealthy");
-  if (lost.length === 0 || (lost.length <= mostNeeds && unconfirmed === 0)) return null;
+  const names = new Set(lost.map((c) => c.name));
+  const unconfirmed = deployments.filter((d) => d.state === "unconfirmed" && d.clusters.some((c) => names.has(c))).length;
+  if (lost.length <= mostNeeds && unconfirmed === 0) return null;
   const labelsOf = (c: Cluster): string[] => Object.entries(c.labels ?? {}).map(([key, value]) => `${key}=${value}`);
   const alive = new Set(clusters.filter((c) => c.health.status !== "Unhealthy").flatMap(labelsOf));
   const sizes = new Map<string, number>();
@@ -242,13 +244,13 @@ function Figures({ tally, more, clusters, plane, told }: { tally: Record<State, 
       {!projects && (
         <>
           <div class="card">
-            <Topic name="Control plane" look={!plane || plane instanceof ApiError ? neutral : plane.healthy ? well : unwell} />
+            <Topic name="Control plane" look={!plane || plane instanceof ApiError ? neutral : !plane.healthy ? unwell : plane.failure_tolerance > 0 ? well : neutral} />
             <dd>
               <a href={href(["control-plane"])}>{planeText(plane)}</a>
             </dd>
           </div>
           <div class="card">
-            <Topic name="Backups" look={told?.backup.last_error ? unwell : told?.backup.newest_at ? well : neutral} />
+            <Topic name="Backups" look={told?.backup.last_error ? unwell : told?.backup.newest_at ? well : told && !told.backup.scheduled ? unwell : neutral} />
             <dd>
               <a href={href(["control-plane"])}>{backupText(told)}</a>
             </dd>

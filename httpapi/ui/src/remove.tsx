@@ -35,11 +35,12 @@ export function Removal(removed: Removed) {
 
 const mostNamed = 12;
 
-/** Previews a deletion. If it removes other resources too, the user must type the name. */
+/** Previews a deletion. If it removes other resources too, or loses objects, the user must type the name. */
 function Question({ kind, name, path, query = "", shown, command, next, inUse, close }: Removed & { close: () => void }) {
   const { value, error, retry } = useRead(() => preview<DeletionPlan>("DELETE", path + (query && "?" + query)), [path]);
   const [typed, setTyped] = useState("");
   const many = value ? value.deployments.length + value.omitted : 0;
+  const guarded = many > 0 || (value !== null && value.units > (value.claims?.length ?? 0));
   const refused = inUse && error?.status === 409;
   const remove = async (): Promise<void> => {
     const act = (match?: string): Promise<unknown> => send(path + (query && "?" + query), { method: "DELETE", headers: match ? { "If-Match": match } : {} });
@@ -47,7 +48,7 @@ function Question({ kind, name, path, query = "", shown, command, next, inUse, c
     if (next) location.hash = next;
   };
   return (
-    <Dialog title={`Delete ${kind.slice(0, -1)} ${name}`} command={refused ? command + " --force" : command} close={close} ready={value !== null} held={many > 0 && typed.trim() !== name} act={{ name: "Delete " + name, kind, run: remove, destroys: true }}>
+    <Dialog title={`Delete ${kind.slice(0, -1)} ${name}`} command={refused ? command + " --force" : command} close={close} ready={value !== null} held={guarded && typed.trim() !== name} act={{ name: "Delete " + name, kind, run: remove, destroys: true }}>
       {refused ? (
         <>
           <p class="note">{error.message}.</p>
@@ -76,7 +77,7 @@ function Question({ kind, name, path, query = "", shown, command, next, inUse, c
             </p>
           )}
           {value.message && <p class="note">{value.message}.</p>}
-          {many > 0 && (
+          {guarded && (
             <p>
               <label>
                 <span>

@@ -5,7 +5,7 @@ import type { Stage, ResourceRollout } from "./types";
 const stages: [Stage, string][] = [
   ["new", "New revision"],
   ["failed", "Failed"],
-  ["moving", "Moving"],
+  ["moving", "In progress"],
   ["next", "Next"],
   ["old", "Old revision"],
   ["empty", "No unit yet"],
@@ -34,11 +34,7 @@ export function Rollout({ of, rollout }: { of: string; rollout: ResourceRollout 
           <Said text={message ?? ""} />
         </span>
       </p>
-      {failing > 0 && sizeOf("next") > 0 && (
-        <p>
-          The next clusters keep the old revision until this failure is over, unless the deployment sets <code>on_failure: continue</code>.
-        </p>
-      )}
+      {failing > 0 && sizeOf("next") > 0 && <p>By default, no further wave starts while a cluster fails, and the rollout stops at its progress deadline.</p>}
       <div class="segments" aria-hidden="true">
         {steps.length <= mostSegments
           ? steps.map((s) => <i key={s.cluster} class={"is-" + s.stage} title={s.cluster} />)

@@ -53,7 +53,7 @@ export function Account() {
       {known?.principal && (
         <span class="account" title={known.principal}>
           {/* "token:ID" looks like the secret itself. */}
-          {known.principal.replace(/^token:(.*)/, `${known.role || "user"} (token id $1)`)}
+          {known.principal.startsWith("token:") ? `Role: ${known.role || "per project"}` : known.principal}
         </span>
       )}
       <button type="button" class="plain" onClick={() => void signOut()}>

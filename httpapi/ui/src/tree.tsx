@@ -31,7 +31,8 @@ export function Resources({ path, versions }: { path: string; versions: unknown[
  * The control plane does not report a change of a count, so the page also asks every ten seconds.
  */
 function CountedTree({ root, path }: { root: ResourceNode; path: string }) {
-  const { value, error } = useFollowed<ResourceNode>(path + "/tree?replicas=true", [useCalm(root, 2000), useNow(10)]);
+  const states = root.children?.flatMap((cluster) => cluster.children?.map((unit) => [unit.name, unit.state, unit.detail])).join();
+  const { value, error } = useFollowed<ResourceNode>(path + "/tree?replicas=true", [useCalm(states, 2000), useNow(10)]);
   return <Tree root={value && !error ? withReplicas(root, value) : root} />;
 }
 
@@ -91,12 +92,12 @@ function Branch({ item, selected, toggle }: { item: Item; selected: Item; toggle
   // A green badge would say that all is well in a cluster whose unit is broken or still changing.
   const unit = node.state === "healthy" && node.children?.find((u) => u.broken || u.state === "moving");
   const unitLook = unit && lookOfNode(unit);
-  const look = unitLook ? { ...unitLook, word: "Unit " + unit.state } : lookOfNode(node);
+  const look = unitLook ? { ...unitLook, word: "Unit " + unitWord(unit) } : lookOfNode(node);
   const isSelected = item === selected;
   const why = node.why && (isSelected || !item.open || !repeats(node.why, node)) ? node.why : "";
   // A closed cluster still says what runs in it.
-  const units = node.kind === "cluster" && !item.open ? (node.children ?? []).map((u) => `${u.detail ?? "unit"} ${u.state}`) : [];
-  const pods = node.replicas && `${node.replicas.ready}/${node.replicas.desired} pods ready`;
+  const units = node.kind === "cluster" && !item.open ? (node.children ?? []).map((u) => `${u.detail ?? "unit"} ${unitWord(u)}`) : [];
+  const pods = node.replicas && `${node.replicas.ready}/${node.replicas.desired} pods ready${node.state === "running" ? "" : " (old pods count too)"}`;
   // The API says "pods of IMAGE", which reads as if a number were missing.
   const detail = [unitLook && "the cluster itself is healthy", pods, node.detail?.replace(/^pods of /, "image "), ...units].filter(Boolean).join(", ");
   const click = (event: MouseEvent): void => {
@@ -142,6 +143,9 @@ function Branch({ item, selected, toggle }: { item: Item; selected: Item; toggle
     </li>
   );
 }
+
+/** Next to a cluster's name, "moving" would read as leaving that cluster. */
+const unitWord = (unit: ResourceNode): string => (unit.state === "moving" ? "in progress" : (unit.state ?? ""));
 
 /** While a unit does not run, its cluster reports only on the part that is to blame. */
 const unreported: Look = { word: "Not reported", sign: "question", tone: "calm" };
