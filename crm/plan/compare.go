@@ -115,7 +115,7 @@ func departure(p Plan, unit *model.DeploymentUnit, record model.UnitStatus) Chan
 	switch {
 	case change.Action != ChangeRemove, !HoldsObjects(p, record, Capabilities{}):
 	case slices.ContainsFunc(p.Leaving, isRecord):
-		change.Reason += "; another unit first receives its objects, except for the very last writes"
+		change.Reason += "; another unit first receives its objects, but the very last writes may be lost"
 	case p.TakesOver(&record):
 		change.Reason += ", which keeps its objects"
 	case record.Volume != nil:
