@@ -29,6 +29,10 @@ func TestFleetPictures(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := newTab(t)
 			b.open(build(t).url)
+			if name == "few-lost" {
+				b.goTo("#/packages")
+				b.wait("the worst state of shop", `[...document.querySelectorAll("tr")].some(row => /^\s*Degraded\s+shop/.test(row.innerText))`)
+			}
 			for page, route := range map[string]struct{ address, ready string }{
 				"overview": {"#/?map=zone", `document.querySelector(".plot .whole")?.getAttribute("d") && document.querySelector(".map section:last-child a")`},
 				"package":  {"#/packages/shop", `document.querySelector(".tree")?.ariaLabel.endsWith("shop")`},

@@ -16,6 +16,9 @@ export function Backups() {
   return (
     <section aria-label="Backups">
       <h2>Backups</h2>
+      <p class="soft">
+        A backup holds the state of the control plane, such as packages and deployments. It does not hold the objects of classes: save those with <code>oprc-pm objects export</code>.
+      </p>
       {told ? <Known told={told} /> : <Loading />}
     </section>
   );

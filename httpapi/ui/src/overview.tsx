@@ -91,12 +91,13 @@ function Attention() {
   const kinds = [platformNeeds(plane, told), [...clusterNeeds(all), ...drainNeeds(all, list)], deploymentNeeds(list, all)] as const;
   const needs = kinds.flat();
   const shown = kinds.flatMap((some) => [...some].sort((a, b) => severity(a) - severity(b)).slice(0, mostNeeds)).sort((a, b) => severity(a) - severity(b));
+  const figures = <Figures tally={tally} more={more} clusters={all} plane={plane} told={told} />;
   const hidden = kinds.map((some) => some.length - mostNeeds);
   return (
     <>
       <div class="title">
         {needs.length + list.length > 0 && <Sign {...(shown[0]?.look ?? well)} />}
-        <h1>{needs.length === 0 ? (list.length === 0 ? "Nothing is deployed yet" : "All is well") : needs.length === 1 ? "1 item needs attention" : `${count(needs.length)} items need attention`}</h1>
+        <h1>{needs.length === 0 ? (list.length === 0 ? "Nothing is deployed yet" : unsaved(told) ? "All is well, but no backups are scheduled" : "All is well") : needs.length === 1 ? "1 item needs attention" : `${count(needs.length)} items need attention`}</h1>
         <New kind={all.length === 0 ? "clusters" : "deployments"} />
       </div>
       {list.length === 0 && (
@@ -110,6 +111,8 @@ function Attention() {
         </Empty>
       )}
       <Outage clusters={all} deployments={list} />
+      {/* If the table is only a sample, the figures say more. */}
+      {shown.length < needs.length && figures}
       {needs.length > 0 && (
         <Table
           label="Needs attention"
@@ -133,7 +136,7 @@ function Attention() {
           {hidden[2]! > 0 && <a href={href(["deployments"])}>{counted(hidden[2]!, "more deployment")}</a>}
         </p>
       )}
-      <Figures tally={tally} more={more} clusters={all} plane={plane} told={told} />
+      {shown.length === needs.length && figures}
     </>
   );
 }
@@ -173,6 +176,8 @@ function Pictures() {
 const well = lookOf("Healthy");
 const unwell = lookOf("Warning");
 const neutral = lookOf("Normal");
+
+const unsaved = (told: Platform | null): boolean => !!told && !told.backup.scheduled && !told.backup.newest_at;
 
 const severity = (n: Need): number => (n.look.tone === "bad" ? 0 : 1);
 
@@ -250,7 +255,7 @@ function Figures({ tally, more, clusters, plane, told }: { tally: Record<State, 
             </dd>
           </div>
           <div class="card">
-            <Topic name="Backups" look={told?.backup.last_error ? unwell : told?.backup.newest_at ? well : told && !told.backup.scheduled ? unwell : neutral} />
+            <Topic name="Backups" look={told?.backup.last_error ? unwell : told?.backup.newest_at ? well : unsaved(told) ? unwell : neutral} />
             <dd>
               <a href={href(["control-plane"])}>{backupText(told)}</a>
             </dd>

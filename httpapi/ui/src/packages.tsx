@@ -3,12 +3,12 @@ import { read } from "./api";
 import { Names } from "./cells";
 import { New } from "./draft";
 import { deployments, packageChanges } from "./live";
-import { Ago, Empty, Failure, Loading, count } from "./parts";
+import { Ago, Empty, Failure, Loading, Mark, count, stateLooks } from "./parts";
 import { useCalm, useRead } from "./read";
 import { filterHref, href, packageHref, replace, route } from "./route";
 import { useStore } from "./store";
 import { Table } from "./table";
-import type { PackageSummary } from "./types";
+import type { PackageSummary, State } from "./types";
 
 /** There may be a hundred thousand: a page has this many, and the URL says where it starts. */
 export const portion = 100;
@@ -75,6 +75,8 @@ function summarized(p: PackageSummary): PackageSummary {
 export interface Tally {
   all: number;
   down: number;
+  /** The worst state of the deployments. */
+  state?: State;
 }
 
 /** How many deployments each package has; null while not all of them are known here. */
@@ -83,9 +85,9 @@ function useTallies(): Map<string, Tally> | null {
   return useMemo(() => {
     if (known.more) return null;
     const tallies = new Map<string, Tally>();
-    for (const d of known.byKey.values()) {
+    for (const d of known.worst) {
       let tally = tallies.get(d.package_name);
-      if (!tally) tallies.set(d.package_name, (tally = { all: 0, down: 0 }));
+      if (!tally) tallies.set(d.package_name, (tally = { all: 0, down: 0, state: d.state }));
       tally.all++;
       if (d.state === "down") tally.down++;
     }
@@ -106,7 +108,12 @@ export function TallyLink({ tally, filter }: { tally: Tally; filter: string }) {
 
 function columnsWith(tallies: Map<string, Tally> | null) {
   const tallyOf = (p: PackageSummary): Tally => (tallies ? (tallies.get(p.name) ?? { all: 0, down: 0 }) : { all: p.deployments ?? 0, down: 0 });
+  const stateOf = (p: PackageSummary) => {
+    const { state } = tallyOf(p);
+    return state && <Mark look={stateLooks[state]} />;
+  };
   return [
+    { title: "State", kind: "state", has: stateOf, cell: stateOf },
     {
       title: "Name",
       kind: "name",
@@ -124,8 +131,8 @@ function columnsWith(tallies: Map<string, Tally> | null) {
     },
     { title: "Version", kind: "number wide", has: (p: PackageSummary) => p.disabled || p.version, cell: (p: PackageSummary) => (p.disabled ? "disabled" : p.version) },
     { title: "Classes", kind: "why", cell: (p: PackageSummary) => <Names of={p.classes} /> },
-    { title: "Deployments", kind: "moment", cell: (p: PackageSummary) => <TallyLink tally={tallyOf(p)} filter={"package:" + p.name} /> },
+    { title: "Deployments", kind: "moment wide", cell: (p: PackageSummary) => <TallyLink tally={tallyOf(p)} filter={"package:" + p.name} /> },
     { title: "Depends on", kind: "class wide", has: (p: PackageSummary) => p.dependencies.length, cell: (p: PackageSummary) => <Names of={p.dependencies} /> },
-    { title: "Changed", kind: "time wide", cell: (p: PackageSummary) => <Ago at={p.updated_at} /> },
+    { title: "Changed", kind: "time wide extra", cell: (p: PackageSummary) => <Ago at={p.updated_at} /> },
   ];
 }

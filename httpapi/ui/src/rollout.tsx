@@ -1,6 +1,8 @@
+import { deploymentPath, read } from "./api";
 import { Said, count, counted } from "./parts";
+import { useRead } from "./read";
 import { clusterHref, deploymentHref } from "./route";
-import type { Stage, ResourceRollout } from "./types";
+import type { Deployment, Stage, ResourceRollout } from "./types";
 
 const stages: [Stage, string][] = [
   ["new", "New revision"],
@@ -15,8 +17,9 @@ const stages: [Stage, string][] = [
 const mostSegments = 40;
 const mostNames = 4;
 
-/** A rollout as a row of segments, one for each cluster. of names the deployment, unless the page does. */
-export function Rollout({ of, rollout }: { of: string; rollout: ResourceRollout }) {
+/** A rollout as a row of segments, one for each cluster. It names the deployment, unless the page does. */
+export function Rollout({ name, named, rollout }: { name: string; named: boolean; rollout: ResourceRollout }) {
+  const of = named ? name : "";
   const { revision, phase, message, steps } = rollout;
   const groups = stages.map(([stage, word]) => ({ stage, word, clusters: steps.filter((s) => s.stage === stage).map((s) => s.cluster) })).filter((g) => g.clusters.length > 0);
   const sizeOf = (stage: Stage): number => groups.find((g) => g.stage === stage)?.clusters.length ?? 0;
@@ -34,7 +37,7 @@ export function Rollout({ of, rollout }: { of: string; rollout: ResourceRollout 
           <Said text={message ?? ""} />
         </span>
       </p>
-      {failing > 0 && sizeOf("next") > 0 && <p>By default, no further wave starts while a cluster fails, and the rollout stops at its progress deadline.</p>}
+      {failing > 0 && sizeOf("next") > 0 && <Outlook name={name} revision={revision} />}
       <div class="segments" aria-hidden="true">
         {steps.length <= mostSegments
           ? steps.map((s) => <i key={s.cluster} class={"is-" + s.stage} title={s.cluster} />)
@@ -46,10 +49,10 @@ export function Rollout({ of, rollout }: { of: string; rollout: ResourceRollout 
             <i class={"is-" + stage} />
             <span>
               <span class={stage === "failed" ? "bad" : undefined}>{word}:</span>{" "}
-              {clusters.slice(0, mostNames).map((name, i, named) => (
-                <span key={name} class="item">
-                  <a href={clusterHref(name)}>{name}</a>
-                  {i < named.length - 1 && ","}
+              {clusters.slice(0, mostNames).map((cluster, i, shown) => (
+                <span key={cluster} class="item">
+                  <a href={clusterHref(cluster)}>{cluster}</a>
+                  {i < shown.length - 1 && ","}
                 </span>
               ))}
               {clusters.length > mostNames && `and ${count(clusters.length - mostNames)} more`}
@@ -58,5 +61,18 @@ export function Rollout({ of, rollout }: { of: string; rollout: ResourceRollout 
         ))}
       </ul>
     </section>
+  );
+}
+
+/** Says whether a failing revision will reach further clusters. Only the deployment's document has the policy. */
+function Outlook({ name, revision }: { name: string; revision: number }) {
+  const { value } = useRead(async () => (await read<Deployment>(deploymentPath(name))).body, [name, revision]);
+  if (!value) return null;
+  return value.rollout?.on_failure === "continue" ? (
+    <p class="warn">
+      Further waves may start despite the failure, because the deployment sets <code>on_failure: continue</code>. Pause the rollout to prevent that.
+    </p>
+  ) : (
+    <p>No further wave starts while a cluster fails. If that lasts until the progress deadline, the rollout fails.</p>
   );
 }

@@ -19,7 +19,7 @@ export function Resources({ path, versions }: { path: string; versions: unknown[
     <>
       {failure}
       {rolloutsIn(value).map((d) => (
-        <Rollout key={d.name} of={d === value ? "" : d.name!} rollout={d.rollout!} />
+        <Rollout key={d.name} name={d.name!} named={d !== value} rollout={d.rollout!} />
       ))}
       {value.kind === "deployment" ? <CountedTree root={value} path={path} /> : <Tree root={value} />}
     </>
