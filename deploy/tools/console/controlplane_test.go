@@ -59,7 +59,7 @@ func TestControlPlane(t *testing.T) {
 	b.see("3 of 3 healthy, tolerates 1 failure", "No backups are scheduled")
 	b.asked("is the control plane healthy and backed up?", 0)
 	b.click("Control plane")
-	b.see("node-1", "node-2", "node-3", "leader", "Last contact", "Up to date", "Back up now", backups)
+	b.see("node-1", "node-2", "node-3", "leader", "Last contact", "Its data is in sync", "Back up now", backups)
 	b.asked("which server, and which backup?", 1)
 
 	b.click("Back up now")

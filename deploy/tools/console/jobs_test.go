@@ -73,7 +73,7 @@ func TestTakingBack(t *testing.T) {
 	b.click("cart")
 	b.click("Roll back…")
 	b.see("Roll back cart to revision 1", "oaas-2", "− ", "container_image: broken:1", "oprc-pm rollout undo cart --to-revision=1")
-	b.see("Package example does not change. The deployment runs the functions of revision 1, and ignores changes")
+	b.see("changes to the functions in package example do not reach this deployment")
 	b.loadAxe()
 	for _, violation := range b.violations() {
 		t.Error(violation)

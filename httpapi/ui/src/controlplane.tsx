@@ -81,7 +81,7 @@ function Servers({ plane }: { plane: ControlPlane }) {
           { title: "Role", kind: "number wide", cell: roleText },
           { title: "Version", kind: "class wide", cell: (s) => s.version },
           { title: "Last contact", kind: "number wide extra", has: contactText, cell: contactText },
-          { title: "Details", kind: "why", cell: (s) => <Why text={s.reason || lagText(s) || (s.alive ? "Up to date" : "")} /> },
+          { title: "Details", kind: "why", cell: (s) => <Why text={s.reason || lagText(s) || (s.alive ? "Its data is in sync" : "")} /> },
           {
             title: "",
             kind: "act",

@@ -113,9 +113,10 @@ export function RollBack({ name, document, revision, close }: { name: string; do
         <>
           <Consequences plan={value} />
           {!value.waits && !value.message && (
-            <p>
-              Package <strong>{document.package_name}</strong> does not change. The deployment runs the functions of revision {to}, and ignores changes to those in the package. When you apply the
-              deployment's own file again, it returns to the package's current functions, or to those that the file lists.
+            <p class="reason warn">
+              <span>
+                After this, changes to the functions in package <strong>{document.package_name}</strong> do not reach this deployment until you apply the deployment's own file again.
+              </span>
             </p>
           )}
           {present > 0 && present !== to && <Difference name={name} from={present} to={to} />}

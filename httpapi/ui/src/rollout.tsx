@@ -68,11 +68,15 @@ export function Rollout({ name, named, rollout }: { name: string; named: boolean
 function Outlook({ name, revision }: { name: string; revision: number }) {
   const { value } = useRead(async () => (await read<Deployment>(deploymentPath(name))).body, [name, revision]);
   if (!value) return null;
-  return value.rollout?.on_failure === "continue" ? (
+  const { on_failure: action, progress_deadline: deadline = "10m" } = value.rollout ?? {};
+  const returns = action === "rollback" || value.rollback_on_partial;
+  return action === "continue" && !returns ? (
     <p class="warn">
       Further waves may start despite the failure, because the deployment sets <code>on_failure: continue</code>. Pause the rollout to prevent that.
     </p>
   ) : (
-    <p>No further wave starts while a cluster fails. If that lasts until the progress deadline, the rollout fails.</p>
+    <p>
+      No further wave starts while a cluster fails. After {deadline} without progress, the rollout {returns ? "is rolled back" : "stops"}.
+    </p>
   );
 }

@@ -44,7 +44,8 @@ export interface Deployment {
   functions?: { function_key: string; provision_config?: Scale | null }[] | null;
   status?: { object_places?: number };
   odgm?: { partition_count?: number | null };
-  rollout?: { paused?: boolean; on_failure?: string };
+  rollout?: { paused?: boolean; on_failure?: string; progress_deadline?: string };
+  rollback_on_partial?: boolean;
   rollout_status?: { phase: string; revision: number; updated: number; total: number; message?: string };
   placed_on?: { cluster: string; for?: string }[];
   avoided_clusters?: { cluster: string; reason: string; message?: string; since: string }[];
