@@ -136,7 +136,7 @@ func TestDraining(t *testing.T) {
 	b.goTo("#/clusters/" + home)
 	b.click("Delete…")
 	b.click("Drain first…")
-	b.see("oprc-pm drain "+home, "can't leave")
+	b.see("oprc-pm drain "+home, "can't leave", "remove "+home+" from its target_envs")
 	b.wait("one dialog", `document.querySelectorAll("dialog").length === 1`)
 	b.click("Edit Record")
 	b.wait("Record in the editor", `document.querySelector("textarea").value.includes("key: Record")`)

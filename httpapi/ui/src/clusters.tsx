@@ -240,6 +240,10 @@ function Drain({ name, path, close }: { name: string; path: string; close: () =>
                 ))}
                 {stay.length > mostMoves && <li>and {count(stay.length - mostMoves)} more</li>}
               </ul>
+              <p>
+                A deployment that can't leave keeps running here. If no other cluster fits, connect one that does, or make the deployment need fewer clusters: for example, remove {name} from its{" "}
+                <code>target_envs</code>.
+              </p>
             </>
           )}
           {value.omitted > 0 && <p class="note">This preview leaves out {counted(value.omitted, "more deployment")}.</p>}
@@ -251,7 +255,7 @@ function Drain({ name, path, close }: { name: string; path: string; close: () =>
 
 /** 38 deployments move: 20 to core-1, 18 to edge-2. */
 function summaryOf(moves: DrainPlan["moves"]): string {
-  if (moves.length === 0) return "Nothing moves now. The cluster takes no new units, and its deployments leave as soon as they can.";
+  if (moves.length === 0) return "Nothing can move yet. The cluster takes no new units, and its deployments leave as soon as they can.";
   const targets = new Map<string, number>();
   for (const target of moves.flatMap((m) => m.to)) targets.set(target, (targets.get(target) ?? 0) + 1);
   const named = [...targets].sort((a, b) => b[1] - a[1]);
