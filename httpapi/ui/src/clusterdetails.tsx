@@ -5,7 +5,7 @@ import { EventTable } from "./events";
 import { useFollowed } from "./follow";
 import { events } from "./live";
 import { unitsText } from "./map";
-import { Ago, Empty, Facts, Failure, Loading, Mark, Moment, count, lookOf } from "./parts";
+import { Ago, Empty, Facts, Failure, Loading, Mark, Moment, lookOf } from "./parts";
 import { useRead } from "./read";
 import { deploymentHref, href } from "./route";
 import { useNow, useStore } from "./store";
@@ -22,7 +22,7 @@ export const nodesText = ({ health: h }: Cluster): string => (h.node_count == nu
 
 function loadText({ units, capacity, cpu, memory }: NonNullable<Cluster["health"]["load"]> = {}): string {
   const share = (name: string, n?: number) => n !== undefined && `${name} ${Math.round(100 * n)} %`;
-  const held = units !== undefined && `units ${count(units)}${capacity === undefined ? "" : ` (capacity ${count(capacity)})`}`;
+  const held = units !== undefined && unitsText({ units, capacity });
   return [held, share("CPU", cpu), share("memory", memory)].filter(Boolean).join(", ");
 }
 

@@ -26,7 +26,7 @@ export function clusterWhy(c: Cluster): string {
 }
 
 /** Avoids "6 of 60", which means ready of wanted everywhere else. */
-export const unitsText = (c: Cluster): string => counted(c.units, "unit") + (c.capacity === undefined ? "" : ` (capacity ${count(c.capacity)})`);
+export const unitsText = (c: { units: number; capacity?: number | undefined }): string => counted(c.units, "unit") + (c.capacity === undefined ? "" : ` (capacity ${count(c.capacity)})`);
 
 const describe = (c: Cluster): string => [`${c.name}: ${unitsText(c)}`, c.health.status, clusterWhy(c)].filter(Boolean).join(", ");
 

@@ -97,7 +97,7 @@ function Attention() {
     <>
       <div class="title">
         {needs.length + list.length > 0 && <Sign {...(shown[0]?.look ?? well)} />}
-        <h1>{needs.length === 0 ? (list.length === 0 ? "Nothing is deployed yet" : unsaved(told) ? "All is well, but no backups are scheduled" : "All is well") : needs.length === 1 ? "1 item needs attention" : `${count(needs.length)} items need attention`}</h1>
+        <h1>{headline(needs.length, list.length, told)}</h1>
         <New kind={all.length === 0 ? "clusters" : "deployments"} />
       </div>
       {list.length === 0 && (
@@ -141,6 +141,12 @@ function Attention() {
   );
 }
 
+function headline(needs: number, deployments: number, told: Platform | null): string {
+  if (needs > 0) return `${counted(needs, "item")} ${needs === 1 ? "needs" : "need"} attention`;
+  if (deployments === 0) return "Nothing is deployed yet";
+  return lacksBackups(told) ? "All is well, but no backups are scheduled" : "All is well";
+}
+
 function News() {
   const news = useStore(events);
   if (useStore(connection).state === "loading") return null;
@@ -177,7 +183,7 @@ const well = lookOf("Healthy");
 const unwell = lookOf("Warning");
 const neutral = lookOf("Normal");
 
-const unsaved = (told: Platform | null): boolean => !!told && !told.backup.scheduled && !told.backup.newest_at;
+const lacksBackups = (told: Platform | null): boolean => !!told && !told.backup.scheduled && !told.backup.newest_at;
 
 const severity = (n: Need): number => (n.look.tone === "bad" ? 0 : 1);
 
@@ -255,7 +261,7 @@ function Figures({ tally, more, clusters, plane, told }: { tally: Record<State, 
             </dd>
           </div>
           <div class="card">
-            <Topic name="Backups" look={told?.backup.last_error ? unwell : told?.backup.newest_at ? well : unsaved(told) ? unwell : neutral} />
+            <Topic name="Backups" look={told?.backup.last_error ? unwell : told?.backup.newest_at ? well : lacksBackups(told) ? unwell : neutral} />
             <dd>
               <a href={href(["control-plane"])}>{backupText(told)}</a>
             </dd>
