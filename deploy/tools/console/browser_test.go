@@ -13,6 +13,7 @@ import (
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 )
 
@@ -62,7 +63,7 @@ func newTab(t testing.TB) *tab {
 	if err := chromedp.Do(ctx); err != nil { // the browser lives as long as this context
 		t.Fatalf("start the browser: %v", err)
 	}
-	return (&tab{TB: t, ctx: ctx}).size(1280, 800)
+	return (&tab{TB: t, ctx: ctx}).prepare()
 }
 
 // another opens one more tab in the same browser.
@@ -73,7 +74,28 @@ func (b *tab) another() *tab {
 	if err := chromedp.Do(ctx); err != nil {
 		b.Fatalf("open a tab: %v", err)
 	}
-	return (&tab{TB: b.TB, ctx: ctx}).size(1280, 800)
+	return (&tab{TB: b.TB, ctx: ctx}).prepare()
+}
+
+// prepare gives a new tab its size, and the script that wait and click need.
+func (b *tab) prepare() *tab {
+	b.Helper()
+	b.do(chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
+		_, err := cdp.Call(ctx, t, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: trackAddress})
+		return err
+	}))
+	return b.size(1280, 800)
+}
+
+// trackAddress runs in every document. The browser tells a page about a new address some time after the
+// change, and until then the old page is still there. The promise "drawn" waits for the new one.
+const trackAddress = `navigation.addEventListener("navigate", event => {
+	if (event.hashChange) window.drawn = new Promise(done => addEventListener("hashchange", () => requestAnimationFrame(done), {once: true}));
+});`
+
+// whenDrawn evaluates an expression on the page that belongs to the current address.
+func whenDrawn(expression string) string {
+	return "Promise.resolve(window.drawn).then(() => (" + expression + "))"
 }
 
 func (b *tab) do(steps ...chromedp.Action[chromedp.Void]) {
@@ -110,7 +132,7 @@ func (b *tab) open(url string) {
 // goTo changes the address after the #, as a link that somebody sent.
 func (b *tab) goTo(route string) {
 	b.Helper()
-	eval[string](b, "location.hash = "+quoted(route))
+	eval[bool](b, "location.hash = "+quoted(route)+"; "+whenDrawn("true"))
 }
 
 // eval runs a script in the page.
@@ -137,12 +159,18 @@ func quoted(text string) string {
 // wait waits until an expression, or what it promises, is true. While a page comes and goes it may fail.
 func (b *tab) wait(what, expression string) {
 	b.Helper()
+	b.until(what, func() (bool, error) { return tryEval[bool](b, whenDrawn(expression)+".then(Boolean)") })
+}
+
+// until tries something again and again until it succeeds.
+func (b *tab) until(what string, try func() (bool, error)) {
+	b.Helper()
 	deadline := time.NewTimer(patience)
 	defer deadline.Stop()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		holds, err := tryEval[bool](b, "Promise.resolve("+expression+").then(Boolean)")
+		holds, err := try()
 		if err == nil && holds {
 			return
 		}
@@ -172,14 +200,35 @@ func (b *tab) see(texts ...string) {
 const named = `(name => [...document.querySelectorAll("a, button, input, select, textarea")].find(e =>
 	e.checkVisibility() && !e.disabled && (e.getAttribute("aria-label") ?? e.innerText).trim() === name))`
 
-// click clicks with the mouse on what is called so.
+// aim returns a point in an element, or nothing if there is no element. A live page can change before the
+// mouse arrives. So the next click is stopped if it hits something else, and "missed" stays true.
+const aim = `(e => {
+	if (!e) return [];
+	window.missed = true;
+	window.aiming?.abort();
+	window.aiming = new AbortController();
+	addEventListener("click", event => {
+		missed = !e.contains(event.target);
+		if (missed) event.preventDefault(), event.stopImmediatePropagation();
+	}, {capture: true, once: true, signal: aiming.signal});
+	e.scrollIntoView({block: "center"});
+	const r = e.getBoundingClientRect();
+	return [r.x + Math.min(r.width / 2, 20), r.y + r.height / 2];
+})`
+
+// click clicks with the mouse on what is called so. As a person does, it aims again after a miss.
 func (b *tab) click(name string) {
 	b.Helper()
-	found := named + "(" + quoted(name) + ")"
-	b.wait("finding "+name, found)
-	at := eval[[]float64](b, `(e => { e.scrollIntoView({block: "center"}); const r = e.getBoundingClientRect();
-		return [r.x + Math.min(r.width / 2, 20), r.y + r.height / 2]; })(`+found+`)`)
-	b.do(chromedp.MouseClickXY(at[0], at[1]))
+	b.until("clicking "+name, func() (bool, error) {
+		at, err := tryEval[[]float64](b, whenDrawn(aim+"("+named+"("+quoted(name)+"))"))
+		if len(at) == 0 {
+			return false, err
+		}
+		b.do(chromedp.MouseClickXY(at[0], at[1]))
+		// The script fails only if the document is being replaced, and a click that missed replaces none.
+		missed, _ := tryEval[bool](b, whenDrawn("window.missed === true"))
+		return !missed, nil
+	})
 	b.clicks++
 }
 
