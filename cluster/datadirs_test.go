@@ -26,7 +26,8 @@ import (
 // testdata/datadirs holds data directories that releases wrote (NAME.tar.gz), the expected contents
 // of each (NAME.json), and backups (NAME.backup). These files never change; `make datadir NAME=…`
 // creates new ones with this program. A directory with running units also has the NAME.yml that was
-// applied; testproc.TestUnitsStayAcrossReleases gives it its clusters back.
+// applied; testproc.TestUnitsStayAcrossReleases gives it its clusters back. c4be8891-rollouts has
+// rollouts that were under way.
 const (
 	dataDirs      = "testdata/datadirs"
 	makeDataDirOf = "OPRC_MAKE_DATADIR"

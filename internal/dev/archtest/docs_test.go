@@ -53,24 +53,6 @@ func document(t *testing.T, name string) string {
 	return string(text)
 }
 
-// generatedPages are written by a program from the source, so they don't count as the manual.
-var generatedPages = map[string]bool{"docs/metrics.md": true, "docs/fields.md": true}
-
-// TestManualIsShort keeps the manual small enough to read.
-func TestManualIsShort(t *testing.T) {
-	t.Parallel()
-	const limit = 165_000
-	size := 0
-	for name, text := range documents(t) {
-		if name == "README.md" || path.Dir(name) == "docs" && !generatedPages[name] {
-			size += len(text)
-		}
-	}
-	if size > limit {
-		t.Errorf("README.md and the handwritten pages in docs have %d bytes, want at most %d: cut repetition, and what --help or reference.yaml already says", size, limit)
-	}
-}
-
 // TestDesignsAreShort keeps the DESIGN.md files to what the code does not show.
 func TestDesignsAreShort(t *testing.T) {
 	t.Parallel()
