@@ -35,6 +35,32 @@ func TestPodsSayWhyTheyWait(t *testing.T) {
 	}
 }
 
+// TestRollbackRestartsTheProgressDeadline: an old ReplicaSet that gets a new pod is not late.
+func TestRollbackRestartsTheProgressDeadline(t *testing.T) {
+	l := newLab(t, Config{})
+	c := l.cluster("a")
+	late := func() bool {
+		result, err := c.API(Request{Verb: "list", Kind: "deployments"})
+		shown, marshalErr := json.Marshal(result.Body)
+		if err != nil || marshalErr != nil {
+			t.Fatal(err, marshalErr)
+		}
+		return strings.Contains(string(shown), "ProgressDeadlineExceeded")
+	}
+	l.deploy(c, unit("u", "v1"))
+	l.setImage(c, "u", "v2")
+	l.wait(time.Hour)
+
+	l.images["v1"] = Image{Waiting: "ImagePullBackOff"}
+	l.setImage(c, "u", "v1")
+	if l.wait(time.Minute); late() {
+		t.Error("the rollback is late after a minute")
+	}
+	if l.wait(progressDeadline); !late() {
+		t.Error("the rollback is not late after the deadline")
+	}
+}
+
 // TestLongAbsence: catching up on periodic work is bounded.
 func TestLongAbsence(t *testing.T) {
 	l := newLab(t, Config{FSMOff: true})

@@ -82,9 +82,17 @@ func (c *Cluster) deploymentStatus(d *deployment) tree {
 	list := podsOf(d)
 	current := d.sets[shortHash(at(d.body, "spec", "template"))]
 	updated, ready, available := 0, 0, c.countAvailable(list)
+	// A new pod is progress, so the deadline starts again when a rollback uses an old ReplicaSet.
+	var progressed time.Time
+	if current != nil {
+		progressed = current.created
+	}
 	for _, p := range list {
 		if p.set == current {
 			updated++
+			if p.created.After(progressed) {
+				progressed = p.created
+			}
 		}
 		if p.isReady(c.platform.time) {
 			ready++
@@ -115,7 +123,7 @@ func (c *Cluster) deploymentStatus(d *deployment) tree {
 		conditions = append(conditions, tree{"type": "Progressing", "status": "Unknown", "reason": "DeploymentPaused", "message": "Deployment is paused"})
 	case updated == len(list) && available >= d.replicas():
 		conditions = append(conditions, condition("Progressing", true, "NewReplicaSetAvailable", "the new ReplicaSet has successfully progressed"))
-	case current != nil && c.platform.time.Sub(current.created) > c.platform.real(progressDeadline):
+	case current != nil && c.platform.time.Sub(progressed) > c.platform.real(progressDeadline):
 		conditions = append(conditions, condition("Progressing", false, "ProgressDeadlineExceeded", "the new ReplicaSet has timed out progressing"))
 	default:
 		conditions = append(conditions, condition("Progressing", true, "ReplicaSetUpdated", "the new ReplicaSet is progressing"))
