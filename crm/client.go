@@ -83,6 +83,10 @@ type UnitState struct {
 	// Serves: the unit still serves as before. Deploying then only means that it is being protected
 	// from the side effects of changes.
 	Serves bool
+	// OldPods: a stopping pod of other content may still answer calls.
+	OldPods bool
+	// Stuck: a pod can't start without help, and the message says why.
+	Stuck bool
 	// Remedy: the message ends with a command, so it must stay whole. Its length is bounded.
 	Remedy bool
 	// Differs: someone changed the unit, so that it no longer runs the desired content.

@@ -160,6 +160,7 @@ func (c *platformClient) tend(ctx context.Context, id string, functions []model.
 		s := newState(id, condition, message)
 		s.Differs, s.ShardType, s.Remedy = seen.Differs, seen.ShardType, seen.Remedy && message == seen.Reason
 		s.Grid, s.HasModules, s.Held = seen.Grid.Process(), seen.Modules, seen.Held
+		s.OldPods, s.Stuck = seen.OldPods, seen.Reason != "" && message == seen.Reason
 		return s
 	}
 	switch {

@@ -62,6 +62,9 @@ func (s *Server) handleApply(rq request) error {
 	if err != nil {
 		return err
 	}
+	if err := rq.refuseChecks(a.Set, a.force); err != nil {
+		return err
+	}
 	for _, name := range rq.unknownParameters() {
 		a.problems = append(a.problems, model.Problem{Path: "query parameter " + name, Message: "is not known here and is ignored"})
 	}

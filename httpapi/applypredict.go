@@ -95,8 +95,8 @@ func (f *prediction) look(rq request, a *application, r storage.Reader) error {
 	if err := f.compare(&set, r, a.force, taken); err != nil {
 		return a.locate(err)
 	}
-	if i := slices.IndexFunc(f.things, func(one predictedObject) bool { return one.kind == "package" || one.kind == "deployment" }); i >= 0 && rq.s.deps.Understood != nil {
-		f.apart = rq.s.deps.Understood(storage.Together{Commands: []storage.Command{f.things[i].command}}) != nil
+	if i := slices.IndexFunc(f.things, func(one predictedObject) bool { return one.kind == "package" || one.kind == "deployment" }); i >= 0 {
+		f.apart = rq.s.lacksTogether(f.things[i].command)
 	}
 	return f.pretend(rq, a, r)
 }
@@ -274,92 +274,77 @@ func (f *prediction) collect(after storage.Reader) error {
 	return nil
 }
 
-// maxTogether limits the bytes of documents stored in one change, because the log refuses a change
-// larger than 1 MiB.
-const maxTogether = 768 << 10
-
 // changes returns the commands, in order. Packages and deployments are validated by their combined
-// result and stored atomically. They are stored in parts if they are too large for that, and one by
-// one while a node lacks atomic writes. exactly is for changes that the user previewed: only
-// changed documents are sent, and each must still have its previewed version.
+// result and stored atomically. If they are too large for that, they are divided between packages, or
+// else as inParts says. exactly is for changes that the user previewed: only changed documents are
+// sent, and each must still have its previewed version.
 func (f *prediction) changes(exactly bool) []change {
-	var changes []change
+	var clusters, changes, states []change
 	var together []storage.Command
-	var names []string
 	held := 0
 	flush := func() {
-		switch len(together) {
-		case 0:
-		case 1:
-			changes = append(changes, change{names[0], access.Deployments, together[0]})
-		default:
-			changes = append(changes, change{model.NameList(names), access.Deployments, storage.Together{Commands: together}})
-		}
-		together, names, held = nil, nil, 0
-	}
-	for _, one := range f.inOrder() {
-		if exactly && one.outcome == storage.Unchanged {
-			continue
-		}
-		command := one.command
-		if exactly {
-			command = one.exactly()
-		}
-		switch one.kind {
-		case "cluster":
-			changes = append(changes, change{one.id(), access.Clusters, command})
-		case "runtime-state":
-			flush()
-			changes = append(changes, change{one.id(), access.RuntimeStates, command})
-		default:
-			size := one.size()
-			if f.apart || held+size > maxTogether {
-				flush()
+		names := make([]string, len(together))
+		for i, command := range together {
+			names[i] = "deployment/" + nameOf(command)
+			if _, is := command.(storage.PutPackage); is {
+				names[i] = "package/" + nameOf(command)
 			}
-			together, names, held = append(together, command), append(names, one.id()), held+size
+		}
+		if len(together) > 0 {
+			changes = append(changes, change{model.NameList(names), access.Deployments, asOne(together)})
+		}
+		together, held = nil, 0
+	}
+	for _, group := range f.groups() {
+		var commands []storage.Command
+		if exactly {
+			group = slices.DeleteFunc(group, func(one *predictedObject) bool { return one.outcome == storage.Unchanged })
+		}
+		for _, one := range group {
+			commands = append(commands, one.command)
+			if exactly {
+				commands[len(commands)-1] = one.exactly()
+			}
+		}
+		switch {
+		case len(group) == 0:
+		case group[0].kind == "cluster":
+			clusters = append(clusters, change{group[0].id(), access.Clusters, commands[0]})
+		case group[0].kind == "runtime-state":
+			states = append(states, change{group[0].id(), access.RuntimeStates, commands[0]})
+		default:
+			updates := func(i int) bool { return group[i+1].before != 0 && group[i+1].was != group[i+1].is }
+			for _, part := range inParts(commands[0], commands[1:], updates, f.apart) {
+				if f.apart || held+sizeOf(part...) > maxTogether {
+					flush()
+				}
+				together, held = append(together, part...), held+sizeOf(part...)
+			}
 		}
 	}
 	flush()
-	return changes
+	return slices.Concat(clusters, changes, states)
 }
 
-// inOrder puts deployments right after their packages, so that they are validated together.
-func (f *prediction) inOrder() []*predictedObject {
-	of := map[string][]*predictedObject{}
-	described := map[string]bool{}
-	for i := range f.things {
-		switch c := f.things[i].command.(type) {
-		case storage.PutPackage:
-			described[c.Name] = true
-		case storage.PutDeployment:
-			of[c.Package] = append(of[c.Package], &f.things[i])
-		}
-	}
-	ordered := make([]*predictedObject, 0, len(f.things))
+// groups returns the objects in order. A package and its deployments form one group, and every other
+// object is a group of its own.
+func (f *prediction) groups() [][]*predictedObject {
+	var groups [][]*predictedObject
+	at := map[string]int{}
 	for i := range f.things {
 		one := &f.things[i]
-		c, isDeployment := one.command.(storage.PutDeployment)
-		if isDeployment && described[c.Package] {
-			continue // already in the list
+		switch c := one.command.(type) {
+		case storage.PutPackage:
+			at[c.Name] = len(groups)
+		case storage.PutDeployment:
+			if group, described := at[c.Package]; described { // packages come before deployments
+				groups[group] = append(groups[group], one)
+				continue
+			}
 		}
-		ordered = append(ordered, one)
-		if one.kind == "package" {
-			ordered = append(ordered, of[one.name]...)
-		}
+		groups = append(groups, []*predictedObject{one})
 	}
-	return ordered
-}
-
-// size estimates an object's size in the log.
-func (f *predictedObject) size() int {
-	const around = 256
-	switch c := f.command.(type) {
-	case storage.PutPackage:
-		return len(c.Document) + len(c.Name) + around
-	case storage.PutDeployment:
-		return len(c.Document) + len(c.Key) + around
-	}
-	return around
+	return groups
 }
 
 // exactly returns the command with the precondition that the object is unchanged.

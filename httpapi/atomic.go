@@ -1,83 +1,166 @@
 package httpapi
 
 import (
+	"bytes"
+	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
-	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// losesClasses reports whether a package was refused because it drops classes that are deployed.
-func losesClasses(err error) bool {
-	if err == nil {
-		return false
+// maxTogether limits the bytes of documents stored in one change, because the log refuses a change
+// larger than 1 MiB.
+const maxTogether = 768 << 10
+
+// inParts divides the writes of a package and its deployments into parts that are each stored at once.
+// There is one part if they fit, so that the leader never plans with a new image and an old rollout
+// policy. Otherwise the package goes with the deployments for which updates is true. If even those are
+// too many, they go first, because they have the policy. apart is for nodes that lack atomic writes.
+func inParts(pkg storage.Command, deployments []storage.Command, updates func(i int) bool, apart bool) [][]storage.Command {
+	all := append([]storage.Command{pkg}, deployments...)
+	if apart {
+		return slices.Collect(slices.Chunk(all, 1))
 	}
-	e := asModelError(err)
-	return e.Code == model.CodeConflict && slices.ContainsFunc(e.Problems, func(p model.Problem) bool { return p.Path == "classes" })
+	if sizeOf(all...) <= maxTogether {
+		return [][]storage.Command{all}
+	}
+	var updated, others []storage.Command
+	for i, d := range deployments {
+		if updates(i) {
+			updated = append(updated, d)
+		} else {
+			others = append(others, d)
+		}
+	}
+	parts := [][]storage.Command{append([]storage.Command{pkg}, updated...)}
+	if sizeOf(parts[0]...) > maxTogether {
+		parts = append(slices.Collect(slices.Chunk(updated, 1)), []storage.Command{pkg})
+	}
+	return slices.AppendSeq(parts, slices.Chunk(others, 1))
 }
 
-// storeTogether stores a package and its embedded deployments atomically. The package drops
-// classes, and the same request may move these deployments off them.
+// sizeOf estimates the size of writes in the log.
+func sizeOf(commands ...storage.Command) (size int) {
+	const around = 256
+	for _, command := range commands {
+		switch c := command.(type) {
+		case storage.PutPackage:
+			size += len(c.Document) + len(c.Name) + around
+		case storage.PutDeployment:
+			size += len(c.Document) + len(c.Key) + around
+		}
+	}
+	return size
+}
+
+// asOne returns the command that makes the writes of a part.
+func asOne(part []storage.Command) storage.Command {
+	if len(part) == 1 {
+		return part[0]
+	}
+	return storage.Together{Commands: part}
+}
+
+// lacksTogether reports whether some node runs a release that cannot make several changes at once.
+func (s *Server) lacksTogether(example storage.Command) bool {
+	return s.deps.Understood != nil && s.deps.Understood(storage.Together{Commands: []storage.Command{example}}) != nil
+}
+
+// storeTogether stores a package and its embedded deployments, see inParts.
 func (rq request) storeTogether(cmd storage.PutPackage, embedded []storage.PutDeployment, key string, pre precondition) error {
-	commands := []storage.Command{cmd}
-	for _, c := range embedded {
-		commands = append(commands, c)
-	}
-	res, err := rq.apply(storage.Together{Commands: commands}, requestID(key, "together"))
-	if err != nil {
-		return pre.explain(err)
-	}
-	var outcomes []storage.Outcome
-	_, err = rq.view(storage.ReadOptions{Consistency: storage.Stale, MinIndex: res.Index}, func(r storage.Reader) error {
-		outcomes, err = outcomesOf(r, cmd, embedded, []storage.Result{res})
+	// A write of several documents has one result, and the leader changes them again at once. So the
+	// outcome of each comes from a comparison before the write.
+	var expected []expectation
+	if _, err := rq.view(storage.ReadOptions{}, func(r storage.Reader) (err error) {
+		expected, err = expect(r, cmd, embedded)
 		return err
-	})
-	if err != nil {
+	}); err != nil {
 		return err
 	}
-	rq.warnTargets(res.Index, embedded...)
+	commands := make([]storage.Command, len(embedded))
+	for i, c := range embedded {
+		commands[i] = c
+	}
+	updates := func(i int) bool { return expected[i+1].outcome == storage.Updated }
+	var last storage.Result
+	for i, part := range inParts(cmd, commands, updates, rq.s.lacksTogether(cmd)) {
+		what := ""
+		if d, is := part[0].(storage.PutDeployment); is {
+			what = "deployment " + d.Key
+		}
+		var err error
+		switch last, err = rq.apply(asOne(part), requestID(key, what)); {
+		case err != nil && i == 0:
+			return pre.explain(err)
+		case err != nil:
+			e := *asModelError(err)
+			e.Message = fmt.Sprintf("package %q is stored only in part, without %s: %s", cmd.Name, cmp.Or(what, "its own document"), e.Message)
+			return &e
+		case what == "" && expected[0].outcome != storage.Unchanged:
+			expected[0].stamp.ResourceVersion = last.Index
+		case what == "" && last.Duplicate:
+			markWritten(expected, last.Index)
+		}
+	}
+	rq.setETag(expected[0].stamp.ResourceVersion)
+	rq.warnTargets(last.Index, embedded...)
+	rq.warnVolumes(last.Index, embedded...)
 	stored := make([]storedDeployment, len(embedded))
 	for i, c := range embedded {
-		stored[i] = storedDeployment{c.Key, outcomeWord(outcomes[i+1])}
+		stored[i] = storedDeployment{c.Key, outcomeWord(expected[i+1].outcome), expected[i+1].stamp.Generation}
 	}
-	return rq.answerJSON(createdOr200(outcomes[0]), rq.withWarnings(appendPackageAnswer(newAnswer(), cmd.Name, outcomeWord(outcomes[0]), stored)))
+	outcome := expected[0].outcome
+	return rq.answerJSON(createdOr200(outcome), rq.withWarnings(appendPackageAnswer(newAnswer(), cmd.Name, outcomeWord(outcome), stored)))
 }
 
-// outcomesOf returns the outcomes for a package and its embedded deployments. If they were stored
-// together there is only one result, so the outcomes come from their documents in r, the state
-// right after the write.
-func outcomesOf(r storage.Reader, cmd storage.PutPackage, embedded []storage.PutDeployment, results []storage.Result) ([]storage.Outcome, error) {
-	outcomes := make([]storage.Outcome, 0, len(embedded)+1)
-	if len(results) == len(embedded)+1 {
-		for _, result := range results {
-			outcomes = append(outcomes, result.Outcome)
-		}
-		return outcomes, nil
-	}
-	keys := [][]byte{storage.PackageKey(cmd.Name)}
+// expectation is what a write will do to a document. The generation in stamp is that after the write.
+type expectation struct {
+	outcome storage.Outcome
+	stamp   storage.Stamp
+}
+
+// expect compares a package and its embedded deployments with the stored ones. The package comes first.
+func expect(r storage.Reader, cmd storage.PutPackage, embedded []storage.PutDeployment) ([]expectation, error) {
+	keys, documents := [][]byte{storage.PackageKey(cmd.Name)}, [][]byte{cmd.Document}
 	for _, c := range embedded {
-		keys = append(keys, storage.DeploymentKey(c.Key))
+		keys, documents = append(keys, storage.DeploymentKey(c.Key)), append(documents, c.Document)
 	}
-	for _, key := range keys {
-		document, err := r.Get(key)
+	expected := make([]expectation, len(keys))
+	for i, key := range keys {
+		stored, err := r.Get(key)
 		if err != nil {
 			return nil, err
 		}
-		outcome := storage.Unchanged
-		if document != nil {
-			stamp, err := storage.ReadStamp(document)
-			switch {
-			case err != nil:
-				return nil, fmt.Errorf("read %s: %w", key, err)
-			case stamp.ResourceVersion < results[0].Index:
-			case stamp.Generation == 1:
-				outcome = storage.Created
-			default:
-				outcome = storage.Updated
-			}
+		if stored == nil {
+			expected[i] = expectation{storage.Created, storage.Stamp{Generation: 1}}
+			continue
 		}
-		outcomes = append(outcomes, outcome)
+		stamp, unstamped := storage.ReadStamp(stored)
+		system, user, err := storage.SplitDocument(stored)
+		if err := errors.Join(unstamped, err); err != nil {
+			return nil, fmt.Errorf("read %s: %w", key, err)
+		}
+		expected[i] = expectation{storage.Unchanged, stamp}
+		if !bytes.Equal(user, documents[i]) || bytes.Contains(system, []byte(`"deletion_requested_at":"`)) {
+			expected[i].outcome = storage.Updated
+			expected[i].stamp.Generation++
+		}
 	}
-	return outcomes, nil
+	return expected, nil
+}
+
+// markWritten corrects the outcomes of a repeated request, which finds its documents stored: the first
+// attempt wrote them at index.
+func markWritten(expected []expectation, index uint64) {
+	for i := range expected {
+		switch e := &expected[i]; {
+		case e.outcome != storage.Unchanged, e.stamp.ResourceVersion < index:
+		case e.stamp.Generation == 1:
+			e.outcome = storage.Created
+		default:
+			e.outcome = storage.Updated
+		}
+	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -121,6 +122,9 @@ func (rq request) storeDeployment(inPath string, code func(storage.Outcome) int)
 		if err := requireName("key", d.Key, inPath); err != nil {
 			return err
 		}
+	}
+	if err := rq.refuseChecks(manifest.Set{Deployments: []model.Deployment{d}}, force); err != nil {
+		return err
 	}
 	rq.warnFunctions(model.Manifest{Deployments: []model.Deployment{d}})
 	rq.warnIneffective(d.Ineffective())

@@ -298,7 +298,7 @@ func TestEmbeddedDeployments(t *testing.T) {
 	a.must(a.get(deps+"/Echo"), 404)
 
 	got := a.must(a.do(call{"POST", pkgs + "/echo?apply_deployments=true", exampleYAML(t), yaml}), 200)
-	want := `{"id":"echo","status":"unchanged","message":"Package unchanged successfully","deployments":[{"id":"Echo","status":"created"}],"warnings":["target_envs: no cluster or environment is called oaas-1, oaas-2"]}` + "\n"
+	want := `{"id":"echo","status":"unchanged","message":"Package unchanged successfully","deployments":[{"id":"Echo","status":"created","generation":1}],"warnings":["target_envs: no cluster or environment is called oaas-1, oaas-2"]}` + "\n"
 	if diff := cmp.Diff(want, string(got.body)); diff != "" {
 		t.Errorf("answer (-want +got):\n%s", diff)
 	}

@@ -101,7 +101,9 @@ func (rq request) dryRunReturn(change deploymentChange, to *model.Revision) erro
 	if err != nil {
 		return err
 	}
-	answer.Revision = to.Revision
+	if answer.Revision = to.Revision; to.GoodSince != nil {
+		answer.Waves = nil // they would show canaries, which a return to a good revision skips
+	}
 	return rq.answerLarge(&answer)
 }
 
@@ -160,14 +162,18 @@ func (rq request) dryRunPackage(cmd storage.PutPackage, embedded []storage.PutDe
 	answer := packagePlan{ID: cmd.Name, Deployments: []deploymentPlan{}, Plans: []planAnswer{}}
 	would := map[string]string{}
 	var subjects []planSubject
-	look := func(after storage.Reader, results []storage.Result) error {
-		outcomes, err := outcomesOf(after, cmd, embedded, results)
+	look := func(r storage.Reader) error {
+		expected, err := expect(r, cmd, embedded)
 		if err != nil {
 			return err
 		}
-		answer.Would, answer.Omitted, subjects = wouldWord(outcomes[0]), 0, subjects[:0]
+		after, _, err := rq.pretend(r, []storage.Command{asOne(commands)})
+		if err != nil {
+			return err
+		}
+		answer.Would, answer.Omitted, subjects = wouldWord(expected[0].outcome), 0, subjects[:0]
 		for i, c := range embedded {
-			would[c.Key] = wouldWord(outcomes[i+1])
+			would[c.Key] = wouldWord(expected[i+1].outcome)
 		}
 		return storage.ByPackage.Scan(after, cmd.Name, "", func(key string) (bool, error) {
 			if _, isEmbedded := would[key]; len(subjects) >= maxPackagePlans && !isEmbedded {
@@ -180,10 +186,10 @@ func (rq request) dryRunPackage(cmd storage.PutPackage, embedded []storage.PutDe
 			return true, err
 		})
 	}
-	info, err := rq.rehearse(commands, look)
-	if losesClasses(err) && len(embedded) > 0 {
-		info, err = rq.rehearse([]storage.Command{storage.Together{Commands: commands}}, look)
+	if rq.s.deps.NewMachine == nil || rq.s.deps.PlanInput == nil {
+		return errNoPlans()
 	}
+	info, err := rq.view(storage.ReadOptions{}, look)
 	if err != nil {
 		return pre.explain(err)
 	}

@@ -145,8 +145,8 @@ func TestOpenAPIMatchesRoutes(t *testing.T) {
 				t.Errorf("%s: %d path parameters described, want %d", op.OperationID, len(params), n)
 			}
 			// What is done to a thing by name (its path ends in a verb) needs no body; a script has no
-			// name when it is tested.
-			withBody := method == "put" || method == "post" && (!slices.Contains(verbs, path[strings.LastIndexByte(path, '/')+1:]) || path == "/api/v1/scripts/test")
+			// name when it is tested, and a resume names the revision that it approves.
+			withBody := method == "put" || method == "post" && (!slices.Contains(verbs, path[strings.LastIndexByte(path, '/')+1:]) || path == "/api/v1/scripts/test" || op.OperationID == "resumeDeployment")
 			if withBody != (op.RequestBody != nil) {
 				t.Errorf("%s: a body is described for %s: %v", op.OperationID, method, op.RequestBody != nil)
 			}

@@ -100,28 +100,14 @@ func (rq request) readCall() (call model.Call, err error) {
 	return call, rq.checkSpelling()
 }
 
-// fitCall checks a call against the method that the data grid has, and fills in its defaults. The
-// data grid checks nothing itself, and reports an unknown method as a module that is not loaded.
+// fitCall checks a call against the data grid, which would report an unknown method as a module that
+// is not loaded.
 func (rq request) fitCall(g *servingGrid, c model.GridCollection, call *model.Call) error {
-	method, known := c.Methods[call.Method]
-	hasModule := slices.ContainsFunc(slices.Collect(maps.Values(c.Methods)), func(m model.GridMethod) bool { return m.Module })
-	switch {
-	case !known:
+	if _, known := c.Methods[call.Method]; !known {
 		return model.Errorf(model.CodeNotFound, "the class that runs has no method %q; it has %s", call.Method, cmp.Or(strings.Join(rq.methodsOf(g, c), ", "), "none"))
-	case !method.Stateless && call.Object == "":
-		return model.Errorf(model.CodeInvalid, "method %s needs an object: name one with --object (the query parameter object); it need not exist yet", call.Method)
-	case method.Stateless && call.Object != "":
-		return model.Errorf(model.CodeInvalid, "method %s is stateless, and takes no object: leave out --object (the query parameter object)", call.Method)
-	case hasModule && !method.Module:
-		// Such a data grid looks for every method in its modules, unless the call comes by Zenoh.
-		return model.Errorf(model.CodeConflict, "method %s runs in a container, and its class also has modules, so only the platform's gateway can call it: POST %s",
-			call.Method, model.GatewayPath(c.Name, call.Method, method.Stateless))
 	}
-	if method.Stateless && call.Partition == 0 && len(c.Held) > 0 {
-		call.Partition = c.Held[0] // any shard runs it
-	}
-	if method.Module && len(call.Payload) == 0 {
-		call.Payload = []byte("null") // TypeScript classes fail on an empty payload
+	if err := c.Fit(call); err != nil {
+		return err
 	}
 	return g.checkPartition(c, call.Partition)
 }

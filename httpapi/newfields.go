@@ -33,8 +33,11 @@ func newFieldsOf(t reflect.Type, found []newField) []newField {
 			since := f.Tag.Get("since")
 			if since != "" && !slices.ContainsFunc(found, func(n newField) bool { return n.name == name }) {
 				mark := `"` + name + `":`
-				if f.Type == reflect.TypeFor[[]string]() {
-					mark += `["` // a variable or a cluster may have the same name, but never such a value
+				switch f.Type { // a variable or a cluster may have the same name, but never such a value
+				case reflect.TypeFor[[]string](), reflect.TypeFor[*[]string]():
+					mark += `["`
+				case reflect.TypeFor[*model.RolloutCheck]():
+					mark += `{"method":`
 				}
 				found = append(found, newField{name, since, []byte(mark)})
 			}

@@ -780,11 +780,23 @@ paths:
       operationId: resumeDeployment
       tags: [deployments]
       summary: "Resume the rollout of a deployment"
-      description: Continues a paused rollout, or retries a failed one.
+      description: >-
+        Without a revision in the body, continues a paused rollout or retries a failed one, and approves nothing. With a
+        revision, lets that revision go beyond its canaries. The answer is 409 unless that revision waits for an approval.
       parameters:
         - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/strict'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/idempotencyKey'
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/Approval'
+          application/yaml:
+            schema:
+              $ref: '#/components/schemas/Approval'
       responses:
         '200':
           description: The request was accepted.
@@ -795,6 +807,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Outcome'
+        '400':
+          $ref: '#/components/responses/E400'
         '404':
           $ref: '#/components/responses/E404'
         '409':
@@ -4234,11 +4248,11 @@ components:
       required: [id, status, message]
       properties:
         id: {type: string, description: "The name or key of the resource."}
-        status: {type: string, description: "What the request did: `created`, `updated`, `unchanged`, `cordoned`, `uncordoned`, `draining`, `paused`, `resumed` or `rolled_back`. A request with `wait` reports the result of waiting instead: `running`, `down`, `failed`, `replaced`, `deploying` or `deleted`."}
+        status: {type: string, description: "What the request did: `created`, `updated`, `unchanged`, `cordoned`, `uncordoned`, `draining`, `paused`, `resumed`, `approved` or `rolled_back`. A request with `wait` reports the result of waiting instead: `running`, `down`, `failed`, `replaced`, `deploying` or `deleted`."}
         message: {type: string}
         generation: {type: integer}
         condition: {type: string}
-        revision: {type: integer, description: "The revision that was restored. Present only after a rollback."}
+        revision: {type: integer, description: "The revision that was restored or approved. Present only after a rollback or an approval."}
         warnings: {type: array, items: {type: string}, description: "The messages of the response's `Warning` headers."}
         deployments:
           type: array
@@ -4248,6 +4262,7 @@ components:
             properties:
               id: {type: string}
               status: {type: string}
+              generation: {type: integer, description: "The deployment's generation after the write, unless another request changed it at the same moment."}
     DeploymentSummary:
       type: object
       description: "A short form of a deployment, returned with `view=summary`."
@@ -4265,6 +4280,7 @@ components:
         revision: {type: integer, description: "The revision that is running or being rolled out. Absent if there is none yet."}
         pinned_to: {type: integer, description: "The revision that a rollback restored. The deployment keeps the functions of that revision, even if its package changes, until the deployment is applied again. Absent if the deployment is not pinned."}
         stranded: {type: boolean, description: "True if the deployment should leave a cluster, but no other cluster is eligible."}
+        awaits_approval: {type: boolean, description: "True if the rollout waits for an approval. The state is then `degraded`, because a user must act, but nothing has failed."}
         since: {type: string, format: date-time, description: "When the deployment entered this state. Absent if unknown."}
         resource_version: {type: integer}
     ResourceNode:
@@ -4296,6 +4312,7 @@ components:
           properties:
             revision: {type: integer}
             phase: {type: string}
+            reason: {type: string, description: "As in the deployment's `rollout_status`."}
             message: {type: string}
             steps:
               type: array
@@ -4304,7 +4321,9 @@ components:
                 required: [cluster, stage]
                 properties:
                   cluster: {type: string}
-                  stage: {type: string, enum: [new, failed, moving, next, old, empty], description: "The progress in this cluster. `new`: it runs the new revision. `failed`: the new revision is down or was rejected. `moving`: the new revision is starting. `next`: the cluster is in the next wave. `old`: it keeps an earlier revision until a later wave. `empty`: it has no unit until a later wave."}
+                  stage: {type: string, enum: [new, soaking, failed, moving, next, old, empty, behind], description: "The progress in this cluster. `new`: it runs the new revision. `soaking`: it does, and its wave has yet to pass its soak and check. `failed`: the new revision is down, was rejected or fails its check. `moving`: the new revision is starting. `next`: the cluster is in the next wave. `old`: it keeps an earlier revision until a later wave. `empty`: it has no unit until a later wave. `behind`: it is offline, and gets the revision after it returns."}
+                  wave: {type: integer, description: "The place of the cluster's wave among those that are still to start, from 1. Absent if it waits for no wave."}
+                  canary: {type: boolean, description: "True if `rollout.canary` names the cluster."}
         children:
           type: array
           description: "The resources below this one, those in the worst state first."
@@ -4962,6 +4981,7 @@ components:
             properties:
               cluster: {type: string}
               state: {type: string, description: "The state of the restart in this cluster. `failed`: the cluster did not accept the restart, or cannot report its progress. `restarting`: the restart is in progress. `done`: all pods are new and ready, and the old pods are gone. `no_pods`: all functions are WebAssembly modules, so there is nothing to restart."}
+              old_pods: {type: boolean, description: "True if a pod from before the last restart may still answer calls."}
               message: {type: string, description: "Why the restart failed, or what it is waiting for."}
     Logs:
       type: object
@@ -5126,7 +5146,7 @@ components:
           type: string
           enum: [PENDING, DEPLOYING, RUNNING, DOWN, DELETED]
           readOnly: true
-          description: 'The worst state of any of the deployment''s clusters. `PENDING` means that a unit is not accepted yet, `DEPLOYING` that a unit is starting or an older one still serves, and `RUNNING` that this generation runs in every selected cluster. `DOWN` means that at least one selected cluster has no running unit, and `DELETED` that the deployment is being removed.'
+          description: 'The worst state of any of the deployment''s clusters. `PENDING` means that a unit is not accepted yet, `DEPLOYING` that a unit is starting or the rollout is not complete, and `RUNNING` that this generation runs in every selected cluster, except those in `rollout_status.behind`. `DOWN` means that at least one selected cluster has no running unit, and `DELETED` that the deployment is being removed.'
         conditions:
           type: array
           readOnly: true
@@ -5298,7 +5318,7 @@ components:
             phase:
               type: string
               enum: [Progressing, Paused, Failed, RolledBack, Complete]
-              description: 'The state of the rollout. `Paused` means that a user paused it or that it waits for permission or access. `RolledBack` means that it failed and its revision was abandoned.'
+              description: 'The state of the rollout. `Paused` means that a user paused it or that it waits for an approval, permission or access. `RolledBack` means that it failed and its revision was abandoned.'
             generation:
               type: integer
               description: 'The generation that is being rolled out.'
@@ -5311,6 +5331,20 @@ components:
             total:
               type: integer
               description: 'The number of clusters that should run this revision.'
+            reason:
+              type: string
+              description: 'Why the rollout is in its phase. While it progresses: `Changing`, `Soaking`, `Failing`, `CheckUnreachable` or `ClustersOffline`. While it is paused: `Held`, `AwaitingApproval`, `NoCanary` or `ClustersLost`. After a failure: `NotRunning`, `CheckFailed` or `ClustersOffline`. A complete rollout has `Failing` if a cluster that was behind cannot run the revision.'
+            return:
+              type: boolean
+              description: 'True while a rollback to a good revision is not complete. It skips soak, canary and check.'
+            behind:
+              type: array
+              description: 'The clusters that lack the revision because they are or were offline.'
+              items: {type: string}
+            lost:
+              type: array
+              description: 'The clusters that went offline in the middle of their wave. The second one pauses the rollout.'
+              items: {type: string}
             message:
               type: string
               description: 'What the rollout waits for, or why it failed.'
@@ -5479,9 +5513,31 @@ components:
           type: string
           description: 'How many of the deployment''s clusters can be without a running unit during a rollout. Once this limit is reached, the rollout does not start to change any cluster that is still serving. Write a number such as `2`, or a percentage such as `25%`, which is rounded up.'
           x-default: '1'
+        max_offline:
+          type: string
+          description: 'How many of the deployment''s clusters can be offline when the rollout completes. They get the revision when they return. Write a number such as `2`, or a percentage such as `10%`, which is rounded down. While more are offline, `progress_deadline` runs.'
+          x-default: '0'
+        canary:
+          type: array
+          description: 'The clusters or environments that change first. After their soak and check, the other clusters wait until you run `oprc-pm rollout resume`. The first revision of a deployment needs no approval.'
+          items: {type: string}
+        check:
+          type: object
+          description: 'A call that decides whether a wave is good. The leader makes it in each cluster that has just changed, every 10 seconds, until the soak has ended and the call has succeeded. Three failures in a row fail the rollout. The leader needs access to the cluster''s Kubernetes.'
+          required: [method]
+          properties:
+            method:
+              type: string
+              description: 'The name of a function binding of the class. The method must be safe to repeat.'
+            data:
+              type: string
+              description: 'The payload of the call, with at most 4096 bytes.'
+            object:
+              type: string
+              description: 'The ID of the object that is called. Name one that nothing else uses. Leave it out for a stateless method.'
         soak:
           type: string
-          description: 'How long the units of a wave must run before the next wave starts. Write a duration such as `90s` or `2m`, or a number of seconds.'
+          description: 'How long the units of a wave must run before the next wave starts. The last wave soaks only if there is a `check`. Write a duration such as `90s` or `2m`, or a number of seconds.'
           x-default: '`0s`'
         progress_deadline:
           type: string
@@ -5490,7 +5546,7 @@ components:
         on_failure:
           type: string
           enum: [pause, rollback, continue]
-          description: 'What happens when a cluster refuses the change or `progress_deadline` passes. `pause` starts no further wave until you run `oprc-pm rollout resume`, and `continue` changes the remaining clusters and reports the failure at the end. `rollback` returns to the last revision that ran in all clusters or, if there is none, removes the new units.'
+          description: 'What happens when a cluster refuses the change, `check` fails or `progress_deadline` passes. `pause` starts no further wave until you run `oprc-pm rollout resume`, and `continue` changes the remaining clusters and reports the failure at the end; after a failed check it acts as `pause`. `rollback` returns to the last revision that ran in all clusters or, if there is none, removes the new units.'
           x-default: '`pause`'
         paused:
           type: boolean
@@ -5501,6 +5557,21 @@ components:
         lose_objects:
           type: string
           description: 'Your permission for one waiting change to replace data grids and lose their objects. The flag `--lose-objects` of `oprc-pm rollout resume` and `oprc-pm apply` writes this value, so do not write it yourself. It identifies exactly that change, and the next such change waits again.'
+        approved:
+          type: string
+          description: 'The last revision that you approved beyond its canaries. `oprc-pm rollout resume` writes this value, so do not write it yourself. The next revision waits again.'
+    Approval:
+      type: object
+      properties:
+        revision: {type: integer, description: "The revision to approve. If 0 or absent, the request approves nothing."}
+    Wave:
+      type: object
+      description: "Clusters that change together."
+      required: [clusters]
+      properties:
+        clusters: {type: array, items: {type: string}}
+        canary: {type: boolean, description: "True if the clusters are canaries. The waves without this mark then wait for an approval."}
+        offline: {type: boolean, description: "True if this last entry is no wave: its clusters are offline, and change after they return."}
     Rollback:
       type: object
       properties:
@@ -5588,6 +5659,11 @@ components:
           description: "The steps that lead from the current units to the planned units."
           items:
             $ref: '#/components/schemas/PlanChange'
+        waves:
+          type: array
+          description: "The order in which the clusters change. Absent if they all change at once."
+          items:
+            $ref: '#/components/schemas/Wave'
         waits: {type: string, description: "Why the change is on hold: the objects that it would lose, or the clusters in which secrets cannot be set. Absent if it is not on hold."}
         objects: {type: string, description: "A description of where the deployment's objects will be stored."}
         warning: {type: string, description: "A warning about the volume of a persistent class."}
@@ -5773,6 +5849,11 @@ components:
         reason: {type: string, description: "A machine-readable reason why the deployment cannot be planned. Absent if there is a plan."}
         message: {type: string, description: "A human-readable explanation of `reason`."}
         shortfall: {type: string, description: "Why fewer clusters were selected than the deployment needs. Absent if there are enough."}
+        waves:
+          type: array
+          description: "The order in which the clusters change. Absent if they all change at once."
+          items:
+            $ref: '#/components/schemas/Wave'
         waits: {type: string, description: "Why the change is on hold. It proceeds once a user allows the loss of objects, or once secrets can be set. Absent if it is not on hold."}
         ways:
           type: array
@@ -5814,6 +5895,11 @@ components:
                 items:
                   $ref: '#/components/schemas/PlanChange'
               shortfall: {type: string}
+              waves:
+                type: array
+                description: "The order in which the clusters change. Absent if they all change at once."
+                items:
+                  $ref: '#/components/schemas/Wave'
               waits: {type: string}
               ways:
                 type: array
@@ -5986,6 +6072,11 @@ components:
             inherited: {type: boolean, description: "True if the data grid process may have started before this release of the control plane was running."}
         volume:
           $ref: '#/components/schemas/UnitVolume'
+        in_wave: {type: boolean, description: "True if the unit has changed, and its wave has yet to pass its soak and check."}
+        fails_check: {type: boolean, description: "True if the last call of the rollout's check that reached the unit failed."}
+        old_pods: {type: boolean, description: "True if the unit runs, but a stopping pod of its previous content may still answer calls."}
+        stuck: {type: boolean, description: "True if the unit is `DEPLOYING`, and a pod cannot start without help. `message` says why."}
+        machine_lost: {type: boolean, description: "True if the unit is `DELETING`, and its last pods are on machines that do not answer."}
         adoption: {type: string, description: "Present only while a unit of the platform's legacy package manager is being taken over. `open`: the unit is adopted as soon as the deployment's plan has a unit in this cluster. `held`: the legacy package manager replaced this unit with another; this one is left unchanged until you delete it or its deployment."}
     RuntimeState:
       type: object

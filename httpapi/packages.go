@@ -2,9 +2,11 @@ package httpapi
 
 import (
 	"fmt"
+	"strconv"
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -103,6 +105,9 @@ func (rq request) storePackage(inPath string, mode storage.PutMode) error {
 		if commands, err = embeddedDeployments(pkg.Name, deployments, takeOver); err != nil {
 			return err
 		}
+		if err := rq.refuseChecks(manifest.Set{Packages: []model.Package{pkg}, Deployments: deployments}, force); err != nil {
+			return err
+		}
 		rq.warnUnusedNames(deployments...)
 	case len(deployments) > 0 && !given:
 		rq.warn(fmt.Sprintf("deployments: %d embedded in the package, but not created; use ?apply_deployments=true to create them", len(deployments)))
@@ -110,21 +115,15 @@ func (rq request) storePackage(inPath string, mode storage.PutMode) error {
 	if dryRun {
 		return rq.dryRunPackage(cmd, commands, pre)
 	}
-	res, err := rq.apply(cmd, requestID(key, ""))
-	if losesClasses(err) && len(commands) > 0 {
+	if len(commands) > 0 {
 		return rq.storeTogether(cmd, commands, key, pre)
 	}
+	res, err := rq.apply(cmd, requestID(key, ""))
 	if err != nil {
 		return pre.explain(err)
 	}
-	stored, err := rq.applyEmbedded(pkg.Name, key, commands)
-	if err != nil {
-		return err
-	}
 	rq.setETag(res.ResourceVersion)
-	rq.warnTargets(res.Index, commands...)
-	rq.warnVolumes(res.Index, commands...)
-	return rq.answerJSON(createdOr200(res.Outcome), rq.withWarnings(appendPackageAnswer(newAnswer(), pkg.Name, outcomeWord(res.Outcome), stored)))
+	return rq.answerJSON(createdOr200(res.Outcome), rq.withWarnings(appendPackageAnswer(newAnswer(), pkg.Name, outcomeWord(res.Outcome), nil)))
 }
 
 // embeddedDeployments builds the commands for a package's embedded deployments, before anything is
@@ -133,7 +132,7 @@ func embeddedDeployments(pkg string, deployments []model.Deployment, takeOver bo
 	commands := make([]storage.PutDeployment, len(deployments))
 	for i, d := range deployments {
 		if d.PackageName == "" {
-			d.PackageName = pkg
+			d.PackageName, deployments[i].PackageName = pkg, pkg
 		}
 		if d.PackageName != pkg {
 			return nil, invalidField(fmt.Sprintf("deployments[%d].package_name", i), "is %q, but the package is %q", d.PackageName, pkg)
@@ -148,25 +147,11 @@ func embeddedDeployments(pkg string, deployments []model.Deployment, takeOver bo
 	return commands, nil
 }
 
-// applyEmbedded stores the deployments of a package that has just been stored. It stops at the
-// first failure, and the error reports how many were stored.
-func (rq request) applyEmbedded(pkg, key string, commands []storage.PutDeployment) ([]storedDeployment, error) {
-	stored := make([]storedDeployment, 0, len(commands))
-	for _, cmd := range commands {
-		res, err := rq.apply(cmd, requestID(key, "deployment "+cmd.Key))
-		if err != nil {
-			e := *asModelError(err)
-			e.Message = fmt.Sprintf("package %q and %d of its %d deployments are stored, deployment %q is not: %s",
-				pkg, len(stored), len(commands), cmd.Key, e.Message)
-			return nil, &e
-		}
-		stored = append(stored, storedDeployment{cmd.Key, outcomeWord(res.Outcome)})
-	}
-	return stored, nil
-}
-
 // storedDeployment is an embedded deployment in the response to a package write.
-type storedDeployment struct{ key, status string }
+type storedDeployment struct {
+	key, status string
+	generation  uint64
+}
 
 func appendPackageAnswer(dst []byte, id, status string, deployments []storedDeployment) []byte {
 	dst = appendOutcome(dst, id, status, "Package "+status+" successfully")
@@ -179,7 +164,8 @@ func appendPackageAnswer(dst []byte, id, status string, deployments []storedDepl
 			dst = append(dst, `{"id":`...)
 			dst = appendText(dst, d.key, false)
 			dst = append(dst, `,"status":`...)
-			dst = append(appendText(dst, d.status, false), '}')
+			dst = append(appendText(dst, d.status, false), `,"generation":`...)
+			dst = append(strconv.AppendUint(dst, d.generation, 10), '}')
 		}
 		dst = append(dst, ']')
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/httpapi/internal/tree"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -28,9 +29,11 @@ type planAnswer struct {
 	Requirements plan.Requirements      `json:"requirements"`
 	Verdicts     []plan.Verdict         `json:"verdicts"`
 	// Changes are the steps from the recorded units to the planned ones.
-	Changes     []plan.Change `json:"changes"`
-	Shortfall   string        `json:"shortfall"`
-	UnknownEnvs []string      `json:"unknown_envs"`
+	Changes []plan.Change `json:"changes"`
+	// Waves is the order in which the clusters change. It is empty if they all change at once.
+	Waves       []plan.Wave `json:"waves,omitempty"`
+	Shortfall   string      `json:"shortfall"`
+	UnknownEnvs []string    `json:"unknown_envs"`
 	// Stranded lists the clusters that the deployment should leave but cannot. Stays has the
 	// reason.
 	Stranded []string `json:"stranded"`
@@ -54,6 +57,7 @@ type deploymentPlan struct {
 	Message string `json:"message,omitempty"`
 	// Changes omits the changes that keep a unit as it is.
 	Changes   []plan.Change `json:"changes"`
+	Waves     []plan.Wave   `json:"waves,omitempty"`
 	Shortfall string        `json:"shortfall,omitempty"`
 	Waits     string        `json:"waits,omitempty"`
 	Ways      []string      `json:"ways,omitempty"`
@@ -77,6 +81,9 @@ func (rq request) plan(s planSubject, explain bool) (planAnswer, error) {
 		s.have = plan.Adopt(made, s.have)
 		made = rq.s.keep(made, s, in.Clusters)
 		answer.Changes = plan.Compare(made, s.have)
+		if waves := tree.Waves(&s.deployment, s.before, made, s.have, rq.s.deps.Clusters.Cluster); len(waves) > 1 {
+			answer.Waves = waves
+		}
 		if len(made.Stakes) > 0 {
 			answer.Waits, answer.Ways = made.StakesText(), made.Ways(s.lose)
 		}
@@ -135,7 +142,7 @@ func changes(c plan.Change) bool { return c.Action != plan.ChangeKeep || c.Waits
 
 func (a planAnswer) short() deploymentPlan {
 	return deploymentPlan{
-		ID: a.ID, Would: a.Would, Reason: a.Reason, Message: a.Message, Shortfall: a.Shortfall, Waits: a.Waits, Ways: a.Ways,
+		ID: a.ID, Would: a.Would, Reason: a.Reason, Message: a.Message, Shortfall: a.Shortfall, Waits: a.Waits, Ways: a.Ways, Waves: a.Waves,
 		Changes: slices.DeleteFunc(slices.Clone(a.Changes), func(c plan.Change) bool { return !changes(c) }),
 	}
 }

@@ -76,16 +76,24 @@ func (s *Server) handlePauseDeployment(rq request) error {
 	return rq.pause(true, "paused")
 }
 
-// handleResumeDeployment resumes a paused rollout. It also retries a failed rollout: a failure
-// belongs to one generation, so pausing first creates a new one.
+// handleResumeDeployment does one of three things. It lifts a pause. It retries a rollout that has
+// stopped: a stop belongs to one generation, so pausing first creates a new one. Or it approves the
+// revision that the request names.
 func (s *Server) handleResumeDeployment(rq request) error {
-	failed, err := rq.rolloutFailed()
+	revision, err := rq.wantedRevision()
 	if err != nil {
 		return err
 	}
-	if failed {
+	if revision != 0 {
+		return rq.approve(revision)
+	}
+	stopped, err := rq.rolloutStopped()
+	if err != nil {
+		return err
+	}
+	if stopped {
 		_, _, err := rq.changeDeployment("retry", func(_ storage.Reader, d *model.Deployment) error {
-			if failedRollout(d) {
+			if stoppedRollout(d) {
 				setPaused(d, true)
 			}
 			return nil
@@ -99,23 +107,51 @@ func (s *Server) handleResumeDeployment(rq request) error {
 	return rq.pause(false, "resumed")
 }
 
-// rolloutFailed reports whether the rollout of the current generation failed.
-func (rq request) rolloutFailed() (failed bool, err error) {
+// approve lets a revision go beyond its canaries, if its rollout waits for that.
+func (rq request) approve(number uint64) error {
+	d, res, err := rq.changeDeployment("approve "+strconv.FormatUint(number, 10), func(r storage.Reader, d *model.Deployment) error {
+		revision, found, err := storage.DecodeRevision(r, d.Key, number)
+		switch {
+		case err != nil:
+			return err
+		case !found || number != d.Revision:
+			return model.Errorf(model.CodeConflict, "deployment %q is at revision %d, not %d; nothing was approved", d.Key, d.Revision, number)
+		case d.Rollout != nil && d.Rollout.Approved == revision.Approval():
+			return nil // the request was repeated
+		case !d.AwaitsApproval():
+			return model.Errorf(model.CodeConflict, "revision %d of deployment %q does not wait for an approval; nothing was approved", number, d.Key)
+		}
+		d.ChangeRollout(func(r *model.Rollout) { r.Approved = revision.Approval() })
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	word := "approved"
+	if res.Outcome == storage.Unchanged {
+		word = outcomeWord(res.Outcome)
+	}
+	return rq.answerChange(d.Key, word, fmt.Sprintf("Revision %d is approved", number), res, number)
+}
+
+// rolloutStopped reports whether the rollout of the current generation waits for a retry.
+func (rq request) rolloutStopped() (stopped bool, err error) {
 	name, err := rq.pathParam("key")
 	if err != nil {
 		return false, err
 	}
 	_, err = rq.view(storage.ReadOptions{}, func(r storage.Reader) error {
 		d, found, err := readDeployment(r, name)
-		failed = found && failedRollout(&d)
+		stopped = found && stoppedRollout(&d)
 		return err
 	})
-	return failed, err
+	return stopped, err
 }
 
-func failedRollout(d *model.Deployment) bool {
-	return d.RolloutStatus != nil && d.RolloutStatus.Phase == model.RolloutFailed &&
-		d.RolloutStatus.Generation == d.Generation && (d.Rollout == nil || !d.Rollout.Paused)
+func stoppedRollout(d *model.Deployment) bool {
+	s := d.RolloutStatus
+	return s != nil && (s.Phase == model.RolloutFailed || s.Reason == model.RolloutClustersLost) &&
+		s.Generation == d.Generation && (d.Rollout == nil || !d.Rollout.Paused)
 }
 
 // handleLoseObjects allows a deployment's change that is waiting, or about to wait, to delete data
@@ -162,21 +198,17 @@ func (rq request) pause(paused bool, word string) error {
 	if res.Outcome == storage.Unchanged {
 		word = outcomeWord(res.Outcome)
 	}
-	return rq.answerChange(d.Key, word, "Rollout "+word, res, 0)
+	message := "Rollout " + word
+	if !paused && res.Outcome == storage.Unchanged && d.AwaitsApproval() {
+		message += fmt.Sprintf(`: it waits for an approval; to give it, send {"revision": %d}`, d.Revision)
+	}
+	return rq.answerChange(d.Key, word, message, res, 0)
 }
 
 // setPaused removes an empty rollout section, so that pausing and resuming restores the original
 // document.
 func setPaused(d *model.Deployment, paused bool) {
-	var rollout model.Rollout
-	if d.Rollout != nil {
-		rollout = *d.Rollout
-	}
-	rollout.Paused = paused
-	d.Rollout = &rollout
-	if rollout == (model.Rollout{}) {
-		d.Rollout = nil
-	}
+	d.ChangeRollout(func(r *model.Rollout) { r.Paused = paused })
 }
 
 // handleRollbackDeployment replaces the current revision with an earlier one. The settings that
@@ -221,9 +253,8 @@ func (s *Server) handleRollbackDeployment(rq request) error {
 			setPaused(d, false)
 			return nil
 		}
-		back := to.Deployment
+		back := to.Deployment.WithPolicyOf(d)
 		back.Meta, back.DeploymentObserved = d.Meta, d.DeploymentObserved
-		back.Rollout, back.Failover, back.RollbackOnPartial = d.Rollout, d.Failover, d.RollbackOnPartial
 		same, err := sameDocument(*d, back)
 		if err != nil {
 			return err

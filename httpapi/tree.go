@@ -151,7 +151,7 @@ func (s *Server) rolloutOf(b branch) *model.ResourceRollout {
 	}
 	subject.have = plan.Adopt(made, subject.have)
 	made = s.keep(made, subject, in.Clusters)
-	return tree.RolloutOf(b.Deployment, made.Units, plan.Compare(made, subject.have), s.deps.Clusters.Cluster)
+	return tree.RolloutOf(b.Deployment, subject.before, made, s.deps.Clusters.Cluster)
 }
 
 // summariesOf returns the summaries of a package's deployments.

@@ -22,7 +22,8 @@ const (
 
 // planWithVolume is like plan.Make, but asks the cluster about a volume that is not in use yet.
 // warning tells the user that a persistent class gets no volume, or a volume that already holds
-// objects, that a cluster can't reach a module, and that a class pauses to compile one.
+// objects, that a cluster can't reach a module, that a class pauses to compile one, and that a check or
+// a canary can't work.
 func (rq request) planWithVolume(in plan.Input, have []model.UnitStatus) (made plan.Plan, warning string, err error) {
 	made, err = plan.Make(in)
 	d, served := &in.Deployment, slices.ContainsFunc(have, func(u model.UnitStatus) bool { return u.Served })
@@ -49,7 +50,7 @@ func (rq request) planWithVolume(in plan.Input, have []model.UnitStatus) (made p
 	default:
 		warning = "objects are in memory: " + made.NoVolume
 	}
-	for _, more := range []string{rq.s.loopbackModule(made.Units), compilePause(made, have)} {
+	for _, more := range []string{rq.s.loopbackModule(made.Units), compilePause(made, have), rolloutWarning(in, made)} {
 		if more != "" {
 			warning = strings.TrimPrefix(warning+"; "+more, "; ")
 		}
@@ -57,7 +58,8 @@ func (rq request) planWithVolume(in plan.Input, have []model.UnitStatus) (made p
 	return made, warning, err
 }
 
-var volumeMark, moduleMark = []byte(`"volume":{`), []byte(`"wasm_module_url":"`)
+// warningMarks are in the documents of deployments that planWithVolume may warn about.
+var warningMarks = [][]byte{[]byte(`"volume":{`), []byte(`"wasm_module_url":"`), []byte(`"check":{`), []byte(`"canary":[`)}
 
 // warnVolumes adds the warnings of planWithVolume for deployments that were stored up to a log
 // index. On an error, only the warning is lost.
@@ -69,7 +71,7 @@ func (rq request) warnVolumes(index uint64, stored ...storage.PutDeployment) {
 		var subject planSubject
 		_, err := rq.look(storage.ReadOptions{Consistency: storage.Stale, MinIndex: index}, func(r storage.Reader) error {
 			pkg, err := storage.DecodePackageFor(r, &model.Deployment{PackageName: d.Package, ClassKey: d.Class})
-			if pkg != nil && hasVolumesOrModules(pkg) || bytes.Contains(d.Document, volumeMark) || bytes.Contains(d.Document, moduleMark) {
+			if pkg != nil && hasVolumesOrModules(pkg) || slices.ContainsFunc(warningMarks, func(mark []byte) bool { return bytes.Contains(d.Document, mark) }) {
 				subject, err = readSubject(r, d.Key)
 			}
 			return err

@@ -119,6 +119,9 @@ func GridNotReady(format string, args ...any) error {
 // ErrGridNotReady matches the errors of GridNotReady.
 var ErrGridNotReady = errors.New("the data grid is not ready")
 
+// ErrCallCut matches the error of a call whose connection ended. It says nothing about the method.
+var ErrCallCut = errors.New("the connection to the data grid ended")
+
 // GridCollection is a collection of a running data grid.
 type GridCollection struct {
 	Name string
@@ -136,6 +139,32 @@ const ShardTypeRaft = "raft"
 
 // Copies reports whether the data grids that hold a partition copy its objects to each other.
 func (c GridCollection) Copies() bool { return c.ShardType == "mst" || c.ShardType == ShardTypeRaft }
+
+// Fit checks a call against a method that the data grid has, and fills in its defaults. The data grid
+// checks nothing itself.
+func (c GridCollection) Fit(call *Call) error {
+	method, hasModule := c.Methods[call.Method], false
+	for _, m := range c.Methods {
+		hasModule = hasModule || m.Module
+	}
+	switch {
+	case !method.Stateless && call.Object == "":
+		return Errorf(CodeInvalid, "method %s needs an object: name one with --object (the query parameter object); it need not exist yet", call.Method)
+	case method.Stateless && call.Object != "":
+		return Errorf(CodeInvalid, "method %s is stateless, and takes no object: leave out --object (the query parameter object)", call.Method)
+	case hasModule && !method.Module:
+		// Such a data grid looks for every method in its modules, unless the call comes by Zenoh.
+		return Errorf(CodeConflict, "method %s runs in a container, and its class also has modules, so only the platform's gateway can call it: POST %s",
+			call.Method, GatewayPath(c.Name, call.Method, method.Stateless))
+	}
+	if method.Stateless && call.Partition == 0 && len(c.Held) > 0 {
+		call.Partition = c.Held[0] // any shard runs it
+	}
+	if method.Module && len(call.Payload) == 0 {
+		call.Payload = []byte("null") // TypeScript classes fail on an empty payload
+	}
+	return nil
+}
 
 // GridMethod is how a data grid runs a method.
 type GridMethod struct {

@@ -51,15 +51,25 @@ type Share string
 func (s *Share) Of(total, low, otherwise int) int {
 	count := otherwise
 	if s != nil {
-		count = s.count(total)
+		count = s.count(total, 99)
 	}
 	return max(low, min(count, total))
 }
 
-func (s Share) count(total int) int {
+// AtMost returns the share of total, rounded down, for limits that must not be exceeded. If s is nil,
+// it returns 0.
+func (s *Share) AtMost(total int) int {
+	if s == nil {
+		return 0
+	}
+	return s.count(total, 0)
+}
+
+// count adds roundUp hundredths to a percentage of total before it rounds down.
+func (s Share) count(total, roundUp int) int {
 	if percent, isPercent := strings.CutSuffix(string(s), "%"); isPercent {
 		value, _ := strconv.ParseUint(percent, 10, 31)
-		return (total*int(min(value, 100)) + 99) / 100
+		return (total*int(min(value, 100)) + roundUp) / 100
 	}
 	value, _ := strconv.ParseUint(string(s), 10, 31)
 	return int(value)

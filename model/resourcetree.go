@@ -60,7 +60,9 @@ type ResourceState string
 type ResourceRollout struct {
 	Revision uint64       `json:"revision"`
 	Phase    RolloutPhase `json:"phase"`
-	Message  string       `json:"message,omitempty"`
+	// Reason is that of the RolloutStatus.
+	Reason  RolloutReason `json:"reason,omitempty"`
+	Message string        `json:"message,omitempty"`
 	// Steps are sorted by stage, in the order of the constants.
 	Steps []RolloutStep `json:"steps"`
 }
@@ -69,6 +71,10 @@ type ResourceRollout struct {
 type RolloutStep struct {
 	Cluster string       `json:"cluster"`
 	Stage   RolloutStage `json:"stage"`
+	// Wave counts the waves that are still to start, from 1. It is 0 if the cluster waits for none.
+	Wave int `json:"wave,omitempty"`
+	// Canary: rollout.canary names the cluster.
+	Canary bool `json:"canary,omitempty"`
 }
 
 // RolloutStage is how far a rollout has come in one cluster.
@@ -77,6 +83,8 @@ type RolloutStage string
 const (
 	// StageNew: the cluster runs the new revision.
 	StageNew RolloutStage = "new"
+	// StageSoaking: the cluster runs the new revision, and its wave has yet to pass its soak and check.
+	StageSoaking RolloutStage = "soaking"
 	// StageFailed: the new revision is down there, or the cluster does not accept it.
 	StageFailed RolloutStage = "failed"
 	// StageMoving: the new revision is starting there.
@@ -87,4 +95,6 @@ const (
 	StageOld RolloutStage = "old"
 	// StageEmpty: the cluster has no unit until a later wave.
 	StageEmpty RolloutStage = "empty"
+	// StageBehind: the cluster is offline, and gets the revision after it returns.
+	StageBehind RolloutStage = "behind"
 )

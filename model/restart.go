@@ -28,6 +28,8 @@ type FunctionRestart struct {
 type ClusterRestart struct {
 	Cluster string       `json:"cluster"`
 	State   RestartState `json:"state"`
+	// OldPods: a pod from before the last restart may still answer calls.
+	OldPods bool `json:"old_pods,omitempty"`
 	// Message says why the restart failed, or what it waits for.
 	Message string `json:"message,omitempty"`
 }

@@ -22,39 +22,45 @@ func DecodeRollback(data []byte, f Format) (Rollback, []string, error) {
 	return r, unknown, nil
 }
 
+// ChangeRollout changes a copy of the deployment's rollout, because documents may share the
+// original. It removes the rollout if the change leaves it empty.
+func (d *Deployment) ChangeRollout(change func(*Rollout)) {
+	var before Rollout
+	if d.Rollout != nil {
+		before = *d.Rollout
+	}
+	after := before
+	switch change(&after); after {
+	case before:
+	case Rollout{}:
+		d.Rollout = nil
+	default:
+		d.Rollout = &after
+	}
+}
+
 // MarkReturn records in the document which revision a rollback restored; 0 clears the record. It
 // removes the rollout if that leaves it empty.
 func (d *Deployment) MarkReturn(revision uint64) {
-	var rollout Rollout
-	if d.Rollout != nil {
-		rollout = *d.Rollout
-	}
-	if rollout.ReturnTo == revision {
-		return
-	}
-	rollout.ReturnTo = revision
-	d.Rollout = &rollout
-	if rollout == (Rollout{}) {
-		d.Rollout = nil
-	}
+	d.ChangeRollout(func(r *Rollout) { r.ReturnTo = revision })
 }
 
 // AllowLoss records in the document the plan that is allowed to lose objects; "" clears the record.
 // It removes the rollout if that leaves it empty.
 func (d *Deployment) AllowLoss(plan string) {
-	var rollout Rollout
-	if d.Rollout != nil {
-		rollout = *d.Rollout
-	}
-	if rollout.LoseObjects == plan {
-		return
-	}
-	rollout.LoseObjects = plan
-	d.Rollout = &rollout
-	if rollout == (Rollout{}) {
-		d.Rollout = nil
-	}
+	d.ChangeRollout(func(r *Rollout) { r.LoseObjects = plan })
 }
+
+// WithPolicyOf returns the document with the settings of other that control how changes are made. A
+// rollback keeps those.
+func (d Deployment) WithPolicyOf(other *Deployment) Deployment {
+	d.Rollout, d.Failover, d.RollbackOnPartial = other.Rollout, other.Failover, other.RollbackOnPartial
+	return d
+}
+
+// Approval returns the value of Rollout.Approved that approves the revision. It includes the template,
+// because an exported document may reach a control plane where the number means another revision.
+func (r Revision) Approval() string { return fmt.Sprintf("%d@%s", r.Revision, r.Template) }
 
 const returnCause = "return to revision "
 

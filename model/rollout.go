@@ -1,6 +1,9 @@
 package model
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Rollout configures how a change to a deployment reaches its clusters. If unset, all clusters
 // change at once.
@@ -13,6 +16,13 @@ type Rollout struct {
 	// MaxUnavailable is how many clusters may lack a running unit before the rollout stops changing
 	// further clusters. The default is 1.
 	MaxUnavailable *Share `json:"max_unavailable,omitempty"`
+	// MaxOffline is how many clusters may be offline when the rollout completes. The default is 0.
+	MaxOffline *Share `json:"max_offline,omitempty" since:"0.9"`
+	// Canary names the clusters or environments that change first. The others wait for an approval.
+	// It is a pointer so that Rollout stays comparable.
+	Canary *[]string `json:"canary,omitempty" since:"0.9"`
+	// Check is the call that decides whether a wave is good.
+	Check *RolloutCheck `json:"check,omitempty" since:"0.9"`
 	// Soak is how long a wave must run before the next begins. The default is 0.
 	Soak *Duration `json:"soak,omitempty"`
 	// ProgressDeadline is how long a wave may take to start running before the rollout fails. The
@@ -22,12 +32,14 @@ type Rollout struct {
 	OnFailure RolloutFailureAction `json:"on_failure,omitempty"`
 	// Paused suspends the rollout: changes in progress finish, and no further unit is changed.
 	Paused bool `json:"paused,omitempty"`
-	// ReturnTo is the revision that a rollback restored. It only affects the recorded cause of the
-	// resulting revision.
+	// ReturnTo is the revision that a rollback restored. If that revision is good, the rollout
+	// skips soak, canary and check.
 	ReturnTo uint64 `json:"return_to,omitempty"`
 	// LoseObjects names the plan that is allowed to stop data grids and lose their objects, and the
 	// latest generation that had units when a user allowed it.
 	LoseObjects string `json:"lose_objects,omitempty"`
+	// Approved is the Revision.Approval of the last revision that a user let go beyond its canaries.
+	Approved string `json:"approved,omitempty"`
 }
 
 // RolloutStrategy is how a rollout proceeds through the clusters.
@@ -59,6 +71,15 @@ type RolloutStatus struct {
 	// Updated is the number of clusters that run the revision, out of Total.
 	Updated uint32 `json:"updated"`
 	Total   uint32 `json:"total"`
+	// Reason says what the rollout waits for, or why it stopped. Release 0.8 recorded none.
+	Reason RolloutReason `json:"reason,omitempty"`
+	// Return: the rollout is a rollback to a good revision, and has yet to complete.
+	Return bool `json:"return,omitempty"`
+	// Behind lists the clusters that lack the revision because they are or were offline. Lost lists
+	// those that went offline in the middle of their wave. They are pointers so that RolloutStatus
+	// stays comparable; see BehindClusters and LostClusters.
+	Behind *[]string `json:"behind,omitempty"`
+	Lost   *[]string `json:"lost,omitempty"`
 	// Message is for people: what the rollout waits for or why it failed.
 	Message string `json:"message,omitempty"`
 	// Since is when the phase began or last made progress. The progress deadline counts from this
@@ -78,6 +99,72 @@ const (
 	RolloutRolledBack RolloutPhase = "RolledBack"
 	RolloutComplete   RolloutPhase = "Complete"
 )
+
+// RolloutReason tells programs why a rollout is in its phase.
+type RolloutReason string
+
+// Reasons of a rollout that is Progressing.
+const (
+	// RolloutChanging: the clusters of a wave are getting the revision.
+	RolloutChanging RolloutReason = "Changing"
+	// RolloutFailing: a unit can't start, or its last check failed. A Complete rollout has this
+	// reason if that happens in a cluster that was behind.
+	RolloutFailing RolloutReason = "Failing"
+	// RolloutSoaking: a wave runs, and waits for the end of its soak or for its check.
+	RolloutSoaking RolloutReason = "Soaking"
+	// RolloutCheckUnreachable: the leader can't call the check's method. There is no deadline.
+	RolloutCheckUnreachable RolloutReason = "CheckUnreachable"
+	// RolloutClustersOffline: the rollout waits for offline clusters. A Failed rollout has this reason
+	// if nothing else went wrong, and goes on when they return.
+	RolloutClustersOffline RolloutReason = "ClustersOffline"
+)
+
+// Reasons of a rollout that is Paused.
+const (
+	// RolloutHeld: a user paused the rollout, or the condition Progressing names what holds it.
+	RolloutHeld RolloutReason = "Held"
+	// RolloutAwaitingApproval: the canaries have passed, and a user decides about the rest.
+	RolloutAwaitingApproval RolloutReason = "AwaitingApproval"
+	// RolloutNoCanary: no canary can run the revision, so a user decides without one.
+	RolloutNoCanary RolloutReason = "NoCanary"
+	// RolloutClustersLost: a second cluster went offline in the middle of its wave.
+	RolloutClustersLost RolloutReason = "ClustersLost"
+)
+
+// Reasons of a rollout that is Failed or RolledBack.
+const (
+	// RolloutNotRunning: a cluster refused its unit, or the unit did not run by the deadline.
+	RolloutNotRunning RolloutReason = "NotRunning"
+	// RolloutCheckFailed: the check failed CheckFailures times in a row in a cluster.
+	RolloutCheckFailed RolloutReason = "CheckFailed"
+)
+
+// BehindClusters returns the clusters in Behind. s may be nil.
+func (s *RolloutStatus) BehindClusters() []string {
+	if s == nil || s.Behind == nil {
+		return nil
+	}
+	return *s.Behind
+}
+
+// LostClusters returns the clusters in Lost. s may be nil.
+func (s *RolloutStatus) LostClusters() []string {
+	if s == nil || s.Lost == nil {
+		return nil
+	}
+	return *s.Lost
+}
+
+// AwaitsApproval reports whether a resume that names the rollout's revision would approve it.
+func (d *Deployment) AwaitsApproval() bool {
+	s := d.RolloutStatus
+	return s != nil && s.Generation == d.Generation && s.Reason.NeedsApproval()
+}
+
+// NeedsApproval reports whether a rollout with this reason goes on only after an approval.
+func (r RolloutReason) NeedsApproval() bool {
+	return r == RolloutAwaitingApproval || r == RolloutNoCanary
+}
 
 // PlacedCluster is a cluster in which a deployment is placed. A placement is kept until there is a
 // reason to change it, so it is recorded rather than recomputed.
@@ -177,4 +264,17 @@ func (r *Rollout) FailureAction() RolloutFailureAction {
 		return OnFailurePause
 	}
 	return r.OnFailure
+}
+
+// Canaries returns the names in Canary. r may be nil.
+func (r *Rollout) Canaries() []string {
+	if r == nil || r.Canary == nil {
+		return nil
+	}
+	return *r.Canary
+}
+
+// IsCanary reports whether Canary names a cluster, or one of its environments.
+func (r *Rollout) IsCanary(cluster string, environments []string) bool {
+	return slices.ContainsFunc(r.Canaries(), func(name string) bool { return name == cluster || slices.Contains(environments, name) })
 }

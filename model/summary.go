@@ -38,6 +38,9 @@ type DeploymentSummary struct {
 	PinnedTo uint64 `json:"pinned_to,omitempty"`
 	// Stranded means that it should leave a cluster, but no other cluster is eligible.
 	Stranded bool `json:"stranded,omitempty"`
+	// AwaitsApproval means that its rollout waits for a user. That is no fault, although State is
+	// degraded.
+	AwaitsApproval bool `json:"awaits_approval,omitempty"`
 	// Since is when it entered the state, if that is recorded.
 	Since           *time.Time `json:"since,omitempty"`
 	ResourceVersion uint64     `json:"resource_version"`
@@ -54,6 +57,7 @@ func (d *Deployment) Summary() DeploymentSummary {
 	s.PinnedTo = d.PinnedTo()
 	s.State, s.Why, s.Since = d.judge()
 	s.Stranded = d.condition(ConditionPlanned).Reason == ReasonStranded
+	s.AwaitsApproval = s.State == StateDegraded && d.Condition != DeploymentDown && d.AwaitsApproval()
 	return s
 }
 
@@ -107,8 +111,13 @@ func (d *Deployment) judge() (state DeploymentState, why string, since *time.Tim
 			return StateDegraded, fmt.Sprintf(format, r.Revision, r.Updated, r.Total, why), ready.since()
 		}
 		return StateDown, why, ready.since()
+	case d.rolloutNeedsAttention(): // at the edge, some cluster is always unreachable
+		return StateDegraded, firstText(progressing.Message, lastError), &d.RolloutStatus.Since
 	case reachable.Status == ConditionFalse:
 		why := reachable.Message
+		if behind := d.RolloutStatus.BehindClusters(); len(behind) > 0 {
+			why = fmt.Sprintf("revision %d has not reached %s; %s", d.RolloutStatus.Revision, NameList(behind), why)
+		}
 		if more := unmet(planned); more != "" {
 			why += "; " + more
 		}
@@ -126,6 +135,13 @@ func (d *Deployment) judge() (state DeploymentState, why string, since *time.Tim
 		return StateMoving, firstText(hurdle(progressing), planned.Message), ready.since()
 	}
 	return StateRunning, "", ready.since()
+}
+
+// rolloutNeedsAttention reports whether the rollout is failing, or waits for a user's decision.
+func (d *Deployment) rolloutNeedsAttention() bool {
+	return d.RolloutStatus != nil && slices.Contains([]RolloutReason{
+		RolloutFailing, RolloutCheckUnreachable, RolloutCheckFailed, RolloutAwaitingApproval, RolloutNoCanary, RolloutClustersLost,
+	}, d.RolloutStatus.Reason)
 }
 
 // unmet describes the part of the desired state that the plan does not meet. It returns "" if the

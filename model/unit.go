@@ -127,6 +127,16 @@ type UnitStatus struct {
 	GridPod string `json:"grid_pod,omitempty"`
 	// Modules tells whether the data grid has loaded its WebAssembly modules, if it has any.
 	Modules UnitModules `json:"modules,omitzero"`
+	// InWave: the unit has changed, and its wave has yet to pass its soak and check.
+	InWave bool `json:"in_wave,omitempty"`
+	// FailsCheck: the unit is in the wave, and the last call of the check that reached it failed.
+	FailsCheck bool `json:"fails_check,omitempty"`
+	// OldPods: the unit runs, but a stopping pod of its previous content may still answer calls.
+	OldPods bool `json:"old_pods,omitempty"`
+	// Stuck: the unit is DEPLOYING, and a pod can't start without help. Message says why.
+	Stuck bool `json:"stuck,omitempty"`
+	// MachineLost: the unit is DELETING, and its last pods are on machines that don't answer.
+	MachineLost bool `json:"machine_lost,omitempty"`
 	// Adoption is set only on units that are still being taken over.
 	Adoption Adoption `json:"adoption,omitempty"`
 }
@@ -138,3 +148,6 @@ func (u UnitStatus) Content() string {
 	}
 	return u.ID
 }
+
+// Failing reports whether the unit can't run its desired content, although its cluster answers.
+func (u UnitStatus) Failing() bool { return u.Stuck || u.Phase == UnitDown }

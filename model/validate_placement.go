@@ -149,6 +149,11 @@ func (c *checker) rollout(r *Rollout) {
 	}
 	c.share("wave", r.Wave)
 	c.share("max_unavailable", r.MaxUnavailable)
+	if offline := r.MaxOffline; offline != nil && *offline != "0" && *offline != "0%" {
+		c.share("max_offline", offline)
+	}
+	c.eachOnce("canary", r.Canaries(), MaxTargetEnvironments, environmentProblem)
+	c.rolloutCheck(r.Check)
 	c.duration("soak", r.Soak)
 	c.positiveDuration("progress_deadline", r.ProgressDeadline)
 	if r.OnFailure != "" {

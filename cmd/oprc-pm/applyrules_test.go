@@ -130,7 +130,7 @@ func TestUndoGoesBackFurther(t *testing.T) {
 	}
 	for _, revision := range []string{"3", "2"} {
 		r := oprc(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, cli.ExitOK)
-		equal(t, r.out, "deployment/D rolled back to revision "+revision+"\n")
+		equal(t, r.out, "deployment/D is being rolled back to revision "+revision+"\n")
 	}
 	oprc(t, server, "", "delete", "cluster", "edge-1", "--force").want(t, cli.ExitOK)
 	r := oprc(t, server, "", "rollout", "undo", "D").want(t, cli.ExitConflict)

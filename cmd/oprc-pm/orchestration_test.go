@@ -223,7 +223,7 @@ func TestRolloutVerbs(t *testing.T) {
 		t.Errorf("revisions: %v\n%s", err, r.out)
 	}
 	r = oprc(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, cli.ExitOK)
-	equal(t, r.out, "deployment/D rolled back to revision 1\n")
+	equal(t, r.out, "deployment/D is being rolled back to revision 1\n")
 	const stays = "until its own file is applied again.\n"
 	contains(t, r.err, stays)
 	r = oprc(t, server, "", "rollout", "undo", "D", "--to-revision=3").want(t, cli.ExitOK)
@@ -393,7 +393,7 @@ func TestWaitTellsAFailedRollout(t *testing.T) {
 
 	brokenImages(edge, "img:worse")
 	r = oprc(t, server, text("img:worse", "rollback"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitFailure)
-	contains(t, r.err, "error: deployment/D is rolled back: ")
+	contains(t, r.err, "error: deployment/D is being rolled back: ")
 	complete() // with what ran before
 	if got := clusterOf(t, server); got != "edge-1" {
 		t.Errorf("the unit is in %s", got)

@@ -41,9 +41,11 @@ func TestRestartFunctions(t *testing.T) {
 		r := oprc(t, server, "", "rollout", "restart", "box", "--functions", "--wait=500ms").want(t, cli.ExitUnavailable)
 		return lacks(r.err, "old pods may still run: deployment/box in cluster edge: container crashed")
 	})
+	contains(t, run(cli.ExitUnavailable, "rollout status box --wait=2s"), "old pods still answer: container crashed")
 	contains(t, run(cli.ExitOK, "invoke box put --object b"), `"calls":3`)
 	edge.SetFaults(sim.Faults{})
 	run(cli.ExitOK, "rollout restart box --functions --wait=1m")
+	run(cli.ExitOK, "rollout status box --wait=1m")
 	if history := run(cli.ExitOK, "rollout history box"); strings.Count(history, "\n") != 2 {
 		t.Errorf("got this history, want one revision:\n%s", history)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/operate"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/remove"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/serve"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/takeover"
@@ -28,7 +29,8 @@ desired state.
 
 Exit codes: 0 success · 1 failure, or a difference (diff, plan) · 2 wrong usage or
 invalid input · 3 not found · 4 conflict with the current state · 5 unavailable
-or timed out · 65 damaged data directory · 70 a fault stopped the node · 130 interrupted.`
+or timed out · 6 a rollout waits for an approval · 65 damaged data directory ·
+70 a fault stopped the node · 130 interrupted.`
 
 // run is main without the process. It returns the exit code.
 func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer, environ []string) int {
@@ -69,6 +71,7 @@ func rootCommand(env *cli.Env) *cobra.Command {
 		show.Commands(env),
 		tree.Commands(env),
 		apply.Commands(env),
+		remove.Commands(env),
 		operate.Commands(env),
 		objects.Commands(env),
 		access.Commands(env),

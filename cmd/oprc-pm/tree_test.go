@@ -51,7 +51,7 @@ func TestTreeFollowsARollout(t *testing.T) {
 	}
 
 	oprc(t, server, strings.Replace(text, "img:1", "img:2", 1), "apply", "-f", "-").want(t, cli.ExitOK)
-	out := waitForTree(t, server, "Rollout of D, revision 2", "failed    1", "next      1", "old       1", "! function F: DOWN (pods of img:2)", "running (pods of img:1)")
+	out := waitForTree(t, server, "Rollout of D, revision 2", "failing    1", "next       1", "old        1", "! function F: DOWN (pods of img:2)", "running (pods of img:1)")
 	contains(t, out, "├─ ! cluster edge-", "image img:2 not found")
 	var root model.ResourceNode
 	if err := json.Unmarshal([]byte(oprc(t, server, "", "tree", "deployment/D", "-o", "json").want(t, cli.ExitOK).out), &root); err != nil {
@@ -59,7 +59,7 @@ func TestTreeFollowsARollout(t *testing.T) {
 	}
 	failed, next, old := root.Rollout.Steps[0].Cluster, root.Rollout.Steps[1].Cluster, root.Rollout.Steps[2].Cluster
 	edges[failed].SetFaults(sim.Faults{})
-	waitForTree(t, server, "new       1  "+failed, "failed    1  "+next, "next      1  "+old)
+	waitForTree(t, server, "new        1  "+failed, "failing    1  "+next, "next       1  "+old)
 }
 
 // On the platform a change happens in place. The old pods go on serving, so the unit is never down; the
@@ -85,7 +85,7 @@ func TestTreeOfAChangeInPlace(t *testing.T) {
 		image := "img:" + strings.ToLower(waiting)
 		edge.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: image, Waiting: waiting, Message: why}}})
 		oprc(t, server, strings.Replace(persistentShop, "img:1", image, 1), "apply", "-f", "-").want(t, cli.ExitOK)
-		waitForTree(t, server, "failed    1  edge", "! function f: DEGRADED 1/1 (pods of "+image+")", why)
+		waitForTree(t, server, "failing    1  edge", "! function f: FAILING 1/1 (pods of "+image+")", why)
 	}
 }
 

@@ -98,6 +98,8 @@ type unitCache struct {
 	// saw it.
 	verdict      model.UnitModules
 	verdictSince time.Time
+	// check is the state of the rollout's check, or nil if the unit is in no wave with one.
+	check *unitCheck
 	// uncertainUntil is set when a deploy call of this run or an earlier one got no response. The
 	// CRM may still act on the call until then.
 	uncertainUntil time.Time
@@ -263,6 +265,9 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 				t.due, t.failures, t.failed = time.Time{}, 0, ""
 			}
 		}
+		if !unit.InWave {
+			t.check = nil
+		}
 		caches[i] = t
 	}
 	r.count(k, phases)
@@ -289,7 +294,7 @@ func (r *run) inherit(t *unitCache, was, unit model.UnitStatus, now time.Time) {
 		}
 		t.due = now.Add(min(unit.NextRetryAt.Sub(r.now()), latest))
 	}
-	if settled(unit) {
+	if settled(unit) && !unit.OldPods {
 		// A new leader must not poll all units at once.
 		t.due = now.Add(rand.N(r.cfg.SettledPollInterval))
 	}

@@ -51,7 +51,7 @@ func (r *run) dispatch(ctx context.Context, in input, units []model.UnitStatus) 
 			r.wg.Go(func() { r.compare(ctx, c) })
 			continue
 		}
-		r.laneOf(c.record.Cluster).submit(ctx, c.call == callStatus, func(ctx context.Context) { r.perform(ctx, c) })
+		r.laneOf(laneKey{cluster: c.record.Cluster}).submit(ctx, c.call == callStatus, func(ctx context.Context) { r.perform(ctx, c) })
 	}
 	return again
 }
@@ -295,6 +295,7 @@ func makeCall(ctx context.Context, client crm.Client, c unitCall) callResult {
 		if state, o.err = syncUnit(ctx, client, c, id); o.err == nil {
 			o = answered(c.record.Cluster, state.Status, textOf(state.Message))
 			o.grid, o.differs, o.noVolume = state.Grid, state.Differs, state.NoVolume
+			o.oldPods, o.stuck = state.OldPods, state.Stuck
 			o.modules, o.replaced, o.remedy = state.modules, state.replaced, state.Remedy
 			if o.remedy || o.modules.State == model.ModulesFailed {
 				o.message = textOf(state.Message) // it is bounded, and must keep its remedy

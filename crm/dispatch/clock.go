@@ -40,8 +40,11 @@ func (s seenRollout) of(status model.RolloutStatus) bool {
 type insight struct {
 	// stood is how long the rollout has made no progress.
 	stood time.Duration
-	// ran is how long each unit has been running. It is set only if the deployment's waves soak.
+	// ran is how long each unit has been in its phase. It is set only if the deployment has a rollout
+	// section, or clusters are behind.
 	ran map[storage.UnitRef]time.Duration
+	// checks holds the results of the rollout's check.
+	checks map[storage.UnitRef]checkResult
 	// heard holds the clusters' latest messages about units that are not running. It is set only
 	// during a rollout.
 	heard map[storage.UnitRef]string
@@ -59,13 +62,14 @@ func (r *run) insight(d model.Deployment, units []model.UnitStatus) insight {
 	if !k.rollout.seen.IsZero() {
 		known.stood, known.heard = now.Sub(k.rollout.seen), k.heard()
 	}
-	if d.Rollout == nil || d.Rollout.Soak.Value() <= 0 {
+	if d.Rollout == nil && d.RolloutStatus.BehindClusters() == nil {
 		return known
 	}
-	known.ran = map[storage.UnitRef]time.Duration{}
+	known.ran, known.checks = map[storage.UnitRef]time.Duration{}, map[storage.UnitRef]checkResult{}
 	for _, unit := range units {
-		if unit.Phase == model.UnitRunning {
-			known.ran[refOf(unit)] = now.Sub(r.firstSeen(k, d.Key, unit, now).seen)
+		known.ran[refOf(unit)] = now.Sub(r.firstSeen(k, d.Key, unit, now).seen)
+		if t, exists := k.units[refOf(unit)]; exists && t.check != nil {
+			known.checks[refOf(unit)] = t.checkOf(d.Generation, unit).checkResult
 		}
 	}
 	return known

@@ -50,6 +50,11 @@ type Config struct {
 	StoreTimeout time.Duration
 	// ProgressDeadline is the default for deployments that do not set it.
 	ProgressDeadline time.Duration
+	// CheckInterval is the time from one call of a rollout's check to the next. A method that has not
+	// answered after CheckTimeout has failed.
+	CheckInterval, CheckTimeout time.Duration
+	// AssumeChecksPass is for rehearsals, whose clusters run no code.
+	AssumeChecksPass bool
 	// RollbackOnPartial is the default for deployments that do not set it.
 	RollbackOnPartial bool
 }
@@ -74,6 +79,8 @@ func DefaultConfig() Config {
 		CoalesceDelay:        5 * time.Millisecond,
 		StoreTimeout:         10 * time.Second,
 		ProgressDeadline:     10 * time.Minute,
+		CheckInterval:        10 * time.Second,
+		CheckTimeout:         10 * time.Second,
 	}
 }
 
@@ -95,6 +102,8 @@ func (c Config) Validate() error {
 		{"refused retry interval", c.RefusedRetryInterval},
 		{"store timeout", c.StoreTimeout},
 		{"progress deadline", c.ProgressDeadline},
+		{"check interval", c.CheckInterval},
+		{"check timeout", c.CheckTimeout},
 	} {
 		if d.value <= 0 {
 			errs = append(errs, fmt.Errorf("dispatcher %s must be positive", d.name))

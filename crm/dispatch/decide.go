@@ -1,8 +1,10 @@
 package dispatch
 
 import (
+	"slices"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -18,6 +20,8 @@ type decision struct {
 	// name is the revision's display name.
 	name   string
 	events []model.Event
+	// checks are the units in which the rollout's check is to be called.
+	checks []model.UnitStatus
 	// forget means that nothing is left of a deleted deployment.
 	forget bool
 	// returnTo is the document that replaces the deployment's in a rollback.
@@ -36,13 +40,13 @@ func decide(in input, h revisionHistory) decision {
 	case in.desired.unplanned:
 		return in.decideWithoutPlan()
 	}
-	if s := in.stored; !h.loaded && s.deployment.Revision > 0 && (s.revision == nil || s.revision.Template != in.desired.plan.Template) {
+	if s := in.stored; !h.loaded && s.deployment.Revision > 0 && (s.revision == nil || s.revision.Template != in.desired.plan.Template || mayReturn(s.deployment)) {
 		return decision{asksRevisions: true}
 	}
 	revision, isNew := nextRevision(in.stored, in.desired.plan, h, in.now)
 	rollback, target := rollbackTargetOf(in.stored, in.desired.plan, h)
 	places, moves := settlePlaces(in.stored.deployment.PlacedOn, in.desired.plan.Placed, in.units)
-	roll := in.rollout(revision, rollback, places)
+	roll := in.rollout(revision, rollback, places, h.returnsToGood(in.stored.deployment, in.desired.plan, revision.Revision))
 	p := roll.advance()
 	rolledBack := p.status.Phase == model.RolloutRolledBack
 	if p.asksRollbackTarget || rolledBack && rollback == rollbackUnknown {
@@ -53,6 +57,12 @@ func decide(in input, h revisionHistory) decision {
 		desiredState: in.desired, start: p.start, places: places, known: in.known, open: in.open, revision: revision.Revision, capabilities: in.capabilities,
 		hold: rolledBack && rollback == rollbackToEarlier, withdraw: rolledBack && rollback != rollbackToEarlier,
 	}, in.units, in.now)
+	roll.markWave(p, in.desired, d.units)
+	for _, place := range roll.clusters {
+		if !rolledBack && slices.Contains(p.calls, place.cluster) {
+			d.checks = append(d.checks, place.unit)
+		}
+	}
 	if rolledBack && roll.carried(model.RolloutRolledBack) {
 		d.returnTo = target // the decision to roll back is already recorded
 	}
@@ -93,23 +103,38 @@ func (in input) decideWithoutPlan() decision {
 }
 
 // rollout returns the current state of the deployment's rollout.
-func (in input) rollout(revision model.Revision, rollback rollbackTarget, placed []model.PlacedCluster) rollout {
+func (in input) rollout(revision model.Revision, rollback rollbackTarget, placed []model.PlacedCluster, returning bool) rollout {
 	d := in.stored.deployment
 	r := rollout{
 		before: d.RolloutStatus, generation: d.Generation, revision: revision.Revision, name: nameOf(revision, d.PackageName),
 		clusters: clusterStates(in.desired, placed, in.units, in.open, func(cluster string) bool { return in.outage != nil && in.outage(cluster) != nil }), unknown: in.desired.plan.Missing(),
 		partial: in.cfg.RollbackOnPartial, deadline: in.cfg.ProgressDeadline, rollback: rollback,
 		stood: in.insight.stood, now: in.now, noAccess: in.desired.plan.NoAccess,
-	}
-	for i := range r.clusters {
-		p := &r.clusters[i]
-		p.ran, p.heard = in.insight.ran[refOf(p.unit)], in.insight.heard[refOf(p.unit)]
-		if in.openedShard(p.unit) {
-			r.opened, r.stood = true, 0
-		}
+		key: d.Key, returning: returning,
 	}
 	if d.Rollout != nil {
 		r.spec = *d.Rollout
+	}
+	if returning {
+		r.spec.Strategy = r.spec.Way()
+		r.spec.Soak, r.spec.Canary, r.spec.Check = nil, nil, nil
+	}
+	r.unapproved = plan.NeedsApproval(&r.spec, revision)
+	// Release 0.8 marked no units, so all that it has changed count as the current wave.
+	unmarked := r.before != nil && r.before.Reason == "" && r.before.Phase != model.RolloutComplete
+	for i := range r.clusters {
+		p := &r.clusters[i]
+		ref := refOf(p.unit)
+		p.ran, p.heard, p.check = in.insight.ran[ref], in.insight.heard[ref], in.insight.checks[ref]
+		p.inWave = p.inWave || unmarked && r.gated() && p.unit.Revision == r.revision
+		if in.site != nil {
+			offline, environments := in.site(p.cluster)
+			p.offline, p.canary = offline, r.unapproved && r.spec.IsCanary(p.cluster, environments)
+		}
+		p.untouched = p.offline && !r.wasSent(*p)
+		if in.openedShard(p.unit) {
+			r.opened, r.stood = true, 0
+		}
 	}
 	if d.RollbackOnPartial != nil {
 		r.partial = *d.RollbackOnPartial

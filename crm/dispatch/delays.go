@@ -200,6 +200,9 @@ func (r *run) delayAfterSuccess(t *unitCache, record model.UnitStatus, o *callRe
 	t.polls++
 	switch crm.PhaseOf(o.condition) {
 	case model.UnitRunning:
+		if o.oldPods && (record.OldPods || record.Phase != model.UnitRunning) {
+			return wait.Jitter(r.cfg.PollMax/3, 0.1) // the rollout waits for them to stop
+		}
 		if t.leaves {
 			t.compared++
 			return wait.Jitter(doubled(r.cfg.PollMax/2, r.cfg.SettledPollInterval, t.compared/eagerComparisons), 0.1)

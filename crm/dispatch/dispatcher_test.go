@@ -268,7 +268,7 @@ func TestOutdatedCallIsNotMade(t *testing.T) {
 	w.sims["a"].SetFaults(sim.Faults{Hang: true})
 	d := w.dispatcher(metrics.NewSet())
 	w.start(d, 1)
-	l := w.leader().running().laneOf("a")
+	l := w.leader().running().laneOf(laneKey{cluster: "a"})
 	w.put(cart("a"))
 	other := cart("a")
 	other.Key = "other"

@@ -6,6 +6,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
+	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -52,8 +53,14 @@ func (in input) planEvents(d decision, moves []movement) []model.Event {
 	events = append(events, in.unitEvents(d)...)
 	events = append(events, in.objectEvents(d)...)
 	events = append(events, in.rolloutEvents(d.observed.RolloutStatus, d.name)...)
-	if isTrue(d.observed.Conditions, ConditionReady) && !isTrue(in.stored.deployment.Conditions, ConditionReady) {
-		events = append(events, in.event(model.EventNormal, "DeploymentRunning", "runs in %s", model.NameList(in.desired.selected())))
+	// A unit that the rollout has not reached also runs, so Ready alone would report each wave.
+	runs := func(o model.DeploymentObserved) bool {
+		return isTrue(o.Conditions, ConditionReady) && o.Condition == model.DeploymentRunning
+	}
+	if runs(d.observed) && !runs(in.stored.deployment.DeploymentObserved) {
+		behind := d.observed.RolloutStatus.BehindClusters()
+		clusters := slices.DeleteFunc(in.desired.selected(), func(cluster string) bool { return slices.Contains(behind, cluster) })
+		events = append(events, in.event(model.EventNormal, "DeploymentRunning", "runs in %s", model.NameList(clusters)))
 	}
 	return events
 }
@@ -150,15 +157,25 @@ func (in input) rolloutEvents(now *model.RolloutStatus, name string) []model.Eve
 	if now.Revision > 1 && (before == nil || before.Revision != now.Revision) {
 		add(model.EventNormal, "RolloutStarted", "rolling out %s to %s", name, model.Counted(int(now.Total), "cluster"))
 	}
+	newReason := before == nil || before.Revision != now.Revision || before.Reason != now.Reason
+	switch {
+	case !newReason:
+	case now.Reason == model.RolloutAwaitingApproval:
+		add(model.EventNormal, string(now.Reason), "%s: %s; to approve it, run %s", name, now.Message, fmt.Sprintf("oprc-pm rollout resume %s --revision %d", shell.Quote(in.stored.deployment.Key), now.Revision))
+	case now.Reason == model.RolloutNoCanary, now.Reason == model.RolloutClustersLost, now.Reason == model.RolloutCheckUnreachable:
+		add(model.EventWarning, string(now.Reason), "%s: %s", name, now.Message)
+	case now.Reason == model.RolloutFailing && now.Phase == model.RolloutComplete:
+		add(model.EventWarning, "CatchUpFailed", "%s; the other clusters stay as they are", now.Message)
+	}
 	if now.Phase == was && !another {
 		return events
 	}
-	if was == model.RolloutPaused && now.Phase != was {
+	if was == model.RolloutPaused && now.Phase != was && (before.Revision == now.Revision || before.Reason == model.RolloutHeld) {
 		add(model.EventNormal, "RolloutResumed", "revision %d goes on", now.Revision)
 	}
 	switch now.Phase {
 	case model.RolloutPaused:
-		if was != model.RolloutPaused {
+		if was != model.RolloutPaused && now.Reason == model.RolloutHeld {
 			add(model.EventNormal, "RolloutPaused", "%s", now.Message)
 		}
 	case model.RolloutFailed:
@@ -167,7 +184,11 @@ func (in input) rolloutEvents(now *model.RolloutStatus, name string) []model.Eve
 		add(model.EventWarning, "RolledBack", "%s", now.Message) // the message starts with the name
 	case model.RolloutComplete:
 		if before != nil && was != model.RolloutComplete && (now.Revision > 1 || was != model.RolloutProgressing) {
-			add(model.EventNormal, "RolloutComplete", "revision %d runs everywhere", now.Revision)
+			where := "everywhere"
+			if behind := now.BehindClusters(); len(behind) > 0 {
+				where = "in all clusters that are online, but not yet in " + model.NameList(behind)
+			}
+			add(model.EventNormal, "RolloutComplete", "revision %d runs %s", now.Revision, where)
 		}
 	}
 	return events

@@ -10,7 +10,11 @@ import (
 func TestRolloutEvents(t *testing.T) {
 	t.Parallel()
 	status := func(revision uint64, phase model.RolloutPhase) *model.RolloutStatus {
-		return &model.RolloutStatus{Generation: revision, Revision: revision, Phase: phase}
+		s := &model.RolloutStatus{Generation: revision, Revision: revision, Phase: phase}
+		if phase == model.RolloutPaused {
+			s.Reason = model.RolloutHeld
+		}
+		return s
 	}
 	const (
 		progressing, paused, failed, rolledBack, complete = model.RolloutProgressing, model.RolloutPaused, model.RolloutFailed, model.RolloutRolledBack, model.RolloutComplete

@@ -20,6 +20,8 @@ type input struct {
 	// its outage, or nil if it is reachable.
 	known, open func(cluster string) bool
 	outage      func(cluster string) *outage
+	// site returns whether a cluster is offline, and its environments. An outage lasts longer.
+	site func(cluster string) (offline bool, environments []string)
 	// capabilities returns how a cluster's CRM handles units.
 	capabilities func(cluster string) plan.Capabilities
 	// shardType is the shard type of the data grids if the deployment does not set one.
@@ -52,7 +54,7 @@ func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdat
 			return callable && r.deps.Gate.Allow(cluster)
 		},
 	}
-	in.outage = r.outageOf
+	in.outage, in.site = r.outageOf, r.siteOf
 	in.insight = r.insight(s.deployment, in.units)
 	if in.shardType = shardType(s.deployment); in.shardType != s.deployment.ShardType && s.format < storage.ContentFormat {
 		in.shardType, in.needsFormat = "", true // permanent once recorded: it is not changed later

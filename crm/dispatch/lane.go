@@ -34,14 +34,20 @@ func (f *fifo) pop() func(ctx context.Context) {
 	return call
 }
 
-// laneOf returns the lane of a cluster.
-func (r *run) laneOf(cluster string) *lane {
+// laneKey names a lane: that of a cluster's CRM, or that of the checks in the cluster.
+type laneKey struct {
+	cluster string
+	checks  bool
+}
+
+// laneOf returns a lane, and creates it if needed.
+func (r *run) laneOf(key laneKey) *lane {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	l, exists := r.lanes[cluster]
+	l, exists := r.lanes[key]
 	if !exists {
-		l = &lane{limit: func() int { return max(1, r.deps.Fleet.Concurrency(cluster)) }, wg: &r.wg}
-		r.lanes[cluster] = l
+		l = &lane{limit: func() int { return max(1, r.deps.Fleet.Concurrency(key.cluster)) }, wg: &r.wg}
+		r.lanes[key] = l
 	}
 	return l
 }

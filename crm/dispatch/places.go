@@ -81,7 +81,7 @@ const (
 	stageEmpty rolloutStage = iota
 	// stageStale: there is an older unit only.
 	stageStale
-	// stageMoving: the desired unit was started but is not running.
+	// stageMoving: the desired unit was started but is not running, or an old pod may still answer.
 	stageMoving
 	// stageFresh: the desired unit is running.
 	stageFresh
@@ -100,13 +100,36 @@ type clusterState struct {
 	// blocked means that the unit waits for access to Kubernetes. It is held, too.
 	blocked bool
 	unit    model.UnitStatus
-	// ran is how long the desired unit has been seen running. heard is the cluster's last message
+	// ran is how long the desired unit has been seen in its phase. heard is the cluster's last message
 	// about it while it was not running.
 	ran   time.Duration
 	heard string
 	// reachable: the cluster may be called.
 	reachable bool
+	// offline: the cluster is recorded as unreachable. untouched: that began before its turn.
+	offline, untouched bool
+	// canary: the cluster must pass before the revision can be approved.
+	canary bool
+	// inWave: the desired unit belongs to the current wave. check sums up the calls to it.
+	inWave bool
+	check  checkResult
+	// oldRevision is the newest revision among its old units.
+	oldRevision uint64
 }
+
+// waits reports whether the cluster is online, and its turn is still to come.
+func (p clusterState) waits() bool {
+	return !p.offline && (p.stage == stageStale || p.stage == stageEmpty)
+}
+
+// behind reports whether the cluster is offline, and has not passed with the desired unit.
+func (p clusterState) behind() bool { return p.offline && (p.stage != stageFresh || p.inWave) }
+
+// lost reports whether the cluster went offline in the middle of its wave.
+func (p clusterState) lost() bool { return p.behind() && !p.untouched }
+
+// fails reports whether the cluster answers, and can't run the desired unit.
+func (p clusterState) fails() bool { return !p.offline && (p.refused || p.unit.Failing()) }
 
 // clusterStates returns the state of each place of a plan. placed are the places, each with the
 // place that it replaces. lost reports whether a cluster is recorded as unreachable.
@@ -117,7 +140,7 @@ func clusterStates(desired desiredState, placed []model.PlacedCluster, units []m
 		for _, other := range unitsIn(units, p.cluster) {
 			p.serves = p.serves || other.Phase == model.UnitRunning
 			if couldServe(other) {
-				p.stage = stageStale
+				p.stage, p.oldRevision = stageStale, max(p.oldRevision, other.Revision)
 			}
 		}
 		record, exists := findUnit(units, storage.UnitRef{Cluster: p.cluster, Unit: unit.ID})
@@ -125,8 +148,8 @@ func clusterStates(desired desiredState, placed []model.PlacedCluster, units []m
 		p.held = p.blocked || !exists && heldFor(desired.plan, placed, p.cluster, lost)
 		if exists && !p.blocked && record.Content() == unit.Content() {
 			p.stage, p.unit = stageMoving, record
-			p.refused = isRefused(record)
-			if record.Phase == model.UnitRunning && record.Runs == "" {
+			p.refused, p.inWave = isRefused(record), record.InWave
+			if record.Phase == model.UnitRunning && record.Runs == "" && !desired.plan.OldAnswers(record, unitsIn(units, p.cluster)) {
 				p.stage = stageFresh
 			}
 		}
@@ -162,6 +185,10 @@ func (p clusterState) why() (text string, quoted bool) {
 		heard = p.unit.Message
 	}
 	switch {
+	case p.offline && p.unit.LastError == "":
+		return "the cluster is offline", false
+	case p.unit.Phase == model.UnitRunning && p.unit.LastError == "":
+		return "the old version still answers", false
 	case p.unit.LastError != "":
 		return p.unit.LastError, false
 	case heard != "":

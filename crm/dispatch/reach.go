@@ -16,6 +16,13 @@ func (o observer) reachable() model.Condition {
 	units := o.wanted
 	if o.desired.deleting || o.desired.unplanned || o.givenUp() {
 		units = o.records
+	} else {
+		units = slices.Clone(units)
+		for _, cluster := range o.progress.BehindClusters() { // an old unit serves there
+			if !slices.ContainsFunc(o.wanted, func(u model.UnitStatus) bool { return u.Cluster == cluster }) {
+				units = append(units, unitsIn(o.records, cluster)...)
+			}
+		}
 	}
 	var silent, unheard []string
 	accepted, confirmed := 0, 0
@@ -113,6 +120,12 @@ func (r *run) outageOf(cluster string) *outage {
 		return outageOf(view.Health)
 	}
 	return nil
+}
+
+// siteOf returns whether a cluster is recorded as unreachable, and its environments.
+func (r *run) siteOf(cluster string) (offline bool, environments []string) {
+	view, exists := r.deps.Inventory.Cluster(cluster)
+	return exists && !plan.Reachable(view.Health), view.Spec.Environments
 }
 
 // listen tracks whether a cluster is reachable, and reports whether its deployments need an update.

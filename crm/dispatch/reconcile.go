@@ -68,6 +68,7 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 		return 0, nil // the change itself triggers another reconcile
 	}
 	again = sooner(d.again, r.dispatch(ctx, in, d.units))
+	again = sooner(again, r.callChecks(ctx, in, d))
 	if in.needsFormat {
 		again = sooner(again, formatRetry)
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -31,6 +32,8 @@ type callResult struct {
 	condition string
 	message   string
 	retell    bool
+	// oldPods and stuck are those of crm.UnitState.
+	oldPods, stuck bool
 	// remedy means that the message tells the user what to do.
 	remedy bool
 	// lingers means that the cluster confirmed the unit's deletion, but we cannot see the unit
@@ -117,7 +120,7 @@ func applyFailure(record model.UnitStatus, o callResult, now time.Time) model.Un
 	case class == crm.ClassCanceled:
 		return record
 	case class == crm.ClassPending:
-		record.Message = failureText(o)
+		record.Message, record.MachineLost = failureText(o), errors.Is(o.err, kube.ErrMachineLost)
 		return record
 	case (o.call == callStatus || o.call == callChange) && class == crm.ClassNotFound:
 		record = enter(record, model.UnitPending, lostText, now)
@@ -185,13 +188,18 @@ func applyCondition(record model.UnitStatus, o callResult, now time.Time) model.
 	if o.grid != "" && (phase == model.UnitRunning || record.GridPod != "" && o.modules.GridPod == o.grid) {
 		record.GridPod = o.grid
 	}
+	stuck := o.stuck && phase == model.UnitDeploying
+	// A pod that stops later is part of no change.
+	oldPods := o.oldPods && phase == model.UnitRunning && (record.OldPods || record.Phase != phase)
 	switch {
 	case phase == "": // unknown to the CRM or to us: keep the last known state
+		return record
 	case phase != record.Phase:
-		return enter(record, phase, o.message, now)
-	case phase != model.UnitRunning && says(o) && (record.Message == "" || o.retell):
+		record = enter(record, phase, o.message, now)
+	case phase != model.UnitRunning && says(o) && (record.Message == "" || o.retell || stuck && !record.Stuck):
 		record.Message = o.message
 	}
+	record.Stuck, record.OldPods = stuck, oldPods
 	return record
 }
 

@@ -29,6 +29,31 @@ func (h revisionHistory) good() *model.Revision {
 	return nil
 }
 
+// mayReturn reports whether a deployment's rollout may be a rollback that is not complete.
+func mayReturn(d model.Deployment) bool {
+	s := d.RolloutStatus
+	return d.PinnedTo() != 0 && (s == nil || s.Generation != d.Generation || s.Phase != model.RolloutComplete)
+}
+
+// returnsToGood reports whether the rollout of a revision is a rollback to a good one. The mark
+// return_to alone does not prove that: it stays if a user edits the document, or the package changes.
+func (h revisionHistory) returnsToGood(d model.Deployment, p plan.Plan, revision uint64) bool {
+	to := d.PinnedTo()
+	if to == 0 || len(d.Functions) == 0 { // a rollback pins the functions
+		return false
+	}
+	now, restored, wasThere := resolvedSpec(d, p), false, false
+	for _, earlier := range h.revisions {
+		if earlier.Revision == to {
+			restored = earlier.GoodSince != nil && sameSpec(earlier.Deployment, now)
+		}
+		if earlier.Revision == revision-1 && to != revision {
+			wasThere = sameSpec(earlier.Deployment, now)
+		}
+	}
+	return restored && !wasThere
+}
+
 // nextRevision returns the revision that a plan belongs to: the newest one, or a new one if the
 // desired state has changed.
 func nextRevision(s storedState, p plan.Plan, h revisionHistory, now time.Time) (revision model.Revision, isNew bool) {
@@ -47,7 +72,7 @@ func nextRevision(s storedState, p plan.Plan, h revisionHistory, now time.Time) 
 		revision.RequestID = s.deployment.MadeBy().ID
 	}
 	revision.ChangedBy = senderOf(s, revision.Changed)
-	revision.Cause = causeOf(s, revision, h)
+	revision.Cause = causeOf(s, p, revision, h)
 	return revision, true
 }
 
@@ -69,7 +94,10 @@ func senderOf(s storedState, changed string) model.ChangedBy {
 
 // causeOf describes how a new revision relates to an identical earlier one. It counts as a rollback
 // only if one was requested, not if a user just applies an old document again.
-func causeOf(s storedState, revision model.Revision, h revisionHistory) string {
+func causeOf(s storedState, p plan.Plan, revision model.Revision, h revisionHistory) string {
+	if h.returnsToGood(s.deployment, p, revision.Revision) {
+		return model.ReturnCause(s.deployment.PinnedTo()) // also if the class has gained a binding since
+	}
 	same := uint64(0)
 	for _, earlier := range h.revisions {
 		if earlier.Template != revision.Template {
@@ -143,13 +171,7 @@ func proven(revision model.Revision, s storedState, p plan.Plan, now time.Time) 
 func resolvedSpec(d model.Deployment, p plan.Plan) model.Deployment {
 	d.Meta, d.DeploymentObserved = model.Meta{}, model.DeploymentObserved{}
 	d.Functions, d.ODGM = p.Functions, p.Grid
-	if d.Rollout != nil && d.Rollout.Paused {
-		goesOn := *d.Rollout
-		goesOn.Paused = false
-		d.Rollout = &goesOn
-	}
-	d.MarkReturn(0)
-	d.AllowLoss("")
+	d.ChangeRollout(func(r *model.Rollout) { r.Paused, r.ReturnTo, r.LoseObjects, r.Approved = false, 0, "", "" })
 	return d
 }
 
@@ -162,16 +184,18 @@ func rollbackTargetOf(s storedState, p plan.Plan, h revisionHistory) (rollbackTa
 	if good == nil {
 		return rollbackNone, nil
 	}
-	if sameSpec(good.Deployment, resolvedSpec(s.deployment, p)) {
+	now := resolvedSpec(s.deployment, p)
+	if sameSpec(good.Deployment, now) {
 		return rollbackToCurrent, nil
 	}
-	target := good.Deployment
+	target := good.Deployment.WithPolicyOf(&now)
 	target.MarkReturn(good.Revision)
 	return rollbackToEarlier, &target
 }
 
+// sameSpec reports whether two documents ask for the same, however they want it rolled out.
 func sameSpec(a, b model.Deployment) bool {
-	one, err := model.EncodeDeployment(a)
+	one, err := model.EncodeDeployment(a.WithPolicyOf(&b))
 	if err != nil {
 		return false
 	}

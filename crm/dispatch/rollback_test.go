@@ -81,7 +81,7 @@ func TestWaveSoaks(t *testing.T) {
 	if got := w.images("b"); !slices.Equal(got, []string{"img:1"}) {
 		t.Errorf("cluster b: got %v, want the old image while a soaks", got)
 	}
-	contains(t, condition(t, w.deployment(), ConditionProgressing).Message, "soaks for 1h")
+	contains(t, condition(t, w.deployment(), ConditionProgressing).Message, "changed: a; soaking for 1h, until ")
 	next.Rollout.Soak = length("20ms")
 	w.put(next)
 	w.phase(model.RolloutComplete)

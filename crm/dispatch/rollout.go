@@ -1,7 +1,9 @@
 package dispatch
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,6 +33,12 @@ type rollout struct {
 	// stood is how long before has been unchanged; now is the time to record.
 	stood time.Duration
 	now   time.Time
+	// returning means that this is a rollback to a good revision. spec then has no soak, canary or check.
+	returning bool
+	// unapproved means that only canaries may get the revision, see plan.NeedsApproval.
+	unapproved bool
+	// key is the deployment's key, for the commands that messages suggest.
+	key string
 	// opened means that a data grid that compiles has opened another shard, which is progress.
 	opened bool
 }
@@ -54,6 +62,10 @@ type progress struct {
 	status model.RolloutStatus
 	// start holds the clusters in which the desired unit may be created.
 	start map[string]bool
+	// passed means that the current wave has passed. calls holds the clusters in which its check is
+	// to be called.
+	passed bool
+	calls  []string
 	// again is the time until the result may change without an outside event; 0 means never.
 	again time.Duration
 	// asksRollbackTarget means that the rollback target must be known before deciding.
@@ -63,32 +75,60 @@ type progress struct {
 // advance decides how far the rollout may go. It is pure.
 func (r rollout) advance() progress {
 	p := progress{start: map[string]bool{}}
-	p.status = model.RolloutStatus{
-		Generation: r.generation, Revision: r.revision,
-		Updated: uint32(r.count(stageFresh)), Total: uint32(len(r.clusters) + len(r.unknown)),
-	}
-	switch {
-	case r.carried(model.RolloutRolledBack):
+	if r.carried(model.RolloutRolledBack) {
 		p.status = *r.before
 		return p
-	case p.status.Updated == p.status.Total:
-		p.status.Phase = model.RolloutComplete
-	case r.carried(model.RolloutComplete) && (r.parallel() || r.count(stageStale) == 0):
-		// Any missing unit was lost or has moved, and is restored at once.
-		p.status.Phase = model.RolloutComplete
-		p.startAll(r.clusters)
+	}
+	p.status = model.RolloutStatus{Generation: r.generation, Revision: r.revision, Total: uint32(len(r.clusters) + len(r.unknown))}
+	if r.staysComplete() {
+		r.catchUp(&p)
+	} else {
+		r.proceed(&p)
+	}
+	for _, place := range r.clusters {
+		if place.stage == stageFresh && !slices.Contains(p.status.BehindClusters(), place.cluster) {
+			p.status.Updated++
+		}
+	}
+	p.status.Return = r.returning && p.status.Phase != model.RolloutComplete
+	r.hold(&p)
+	r.date(&p)
+	return p
+}
+
+// proceed advances a rollout that is not complete yet.
+func (r rollout) proceed(p *progress) {
+	away := r.absence()
+	p.status.Behind, p.status.Lost = listOf(away.behind), listOf(away.lost)
+	wave := r.currentWave(away)
+	p.passed = wave.passed
+	switch {
+	case r.stopped(model.RolloutFailed, model.RolloutCheckFailed), r.stopped(model.RolloutPaused, model.RolloutClustersLost):
+		p.say(r.before.Phase, r.before.Reason, r.before.Message)
+		p.passed = false
+	case away.again && !r.spec.Paused:
+		p.say(model.RolloutPaused, model.RolloutClustersLost, fmt.Sprintf("%s went offline after they began to change, and the revision may be the cause", model.NameList(away.lost)))
+	case r.runsEverywhere(away) && wave.done && !r.awaitsApproval():
+		p.say(model.RolloutComplete, "", behindText(away.behind))
+		p.status.Lost = nil
 	case r.spec.Paused:
-		p.status.Phase = model.RolloutPaused
-		p.status.Message = fmt.Sprintf("paused with %d of %d clusters done", p.status.Updated, p.status.Total)
+		p.say(model.RolloutPaused, model.RolloutHeld, fmt.Sprintf("paused with %d of %d clusters done", r.count(stageFresh), p.status.Total))
 	default:
-		r.goOn(&p)
+		p.calls = wave.calls
+		p.sooner(wave.soakLeft)
+		r.goOn(p, wave, away)
 		if p.status.Phase == model.RolloutProgressing && len(p.started(r.clusters)) > 0 {
 			p.sooner(r.limit()) // check at the deadline, in case no response ever arrives
 		}
 	}
-	r.hold(&p)
-	r.date(&p)
-	return p
+}
+
+// runsEverywhere reports whether all clusters have the revision, except those that may stay behind.
+// At least one must prove it.
+func (r rollout) runsEverywhere(away absence) bool {
+	lacking := func(place clusterState) bool { return place.stage != stageFresh && !place.offline }
+	return len(r.unknown) == 0 && away.excused && !slices.ContainsFunc(r.clusters, lacking) &&
+		(len(away.behind) == 0 || len(away.behind) < len(r.clusters))
 }
 
 // hold prevents held places from starting. If there is nothing else to wait for, it reports this in
@@ -98,119 +138,72 @@ func (r rollout) hold(p *progress) {
 	var blocked []string
 	for _, place := range r.clusters {
 		if place.held {
-			held++
 			delete(p.start, place.cluster)
 		}
-		if place.blocked {
+		if !place.held || place.offline && p.status.Phase == model.RolloutComplete {
+			continue
+		}
+		if held++; place.blocked {
 			blocked = append(blocked, place.cluster)
 		}
 	}
-	if held == 0 || r.count(stageMoving) > 0 || len(p.started(r.clusters)) > 0 {
+	moving := slices.ContainsFunc(r.clusters, func(place clusterState) bool { return place.stage == stageMoving && !place.untouched })
+	if held == 0 || moving || len(p.calls) > 0 || len(p.started(r.clusters)) > 0 {
 		return
 	}
 	switch {
 	case p.status.Phase != model.RolloutProgressing && p.status.Phase != model.RolloutComplete:
 	case held > len(blocked):
-		p.status.Phase, p.status.Message = model.RolloutPaused, "objects would be lost"
+		p.say(model.RolloutPaused, model.RolloutHeld, "objects would be lost")
 	case r.noAccess != "":
-		p.status.Phase, p.status.Message = model.RolloutPaused, r.noAccess
+		p.say(model.RolloutPaused, model.RolloutHeld, r.noAccess)
 	default:
 		p.status.Message = awaitingText(blocked)
 	}
 }
 
 // goOn advances a rollout that is neither finished nor paused.
-func (r rollout) goOn(p *progress) {
-	p.status.Phase = model.RolloutProgressing
-	failure := r.failure(p)
-	action := r.spec.OnFailure
-	wasFailed := r.carried(model.RolloutFailed)
-	if wasFailed {
-		failure = r.before.Message
+func (r rollout) goOn(p *progress, wave waveState, away absence) {
+	reason, failure := r.failure(p, wave, away)
+	wasFailed := r.staysFailed(away)
+	if wasFailed && reason != model.RolloutCheckFailed {
+		reason, failure = cmp.Or(r.before.Reason, model.RolloutNotRunning), r.before.Message
 	}
+	continues := r.continues() && reason != model.RolloutCheckFailed
 	switch {
 	case failure == "":
-		r.nextWave(p)
-	case !wasFailed && (r.partial || action == model.OnFailureRollback):
-		r.giveUp(p, failure)
-	case action == model.OnFailureContinue && !wasFailed:
-		r.nextWave(p)
-		if r.count(stageStale)+r.count(stageEmpty) == 0 && len(r.blocked()) == 0 {
-			p.status.Phase, p.status.Message = model.RolloutFailed, failure
+		r.nextWave(p, wave, away)
+	case !wasFailed && !r.returning && (r.partial || r.spec.OnFailure == model.OnFailureRollback):
+		r.giveUp(p, reason, failure)
+	case continues && !wasFailed:
+		r.nextWave(p, wave, away)
+		over := !slices.ContainsFunc(r.clusters, clusterState.waits) && len(r.blockers(away)) == 0 && wave.done
+		if over && p.status.Phase == model.RolloutProgressing || r.overdue(away) {
+			p.say(model.RolloutFailed, reason, failure)
 		}
 	default:
-		p.status.Phase, p.status.Message = model.RolloutFailed, failure
-		if r.parallel() || action == model.OnFailureContinue {
-			p.startAll(r.clusters)
+		if continues || r.parallel() && reason != model.RolloutCheckFailed {
+			r.nextWave(p, wave, away)
 		}
+		p.say(model.RolloutFailed, reason, failure)
 	}
 }
+
+// continues reports whether the rollout goes on without the clusters in which it fails. A rollback
+// does, or one broken cluster would keep the bad revision in the others.
+func (r rollout) continues() bool { return r.returning || r.spec.OnFailure == model.OnFailureContinue }
 
 // giveUp turns a failure into a rollback. If the rollback target is the revision that just failed,
 // the rollout simply fails.
-func (r rollout) giveUp(p *progress, failure string) {
+func (r rollout) giveUp(p *progress, reason model.RolloutReason, failure string) {
 	switch r.rollback {
 	case rollbackUnknown:
 		p.asksRollbackTarget = true
+		p.status.Phase = model.RolloutProgressing
 	case rollbackToCurrent:
-		p.status.Phase, p.status.Message = model.RolloutFailed, failure
+		p.say(model.RolloutFailed, reason, failure)
 	default:
-		p.status.Phase = model.RolloutRolledBack
-		p.status.Message = fmt.Sprintf("%s was given up: %s", r.name, failure)
-	}
-}
-
-// nextWave starts the next wave once the previous one is running and has soaked.
-func (r rollout) nextWave(p *progress) {
-	if r.parallel() || r.count(stageStale) == 0 {
-		// Without old units there is nothing for waves to protect.
-		p.startAll(r.clusters)
-		p.status.Message = waitsFor(r.blocked(), r.unknown)
-		return
-	}
-	if blocked := r.blocked(); len(blocked) > 0 {
-		p.status.Message = waitsFor(blocked, nil)
-		return
-	}
-	soak := r.spec.Soak.Value()
-	if left := soak - r.youngest(); soak > 0 && left > 0 {
-		p.status.Message = fmt.Sprintf("the last wave runs and soaks for %s", span(soak))
-		p.sooner(left)
-		return
-	}
-	r.pick(p)
-	switch {
-	case len(p.start) > 0:
-		p.status.Message = waitsFor(p.started(r.clusters), nil)
-	case p.status.Message == "":
-		p.status.Message = waitsFor(nil, r.unknown)
-	}
-}
-
-// pick chooses the places of the next wave, in plan order: reachable, serving places first, then
-// the rest. It skips serving places while too many places are down.
-func (r rollout) pick(p *progress) {
-	total := len(r.clusters)
-	size := r.spec.Wave.Of(total, 1, 1)
-	spare := r.spec.MaxUnavailable.Of(total, 1, 1)
-	down := 0
-	for _, place := range r.clusters {
-		if !place.serves {
-			down++
-		}
-	}
-	for _, wanted := range []struct{ reachable, serves bool }{{true, true}, {true, false}, {false, true}, {false, false}} {
-		for _, place := range r.clusters {
-			open := place.stage == stageStale || place.stage == stageEmpty
-			if !open || place.held || place.reachable != wanted.reachable || place.serves != wanted.serves || len(p.start) >= size {
-				continue
-			}
-			if place.serves && down >= spare {
-				p.status.Message = fmt.Sprintf("held: %d of %d clusters have no running unit", down, total)
-				continue
-			}
-			p.start[place.cluster] = true
-		}
+		p.say(model.RolloutRolledBack, reason, fmt.Sprintf("%s was given up: %s", r.name, failure))
 	}
 }
 
@@ -221,7 +214,7 @@ func (r rollout) date(p *progress) {
 		return
 	}
 	gotOn := p.status.Phase == model.RolloutProgressing &&
-		(r.opened || p.status.Updated > r.before.Updated || len(p.started(r.clusters)) > 0)
+		(r.opened || p.status.Updated > r.before.Updated || len(p.started(r.clusters)) > 0 || r.restartsDeadline(p.status.Reason))
 	if !gotOn {
 		p.status.Since = r.before.Since
 	}
@@ -232,16 +225,13 @@ func (r rollout) carried(phase model.RolloutPhase) bool {
 	return r.before != nil && r.before.Generation == r.generation && r.before.Revision == r.revision && r.before.Phase == phase
 }
 
-// parallel reports whether all clusters change at once. Any wave setting implies waves.
-func (r rollout) parallel() bool {
-	switch r.spec.Strategy {
-	case model.RolloutWaves:
-		return false
-	case model.RolloutParallel:
-		return true
-	}
-	return r.spec.Wave == nil && r.spec.MaxUnavailable == nil && r.spec.Soak == nil
+// stopped reports whether the last reconcile left the rollout in a phase for a reason.
+func (r rollout) stopped(phase model.RolloutPhase, reason model.RolloutReason) bool {
+	return r.carried(phase) && r.before.Reason == reason
 }
+
+// parallel reports whether the size of a wave has no limit.
+func (r rollout) parallel() bool { return r.spec.Way() == model.RolloutParallel }
 
 func (r rollout) count(state rolloutStage) (n int) {
 	for _, place := range r.clusters {
@@ -252,9 +242,19 @@ func (r rollout) count(state rolloutStage) (n int) {
 	return n
 }
 
-func (p *progress) startAll(places []clusterState) {
-	for _, place := range places {
-		p.start[place.cluster] = true
+// say sets the phase, with its reason and message.
+func (p *progress) say(phase model.RolloutPhase, reason model.RolloutReason, message string) {
+	p.status.Phase, p.status.Reason, p.status.Message = phase, reason, message
+}
+
+// startAll starts all places. A change that is recorded for an offline cluster reaches it on its return,
+// whatever was learned by then. So it is recorded only if no wave, check or max_offline has a say.
+func (r rollout) startAll(p *progress) {
+	for _, place := range r.clusters {
+		unguarded := r.spec.MaxOffline == nil && (place.stage == stageEmpty || r.parallel() && r.spec.Check == nil)
+		if !place.offline || unguarded {
+			p.start[place.cluster] = true
+		}
 	}
 }
 

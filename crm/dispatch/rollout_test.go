@@ -85,7 +85,7 @@ func TestRollout(t *testing.T) {
 			again: limit, message: "waiting for a"},
 		"the next wave begins when the last runs": {spec: waves, was: progressing, places: "a:fresh b:stale c:stale", phase: progressing, start: "b"},
 		"the next wave waits for the last to soak": {spec: soaking, was: progressing, elapsed: time.Minute, places: "a:fresh b:stale",
-			phase: progressing, again: 4 * time.Minute, message: "soaks for 5m"},
+			phase: progressing, again: 4 * time.Minute, message: "soaking for 5m"},
 		"the next wave begins when the last has soaked": {spec: soaking, was: progressing, elapsed: 5 * time.Minute, places: "a:fresh b:stale",
 			phase: progressing, start: "b"},
 		"nothing has to soak before the first wave": {spec: soaking, places: "a:stale b:stale", phase: progressing, start: "a"},
@@ -150,7 +150,7 @@ func TestRollout(t *testing.T) {
 				partial: c.partial, deadline: limit, rollback: c.refuge, stood: c.elapsed, now: before.Add(c.elapsed),
 			}
 			for i := range r.clusters {
-				r.clusters[i].ran = c.elapsed
+				r.clusters[i].ran, r.clusters[i].inWave = c.elapsed, r.gated() && r.clusters[i].stage >= stageMoving
 			}
 			if c.was != "" {
 				r.before = &model.RolloutStatus{Phase: c.was, Generation: 3, Revision: 2, Since: before, Message: "told before", Total: uint32(len(r.clusters))}

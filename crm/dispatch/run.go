@@ -36,7 +36,7 @@ type run struct {
 	mu          sync.Mutex
 	deployments map[string]*deploymentCache
 	phases      map[model.UnitPhase]int
-	lanes       map[string]*lane
+	lanes       map[laneKey]*lane
 	// wanting are the deployments that would use another cluster if they could, or
 	// that could not be recorded.
 	wanting map[string]bool
@@ -64,7 +64,7 @@ func (d *Dispatcher) newRun(term uint64) *run {
 		comparing:   make(chan struct{}, maxComparing),
 		deployments: map[string]*deploymentCache{},
 		phases:      map[model.UnitPhase]int{},
-		lanes:       map[string]*lane{},
+		lanes:       map[laneKey]*lane{},
 		wanting:     map[string]bool{},
 		waiting:     map[string]map[string]bool{},
 		changed:     map[string]clusterNews{},

@@ -28,7 +28,8 @@ func sameRollout(a, b *model.RolloutStatus) bool {
 	}
 	one, other := *a, *b
 	one.Since, other.Since = time.Time{}, time.Time{}
-	return one == other && a.Since.Equal(b.Since)
+	one.Behind, other.Behind, one.Lost, other.Lost = nil, nil, nil, nil
+	return one == other && slices.Equal(a.BehindClusters(), b.BehindClusters()) && slices.Equal(a.LostClusters(), b.LostClusters()) && a.Since.Equal(b.Since)
 }
 
 func sameCondition(a, b model.Condition) bool {

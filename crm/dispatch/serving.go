@@ -22,17 +22,25 @@ func (o observer) ready() model.Condition {
 	case o.givenUp():
 		return verdict(kind, model.ConditionFalse, "RolledBack", "%s", o.withServing(fmt.Sprintf("revision %d was given up", o.progress.Revision)))
 	}
-	running := 0
+	running, behind := 0, o.leftBehind()
 	for _, unit := range o.wanted {
-		if unit.Phase == model.UnitRunning {
+		if unit.Phase == model.UnitRunning && !slices.Contains(behind, unit.Cluster) {
 			running++
 		}
 	}
-	total := len(o.desired.plan.Units) + len(o.desired.plan.Missing())
+	total := len(o.desired.plan.Units) + len(o.desired.plan.Missing()) - len(behind)
 	if running < total {
 		return verdict(kind, model.ConditionFalse, "UnitsNotRunning", "%s", o.withServing(fmt.Sprintf("%d of %d units run", running, total)))
 	}
 	return verdict(kind, model.ConditionTrue, "Running", "%d of %d units run", running, total)
+}
+
+// leftBehind returns the clusters that a complete rollout did not wait for, and that still lack it.
+func (o observer) leftBehind() []string {
+	if o.progress.Phase != model.RolloutComplete {
+		return nil
+	}
+	return o.progress.BehindClusters()
 }
 
 // withServing appends to a text which units outside the plan are running, and where.
@@ -68,7 +76,8 @@ func (o observer) serving() string {
 
 // condition returns the one-word status that existing clients read: the worst among the selected
 // clusters. DOWN is an alarm: in some cluster no unit of the deployment is running. If an older
-// unit is running but the desired unit is not, the status is DEPLOYING.
+// unit is running but the desired unit is not, the status is DEPLOYING. Clients stop waiting at
+// RUNNING, so it needs a complete rollout.
 func (o observer) condition() model.DeploymentCondition {
 	switch {
 	case o.desired.deleting:
@@ -86,13 +95,17 @@ func (o observer) condition() model.DeploymentCondition {
 	for _, unit := range o.wanted {
 		wanted[unit.Cluster] = unit
 	}
-	worst := model.DeploymentRunning
+	worst, behind := model.DeploymentRunning, o.leftBehind()
 	for _, cluster := range o.desired.selected() {
 		unit, exists := wanted[cluster]
 		c := o.conditionIn(unit, exists, o.serves(cluster, places[cluster].Replaces))
-		if severity(c) > severity(worst) {
+		excused := slices.Contains(behind, cluster) && (c != model.DeploymentDown || o.progress.Reason != model.RolloutFailing)
+		if severity(c) > severity(worst) && !excused {
 			worst = c
 		}
+	}
+	if worst == model.DeploymentRunning && o.progress.Phase != model.RolloutComplete {
+		return model.DeploymentDeploying
 	}
 	return worst
 }

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -157,7 +158,7 @@ func (o observer) dispatched() model.Condition {
 		return verdict(kind, model.ConditionFalse, "Dispatching", "not yet accepted by %s", model.NameList(append(waiting, held...)))
 	case len(held) > 0:
 		return verdict(kind, model.ConditionFalse, "WaitingForCluster", "waiting for %s", model.NameList(held))
-	case len(o.wanted) < len(o.desired.plan.Units):
+	case len(o.notBegun()) > 0:
 		return verdict(kind, model.ConditionFalse, "RollingOut", "not yet begun in %s", model.NameList(o.notBegun()))
 	}
 	return verdict(kind, model.ConditionTrue, "Accepted", "accepted by %s", model.NameList(o.desired.selected()))
@@ -165,9 +166,13 @@ func (o observer) dispatched() model.Condition {
 
 // notBegun returns the clusters of the plan that the rollout has not reached.
 func (o observer) notBegun() []string {
-	return slices.DeleteFunc(o.desired.selected(), func(cluster string) bool {
-		return slices.ContainsFunc(o.wanted, func(u model.UnitStatus) bool { return u.Cluster == cluster })
-	})
+	var clusters []string
+	for _, unit := range o.desired.plan.Units {
+		if record, exists := findUnit(o.records, storage.UnitRef{Cluster: unit.TargetCluster, Unit: unit.ID}); !exists || record.Content() != unit.Content() {
+			clusters = append(clusters, unit.TargetCluster)
+		}
+	}
+	return clusters
 }
 
 func (o observer) givenUp() bool {
@@ -189,6 +194,9 @@ func (o observer) progressing() model.Condition {
 	switch o.progress.Phase {
 	case model.RolloutComplete:
 		text := fmt.Sprintf("revision %d is rolled out", o.progress.Revision)
+		if o.progress.Message != "" {
+			text += "; " + o.progress.Message + o.hurdle()
+		}
 		for _, unit := range o.desired.plan.Leaving {
 			text += fmt.Sprintf("; unit %s stays in %s until others have its objects", unit.Unit, unit.Cluster)
 		}
@@ -196,7 +204,11 @@ func (o observer) progressing() model.Condition {
 	case model.RolloutProgressing:
 		return verdict(kind, model.ConditionTrue, "RollingOut", "%s", o.progress.Message+o.hurdle())
 	}
-	return verdict(kind, model.ConditionFalse, string(o.progress.Phase), "%s", o.progress.Message)
+	reason := string(o.progress.Phase)
+	if o.progress.Phase == model.RolloutPaused && o.progress.Reason != model.RolloutHeld {
+		reason = cmp.Or(string(o.progress.Reason), reason)
+	}
+	return verdict(kind, model.ConditionFalse, reason, "%s", o.progress.Message)
 }
 
 // hurdle returns a cluster's recorded message about a unit in transition. The live message may

@@ -58,7 +58,8 @@ func usable(h model.ClusterHealth) bool {
 func (r *run) clusterChanged(c inventory.Change) {
 	news := newsOf(c)
 	r.mu.Lock()
-	news.reach = r.listen(c)
+	// A cluster that wavers changes no condition, but a rollout must know whether it is offline.
+	news.reach = r.listen(c) || c.Before != nil && c.After != nil && plan.Reachable(c.Before.Health) != plan.Reachable(c.After.Health)
 	if c.Before == nil || c.After == nil || news.document || c.Before.Health.Status != c.After.Health.Status {
 		r.epoch++
 	}
@@ -213,6 +214,7 @@ func (desired desiredState) wants(d model.DeploymentObserved) (another, soon boo
 	}
 	soon = desired.plan.Shortfall != "" || len(desired.staying()) > 0 || desired.awaits() || desired.planErr != nil && desired.planErr.Reason == plan.ReasonNoFit
 	another = soon || desired.planErr != nil || len(desired.plan.UnknownEnvs) > 0 || len(desired.avoided) > 0 || len(desired.plan.Blocked) > 0
+	another = another || len(d.RolloutStatus.BehindClusters()) > 0 // a cluster without a unit wakes nobody else
 	for _, place := range d.PlacedOn {
 		another = another || place.For != "" || place.Unfit
 	}

@@ -3,6 +3,7 @@ package kube
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/wait"
@@ -43,7 +44,22 @@ func (n *Namespace) Finish(ctx context.Context, id string) (gone bool, err error
 		return false, err
 	}
 	left, err := list[pod](ctx, n, pods, ownerLabel, runtimeName(id))
+	if err == nil && onLostMachines(left) {
+		return false, lostMachine(left)
+	}
 	return err == nil && u.runtime.Metadata.Name == "" && len(u.deployments)+len(left) == 0, err
+}
+
+// ErrMachineLost matches the ErrNotYet of a deletion that waits only for machines that don't answer.
+var ErrMachineLost = errors.New("the last pods are on machines that don't answer")
+
+// onLostMachines reports whether there are pods, and all are stopping on machines that don't answer.
+func onLostMachines(pods []pod) bool {
+	return len(pods) > 0 && !slices.ContainsFunc(pods, func(p pod) bool { return !p.Metadata.deleting() || !p.onLostMachine() })
+}
+
+func lostMachine(pods []pod) error {
+	return &Error{Kind: ErrNotYet, Reason: "its pods are stopping, but " + pods[0].machineReason(), Err: ErrMachineLost}
 }
 
 // remains reads what is left of a deleted unit. If a Deployment was prepared for the unit and the

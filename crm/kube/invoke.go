@@ -2,6 +2,7 @@ package kube
 
 import (
 	"context"
+	"errors"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -71,7 +72,7 @@ func failedCall(err error, answered bool) (model.CallResult, error) {
 	case said.Code() == codes.ResourceExhausted:
 		return model.CallResult{}, lostAnswer("the answer cannot be received: "+oneLine(said.Message()), err)
 	case !answered:
-		return model.CallResult{}, lostAnswer("the connection to the data grid ended", err)
+		return model.CallResult{}, lostAnswer(model.ErrCallCut.Error(), errors.Join(model.ErrCallCut, err))
 	case said.Code() == codes.Unavailable:
 		return model.CallResult{}, lostAnswer("the data grid got no answer from the function: "+oneLine(said.Message()), err)
 	default:

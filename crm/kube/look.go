@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/oprc/oprc-pm/model"
@@ -28,6 +29,8 @@ type State struct {
 	// Ready: some pod of each function and of the data grid is ready, whatever its
 	// content.
 	Ready bool
+	// OldPods: a stopping pod of other content may still answer calls.
+	OldPods bool
 	// Outdated: its data grid is on a volume and should run a different image; see Renew.
 	Outdated bool
 	// Modules: its data grid runs WebAssembly modules; see VerifyModules.
@@ -127,6 +130,10 @@ func (u *unit) lookAtFunction(s *State, i int, f model.FunctionDeploymentSpec, a
 	s.Carried = s.Carried && u.carries(d, f)
 	s.Current = s.Current && s.Carried && !d.pausedForSecrets() && d.settled() && d.Status.AvailableReplicas == d.Spec.Replicas
 	s.SecretsDue = s.SecretsDue || d.pausedForSecrets() && u.carries(d, f)
+	s.OldPods = s.OldPods || slices.ContainsFunc(own, func(p pod) bool {
+		old := p.Spec.function()
+		return p.Metadata.deleting() && p.mayAnswer() && (!old.runs(f) || old.hasOthers(f.Config) || !p.Spec.secrets().equal(secretsOf(f)))
+	})
 	own = wanting(own, f)
 	s.sayRemedy(secretTrouble(own, u.namespace), f.FunctionKey, total > 1)
 	s.say(explain(d, own), f.FunctionKey, total > 1)
@@ -167,6 +174,12 @@ func podsOf(all []pod, app string) []pod {
 		}
 	}
 	return own
+}
+
+// mayAnswer reports whether a pod can still answer calls. A stopping pod can, because the data grid
+// keeps its connection to it.
+func (p *pod) mayAnswer() bool {
+	return !p.onLostMachine() && slices.ContainsFunc(p.Status.ContainerStatuses, func(c containerStatus) bool { return c.State.Running != nil })
 }
 
 func anyReady(pods []pod) bool {

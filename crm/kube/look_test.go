@@ -20,6 +20,14 @@ func TestLook(t *testing.T) {
 	image := func(image string) []model.FunctionDeploymentSpec { return sampleFunctions(image) }
 	without := image("x:1")
 	without[0].Config = nil
+	stopping := sampleUnit + `---
+apiVersion: v1
+kind: Pod
+metadata: {name: u-0, labels: {oaas.io/owner: u, app: u}, deletionTimestamp: "2026-01-01T00:01:00Z"}
+spec: {containers: [{name: function, image: "x:0", env: [{name: A, value: "1"}], resources: {limits: {cpu: 500m}}}]}
+status: {conditions: [], containerStatuses: [{name: function, state: {running: {}}}]}
+`
+	const lostMachine = `conditions: [{type: Ready, status: "False"}, {type: ContainersReady, status: "True"}]`
 	for _, test := range []struct {
 		name      string
 		unit      string
@@ -32,6 +40,10 @@ func TestLook(t *testing.T) {
 		{"a variable less, not carried out yet", edit(sampleUnit, "generation: 1", "generation: 2"), without, runs(func(s *State) { s.Current, s.Carried = false, false })},
 		{"a variable of others", sampleUnit, without, runs(func(*State) {})},
 		{"old pods are left", edit(sampleUnit, "updatedReplicas: 1", "updatedReplicas: 0"), image("x:1"), runs(func(s *State) { s.Current = false })},
+		{"a stopping pod of the old version", stopping, image("x:1"), runs(func(s *State) { s.OldPods = true })},
+		{"a stopping pod of this version", edit(stopping, "x:0", "x:1"), image("x:1"), runs(func(*State) {})},
+		{"an old pod that has ended", edit(stopping, "running: {}", "terminated: {}"), image("x:1"), runs(func(*State) {})},
+		{"an old pod on a lost machine", edit(stopping, "conditions: []", lostMachine), image("x:1"), runs(func(*State) {})},
 		{"function is gone", edit(sampleUnit, sampleFunction, ""), image("x:1"), runs(func(s *State) { s.Current, s.Carried, s.Missing = false, false, true })},
 		{"function is not made yet", edit(sampleUnit, sampleFunction, "", "phase: available, observed_generation: 1", "message: x"), image("x:1"), runs(func(s *State) { s.Current, s.Carried = false, false })},
 		{"data grid is gone", edit(sampleUnit, sampleGrid, sampleFunction), image("x:1"), runs(func(s *State) { s.Missing = true })},

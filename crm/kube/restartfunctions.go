@@ -53,7 +53,7 @@ func (n *Namespace) FunctionsRestarted(ctx context.Context, id string) (model.Cl
 	}
 	// An obstacle matters more than the progress of another function.
 	var obstacle, progress State
-	state, several := model.RestartNoPods, len(u.runtime.Spec.Functions) > 1
+	state, several, old := model.RestartNoPods, len(u.runtime.Spec.Functions) > 1, false
 	for i, f := range u.runtime.Spec.Functions {
 		if module(f) != "" {
 			continue
@@ -63,10 +63,12 @@ func (n *Namespace) FunctionsRestarted(ctx context.Context, id string) (model.Cl
 			return model.ClusterRestart{}, err
 		}
 		state = model.RestartDone
-		own := podsOf(all, d.Metadata.Name)
-		fresh := slices.DeleteFunc(slices.Clone(own), func(p pod) bool {
-			return p.Metadata.deleting() || p.Metadata.Annotations[restartedAt] != d.Spec.Template.Metadata.Annotations[restartedAt]
-		})
+		own := slices.DeleteFunc(podsOf(all, d.Metadata.Name), func(p pod) bool { return p.Metadata.deleting() && p.onLostMachine() })
+		earlier := func(p pod) bool {
+			return p.Metadata.Annotations[restartedAt] != d.Spec.Template.Metadata.Annotations[restartedAt]
+		}
+		fresh := slices.DeleteFunc(slices.Clone(own), func(p pod) bool { return p.Metadata.deleting() || earlier(p) })
+		old = old || slices.ContainsFunc(own, earlier)
 		switch {
 		case !d.settled() || d.Status.AvailableReplicas < d.Spec.Replicas:
 			obstacle.sayRemedy(secretTrouble(fresh, u.namespace), f.FunctionKey, several)
@@ -77,7 +79,7 @@ func (n *Namespace) FunctionsRestarted(ctx context.Context, id string) (model.Cl
 		}
 	}
 	if reason := cmp.Or(obstacle.Reason, progress.Reason); reason != "" {
-		return model.ClusterRestart{State: model.RestartUnderWay, Message: reason}, nil
+		return model.ClusterRestart{State: model.RestartUnderWay, OldPods: old, Message: reason}, nil
 	}
 	return model.ClusterRestart{State: state}, nil
 }

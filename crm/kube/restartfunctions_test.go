@@ -86,7 +86,7 @@ func TestRestartOfFunctionsUnderLoad(t *testing.T) {
 	}
 
 	p.cluster.SetFaults(sim.Faults{MissingSecrets: []string{secret}})
-	restart(model.ClusterRestart{State: model.RestartUnderWay, Message: "the Secret " + secret +
+	restart(model.ClusterRestart{State: model.RestartUnderWay, OldPods: true, Message: "the Secret " + secret +
 		" does not exist; to create it, run kubectl -n edge create secret generic " + secret + " --from-literal=KEY=VALUE"})
 	if s := look(); !s.Ready || !strings.Contains(s.Reason, secret) || s.Grid != grid || p.platform.Lost("shop.Cart") != (sim.Losses{}) {
 		t.Errorf("got %+v, want the reason, the old pods and the data grid %+v", s, grid)

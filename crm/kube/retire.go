@@ -37,6 +37,9 @@ func (n *Namespace) Retire(ctx context.Context, id string) (gone bool, err error
 	if err != nil || len(grids) == 0 {
 		return err == nil, err
 	}
+	if onLostMachines(grids) {
+		return false, lostMachine(grids)
+	}
 	grid, prepared := u.grid(), endsSoon(grids)
 	switch {
 	case prepared && grid.Spec.Replicas > 0:

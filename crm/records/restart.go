@@ -46,7 +46,7 @@ func (r *Reader) askRestarters(ctx context.Context, units []model.UnitStatus,
 					one = failedRestart(cluster, err)
 				}
 			}
-			if behind(one.State, slowest.State) {
+			if one.OldPods || behind(one.State, slowest.State) {
 				slowest = one
 			}
 		}

@@ -1,10 +1,12 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -15,6 +17,17 @@ import (
 
 // callStatuses are the statuses of a method by their numbers.
 var callStatuses = []model.CallStatus{model.CallOkay, model.CallInvalidRequest, model.CallAppError, model.CallSystemError}
+
+// throwsByTag returns the error of a unit's methods if one of its images has the tag throws, or "". So a
+// reader of the manual can try a bad version without setting a fault.
+func throwsByTag(unit *model.DeploymentUnit) string {
+	for _, f := range unit.Functions {
+		if c := f.ProvisionConfig; c != nil && c.ContainerImage != nil && strings.HasSuffix(*c.ContainerImage, ":throws") {
+			return "the simulator fails each call of an image with the tag throws"
+		}
+	}
+	return ""
+}
 
 // serveCall runs a method in the data grid at the end of a port-forward. The journal has an entry for
 // each execution. errCut means that the port-forward must end.
@@ -30,7 +43,7 @@ func (s *Sim) serveCall(ctx context.Context, f forward, encoded []byte) ([]messa
 	var result model.CallResult
 	x := &exchange{call: Call{Name: callInvoke, Protocol: protocolKube, Unit: f.grid.Unit, Object: "pods/" + f.pod}, shown: f.caller}
 	x.do = func(*Call) (_ answer, err error) {
-		if text := s.faults.get().of(&unit.Unit).MethodsThrow; text != "" {
+		if text := cmp.Or(s.faults.get().of(&unit.Unit).MethodsThrow, throwsByTag(&unit.Unit)); text != "" {
 			result = platform.Failed(model.CallAppError, text)
 		} else {
 			result, err = f.grid.Call(collection, call)

@@ -149,9 +149,19 @@ func (s Deployments) Pause(ctx context.Context, key string, opts ...Option) (Res
 	return s.act(ctx, key, core.Pause, opts)
 }
 
-// Resume continues a paused rollout, or retries a failed one.
+// Resume continues a paused rollout, or retries a failed one. It approves nothing.
 func (s Deployments) Resume(ctx context.Context, key string, opts ...Option) (Result, error) {
 	return s.act(ctx, key, core.Resume, opts)
+}
+
+// Approve lets a revision go beyond its canaries. It fails with a conflict unless that revision waits
+// for an approval.
+func (s Deployments) Approve(ctx context.Context, key string, revision uint64, opts ...Option) (Result, error) {
+	body, err := json.Marshal(model.Rollback{Revision: revision})
+	if err != nil {
+		return Result{}, err
+	}
+	return s.c.change(ctx, write(http.MethodPost, useWrite, body, core.Deployments, key, core.Resume), opts)
 }
 
 // LoseObjects allows the currently planned change to delete data grids and the objects in them.

@@ -132,6 +132,11 @@ func (c *Client) Rollback(ctx context.Context, key string, revision uint64, o Wr
 	return c.write(ctx, http.MethodPost, Resource(Deployments, key, "rollback"), body, o)
 }
 
+// Approve lets a revision that waits for an approval go beyond its canaries.
+func (c *Client) Approve(ctx context.Context, key string, revision uint64, o WriteOptions) (WriteResult, error) {
+	return c.write(ctx, http.MethodPost, Resource(Deployments, key, Resume), fmt.Appendf(nil, `{"revision":%d}`, revision), o)
+}
+
 // ListRevisions reads the kept revisions of a deployment, the oldest first.
 func (c *Client) ListRevisions(ctx context.Context, key string) ([]model.Revision, error) {
 	return ListAll[model.Revision](ctx, c, Resource(Deployments, key, "revisions"), nil)

@@ -215,7 +215,8 @@ func (r *resource) keepSwitches(ctx context.Context, stored manifest.Stored, set
 			}
 		}
 		if _, named, _ := unstructured.NestedFieldNoCopy(spec, "rollout", "paused"); named {
-			set.Deployments[i].Rollout = said.Deployments[i].Rollout
+			wanted := said.Deployments[i].Rollout
+			set.Deployments[i].ChangeRollout(func(r *model.Rollout) { r.Paused = wanted != nil && wanted.Paused })
 		}
 	}
 	return nil

@@ -150,14 +150,24 @@ func (r *resource) write(ctx context.Context, set manifest.Set, documents []foun
 			return err
 		}
 	}
+	along := map[string]client.WriteResult{}
 	for _, p := range set.Packages {
 		// A package has no switches, so it can be overwritten.
-		if err := put("package", p.Name, func(client.WriteOptions) (client.WriteResult, error) { return r.writePackage(ctx, p, set.Deployments) }); err != nil {
+		if err := put("package", p.Name, func(client.WriteOptions) (client.WriteResult, error) {
+			result, err := r.writePackage(ctx, p, set.Deployments, changing(p.Name, set.Deployments, documents))
+			for _, d := range result.Deployments {
+				along[d.ID] = d
+			}
+			return result, err
+		}); err != nil {
 			return err
 		}
 	}
 	for _, d := range set.Deployments {
 		if err := put("deployment", d.Key, func(o client.WriteOptions) (client.WriteResult, error) {
+			if result := along[d.Key]; result.Generation != 0 {
+				return result, nil
+			}
 			// A deployment may move to another package only if this resource already owns it.
 			o.TakeOver = r.written("deployment", d.Key) != nil
 			return r.api.PutDeployment(ctx, d, o)
@@ -168,11 +178,23 @@ func (r *resource) write(ctx context.Context, set manifest.Set, documents []foun
 	return nil
 }
 
-// writePackage stores a package. If the package drops classes that are deployed, the deployments
-// that move away from those classes are written together with it, whichever resources describe
+// changing returns the deployments of a package that exist there and are about to be written.
+func changing(pkg string, deployments []model.Deployment, documents []found) []model.Deployment {
+	keys := map[string]bool{}
+	for _, f := range documents {
+		if f.deployment != nil && f.write && f.exists && f.deployment.PackageName == pkg {
+			keys[f.name] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(deployments), func(d model.Deployment) bool { return !keys[d.Key] || d.PackageName != pkg })
+}
+
+// writePackage stores a package in one write with the changing ones of its own deployments, so that a
+// new image is rolled out under their new policy. If the package drops classes that are deployed, the
+// deployments that move away from those classes are written with it too, whichever resources describe
 // them.
-func (r *resource) writePackage(ctx context.Context, p model.Package, own []model.Deployment) (client.WriteResult, error) {
-	result, err := r.api.PutPackage(ctx, p, client.WriteOptions{})
+func (r *resource) writePackage(ctx context.Context, p model.Package, own, changing []model.Deployment) (client.WriteResult, error) {
+	result, err := r.api.PutPackageWith(ctx, p, changing, client.WriteOptions{})
 	if !dropsClasses(err) {
 		return result, err
 	}
@@ -182,7 +204,8 @@ func (r *resource) writePackage(ctx context.Context, p model.Package, own []mode
 	}
 	var along manifest.Set
 	for _, d := range present {
-		if slices.ContainsFunc(p.Classes, func(c model.Class) bool { return c.Key == d.ClassKey }) {
+		if slices.ContainsFunc(p.Classes, func(c model.Class) bool { return c.Key == d.ClassKey }) ||
+			slices.ContainsFunc(changing, func(own model.Deployment) bool { return own.Key == d.Key }) {
 			continue
 		}
 		if next := r.wish(d.Key, own); next != nil && next.PackageName == p.Name {
@@ -195,7 +218,7 @@ func (r *resource) writePackage(ctx context.Context, p model.Package, own []mode
 	if _, unknown := along.KeepSwitches(ctx, r.api, func(model.Deployment, model.Deployment) error { return nil }); unknown != nil {
 		return result, unknown
 	}
-	return r.api.PutPackageWith(ctx, p, along.Deployments, client.WriteOptions{})
+	return r.api.PutPackageWith(ctx, p, slices.Concat(changing, along.Deployments), client.WriteOptions{})
 }
 
 // dropsClasses reports whether a package was refused because it lacks classes that are deployed.

@@ -21,7 +21,7 @@ func (k Kept) String() string {
 // KeepSwitches copies the switches that users have set in the store into the set: a pause, a
 // cordon, a drain. Files seldom contain these, and a user who applies a file again does not mean to
 // undo another user's hold. Only resume and uncordon do that. The detected facts about a cluster
-// are kept too.
+// are kept too, and so is an approval, which covers only its own revision.
 //
 // judge is called for each deployment with its current and desired state. If it returns an error,
 // KeepSwitches stops.
@@ -54,13 +54,11 @@ func (s *Set) KeepSwitches(ctx context.Context, c Stored, judge func(present, wa
 		if err := judge(present, *wanted); err != nil {
 			return kept, err
 		}
+		if len(present.Rollout.Canaries()) > 0 && len(wanted.Rollout.Canaries()) > 0 && present.DeletionRequestedAt == nil {
+			wanted.ChangeRollout(func(r *model.Rollout) { r.Approved = present.Rollout.Approved })
+		}
 		if paused(present) && present.DeletionRequestedAt == nil && !paused(*wanted) {
-			rollout := model.Rollout{}
-			if wanted.Rollout != nil {
-				rollout = *wanted.Rollout
-			}
-			rollout.Paused = true
-			wanted.Rollout = &rollout
+			wanted.ChangeRollout(func(r *model.Rollout) { r.Paused = true })
 			kept = append(kept, Kept{Kind: "deployment", Name: wanted.Key, Word: "paused", End: "rollout resume " + wanted.Key})
 		}
 	}

@@ -131,7 +131,7 @@ func (r *Report) judge(first, last picture) {
 			u := Unfinished{Deployment: d.Key, Reason: c.Reason, Message: c.Message}
 			u.Before = former != nil && former.Generation == d.Generation && conditionOf(former, kind).Reason == c.Reason
 			r.Unfinished = append(r.Unfinished, u)
-			r.Harm = r.Harm || !u.Before && c.Reason != string(model.RolloutPaused)
+			r.Harm = r.Harm || !u.Before && !WaitsForUser(c.Reason)
 		}
 	}
 	for _, s := range r.Steps {
@@ -142,10 +142,16 @@ func (r *Report) judge(first, last picture) {
 // stuck reports whether a condition requires a user to act.
 func stuck(c model.Condition) bool {
 	switch c.Reason {
-	case dispatch.ReasonObjectsAtStake, model.ReasonSecretsNeedAccess, dispatch.ReasonStranded, string(model.RolloutFailed), string(model.RolloutRolledBack), string(model.RolloutPaused):
+	case dispatch.ReasonObjectsAtStake, model.ReasonSecretsNeedAccess, dispatch.ReasonStranded, string(model.RolloutFailed), string(model.RolloutRolledBack),
+		string(model.RolloutNoCanary), string(model.RolloutClustersLost):
 		return true
 	}
-	return false
+	return WaitsForUser(c.Reason)
+}
+
+// WaitsForUser reports whether the reason of a condition is a stop that a user asked for, and so no harm.
+func WaitsForUser(reason string) bool {
+	return reason == string(model.RolloutPaused) || reason == string(model.RolloutAwaitingApproval)
 }
 
 // shortage reports whether a deployment runs in too few clusters.

@@ -60,6 +60,8 @@ type Node struct {
 	// Modules is true from release 0.8 on: the node serves modules without a compiler, and plans
 	// with the fields tagged since:"0.8". The store fills it in.
 	Modules bool `json:"modules,omitempty"`
+	// Rollouts is true if the node knows the fields tagged since:"0.9". The store fills it in.
+	Rollouts bool `json:"rollouts,omitempty"`
 }
 
 // Deps holds the dependencies of a store.

@@ -1062,6 +1062,41 @@ spec:
                   all clusters change at once. A new deployment always starts in all
                   its clusters at once. A change restarts nothing.
                 properties:
+                  approved:
+                    description: The last revision that you approved beyond its canaries.
+                      `oprc-pm rollout resume` writes this value, so do not write
+                      it yourself. The next revision waits again. A change restarts
+                      nothing.
+                    type: string
+                  canary:
+                    description: The clusters or environments that change first. After
+                      their soak and check, the other clusters wait until you run
+                      `oprc-pm rollout resume`. The first revision of a deployment
+                      needs no approval. A change restarts nothing.
+                    items:
+                      type: string
+                    type: array
+                  check:
+                    description: A call that decides whether a wave is good. The leader
+                      makes it in each cluster that has just changed, every 10 seconds,
+                      until the soak has ended and the call has succeeded. Three failures
+                      in a row fail the rollout. The leader needs access to the cluster's
+                      Kubernetes.
+                    properties:
+                      data:
+                        description: The payload of the call, with at most 4096 bytes.
+                          A change restarts nothing.
+                        type: string
+                      method:
+                        description: The name of a function binding of the class.
+                          The method must be safe to repeat. A change restarts nothing.
+                        type: string
+                      object:
+                        description: The ID of the object that is called. Name one
+                          that nothing else uses. Leave it out for a stateless method.
+                          A change restarts nothing.
+                        type: string
+                    type: object
                   lose_objects:
                     description: Your permission for one waiting change to replace
                       data grids and lose their objects. The flag `--lose-objects`
@@ -1070,6 +1105,14 @@ spec:
                       change, and the next such change waits again. A change restarts
                       nothing.
                     type: string
+                  max_offline:
+                    description: 'How many of the deployment''s clusters can be offline
+                      when the rollout completes. They get the revision when they
+                      return. Write a number such as `2`, or a percentage such as
+                      `10%`, which is rounded down. While more are offline, `progress_deadline`
+                      runs. Default: 0. A change restarts nothing. Write a string
+                      or a number.'
+                    x-kubernetes-preserve-unknown-fields: true
                   max_unavailable:
                     description: 'How many of the deployment''s clusters can be without
                       a running unit during a rollout. Once this limit is reached,
@@ -1079,10 +1122,11 @@ spec:
                       Write a string or a number.'
                     x-kubernetes-preserve-unknown-fields: true
                   on_failure:
-                    description: 'What happens when a cluster refuses the change or
-                      `progress_deadline` passes. `pause` starts no further wave until
-                      you run `oprc-pm rollout resume`, and `continue` changes the
-                      remaining clusters and reports the failure at the end. `rollback`
+                    description: 'What happens when a cluster refuses the change,
+                      `check` fails or `progress_deadline` passes. `pause` starts
+                      no further wave until you run `oprc-pm rollout resume`, and
+                      `continue` changes the remaining clusters and reports the failure
+                      at the end; after a failed check it acts as `pause`. `rollback`
                       returns to the last revision that ran in all clusters or, if
                       there is none, removes the new units. Default: `pause`. A change
                       restarts nothing.'
@@ -1116,9 +1160,10 @@ spec:
                     type: integer
                   soak:
                     description: 'How long the units of a wave must run before the
-                      next wave starts. Write a duration such as `90s` or `2m`, or
-                      a number of seconds. Default: `0s`. A change restarts nothing.
-                      Write a string or a number.'
+                      next wave starts. The last wave soaks only if there is a `check`.
+                      Write a duration such as `90s` or `2m`, or a number of seconds.
+                      Default: `0s`. A change restarts nothing. Write a string or
+                      a number.'
                     x-kubernetes-preserve-unknown-fields: true
                   strategy:
                     description: 'With `parallel`, all clusters change at once, and

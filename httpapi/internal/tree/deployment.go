@@ -80,14 +80,11 @@ func clusterNode(name string, info model.ClusterInfo, exists bool) model.Resourc
 // podTrouble matches the reasons with which package kube explains a pod that cannot start.
 var podTrouble = regexp.MustCompile(`cannot be pulled|container (crashed|ran out of memory|cannot be created|runs, but)|no node has room|pod failed|the Secret \S+ does not exist|exceeded quota|machine \S+ does not answer`)
 
-// isStuck reports whether a unit that is not down cannot get what it should run. After a change in
-// place the old pods go on serving, so a unit with a bad image is DEPLOYING for ever.
-func isStuck(unit model.UnitStatus, rollout *model.RolloutStatus) bool {
-	if unit.LastError != "" {
-		return true
-	}
+// isFailing reports whether a unit cannot run what it should. After a change in place the old pods go
+// on serving, so a unit with a bad image is DEPLOYING for ever.
+func isFailing(unit model.UnitStatus, rollout *model.RolloutStatus) bool {
 	overdue := rollout != nil && rollout.Phase == model.RolloutFailed && unit.Revision == rollout.Revision
-	return unit.Phase == model.UnitDeploying && (overdue || podTrouble.MatchString(unit.Message))
+	return unit.Failing() || unit.LastError != "" || unit.Phase == model.UnitDeploying && overdue
 }
 
 // unitNode returns the node of a unit, without its parts. rollout may be nil.
@@ -103,7 +100,9 @@ func unitNode(unit model.UnitStatus, reachable bool, rollout *model.RolloutStatu
 		node.State = down
 	case unit.Phase == model.UnitRunning && !reachable:
 		node.State, node.Why, node.Since = unconfirmed, "it was running when its cluster last answered", nil
-	case isStuck(unit, rollout):
+	case unit.FailsCheck:
+		node.State, node.Why = degraded, "it fails the rollout's check"
+	case isFailing(unit, rollout):
 		node.State = degraded
 	case unit.Phase == model.UnitRunning:
 		node.State, node.Why = running, ""

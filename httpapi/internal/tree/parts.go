@@ -48,12 +48,12 @@ func (d Deployment) partsOf(unit model.UnitStatus, node model.ResourceNode, func
 	if unit.Volume != nil {
 		parts = append(parts, model.ResourceNode{Kind: model.ResourceVolume, Name: unit.Volume.Claim, Detail: "outlives the unit and the deployment"})
 	}
-	switch node.State {
-	case running:
+	switch {
+	case node.State == running, node.State == degraded && unit.FailsCheck && unit.Phase == model.UnitRunning:
 		for i := range parts {
 			parts[i].State = running
 		}
-	case down, degraded, moving:
+	case node.State == down, node.State == degraded, node.State == moving:
 		if i, why := culprit(unit, node.Why, functions); i >= 0 {
 			parts[i].State, parts[i].Why = node.State, why
 			parts[i] = marked(parts[i])

@@ -191,7 +191,7 @@ func TestRollout(t *testing.T) {
 	}{
 		{"1", "3", model.RolloutProgressing, begun + "in-place next, lost old, held old, dead old, added empty"},
 		{"3", "3", model.RolloutPaused, begun + "dead next, in-place next, added next, lost old, held old"},
-		{"8", "3", model.RolloutProgressing, begun + "lost next, dead next, in-place next, added next, held old"},
+		{"8", "3", model.RolloutProgressing, begun + "dead next, in-place next, added next, lost old, held old"},
 		{"8", "2", model.RolloutProgressing, begun + "dead next, added next, lost old, held old, in-place old"},
 		{"8", "3", model.RolloutFailed, halted},
 	} {
@@ -199,7 +199,7 @@ func TestRollout(t *testing.T) {
 		d.Document.Rollout = &model.Rollout{Wave: &c.wave, MaxUnavailable: &c.maxUnavailable}
 		d.Document.RolloutStatus = &model.RolloutStatus{Revision: 2, Phase: c.phase}
 		var got []string
-		for _, step := range RolloutOf(d, planned, []plan.Change{{Cluster: "held", Waits: true}}, fleet).Steps {
+		for _, step := range RolloutOf(d, nil, plan.Plan{Units: planned, Stakes: []plan.Stake{{Cluster: "held", Unit: "old"}}}, fleet).Steps {
 			got = append(got, step.Cluster+" "+string(step.Stage))
 		}
 		if got := strings.Join(got, ", "); got != c.want {

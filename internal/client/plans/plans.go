@@ -27,11 +27,13 @@ type Plan struct {
 	Requirements plan.Requirements      `json:"requirements"`
 	Verdicts     []plan.Verdict         `json:"verdicts,omitempty"`
 	Changes      []plan.Change          `json:"changes"`
-	Shortfall    string                 `json:"shortfall,omitempty"`
-	UnknownEnvs  []string               `json:"unknown_envs,omitempty"`
-	Stranded     []string               `json:"stranded,omitempty"`
-	Stays        string                 `json:"stays,omitempty"`
-	Template     string                 `json:"template,omitempty"`
+	// Waves is the order in which the clusters change. It is empty if they all change at once.
+	Waves       []plan.Wave `json:"waves,omitempty"`
+	Shortfall   string      `json:"shortfall,omitempty"`
+	UnknownEnvs []string    `json:"unknown_envs,omitempty"`
+	Stranded    []string    `json:"stranded,omitempty"`
+	Stays       string      `json:"stays,omitempty"`
+	Template    string      `json:"template,omitempty"`
 	// Waits is set if the change is on hold, and says which objects it would lose.
 	Waits string `json:"waits,omitempty"`
 	// Ways are the user's options for a change that is on hold.

@@ -83,8 +83,9 @@ func unitsStay(t *testing.T, base string, access bool) {
 	}
 }
 
-// recordedClusters starts the clusters of a recorded data directory with their units.
-func recordedClusters(t *testing.T, record string, access bool) (sims []*Sim) {
+// recordedClusters starts the clusters of a recorded data directory with their units. flags are for
+// those that speak HTTP.
+func recordedClusters(t *testing.T, record string, access bool, flags ...string) (sims []*Sim) {
 	t.Helper()
 	text, err := os.ReadFile(record)
 	if err != nil {
@@ -109,7 +110,7 @@ func recordedClusters(t *testing.T, record string, access bool) (sims []*Sim) {
 				s.Kubeconfig = kubeconfig
 			}
 		} else {
-			s = NewSim(t, name, cluster.Protocol)
+			s = NewSim(t, name, cluster.Protocol, flags...)
 		}
 		for _, unit := range cluster.Units {
 			if err := s.Inject(unit); err != nil {

@@ -3,6 +3,8 @@ package apply
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -30,7 +32,8 @@ func (p commands) applyCommand() *cobra.Command {
 		Short: "Create or update clusters, packages and deployments from files",
 		Long: `Create or update the resources in YAML or JSON files: first clusters, then packages in
 dependency order, then deployments. Resources that already match stay unchanged. All
-files are validated before anything is sent.
+files are validated before anything is sent. A changed package and its deployments are
+stored in one write, so a new image is rolled out under the policy in the same files.
 
 Two things are refused unless you use --force: a package that drops a deployed class
 (with --force its deployments keep running unchanged), and a value that no cluster can
@@ -58,9 +61,11 @@ deployments too. Without --yes they are only listed.
 
 With --wait the command first waits until each cluster that it changed is healthy, because
 deployments may need it. If a cluster is not healthy in time, the command says why. Then
-it waits for the deployments. It exits with 0 when all of them are running, with 1 if one
-is down, failed to roll out or was rolled back, and with 5 on timeout. If a Secret is
-missing, it prints the command that creates it, and keeps waiting.`,
+it waits until the rollouts are complete, with their soaks and checks, and the old version
+no longer answers. That includes other deployments that a changed package rolls out. It
+exits with 0 then, with 1 if one is down, failed to roll out or was rolled back, with 6 if
+one waits for an approval, and with 5 on timeout. If a Secret is missing, it prints the
+command that creates it, and keeps waiting.`,
 		Example: `  oprc-pm apply -f deploy/examples/echo.yml
   oprc-pm apply -f deploy/examples --wait=2m
   oprc-pm apply -f shop.yml --dry-run=server
@@ -147,7 +152,7 @@ func (p commands) apply(ctx context.Context, o applyOptions) error {
 			return err
 		}
 	}
-	return progress.WaitRunning(ctx, p.Env, c, applied.Deployments, o.wait)
+	return progress.WaitRunning(ctx, p.Env, c, append(applied.Deployments, applied.followers...), o.wait)
 }
 
 // Sent is the result of applying a set.
@@ -156,6 +161,8 @@ type Sent struct {
 	// time, which has nothing to do with this file.
 	clusters    []string
 	Deployments []progress.Applied
+	// followers are the deployments outside the files that change with their package.
+	followers []progress.Applied
 }
 
 // Send sends a set and prints the result for each document. It stops at the first
@@ -191,6 +198,11 @@ func Send(ctx context.Context, env *cli.Env, c *client.Client, set Manifests) (d
 			Key: d.Key, Index: result.Index, Generation: result.Generation,
 			Repackaged: a.changed[d.PackageName], Changed: result.Status != "unchanged",
 		})
+	}
+	for _, key := range slices.Sorted(maps.Keys(a.rolling)) {
+		if generation, follows := a.generations[key]; follows {
+			done.followers = append(done.followers, progress.Applied{Key: key, Index: a.index, Generation: generation, Repackaged: true})
+		}
 	}
 	for _, state := range set.States {
 		result, err := c.PutRuntimeState(ctx, state, client.WriteOptions{Project: set.projectOf(state.Project)})

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -22,50 +22,54 @@ type application struct {
 	begun, changed map[string]bool
 	// stored holds the result of writing each deployment.
 	stored map[string]client.WriteResult
+	// rolling holds the plans of the deployments whose units change with their package.
+	rolling map[string]plans.Plan
+	// generations holds those of the deployments outside the files, before their package changed.
+	generations map[string]uint64
+	// index is that of the last write of a package.
+	index uint64
 }
 
 func newApplication(p commands, c *client.Client, set Manifests) *application {
-	return &application{p: p, c: c, set: set, begun: map[string]bool{}, changed: map[string]bool{}, stored: map[string]client.WriteResult{}}
+	a := &application{
+		p: p, c: c, set: set, begun: map[string]bool{}, changed: map[string]bool{}, stored: set.stored,
+		rolling: map[string]plans.Plan{}, generations: map[string]uint64{},
+	}
+	if a.stored == nil {
+		a.stored = map[string]client.WriteResult{}
+	}
+	return a
 }
 
-// applyPackage stores a package. If the package drops deployed classes, the whole set is
-// considered: deployments that move to other packages are stored first, and deployments that move
-// to other classes are stored atomically with the package.
+// applyPackage stores a package, after the packages that it depends on.
 func (a *application) applyPackage(ctx context.Context, pkg model.Package) error {
 	if a.begun[pkg.Name] {
 		return nil
 	}
 	a.begun[pkg.Name] = true
+	for _, name := range pkg.Dependencies {
+		if err := a.applyNamed(ctx, name); err != nil {
+			return err
+		}
+	}
+	differs, err := packageDiffers(ctx, a.c, pkg)
+	if err != nil {
+		return fmt.Errorf("apply package/%s: %w", pkg.Name, err)
+	}
 	options := client.WriteOptions{Force: a.set.Force, TakeOver: a.set.TakeOver, Project: a.set.projectOf(pkg.Project)}
-	result, err := a.c.PutPackage(ctx, pkg, options)
-	if dropsDeployed(err) {
-		leaving, known := leavers(ctx, a.c, a.set, pkg)
-		if known != nil {
-			return known
-		}
-		for _, key := range leaving.pruned {
-			if _, err := deleteOwn(ctx, a.c, key, pkg.Name, client.WriteOptions{}); err != nil && !client.NotFound(err) {
-				return fmt.Errorf("prune deployment/%s: %w", key, err)
-			}
-		}
-		for _, d := range leaving.away {
-			if err := a.applyTarget(ctx, d); err != nil {
-				return err
-			}
-		}
-		switch {
-		case len(leaving.along) > 0:
-			result, err = a.c.PutPackageWith(ctx, pkg, leaving.along, options)
-		case len(leaving.away)+len(leaving.pruned) > 0:
-			result, err = a.c.PutPackage(ctx, pkg, options)
-		}
+	var result client.WriteResult
+	if differs {
+		result, err = a.update(ctx, pkg, options)
+	} else {
+		result, err = a.c.PutPackage(ctx, pkg, options)
 	}
 	if err != nil {
 		return fmt.Errorf("apply package/%s: %w%s", pkg.Name, err, ForceHint(err, a.set.Force))
 	}
-	a.changed[pkg.Name] = result.Status != "unchanged"
+	a.changed[pkg.Name], a.index = differs || result.Status != "unchanged", result.Index
 	a.p.PrintWritten("package", pkg.Name, result)
 	for _, d := range result.Deployments {
+		d.Index = result.Index
 		a.stored[d.ID] = d
 	}
 	if result.Status == "updated" && a.set.switches != nil {
@@ -74,14 +78,21 @@ func (a *application) applyPackage(ctx context.Context, pkg model.Package) error
 	return nil
 }
 
+// applyNamed stores a package if the set has it.
+func (a *application) applyNamed(ctx context.Context, name string) error {
+	if a.begun[name] {
+		return nil
+	}
+	if at := slices.IndexFunc(a.set.Packages, func(p model.Package) bool { return p.Name == name }); at >= 0 {
+		return a.applyPackage(ctx, a.set.Packages[at])
+	}
+	return nil
+}
+
 // applyTarget stores a deployment that moves to another package. It stores that package first.
 func (a *application) applyTarget(ctx context.Context, d model.Deployment) error {
-	for _, pkg := range a.set.Packages {
-		if pkg.Name == d.PackageName {
-			if err := a.applyPackage(ctx, pkg); err != nil {
-				return err
-			}
-		}
+	if err := a.applyNamed(ctx, d.PackageName); err != nil {
+		return err
 	}
 	result, err := a.p.putDeployment(ctx, a.c, d, a.set)
 	if err != nil {
@@ -91,58 +102,30 @@ func (a *application) applyTarget(ctx context.Context, d model.Deployment) error
 	return nil
 }
 
-// applyDeployment stores a deployment and returns the result. A deployment that was already stored
-// is sent again: this changes nothing, but returns its generation.
+// applyDeployment stores a deployment, unless that was done with its package, and prints the result.
 func (a *application) applyDeployment(ctx context.Context, d model.Deployment) (client.WriteResult, error) {
-	result, err := a.p.putDeployment(ctx, a.c, d, a.set)
-	if err != nil {
-		return result, fmt.Errorf("apply deployment/%s: %w", d.Key, err)
+	// A second write could undo a rollback. But a node of release 0.8 tells the generation only then.
+	result, stored := a.stored[d.Key]
+	if !stored || result.Generation == 0 {
+		again, err := a.p.putDeployment(ctx, a.c, d, a.set)
+		if err != nil {
+			return again, fmt.Errorf("apply deployment/%s: %w", d.Key, err)
+		}
+		if stored && again.Status == "unchanged" {
+			again.Status = result.Status
+		}
+		result = again
 	}
-	if before, stored := a.stored[d.Key]; stored && result.Status == "unchanged" {
-		result.Status = before.Status
+	shown := result
+	planned, rolls := a.rolling[d.Key]
+	if rolls && result.Status == "unchanged" {
+		shown.Status = "rolls out the change of its package"
 	}
-	a.p.PrintWritten("deployment", d.Key, result)
+	a.p.PrintWritten("deployment", d.Key, shown)
+	if len(planned.Waves) > 0 {
+		a.p.Errorf("deployment/%s changes in waves: %s\n", d.Key, wavesText(planned.Waves))
+	}
 	return result, nil
-}
-
-// leaving lists the deployments of a set whose classes their package drops.
-type leaving struct {
-	// along stay in the package; away move to other packages.
-	along, away []model.Deployment
-	// pruned are to be deleted.
-	pruned []string
-	// complete is true if those classes have no other deployments.
-	complete bool
-}
-
-// leavers finds out what a set does with the deployments of classes that a package drops.
-func leavers(ctx context.Context, c *client.Client, set Manifests, pkg model.Package) (leaving, error) {
-	present, err := c.ListDeployments(ctx, url.Values{"package_name": {pkg.Name}})
-	if err != nil {
-		return leaving{}, fmt.Errorf("list deployments of package/%s: %w", pkg.Name, err)
-	}
-	wanted := make(map[string]model.Deployment, len(set.Deployments))
-	for _, d := range set.Deployments {
-		wanted[d.Key] = d
-	}
-	found := leaving{complete: true}
-	for _, d := range present {
-		if d.DeletionRequestedAt != nil || slices.ContainsFunc(pkg.Classes, func(c model.Class) bool { return c.Key == d.ClassKey }) {
-			continue
-		}
-		_, goes := set.pruned[d.Key]
-		switch next, described := wanted[d.Key]; {
-		case goes:
-			found.pruned = append(found.pruned, d.Key)
-		case !described:
-			found.complete = false
-		case next.PackageName == pkg.Name:
-			found.along = append(found.along, next)
-		default:
-			found.away = append(found.away, next)
-		}
-	}
-	return found, nil
 }
 
 // dropsDeployed reports whether a package was refused because it drops a deployed class.

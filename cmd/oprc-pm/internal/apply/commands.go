@@ -1,5 +1,5 @@
-// Package apply holds the commands that work with files of documents: apply, diff, plan, delete
-// and import. It may use cli, show and progress.
+// Package apply holds the commands that work with files of documents: apply, diff, plan and
+// import. It may use cli, show and progress.
 package apply
 
 import (
@@ -15,5 +15,5 @@ type commands struct{ *cli.Env }
 func Commands(env *cli.Env) []*cobra.Command {
 	p := commands{env}
 
-	return []*cobra.Command{p.applyCommand(), p.diffCommand(), p.planCommand(), p.deleteCommand(), p.importCommand()}
+	return []*cobra.Command{p.applyCommand(), p.diffCommand(), p.planCommand(), p.importCommand()}
 }

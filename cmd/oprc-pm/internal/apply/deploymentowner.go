@@ -66,14 +66,14 @@ func putOwned(ctx context.Context, c *client.Client, d model.Deployment, set Man
 	return c.PutDeployment(ctx, d, client.WriteOptions{IfMatch: version, Force: set.Force, TakeOver: true})
 }
 
-// foreignError means that a deployment belongs to another package.
-type foreignError struct{ owner string }
+// ForeignError means that a deployment belongs to another package.
+type ForeignError struct{ Owner string }
 
-func (e *foreignError) Error() string { return "belongs to package " + e.owner }
+func (e *ForeignError) Error() string { return "belongs to package " + e.Owner }
 
-// deleteOwn deletes a deployment only if it still belongs to pkg. Otherwise it returns a
-// foreignError.
-func deleteOwn(ctx context.Context, c *client.Client, key, pkg string, o client.WriteOptions) (client.WriteResult, error) {
+// DeleteOwn deletes a deployment only if it still belongs to pkg. Otherwise it returns a
+// ForeignError.
+func DeleteOwn(ctx context.Context, c *client.Client, key, pkg string, o client.WriteOptions) (client.WriteResult, error) {
 	const attempts = 10
 	for attempt := 1; ; attempt++ {
 		raw, meta, err := c.GetRaw(ctx, client.Resource(client.Deployments, key), nil)
@@ -85,7 +85,7 @@ func deleteOwn(ctx context.Context, c *client.Client, key, pkg string, o client.
 			return client.WriteResult{}, fmt.Errorf("read deployment/%s: %w", key, err)
 		}
 		if present.PackageName != pkg {
-			return client.WriteResult{}, &foreignError{present.PackageName}
+			return client.WriteResult{}, &ForeignError{present.PackageName}
 		}
 		// Status updates also change the version, so a retry may be needed.
 		o.IfMatch = meta.ResourceVersion

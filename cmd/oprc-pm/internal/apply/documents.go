@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/export"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
@@ -230,10 +231,21 @@ func eachBatch(set *export.Documents, fn func(Manifests) error) error {
 		_, found := slices.BinarySearch(packages, name)
 		return found
 	}
-	part, held := Manifests{described: described}, 0
+	empty := Manifests{described: described}
+	if !whole {
+		empty.stored = map[string]client.WriteResult{}
+		empty.later = func(keys map[string]bool) ([]model.Deployment, error) {
+			var found Manifests
+			err := set.Select(storage.KindDeployment, func(name string, _ []string) bool { return keys[name] }, func(name string, text []byte) error {
+				return found.Decode(storage.KindDeployment, name, text)
+			})
+			return found.Deployments, err
+		}
+	}
+	part, held := empty, 0
 	flush := func() error {
 		full, count := part, held
-		part, held = Manifests{described: described}, 0
+		part, held = empty, 0
 		if count == 0 {
 			return nil
 		}

@@ -27,19 +27,20 @@ func (p commands) warnOfStakes(d plans.Plan) {
 }
 
 // warnOfAllStakes calls warnOfStakes for the changes that applying a set would make, as far as the
-// server can plan them.
+// server can plan them. It also shows their waves.
 func (p commands) warnOfAllStakes(ctx context.Context, c *client.Client, set Manifests) {
 	found, err := p.askPlans(ctx, c, nil, set)
 	if err != nil {
 		_, _ = fmt.Fprintf(p.Err, "warning: can't tell whether objects would be lost: %v\n", err)
 		return
 	}
+	for _, pkg := range found.Packages {
+		found.Deployments = append(found.Deployments, pkg.Deployments...)
+	}
 	for _, d := range found.Deployments {
 		p.warnOfStakes(d)
-	}
-	for _, pkg := range found.Packages {
-		for _, d := range pkg.Deployments {
-			p.warnOfStakes(d)
+		if len(d.Waves) > 0 {
+			p.Errorf("deployment/%s would change in waves: %s\n", d.ID, wavesText(d.Waves))
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -31,6 +32,10 @@ type Manifests struct {
 	// described reports whether a package is in the files, when this set is only a batch of them.
 	// It is nil if the set is complete.
 	described func(pkg string) bool
+	// later reads deployments from the files by their keys, and stored holds those that earlier batches
+	// have written. Both are nil if the set is complete.
+	later  func(keys map[string]bool) ([]model.Deployment, error)
+	stored map[string]client.WriteResult
 	// switches are the pauses, cordons and drains to keep; nil means that they are not kept.
 	switches *switches
 }

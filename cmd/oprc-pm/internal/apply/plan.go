@@ -152,7 +152,7 @@ func (p commands) askPlans(ctx context.Context, c *client.Client, names []string
 		planned, err := plans.OfPackage(ctx, c, pkg, along, set.Force)
 		if dropsDeployed(err) {
 			// Deployments may be moving to other packages of the set.
-			if leaving, unknown := leavers(ctx, c, set, pkg); unknown == nil && leaving.complete {
+			if leaving, unknown := deploymentsOf(ctx, c, set, pkg); unknown == nil && leaving.complete {
 				planned, err = plans.OfPackage(ctx, c, pkg, along, true)
 			}
 		}
@@ -275,6 +275,32 @@ func (p commands) printChanges(d plans.Plan) {
 		t.Rows = append(t.Rows, []string{cli.Cell(c.Cluster), cli.Cell(string(c.Action)), cli.Cell(c.Unit), cli.Cell(c.Replaces), cli.Cell(c.Reason)})
 	}
 	p.PrintIndented(t)
+	if len(d.Waves) > 0 {
+		p.Printf("  waves: %s\n", wavesText(d.Waves))
+	}
+}
+
+// wavesText lists waves in their order.
+func wavesText(waves []plan.Wave) string {
+	const enough = 10
+	var parts []string
+	for i, wave := range waves {
+		names := cli.Cell(model.NameList(wave.Clusters))
+		switch {
+		case wave.Offline:
+			parts = append(parts, "when online: "+names)
+		case i < enough && wave.Canary:
+			parts = append(parts, fmt.Sprintf("%d. %s (canary)", i+1, names))
+		case i < enough:
+			parts = append(parts, fmt.Sprintf("%d. %s", i+1, names))
+		case i == len(waves)-1 || waves[i+1].Offline:
+			parts = append(parts, model.Counted(i+1-enough, "further wave"))
+		}
+		if i < enough && wave.Canary && i+1 < len(waves) && !waves[i+1].Canary {
+			parts = append(parts, "an approval")
+		}
+	}
+	return strings.Join(parts, "; ")
 }
 
 // maxVerdicts is how many unselected clusters are shown, except with -o wide.

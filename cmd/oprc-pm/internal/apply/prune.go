@@ -104,8 +104,8 @@ func (s surplus) each(fn func(name string)) {
 // package in the meantime.
 func (p commands) deleteSurplus(ctx context.Context, c *client.Client, s surplus) error {
 	for _, key := range slices.Sorted(maps.Keys(s.deployments)) {
-		_, err := deleteOwn(ctx, c, key, s.deployments[key], client.WriteOptions{})
-		var foreign *foreignError
+		_, err := DeleteOwn(ctx, c, key, s.deployments[key], client.WriteOptions{})
+		var foreign *ForeignError
 		if errors.As(err, &foreign) {
 			continue
 		}

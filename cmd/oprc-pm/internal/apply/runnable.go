@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
@@ -9,8 +10,8 @@ import (
 )
 
 // CheckRunnable refuses values that no cluster can run, unless they are already stored (by an older
-// release, or by force). The server would refuse them too, but only after part of the set was
-// stored.
+// release, or by force), and checks that can't be called. The server would refuse them too, but only
+// after part of the set was stored.
 func CheckRunnable(ctx context.Context, env *cli.Env, c manifest.Stored, set Manifests) error {
 	if !set.Force {
 		added, err := set.Unrunnable(ctx, c)
@@ -19,6 +20,10 @@ func CheckRunnable(ctx context.Context, env *cli.Env, c manifest.Stored, set Man
 		}
 		if len(added) > 0 {
 			return model.Invalid(set.Modules.explain(added))
+		}
+		uncallable, err := set.CheckProblems(ctx, c)
+		if err = cmp.Or(err, model.Invalid(uncallable)); err != nil {
+			return err
 		}
 	}
 	if set.Modules != nil {

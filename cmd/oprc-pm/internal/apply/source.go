@@ -29,6 +29,12 @@ func SourceFlags(cmd *cobra.Command, s *Source) {
 	cmd.Flags().StringArrayVar(&s.images, "image", nil, "`[FUNCTION=]IMAGE` for one function of the files, or for all that run in a container; may be repeated")
 }
 
+// LoadStored reads files whose documents may be stored already, and so may have values that no cluster
+// can run.
+func LoadStored(ctx context.Context, env *cli.Env, files []string) (Manifests, error) {
+	return commands{env}.loadManifests(ctx, files, loadOptions{stored: true})
+}
+
 // LoadSource reads a whole source, and reports likely mistakes in it. Modules that it names by a
 // path get their real URLs only from moduleFiles.locate.
 func LoadSource(ctx context.Context, env *cli.Env, s Source, stored bool) (Manifests, error) {

@@ -22,6 +22,8 @@ const (
 	ExitNotFound    = 3
 	ExitConflict    = 4
 	ExitUnavailable = 5
+	// ExitApproval: a rollout has passed in its canaries, and waits for an approval.
+	ExitApproval = 6
 	// ExitDamaged: the data directory is damaged, or not this node's (EX_DATAERR).
 	ExitDamaged = 65
 	// ExitFault: the node stopped itself because of a fault (EX_SOFTWARE).

@@ -45,7 +45,7 @@ platform, and no cluster is called.
 The steps run in this order: apply the files, drain clusters, lose clusters. Each step
 starts when the previous one has settled. Rules, delays and brakes follow the settings in
 --config, or the defaults. Clusters that are down stay down. New units take --unit-start
-to come up.
+to come up. The simulation assumes that every rollout.check passes.
 
 The state comes from the server: all of it if you may read backups, otherwise the part that
 you can read. --from-backup and --from-export need no server. An export has only the

@@ -115,7 +115,7 @@ func harmText(r rehearse.Report) string {
 		}
 	}
 	for _, d := range r.Unfinished {
-		if !d.Before && d.Reason != string(model.RolloutPaused) {
+		if !d.Before && !rehearse.WaitsForUser(d.Reason) {
 			stuck[d.Deployment] = true
 		}
 	}

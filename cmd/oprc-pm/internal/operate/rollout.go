@@ -29,6 +29,7 @@ func (p commands) rolloutCommand() *cobra.Command {
 
 func (p commands) rolloutActionCommand(action string) *cobra.Command {
 	var lose bool
+	var revision uint64
 	cmd := &cobra.Command{
 		Use:   "pause DEPLOYMENT...",
 		Short: "Pause rollouts",
@@ -39,27 +40,43 @@ the deployment changes again. Use resume to continue.`,
 	if action == client.Resume {
 		cmd = &cobra.Command{
 			Use:   "resume DEPLOYMENT...",
-			Short: "Resume paused rollouts, or retry failed ones",
-			Long: `Resume paused rollouts, or retry failed ones.
+			Short: "Resume paused rollouts, retry failed ones, or approve a canary",
+			Long: `Resume paused rollouts, or retry failed ones. A retry repeats the check.
+
+If a rollout has passed in its canaries and waits for an approval, resume gives it. With
+--revision it approves that revision or nothing, so a newer one can't slip through. A
+resume that lifts a pause, retries or has --lose-objects approves nothing.
 
 If a change would delete data grids and the objects in them, it waits, and describe
 deployment shows which ones. --lose-objects allows the loss, but only for the change that
 is planned now, not for later changes. To keep the objects, run objects export before, and
 objects import when the rollout is complete.`,
 			Example: `  oprc-pm rollout resume Record
+  oprc-pm rollout resume Record --revision 4
   oprc-pm rollout resume Record --lose-objects`,
 		}
+		cmd.Flags().Uint64Var(&revision, "revision", 0, "approve only the revision with this `NUMBER`")
 		apply.LoseObjectsFlag(cmd, &lose)
 	}
 	cmd.Args = cli.UsageArgs(cobra.MinimumNArgs(1))
 	cmd.ValidArgsFunction = show.CompleteNames(p.Env, client.Deployments)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if cmd.Flags().Changed("revision") && (revision == 0 || lose || len(args) > 1) {
+			return cli.Usagef("--revision needs a number from 1 and one deployment, and excludes --lose-objects")
+		}
 		c, err := p.Client()
 		if err != nil {
 			return err
 		}
 		defer c.Close()
 		for _, key := range args {
+			if action == client.Resume && !lose {
+				if approved, err := p.approve(cmd.Context(), c, key, revision); err != nil {
+					return err
+				} else if approved {
+					continue
+				}
+			}
 			allowed := false
 			if lose {
 				if allowed, err = p.loseObjects(cmd.Context(), c, key); err != nil {
@@ -86,6 +103,26 @@ objects import when the rollout is complete.`,
 	return p.ClientFlags(cmd)
 }
 
+// approve approves a revision, and reports whether it was asked to. If revision is 0, it takes the one
+// that waits for an approval, if any.
+func (p commands) approve(ctx context.Context, c *client.Client, key string, revision uint64) (asked bool, _ error) {
+	if revision == 0 {
+		d, err := c.GetDeployment(ctx, key)
+		if err != nil {
+			return false, fmt.Errorf("resume deployment/%s: %w", key, err)
+		}
+		if !d.AwaitsApproval() {
+			return false, nil
+		}
+		revision = d.RolloutStatus.Revision
+	}
+	if _, err := c.Approve(ctx, key, revision, client.WriteOptions{}); err != nil {
+		return true, fmt.Errorf("approve deployment/%s: %w", key, err)
+	}
+	p.Printf("deployment/%s revision %d approved\n", key, revision)
+	return true, nil
+}
+
 // loseObjects allows the currently planned change of a deployment to lose objects. It prints a
 // confirmation only if the change needed the permission: most changes lose no objects.
 func (p commands) loseObjects(ctx context.Context, c *client.Client, key string) (allowed bool, _ error) {
@@ -107,8 +144,7 @@ func (p commands) rolloutHistoryCommand() *cobra.Command {
 		Long: `List the stored revisions: the newest ones, and always the last one that ran everywhere.
 undo rolls back to one of them.
 
-CAUSE names the fields that differ from the revision before. apply stores a package
-and then its deployment, so one apply that changes both can make two revisions.`,
+CAUSE names the fields that differ from the revision before.`,
 		Example: `  oprc-pm rollout history Record
   oprc-pm rollout history Record -o yaml`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
@@ -131,9 +167,10 @@ func (p commands) rolloutUndoCommand() *cobra.Command {
 everywhere and differs from the current one, so each further undo goes back one more.
 undo skips revisions that name deleted clusters; pick one of those with --to-revision.
 
-The rollback creates a new generation and is rolled out like any other change. It also
-lifts a pause. The deployment keeps the functions of that revision, even if its package
-differs, until you apply the deployment's own file again.`,
+The rollback lifts a pause, and keeps the size of the waves. If the revision has run
+everywhere before, it skips soak, canary and check, and waits for no offline cluster.
+The deployment keeps the functions of that revision, even if its package differs, until
+you apply the deployment's own file again.`,
 		Example: `  oprc-pm rollout undo Record
   oprc-pm rollout undo Record --to-revision=3 --wait`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
@@ -143,7 +180,7 @@ differs, until you apply the deployment's own file again.`,
 		},
 	})
 	cmd.Flags().Uint64Var(&revision, "to-revision", 0, "`NUMBER` of the revision (0: the last good one)")
-	cli.WaitFlag(cmd, &wait, "wait up to this long until the deployment is running")
+	cli.WaitFlag(cmd, &wait, "wait up to this long until all clusters that are online run that revision")
 	return cmd
 }
 
@@ -157,7 +194,7 @@ func (p commands) rolloutUndo(ctx context.Context, key string, revision uint64, 
 	if err != nil {
 		return fmt.Errorf("undo deployment/%s: %w", key, err)
 	}
-	text := "deployment/" + key + " rolled back to revision " + cli.UintText(result.Revision)
+	text := "deployment/" + key + " is being rolled back to revision " + cli.UintText(result.Revision)
 	if result.Status == "unchanged" {
 		text = "deployment/" + key + " unchanged: it is at revision " + cli.UintText(result.Revision)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -29,7 +31,9 @@ func RolloutStatusCommand(env *cli.Env) *cobra.Command {
 		Long: `Show the phase of a rollout and how many clusters run the new revision.
 
 With --wait the command follows the rollout to its end. It exits with 0 when the rollout
-is complete, with 1 if it failed, was rolled back or is paused, and with 5 on timeout.`,
+is complete, and no pod from before a rollout restart --functions is left. It exits with 1
+if the rollout failed, was rolled back or is paused, with 6 if it waits for an approval,
+and with 5 on timeout.`,
 		Example: `  oprc-pm rollout status Record
   oprc-pm rollout status Record --wait=10m`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
@@ -59,6 +63,9 @@ func (p commands) rolloutStatus(ctx context.Context, key string, wait time.Durat
 		}
 		p.Printf("deployment/%s %s\n", key, rolloutLine(d, revision.Cause))
 		p.printDoubts(d)
+		for _, line := range restarting(ctx, c, d) {
+			p.Printf("  %s\n", line)
+		}
 		return p.printNotRunning(ctx, c, d)
 	}
 	return p.followRollout(ctx, c, key, wait)
@@ -85,7 +92,7 @@ func (p commands) printDoubts(d model.Deployment) {
 
 // printNotRunning lists the units of a rollout that do not run, and why.
 func (p commands) printNotRunning(ctx context.Context, c *client.Client, d model.Deployment) error {
-	if d.RolloutStatus == nil || d.RolloutStatus.Phase == model.RolloutComplete {
+	if d.RolloutStatus == nil || d.RolloutStatus.Phase == model.RolloutComplete && d.RolloutStatus.Reason == "" {
 		return nil
 	}
 	units, err := c.ListUnits(ctx, d.Key)
@@ -94,7 +101,7 @@ func (p commands) printNotRunning(ctx context.Context, c *client.Client, d model
 	}
 	for _, u := range units {
 		if text := show.UnitText(u); u.Revision == d.RolloutStatus.Revision && u.Phase != model.UnitRunning && text != "" {
-			p.Printf("  %s in %s is %s: %s\n", u.ID, u.Cluster, u.Phase, cli.Cell(text))
+			p.Printf("  %s in %s is %s: %s\n", u.ID, u.Cluster, show.UnitPhaseText(u), cli.Cell(text))
 		}
 	}
 	return nil
@@ -105,7 +112,7 @@ func (p commands) followRollout(ctx context.Context, c *client.Client, key strin
 	ctx, cancel := context.WithTimeoutCause(ctx, wait, ErrWaitOver)
 	defer cancel()
 	var last model.Deployment
-	var first uint64 // the generation that was followed
+	var first, given uint64 // the generation and the revision that were followed
 	said := ""
 	var secrets missingSecrets
 	defer func() { err = secrets.explain(err) }()
@@ -118,11 +125,18 @@ func (p commands) followRollout(ctx context.Context, c *client.Client, key strin
 			return false, 0, err
 		}
 		if first == 0 {
-			first = last.Generation
+			first, given = last.Generation, last.Revision
 		}
 		revision, err := show.CurrentRevision(ctx, c, last)
 		if err != nil {
 			return false, 0, err
+		}
+		if show.RolloutOver(last) && last.DeletionRequestedAt == nil {
+			// A change of the package leaves the generation as it is, so only the plan tells of it.
+			planned, err := plans.Get(ctx, c, key)
+			if err == nil && planned.Reason == "" && planned.Template != revision.Template && slices.ContainsFunc(planned.Changes, comes) {
+				return false, meta.Index, nil
+			}
 		}
 		if line := rolloutLine(last, revision.Cause); line != said {
 			said = line
@@ -144,14 +158,16 @@ func (p commands) followRollout(ctx context.Context, c *client.Client, key strin
 	case err != nil:
 		return err
 	case last.RolloutStatus.Phase != model.RolloutComplete:
-		return cli.ExitWith(cli.ExitFailure, cli.ErrSilent)
+		return cli.ExitWith(exitCode(last), cli.ErrSilent)
 	case last.Generation > first:
 		// A rollback is a separate rollout, and that one succeeds.
 		revision, err := show.CurrentRevision(ctx, c, last)
-		if err == nil && revision.IsReturn() {
-			err = fmt.Errorf("the change of deployment/%s was rolled back: %s; describe deployment tells why", key, revision.Cause)
+		if err == nil && revision.IsReturn() && revision.Revision > given {
+			err = fmt.Errorf("the change of deployment/%s was rolled back: %s", key, causeOfRollback(ctx, c, key, revision))
 		}
-		return err
+		if err != nil {
+			return err
+		}
 	}
-	return nil
+	return p.awaitRestart(ctx, c, last, wait)
 }

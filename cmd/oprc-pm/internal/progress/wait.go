@@ -168,7 +168,7 @@ func (r *rollout) follow(ctx context.Context) error {
 			} else if final, err := r.final(ctx); err != nil {
 				return err
 			} else if final {
-				return r.concluded(ctx)
+				return nil
 			}
 		}
 		change, err := stream.Next()
@@ -286,7 +286,7 @@ func (r *rollout) outcomeOf(key string) (running bool, err error) {
 	case d.Condition == model.DeploymentDeleted:
 		return false, model.Errorf(model.CodeNotFound, "deployment/%s was deleted while it was waited for", key)
 	}
-	return d.Condition == model.DeploymentRunning, nil
+	return runs(d), nil
 }
 
 // reason returns the deployment's own explanation of why it is not running. A unit's error is
@@ -314,7 +314,7 @@ func (r *rollout) waiting() []string {
 		switch {
 		case !known:
 			missing = append(missing, "deployment/"+key+" could not be read")
-		case d.Condition != model.DeploymentRunning || d.ObservedGeneration < d.Generation:
+		case !runs(d):
 			missing = append(missing, fmt.Sprintf("deployment/%s is %s: %s", key, show.ConditionText(d), r.reason(d)))
 		case r.behind[key]:
 			missing = append(missing, "deployment/"+key+" still runs the previous version of its package (rollout status tells why)")
@@ -336,7 +336,7 @@ func (r *rollout) table() cli.Table {
 			t.Rows = append(t.Rows, []string{cli.Cell(key), show.ConditionText(d), "-", "-", "-", "-"})
 		}
 		for i, u := range units {
-			row := []string{cli.Cell(key), show.ConditionText(d), cli.Cell(u.Cluster), cli.Cell(u.ID), cli.Cell(string(u.Phase)), cli.Cell(cli.Shorten(withoutSecretCommands(show.UnitText(u)), 60))}
+			row := []string{cli.Cell(key), show.ConditionText(d), cli.Cell(u.Cluster), cli.Cell(u.ID), show.UnitPhaseText(u), cli.Cell(cli.Shorten(withoutSecretCommands(show.UnitText(u)), 60))}
 			if i > 0 {
 				row[0], row[1] = "", ""
 			}
@@ -363,7 +363,13 @@ func (r *rollout) sorted(key string) []model.UnitStatus {
 // when the wait begins, when the reason for the wait changes, and when it runs.
 func (r *rollout) show() {
 	if r.live {
-		r.drawn = redraw(r.p.Err, r.secrets.news(), r.table(), r.drawn)
+		above := r.secrets.news()
+		for _, key := range r.touched {
+			if news := waveNews(r.deployments[key]); news != "" && news != r.said[key] {
+				r.said[key], above = news, above+"deployment/"+key+": "+news+"\n"
+			}
+		}
+		r.drawn = redraw(r.p.Err, above, r.table(), r.drawn)
 		return
 	}
 	for _, key := range r.touched {
@@ -387,6 +393,9 @@ func (r *rollout) news(key string) (news, text string) {
 		phases := make([]string, len(units))
 		for i, u := range units {
 			phases[i] = u.Cluster + " " + string(u.Phase)
+			if slices.Contains(d.RolloutStatus.BehindClusters(), u.Cluster) {
+				phases[i] = u.Cluster + " behind"
+			}
 		}
 		if len(units) > 0 {
 			text = " (" + model.NameList(phases) + ")"
@@ -398,12 +407,24 @@ func (r *rollout) news(key string) (news, text string) {
 			return why, ": " + u.Cluster + ": " + why
 		}
 	}
+	if why := waveNews(d); why != "" {
+		return why, ": " + why
+	}
 	why := d.Summary().Why
-	if why == "" || slices.ContainsFunc(d.Conditions, func(c model.Condition) bool { return c.Message == why && c.Status == model.ConditionTrue }) {
+	if why == "" || d.AwaitsApproval() || slices.ContainsFunc(d.Conditions, func(c model.Condition) bool { return c.Message == why && c.Status == model.ConditionTrue }) {
 		return "", ""
 	}
 	why = cli.Cell(withoutSecretCommands(why))
 	return why, ": " + why
+}
+
+// waveNews returns what a rollout waits for, if the rows of its units don't show that.
+func waveNews(d model.Deployment) string {
+	s := d.RolloutStatus
+	if s == nil || s.Phase != model.RolloutProgressing || s.Reason == model.RolloutChanging || s.Reason == "" {
+		return ""
+	}
+	return cli.Cell(s.Message)
 }
 
 // redraw prints t over the lines drawn before and returns how many there are now. The lines in

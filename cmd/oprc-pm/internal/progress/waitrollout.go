@@ -2,9 +2,9 @@ package progress
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"time"
 
@@ -13,7 +13,6 @@ import (
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/client/plans"
-	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -26,7 +25,18 @@ func (e *pausedError) Error() string {
 	if show.WaitsForObjects(d) || show.WaitsForAccess(d) {
 		next = show.RolloutNext(d)
 	}
+	if d.AwaitsApproval() {
+		next = "oprc-pm " + show.RolloutNext(d)
+	}
 	return fmt.Sprintf("the rollout of deployment/%s is paused: %s; %s", d.Key, d.RolloutStatus.Message, next)
+}
+
+// exitCode returns the exit code of a wait that ends at a rollout that is not complete.
+func exitCode(d model.Deployment) int {
+	if d.RolloutStatus.Reason == model.RolloutAwaitingApproval {
+		return cli.ExitApproval
+	}
+	return cli.ExitFailure
 }
 
 // givenUp returns an error if the rollout of a deployment can't proceed by itself.
@@ -36,14 +46,14 @@ func (r *rollout) givenUp(d model.Deployment) error {
 		return nil
 	}
 	if s.Phase == model.RolloutPaused {
-		return &pausedError{d}
+		return cli.ExitWith(exitCode(d), &pausedError{d})
 	}
 	if before := r.before[d.Key]; r.applied[d.Key].Repackaged && s.Revision == before.Revision && s.Since.Equal(before.Since) {
 		return nil // that is the earlier rollout; the package's change is still to come
 	}
 	switch s.Phase {
 	case model.RolloutRolledBack:
-		return fmt.Errorf("deployment/%s is rolled back: %s", d.Key, s.Message)
+		return rolledBack(d.Key, s.Message)
 	case model.RolloutFailed:
 		return fmt.Errorf("the rollout of deployment/%s has failed: %s", d.Key, s.Message)
 	}
@@ -65,37 +75,18 @@ func (r *rollout) final(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// concludedWithin is how long to wait for a rollout that runs everywhere to be recorded as
-// complete. A rollout that soaks takes longer; users wait for that with oprc-pm rollout status.
-const concludedWithin = 2 * time.Second
+// rolledBack returns the error of a change that was given up. The bad version may still answer.
+func rolledBack(key, cause string) error {
+	return fmt.Errorf("deployment/%s is being rolled back: %s\noprc-pm rollout status %s --wait follows the rollback", key, cause, key)
+}
 
-// concluded waits briefly until the rollouts are recorded as complete. Only a complete revision can
-// be a rollback target, and the next change may follow at once.
-func (r *rollout) concluded(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, concludedWithin)
-	defer cancel()
-	for _, key := range r.order {
-		newest := uint64(0) // the running units may belong to a rollout that is not reported yet
-		for _, u := range r.units[key] {
-			newest = max(newest, u.Revision)
-		}
-		for d := r.deployments[key]; !show.RolloutOver(d) || d.RolloutStatus.Revision < newest; {
-			if !wait.For(ctx, 20*time.Millisecond) {
-				return nil // it is running, which is what the user waited for
-			}
-			raw, _, err := r.c.GetRaw(ctx, client.Resource(client.Deployments, key), nil)
-			if ctx.Err() != nil || client.NotFound(err) {
-				return nil
-			}
-			if err == nil {
-				err = json.Unmarshal(raw, &d)
-			}
-			if err != nil {
-				return fmt.Errorf("wait for deployment/%s: %w", key, err)
-			}
-		}
+// causeOfRollback returns why the leader made a rollback, if it was the leader that made it.
+func causeOfRollback(ctx context.Context, c *client.Client, key string, rollback model.Revision) string {
+	events, _ := c.ListEvents(ctx, url.Values{"kind": {model.EventAboutDeployment}, "name": {key}, "reason": {"RolledBack"}}) // only the cause is lost
+	if last := len(events) - 1; last >= 0 && rollback.CreatedAt.Sub(events[last].At).Abs() < time.Minute {
+		return events[last].Message
 	}
-	return nil
+	return rollback.Cause + "; describe deployment tells why"
 }
 
 // replaced returns an error if a deployment was rolled back. A rollback creates a new generation,
@@ -111,15 +102,14 @@ func (r *rollout) replaced(ctx context.Context, d model.Deployment) error {
 	}
 	for _, revision := range slices.Backward(revisions) {
 		if revision.IsReturn() && revision.Generation > wrote {
-			return fmt.Errorf("deployment/%s is rolled back: %s; describe deployment tells why", d.Key, revision.Cause)
+			return rolledBack(d.Key, causeOfRollback(ctx, r.c, d.Key, revision))
 		}
 	}
 	return nil
 }
 
-// caughtUp reports whether a deployment runs the current version of its changed package. It does
-// not while the plan would still create units. Recording a unit and marking the deployment as not
-// running are one change, but arrive as two documents.
+// caughtUp reports whether a deployment runs the current version of its changed package. Such a
+// change leaves the generation as it is, so only the plan tells whether the status is about it.
 func (r *rollout) caughtUp(ctx context.Context, key string) (bool, error) {
 	applied := r.applied[key]
 	if !applied.Repackaged {
@@ -132,21 +122,39 @@ func (r *rollout) caughtUp(ctx context.Context, key string) (bool, error) {
 	if planned.Reason != "" {
 		return false, fmt.Errorf("deployment/%s cannot be planned (%s): %s; what it runs is left as it is", key, planned.Reason, planned.Message)
 	}
-	// The stream may lag behind the plan: it may still show a unit that is changed in place as
-	// running.
-	if err := r.lookAtUnits(ctx, key, nil); err != nil {
-		return false, err
+	d, err := r.c.GetDeployment(ctx, key) // the stream may lag behind the plan
+	if err == nil {
+		r.behind[key], err = isAhead(ctx, r.c, planned, d)
 	}
-	if slices.ContainsFunc(planned.Changes, func(c plan.Change) bool {
-		return comes(c) || c.Action == plan.ChangeKeep && r.units[key][c.Cluster+"/"+c.Unit].Phase != model.UnitRunning
-	}) {
-		r.behind[key] = true
+	if err != nil {
+		return false, fmt.Errorf("wait for deployment/%s: %w", key, err)
+	}
+	if r.deployments[key] = d; r.behind[key] || !runs(d) {
+		r.touched = append(r.touched, key)
 		return false, nil
+	}
+	if err := r.replaced(ctx, d); err != nil {
+		return false, err
 	}
 	delete(r.behind, key)
 	applied.Repackaged = false
 	r.applied[key] = applied
 	return true, nil
+}
+
+// runs reports whether a deployment's rollout is complete. A node of release 0.8 says RUNNING during a soak.
+func runs(d model.Deployment) bool {
+	return d.Condition == model.DeploymentRunning && d.ObservedGeneration >= d.Generation && (d.RolloutStatus == nil || d.RolloutStatus.Phase == model.RolloutComplete)
+}
+
+// isAhead reports whether a plan has changes that the rollout of a deployment does not cover yet.
+func isAhead(ctx context.Context, c *client.Client, planned plans.Plan, d model.Deployment) (bool, error) {
+	if !slices.ContainsFunc(planned.Changes, comes) {
+		return false, nil
+	}
+	// A complete rollout may have left offline clusters behind.
+	revision, err := show.CurrentRevision(ctx, c, d)
+	return revision.Template != planned.Template, err
 }
 
 // comes reports whether a change will start something that is not running yet.
@@ -160,6 +168,11 @@ func (r *rollout) outdated(ctx context.Context, failure error) bool {
 	if paused, is := errors.AsType[*pausedError](failure); is && (show.WaitsForObjects(paused.deployment) || show.WaitsForAccess(paused.deployment)) {
 		planned, err := plans.Get(ctx, r.c, paused.deployment.Key)
 		return err == nil && planned.Reason == "" && planned.Waits == ""
+	}
+	if paused, is := errors.AsType[*pausedError](failure); is && r.applied[paused.deployment.Key].Repackaged {
+		planned, err := plans.Get(ctx, r.c, paused.deployment.Key)
+		revision, unread := show.CurrentRevision(ctx, r.c, paused.deployment)
+		return err == nil && unread == nil && planned.Reason == "" && planned.Template != revision.Template
 	}
 	if failed, is := errors.AsType[*moduleError](failure); is {
 		u := failed.unit
@@ -203,6 +216,9 @@ func (r *rollout) warn() {
 			if u.Phase == model.UnitRunning && u.Modules.State == model.ModulesUnverified {
 				r.p.Warn("deployment/"+key, "in "+u.Cluster+", "+u.Modules.Message)
 			}
+		}
+		if s := r.deployments[key].RolloutStatus; len(s.BehindClusters()) > 0 {
+			r.p.Errorf("warning: deployment/%s: %s\n", key, cli.Cell(s.Message))
 		}
 		for _, c := range r.deployments[key].Conditions {
 			switch {

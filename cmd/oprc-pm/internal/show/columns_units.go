@@ -18,7 +18,7 @@ var unitColumns = []Column[model.UnitStatus]{
 	{"DEPLOYMENT", false, func(u model.UnitStatus, _ time.Time) string { return u.DeploymentKey }},
 	{"CLUSTER", false, func(u model.UnitStatus, _ time.Time) string { return u.Cluster }},
 	{"UNIT", false, func(u model.UnitStatus, _ time.Time) string { return u.ID }},
-	{"PHASE", false, func(u model.UnitStatus, _ time.Time) string { return string(u.Phase) }},
+	{"PHASE", false, func(u model.UnitStatus, _ time.Time) string { return UnitPhaseText(u) }},
 	{"SINCE", false, func(u model.UnitStatus, now time.Time) string { return cli.Age(now, &u.LastTransitionTime) }},
 	{"MESSAGE", false, func(u model.UnitStatus, _ time.Time) string { return UnitText(u) }},
 	{"GENERATION", true, func(u model.UnitStatus, _ time.Time) string { return cli.UintText(u.Generation) }},
@@ -32,7 +32,7 @@ var unitColumns = []Column[model.UnitStatus]{
 var unitDetailColumns = []Column[model.UnitStatus]{
 	{"CLUSTER", false, func(u model.UnitStatus, _ time.Time) string { return u.Cluster }},
 	{"UNIT", false, func(u model.UnitStatus, _ time.Time) string { return u.ID }},
-	{"PHASE", false, func(u model.UnitStatus, _ time.Time) string { return string(u.Phase) }},
+	{"PHASE", false, func(u model.UnitStatus, _ time.Time) string { return UnitPhaseText(u) }},
 	{"SINCE", false, func(u model.UnitStatus, now time.Time) string { return cli.Age(now, &u.LastTransitionTime) }},
 	{"REVISION", false, func(u model.UnitStatus, _ time.Time) string {
 		if u.Revision == 0 {

@@ -59,6 +59,10 @@ func RolloutNext(d model.Deployment) string {
 		return "describe deployment " + d.Key + " shows your options"
 	case WaitsForAccess(d):
 		return "it then continues by itself"
+	case d.AwaitsApproval():
+		return fmt.Sprintf("rollout resume %s --revision %d approves it, rollout undo rejects it", d.Key, r.Revision)
+	case r.Reason == model.RolloutClustersOffline && r.Phase == model.RolloutFailed:
+		return "it goes on when a cluster returns; rollout.max_offline lets it finish without them"
 	case r.Phase == model.RolloutFailed:
 		return "rollout resume tries it again, rollout undo rolls it back"
 	case r.Phase == model.RolloutPaused:
@@ -103,4 +107,12 @@ func UnitText(u model.UnitStatus) string {
 		return u.LastError
 	}
 	return u.Message
+}
+
+// UnitPhaseText returns a unit's phase, and says if the unit is failing although it is not down.
+func UnitPhaseText(u model.UnitStatus) string {
+	if u.Stuck || u.FailsCheck {
+		return cli.Cell(string(u.Phase)) + " (failing)"
+	}
+	return cli.Cell(string(u.Phase))
 }

@@ -53,7 +53,7 @@ func (p *treePrinter) rollouts(node model.ResourceNode) {
 		for i, step := range r.Steps {
 			clusters = append(clusters, step.Cluster)
 			if i == len(r.Steps)-1 || r.Steps[i+1].Stage != step.Stage {
-				label := fmt.Sprintf("  %-6s %4d  ", cli.Cell(string(step.Stage)), len(clusters))
+				label := fmt.Sprintf("  %-7s %4d  ", cli.Cell(stageWord(step.Stage)), len(clusters))
 				p.wrap(label, strings.Repeat(" ", len(label)), model.NameList(clusters))
 				clusters = nil
 			}
@@ -63,6 +63,14 @@ func (p *treePrinter) rollouts(node model.ResourceNode) {
 	for _, child := range node.Children {
 		p.rollouts(child)
 	}
+}
+
+// stageWord returns the word for a stage. A failing unit may still recover.
+func stageWord(stage model.RolloutStage) string {
+	if stage == model.StageFailed {
+		return "failing"
+	}
+	return string(stage)
 }
 
 // node prints a node and its children. first begins its own line, and below all lines under it.
@@ -119,7 +127,15 @@ func (p *treePrinter) title(node model.ResourceNode) (title, detail string) {
 	case isWell(node.State):
 		return title + ": " + string(node.State), detail
 	}
-	title += ": " + strings.ToUpper(string(node.State))
+	word := string(node.State)
+	switch {
+	case word != string(model.StateDegraded):
+	case node.Kind == model.ResourceUnit || node.Kind == model.ResourceFunction:
+		word = stageWord(model.StageFailed) // the rollout above the tree calls it so
+	case node.Rollout != nil && node.Rollout.Reason.NeedsApproval():
+		word = "needs approval"
+	}
+	title += ": " + strings.ToUpper(word)
 	if since := cli.Age(p.now, node.Since); since != "" {
 		title += " for " + since
 	}

@@ -1,4 +1,4 @@
-package apply
+package remove
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/apply"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
@@ -153,7 +154,7 @@ func (p commands) deleteTargets(ctx context.Context, args []string, o deleteOpti
 
 // targetsOfFiles orders deployments first, then each package before its dependencies.
 func (p commands) targetsOfFiles(ctx context.Context, files []string) (targets []show.Target, owners map[string]string, err error) {
-	set, err := p.loadManifests(ctx, files, loadOptions{stored: true})
+	set, err := apply.LoadStored(ctx, p.Env, files)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -210,10 +211,10 @@ func (d *deletion) delete(ctx context.Context, t show.Target) error {
 		return fmt.Errorf("delete %s: %w", name, err)
 	}
 	result, err := d.send(ctx, t)
-	var foreign *foreignError
+	var foreign *apply.ForeignError
 	switch {
 	case errors.As(err, &foreign):
-		_, _ = fmt.Fprintf(d.p.Err, "%s stays: it belongs to package %s\n", name, foreign.owner)
+		_, _ = fmt.Fprintf(d.p.Err, "%s stays: it belongs to package %s\n", name, foreign.Owner)
 		return nil
 	case client.NotFound(err) && d.o.ignoreNotFound:
 		if strings.Contains(err.Error(), fmt.Sprintf("cluster %q", d.o.cluster)) {
@@ -301,7 +302,7 @@ func endText(d model.Deployment, along bool) (text string) {
 // still belong to that package.
 func (d *deletion) deleteDeployment(ctx context.Context, key string, o client.WriteOptions) (client.WriteResult, error) {
 	if pkg, bound := d.owners[key]; bound {
-		return deleteOwn(ctx, d.c, key, pkg, o)
+		return apply.DeleteOwn(ctx, d.c, key, pkg, o)
 	}
 	return d.c.DeleteDeployment(ctx, key, o)
 }

@@ -1,0 +1,170 @@
+package dispatch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/internal/shell"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// The results of a check are only in the leader's memory. A new leader has none, so it calls again.
+
+// checkResult sums up the calls of a check to one unit.
+type checkResult struct {
+	// okay means that the last call succeeded. busy means that a call is queued or in flight.
+	okay, busy bool
+	// failures counts the calls that failed since the last success, and outcome says how the last of
+	// them did. partition is the one that was called.
+	failures  int
+	outcome   string
+	partition uint32
+	// unreached is why the last call did not reach the method, or "" if it did.
+	unreached string
+}
+
+// unitCheck is the in-memory state of the check of one unit. It is guarded by run.mu.
+type unitCheck struct {
+	checkResult
+	// generation and content identify what was checked. A resume makes a new generation, and so
+	// repeats the check.
+	generation uint64
+	content    string
+	// began is when the unit's phase began that okay is about.
+	began time.Time
+	// due is the time of the next call.
+	due time.Time
+}
+
+// checkOf returns the state of a unit's check. Failures outlast a restart of the unit, because the
+// call may have caused it. The caller holds mu.
+func (t *unitCache) checkOf(generation uint64, unit model.UnitStatus) *unitCheck {
+	if t.check == nil || t.check.generation != generation || t.check.content != unit.Content() {
+		t.check = &unitCheck{generation: generation, content: unit.Content()}
+	}
+	if !t.check.began.Equal(unit.LastTransitionTime) {
+		t.check.began, t.check.okay = unit.LastTransitionTime, false
+	}
+	return t.check
+}
+
+// callChecks starts the due calls of the check in clusters, and returns the time until the next one.
+func (r *run) callChecks(ctx context.Context, in input, d decision) (again time.Duration) {
+	deployment := in.stored.deployment
+	for _, unit := range d.checks {
+		r.mu.Lock()
+		state := r.cacheOf(deployment.Key).units[refOf(unit)].checkOf(deployment.Generation, unit)
+		wait := time.Until(state.due)
+		starts := !state.busy && wait <= 0 && state.failures < model.CheckFailures
+		if starts {
+			state.busy = true
+		} else if !state.busy {
+			again = sooner(again, max(wait, 0))
+		}
+		r.mu.Unlock()
+		if starts {
+			// Checks have a lane of their own, so that a method that hangs delays no change.
+			r.laneOf(laneKey{cluster: unit.Cluster, checks: true}).submit(ctx, true, func(ctx context.Context) {
+				r.check(ctx, *deployment.Check(), unit, state)
+				r.queue.add(deployment.Key)
+			})
+		}
+	}
+	return again
+}
+
+// check makes one call, and adds its result to state.
+func (r *run) check(ctx context.Context, check model.RolloutCheck, unit model.UnitStatus, state *unitCheck) {
+	next := time.Now().Add(r.cfg.CheckInterval)
+	outcome, partition, err := r.invoke(ctx, check, unit)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	state.busy, state.due = false, next
+	state.okay = err == nil && outcome == "" && state.began.Equal(unit.LastTransitionTime)
+	switch {
+	case err != nil:
+		// The first cause stays, because a text that changes would be written after each call.
+		state.unreached = cmp.Or(state.unreached, unreachedText(err))
+	case outcome != "":
+		state.failures, state.outcome, state.partition, state.unreached = state.failures+1, outcome, partition, ""
+	default:
+		state.failures, state.unreached = 0, ""
+	}
+}
+
+// invoke calls the check's method as oprc-pm invoke does. outcome says how the method failed, and is ""
+// if it succeeded. An error means that the call did not reach the method.
+func (r *run) invoke(ctx context.Context, check model.RolloutCheck, unit model.UnitStatus) (outcome string, partition uint32, _ error) {
+	if r.cfg.AssumeChecksPass {
+		return "", 0, nil
+	}
+	client, _ := r.deps.Fleet.Client(unit.Cluster)
+	invoker, able := client.(crm.Invoker)
+	if !able {
+		return "", 0, errors.New(noAccessText)
+	}
+	finding, cancel := context.WithTimeout(ctx, r.cfg.CheckTimeout)
+	defer cancel()
+	grid, err := invoker.RunningGrid(finding, cmp.Or(unit.CRMID, unit.ID))
+	if err != nil {
+		return "", 0, err
+	}
+	collection := grid.Collections[0]
+	if _, known := collection.Methods[check.Method]; !known {
+		return "does not exist", 0, nil
+	}
+	call := model.Call{Method: check.Method, Object: strings.ToLower(check.Object), Payload: []byte(check.Data)}
+	if len(collection.Held) > 0 {
+		call.Partition = collection.Held[0]
+	}
+	if err := collection.Fit(&call); err != nil {
+		return "", 0, err
+	}
+	calling, cancel := context.WithTimeout(ctx, r.cfg.CheckTimeout)
+	defer cancel()
+	result, err := invoker.Invoke(calling, grid, collection.Name, call)
+	switch {
+	case model.CodeOf(err) == model.CodeUnknownOutcome && !errors.Is(err, model.ErrCallCut):
+		return "gave no answer", call.Partition, nil
+	case err != nil:
+		return "", 0, err
+	case result.Status != model.CallOkay:
+		return "answered " + string(result.Status), call.Partition, nil
+	}
+	return "", 0, nil
+}
+
+func unreachedText(err error) string {
+	if call, is := errors.AsType[*crm.CallError](err); is {
+		return call.Reason
+	}
+	if known, is := errors.AsType[*model.Error](err); is {
+		return crm.Printable(known.Message)
+	}
+	return crm.Printable(err.Error())
+}
+
+// invokeCommand returns the command with which a developer repeats the call of a check.
+func invokeCommand(key, cluster string, check model.RolloutCheck, partition uint32) string {
+	const longestData = 100
+	words := []string{"oprc-pm invoke", shell.Quote(key), shell.Quote(check.Method), "--cluster", shell.Quote(cluster)}
+	if check.Object != "" {
+		words = append(words, "--object", shell.Quote(check.Object))
+		if partition != 0 {
+			words = append(words, fmt.Sprint("--partition ", partition))
+		}
+	}
+	switch {
+	case len(check.Data) > longestData || slices.ContainsFunc([]byte(check.Data), func(b byte) bool { return b < ' ' }):
+		words = append(words, "--data DATA")
+	case check.Data != "":
+		words = append(words, "--data", shell.Quote(check.Data))
+	}
+	return strings.Join(words, " ")
+}

@@ -1,0 +1,33 @@
+package manifest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// CheckProblems returns the rollout checks whose method could never be called. A package of the set
+// takes precedence over the stored one.
+func (s *Set) CheckProblems(ctx context.Context, c Stored) ([]model.Problem, error) {
+	var problems []model.Problem
+	for i := range s.Deployments {
+		d := &s.Deployments[i]
+		if d.Check() == nil {
+			continue
+		}
+		var pkg model.Package
+		var err error
+		if at := slices.IndexFunc(s.Packages, func(p model.Package) bool { return p.Name == d.PackageName }); at >= 0 {
+			pkg = s.Packages[at]
+		} else if pkg, err = c.GetPackage(ctx, d.PackageName); err != nil && model.CodeOf(err) != model.CodeNotFound {
+			return nil, fmt.Errorf("read package/%s: %w", d.PackageName, err)
+		}
+		if problem := d.CheckProblem(&pkg); problem != nil {
+			problem.Path = "deployment/" + d.Key + ": " + problem.Path
+			problems = append(problems, *problem)
+		}
+	}
+	return problems, nil
+}
