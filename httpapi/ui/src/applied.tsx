@@ -1,7 +1,7 @@
 import { Waits, deedText } from "./cells";
 import { Diff } from "./code";
 import { deployments, clusters } from "./live";
-import { Mark, Said, capital, count, counted, lookOf, stateLooks } from "./parts";
+import { Mark, Said, capital, count, counted, lookOf, lookOfDeployment } from "./parts";
 import { clusterHref, deploymentHref, href } from "./route";
 import { useStore } from "./store";
 import type { Applied, AppliedPlan, AppliedThing, Problem } from "./types";
@@ -132,7 +132,7 @@ function Live({ thing }: { thing: AppliedThing }) {
   const known = useStore(clusters);
   if (thing.kind === "deployment") {
     const summary = byKey.get(thing.name);
-    return summary ? <Mark look={stateLooks[summary.state]} /> : null;
+    return summary ? <Mark look={lookOfDeployment(summary)} /> : null;
   }
   const cluster = thing.kind === "cluster" ? known.find((c) => c.name === thing.name) : undefined;
   return cluster ? <Mark look={lookOf(cluster.health.status)} /> : null;
@@ -179,6 +179,15 @@ function Removals({ plan, of }: { plan: AppliedPlan; of?: string }) {
   );
 }
 
+/** The waves in their order, with the approval at its place. */
+function wavesText(waves: NonNullable<AppliedPlan["waves"]>): string {
+  const steps = waves.flatMap((w, i) => {
+    const clusters = list(w.clusters) + (w.offline ? " (offline now)" : w.canary ? " (canary)" : "");
+    return w.canary && !waves[i + 1]?.canary ? [clusters, "your approval"] : [clusters];
+  });
+  return steps.slice(0, mostClusters).join("; then ") + (steps.length > mostClusters ? `; then ${counted(steps.length - mostClusters, "more step")}` : "");
+}
+
 /** The planned changes to the units of one deployment, removals first. */
 function Units({ plan }: { plan: AppliedPlan }) {
   const told = plan.changes.filter((c) => c.action !== "remove").map(deedText);
@@ -186,6 +195,7 @@ function Units({ plan }: { plan: AppliedPlan }) {
     <>
       <Removals plan={plan} />
       {told.length > 0 && <p>{list(told)}.</p>}
+      {plan.waves && <p>Order: {wavesText(plan.waves)}.</p>}
       {[plan.message, plan.message?.includes(plan.shortfall ?? "") ? "" : plan.shortfall].map(
         (text, i) =>
           text && (

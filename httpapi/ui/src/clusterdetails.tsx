@@ -5,7 +5,7 @@ import { EventTable } from "./events";
 import { useFollowed } from "./follow";
 import { events } from "./live";
 import { unitsText } from "./map";
-import { Ago, Empty, Facts, Failure, Loading, Mark, Moment, lookOf } from "./parts";
+import { Ago, Empty, Facts, Failure, Loading, Mark, Moment, lookOfUnit } from "./parts";
 import { useRead } from "./read";
 import { deploymentHref, href } from "./route";
 import { useNow, useStore } from "./store";
@@ -79,7 +79,7 @@ export function ClusterEvents({ name }: { name: string }) {
 const messageOf = (u: Unit): string => u.last_error || u.message || "";
 
 const unitColumns = [
-  { title: "State", kind: "state", cell: (u: Unit) => <Mark look={lookOf(u.phase)} /> },
+  { title: "State", kind: "state", cell: (u: Unit) => <Mark look={lookOfUnit(u)} /> },
   { title: "Deployment", kind: "name", cell: (u: Unit) => <Named name={u.deployment_key} href={deploymentHref(u.deployment_key)} why={messageOf(u)} /> },
   { title: "Unit", kind: "class wide", cell: (u: Unit) => <span title={u.id}>{u.id}</span> },
   { title: "Revision", kind: "number wide", cell: (u: Unit) => u.revision },

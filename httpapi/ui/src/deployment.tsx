@@ -11,7 +11,7 @@ import { Invoke } from "./invoke";
 import { clusters, watchDeployment } from "./live";
 import { Logs } from "./logs";
 import { Objects } from "./objects";
-import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title, Until, counted, lookOf, secretCommand, stateLooks } from "./parts";
+import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title, Until, counted, lookOf, lookOfDeployment, lookOfUnit, secretCommand } from "./parts";
 import { clusterHref, deploymentHref, href, packageHref, route } from "./route";
 import { useRead } from "./read";
 import { Removal } from "./remove";
@@ -74,14 +74,14 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
     <>
       <div class="title">
         <Title kind="Deployment" name={name} />
-        <Mark look={stateLooks[summary.state]} />
+        <Mark look={lookOfDeployment(summary)} />
         <Lasting since={summary.since} />
         <a href={packageHref(document.package_name)}>
           {document.package_name}.{document.class_key}
         </a>
         <Actions name={name} document={document} leads={tab !== "invoke" && tab !== "objects"} />
       </div>
-      <Announcer word={stateLooks[summary.state].word} name={name} />
+      <Announcer word={lookOfDeployment(summary).word} name={name} />
       {error && <Failure error={error.status === 404 ? new ApiError(`${name} was deleted. This is its last state.`, 404) : error} retry={error.status === 404 ? undefined : changed} />}
       <Reasons summary={summary} units={units} />
       {document.conditions?.some((c) => c.reason === "ObjectsAtStake") && <WaysOn name={name} version={version} />}
@@ -116,7 +116,7 @@ function Actions({ name, document, leads }: { name: string; document: Deployment
   const { busy, error, run } = useDoing();
   const [returning, setReturning] = useState(false);
   const paused = document.rollout?.paused ?? false;
-  const failed = document.rollout_status?.phase === "Failed";
+  const failed = document.rollout_status?.phase === "Failed" || document.rollout_status?.reason === "ClustersLost";
   const act = (action: string) => () => void run(() => change(deploymentPath(name), action, document));
   return (
     <div class="actions">
@@ -162,7 +162,7 @@ function Reasons({ summary, units }: { summary: Summary; units: Unit[] }) {
   if (!summary.why) return null;
   const next = units.map((u) => u.next_retry_at ?? "").filter(Boolean).sort()[0];
   return (
-    <p class={"reason " + stateLooks[summary.state].tone}>
+    <p class={"reason " + lookOfDeployment(summary).tone}>
       <span>
         <Said text={sentence(summary.why)} />
         {next && (
@@ -218,7 +218,7 @@ function Now({ document, units, version }: { document: Deployment; units: Unit[]
           keyOf={(u) => u.cluster + "/" + u.id}
           rows={units}
           columns={[
-            { title: "State", kind: "state", cell: (u: Unit) => <Mark look={lookOf(u.phase)} /> },
+            { title: "State", kind: "state", cell: (u: Unit) => <Mark look={lookOfUnit(u)} /> },
             {
               title: "Cluster",
               kind: "name",

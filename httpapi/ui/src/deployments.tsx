@@ -4,7 +4,7 @@ import { Named, Why } from "./cells";
 import { New } from "./draft";
 import { inOrder, matcher, questionOf, stateIn, states, withState } from "./filter";
 import { connection, deployments, mostDeployments } from "./live";
-import { Ago, Empty, Failure, Loading, Mark, count, stateLooks } from "./parts";
+import { Ago, Empty, Failure, Loading, Mark, count, lookOfDeployment, stateLooks } from "./parts";
 import { deploymentHref, filterHref, replace, route } from "./route";
 import { useStore } from "./store";
 import { summaryOf } from "./summary";
@@ -114,7 +114,7 @@ export function DeploymentTable({ rows }: { rows: Summary[] }) {
 }
 
 const columns = [
-  { title: "State", kind: "state", cell: (d: Summary) => <Mark look={stateLooks[d.state]} /> },
+  { title: "State", kind: "state", cell: (d: Summary) => <Mark look={lookOfDeployment(d)} /> },
   { title: "Name", kind: "name", cell: (d: Summary) => <Named name={d.key} href={deploymentHref(d.key)} why={d.why || pinnedText(d) || `${d.package_name}.${d.class_key} in ${placesText(d.clusters)}`} /> },
   { title: "Class", kind: "class wide", cell: (d: Summary) => <span title={`${d.package_name}.${d.class_key}`}>{`${d.package_name}.${d.class_key}`}</span> },
   { title: "Clusters", kind: "cluster wide", cell: (d: Summary) => <span title={d.clusters.join(", ")}>{placesText(d.clusters)}</span> },

@@ -1,7 +1,7 @@
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { read } from "./api";
 import { clusters, deployments } from "./live";
-import { Mark, lookOf, stateLooks, type Look } from "./parts";
+import { Mark, lookOf, lookOfDeployment, type Look } from "./parts";
 import { clusterHref, deploymentHref, packageHref } from "./route";
 import type { Package } from "./types";
 
@@ -50,7 +50,7 @@ export function Finder({ close }: { close: () => void }) {
   const hits: Hit[] = !word
     ? []
     : [
-        ...best(deployments.value.byKey.values(), (d) => d.key, word).map((d) => ({ kind: "deployment", name: d.key, href: deploymentHref(d.key), look: stateLooks[d.state] })),
+        ...best(deployments.value.byKey.values(), (d) => d.key, word).map((d) => ({ kind: "deployment", name: d.key, href: deploymentHref(d.key), look: lookOfDeployment(d) })),
         ...best(clusters.value, (c) => c.name, word).map((c) => ({ kind: "cluster", name: c.name, href: clusterHref(c.name), look: lookOf(c.health.status) })),
         ...best(packages, (p) => p.name, word).map((p) => ({ kind: "package", name: p.name, href: packageHref(p.name) })),
       ];

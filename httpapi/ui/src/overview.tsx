@@ -4,8 +4,9 @@ import { serversText } from "./controlplane";
 import { New } from "./draft";
 import { clusters, connection, controlPlane, deployments, events, platform, session } from "./live";
 import { FleetMap, GroupBy } from "./map";
-import { Ago, Empty, Loading, Mark, Sign, count, counted, lookOf, stateLooks } from "./parts";
+import { Ago, Empty, Loading, Mark, Sign, count, counted, lookOf, lookOfDeployment, stateLooks } from "./parts";
 import type { Look } from "./parts";
+import { Approve } from "./rollout";
 import { clusterHref, deploymentHref, filterHref, href, replace, route } from "./route";
 import { useStore } from "./store";
 import { Table } from "./table";
@@ -23,6 +24,8 @@ interface Need {
   href: string;
   why: string;
   since?: string | undefined;
+  /** The revision that waits for an approval. */
+  approves?: number | undefined;
 }
 
 /** The rows for each kind are limited, so that a hundred lost clusters don't hide a failed deployment. */
@@ -34,7 +37,7 @@ function deploymentNeeds(all: Summary[], clusters: Cluster[]): Need[] {
   return all
     .filter((d) => d.state === "down" || d.state === "degraded" || (d.state === "unconfirmed" && d.clusters.some((c) => !known.has(c))))
     .sort(worstFirst)
-    .map((d) => ({ id: "d/" + d.key, kind: "Deployment", look: stateLooks[d.state], name: d.key, href: deploymentHref(d.key), why: d.why ?? "", since: d.since }));
+    .map((d) => ({ id: "d/" + d.key, kind: "Deployment", look: lookOfDeployment(d), name: d.key, href: deploymentHref(d.key), why: d.why ?? "", since: d.since, approves: d.awaits_approval ? d.revision : undefined }));
 }
 
 function clusterNeeds(all: Cluster[]): Need[] {
@@ -128,6 +131,7 @@ function Attention() {
           ]}
         />
       )}
+      {shown.map((n) => n.approves && <Approve key={`${n.id}/${n.approves}`} name={n.name} revision={n.approves} named />)}
       {shown.length < needs.length && (
         <p class="more">
           And{" "}
@@ -185,7 +189,7 @@ const neutral = lookOf("Normal");
 
 const lacksBackups = (told: Platform | null): boolean => !!told && !told.backup.scheduled && !told.backup.newest_at;
 
-const severity = (n: Need): number => (n.look.tone === "bad" ? 0 : 1);
+const severity = (n: Need): number => (n.look.tone === "bad" ? 0 : n.approves ? 2 : 1);
 
 /** Sums up an outage if the table can't show all its clusters or its effect on deployments. It names the groups that are lost entirely. */
 function Outage({ clusters, deployments }: { clusters: Cluster[]; deployments: Summary[] }) {
@@ -208,20 +212,24 @@ function Outage({ clusters, deployments }: { clusters: Cluster[]; deployments: S
   );
 }
 
-function tallyOf(list: Summary[]): Record<State, number> {
-  const tally = { running: 0, moving: 0, degraded: 0, down: 0, unconfirmed: 0 };
-  for (const d of list) tally[d.state]++;
+/** A wait for an approval is counted apart, because it is no fault. */
+type Tally = Record<State | "approval", number>;
+
+function tallyOf(list: Summary[]): Tally {
+  const tally = { running: 0, moving: 0, approval: 0, degraded: 0, down: 0, unconfirmed: 0 };
+  for (const d of list) tally[d.awaits_approval ? "approval" : d.state]++;
   return tally;
 }
 
 /** The figures that say how much there is, and how much of it is well. */
-function Figures({ tally, more, clusters, plane, told }: { tally: Record<State, number>; more: boolean; clusters: Cluster[]; plane: ControlPlane | ApiError | null; told: Platform | null }) {
+function Figures({ tally, more, clusters, plane, told }: { tally: Tally; more: boolean; clusters: Cluster[]; plane: ControlPlane | ApiError | null; told: Platform | null }) {
   const projects = useStore(session)?.projects;
   const healthy = clusters.filter((c) => c.health.status === "Healthy").length;
   const lost = clusters.filter((c) => c.health.status === "Unhealthy").length;
-  const words: [State, string][] = [
+  const words: [keyof Tally, string][] = [
     ["running", "running"],
     ["moving", "moving"],
+    ["approval", "waiting for approval"],
     ["degraded", "degraded"],
     ["unconfirmed", "unconfirmed"],
     ["down", "down"],
@@ -236,7 +244,7 @@ function Figures({ tally, more, clusters, plane, told }: { tally: Record<State, 
             .map(([state, word], i) => (
               <span key={state}>
                 {i > 0 && ", "}
-                <a href={filterHref("is:" + state)}>
+                <a href={filterHref("is:" + (state === "approval" ? "degraded" : state))}>
                   {count(tally[state])}
                   {more && "+"} {word}
                 </a>

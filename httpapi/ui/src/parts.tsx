@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import { ApiError, words } from "./api";
 import { href } from "./route";
 import { useNow } from "./store";
-import type { ChangedBy, State } from "./types";
+import type { ChangedBy, State, Summary, Unit } from "./types";
 
 /** A state has a sign, a word and a colour. design.css has a class for each tone. */
 export type Tone = "good" | "busy" | "calm" | "warn" | "bad";
@@ -33,6 +33,15 @@ export const stateLooks: Record<State, Look> = {
   down: { word: "Down", sign: "cross", tone: "bad" },
   unconfirmed: { word: "Unconfirmed", sign: "question", tone: "warn" },
 };
+
+export const failing: Look = { word: "Failing", sign: "cross", tone: "bad" };
+export const awaiting: Look = { word: "Needs approval", sign: "pause", tone: "busy" };
+
+/** A wait for an approval needs a user, but is no fault. */
+export const lookOfDeployment = (d: Summary): Look => (d.awaits_approval ? awaiting : stateLooks[d.state]);
+
+/** A unit that can't start or fails its check has the word that its rollout uses. */
+export const lookOfUnit = (u: Unit): Look => (u.stuck || u.fails_check ? failing : lookOf(u.phase));
 
 /** The look of a cluster's health, of a unit's phase, of a condition, of an event. */
 export function lookOf(word: string): Look {

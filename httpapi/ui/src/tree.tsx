@@ -1,9 +1,9 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useFollowed } from "./follow";
-import { Ago, Failure, Loading, Mark, Said, capital, lookOf, stateLooks } from "./parts";
+import { Ago, Failure, Loading, Mark, Said, awaiting, capital, failing, lookOf, stateLooks } from "./parts";
 import type { Look } from "./parts";
 import { useCalm } from "./read";
-import { Rollout } from "./rollout";
+import { Rollout, asksForApproval } from "./rollout";
 import { clusterHref, deploymentHref, filterHref, href } from "./route";
 import { useNow } from "./store";
 import { type Item, arrange, firstBroken, inSight, repeats, rolloutsIn, withReplicas } from "./treeitems";
@@ -145,14 +145,16 @@ function Branch({ item, selected, toggle }: { item: Item; selected: Item; toggle
 }
 
 /** Next to a cluster's name, "moving" would read as leaving that cluster. */
-const unitWord = (unit: ResourceNode): string => (unit.state === "moving" ? "in progress" : (unit.state ?? ""));
+const unitWord = (unit: ResourceNode): string => (unit.state === "moving" ? "in progress" : (lookOfNode(unit)?.word.toLowerCase() ?? ""));
 
 /** While a unit does not run, its cluster reports only on the part that is to blame. */
 const unreported: Look = { word: "Not reported", sign: "question", tone: "calm" };
 
 /** A cluster has its own health; everything else has the state of a deployment. */
-function lookOfNode({ kind, state }: ResourceNode): Look | undefined {
+function lookOfNode({ kind, state, rollout }: ResourceNode): Look | undefined {
   if (!state) return ["function", "data grid", "volume"].includes(kind) ? unreported : undefined;
+  if (state === "degraded" && (kind === "unit" || kind === "function")) return failing;
+  if (state === "degraded" && asksForApproval(rollout?.reason)) return awaiting;
   return kind === "cluster" ? lookOf(capital(state)) : stateLooks[state as State];
 }
 

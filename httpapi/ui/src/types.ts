@@ -15,6 +15,8 @@ export interface Summary {
   pinned_to?: number;
   /** It should leave a cluster, and no other one fits. */
   stranded?: boolean;
+  /** Its rollout waits for a user. The state is then degraded, but nothing has failed. */
+  awaits_approval?: boolean;
   since?: string;
   resource_version: number;
 }
@@ -44,9 +46,9 @@ export interface Deployment {
   functions?: { function_key: string; provision_config?: Scale | null }[] | null;
   status?: { object_places?: number };
   odgm?: { partition_count?: number | null };
-  rollout?: { paused?: boolean; on_failure?: string; progress_deadline?: string };
+  rollout?: { paused?: boolean; on_failure?: string; progress_deadline?: string; check?: { method: string } };
   rollback_on_partial?: boolean;
-  rollout_status?: { phase: string; revision: number; updated: number; total: number; message?: string };
+  rollout_status?: { phase: string; reason?: string; revision: number; updated: number; total: number; message?: string };
   placed_on?: { cluster: string; for?: string }[];
   avoided_clusters?: { cluster: string; reason: string; message?: string; since: string }[];
 }
@@ -66,6 +68,9 @@ export interface Unit {
   message?: string;
   last_error?: string;
   attempts?: number;
+  /** A pod can't start without help. */
+  stuck?: boolean;
+  fails_check?: boolean;
   next_retry_at?: string;
   last_transition_time: string;
 }
@@ -195,13 +200,15 @@ export interface ResourceNode {
   omitted?: number;
 }
 
-export type Stage = "new" | "failed" | "moving" | "next" | "old" | "empty";
+export type Stage = "new" | "soaking" | "failed" | "moving" | "next" | "old" | "empty" | "behind";
 
 export interface ResourceRollout {
   revision: number;
   phase: string;
+  reason?: string;
   message?: string;
-  steps: { cluster: string; stage: Stage }[];
+  /** wave counts the waves that are still to start, from 1. */
+  steps: { cluster: string; stage: Stage; wave?: number; canary?: boolean }[];
 }
 
 /** The figures of the last hour, and the nodes that could not be asked for theirs. */
@@ -247,6 +254,7 @@ export interface AppliedPlan {
   waits?: string;
   ways?: string[];
   changes: { action: string; cluster: string; reason?: string }[];
+  waves?: { clusters: string[]; canary?: boolean; offline?: boolean }[];
 }
 
 export interface AppliedThing {
