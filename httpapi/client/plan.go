@@ -43,6 +43,8 @@ type Plan struct {
 	// Verdicts explain why each cluster was or was not chosen.
 	Verdicts []Verdict    `json:"verdicts"`
 	Changes  []PlanChange `json:"changes"`
+	// Waves is the order in which the clusters change. It is empty if they all change at once.
+	Waves []Wave `json:"waves"`
 	// Shortfall explains why there are fewer clusters than desired.
 	Shortfall string `json:"shortfall"`
 	// UnknownEnvs are targets that do not exist.
@@ -62,6 +64,15 @@ type Plan struct {
 	Waits string `json:"waits"`
 	// Ways lists the user's options for a change that waits.
 	Ways []string `json:"ways"`
+}
+
+// Wave is a set of clusters that change together.
+type Wave struct {
+	Clusters []string `json:"clusters"`
+	// Canary is true if the clusters are canaries. The other waves then wait for an approval.
+	Canary bool `json:"canary"`
+	// Offline is true if this last entry is no wave. Its clusters change after they return.
+	Offline bool `json:"offline"`
 }
 
 // PlanRequirements is what a plan has to fulfill.
