@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
@@ -150,7 +151,8 @@ func postYAML(t *testing.T, url, text string) {
 		t.Fatal(err)
 	}
 	request.Header.Set("Content-Type", "application/yaml")
-	answer, err := http.DefaultClient.Do(request)
+	sender := http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
+	answer, err := sender.Do(request)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -75,7 +75,8 @@ func (n *newcomer) start() {
 func (n *newcomer) typeLine(line string) string {
 	n.t.Helper()
 	want := "exit 0"
-	if strings.HasPrefix(line, "bin/oprc-pm diff ") || strings.HasPrefix(line, "bin/oprc-pm rehearse ") { // the pages say so
+	fails := strings.HasPrefix(line, "bin/oprc-pm diff ") || strings.HasPrefix(line, "bin/oprc-pm rehearse ") || strings.Contains(line, ":throws --wait")
+	if fails { // the pages say so
 		want = "exit 1"
 	}
 	said, err := n.shell.run(n.t.Context(), line+"\necho \"exit $?\"")

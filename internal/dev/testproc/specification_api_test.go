@@ -33,7 +33,7 @@ var services = chapter{"4 Service layer", []requirement{
 	ask("create_package: store package", `oprc-pm apply -f new.yml 2>/dev/null`, "package/new created\ndeployment/a created"),
 	ask("create_package: trigger deployments if configured", `send POST 'packages?apply_deployments=true' '{"name":"auto","classes":[{"key":"A"}],"deployments":[{"key":"b","package_name":"auto","class_key":"A","target_envs":["oaas-1"]}]}' '$status'; get deployments/b .class_key`, "201\nA").
 		but("per request, or for all with `packages.apply_deployments`"),
-	ask("update_package: migration", `sed s,search:1,search:2, shop.yml | oprc-pm apply --wait -f - 2>/dev/null; get deployments/search '[.revision,.condition]'`, "package/base unchanged\npackage/shop updated\ndeployment/cart unchanged\ndeployment/search unchanged\n[2,\"RUNNING\"]"),
+	ask("update_package: migration", `sed s,search:1,search:2, shop.yml | oprc-pm apply --wait -f - 2>/dev/null; get deployments/search '[.revision,.condition]'`, "package/base unchanged\npackage/shop updated\ndeployment/cart unchanged\ndeployment/search rolls out the change of its package\n[2,\"RUNNING\"]"),
 	ask("delete_package: check for dependent packages", `send DELETE packages/base '' '[$status,.error]'`, `[409,"package \"base\" is a dependency of shop"]`),
 	ask("delete_package: cleanup deployments", `send DELETE packages/auto '' '$status'; send DELETE 'packages/auto?cascade=true' '' '$status'`, "409\n204").
 		but("only when asked to: `?cascade=true` or `packages.delete_cascade`"),

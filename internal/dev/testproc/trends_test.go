@@ -50,12 +50,12 @@ func TestTrendsOfAllNodes(t *testing.T) {
 			return nil
 		})
 	}
-	// Each node wrote a package and a deployment.
+	// Each node took one request, which stored a package with its deployment.
 	sum("the figures of all nodes", func(hour model.Trends, edits int, calls, _ bool) bool {
-		return edits == 6 && calls && len(hour.Missing) == 0
+		return edits == 3 && calls && len(hour.Missing) == 0
 	})
 	leader.Kill()
 	sum("the figures of two nodes", func(hour model.Trends, edits int, _, partial bool) bool {
-		return edits == 4 && partial && slices.Equal(hour.Missing, []string{leader.Name})
+		return edits == 2 && partial && slices.Equal(hour.Missing, []string{leader.Name})
 	})
 }
