@@ -52,10 +52,9 @@ func (m *Monitor) Begin(ctx context.Context, term uint64) (rest func()) {
 	case <-ctx.Done():
 		return func() {}
 	}
+	r.inherited = len(m.deps.Inventory.Clusters()) // before Subscribe shares r with another goroutine
 	unsubscribe := m.deps.Inventory.Subscribe(r.follow)
-	views := m.deps.Inventory.Clusters()
-	r.inherited = len(views)
-	for _, view := range views {
+	for _, view := range m.deps.Inventory.Clusters() {
 		r.follow(inventory.Change{Cluster: view.Spec.Name, After: &view})
 	}
 	m.running.Store(r)
