@@ -54,7 +54,7 @@ func (t *unitCache) checkOf(generation uint64, unit model.UnitStatus) *unitCheck
 	return t.check
 }
 
-// callChecks starts the due calls of the check in clusters, and returns the time until the next one.
+// callChecks starts the calls of the check that are due, and returns the time until the next one.
 func (r *run) callChecks(ctx context.Context, in input, d decision) (again time.Duration) {
 	deployment := in.stored.deployment
 	for _, unit := range d.checks {

@@ -1,7 +1,6 @@
 package dispatch
 
 import (
-	"slices"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
@@ -58,10 +57,8 @@ func decide(in input, h revisionHistory) decision {
 		hold: rolledBack && rollback == rollbackToEarlier, withdraw: rolledBack && rollback != rollbackToEarlier,
 	}, in.units, in.now)
 	roll.markWave(p, in.desired, d.units)
-	for _, place := range roll.clusters {
-		if !rolledBack && slices.Contains(p.calls, place.cluster) {
-			d.checks = append(d.checks, place.unit)
-		}
+	if !rolledBack {
+		d.checks = p.calls
 	}
 	if rolledBack && roll.carried(model.RolloutRolledBack) {
 		d.returnTo = target // the decision to roll back is already recorded

@@ -62,10 +62,10 @@ type progress struct {
 	status model.RolloutStatus
 	// start holds the clusters in which the desired unit may be created.
 	start map[string]bool
-	// passed means that the current wave has passed. calls holds the clusters in which its check is
-	// to be called.
+	// passed means that the current wave has passed. calls holds the units in which its check is to
+	// be called.
 	passed bool
-	calls  []string
+	calls  []model.UnitStatus
 	// again is the time until the result may change without an outside event; 0 means never.
 	again time.Duration
 	// asksRollbackTarget means that the rollback target must be known before deciding.

@@ -19,8 +19,8 @@ type waveState struct {
 	// soakLeft is the rest of the soak. soakEnds is its end by the recorded times, for display.
 	soakLeft time.Duration
 	soakEnds time.Time
-	// calls holds the clusters in which the check is to be called.
-	calls []string
+	// calls holds the units in which the check is to be called.
+	calls []model.UnitStatus
 	// trouble says what is wrong with the check, if anything, and reason is the kind of trouble.
 	trouble string
 	reason  model.RolloutReason
@@ -47,7 +47,7 @@ func (r rollout) currentWave(away absence) waveState {
 	soaked := w.passed
 	for _, c := range members {
 		if !soaked || !c.check.okay {
-			w.calls = append(w.calls, c.cluster)
+			w.calls = append(w.calls, c.unit)
 		}
 		w.passed = w.passed && c.check.okay && !c.check.busy
 	}
