@@ -245,6 +245,7 @@ var damages = []damage{
 		file: "raft/stable.db", says: "files of two nodes", remedy: byRejoin},
 	{name: "another cluster's identity", do: edited(func(m map[string]any) { m["cluster_id"] = strings.Repeat("cd", 16) }),
 		file: "fsm/state.db", says: "files of two nodes", remedy: byRejoin},
+	{name: "log store unreadable", do: edited(func(m map[string]any) { delete(m, "log_store") }), file: "node.json", says: "log store", remedy: byRejoin},
 	{name: "directory of a newer release", do: edited(func(m map[string]any) { m["format"] = 7 }), file: "node.json", says: "format 7", remedy: byNewer},
 }
 

@@ -146,6 +146,9 @@ func (d *Dir) readRecord() (found bool, err error) {
 	if d.record.Format > nodeFormat {
 		return found, d.Damaged("node.json", fmt.Errorf("the directory has format %d, this program understands %d", d.record.Format, nodeFormat), remedyNewer)
 	}
+	if found && d.record.LogStore != LogStoreBolt && d.record.LogStore != LogStoreWAL {
+		return true, d.Damaged("node.json", fmt.Errorf("log store %q is neither %s nor %s", d.record.LogStore, LogStoreBolt, LogStoreWAL), d.RejoinRemedy())
+	}
 	if found {
 		return true, nil
 	}
