@@ -10,8 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
-	"time"
 
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
@@ -70,11 +68,8 @@ func (c ClusterConfig) wantedFile() string {
 // detect such access on every health check.
 type seekingClient struct {
 	*GRPCClient
-	found atomic.Pointer[model.ClusterKubernetes]
+	access accessCheck
 }
-
-// seekTimeout limits the detection, so that the cluster does not appear slow.
-const seekTimeout = time.Second
 
 // Health implements Client.
 func (c *seekingClient) Health(ctx context.Context) (model.ClusterHealth, error) {
@@ -82,39 +77,35 @@ func (c *seekingClient) Health(ctx context.Context) (model.ClusterHealth, error)
 	if err != nil {
 		return health, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, seekTimeout)
-	defer cancel()
-	found, lack := c.cfg.findKubernetes(ctx, net.DefaultResolver.LookupHost)
-	c.found.Store(found)
-	health.InPlace = found != nil
-	tellAccess(&health, lack)
+	access := c.access.result(ctx, func(ctx context.Context) accessResult {
+		return c.cfg.findKubernetes(ctx, net.DefaultResolver.LookupHost)
+	})
+	health.InPlace = access.found != nil
+	access.tell(&health)
 	return health, nil
+}
+
+// Close ends the detection, and closes the connections to the CRM.
+func (c *seekingClient) Close() {
+	c.access.close()
+	c.GRPCClient.Close()
 }
 
 // FoundKubernetes returns the access to Kubernetes that a client has detected, or nil.
 func FoundKubernetes(client Client) *model.ClusterKubernetes {
 	if seeking, is := client.(*seekingClient); is {
-		return seeking.found.Load()
+		return seeking.access.newest().found
 	}
 	return nil
 }
 
-// tellAccess notes the missing access in a cluster's health, unless there is a worse problem to
-// report.
-func tellAccess(health *model.ClusterHealth, lack string) {
-	if lack != "" && strings.EqualFold(health.Status, model.ClusterHealthy) {
-		health.Reason, health.Message = ReasonNoKubernetes, lack
-	}
-}
-
 // findKubernetes detects access if the settings configure none. It tries the kubeconfig in the
 // cluster's folder or, if the CRM is a Service in the same Kubernetes, the credentials of this
-// node's pod. The access counts only if it has all permissions; otherwise lack describes what is
-// missing.
-func (c ClusterConfig) findKubernetes(ctx context.Context, lookup lookup) (found *model.ClusterKubernetes, lack string) {
+// node's pod. The access counts only if it has all permissions.
+func (c ClusterConfig) findKubernetes(ctx context.Context, lookup lookup) accessResult {
 	content, err := secretfile.New(c.kubeconfig()).ReadOptional()
 	if err != nil {
-		return nil, "units are not changed in place: read the kubeconfig: " + err.Error()
+		return accessResult{lack: noChangeInPlace + "read the kubeconfig: " + err.Error()}
 	}
 	var access KubernetesConfig
 	if content == nil {
@@ -123,35 +114,32 @@ func (c ClusterConfig) findKubernetes(ctx context.Context, lookup lookup) (found
 			access.Namespace = serviceNamespace(ctx, c.BaseURL, own, lookup)
 		}
 		if access.Namespace == "" {
-			return nil, fmt.Sprintf("units are not changed in place: %s (oprc-pm clusters access %s shows how to create it)", c.wantedFile(), c.Name)
+			return accessResult{lack: noChangeInPlace + fmt.Sprintf("%s (oprc-pm clusters access %s shows how to create it)", c.wantedFile(), c.Name)}
 		}
 	}
 	namespace, err := c.openKubernetes(access)
 	if err != nil {
-		return nil, "units are not changed in place: " + err.Error()
+		return accessResult{lack: noChangeInPlace + err.Error()}
 	}
 	defer namespace.Close()
-	if lack = missingRights(ctx, c.Name, namespace); lack != "" {
-		return nil, lack
-	}
-	return &model.ClusterKubernetes{Namespace: namespace.Name()}, ""
+	return checkRights(ctx, c.Name, namespace)
 }
 
-// missingRights describes the missing permissions and how to grant them, or returns "".
-func missingRights(ctx context.Context, cluster string, namespace *kube.Namespace) string {
+// checkRights asks whether the credentials have all permissions. If not, it says how to grant them.
+func checkRights(ctx context.Context, cluster string, namespace *kube.Namespace) accessResult {
 	missing, err := namespace.MissingRights(ctx)
 	switch {
 	case err != nil:
-		return "units are not changed in place: " + err.Error()
+		return accessResult{lack: noChangeInPlace + err.Error(), unknown: errors.Is(err, kube.ErrTemporary)}
 	case len(missing) == 0:
-		return ""
+		return accessResult{found: &model.ClusterKubernetes{Namespace: namespace.Name()}}
 	}
 	const most = 3
 	if more := len(missing) - most; more > 0 {
 		missing = append(missing[:most:most], fmt.Sprintf("%d more", more))
 	}
-	return fmt.Sprintf("units are not changed in place: rights are missing in namespace %s (%s); to grant them, run %s",
-		namespace.Name(), strings.Join(missing, ", "), grantCommand(ctx, cluster, namespace))
+	return accessResult{lack: noChangeInPlace + fmt.Sprintf("rights are missing in namespace %s (%s); to grant them, run %s",
+		namespace.Name(), strings.Join(missing, ", "), grantCommand(ctx, cluster, namespace))}
 }
 
 // grantCommand returns the command that grants this node all permissions that it needs in a

@@ -69,8 +69,9 @@ type Note = kube.Note
 type DataGrid interface {
 	// Shards returns its shards with the number of their objects.
 	Shards(ctx context.Context) (map[kube.Shard]uint64, error)
-	// Objects returns the objects of a shard whose ids begin with prefix.
-	Objects(ctx context.Context, of kube.Shard, prefix string) (kube.Objects, error)
+	// Objects returns the objects of a shard whose ids begin with prefix: the first most, or all if
+	// that is 0.
+	Objects(ctx context.Context, of kube.Shard, prefix string, most int) (kube.Objects, error)
 	Close()
 }
 

@@ -24,9 +24,9 @@ type platformClient struct {
 	caller
 	namespace *kube.Namespace
 	minScale  uint32
-	// entitled is set once all permissions have been confirmed. After that, a call that lacks one
+	// access is checked until all permissions have been confirmed. After that, a call that lacks one
 	// reports it.
-	entitled atomic.Bool
+	access accessCheck
 }
 
 var _ Watcher = (*platformClient)(nil)
@@ -48,16 +48,13 @@ func (c *platformClient) Health(ctx context.Context) (model.ClusterHealth, error
 		return health, err
 	}
 	health.InPlace = true
-	if !c.entitled.Load() {
-		lack := missingRights(ctx, c.cluster, c.namespace)
-		c.entitled.Store(lack == "")
-		tellAccess(&health, lack)
-	}
+	c.access.result(ctx, func(ctx context.Context) accessResult { return checkRights(ctx, c.cluster, c.namespace) }).tell(&health)
 	return health, nil
 }
 
 // Close closes the connections to the CRM and to Kubernetes.
 func (c *platformClient) Close() {
+	c.access.close()
 	c.closingClient.Close()
 	c.namespace.Close()
 }

@@ -11,9 +11,8 @@ import (
 // ModuleChecker is a Client that sees whether a data grid has loaded its WebAssembly modules.
 // process is a UnitState.Grid.
 type ModuleChecker interface {
-	// VerifyModules returns State, Message and Shards of a verdict. State is empty if the process
-	// does not answer. retried tells whether the caller replaces a pod that failed.
-	VerifyModules(ctx context.Context, from Origin, id, process string, retried bool) (model.UnitModules, error)
+	// VerifyModules returns a verdict without its history. State is empty if the process does not answer.
+	VerifyModules(ctx context.Context, from Origin, q kube.ModuleQuestion) (model.UnitModules, error)
 	// ReplaceGrid deletes the pod of a process, with the objects in its memory.
 	ReplaceGrid(ctx context.Context, from Origin, id, process string) error
 }
@@ -21,9 +20,9 @@ type ModuleChecker interface {
 var _ ModuleChecker = (*platformClient)(nil)
 
 // VerifyModules implements ModuleChecker.
-func (c *platformClient) VerifyModules(ctx context.Context, from Origin, id, process string, retried bool) (verdict model.UnitModules, err error) {
+func (c *platformClient) VerifyModules(ctx context.Context, from Origin, q kube.ModuleQuestion) (verdict model.UnitModules, err error) {
 	err = c.once(ctx, CallObjects, from, func(ctx context.Context) (err error) {
-		if verdict, err = c.namespace.VerifyModules(ctx, id, process, retried); errors.Is(err, kube.ErrNotYet) {
+		if verdict, err = c.namespace.VerifyModules(ctx, q); errors.Is(err, kube.ErrNotYet) {
 			verdict.Message, err = err.Error(), nil
 		}
 		return c.explain(CallObjects, err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/model"
@@ -25,8 +24,8 @@ type Volumes interface {
 // VolumeAdmin is a Client that serves user requests about volumes.
 type VolumeAdmin interface {
 	// CheckVolume checks whether a unit can get its volume, without changing anything; see NoVolume
-	// for the error. If the claim is bound or has a source, since is its creation time.
-	CheckVolume(ctx context.Context, from Origin, unit model.DeploymentUnit) (since time.Time, err error)
+	// for the error. It returns the claim if that is bound or has a source.
+	CheckVolume(ctx context.Context, from Origin, unit model.DeploymentUnit) (claim model.BoundClaim, err error)
 	// Restart replaces the pod of a data grid on a volume.
 	Restart(ctx context.Context, from Origin, id string) error
 }
@@ -48,20 +47,20 @@ func NoVolume(err error) string {
 }
 
 // CheckVolume implements VolumeAdmin.
-func (c *platformClient) CheckVolume(ctx context.Context, from Origin, unit model.DeploymentUnit) (since time.Time, err error) {
+func (c *platformClient) CheckVolume(ctx context.Context, from Origin, unit model.DeploymentUnit) (claim model.BoundClaim, err error) {
 	err = c.once(ctx, CallStatus, from, func(ctx context.Context) (err error) {
-		since, err = c.checkVolume(ctx, &unit)
+		claim, err = c.checkVolume(ctx, &unit)
 		return c.explain(CallStatus, err)
 	})
-	return since, err
+	return claim, err
 }
 
-func (c *platformClient) checkVolume(ctx context.Context, unit *model.DeploymentUnit) (time.Time, error) {
-	since, err := c.namespace.CheckVolume(ctx, unit)
+func (c *platformClient) checkVolume(ctx context.Context, unit *model.DeploymentUnit) (model.BoundClaim, error) {
+	claim, err := c.namespace.CheckVolume(ctx, unit)
 	if kube.LacksRight(err) {
 		err = &kube.Error{Kind: kube.ErrNoVolume, Reason: fmt.Sprintf("the rights for claims are missing; to grant them, run %s", grantCommand(ctx, c.cluster, c.namespace))}
 	}
-	return since, err
+	return claim, err
 }
 
 // prepareVolume creates the claim of a new unit, and the Deployment that mounts it.

@@ -11,8 +11,10 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/httpapi/conns"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
+	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -55,7 +57,9 @@ func (s *Server) handleListArtifacts(rq request) error {
 	var named []string
 	if _, err := rq.view(opts, func(r storage.Reader) (err error) {
 		if all, err = storage.ListScripts(r, ""); err == nil && !tenant {
-			named, err = modules.Named(r)
+			var names modules.Names
+			names, err = modules.Read(r)
+			named = names.All()
 		}
 		return err
 	}); err != nil {
@@ -190,4 +194,27 @@ func (s *Server) handlePutArtifact(rq request) error {
 		return err
 	}
 	return rq.answerValue(artifactAnswer{ID: id, Size: size, URL: s.urlOf(id)})
+}
+
+// handlePruneModules has one node remove the modules that nothing names.
+func (s *Server) handlePruneModules(rq request) error {
+	var body struct {
+		Node   string `json:"node"`
+		DryRun bool   `json:"dry_run"`
+	}
+	if err := rq.smallBody(&body); err != nil {
+		return err
+	}
+	answer, err := rq.inspect(body.Node, diagnosis.Question{About: diagnosis.AboutPruning, DryRun: body.DryRun})
+	if err != nil {
+		return err
+	}
+	return rq.answerJSON(fasthttp.StatusOK, answer)
+}
+
+// missingModule returns an error if a function names a module of this control plane that no node has.
+func (rq request) missingModule(functions []model.FunctionDeploymentSpec) error {
+	ctx := rq.deadline(volumeChecks)
+	defer ctx.release()
+	return rq.s.deps.Modules.Missing(ctx, plan.ModuleURLs(functions))
 }

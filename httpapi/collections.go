@@ -3,10 +3,12 @@ package httpapi
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -15,22 +17,71 @@ import (
 // Data grids find each other by the names of their collections, and know no projects. So a name that
 // matches a collection of another project could reach that project's objects.
 
-// checkCollections refuses collections of a deployment if one could reach another project.
+// checkCollections refuses collections of a deployment if one could reach another project. The deployment that had
+// a name first owns it, and goes on unless their data grids can copy objects to each other.
 func (rq request) checkCollections(d *model.Deployment, names ...string) error {
 	projects := map[string]string{}
 	for _, name := range names {
 		projects[name] = d.Project
 	}
-	problems, err := rq.collectionProblems(projects)
+	advice := "give it another name in odgm.collections"
+	problems, err := rq.collectionProblems(projects, func(r storage.Reader, name, other string) (bool, error) {
+		owns, mix, err := compareOwners(r, name, d.Key, other)
+		if owns && mix {
+			advice = "this deployment had the name first, so ask an admin to have the other one renamed or deleted"
+		}
+		return owns && !mix, err
+	})
 	if err == nil && len(problems) > 0 {
-		err = model.Errorf(model.CodeConflict, "%s; give it another name in odgm.collections", slices.Min(slices.Collect(maps.Values(problems))))
+		err = model.Errorf(model.CodeConflict, "%s; %s", slices.Min(slices.Collect(maps.Values(problems))), advice)
 	}
 	return err
 }
 
+// compareOwners reports whether a deployment had a collection before another one, and whether both have
+// data grids in memory. A data grid on a volume copies nothing.
+func compareOwners(r storage.Reader, collection, ours, theirs string) (first, mix bool, _ error) {
+	var since [2]time.Time
+	mix = true
+	for i, key := range []string{ours, theirs} {
+		d, found, err := readDeployment(r, key)
+		if err != nil || !found {
+			return false, false, err
+		}
+		revisions, unread := storage.DecodeRevisions(r, key)
+		units, err := storage.DecodeUnits(r, key)
+		if err := errors.Join(unread, err); err != nil {
+			return false, false, err
+		}
+		since[i], mix = namedSince(&d, revisions, collection), mix && slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Volume == nil })
+	}
+	return !since[0].IsZero() && since[0].Before(since[1]), mix, nil
+}
+
+// namedSince returns when a deployment last took a collection, or the zero time if it never did. If its
+// oldest revision has the collection, that counts from the deployment's creation.
+func namedSince(d *model.Deployment, revisions []model.Revision, collection string) (since time.Time) {
+	had := false
+	for i := range revisions {
+		has := slices.Contains(revisions[i].Deployment.Collections(), collection)
+		switch {
+		case has && i == 0 && d.CreatedAt != nil:
+			since = *d.CreatedAt
+		case has && !had:
+			since = revisions[i].CreatedAt
+		}
+		had = has
+	}
+	if !had && slices.Contains(d.Collections(), collection) && d.UpdatedAt != nil {
+		return *d.UpdatedAt // it has no plan with the collection yet
+	}
+	return since
+}
+
 // collectionProblems returns why collections could reach another project, by name. projects has the
-// project of each collection. It scans all deployments once, and decodes none.
-func (rq request) collectionProblems(projects map[string]string) (map[string]string, error) {
+// project of each collection. harmless, if not nil, excuses a deployment that has one of the names. It
+// scans all deployments once, and decodes no others.
+func (rq request) collectionProblems(projects map[string]string, harmless func(r storage.Reader, name, key string) (bool, error)) (map[string]string, error) {
 	problems := map[string]string{}
 	for name := range projects {
 		if strings.ContainsAny(name, "*$") {
@@ -58,6 +109,13 @@ func (rq request) collectionProblems(projects map[string]string) (map[string]str
 				theirs := cmp.Or(storage.ProjectOf(document), model.DefaultProject)
 				if theirs == cmp.Or(ours, model.DefaultProject) {
 					continue
+				}
+				if harmless != nil {
+					if excused, err := harmless(r, name, string(key[len(storage.DeploymentPrefix):])); err != nil {
+						return false, err
+					} else if excused {
+						continue
+					}
 				}
 				who := "a deployment of another project"
 				if caller := callerOf(rq.ctx); !rq.s.isTenant(caller) || seesProject(caller.Projects, theirs) {
@@ -128,8 +186,8 @@ func (rq request) warnCollections(index uint64, stored []storage.PutDeployment) 
 	if len(projects) == 0 {
 		return
 	}
-	problems, _ := rq.collectionProblems(projects)
+	problems, _ := rq.collectionProblems(projects, nil)
 	for _, problem := range slices.Sorted(maps.Values(problems))[:min(len(problems), maxWarnings)] {
-		rq.warn(problem + "; oprc-pm invoke and oprc-pm objects refuse such a collection")
+		rq.warn(problem + "; oprc-pm invoke and oprc-pm objects refuse such a collection, at least for the deployment that took it later")
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"io"
 	"log/slog"
-	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -53,8 +52,8 @@ type RecordReader interface {
 // are missing, *model.ClusterFailure if a cluster did not respond.
 type Kubernetes interface {
 	Logs(ctx context.Context, units []model.UnitStatus, q model.LogQuery) (model.Logs, error)
-	// CheckVolume returns why a unit will get no volume, or when its bound claim was created.
-	CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, since time.Time)
+	// CheckVolume returns why a unit will get no volume, or its claim if that is bound.
+	CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, claim model.BoundClaim)
 	// Restart replaces the pod of a data grid on a volume.
 	Restart(ctx context.Context, unit model.UnitStatus) error
 	// RestartFunctions has the pods of functions replaced. FunctionsRestarted tells how far that is.

@@ -20,10 +20,25 @@ const (
 	largeTransferTimeout = 10 * time.Minute
 )
 
+// largePlaces holds the turns of a node. A project gets one of them at a time, so that its slow readers
+// don't block the others.
+type largePlaces struct {
+	// node has an element for each request that has a turn.
+	node chan struct{}
+	// projects holds a channel like node for each project that has asked, with room for one element.
+	projects sync.Map
+}
+
+// turn returns a turn that is not taken yet.
+func (p *largePlaces) turn(project string) *largeTurn {
+	own, _ := p.projects.LoadOrStore(project, make(chan struct{}, 1))
+	return &largeTurn{places: []chan struct{}{own.(chan struct{}), p.node}}
+}
+
 // largeTurn is one request's turn with large objects.
 type largeTurn struct {
-	// places has an element for each request of the node that has a turn.
-	places chan struct{}
+	// places are the channels in which it needs an element.
+	places []chan struct{}
 
 	// mu guards until, which is zero without a turn. It is held during the wait, so that the
 	// goroutines of a request share one turn.
@@ -38,12 +53,21 @@ func (t *largeTurn) take(ctx context.Context) error {
 	if !t.until.IsZero() {
 		return nil
 	}
-	select {
-	case t.places <- struct{}{}:
-		t.until = time.Now().Add(largeTransferTimeout)
-		return nil
-	case <-ctx.Done():
-		return model.Errorf(model.CodeThrottled, "this node is busy with other large objects; try again")
+	for i, place := range t.places {
+		select {
+		case place <- struct{}{}:
+		case <-ctx.Done():
+			leavePlaces(t.places[:i])
+			return model.Errorf(model.CodeThrottled, "this node is busy with other large objects; try again")
+		}
+	}
+	t.until = time.Now().Add(largeTransferTimeout)
+	return nil
+}
+
+func leavePlaces(places []chan struct{}) {
+	for _, place := range places {
+		<-place
 	}
 }
 
@@ -63,7 +87,7 @@ func (t *largeTurn) end() {
 	defer t.mu.Unlock()
 	if !t.until.IsZero() {
 		t.until = time.Time{}
-		<-t.places
+		leavePlaces(t.places)
 	}
 }
 

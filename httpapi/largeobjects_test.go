@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -23,7 +25,7 @@ func TestBatchesOfTinyEntries(t *testing.T) {
 		}
 		return lines
 	}
-	m := &shardMap{collections: []model.ObjectCollection{{Name: "a", Partitions: 1}}, large: &largeTurn{}}
+	m := &shardMap{collections: []model.ObjectCollection{{Name: "a", Partitions: 1}}, large: &largeTurn{places: []chan struct{}{nil}}}
 	impatient, cancel := context.WithCancel(t.Context())
 	cancel()
 	const small = smallObjectBytes / model.ObjectItemBytes
@@ -35,8 +37,27 @@ func TestBatchesOfTinyEntries(t *testing.T) {
 			t.Errorf("%+v without a turn: got %v", c, err)
 		}
 	}
-	m.large.places = make(chan struct{}, 1)
+	m.large.places = []chan struct{}{make(chan struct{}, 1)}
 	if _, err := m.splitBatch(t.Context(), batch(1000, model.MaxObjectBytes/model.ObjectItemBytes/1000)); model.CodeOf(err) != model.CodeTooLarge {
 		t.Errorf("got %v for a million entries", err)
 	}
+}
+
+func TestAProjectGetsOneTurn(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		places := &largePlaces{node: make(chan struct{}, largeObjectsPerNode)}
+		takes := func(turn *largeTurn) bool {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			return turn.take(ctx) == nil
+		}
+		first := places.turn("a")
+		if !takes(first) || takes(places.turn("a")) || !takes(places.turn("b")) || takes(places.turn("c")) {
+			t.Fatal("want one turn each for a and b, and none for c")
+		}
+		if first.end(); !takes(places.turn("c")) {
+			t.Error("c gets no turn after that of a")
+		}
+	})
 }

@@ -47,7 +47,7 @@ var leastRoles = map[model.Role][]string{
 	},
 	model.RoleOperator: {
 		"createCluster", "putCluster", "deleteCluster", "cordonCluster", "uncordonCluster", "drainCluster", "leaveControlPlane",
-		"removeMember", "transferLeader", "compactNode", "setLogLevel", "joinControlPlane", "listSnapshots", "runSnapshot", "testWebhook",
+		"removeMember", "transferLeader", "compactNode", "setLogLevel", "pruneModules", "joinControlPlane", "listSnapshots", "runSnapshot", "testWebhook",
 	},
 	model.RoleAdmin: {
 		"saveSnapshot", "restoreSnapshot", "getProfile", "getReport", "listGrants", "createGrant", "deleteGrant", "listTokens", "createToken", "createProject", "putProject", "deleteProject", "movePackages", "rotateToken", "revokeToken",

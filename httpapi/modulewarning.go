@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -11,23 +12,54 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// loopbackModule returns a warning if a unit in a cluster on another machine has a module with a
-// loopback URL, and otherwise "". A node without scripts.artifact_base_url may hand out such URLs.
-func (s *Server) loopbackModule(units []model.DeploymentUnit) string {
+// moduleWarning says why a data grid would not get a module of its unit, or returns "".
+func (s *Server) moduleWarning(units []model.DeploymentUnit) string {
 	for i := range units {
 		for _, f := range units[i].Functions {
 			if f.ProvisionConfig == nil || f.ProvisionConfig.WasmModuleURL == nil {
 				continue
 			}
-			host := loopbackHost(*f.ProvisionConfig.WasmModuleURL)
-			if host == "" {
-				continue
+			address := *f.ProvisionConfig.WasmModuleURL
+			if taggedDigest.MatchString(address) {
+				return fmt.Sprintf("data grids can't pull the module of %s, because its URL has both a tag and a digest: leave out the tag", f.FunctionKey)
 			}
-			if c, known := s.deps.Clusters.Cluster(units[i].TargetCluster); known && loopbackHost(c.BaseURL) == "" {
-				return fmt.Sprintf("cluster %s can't download the module of %s, because %s is the data grid's own pod there: "+
-					"set scripts.artifact_base_url to an address that the cluster reaches, and apply the module again", c.Name, f.FunctionKey, host)
+			c, known := s.deps.Clusters.Cluster(units[i].TargetCluster)
+			if why := whyUnreachable(address, c.BaseURL); known && why != "" {
+				return fmt.Sprintf("cluster %s can't download the module of %s, %s: "+
+					"set scripts.artifact_base_url to an address that the cluster reaches, and apply the module again", c.Name, f.FunctionKey, why)
 			}
 		}
+	}
+	return ""
+}
+
+// taggedDigest matches a reference such as oci://registry/repo:tag@sha256:….
+var taggedDigest = regexp.MustCompile(`^oci://[^/]+/[^@]*:[^@/]+@`)
+
+// whyUnreachable says why the data grids of a CRM do not reach a module's URL, or returns "" if they may.
+// A node without scripts.artifact_base_url hands out loopback URLs, and the chart sets a Service's name.
+func whyUnreachable(module, crmURL string) string {
+	if loopbackHost(crmURL) != "" {
+		return ""
+	}
+	if host := loopbackHost(module); host != "" {
+		return "because " + host + " is the data grid's own pod there"
+	}
+	if host := serviceHost(module); strings.Contains(host, ".svc") && serviceHost(crmURL) == "" {
+		return "unless it is in the same Kubernetes as the Service " + host
+	}
+	return ""
+}
+
+// serviceHost returns the host of a URL if it may name a Service, as NAME, NAME.NAMESPACE or
+// NAME.NAMESPACE.svc with any domain. Otherwise it returns "".
+func serviceHost(address string) string {
+	u, err := url.Parse(address)
+	if err != nil || strings.Contains(u.Hostname(), ":") {
+		return ""
+	}
+	if labels := strings.Split(u.Hostname(), "."); len(labels) <= 2 || labels[2] == "svc" {
+		return u.Hostname()
 	}
 	return ""
 }

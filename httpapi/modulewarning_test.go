@@ -17,8 +17,10 @@ func TestModulesThatNoDataGridFinds(t *testing.T) {
 	t.Parallel()
 	const setting = "scripts.artifact_base_url"
 	a := startPlanning(t)
-	a.addCluster("here", "http://localhost:8088")
-	a.setHealth("here", model.ClusterHealthy, nil)
+	for name, url := range map[string]string{"here": "http://localhost:8088", "far": "http://crm.example.com", "near": "http://crm.oaas.svc:8088"} {
+		a.addCluster(name, url)
+		a.setHealth(name, model.ClusterHealthy, nil)
+	}
 	for i, c := range []struct {
 		module, cluster string
 		status          int
@@ -31,6 +33,10 @@ func TestModulesThatNoDataGridFinds(t *testing.T) {
 		{"oci+http://[::1]:5000/a", "edge-1", 201, "own pod"},
 		{"http://127.0.0.1:8080/a", "here", 201, ""},
 		{"http://pm:8082/a", "edge-1", 201, ""},
+		{"http://pm.oaas.svc:8082/a", "far", 201, "unless it is in the same Kubernetes"},
+		{"http://pm.oaas.svc:8082/a", "near", 201, ""},
+		{"oci://registry:5000/repo:v1@sha256:ab", "edge-1", 201, "leave out the tag"},
+		{"oci://registry:5000/repo@sha256:ab", "edge-1", 201, ""},
 	} {
 		body := fmt.Sprintf(`{"name":"p%d","classes":[{"key":"C","function_bindings":[{"name":"f","function_key":"f"}]}],
 			"functions":[{"key":"f","provision_config":{"wasm_module_url":%q}}],

@@ -153,8 +153,8 @@ func newObjectOwners(t *testing.T, onList func(ctx context.Context, w *objectOwn
 	t.Cleanup(func() {
 		w.stopped()
 		serving.Wait()
-		if open, slots := w.grids.open.Load(), w.readSlots.all+w.transferSlots.all; open != 0 || slots != 0 || len(w.largeObjects) != 0 {
-			t.Errorf("%d shards, %d slots and %d turns are left", open, slots, len(w.largeObjects))
+		if open, slots := w.grids.open.Load(), w.readSlots.all+w.transferSlots.all; open != 0 || slots != 0 || len(w.largeObjects.node) != 0 {
+			t.Errorf("%d shards, %d slots and %d turns are left", open, slots, len(w.largeObjects.node))
 		}
 	})
 	w.send(w.developer[ownWord], "POST", "import", fourObjects, 200)
@@ -268,6 +268,29 @@ func TestObjectsOfASharedCollectionAreRefused(t *testing.T) {
 		}
 	}
 	w.send(w.developer[ownWord], "GET", "objects?collection=a", "", 200, `"o2"`)
+}
+
+// Fault: another project takes the name of a collection that is in use.
+// Expected: its owner goes on until the other data grid can copy objects, and is never told to rename it.
+func TestFirstOwnerOfACollectionGoesOn(t *testing.T) {
+	t.Parallel()
+	w := newObjectOwners(t, nil)
+	for _, word := range []string{ownWord, foreignWord} {
+		w.do(w.developer[word], "PUT", "/api/v1/deployments/"+word+"-d",
+			fmt.Sprintf(`{"key":"%[1]s-d","package_name":"%[1]s-p","class_key":"%[1]s","target_envs":["east"],"odgm":{"collections":["a","b"]}}`, word), 200)
+	}
+	theirs := model.UnitStatus{ID: foreignWord + "-u", DeploymentKey: foreignWord + "-d", Cluster: "east", Phase: model.UnitRunning}
+	for _, c := range []struct {
+		volume *model.UnitVolume
+		status int
+		want   string
+	}{{&model.UnitVolume{Claim: "c"}, 200, `"o2"`}, {nil, 409, "had the name first, so ask an admin"}} {
+		theirs.Volume = c.volume
+		if _, err := w.store.Apply(t.Context(), storage.Request{Command: storage.RecordUnitStatus{Deployment: theirs.DeploymentKey, Generation: 2, Put: []model.UnitStatus{theirs}}}); err != nil {
+			t.Fatal(err)
+		}
+		w.send(w.developer[ownWord], "POST", "export", "", c.status, c.want)
+	}
 }
 
 func TestObjectsComeInPages(t *testing.T) {
@@ -524,8 +547,8 @@ func TestLargeObjectsTakeTurns(t *testing.T) {
 	}
 
 	// While other requests have all turns, only small objects pass.
-	for range largeObjectsPerNode {
-		other := &largeTurn{places: w.largeObjects}
+	for i := range largeObjectsPerNode {
+		other := w.largeObjects.turn(fmt.Sprint("project-", i))
 		if err := other.take(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -535,7 +558,7 @@ func TestLargeObjectsTakeTurns(t *testing.T) {
 	w.send(w.admin, "POST", "import", fourObjects, 200)
 	impatient, cancel := context.WithCancel(t.Context())
 	cancel()
-	shard := boundedShard{memoryShard{k: w.grids, name: shardName{"a", 0}}, &largeTurn{places: w.largeObjects}}
+	shard := boundedShard{memoryShard{k: w.grids, name: shardName{"a", 0}}, w.largeObjects.turn("late")}
 	if _, _, err := shard.Get(impatient, "large", model.MaxObjectBytes); model.CodeOf(err) != model.CodeThrottled {
 		t.Errorf("got %v for a large object without a turn", err)
 	}

@@ -2556,6 +2556,43 @@ paths:
           $ref: '#/components/responses/E503'
         default:
           $ref: '#/components/responses/Error'
+  /api/v1/cluster/prune-modules:
+    post:
+      operationId: pruneModules
+      tags: [node]
+      summary: "Remove a node's unused modules"
+      description: "Removes the modules that no package, deployment, revision or script names, and that no client has uploaded or asked about for a day. The node needs a leader, so that it sees all documents."
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                node: {type: string, description: "The name or ID of the node. The default is the node that handles the request."}
+                dry_run: {type: boolean, description: "If true, the node only reports what it would remove.", default: false}
+      responses:
+        '200':
+          description: The modules that the node has removed, or would remove.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [node, modules, bytes, spared]
+                properties:
+                  node: {type: string}
+                  modules: {type: array, items: {type: string}, description: "The IDs of the modules."}
+                  bytes: {type: integer, description: "Their total size."}
+                  spared: {type: integer, description: "How many other modules nothing names, but that are not a day old yet."}
+        '400':
+          $ref: '#/components/responses/E400'
+        '404':
+          $ref: '#/components/responses/E404'
+        '412':
+          $ref: '#/components/responses/E412'
+        '503':
+          $ref: '#/components/responses/E503'
+        default:
+          $ref: '#/components/responses/Error'
   /api/v1/cluster/log-level:
     post:
       operationId: setLogLevel
@@ -4877,6 +4914,7 @@ components:
               stateless: {type: boolean, description: "True if the method is called without an object."}
               gateway_path: {type: string, description: "The path at which the platform's gateway accepts a POST that calls the method in partition 0. Replace `ID` with the ID of the object."}
               gateway_url: {type: string, description: "The full URL of `gateway_path`. Absent if no gateway is configured."}
+              waits: {type: boolean, description: "True if the method does not run yet, because it comes with a change that has not reached the data grid."}
     ObjectPage:
       type: object
       description: "A page of a deployment's objects, ordered by collection, partition and ID."
@@ -5157,7 +5195,7 @@ components:
             properties:
               type:
                 type: string
-                description: 'The name of the condition: `Planned`, `Dispatched`, `Ready`, `Progressing`, `Reachable` or, for a persistent class, `Persistent`.'
+                description: 'The name of the condition: `Planned`, `Dispatched`, `Ready`, `Progressing`, `Reachable`, `Persistent` for a persistent class, or `Replicated` if data grids should copy objects to each other.'
               status:
                 type: string
                 enum: ['True', 'False', Unknown]
@@ -5186,13 +5224,17 @@ components:
               items: {type: string}
             achieved_quorum_availability:
               type: number
-              description: 'The estimated availability of the selected clusters together, as a fraction.'
+              description: 'The availability of the selected clusters together, as a fraction. It is assumed from what their CRMs report. It is absent if the condition `Replicated` is `False`.'
             last_error:
               type: string
               description: 'The most recent error, if there is one.'
             object_places:
               type: integer
-              description: 'The number of data grids that are known to hold each object in memory. With 1, the objects are lost when that data grid''s pod stops.'
+              description: 'The number of data grids that hold each object in memory. With 1, the objects are lost when that data grid''s pod stops. A larger number is verified only if the condition `Replicated` is `True`.'
+            held_in:
+              type: array
+              description: 'The clusters that have units while a change waits because it would lose objects. `selected_envs` then names the clusters of that change.'
+              items: {type: string}
         key:
           type: string
           description: 'The name of the deployment, unique across all packages and projects. It has at most 253 letters, digits, `.`, `_` and `-`.'
@@ -6067,6 +6109,7 @@ components:
             message: {type: string, description: "An explanation of any state other than `loaded`."}
             grid_pod: {type: string, description: "Identifies the data grid process that was checked."}
             shards: {type: integer, description: "The highest number of shards that were seen open while the modules were compiling."}
+            dead_methods: {type: string, description: "The names of the methods that fail because their module did not load, or `all`."}
             retries: {type: integer, description: "How many times the data grid has started again after a failure, counted since the modules last loaded."}
             never_ran: {type: boolean, description: "True if the unit was seen before its data grid first started, and has not run since."}
             inherited: {type: boolean, description: "True if the data grid process may have started before this release of the control plane was running."}
@@ -6076,6 +6119,7 @@ components:
         fails_check: {type: boolean, description: "True if the last call of the rollout's check that reached the unit failed."}
         old_pods: {type: boolean, description: "True if the unit runs, but a stopping pod of its previous content may still answer calls."}
         stuck: {type: boolean, description: "True if the unit is `DEPLOYING`, and a pod cannot start without help. `message` says why."}
+        awaits_copies: {type: boolean, description: "True if the unit is no longer wanted, and runs until other data grids have its objects."}
         machine_lost: {type: boolean, description: "True if the unit is `DELETING`, and its last pods are on machines that do not answer."}
         adoption: {type: string, description: "Present only while a unit of the platform's legacy package manager is being taken over. `open`: the unit is adopted as soon as the deployment's plan has a unit in this cluster. `held`: the legacy package manager replaced this unit with another; this one is left unchanged until you delete it or its deployment."}
     RuntimeState:
@@ -6300,6 +6344,7 @@ components:
         since: {type: string, format: date-time, description: "When the status last changed. Absent if the status was never known."}
         circuit: {type: string, enum: [closed, open, half_open], description: "The state of the circuit breaker for calls to the CRM. `closed`: calls are sent. `open`: no calls are sent. `half_open`: only probes are sent. Absent if the cluster is not being probed."}
         in_place: {type: boolean, description: "True if units in this cluster can be changed in place, without losing their objects."}
+        access_unknown: {type: boolean, description: "True if the cluster's Kubernetes has not answered whether the node's credentials suffice. A new persistent class waits for that answer."}
         fence:
           type: object
           description: "The fencing state, which lets the CRM reject calls from a control plane or leader that was replaced. Calls carry the leader's election term, and the CRM rejects terms older than those it has seen."

@@ -69,8 +69,9 @@ func (rq request) plan(s planSubject, explain bool) (planAnswer, error) {
 	in := rq.s.planInput(s)
 	in.Explain = explain
 	answer := planAnswer{ID: s.deployment.Key, Would: s.would}
-	made, warning, err := rq.planWithVolume(in, s.have)
-	answer.Objects, answer.Warning = made.ObjectsText(), warning
+	checked, err := rq.planWithVolume(in, s.have)
+	made := checked.Plan
+	answer.Objects, answer.Warning = made.ObjectsText(), checked.warning
 	var unplannable *plan.Error
 	switch {
 	case errors.As(err, &unplannable):
@@ -85,7 +86,7 @@ func (rq request) plan(s planSubject, explain bool) (planAnswer, error) {
 			answer.Waves = waves
 		}
 		if len(made.Stakes) > 0 {
-			answer.Waits, answer.Ways = made.StakesText(), made.Ways(s.lose)
+			answer.Waits, answer.Ways = made.StakesText(), made.Ways(s.lose, checked.oldClaim)
 		}
 		if made.NoAccess != "" {
 			answer.Waits = strings.TrimPrefix(answer.Waits+"; "+made.NoAccess, "; ")

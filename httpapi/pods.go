@@ -122,6 +122,16 @@ func (s *Server) handleRestart(rq request) error {
 	case len(units) == 0:
 		return model.Errorf(model.CodeConflict, "deployment %q has no data grid", d.Key)
 	}
+	var revision model.Revision
+	if _, err := rq.look(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
+		revision, _, err = storage.DecodeRevision(r, d.Key, d.Revision)
+		return err
+	}); err != nil {
+		return err
+	}
+	if err := rq.missingModule(revision.Deployment.Functions); err != nil {
+		return model.Errorf(model.CodeOf(err), "the data grid would not answer after a restart: %s", asModelError(err).Message)
+	}
 	// During a change there are two units, and only one of them has a pod to restart.
 	ctx := rq.deadline(s.live.Load().RequestTimeout)
 	defer ctx.release()

@@ -253,6 +253,9 @@ func (s *Server) handleRollbackDeployment(rq request) error {
 			setPaused(d, false)
 			return nil
 		}
+		if err := rq.missingModule(to.Deployment.Functions); err != nil {
+			return model.Errorf(model.CodeOf(err), "revision %d can't run, so nothing was changed: %s", to.Revision, asModelError(err).Message)
+		}
 		back := to.Deployment.WithPolicyOf(d)
 		back.Meta, back.DeploymentObserved = d.Meta, d.DeploymentObserved
 		same, err := sameDocument(*d, back)

@@ -146,6 +146,7 @@ var routes = []route{
 	{post, "/api/v1/cluster/members/{name}/remove", "removeMember", (*Server).handleRemoveMember, access.Nodes, access.Write, access.Everywhere, 0},
 	{post, "/api/v1/cluster/transfer-leader", "transferLeader", (*Server).handleTransferLeader, access.Nodes, access.Write, access.Everywhere, 0},
 	{post, "/api/v1/cluster/compact", "compactNode", (*Server).handleCompact, access.Nodes, access.Write, access.Everywhere, 0},
+	{post, "/api/v1/cluster/prune-modules", "pruneModules", (*Server).handlePruneModules, access.Nodes, access.Write, access.Everywhere, 0},
 	{post, "/api/v1/cluster/log-level", "setLogLevel", (*Server).handleLogLevel, access.Nodes, access.Write, access.Everywhere, 0},
 	{get, "/api/v1/cluster/profiles/{kind}", "getProfile", (*Server).handleProfile, access.Insides, access.Read, access.Everywhere, 0},
 	{get, "/api/v1/cluster/report", "getReport", (*Server).handleReport, access.Insides, access.Read, access.Everywhere, 0},

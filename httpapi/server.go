@@ -59,8 +59,8 @@ type Server struct {
 	proxies atomic.Pointer[[]netip.Prefix]
 
 	callSlots, readSlots, transferSlots gridSlots
-	// largeObjects holds the places of largeTurn.
-	largeObjects chan struct{}
+	// largeObjects holds the turns with large objects.
+	largeObjects largePlaces
 
 	// restoring is held while a backup is restored through this node.
 	restoring sync.Mutex
@@ -111,13 +111,13 @@ func New(cfg Config, deps Deps) *Server {
 		deps.Issuers = issuers.New(nil, deps.Logger)
 	}
 	if deps.Modules == nil {
-		deps.Modules = modules.New(modules.Config{Folder: modules.Below(cfg.Scripts.ArtifactDir), MaxBytes: int64(cfg.Scripts.ArtifactMaxBytes)}, modules.Deps{})
+		deps.Modules = modules.New(modules.Config{Folder: modules.Below(cfg.Scripts.ArtifactDir), MaxBytes: int64(cfg.Scripts.ArtifactMaxBytes), BaseURL: cfg.Scripts.ArtifactBaseURL}, modules.Deps{})
 	}
 	s := &Server{cfg: cfg, deps: deps, origins: newOriginPolicy(cfg.CORSAllowOrigin), public: newPublicAddress(cfg.PublicURL), shares: newShares()}
 	s.base, s.stop = context.WithCancelCause(context.Background())
 	s.watches = newWatchHub()
 	s.callSlots.gridLimits, s.readSlots.gridLimits, s.transferSlots.gridLimits = callLimits, readLimits, transferLimits
-	s.largeObjects = make(chan struct{}, largeObjectsPerNode)
+	s.largeObjects.node = make(chan struct{}, largeObjectsPerNode)
 	s.decoding, s.chunked = newDecodeQueues(), &chunkedLimits{}
 	s.gateway, s.scripts = newGateway(cfg.Gateway), newScripting(cfg)
 	if hasPages(cfg.StaticDir) {

@@ -51,8 +51,9 @@ func (rq request) reachShards(ctx context.Context, slots *gridSlots, cluster str
 	if units, err = holdingUnits(&d, units, cluster, toWrite); err != nil {
 		return nil, err
 	}
-	m := &shardMap{kubernetes: rq.s.deps.Kubernetes, deployment: d, cluster: cluster, toWrite: toWrite, units: units, large: &largeTurn{places: rq.s.largeObjects}}
-	if m.leave, err = slots.take(cmp.Or(d.Project, model.DefaultProject), d.Key); err != nil {
+	project := cmp.Or(d.Project, model.DefaultProject)
+	m := &shardMap{kubernetes: rq.s.deps.Kubernetes, deployment: d, cluster: cluster, toWrite: toWrite, units: units, large: rq.s.largeObjects.turn(project)}
+	if m.leave, err = slots.take(project, d.Key); err != nil {
 		rq.s.metrics.throttled.Inc()
 		return nil, err
 	}

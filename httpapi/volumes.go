@@ -20,28 +20,48 @@ const (
 	clockSlack = 3 * time.Second
 )
 
-// planWithVolume is like plan.Make, but asks the cluster about a volume that is not in use yet.
-// warning tells the user that a persistent class gets no volume, or a volume that already holds
-// objects, that a cluster can't reach a module, that a class pauses to compile one, and that a check or
-// a canary can't work.
-func (rq request) planWithVolume(in plan.Input, have []model.UnitStatus) (made plan.Plan, warning string, err error) {
-	made, err = plan.Make(in)
+// checkedPlan is a plan with what its cluster says about its volume.
+type checkedPlan struct {
+	plan.Plan
+	// warning tells the user that a persistent class gets no volume, a volume that already holds objects
+	// or one of another size, that a cluster can't reach a module, that a class pauses to compile one, and
+	// that a check or a canary can't work.
+	warning string
+	// oldClaim is the claim from an earlier stay in the cluster to which the deployment moves.
+	oldClaim model.BoundClaim
+}
+
+// planWithVolume is like plan.Make, but asks the cluster about a volume that is not in use yet, or that
+// should have a certain size.
+func (rq request) planWithVolume(in plan.Input, have []model.UnitStatus) (checkedPlan, error) {
+	made, err := plan.Make(in)
+	var warning string
+	var old model.BoundClaim
 	d, served := &in.Deployment, slices.ContainsFunc(have, func(u model.UnitStatus) bool { return u.Served })
-	if v := made.Volume(); v != nil && !served && rq.s.deps.Kubernetes != nil {
+	v := made.Volume()
+	arrives := v != nil && !slices.ContainsFunc(have, func(u model.UnitStatus) bool {
+		return u.Cluster == made.Units[0].TargetCluster && u.Phase != model.UnitDeleting
+	})
+	if v != nil && rq.s.deps.Kubernetes != nil && (!served || arrives || v.Request != nil && v.Request.Size != nil) {
 		ctx := rq.deadline(volumeChecks - time.Since(rq.ctx.Time()))
 		defer ctx.release()
-		obstacle, since := rq.s.deps.Kubernetes.CheckVolume(ctx, made.Units[0])
-		why := "cluster " + made.Units[0].TargetCluster + ": " + obstacle
+		obstacle, claim := rq.s.deps.Kubernetes.CheckVolume(ctx, made.Units[0])
+		cluster, created := made.Units[0].TargetCluster, claim.CreatedAt.UTC().Format(time.RFC3339)
 		switch {
+		case obstacle != "" && served:
 		case obstacle != "" && v.Request != nil:
-			warning = "it waits for the volume that odgm.volume asks for: " + why
+			warning = "it waits for the volume that odgm.volume asks for: cluster " + cluster + ": " + obstacle
 		case obstacle != "":
-			in.NoVolume = why
+			in.NoVolume = "cluster " + cluster + ": " + obstacle
 			made, err = plan.Make(in)
-		case !since.IsZero() && d.CreatedAt != nil && d.CreatedAt.Sub(since) > clockSlack:
-			warning = fmt.Sprintf("it continues with the objects that an earlier deployment %s of %s left on claim %s, created %s",
-				d.Key, made.Class, v.Claim, since.UTC().Format(time.RFC3339))
+		case claim.Name == "":
+		case served && arrives:
+			old = claim
+			warning = fmt.Sprintf("cluster %s still has claim %s of this class, created %s, so the class would continue there with its old objects", cluster, v.Claim, created)
+		case !served && d.CreatedAt != nil && d.CreatedAt.Sub(claim.CreatedAt) > clockSlack:
+			warning = fmt.Sprintf("it continues with the objects that an earlier deployment %s of %s left on claim %s, created %s", d.Key, made.Class, v.Claim, created)
 		}
+		warning = joinWarnings(warning, sizeWarning(claim, v.Request))
 	}
 	switch c := d.Persistent(); {
 	case made.NoVolume == "", c.Status == model.ConditionTrue: // a change that gives up a volume waits, with its own message
@@ -50,12 +70,24 @@ func (rq request) planWithVolume(in plan.Input, have []model.UnitStatus) (made p
 	default:
 		warning = "objects are in memory: " + made.NoVolume
 	}
-	for _, more := range []string{rq.s.loopbackModule(made.Units), compilePause(made, have), rolloutWarning(in, made)} {
-		if more != "" {
-			warning = strings.TrimPrefix(warning+"; "+more, "; ")
-		}
+	return checkedPlan{made, joinWarnings(warning, rq.s.moduleWarning(made.Units), compilePause(made, have), rolloutWarning(in, made)), old}, err
+}
+
+func joinWarnings(warnings ...string) string {
+	return strings.Join(slices.DeleteFunc(warnings, func(w string) bool { return w == "" }), "; ")
+}
+
+// sizeWarning says that a claim is larger than the deployment asks for, or returns "".
+func sizeWarning(claim model.BoundClaim, request *model.VolumeSpec) string {
+	if request == nil || request.Size == nil {
+		return ""
 	}
-	return made, warning, err
+	has, unknown := model.ParseQuantity(claim.Size)
+	wanted, err := model.ParseQuantity(*request.Size)
+	if unknown != nil || err != nil || has <= wanted {
+		return ""
+	}
+	return fmt.Sprintf("odgm.volume.size is %s, but claim %s keeps its %s, because Kubernetes does not shrink claims", *request.Size, claim.Name, claim.Size)
 }
 
 // warningMarks are in the documents of deployments that planWithVolume may warn about.
@@ -79,7 +111,12 @@ func (rq request) warnVolumes(index uint64, stored ...storage.PutDeployment) {
 		if err != nil || subject.deployment.Key == "" || rq.awaitInventory(index) != nil {
 			continue
 		}
-		_, warning, _ := rq.planWithVolume(rq.s.planInput(subject), subject.have)
+		checked, _ := rq.planWithVolume(rq.s.planInput(subject), subject.have)
+		warning := checked.warning
+		// A plan has no such warning, because apply uploads modules only after it has planned.
+		if err := rq.missingModule(checked.Functions); err != nil {
+			warning = joinWarnings(warning, asModelError(err).Message)
+		}
 		if warning != "" && len(stored) > 1 {
 			warning = "deployment " + d.Key + ": " + warning
 		}

@@ -278,8 +278,11 @@ func (b *binding) bindFields(fields []field, byName map[string]int, n *node, v r
 
 // noteUnknown records the path of a member that matches no field.
 func (b *binding) noteUnknown() {
-	if len(b.unknown) < maxProblems {
-		b.unknown = append(b.unknown, b.path())
+	if len(b.unknown) >= maxProblems {
+		return
+	}
+	if path := b.path(); path != `["$schema"]` { // a JSON file names its schema there, for editors
+		b.unknown = append(b.unknown, path)
 	}
 }
 

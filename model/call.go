@@ -90,6 +90,8 @@ type Method struct {
 	// object. GatewayURL is the whole URL, or empty if no gateway is configured.
 	GatewayPath string `json:"gateway_path"`
 	GatewayURL  string `json:"gateway_url,omitempty"`
+	// Waits: the method comes with a change that has not reached the data grid, so it does not run yet.
+	Waits bool `json:"waits,omitempty"`
 }
 
 // GatewayPath returns Method.GatewayPath for a binding.

@@ -29,6 +29,9 @@ type ClusterHealth struct {
 	// InPlace means that units are updated in place and keep their ids. Over HTTP, the CRM must
 	// report support for this; over gRPC, it requires access to the CRM's Kubernetes.
 	InPlace bool `json:"in_place,omitempty"`
+	// AccessUnknown means that the node has credentials for the cluster's Kubernetes, which has not
+	// answered whether they suffice. A new persistent class waits for that answer.
+	AccessUnknown bool `json:"access_unknown,omitempty"`
 	// Fence is the fencing state between this control plane and the CRM. It is unset until there is
 	// one.
 	Fence *ClusterFence `json:"fence,omitempty"`

@@ -116,6 +116,9 @@ const (
 	// ConditionPersistent reports whether the objects of a persistent class are on a volume. Other
 	// classes don't have it.
 	ConditionPersistent = "Persistent"
+	// ConditionReplicated reports whether the data grids were seen to copy objects to each other. Only
+	// deployments whose data grids should do so have it.
+	ConditionReplicated = "Replicated"
 )
 
 // Condition reasons that determine the state of a deployment.
@@ -129,11 +132,20 @@ const (
 	// ReasonObjectsAtStake is the reason of ConditionProgressing when a change waits for approval
 	// because it would stop data grids and lose their objects.
 	ReasonObjectsAtStake = "ObjectsAtStake"
+	// ReasonModuleMissing is the reason of ConditionPlanned when a change waits because no node has its
+	// module.
+	ReasonModuleMissing = "ModuleMissing"
 	// ReasonNotPlanned is the reason of all other conditions when there is no plan.
 	ReasonNotPlanned = "NotPlanned"
 	// ReasonNoVolume is the reason of ConditionPersistent when a single-cluster deployment got no
 	// volume.
 	ReasonNoVolume = "NoVolume"
+	// ReasonObjectsNotCopied is the reason of ConditionReplicated when a data grid does not receive the
+	// objects of another one.
+	ReasonObjectsNotCopied = "ObjectsNotCopied"
+	// ReasonAwaitingCopies is the reason of ConditionReplicated when a unit stays in a cluster until
+	// other data grids have its objects.
+	ReasonAwaitingCopies = "AwaitingCopies"
 )
 
 // ConditionStatus is True, False or Unknown.
@@ -151,10 +163,17 @@ type DeploymentStatusSummary struct {
 	SelectedEnvs               []string `json:"selected_envs,omitempty"`
 	AchievedQuorumAvailability *float64 `json:"achieved_quorum_availability,omitempty"`
 	LastError                  string   `json:"last_error,omitempty"`
-	// ObjectPlaces is the number of in-memory data grids known to hold each object. With 1, the
-	// objects are lost when that pod stops. 0 means that there are no objects to lose.
+	// ObjectPlaces is the number of in-memory data grids that hold each object. With 1, the objects are
+	// lost when that pod stops. 0 means that there are no objects to lose. A larger number is verified
+	// only if ConditionReplicated is True.
 	ObjectPlaces uint32 `json:"object_places,omitempty"`
+	// HeldIn lists the clusters that have units while a change waits because it would lose objects.
+	// SelectedEnvs then lists those of the change.
+	HeldIn []string `json:"held_in,omitempty"`
 }
+
+// Replicated returns the deployment's ConditionReplicated, or an empty condition.
+func (d *Deployment) Replicated() Condition { return d.condition(ConditionReplicated) }
 
 // NFRRequirements are the non-functional requirements of a deployment. Availability and
 // CPUUtilizationTarget may be in percent, see Fractions.

@@ -84,6 +84,8 @@ func (c *Cluster) Ineffective() []string {
 func (l *ineffective) addDeployment(d *Deployment) {
 	l.add(d.ODGM != nil && d.ODGM.Log != nil && logsRequests(*d.ODGM.Log),
 		"odgm.log at info, debug or trace makes a data grid stop taking writes under load, for good: leave it out, or use warn")
+	l.add(d.ODGM != nil && d.ODGM.Log != nil && hasUnknownLevel(*d.ODGM.Log),
+		"odgm.log has a word that is no level, so the data grid may log nothing: the levels are off, error, warn, info, debug and trace")
 	l.add(d.NFRRequirements.CPUUtilizationTarget != nil, "nfr_requirements.cpu_utilization_target"+noEffect+": the platform's CRM drops it")
 	bounded := d.usesMaxScale()
 	l.add(d.Replicas != nil && !bounded && leavesRoom(d.Replicas.Least(), d.Replicas.Max), "replicas.max"+needsKnative)
@@ -143,4 +145,14 @@ func logsRequests(filter string) bool {
 		}
 	}
 	return false
+}
+
+// hasUnknownLevel reports whether a log filter has a word such as warning. A data grid takes it for the
+// name of a module. Zenoh, and words with _ or ::, are likely meant as such.
+func hasUnknownLevel(filter string) bool {
+	known := []string{"", "off", "error", "warn", "info", "debug", "trace", "0", "1", "2", "3", "4", "5", "zenoh"}
+	return slices.ContainsFunc(strings.Split(filter, ","), func(directive string) bool {
+		word := strings.TrimSpace(directive[strings.LastIndexByte(directive, '=')+1:])
+		return !slices.Contains(known, strings.ToLower(word)) && (strings.Contains(directive, "=") || !strings.ContainsAny(word, "_:"))
+	})
 }

@@ -154,7 +154,7 @@ func decodeManifests(data []byte, f Format, admit func(Manifest) error) ([]Manif
 			all.add(inDocument(index, problemOf(err)))
 			break
 		}
-		if next.root.kind == nodeNull {
+		if next.root.kind == nodeNull || next.root.isJSONSchema() {
 			continue
 		}
 		for _, one := range next.root.documents(passed) {
@@ -195,6 +195,12 @@ func decodeManifests(data []byte, f Format, admit func(Manifest) error) ([]Manif
 		return nil, err
 	}
 	return manifests, nil
+}
+
+// isJSONSchema reports whether a document is a JSON Schema, which users save beside their files for editors.
+func (n *node) isJSONSchema() bool {
+	named := n.member("$schema")
+	return named != nil && strings.Contains(named.text, "://json-schema.org/") && n.has("definitions")
 }
 
 // element is a document nested in another one, with its path there.

@@ -71,8 +71,11 @@ func (d *Deployment) PinnedTo() uint64 {
 }
 
 // whereabouts returns the clusters that a deployment is placed in or, if there are none, its
-// targets.
+// targets. A change that is held has placed it nowhere yet.
 func (d *Deployment) whereabouts() []string {
+	if d.Status != nil && len(d.Status.HeldIn) > 0 {
+		return d.Status.HeldIn
+	}
 	clusters := make([]string, 0, max(len(d.PlacedOn), len(d.TargetEnvs)))
 	for _, place := range d.PlacedOn {
 		clusters = append(clusters, place.Cluster)
@@ -89,7 +92,7 @@ func (d *Deployment) whereabouts() []string {
 func (d *Deployment) judge() (state DeploymentState, why string, since *time.Time) {
 	planned, dispatched := d.condition(ConditionPlanned), d.condition(ConditionDispatched)
 	ready, progressing := d.condition(ConditionReady), d.condition(ConditionProgressing)
-	reachable := d.condition(ConditionReachable)
+	reachable, replicated := d.condition(ConditionReachable), d.Replicated()
 	lastError := ""
 	if d.Status != nil {
 		lastError = d.Status.LastError
@@ -113,6 +116,8 @@ func (d *Deployment) judge() (state DeploymentState, why string, since *time.Tim
 		return StateDown, why, ready.since()
 	case d.rolloutNeedsAttention(): // at the edge, some cluster is always unreachable
 		return StateDegraded, firstText(progressing.Message, lastError), &d.RolloutStatus.Since
+	case replicated.Status == ConditionFalse:
+		return StateDegraded, replicated.Message, replicated.since()
 	case reachable.Status == ConditionFalse:
 		why := reachable.Message
 		if behind := d.RolloutStatus.BehindClusters(); len(behind) > 0 {
@@ -133,6 +138,8 @@ func (d *Deployment) judge() (state DeploymentState, why string, since *time.Tim
 			return StateMoving, reachable.Message, ready.since() // it is waiting for an unreachable cluster
 		}
 		return StateMoving, firstText(hurdle(progressing), planned.Message), ready.since()
+	case replicated.Reason == ReasonAwaitingCopies:
+		return StateMoving, replicated.Message, ready.since()
 	}
 	return StateRunning, "", ready.since()
 }

@@ -135,6 +135,8 @@ type UnitStatus struct {
 	OldPods bool `json:"old_pods,omitempty"`
 	// Stuck: the unit is DEPLOYING, and a pod can't start without help. Message says why.
 	Stuck bool `json:"stuck,omitempty"`
+	// AwaitsCopies: the unit is no longer wanted, and runs until other data grids have its objects.
+	AwaitsCopies bool `json:"awaits_copies,omitempty"`
 	// MachineLost: the unit is DELETING, and its last pods are on machines that don't answer.
 	MachineLost bool `json:"machine_lost,omitempty"`
 	// Adoption is set only on units that are still being taken over.

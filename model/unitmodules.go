@@ -20,6 +20,9 @@ type UnitModules struct {
 	State ModulesState `json:"state,omitempty"`
 	// Message explains any state but ModulesLoaded.
 	Message string `json:"message,omitempty"`
+	// DeadMethods names the methods that fail, or is "all", if State is ModulesFailed. Release 0.8 recorded
+	// none.
+	DeadMethods string `json:"dead_methods,omitempty"`
 	// GridPod identifies the process of the data grid that the verdict is about.
 	GridPod string `json:"grid_pod,omitempty"`
 	// Shards is the most shards that were seen open during a compilation, since the modules last

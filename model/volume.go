@@ -3,6 +3,7 @@ package model
 import (
 	"regexp"
 	"slices"
+	"time"
 )
 
 // VolumeSpec describes the volume of a class with state_spec.persistent.
@@ -73,4 +74,11 @@ func (c *checker) volume(d *Deployment) {
 	if v.StorageClass != nil && !storageClassName.MatchString(*v.StorageClass) {
 		c.reportAt("storage_class", "must be a name from kubectl get storageclasses, got %s", echo(*v.StorageClass))
 	}
+}
+
+// BoundClaim describes a claim that may hold objects. The zero value means that there is none.
+type BoundClaim struct {
+	Name, Namespace string
+	CreatedAt       time.Time
+	Size            Quantity
 }

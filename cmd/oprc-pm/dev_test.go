@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -93,4 +94,20 @@ func within(t *testing.T, limit time.Duration, what string, condition func() boo
 			t.Fatalf("waited in vain for %v for: %s", limit, what)
 		}
 	}
+}
+
+func TestDevNamesWhatItIgnores(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	file := writeBelow(t, dir, "p.yml", fmt.Sprintf(counterPackage, writeBelow(t, dir, "m.wasm", wasmHeader)))
+	first := inBackground(t, []string{"OPRC_AUTH_MODE=enforce"}, "dev", "--data-dir", dir, "--http-addr", "127.0.0.1:0", "--apply", file)
+	waitForText(t, &first.out, "The node is up")
+	waitForText(t, &first.err, "dev reads no settings from the environment", "OPRC_AUTH_MODE")
+	first.end(t)
+	if got := first.err.String(); strings.Contains(got, "no longer listens") {
+		t.Errorf("the first run warns of its own address:\n%s", got)
+	}
+	second := inBackground(t, nil, "dev", "--data-dir", dir, "--http-addr", "127.0.0.1:0")
+	waitForText(t, &second.err, "where the node no longer listens")
+	second.end(t)
 }

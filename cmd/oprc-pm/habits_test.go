@@ -86,7 +86,7 @@ func TestDeleteDryRun(t *testing.T) {
 	equal(t, oprc(t, server, "", "delete", "package", "example", "--cascade", "--dry-run=client").want(t, cli.ExitOK).out,
 		"package/example deleted (dry run)\n  deployment/Record goes with it\n"+units)
 	contains(t, oprc(t, server, "", "delete", "cluster", "oaas-1", "--force", "--dry-run").want(t, cli.ExitOK).out, "this forgets 1 unit")
-	contains(t, oprc(t, server, examples.Echo, "delete", "-f", "-", "--dry-run").want(t, cli.ExitOK).out, units, "package/example can be deleted only if")
+	contains(t, oprc(t, server, examples.Echo, "delete", "-f", "-", "--dry-run").want(t, cli.ExitOK).out, units, "package/example deleted after those above")
 	oprc(t, server, "", "delete", "package", "example", "--dry-run").want(t, cli.ExitConflict)
 	oprc(t, server, "", "delete", "package", "none", "example", "--ignore-not-found", "--dry-run").want(t, cli.ExitConflict)
 	oprc(t, server, "", "delete", "package", "none", "--dry-run").want(t, cli.ExitNotFound)

@@ -218,5 +218,5 @@ func TestModulesOverEtcd(t *testing.T) {
 	}
 }
 
-// wasmHeader begins every WebAssembly module.
-const wasmHeader = "\x00asm"
+// wasmHeader begins every WebAssembly component.
+const wasmHeader = "\x00asm\x0d\x00\x01\x00"

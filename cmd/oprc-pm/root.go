@@ -14,6 +14,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/benchcmd"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/certs"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/explain"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/operate"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/remove"
@@ -72,6 +73,7 @@ func rootCommand(env *cli.Env) *cobra.Command {
 		tree.Commands(env),
 		apply.Commands(env),
 		remove.Commands(env),
+		explain.Commands(env),
 		operate.Commands(env),
 		objects.Commands(env),
 		access.Commands(env),

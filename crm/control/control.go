@@ -80,6 +80,9 @@ type Deps struct {
 	// KnowVolumes returns an error that names a node that would plan without volumes, or nil if
 	// there is none.
 	KnowVolumes func() error
+	// MissingModule returns an error if one of the URLs leads to a module of this control plane that no node
+	// has. It may be nil.
+	MissingModule func(ctx context.Context, urls []string) error
 	// Tracer creates spans for calls to CRMs. If it is nil, no spans are created.
 	Tracer *tracing.Tracer
 	// Now is the clock for recorded times; nil means time.Now.
@@ -127,7 +130,7 @@ func New(cfg Config, deps Deps) (*Control, error) {
 	if c.dispatcher, err = dispatch.New(cfg.Dispatch, dispatch.Deps{
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory, Gate: c.monitor,
 		Policy: cfg.Policy, Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, Heard: c.monitor.Heard,
-		Tracer: deps.Tracer, KnowVolumes: deps.KnowVolumes,
+		Tracer: deps.Tracer, KnowVolumes: deps.KnowVolumes, MissingModule: deps.MissingModule,
 	}); err != nil {
 		return nil, fmt.Errorf("create dispatcher: %w", err)
 	}

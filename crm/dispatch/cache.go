@@ -38,6 +38,8 @@ type deploymentCache struct {
 	// written is the index of the last command about the deployment, and generation is the
 	// generation in that command.
 	written, generation uint64
+	// replication is nil unless the data grids should copy objects to each other.
+	replication *replication
 	// plan is cached while units are in transition: every result triggers a reconcile, but none
 	// requires a new plan.
 	plan *keptPlan

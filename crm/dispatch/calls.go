@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
@@ -23,6 +24,8 @@ type unitCall struct {
 	from  crm.Origin
 	// heirs are the units that receive the objects of a leaving unit.
 	heirs []model.UnitStatus
+	// peers are the deployment's running units in other clusters. They are set only with replaceGrid.
+	peers []model.UnitStatus
 	// late means that the call comes long after the request that caused it.
 	late bool
 	// first means that the deployment has no other recorded unit in the cluster.
@@ -104,6 +107,11 @@ func (r *run) due(in input, wanted map[storage.UnitRef]model.DeploymentUnit, uni
 			modules:   unit.HasModules() && r.capabilitiesOf(record.Cluster).Platform, replaceGrid: call == callStatus && r.replacementDue(t, record, now),
 			verdictIsOld: t.verdictAge(record.Modules, now) >= patientPolls*r.cfg.SettledPollInterval,
 		}
+		if next.replaceGrid && record.Copies {
+			next.peers = slices.DeleteFunc(slices.Clone(units), func(u model.UnitStatus) bool {
+				return u.Cluster == record.Cluster || u.Phase != model.UnitRunning || !in.open(u.Cluster)
+			})
+		}
 		if leaves {
 			next.heirs = heirs
 		}
@@ -163,6 +171,7 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 		r.aim(ctx, c)
 		return
 	}
+	c.replaceGrid = c.replaceGrid && (needsNoLook(c.record) || r.isSpare(ctx, c))
 	span := r.trace(&c)
 	// gofail: var callBefore struct{}
 	o := r.findRunning(ctx, client, c)

@@ -48,6 +48,9 @@ type insight struct {
 	// heard holds the clusters' latest messages about units that are not running. It is set only
 	// during a rollout.
 	heard map[storage.UnitRef]string
+	// replicated and missing are found and missing of the deployment's replication.
+	replicated model.ConditionStatus
+	missing    string
 }
 
 // insight collects the insight for a decision about a deployment. units are its records, updated
@@ -59,6 +62,9 @@ func (r *run) insight(d model.Deployment, units []model.UnitStatus) insight {
 	k := r.cacheOf(d.Key)
 	r.trackRollout(k, d.Key, d.RolloutStatus, now)
 	var known insight
+	if k.replication != nil {
+		known.replicated, known.missing = k.replication.found, k.replication.missing
+	}
 	if !k.rollout.seen.IsZero() {
 		known.stood, known.heard = now.Sub(k.rollout.seen), k.heard()
 	}

@@ -35,7 +35,7 @@ type Config struct {
 	// UncertainPeriod is how long a CRM may keep processing a deploy call that we gave up on. A
 	// deletion during this period is repeated when the period ends.
 	UncertainPeriod time.Duration
-	// CopyPeriod is how often data grids copy new objects to each other.
+	// CopyPeriod is how often data grids copy new objects to each other. With 0, nobody verifies that they do.
 	CopyPeriod time.Duration
 	// GridEnd is how long a deleted data grid may keep running in a cluster where we cannot see its
 	// pods.

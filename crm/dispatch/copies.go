@@ -92,6 +92,23 @@ func (c *copies) carried(ctx context.Context) (done bool, copied time.Time, err 
 	return true, copied, nil
 }
 
+// nothingAlone reports whether the receiving data grids are seen to have all objects, in their versions.
+func (c *copies) nothingAlone(ctx context.Context) bool {
+	shards, err := c.shards(ctx)
+	for shard, count := range shards {
+		if count == 0 {
+			continue
+		}
+		if len(c.to) == 0 {
+			return false
+		}
+		if _, first, missing, err := c.behind(ctx, shard); err != nil || missing || first != "" {
+			return false
+		}
+	}
+	return err == nil && len(shards) > 0
+}
+
 // next waits until the receiving data grids get a new object. It returns the zero time if nothing
 // was written.
 func (c *copies) next(ctx context.Context) (copied time.Time, err error) {
@@ -130,7 +147,7 @@ func (c *copies) shards(ctx context.Context) (map[kube.Shard]uint64, error) {
 // behind returns a shard's objects, and the first object that the receiving data grids lack or,
 // failing that, have in an older version. missing reports whether they lack any.
 func (c *copies) behind(ctx context.Context, shard kube.Shard) (held kube.Objects, first string, missing bool, err error) {
-	held, err = c.from.Objects(ctx, shard, "")
+	held, err = c.from.Objects(ctx, shard, "", 0)
 	if err != nil {
 		return nil, "", false, fmt.Errorf("look at the data grid that leaves: %w", err)
 	}
@@ -161,7 +178,7 @@ func (c *copies) arrival(ctx context.Context, shard kube.Shard, id string, versi
 func (c *copies) there(ctx context.Context, shard kube.Shard, prefix string) (kube.Objects, error) {
 	all := kube.Objects{}
 	for _, grid := range c.to {
-		objects, err := grid.Objects(ctx, shard, prefix)
+		objects, err := grid.Objects(ctx, shard, prefix, 0)
 		if err != nil {
 			return nil, fmt.Errorf("look at the data grids that follow: %w", err)
 		}

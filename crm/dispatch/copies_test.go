@@ -54,7 +54,7 @@ func (g *heldGrid) store(id string) {
 
 // copyTo copies all objects at once: nobody sees half of them.
 func (g *heldGrid) copyTo(other *heldGrid) {
-	objects, _ := g.Objects(context.Background(), heldShard, "")
+	objects, _ := g.Objects(context.Background(), heldShard, "", 0)
 	other.mu.Lock()
 	defer other.mu.Unlock()
 	maps.Copy(other.objects, objects)
@@ -65,10 +65,12 @@ var heldShard = kube.Shard{Collection: cartClass}
 func (g *heldGrid) Close() {}
 
 func (g *heldGrid) Shards(context.Context) (map[kube.Shard]uint64, error) {
-	return map[kube.Shard]uint64{heldShard: 1}, nil
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return map[kube.Shard]uint64{heldShard: uint64(len(g.objects))}, nil
 }
 
-func (g *heldGrid) Objects(_ context.Context, _ kube.Shard, prefix string) (kube.Objects, error) {
+func (g *heldGrid) Objects(_ context.Context, _ kube.Shard, prefix string, _ int) (kube.Objects, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	objects := maps.Clone(g.objects)

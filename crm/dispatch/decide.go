@@ -57,6 +57,7 @@ func decide(in input, h revisionHistory) decision {
 		hold: rolledBack && rollback == rollbackToEarlier, withdraw: rolledBack && rollback != rollbackToEarlier,
 	}, in.units, in.now)
 	roll.markWave(p, in.desired, d.units)
+	markLeaving(in.desired.plan.Leaving, d.units)
 	if !rolledBack {
 		d.checks = p.calls
 	}

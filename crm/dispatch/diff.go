@@ -216,7 +216,7 @@ func enter(record model.UnitStatus, phase model.UnitPhase, message string, now t
 	}
 	record.Phase, record.Message, record.LastError = phase, message, ""
 	record.Attempts, record.NextRetryAt = 0, nil
-	record.Stuck, record.OldPods, record.MachineLost = false, false, false
+	record.Stuck, record.OldPods, record.MachineLost, record.AwaitsCopies = false, false, false, false
 	record.LastTransitionTime = now
 	return record
 }

@@ -66,6 +66,9 @@ type Deps struct {
 	// KnowVolumes returns an error that names a node that would plan without volumes, or nil if
 	// there is none.
 	KnowVolumes func() error
+	// MissingModule returns an error if one of the URLs leads to a module of this control plane that no node
+	// has. It may be nil.
+	MissingModule func(ctx context.Context, urls []string) error
 	// Tracer creates spans for calls caused by traced requests. If it is nil, no spans are created.
 	Tracer *tracing.Tracer
 	// Now is the clock for recorded times. Waits use a monotonic clock.

@@ -84,6 +84,7 @@ func (r *run) planDesired(ctx context.Context, in *input, pending pendingUpdates
 		stored: in.stored, asked: pending.asked, stuck: pending.stuck, now: in.now, make: planner,
 		unprobed: r.deps.Inventory.Unprobed,
 	}.build()
+	r.holdForModules(ctx, in)
 	if !in.desired.unplanned && !in.desired.deleting {
 		in.units, in.shardType = plan.Adopt(in.desired.plan, in.units), in.desired.plan.ShardType
 	}

@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -17,6 +19,19 @@ import (
 
 // carriedText is the message of such a unit once it can be deleted.
 const carriedText = "others have its objects"
+
+// markLeaving gives a running unit a message for as long as it stays only for its objects.
+func markLeaving(leaving []plan.Stake, units []model.UnitStatus) {
+	for i := range units {
+		u := &units[i]
+		switch stays := slices.Contains(leaving, plan.Stake{Cluster: u.Cluster, Unit: u.ID}); {
+		case stays && u.Phase == model.UnitRunning && u.Message == "":
+			u.AwaitsCopies, u.Message = true, "it stays until the data grids in the other clusters have its objects"
+		case !stays && u.AwaitsCopies:
+			u.AwaitsCopies, u.Message = false, ""
+		}
+	}
+}
 
 // leaving returns the units that wait for their objects to be copied, or are being deleted because
 // the copy is complete. heirs are the receiving units that are running and reachable. late reports

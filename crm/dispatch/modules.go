@@ -2,10 +2,12 @@ package dispatch
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -25,6 +27,8 @@ type unitState struct {
 // data grid, or "" if none runs.
 func withModules(ctx context.Context, client crm.Client, c unitCall, id, process string, state unitState) (_ unitState, err error) {
 	m := c.record.Modules
+	// Release 0.8 also failed a process for a route that is no method, so its verdict is made again.
+	again := m.GridPod == process && m.State == model.ModulesFailed && m.DeadMethods == ""
 	checker, able := client.(crm.ModuleChecker)
 	switch {
 	case !able:
@@ -36,7 +40,7 @@ func withModules(ctx context.Context, client crm.Client, c unitCall, id, process
 	case process == "":
 		m.NeverRan = m.NeverRan || state.Held && m.State == "" && c.record.GridPod == "" && !c.record.Served
 		return awaitProcess(state, m), nil
-	case m.GridPod == process && m.State != model.ModulesCompiling:
+	case m.GridPod == process && m.State != model.ModulesCompiling && !again:
 		if state.replaced = c.replaceGrid; state.replaced {
 			err = checker.ReplaceGrid(ctx, c.from, id, process)
 		}
@@ -44,7 +48,12 @@ func withModules(ctx context.Context, client crm.Client, c unitCall, id, process
 	}
 	next := c.record
 	next.Modules = forProcess(m, process)
-	seen, err := checker.VerifyModules(ctx, c.from, id, process, mayReplace(next))
+	next.Modules.Inherited = next.Modules.Inherited || again && !needsNoLook(next)
+	q := kube.ModuleQuestion{Unit: id, Process: process, Retried: mayReplace(next), IfSpare: !needsNoLook(next)}
+	for _, binding := range c.unit.FunctionBindings {
+		q.Bindings = append(q.Bindings, binding.Name)
+	}
+	seen, err := checker.VerifyModules(ctx, c.from, q)
 	if c.verdictIsOld && m.GridPod == process && seen.Message == m.Message {
 		seen = kube.GiveUp(seen) // a cluster that can't show us its pods must still be able to run modules
 	}
@@ -52,6 +61,8 @@ func withModules(ctx context.Context, client crm.Client, c unitCall, id, process
 	switch {
 	case err != nil:
 		return state, err
+	case again && seen.State != model.ModulesLoaded && seen.State != model.ModulesFailed:
+		return judged(state, m), nil
 	case undecided && c.record.Phase == model.UnitRunning && (c.record.GridPod == "" || c.record.GridPod == process):
 		return state, nil // it ran before anybody checked modules, so only a failure changes that
 	case seen.State == "" && m.State == model.ModulesFailed:
@@ -60,7 +71,7 @@ func withModules(ctx context.Context, client crm.Client, c unitCall, id, process
 		return judged(state, m), nil
 	}
 	m = next.Modules
-	m.State, m.Message, m.Shards = seen.State, seen.Message, max(m.Shards, seen.Shards)
+	m.State, m.Message, m.DeadMethods, m.Shards = seen.State, seen.Message, seen.DeadMethods, max(m.Shards, seen.Shards)
 	switch {
 	case undecided:
 		m.State = model.ModulesCompiling
@@ -108,17 +119,41 @@ func awaitProcess(state unitState, m model.UnitModules) unitState {
 	return state
 }
 
-// mayReplace reports whether the pod of a data grid that failed may be deleted unasked: nobody was
-// told to use it, or its objects are on a volume. An upgrade of the control plane restarts no pod.
+// mayReplace reports whether the pod of a data grid that failed may be deleted unasked, if that loses
+// nothing. An upgrade of the control plane restarts no pod.
 func mayReplace(record model.UnitStatus) bool {
-	return record.Modules.NeverRan || record.Volume != nil && !record.Modules.Inherited
+	return record.Modules.NeverRan || !record.Modules.Inherited
+}
+
+// needsNoLook reports whether such a deletion is known to lose nothing: nobody was told to use the data
+// grid, or its objects are on a volume.
+func needsNoLook(record model.UnitStatus) bool {
+	return record.Modules.NeverRan || record.Volume != nil
+}
+
+// isSpare reports whether a complete listing shows that a unit's data grid has no object alone, nor a
+// newer version of one. If it has, the next listing waits as long as a replacement would.
+func (r *run) isSpare(ctx context.Context, c unitCall) bool {
+	c.heirs = c.peers
+	grids, err := r.openCopies(ctx, c)
+	spare := err == nil
+	if spare {
+		defer grids.close()
+		spare = grids.nothingAlone(ctx)
+	}
+	if !spare {
+		r.mu.Lock()
+		c.cache.verdictSince = time.Now()
+		r.mu.Unlock()
+	}
+	return spare
 }
 
 // replacementDue reports whether it is time to replace a data grid that failed. By default the wait
 // doubles from 10 s to 5 min, as that of a crashing container does. The caller holds mu.
 func (r *run) replacementDue(t *unitCache, record model.UnitStatus, now time.Time) bool {
 	m := record.Modules
-	return m.State == model.ModulesFailed && mayReplace(record) &&
+	return m.State == model.ModulesFailed && m.DeadMethods != "" && mayReplace(record) &&
 		t.verdictAge(m, now) >= doubled(r.cfg.SettledPollInterval/3, r.cfg.BackoffLong, int(m.Retries))
 }
 
@@ -146,6 +181,28 @@ func applyModules(record model.UnitStatus, o callResult) model.UnitStatus {
 	}
 	record.Modules.NeverRan = record.Modules.NeverRan && phase != model.UnitRunning
 	return record
+}
+
+// holdForModules leaves a deployment as it is if a new revision has a module that no node can supply. A
+// data grid that works would end, and the next one would not answer.
+func (r *run) holdForModules(ctx context.Context, in *input) {
+	made, before := &in.desired.plan, in.stored.revision
+	if r.deps.MissingModule == nil || len(made.Units) == 0 || before == nil || before.Template == made.Template ||
+		!slices.ContainsFunc(in.units, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning }) {
+		return
+	}
+	var urls []string
+	for i := range made.Units {
+		urls = append(urls, plan.ModuleURLs(made.Units[i].Functions)...)
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
+	defer cancel()
+	if err := r.deps.MissingModule(ctx, urls); err != nil {
+		in.desired = desiredState{
+			unplanned: true, avoided: in.stored.deployment.AvoidedClusters,
+			planErr: plan.Errorf(model.ReasonModuleMissing, "the change waits, and what runs goes on: %s", unreachedText(err)),
+		}
+	}
 }
 
 // openedShard reports whether a compiling data grid has opened a shard since its unit was stored.

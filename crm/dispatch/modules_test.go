@@ -24,8 +24,10 @@ type moduleWorld struct {
 	server   *httptest.Server
 	// missing holds the names of the modules that the server lacks.
 	missing sync.Map
-	skipped atomic.Int64
-	stop    func()
+	// failures is how many of the next downloads fail.
+	failures atomic.Int64
+	skipped  atomic.Int64
+	stop     func()
 }
 
 const compileTime = 1000 * time.Second // of the real clock
@@ -38,7 +40,11 @@ func newModuleWorld(t *testing.T, access bool) *moduleWorld {
 			http.NotFound(w, r)
 			return
 		}
-		_, _ = io.WriteString(w, "\x00asm")
+		if m.failures.Add(-1) >= 0 {
+			http.NotFound(w, r)
+			return
+		}
+		_, _ = io.WriteString(w, "\x00asm\x0d\x00\x01\x00")
 	}))
 	t.Cleanup(m.server.Close)
 	m.world = newWorld(t, onPlatform(new(*sim.Platform), access), func(_ *world, sims map[string]*sim.Config) {
@@ -79,7 +85,7 @@ func (m *moduleWorld) unitWith(cluster string, phase model.UnitPhase, text strin
 // compiles waits until a unit says that it compiles, and lets one shard finish.
 func (m *moduleWorld) compiles(cluster, shards string) {
 	m.t.Helper()
-	m.unitWith(cluster, model.UnitDeploying, "its data grid compiles modules: "+shards+" shards are open")
+	m.unitWith(cluster, model.UnitDeploying, "its data grid downloads or compiles modules: "+shards+" shards are open")
 	m.skipped.Add(int64(compileTime))
 }
 
@@ -261,8 +267,8 @@ func TestMissingModuleHoldsARollout(t *testing.T) {
 }
 
 // Fault: The module is gone when the data grid of a unit that ran restarts.
-// Expected: On a volume it heals with all objects. In memory the pod stays, and the unit names the
-// remedy.
+// Expected: On a volume it heals with all objects. In memory the pod stays once somebody has
+// written to it, and the unit names the remedy.
 func TestModuleIsGoneAtARestart(t *testing.T) {
 	t.Parallel()
 	inMemoryAndOnVolume(t, func(m *moduleWorld, p model.Package, onVolume bool) {
@@ -272,12 +278,23 @@ func TestModuleIsGoneAtARestart(t *testing.T) {
 		m.answersAtOnce("v1")
 		m.fill("a", volumeObjects)
 		m.missing.Store("v1", true)
+		m.stop()
 		m.must(m.sims["a"].CrashGrid(m.unitIn("a").ID))
+		if !onVolume {
+			until(m.t, "a caller writes to the new process", func() bool {
+				if response, err := m.server.Client().Get(m.sims["a"].URL() + "/api/v1/namespaces/a/pods"); err == nil { // the simulator downloads during a call
+					_ = response.Body.Close()
+				}
+				return m.sims["a"].Gateway().Put(cartClass, "late", nil) == nil
+			})
+		}
+		m.lead(2)
 		down := m.fails("a", "v1")
 		m.missing.Clear()
 		if !onVolume {
 			m.polled()
-			contains(m.t, down.Message, "kubectl -n a delete pod "+strings.Split(down.GridPod, "/")[0])
+			contains(m.t, down.Message, "methods that fail: add, drop;")
+			contains(m.t, down.Message, "oprc-pm objects export, run kubectl -n a delete pod "+strings.Split(down.GridPod, "/")[0])
 			if m.calls("kube-delete", "") > 0 || !slices.Contains(m.events("cart"), "DataGridRestarted") {
 				m.t.Fatalf("got events %v and %d deletions, want the restart told and no deletion", m.events("cart"), m.calls("kube-delete", ""))
 			}
@@ -289,6 +306,43 @@ func TestModuleIsGoneAtARestart(t *testing.T) {
 			m.hasAllObjects()
 		}
 	})
+}
+
+// Fault: After a power cut, a data grid in memory starts before its module can be downloaded.
+// Expected: Nobody has written to it, so its pod is replaced and it answers again.
+func TestEmptyDataGridHealsAfterAPowerCut(t *testing.T) {
+	t.Parallel()
+	m := newModuleWorld(t, true)
+	m.use(twoRoutes(""), "v1")
+	m.put(cart("a"))
+	m.compiles("a", "0 of 1")
+	m.answersAtOnce("v1")
+	m.missing.Store("v1", true)
+	m.must(m.sims["a"].CrashGrid(m.unitIn("a").ID))
+	m.fails("a", "v1")
+	m.missing.Clear()
+	m.compiles("a", "0 of 1")
+	m.answersAtOnce("v1")
+}
+
+// Fault: Only the first download fails, and it is that of the route which the CRM adds for a function.
+// Expected: The unit runs, and keeps its pod.
+func TestSpareRouteWithoutItsModule(t *testing.T) {
+	t.Parallel()
+	m := newModuleWorld(t, true)
+	p := twoRoutes("")
+	p.Functions[0].Key = "a-function" // the simulator tries the routes in the order of their names
+	for i := range p.Classes[0].FunctionBindings {
+		p.Classes[0].FunctionBindings[i].FunctionKey = p.Functions[0].Key
+	}
+	m.failures.Store(1)
+	m.use(p, "v1")
+	m.put(cart("a"))
+	m.compiles("a", "0 of 1")
+	m.answersAtOnce("v1")
+	if got := m.calls("kube-delete", ""); got > 0 || m.failures.Load() >= 0 {
+		t.Errorf("got %d deletions, want none after a download that failed", got)
+	}
 }
 
 // Fault: A class on a volume gets a new module, then one that is missing, then the first again.
@@ -363,7 +417,7 @@ func TestReplacementsBackOff(t *testing.T) {
 	t.Parallel()
 	r := (&Dispatcher{cfg: DefaultConfig()}).newRun(1)
 	for retries, wait := range map[uint32]time.Duration{0: 10 * time.Second, 2: 40 * time.Second, 100: 5 * time.Minute} {
-		record := model.UnitStatus{Modules: model.UnitModules{State: model.ModulesFailed, GridPod: "p/0", NeverRan: true, Retries: retries}}
+		record := model.UnitStatus{Modules: model.UnitModules{State: model.ModulesFailed, GridPod: "p/0", DeadMethods: "all", NeverRan: true, Retries: retries}}
 		cache, now := &unitCache{}, time.Now()
 		if r.replacementDue(cache, record, now) || r.replacementDue(cache, record, now.Add(wait-1)) || !r.replacementDue(cache, record, now.Add(wait)) {
 			t.Errorf("after %d retries: want the next after %v", retries, wait)

@@ -69,6 +69,7 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	}
 	again = sooner(d.again, r.dispatch(ctx, in, d.units))
 	again = sooner(again, r.callChecks(ctx, in, d))
+	again = sooner(again, r.lookForCopies(ctx, in, d))
 	if in.needsFormat {
 		again = sooner(again, formatRetry)
 	}

@@ -27,6 +27,8 @@ type run struct {
 	// comparing has one slot for each data grid comparison in progress. Comparisons may take
 	// seconds and must not delay other calls.
 	comparing chan struct{}
+	// looking has one slot for each look at the copies of a deployment.
+	looking chan struct{}
 	// notes knows where units without a record are.
 	notes *noteIndex
 	// wg counts every goroutine of the run, calls included.
@@ -62,6 +64,7 @@ func (d *Dispatcher) newRun(term uint64) *run {
 		resyncNow:   make(chan struct{}, 1),
 		clustersNow: make(chan struct{}, 1),
 		comparing:   make(chan struct{}, maxComparing),
+		looking:     make(chan struct{}, maxLooking),
 		deployments: map[string]*deploymentCache{},
 		phases:      map[model.UnitPhase]int{},
 		lanes:       map[laneKey]*lane{},

@@ -43,7 +43,7 @@ func sameSummary(a, b *model.DeploymentStatusSummary) bool {
 		return a == b
 	}
 	return a.ReplicationFactor == b.ReplicationFactor && a.LastError == b.LastError && a.ObjectPlaces == b.ObjectPlaces &&
-		slices.Equal(a.SelectedEnvs, b.SelectedEnvs) &&
+		slices.Equal(a.SelectedEnvs, b.SelectedEnvs) && slices.Equal(a.HeldIn, b.HeldIn) &&
 		sameFigure(a.AchievedQuorumAvailability, b.AchievedQuorumAvailability)
 }
 

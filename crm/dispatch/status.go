@@ -42,7 +42,8 @@ func (in input) observe(v view) model.DeploymentObserved {
 	o := observer{input: in, view: v, wanted: wantedRecords(in.desired, v.records)}
 	d := in.stored.deployment
 	claim, persistent := o.persistence()
-	verdicts := append([]model.Condition{o.planned(), o.dispatched(), o.ready(), o.progressing(), o.reachable()}, persistent...)
+	replicated := o.replicated()
+	verdicts := slices.Concat([]model.Condition{o.planned(), o.dispatched(), o.ready(), o.progressing(), o.reachable()}, persistent, replicated)
 	for i := range verdicts {
 		verdicts[i].LastTransitionTime = transitionTime(d.Conditions, verdicts[i], in.now)
 	}
@@ -55,7 +56,7 @@ func (in input) observe(v view) model.DeploymentObserved {
 		ObservedGeneration: d.Generation,
 		Condition:          o.condition(),
 		Conditions:         verdicts,
-		Status:             o.summary(),
+		Status:             o.summary(len(replicated) > 0 && replicated[0].Status == model.ConditionFalse),
 		Revision:           v.revision,
 		RolloutStatus:      v.progress,
 		PlacedOn:           v.places,
@@ -224,31 +225,37 @@ func (o observer) hurdle() string {
 	return ""
 }
 
-func (o observer) summary() *model.DeploymentStatusSummary {
+// summary returns the status that existing clients read. apart means that the data grids do not copy.
+func (o observer) summary(apart bool) *model.DeploymentStatusSummary {
 	selected := o.desired.selected()
 	if o.desired.deleting || o.desired.unplanned || o.givenUp() {
 		selected = clustersOf(o.records)
 	}
-	return &model.DeploymentStatusSummary{
+	s := &model.DeploymentStatusSummary{
 		ReplicationFactor:          uint32(len(selected)),
 		SelectedEnvs:               selected,
 		AchievedQuorumAvailability: o.availability(),
 		LastError:                  o.lastError(),
 		ObjectPlaces:               o.objectPlaces(),
 	}
+	if apart {
+		s.ObjectPlaces, s.AchievedQuorumAvailability = min(s.ObjectPlaces, 1), nil
+	}
+	if len(o.desired.plan.Stakes) > 0 {
+		s.HeldIn = clustersOf(slices.DeleteFunc(slices.Clone(o.records), func(u model.UnitStatus) bool { return u.Phase == model.UnitDeleting }))
+	}
+	return s
 }
 
 // objectPlaces returns how many places hold objects that are lost if a pod stops, or 0 if there are
-// no such objects. Only units that have run hold objects, whether or not they are still wanted. It
-// is unknown whether a data grid in an unreachable cluster still has them.
+// no such objects. It is unknown whether a data grid in an unreachable cluster still has them.
 func (o observer) objectPlaces() uint32 {
 	if o.capabilities == nil {
 		return 0
 	}
 	holds := map[string]bool{}
 	for _, unit := range o.records {
-		of := o.capabilities(unit.Cluster)
-		if of.Platform && unit.Volume == nil && (unit.Phase == model.UnitRunning || unit.Served) && plan.HoldsObjects(o.desired.plan, unit, of) {
+		if o.inMemory(unit) {
 			holds[unit.Cluster] = o.outage(unit.Cluster) == nil
 		}
 	}
@@ -260,7 +267,7 @@ func (o observer) objectPlaces() uint32 {
 			holds[place.Cluster] = true // it inherits the data grid node of the place that it replaces
 		}
 	}
-	return o.desired.plan.ObjectPlaces(holds)
+	return o.desired.plan.ObjectPlaces(func(cluster string) bool { return holds[cluster] })
 }
 
 // availability returns the availability that the plan achieves. Small changes are ignored, or every

@@ -38,13 +38,13 @@ func (r *run) searchClaim(ctx context.Context, d *model.Deployment, cluster stri
 		return
 	}
 	// A cluster that does not answer cannot be chosen.
-	made, _ := admin.CheckVolume(ctx, crm.Origin{Deployment: d.Key}, model.DeploymentUnit{
+	claim, _ := admin.CheckVolume(ctx, crm.Origin{Deployment: d.Key}, model.DeploymentUnit{
 		DeploymentKey: d.Key, PackageName: d.PackageName, ClassKey: d.ClassKey, Volume: &model.UnitVolume{Claim: plan.ClaimOf(d)},
 	})
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if made.After(k.claimMade) {
-		k.claimIn, k.claimMade = cluster, made
+	if claim.CreatedAt.After(k.claimMade) {
+		k.claimIn, k.claimMade = cluster, claim.CreatedAt
 	}
 }
 

@@ -23,7 +23,7 @@ func sanitise(report model.ClusterHealth, name string) model.ClusterHealth {
 	clean := model.ClusterHealth{
 		ClusterName: printable(report.ClusterName, maxName), Status: status(report.Status),
 		NodeCount: report.NodeCount, ReadyNodes: report.ReadyNodes,
-		Availability: share(report.Availability), Message: printable(report.Message, maxMessage), InPlace: report.InPlace,
+		Availability: share(report.Availability), Message: printable(report.Message, maxMessage), InPlace: report.InPlace, AccessUnknown: report.AccessUnknown,
 	}
 	if clean.ClusterName == "" {
 		clean.ClusterName = name
@@ -104,7 +104,7 @@ func assess(cfg Config, report model.ClusterHealth, took time.Duration) verdict 
 func (s *state) takeFigures(report model.ClusterHealth) {
 	s.health.ClusterName, s.health.CRMVersion = report.ClusterName, report.CRMVersion
 	s.health.NodeCount, s.health.ReadyNodes, s.health.InPlace = report.NodeCount, report.ReadyNodes, report.InPlace
-	s.health.Availability, s.health.Load = report.Availability, report.Load
+	s.health.Availability, s.health.Load, s.health.AccessUnknown = report.Availability, report.Load, report.AccessUnknown
 }
 
 // How much a number must differ from the recorded one to be recorded again. This is a distance, not
@@ -120,7 +120,7 @@ const (
 func significant(recorded, now model.ClusterHealth) bool {
 	return saysWhatToDo(now.Reason) && recorded.Message != now.Message || recorded.Status != now.Status || recorded.Reason != now.Reason || recorded.Circuit != now.Circuit ||
 		recorded.ClusterName != now.ClusterName || differ(recorded.CRMVersion, now.CRMVersion) ||
-		recorded.InPlace != now.InPlace || differ(recorded.Fence, now.Fence) || differ(recorded.NodeCount, now.NodeCount) || differ(recorded.ReadyNodes, now.ReadyNodes) ||
+		recorded.InPlace != now.InPlace || recorded.AccessUnknown != now.AccessUnknown || differ(recorded.Fence, now.Fence) || differ(recorded.NodeCount, now.NodeCount) || differ(recorded.ReadyNodes, now.ReadyNodes) ||
 		apart(recorded.Availability, now.Availability, availabilityStep) ||
 		loadDiffers(recorded.Load, now.Load)
 }

@@ -109,7 +109,7 @@ func (v *ClusterView) planned(name string) plan.Cluster {
 		Availability: v.Health.Availability, Nodes: v.Health.NodeCount, ReadyNodes: v.Health.ReadyNodes,
 		Cordoned: v.Spec.Cordoned, Draining: v.Spec.Draining, CPU: -1, Memory: -1, Capabilities: v.Capabilities(),
 	}
-	cluster.Undetected = cluster.Capabilities.Platform && !cluster.Capabilities.InPlace && (v.Health.LastSeen.IsZero() || v.Health.InPlace)
+	cluster.Undetected = cluster.Capabilities.Platform && !cluster.Capabilities.InPlace && (v.Health.LastSeen.IsZero() || v.Health.InPlace || v.Health.AccessUnknown)
 	if load := v.Health.Load; load != nil {
 		cluster.CPU, cluster.Memory = hundredths(load.CPU), hundredths(load.Memory)
 	}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -57,28 +56,28 @@ func (c *claim) hasSource() bool {
 
 func (c *claim) class() string { return *cmp.Or(c.Spec.StorageClass, new("")) }
 
-// CheckVolume checks whether a unit can get its volume, without changing anything. If the claim is
-// bound or has a source, since is its creation time. Errors: ErrNoVolume, ErrForbidden.
-func (n *Namespace) CheckVolume(ctx context.Context, unit *model.DeploymentUnit) (since time.Time, err error) {
+// CheckVolume checks whether a unit can get its volume, without changing anything. It returns the claim
+// if that is bound or has a source. Errors: ErrNoVolume, ErrForbidden.
+func (n *Namespace) CheckVolume(ctx context.Context, unit *model.DeploymentUnit) (none model.BoundClaim, err error) {
 	c, err := get[claim](ctx, n, claims, unit.Volume.Claim)
 	if err == nil && (c.bound() || c.hasSource()) && !c.Metadata.deleting() {
-		return c.Metadata.CreationTimestamp, nil
+		return model.BoundClaim{Name: unit.Volume.Claim, Namespace: n.Name(), CreatedAt: c.Metadata.CreationTimestamp, Size: c.Spec.Resources.Requests.Storage}, nil
 	}
 	if err := n.checkRelease(ctx); err != nil {
-		return since, err
+		return none, err
 	}
 	if !errors.Is(err, ErrNotFound) {
-		return since, err
+		return none, err
 	}
 	// A dry run reveals the default storage class and needs no permission outside the namespace.
 	c, err = n.createClaim(ctx, unit, metav1.DryRunAll)
 	switch {
 	case errors.Is(err, ErrInvalid):
-		return since, noVolume("%v", err)
+		return none, noVolume("%v", err)
 	case err == nil && c.Spec.StorageClass == nil:
-		return since, noVolume("there is no default storage class; name a class in odgm.volume.storage_class")
+		return none, noVolume("there is no default storage class; name a class in odgm.volume.storage_class")
 	}
-	return since, err
+	return none, err
 }
 
 // checkRelease rejects a cluster whose ClassRuntimes lack zenoh_mode. The field was added in the

@@ -74,6 +74,9 @@ func (n *Namespace) failed(verb string, resource resource, err error) error {
 	if err == nil {
 		return nil
 	}
+	if plugin, is := errors.AsType[*pluginError](err); is {
+		return &Error{Kind: ErrTemporary, Reason: plugin.Error(), Err: err}
+	}
 	var status apierrors.APIStatus
 	if !errors.As(err, &status) {
 		return &Error{Kind: ErrTemporary, Reason: "the Kubernetes API " + silence(err), Err: err}
@@ -93,6 +96,9 @@ func (n *Namespace) failed(verb string, resource resource, err error) error {
 		e.Kind, e.Reason = ErrConflict, oneLine(status.Status().Message)
 	case code >= http.StatusInternalServerError || code == http.StatusTooManyRequests || code == http.StatusRequestTimeout:
 		e.Kind, e.Reason = ErrTemporary, fmt.Sprintf("the Kubernetes API answers with status %d", code)
+		if resource == forwards { // only its words tell a missing tunnel from a dead kubelet
+			e.Reason += ": " + shorten(oneLine(status.Status().Message))
+		}
 	}
 	return e
 }

@@ -36,6 +36,8 @@ const (
 type link struct {
 	*grpc.ClientConn
 	forward net.Conn
+	// failure is that of the port-forward, see podConn.
+	failure *atomic.Pointer[Error]
 	process string
 
 	// The mutex of links guards users and idle.
@@ -46,6 +48,14 @@ type link struct {
 func (l *link) close() {
 	_ = l.Close()
 	_ = l.forward.Close() // gRPC closes it only if it has used it
+}
+
+// refused returns the kubelet's words if it could not reach the data grid's port, and otherwise nil.
+func (l *link) refused() error {
+	if failure := l.failure.Load(); failure != nil {
+		return failure
+	}
+	return nil
 }
 
 // links holds the links that are kept. The zero value is ready for use.
@@ -172,7 +182,7 @@ func (n *Namespace) dialLink(ctx context.Context, grid model.RunningGrid) (*link
 		_ = forward.Close()
 		return nil, fmt.Errorf("create a client for data grid %s: %w", grid.Pod, err)
 	}
-	return &link{ClientConn: conn, forward: forward, process: grid.Process, users: 1}, nil
+	return &link{ClientConn: conn, forward: forward, failure: &forward.failure, process: grid.Process, users: 1}, nil
 }
 
 // probe returns nil if a shard is open.
@@ -184,6 +194,8 @@ func (l *link) probe(ctx context.Context, shard Shard) error {
 		return nil
 	case status.Code(err) == codes.NotFound:
 		return model.GridNotReady("the data grid has not opened partition %d yet; after each start, it first compiles the modules", shard.Partition)
+	case l.refused() != nil:
+		return l.refused()
 	}
 	return &model.Error{Code: model.CodeClusterUnavailable, Message: "the data grid does not answer", Err: err}
 }

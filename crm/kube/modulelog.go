@@ -24,26 +24,34 @@ const (
 	shardOpened = "Successfully created shard"
 )
 
-// moduleFailure reads the log of a data grid whose shards are open, and returns why a module did
-// not load, or "". It reads from the start, because each failed call adds a line. ErrInvalid means
-// that the log can't tell.
-func (n *Namespace) moduleFailure(ctx context.Context, p *pod, shards int) (string, error) {
+// loadFailure says why a module did not load. The zero value means that all did.
+type loadFailure struct {
+	cause string
+	// methods are the routes that stay without their module. It is empty if all do.
+	methods []string
+}
+
+// moduleFailure reads the log of a data grid whose shards are open. It reads from the start, because
+// each failed call adds a line. ErrInvalid means that the log can't tell.
+func (n *Namespace) moduleFailure(ctx context.Context, p *pod, shards int, bindings []string) (none loadFailure, _ error) {
 	body, err := n.raw.Get().AbsPath("/api/v1/namespaces", n.name, "pods", p.Metadata.Name, "log").Param("container", gridContainer).
 		Param("timestamps", "true").Param("limitBytes", strconv.Itoa(maxLogBytes)).Stream(ctx)
 	if err != nil {
-		return "", n.failed("get", podLogs, err)
+		return none, n.failed("get", podLogs, err)
 	}
 	defer body.Close()
 	start := &io.LimitedReader{R: body, N: maxLogBytes}
 	lines, _, err := readLog(start, LogRequest{Tail: math.MaxInt})
 	if err != nil {
-		return "", n.failed("get", podLogs, err)
+		return none, n.failed("get", podLogs, err)
 	}
-	return judgeLog(lines, start.N > 0, logFilter(p.Spec.grid()), shards)
+	return judgeLog(lines, start.N > 0, logFilter(p.Spec.grid()), shards, bindings)
 }
 
-// judgeLog is moduleFailure for the first lines of a log. whole means that no more follow.
-func judgeLog(lines []model.LogLine, whole bool, filter string, shards int) (failure string, err error) {
+// judgeLog is moduleFailure for the first lines of a log. whole means that no more follow. Each shard
+// tries once for each route, and the CRM adds a route for each function. So if the class has bindings,
+// only their routes count.
+func judgeLog(lines []model.LogLine, whole bool, filter string, shards int, bindings []string) (failure loadFailure, err error) {
 	began, opened := false, 0
 	for _, line := range lines {
 		if opened == shards && opened > 0 {
@@ -51,8 +59,12 @@ func judgeLog(lines []model.LogLine, whole bool, filter string, shards int) (fai
 		}
 		switch e := parseEntry(line.Text); {
 		case e.Target == loaderTarget && e.Level == "WARN":
-			if failure = e.failure(); failure != "" {
-				return failure, nil
+			switch cause, route := e.failure(), e.Fields.Route; {
+			case cause == "":
+			case route == "":
+				return loadFailure{cause: cause}, nil
+			case len(bindings) == 0 || slices.Contains(bindings, route):
+				failure = loadFailure{cmp.Or(failure.cause, cause), append(failure.methods, shorten(route))}
 			}
 		case e.Target == shardTarget && strings.HasPrefix(e.Fields.Message, shardOpened):
 			opened++
@@ -61,20 +73,25 @@ func judgeLog(lines []model.LogLine, whole bool, filter string, shards int) (fai
 		}
 	}
 	switch {
+	case failure.cause != "":
+		failure.methods = slices.Compact(slices.Sorted(slices.Values(failure.methods)))
 	case !showsWarnings(filter):
-		return "", invalid("the data grid logs no warnings; see odgm.log")
+		return failure, invalid("the data grid logs no warnings; see odgm.log")
 	case !began:
-		return "", invalid("the start of the data grid's log is gone")
+		return failure, invalid("the start of the data grid's log is gone")
 	case !whole && opened < shards:
-		return "", invalid("the data grid's log is too long")
+		return failure, invalid("the data grid's log is too long")
 	}
-	return "", nil
+	return failure, nil
 }
 
 // entry is a line of a data grid's log, as it is written with ODGM_LOG_FORMAT=json.
 type entry struct {
 	Level, Target string
-	Fields        struct{ Message, URL, Error string }
+	Fields        struct {
+		Message, URL, Error string
+		Route               string `json:"fn_id"`
+	}
 }
 
 // A line of text has the time, the level, spans, the target, the file, the message and the fields.
@@ -82,7 +99,7 @@ type entry struct {
 // with "::" is the target.
 var (
 	textEntry  = regexp.MustCompile(`^\S+ +([A-Z]+) (?:\S+: )*?(\w+::\S+): (?:\S+: )?(.*)`)
-	textFields = regexp.MustCompile(`^(.*?) fn_id=.*? url=(.*?) error=(.*)`)
+	textFields = regexp.MustCompile(`^(.*?) fn_id=(.*?) url=(.*?) error=(.*)`)
 )
 
 // parseEntry reads a line without colours, in either format. Other text gives the zero value.
@@ -94,7 +111,7 @@ func parseEntry(text string) (e entry) {
 		e.Level, e.Target, e.Fields.Message = m[1], m[2], m[3]
 	}
 	if m := textFields.FindStringSubmatch(e.Fields.Message); m != nil {
-		e.Fields.Message, e.Fields.URL, e.Fields.Error = m[1], m[2], m[3]
+		e.Fields.Message, e.Fields.Route, e.Fields.URL, e.Fields.Error = m[1], m[2], m[3], m[4]
 	}
 	return e
 }
@@ -107,7 +124,11 @@ func (e entry) failure() string {
 		// Most causes repeat the URL.
 		cause := strings.NewReplacer("failed to fetch WASM module from "+f.URL, "the data grid can't connect to it",
 			" fetching WASM module from "+f.URL, "", " from "+f.URL, "").Replace(f.Error)
-		return "module " + shorten(oneLine(f.URL)) + " did not load: " + shorten(oneLine(cause))
+		text := "module " + shorten(oneLine(f.URL)) + " did not load: " + shorten(oneLine(cause))
+		if strings.Contains(f.URL, "/api/v1/artifacts/") && strings.HasPrefix(f.Error, "failed to fetch") {
+			text += " (the nodes' setting scripts.artifact_base_url chooses that address)"
+		}
+		return text
 	case strings.HasPrefix(f.Message, "Failed to create"), strings.HasPrefix(f.Message, "wasm:// route missing"):
 		return "the modules did not load: " + shorten(oneLine(f.Message))
 	}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -22,11 +23,14 @@ func TestJudgeLog(t *testing.T) {
 	for name, tt := range map[string]struct {
 		log, filter string
 		cut         bool
+		bindings    []string
 		want        string
 	}{
 		"quiet":         {log: start, filter: "warn"},
 		"404":           {log: start + failed + "HTTP 404 Not Found fetching WASM module from " + url, filter: "warn", want: said + "HTTP 404 Not Found"},
-		"no connection": {log: failed + "failed to fetch WASM module from " + url, cut: true, want: said + "the data grid can't connect to it"},
+		"no connection": {log: failed + "failed to fetch WASM module from " + url, cut: true, want: said + "the data grid can't connect to it (the nodes' setting scripts.artifact_base_url chooses that address)"},
+		"a spare route": {log: start + failed + "no", filter: "warn", bindings: []string{"other"}},
+		"a binding":     {log: start + failed + "no", filter: "warn", bindings: []string{"add"}, want: said + "no"},
 		"JSON": {
 			log: `{"timestamp":"2026-01-02T03:04:05Z","level":"WARN","fields":{"message":"Failed to load WASM module","fn_id":"add","url":"` + url +
 				`","error":"failed to parse WebAssembly module"},"target":"oprc_odgm::wasm_bridge","line_number":330}`,
@@ -51,7 +55,8 @@ func TestJudgeLog(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := judgeLog(lines, !tt.cut, tt.filter, 2)
+		failure, err := judgeLog(lines, !tt.cut, tt.filter, 2, tt.bindings)
+		got := failure.cause
 		if err != nil {
 			got = err.Error()
 		}
@@ -89,6 +94,21 @@ func TestHeldShards(t *testing.T) {
 		}
 		if got, named := heldShards(&c); !named || !cmp.Equal(got, want) {
 			t.Errorf("%s: got %v, %v, want %v", assignments, got, named, want)
+		}
+	}
+}
+
+func TestLongLoadingNamesTimeAndURL(t *testing.T) {
+	t.Parallel()
+	var p pod
+	if err := json.Unmarshal([]byte(`{"metadata":{"name":"p"},"status":{"phase":"Running","containerStatuses":[{"name":"`+gridContainer+`","state":{"running":{"startedAt":"2026-01-02T03:00:00Z"}}}]},
+		"spec":{"containers":[{"name":"`+gridContainer+`","env":[{"name":"ODGM_COLLECTION","value":"[{\"invocations\":{\"fn_routes\":{\"a\":{\"wasm_module_url\":\"http://m/x\"}}}}]"}]}]}}`), &p); err != nil {
+		t.Fatal(err)
+	}
+	began := time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC)
+	for after, want := range map[time.Duration]string{-time.Hour: "", 59 * time.Second: "", 7 * time.Minute: " after more than 4 minutes, from http://m/x"} {
+		if got := loadingText(&p, began.Add(after)); got != want {
+			t.Errorf("after %v: got %q, want %q", after, got, want)
 		}
 	}
 }

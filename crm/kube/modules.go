@@ -5,9 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"math/bits"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -15,11 +18,21 @@ import (
 // A data grid downloads and compiles its modules for each shard, and then opens that shard, whether
 // they loaded or not. No call reveals a failure; only the log does.
 
-// VerifyModules checks whether a process of a unit's data grid (see Grid.Process) has loaded its
-// modules. It sets State, Message and Shards. retried tells whether the caller replaces a pod that
-// failed; if not, the message names the remedy. ErrNotYet means that the process does not answer.
-func (n *Namespace) VerifyModules(ctx context.Context, id, process string, retried bool) (model.UnitModules, error) {
-	p, err := n.gridProcess(ctx, id, process)
+// ModuleQuestion asks about one process of a unit's data grid.
+type ModuleQuestion struct {
+	// Unit is the unit's id, and Process is a Grid.Process.
+	Unit, Process string
+	// Bindings are the names of the class's methods. If there are none, every route counts as one.
+	Bindings []string
+	// Retried means that the caller replaces a pod that failed. IfSpare means that it does so only while
+	// the pod holds no object alone.
+	Retried, IfSpare bool
+}
+
+// VerifyModules checks whether a process has loaded its modules. It sets State, Message, DeadMethods and
+// Shards. ErrNotYet means that the process does not answer.
+func (n *Namespace) VerifyModules(ctx context.Context, q ModuleQuestion) (model.UnitModules, error) {
+	p, err := n.gridProcess(ctx, q.Unit, q.Process)
 	if err != nil {
 		return model.UnitModules{}, err
 	}
@@ -27,30 +40,59 @@ func (n *Namespace) VerifyModules(ctx context.Context, id, process string, retri
 	if !named {
 		return Unverified("the data grid's variables name no shards"), nil
 	}
-	open, err := n.openShards(ctx, id, held)
+	open, err := n.openShards(ctx, q.Unit, held)
 	switch {
 	case errors.Is(err, ErrNotYet):
-		return model.UnitModules{}, notYet("its data grid compiles modules, and does not answer yet")
+		return model.UnitModules{}, notYet("its data grid downloads or compiles modules, and does not answer yet%s", loadingText(p, time.Now()))
 	case err != nil:
 		return undecided(err), nil
 	case open < len(held):
-		message := fmt.Sprintf("its data grid compiles modules: %d of %d shards are open", open, len(held))
+		message := fmt.Sprintf("its data grid downloads or compiles modules: %d of %d shards are open%s", open, len(held), loadingText(p, time.Now()))
 		return model.UnitModules{State: model.ModulesCompiling, Shards: uint32(open), Message: message}, nil
 	}
-	failure, err := n.moduleFailure(ctx, p, len(held))
+	failure, err := n.moduleFailure(ctx, p, len(held), q.Bindings)
 	switch {
 	case err != nil:
 		return undecided(err), nil
-	case failure == "":
+	case failure.cause == "":
 		return model.UnitModules{State: model.ModulesLoaded}, nil
-	case retried:
-		failure += "; the data grid restarts until it loads"
-	case p.Spec.claim() != "":
-		failure += "; correct the cause, then run oprc-pm rollout restart"
-	default:
-		failure += fmt.Sprintf("; correct the cause, then run kubectl -n %s delete pod %s, which loses the objects that only this pod holds", n.name, p.Metadata.Name)
 	}
-	return model.UnitModules{State: model.ModulesFailed, Message: failure}, nil
+	dead := "all"
+	if len(failure.methods) > 0 {
+		dead = model.NameList(failure.methods)
+	}
+	byHand := fmt.Sprintf("correct the cause, save the objects with oprc-pm objects export, run kubectl -n %s delete pod %s, and import them", n.name, p.Metadata.Name)
+	remedy := byHand
+	switch {
+	case q.Retried && q.IfSpare:
+		remedy = "the data grid restarts until it loads, unless it holds objects that no other one has; then " + byHand
+	case q.Retried:
+		remedy = "the data grid restarts until it loads"
+	case p.Spec.claim() != "":
+		remedy = "correct the cause, then run oprc-pm rollout restart"
+	}
+	return model.UnitModules{State: model.ModulesFailed, DeadMethods: dead, Message: fmt.Sprintf("%s; methods that fail: %s; %s", failure.cause, dead, remedy)}, nil
+}
+
+// loadingText says since when a data grid loads which modules, once that has taken a minute. The log
+// can't tell a silent server from a slow machine. The time doubles, so that the text rarely changes.
+func loadingText(p *pod, now time.Time) string {
+	started := gridOf([]pod{*p}).Started
+	minutes := uint64(max(0, now.Sub(started)) / time.Minute)
+	if minutes == 0 || started.IsZero() {
+		return ""
+	}
+	var settings []collectionSettings
+	text, _ := p.Spec.grid().variable("ODGM_COLLECTION")
+	_ = json.Unmarshal([]byte(text), &settings) // only the URLs are lost
+	urls := map[string]bool{}
+	for _, collection := range settings {
+		for _, route := range collection.Invocations.Routes {
+			urls[shorten(oneLine(route.Module))] = true
+		}
+	}
+	delete(urls, "")
+	return fmt.Sprintf(" after more than %s, from %s", model.Counted(1<<(bits.Len64(minutes)-1), "minute"), model.NameList(slices.Sorted(maps.Keys(urls))))
 }
 
 // Unverified returns the verdict on modules that can't be checked.

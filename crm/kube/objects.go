@@ -1,16 +1,15 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"net"
-	"sync/atomic"
+	"math"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
 	"github.com/oprc/oprc-pm/model"
@@ -38,14 +37,15 @@ const (
 
 // DataGrid queries the contents of a unit's data grid over one connection.
 type DataGrid struct {
-	// conn is nil when there is no data grid.
-	conn *grpc.ClientConn
-	// refused is why the connection failed, which gRPC would reduce to text.
-	refused atomic.Pointer[Error]
+	// link is nil when there is no data grid, or if the dial failed with undialed.
+	link     *link
+	undialed error
+	// patience is how long the data grid may take to list its shards. A slow dial means a slow network.
+	patience time.Duration
 }
 
 // DataGrid finds the data grid of a unit. The caller must close the result. If the unit has no
-// running data grid, the result reports no objects.
+// running data grid, the result reports no objects. If the port-forward fails, each query says why.
 func (n *Namespace) DataGrid(ctx context.Context, id string) (*DataGrid, error) {
 	grids, err := n.gridPods(ctx, baseName(runtimeName(id)))
 	if err != nil {
@@ -60,59 +60,53 @@ func (n *Namespace) DataGrid(ctx context.Context, id string) (*DataGrid, error) 
 		if !grids[i].ready() {
 			return nil, notYet("the unit's data grid is not ready")
 		}
-		if g.conn, err = n.dialGrid(name, grids[i].Spec.gridPort(), &g.refused); err != nil {
-			return nil, err
-		}
+		began := time.Now()
+		g.link, g.undialed = n.dialLink(ctx, model.RunningGrid{Pod: name, Port: grids[i].Spec.gridPort()})
+		g.patience = patienceForCount + time.Since(began)
 	}
 	return g, nil
 }
 
-func (n *Namespace) dialGrid(pod string, port int64, refused *atomic.Pointer[Error]) (*grpc.ClientConn, error) {
-	conn, err := grpc.NewClient("passthrough:///"+pod, grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
-			conn, err := n.dialPod(ctx, pod, port)
-			if known := (*Error)(nil); errors.As(err, &known) {
-				refused.Store(known)
-			}
-			return conn, err
-		}))
-	if err != nil {
-		return nil, fmt.Errorf("create a client for data grid %s: %w", pod, err)
+// refused returns why the port-forward failed, which gRPC would reduce to text. It returns nil if it did not.
+func (g *DataGrid) refused() error {
+	if g.link == nil {
+		return g.undialed
 	}
-	return conn, nil
+	return g.link.refused()
 }
 
 // Close closes the connection.
 func (g *DataGrid) Close() {
-	if g.conn != nil {
-		_ = g.conn.Close()
+	if g.link != nil {
+		g.link.close()
 	}
 }
 
 // Shards returns the shards of the data grid with the number of their objects.
 func (g *DataGrid) Shards(ctx context.Context) (map[Shard]uint64, error) {
-	if g.conn == nil {
-		return map[Shard]uint64{}, nil
+	if g.link == nil {
+		return map[Shard]uint64{}, g.undialed
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	var request, answer []byte
-	if err := g.conn.Invoke(ctx, statsMethod, &request, &answer, grpc.ForceCodec(bytesCodec{})); err != nil {
+	if err := g.link.Invoke(ctx, statsMethod, &request, &answer, grpc.ForceCodec(bytesCodec{})); err != nil {
 		return nil, g.explain(err)
 	}
 	return readStats(answer)
 }
 
-// Objects returns the objects of a shard whose ids begin with prefix.
-func (g *DataGrid) Objects(ctx context.Context, of Shard, prefix string) (Objects, error) {
+// Objects returns the objects of a shard whose ids begin with prefix: the first most, or all if that is 0.
+func (g *DataGrid) Objects(ctx context.Context, of Shard, prefix string, most int) (Objects, error) {
 	objects := Objects{}
-	if g.conn == nil {
-		return objects, nil
+	if g.link == nil {
+		return objects, g.undialed
 	}
+	most = cmp.Or(most, math.MaxInt)
 	var cursor []byte
 	for {
-		next, err := g.page(ctx, of, prefix, cursor, objects)
-		if err != nil || len(next) == 0 {
+		next, err := g.page(ctx, of, prefix, cursor, min(listPage, most-len(objects)), objects)
+		if err != nil || len(next) == 0 || len(objects) >= most {
 			return objects, err
 		}
 		cursor = next
@@ -121,10 +115,10 @@ func (g *DataGrid) Objects(ctx context.Context, of Shard, prefix string) (Object
 
 // page adds a page of objects to into and returns the cursor of the next page, or nil if there is
 // none.
-func (g *DataGrid) page(ctx context.Context, of Shard, prefix string, cursor []byte, into Objects) (next []byte, err error) {
+func (g *DataGrid) page(ctx context.Context, of Shard, prefix string, cursor []byte, limit int, into Objects) (next []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	page, next, err := listObjects(ctx, g.conn, of, prefix, cursor, listPage)
+	page, next, err := listObjects(ctx, g.link.ClientConn, of, prefix, cursor, limit)
 	if err != nil && status.Code(err) != codes.NotFound { // it has no such shard
 		return nil, g.explain(err)
 	}
@@ -169,7 +163,7 @@ func listObjects(ctx context.Context, conn *grpc.ClientConn, of Shard, prefix st
 }
 
 func (g *DataGrid) explain(err error) error {
-	if why := g.refused.Load(); why != nil {
+	if why := g.refused(); why != nil {
 		return why
 	}
 	return &Error{Kind: ErrTemporary, Reason: "cannot query the data grid for its contents", Err: err}

@@ -85,9 +85,15 @@ func open(cfg Config, timeout time.Duration) (*Namespace, error) {
 		// share the default transport, which keeps too few open.
 		config.Proxy = http.ProxyFromEnvironment
 	}
+	if config.ExecProvider != nil {
+		config.Wrap(notePassing)
+	}
 	client, err := rest.HTTPClientFor(config)
 	if err != nil {
 		return nil, fmt.Errorf("use the credentials for Kubernetes: %w", err)
+	}
+	if config.ExecProvider != nil {
+		client.Transport = boundPlugin(config.ExecProvider.Command, client.Transport)
 	}
 	requests, err := rest.UnversionedRESTClientForConfigAndClient(dynamic.ConfigFor(config), client)
 	if err != nil {

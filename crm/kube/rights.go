@@ -2,8 +2,10 @@ package kube
 
 import (
 	"context"
+	"slices"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -18,27 +20,38 @@ var (
 // Name returns the name of the namespace.
 func (n *Namespace) Name() string { return n.name }
 
-// MissingRights returns the required Rules that the credentials lack, as VERB RESOURCE.
+// MissingRights returns the required Rules that the credentials lack, as VERB RESOURCE. The first question
+// opens the connection, and the others share one round trip.
 func (n *Namespace) MissingRights(ctx context.Context) ([]string, error) {
-	var missing []string
+	var rights []map[string]any
+	var names []string
 	for _, rule := range Rules() {
-		if rule.Optional {
-			continue
-		}
 		name, part, _ := strings.Cut(rule.Resource, "/")
 		for _, verb := range rule.Verbs {
-			answer, err := n.review(ctx, accessReviews, "SelfSubjectAccessReview", map[string]any{"resourceAttributes": map[string]any{
-				"namespace": n.name, "verb": verb, "group": rule.Group, "resource": name, "subresource": part,
-			}})
-			if err != nil {
-				return nil, err
-			}
-			if allowed, _, _ := unstructured.NestedBool(answer, "status", "allowed"); !allowed {
-				missing = append(missing, verb+" "+rule.Resource)
+			if !rule.Optional {
+				rights = append(rights, map[string]any{"namespace": n.name, "verb": verb, "group": rule.Group, "resource": name, "subresource": part})
+				names = append(names, verb+" "+rule.Resource)
 			}
 		}
 	}
-	return missing, nil
+	ask := func(i int) error {
+		answer, err := n.review(ctx, accessReviews, "SelfSubjectAccessReview", map[string]any{"resourceAttributes": rights[i]})
+		if allowed, _, _ := unstructured.NestedBool(answer, "status", "allowed"); allowed {
+			names[i] = ""
+		}
+		return err
+	}
+	if err := ask(0); err != nil {
+		return nil, err
+	}
+	var asking errgroup.Group
+	for i := 1; i < len(rights); i++ {
+		asking.Go(func() error { return ask(i) })
+	}
+	if err := asking.Wait(); err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" }), nil
 }
 
 // ServiceAccount returns the service account of the credentials, as NAMESPACE/NAME. It returns ""

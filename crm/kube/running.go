@@ -49,6 +49,7 @@ type collectionSettings struct {
 		Routes map[string]struct {
 			URL       string `json:"url"`
 			Stateless bool   `json:"stateless"`
+			Module    string `json:"wasm_module_url"`
 		} `json:"fn_routes"`
 	} `json:"invocations"`
 }

@@ -148,7 +148,7 @@ func TestOnThePlatform(t *testing.T) {
 			t.Errorf("its data grid has %v, %v, want %v", shards, err, want)
 		}
 		for prefix, want := range map[string]int{"": 10, "1": 1, "x": 0} {
-			if objects, err := grid.Objects(t.Context(), all, prefix); err != nil || len(objects) != want {
+			if objects, err := grid.Objects(t.Context(), all, prefix, 0); err != nil || len(objects) != want {
 				t.Errorf("objects that begin with %q: got %v, %v, want %d", prefix, objects, err, want)
 			}
 		}

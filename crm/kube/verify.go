@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -24,7 +25,7 @@ const (
 	// valueMethod takes a collection (1), partition (2), key (5) and object id (6). It answers
 	// NotFound only if the shard is not open.
 	valueMethod = "/oprc.DataService/GetValue"
-	// patienceForCount is how long a data grid may take to list its shards.
+	// patienceForCount is how long a data grid may take to list its shards, on a fast network.
 	patienceForCount = 2 * time.Second
 )
 
@@ -45,8 +46,10 @@ func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolu
 	}
 	defer g.Close()
 	switch writes, err := g.writesToDisk(ctx); {
-	case err != nil && time.Since(gridOf(grids).Started) > patienceForVolume && g.refused.Load() != nil:
+	case err != nil && time.Since(gridOf(grids).Started) > patienceForVolume && g.refused() != nil:
 		return invalid("cannot check whether the data grid writes to disk: %v", err)
+	case err != nil && g.refused() != nil:
+		return notYet("its data grid can't be checked yet: %v", err)
 	case err != nil:
 		return notYet("its data grid does not answer yet")
 	case !writes:
@@ -71,11 +74,11 @@ func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolu
 // countOpen returns how many of the given shards a data grid has opened. ErrNotYet means that it
 // does not answer, as while all its threads compile.
 func (g *DataGrid) countOpen(ctx context.Context, shards []Shard) (open int, err error) {
-	counting, cancel := context.WithTimeout(ctx, patienceForCount)
+	counting, cancel := context.WithTimeout(ctx, g.patience)
 	defer cancel()
 	listed, err := g.Shards(counting)
 	deadline, _ := counting.Deadline()
-	slow := err != nil && !time.Now().Before(deadline)
+	slow := err != nil && g.refused() == nil && !time.Now().Before(deadline)
 	for _, shard := range shards {
 		_, isOpen := listed[shard]
 		if slow {
@@ -88,7 +91,7 @@ func (g *DataGrid) countOpen(ctx context.Context, shards []Shard) (open int, err
 			open++
 		}
 	}
-	if err != nil && g.refused.Load() == nil {
+	if err != nil && g.refused() == nil {
 		return 0, notYet("its data grid does not answer yet")
 	}
 	return open, err
@@ -96,10 +99,10 @@ func (g *DataGrid) countOpen(ctx context.Context, shards []Shard) (open int, err
 
 // reads reports whether a shard answers a read of one entry, which need not exist.
 func (g *DataGrid) reads(ctx context.Context, of Shard) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, patienceForCount)
+	ctx, cancel := context.WithTimeout(ctx, g.patience)
 	defer cancel()
 	request := probeRequest(of)
-	switch err := g.conn.Invoke(ctx, valueMethod, &request, new([]byte), grpc.ForceCodec(bytesCodec{})); status.Code(err) {
+	switch err := g.link.Invoke(ctx, valueMethod, &request, new([]byte), grpc.ForceCodec(bytesCodec{})); status.Code(err) {
 	case codes.OK:
 		return true, nil
 	case codes.NotFound:
@@ -142,11 +145,11 @@ func (n *Namespace) replaceIfLocked(ctx context.Context, grids []pod, claim stri
 }
 
 func (g *DataGrid) writesToDisk(ctx context.Context) (writes bool, err error) {
-	if g.conn == nil {
-		return false, notYet("the unit has no data grid now")
+	if g.link == nil {
+		return false, cmp.Or(g.undialed, notYet("the unit has no data grid now"))
 	}
 	var request, answer []byte
-	if err := g.conn.Invoke(ctx, capabilitiesMethod, &request, &answer, grpc.ForceCodec(bytesCodec{})); err != nil {
+	if err := g.link.Invoke(ctx, capabilitiesMethod, &request, &answer, grpc.ForceCodec(bytesCodec{})); err != nil {
 		return false, g.explain(err)
 	}
 	err = eachField(answer, func(number protowire.Number, value uint64, _ []byte) error {

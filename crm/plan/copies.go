@@ -39,8 +39,8 @@ func (p *Plan) carries(record *model.UnitStatus, capabilities func(string) Capab
 }
 
 // ObjectPlaces returns the minimum number of data grids that hold each object of a plan, if only
-// the data grids in the given clusters hold any.
-func (p *Plan) ObjectPlaces(holds map[string]bool) uint32 {
+// the data grids in some clusters hold any.
+func (p *Plan) ObjectPlaces(holds func(cluster string) bool) uint32 {
 	if len(p.Units) == 0 || p.Units[0].ODGM == nil {
 		return 1
 	}
@@ -51,7 +51,7 @@ func (p *Plan) ObjectPlaces(holds map[string]bool) uint32 {
 	holding := map[uint64]bool{}
 	for cluster, nodes := range grid.EnvNodeIDs {
 		for _, node := range nodes {
-			holding[node] = holds[cluster]
+			holding[node] = holds(cluster)
 		}
 	}
 	least := len(p.Units)

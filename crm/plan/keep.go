@@ -263,8 +263,9 @@ func (p Plan) VolumeStake() (Stake, bool) {
 }
 
 // Ways lists the user's options for a change that waits because of objects, one per line. If the
-// change is not stored yet, lose says how to allow the loss; otherwise it is empty.
-func (p Plan) Ways(lose string) []string {
+// change is not stored yet, lose says how to allow the loss; otherwise it is empty. old is a claim
+// from an earlier stay in the cluster to which the change moves the deployment.
+func (p Plan) Ways(lose string, old model.BoundClaim) []string {
 	if len(p.Stakes) == 0 {
 		return nil
 	}
@@ -278,10 +279,18 @@ func (p Plan) Ways(lose string) []string {
 			ways = append(ways, "drop the change: "+drop)
 		}
 	}
+	// An import leaves the objects that it lacks, so those that were deleted since would return.
+	empty := ""
+	if old.Name != "" {
+		empty = fmt.Sprintf("delete the old claim in cluster %s with kubectl -n %s delete pvc %s, ", p.Units[0].TargetCluster, old.Namespace, old.Name)
+	}
 	// An import before the end of the rollout would write into the data grid that is about to go.
-	carry := fmt.Sprintf("carry the objects over: stop the writers, run oprc-pm objects export %[1]s -f %[1]s.jsonl, make the change as in the next line, "+
-		"wait for the rollout, then run oprc-pm objects import %[1]s -f %[1]s.jsonl", p.Deployment)
-	return append(ways, carry, "lose the objects: "+lose)
+	ways = append(ways, fmt.Sprintf("carry the objects over: stop the writers, run oprc-pm objects export %[1]s -f %[1]s.jsonl, %[2]smake the change as in the next line, "+
+		"wait for the rollout, then run oprc-pm objects import %[1]s -f %[1]s.jsonl", p.Deployment, empty), "lose the objects: "+lose)
+	if old.Name != "" {
+		ways = append(ways, "if you keep the old claim, the class continues with its old objects; after a failover it may hold their only copy, so take a snapshot of it before you delete it")
+	}
+	return ways
 }
 
 // drop returns how to withdraw a stored, waiting change without a loss, or "" if no file can do

@@ -73,18 +73,18 @@ func TestWays(t *testing.T) {
 			t.Parallel()
 			record := model.UnitStatus{ID: "old", CRMID: "old", Cluster: "a", Phase: model.UnitRunning, Stateful: true, Grid: test.grid}
 			kept := Keep(Plan{Deployment: "cart", Stateful: true, Units: []model.DeploymentUnit{unit}}, []model.UnitStatus{record}, func(string) Capabilities { return test.of })
-			if got := kept.Ways(""); !slices.Equal(got, test.want) {
+			if got := kept.Ways("", model.BoundClaim{}); !slices.Equal(got, test.want) {
 				t.Errorf("got %q, want %q", got, test.want)
 			}
 			kept.Stakes[0].Cluster = "left"
-			if got := kept.Ways(""); !slices.Contains(got, drop+", with left in target_envs") {
+			if got := kept.Ways("", model.BoundClaim{}); !slices.Contains(got, drop+", with left in target_envs") {
 				t.Errorf("another target: got %q, want the former one named", got)
 			}
 			kept.Avoided = []model.AvoidedCluster{{Cluster: "left"}}
-			if got := kept.Ways(""); strings.Contains(strings.Join(got, "\n"), drop) {
+			if got := kept.Ways("", model.BoundClaim{}); strings.Contains(strings.Join(got, "\n"), drop) {
 				t.Errorf("moved away by a drain: got %q, want nothing of files", got)
 			}
-			if got := kept.Ways("by apply"); slices.Contains(got, drop) || !slices.Equal(got[len(got)-2:], []string{carry, "lose the objects: by apply"}) {
+			if got := kept.Ways("by apply", model.BoundClaim{}); slices.Contains(got, drop) || !slices.Equal(got[len(got)-2:], []string{carry, "lose the objects: by apply"}) {
 				t.Errorf("not stored: got %q, want nothing to drop, and the loss by apply", got)
 			}
 		})

@@ -76,7 +76,11 @@ func (w *work) whyStays() string {
 	if len(others) == 0 {
 		return "there is no other cluster to choose from"
 	}
-	return "no other cluster fits: " + w.tally(others)
+	text := "no other cluster fits: " + w.tally(others)
+	if slices.ContainsFunc(others, func(i int) bool { return w.states[i].taken }) {
+		text += fmt.Sprintf("; to go on with fewer clusters, run oprc-pm delete deployment %s --cluster %s", w.d.Key, w.stranded[0])
+	}
+	return text
 }
 
 // tally groups clusters by why they are not used: 2 are Unhealthy (a, b), 1 is full (c).

@@ -357,7 +357,7 @@ func TestFailover(t *testing.T) {
 		in := with(&model.Failover{Enabled: true, Backups: []string{"c"}}, "a", "b")
 		plan := mustMake(t, avoid(again(in, mustMake(t, in)), "a", "b"))
 		selects(t, plan, "c", "b")
-		if !slices.Equal(plan.Stranded, []string{"b"}) || plan.Stays != "no other cluster fits: 1 is running it already (c), 1 is avoided (a)" {
+		if !slices.Equal(plan.Stranded, []string{"b"}) || plan.Stays != "no other cluster fits: 1 is running it already (c), 1 is avoided (a); to go on with fewer clusters, run oprc-pm delete deployment cart --cluster b" {
 			t.Errorf("stranded: got %v (%s), want b, since c is in use", plan.Stranded, plan.Stays)
 		}
 	})

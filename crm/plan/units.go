@@ -134,3 +134,13 @@ func notNil[T any](list []T) []T {
 	}
 	return list
 }
+
+// ModuleURLs returns the URLs of the modules that functions run.
+func ModuleURLs(functions []model.FunctionDeploymentSpec) (urls []string) {
+	for _, f := range functions {
+		if f.ProvisionConfig != nil && f.ProvisionConfig.WasmModuleURL != nil {
+			urls = append(urls, *f.ProvisionConfig.WasmModuleURL)
+		}
+	}
+	return urls
+}

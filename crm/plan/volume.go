@@ -82,7 +82,7 @@ func clusterObstacle(in *Input, p *Plan) (string, error) {
 		return "", nil // it waits for access anyway
 	case c.Undetected:
 		// Falling back to memory is final, so wait until the facts are known.
-		return "", Errorf(model.ReasonAwaitingProbes, "a persistent class waits for the first answer of cluster %s, to know whether it has volumes", c.Name)
+		return "", Errorf(model.ReasonAwaitingProbes, "a persistent class waits for the first answer of cluster %s and of its Kubernetes, to know whether it has volumes", c.Name)
 	case !c.Capabilities.Platform:
 		return fmt.Sprintf("cluster %s does not support volumes", c.Name), nil
 	case p.Volume().Request != nil:
@@ -190,7 +190,7 @@ func (p *Plan) ObjectsText() string {
 	case !p.Stateful || len(p.Units) == 0:
 		return ""
 	case len(p.Units) > 1 && Copies(&p.Units[0]):
-		return "in memory, copied between the data grids; they are lost with the last pod that has them"
+		return "in memory, copied between the data grids if the clusters' routers are linked; they are lost with the last pod that has them"
 	}
 	return "in memory; they are lost when the pod of their data grid stops"
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"time"
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/model"
@@ -35,14 +34,14 @@ func refusal(cluster string, err error) error {
 	return failure
 }
 
-// CheckVolume asks a unit's cluster about its volume. obstacle is why there will be none, and since
-// is when a bound or restored claim was created. Both are zero if the cluster does not answer.
-func (r *Reader) CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, since time.Time) {
+// CheckVolume asks a unit's cluster about its volume. obstacle is why there will be none, and claim
+// is one that is bound or restored. Both are zero if the cluster does not answer.
+func (r *Reader) CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, claim model.BoundClaim) {
 	err := askAs(ctx, r, unit.TargetCluster, func(ctx context.Context, c crm.VolumeAdmin) (err error) {
-		since, err = c.CheckVolume(ctx, crm.Origin{}, unit)
+		claim, err = c.CheckVolume(ctx, crm.Origin{}, unit)
 		return err
 	})
-	return crm.NoVolume(err), since
+	return crm.NoVolume(err), claim
 }
 
 // Restart replaces the pod of a unit's data grid, which must be on a volume.

@@ -50,6 +50,9 @@ type Faults struct {
 	// SlowStats: the data grids of a platform never finish counting their objects, as on a large
 	// volume.
 	SlowStats bool `json:"slow_stats,omitempty"`
+	// Unlinked: the router of a platform's cluster has no link to the others, so its data grids copy
+	// nothing to them and get nothing from them.
+	Unlinked bool `json:"unlinked,omitempty"`
 	// Objects is the fault of the calls about objects on a platform.
 	Objects ObjectFault `json:"objects,omitzero"`
 }

@@ -155,7 +155,7 @@ func New(cfg Config) *Sim {
 		rng:    rand.New(rand.NewPCG(cfg.Seed, 0x6f707263)),
 	}
 	if cfg.Platform != nil {
-		s.platform = cfg.Platform.Join(cfg.Name, s.image, func() VolumeFault { return s.faults.get().Volumes }, s.missing)
+		s.platform = cfg.Platform.Join(cfg.Name, s.image, func() VolumeFault { return s.faults.get().Volumes }, s.missing, func() bool { return s.faults.get().Unlinked })
 	}
 	return s
 }

@@ -46,6 +46,9 @@ oprc_http_request_duration_seconds_bucket{instance="a",route="putPackage",le="+I
 oprc_crm_cluster_status{instance="a",cluster="edge"} 1x180
 oprc_failover_braked{instance="a"} 0x180
 oprc_backup_overdue{instance="a"} 0x180
+oprc_modules_missing{instance="b"} 0x180
+oprc_modules_bytes{instance="b"} 700x180
+oprc_modules_limit_bytes{instance="b"} 1000x180
 oprc_webhook_waiting_seconds{instance="a",webhook="chat"} 0x180
 oprc_tls_expiry_seconds{instance="b",use="api"} 8000000-60x180
 oprc_audit_failing{instance="b"} 0x180
@@ -98,6 +101,8 @@ var faults = []struct {
 		`oprc_crm_cluster_status{instance="b",cluster="edge"} _x61 4x118`}, []string{"OprcClusterUnhealthy"}},
 	{"a cluster is degraded", []string{`oprc_crm_cluster_status{instance="a",cluster="edge"} 1x59 2x120`}, nil},
 	{"most clusters look lost", []string{`oprc_failover_braked{instance="a"} 0x59 1x120`}, []string{"OprcFailoverBraked"}},
+	{"a node lacks a module", []string{`oprc_modules_missing{instance="b"} 0x59 1x120`}, []string{"OprcModulesMissing"}},
+	{"modules fill their room", []string{`oprc_modules_bytes{instance="b"} 700x59 850x120`}, []string{"OprcModuleRoomLow"}},
 	{"no backup is made", []string{`oprc_backup_overdue{instance="a"} 0x59 1x120`}, []string{"OprcBackupOverdue"}},
 	{"a receiver of events is gone", []string{`oprc_webhook_waiting_seconds{instance="a",webhook="chat"} 0x59 960+60x120`}, []string{"OprcWebhookWaits"}},
 	{"a receiver of events is away for ten minutes", []string{`oprc_webhook_waiting_seconds{instance="a",webhook="chat"} 0x59 0+60x10 0x109`}, nil},

@@ -147,6 +147,22 @@ func (s Nodes) Compact(ctx context.Context) (Compaction, error) {
 	return get[Compaction](ctx, s.c, k, nil)
 }
 
+// PrunedModules tells which modules a node has removed, or would remove.
+type PrunedModules struct {
+	Node string `json:"node"`
+	// Modules are their ids, and Bytes is their total size.
+	Modules []string `json:"modules"`
+	Bytes   int64    `json:"bytes"`
+	// Spared counts the modules that nothing names, and that are not a day old yet.
+	Spared int `json:"spared"`
+}
+
+// PruneModules has a node remove the modules that nothing names and that are older than a day. An empty
+// name means this node.
+func (s Nodes) PruneModules(ctx context.Context, node string, dryRun bool) (PrunedModules, error) {
+	return ordered[PrunedModules](ctx, s.c, map[string]any{"node": node, "dry_run": dryRun}, "cluster", "prune-modules")
+}
+
 // LogLevel is a node's log level and its expiry.
 type LogLevel struct {
 	Node  string `json:"node"`

@@ -213,6 +213,7 @@ var operations = map[string]calls{
 	"setLogLevel": {func(ctx context.Context, c pm) error {
 		return only(c.Nodes.SetLogLevel(ctx, "x", "debug", time.Minute))
 	}},
+	"pruneModules":    {func(ctx context.Context, c pm) error { return only(c.Nodes.PruneModules(ctx, "x", true)) }},
 	"getProfile":      {func(ctx context.Context, c pm) error { return only(c.Nodes.Profile(ctx, "x", "heap", time.Second)) }},
 	"getReport":       {func(ctx context.Context, c pm) error { return only(c.Nodes.Report(ctx, "x", time.Second)) }},
 	"listAuditHashes": {func(ctx context.Context, c pm) error { return drain(c.Nodes.AuditHashes(ctx, fresh...)) }},

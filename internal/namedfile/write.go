@@ -117,12 +117,12 @@ func follow(path string) (string, error) {
 		to, err := os.Readlink(path)
 		switch {
 		case errors.Is(err, syscall.EINVAL), errors.Is(err, fs.ErrNotExist): // not a link
-			return filepath.Clean(path), nil
+			return path, nil
 		case err != nil:
 			return "", err
 		}
 		if !filepath.IsAbs(to) {
-			to = filepath.Join(filepath.Dir(path), to)
+			to = Beside(path, to)
 		}
 		path = to
 	}

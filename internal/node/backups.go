@@ -12,7 +12,7 @@ import (
 )
 
 // newBackups sets up the backups of this node's store. made is called after each backup.
-func newBackups(cfg config.Config, version string, b *backend, modules backups.ModuleStore, logger *slog.Logger, set *metrics.Set, made func(model.StoredBackup)) (*backups.Manager, error) {
+func newBackups(cfg config.Config, version, moduleURL string, b *backend, modules backups.ModuleStore, logger *slog.Logger, set *metrics.Set, made func(model.StoredBackup)) (*backups.Manager, error) {
 	var destinations []backups.Destination
 	if cfg.Backup.Directory != "" {
 		destinations = append(destinations, backups.NewDirectory(cfg.Backup.Directory))
@@ -27,7 +27,7 @@ func newBackups(cfg config.Config, version string, b *backend, modules backups.M
 	return backups.New(backups.Config{
 		Schedule:       backupSchedule(cfg),
 		RestoreIfEmpty: cfg.Backup.RestoreIfEmpty,
-		Node:           cfg.Cluster.NodeName, Release: version, Driver: string(cfg.Storage.Type), TempDir: b.tempDir,
+		Node:           cfg.Cluster.NodeName, Release: version, Driver: string(cfg.Storage.Type), TempDir: b.tempDir, ModuleURL: moduleURL,
 	}, backups.Deps{
 		Store: b.store, Modules: modules, Destinations: destinations, Logger: logger.With("component", "backup"), Metrics: set, Made: made,
 	}), nil

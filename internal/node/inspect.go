@@ -69,6 +69,8 @@ func (s *Service) answer(ctx context.Context, question diagnosis.Question) ([]by
 		return json.Marshal(result)
 	case diagnosis.AboutModule:
 		return s.moduleForOlder(question.Module)
+	case diagnosis.AboutPruning:
+		return s.pruneModules(ctx, question.DryRun)
 	case diagnosis.AboutTrends:
 		return json.Marshal(s.trends.Minutes())
 	case diagnosis.AboutReport:

@@ -43,7 +43,9 @@ func modulesConfig(c config.Config, earlierDir string) modules.Config {
 
 // newModules returns the node's modules. It may be called before the backend is open.
 func (s *Service) newModules() *modules.Store {
-	return modules.New(modulesConfig(s.cfg, earlierArtifactDir), modules.Deps{
+	cfg := modulesConfig(s.cfg, earlierArtifactDir)
+	cfg.BaseURL = artifactBase(s.cfg, s.advertised)
+	return modules.New(cfg, modules.Deps{
 		Peers:  func() ([]modules.Peer, bool) { return s.backend.peers() },
 		Spare:  func(dir string) (int64, error) { return cluster.SpareOn(dir, s.live.Load().Disk) },
 		Logger: s.logger.With("component", "modules"),

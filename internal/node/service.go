@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -70,7 +71,9 @@ type Service struct {
 	api          *httpapi.Server
 	secure       *secureAPI
 	modules      *modules.Store
-	modulePort   modulePort
+	// moduleBytes is the size of the modules at the last look.
+	moduleBytes atomic.Int64
+	modulePort  modulePort
 	// probes is the port for metrics and probes; nil: there is none.
 	probes *probesPort
 	// audit records who did what; it is nil if auditing is off.
@@ -143,6 +146,7 @@ func Start(ctx context.Context, cfg config.Config, deps Deps) (_ *Service, err e
 	}
 	s.live.Store(&cfg)
 	s.modules = s.newModules()
+	s.exposeModules(set)
 	s.writeMetrics = func(w io.Writer) { writeMetrics(w, set) }
 	if s.tracer, err = newTracer(cfg, deps.Build.Version, logger, set); err != nil {
 		return nil, errors.Join(err, listener.Close(), secure.close())
@@ -167,7 +171,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 		return fmt.Errorf("make CRM clients: %w", err)
 	}
 	s.fleet, s.trends = fleet, trend.NewRecorder(time.Now())
-	if s.backups, err = newBackups(s.cfg, s.deps.Build.Version, s.backend, s.modules, s.logger, set, s.noteBackup); err != nil {
+	if s.backups, err = newBackups(s.cfg, s.deps.Build.Version, artifactBase(s.cfg, s.advertised), s.backend, s.modules, s.logger, set, s.noteBackup); err != nil {
 		return err
 	}
 	s.webhooks = webhooks.New(s.cfg.Webhooks, webhooks.Deps{
@@ -176,7 +180,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	inv := inventory.New(s.backend.store, logger, set)
 	orchestrator, err := control.New(ControlConfig(s.cfg, crmCfg.LocalClusters()), control.Deps{
 		Store: countedStore{s.backend.store, s.trends}, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set, Tracer: s.tracer,
-		KnowVolumes: s.backend.knowVolumes,
+		KnowVolumes: s.backend.knowVolumes, MissingModule: s.modules.Missing,
 	})
 	if err != nil {
 		return fmt.Errorf("make orchestration: %w", err)
@@ -275,7 +279,7 @@ func (s *Service) warnings() []string {
 	if s.up.Load() {
 		all = append(all, s.webhooks.Warnings()...)
 	}
-	return all
+	return slices.DeleteFunc(append(all, s.lackWarning(), s.roomWarning()), func(warning string) bool { return warning == "" })
 }
 
 func writeMetrics(w io.Writer, set *metrics.Set) {
@@ -293,6 +297,7 @@ func (s *Service) startOrchestration(work context.Context, inv *inventory.Invent
 	})
 	s.working.Go(func() { orchestrator.Follow(work) })
 	s.working.Go(func() { s.modules.Run(work, s.backend.store) })
+	s.working.Go(func() { s.watchModules(work) })
 	s.working.Go(func() { s.sampleTrends(work, inv) })
 	s.working.Go(func() {
 		if err := s.backend.store.Lead(work, s.lead(orchestrator)); err != nil && work.Err() == nil {

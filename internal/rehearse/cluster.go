@@ -293,7 +293,7 @@ type copied struct{}
 
 func (copied) Shards(context.Context) (map[kube.Shard]uint64, error) { return nil, nil }
 
-func (copied) Objects(context.Context, kube.Shard, string) (kube.Objects, error) {
+func (copied) Objects(context.Context, kube.Shard, string, int) (kube.Objects, error) {
 	return kube.Objects{}, nil
 }
 

@@ -34,6 +34,8 @@ type Header struct {
 	Node    string `json:"node"`
 	Release string `json:"release"`
 	Driver  string `json:"driver"`
+	// ModuleURL is where that control plane served its own modules. Backups up to release 0.8 lack it.
+	ModuleURL string `json:"module_url,omitempty"`
 	// Index of the state, and the term of the newest leader at that time.
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`

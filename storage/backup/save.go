@@ -20,9 +20,9 @@ type Source interface {
 // SaveOptions describe the creator of a backup, and how it is written.
 type SaveOptions struct {
 	Consistency storage.Consistency
-	// Node, Release and Driver go into the header, At as CreatedAt.
-	Node, Release, Driver string
-	At                    time.Time
+	// Node, Release, Driver and ModuleURL go into the header, At as CreatedAt.
+	Node, Release, Driver, ModuleURL string
+	At                               time.Time
 	// Dir holds a temporary file in which the pairs are spooled. Empty means the system's temporary
 	// directory.
 	Dir string
@@ -43,7 +43,7 @@ func Save(ctx context.Context, store Source, w io.Writer, opts SaveOptions) (h H
 		return h, fmt.Errorf("make a file for the backup: %w", err)
 	}
 	h = Header{
-		CreatedAt: opts.At.UTC(), Node: opts.Node, Release: opts.Release, Driver: opts.Driver,
+		CreatedAt: opts.At.UTC(), Node: opts.Node, Release: opts.Release, Driver: opts.Driver, ModuleURL: opts.ModuleURL,
 	}
 	s := newSummary()
 	info, err := store.View(ctx, storage.ReadOptions{Consistency: opts.Consistency}, func(r storage.Reader) error {

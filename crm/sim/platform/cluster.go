@@ -25,10 +25,11 @@ type Image struct {
 type Cluster struct {
 	platform *Platform
 	// name is also the name of the namespace.
-	name    string
-	images  func(image string) Image
-	volumes func() VolumeFault
-	missing func(secret string) bool
+	name     string
+	images   func(image string) Image
+	volumes  func() VolumeFault
+	missing  func(secret string) bool
+	unlinked func() bool
 
 	// The platform's mutex guards the following fields.
 	runtimes    map[string]*classRuntime
@@ -49,16 +50,16 @@ type Cluster struct {
 }
 
 // Join adds a cluster, or returns the existing one with that name, as when its CRM restarts. images,
-// volumes and missing return the current faults; they are called with the platform locked.
-func (p *Platform) Join(name string, images func(image string) Image, volumes func() VolumeFault, missing func(secret string) bool) *Cluster {
+// volumes, missing and unlinked return the current faults; they are called with the platform locked.
+func (p *Platform) Join(name string, images func(image string) Image, volumes func() VolumeFault, missing func(secret string) bool, unlinked func() bool) *Cluster {
 	p.enter()
 	defer p.mu.Unlock()
 	if c := p.clusters[name]; c != nil {
-		c.images, c.volumes, c.missing = images, volumes, missing
+		c.images, c.volumes, c.missing, c.unlinked = images, volumes, missing, unlinked
 		return c
 	}
 	c := &Cluster{
-		platform: p, name: name, images: images, volumes: volumes, missing: missing, claims: map[string]*claim{}, rotations: map[string]int{},
+		platform: p, name: name, images: images, volumes: volumes, missing: missing, unlinked: unlinked, claims: map[string]*claim{}, rotations: map[string]int{},
 		runtimes: map[string]*classRuntime{}, deployments: map[string]*deployment{}, pods: map[string]*pod{}, blind: map[string]bool{},
 		owned: map[string]map[string]*deployment{}, callable: map[string]map[string]*pod{},
 	}

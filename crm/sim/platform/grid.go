@@ -40,8 +40,9 @@ type share struct {
 	copying bool
 	// folders holds the folders of its partitions on a volume, or nil if it has no volume.
 	folders map[uint32]*folder
-	// modules are those that its shards have compiled.
+	// modules are those that its shards have compiled. dead are the routes that stay without theirs.
 	modules map[loadedModule]bool
+	dead    []deadRoute
 }
 
 // member is a node of the data grid that holds a collection.
@@ -140,6 +141,11 @@ func (s *share) meets(other *share) bool {
 	return false
 }
 
+// reaches reports whether the messages of a data grid get to another one.
+func (s *share) reaches(other *share) bool {
+	return s.cluster == other.cluster || !s.cluster.unlinked() && !other.cluster.unlinked()
+}
+
 // partition picks a partition for an id whose caller names none.
 func (s *share) partition(id string) uint32 {
 	hash := fnv.New32a()
@@ -168,7 +174,7 @@ func (p *Platform) copyOut(s *share) {
 		return
 	}
 	for _, other := range p.grids[s.Name] {
-		if other == s || !s.meets(other) {
+		if other == s || !s.meets(other) || !s.reaches(other) {
 			continue
 		}
 		changed := maps.Keys(s.objects)

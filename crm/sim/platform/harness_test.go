@@ -31,7 +31,7 @@ func (l *lab) wait(d time.Duration) { l.time = l.time.Add(d) }
 
 func (l *lab) cluster(name string) *Cluster {
 	return l.Join(name, func(image string) Image { return l.images[image] }, func() VolumeFault { return "" },
-		func(secret string) bool { return secret == l.missing })
+		func(secret string) bool { return secret == l.missing }, func() bool { return false })
 }
 
 // unit is one of class s.C with a function that is bound twice, on node 1 of two.

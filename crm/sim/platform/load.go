@@ -22,7 +22,7 @@ func (p *Platform) Load(data []byte) error {
 		return fmt.Errorf("it has format %d, and this release reads format %d", all.Format, savedFormat)
 	}
 	for name := range all.Clusters {
-		p.Join(name, func(string) Image { return Image{} }, func() VolumeFault { return "" }, func(string) bool { return false })
+		p.Join(name, func(string) Image { return Image{} }, func() VolumeFault { return "" }, func(string) bool { return false }, func() bool { return false })
 	}
 	p.enter()
 	defer p.mu.Unlock()
@@ -153,7 +153,7 @@ func (c *Cluster) resumeLoader(p *pod, steps []savedStep) error {
 func (c *Cluster) loadShare(p *pod, one savedShare, objects stores) error {
 	s := &share{
 		collection: one.Collection, cluster: c, pod: p, shards: one.Shards, copies: one.Copies, joined: one.Joined,
-		objects: map[address]object{}, ids: map[uint32]sortedIDs{}, unsent: map[*share]map[address]bool{}, began: one.Began,
+		objects: map[address]object{}, ids: map[uint32]sortedIDs{}, unsent: map[*share]map[address]bool{}, began: one.Began, dead: one.Dead,
 	}
 	if one.Modules != nil {
 		s.modules = map[loadedModule]bool{}

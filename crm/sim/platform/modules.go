@@ -11,13 +11,14 @@ import (
 )
 
 // A data grid with modules opens its shards one after the other. Each shard downloads and compiles
-// every module. A module that fails costs one line in the log, and the shard opens without it.
+// every module, and tries once for each route. A failure costs one line in the log, and that route stays
+// without its module.
 
 // moduleScheme begins the URL of a route whose function runs inside the data grid.
 const moduleScheme = "wasm://"
 
-// ModuleStart is how every WebAssembly file begins.
-const ModuleStart = "\x00asm"
+// ModuleStart is how a WebAssembly component begins. Data grids load no core modules.
+const ModuleStart = "\x00asm\x0d\x00\x01\x00"
 
 // loader opens the shards of one process of a data grid.
 type loader struct {
@@ -39,6 +40,12 @@ type loadStep struct {
 type loadedModule struct {
 	shard uint64
 	url   string
+}
+
+// deadRoute names a route whose try in a shard has failed.
+type deadRoute struct {
+	Shard   uint64
+	Binding string
 }
 
 // Download is a module that a data grid waits for. The model does no I/O, so whoever takes a
@@ -156,6 +163,7 @@ func (c *Cluster) openShard(step loadStep) {
 }
 
 func (c *Cluster) logFailure(step loadStep, cause string) {
+	step.share.dead = append(step.share.dead, deadRoute{step.shard, step.route.binding})
 	c.trace(step.share.pod, "WARN", "oprc_odgm::wasm_bridge", "Failed to load WASM module",
 		"fn_id", step.route.binding, "url", step.route.module, "error", cause)
 }
@@ -179,5 +187,5 @@ func (c *Cluster) trace(p *pod, level, target, message string, fields ...string)
 // loaded. The data grid then fails the call with "WASM module not loaded for fn_id=BINDING".
 func (s *share) lacksModule(partition uint32, r route) bool {
 	shards := s.shards[partition]
-	return r.module != "" && (len(shards) == 0 || !s.modules[loadedModule{shards[0], r.module}])
+	return r.module != "" && (len(shards) == 0 || !s.modules[loadedModule{shards[0], r.module}] || slices.Contains(s.dead, deadRoute{shards[0], r.binding}))
 }

@@ -125,6 +125,7 @@ type savedShare struct {
 	Folders map[uint32]string
 	// Modules holds the URLs that each shard has compiled. It is nil for a class without modules.
 	Modules map[uint64][]string
+	Dead    []deadRoute `json:",omitempty"`
 }
 
 type savedObject struct {
@@ -229,7 +230,7 @@ func savePod(p *pod, objects *stores) savedPod {
 	for _, s := range p.grid {
 		held := savedShare{
 			Collection: s.collection, Shards: s.shards, Copies: s.copies, Joined: s.joined,
-			savedObjects: objects.add(s.objects), Began: s.began, Folders: map[uint32]string{},
+			savedObjects: objects.add(s.objects), Began: s.began, Dead: s.dead, Folders: map[uint32]string{},
 		}
 		if s.modules != nil {
 			held.Modules = map[uint64][]string{}

@@ -166,6 +166,22 @@ groups:
           summary: The newest backup of {{ $labels.job }} is older than two intervals.
           runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcbackupoverdue
 
+      - alert: OprcModulesMissing
+        expr: oprc_modules_missing > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} lacks {{ $value }} modules that deployments need.'
+          runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcmodulesmissing
+
+      - alert: OprcModuleRoomLow
+        expr: oprc_modules_bytes / oprc_modules_limit_bytes > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The modules of {{ $labels.instance }} take {{ $value | humanizePercentage }} of their room.'
+          runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcmoduleroomlow
+
       - alert: OprcWebhookWaits
         expr: max by (namespace, job, webhook) (oprc_webhook_waiting_seconds) > 900
         labels: {severity: warning}

@@ -104,6 +104,7 @@ func unitNode(unit model.UnitStatus, reachable bool, rollout *model.RolloutStatu
 		node.State, node.Why = degraded, "it fails the rollout's check"
 	case isFailing(unit, rollout):
 		node.State = degraded
+	case unit.AwaitsCopies:
 	case unit.Phase == model.UnitRunning:
 		node.State, node.Why = running, ""
 	case unit.Phase == model.UnitDeleting:

@@ -153,6 +153,8 @@ func (d Deployment) objectsText(unit model.UnitStatus) string {
 		return "in the data grid" // only the platform's CRM is known to keep them in memory
 	case !unit.Stateful:
 		return ""
+	case unit.Copies && places > 1 && d.Document.Replicated().Status != model.ConditionTrue:
+		return fmt.Sprintf("in memory, in %d data grids (not verified)", places)
 	case unit.Copies && places > 1:
 		return fmt.Sprintf("in memory, in %d data grids", places)
 	}

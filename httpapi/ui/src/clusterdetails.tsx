@@ -44,7 +44,7 @@ export function ClusterFacts({ cluster: c }: { cluster: Cluster }) {
         ["Nodes ready", nodesText(c)],
         ["Units", unitsText(c)],
         ["Load", loadText(h.load)],
-        ["Availability, by its CRM", h.availability != null && `${Number((100 * h.availability).toPrecision(6))} %`],
+        ["Availability, as its CRM assumes", h.availability != null && `${Number((100 * h.availability).toPrecision(6))} %`],
         ["Last seen", seen && (Date.parse(seen.last_seen ?? "") > 0 ? <Moment at={seen.last_seen!} /> : "never")],
         ["Reason", h.reason],
         ["Calls to the CRM", circuits[h.circuit ?? ""]],

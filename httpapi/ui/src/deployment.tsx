@@ -191,7 +191,14 @@ function ObjectPlaces({ document }: { document: Deployment }) {
   const places = document.status?.object_places;
   if (persistent?.status === "True") return <p class="soft">Objects are on claim {document.volume_claim}, which outlives the pods and the deployment.</p>;
   if (persistent?.status === "False") return <p class="note">The class is persistent, but {persistent.message}</p>;
-  return places ? <p class="soft">Objects are in memory, in {counted(places, "data grid")}. They are lost when the last pod that holds them stops.</p> : null;
+  if (!places) return null;
+  const verified = places === 1 || document.conditions?.some((c) => c.type === "Replicated" && c.status === "True");
+  return (
+    <p class="soft">
+      Objects are in memory, in {counted(places, "data grid")}
+      {verified ? "" : " (not verified)"}. They are lost when the last pod that holds them stops.
+    </p>
+  );
 }
 
 function Now({ document, units, version }: { document: Deployment; units: Unit[]; version: number }) {

@@ -33,7 +33,7 @@ export function DeploymentFacts({ document, units }: { document: Deployment; uni
   const versions = [document.key, document.generation, document.rollout_status?.revision];
   const methods = useRead(() => readMethods(document.key), versions).value;
   const replicas = useRead(() => readReplicas(document), versions).value;
-  const first = methods?.[0];
+  const first = methods?.find((m) => !m.waits);
   const running = units.filter((u) => u.phase === "RUNNING").length;
   return (
     <Facts

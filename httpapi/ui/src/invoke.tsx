@@ -12,6 +12,8 @@ export interface Method {
   /** For partition 0. ID stands for the object. */
   gateway_path: string;
   gateway_url?: string;
+  /** It comes with a change that has not reached the data grid. */
+  waits?: boolean;
 }
 
 export const readMethods = async (key: string): Promise<Method[]> => (await read<{ methods: Method[] }>(deploymentPath(key) + "?view=methods")).body.methods;
@@ -110,7 +112,9 @@ export function Invoke({ document, clusters, only, called }: { document: Deploym
           Method
           <select {...field("method", method.name)}>
             {methods.map((m) => (
-              <option key={m.name}>{m.name}</option>
+              <option key={m.name} value={m.name}>
+                {m.waits ? `${m.name} (does not run yet)` : m.name}
+              </option>
             ))}
           </select>
         </label>

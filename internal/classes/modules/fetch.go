@@ -33,6 +33,7 @@ func (s *Store) Open(ctx context.Context, id string) (io.ReadCloser, int64, erro
 	if err == nil {
 		return file, size, nil
 	}
+	s.named.check(id)
 	if err = s.fetch(ctx, id, err); errors.As(err, new(notKeptError)) {
 		return s.relay(ctx, id)
 	}
@@ -43,6 +44,27 @@ func (s *Store) Open(ctx context.Context, id string) (io.ReadCloser, int64, erro
 		return nil, 0, err
 	}
 	return file, size, nil
+}
+
+// Missing returns an error for the first of some URLs that leads to this control plane, and to a module
+// that no node can supply. A data grid that starts with it would not answer.
+func (s *Store) Missing(ctx context.Context, urls []string) error {
+	for _, url := range slices.Compact(slices.Sorted(slices.Values(urls))) {
+		id, own := IDAt(s.cfg.BaseURL, url)
+		if !own {
+			continue
+		}
+		module, _, err := s.Open(ctx, id)
+		switch {
+		case err == nil:
+			_ = module.Close() // nothing was read
+		case errors.Is(err, ErrMissing):
+			return model.Errorf(model.CodeConflict, "no node has module %s; apply a file that names it by its path", id)
+		default:
+			return model.Errorf(model.CodeUnavailable, "no node that answers has module %s; bring the other nodes back, or apply a file that names it by its path", id)
+		}
+	}
+	return nil
 }
 
 // fetch copies a module from another node. lack is the error of OpenHere. Callers that want the

@@ -45,7 +45,8 @@ func At(dir string) Folder { return Folder{dir} }
 // Below returns the modules in the subdirectory that nodes and the platform use.
 func Below(dir string) Folder { return At(filepath.Join(dir, subfolder)) }
 
-func (f Folder) path(id string) string { return filepath.Join(f.dir, id+extension) }
+// path does not use filepath.Join, which would remove a ".." after a symbolic link as text.
+func (f Folder) path(id string) string { return f.dir + string(filepath.Separator) + id + extension }
 
 // Open verifies a module's hash, and returns the module and its size. The error wraps ErrMissing if
 // the folder has no intact copy.
@@ -143,6 +144,11 @@ func (f Folder) Sizes() (map[string]int64, error) {
 		}
 	}
 	return sizes, nil
+}
+
+// touch makes a module count as new, if the folder has it.
+func (f Folder) touch(id string) {
+	_ = os.Chtimes(f.path(id), time.Time{}, time.Now()) // at worst it is pruned and uploaded again
 }
 
 // tidy removes the unfinished files that a crash left behind. It spares recent ones, which may

@@ -2,6 +2,7 @@ package modules
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,6 +19,8 @@ const (
 	checkInterval = 24 * time.Hour
 	// retryMin and retryMax bound the pause before a missing module is asked for again.
 	retryMin, retryMax = time.Second, time.Minute
+	// rescanDelay is how soon a change leads to a scan while a module is missing. It may no longer be needed.
+	rescanDelay = 10 * time.Second
 )
 
 // Run fetches the modules that stored documents name, until ctx is done. It needs no quorum.
@@ -46,26 +49,46 @@ func (s *Store) follow(ctx context.Context, store storage.Store) error {
 		return err
 	}
 	defer watcher.Close()
-	var ids []string
+	var names Names
 	if _, err := store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
-		ids, err = Named(r)
+		names, err = Read(r)
 		return err
 	}); err != nil {
 		return err
 	}
 	present, _ := s.Sizes() // if the folder cannot be read, each check says why
-	s.named.replace(ids, present)
+	s.named.replace(names.All(), names.Needed(s.cfg.BaseURL), present)
+	var rescan *time.Timer
 	for {
 		events, _, err := watcher.Next(ctx)
 		if err != nil {
 			return err
 		}
 		for _, event := range events {
-			for _, id := range inURLs(event.Document) {
-				s.named.add(id)
+			for _, url := range URLsIn(event.Document) {
+				s.named.add(IDAt(s.cfg.BaseURL, url))
 			}
 		}
+		if rescan == nil && len(s.Lacking()) > 0 {
+			rescan = time.AfterFunc(rescanDelay, cancel)
+			defer rescan.Stop()
+		}
 	}
+}
+
+// Lacking returns the sorted ids of the needed modules that this node lacks; see Names.Needed. It does
+// no I/O.
+func (s *Store) Lacking() (ids []string) {
+	n := &s.named
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for id := range n.absent {
+		if n.needed[id] {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // runFetches checks each named module when it is due, and fetches it if it is missing or damaged.
@@ -89,7 +112,7 @@ func (s *Store) runFetches(ctx context.Context) {
 		} else {
 			err = s.fetch(ctx, id, err)
 		}
-		if err == nil {
+		if s.named.found(id, err == nil); err == nil {
 			delete(pauses, id)
 			s.named.schedule(id, checkInterval)
 			continue
@@ -108,9 +131,22 @@ type namedSet struct {
 	// changed signals that a module became due.
 	changed chan struct{}
 
-	mu sync.Mutex // guards due
+	mu sync.Mutex // guards the maps
 	// due is when each module is checked next; the zero time means now.
 	due map[string]time.Time
+	// needed holds those of Names.Needed, and absent those that this node was found to lack.
+	needed, absent map[string]bool
+}
+
+// found notes whether this node has an intact copy of a module.
+func (n *namedSet) found(id string, here bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if _, named := n.due[id]; named && !here {
+		n.absent[id] = true
+	} else {
+		delete(n.absent, id)
+	}
 }
 
 func (n *namedSet) has(id string) bool {
@@ -121,26 +157,32 @@ func (n *namedSet) has(id string) bool {
 }
 
 // replace sets all named modules. Those that are new or not present become due.
-func (n *namedSet) replace(ids []string, present map[string]int64) {
+func (n *namedSet) replace(ids, needed []string, present map[string]int64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	due := make(map[string]time.Time, len(ids))
+	due, absent := make(map[string]time.Time, len(ids)), map[string]bool{}
 	for _, id := range ids {
-		due[id] = time.Time{}
-		if _, ok := present[id]; ok {
+		_, here := present[id]
+		if due[id] = (time.Time{}); here {
 			due[id] = n.due[id]
 		}
+		if !here || n.absent[id] {
+			absent[id] = true
+		}
 	}
-	n.due = due
+	n.due, n.absent, n.needed = due, absent, map[string]bool{}
+	for _, id := range needed {
+		n.needed[id] = true
+	}
 	n.signal()
 }
 
-// add notes a module. A new one becomes due.
-func (n *namedSet) add(id string) {
+// add notes a module. A new one becomes due, and so does one that was not needed before.
+func (n *namedSet) add(id string, needed bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if _, named := n.due[id]; !named {
-		n.due[id] = time.Time{}
+	if _, named := n.due[id]; !named || needed && !n.needed[id] {
+		n.due[id], n.needed[id] = time.Time{}, needed
 		n.signal()
 	}
 }

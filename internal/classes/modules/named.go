@@ -6,6 +6,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -21,46 +22,92 @@ var (
 	buildMember = regexp.MustCompile(`"module":"([0-9a-f]{64})"`)
 )
 
-// Named returns the sorted ids of the modules that stored documents name.
-func Named(r storage.Reader) ([]string, error) {
-	named := map[string]bool{}
+// Names collects the modules that stored documents name. The zero value is ready for use.
+type Names struct {
+	named map[string]bool
+	// current holds the URLs in packages and deployments, and good those in the last good revision of each
+	// deployment.
+	current map[string]bool
+	good    map[string][]string
+}
+
+// Read collects the names in all documents of a store.
+func Read(r storage.Reader) (names Names, _ error) {
 	for _, prefix := range namingPrefixes {
 		if err := storage.ScanPrefix(r, []byte(prefix), func(key, document []byte) (bool, error) {
-			for _, id := range NamedBy(key, document) {
-				named[id] = true
-			}
+			names.Add(key, document)
 			return true, nil
 		}); err != nil {
-			return nil, err
+			return Names{}, err
 		}
 	}
-	return slices.Sorted(maps.Keys(named)), nil
+	return names, nil
 }
 
-// NamedBy returns the ids of the modules that one pair of the store names. An id may repeat.
-func NamedBy(key, document []byte) (ids []string) {
-	if bytes.HasPrefix(key, []byte(storage.ScriptPrefix)) {
+// Add takes in one pair of a store. The pairs must come in the order of their keys.
+func (n *Names) Add(key, document []byte) {
+	if n.named == nil {
+		n.named, n.current, n.good = map[string]bool{}, map[string]bool{}, map[string][]string{}
+	}
+	has := func(prefix string) bool { return bytes.HasPrefix(key, []byte(prefix)) }
+	if has(storage.ScriptPrefix) {
 		for _, match := range buildMember.FindAllSubmatch(document, -1) {
-			ids = append(ids, string(match[1]))
+			n.named[string(match[1])] = true
 		}
-		return ids
+		return
 	}
-	if !slices.ContainsFunc(namingPrefixes, func(prefix string) bool { return bytes.HasPrefix(key, []byte(prefix)) }) {
-		return nil
+	if !slices.ContainsFunc(namingPrefixes, has) {
+		return
 	}
-	return inURLs(document)
+	urls := URLsIn(document)
+	for _, url := range urls {
+		id, _ := IDIn(url)
+		n.named[id] = true
+		n.current[url] = n.current[url] || !has(storage.RevisionPrefix)
+	}
+	if has(storage.RevisionPrefix) && bytes.Contains(document, []byte(`"good_since":"`)) {
+		n.good[string(key[:bytes.LastIndexByte(key, '/')])] = urls
+	}
 }
 
-// inURLs returns the ids in the module URLs of a document.
-func inURLs(document []byte) (ids []string) {
+// All returns the sorted ids of all modules that are named.
+func (n *Names) All() []string { return slices.Sorted(maps.Keys(n.named)) }
+
+// Needed returns the sorted ids of the modules at the base URL that a package, a deployment or its last
+// good revision names. Without one of them, a data grid may not start again.
+func (n *Names) Needed(base string) []string {
+	urls := slices.Concat(slices.Collect(maps.Values(n.good))...)
+	for url, current := range n.current {
+		if current {
+			urls = append(urls, url)
+		}
+	}
+	var ids []string
+	for _, url := range urls {
+		if id, own := IDAt(base, url); own {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// IDAt returns the id of a module whose URL is at a base URL.
+func IDAt(base, url string) (id string, ok bool) {
+	id, ok = IDIn(url)
+	return id, ok && base != "" && strings.HasPrefix(url, strings.TrimRight(base, "/")+"/")
+}
+
+// URLsIn returns the module URLs in a JSON document that end in an id.
+func URLsIn(document []byte) (urls []string) {
 	for _, match := range urlMember.FindAllSubmatch(document, -1) {
 		var url string
 		if json.Unmarshal(match[1], &url) != nil {
 			continue
 		}
-		if id, ok := IDIn(url); ok {
-			ids = append(ids, id)
+		if _, ok := IDIn(url); ok {
+			urls = append(urls, url)
 		}
 	}
-	return ids
+	return urls
 }

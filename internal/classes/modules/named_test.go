@@ -1,6 +1,7 @@
 package modules
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,8 +29,8 @@ func TestIDIn(t *testing.T) {
 	}
 }
 
-// TestNamedBy finds modules in real encodings, and not in text that only quotes a URL.
-func TestNamedBy(t *testing.T) {
+// TestNames finds modules in real encodings, and not in text that only quotes a URL.
+func TestNames(t *testing.T) {
 	t.Parallel()
 	id := IDOf(nil)
 	url := "http://pm/api/v1/artifacts/" + id + "?a=1&b=2"
@@ -53,8 +54,29 @@ func TestNamedBy(t *testing.T) {
 		{storage.RuntimeStateKey("d"), deployment, nil},
 		{storage.ScriptKey("p", "C"), must(model.EncodeScript(model.Script{Source: quote, Builds: []model.ScriptBuild{{Module: id}}})), []string{id}},
 	} {
-		if diff := cmp.Diff(NamedBy(c.key, c.document), c.want); diff != "" {
+		var names Names
+		names.Add(c.key, c.document)
+		if diff := cmp.Diff(names.All(), c.want); diff != "" {
 			t.Errorf("%s (-got +want):\n%s", c.key, diff)
 		}
+	}
+}
+
+func TestNeededModules(t *testing.T) {
+	t.Parallel()
+	const base = "http://pm/api/v1/artifacts"
+	var names Names
+	add := func(key []byte, at, module, more string) {
+		names.Add(key, []byte(`{`+more+`"wasm_module_url":"`+at+`/`+IDOf([]byte(module))+`"}`))
+	}
+	const good = `"good_since":"2026-01-02T03:04:05Z",`
+	add(storage.PackageKey("p"), base, "package", "")
+	add(storage.PackageKey("q"), base+"2", "elsewhere", "")
+	add(storage.RevisionKey("d", 1), base, "good once", good)
+	add(storage.RevisionKey("d", 2), base, "last good", good)
+	add(storage.RevisionKey("d", 3), base, "bad", "")
+	want := slices.Sorted(slices.Values([]string{IDOf([]byte("package")), IDOf([]byte("last good"))}))
+	if got := names.Needed(base + "/"); !slices.Equal(got, want) || len(names.All()) != 5 || names.Needed("") != nil {
+		t.Errorf("got %v of %v, want %v of five", got, names.All(), want)
 	}
 }

@@ -138,6 +138,9 @@ func (s *Store) answer(l *link, request message) error {
 	if request.Op != opHas && request.Op != opGet && request.Op != opPut || !IsID(request.ID) || request.Size < 0 {
 		return l.fail(model.Errorf(model.CodeInvalid, "the call is not understood"))
 	}
+	if request.Op != opGet {
+		s.cfg.Folder.touch(request.ID) // see keepHere
+	}
 	file, size, err := s.OpenHere(request.ID)
 	if err == nil {
 		defer func() { _ = file.Close() }() // only read

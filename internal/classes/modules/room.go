@@ -87,7 +87,7 @@ func (c *claim) grow(more int64) error {
 	}
 	if used+more > r.limit {
 		return model.Errorf(model.CodeDiskFull, "the module does not fit: other modules take %d of the %d bytes that scripts.artifact_max_bytes allows; "+
-			"raise that setting, or remove modules that nothing names", used-c.bytes, r.limit)
+			"raise that setting, or have an admin run oprc-pm cluster prune-modules", used-c.bytes, r.limit)
 	}
 	if r.spare != nil {
 		spare, err := r.spare(r.folder.dir)
@@ -97,7 +97,7 @@ func (c *claim) grow(more int64) error {
 		// What is written already counts twice, which errs on the safe side.
 		if r.claimed+more > spare {
 			return model.Errorf(model.CodeDiskFull, "the module does not fit: the disk would have less free space than the node needs "+
-				"(disk.alarm_percent, disk.alarm_bytes); enlarge the disk, or remove modules that nothing names")
+				"(disk.alarm_percent, disk.alarm_bytes); enlarge the disk, or have an admin run oprc-pm cluster prune-modules")
 		}
 	}
 	r.claimed += more

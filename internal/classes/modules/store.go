@@ -23,6 +23,8 @@ type Config struct {
 	Earlier []Folder
 	// MaxBytes limits the modules in Folder.
 	MaxBytes int64
+	// BaseURL is where data grids download the modules of this control plane.
+	BaseURL string
 }
 
 // Deps is what a Store needs from its node. The zero value suits a node that is alone.
@@ -58,7 +60,7 @@ func New(cfg Config, deps Deps) *Store {
 	}
 	return &Store{
 		cfg: cfg, deps: deps, room: room{folder: cfg.Folder, limit: cfg.MaxBytes, spare: deps.Spare},
-		named:  namedSet{due: map[string]time.Time{}, changed: make(chan struct{}, 1)},
+		named:  namedSet{due: map[string]time.Time{}, needed: map[string]bool{}, absent: map[string]bool{}, changed: make(chan struct{}, 1)},
 		copies: make(slots, 8), namedLookups: make(slots, 4), otherLookups: make(slots, 4), relays: make(slots, 16),
 	}
 }
@@ -101,6 +103,12 @@ func (s *Store) hasHere(id string) bool {
 	return err == nil && file.Close() == nil
 }
 
+// keepHere is hasHere for a client that is about to name the module. Prune then spares it for another day.
+func (s *Store) keepHere(id string) bool {
+	s.cfg.Folder.touch(id)
+	return s.hasHere(id)
+}
+
 // Put stores a module of the given size, or of unknown size if that is negative. It returns the
 // size once a majority of the voters has synced the module. While a node of an older release runs,
 // this node's copy is enough. Errors: those of Folder.Put, disk_full, unavailable.
@@ -109,6 +117,7 @@ func (s *Store) Put(ctx context.Context, id string, size int64, module io.Reader
 	if err != nil {
 		return 0, err
 	}
+	s.named.found(id, true)
 	peers, voter := s.deps.Peers()
 	if slices.ContainsFunc(peers, func(p Peer) bool { return p.Voter && p.Dial == nil }) {
 		return size, nil
@@ -136,7 +145,7 @@ func (s *Store) putHere(id string, size int64, module io.Reader) (int64, error) 
 	if size > MaxSize {
 		return 0, ErrTooLarge
 	}
-	if s.hasHere(id) {
+	if s.keepHere(id) {
 		return copyChecked(io.Discard, id, module)
 	}
 	return s.room.put(id, size, module)
@@ -145,7 +154,7 @@ func (s *Store) putHere(id string, size int64, module io.Reader) (int64, error) 
 // Stored reports whether a majority of the voters has a module. A silent node counts as lacking it.
 func (s *Store) Stored(ctx context.Context, id string) bool {
 	peers, voter := s.deps.Peers()
-	lacking, _ := s.majority(ctx, peers, voter, s.hasHere(id), func(ctx context.Context, p Peer) error { return p.has(ctx, id) })
+	lacking, _ := s.majority(ctx, peers, voter, s.keepHere(id), func(ctx context.Context, p Peer) error { return p.has(ctx, id) })
 	return !lacking
 }
 

@@ -194,7 +194,7 @@ func TestUnknownIDsDoNotSwampPeers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := nodes(t, 2)
 		n[1].keep(t, "named")
-		n[0].named.add(idOf("named"))
+		n[0].named.add(idOf("named"), false)
 		end := time.Now().Add(10 * time.Second)
 		var clients sync.WaitGroup
 		for client := range 100 {

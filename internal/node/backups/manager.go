@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -25,9 +26,9 @@ type Config struct {
 	Retry time.Duration
 	// RestoreIfEmpty restores the newest backup at a control plane's first start.
 	RestoreIfEmpty bool
-	// Node, Release and Driver are recorded in the backups. TempDir holds backups in transit.
-	Node, Release, Driver string
-	TempDir               func() (string, error)
+	// Node, Release, Driver and ModuleURL are recorded in the backups. TempDir holds backups in transit.
+	Node, Release, Driver, ModuleURL string
+	TempDir                          func() (string, error)
 }
 
 // Schedule sets when backups are created and which ones are kept.
@@ -72,6 +73,8 @@ type Manager struct {
 	// a mutex, because a leader that is deposed while waiting for it must be able to stop waiting.
 	running  chan struct{}
 	progress progress
+	// verified holds the copies of modules that were read at the destinations. running guards it.
+	verified map[string]verifiedCopy
 }
 
 // New creates a manager. It does no I/O.
@@ -85,7 +88,7 @@ func New(cfg Config, deps Deps) *Manager {
 	if cfg.TempDir == nil {
 		cfg.TempDir = func() (string, error) { return "", nil }
 	}
-	m := &Manager{cfg: cfg, deps: deps, running: make(chan struct{}, 1)}
+	m := &Manager{cfg: cfg, deps: deps, running: make(chan struct{}, 1), verified: map[string]verifiedCopy{}}
 	m.Reschedule(cfg.Schedule)
 	m.metrics = newManagerMetrics(deps.Metrics, func() time.Duration { return m.times.Load().Interval }, deps.Now)
 	return m
@@ -110,7 +113,7 @@ func (m *Manager) save(ctx context.Context, w io.Writer, consistency storage.Con
 		return backup.Header{}, err
 	}
 	return backup.Save(ctx, m.deps.Store, w, backup.SaveOptions{
-		Consistency: consistency, Node: m.cfg.Node, Release: m.cfg.Release, Driver: m.cfg.Driver,
+		Consistency: consistency, Node: m.cfg.Node, Release: m.cfg.Release, Driver: m.cfg.Driver, ModuleURL: m.cfg.ModuleURL,
 		At: m.deps.Now().UTC().Truncate(time.Second), Dir: dir, Begin: begin,
 	})
 }
@@ -168,7 +171,7 @@ func (m *Manager) Run(ctx context.Context) ([]model.StoredBackup, error) {
 	if err := m.configured(); err != nil {
 		return nil, err
 	}
-	made, err := m.runAt(ctx, m.deps.Destinations)
+	made, err := m.runAt(ctx, m.deps.Destinations, true)
 	if err != nil {
 		return nil, &model.Error{Code: model.CodeUnavailable, Message: err.Error(), Err: err}
 	}
@@ -176,8 +179,8 @@ func (m *Manager) Run(ctx context.Context) ([]model.StoredBackup, error) {
 }
 
 // runAt creates a backup at each of the given destinations in turn. A failure at one does not
-// affect the others.
-func (m *Manager) runAt(ctx context.Context, destinations []Destination) ([]model.StoredBackup, error) {
+// affect the others. thorough means that it reads all copies of modules again.
+func (m *Manager) runAt(ctx context.Context, destinations []Destination, thorough bool) ([]model.StoredBackup, error) {
 	select {
 	case m.running <- struct{}{}:
 		defer func() { <-m.running }()
@@ -185,6 +188,7 @@ func (m *Manager) runAt(ctx context.Context, destinations []Destination) ([]mode
 		return nil, fmt.Errorf("wait for the backup in progress: %w", context.Cause(ctx))
 	}
 	defer m.progress.end()
+	maps.DeleteFunc(m.verified, func(_ string, c verifiedCopy) bool { return thorough || m.deps.Now().Sub(c.at) > verifyEvery })
 	var made []model.StoredBackup
 	var errs []error
 	for _, d := range destinations {
@@ -250,7 +254,7 @@ func (m *Manager) runOne(ctx context.Context, to Destination) (File, error) {
 		}
 		return file, fmt.Errorf("%s was written and is kept, but could not be checked: %w", file.Name, err)
 	}
-	if err := m.prune(ctx, d, file); err != nil {
+	if err := m.prune(ctx, to, file, unsaved == nil); err != nil {
 		// The backup succeeded. Some stores do not allow deletes, and expire files by their own
 		// rules.
 		m.metrics.unremoved.Inc()
@@ -319,8 +323,8 @@ func (r *watchedReader) Read(p []byte) (int, error) {
 }
 
 // prune removes this control plane's backups that exceed the retention limits. It keeps newest,
-// which has just been read back.
-func (m *Manager) prune(ctx context.Context, d Destination, newest File) error {
+// which has just been read back. Unless that is whole, it also keeps the newest one that is.
+func (m *Manager) prune(ctx context.Context, d Destination, newest File, whole bool) error {
 	files, err := d.List(ctx)
 	if err != nil {
 		return err
@@ -333,6 +337,13 @@ func (m *Manager) prune(ctx context.Context, d Destination, newest File) error {
 	for i, f := range files {
 		tooMany := times.Count > 0 && i+1 >= times.Count
 		tooOld := times.Age > 0 && newest.CreatedAt.Sub(f.CreatedAt) > times.Age
+		if !whole {
+			if whole, err = m.isWhole(ctx, d, f); err != nil {
+				return err
+			} else if whole {
+				continue
+			}
+		}
 		if !tooMany && !tooOld {
 			continue
 		}

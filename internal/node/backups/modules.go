@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
+	"time"
 
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/model"
@@ -35,26 +35,28 @@ type ModuleStore interface {
 // the file, then the one that a destination shares.
 func ModuleFolders(name string) []string { return []string{name + ownModules, sharedModules} }
 
-// Inspect is backup.Inspect that also returns the sorted ids of the modules that a backup names.
-func Inspect(r io.Reader) (h backup.Header, named []string, err error) {
-	ids := map[string]bool{}
-	h, err = backup.Read(r, func(key, value []byte) error {
-		for _, id := range modules.NamedBy(key, value) {
-			ids[id] = true
-		}
+// Modules lists the sorted ids of the modules that a backup names. Needed are those without which it is
+// not whole, see modules.Names.Needed.
+type Modules struct{ Named, Needed []string }
+
+// Inspect is backup.Inspect that also returns the modules of a backup.
+func Inspect(r io.Reader) (backup.Header, Modules, error) {
+	var names modules.Names
+	h, err := backup.Read(r, func(key, value []byte) error {
+		names.Add(key, value)
 		return nil
 	})
-	return h, slices.Sorted(maps.Keys(ids)), err
+	return h, Modules{names.All(), names.Needed(h.ModuleURL)}, err
 }
 
-// namedIn returns the modules that the backup in a spool names.
-func namedIn(s *spool) ([]string, error) {
+// modulesIn returns the modules of the backup in a spool.
+func modulesIn(s *spool) (Modules, error) {
 	size, err := s.size()
 	if err != nil {
-		return nil, err
+		return Modules{}, err
 	}
-	_, named, err := Inspect(io.NewSectionReader(s.file, 0, size))
-	return named, err
+	_, found, err := Inspect(io.NewSectionReader(s.file, 0, size))
+	return found, err
 }
 
 func moduleName(id string) string { return id + ".wasm" }
@@ -69,11 +71,51 @@ func sizesIn(ctx context.Context, folder Destination) (map[string]int64, error) 
 	return sizes, err
 }
 
-// saveModules copies the modules of a backup that a destination lacks. A module that the control
-// plane can't supply is no error: a document may name one on another server.
+// verifyEvery is how long a module's copy at a destination is trusted, as long as it keeps its size.
+const verifyEvery = 24 * time.Hour
+
+// verifiedCopy is a copy of a module that had the right hash.
+type verifiedCopy struct {
+	size int64
+	at   time.Time
+}
+
+// isIntact reports whether a folder has a module. size is that of its file there, or 0.
+func (m *Manager) isIntact(ctx context.Context, folder Destination, id string, size int64) (bool, error) {
+	key := folder.String() + " " + id
+	if size == 0 || m.verified[key].size == size {
+		return size > 0, nil
+	}
+	err := checkCopy(ctx, folder, id)
+	if errors.As(err, new(*modules.MismatchError)) {
+		m.deps.Logger.Warn("the copy of a module is damaged", "folder", folder.String(), "module", id)
+		return false, nil
+	}
+	if err == nil {
+		m.verified[key] = verifiedCopy{size, m.deps.Now()}
+	}
+	return err == nil, err
+}
+
+// checkCopy reads a module in a folder, and compares it with its id.
+func checkCopy(ctx context.Context, folder Destination, id string) error {
+	module, err := folder.Open(ctx, moduleName(id))
+	if err != nil {
+		return err
+	}
+	got, _, err := modules.Hash(module)
+	if err = errors.Join(err, module.Close()); err == nil && got != id {
+		return &modules.MismatchError{Got: got, Want: id}
+	}
+	return err
+}
+
+// saveModules copies the modules of a backup that a destination lacks, or has in a damaged copy. A module
+// that the control plane can't supply is an error only if it is needed: a document may name one on
+// another server.
 func (m *Manager) saveModules(ctx context.Context, d Destination, file *spool) error {
-	named, err := namedIn(file)
-	if err != nil || len(named) == 0 {
+	found, err := modulesIn(file)
+	if err != nil || len(found.Named) == 0 {
 		return err
 	}
 	folder := d.Folder(sharedModules)
@@ -81,24 +123,55 @@ func (m *Manager) saveModules(ctx context.Context, d Destination, file *spool) e
 	if err != nil {
 		return err
 	}
-	for _, id := range named {
-		if present[moduleName(id)] > 0 {
+	var lacking []string
+	for _, id := range found.Named {
+		if intact, err := m.isIntact(ctx, folder, id, present[moduleName(id)]); err != nil {
+			return fmt.Errorf("module %s: %w", id, err)
+		} else if intact {
 			continue
 		}
 		module, size, err := m.deps.Modules.Open(ctx, id)
 		if err != nil {
 			m.deps.Logger.Warn("backup lacks a module", "destination", d.String(), "module", id, "err", err)
+			if slices.Contains(found.Needed, id) {
+				lacking = append(lacking, id)
+			}
 			continue
 		}
 		if err := errors.Join(saveModule(ctx, folder, id, size, module), module.Close()); err != nil {
 			return fmt.Errorf("module %s: %w", id, err)
 		}
+		m.verified[folder.String()+" "+id] = verifiedCopy{size, m.deps.Now()}
+	}
+	if len(lacking) > 0 {
+		return fmt.Errorf("deployments need %s that no node supplies, such as %s", model.Counted(len(lacking), "module"), lacking[0])
 	}
 	return nil
 }
 
-// saveModule writes a module and reads it back. It removes a copy that it could not verify, because
-// later backups trust what they find.
+// isWhole reports whether a destination has a backup with all modules that it needs.
+func (m *Manager) isWhole(ctx context.Context, d Destination, f File) (bool, error) {
+	source, err := d.Open(ctx, f.Name)
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = source.Close() }() // only read
+	watched := &watchedReader{Reader: source}
+	_, found, damage := Inspect(watched)
+	if watched.err != nil || damage != nil {
+		return false, watched.err
+	}
+	folder := d.Folder(sharedModules)
+	present, err := sizesIn(ctx, folder)
+	for _, id := range found.Needed {
+		if intact, unread := m.isIntact(ctx, folder, id, present[moduleName(id)]); !intact {
+			return false, errors.Join(err, unread)
+		}
+	}
+	return true, nil
+}
+
+// saveModule writes a module and reads it back. It removes a copy that it could not verify.
 func saveModule(ctx context.Context, folder Destination, id string, size int64, module io.Reader) error {
 	err := folder.Put(ctx, moduleName(id), size, func(w io.Writer) error {
 		_, err := io.Copy(w, module)
@@ -107,15 +180,7 @@ func saveModule(ctx context.Context, folder Destination, id string, size int64, 
 	if err != nil {
 		return err
 	}
-	written, err := folder.Open(ctx, moduleName(id))
-	if err == nil {
-		var got string
-		got, _, err = modules.Hash(written)
-		if err = errors.Join(err, written.Close()); err == nil && got != id {
-			err = &modules.MismatchError{Got: got, Want: id}
-		}
-	}
-	if err != nil {
+	if err := checkCopy(ctx, folder, id); err != nil {
 		return errors.Join(fmt.Errorf("read it again: %w", err), folder.Remove(ctx, moduleName(id)))
 	}
 	return nil
@@ -124,9 +189,11 @@ func saveModule(ctx context.Context, folder Destination, id string, size int64, 
 // restoreModules stores the modules of a backup, and returns those that are missing, damaged or
 // refused. An error means that another attempt may succeed.
 func (m *Manager) restoreModules(ctx context.Context, c candidate, file *spool) (lacking []string, err error) {
-	if lacking, err = namedIn(file); err != nil {
+	found, err := modulesIn(file)
+	if err != nil {
 		return nil, err
 	}
+	lacking = found.Named
 	for _, name := range ModuleFolders(c.file.Name) {
 		if len(lacking) == 0 {
 			break

@@ -2,8 +2,10 @@ package backups
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -89,6 +91,50 @@ func TestModulesLieBesideTheBackups(t *testing.T) {
 			})
 		}); err != nil || len(alarms) != 1 || !strings.HasSuffix(alarms[0], ": "+ids[1]) {
 			t.Errorf("got alarms %q (%v), want one that names %s", alarms, err, ids[1])
+		}
+	})
+}
+
+// Fault: The shared copy of a module is damaged; later no node has a new module that a package needs.
+// Expected: The next backup mends the copy. Those without the new module fail, and the whole one stays.
+func TestBackupsWithoutANeededModuleFail(t *testing.T) {
+	t.Parallel()
+	eachDestination(t, func(t *testing.T, d Destination) {
+		s, held, ids := withModules(t, "first")
+		m := newManager(t, s, func(c *Config) { c.Count, c.ModuleURL = 1, "http://pm/api/v1/artifacts" }, d)
+		m.deps.Modules = held
+		hour := -10
+		run := func() ([]model.StoredBackup, error) {
+			hour++
+			m.deps.Now = func() time.Time { return time.Now().Add(time.Duration(hour) * time.Hour) }
+			return m.Run(t.Context())
+		}
+		if _, err := run(); err != nil {
+			t.Fatal(err)
+		}
+		put(t, d.Folder(sharedModules), moduleName(ids[0]), []byte("fir5t"))
+		whole, err := run()
+		if err = errors.Join(err, checkCopy(t.Context(), d.Folder(sharedModules), ids[0])); err != nil {
+			t.Fatalf("after the copy was damaged: %v", err)
+		}
+
+		lost := modules.IDOf([]byte("lost"))
+		c, err := storage.NewPutPackage(model.Package{
+			Name: "new", Functions: []model.Function{{Key: "f", ProvisionConfig: &model.ProvisionConfig{WasmModuleURL: new(m.cfg.ModuleURL + "/" + lost)}}},
+		}, storage.Upsert, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		apply(t, s, c)
+		for range 3 {
+			if _, err := run(); err == nil || !strings.Contains(err.Error(), lost) {
+				t.Errorf("got %v, want an error that names the module", err)
+			}
+		}
+		files, err := d.List(t.Context())
+		slices.SortFunc(files, newer)
+		if err != nil || len(files) != 2 || files[1].Name != whole[0].Name || m.metrics.failed.Get() != 3 {
+			t.Errorf("got %v (%v) and %d failures, want the newest backup, %s and 3", files, err, m.metrics.failed.Get(), whole[0].Name)
 		}
 	})
 }

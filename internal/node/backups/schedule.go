@@ -85,7 +85,7 @@ func (m *Manager) Lead(ctx context.Context, term uint64) {
 		if len(due) > 0 {
 			// Write only to the destinations that are due. Otherwise, retries for a failing
 			// destination would soon push all older backups out of the others.
-			_, failed := m.runAt(ctx, due)
+			_, failed := m.runAt(ctx, due, false)
 			err = errors.Join(err, failed)
 		}
 		if ctx.Err() != nil {

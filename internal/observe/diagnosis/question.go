@@ -16,6 +16,8 @@ const (
 	AboutWebhookTest = "webhook-test"
 	// AboutModule is a module of a script, if the node has it.
 	AboutModule = "module"
+	// AboutPruning has the node remove the modules that nothing names.
+	AboutPruning = "prune-modules"
 	// AboutTrends is the node's figures of the last hour.
 	AboutTrends = "trends"
 )
@@ -31,6 +33,8 @@ type Question struct {
 	Webhook string `json:"webhook,omitempty"`
 	// Module is the id of a module.
 	Module string `json:"module,omitempty"`
+	// DryRun asks only what pruning would remove.
+	DryRun bool `json:"dry_run,omitempty"`
 	// For is how long the level applies, or how long a profile or a report is recorded.
 	For time.Duration `json:"for,omitempty"`
 }

@@ -17,7 +17,7 @@ func (p commands) clusterCommand() *cobra.Command {
   oprc-pm cluster health`,
 	})
 	cmd.AddCommand(p.clusterMembersCommand(), p.clusterHealthCommand(), p.clusterKeyringCommand(), p.clusterJoinCommand(), p.clusterLeaveCommand(),
-		p.clusterRemoveCommand(), p.clusterTransferCommand(), p.clusterRecoverCommand(), p.clusterRejoinCommand(), p.clusterRebuildCommand(), p.clusterCompactCommand(), p.clusterLogLevelCommand(), p.clusterAcceptEtcdCommand(), p.snapshotCommand())
+		p.clusterRemoveCommand(), p.clusterTransferCommand(), p.clusterRecoverCommand(), p.clusterRejoinCommand(), p.clusterRebuildCommand(), p.clusterCompactCommand(), p.clusterLogLevelCommand(), p.pruneModulesCommand(), p.clusterAcceptEtcdCommand(), p.snapshotCommand())
 	return cmd
 }
 

@@ -30,8 +30,8 @@ projects with their limits and grants, but never tokens. Only import can load su
 stream; it restores each document to its project.
 
 The export omits clusters from the nodes' settings, deployments that are being deleted,
-unit records, revisions and events. To keep those, use cluster snapshot save. Neither
-holds the objects of classes: objects export saves them.`,
+unit records, revisions, events and uploaded modules. To keep those, use cluster snapshot
+save. Neither holds the objects of classes: objects export saves them.`,
 		Example: `  oprc-pm export > all.yaml
   oprc-pm export -f all.yaml
   oprc-pm export --projects > all.yaml
@@ -55,7 +55,7 @@ func (p commands) export(ctx context.Context, file, from string, projects bool) 
 		p.Errorf("warning: the export holds all projects, not only %s: --project and OPRC_PROJECT do not narrow it\n", p.Project)
 	}
 	err = p.writeExport(file, h, documents)
-	return errors.Join(err, documents.Close())
+	return errors.Join(err, p.WarnOfModules(documents, nil), documents.Close())
 }
 
 func (p commands) writeExport(file string, h backup.Header, documents *export.Documents) error {
@@ -66,6 +66,7 @@ func (p commands) writeExport(file string, h backup.Header, documents *export.Do
 	if err := namedfile.Write(file, 0o600, write); err != nil {
 		return fmt.Errorf("export: %w", err)
 	}
+	p.WarnOfSuffix(file)
 	p.Printf("exported %s to %s\n", model.Counted(documents.Len(), "document"), file)
 	return nil
 }

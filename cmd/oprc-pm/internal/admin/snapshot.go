@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,7 +10,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -30,7 +30,7 @@ const restoreWait = 15 * time.Minute
 func (p commands) snapshotCommand() *cobra.Command {
 	cmd := cli.Group(&cobra.Command{
 		Use:   "snapshot",
-		Short: "Back up and restore the whole state",
+		Short: "Back up and restore the control plane",
 		Example: `  oprc-pm cluster snapshot save monday.backup
   oprc-pm cluster snapshot restore monday.backup --force`,
 	})
@@ -43,8 +43,8 @@ func (p commands) snapshotSaveCommand() *cobra.Command {
 	var stale bool
 	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "save [FILE]",
-		Short: "Write a backup of the whole state to a file",
-		Long: `Write a backup of the whole state to FILE, or to standard output for -. The default file
+		Short: "Write a backup of the control plane to a file",
+		Long: `Write a backup of the control plane to FILE, or to standard output for -. The default file
 name contains the cluster, time and index. The backup is of one point in time, and the
 control plane keeps serving while it is written. You can take it from any node, and
 restore it with any storage driver.
@@ -52,7 +52,10 @@ restore it with any storage driver.
 FILE appears only once the backup is complete, synced and verified.
 
 The WebAssembly modules that the state names go into the folder FILE.modules: keep the two
-together. A backup to standard output has no modules, and a warning says so.`,
+together. If no node has a module that a deployment needs, FILE is still written, and the
+command exits with 1. A backup to standard output has no modules, and a warning says so.
+
+A backup holds no objects of classes: objects export saves them.`,
 		Example: `  oprc-pm cluster snapshot save
   oprc-pm cluster snapshot save /backup/pm.backup
   oprc-pm cluster snapshot save - > pm.backup`,
@@ -85,7 +88,7 @@ func (p commands) snapshotSave(ctx context.Context, file string, stale bool) err
 		_, named, err := copyBackup(p.Out, source)
 		source.End()
 		if err == nil {
-			p.warnOfUnsavedModules(named)
+			p.warnOfUnsavedModules(named.Named)
 		}
 		return err
 	}
@@ -93,7 +96,7 @@ func (p commands) snapshotSave(ctx context.Context, file string, stale bool) err
 		file = "oprc-" + p.Now().UTC().Format("20060102T150405Z") + "-" + response.Header.Get("X-Oprc-Index") + ".backup"
 	}
 	var h backup.Header
-	var named []string
+	var named backups.Modules
 	err = namedfile.Write(file, 0o600, func(w io.Writer) (err error) {
 		h, named, err = copyBackup(w, source)
 		return err
@@ -102,11 +105,13 @@ func (p commands) snapshotSave(ctx context.Context, file string, stale bool) err
 	if err != nil {
 		return fmt.Errorf("save: %w", err)
 	}
+	p.WarnOfSuffix(file)
 	p.Printf("saved %s: index %d, %d keys, %d bytes, content %s\n", file, h.Index, h.Keys, source.N, h.ContentDigest)
+	p.Printf("it holds no objects of classes: oprc-pm objects export saves them\n")
 	if isRegular(file) {
 		return p.saveModulesOf(ctx, c, file, named)
 	}
-	p.warnOfUnsavedModules(named)
+	p.warnOfUnsavedModules(named.Named)
 	return nil
 }
 
@@ -118,7 +123,7 @@ func isRegular(path string) bool {
 
 // copyBackup copies a backup and verifies every byte on the way. It also returns the modules that
 // the backup names.
-func copyBackup(w io.Writer, source io.Reader) (backup.Header, []string, error) {
+func copyBackup(w io.Writer, source io.Reader) (backup.Header, backups.Modules, error) {
 	var writing error
 	h, named, err := backups.Inspect(io.TeeReader(source, cli.WriterFunc(func(b []byte) (int, error) {
 		n, err := w.Write(b)
@@ -126,7 +131,7 @@ func copyBackup(w io.Writer, source io.Reader) (backup.Header, []string, error) 
 		return n, err
 	})))
 	if writing != nil {
-		return h, nil, writing // not a fault of the backup
+		return h, named, writing // not a fault of the backup
 	}
 	return h, named, err
 }
@@ -184,12 +189,12 @@ func (p commands) snapshotRestore(ctx context.Context, file string, force, yes b
 	}
 	// The modules go first, so that restored units find them. A failure does not hold back the
 	// documents.
-	unrestored := p.restoreModulesOf(ctx, c, file, named)
+	unrestored := p.restoreModulesOf(ctx, c, file, named.Named)
 	ctx, cancel := context.WithTimeout(ctx, restoreWait)
 	defer cancel()
 	response, err := c.Upload(ctx, client.Request{
 		Method: http.MethodPost, Path: client.Resource("cluster", "snapshot"), Query: forceQuery(force),
-	}, "application/vnd.oprc.backup", size, func() (io.ReadCloser, error) { return os.Open(filepath.Clean(file)) })
+	}, "application/vnd.oprc.backup", size, func() (io.ReadCloser, error) { return os.Open(file) })
 	if model.CodeOf(err) == model.CodeConflict && !force {
 		return fmt.Errorf("restore: %w (--force)", err)
 	}
@@ -214,18 +219,18 @@ func (p commands) snapshotRestore(ctx context.Context, file string, force, yes b
 }
 
 // InspectFile verifies a backup file from start to end. named lists the modules that it names.
-func InspectFile(path string) (h backup.Header, named []string, size int64, err error) {
-	file, err := os.Open(filepath.Clean(path))
+func InspectFile(path string) (h backup.Header, named backups.Modules, size int64, err error) {
+	file, err := os.Open(path)
 	if err != nil {
-		return h, nil, 0, cli.Usagef("%v", err)
+		return h, named, 0, cli.Usagef("%v", err)
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 	info, err := file.Stat()
 	if err != nil {
-		return h, nil, 0, err
+		return h, named, 0, err
 	}
 	if h, named, err = backups.Inspect(file); err != nil {
-		return h, nil, 0, cli.ExitWith(cli.ExitUsage, fmt.Errorf("%s: %w", path, err))
+		return h, named, 0, cli.ExitWith(cli.ExitUsage, fmt.Errorf("%s: %w", path, err))
 	}
 	return h, named, info.Size(), nil
 }
@@ -250,7 +255,8 @@ func (p commands) snapshotInspectCommand() *cobra.Command {
 		Use:   "inspect FILE",
 		Short: "Verify a backup and show what is in it",
 		Long: `Verify every byte of the backup in FILE and show what is in it. No server is needed.
-The command exits with 2 if the file is damaged or is not a backup.`,
+The command exits with 2 if the file is damaged or is not a backup, and with 1 if a module
+that a deployment needs is not beside it.`,
 		Example: `  oprc-pm cluster snapshot inspect pm.backup
   oprc-pm cluster snapshot inspect pm.backup -o json`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
@@ -268,8 +274,15 @@ func (p commands) snapshotInspect(file, output string) error {
 	if err != nil {
 		return err
 	}
+	var absent []string
+	for _, id := range named.Named {
+		if _, _, err := findModule(moduleFoldersOf(file), id); err != nil {
+			p.Warn(file, fmt.Sprintf("module %s: %v", id, err))
+			absent = append(absent, id)
+		}
+	}
 	if output == cli.OutputJSON || output == cli.OutputYAML {
-		return p.PrintStructured(output, h)
+		return cmp.Or(p.PrintStructured(output, h), notWhole(file, named, absent))
 	}
 	row := func(name, value string) { p.Printf("%-10s %s\n", name, value) }
 	row("Created", h.CreatedAt.Format(time.RFC3339))
@@ -281,16 +294,15 @@ func (p commands) snapshotInspect(file, output string) error {
 	row("Content", h.ContentDigest)
 	row("Size", fmt.Sprintf("%d bytes, %d keys of %d bytes", size, h.Keys, h.Bytes))
 	row("Documents", documentsText(h.Documents))
-	if len(named) > 0 {
-		found := 0
-		for _, id := range named {
-			if _, _, err := findModule(moduleFoldersOf(file), id); err != nil {
-				p.Warn(file, fmt.Sprintf("module %s: %v", id, err))
-			} else {
-				found++
-			}
-		}
-		row("Modules", fmt.Sprintf("%d of %d beside the file", found, len(named)))
+	if all := len(named.Named); all > 0 {
+		row("Modules", fmt.Sprintf("%d of %d beside the file", all-len(absent), all))
+	}
+	if err := notWhole(file, named, absent); err != nil {
+		return err
+	}
+	if len(absent) > 0 {
+		p.Printf("\nthe documents in %s are intact, but not all modules are beside it\n", file)
+		return nil
 	}
 	p.Printf("\n%s is intact\n", file)
 	return nil

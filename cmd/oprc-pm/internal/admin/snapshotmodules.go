@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/namedfile"
 	"github.com/oprc/oprc-pm/internal/node/backups"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -19,21 +21,22 @@ import (
 func moduleFoldersOf(file string) []string {
 	folders := backups.ModuleFolders(filepath.Base(file))
 	for i := range folders {
-		folders[i] = filepath.Join(filepath.Dir(file), folders[i])
+		folders[i] = namedfile.Beside(file, folders[i])
 	}
 	return folders
 }
 
-// saveModulesOf downloads the modules that a backup file names. It only warns of one that the
-// control plane can't supply, because a document may name a module on another server.
-func (p commands) saveModulesOf(ctx context.Context, c *client.Client, file string, named []string) error {
+// saveModulesOf downloads the modules that a backup file names. One that the control plane can't supply
+// is an error only if it is needed, because a document may name a module on another server.
+func (p commands) saveModulesOf(ctx context.Context, c *client.Client, file string, named backups.Modules) error {
 	dir := moduleFoldersOf(file)[0]
 	folder, saved := modules.At(dir), 0
 	defer p.EndWarnings()
 	// While a node is silent, each missing module would take a whole timeout. So after the first,
 	// only the node's own copies are asked for.
 	var silent error
-	for _, id := range named {
+	var absent []string
+	for _, id := range named.Named {
 		if !folder.Has(id) {
 			module, err := c.OpenModule(ctx, id, silent != nil)
 			var refusal *client.Error
@@ -42,6 +45,7 @@ func (p commands) saveModulesOf(ctx context.Context, c *client.Client, file stri
 					silent = err
 				}
 				p.Warn(file, fmt.Sprintf("module %s is not saved: %v", id, cmp.Or(silent, err)))
+				absent = append(absent, id)
 				continue
 			}
 			if err == nil {
@@ -59,7 +63,16 @@ func (p commands) saveModulesOf(ctx context.Context, c *client.Client, file stri
 	if saved > 0 {
 		p.Printf("saved %s: %s\n", dir, model.Counted(saved, "module"))
 	}
-	return nil
+	return notWhole(file, named, absent)
+}
+
+// notWhole returns an error if a backup needs one of the modules that are absent.
+func notWhole(file string, named backups.Modules, absent []string) error {
+	lacking := slices.DeleteFunc(slices.Clone(absent), func(id string) bool { return !slices.Contains(named.Needed, id) })
+	if len(lacking) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s has the documents, but is not whole: it lacks %s that deployments need", file, model.Counted(len(lacking), "module"))
 }
 
 // warnOfUnsavedModules is for a backup that went to a pipe or a device, which has no folder beside it.

@@ -75,6 +75,12 @@ func (p commands) importAll(ctx context.Context, file string, prune, take bool) 
 	if err := TellNamed(ctx, p.Env, c, set.functions, false); err != nil {
 		return err
 	}
+	if err := p.WarnOfModules(set.Documents, func(id string) bool {
+		_, stored, _ := c.ModuleStatus(ctx, id) // a module that the server can't confirm counts as missing
+		return stored
+	}); err != nil {
+		return err
+	}
 	described, err := p.beginProjects(ctx, set.Projects)
 	if err != nil {
 		return err

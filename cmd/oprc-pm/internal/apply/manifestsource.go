@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/internal/namedfile"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -43,7 +44,7 @@ func manifestFiles(path string) ([]string, error) {
 	var files []string
 	for _, entry := range entries {
 		if isManifestName(entry.Name()) && !entry.IsDir() {
-			files = append(files, filepath.Join(path, entry.Name()))
+			files = append(files, namedfile.In(path, entry.Name()))
 		}
 	}
 	if len(files) == 0 {
@@ -111,7 +112,7 @@ func (p commands) openManifest(ctx context.Context, path string) (io.ReadCloser,
 	case isURL(path):
 		return fetchManifest(ctx, path)
 	}
-	file, err := os.Open(filepath.Clean(path))
+	file, err := os.Open(path)
 	if err != nil {
 		return nil, cli.Usagef("%v", err)
 	}

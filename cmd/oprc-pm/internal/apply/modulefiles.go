@@ -16,12 +16,15 @@ import (
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/manifest"
+	"github.com/oprc/oprc-pm/internal/namedfile"
 	"github.com/oprc/oprc-pm/model"
 )
 
 const (
 	// wasmMagic begins every WebAssembly module and component.
 	wasmMagic = "\x00asm"
+	// coreModule begins a core module. Data grids load only components.
+	coreModule = wasmMagic + "\x01\x00\x00\x00"
 	// unknownBase stands for scripts.artifact_base_url where no control plane is asked.
 	unknownBase = "http://control-plane.invalid/api/v1/artifacts/"
 )
@@ -90,9 +93,8 @@ func (s *moduleFiles) add(file, path string) (*moduleFile, error) {
 	}
 	// Standard input has no directory, and neither has a pipe that a shell names.
 	if !filepath.IsAbs(path) && file != "-" && !cli.IsDescriptor(file) {
-		path = filepath.Join(filepath.Dir(file), path)
+		path = namedfile.Beside(file, path)
 	}
-	path = filepath.Clean(path)
 	if at := slices.IndexFunc(s.files, func(f *moduleFile) bool { return f.path == path }); at >= 0 {
 		return s.files[at], nil
 	}
@@ -122,14 +124,17 @@ func hashModule(path string) (id string, size int64, err error) {
 		return "", 0, err
 	}
 	defer func() { _ = file.Close() }() // opened read-only
-	begin, err := io.ReadAll(io.LimitReader(file, int64(len(wasmMagic))))
+	begin, err := io.ReadAll(io.LimitReader(file, int64(len(coreModule))))
 	if err != nil {
 		return "", 0, err
 	}
-	if string(begin) != wasmMagic {
+	switch {
+	case string(begin) == coreModule:
+		return "", 0, fmt.Errorf("%s is a core module, and data grids load only components: build it for the target wasm32-wasip2, or convert it with wasm-tools component new", path)
+	case !strings.HasPrefix(string(begin), wasmMagic):
 		return "", 0, fmt.Errorf("%s is not WebAssembly", path)
 	}
-	return modules.Hash(io.MultiReader(strings.NewReader(wasmMagic), file))
+	return modules.Hash(io.MultiReader(strings.NewReader(string(begin)), file))
 }
 
 // explain returns the problems with the cause for each path that leads to no module.

@@ -256,7 +256,7 @@ func (p commands) printRequirements(d plans.Plan) {
 	if r.Quorum {
 		needs = "a majority of the clusters up"
 	}
-	p.Printf("  availability %s of %s wanted (%s), %d of %d clusters\n",
+	p.Printf("  assumed availability %s of %s wanted (%s), %d of %d clusters\n",
 		cli.ShareText(r.AchievedAvailability), cli.ShareText(r.Availability), needs, len(d.Units), r.Clusters)
 	if r.MinScale > 0 {
 		p.Printf("  at least %s of each function in each cluster\n", model.Counted(int(r.MinScale), "replica"))

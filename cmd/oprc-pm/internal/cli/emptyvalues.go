@@ -48,9 +48,9 @@ var NeverEmpty = map[string][]string{
 // words of another command.
 var emptyArgumentsAllowed = []string{"token create", "bench profile"}
 
-// CheckEmptyValues refuses an empty argument, and an empty value of a flag in NeverEmpty. words are
-// the flags and arguments of cmd. It reads the words themselves, because a list flag drops empty
-// items when it is set.
+// CheckEmptyValues refuses an empty argument, and an empty value of a flag in NeverEmpty. It also refuses
+// a second value of a flag in onlyOnce. words are the flags and arguments of cmd. It reads the words
+// themselves, because a list flag drops empty items when it is set.
 func CheckEmptyValues(cmd *cobra.Command, words []string) error {
 	if !cmd.HasParent() {
 		return nil // help and shell completion, which passes empty words, are not commands yet
@@ -59,17 +59,23 @@ func CheckEmptyValues(cmd *cobra.Command, words []string) error {
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.AddFlagSet(cmd.Flags())
-	empty := ""
+	empty, twice, given := "", "", map[string]bool{}
 	// The command reports words that can't be parsed, and does not run.
 	_ = flags.ParseAll(words, func(f *pflag.Flag, value string) error {
 		if commands, listed := NeverEmpty[f.Name]; listed && isBlank(value) && (commands == nil || IsAmong(cmd, commands)) {
 			empty = f.Name
 		}
+		if given[f.Name] && IsAmong(cmd, onlyOnce[f.Name]) {
+			twice = f.Name
+		}
+		given[f.Name] = true
 		return nil
 	})
 	switch {
 	case empty != "":
 		return Usagef("--%s is empty: give it a value, or leave it out (is a variable not set?)", empty)
+	case twice != "":
+		return Usagef("--%s is given twice, and takes only one value: run the command once for each", twice)
 	case slices.Contains(flags.Args(), "") && !IsAmong(cmd, emptyArgumentsAllowed):
 		return Usagef("an argument is empty (is a variable not set?); use: %s", cmd.UseLine())
 	}

@@ -22,6 +22,7 @@ func Run(ctx context.Context, newRoot func(*Env) *cobra.Command, args []string, 
 	if err := CheckEmptyValues(cmd, words); err != nil {
 		return p.Finish(ctx, err)
 	}
+	ReadAsDecimal(cmd)
 	if err != nil || cmd.Name() != ServerVerb {
 		var done context.CancelFunc
 		ctx, done = endsWithHangup(ctx)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"time"
 
 	"errors"
@@ -54,7 +53,7 @@ func (r *Meter) End() {
 
 // UploadModule sends a file, and shows the progress. The server refuses it unless it has the id.
 func (p *Env) UploadModule(ctx context.Context, c *client.Client, id, path string, size int64) error {
-	file, err := os.Open(filepath.Clean(path))
+	file, err := os.Open(path)
 	if err != nil {
 		return err
 	}
@@ -82,7 +81,7 @@ const SnapshotStall = 2 * time.Minute
 // WithBackup opens the backup file from or, if from is "", a new backup from the server.
 func (p *Env) WithBackup(ctx context.Context, from string, fn func(io.Reader) error) error {
 	if from != "" {
-		file, err := os.Open(filepath.Clean(from))
+		file, err := os.Open(from)
 		if err != nil {
 			return Usagef("%v", err)
 		}

@@ -3,10 +3,10 @@ package objects
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"unicode/utf8"
 
@@ -70,11 +70,14 @@ needs access to Kubernetes (see clusters access).`,
 
 // readPayload returns the payload that the value of --data stands for.
 func (p commands) readPayload(data string) ([]byte, error) {
+	if data == "-" {
+		return nil, errors.New("- would be sent as it is; @- reads standard input")
+	}
 	var from io.Reader = strings.NewReader(data)
 	if path, named := strings.CutPrefix(data, "@"); path == "-" && named {
 		from = p.In
 	} else if named {
-		file, err := os.Open(filepath.Clean(path))
+		file, err := os.Open(path)
 		if err != nil {
 			return nil, err
 		}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -77,6 +76,7 @@ func (p commands) exportObjects(ctx context.Context, key, cluster, file string) 
 	}
 	p.Errorf("deployment/%s: %s exported%s (%s in %s)\n", key, model.Counted(export.count, "object"), where,
 		humanize.IBytes(export.bytes.Load()), p.Now().Sub(begun).Round(10*time.Millisecond))
+	p.WarnOfSuffix(file)
 	for _, text := range export.warnings {
 		p.Warn("deployment/"+key, text)
 	}
@@ -89,7 +89,7 @@ func (p commands) exportObjects(ctx context.Context, key, cluster, file string) 
 
 // hasObjects reports whether a file begins with an object that an import would take.
 func hasObjects(path string) bool {
-	file, err := os.Open(filepath.Clean(path))
+	file, err := os.Open(path)
 	if err != nil {
 		return false
 	}

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -107,7 +106,7 @@ func (p commands) importObjects(ctx context.Context, im *objectImport, path stri
 func (p commands) openToReadTwice(path string) (*os.File, error) {
 	source := p.In
 	if path != "-" {
-		file, err := os.Open(filepath.Clean(path))
+		file, err := os.Open(path)
 		if err != nil {
 			return nil, cli.Usagef("%v", err)
 		}

@@ -38,10 +38,14 @@ func (p commands) drainCommand() *cobra.Command {
 	var wait time.Duration
 	cmd := p.clusterActionCommand(client.Drain, &cobra.Command{
 		Use:   "drain CLUSTER...",
-		Short: "Move everything out of clusters",
+		Short: "Move deployments out of clusters",
 		Long: `Cordon clusters and move their deployments to other clusters. The new unit runs
 before the old one is removed. A deployment may move outside its target_envs, and
 returns after uncordon. A deployment that fits nowhere else stays, and says why.
+
+Objects in memory follow if the clusters' routers are linked; until they have, the old
+unit stays. A volume does not move: such a deployment waits for you, and describe
+deployment shows how to carry its objects over.
 
 With --wait the command shows its progress. It exits with 0 when no unit is left,
 and with 5 when the remaining units can't move or the time is up.`,

@@ -27,13 +27,15 @@ type drainWait struct {
 	owners []string
 	// moving is one of the owners that could still move at the last check.
 	moving string
+	// said holds the last reason that was printed for each owner.
+	said map[string]string
 }
 
 // WaitDrained follows the units of a cluster until none is left, or the remaining ones can't move.
 func WaitDrained(ctx context.Context, env *cli.Env, c *client.Client, name string, since uint64, wait time.Duration) error {
 	p := commands{env}
 
-	w := &drainWait{p: p, c: c, name: name}
+	w := &drainWait{p: p, c: c, name: name, said: map[string]string{}}
 	var stuck []string
 	said := ""
 	err := follow(ctx, c, since, []storage.Kind{storage.KindUnit, storage.KindDeployment}, func(index uint64) (bool, uint64, error) {
@@ -46,6 +48,7 @@ func WaitDrained(ctx context.Context, env *cli.Env, c *client.Client, name strin
 			said = text
 			_, _ = fmt.Fprintln(p.Err, text)
 		}
+		w.tellCopies(ctx, units)
 		stuck, err = w.stuck(ctx)
 		return len(units) == 0 || len(stuck) > 0, at, err
 	}, func(change client.Change) bool {
@@ -67,6 +70,18 @@ func WaitDrained(ctx context.Context, env *cli.Env, c *client.Client, name strin
 	}
 	p.Printf("cluster/%s drained\n", name)
 	return nil
+}
+
+// tellCopies says which of the first units wait for their objects to be copied, and why that fails.
+func (w *drainWait) tellCopies(ctx context.Context, units []model.UnitStatus) {
+	units = slices.DeleteFunc(slices.Clone(units), func(u model.UnitStatus) bool { return !u.AwaitsCopies })
+	for _, u := range units[:min(len(units), maxListed)] {
+		d, err := w.c.GetDeployment(ctx, u.DeploymentKey) // only the progress is lost
+		if text := d.Replicated().Message; err == nil && text != w.said[d.Key] && text != "" {
+			w.said[d.Key] = text
+			w.p.Errorf("deployment/%s: %s\n", d.Key, cli.Cell(text))
+		}
+	}
 }
 
 func hasUnits(owners []string) string {

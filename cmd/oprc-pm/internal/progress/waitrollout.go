@@ -227,6 +227,8 @@ func (r *rollout) warn() {
 				_, _ = fmt.Fprintf(r.p.Err, "warning: deployment/%s runs, but not as asked for (%s): %s\n", key, cli.Cell(c.Reason), cli.Cell(c.Message))
 			case c.Type == model.ConditionPersistent && !slices.Contains(r.p.Warned.Ended, cli.Message(c.Message)):
 				r.p.Warn("deployment/"+key, c.Message) // some causes show only once the data grid has started
+			case c.Type == model.ConditionReplicated:
+				r.p.Warn("deployment/"+key, c.Message)
 			case c.Type == model.ConditionReachable:
 				_, _ = fmt.Fprintf(r.p.Err, "warning: deployment/%s runs as far as is known: %s\n", key, cli.Cell(c.Message))
 			}

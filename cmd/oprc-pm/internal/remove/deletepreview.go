@@ -3,19 +3,18 @@ package remove
 import (
 	"context"
 	"fmt"
+	"slices"
 
-	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/model"
 )
 
-// preview prints what delete would do. The server judges each target against the present state, in
-// which the targets before it still exist. So a conflict is no failure if those come from files or
-// are of another kind: deleting them may resolve it.
+// preview prints what delete would do.
 func (d *deletion) preview(ctx context.Context, targets []show.Target) error {
-	for i, t := range targets {
+	before := &earlierTargets{deletion: d, gone: map[string]bool{}}
+	for _, t := range targets {
 		name := t.Kind.Singular + "/" + t.Name
 		if pkg, bound := d.owners[t.Name]; bound && t.Kind.Collection == client.Deployments {
 			if present, err := d.c.GetDeployment(ctx, t.Name); err == nil && present.PackageName != pkg {
@@ -27,13 +26,69 @@ func (d *deletion) preview(ctx context.Context, targets []show.Target) error {
 		switch {
 		case client.NotFound(err) && d.o.ignoreNotFound:
 			d.p.Printf("%s not found\n", name)
-		case model.CodeOf(err) == model.CodeConflict && i > 0 && (len(d.o.files) > 0 || targets[i-1].Kind != t.Kind):
-			d.p.Printf("%s can be deleted only if the deletions above resolve this (dry run): %s\n", name, cli.Cell(err.Error()))
+		case model.CodeOf(err) == model.CodeConflict && len(before.gone) > 0:
+			if err := before.resolve(ctx, t, err); err != nil {
+				return fmt.Errorf("delete %s: %w", name, err)
+			}
+			d.p.Printf("%s deleted after those above (dry run)\n", name)
 		case err != nil:
 			return fmt.Errorf("delete %s: %w", name, err)
 		default:
 			d.printPreview(name, t.Kind.Collection == client.Clusters, planned)
 		}
+		before.gone[name] = true
+	}
+	return nil
+}
+
+// earlierTargets holds what a deletion removes before its next target. The server judges each target
+// against the present state, in which they all still exist.
+type earlierTargets struct {
+	*deletion
+	// gone holds them as KIND/NAME.
+	gone map[string]bool
+	// packages and deployments are all stored ones. They are read at the first conflict.
+	packages    []model.Package
+	deployments []model.Deployment
+}
+
+// resolve returns nil if the earlier targets are all that stands in the way of t. Otherwise it returns
+// the server's conflict, with what would remain.
+func (e *earlierTargets) resolve(ctx context.Context, t show.Target, conflict error) (err error) {
+	if e.packages == nil {
+		if e.packages, err = e.c.ListPackages(ctx, nil); err != nil {
+			return err
+		}
+		if e.deployments, err = e.c.ListDeployments(ctx, nil); err != nil {
+			return err
+		}
+	}
+	var obstacles []string
+	isCluster := t.Kind.Collection == client.Clusters
+	for _, p := range e.packages {
+		if !isCluster && slices.Contains(p.Dependencies, t.Name) {
+			obstacles = append(obstacles, "package/"+p.Name)
+		}
+	}
+	for _, d := range e.deployments {
+		placed := isCluster && slices.Contains(d.Summary().Clusters, t.Name)
+		holdsCluster := placed || isCluster && slices.Contains(d.Environments(), t.Name)
+		holdsPackage := !isCluster && !e.o.cascade && d.PackageName == t.Name && d.DeletionRequestedAt == nil
+		switch {
+		case !holdsCluster && !holdsPackage:
+		case placed && len(e.o.files) == 0:
+			return conflict // only a deletion from files waits until the units are gone
+		case e.o.cascade && e.gone["package/"+d.PackageName]:
+			obstacles = append(obstacles, "package/"+d.PackageName)
+		default:
+			obstacles = append(obstacles, "deployment/"+d.Key)
+		}
+	}
+	if len(obstacles) == 0 {
+		return conflict
+	}
+	if left := slices.DeleteFunc(obstacles, func(name string) bool { return e.gone[name] }); len(left) > 0 {
+		return fmt.Errorf("%w; the deletions above leave %s", conflict, model.NameList(left))
 	}
 	return nil
 }

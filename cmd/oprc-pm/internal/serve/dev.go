@@ -115,6 +115,7 @@ func (p commands) dev(ctx context.Context, o DevOptions) error {
 			return err
 		}
 	}
+	p.warnOfVariables()
 	cfg := DevConfig(o)
 	if len(o.apply) > 0 && datadir.Used(cfg.Cluster.DataDir) {
 		p.Printf("The node continues from %s. The files are applied again, and overwrite later changes to their resources.\n", o.DataDir)
@@ -196,6 +197,7 @@ func (p commands) devReady(ctx context.Context, s *node.Service, sims *Simulator
 			return err
 		}
 	}
+	p.warnOfOldModuleURLs(ctx, c, url)
 	p.Printf("\nThe node is up. State is kept in %s.\n", o.DataDir)
 	p.Printf("  API      %s/api/v1/packages\n", url)
 	p.Printf("  UI       %s/\n", url)

@@ -2,6 +2,7 @@ package show
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -32,7 +33,7 @@ var deploymentColumns = []Column[model.Deployment]{
 	{"PACKAGE", false, func(d model.Deployment, _ time.Time) string { return d.PackageName }},
 	{"CLASS", false, func(d model.Deployment, _ time.Time) string { return d.ClassKey }},
 	{"CONDITION", false, func(d model.Deployment, _ time.Time) string { return ConditionText(d) }},
-	{"ENVIRONMENTS", false, func(d model.Deployment, _ time.Time) string { return strings.Join(environmentsOf(d), ",") }},
+	{"ENVIRONMENTS", false, func(d model.Deployment, _ time.Time) string { return environmentsText(d) }},
 	{"AGE", false, func(d model.Deployment, now time.Time) string { return cli.Age(now, d.CreatedAt) }},
 	{"OBJECTS IN", false, objectPlaces},
 	{"GENERATION", true, func(d model.Deployment, _ time.Time) string { return cli.UintText(d.Generation) }},
@@ -62,7 +63,15 @@ func objectPlaces(d model.Deployment, _ time.Time) string {
 	if d.Status == nil || d.Status.ObjectPlaces == 0 {
 		return ""
 	}
-	return model.Counted(int(d.Status.ObjectPlaces), "place")
+	return model.Counted(int(d.Status.ObjectPlaces), "place") + unverified(d)
+}
+
+// unverified marks a number of places above 1 that rests on the plan alone.
+func unverified(d model.Deployment) string {
+	if d.Status.ObjectPlaces > 1 && d.Replicated().Status != model.ConditionTrue {
+		return " (not verified)"
+	}
+	return ""
 }
 
 // ConditionText says DELETING until the last unit of a deleted deployment is
@@ -82,6 +91,18 @@ func ConditionText(d model.Deployment) string {
 		return string(d.Condition) + " (degraded)" // it runs in some of its clusters
 	}
 	return string(d.Condition)
+}
+
+// environmentsText lists the clusters of a deployment, and marks those of a change that is held.
+func environmentsText(d model.Deployment) string {
+	if d.Status == nil || len(d.Status.HeldIn) == 0 {
+		return strings.Join(environmentsOf(d), ",")
+	}
+	text := strings.Join(d.Status.HeldIn, ",")
+	if coming := slices.DeleteFunc(slices.Clone(d.Status.SelectedEnvs), func(c string) bool { return slices.Contains(d.Status.HeldIn, c) }); len(coming) > 0 {
+		text += " (waits: " + strings.Join(coming, ",") + ")"
+	}
+	return text
 }
 
 // environmentsOf returns where a deployment runs, or else where it should run.
@@ -182,11 +203,19 @@ var runtimeStateColumns = []Column[model.RuntimeState]{
 		return ""
 	}},
 	{"CLUSTER", true, func(s model.RuntimeState, _ time.Time) string { return s.Cluster }},
-	{"CPU", true, func(s model.RuntimeState, _ time.Time) string { return fmt.Sprintf("%.4g", s.Metrics.CPUUsage) }},
-	{"MEMORY", true, func(s model.RuntimeState, _ time.Time) string {
-		return fmt.Sprintf("%.0fMi", s.Metrics.MemoryUsage/(1<<20))
-	}},
-	{"REQUESTS", true, func(s model.RuntimeState, _ time.Time) string { return cli.UintText(s.Metrics.RequestCount) }},
-	{"ERRORS", true, func(s model.RuntimeState, _ time.Time) string { return cli.UintText(s.Metrics.ErrorCount) }},
-	{"LATENCY", true, func(s model.RuntimeState, _ time.Time) string { return fmt.Sprintf("%.4gms", s.Metrics.AverageLatency) }},
+	{"CPU", true, measured(func(m model.RuntimeMetrics) string { return fmt.Sprintf("%.4g", m.CPUUsage) })},
+	{"MEMORY", true, measured(func(m model.RuntimeMetrics) string { return fmt.Sprintf("%.0fMi", m.MemoryUsage/(1<<20)) })},
+	{"REQUESTS", true, measured(func(m model.RuntimeMetrics) string { return cli.UintText(m.RequestCount) })},
+	{"ERRORS", true, measured(func(m model.RuntimeMetrics) string { return cli.UintText(m.ErrorCount) })},
+	{"LATENCY", true, measured(func(m model.RuntimeMetrics) string { return fmt.Sprintf("%.4gms", m.AverageLatency) })},
+}
+
+// measured returns a cell that is empty if nobody has reported metrics. The platform's CRM reports none.
+func measured(text func(model.RuntimeMetrics) string) func(model.RuntimeState, time.Time) string {
+	return func(s model.RuntimeState, _ time.Time) string {
+		if s.Metrics == (model.RuntimeMetrics{}) {
+			return ""
+		}
+		return text(s.Metrics)
+	}
 }

@@ -1,4 +1,4 @@
-// Package show holds the commands that read documents: get, describe, explain and completion. Its table
+// Package show holds the commands that read documents: get, describe and completion. Its table
 // of kinds says how each resource is named, filtered and printed. It may use cli.
 package show
 
@@ -15,5 +15,5 @@ type commands struct{ *cli.Env }
 func Commands(env *cli.Env) []*cobra.Command {
 	p := commands{env}
 
-	return []*cobra.Command{p.getCommand(), p.describeCommand(), p.explainCommand(), p.completionCommand()}
+	return []*cobra.Command{p.getCommand(), p.describeCommand(), p.completionCommand()}
 }

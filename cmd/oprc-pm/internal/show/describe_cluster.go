@@ -19,7 +19,7 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 	}
 	availability := ""
 	if h.Availability != nil {
-		availability = cli.ShareText(*h.Availability)
+		availability = cli.ShareText(*h.Availability) + " (assumed: its CRM reports it, and nothing measures it)"
 	}
 	d.fields("Cluster", c.Name, "Status", clusterStatus(c), "Reason", h.Reason, "Message", h.Message,
 		"Since", d.when(h.Since), "Last seen", d.when(&h.LastSeen), "Circuit", h.Circuit,

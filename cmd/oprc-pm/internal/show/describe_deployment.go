@@ -33,7 +33,7 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 	if err != nil && model.CodeOf(err) != model.CodeUnavailable && !client.NotFound(err) {
 		return err
 	}
-	d.deploymentFields(dep, revision.Cause, planned.Ways)
+	d.deploymentFields(dep, revision.Cause, planned.Ways, planned.Warning)
 	if err := d.troubleSection(ctx, dep, units); err != nil {
 		return err
 	}
@@ -71,13 +71,13 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 }
 
 // deploymentFields prints the settings and state of a deployment. ways are the user's options for a
-// change that waits because it would lose objects.
-func (d *description) deploymentFields(dep model.Deployment, cause string, ways []string) {
+// change that waits because it would lose objects, and warning is that of its plan.
+func (d *description) deploymentFields(dep model.Deployment, cause string, ways []string, warning string) {
 	lastError, availability := "", ""
 	if dep.Status != nil {
 		lastError = dep.Status.LastError
 		if dep.Status.AchievedQuorumAvailability != nil {
-			availability = asWritten(*dep.Status.AchievedQuorumAvailability)
+			availability = asWritten(*dep.Status.AchievedQuorumAvailability) + " (assumed from what the CRMs report; nothing measures it)"
 		}
 	}
 	observed := strconv.FormatUint(dep.ObservedGeneration, 10)
@@ -100,6 +100,9 @@ func (d *description) deploymentFields(dep model.Deployment, cause string, ways 
 		fields = append(fields, "", way)
 	}
 	fields = append(fields, objectsFields(dep)...)
+	if warning != dep.Persistent().Message { // the conditions follow
+		fields = append(fields, "Warning", warning)
+	}
 	if text := manifest.StaysAt(dep); text != "" {
 		fields = append(fields, "Note", "it "+text)
 	}
@@ -168,7 +171,11 @@ func (d *description) methodsSection(ctx context.Context, key string) error {
 		if m.Stateless {
 			stateless = "yes"
 		}
-		t.Rows = append(t.Rows, []string{cli.Cell(m.Name), stateless, cli.Cell(cmp.Or(m.GatewayURL, m.GatewayPath))})
+		where := cmp.Or(m.GatewayURL, m.GatewayPath)
+		if m.Waits {
+			where = "(does not run yet: it comes with the change that waits)"
+		}
+		t.Rows = append(t.Rows, []string{cli.Cell(m.Name), stateless, cli.Cell(where)})
 	}
 	d.section("Methods", t)
 	return nil
@@ -268,7 +275,7 @@ func objectsFields(d model.Deployment) []string {
 		return nil
 	}
 	return []string{
-		"Objects", "in memory, in " + model.Counted(int(d.Status.ObjectPlaces), "data grid") + "; they end with the last pod that has them",
+		"Objects", "in memory, in " + model.Counted(int(d.Status.ObjectPlaces), "data grid") + unverified(d) + "; they end with the last pod that has them",
 		"", save,
 		"", "to move them to a volume: export them, delete the deployment, apply it as persistent,",
 		"", "and import them (oprc-pm objects --help has the steps)",

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -23,7 +24,7 @@ type getOptions struct {
 	watch       bool
 	limit       int
 	consistency string
-	selector    string
+	selectors   []string
 	noHeaders   bool
 	// path, if not nil, takes the documents in place of a listing.
 	path *pathPrinter
@@ -71,7 +72,7 @@ change is one line, in the format of the API.`,
 	cmd.Flags().StringVarP(&o.output, "output", "o", cli.OutputTable, "table, wide, json, yaml, name or jsonpath=TEMPLATE")
 	cli.FixedCompletion(cmd, "output", cli.OutputTable, cli.OutputWide, cli.OutputJSON, cli.OutputYAML, outputName, outputJSONPath+"=")
 	cmd.Flags().BoolVar(&o.noHeaders, "no-headers", false, "print tables without their first line")
-	cmd.Flags().StringVarP(&o.selector, "selector", "l", "", "clusters whose labels fit, such as zone=eu,tier!=edge or 'zone in (eu,us)'")
+	cmd.Flags().StringArrayVarP(&o.selectors, "selector", "l", nil, "clusters whose labels fit a `SELECTOR`, such as zone=eu,tier!=edge or 'zone in (eu,us)'; if it is repeated, all must fit")
 	cmd.Flags().BoolVarP(&o.watch, "watch", "w", false, "after the list, print every change")
 	cmd.Flags().IntVar(&o.limit, "limit", 0, "maximum number of items (0: all; for events, the newest 500)")
 	cmd.Flags().StringVar(&o.consistency, "consistency", "", "linearizable (default) or stale; lease means linearizable")
@@ -102,7 +103,7 @@ func (p commands) get(cmd *cobra.Command, args []string, o getOptions) error {
 	defer c.Close()
 	groups := groupTargets(targets)
 	for i := range groups {
-		if err := groups[i].setSelector(o.selector); err != nil {
+		if err := groups[i].setSelector(strings.Join(slices.DeleteFunc(slices.Clone(o.selectors), func(s string) bool { return strings.TrimSpace(s) == "" }), ",")); err != nil {
 			return err
 		}
 	}

@@ -1,4 +1,5 @@
-package show
+// Package explain holds the command explain. It may use cli and show.
+package explain
 
 import (
 	"encoding/json"
@@ -11,8 +12,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/manifest"
 )
+
+// commands gives the environment of a run to the commands of this package.
+type commands struct{ *cli.Env }
+
+// Commands returns the top-level commands of this package.
+func Commands(env *cli.Env) []*cobra.Command { return []*cobra.Command{commands{env}.explainCommand()} }
 
 func (p commands) explainCommand() *cobra.Command {
 	return &cobra.Command{
@@ -44,6 +52,7 @@ memory, the change waits until you allow the loss. This command needs no server.
 type fieldSchema struct {
 	Description string                  `json:"description"`
 	Type        string                  `json:"x-type"`
+	JSONType    any                     `json:"type"`
 	Hidden      bool                    `json:"doNotSuggest"`
 	Required    []string                `json:"required"`
 	Properties  map[string]*fieldSchema `json:"properties"`
@@ -62,6 +71,11 @@ func (f *fieldSchema) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, (*plain)(f))
 }
 
+// isAllowed reports whether f is any schema but false.
+func (f *fieldSchema) isAllowed() bool {
+	return f.Ref != "" || f.Type != "" || f.Properties != nil || f.JSONType != nil
+}
+
 // names returns the fields directly below f that a user writes.
 func (f *fieldSchema) names() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(f.Properties)), func(name string) bool {
@@ -77,15 +91,18 @@ func findField(fieldPath string) (*fieldSchema, error) {
 	if err := json.Unmarshal(manifest.Schema, &schema); err != nil {
 		return nil, fmt.Errorf("read the schema: %w", err)
 	}
-	f, parent := &fieldSchema{Properties: schema.Definitions}, ""
+	f, parent, keyed := &fieldSchema{Properties: schema.Definitions}, "", false
 	for i, name := range strings.FieldsFunc(fieldPath, func(r rune) bool { return r == '.' }) {
 		name, _, _ = strings.Cut(name, "[") // messages about a file have paths such as functions[0].port
-		if k, err := KindByName(name); err == nil && i == 0 {
+		if k, err := show.KindByName(name); err == nil && i == 0 {
 			name = k.Singular
 		}
 		child := f.Properties[name]
 		switch {
 		case child != nil && child.Description != "":
+		case f.Values != nil && f.Values.isAllowed() && (!keyed || len(f.names()) == 0):
+			keyed = true // a key of the map, as in env_overrides.edge
+			continue
 		case i == 0:
 			return nil, cli.Usagef("explain knows package, deployment and cluster, but not %q", name)
 		case len(f.names()) == 0:
@@ -93,7 +110,7 @@ func findField(fieldPath string) (*fieldSchema, error) {
 		default:
 			return nil, cli.Usagef("%s has no field %q; it has %s", parent, name, strings.Join(f.names(), ", "))
 		}
-		f, parent = child, name
+		f, parent, keyed = child, name, false
 		for _, element := range []*fieldSchema{f.Items, f.Values} {
 			if element != nil && element.Ref != "" {
 				element = schema.Definitions[path.Base(element.Ref)]

@@ -1,0 +1,79 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/internal/classes/modules"
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+func (p commands) pruneModulesCommand() *cobra.Command {
+	var dryRun bool
+	cmd := p.ClientFlags(&cobra.Command{
+		Use:   "prune-modules",
+		Short: "Remove the modules that nothing names, on all nodes",
+		Long: `Remove the WebAssembly modules that no package, deployment, revision or script names, on
+all nodes. A module stays for a day after its last upload, because the document that names
+it may still come. Backups keep their own copies.
+
+If a node does not answer, the others go on, and the command fails. Repeat it later.`,
+		Example: `  oprc-pm cluster prune-modules --dry-run
+  oprc-pm cluster prune-modules`,
+		Args: cli.UsageArgs(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error { return p.pruneModules(cmd.Context(), dryRun) },
+	})
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list the modules, and remove none")
+	return cmd
+}
+
+func (p commands) pruneModules(ctx context.Context, dryRun bool) error {
+	c, err := p.Client()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	nodes, err := cli.MembersNamed(ctx, c, "")
+	if err != nil {
+		return fmt.Errorf("cluster prune-modules: %w", err)
+	}
+	request := func(id string) client.Request {
+		body, _ := json.Marshal(map[string]any{"node": id, "dry_run": dryRun}) // these types can't fail
+		return client.Request{Method: http.MethodPost, Path: client.Resource("cluster", "prune-modules"), Body: body, Once: true}
+	}
+	var failed error
+	p.AskNodes(ctx, c, nodes, request, func(m storage.Member, body []byte, err error) {
+		var pruned modules.Pruned
+		if err == nil {
+			err = json.Unmarshal(body, &pruned)
+		}
+		if err != nil {
+			failed = err
+			p.Errorf("%s\n", cli.Message(fmt.Sprintf("node/%s may still have its modules: %v", m.Name, err)))
+			return
+		}
+		verb, spared := "removed", ""
+		if dryRun {
+			verb = "would remove"
+		}
+		if pruned.Spared > 0 {
+			spared = fmt.Sprintf(", and keeps %d more until they are a day old", pruned.Spared)
+		}
+		p.Printf("node/%s %s %s (%s)%s\n", m.Name, verb, model.Counted(len(pruned.Modules), "module"), humanize.IBytes(uint64(pruned.Bytes)), spared)
+		for _, id := range pruned.Modules {
+			p.Printf("  %s\n", id)
+		}
+	})
+	if failed != nil {
+		return cli.ExitWith(cli.ExitCode(ctx, failed), cli.ErrSilent)
+	}
+	return nil
+}

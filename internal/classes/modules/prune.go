@@ -1,0 +1,58 @@
+package modules
+
+import (
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+	"time"
+)
+
+// PruneAge is how long a module that nothing names is spared, counted from when a client last uploaded it
+// or asked for its status. The document that names it comes later than the upload.
+const PruneAge = 24 * time.Hour
+
+// Pruned tells which modules a node has removed, or would remove.
+type Pruned struct {
+	Node string `json:"node"`
+	// Modules are their ids, and Bytes is their total size.
+	Modules []string `json:"modules"`
+	Bytes   int64    `json:"bytes"`
+	// Spared counts the modules that nothing names, and that are younger than PruneAge.
+	Spared int `json:"spared"`
+}
+
+// Prune removes this node's modules that nothing names and that are older than PruneAge. names must come
+// from a linearizable read.
+func (s *Store) Prune(names Names, dryRun bool) (Pruned, error) {
+	pruned := Pruned{Modules: []string{}}
+	sizes, err := s.cfg.Folder.Sizes()
+	for _, id := range slices.Sorted(maps.Keys(sizes)) {
+		info, gone := os.Stat(s.cfg.Folder.path(id))
+		switch {
+		case gone != nil, names.named[id]:
+			continue
+		case time.Since(info.ModTime()) < PruneAge:
+			pruned.Spared++
+			continue
+		case dryRun:
+		default:
+			if err := os.Remove(s.cfg.Folder.path(id)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return pruned, diskError(err)
+			}
+			s.deps.Logger.Info("a module that nothing names was removed", "module", id, "size", sizes[id])
+		}
+		pruned.Modules, pruned.Bytes = append(pruned.Modules, id), pruned.Bytes+sizes[id]
+	}
+	return pruned, err
+}
+
+// Used returns how many bytes of Config.MaxBytes this node's modules take.
+func (s *Store) Used() (used int64) {
+	sizes, _ := s.cfg.Folder.Sizes() // an upload says why the folder can't be read
+	for _, size := range sizes {
+		used += size
+	}
+	return used
+}
