@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"os"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"slices"
@@ -135,5 +136,39 @@ func TestSaveFailsIfTheNodeIsLost(t *testing.T) {
 	defer dying.Close()
 	if r := oprc(t, dying.URL, "", "cluster", "snapshot", "save", filepath.Join(dir, "pm.backup"), "--timeout=10ms"); r.code == cli.ExitOK || !strings.Contains(r.err, "save module") {
 		t.Errorf("got exit code %d and %s", r.code, r.err)
+	}
+}
+
+// TestRestoreFromAnArchive sends a backup as docs/recovery.md does, through the system's tar.
+func TestRestoreFromAnArchive(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	const module = wasmHeader + "counter"
+	old := startServer(t, "memory")
+	oprc(t, old, fmt.Sprintf(counterPackage, writeBelow(t, dir, "counter.wasm", module)), "apply", "-f", "-").want(t, cli.ExitOK)
+	oprc(t, old, "", "cluster", "snapshot", "save", filepath.Join(dir, "pm.backup")).want(t, cli.ExitOK)
+	writeBelow(t, dir, "._pm.backup", "attributes of macOS")
+	archiveOf := func(names ...string) string {
+		out, err := exec.CommandContext(t.Context(), "tar", append([]string{"-C", dir, "-cf", "-"}, names...)...).Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(out)
+	}
+	whole := archiveOf("pm.backup.modules", "._pm.backup", "pm.backup")
+
+	server, restore := startServer(t, "memory"), []string{"cluster", "snapshot", "restore", "-"}
+	for want, input := range map[string]string{
+		"has no tar archive with a backup": archiveOf("pm.backup.modules"),
+		"is not a whole tar archive":       "a backup alone",
+		"ends in the middle of pm.backup":  archiveOf("pm.backup")[:600],
+		"both pm.backup and counter.wasm":  archiveOf("pm.backup", "counter.wasm"),
+	} {
+		contains(t, oprc(t, server, input, restore...).want(t, cli.ExitUsage).err, want)
+	}
+	contains(t, oprc(t, server, whole, append(restore, "--force")...).want(t, cli.ExitUsage).err, "add --yes")
+	contains(t, oprc(t, server, whole, restore...).want(t, cli.ExitOK).out, "uploaded 1 module", "restored the archive: 1 package")
+	if !servesModule(t, server, module) {
+		t.Error("the module is not back")
 	}
 }

@@ -147,7 +147,9 @@ plane keeps its id. Running units that are not in the restored state are handled
 orphan policy.
 
 Modules come from the folder FILE.modules, or from the folder modules beside FILE, where
-scheduled backups keep them. A warning names each one that is missing.
+scheduled backups keep them. A warning names each one that is missing. If FILE is -, the
+command reads a tar archive of the file and that folder from standard input. That is how
+both get into a node's pod.
 
 If the control plane already holds documents, you need --force. Their current state is
 lost, so save it first. --yes skips the confirmation.
@@ -157,10 +159,14 @@ After a disaster, start the new nodes with empty data directories. Then restore 
 and roles too. A control plane that already has tokens or roles keeps its own, so that no
 revoked token becomes valid again.`,
 		Example: `  oprc-pm cluster snapshot restore pm.backup --data-dir /var/lib/oprc-pm
-  oprc-pm cluster snapshot restore pm.backup --force --yes`,
+  oprc-pm cluster snapshot restore pm.backup --force --yes
+  tar -cf - pm.backup pm.backup.modules | kubectl exec -i oprc-pm-0 -- oprc-pm cluster snapshot restore -`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return p.snapshotRestore(cmd.Context(), args[0], force, yes)
+			if args[0] == "-" {
+				return p.restoreArchive(cmd.Context(), force, yes)
+			}
+			return p.snapshotRestore(cmd.Context(), args[0], args[0], force, yes)
 		},
 	}
 	p.OwnerFlags(cmd)
@@ -169,7 +175,8 @@ revoked token becomes valid again.`,
 	return cmd
 }
 
-func (p commands) snapshotRestore(ctx context.Context, file string, force, yes bool) error {
+// snapshotRestore restores the backup in a file. name is what the output calls it.
+func (p commands) snapshotRestore(ctx context.Context, file, name string, force, yes bool) error {
 	h, named, size, err := InspectFile(file)
 	if err != nil {
 		return err
@@ -208,9 +215,9 @@ func (p commands) snapshotRestore(ctx context.Context, file string, force, yes b
 	if err := json.Unmarshal(response.Body, &done); err != nil {
 		return fmt.Errorf("decode answer: %w", err)
 	}
-	p.Printf("restored %s: %s, now at index %d, content %s\n", file, documentsText(h.Documents), done.Index, done.Content)
+	p.Printf("restored %s: %s, now at index %d, content %s\n", name, documentsText(h.Documents), done.Index, done.Content)
 	for _, warning := range client.MetaOf(response.Header).Warnings {
-		p.Warn(file, warning)
+		p.Warn(name, warning)
 	}
 	if unrestored != nil {
 		return fmt.Errorf("the documents are restored, but not every module: %w", unrestored)
