@@ -94,6 +94,8 @@ type UnitState struct {
 	Differs bool
 	// NoVolume is the reason if the unit is down because the cluster provides no volume.
 	NoVolume string
+	// Unchecked: the unit is down only because no port-forward reaches its data grid.
+	Unchecked bool
 	// ShardType is the shard type in the unit's ClassRuntime.
 	ShardType string
 	// HasModules: its data grid runs WebAssembly modules. Held: that data grid is yet to start.

@@ -113,7 +113,7 @@ func stateFrom(id string, err error) (UnitState, error) {
 		return newState(id, conditionDeploying, err.Error()), nil
 	case errors.Is(err, kube.ErrInvalid), errors.Is(err, kube.ErrNoVolume):
 		state := newState(id, conditionDown, err.Error())
-		state.NoVolume = NoVolume(err)
+		state.NoVolume, state.Unchecked = NoVolume(err), errors.Is(err, kube.ErrUnchecked)
 		return state, nil
 	}
 	return UnitState{}, err

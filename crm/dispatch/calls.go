@@ -344,6 +344,10 @@ func syncUnit(ctx context.Context, client crm.Client, c unitCall, id string) (st
 		// Each process of the data grid is checked once.
 		checked, err := volumes.VerifyGrid(ctx, c.from, id, c.record.Volume)
 		switch phase := crm.PhaseOf(checked.Status); {
+		case checked.Unchecked && c.record.Served: // an earlier process of this unit did write to disk
+			if crm.PhaseOf(state.Status) == model.UnitRunning {
+				state.Message = new("its data grid is not verified: " + textOf(checked.Message))
+			}
 		case err != nil || phase == model.UnitDown:
 			return unitState{UnitState: checked}, err
 		case phase != model.UnitRunning:

@@ -182,6 +182,9 @@ func applyCondition(record model.UnitStatus, o callResult, now time.Time) model.
 	mayHaveRun := record.Modules.GridPod != "" && !record.Modules.NeverRan
 	record.Served = record.Served || record.Stateful && (record.Phase == model.UnitRunning || phase == model.UnitRunning || mayHaveRun)
 	if record.Volume != nil && o.grid != "" {
+		if o.grid != record.GridPod && phase == record.Phase {
+			record.Message = o.message // it says whether the new process is verified
+		}
 		record.Served, record.GridPod = true, o.grid // the data grid accepts writes, even if the functions are not running
 	}
 	// A restart is reported at once, although the modules may take minutes to load, or never do.

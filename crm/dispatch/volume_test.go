@@ -390,3 +390,27 @@ func TestUnitsTakenOverKeepTheirShardTypeAndTheirMemory(t *testing.T) {
 		t.Errorf("got %+v, want a unit in memory that copies", unit)
 	}
 }
+
+// Fault: Kubernetes fails every port-forward, and a data grid on a volume starts.
+// Expected: A unit that has written to its volume before runs, and says that it is not verified. A new unit is
+// down, because its clients might write to memory.
+func TestVolumeBehindABrokenPortForward(t *testing.T) {
+	t.Parallel()
+	broken := sim.Faults{Calls: []string{"kube-forward"}, Status: http.StatusServiceUnavailable}
+	w := newWorld(t, onPlatform(new(*sim.Platform), true), impatient)
+	w.healthy("a", "b")
+	w.sims["a"].SetFaults(broken)
+	w.putPackage(persistent("img:1"))
+	w.lead(1)
+	w.put(cart("a"))
+	w.unitSays("cannot check whether the data grid writes to disk")
+	if unit := w.unitIn("a"); unit.Phase != model.UnitDown || unit.Served {
+		t.Errorf("got %+v, want a unit that is down", unit)
+	}
+	w.sims["a"].SetFaults(sim.Faults{})
+	w.running()
+
+	w.sims["a"].SetFaults(broken)
+	w.anotherGrid(func(u model.UnitStatus) { w.must(w.sims["a"].CrashGrid(u.ID)) })
+	w.unitSays("its data grid is not verified: cannot check whether the data grid writes to disk: the Kubernetes API")
+}

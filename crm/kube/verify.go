@@ -29,6 +29,9 @@ const (
 	patienceForCount = 2 * time.Second
 )
 
+// ErrUnchecked is the cause of VerifyGrid's error if no port-forward has reached the data grid for minutes.
+var ErrUnchecked = errors.New("unchecked")
+
 // VerifyGrid checks that a data grid has its volume, writes to disk and has opened all shards.
 // Kubernetes considers it ready without any of these. Errors: ErrNoVolume, ErrNotYet.
 func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolume) error {
@@ -47,7 +50,7 @@ func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolu
 	defer g.Close()
 	switch writes, err := g.writesToDisk(ctx); {
 	case err != nil && time.Since(gridOf(grids).Started) > patienceForVolume && g.refused() != nil:
-		return invalid("cannot check whether the data grid writes to disk: %v", err)
+		return &Error{Kind: ErrInvalid, Reason: "cannot check whether the data grid writes to disk: " + err.Error(), Err: ErrUnchecked}
 	case err != nil && g.refused() != nil:
 		return notYet("its data grid can't be checked yet: %v", err)
 	case err != nil:
