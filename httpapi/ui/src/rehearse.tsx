@@ -88,7 +88,7 @@ export function Rehearse({ text, ready }: { text: string; ready: boolean }) {
 const mostRows = 12;
 
 function Report({ report }: { report: Rehearsal }) {
-  const look = report.harm ? { ...lookOf("Warning"), word: "Unsafe" } : { ...lookOf("Healthy"), word: "Safe" };
+  const look = report.harm ? { ...lookOf("Warning"), word: "Unsafe" } : { ...lookOf("Healthy"), word: "Safe in the rehearsal" };
   return (
     <section aria-label="Result of the rehearsal">
       <h2>
