@@ -214,7 +214,7 @@ func (s *Server) handlePruneModules(rq request) error {
 
 // missingModule returns an error if a function names a module of this control plane that no node has.
 func (rq request) missingModule(functions []model.FunctionDeploymentSpec) error {
-	ctx := rq.deadline(volumeChecks)
+	ctx := rq.deadline(sideLookTime)
 	defer ctx.release()
 	return rq.s.deps.Modules.Missing(ctx, plan.ModuleURLs(functions))
 }

@@ -81,7 +81,7 @@ func (rq request) runningMethods(d model.Deployment, units []model.UnitStatus) (
 	if at < 0 || rq.s.deps.Kubernetes == nil {
 		return nil, false
 	}
-	ctx := rq.deadline(volumeChecks)
+	ctx := rq.deadline(sideLookTime)
 	defer ctx.release()
 	grid, err := rq.s.deps.Kubernetes.RunningGrid(ctx, units[at])
 	if err != nil {

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// volumeChecks is the total time that one request spends checking volumes in clusters, for all
-	// its deployments.
-	volumeChecks = 3 * time.Second
+	// sideLookTime limits how long a request waits for a cluster or a node if it can answer without them,
+	// as for a warning about volumes or modules.
+	sideLookTime = 3 * time.Second
 	// clockSlack is how far a Kubernetes cluster's clock may lag behind ours.
 	clockSlack = 3 * time.Second
 )
@@ -43,7 +43,7 @@ func (rq request) planWithVolume(in plan.Input, have []model.UnitStatus) (checke
 		return u.Cluster == made.Units[0].TargetCluster && u.Phase != model.UnitDeleting
 	})
 	if v != nil && rq.s.deps.Kubernetes != nil && (!served || arrives || v.Request != nil && v.Request.Size != nil) {
-		ctx := rq.deadline(volumeChecks - time.Since(rq.ctx.Time()))
+		ctx := rq.deadline(sideLookTime - time.Since(rq.ctx.Time()))
 		defer ctx.release()
 		obstacle, claim := rq.s.deps.Kubernetes.CheckVolume(ctx, made.Units[0])
 		cluster, created := made.Units[0].TargetCluster, claim.CreatedAt.UTC().Format(time.RFC3339)

@@ -81,7 +81,7 @@ func TestEveryFlagWithAnEmptyValue(t *testing.T) {
 	everyCommand(newRoot(), func(cmd *cobra.Command) {
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
 			name := cmd.CommandPath() + " --" + f.Name
-			refusal := cli.CheckEmptyValues(cmd, []string{"--" + f.Name + "="})
+			refusal := cli.CheckValues(cmd, []string{"--" + f.Name + "="})
 			switch entry := harmlessEntry(cmd, f.Name); {
 			case refusal != nil && entry != "":
 				t.Errorf("%s is in cli.NeverEmpty, and in harmlessWhenEmpty as %q", name, entry)

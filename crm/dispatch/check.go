@@ -90,7 +90,7 @@ func (r *run) check(ctx context.Context, check model.RolloutCheck, unit model.Un
 	switch {
 	case err != nil:
 		// The first cause stays, because a text that changes would be written after each call.
-		state.unreached = cmp.Or(state.unreached, unreachedText(err))
+		state.unreached = cmp.Or(state.unreached, causeText(err))
 	case outcome != "":
 		state.failures, state.outcome, state.partition, state.unreached = state.failures+1, outcome, partition, ""
 	default:
@@ -140,7 +140,7 @@ func (r *run) invoke(ctx context.Context, check model.RolloutCheck, unit model.U
 	return "", 0, nil
 }
 
-func unreachedText(err error) string {
+func causeText(err error) string {
 	if call, is := errors.AsType[*crm.CallError](err); is {
 		return call.Reason
 	}

@@ -200,7 +200,7 @@ func (r *run) holdForModules(ctx context.Context, in *input) {
 	if err := r.deps.MissingModule(ctx, urls); err != nil {
 		in.desired = desiredState{
 			unplanned: true, avoided: in.stored.deployment.AvoidedClusters,
-			planErr: plan.Errorf(model.ReasonModuleMissing, "the change waits, and what runs goes on: %s", unreachedText(err)),
+			planErr: plan.Errorf(model.ReasonModuleMissing, "the change waits, and what runs goes on: %s", causeText(err)),
 		}
 	}
 }

@@ -48,10 +48,10 @@ var NeverEmpty = map[string][]string{
 // words of another command.
 var emptyArgumentsAllowed = []string{"token create", "bench profile"}
 
-// CheckEmptyValues refuses an empty argument, and an empty value of a flag in NeverEmpty. It also refuses
+// CheckValues refuses an empty argument, and an empty value of a flag in NeverEmpty. It also refuses
 // a second value of a flag in onlyOnce. words are the flags and arguments of cmd. It reads the words
 // themselves, because a list flag drops empty items when it is set.
-func CheckEmptyValues(cmd *cobra.Command, words []string) error {
+func CheckValues(cmd *cobra.Command, words []string) error {
 	if !cmd.HasParent() {
 		return nil // help and shell completion, which passes empty words, are not commands yet
 	}

@@ -19,7 +19,7 @@ func Run(ctx context.Context, newRoot func(*Env) *cobra.Command, args []string, 
 	root, args := newRoot(p), p.withVerb(args)
 	root.SetArgs(args)
 	cmd, words, err := root.Find(args)
-	if err := CheckEmptyValues(cmd, words); err != nil {
+	if err := CheckValues(cmd, words); err != nil {
 		return p.Finish(ctx, err)
 	}
 	ReadAsDecimal(cmd)
