@@ -49,7 +49,11 @@ func (c ClusterConfig) openKubernetes(access KubernetesConfig) (*kube.Namespace,
 			access.Kubeconfig = path
 		}
 	}
-	namespace, err := kube.Open(kube.Config(access))
+	var dial func(context.Context, string, string) (net.Conn, error)
+	if c.Dialer != nil {
+		dial = c.Dialer.DialContext
+	}
+	namespace, err := kube.Open(kube.Config{Kubeconfig: access.Kubeconfig, Context: access.Context, Namespace: access.Namespace, Dial: dial})
 	if errors.Is(err, kube.ErrNoCredentials) {
 		return nil, fmt.Errorf("%s (oprc-pm clusters access %s shows how to create it)", c.wantedFile(), c.Name)
 	}

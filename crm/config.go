@@ -22,7 +22,7 @@ type Config struct {
 	// to the same server.
 	Clusters map[string]ClusterConfig
 	// Defaults apply where a cluster's document leaves a setting out. Only Timeout, RetryAttempts,
-	// MaxConcurrency, MaxResponseBytes and MinScale are used.
+	// MaxConcurrency, MaxResponseBytes, MinScale and Dialer are used.
 	Defaults ClusterConfig
 	// DefaultCluster is used if a request names no cluster. If it is empty or does not exist, the
 	// cluster named default is used, or else the first by name.
@@ -69,6 +69,9 @@ type ClusterConfig struct {
 	// FallbackToken is the bearer token to use if Auth and SecretsDir provide none and do not rule
 	// one out.
 	FallbackToken Secret
+	// Dialer opens the connections to the CRM and to its Kubernetes. If it is nil, they use the machine's
+	// network.
+	Dialer Dialer
 
 	// The rest is for planning, see model.Cluster.
 	Labels           map[string]string

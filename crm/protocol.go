@@ -42,7 +42,7 @@ var errHTTP2 = errors.New("the answer begins with the settings of HTTP/2")
 // dialHTTP returns a dialer whose connections detect a peer that speaks HTTP/2 unasked. The
 // settings frame may arrive before or after the request is sent, and the library reports the two
 // cases with different, untyped errors.
-func dialHTTP(dialer *net.Dialer) func(ctx context.Context, network, addr string) (net.Conn, error) {
+func dialHTTP(dialer Dialer) func(ctx context.Context, network, addr string) (net.Conn, error) {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := dialer.DialContext(ctx, network, addr)
 		if err != nil {

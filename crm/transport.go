@@ -10,8 +10,16 @@ import (
 
 // This file is the only place that creates connections to CRMs.
 
+// Dialer opens connections, as a net.Dialer does.
+type Dialer interface {
+	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
+}
+
 // newDialer returns the dialer for one CRM.
-func newDialer(cfg ClusterConfig) *net.Dialer {
+func newDialer(cfg ClusterConfig) Dialer {
+	if cfg.Dialer != nil {
+		return cfg.Dialer
+	}
 	return &net.Dialer{Timeout: connectTimeout(cfg), KeepAlive: 15 * time.Second}
 }
 

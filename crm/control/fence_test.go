@@ -7,10 +7,10 @@ import (
 	"log"
 	"math"
 	"net/http"
-	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
@@ -27,40 +27,42 @@ import (
 // Expected: The fence outgrows it.
 func TestFenceAfterARestore(t *testing.T) {
 	t.Parallel()
-	const late = 5000
-	w := newWorld(t, 2)
-	w.overGRPC("c1")
-	stop := w.lead(2)
-	w.waitFor(model.ClusterHealthy, w.names...)
-	w.deploy("early", func(d *model.Deployment) { d.TargetEnvs = w.names })
-	w.settled()
-	for _, name := range w.names {
-		if err := w.sims[name].SetTerm(late); err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		const late = 5000
+		w := newWorld(t, 2)
+		w.overGRPC("c1")
+		stop := w.lead(2)
+		w.waitFor(model.ClusterHealthy, w.names...)
+		w.deploy("early", func(d *model.Deployment) { d.TargetEnvs = w.names })
+		w.settled()
+		for _, name := range w.names {
+			if err := w.sims[name].SetTerm(late); err != nil {
+				t.Fatal(err)
+			}
+		}
+		until(t, "the CRMs to refuse a leader of a low term", func() bool { return w.refused(w.names...) }, w.history)
+		stop()
+
+		var file bytes.Buffer
+		_, err := w.store.View(t.Context(), storage.ReadOptions{}, func(r storage.Reader) error {
+			_, err := backup.Write(t.Context(), &file, backup.Header{CreatedAt: time.Now(), Index: w.store.Status().AppliedIndex, Term: late}, r)
+			return err
+		})
+		if err != nil {
 			t.Fatal(err)
 		}
-	}
-	until(t, "the CRMs to refuse a leader of a low term", func() bool { return w.refused(w.names...) }, w.history)
-	stop()
-
-	var file bytes.Buffer
-	_, err := w.store.View(t.Context(), storage.ReadOptions{}, func(r storage.Reader) error {
-		_, err := backup.Write(t.Context(), &file, backup.Header{CreatedAt: time.Now(), Index: w.store.Status().AppliedIndex, Term: late}, r)
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, _, err := backup.Restore(t.Context(), w.store, bytes.NewReader(file.Bytes()), backup.RestoreOptions{Force: true}); err != nil {
-		t.Fatal(err)
-	}
-	w.lead(1)
-	w.deploy("later", func(d *model.Deployment) { d.TargetEnvs = w.names })
-	w.settled()
-	for _, name := range w.names {
-		if term := w.sims[name].Term(); term <= late {
-			t.Errorf("%s has seen term %d, want one after %d", name, term, late)
+		if _, _, err := backup.Restore(t.Context(), w.store, bytes.NewReader(file.Bytes()), backup.RestoreOptions{Force: true}); err != nil {
+			t.Fatal(err)
 		}
-	}
+		w.lead(1)
+		w.deploy("later", func(d *model.Deployment) { d.TargetEnvs = w.names })
+		w.settled()
+		for _, name := range w.names {
+			if term := w.sims[name].Term(); term <= late {
+				t.Errorf("%s has seen term %d, want one after %d", name, term, late)
+			}
+		}
+	})
 }
 
 // refused tells whether clusters are recorded as refusing our term.
@@ -76,7 +78,7 @@ func (w *world) refused(names ...string) bool {
 // besides is another control plane, with a store of its own, for the same clusters.
 func (w *world) besides() *world {
 	other := newWorld(w.t, 0)
-	other.names, other.sims, other.crmCfg, other.cfg.Health = w.names, w.sims, w.crmCfg, w.cfg.Health
+	other.names, other.sims, other.network, other.crmCfg, other.cfg.Health = w.names, w.sims, w.network, w.crmCfg, w.cfg.Health
 	return other
 }
 
@@ -87,17 +89,15 @@ func (w *world) through(name string, ask func(*http.Request), answer func(*http.
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	transport := &http.Transport{}
-	server := httptest.NewServer(&httputil.ReverseProxy{
+	proxy := w.network.Serve(w.t, &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(behind); ask(r.Out) },
 		ModifyResponse: func(r *http.Response) error {
 			answer(r)
 			return nil
 		},
-		Transport: transport, ErrorLog: log.New(io.Discard, "", 0),
+		Transport: w.network.Transport(), ErrorLog: log.New(io.Discard, "", 0),
 	})
-	w.t.Cleanup(func() { server.Close(); transport.CloseIdleConnections() })
-	w.crmCfg.Clusters[name] = crm.DefaultClusterConfig(name, server.URL)
+	w.crmCfg.Clusters[name] = crm.DefaultClusterConfig(name, proxy)
 }
 
 // Ways in which CRMs differ that know terms.
@@ -141,9 +141,11 @@ func TestNewControlPlaneTakesOver(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			old := newWorld(t, 2)
-			test.crms(old)
-			takeOver(t, old, test.old, test.new)
+			synctest.Test(t, func(t *testing.T) {
+				old := newWorld(t, 2)
+				test.crms(old)
+				takeOver(t, old, test.old, test.new)
+			})
 		})
 	}
 }
@@ -151,7 +153,6 @@ func TestNewControlPlaneTakesOver(t *testing.T) {
 func takeOver(t *testing.T, old *world, oldTerm, newTerm uint64) {
 	t.Helper()
 	everywhere := func(d *model.Deployment) { d.TargetEnvs = []string{"c0", "c1"} }
-	old.unhurried(patience)
 	stop := old.lead(oldTerm)
 	old.waitFor(model.ClusterHealthy, old.names...)
 	old.deploy("cart", everywhere)
@@ -198,25 +199,26 @@ func takeOver(t *testing.T, old *world, oldTerm, newTerm uint64) {
 // third does not affect the terms that other CRMs are shown.
 func TestCRMsWithoutTerms(t *testing.T) {
 	t.Parallel()
-	old := newWorld(t, 1)
-	old.through("c0", func(r *http.Request) { r.Header.Del(headerTerm) }, hidesTerm)
-	target := func(d *model.Deployment) { d.TargetEnvs = old.names }
-	old.unhurried(patience)
-	old.lead(9)
-	old.deploy("cart", target)
-	old.settled()
-	young := old.besides()
-	young.lead(2)
-	young.deploy("cart", target)
-	young.settled()
-	for _, w := range []*world{old, young} {
-		if h := w.health()["c0"]; h.Status != model.ClusterHealthy || h.Fence == nil || h.Fence.Base != 0 {
-			t.Errorf("got %+v, want it Healthy, and shown our own term", h)
+	synctest.Test(t, func(t *testing.T) {
+		old := newWorld(t, 1)
+		old.through("c0", func(r *http.Request) { r.Header.Del(headerTerm) }, hidesTerm)
+		target := func(d *model.Deployment) { d.TargetEnvs = old.names }
+		old.lead(9)
+		old.deploy("cart", target)
+		old.settled()
+		young := old.besides()
+		young.lead(2)
+		young.deploy("cart", target)
+		young.settled()
+		for _, w := range []*world{old, young} {
+			if h := w.health()["c0"]; h.Status != model.ClusterHealthy || h.Fence == nil || h.Fence.Base != 0 {
+				t.Errorf("got %+v, want it Healthy, and shown our own term", h)
+			}
+			if got := w.events(health.EventClaimed); len(got) != 0 {
+				t.Errorf("claims: got %v, want none", got)
+			}
 		}
-		if got := w.events(health.EventClaimed); len(got) != 0 {
-			t.Errorf("claims: got %v, want none", got)
-		}
-	}
+	})
 }
 
 // TestTwoNamesOfOneCluster: during a rename, a cluster has two names. They do not fence each other
@@ -234,26 +236,27 @@ func TestTwoNamesOfOneCluster(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, 1)
-			if err := w.sims["c0"].SetTerm(test.seen); err != nil {
-				t.Fatal(err)
-			}
-			w.crmCfg.Clusters["c1"] = crm.DefaultClusterConfig("c1", test.other(w))
-			w.unhurried(patience)
-			w.lead(4)
-			running := func(key string) func() bool { return func() bool { return w.isSettled(key) } }
-			for round := range 3 {
-				for _, cluster := range []string{"c0", "c1"} {
-					key := fmt.Sprintf("%s-%d", cluster, round)
-					w.deploy(key, func(d *model.Deployment) { d.TargetEnvs = []string{cluster} })
-					until(t, key+" to run", running(key), w.history)
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, 1)
+				if err := w.sims["c0"].SetTerm(test.seen); err != nil {
+					t.Fatal(err)
 				}
-			}
-			for cluster, h := range w.health() {
-				if h.Status != model.ClusterHealthy {
-					t.Errorf("%s: got %+v, want it Healthy", cluster, h)
+				w.crmCfg.Clusters["c1"] = crm.DefaultClusterConfig("c1", test.other(w))
+				w.lead(4)
+				running := func(key string) func() bool { return func() bool { return w.isSettled(key) } }
+				for round := range 3 {
+					for _, cluster := range []string{"c0", "c1"} {
+						key := fmt.Sprintf("%s-%d", cluster, round)
+						w.deploy(key, func(d *model.Deployment) { d.TargetEnvs = []string{cluster} })
+						until(t, key+" to run", running(key), w.history)
+					}
 				}
-			}
+				for cluster, h := range w.health() {
+					if h.Status != model.ClusterHealthy {
+						t.Errorf("%s: got %+v, want it Healthy", cluster, h)
+					}
+				}
+			})
 		})
 	}
 }
@@ -270,20 +273,22 @@ func aliasOf(w *world) string {
 // believed, and what the others are shown stays as it is.
 func TestAbsurdTermHarmsNobodyElse(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, 3)
-	for name, term := range map[string]uint64{"c1": math.MaxUint64 - 1, "c2": 1 << 51} {
-		if err := w.sims[name].SetTerm(term); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 3)
+		for name, term := range map[string]uint64{"c1": math.MaxUint64 - 1, "c2": 1 << 51} {
+			if err := w.sims[name].SetTerm(term); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	w.lead(1)
-	until(t, "c1 to be refused", func() bool { return w.refused("c1") }, w.history)
-	w.deploy("cart", func(d *model.Deployment) { d.TargetEnvs = []string{"c0", "c2"} })
-	w.settled()
-	if got := w.sims["c0"].Term(); got != 1 {
-		t.Errorf("c0 was shown term %d, want 1", got)
-	}
-	if h := w.health()["c2"]; h.Status != model.ClusterHealthy {
-		t.Errorf("c2, which named a high term: got %+v, want it Healthy", h)
-	}
+		w.lead(1)
+		until(t, "c1 to be refused", func() bool { return w.refused("c1") }, w.history)
+		w.deploy("cart", func(d *model.Deployment) { d.TargetEnvs = []string{"c0", "c2"} })
+		w.settled()
+		if got := w.sims["c0"].Term(); got != 1 {
+			t.Errorf("c0 was shown term %d, want 1", got)
+		}
+		if h := w.health()["c2"]; h.Status != model.ClusterHealthy {
+			t.Errorf("c2, which named a high term: got %+v, want it Healthy", h)
+		}
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/sim"
@@ -117,21 +118,21 @@ func TestStrategiesAndTransitionsWhileAClusterFails(t *testing.T) {
 		for _, failure := range failures {
 			t.Run(failure.name+" over "+string(protocol), func(t *testing.T) {
 				t.Parallel()
-				s := newSuite(t, protocol)
-				s.prepare()
-				s.sims[broken].SetSchedule(failure.steps...)
-				s.transit()
-				s.goesOn()
-				s.sims[broken].SetFaults(sim.Faults{})
-				s.returned()
-				after := s.settledState()
-				for _, transition := range transitions {
-					t.Run(transition, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					s := newSuite(t, protocol)
+					s.prepare()
+					s.sims[broken].SetSchedule(failure.steps...)
+					s.transit()
+					s.goesOn()
+					s.sims[broken].SetFaults(sim.Faults{})
+					s.returned()
+					after := s.settledState()
+					for _, transition := range transitions {
 						for _, strategy := range strategies {
-							t.Run(strategy.name, func(t *testing.T) { s.check(t, after, transition, strategy.name) })
+							s.check(t, after, transition, strategy.name)
 						}
-					})
-				}
+					}
+				})
 			})
 		}
 	}
@@ -159,8 +160,7 @@ func newSuite(t *testing.T, protocol model.ClusterProtocol) *suite {
 	environments := map[string][]string{"c1": {"edge"}, "c2": {"core"}}
 	for _, name := range s.names {
 		cluster := s.crmCfg.Clusters[name]
-		// Hanging calls take this long. If a busy machine makes all calls slower than that, c1 is
-		// marked lost again each time it recovers and is asked for its units.
+		// Hanging calls take this long.
 		cluster.Labels, cluster.Environments, cluster.Timeout = labels[name], environments[name], 3*time.Second
 		s.crmCfg.Clusters[name] = cluster
 	}
@@ -284,27 +284,27 @@ func (s *suite) check(t *testing.T, after settledState, transition, strategy str
 	switch transition {
 	case "create":
 		if !slices.Contains(placed, broken) {
-			t.Errorf("got it in %v, want it to use %s, which is well", placed, broken)
+			t.Errorf("%s: got it in %v, want it to use %s, which is well", key, placed, broken)
 		}
 	case "change":
 		if !slices.Contains(placed, broken) || slices.ContainsFunc(now, func(id string) bool { return slices.Contains(before, id) }) {
-			t.Errorf("got units %v in %v, want none of %v, and %s used", now, placed, before, broken)
+			t.Errorf("%s: got units %v in %v, want none of %v, and %s used", key, now, placed, before, broken)
 		}
 		after.replacedInOrder(t, key, placed)
 	case "move":
 		if slices.Contains(placed, broken) || len(placed) == 0 {
-			t.Errorf("got it in %v, want it away from %s", placed, broken)
+			t.Errorf("%s: got it in %v, want it away from %s", key, placed, broken)
 		}
 	case "delete":
 		if exists || len(now) > 0 {
-			t.Errorf("got units %v, exists %t, want nothing left", now, exists)
+			t.Errorf("%s: got units %v, exists %t, want nothing left", key, now, exists)
 		}
 	case "leave alone":
 		if !slices.Equal(now, before) {
-			t.Errorf("got units %v, want still %v", now, before)
+			t.Errorf("%s: got units %v, want still %v", key, now, before)
 		}
 		if touched := s.touched(before); len(touched) > 0 {
-			t.Errorf("units were touched: %v", touched)
+			t.Errorf("%s: units were touched: %v", key, touched)
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"log/slog"
 	"net"
@@ -22,49 +21,25 @@ import (
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/internal/dev/testleak"
+	"github.com/oprc/oprc-pm/internal/dev/testnet"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-func TestMain(m *testing.M) {
-	flag.Parse()
-	// These tests mostly wait, so run more of them in parallel than there are cores, unless the
-	// number was set explicitly.
-	said := false
-	flag.Visit(func(f *flag.Flag) { said = said || f.Name == "test.parallel" })
-	if !said {
-		if err := flag.Set("test.parallel", "4"); err != nil {
-			panic(err)
-		}
-	}
-	os.Exit(testleak.Run(m))
-}
+func TestMain(m *testing.M) { os.Exit(testleak.Run(m)) }
 
-// patience bounds every wait for a condition, on the busiest machine.
+// patience bounds every wait for a condition.
 const patience = 2 * time.Minute
 
 // timeToRunning is how long units take to come up.
 const timeToRunning = 30 * time.Millisecond
 
-// until polls a condition. It polls expensive conditions less often, so as not to starve the work
-// that it waits for. state, if not nil, describes the actual state.
+// until polls a condition, less often as time passes. state, if not nil, describes the actual state.
 func until(t *testing.T, what string, condition func() bool, state func() string) {
 	t.Helper()
-	const pace = 5 * time.Millisecond
-	deadline := time.NewTimer(patience)
-	defer deadline.Stop()
-	pause := time.NewTimer(pace)
-	defer pause.Stop()
-	for {
-		begun := time.Now()
-		if condition() {
-			return
-		}
-		pause.Reset(max(pace, 6*time.Since(begun)))
-		select {
-		case <-pause.C:
-		case <-deadline.C:
+	for begun := time.Now(); !condition(); <-time.After(max(5*time.Millisecond, min(time.Since(begun)/20, 50*time.Millisecond))) {
+		if time.Since(begun) > patience {
 			if state != nil {
 				what += "; there is " + state()
 			}
@@ -73,16 +48,17 @@ func until(t *testing.T, what string, condition func() bool, state func() string
 	}
 }
 
-// world is a store, simulated clusters c0, c1, … behind real HTTP, and leader
-// runs over them.
+// world is a store, simulated clusters c0, c1, … and leader runs. It belongs into a bubble of
+// synctest, where the real clients reach the clusters through a network in memory.
 type world struct {
-	t      *testing.T
-	store  *memory.Store
-	names  []string
-	sims   map[string]*sim.Sim
-	crmCfg crm.Config
-	cfg    Config
-	logger *slog.Logger
+	t       *testing.T
+	store   *memory.Store
+	names   []string
+	sims    map[string]*sim.Sim
+	network *testnet.Network
+	crmCfg  crm.Config
+	cfg     Config
+	logger  *slog.Logger
 
 	// mu guards what follows.
 	mu sync.Mutex
@@ -117,12 +93,13 @@ func (w *world) takeWritten() []storage.Command {
 func newWorld(t *testing.T, clusters int) *world {
 	t.Helper()
 	w := &world{
-		t: t, store: memory.New(fsm.NewMachine()), sims: map[string]*sim.Sim{},
+		t: t, store: memory.New(fsm.NewMachine()), network: new(testnet.Network), sims: map[string]*sim.Sim{},
 		crmCfg: crm.DefaultConfig(), cfg: DefaultConfig(), logger: slog.New(slog.DiscardHandler),
 	}
 	if os.Getenv("CRM_TEST_LOG") != "" {
 		w.logger = slog.New(slog.NewTextHandler(os.Stderr, nil))
 	}
+	w.crmCfg.Defaults.Dialer = w.network
 	t.Cleanup(func() { _ = w.store.Close() })
 	for n := range clusters {
 		name := fmt.Sprintf("c%d", n)
@@ -159,11 +136,11 @@ func (w *world) overGRPC(name string) {
 
 func (w *world) serveSim(name string, endpoints func(net.Listener) sim.Endpoints) string {
 	w.t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	listener, err := w.network.Listen(w.t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	s := sim.New(sim.Config{Name: name, JournalSize: 100_000, TimeToRunning: timeToRunning})
+	s := sim.New(sim.Config{Name: name, JournalSize: 100_000, TimeToRunning: timeToRunning, Network: w.network})
 	w.sims[name] = s
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
@@ -175,10 +152,6 @@ func (w *world) serveSim(name string, endpoints func(net.Listener) sim.Endpoints
 	w.t.Cleanup(func() { cancel(); wg.Wait() })
 	return "http://" + listener.Addr().String()
 }
-
-// unhurried sets the probe timeout for tests in which no cluster hangs and recorded health matters.
-// On a busy machine, a healthy cluster may take seconds to respond.
-func (w *world) unhurried(d time.Duration) { w.cfg.Health.Timeout, w.cfg.Health.SlowAfter = d, d }
 
 // lead runs a node that leads in term, until stop is called or the test ends.
 func (w *world) lead(term uint64) (stop func()) {

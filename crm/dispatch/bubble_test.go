@@ -28,7 +28,7 @@ func inBubble(t *testing.T, test func(t *testing.T, w *world), options ...option
 }
 
 func inSyntheticTime(w *world, _ map[string]*sim.Config) {
-	w.bubble, w.cfg = true, DefaultConfig()
+	w.direct, w.cfg = true, DefaultConfig()
 }
 
 // pass lets time pass, and waits until all that is due has been done.

@@ -153,33 +153,35 @@ func wantSeen(t *testing.T, what string, begin, copied time.Time, want time.Dura
 // leader that chose it is gone, the next leader chooses again.
 func TestNextLeaderAimsAnew(t *testing.T) {
 	t.Parallel()
-	var p *sim.Platform
-	w := newWorld(t, onPlatform(&p, true))
-	w.cfg.CopyPeriod = time.Hour // the end is far away
-	w.putPackage(twoRoutes("img:1"))
-	stop := w.lead(1)
-	w.put(cart("a"))
-	w.running()
-	w.fill("a", 10)
-	w.put(cart("b"))
-	leaves := func() bool {
-		s, _ := w.situation("cart")
-		for _, unit := range s.units {
-			if unit.Cluster == "a" {
-				return unit.Phase == model.UnitDeleting && unit.Message == carriedText
+	synctest.Test(t, func(t *testing.T) {
+		var p *sim.Platform
+		w := newWorld(t, onPlatform(&p, true))
+		w.cfg.CopyPeriod = time.Hour // the end is far away
+		w.putPackage(twoRoutes("img:1"))
+		stop := w.lead(1)
+		w.put(cart("a"))
+		w.running()
+		w.fill("a", 10)
+		w.put(cart("b"))
+		leaves := func() bool {
+			s, _ := w.situation("cart")
+			for _, unit := range s.units {
+				if unit.Cluster == "a" {
+					return unit.Phase == model.UnitDeleting && unit.Message == carriedText
+				}
 			}
+			return false
 		}
-		return false
-	}
-	until(t, "the unit is to go", leaves)
-	stop()
-	w.lead(2)
-	for i := range 10 { // the next leader looks at all of cart each time
-		image := fmt.Sprint("img:", 2+i)
-		w.putPackage(twoRoutes(image))
-		w.answers("b", image)
-	}
-	if !leaves() {
-		t.Error("the unit in a has gone, and nobody knew when its data grid had copied")
-	}
+		until(t, "the unit is to go", leaves)
+		stop()
+		w.lead(2)
+		for i := range 10 { // the next leader looks at all of cart each time
+			image := fmt.Sprint("img:", 2+i)
+			w.putPackage(twoRoutes(image))
+			w.answers("b", image)
+		}
+		if !leaves() {
+			t.Error("the unit in a has gone, and nobody knew when its data grid had copied")
+		}
+	})
 }

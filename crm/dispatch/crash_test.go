@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -242,7 +243,9 @@ func TestLeaderChangeAtEveryStep(t *testing.T) {
 			t.Parallel()
 			for step := 1; ; step++ {
 				blown := false
-				t.Run(fmt.Sprintf("crash after step %d", step), func(t *testing.T) { blown = crashAt(t, scenario, step) })
+				t.Run(fmt.Sprintf("crash after step %d", step), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) { blown = crashAt(t, scenario, step) })
+				})
 				if !blown || t.Failed() {
 					break // the change has no more steps
 				}

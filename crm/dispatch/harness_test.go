@@ -23,6 +23,7 @@ import (
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/internal/dev/testleak"
+	"github.com/oprc/oprc-pm/internal/dev/testnet"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/memory"
@@ -33,16 +34,11 @@ func TestMain(m *testing.M) { os.Exit(testleak.Run(m)) }
 // patience bounds every wait for a condition.
 const patience = time.Minute
 
-// until polls a condition. It polls expensive conditions less often, so as not to starve the work
-// that it waits for.
+// until polls a condition, less often as time passes.
 func until(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	deadline := time.NewTimer(patience)
-	defer deadline.Stop()
-	for begun := time.Now(); !condition(); begun = time.Now() {
-		select {
-		case <-time.After(min(max(2*time.Millisecond, 6*time.Since(begun)), 20*time.Millisecond)):
-		case <-deadline.C:
+	for begun := time.Now(); !condition(); <-time.After(max(2*time.Millisecond, min(time.Since(begun)/20, 20*time.Millisecond))) {
+		if time.Since(begun) > patience {
 			t.Fatalf("waited in vain for: %s", what)
 		}
 	}
@@ -91,13 +87,14 @@ func (g *switches) set(cluster string, closed bool) {
 	g.closed[cluster] = closed
 }
 
-// world is a store with its inventory, simulated clusters behind real HTTP, and
-// leader runs.
+// world is a store with its inventory, simulated clusters and leader runs. It belongs into a bubble of
+// synctest, where the real clients reach the clusters through a network in memory.
 type world struct {
 	t         *testing.T
 	store     *fencedStore
 	inventory *inventory.Inventory
 	sims      map[string]*sim.Server
+	network   *testnet.Network
 	fleet     *crm.Fleet
 	gate      *switches
 	cfg       Config
@@ -107,8 +104,8 @@ type world struct {
 	protocol  model.ClusterProtocol
 	// specs are what is special about clusters.
 	specs map[string]model.Cluster
-	// bubble: the world is in synthetic time, where there are no connections.
-	bubble bool
+	// direct: the leader calls the handlers of the clusters, without clients and connections.
+	direct bool
 	// unprobed: clusters are registered without having been probed.
 	unprobed bool
 	// now is the leaders' wall clock (nil: the real one). through is how they reach the store (nil:
@@ -160,6 +157,9 @@ func withSpec(name string, change func(*model.Cluster)) option {
 	}
 }
 
+// onLoopback gives the clusters real sockets. Such a world runs in real time, outside a bubble.
+func onLoopback(w *world, _ map[string]*sim.Config) { w.network, w.crm.Defaults.Dialer = nil, nil }
+
 func overGRPC(w *world, _ map[string]*sim.Config) { w.protocol = model.ProtocolGRPC }
 
 // newWorld builds clusters a and b that run units at once, and package shop.
@@ -175,6 +175,8 @@ func newWorld(t *testing.T, options ...option) *world {
 	if os.Getenv("CRM_TEST_LOG") != "" {
 		w.logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
+	w.network = new(testnet.Network)
+	w.crm.Defaults.Dialer = w.network
 	t.Cleanup(func() { _ = w.store.Close() })
 	d := &w.cfg
 	d.PollMin, d.PollMax, d.SettledPollInterval = 2*time.Millisecond, 20*time.Millisecond, 30*time.Millisecond
@@ -205,7 +207,7 @@ func (w *world) startInventory() {
 	w.t.Cleanup(fleet.Close)
 	w.inventory = inventory.New(w.store, w.logger, metrics.NewSet())
 	w.inventory.Subscribe(func(inventory.Change) {
-		if w.bubble {
+		if w.direct {
 			return // it has a fleet of its own
 		}
 		var clusters []model.Cluster
@@ -222,13 +224,16 @@ func (w *world) startInventory() {
 	w.t.Cleanup(func() { cancel(); wg.Wait() })
 }
 
-// startSim serves a simulated cluster on loopback until the test ends, and
+// startSim serves a simulated cluster until the test ends, and
 // registers it as healthy.
 func (w *world) startSim(name string, cfg sim.Config) {
 	w.t.Helper()
-	if w.bubble {
+	if w.direct {
 		w.sims[name] = &sim.Server{Sim: sim.New(cfg)}
 	} else {
+		if w.network != nil {
+			cfg.Network = w.network
+		}
 		w.sims[name] = sim.StartFor(w.t, cfg)
 	}
 	if w.specs[name].Kubernetes != nil {
@@ -248,7 +253,7 @@ func (w *world) register(name string) {
 	w.t.Helper()
 	spec := w.specs[name]
 	spec.Name, spec.BaseURL, spec.Protocol = name, "http://"+name, w.protocol
-	if !w.bubble {
+	if !w.direct {
 		spec.BaseURL = w.sims[name].URL()
 	}
 	if w.protocol == model.ProtocolGRPC {
@@ -380,7 +385,7 @@ func (w *world) dispatcher(set *metrics.Set) *Dispatcher {
 	deps := Deps{
 		Store: w.store, Fleet: w.fleet, Inventory: w.inventory, Gate: w.gate, Policy: w.policy, Logger: w.logger, Metrics: set, Now: w.now,
 	}
-	if w.bubble {
+	if w.direct {
 		deps.Fleet = within{w}
 	}
 	if w.through != nil {

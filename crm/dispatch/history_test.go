@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/sim"
@@ -24,20 +25,22 @@ func TestAnyHistoryConverges(t *testing.T) {
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			names := []string{"a", "b", "c", "d"}
-			// Long enough for a busy machine: an abandoned call may take effect up to this much
-			// later, and nothing is guaranteed beyond that. Deleting such a unit takes this long.
-			w := newWorld(t, withClusters("c", "d"), withTimeout("a", "150ms"), withTimeout("b", "150ms"), withTimeout("c", "150ms"), withTimeout("d", "150ms"),
-				withConfig(func(c *Config) { c.UncertainPeriod = 2 * time.Second }))
-			f := &fuse{}
-			w.leadAlways(f)
-			h := history{w: w, fuse: f, random: rand.New(rand.NewPCG(seed, 7)), clusters: names, deployments: []string{"cart", "d1", "d2", "d3"}}
-			for range 60 {
-				h.step()
-			}
-			h.heal()
-			until(t, "everything is settled", h.settled)
-			h.check()
+			synctest.Test(t, func(t *testing.T) {
+				names := []string{"a", "b", "c", "d"}
+				// Long enough for a busy machine: an abandoned call may take effect up to this much
+				// later, and nothing is guaranteed beyond that. Deleting such a unit takes this long.
+				w := newWorld(t, withClusters("c", "d"), withTimeout("a", "150ms"), withTimeout("b", "150ms"), withTimeout("c", "150ms"), withTimeout("d", "150ms"),
+					withConfig(func(c *Config) { c.UncertainPeriod = 2 * time.Second }))
+				f := &fuse{}
+				w.leadAlways(f)
+				h := history{w: w, fuse: f, random: rand.New(rand.NewPCG(seed, 7)), clusters: names, deployments: []string{"cart", "d1", "d2", "d3"}}
+				for range 60 {
+					h.step()
+				}
+				h.heal()
+				until(t, "everything is settled", h.settled)
+				h.check()
+			})
 		})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
@@ -22,32 +23,34 @@ func TestEvictedPodBlocksNothing(t *testing.T) {
 	for _, durable := range []bool{false, true} {
 		t.Run(fmt.Sprintf("persistent=%t", durable), func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, onPlatform(new(*sim.Platform), true))
-			putPackage := func(image string, bindings ...string) {
-				p := persistent(image, bindings...)
-				p.Classes[0].StateSpec.Persistent = durable
-				w.putPackage(p)
-			}
-			evict := func(u model.UnitStatus) { w.must(w.sims["a"].EvictGrid(u.ID)) }
-			putPackage("img:1")
-			w.lead(1)
-			w.put(cart("a"))
-			w.running()
-			w.anotherGrid(evict)
-			putPackage("img:2")
-			w.answers("a", "img:2")
-			w.running()
-			w.anotherGrid(func(model.UnitStatus) {
-				putPackage("img:3", "more")
-				if !durable {
-					w.atStake()
-					w.allow()
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, onPlatform(new(*sim.Platform), true))
+				putPackage := func(image string, bindings ...string) {
+					p := persistent(image, bindings...)
+					p.Classes[0].StateSpec.Persistent = durable
+					w.putPackage(p)
 				}
+				evict := func(u model.UnitStatus) { w.must(w.sims["a"].EvictGrid(u.ID)) }
+				putPackage("img:1")
+				w.lead(1)
+				w.put(cart("a"))
+				w.running()
+				w.anotherGrid(evict)
+				putPackage("img:2")
+				w.answers("a", "img:2")
+				w.running()
+				w.anotherGrid(func(model.UnitStatus) {
+					putPackage("img:3", "more")
+					if !durable {
+						w.atStake()
+						w.allow()
+					}
+				})
+				w.answers("a", "img:3")
+				w.anotherGrid(evict)
+				w.apply(storage.DeleteDeployment{Key: "cart"})
+				w.gone()
 			})
-			w.answers("a", "img:3")
-			w.anotherGrid(evict)
-			w.apply(storage.DeleteDeployment{Key: "cart"})
-			w.gone()
 		})
 	}
 }
@@ -76,19 +79,21 @@ func TestRefusedVolumeChangeBlocksNothing(t *testing.T) {
 	} {
 		t.Run(reason, func(t *testing.T) {
 			t.Parallel()
-			w, _ := onVolume(t, cart("a"))
-			w.sims["a"].SetFaults(sim.Faults{Volumes: "no-growth"})
-			w.put(withVolume(request))
-			w.failsAndServes(reason)
-			w.putPackage(persistent("img:2"))
-			w.answers("a", "img:2")
-			w.failsAndServes(reason)
-			w.putPackage(persistent("img:3", "more"))
-			w.answers("a", "img:3")
-			w.failsAndServes(reason)
-			w.put(cart("a"))
-			w.hasAllObjects()
-			until(t, "one unit is left", func() bool { return len(w.unitsIn("a")) == 1 })
+			synctest.Test(t, func(t *testing.T) {
+				w, _ := onVolume(t, cart("a"))
+				w.sims["a"].SetFaults(sim.Faults{Volumes: "no-growth"})
+				w.put(withVolume(request))
+				w.failsAndServes(reason)
+				w.putPackage(persistent("img:2"))
+				w.answers("a", "img:2")
+				w.failsAndServes(reason)
+				w.putPackage(persistent("img:3", "more"))
+				w.answers("a", "img:3")
+				w.failsAndServes(reason)
+				w.put(cart("a"))
+				w.hasAllObjects()
+				until(t, "one unit is left", func() bool { return len(w.unitsIn("a")) == 1 })
+			})
 		})
 	}
 }
@@ -97,13 +102,15 @@ func TestRefusedVolumeChangeBlocksNothing(t *testing.T) {
 // Expected: The deployment is DOWN until the data grid is back.
 func TestRefusedChangeHidesNoOutage(t *testing.T) {
 	t.Parallel()
-	w, _ := onVolume(t, cart("a"), withConfig(func(c *Config) { c.RefusedRetryInterval = time.Hour }))
-	w.put(withVolume(model.VolumeSpec{StorageClass: new("other")}))
-	w.failsAndServes("cannot change that")
-	w.sims["a"].SetFaults(sim.Faults{Volumes: "lost-machine"})
-	until(t, "it is DOWN", func() bool { return w.deployment().Condition == model.DeploymentDown })
-	w.sims["a"].SetFaults(sim.Faults{})
-	w.failsAndServes("cannot change that")
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := onVolume(t, cart("a"), withConfig(func(c *Config) { c.RefusedRetryInterval = time.Hour }))
+		w.put(withVolume(model.VolumeSpec{StorageClass: new("other")}))
+		w.failsAndServes("cannot change that")
+		w.sims["a"].SetFaults(sim.Faults{Volumes: "lost-machine"})
+		until(t, "it is DOWN", func() bool { return w.deployment().Condition == model.DeploymentDown })
+		w.sims["a"].SetFaults(sim.Faults{})
+		w.failsAndServes("cannot change that")
+	})
 }
 
 // Fault: One change has another image, or another binding, and a refused storage class.
@@ -113,17 +120,19 @@ func TestRefusedVolumeChangeIsRolledBack(t *testing.T) {
 	for name, next := range map[string]model.Package{"in place": persistent("img:2"), "replaced": persistent("img:2", "more")} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			good, bad := cart("a"), withVolume(model.VolumeSpec{StorageClass: new("other")})
-			good.Rollout = &model.Rollout{OnFailure: model.OnFailureRollback}
-			bad.Rollout = good.Rollout
-			w, stop := onVolume(t, good)
-			stop()
-			w.putPackage(next)
-			w.put(bad)
-			w.lead(2)
-			until(t, "it is rolled back", func() bool { return slices.Contains(w.events("cart"), "RolledBack") })
-			w.hasAllObjects()
-			w.answers("a", "img:1")
+			synctest.Test(t, func(t *testing.T) {
+				good, bad := cart("a"), withVolume(model.VolumeSpec{StorageClass: new("other")})
+				good.Rollout = &model.Rollout{OnFailure: model.OnFailureRollback}
+				bad.Rollout = good.Rollout
+				w, stop := onVolume(t, good)
+				stop()
+				w.putPackage(next)
+				w.put(bad)
+				w.lead(2)
+				until(t, "it is rolled back", func() bool { return slices.Contains(w.events("cart"), "RolledBack") })
+				w.hasAllObjects()
+				w.answers("a", "img:1")
+			})
 		})
 	}
 }
@@ -141,59 +150,65 @@ func (w *world) restoreClaim(cluster string) (object string) {
 // Expected: The deployment goes to its cluster, and the claim stays and grows.
 func TestRestoredClaimIsFoundAndGrows(t *testing.T) {
 	t.Parallel()
-	for _, cluster := range []string{"a", "b"} {
-		w := newWorld(t, onPlatform(new(*sim.Platform), true))
-		w.healthy("a", "b")
-		object := w.restoreClaim(cluster)
-		w.putPackage(persistent("img:1"))
-		w.lead(1)
-		w.put(withGrid(model.ODGMDataSpec{Volume: &model.VolumeSpec{Size: new(model.Quantity("20Gi"))}}))
-		w.running()
-		var got []sim.Effect
-		for _, c := range w.sims[cluster].Calls(0) {
-			if c.Object == object && (c.Effect == sim.EffectChanged || c.Effect == sim.EffectDeleted) {
-				got = append(got, c.Effect)
+	synctest.Test(t, func(t *testing.T) {
+		for _, cluster := range []string{"a", "b"} {
+			w := newWorld(t, onPlatform(new(*sim.Platform), true))
+			w.healthy("a", "b")
+			object := w.restoreClaim(cluster)
+			w.putPackage(persistent("img:1"))
+			w.lead(1)
+			w.put(withGrid(model.ODGMDataSpec{Volume: &model.VolumeSpec{Size: new(model.Quantity("20Gi"))}}))
+			w.running()
+			var got []sim.Effect
+			for _, c := range w.sims[cluster].Calls(0) {
+				if c.Object == object && (c.Effect == sim.EffectChanged || c.Effect == sim.EffectDeleted) {
+					got = append(got, c.Effect)
+				}
+			}
+			if want := []sim.Effect{sim.EffectChanged}; !slices.Equal(got, want) {
+				t.Errorf("cluster %s: the claim was %v, want %v", cluster, got, want)
 			}
 		}
-		if want := []sim.Effect{sim.EffectChanged}; !slices.Equal(got, want) {
-			t.Errorf("cluster %s: the claim was %v, want %v", cluster, got, want)
-		}
-	}
+	})
 }
 
 // Fault: The restore of a snapshot takes longer than a new volume may.
 // Expected: The class waits for its objects, and does not start empty in memory.
 func TestSlowRestoreIsWaitedFor(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, onPlatform(new(*sim.Platform), true), impatient)
-	w.sims["a"].SetFaults(sim.Faults{Volumes: "never-binds"})
-	w.restoreClaim("a")
-	w.putPackage(persistent("img:1"))
-	w.lead(1)
-	w.put(cart("a"))
-	until(t, "the wait is told", func() bool {
-		client, _ := w.fleet.Client("a")
-		unit := w.unitIn("a")
-		if unit.Volume == nil {
-			return false
-		}
-		state, err := client.(crm.Volumes).StandBy(t.Context(), crm.Origin{}, unit.ID, unit.Volume)
-		return err == nil && strings.Contains(textOf(state.Message), "waits for the volume that it names")
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, onPlatform(new(*sim.Platform), true), impatient)
+		w.sims["a"].SetFaults(sim.Faults{Volumes: "never-binds"})
+		w.restoreClaim("a")
+		w.putPackage(persistent("img:1"))
+		w.lead(1)
+		w.put(cart("a"))
+		until(t, "the wait is told", func() bool {
+			client, _ := w.fleet.Client("a")
+			unit := w.unitIn("a")
+			if unit.Volume == nil {
+				return false
+			}
+			state, err := client.(crm.Volumes).StandBy(t.Context(), crm.Origin{}, unit.ID, unit.Volume)
+			return err == nil && strings.Contains(textOf(state.Message), "waits for the volume that it names")
+		})
+		w.sims["a"].SetFaults(sim.Faults{})
+		w.fill("a", volumeObjects)
+		w.hasAllObjects()
 	})
-	w.sims["a"].SetFaults(sim.Faults{})
-	w.fill("a", volumeObjects)
-	w.hasAllObjects()
 }
 
 // Fault: OpenShift refuses a pod that names an fsGroup outside its project's range.
 // Expected: The data grid names none there, and runs on its volume.
 func TestVolumeOnOpenShift(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, onPlatform(new(*sim.Platform), true))
-	w.sims["a"].SetFaults(sim.Faults{Volumes: "openshift"})
-	w.putPackage(persistent("img:1"))
-	w.lead(1)
-	w.put(cart("a"))
-	w.fill("a", volumeObjects)
-	w.hasAllObjects()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, onPlatform(new(*sim.Platform), true))
+		w.sims["a"].SetFaults(sim.Faults{Volumes: "openshift"})
+		w.putPackage(persistent("img:1"))
+		w.lead(1)
+		w.put(cart("a"))
+		w.fill("a", volumeObjects)
+		w.hasAllObjects()
+	})
 }

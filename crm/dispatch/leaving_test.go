@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/model"
@@ -37,29 +38,31 @@ func (w *world) holds(cluster string, want int) {
 // Expected: Its old unit ends when the new one has its objects.
 func TestMovesCarryObjects(t *testing.T) {
 	t.Parallel()
-	var p *sim.Platform
-	w := newWorld(t, onPlatform(&p, true))
-	w.putPackage(twoRoutes("img:1"))
-	stop := w.lead(1)
-	w.put(cart("a"))
-	w.running()
-	w.fill("a", 100)
-	term := uint64(2)
-	for _, to := range []string{"b", "a", "b"} {
-		w.put(cart(to))
-		stop()
-		stop = w.lead(term)
-		term++
-		w.runsOnlyIn(to)
-		w.holds(to, 100)
-		w.answers(to, "img:1")
-	}
-	if got := p.Lost(cartClass); got != (sim.Losses{}) {
-		t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
-	}
-	if got := count(w.events("cart"), "ObjectsCarried"); got != 3 {
-		t.Errorf("got %d events that objects were carried, want 3: %v", got, w.events("cart"))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		var p *sim.Platform
+		w := newWorld(t, onPlatform(&p, true))
+		w.putPackage(twoRoutes("img:1"))
+		stop := w.lead(1)
+		w.put(cart("a"))
+		w.running()
+		w.fill("a", 100)
+		term := uint64(2)
+		for _, to := range []string{"b", "a", "b"} {
+			w.put(cart(to))
+			stop()
+			stop = w.lead(term)
+			term++
+			w.runsOnlyIn(to)
+			w.holds(to, 100)
+			w.answers(to, "img:1")
+		}
+		if got := p.Lost(cartClass); got != (sim.Losses{}) {
+			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
+		}
+		if got := count(w.events("cart"), "ObjectsCarried"); got != 3 {
+			t.Errorf("got %d events that objects were carried, want 3: %v", got, w.events("cart"))
+		}
+	})
 }
 
 // TestAnotherClusterLeavesDataGridsAlone: one more cluster, or one less, is no reason to end
@@ -69,26 +72,28 @@ func TestMovesCarryObjects(t *testing.T) {
 // Expected: The data grids of the others are left alone.
 func TestAnotherClusterLeavesDataGridsAlone(t *testing.T) {
 	t.Parallel()
-	var p *sim.Platform
-	w := newWorld(t, onPlatform(&p, true))
-	w.putPackage(twoRoutes("img:1"))
-	w.lead(1)
-	w.put(cart("a"))
-	w.running()
-	unit := w.unitIn("a").ID
-	w.fill("a", 50)
-	w.put(cart("a", "b"))
-	w.running()
-	if got := w.unitIn("a").ID; got != unit {
-		t.Errorf("with another cluster: got unit %s, want still %s", got, unit)
-	}
-	until(t, "b has the objects", func() bool { ids, err := w.sims["b"].Gateway().List(cartClass); return err == nil && len(ids) == 50 })
-	w.put(cart("b"))
-	w.runsOnlyIn("b")
-	w.holds("b", 50)
-	if got := p.Lost(cartClass); got != (sim.Losses{}) {
-		t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		var p *sim.Platform
+		w := newWorld(t, onPlatform(&p, true))
+		w.putPackage(twoRoutes("img:1"))
+		w.lead(1)
+		w.put(cart("a"))
+		w.running()
+		unit := w.unitIn("a").ID
+		w.fill("a", 50)
+		w.put(cart("a", "b"))
+		w.running()
+		if got := w.unitIn("a").ID; got != unit {
+			t.Errorf("with another cluster: got unit %s, want still %s", got, unit)
+		}
+		until(t, "b has the objects", func() bool { ids, err := w.sims["b"].Gateway().List(cartClass); return err == nil && len(ids) == 50 })
+		w.put(cart("b"))
+		w.runsOnlyIn("b")
+		w.holds("b", 50)
+		if got := p.Lost(cartClass); got != (sim.Losses{}) {
+			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
+		}
+	})
 }
 
 // behind is a store with a node of an earlier release, until it is upgraded.
@@ -111,33 +116,35 @@ func (s behind) Apply(ctx context.Context, req storage.Request) (storage.Result,
 // Expected: Nothing is done that it would undo as the leader.
 func TestNothingThatEarlierReleasesWouldUndo(t *testing.T) {
 	t.Parallel()
-	var p *sim.Platform
-	var upgraded atomic.Bool
-	w := newWorld(t, onPlatform(&p, true))
-	w.through = func(s Store) Store { return behind{s, &upgraded} }
-	w.putPackage(twoRoutes("img:1"))
-	stop := w.lead(1)
-	w.put(cart("a"))
-	w.running()
-	unit := w.unitIn("a").ID
-	if got := w.deployment().ShardType; got != "" {
-		t.Errorf("shard type: got %s, want none", got)
-	}
-	w.fill("a", 20)
-	w.putPackage(twoRoutes("img:2"))
-	w.atStake()
-	if got := w.unitIn("a"); got.ID != unit || got.StandsFor != "" {
-		t.Errorf("got %+v, want unit %s as it was", got, unit)
-	}
-	upgraded.Store(true)
-	stop()
-	w.lead(2)
-	w.answers("a", "img:2")
-	w.running()
-	if got := w.unitIn("a"); got.ID != unit || got.StandsFor == "" {
-		t.Errorf("got %+v, want unit %s with another content", got, unit)
-	}
-	if got := p.Lost(cartClass); got != (sim.Losses{}) {
-		t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		var p *sim.Platform
+		var upgraded atomic.Bool
+		w := newWorld(t, onPlatform(&p, true))
+		w.through = func(s Store) Store { return behind{s, &upgraded} }
+		w.putPackage(twoRoutes("img:1"))
+		stop := w.lead(1)
+		w.put(cart("a"))
+		w.running()
+		unit := w.unitIn("a").ID
+		if got := w.deployment().ShardType; got != "" {
+			t.Errorf("shard type: got %s, want none", got)
+		}
+		w.fill("a", 20)
+		w.putPackage(twoRoutes("img:2"))
+		w.atStake()
+		if got := w.unitIn("a"); got.ID != unit || got.StandsFor != "" {
+			t.Errorf("got %+v, want unit %s as it was", got, unit)
+		}
+		upgraded.Store(true)
+		stop()
+		w.lead(2)
+		w.answers("a", "img:2")
+		w.running()
+		if got := w.unitIn("a"); got.ID != unit || got.StandsFor == "" {
+			t.Errorf("got %+v, want unit %s with another content", got, unit)
+		}
+		if got := p.Lost(cartClass); got != (sim.Losses{}) {
+			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
+		}
+	})
 }

@@ -3,12 +3,12 @@ package dispatch
 import (
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/sim"
@@ -21,7 +21,8 @@ import (
 type moduleWorld struct {
 	*world
 	platform *sim.Platform
-	server   *httptest.Server
+	// server is the URL of the modules.
+	server string
 	// missing holds the names of the modules that the server lacks.
 	missing sync.Map
 	// failures is how many of the next downloads fail.
@@ -35,7 +36,7 @@ const compileTime = 1000 * time.Second // of the real clock
 func newModuleWorld(t *testing.T, access bool) *moduleWorld {
 	t.Helper()
 	m := &moduleWorld{}
-	m.server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	modules := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, missing := m.missing.Load(r.URL.Path[1:]); missing {
 			http.NotFound(w, r)
 			return
@@ -45,8 +46,7 @@ func newModuleWorld(t *testing.T, access bool) *moduleWorld {
 			return
 		}
 		_, _ = io.WriteString(w, "\x00asm\x0d\x00\x01\x00")
-	}))
-	t.Cleanup(m.server.Close)
+	})
 	m.world = newWorld(t, onPlatform(new(*sim.Platform), access), func(_ *world, sims map[string]*sim.Config) {
 		m.platform = sim.NewPlatform(sim.PlatformConfig{
 			Second: 10 * time.Millisecond, Delays: sim.PlatformDelays{Compile: 100 * compileTime},
@@ -56,6 +56,7 @@ func newModuleWorld(t *testing.T, access bool) *moduleWorld {
 			cfg.Platform = m.platform
 		}
 	})
+	m.server = m.network.Serve(t, modules)
 	m.healthy("a", "b")
 	m.stop = m.lead(1)
 	return m
@@ -65,7 +66,7 @@ func newModuleWorld(t *testing.T, access bool) *moduleWorld {
 func (m *moduleWorld) use(p model.Package, module string) {
 	m.t.Helper()
 	p.Functions[0].FunctionType = model.FunctionWASM
-	p.Functions[0].ProvisionConfig = &model.ProvisionConfig{WasmModuleURL: new(m.server.URL + "/" + module)}
+	p.Functions[0].ProvisionConfig = &model.ProvisionConfig{WasmModuleURL: new(m.server + "/" + module)}
 	m.putPackage(p)
 }
 
@@ -108,14 +109,14 @@ func (m *moduleWorld) answersAtOnce(module string) {
 	m.t.Helper()
 	m.finishes("a")
 	m.running()
-	if got, err := m.sims["a"].Gateway().Invoke(cartClass, "o1", "add"); err != nil || got.Image != m.server.URL+"/"+module {
+	if got, err := m.sims["a"].Gateway().Invoke(cartClass, "o1", "add"); err != nil || got.Image != m.server+"/"+module {
 		m.t.Fatalf("the first call: got %+v, %v, want an answer of %s", got, err, module)
 	}
 }
 
 func (m *moduleWorld) fails(cluster, module string) model.UnitStatus {
 	m.t.Helper()
-	return m.unitWith(cluster, model.UnitDown, "module "+m.server.URL+"/"+module+" did not load: HTTP 404 Not Found;")
+	return m.unitWith(cluster, model.UnitDown, "module "+m.server+"/"+module+" did not load: HTTP 404 Not Found;")
 }
 
 func (m *moduleWorld) kill(unit model.UnitStatus) {
@@ -144,7 +145,9 @@ func inMemoryAndOnVolume(t *testing.T, test func(m *moduleWorld, p model.Package
 	for name, p := range map[string]model.Package{"in memory": twoRoutes(""), "on a volume": persistent("")} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			test(newModuleWorld(t, true), p, p.Classes[0].StateSpec.Persistent)
+			synctest.Test(t, func(t *testing.T) {
+				test(newModuleWorld(t, true), p, p.Classes[0].StateSpec.Persistent)
+			})
 		})
 	}
 }
@@ -191,12 +194,14 @@ func TestRunningMeansThatItAnswers(t *testing.T) {
 // Expected: That proves nothing. The unit runs when reads show that its shards are open.
 func TestSlowStatsProveNothing(t *testing.T) {
 	t.Parallel()
-	m := newModuleWorld(t, true)
-	m.sims["a"].SetFaults(sim.Faults{SlowStats: true})
-	m.use(persistent(""), "v1")
-	m.put(cart("a"))
-	m.compiles("a", "0 of 1")
-	m.answersAtOnce("v1")
+	synctest.Test(t, func(t *testing.T) {
+		m := newModuleWorld(t, true)
+		m.sims["a"].SetFaults(sim.Faults{SlowStats: true})
+		m.use(persistent(""), "v1")
+		m.put(cart("a"))
+		m.compiles("a", "0 of 1")
+		m.answersAtOnce("v1")
+	})
 }
 
 // Fault: The URL of a module gives 404, and the leader changes.
@@ -242,28 +247,30 @@ func TestWrongURLIsCorrected(t *testing.T) {
 // Expected: The rollout goes no further than the first cluster, and goes on once the module is there.
 func TestMissingModuleHoldsARollout(t *testing.T) {
 	t.Parallel()
-	m := newModuleWorld(t, true)
-	m.use(shop(""), "v1")
-	d := cart("a", "b")
-	d.ODGM.ZenohMode = new("client") // gateways lose a class if a peer stops beside its successor
-	d.Rollout = &model.Rollout{Strategy: model.RolloutWaves}
-	m.put(d)
-	m.unitWith("b", model.UnitDeploying, "0 of 1")
-	m.compiles("a", "0 of 1")
-	m.answersAtOnce("v1")
-	old := m.unitIn("b")
-	m.missing.Store("v2", true)
-	m.use(shop(""), "v2")
-	m.fails("a", "v2")
-	m.polled()
-	if got := m.unitIn("b"); got.ID != old.ID || got.Phase != model.UnitRunning {
-		t.Fatalf("cluster b has %+v, want only its old unit", got)
-	}
-	m.missing.Clear()
-	m.compiles("a", "0 of 1")
-	m.finishes("a")
-	m.finishes("b")
-	m.answersAtOnce("v2")
+	synctest.Test(t, func(t *testing.T) {
+		m := newModuleWorld(t, true)
+		m.use(shop(""), "v1")
+		d := cart("a", "b")
+		d.ODGM.ZenohMode = new("client") // gateways lose a class if a peer stops beside its successor
+		d.Rollout = &model.Rollout{Strategy: model.RolloutWaves}
+		m.put(d)
+		m.unitWith("b", model.UnitDeploying, "0 of 1")
+		m.compiles("a", "0 of 1")
+		m.answersAtOnce("v1")
+		old := m.unitIn("b")
+		m.missing.Store("v2", true)
+		m.use(shop(""), "v2")
+		m.fails("a", "v2")
+		m.polled()
+		if got := m.unitIn("b"); got.ID != old.ID || got.Phase != model.UnitRunning {
+			t.Fatalf("cluster b has %+v, want only its old unit", got)
+		}
+		m.missing.Clear()
+		m.compiles("a", "0 of 1")
+		m.finishes("a")
+		m.finishes("b")
+		m.answersAtOnce("v2")
+	})
 }
 
 // Fault: The module is gone when the data grid of a unit that ran restarts.
@@ -282,7 +289,7 @@ func TestModuleIsGoneAtARestart(t *testing.T) {
 		m.must(m.sims["a"].CrashGrid(m.unitIn("a").ID))
 		if !onVolume {
 			until(m.t, "a caller writes to the new process", func() bool {
-				if response, err := m.server.Client().Get(m.sims["a"].URL() + "/api/v1/namespaces/a/pods"); err == nil { // the simulator downloads during a call
+				if response, err := (&http.Client{Transport: m.network.Transport()}).Get(m.sims["a"].URL() + "/api/v1/namespaces/a/pods"); err == nil { // the simulator downloads during a call
 					_ = response.Body.Close()
 				}
 				return m.sims["a"].Gateway().Put(cartClass, "late", nil) == nil
@@ -312,61 +319,67 @@ func TestModuleIsGoneAtARestart(t *testing.T) {
 // Expected: Nobody has written to it, so its pod is replaced and it answers again.
 func TestEmptyDataGridHealsAfterAPowerCut(t *testing.T) {
 	t.Parallel()
-	m := newModuleWorld(t, true)
-	m.use(twoRoutes(""), "v1")
-	m.put(cart("a"))
-	m.compiles("a", "0 of 1")
-	m.answersAtOnce("v1")
-	m.missing.Store("v1", true)
-	m.must(m.sims["a"].CrashGrid(m.unitIn("a").ID))
-	m.fails("a", "v1")
-	m.missing.Clear()
-	m.compiles("a", "0 of 1")
-	m.answersAtOnce("v1")
+	synctest.Test(t, func(t *testing.T) {
+		m := newModuleWorld(t, true)
+		m.use(twoRoutes(""), "v1")
+		m.put(cart("a"))
+		m.compiles("a", "0 of 1")
+		m.answersAtOnce("v1")
+		m.missing.Store("v1", true)
+		m.must(m.sims["a"].CrashGrid(m.unitIn("a").ID))
+		m.fails("a", "v1")
+		m.missing.Clear()
+		m.compiles("a", "0 of 1")
+		m.answersAtOnce("v1")
+	})
 }
 
 // Fault: Only the first download fails, and it is that of the route which the CRM adds for a function.
 // Expected: The unit runs, and keeps its pod.
 func TestSpareRouteWithoutItsModule(t *testing.T) {
 	t.Parallel()
-	m := newModuleWorld(t, true)
-	p := twoRoutes("")
-	p.Functions[0].Key = "a-function" // the simulator tries the routes in the order of their names
-	for i := range p.Classes[0].FunctionBindings {
-		p.Classes[0].FunctionBindings[i].FunctionKey = p.Functions[0].Key
-	}
-	m.failures.Store(1)
-	m.use(p, "v1")
-	m.put(cart("a"))
-	m.compiles("a", "0 of 1")
-	m.answersAtOnce("v1")
-	if got := m.calls("kube-delete", ""); got > 0 || m.failures.Load() >= 0 {
-		t.Errorf("got %d deletions, want none after a download that failed", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		m := newModuleWorld(t, true)
+		p := twoRoutes("")
+		p.Functions[0].Key = "a-function" // the simulator tries the routes in the order of their names
+		for i := range p.Classes[0].FunctionBindings {
+			p.Classes[0].FunctionBindings[i].FunctionKey = p.Functions[0].Key
+		}
+		m.failures.Store(1)
+		m.use(p, "v1")
+		m.put(cart("a"))
+		m.compiles("a", "0 of 1")
+		m.answersAtOnce("v1")
+		if got := m.calls("kube-delete", ""); got > 0 || m.failures.Load() >= 0 {
+			t.Errorf("got %d deletions, want none after a download that failed", got)
+		}
+	})
 }
 
 // Fault: A class on a volume gets a new module, then one that is missing, then the first again.
 // Expected: No object is lost.
 func TestModulesChangeOnAVolume(t *testing.T) {
 	t.Parallel()
-	m := newModuleWorld(t, true)
-	m.missing.Store("v3", true)
-	for i, module := range []string{"v1", "v2", "v1", "v3", "v1"} {
-		m.use(persistent(""), module)
-		if i == 0 {
-			m.put(cart("a"))
+	synctest.Test(t, func(t *testing.T) {
+		m := newModuleWorld(t, true)
+		m.missing.Store("v3", true)
+		for i, module := range []string{"v1", "v2", "v1", "v3", "v1"} {
+			m.use(persistent(""), module)
+			if i == 0 {
+				m.put(cart("a"))
+			}
+			if module == "v3" {
+				m.fails("a", module)
+				continue
+			}
+			m.compiles("a", "0 of 1")
+			m.answersAtOnce(module)
+			if i == 0 {
+				m.fill("a", volumeObjects)
+			}
+			m.hasAllObjects()
 		}
-		if module == "v3" {
-			m.fails("a", module)
-			continue
-		}
-		m.compiles("a", "0 of 1")
-		m.answersAtOnce(module)
-		if i == 0 {
-			m.fill("a", volumeObjects)
-		}
-		m.hasAllObjects()
-	}
+	})
 }
 
 // Fault: Release 0.7 recorded a unit as running whose module did not load.
@@ -401,14 +414,16 @@ func TestModulesThatCannotBeVerified(t *testing.T) {
 	for why, log := range map[string]string{"there is no access": "warn", "the right to get pods/log": "warn", "the data grid logs no warnings": "error"} {
 		t.Run(why, func(t *testing.T) {
 			t.Parallel()
-			m := newModuleWorld(t, why != "there is no access")
-			if strings.Contains(why, "right") {
-				m.sims["a"].SetFaults(sim.Faults{Volumes: "old-role"})
-			}
-			m.missing.Store("v1", true)
-			m.use(twoRoutes(""), "v1")
-			m.put(withGrid(model.ODGMDataSpec{Log: &log}, "a"))
-			m.unitWith("a", model.UnitRunning, "its modules are not verified: "+why)
+			synctest.Test(t, func(t *testing.T) {
+				m := newModuleWorld(t, why != "there is no access")
+				if strings.Contains(why, "right") {
+					m.sims["a"].SetFaults(sim.Faults{Volumes: "old-role"})
+				}
+				m.missing.Store("v1", true)
+				m.use(twoRoutes(""), "v1")
+				m.put(withGrid(model.ODGMDataSpec{Log: &log}, "a"))
+				m.unitWith("a", model.UnitRunning, "its modules are not verified: "+why)
+			})
 		})
 	}
 }
@@ -429,14 +444,16 @@ func TestReplacementsBackOff(t *testing.T) {
 // Expected: The unit waits for a while. Then it runs, and says that its modules are not verified.
 func TestModulesBehindABrokenPortForward(t *testing.T) {
 	t.Parallel()
-	m := newModuleWorld(t, true)
-	m.sims["a"].SetFaults(sim.Faults{Calls: []string{"kube-forward"}, Status: http.StatusServiceUnavailable})
-	m.use(twoRoutes(""), "v1")
-	m.put(cart("a"))
-	m.unitWith("a", model.UnitRunning, "its modules are not verified: the Kubernetes API")
-	if got := m.calls("kube-forward", ""); got < 2 {
-		t.Errorf("got %d port-forwards, want that one failure decides nothing", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		m := newModuleWorld(t, true)
+		m.sims["a"].SetFaults(sim.Faults{Calls: []string{"kube-forward"}, Status: http.StatusServiceUnavailable})
+		m.use(twoRoutes(""), "v1")
+		m.put(cart("a"))
+		m.unitWith("a", model.UnitRunning, "its modules are not verified: the Kubernetes API")
+		if got := m.calls("kube-forward", ""); got < 2 {
+			t.Errorf("got %d port-forwards, want that one failure decides nothing", got)
+		}
+	})
 }
 
 // Fault: A data grid never opens its next shard.
@@ -468,22 +485,24 @@ func TestStuckCompilationIsPolledRarely(t *testing.T) {
 // Expected: The unit stays, because it may hold objects.
 func TestRollbackKeepsAUnitWhoseStartNobodySaw(t *testing.T) {
 	t.Parallel()
-	m := newModuleWorld(t, true)
-	m.missing.Store("v1", true)
-	m.use(twoRoutes(""), "v1")
-	m.put(cart("a"))
-	m.fails("a", "v1")
-	m.stop()
-	unit := m.unitIn("a")
-	unit.Modules, unit.Phase, unit.Message = model.UnitModules{}, model.UnitDeploying, ""
-	m.apply(storage.RecordUnitStatus{Deployment: "cart", Generation: m.deployment().Generation, Put: []model.UnitStatus{unit}})
-	m.lead(2)
-	m.unitWith("a", model.UnitDown, "delete pod")
-	d := cart("a")
-	d.Rollout = &model.Rollout{OnFailure: model.OnFailureRollback, ProgressDeadline: length("10ms")}
-	m.put(d)
-	until(t, "the revision is given up", func() bool { return m.deployment().RolloutStatus.Phase == model.RolloutRolledBack })
-	if s, _ := m.situation("cart"); len(s.units) != 1 || s.units[0].Phase != model.UnitDown {
-		t.Fatalf("got %+v, want the unit to stay", s.units)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		m := newModuleWorld(t, true)
+		m.missing.Store("v1", true)
+		m.use(twoRoutes(""), "v1")
+		m.put(cart("a"))
+		m.fails("a", "v1")
+		m.stop()
+		unit := m.unitIn("a")
+		unit.Modules, unit.Phase, unit.Message = model.UnitModules{}, model.UnitDeploying, ""
+		m.apply(storage.RecordUnitStatus{Deployment: "cart", Generation: m.deployment().Generation, Put: []model.UnitStatus{unit}})
+		m.lead(2)
+		m.unitWith("a", model.UnitDown, "delete pod")
+		d := cart("a")
+		d.Rollout = &model.Rollout{OnFailure: model.OnFailureRollback, ProgressDeadline: length("10ms")}
+		m.put(d)
+		until(t, "the revision is given up", func() bool { return m.deployment().RolloutStatus.Phase == model.RolloutRolledBack })
+		if s, _ := m.situation("cart"); len(s.units) != 1 || s.units[0].Phase != model.UnitDown {
+			t.Fatalf("got %+v, want the unit to stay", s.units)
+		}
+	})
 }

@@ -3,6 +3,7 @@ package dispatch
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
@@ -82,42 +83,44 @@ func TestNoDataGridEndsUnasked(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, overGRPC)
-			w.putPackage(keeping("img:1"))
-			w.lead(1)
-			w.put(cart("a"))
-			w.running()
-			old := w.onlyUnitIn("a")
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, overGRPC)
+				w.putPackage(keeping("img:1"))
+				w.lead(1)
+				w.put(cart("a"))
+				w.running()
+				old := w.onlyUnitIn("a")
 
-			c.change(w)
-			message := w.atStake()
-			if want := "the change waits: it would lose the objects of shop.Cart in a"; message != want {
-				t.Errorf("got %q, want %q", message, want)
-			}
-			if got, want := w.effects("a"), []string{"created " + old}; !slices.Equal(got, want) {
-				t.Errorf("cluster a: got %v, want only %v before anybody allowed more", got, want)
-			}
-			if got := count(w.events("cart"), ReasonObjectsAtStake); got != 1 {
-				t.Errorf("events: got %d that say so, want one: %v", got, w.events("cart"))
-			}
+				c.change(w)
+				message := w.atStake()
+				if want := "the change waits: it would lose the objects of shop.Cart in a"; message != want {
+					t.Errorf("got %q, want %q", message, want)
+				}
+				if got, want := w.effects("a"), []string{"created " + old}; !slices.Equal(got, want) {
+					t.Errorf("cluster a: got %v, want only %v before anybody allowed more", got, want)
+				}
+				if got := count(w.events("cart"), ReasonObjectsAtStake); got != 1 {
+					t.Errorf("events: got %d that say so, want one: %v", got, w.events("cart"))
+				}
 
-			w.allow()
-			until(t, "the old unit is gone and the new one runs", func() bool {
-				s, _ := w.situation("cart")
-				d := s.deployment
-				return d.ObservedGeneration == d.Generation && d.Condition == model.DeploymentRunning && len(s.units) == 1 && s.units[0].ID != old
+				w.allow()
+				until(t, "the old unit is gone and the new one runs", func() bool {
+					s, _ := w.situation("cart")
+					d := s.deployment
+					return d.ObservedGeneration == d.Generation && d.Condition == model.DeploymentRunning && len(s.units) == 1 && s.units[0].ID != old
+				})
+				now := ""
+				if ids := w.unitsIn("a"); len(ids) > 0 {
+					now = ids[0]
+				}
+				if got, want := w.effects("a"), c.want(old, now); !slices.Equal(got, want) {
+					t.Errorf("cluster a: got %v, want %v", got, want)
+				}
+				if !slices.Contains(w.events("cart"), "DataGridEnds") {
+					t.Errorf("events: got %v, want DataGridEnds", w.events("cart"))
+				}
+				w.converged()
 			})
-			now := ""
-			if ids := w.unitsIn("a"); len(ids) > 0 {
-				now = ids[0]
-			}
-			if got, want := w.effects("a"), c.want(old, now); !slices.Equal(got, want) {
-				t.Errorf("cluster a: got %v, want %v", got, want)
-			}
-			if !slices.Contains(w.events("cart"), "DataGridEnds") {
-				t.Errorf("events: got %v, want DataGridEnds", w.events("cart"))
-			}
-			w.converged()
 		})
 	}
 }
@@ -126,58 +129,64 @@ func TestNoDataGridEndsUnasked(t *testing.T) {
 // change waits again.
 func TestWhatWasAllowedHoldsForThatPlan(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, overGRPC)
-	w.putPackage(keeping("img:1"))
-	w.lead(1)
-	w.put(cart("a"))
-	w.running()
-	first := w.onlyUnitIn("a")
-	w.putPackage(keeping("img:2"))
-	w.atStake()
-	w.allow()
-	until(t, "another unit runs", func() bool {
-		s, _ := w.situation("cart")
-		return len(s.units) == 1 && s.units[0].ID != first && s.units[0].Phase == model.UnitRunning
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, overGRPC)
+		w.putPackage(keeping("img:1"))
+		w.lead(1)
+		w.put(cart("a"))
+		w.running()
+		first := w.onlyUnitIn("a")
+		w.putPackage(keeping("img:2"))
+		w.atStake()
+		w.allow()
+		until(t, "another unit runs", func() bool {
+			s, _ := w.situation("cart")
+			return len(s.units) == 1 && s.units[0].ID != first && s.units[0].Phase == model.UnitRunning
+		})
+		second := w.onlyUnitIn("a")
+		w.putPackage(keeping("img:3"))
+		w.atStake()
+		if got := w.onlyUnitIn("a"); got != second {
+			t.Errorf("cluster a: got unit %s, want still %s", got, second)
+		}
+		// Back to what runs: nothing is at stake any more.
+		w.putPackage(keeping("img:2"))
+		w.running()
+		if got := w.onlyUnitIn("a"); got != second {
+			t.Errorf("cluster a: got unit %s, want still %s", got, second)
+		}
 	})
-	second := w.onlyUnitIn("a")
-	w.putPackage(keeping("img:3"))
-	w.atStake()
-	if got := w.onlyUnitIn("a"); got != second {
-		t.Errorf("cluster a: got unit %s, want still %s", got, second)
-	}
-	// Back to what runs: nothing is at stake any more.
-	w.putPackage(keeping("img:2"))
-	w.running()
-	if got := w.onlyUnitIn("a"); got != second {
-		t.Errorf("cluster a: got unit %s, want still %s", got, second)
-	}
 }
 
 // TestOwnContractIsChangedAndAnnounced: a CRM that speaks HTTP replaces a unit by another
 // one, and an event says that its data grid ends.
 func TestOwnContractIsChangedAndAnnounced(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	w.putPackage(keeping("img:1"))
-	w.lead(1)
-	w.put(cart("a"))
-	w.running()
-	old := w.onlyUnitIn("a")
-	w.putPackage(keeping("img:2"))
-	until(t, "another unit alone", func() bool { ids := w.unitsIn("a"); return len(ids) == 1 && ids[0] != old })
-	until(t, "it is announced", func() bool { return slices.Contains(w.events("cart"), "DataGridEnds") })
-	w.madeBeforeBroken(t, "a", "a")
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.putPackage(keeping("img:1"))
+		w.lead(1)
+		w.put(cart("a"))
+		w.running()
+		old := w.onlyUnitIn("a")
+		w.putPackage(keeping("img:2"))
+		until(t, "another unit alone", func() bool { ids := w.unitsIn("a"); return len(ids) == 1 && ids[0] != old })
+		until(t, "it is announced", func() bool { return slices.Contains(w.events("cart"), "DataGridEnds") })
+		w.madeBeforeBroken(t, "a", "a")
+	})
 }
 
 // TestDeletionAsksNobody: deleting a deployment needs no permission to lose its objects.
 func TestDeletionAsksNobody(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, overGRPC)
-	w.putPackage(keeping("img:1"))
-	w.lead(1)
-	w.put(cart("a", "b"))
-	w.running()
-	w.apply(storage.DeleteDeployment{Key: "cart"})
-	w.gone()
-	w.converged()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, overGRPC)
+		w.putPackage(keeping("img:1"))
+		w.lead(1)
+		w.put(cart("a", "b"))
+		w.running()
+		w.apply(storage.DeleteDeployment{Key: "cart"})
+		w.gone()
+		w.converged()
+	})
 }

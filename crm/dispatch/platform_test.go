@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/sim"
@@ -65,58 +66,62 @@ func (w *world) answers(cluster, image string) {
 // Expected: The unit keeps its id, its data grid and all objects.
 func TestImageChangesInPlace(t *testing.T) {
 	t.Parallel()
-	var p *sim.Platform
-	w := newWorld(t, onPlatform(&p, true))
-	w.putPackage(twoRoutes("img:1"))
-	w.lead(1)
-	w.put(cart("a"))
-	w.running()
-	unit := w.onlyPlatformUnit("a")
-	w.fill("a", 100)
-	for round := range 6 {
-		image := fmt.Sprintf("img:%d", round+2)
-		w.putPackage(twoRoutes(image))
-		w.answers("a", image)
+	synctest.Test(t, func(t *testing.T) {
+		var p *sim.Platform
+		w := newWorld(t, onPlatform(&p, true))
+		w.putPackage(twoRoutes("img:1"))
+		w.lead(1)
+		w.put(cart("a"))
 		w.running()
-		if got := w.onlyPlatformUnit("a"); got != unit {
-			t.Fatalf("round %d: got unit %s, want still %s", round, got, unit)
+		unit := w.onlyPlatformUnit("a")
+		w.fill("a", 100)
+		for round := range 6 {
+			image := fmt.Sprintf("img:%d", round+2)
+			w.putPackage(twoRoutes(image))
+			w.answers("a", image)
+			w.running()
+			if got := w.onlyPlatformUnit("a"); got != unit {
+				t.Fatalf("round %d: got unit %s, want still %s", round, got, unit)
+			}
 		}
-	}
-	if got := p.Lost(cartClass); got != (sim.Losses{}) {
-		t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
-	}
-	if ids, err := w.sims["a"].Gateway().List(cartClass); err != nil || len(ids) != 100 {
-		t.Errorf("got %d objects (%v), want 100", len(ids), err)
-	}
-	d := w.deployment()
-	if d.Revision != 7 || d.RolloutStatus.Phase != model.RolloutComplete {
-		t.Errorf("got revision %d, %+v, want 7, complete", d.Revision, d.RolloutStatus)
-	}
-	if got := w.events("cart"); slices.Contains(got, "DataGridEnds") || slices.Contains(got, "DataGridRestarted") {
-		t.Errorf("events: got %v, want none about a data grid", got)
-	}
+		if got := p.Lost(cartClass); got != (sim.Losses{}) {
+			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
+		}
+		if ids, err := w.sims["a"].Gateway().List(cartClass); err != nil || len(ids) != 100 {
+			t.Errorf("got %d objects (%v), want 100", len(ids), err)
+		}
+		d := w.deployment()
+		if d.Revision != 7 || d.RolloutStatus.Phase != model.RolloutComplete {
+			t.Errorf("got revision %d, %+v, want 7, complete", d.Revision, d.RolloutStatus)
+		}
+		if got := w.events("cart"); slices.Contains(got, "DataGridEnds") || slices.Contains(got, "DataGridRestarted") {
+			t.Errorf("events: got %v, want none about a data grid", got)
+		}
+	})
 }
 
 // TestOwnContractInPlace: an HTTP CRM that declares support for it gets a changed unit under the
 // same id.
 func TestOwnContractInPlace(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, withSim("a", func(c *sim.Config) { c.InPlace = true }))
-	w.healthy("a")
-	w.putPackage(keeping("img:1"))
-	w.lead(1)
-	w.put(cart("a"))
-	w.running()
-	unit := w.onlyUnitIn("a")
-	w.putPackage(keeping("img:2"))
-	until(t, "it runs the other image", func() bool {
-		runs, recorded := w.sims["a"].Units()[0], w.unitIn("a")
-		return *runs.Unit.Functions[0].ProvisionConfig.ContainerImage == "img:2" && recorded.Phase == model.UnitRunning && recorded.Runs == ""
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, withSim("a", func(c *sim.Config) { c.InPlace = true }))
+		w.healthy("a")
+		w.putPackage(keeping("img:1"))
+		w.lead(1)
+		w.put(cart("a"))
+		w.running()
+		unit := w.onlyUnitIn("a")
+		w.putPackage(keeping("img:2"))
+		until(t, "it runs the other image", func() bool {
+			runs, recorded := w.sims["a"].Units()[0], w.unitIn("a")
+			return *runs.Unit.Functions[0].ProvisionConfig.ContainerImage == "img:2" && recorded.Phase == model.UnitRunning && recorded.Runs == ""
+		})
+		w.running()
+		if got, want := w.effects("a"), []string{"created " + unit}; !slices.Equal(got, want) {
+			t.Errorf("got %v, want the one unit %v", got, want)
+		}
 	})
-	w.running()
-	if got, want := w.effects("a"), []string{"created " + unit}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want the one unit %v", got, want)
-	}
 }
 
 // onlyPlatformUnit returns the id of the one unit that a cluster of the platform has.
@@ -147,67 +152,71 @@ func (w *world) unitIn(cluster string) model.UnitStatus {
 // Expected: What ran goes on, the unit says why, the right image ends it.
 func TestImageThatDoesNotExist(t *testing.T) {
 	t.Parallel()
-	var p *sim.Platform
-	w := newWorld(t, onPlatform(&p, true))
-	w.putPackage(twoRoutes("img:1"))
-	w.lead(1)
-	w.put(cart("a"))
-	w.running()
-	w.fill("a", 20)
-	w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:missing", Waiting: "ImagePullBackOff"}}})
-	w.putPackage(twoRoutes("img:missing"))
-	until(t, "the unit says why it does not get on", func() bool {
-		return strings.Contains(w.unitIn("a").Message, "img:missing") && w.unitIn("a").Phase == model.UnitDeploying
+	synctest.Test(t, func(t *testing.T) {
+		var p *sim.Platform
+		w := newWorld(t, onPlatform(&p, true))
+		w.putPackage(twoRoutes("img:1"))
+		w.lead(1)
+		w.put(cart("a"))
+		w.running()
+		w.fill("a", 20)
+		w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:missing", Waiting: "ImagePullBackOff"}}})
+		w.putPackage(twoRoutes("img:missing"))
+		until(t, "the unit says why it does not get on", func() bool {
+			return strings.Contains(w.unitIn("a").Message, "img:missing") && w.unitIn("a").Phase == model.UnitDeploying
+		})
+		until(t, "so does the deployment", func() bool {
+			return strings.Contains(progressOf(w.deployment().Conditions).Message, "a says image img:missing cannot be pulled")
+		})
+		w.answers("a", "img:1")
+		if got := w.deployment().Condition; got != model.DeploymentDeploying {
+			t.Errorf("condition: got %s, want DEPLOYING while the old image serves", got)
+		}
+		w.putPackage(twoRoutes("img:2"))
+		w.answers("a", "img:2")
+		w.running()
+		if got := p.Lost(cartClass); got != (sim.Losses{}) {
+			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
+		}
 	})
-	until(t, "so does the deployment", func() bool {
-		return strings.Contains(progressOf(w.deployment().Conditions).Message, "a says image img:missing cannot be pulled")
-	})
-	w.answers("a", "img:1")
-	if got := w.deployment().Condition; got != model.DeploymentDeploying {
-		t.Errorf("condition: got %s, want DEPLOYING while the old image serves", got)
-	}
-	w.putPackage(twoRoutes("img:2"))
-	w.answers("a", "img:2")
-	w.running()
-	if got := p.Lost(cartClass); got != (sim.Losses{}) {
-		t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
-	}
 }
 
 // TestRollbackInPlace: what was given up is taken back in the same unit.
 func TestRollbackInPlace(t *testing.T) {
 	t.Parallel()
-	var p *sim.Platform
-	w := newWorld(t, onPlatform(&p, true))
-	w.putPackage(twoRoutes("img:1"))
-	w.lead(1)
-	w.put(cart("a", "b"))
-	w.running()
-	w.fill("a", 20)
-	before := w.unitIn("a").ID
-	// The deadline must suffice for the rollback, which is quick, but not for the rollout.
-	deadline := model.Duration("2s")
-	d := cart("a", "b")
-	d.Rollout = &model.Rollout{Strategy: model.RolloutWaves, ProgressDeadline: &deadline, OnFailure: model.OnFailureRollback}
-	w.put(d)
-	w.running()
-	for _, v := range w.sims {
-		v.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:missing", Waiting: "ImagePullBackOff"}}})
-	}
-	w.putPackage(twoRoutes("img:missing"))
-	until(t, "the old content is back", func() bool {
-		s, _ := w.situation("cart")
-		now := s.deployment
-		return slices.Contains(w.events("cart"), "RolledBack") && now.Generation > 1 && now.ObservedGeneration == now.Generation &&
-			now.Condition == model.DeploymentRunning
+	synctest.Test(t, func(t *testing.T) {
+		var p *sim.Platform
+		w := newWorld(t, onPlatform(&p, true))
+		w.putPackage(twoRoutes("img:1"))
+		w.lead(1)
+		w.put(cart("a", "b"))
+		w.running()
+		w.fill("a", 20)
+		before := w.unitIn("a").ID
+		// The deadline must suffice for the rollback, which is quick, but not for the rollout.
+		deadline := model.Duration("2s")
+		d := cart("a", "b")
+		d.Rollout = &model.Rollout{Strategy: model.RolloutWaves, ProgressDeadline: &deadline, OnFailure: model.OnFailureRollback}
+		w.put(d)
+		w.running()
+		for _, v := range w.sims {
+			v.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:missing", Waiting: "ImagePullBackOff"}}})
+		}
+		w.putPackage(twoRoutes("img:missing"))
+		until(t, "the old content is back", func() bool {
+			s, _ := w.situation("cart")
+			now := s.deployment
+			return slices.Contains(w.events("cart"), "RolledBack") && now.Generation > 1 && now.ObservedGeneration == now.Generation &&
+				now.Condition == model.DeploymentRunning
+		})
+		w.answers("a", "img:1")
+		if got := w.unitIn("a"); got.ID != before {
+			t.Errorf("got unit %s, want still %s", got.ID, before)
+		}
+		if got := p.Lost(cartClass); got != (sim.Losses{}) {
+			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
+		}
 	})
-	w.answers("a", "img:1")
-	if got := w.unitIn("a"); got.ID != before {
-		t.Errorf("got unit %s, want still %s", got.ID, before)
-	}
-	if got := p.Lost(cartClass); got != (sim.Losses{}) {
-		t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
-	}
 }
 
 // TestDeletedPodsComeBack: who deletes what the CRM made of a unit finds it made again.
@@ -216,20 +225,22 @@ func TestRollbackInPlace(t *testing.T) {
 // Expected: They are made again, and events say so.
 func TestDeletedPodsComeBack(t *testing.T) {
 	t.Parallel()
-	var p *sim.Platform
-	w := newWorld(t, onPlatform(&p, true))
-	w.putPackage(twoRoutes("img:1"))
-	w.lead(1)
-	w.put(cart("a"))
-	w.running()
-	unit := w.unitIn("a").ID
-	for _, name := range []string{unit, unit + "-odgm"} {
-		w.deleteByHand("a", "deployments", name)
-	}
-	until(t, "it is told", func() bool { return slices.Contains(w.events("cart"), "UnitIncomplete") })
-	w.answers("a", "img:1")
-	w.running()
-	until(t, "it is told that the data grid began anew", func() bool { return slices.Contains(w.events("cart"), "DataGridRestarted") })
+	synctest.Test(t, func(t *testing.T) {
+		var p *sim.Platform
+		w := newWorld(t, onPlatform(&p, true))
+		w.putPackage(twoRoutes("img:1"))
+		w.lead(1)
+		w.put(cart("a"))
+		w.running()
+		unit := w.unitIn("a").ID
+		for _, name := range []string{unit, unit + "-odgm"} {
+			w.deleteByHand("a", "deployments", name)
+		}
+		until(t, "it is told", func() bool { return slices.Contains(w.events("cart"), "UnitIncomplete") })
+		w.answers("a", "img:1")
+		w.running()
+		until(t, "it is told that the data grid began anew", func() bool { return slices.Contains(w.events("cart"), "DataGridRestarted") })
+	})
 }
 
 // deleteByHand deletes a resource of a cluster as somebody with kubectl does.
@@ -255,9 +266,7 @@ func (w *world) kubectl(method, cluster, kind, name, body string) {
 		w.t.Fatal(err)
 	}
 	r.Header.Set("Content-Type", "application/strategic-merge-patch+json")
-	transport := &http.Transport{}
-	defer transport.CloseIdleConnections()
-	response, err := (&http.Client{Transport: transport, Timeout: patience}).Do(r)
+	response, err := (&http.Client{Transport: w.network.Transport(), Timeout: patience}).Do(r)
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -3,6 +3,7 @@ package dispatch
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/model"
@@ -22,7 +23,9 @@ func TestLeaderChangeAtEveryStepOnThePlatform(t *testing.T) {
 			t.Parallel()
 			for step := 1; ; step++ {
 				blown := false
-				t.Run(fmt.Sprintf("crash after step %d", step), func(t *testing.T) { blown = crashOnPlatform(t, change, step) })
+				t.Run(fmt.Sprintf("crash after step %d", step), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) { blown = crashOnPlatform(t, change, step) })
+				})
 				if !blown || t.Failed() {
 					break // the change has no more steps
 				}

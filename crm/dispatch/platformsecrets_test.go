@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/sim"
@@ -89,45 +90,47 @@ func lacking(secret string) sim.Faults {
 // image and the secrets of one revision, and no object is lost.
 func TestSecretsInWaves(t *testing.T) {
 	t.Parallel()
-	var p *sim.Platform
-	w := newWorld(t, onPlatform(&p, true))
-	w.putPackage(needing("img:1", "db"))
-	w.lead(1)
-	d := cart("a", "b")
-	d.Rollout = &model.Rollout{Strategy: model.RolloutWaves}
-	w.put(d)
-	w.settlesOn("img:1 db")
-	w.fill("a", 20)
-	only := w.keepCalling("a", "b")
+	synctest.Test(t, func(t *testing.T) {
+		var p *sim.Platform
+		w := newWorld(t, onPlatform(&p, true))
+		w.putPackage(needing("img:1", "db"))
+		w.lead(1)
+		d := cart("a", "b")
+		d.Rollout = &model.Rollout{Strategy: model.RolloutWaves}
+		w.put(d)
+		w.settlesOn("img:1 db")
+		w.fill("a", 20)
+		only := w.keepCalling("a", "b")
 
-	w.sims["a"].SetFaults(lacking("api"))
-	w.putPackage(needing("img:1", "db", "api"))
-	w.namesSecret("a", "api")
-	if got := w.sims["b"].ReplicaSets(w.unitIn("b").ID); len(got) != 1 {
-		t.Errorf("the second wave has ReplicaSets %q, want only its first", got)
-	}
-	w.sims["a"].SetFaults(sim.Faults{})
-	w.settlesOn("img:1 db api")
-	w.putPackage(needing("img:2"))
-	w.settlesOn("img:2")
-	w.phase(model.RolloutComplete)
+		w.sims["a"].SetFaults(lacking("api"))
+		w.putPackage(needing("img:1", "db", "api"))
+		w.namesSecret("a", "api")
+		if got := w.sims["b"].ReplicaSets(w.unitIn("b").ID); len(got) != 1 {
+			t.Errorf("the second wave has ReplicaSets %q, want only its first", got)
+		}
+		w.sims["a"].SetFaults(sim.Faults{})
+		w.settlesOn("img:1 db api")
+		w.putPackage(needing("img:2"))
+		w.settlesOn("img:2")
+		w.phase(model.RolloutComplete)
 
-	w.sims["b"].SetFaults(lacking("other"))
-	w.putPackage(needing("img:3", "other"))
-	w.namesSecret("b", "other")
-	// Only the stuck rollout gets this deadline, because the rollback restores the earlier document.
-	d.Rollout = &model.Rollout{Strategy: model.RolloutWaves, ProgressDeadline: length("50ms"), OnFailure: model.OnFailureRollback}
-	w.put(d)
-	until(t, "it is rolled back", func() bool { return slices.Contains(w.events("cart"), "RolledBack") })
-	w.settlesOn("img:2")
+		w.sims["b"].SetFaults(lacking("other"))
+		w.putPackage(needing("img:3", "other"))
+		w.namesSecret("b", "other")
+		// Only the stuck rollout gets this deadline, because the rollback restores the earlier document.
+		d.Rollout = &model.Rollout{Strategy: model.RolloutWaves, ProgressDeadline: length("50ms"), OnFailure: model.OnFailureRollback}
+		w.put(d)
+		until(t, "it is rolled back", func() bool { return slices.Contains(w.events("cart"), "RolledBack") })
+		w.settlesOn("img:2")
 
-	only("img:1 db", "img:1 db api", "img:2", "img:3 other")
-	want := []string{"img:1 oaas.default.db", "img:1 oaas.default.db oaas.default.api", "img:2", "img:3 oaas.default.other"}
-	if got := w.sims["a"].ReplicaSets(w.unitIn("a").ID); !slices.Equal(got, want) {
-		t.Errorf("got ReplicaSets %q, want %q", got, want)
-	}
-	w.holds("a", 20)
-	nothingLost(t, p)
+		only("img:1 db", "img:1 db api", "img:2", "img:3 other")
+		want := []string{"img:1 oaas.default.db", "img:1 oaas.default.db oaas.default.api", "img:2", "img:3 oaas.default.other"}
+		if got := w.sims["a"].ReplicaSets(w.unitIn("a").ID); !slices.Equal(got, want) {
+			t.Errorf("got ReplicaSets %q, want %q", got, want)
+		}
+		w.holds("a", 20)
+		nothingLost(t, p)
+	})
 }
 
 // Fault: The leader dies after any step of a change of image and secret.
@@ -136,24 +139,26 @@ func TestLeaderChangeAtEveryStepOfASecret(t *testing.T) {
 	t.Parallel()
 	for step, blown := 1, true; blown && !t.Failed(); step++ {
 		t.Run(fmt.Sprintf("crash after step %d", step), func(t *testing.T) {
-			var p *sim.Platform
-			w, f := newWorld(t, onPlatform(&p, true)), &fuse{}
-			w.putPackage(needing("img:1", "db"))
-			w.leadAlways(f)
-			w.put(cart("a"))
-			w.settlesOn("img:1 db")
-			w.fill("a", 20)
-			only := w.keepCalling("a")
-			f.set(step)
-			w.putPackage(needing("img:2", "api"))
-			w.settlesOn("img:2 api")
-			only("img:1 db", "img:2 api")
-			if got := w.sims["a"].ReplicaSets(w.unitIn("a").ID); len(got) != 2 {
-				t.Errorf("got ReplicaSets %q, want two", got)
-			}
-			w.holds("a", 20)
-			nothingLost(t, p)
-			blown = f.blown.Load()
+			synctest.Test(t, func(t *testing.T) {
+				var p *sim.Platform
+				w, f := newWorld(t, onPlatform(&p, true)), &fuse{}
+				w.putPackage(needing("img:1", "db"))
+				w.leadAlways(f)
+				w.put(cart("a"))
+				w.settlesOn("img:1 db")
+				w.fill("a", 20)
+				only := w.keepCalling("a")
+				f.set(step)
+				w.putPackage(needing("img:2", "api"))
+				w.settlesOn("img:2 api")
+				only("img:1 db", "img:2 api")
+				if got := w.sims["a"].ReplicaSets(w.unitIn("a").ID); len(got) != 2 {
+					t.Errorf("got ReplicaSets %q, want two", got)
+				}
+				w.holds("a", 20)
+				nothingLost(t, p)
+				blown = f.blown.Load()
+			})
 		})
 	}
 }
@@ -163,19 +168,21 @@ func TestLeaderChangeAtEveryStepOfASecret(t *testing.T) {
 // Expected: No pod without it answers. The unit names it, and runs by itself once it exists.
 func TestUnitWaitsForItsSecret(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, onPlatform(new(*sim.Platform), true))
-	only := w.keepCalling("a")
-	w.putPackage(needing("img:1", "db"))
-	w.lead(1)
-	for _, suffixes := range [][]string{nil, {""}, {"", "-odgm"}} {
-		w.sims["a"].SetFaults(lacking("db"))
-		for _, suffix := range suffixes {
-			w.deleteByHand("a", "deployments", w.unitIn("a").ID+suffix)
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, onPlatform(new(*sim.Platform), true))
+		only := w.keepCalling("a")
+		w.putPackage(needing("img:1", "db"))
+		w.lead(1)
+		for _, suffixes := range [][]string{nil, {""}, {"", "-odgm"}} {
+			w.sims["a"].SetFaults(lacking("db"))
+			for _, suffix := range suffixes {
+				w.deleteByHand("a", "deployments", w.unitIn("a").ID+suffix)
+			}
+			w.put(cart("a"))
+			w.namesSecret("a", "db")
+			w.sims["a"].SetFaults(sim.Faults{})
+			w.settlesOn("img:1 db")
 		}
-		w.put(cart("a"))
-		w.namesSecret("a", "db")
-		w.sims["a"].SetFaults(sim.Faults{})
-		w.settlesOn("img:1 db")
-	}
-	only("failed", "img:1 db")
+		only("failed", "img:1 db")
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
@@ -56,28 +57,30 @@ func TestSecretsWaitForAccess(t *testing.T) {
 	for name, pkg := range map[string]func(string) model.Package{"with objects": twoRoutes, "without": shop} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			var p *sim.Platform
-			w := newWorld(t, onPlatform(&p, true))
-			w.putPackage(pkg("img:1"))
-			w.lead(1)
-			d := cart("a", "b")
-			d.Rollout = &model.Rollout{Strategy: model.RolloutWaves}
-			w.put(d)
-			w.running()
-			w.access("a", false)
-			before := w.unitIn("a")
-			w.putPackage(withSecret(pkg("img:2")))
-			w.waitsForAccess("a")
-			w.runsRevision("b", 2)
-			if got := w.unitIn("a"); got.Content() != before.Content() || got.Phase != model.UnitRunning || w.onlyPlatformUnit("a") != before.ID {
-				t.Fatalf("got %+v, want the unit as it was", got)
-			}
-			w.access("a", true)
-			w.runsRevision("a", 2)
-			w.phase(model.RolloutComplete)
-			if got := w.onlyPlatformUnit("a"); got != before.ID || p.Lost(cartClass) != (sim.Losses{}) {
-				t.Errorf("got unit %s and losses %+v, want still %s and none", got, p.Lost(cartClass), before.ID)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				var p *sim.Platform
+				w := newWorld(t, onPlatform(&p, true))
+				w.putPackage(pkg("img:1"))
+				w.lead(1)
+				d := cart("a", "b")
+				d.Rollout = &model.Rollout{Strategy: model.RolloutWaves}
+				w.put(d)
+				w.running()
+				w.access("a", false)
+				before := w.unitIn("a")
+				w.putPackage(withSecret(pkg("img:2")))
+				w.waitsForAccess("a")
+				w.runsRevision("b", 2)
+				if got := w.unitIn("a"); got.Content() != before.Content() || got.Phase != model.UnitRunning || w.onlyPlatformUnit("a") != before.ID {
+					t.Fatalf("got %+v, want the unit as it was", got)
+				}
+				w.access("a", true)
+				w.runsRevision("a", 2)
+				w.phase(model.RolloutComplete)
+				if got := w.onlyPlatformUnit("a"); got != before.ID || p.Lost(cartClass) != (sim.Losses{}) {
+					t.Errorf("got unit %s and losses %+v, want still %s and none", got, p.Lost(cartClass), before.ID)
+				}
+			})
 		})
 	}
 }
@@ -86,21 +89,23 @@ func TestSecretsWaitForAccess(t *testing.T) {
 // Expected: Nothing is deployed there and the old unit stays, until access is given.
 func TestMoveWithSecretsWaitsForAccess(t *testing.T) {
 	t.Parallel()
-	var p *sim.Platform
-	w := newWorld(t, onPlatform(&p, true))
-	w.access("b", false)
-	w.putPackage(withSecret(shop("img:1")))
-	w.lead(1)
-	w.put(cart("a"))
-	w.running()
-	w.put(cart("b"))
-	w.waitsForAccess("b")
-	if got := w.unitIn("a"); got.Phase != model.UnitRunning || w.calls("b", "deploy") > 0 {
-		t.Fatalf("got %+v and %d deploy calls to b, want a running unit and none", got, w.calls("b", "deploy"))
-	}
-	w.access("b", true)
-	w.runsRevision("b", 1)
-	w.running()
+	synctest.Test(t, func(t *testing.T) {
+		var p *sim.Platform
+		w := newWorld(t, onPlatform(&p, true))
+		w.access("b", false)
+		w.putPackage(withSecret(shop("img:1")))
+		w.lead(1)
+		w.put(cart("a"))
+		w.running()
+		w.put(cart("b"))
+		w.waitsForAccess("b")
+		if got := w.unitIn("a"); got.Phase != model.UnitRunning || w.calls("b", "deploy") > 0 {
+			t.Fatalf("got %+v and %d deploy calls to b, want a running unit and none", got, w.calls("b", "deploy"))
+		}
+		w.access("b", true)
+		w.runsRevision("b", 1)
+		w.running()
+	})
 }
 
 // Fault: Access is lost between the plan and the call.
@@ -123,44 +128,46 @@ func TestUnitWithSecretsIsNotSentWithoutAccess(t *testing.T) {
 // the Secret exists.
 func TestProjectMoveRollsOutOtherSecrets(t *testing.T) {
 	t.Parallel()
-	var p *sim.Platform
-	w := newWorld(t, onPlatform(&p, true))
-	w.putPackage(withSecret(twoRoutes("img:1")))
-	stop := w.lead(1)
-	d := cart("a", "b")
-	d.Rollout = &model.Rollout{Strategy: model.RolloutWaves, OnFailure: model.OnFailureRollback}
-	w.put(d)
-	w.running()
-	w.phase(model.RolloutComplete)
-	w.fill("a", 3)
-	has := func(cluster, secret string) bool {
-		answer, err := w.sims[cluster].Gateway().Invoke(cartClass, "o1", "add")
-		return err == nil && answer.Secrets == secret
-	}
-	w.sims["a"].SetFaults(sim.Faults{MissingSecrets: []string{"oaas.web.db"}})
-	project, err := storage.NewProjectRecord(model.Project{Name: "web"})
-	w.must(err)
-	w.apply(storage.PutAccess{Records: []storage.AccessRecord{project}})
-	w.apply(storage.MovePackages{Names: []string{"shop"}, Project: "web"})
-	until(t, "the unit names the Secret", func() bool { return strings.Contains(w.unitIn("a").Message, "oaas.web.db") })
+	synctest.Test(t, func(t *testing.T) {
+		var p *sim.Platform
+		w := newWorld(t, onPlatform(&p, true))
+		w.putPackage(withSecret(twoRoutes("img:1")))
+		stop := w.lead(1)
+		d := cart("a", "b")
+		d.Rollout = &model.Rollout{Strategy: model.RolloutWaves, OnFailure: model.OnFailureRollback}
+		w.put(d)
+		w.running()
+		w.phase(model.RolloutComplete)
+		w.fill("a", 3)
+		has := func(cluster, secret string) bool {
+			answer, err := w.sims[cluster].Gateway().Invoke(cartClass, "o1", "add")
+			return err == nil && answer.Secrets == secret
+		}
+		w.sims["a"].SetFaults(sim.Faults{MissingSecrets: []string{"oaas.web.db"}})
+		project, err := storage.NewProjectRecord(model.Project{Name: "web"})
+		w.must(err)
+		w.apply(storage.PutAccess{Records: []storage.AccessRecord{project}})
+		w.apply(storage.MovePackages{Names: []string{"shop"}, Project: "web"})
+		until(t, "the unit names the Secret", func() bool { return strings.Contains(w.unitIn("a").Message, "oaas.web.db") })
 
-	stop()
-	w.cfg.ProgressDeadline = time.Millisecond
-	stop = w.lead(2)
-	w.phase(model.RolloutFailed)
-	stop()
-	got := w.deployment()
-	if got.Revision != 2 || got.Generation != 1 || w.unitIn("b").Revision != 1 || !has("a", "oaas.default.db") {
-		t.Fatalf("got revision %d of generation %d and %+v, want 2 of 1, b untouched and the old pod in a", got.Revision, got.Generation, w.unitIn("b"))
-	}
-	const end = "create secret generic oaas.web.db --from-literal=KEY=VALUE"
-	events := w.eventList("cart")
-	for _, text := range []string{got.RolloutStatus.Message, got.Status.LastError, progressOf(got.Conditions).Message, events[len(events)-1].Message} {
-		contains(t, text, end)
-	}
+		stop()
+		w.cfg.ProgressDeadline = time.Millisecond
+		stop = w.lead(2)
+		w.phase(model.RolloutFailed)
+		stop()
+		got := w.deployment()
+		if got.Revision != 2 || got.Generation != 1 || w.unitIn("b").Revision != 1 || !has("a", "oaas.default.db") {
+			t.Fatalf("got revision %d of generation %d and %+v, want 2 of 1, b untouched and the old pod in a", got.Revision, got.Generation, w.unitIn("b"))
+		}
+		const end = "create secret generic oaas.web.db --from-literal=KEY=VALUE"
+		events := w.eventList("cart")
+		for _, text := range []string{got.RolloutStatus.Message, got.Status.LastError, progressOf(got.Conditions).Message, events[len(events)-1].Message} {
+			contains(t, text, end)
+		}
 
-	w.cfg.ProgressDeadline = DefaultConfig().ProgressDeadline
-	w.lead(3)
-	w.sims["a"].SetFaults(sim.Faults{})
-	until(t, "a has the new Secret", func() bool { return has("a", "oaas.web.db") })
+		w.cfg.ProgressDeadline = DefaultConfig().ProgressDeadline
+		w.lead(3)
+		w.sims["a"].SetFaults(sim.Faults{})
+		until(t, "a has the new Secret", func() bool { return has("a", "oaas.web.db") })
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -137,47 +138,53 @@ func TestObjectsOnAVolumeSurvive(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w, _ := onVolume(t, cart("a"))
-			w.anotherGrid(func(u model.UnitStatus) { change(w, u) })
-			w.hasAllObjects()
-			w.answers("a", "img:1")
-			if got := w.events("cart"); slices.Contains(got, "DataGridRestarted") || slices.Contains(got, ReasonObjectsAtStake) {
-				t.Errorf("events: got %v, want none about a loss", got)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				w, _ := onVolume(t, cart("a"))
+				w.anotherGrid(func(u model.UnitStatus) { change(w, u) })
+				w.hasAllObjects()
+				w.answers("a", "img:1")
+				if got := w.events("cart"); slices.Contains(got, "DataGridRestarted") || slices.Contains(got, ReasonObjectsAtStake) {
+					t.Errorf("events: got %v, want none about a loss", got)
+				}
+			})
 		})
 	}
 }
 
 func TestFunctionsAndSizeChangeWithoutAnotherDataGrid(t *testing.T) {
 	t.Parallel()
-	w, _ := onVolume(t, cart("a"))
-	before := w.unitIn("a")
-	w.put(withGrid(model.ODGMDataSpec{Volume: &model.VolumeSpec{Size: new(model.Quantity("20Gi"))}}, "a"))
-	for _, image := range []string{"img:2", "img:3", "img:4"} {
-		w.putPackage(persistent(image))
-		w.answers("a", image)
-	}
-	w.hasAllObjects()
-	grown := slices.ContainsFunc(w.sims["a"].Calls(0), func(c sim.Call) bool {
-		return c.Object == "persistentvolumeclaims/"+before.Volume.Claim && c.Effect == sim.EffectChanged
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := onVolume(t, cart("a"))
+		before := w.unitIn("a")
+		w.put(withGrid(model.ODGMDataSpec{Volume: &model.VolumeSpec{Size: new(model.Quantity("20Gi"))}}, "a"))
+		for _, image := range []string{"img:2", "img:3", "img:4"} {
+			w.putPackage(persistent(image))
+			w.answers("a", image)
+		}
+		w.hasAllObjects()
+		grown := slices.ContainsFunc(w.sims["a"].Calls(0), func(c sim.Call) bool {
+			return c.Object == "persistentvolumeclaims/"+before.Volume.Claim && c.Effect == sim.EffectChanged
+		})
+		if got := w.unitIn("a").GridPod; got != before.GridPod || !grown {
+			t.Errorf("got data grid %s, a grown claim: %t; want %s, true", got, grown, before.GridPod)
+		}
 	})
-	if got := w.unitIn("a").GridPod; got != before.GridPod || !grown {
-		t.Errorf("got data grid %s, a grown claim: %t; want %s, true", got, grown, before.GridPod)
-	}
 }
 
 func TestVolumeIsHandedOverWhileLeadersChange(t *testing.T) {
 	t.Parallel()
-	w, stop := onVolume(t, cart("a"))
-	before := w.unitIn("a").ID
-	w.putPackage(persistent("img:1", "more"))
-	for term := uint64(2); w.unitIn("a").ID == "" || w.unitIn("a").ID == before; term++ {
-		calls := len(w.sims["a"].Calls(0))
-		until(t, "the leader makes some calls", func() bool { return len(w.sims["a"].Calls(0)) > calls+int(term) })
-		stop()
-		stop = w.lead(term)
-	}
-	w.hasAllObjects()
+	synctest.Test(t, func(t *testing.T) {
+		w, stop := onVolume(t, cart("a"))
+		before := w.unitIn("a").ID
+		w.putPackage(persistent("img:1", "more"))
+		for term := uint64(2); w.unitIn("a").ID == "" || w.unitIn("a").ID == before; term++ {
+			calls := len(w.sims["a"].Calls(0))
+			until(t, "the leader makes some calls", func() bool { return len(w.sims["a"].Calls(0)) > calls+int(term) })
+			stop()
+			stop = w.lead(term)
+		}
+		w.hasAllObjects()
+	})
 }
 
 func TestChangesThatLeaveObjectsBehindWait(t *testing.T) {
@@ -194,41 +201,45 @@ func TestChangesThatLeaveObjectsBehindWait(t *testing.T) {
 	} {
 		t.Run(reason, func(t *testing.T) {
 			t.Parallel()
-			w, _ := onVolume(t, withGrid(two, "a"))
-			before := w.unitIn("a")
-			change(w)
-			contains(t, w.atStake(), reason)
-			contains(t, w.atStake(), "stay behind on claim "+before.Volume.Claim)
-			if s, _ := w.situation("cart"); len(s.units) != 1 {
-				t.Errorf("got units %+v, want only the old one", s.units)
-			}
-			w.putPackage(persistent("img:1"))
-			w.put(withGrid(two, "a"))
-			w.hasAllObjects()
-			change(w)
-			w.atStake()
-			w.allow()
-			w.running()
-			until(t, "the old unit is gone", func() bool { return !slices.Contains(w.unitsIn("a"), before.ID) })
+			synctest.Test(t, func(t *testing.T) {
+				w, _ := onVolume(t, withGrid(two, "a"))
+				before := w.unitIn("a")
+				change(w)
+				contains(t, w.atStake(), reason)
+				contains(t, w.atStake(), "stay behind on claim "+before.Volume.Claim)
+				if s, _ := w.situation("cart"); len(s.units) != 1 {
+					t.Errorf("got units %+v, want only the old one", s.units)
+				}
+				w.putPackage(persistent("img:1"))
+				w.put(withGrid(two, "a"))
+				w.hasAllObjects()
+				change(w)
+				w.atStake()
+				w.allow()
+				w.running()
+				until(t, "the old unit is gone", func() bool { return !slices.Contains(w.unitsIn("a"), before.ID) })
+			})
 		})
 	}
 }
 
 func TestFailoverWaitsForTheVolumeAndEndsWithTheOutage(t *testing.T) {
 	t.Parallel()
-	d := cart()
-	d.NFRRequirements.Availability, d.Failover = new(0.9999), &model.Failover{Enabled: true}
-	w, _ := onVolume(t, d)
-	home := w.deployment().PlacedOn[0].Cluster
-	w.unhealthy(home)
-	w.leader().Evict("cart", home, model.AvoidFailover, "it is lost")
-	contains(t, w.atStake(), "a volume does not move")
-	if s, _ := w.situation("cart"); len(s.units) != 1 {
-		t.Errorf("got units %+v, want no empty one elsewhere", s.units)
-	}
-	w.healthy(home)
-	w.leader().Readmit("cart", home)
-	w.hasAllObjects()
+	synctest.Test(t, func(t *testing.T) {
+		d := cart()
+		d.NFRRequirements.Availability, d.Failover = new(0.9999), &model.Failover{Enabled: true}
+		w, _ := onVolume(t, d)
+		home := w.deployment().PlacedOn[0].Cluster
+		w.unhealthy(home)
+		w.leader().Evict("cart", home, model.AvoidFailover, "it is lost")
+		contains(t, w.atStake(), "a volume does not move")
+		if s, _ := w.situation("cart"); len(s.units) != 1 {
+			t.Errorf("got units %+v, want no empty one elsewhere", s.units)
+		}
+		w.healthy(home)
+		w.leader().Readmit("cart", home)
+		w.hasAllObjects()
+	})
 }
 
 func TestBrokenSuccessorGivesTheVolumeBack(t *testing.T) {
@@ -236,77 +247,89 @@ func TestBrokenSuccessorGivesTheVolumeBack(t *testing.T) {
 	for _, broken := range []string{"img:2", "ghcr.io/*/*/odgm:latest"} {
 		t.Run(broken, func(t *testing.T) {
 			t.Parallel()
-			w, _ := onVolume(t, cart("a"))
-			w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: broken, Waiting: "CrashLoopBackOff"}}})
-			w.putPackage(persistent("img:2", "more"))
-			if broken == "img:2" {
-				until(t, "there is a successor", func() bool { return len(w.unitsIn("a")) == 2 })
+			synctest.Test(t, func(t *testing.T) {
+				w, _ := onVolume(t, cart("a"))
+				w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: broken, Waiting: "CrashLoopBackOff"}}})
+				w.putPackage(persistent("img:2", "more"))
+				if broken == "img:2" {
+					until(t, "there is a successor", func() bool { return len(w.unitsIn("a")) == 2 })
+					w.answers("a", "img:1")
+				} else {
+					w.unitSays(crm.HandedOver)
+				}
+				w.putPackage(persistent("img:1"))
+				w.sims["a"].SetFaults(sim.Faults{})
 				w.answers("a", "img:1")
-			} else {
-				w.unitSays(crm.HandedOver)
-			}
-			w.putPackage(persistent("img:1"))
-			w.sims["a"].SetFaults(sim.Faults{})
-			w.answers("a", "img:1")
-			w.hasAllObjects()
+				w.hasAllObjects()
+			})
 		})
 	}
 }
 
 func TestDeletedClaimKeepsItsDataGrid(t *testing.T) {
 	t.Parallel()
-	w, _ := onVolume(t, cart("a"))
-	unit := w.unitIn("a")
-	w.must(w.sims["a"].DeleteObject("persistentvolumeclaims", unit.Volume.Claim))
-	if err := w.restart(unit); err == nil || !strings.Contains(err.Error(), "is being deleted") {
-		t.Errorf("restart: got %v, want a refusal", err)
-	}
-	w.putPackage(persistent("img:1", "more"))
-	w.unitSays("is being deleted")
-	if ids, err := w.sims["a"].Gateway().List(cartClass); len(ids) != volumeObjects {
-		t.Errorf("got %d objects, %v, want all", len(ids), err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := onVolume(t, cart("a"))
+		unit := w.unitIn("a")
+		w.must(w.sims["a"].DeleteObject("persistentvolumeclaims", unit.Volume.Claim))
+		if err := w.restart(unit); err == nil || !strings.Contains(err.Error(), "is being deleted") {
+			t.Errorf("restart: got %v, want a refusal", err)
+		}
+		w.putPackage(persistent("img:1", "more"))
+		w.unitSays("is being deleted")
+		if ids, err := w.sims["a"].Gateway().List(cartClass); len(ids) != volumeObjects {
+			t.Errorf("got %d objects, %v, want all", len(ids), err)
+		}
+	})
 }
 
 func TestNoEmptyClaimReplacesALostOne(t *testing.T) {
 	t.Parallel()
-	w, _ := onVolume(t, cart("a"))
-	unit := w.unitIn("a")
-	w.must(w.sims["a"].DeleteObject("persistentvolumeclaims", unit.Volume.Claim))
-	w.must(w.sims["a"].DeleteObject("classruntimes", unit.ID))
-	w.unitSays("deploy: Kubernetes: claim " + unit.Volume.Claim)
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := onVolume(t, cart("a"))
+		unit := w.unitIn("a")
+		w.must(w.sims["a"].DeleteObject("persistentvolumeclaims", unit.Volume.Claim))
+		w.must(w.sims["a"].DeleteObject("classruntimes", unit.ID))
+		w.unitSays("deploy: Kubernetes: claim " + unit.Volume.Claim)
+	})
 }
 
 func TestAppliedAgainItFindsTheClusterOfItsClaim(t *testing.T) {
 	t.Parallel()
-	for _, cluster := range []string{"a", "b"} {
-		w, _ := onVolume(t, cart(cluster))
-		w.apply(storage.DeleteDeployment{Key: "cart"})
-		w.gone()
-		w.put(cart())
-		w.hasAllObjects()
-	}
+	synctest.Test(t, func(t *testing.T) {
+		for _, cluster := range []string{"a", "b"} {
+			w, _ := onVolume(t, cart(cluster))
+			w.apply(storage.DeleteDeployment{Key: "cart"})
+			w.gone()
+			w.put(cart())
+			w.hasAllObjects()
+		}
+	})
 }
 
 func TestObjectsBehindABrokenFunctionAreAtStake(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, onPlatform(new(*sim.Platform), true), impatient)
-	w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:1", Waiting: "CrashLoopBackOff"}}})
-	w.putPackage(persistent("img:1"))
-	w.lead(1)
-	w.put(cart("a"))
-	until(t, "its data grid serves", func() bool { return w.unitIn("a").Served })
-	w.put(cart("b"))
-	contains(t, w.atStake(), "a volume does not move")
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, onPlatform(new(*sim.Platform), true), impatient)
+		w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:1", Waiting: "CrashLoopBackOff"}}})
+		w.putPackage(persistent("img:1"))
+		w.lead(1)
+		w.put(cart("a"))
+		until(t, "its data grid serves", func() bool { return w.unitIn("a").Served })
+		w.put(cart("b"))
+		contains(t, w.atStake(), "a volume does not move")
+	})
 }
 
 func TestLostMachineIsNamed(t *testing.T) {
 	t.Parallel()
-	w, _ := onVolume(t, cart("a"))
-	w.sims["a"].SetFaults(sim.Faults{Volumes: "lost-machine"})
-	w.unitSays("keeps the volume until it returns")
-	w.sims["a"].SetFaults(sim.Faults{})
-	w.hasAllObjects()
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := onVolume(t, cart("a"))
+		w.sims["a"].SetFaults(sim.Faults{Volumes: "lost-machine"})
+		w.unitSays("keeps the volume until it returns")
+		w.sims["a"].SetFaults(sim.Faults{})
+		w.hasAllObjects()
+	})
 }
 
 func TestPersistentClassRunsInMemoryWithoutAVolume(t *testing.T) {
@@ -326,69 +349,75 @@ func TestPersistentClassRunsInMemoryWithoutAVolume(t *testing.T) {
 	} {
 		t.Run(reason, func(t *testing.T) {
 			t.Parallel()
-			options, d := []option{onPlatform(new(*sim.Platform), !test.noAccess)}, cart("a")
-			if test.fault == "never-binds" {
-				options = append(options, impatient)
-			}
-			if test.ab {
-				d = cart("a", "b")
-			}
-			w := newWorld(t, options...)
-			w.healthy("a", "b")
-			w.sims["a"].SetFaults(sim.Faults{Volumes: test.fault})
-			w.putPackage(persistent("img:1"))
-			w.lead(1)()
-			first := w.dispatcher(metrics.NewSet())
-			if test.mixed {
-				first.deps.KnowVolumes = func() error { return errors.New("n2 is old") }
-			}
-			stop := w.start(first, 1)
-			w.put(d)
-			w.running()
-			w.fill("a", 2)
-			before := w.unitIn("a")
-			// Removing the cause changes nothing, because objects are in memory by now.
-			stop()
-			w.sims["a"].SetFaults(sim.Faults{})
-			w.lead(2)
-			d.Rollout = &model.Rollout{Strategy: model.RolloutWaves}
-			w.put(d)
-			w.running()
-			c := condition(t, w.deployment(), model.ConditionPersistent)
-			contains(t, c.Message, reason)
-			if now := w.unitIn("a"); c.Status != model.ConditionFalse || now.Volume != nil || now.ID != before.ID || !now.Copies {
-				t.Errorf("got %+v and unit %+v, want %s in memory", c, now, before.ID)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				options, d := []option{onPlatform(new(*sim.Platform), !test.noAccess)}, cart("a")
+				if test.fault == "never-binds" {
+					options = append(options, impatient)
+				}
+				if test.ab {
+					d = cart("a", "b")
+				}
+				w := newWorld(t, options...)
+				w.healthy("a", "b")
+				w.sims["a"].SetFaults(sim.Faults{Volumes: test.fault})
+				w.putPackage(persistent("img:1"))
+				w.lead(1)()
+				first := w.dispatcher(metrics.NewSet())
+				if test.mixed {
+					first.deps.KnowVolumes = func() error { return errors.New("n2 is old") }
+				}
+				stop := w.start(first, 1)
+				w.put(d)
+				w.running()
+				w.fill("a", 2)
+				before := w.unitIn("a")
+				// Removing the cause changes nothing, because objects are in memory by now.
+				stop()
+				w.sims["a"].SetFaults(sim.Faults{})
+				w.lead(2)
+				d.Rollout = &model.Rollout{Strategy: model.RolloutWaves}
+				w.put(d)
+				w.running()
+				c := condition(t, w.deployment(), model.ConditionPersistent)
+				contains(t, c.Message, reason)
+				if now := w.unitIn("a"); c.Status != model.ConditionFalse || now.Volume != nil || now.ID != before.ID || !now.Copies {
+					t.Errorf("got %+v and unit %+v, want %s in memory", c, now, before.ID)
+				}
+			})
 		})
 	}
 }
 
 func TestClaimThatWasNeverBoundIsMadeAnew(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, onPlatform(new(*sim.Platform), true), impatient)
-	w.putPackage(persistent("img:1"))
-	w.lead(1)
-	w.put(withGrid(model.ODGMDataSpec{Volume: &model.VolumeSpec{StorageClass: new("misspelt")}}, "a"))
-	w.unitSays(`storage class "misspelt" gave no`)
-	w.put(withGrid(model.ODGMDataSpec{Volume: &model.VolumeSpec{}}, "a"))
-	w.fill("a", volumeObjects)
-	w.hasAllObjects()
-	w.put(withGrid(model.ODGMDataSpec{Volume: &model.VolumeSpec{StorageClass: new("other")}}, "a"))
-	w.unitSays("Kubernetes cannot change that")
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, onPlatform(new(*sim.Platform), true), impatient)
+		w.putPackage(persistent("img:1"))
+		w.lead(1)
+		w.put(withGrid(model.ODGMDataSpec{Volume: &model.VolumeSpec{StorageClass: new("misspelt")}}, "a"))
+		w.unitSays(`storage class "misspelt" gave no`)
+		w.put(withGrid(model.ODGMDataSpec{Volume: &model.VolumeSpec{}}, "a"))
+		w.fill("a", volumeObjects)
+		w.hasAllObjects()
+		w.put(withGrid(model.ODGMDataSpec{Volume: &model.VolumeSpec{StorageClass: new("other")}}, "a"))
+		w.unitSays("Kubernetes cannot change that")
+	})
 }
 
 func TestUnitsTakenOverKeepTheirShardTypeAndTheirMemory(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, onPlatform(new(*sim.Platform), true))
-	w.putPackage(persistent("img:1"))
-	w.found(map[string]string{"a": "cart-1a2b3c4d"}, "a")
-	w.lead(1)
-	until(t, "the type is read", func() bool { return w.deployment().ShardType == "mst" })
-	w.running()
-	w.untouched()
-	if unit := w.unitIn("a"); !unit.Copies || unit.Volume != nil {
-		t.Errorf("got %+v, want a unit in memory that copies", unit)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, onPlatform(new(*sim.Platform), true))
+		w.putPackage(persistent("img:1"))
+		w.found(map[string]string{"a": "cart-1a2b3c4d"}, "a")
+		w.lead(1)
+		until(t, "the type is read", func() bool { return w.deployment().ShardType == "mst" })
+		w.running()
+		w.untouched()
+		if unit := w.unitIn("a"); !unit.Copies || unit.Volume != nil {
+			t.Errorf("got %+v, want a unit in memory that copies", unit)
+		}
+	})
 }
 
 // Fault: Kubernetes fails every port-forward, and a data grid on a volume starts.
@@ -396,21 +425,23 @@ func TestUnitsTakenOverKeepTheirShardTypeAndTheirMemory(t *testing.T) {
 // down, because its clients might write to memory.
 func TestVolumeBehindABrokenPortForward(t *testing.T) {
 	t.Parallel()
-	broken := sim.Faults{Calls: []string{"kube-forward"}, Status: http.StatusServiceUnavailable}
-	w := newWorld(t, onPlatform(new(*sim.Platform), true), impatient)
-	w.healthy("a", "b")
-	w.sims["a"].SetFaults(broken)
-	w.putPackage(persistent("img:1"))
-	w.lead(1)
-	w.put(cart("a"))
-	w.unitSays("cannot check whether the data grid writes to disk")
-	if unit := w.unitIn("a"); unit.Phase != model.UnitDown || unit.Served {
-		t.Errorf("got %+v, want a unit that is down", unit)
-	}
-	w.sims["a"].SetFaults(sim.Faults{})
-	w.running()
+	synctest.Test(t, func(t *testing.T) {
+		broken := sim.Faults{Calls: []string{"kube-forward"}, Status: http.StatusServiceUnavailable}
+		w := newWorld(t, onPlatform(new(*sim.Platform), true), impatient)
+		w.healthy("a", "b")
+		w.sims["a"].SetFaults(broken)
+		w.putPackage(persistent("img:1"))
+		w.lead(1)
+		w.put(cart("a"))
+		w.unitSays("cannot check whether the data grid writes to disk")
+		if unit := w.unitIn("a"); unit.Phase != model.UnitDown || unit.Served {
+			t.Errorf("got %+v, want a unit that is down", unit)
+		}
+		w.sims["a"].SetFaults(sim.Faults{})
+		w.running()
 
-	w.sims["a"].SetFaults(broken)
-	w.anotherGrid(func(u model.UnitStatus) { w.must(w.sims["a"].CrashGrid(u.ID)) })
-	w.unitSays("its data grid is not verified: cannot check whether the data grid writes to disk: the Kubernetes API")
+		w.sims["a"].SetFaults(broken)
+		w.anotherGrid(func(u model.UnitStatus) { w.must(w.sims["a"].CrashGrid(u.ID)) })
+		w.unitSays("its data grid is not verified: cannot check whether the data grid writes to disk: the Kubernetes API")
+	})
 }

@@ -1,13 +1,9 @@
 package kube
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"regexp"
 	"strconv"
@@ -15,20 +11,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	constants "k8s.io/apimachinery/pkg/util/portforward"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/transport/spdy"
-	"k8s.io/client-go/transport/websocket"
 	streaming "k8s.io/streaming/pkg/httpstream"
-	spdystream "k8s.io/streaming/pkg/httpstream/spdy"
 )
 
 const (
-	forwardProtocol = "portforward.k8s.io"
-	// forwardPings is the time between pings, which keep proxies from closing an idle connection.
-	forwardPings = 10 * time.Second
 	// dialTimeout limits the opening of a port-forward, which takes up to six round trips. It is shorter than
 	// the default timeout of a call to a cluster, so that the caller learns what failed.
 	dialTimeout = 8 * time.Second
@@ -52,14 +39,11 @@ func (n *Namespace) dialPod(ctx context.Context, pod string, port int64) (*podCo
 		return nil, fmt.Errorf("use the address of Kubernetes: %w", err)
 	}
 	url := host.JoinPath("api", "v1", "namespaces", n.name, "pods", pod, "portforward").String()
-	// The library ignores the context while it waits for the upgrade to SPDY, and for each stream.
+	// Neither an exec plugin nor the opening of a stream ends with the context.
 	stream, err := untilDone(ctx, func() (*podConn, error) {
-		conn, err := n.upgradeToWebSocket(ctx, url)
-		if (streaming.IsUpgradeFailure(err) || streaming.IsHTTPSProxyError(err)) && !apierrors.IsForbidden(upgradeRefusal(err)) {
-			conn, err = n.upgradeToSPDY(ctx, url)
-		}
+		conn, err := n.upgrade(ctx, url)
 		if err != nil {
-			return nil, upgradeRefusal(err)
+			return nil, err
 		}
 		stream, err := openPort(conn, port)
 		if err != nil {
@@ -68,69 +52,6 @@ func (n *Namespace) dialPod(ctx context.Context, pod string, port int64) (*podCo
 		return stream, err
 	}, func(late *podConn) { _ = late.Close() })
 	return stream, n.failed("create", forwards, err)
-}
-
-// upgradeToWebSocket opens a port-forward the way that current API servers do. The library's own
-// dialer does the same but ignores the context, so a hanging server would block it forever.
-func (n *Namespace) upgradeToWebSocket(ctx context.Context, url string) (streaming.Connection, error) {
-	transport, holder, err := websocket.RoundTripperFor(n.config)
-	if err != nil {
-		return nil, fmt.Errorf("use the credentials for Kubernetes: %w", err)
-	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
-	if err != nil {
-		return nil, err
-	}
-	conn, err := websocket.Negotiate(transport, holder, request, constants.WebsocketsSPDYTunnelingPrefix+forwardProtocol)
-	if err != nil {
-		return nil, err
-	}
-	return spdystream.NewClientConnectionWithPings(&tunnel{Conn: conn}, forwardPings)
-}
-
-// upgradeToSPDY is the fallback for servers, or proxies in front of them, that do not support
-// WebSockets.
-func (n *Namespace) upgradeToSPDY(ctx context.Context, url string) (streaming.Connection, error) {
-	transport, upgrader, err := spdy.RoundTripperFor(n.config)
-	if err != nil {
-		return nil, fmt.Errorf("use the credentials for Kubernetes: %w", err)
-	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, http.NoBody)
-	if err != nil {
-		return nil, err
-	}
-	var refusal error
-	conn, _, err := spdy.NegotiateStreaming(upgrader, &http.Client{Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
-		response, err := transport.RoundTrip(r)
-		if err == nil && response.StatusCode >= http.StatusBadRequest {
-			refusal = refusalOf(response)
-			return nil, refusal
-		}
-		return response, err
-	})}, request, forwardProtocol)
-	return conn, cmp.Or(refusal, err)
-}
-
-// refusalOf returns a response as an error, with the server's words. The library would reduce
-// them to text.
-func refusalOf(response *http.Response) error {
-	defer response.Body.Close()
-	body, _ := io.ReadAll(io.LimitReader(response.Body, 4<<10)) // the status says enough without it
-	var status metav1.Status
-	if json.Unmarshal(body, &status) != nil || status.Kind != "Status" {
-		status = metav1.Status{Code: int32(response.StatusCode), Message: string(body)}
-	}
-	return &apierrors.StatusError{ErrStatus: status}
-}
-
-// upgradeRefusal returns the API server's response if it refused to upgrade a connection, and
-// otherwise err.
-func upgradeRefusal(err error) error {
-	var failed *streaming.UpgradeFailureError
-	if errors.As(err, &failed) && failed.Cause != nil {
-		return failed.Cause
-	}
-	return err
 }
 
 // openPort opens the pair of streams that make up a connection to one port.
@@ -149,7 +70,7 @@ func openPort(conn streaming.Connection, port int64) (*podConn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &podConn{Stream: data, all: conn, told: make(chan struct{})}
+	c := &podConn{streamConn: streamConn{data}, all: conn, told: make(chan struct{})}
 	go func() {
 		// Any text on this stream means that the port is unreachable.
 		text, _ := io.ReadAll(io.LimitReader(failures, 1<<10))
@@ -162,9 +83,9 @@ func openPort(conn streaming.Connection, port int64) (*podConn, error) {
 	return c, nil
 }
 
-// podConn adapts a stream to net.Conn. It leaves deadlines to the caller; gRPC does not need them.
+// podConn is a connection to a port of a pod.
 type podConn struct {
-	streaming.Stream
+	streamConn
 	all     streaming.Connection
 	closing sync.Once
 	// failure has the kubelet's words if it can't reach the port. told is closed when no more can come.
@@ -174,7 +95,7 @@ type podConn struct {
 
 // Read implements net.Conn. The kubelet may end the data before it says why, so the end waits for that.
 func (c *podConn) Read(p []byte) (int, error) {
-	n, err := c.Stream.Read(p)
+	n, err := c.streamConn.Read(p)
 	if err != nil {
 		waiting := time.NewTimer(goodbyeTimeout)
 		defer waiting.Stop()
@@ -199,14 +120,3 @@ func (c *podConn) Close() error {
 	})
 	return nil
 }
-
-type podAddr struct{}
-
-func (podAddr) Network() string { return "portforward" }
-func (podAddr) String() string  { return "pod" }
-
-func (c *podConn) LocalAddr() net.Addr              { return podAddr{} }
-func (c *podConn) RemoteAddr() net.Addr             { return podAddr{} }
-func (c *podConn) SetDeadline(time.Time) error      { return nil }
-func (c *podConn) SetReadDeadline(time.Time) error  { return nil }
-func (c *podConn) SetWriteDeadline(time.Time) error { return nil }

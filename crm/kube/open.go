@@ -1,10 +1,13 @@
 package kube
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"strings"
 	"time"
@@ -26,6 +29,8 @@ type Config struct {
 	Context string
 	// Namespace of the CRM; empty for the one of the context or of the pod.
 	Namespace string
+	// Dial opens the connections to the API server. If it is nil, they use the machine's network.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
 // Namespace is the namespace of one CRM. It is safe for concurrent use.
@@ -76,7 +81,7 @@ func open(cfg Config, timeout time.Duration) (*Namespace, error) {
 		return nil, err
 	}
 	config.UserAgent = "oprc-pm"
-	config.Timeout = timeout
+	config.Timeout, config.Dial = timeout, cfg.Dial
 	config.QPS, config.Burst = requestsPerSecond, requestBurst
 	// The library would print them on standard error.
 	config.WarningHandlerWithContext = rest.NoWarnings{}
@@ -107,6 +112,14 @@ func open(cfg Config, timeout time.Duration) (*Namespace, error) {
 		name: name, client: dynamic.New(requests), requests: requests, raw: raw, config: config,
 		close: func() { utilnet.CloseIdleConnectionsFor(client.Transport) },
 	}, nil
+}
+
+// proxyOf returns the proxy that the library would use.
+func proxyOf(config *rest.Config) func(*http.Request) (*url.URL, error) {
+	if config.Proxy != nil {
+		return config.Proxy
+	}
+	return utilnet.NewProxierWithNoProxyCIDR(http.ProxyFromEnvironment)
 }
 
 // Close drops idle connections. Calls in flight continue.

@@ -47,7 +47,7 @@ func (s *Sim) fetchModule(ctx context.Context, address string) (start []byte, fa
 	if s.madeUp(request.URL) {
 		return []byte(platform.ModuleStart), ""
 	}
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, CheckRedirect: func(next *http.Request, via []*http.Request) error {
+	client := http.Client{Transport: &http.Transport{DialContext: s.cfg.Network.DialContext, DisableKeepAlives: true}, CheckRedirect: func(next *http.Request, via []*http.Request) error {
 		if len(via) >= maxRedirects || s.madeUp(next.URL) {
 			return errors.New("the simulator does not follow this redirect")
 		}

@@ -69,7 +69,7 @@ func (s *Sim) play(ctx context.Context, ports []*port, failed chan error) error 
 	for {
 		m := s.faults.watch()
 		for _, p := range ports {
-			p.follow(ctx, m.Refuse, failed)
+			p.follow(ctx, s.cfg.Network, m.Refuse, failed)
 		}
 		s.faults.playedAs(m.version)
 		if err := m.waitOr(ctx, failed); err != nil || ctx.Err() != nil {
@@ -148,7 +148,7 @@ func (p *port) unhold() {
 
 // follow closes or opens the port. A closed port is held if possible. Otherwise another process may
 // have taken it, so follow retries until the port opens or ctx is done.
-func (p *port) follow(ctx context.Context, refuse bool, failed chan<- error) {
+func (p *port) follow(ctx context.Context, network Network, refuse bool, failed chan<- error) {
 	if refuse && !p.constant {
 		p.stop(0)
 		if p.release == nil {
@@ -156,9 +156,8 @@ func (p *port) follow(ctx context.Context, refuse bool, failed chan<- error) {
 		}
 		return
 	}
-	var lc net.ListenConfig
 	for p.running == nil {
-		listener, err := lc.Listen(ctx, p.addr.Network(), p.addr.String())
+		listener, err := network.Listen(ctx, p.addr.Network(), p.addr.String())
 		if err == nil {
 			p.unhold()
 			p.listener = listener

@@ -11,6 +11,18 @@ import (
 // empty address is not served.
 type Addrs struct{ HTTP, GRPC, Control string }
 
+// Network is where a simulator listens, and where its data grids download modules.
+type Network interface {
+	Listen(ctx context.Context, network, addr string) (net.Listener, error)
+	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
+}
+
+// machineNetwork is the network of this machine.
+type machineNetwork struct {
+	net.ListenConfig
+	net.Dialer
+}
+
 // Server is a running server for a simulator.
 type Server struct {
 	*Sim
@@ -28,7 +40,7 @@ const Loopback = "127.0.0.1:0"
 
 // Start opens the addresses and serves s there until Close.
 func Start(s *Sim, addrs Addrs) (*Server, error) {
-	e, opened, err := openEndpoints(addrs)
+	e, opened, err := openEndpoints(s.cfg.Network, addrs)
 	if err != nil {
 		return nil, fmt.Errorf("start simulated cluster %s: %w", s.cfg.Name, err)
 	}
@@ -47,15 +59,14 @@ func Start(s *Sim, addrs Addrs) (*Server, error) {
 	return v, nil
 }
 
-func openEndpoints(addrs Addrs) (e Endpoints, opened Addrs, err error) {
+func openEndpoints(network Network, addrs Addrs) (e Endpoints, opened Addrs, err error) {
 	var all []net.Listener
 	listen := func(addr string, into *net.Listener, at *string) {
 		if addr == "" || err != nil {
 			return
 		}
 		var l net.Listener
-		var lc net.ListenConfig
-		if l, err = lc.Listen(context.Background(), "tcp", addr); err == nil {
+		if l, err = network.Listen(context.Background(), "tcp", addr); err == nil {
 			all = append(all, l)
 			*into, *at = l, l.Addr().String()
 		}

@@ -53,6 +53,8 @@ type Config struct {
 	JournalSize int
 	// Logger may be nil.
 	Logger *slog.Logger
+	// Network is that of this machine by default.
+	Network Network
 	// Now is the clock; default time.Now.
 	Now func() time.Time
 }
@@ -100,6 +102,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	if c.Network == nil {
+		c.Network = &machineNetwork{}
 	}
 	if c.Now == nil {
 		c.Now = time.Now

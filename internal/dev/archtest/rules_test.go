@@ -96,6 +96,7 @@ var rooms = []room{
 	{path: "internal/dev/testcluster", about: "several real nodes in one process, for tests", mayImport: []string{"*"}},
 	{path: "internal/dev/testetcd", about: "real etcd servers, and a proxy that is in the way, for tests"},
 	{path: "internal/dev/testleak", about: "goroutines that tests leave behind"},
+	{path: "internal/dev/testnet", about: "a network in memory, for tests in synthetic time"},
 	{path: "internal/dev/testtext", about: "comparisons of printed text, for tests"},
 	{path: "internal/dev/testtls", about: "certificate authorities for tests"},
 	{path: "internal/dev/testissuer", about: "an OpenID provider for tests, which can be cut off and change its keys"},
@@ -118,7 +119,7 @@ var rooms = []room{
 // testSupport may be imported by every _test.go file.
 var testSupport = []string{
 	"model", "storage", "storage/memory", "storage/storagetest", "storage/backup", "fsm", "internal/classes/modules",
-	"internal/dev/testcluster", "internal/dev/testetcd", "internal/dev/testissuer", "internal/dev/testleak", "internal/dev/testotlp", "internal/dev/testproc", "internal/dev/testtext", "internal/dev/testtls",
+	"internal/dev/testcluster", "internal/dev/testetcd", "internal/dev/testissuer", "internal/dev/testleak", "internal/dev/testnet", "internal/dev/testotlp", "internal/dev/testproc", "internal/dev/testtext", "internal/dev/testtls",
 }
 
 // A library is a module outside the standard library, and the rooms it may

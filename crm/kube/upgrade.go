@@ -1,0 +1,128 @@
+package kube
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/gorilla/websocket"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	constants "k8s.io/apimachinery/pkg/util/portforward"
+	"k8s.io/client-go/rest"
+	streaming "k8s.io/streaming/pkg/httpstream"
+	"k8s.io/streaming/pkg/httpstream/spdy"
+)
+
+// A port-forward begins as a request whose connection then carries SPDY. client-go's own upgrades ignore
+// the dialer of a rest.Config, and reduce a refusal to text.
+
+const (
+	forwardProtocol = "portforward.k8s.io"
+	// forwardPings is the time between pings, which keep proxies from closing an idle connection.
+	forwardPings = 10 * time.Second
+)
+
+// upgrade opens a port-forward through a WebSocket, as current API servers prefer. If the server or a proxy
+// in front of it has no WebSockets, it asks for SPDY itself.
+func (n *Namespace) upgrade(ctx context.Context, url string) (streaming.Connection, error) {
+	secured, err := rest.TLSConfigFor(n.config)
+	if err != nil {
+		return nil, fmt.Errorf("use the credentials for Kubernetes: %w", err)
+	}
+	plain := &http.Transport{DialContext: n.config.Dial, Proxy: proxyOf(n.config), TLSClientConfig: secured}
+	defer plain.CloseIdleConnections()
+	conn, err := n.openWebSocket(ctx, url, plain)
+	if errors.As(err, new(*apierrors.StatusError)) && !apierrors.IsForbidden(err) || streaming.IsHTTPSProxyError(err) {
+		conn, err = n.openSPDY(ctx, url, plain)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return spdy.NewClientConnectionWithPings(conn, forwardPings)
+}
+
+func (n *Namespace) openWebSocket(ctx context.Context, url string, like *http.Transport) (net.Conn, error) {
+	const protocol, frameSize = constants.WebsocketsSPDYTunnelingPrefix + forwardProtocol, 33 << 10
+	dialer := websocket.Dialer{
+		NetDialContext: like.DialContext, Proxy: like.Proxy, TLSClientConfig: like.TLSClientConfig,
+		Subprotocols: []string{protocol}, ReadBufferSize: frameSize, WriteBufferSize: frameSize,
+	}
+	var conn *websocket.Conn
+	_, err := n.askToSwitch(ctx, http.MethodGet, url, http.Header{}, roundTripper(func(r *http.Request) (response *http.Response, err error) {
+		conn, response, err = dialer.DialContext(ctx, "ws"+strings.TrimPrefix(url, "http"), r.Header)
+		if errors.Is(err, websocket.ErrBadHandshake) && response.StatusCode != http.StatusSwitchingProtocols {
+			return response, nil
+		}
+		return response, err
+	}))
+	if err != nil {
+		return nil, err
+	}
+	if conn.Subprotocol() != protocol {
+		_ = conn.Close()
+		return nil, apierrors.NewBadRequest("the WebSocket has another protocol")
+	}
+	return &tunnel{Conn: conn}, nil
+}
+
+func (n *Namespace) openSPDY(ctx context.Context, url string, through *http.Transport) (net.Conn, error) {
+	header := http.Header{"Connection": {"Upgrade"}, "Upgrade": {spdy.HeaderSpdy31}, streaming.HeaderProtocolVersion: {forwardProtocol}}
+	body, err := n.askToSwitch(ctx, http.MethodPost, url, header, through)
+	if err != nil {
+		return nil, err
+	}
+	stream, switched := body.(io.ReadWriteCloser)
+	if !switched {
+		return nil, errors.Join(errors.New("the answer names no protocol"), body.Close())
+	}
+	return streamConn{stream}, nil
+}
+
+// askToSwitch sends a request with the credentials, and returns the body of an answer that switches the
+// protocol. Any other answer becomes an error with the server's words.
+func (n *Namespace) askToSwitch(ctx context.Context, method, url string, header http.Header, through http.RoundTripper) (io.ReadCloser, error) {
+	transport, err := rest.HTTPWrappersForConfig(n.config, through)
+	if err != nil {
+		return nil, fmt.Errorf("use the credentials for Kubernetes: %w", err)
+	}
+	request, err := http.NewRequestWithContext(ctx, method, url, http.NoBody)
+	if err != nil {
+		return nil, err
+	}
+	request.Header = header
+	response, err := transport.RoundTrip(request)
+	if err != nil {
+		return nil, err
+	}
+	if response.StatusCode == http.StatusSwitchingProtocols {
+		return response.Body, nil
+	}
+	defer response.Body.Close()
+	body, _ := io.ReadAll(io.LimitReader(response.Body, 4<<10)) // the status says enough without it
+	var status metav1.Status
+	if json.Unmarshal(body, &status) != nil || status.Kind != "Status" {
+		status = metav1.Status{Code: int32(response.StatusCode), Message: string(body)}
+	}
+	return nil, &apierrors.StatusError{ErrStatus: status}
+}
+
+// streamConn adapts a stream to net.Conn. It has no deadlines; gRPC and SPDY do not need them.
+type streamConn struct{ io.ReadWriteCloser }
+
+type podAddr struct{}
+
+func (podAddr) Network() string { return "portforward" }
+func (podAddr) String() string  { return "pod" }
+
+func (streamConn) LocalAddr() net.Addr              { return podAddr{} }
+func (streamConn) RemoteAddr() net.Addr             { return podAddr{} }
+func (streamConn) SetDeadline(time.Time) error      { return nil }
+func (streamConn) SetReadDeadline(time.Time) error  { return nil }
+func (streamConn) SetWriteDeadline(time.Time) error { return nil }
