@@ -85,7 +85,7 @@ func (c *seekingClient) Health(ctx context.Context) (model.ClusterHealth, error)
 		return c.cfg.findKubernetes(ctx, net.DefaultResolver.LookupHost)
 	})
 	health.InPlace = access.found != nil
-	access.tell(&health)
+	access.addTo(&health)
 	return health, nil
 }
 

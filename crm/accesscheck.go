@@ -25,8 +25,8 @@ type accessResult struct {
 	unknown bool
 }
 
-// tell notes the missing access in a cluster's health. Its reason stays if there is a worse problem.
-func (a accessResult) tell(health *model.ClusterHealth) {
+// addTo notes the missing access in a cluster's health. Its reason stays if there is a worse problem.
+func (a accessResult) addTo(health *model.ClusterHealth) {
 	health.AccessUnknown = a.unknown
 	if a.lack != "" && strings.EqualFold(health.Status, model.ClusterHealthy) {
 		health.Reason, health.Message = ReasonNoKubernetes, a.lack

@@ -67,7 +67,7 @@ func wantRefused(t *testing.T, client Client, reason string) {
 	_, err := client.Records(t.Context(), Origin{}, RecordFilter{Limit: 1})
 	runtime.ReadMemStats(&after)
 	var failed *CallError
-	if !errors.As(err, &failed) || failed.Reason != reason || failed.Class != ClassRetryable || failed.Status != http.StatusOK {
+	if !errors.As(err, &failed) || failed.Message != reason || failed.Class != ClassRetryable || failed.Status != http.StatusOK {
 		t.Errorf("got %+v, want %q, retryable, 200", failed, reason)
 	}
 	// What is read, twice for the way through the test's own server.

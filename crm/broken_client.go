@@ -17,7 +17,7 @@ type brokenClient struct {
 func (b *brokenClient) fail(call string) error {
 	// Validation errors are joined by line breaks.
 	reason := "the cluster's settings cannot be used: " + strings.ReplaceAll(b.err.Error(), "\n", "; ")
-	return &CallError{Cluster: b.cluster, Call: call, Class: ClassTerminal, Reason: reason, NotSent: true}
+	return &CallError{Cluster: b.cluster, Call: call, Class: ClassTerminal, Message: reason, NotSent: true}
 }
 
 // Health implements Client.

@@ -82,7 +82,7 @@ func (c *caller) canceled(ctx context.Context, err error) error {
 	if !errors.Is(ctx.Err(), context.Canceled) || !errors.As(err, &failed) || failed.Status != 0 || failed.Class != ClassRetryable {
 		return err
 	}
-	return &CallError{Cluster: c.cluster, Call: failed.Call, Class: ClassCanceled, Reason: "canceled", NotSent: failed.NotSent, Err: failed.Err}
+	return &CallError{Cluster: c.cluster, Call: failed.Call, Class: ClassCanceled, Message: "canceled", NotSent: failed.NotSent, Err: failed.Err}
 }
 
 // errNoSlot means that no slot became free within the timeout.
@@ -105,19 +105,19 @@ func (c *caller) acquire(ctx context.Context, call string, from Origin) (release
 }
 
 func (c *caller) fail(call string, class Class, reason string, err error) error {
-	return &CallError{Cluster: c.cluster, Call: call, Class: class, Reason: reason, Err: err}
+	return &CallError{Cluster: c.cluster, Call: call, Class: class, Message: reason, Err: err}
 }
 
 // notSent returns the error for a call that failed before anything was sent.
 func (c *caller) notSent(call string, class Class, reason string, err error) error {
-	return &CallError{Cluster: c.cluster, Call: call, Class: class, Reason: reason, NotSent: true, Err: err}
+	return &CallError{Cluster: c.cluster, Call: call, Class: class, Message: reason, NotSent: true, Err: err}
 }
 
 // transportError classifies a call that got no complete response.
 func (c *caller) transportError(call string, err error) error {
 	reason, notSent := transportReason(err)
 	return &CallError{
-		Cluster: c.cluster, Call: call, Class: ClassRetryable, Reason: reason, NotSent: notSent, Err: err,
+		Cluster: c.cluster, Call: call, Class: ClassRetryable, Message: reason, NotSent: notSent, Err: err,
 	}
 }
 

@@ -99,7 +99,7 @@ func (c *credentials) hide(err error) error {
 		secrets = append(secrets, password)
 	}
 	for _, secret := range secrets {
-		failed.Reason = without(failed.Reason, secret)
+		failed.Message = without(failed.Message, secret)
 		if failed.Err == nil {
 			continue
 		}

@@ -44,9 +44,9 @@ type CallError struct {
 	// Status is the HTTP status, or the closest equivalent of a gRPC code. It is 0 if there was no
 	// response, or if a proxy responded instead of the CRM.
 	Status int
-	// Reason is short and stable for the same failure. It has no addresses, ports or times, so a
+	// Message is short and stable for the same failure. It has no addresses, ports or times, so a
 	// stored reason need not be rewritten on every retry.
-	Reason string
+	Message string
 	// NotSent: the call certainly did not reach the CRM.
 	NotSent bool
 	// Term is the highest term that the CRM has seen, if it rejected ours (ClassFenced). It is 0 if
@@ -59,7 +59,7 @@ type CallError struct {
 }
 
 func (e *CallError) Error() string {
-	text := fmt.Sprintf("%s call to cluster %s: %s", e.Call, e.Cluster, e.Reason)
+	text := fmt.Sprintf("%s call to cluster %s: %s", e.Call, e.Cluster, e.Message)
 	if e.Err != nil {
 		return text + ": " + e.Err.Error()
 	}
@@ -69,7 +69,7 @@ func (e *CallError) Error() string {
 func (e *CallError) Unwrap() error { return e.Err }
 
 // TimedOut reports whether the call timed out, over either protocol.
-func (e *CallError) TimedOut() bool { return e.Reason == reasonLate }
+func (e *CallError) TimedOut() bool { return e.Message == reasonLate }
 
 // ClassOf returns the class of a call's error: ClassOK for nil, ClassRetryable
 // for an error that is not a *CallError.

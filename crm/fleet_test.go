@@ -351,7 +351,7 @@ func TestFleetSyncWhileInUse(t *testing.T) {
 				var failed *CallError
 				// A client that was replaced between the two lines says so, and the
 				// next one answers.
-				if errors.As(err, &failed) && !(failed.NotSent && failed.Class == ClassRetryable && failed.Reason == errClientClosed.Error()) {
+				if errors.As(err, &failed) && !(failed.NotSent && failed.Class == ClassRetryable && failed.Message == errClientClosed.Error()) {
 					t.Errorf("%s: got %v", name, err)
 				}
 			}

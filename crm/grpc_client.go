@@ -68,9 +68,9 @@ func unary[Client, Request, Answer any](
 	}
 }
 
-// judged wraps a method whose response may contain a rejection. judge returns that rejection as an
+// checked wraps a method whose response may contain a rejection. judge returns that rejection as an
 // error.
-func judged(do method, judge func() error) method {
+func checked(do method, judge func() error) method {
 	return func(ctx context.Context, conn grpc.ClientConnInterface, options ...grpc.CallOption) error {
 		if err := do(ctx, conn, options...); err != nil {
 			return err
@@ -150,7 +150,7 @@ func (c *GRPCClient) Deploy(ctx context.Context, from Origin, unit model.Deploym
 	unit.Functions = withMinScale(unit.Functions, c.cfg.MinScale)
 	request := &crmpb.DeployRequest{DeploymentUnit: unitToProto(unit, c.now())}
 	var answer *crmpb.DeployResponse
-	err := c.send(ctx, CallDeploy, from, judged(
+	err := c.send(ctx, CallDeploy, from, checked(
 		unary(crmpb.NewDeploymentServiceClient, crmpb.DeploymentServiceClient.Deploy, request, &answer),
 		func() error {
 			if err := c.statusCodeError(CallDeploy, answer.GetStatus(), answer.Message); err != nil {
@@ -207,7 +207,7 @@ func (c *GRPCClient) deploymentStatus(ctx context.Context, call string, from Ori
 	}
 	var answer *crmpb.GetDeploymentStatusResponse
 	request := &crmpb.GetDeploymentStatusRequest{DeploymentId: id}
-	err := c.send(ctx, call, from, judged(
+	err := c.send(ctx, call, from, checked(
 		unary(crmpb.NewDeploymentServiceClient, crmpb.DeploymentServiceClient.GetDeploymentStatus, request, &answer),
 		func() error {
 			if answer.GetStatus() != crmpb.StatusCode_NOT_FOUND {
@@ -225,7 +225,7 @@ func (c *GRPCClient) Delete(ctx context.Context, from Origin, id string) error {
 	}
 	var answer *crmpb.DeleteDeploymentResponse
 	request := &crmpb.DeleteDeploymentRequest{DeploymentId: id}
-	err := c.send(ctx, CallDelete, from, judged(
+	err := c.send(ctx, CallDelete, from, checked(
 		unary(crmpb.NewDeploymentServiceClient, crmpb.DeploymentServiceClient.DeleteDeployment, request, &answer),
 		func() error { return c.statusCodeError(CallDelete, answer.GetStatus(), answer.Message) }))
 	if ClassOf(err) == ClassNotFound {

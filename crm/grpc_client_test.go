@@ -166,7 +166,7 @@ func TestGRPCCodes(t *testing.T) {
 			if !errors.As(err, &call) || call.Class != test.want || call.Status != test.http || call.NotSent {
 				t.Fatalf("got %+v, want class %s, status %d, sent", call, test.want, test.http)
 			}
-			if call.Cluster != "edge" || call.Call != CallStatus || !strings.HasPrefix(call.Reason, "answered ") && call.Reason != reasonLate {
+			if call.Cluster != "edge" || call.Call != CallStatus || !strings.HasPrefix(call.Message, "answered ") && call.Message != reasonLate {
 				t.Errorf("got %+v, want a status call to edge that was answered", call)
 			}
 			// A response that may have come from a proxy proves nothing.
@@ -307,7 +307,7 @@ func TestGRPCHealth(t *testing.T) {
 		client := newTestGRPCClient(t, refusing(t).GRPCURL(), nil)
 		_, err := client.Health(t.Context())
 		var call *CallError
-		if !errors.As(err, &call) || call.Reason != "cannot connect: connection refused" || !call.NotSent || call.Class != ClassRetryable {
+		if !errors.As(err, &call) || call.Message != "cannot connect: connection refused" || !call.NotSent || call.Class != ClassRetryable {
 			t.Errorf("got %+v, want cannot connect, not sent, retryable", call)
 		}
 	})
@@ -422,7 +422,7 @@ func TestGRPCSurvivesMisbehaviour(t *testing.T) {
 		t.Parallel()
 		recorder := &grpcRecorder{answer: always(&crmpb.GetDeploymentStatusResponse{Message: proto.String(strings.Repeat("x", 1<<20))}, nil)}
 		client := newTestGRPCClient(t, "http://"+newGRPCServer(t, nil, recorder), func(c *ClusterConfig) { c.MaxResponseBytes = 64 << 10 })
-		if got := ask(t, client); got.Reason != "answer exceeds 65536 bytes" || got.Class != ClassRetryable || MayArrive(got) {
+		if got := ask(t, client); got.Message != "answer exceeds 65536 bytes" || got.Class != ClassRetryable || MayArrive(got) {
 			t.Errorf("got %+v, want too large, retryable, arrived", got)
 		}
 	})
@@ -442,7 +442,7 @@ func TestGRPCSurvivesMisbehaviour(t *testing.T) {
 		garbage.ProtoReflect().SetUnknown([]byte{0x07, 0xff, 0xff})
 		recorder := &grpcRecorder{answer: always(garbage, nil)}
 		client := newTestGRPCClient(t, "http://"+newGRPCServer(t, nil, recorder), nil)
-		if got := ask(t, client); got.Reason != "response is malformed" || got.Class != ClassRetryable {
+		if got := ask(t, client); got.Message != "response is malformed" || got.Class != ClassRetryable {
 			t.Errorf("got %+v, want a malformed answer, retryable", got)
 		}
 	})
@@ -470,7 +470,7 @@ func TestGRPCSurvivesMisbehaviour(t *testing.T) {
 		client := newTestGRPCClient(t, "http://"+newGRPCServer(t, nil, recorder), nil)
 		succeed(t, client)                      // so that connecting takes no part of the time
 		client.timeout = 500 * time.Millisecond // nor sending, on a busy machine
-		if got := ask(t, client); got.Reason != "no answer in time" || got.NotSent || !MayArrive(got) {
+		if got := ask(t, client); got.Message != "no answer in time" || got.NotSent || !MayArrive(got) {
 			t.Errorf("got %+v, want no answer in time, may arrive", got)
 		}
 	})
@@ -486,7 +486,7 @@ func TestGRPCSurvivesMisbehaviour(t *testing.T) {
 		t.Parallel()
 		server := newHTTPServer(t, nil, http.NotFoundHandler())
 		client := newTestGRPCClient(t, server, nil)
-		if got := ask(t, client); got.Class != ClassRetryable || !got.NotSent || got.Reason != reasonNoGRPC {
+		if got := ask(t, client); got.Class != ClassRetryable || !got.NotSent || got.Message != reasonNoGRPC {
 			t.Errorf("got %+v, want does not speak gRPC, not sent", got)
 		}
 	})
@@ -503,14 +503,14 @@ func TestGRPCSurvivesMisbehaviour(t *testing.T) {
 		stop := serveGRPC(t, listener, nil, recorder)
 		client := newTestGRPCClient(t, "http://"+listener.Addr().String(), nil)
 		go func() { <-begun; stop() }()
-		if got := ask(t, client); got.Class != ClassRetryable || got.NotSent || got.Reason != "connection was lost" || !MayArrive(got) {
+		if got := ask(t, client); got.Class != ClassRetryable || got.NotSent || got.Message != "connection was lost" || !MayArrive(got) {
 			t.Errorf("got %+v, want connection was lost, may arrive", got)
 		}
 	})
 	t.Run("unknown host", func(t *testing.T) {
 		t.Parallel()
 		client := newTestGRPCClient(t, "http://host.invalid:1", nil)
-		if got := ask(t, client); got.Reason != "host name cannot be resolved" || !got.NotSent {
+		if got := ask(t, client); got.Message != "host name cannot be resolved" || !got.NotSent {
 			t.Errorf("got %+v, want a name that cannot be resolved, not sent", got)
 		}
 	})
@@ -551,7 +551,7 @@ func TestGRPCFindsACRMThatReturns(t *testing.T) {
 	for range 8 { // enough for a long pause
 		_, err := client.Health(t.Context())
 		var call *CallError
-		if !errors.As(err, &call) || call.Reason != "cannot connect: connection refused" || !call.NotSent {
+		if !errors.As(err, &call) || call.Message != "cannot connect: connection refused" || !call.NotSent {
 			t.Fatalf("got %v, want cannot connect, not sent", err)
 		}
 	}

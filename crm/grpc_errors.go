@@ -68,10 +68,10 @@ func (c *GRPCClient) callError(ctx context.Context, call string, err error, answ
 	// The CRM knows our deadline and may cancel the call just before we do.
 	late := st.Code() == codes.DeadlineExceeded && !answer.answered()
 	if late || ctx.Err() != nil && (st.Code() == codes.DeadlineExceeded || st.Code() == codes.Canceled) {
-		return &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Reason: reasonLate, NotSent: !answer.sent(), Err: err}
+		return &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Message: reasonLate, NotSent: !answer.sent(), Err: err}
 	}
 	if reason := localReason(st, c.cfg.MaxResponseBytes); reason != "" {
-		return &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Status: http.StatusOK, Reason: reason, Err: err}
+		return &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Status: http.StatusOK, Message: reason, Err: err}
 	}
 	if !answer.answered() {
 		return c.connectionError(call, st, answer, conn, err)
@@ -85,7 +85,7 @@ func (c *GRPCClient) callError(ctx context.Context, call string, err error, answ
 		reason = reasonLate // as above
 	}
 	return namingTerm(&CallError{
-		Cluster: c.cluster, Call: call, Class: class, Status: httpStatus, Reason: reason, Err: err,
+		Cluster: c.cluster, Call: call, Class: class, Status: httpStatus, Message: reason, Err: err,
 		// Proxies use these codes when they lose the CRM in the middle of a call.
 		relayed: st.Code() == codes.Unavailable || st.Code() == codes.Canceled,
 	}, answer.told(headerTerm))
@@ -139,13 +139,13 @@ func (c *GRPCClient) connectionError(call string, st *status.Status, answer *grp
 	case answer.sent() && status != 0:
 		return c.foreign(call, status)
 	case answer.sent():
-		failed.Reason = "connection was lost"
+		failed.Message = "connection was lost"
 	case cause != nil:
-		failed.Reason, _ = transportReason(cause)
+		failed.Message, _ = transportReason(cause)
 	case st.Code() == codes.ResourceExhausted:
-		failed.Class, failed.Reason = ClassTerminal, "unit is too large to be sent"
+		failed.Class, failed.Message = ClassTerminal, "unit is too large to be sent"
 	default:
-		failed.Reason = reasonNoGRPC
+		failed.Message = reasonNoGRPC
 	}
 	return failed
 }
@@ -217,5 +217,5 @@ func (c *GRPCClient) statusCodeError(call string, code crmpb.StatusCode, message
 	if message != nil && Printable(*message) != "" {
 		reason += ": " + Printable(*message)
 	}
-	return &CallError{Cluster: c.cluster, Call: call, Class: class, Status: httpStatus, Reason: reason}
+	return &CallError{Cluster: c.cluster, Call: call, Class: class, Status: httpStatus, Message: reason}
 }

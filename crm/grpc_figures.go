@@ -20,7 +20,7 @@ func (c *GRPCClient) Figures(ctx context.Context, from Origin) (map[string]model
 	for offset := 0; len(seen) < maxRecords; {
 		var answer *crmpb.ListActiveInstancesResponse
 		request := &crmpb.ListActiveInstancesRequest{Limit: recordPage, Offset: uint32(offset)}
-		err := c.read(ctx, CallFigures, from, judged(
+		err := c.read(ctx, CallFigures, from, checked(
 			unary(crmpb.NewRuntimeServiceClient, crmpb.RuntimeServiceClient.ListActiveInstances, request, &answer),
 			func() error { return c.statusCodeError(CallFigures, answer.GetStatus(), answer.Message) }))
 		if err != nil {

@@ -63,7 +63,7 @@ func TestGRPCAnswersOfOthersAreNoAnswersOfTheCRM(t *testing.T) {
 				if Refused(err) || !MayArrive(err) {
 					t.Errorf("%s: refused %v, may arrive %v, want false, true", call, Refused(err), MayArrive(err))
 				}
-				contains(t, failed.Reason, answered(test.status)+", but the response is not from a CRM")
+				contains(t, failed.Message, answered(test.status)+", but the response is not from a CRM")
 			}
 		})
 	}

@@ -20,11 +20,11 @@ func (c *HTTPClient) judge(call string, status int, body []byte, into any) error
 		}
 		return c.refusal(call, status, body)
 	}
-	failed := &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Status: status, Reason: reasonMalformed}
+	failed := &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Status: status, Message: reasonMalformed}
 	trimmed := bytes.TrimSpace(body)
 	switch {
 	case large:
-		failed.Reason = tooLarge(c.cfg.MaxResponseBytes)
+		failed.Message = tooLarge(c.cfg.MaxResponseBytes)
 	case len(trimmed) > 0 && trimmed[0] == '<':
 		return c.foreign(call, status)
 	case into == nil && (len(trimmed) == 0 || json.Valid(trimmed)):
@@ -37,7 +37,7 @@ func (c *HTTPClient) judge(call string, status int, body []byte, into any) error
 		if err == nil {
 			return nil
 		}
-		failed.Reason, failed.Err = cmp.Or(boundsReason(err), reasonMalformed), err
+		failed.Message, failed.Err = cmp.Or(boundsReason(err), reasonMalformed), err
 	}
 	return failed
 }
@@ -53,7 +53,7 @@ func (c *HTTPClient) refusal(call string, status int, body []byte) error {
 	if said.text != "" {
 		reason += ": " + said.text
 	}
-	return &CallError{Cluster: c.cluster, Call: call, Class: class, Status: status, Reason: reason}
+	return &CallError{Cluster: c.cluster, Call: call, Class: class, Status: status, Message: reason}
 }
 
 // foreign returns the error for a response from a proxy in front of the CRM. The proxy may have
@@ -63,7 +63,7 @@ func (c *caller) foreign(call string, status int) error {
 	if status >= 300 && status < 400 {
 		reason += "; redirects are not followed"
 	}
-	return &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Reason: reason}
+	return &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Message: reason}
 }
 
 func answered(status int) string {

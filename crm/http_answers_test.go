@@ -71,8 +71,8 @@ func TestAnswersOfOthersAreNoAnswersOfTheCRM(t *testing.T) {
 				if Refused(err) || !MayArrive(err) {
 					t.Errorf("%s: refused %v, may arrive %v, want false, true", call, Refused(err), MayArrive(err))
 				}
-				contains(t, failed.Reason, "the response is not from a CRM")
-				contains(t, failed.Reason, http.StatusText(test.status))
+				contains(t, failed.Message, "the response is not from a CRM")
+				contains(t, failed.Message, http.StatusText(test.status))
 			}
 		})
 	}

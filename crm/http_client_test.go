@@ -180,10 +180,10 @@ func TestClientClassifiesAnswers(t *testing.T) {
 			if !errors.As(err, &call) || call.Cluster != "edge" || call.Call != CallStatus || call.Status != wantStatus {
 				t.Errorf("got %+v, want cluster edge, call status, status %d", call, wantStatus)
 			}
-			contains(t, call.Reason, c.reason)
+			contains(t, call.Message, c.reason)
 			contains(t, err.Error(), "status call to cluster edge")
-			if len(call.Reason) > 300 || strings.ContainsAny(call.Reason, "\n\r") {
-				t.Errorf("reason is not fit for a record: %q", call.Reason)
+			if len(call.Message) > 300 || strings.ContainsAny(call.Message, "\n\r") {
+				t.Errorf("reason is not fit for a record: %q", call.Message)
 			}
 		})
 	}
@@ -263,7 +263,7 @@ func TestClientSurvivesMisbehaviour(t *testing.T) {
 			}
 			var call *CallError
 			errors.As(err, &call)
-			contains(t, call.Reason, c.reason)
+			contains(t, call.Message, c.reason)
 			if call.NotSent {
 				t.Error("not sent: got true, want false")
 			}
@@ -279,7 +279,7 @@ func TestClientTellsWhatWasNotSent(t *testing.T) {
 	client := newTestClient(t, refusing(t).URL(), nil)
 	_, err := client.Deploy(t.Context(), Origin{Term: 1}, testUnit("u1"))
 	var call *CallError
-	if !errors.As(err, &call) || !call.NotSent || call.Reason != "cannot connect: connection refused" || call.Class != ClassRetryable {
+	if !errors.As(err, &call) || !call.NotSent || call.Message != "cannot connect: connection refused" || call.Class != ClassRetryable {
 		t.Errorf("got %+v, want cannot connect, retryable, not sent", call)
 	}
 	if MayArrive(err) {

@@ -48,7 +48,7 @@ func (c *platformClient) Health(ctx context.Context) (model.ClusterHealth, error
 		return health, err
 	}
 	health.InPlace = true
-	c.access.result(ctx, func(ctx context.Context) accessResult { return checkRights(ctx, c.cluster, c.namespace) }).tell(&health)
+	c.access.result(ctx, func(ctx context.Context) accessResult { return checkRights(ctx, c.cluster, c.namespace) }).addTo(&health)
 	return health, nil
 }
 
@@ -144,7 +144,7 @@ func newState(id, condition, message string) UnitState {
 // volume may be nil.
 func (c *platformClient) tend(ctx context.Context, id string, functions []model.FunctionDeploymentSpec, volume *model.UnitVolume, seen kube.State) (UnitState, error) {
 	if seen.SecretsDue {
-		if err := c.namespace.TendSecrets(ctx, id, functions); err != nil && !errors.Is(err, kube.ErrNotYet) {
+		if err := c.namespace.SyncSecrets(ctx, id, functions); err != nil && !errors.Is(err, kube.ErrNotYet) {
 			return UnitState{}, err
 		}
 	}
@@ -155,9 +155,9 @@ func (c *platformClient) tend(ctx context.Context, id string, functions []model.
 	}
 	state := func(condition, message string) UnitState {
 		s := newState(id, condition, message)
-		s.Differs, s.ShardType, s.Remedy = seen.Differs, seen.ShardType, seen.Remedy && message == seen.Reason
+		s.Differs, s.ShardType, s.Remedy = seen.Differs, seen.ShardType, seen.Remedy && message == seen.Message
 		s.Grid, s.HasModules, s.Held = seen.Grid.Process(), seen.Modules, seen.Held
-		s.OldPods, s.Stuck = seen.OldPods, seen.Reason != "" && message == seen.Reason
+		s.OldPods, s.Stuck = seen.OldPods, seen.Message != "" && message == seen.Message
 		return s
 	}
 	switch {
@@ -165,7 +165,7 @@ func (c *platformClient) tend(ctx context.Context, id string, functions []model.
 		if err := c.namespace.Begin(ctx, id); err != nil && !errors.Is(err, kube.ErrNotYet) {
 			return UnitState{}, err
 		}
-		return state(conditionDeploying, cmp.Or(seen.Reason, AwaitsFunctions)), nil
+		return state(conditionDeploying, cmp.Or(seen.Message, AwaitsFunctions)), nil
 	case seen.Missing:
 		if err := c.namespace.Restore(ctx, id, functions, volume); err != nil && !errors.Is(err, kube.ErrNotYet) {
 			return UnitState{}, err
@@ -176,17 +176,17 @@ func (c *platformClient) tend(ctx context.Context, id string, functions []model.
 		if err := c.namespace.Protect(ctx, id); err != nil && !errors.Is(err, kube.ErrNotYet) {
 			return UnitState{}, err
 		}
-		s := state(conditionDeploying, cmp.Or(seen.Reason, textProtected))
+		s := state(conditionDeploying, cmp.Or(seen.Message, textProtected))
 		s.Serves = seen.Ready
 		return s, nil
 	case seen.Current && seen.Ready:
 		return state(conditionRunning, ""), nil
-	case !seen.Ready && seen.Reason != "":
-		return state(conditionDown, seen.Reason), nil
+	case !seen.Ready && seen.Message != "":
+		return state(conditionDown, seen.Message), nil
 	}
-	s := state(conditionDeploying, seen.Reason)
+	s := state(conditionDeploying, seen.Message)
 	// The desired number of pods changes with the load.
-	s.Serves = seen.Ready && seen.Carried && seen.Reason == ""
+	s.Serves = seen.Ready && seen.Carried && seen.Message == ""
 	return s, nil
 }
 
@@ -250,14 +250,14 @@ func (c *platformClient) explain(call string, err error) error {
 	if err == nil {
 		return nil
 	}
-	failed := &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Reason: "Kubernetes: connection was lost", Err: err}
+	failed := &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Message: "Kubernetes: connection was lost", Err: err}
 	var known *kube.Error
 	if !errors.As(err, &known) {
 		return failed
 	}
-	failed.Reason = Printable(known.Reason)
-	if !strings.HasPrefix(failed.Reason, "Kubernetes ") {
-		failed.Reason = "Kubernetes: " + failed.Reason
+	failed.Message = Printable(known.Message)
+	if !strings.HasPrefix(failed.Message, "Kubernetes ") {
+		failed.Message = "Kubernetes: " + failed.Message
 	}
 	switch {
 	case errors.Is(err, kube.ErrNotFound):

@@ -39,7 +39,7 @@ func (c *platformClient) LogSources(ctx context.Context, id string, dataGrid boo
 func (c *platformClient) Log(ctx context.Context, r LogRequest) ([]model.LogLine, bool, error) {
 	lines, cut, err := c.namespace.Log(ctx, r)
 	if kube.LacksRight(err) {
-		err = &kube.Error{Kind: kube.ErrForbidden, Reason: fmt.Sprintf("the right to get pods/log is missing; to grant it, run %s", grantCommand(ctx, c.cluster, c.namespace))}
+		err = &kube.Error{Kind: kube.ErrForbidden, Message: fmt.Sprintf("the right to get pods/log is missing; to grant it, run %s", grantCommand(ctx, c.cluster, c.namespace))}
 	}
 	return lines, cut, c.explain(callLogs, err)
 }

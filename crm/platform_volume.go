@@ -41,7 +41,7 @@ const HandedOver = "its successor has taken over the volume"
 // NoVolume returns the reason if err means that a cluster provides no volume, and "" otherwise.
 func NoVolume(err error) string {
 	if known, is := errors.AsType[*kube.Error](err); is && errors.Is(known, kube.ErrNoVolume) {
-		return Printable(known.Reason)
+		return Printable(known.Message)
 	}
 	return ""
 }
@@ -58,7 +58,7 @@ func (c *platformClient) CheckVolume(ctx context.Context, from Origin, unit mode
 func (c *platformClient) checkVolume(ctx context.Context, unit *model.DeploymentUnit) (model.BoundClaim, error) {
 	claim, err := c.namespace.CheckVolume(ctx, unit)
 	if kube.LacksRight(err) {
-		err = &kube.Error{Kind: kube.ErrNoVolume, Reason: fmt.Sprintf("the rights for claims are missing; to grant them, run %s", grantCommand(ctx, c.cluster, c.namespace))}
+		err = &kube.Error{Kind: kube.ErrNoVolume, Message: fmt.Sprintf("the rights for claims are missing; to grant them, run %s", grantCommand(ctx, c.cluster, c.namespace))}
 	}
 	return claim, err
 }
@@ -96,7 +96,7 @@ func (c *platformClient) tendVolume(ctx context.Context, id string, volume *mode
 		if err := c.namespace.Renew(ctx, id); err != nil {
 			return err
 		}
-		return &kube.Error{Kind: kube.ErrNotYet, Reason: "its data grid is switching to another image"}
+		return &kube.Error{Kind: kube.ErrNotYet, Message: "its data grid is switching to another image"}
 	case !seen.Grid.Ready:
 		return c.namespace.TakeVolume(ctx, id, volume)
 	}

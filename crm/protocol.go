@@ -19,10 +19,10 @@ import (
 const reasonSpeaksGRPC = "it speaks gRPC, not HTTP"
 
 // SpeaksGRPC reports whether an HTTP call failed because the CRM speaks gRPC.
-func (e *CallError) SpeaksGRPC() bool { return e.Reason == reasonSpeaksGRPC }
+func (e *CallError) SpeaksGRPC() bool { return e.Message == reasonSpeaksGRPC }
 
-// TellsGRPC is SpeaksGRPC for any error.
-func TellsGRPC(err error) bool {
+// SpeaksGRPC is SpeaksGRPC for any error.
+func SpeaksGRPC(err error) bool {
 	var call *CallError
 	return errors.As(err, &call) && call.SpeaksGRPC()
 }

@@ -298,7 +298,7 @@ func TestServerCertificates(t *testing.T) {
 					return
 				}
 				got := failure(t, client)
-				if !strings.Contains(got.Reason, test.reason) || !got.NotSent || caller.Load() != nil {
+				if !strings.Contains(got.Message, test.reason) || !got.NotSent || caller.Load() != nil {
 					t.Errorf("got %+v, want %q, not sent", got, test.reason)
 				}
 			})
@@ -318,7 +318,7 @@ func TestSchemesThatDoNotFit(t *testing.T) {
 	overBoth(t, func(t *testing.T, protocol model.ClusterProtocol) {
 		plain, _ := newHealthServer(t, protocol, nil)
 		client := newTestClientOf(t, protocol, "https"+plain[len("http"):], nil)
-		if got := failure(t, client); got.Reason != "server does not speak TLS" || !got.NotSent {
+		if got := failure(t, client); got.Message != "server does not speak TLS" || !got.NotSent {
 			t.Errorf("TLS to a plain server: got %+v, want does not speak TLS, not sent", got)
 		}
 		secure, caller := newHealthServer(t, protocol, &tls.Config{Certificates: []tls.Certificate{ca.Server(t, "127.0.0.1")}})
@@ -386,9 +386,9 @@ func TestClientCertificates(t *testing.T) {
 				}
 				got := failure(t, client)
 				// The server's alert can be overtaken by the end of the connection.
-				lost := test.reason == refused && (got.Reason == reasonNoGRPC || got.Reason == "connection was lost")
+				lost := test.reason == refused && (got.Message == reasonNoGRPC || got.Message == "connection was lost")
 				if !lost {
-					contains(t, got.Reason, test.reason)
+					contains(t, got.Message, test.reason)
 				}
 				if caller.Load() != nil {
 					t.Error("the call arrived")
@@ -437,7 +437,7 @@ func TestCertificateRotation(t *testing.T) {
 		rotate("fourth", "tls.crt", "tls.key")
 		expect("fourth")
 		writeFile(t, dir, "ca.crt", testtls.NewCA(t).PEM())
-		if got := failure(t, client); got.Reason != "certificate is not trusted" {
+		if got := failure(t, client); got.Message != "certificate is not trusted" {
 			t.Errorf("after the authority changed: got %+v, want not trusted", got)
 		}
 	})

@@ -13,7 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/crm/health"
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/plan"
-	"github.com/oprc/oprc-pm/crm/records"
+	"github.com/oprc/oprc-pm/crm/relay"
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/model"
@@ -35,7 +35,7 @@ type fleet struct {
 	inventory *inventory.Inventory
 	clients   *crm.Fleet
 	monitor   *health.Monitor
-	reader    *records.Reader
+	reader    *relay.Relay
 	stop      func()
 }
 
@@ -55,9 +55,9 @@ func startFleet(t testing.TB, store *memory.Store, deadline time.Duration) *flee
 	if f.monitor, err = health.NewMonitor(probes, health.Deps{Store: store, Fleet: f.clients, Inventory: f.inventory}); err != nil {
 		t.Fatal(err)
 	}
-	reads := records.DefaultConfig()
+	reads := relay.DefaultConfig()
 	reads.Timeout = deadline
-	f.reader = records.New(f.clients, f.inventory, reads)
+	f.reader = relay.New(f.clients, f.inventory, reads)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- f.inventory.Run(ctx) }()
@@ -85,7 +85,7 @@ func (f *fleet) sync(t testing.TB) {
 
 // deps is how a node wires them.
 func (f *fleet) deps(d *httpapi.Deps) {
-	d.Clusters = records.NewClusters(f.inventory, f.monitor, func() time.Duration { return 0 })
+	d.Clusters = relay.NewClusters(f.inventory, f.monitor, func() time.Duration { return 0 })
 	d.Records = f.reader
 	d.NewMachine = func() storage.Machine { return fsm.NewMachine() }
 	d.PlanInput = func(dep model.Deployment, pkg model.Package) plan.Input {

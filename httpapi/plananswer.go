@@ -69,7 +69,7 @@ func (rq request) plan(s planSubject, explain bool) (planAnswer, error) {
 	in := rq.s.planInput(s)
 	in.Explain = explain
 	answer := planAnswer{ID: s.deployment.Key, Would: s.would}
-	checked, err := rq.planWithVolume(in, s.have)
+	checked, err := rq.planWithWarnings(in, s.have)
 	made := checked.Plan
 	answer.Objects, answer.Warning = made.ObjectsText(), checked.warning
 	var unplannable *plan.Error

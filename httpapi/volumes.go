@@ -31,9 +31,9 @@ type checkedPlan struct {
 	oldClaim model.BoundClaim
 }
 
-// planWithVolume is like plan.Make, but asks the cluster about a volume that is not in use yet, or that
+// planWithWarnings is like plan.Make, but asks the cluster about a volume that is not in use yet, or that
 // should have a certain size.
-func (rq request) planWithVolume(in plan.Input, have []model.UnitStatus) (checkedPlan, error) {
+func (rq request) planWithWarnings(in plan.Input, have []model.UnitStatus) (checkedPlan, error) {
 	made, err := plan.Make(in)
 	var warning string
 	var old model.BoundClaim
@@ -111,7 +111,7 @@ func (rq request) warnVolumes(index uint64, stored ...storage.PutDeployment) {
 		if err != nil || subject.deployment.Key == "" || rq.awaitInventory(index) != nil {
 			continue
 		}
-		checked, _ := rq.planWithVolume(rq.s.planInput(subject), subject.have)
+		checked, _ := rq.planWithWarnings(rq.s.planInput(subject), subject.have)
 		warning := checked.warning
 		// A plan has no such warning, because apply uploads modules only after it has planned.
 		if err := rq.missingModule(checked.Functions); err != nil {

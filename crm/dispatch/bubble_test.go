@@ -78,7 +78,7 @@ func (c handlerClient) do(ctx context.Context, call, method, path string, from c
 	r.Header.Set("X-Oprc-Term", strconv.FormatUint(from.Term, 10))
 	r.Header.Set("Idempotency-Key", from.IdempotencyKey)
 	answer := c.serve(r)
-	failed := &crm.CallError{Cluster: c.name, Call: call, Status: answer.Code, Reason: "answered " + strconv.Itoa(answer.Code)}
+	failed := &crm.CallError{Cluster: c.name, Call: call, Status: answer.Code, Message: "answered " + strconv.Itoa(answer.Code)}
 	switch {
 	case ctx.Err() != nil:
 		failed.Class = crm.ClassCanceled

@@ -72,7 +72,7 @@ type unitCache struct {
 	phase model.UnitPhase
 	began seenState
 	due   time.Time
-	// leaves means that the heirs were checked for the unit's objects. copied is when they were
+	// leaves means that the successors were checked for the unit's objects. copied is when they were
 	// seen to receive some. The unit is deleted at ends; aimed means that this time was chosen, or
 	// that none could be chosen.
 	leaves       bool

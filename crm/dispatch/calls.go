@@ -22,8 +22,8 @@ type unitCall struct {
 	unit  model.DeploymentUnit
 	cache *unitCache
 	from  crm.Origin
-	// heirs are the units that receive the objects of a leaving unit.
-	heirs []model.UnitStatus
+	// successors are the units that receive the objects of a leaving unit.
+	successors []model.UnitStatus
 	// peers are the deployment's running units in other clusters. They are set only with replaceGrid.
 	peers []model.UnitStatus
 	// late means that the call comes long after the request that caused it.
@@ -50,7 +50,7 @@ func (r *run) dispatch(ctx context.Context, in input, units []model.UnitStatus) 
 	}
 	calls, again := r.due(in, wanted, units)
 	for _, c := range calls {
-		if c.heirs != nil {
+		if c.successors != nil {
 			r.wg.Go(func() { r.compare(ctx, c) })
 			continue
 		}
@@ -68,7 +68,7 @@ func (r *run) due(in input, wanted map[storage.UnitRef]model.DeploymentUnit, uni
 			polled[unit.Cluster] = r.isPolled(unit.Cluster) || r.capabilitiesOf(unit.Cluster).Seen()
 		}
 	}
-	leaving, heirs, late := in.leaving(units)
+	leaving, successors, late := in.leaving(units)
 	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -91,10 +91,10 @@ func (r *run) due(in input, wanted map[storage.UnitRef]model.DeploymentUnit, uni
 			continue
 		}
 		leaves := leaving[refOf(record)] && (call == callStatus || call == callDelete && !t.aimed)
-		if leaves && call == callDelete && len(heirs) == 0 && late {
-			continue // deleted once the heirs run again, which triggers a reconcile
+		if leaves && call == callDelete && len(successors) == 0 && late {
+			continue // deleted once the successors run again, which triggers a reconcile
 		}
-		leaves = leaves && len(heirs) > 0
+		leaves = leaves && len(successors) > 0
 		if wait := t.due.Sub(now); wait > 0 && (t.leaves || !leaves) {
 			again = sooner(again, wait)
 			continue
@@ -113,7 +113,7 @@ func (r *run) due(in input, wanted map[storage.UnitRef]model.DeploymentUnit, uni
 			})
 		}
 		if leaves {
-			next.heirs = heirs
+			next.successors = successors
 		}
 		if call == callDeploy && r.capabilitiesOf(record.Cluster).Platform {
 			next.unit = in.desired.plan.AsDeployed(unit)
@@ -167,7 +167,7 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 		r.release(c)
 		return
 	}
-	if c.call == callDelete && c.heirs != nil {
+	if c.call == callDelete && c.successors != nil {
 		r.aim(ctx, c)
 		return
 	}
@@ -178,7 +178,7 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 	if o.err == nil && o.found == nil {
 		o = makeCall(ctx, client, c)
 	}
-	if o.err == nil && c.heirs != nil {
+	if o.err == nil && c.successors != nil {
 		var err error
 		if o.carried, o.copied, err = r.carry(ctx, c); err != nil {
 			o.doubt = crm.Printable(err.Error())
@@ -230,7 +230,7 @@ func (r *run) report(c unitCall, o callResult) {
 // failure. The failure is nil if the cluster answered, whatever it said about the unit.
 func aboutCluster(err error) (says bool, failure error) {
 	var call *crm.CallError
-	if errors.As(err, &call) && call.Reason == noAccessText {
+	if errors.As(err, &call) && call.Message == noAccessText {
 		return false, nil
 	}
 	switch crm.ClassOf(err) {
@@ -362,7 +362,7 @@ func syncUnit(ctx context.Context, client crm.Client, c unitCall, id string) (st
 }
 
 func errNoAccess(c unitCall) error {
-	return &crm.CallError{Cluster: c.record.Cluster, Call: c.call, Class: crm.ClassRetryable, Reason: noAccessText, NotSent: true}
+	return &crm.CallError{Cluster: c.record.Cluster, Call: c.call, Class: crm.ClassRetryable, Message: noAccessText, NotSent: true}
 }
 
 const noAccessText = "there is no access to the cluster's Kubernetes, see oprc-pm clusters access"

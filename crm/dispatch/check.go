@@ -142,7 +142,7 @@ func (r *run) invoke(ctx context.Context, check model.RolloutCheck, unit model.U
 
 func causeText(err error) string {
 	if call, is := errors.AsType[*crm.CallError](err); is {
-		return call.Reason
+		return call.Message
 	}
 	if known, is := errors.AsType[*model.Error](err); is {
 		return crm.Printable(known.Message)

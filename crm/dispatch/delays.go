@@ -29,8 +29,8 @@ func (r *run) backoff(key string) time.Duration {
 // deployment to change between the read and the write of a reconcile.
 const usualFailures = 3
 
-// tellFailure logs a failed reconcile.
-func (r *run) tellFailure(ctx context.Context, key string, again time.Duration, err error) {
+// logReconcileFailure logs a failed reconcile.
+func (r *run) logReconcileFailure(ctx context.Context, key string, again time.Duration, err error) {
 	r.metrics.errors.Inc()
 	r.mu.Lock()
 	failures := r.cacheOf(key).failures
@@ -80,7 +80,7 @@ func (r *run) learn(t *unitCache, record model.UnitStatus, o *callResult) (wait 
 	}
 	t.due = now.Add(wait)
 	if o.err != nil {
-		// Unless the deletion has started, the chosen moment has passed, and the heirs may have
+		// Unless the deletion has started, the chosen moment has passed, and the successors may have
 		// lost objects since.
 		t.aimed = t.aimed && crm.ClassOf(o.err) == crm.ClassPending
 		o.attempt, o.retryAt = record.Attempts+1, r.now().Add(wait)

@@ -333,12 +333,12 @@ func TestResultsAreSafeToRepeat(t *testing.T) {
 	t.Parallel()
 	results := []callResult{
 		{call: callDeploy, crmID: "u"},
-		{call: callDeploy, err: &crm.CallError{Class: crm.ClassRetryable, Reason: "r"}},
-		{call: callDeploy, err: &crm.CallError{Class: crm.ClassTerminal, Reason: "r"}},
+		{call: callDeploy, err: &crm.CallError{Class: crm.ClassRetryable, Message: "r"}},
+		{call: callDeploy, err: &crm.CallError{Class: crm.ClassTerminal, Message: "r"}},
 		{call: callStatus, condition: "Running"},
 		{call: callStatus, condition: "Failed"},
-		{call: callStatus, err: &crm.CallError{Class: crm.ClassNotFound, Reason: "r"}},
-		{call: callDelete, err: &crm.CallError{Class: crm.ClassRetryable, Reason: "r"}},
+		{call: callStatus, err: &crm.CallError{Class: crm.ClassNotFound, Message: "r"}},
+		{call: callDelete, err: &crm.CallError{Class: crm.ClassRetryable, Message: "r"}},
 	}
 	phases := []model.UnitPhase{model.UnitPending, model.UnitDeploying, model.UnitRunning, model.UnitDown, model.UnitDeleting}
 	for _, phase := range phases {
@@ -381,7 +381,7 @@ func TestNextCall(t *testing.T) {
 
 func TestApplyResult(t *testing.T) {
 	t.Parallel()
-	failed := func(class crm.Class) error { return &crm.CallError{Class: class, Reason: "reason"} }
+	failed := func(class crm.Class) error { return &crm.CallError{Class: class, Message: "reason"} }
 	withError := func(r model.UnitStatus, text string) model.UnitStatus { r.LastError = text; return r }
 	pending, running := rec("a", "u", model.UnitPending), rec("a", "u", model.UnitRunning)
 	deploying, deleting := rec("a", "u", model.UnitDeploying), rec("a", "u", model.UnitDeleting)
@@ -404,9 +404,9 @@ func TestApplyResult(t *testing.T) {
 			phase: "DOWN", err: "deploy: reason"},
 		"deploy is refused": {record: pending, outcome: callResult{call: callDeploy, err: failed(crm.ClassTerminal)},
 			phase: "DOWN", err: "deploy: reason"},
-		"deploy cannot be made from here": {record: pending, outcome: callResult{call: callDeploy, err: &crm.CallError{Class: crm.ClassTerminal, NotSent: true, Reason: "reason"}},
+		"deploy cannot be made from here": {record: pending, outcome: callResult{call: callDeploy, err: &crm.CallError{Class: crm.ClassTerminal, NotSent: true, Message: "reason"}},
 			phase: "PENDING", err: "deploy: reason"},
-		"caller of deploy is refused": {record: pending, outcome: callResult{call: callDeploy, err: &crm.CallError{Class: crm.ClassTerminal, Status: 401, Reason: "reason"}},
+		"caller of deploy is refused": {record: pending, outcome: callResult{call: callDeploy, err: &crm.CallError{Class: crm.ClassTerminal, Status: 401, Message: "reason"}},
 			phase: "PENDING", err: "deploy: reason"},
 		"deploy is fenced": {record: pending, outcome: callResult{call: callDeploy, err: failed(crm.ClassFenced)},
 			phase: "PENDING", err: "deploy: reason: " + fencedText},
@@ -453,7 +453,7 @@ func TestFailedCallsAreCounted(t *testing.T) {
 	t.Parallel()
 	at := later.Add(time.Minute)
 	failure := func(call string, class crm.Class) callResult {
-		return callResult{call: call, err: &crm.CallError{Class: class, Reason: "r"}, attempt: 3, retryAt: at}
+		return callResult{call: call, err: &crm.CallError{Class: class, Message: "r"}, attempt: 3, retryAt: at}
 	}
 	failing := func(phase model.UnitPhase) model.UnitStatus {
 		r := rec("a", "u", phase)

@@ -14,7 +14,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A unit that is leaving its cluster keeps running next to its successors (heirs) until their data
+// A unit that is leaving its cluster keeps running next to its successors until their data
 // grids have all its objects. The data grids copy the objects on their own.
 
 // carriedText is the message of such a unit once it can be deleted.
@@ -34,9 +34,9 @@ func markLeaving(leaving []plan.Stake, units []model.UnitStatus) {
 }
 
 // leaving returns the units that wait for their objects to be copied, or are being deleted because
-// the copy is complete. heirs are the receiving units that are running and reachable. late reports
-// whether another heir is still expected.
-func (in input) leaving(units []model.UnitStatus) (leaving map[storage.UnitRef]bool, heirs []model.UnitStatus, late bool) {
+// the copy is complete. successors are the receiving units that are running and reachable. late reports
+// whether another successor is still expected.
+func (in input) leaving(units []model.UnitStatus) (leaving map[storage.UnitRef]bool, successors []model.UnitStatus, late bool) {
 	leaving = map[storage.UnitRef]bool{}
 	for _, stake := range in.desired.plan.Leaving {
 		leaving[storage.UnitRef{Cluster: stake.Cluster, Unit: stake.Unit}] = true
@@ -53,16 +53,16 @@ func (in input) leaving(units []model.UnitStatus) (leaving map[storage.UnitRef]b
 		switch {
 		case !in.capabilities(unit.Cluster).Seen():
 		case unit.Phase == model.UnitRunning && in.open(unit.Cluster):
-			heirs = append(heirs, unit)
+			successors = append(successors, unit)
 		default:
 			late = true
 		}
 	}
-	return leaving, heirs, late
+	return leaving, successors, late
 }
 
 const (
-	// maxComparing is how many units may be compared with their heirs at once.
+	// maxComparing is how many units may be compared with their successors at once.
 	maxComparing = 16
 	// eagerComparisons is the number of comparisons of a unit after which the interval grows.
 	eagerComparisons = 10
@@ -78,7 +78,7 @@ func (r *run) compare(ctx context.Context, c unitCall) {
 	r.perform(ctx, c)
 }
 
-// carry compares the data grid of a unit with those of its heirs.
+// carry compares the data grid of a unit with those of its successors.
 func (r *run) carry(ctx context.Context, t unitCall) (done bool, copied time.Time, err error) {
 	c, err := r.openCopies(ctx, t)
 	if err != nil {
@@ -90,7 +90,7 @@ func (r *run) carry(ctx context.Context, t unitCall) (done bool, copied time.Tim
 
 // aim finds out when the data grids copy, before a leaving unit is deleted. The time is unknown if
 // the leader changed, if nothing had been written yet, or if the cluster could not be called at the
-// chosen time. If the heirs have lost objects meanwhile, the unit is not deleted yet.
+// chosen time. If the successors have lost objects meanwhile, the unit is not deleted yet.
 func (r *run) aim(ctx context.Context, c unitCall) {
 	copied, err := r.carriedStill(ctx, c)
 	if ctx.Err() != nil {
@@ -115,7 +115,7 @@ func (r *run) aim(ctx context.Context, c unitCall) {
 	r.queue.addAfter(c.key, max(0, wait))
 }
 
-// carriedStill returns when a unit's heirs were seen to receive its objects. It returns an error
+// carriedStill returns when a unit's successors were seen to receive its objects. It returns an error
 // unless they have all of them.
 func (r *run) carriedStill(ctx context.Context, t unitCall) (copied time.Time, err error) {
 	own, err := r.dataGrid(ctx, t, t.record)
@@ -143,15 +143,15 @@ func (r *run) carriedStill(ctx context.Context, t unitCall) (copied time.Time, e
 	return c.next(ctx)
 }
 
-// openCopies connects to the data grids of a unit and of its heirs. The caller must close them.
+// openCopies connects to the data grids of a unit and of its successors. The caller must close them.
 func (r *run) openCopies(ctx context.Context, t unitCall) (*copies, error) {
 	own, err := r.dataGrid(ctx, t, t.record)
 	if err != nil {
 		return nil, err
 	}
 	c := &copies{from: own, period: r.cfg.CopyPeriod}
-	for _, heir := range t.heirs {
-		grid, err := r.dataGrid(ctx, t, heir)
+	for _, successor := range t.successors {
+		grid, err := r.dataGrid(ctx, t, successor)
 		if err != nil {
 			c.close()
 			return nil, err

@@ -134,7 +134,7 @@ func needsNoLook(record model.UnitStatus) bool {
 // isSpare reports whether a complete listing shows that a unit's data grid has no object alone, nor a
 // newer version of one. If it has, the next listing waits as long as a replacement would.
 func (r *run) isSpare(ctx context.Context, c unitCall) bool {
-	c.heirs = c.peers
+	c.successors = c.peers
 	grids, err := r.openCopies(ctx, c)
 	spare := err == nil
 	if spare {

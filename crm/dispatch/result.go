@@ -43,9 +43,9 @@ type callResult struct {
 	content string
 	// differs means that the unit was seen running something other than the desired content.
 	differs bool
-	// doubt explains why it is unknown whether the heirs have the objects of a leaving unit.
+	// doubt explains why it is unknown whether the successors have the objects of a leaving unit.
 	doubt string
-	// carried means that the heirs have the objects of a leaving unit. copied is when they were
+	// carried means that the successors have the objects of a leaving unit. copied is when they were
 	// seen to receive some.
 	carried bool
 	copied  time.Time
@@ -165,9 +165,9 @@ func failureText(o callResult) string {
 	var call *crm.CallError
 	switch {
 	case crm.ClassOf(o.err) == crm.ClassFenced && errors.As(o.err, &call):
-		return o.call + ": " + call.Reason + ": " + fencedText
+		return o.call + ": " + call.Message + ": " + fencedText
 	case errors.As(o.err, &call):
-		return o.call + ": " + call.Reason
+		return o.call + ": " + call.Message
 	}
 	return o.call + ": " + crm.Printable(o.err.Error())
 }
@@ -221,5 +221,5 @@ func answered(cluster, condition, message string) callResult {
 
 // missing returns the error for a unit that the cluster no longer has.
 func missing(cluster, reason string) error {
-	return &crm.CallError{Cluster: cluster, Call: callStatus, Class: crm.ClassNotFound, Reason: reason}
+	return &crm.CallError{Cluster: cluster, Call: callStatus, Class: crm.ClassNotFound, Message: reason}
 }

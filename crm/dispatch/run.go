@@ -105,7 +105,7 @@ func (r *run) runWorker(ctx context.Context) {
 		}
 		again, err := r.reconcile(ctx, key)
 		if err != nil && ctx.Err() == nil {
-			r.tellFailure(ctx, key, again, err)
+			r.logReconcileFailure(ctx, key, again, err)
 		}
 		r.queue.done(key)
 		if again > 0 {

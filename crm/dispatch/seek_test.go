@@ -126,7 +126,7 @@ func (c notedClient) Notes(ctx context.Context, _ crm.Origin, class string) (not
 		}
 	}
 	if hangs || fails {
-		return nil, &crm.CallError{Cluster: c.name, Call: crm.CallRecords, Class: crm.ClassRetryable, Reason: "no answer"}
+		return nil, &crm.CallError{Cluster: c.name, Call: crm.CallRecords, Class: crm.ClassRetryable, Message: "no answer"}
 	}
 	return notes, nil
 }

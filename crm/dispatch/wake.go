@@ -103,7 +103,7 @@ func (r *run) runClusters(ctx context.Context) {
 		r.changed = map[string]clusterNews{}
 		r.mu.Unlock()
 		for cluster, news := range changed {
-			r.tellOf(ctx, cluster, news)
+			r.wakeFor(ctx, cluster, news)
 		}
 		if len(changed) > 0 {
 			r.wakeWanting()
@@ -139,7 +139,7 @@ func (r *run) wakeFormer(cluster string) {
 	}
 }
 
-func (r *run) tellOf(ctx context.Context, cluster string, news clusterNews) {
+func (r *run) wakeFor(ctx context.Context, cluster string, news clusterNews) {
 	if news.went {
 		r.wakeFormer(cluster)
 	}

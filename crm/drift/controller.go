@@ -113,7 +113,7 @@ func New(cfg Config, deps Deps) (*Controller, error) {
 	return &Controller{cfg: cfg, deps: deps, figures: newFigures(deps.Metrics)}, nil
 }
 
-// run is the state of one leader run: a lookout for each cluster.
+// run is the state of one leader run: a comparer for each cluster.
 type run struct {
 	*Controller
 	term uint64
@@ -126,19 +126,19 @@ type run struct {
 	// handled.
 	touched map[string]bool
 
-	// lookouts belong to Run's goroutine.
-	lookouts map[string]running
+	// comparers belong to Run's goroutine.
+	comparers map[string]running
 }
 
 type running struct {
-	*lookout
+	*comparer
 	stop context.CancelFunc
 }
 
 // Run checks all clusters as the leader of term until ctx ends. The inventory must already be
 // loaded.
 func (c *Controller) Run(ctx context.Context, term uint64) {
-	r := &run{Controller: c, term: term, wake: make(chan struct{}, 1), touched: map[string]bool{}, lookouts: map[string]running{}}
+	r := &run{Controller: c, term: term, wake: make(chan struct{}, 1), touched: map[string]bool{}, comparers: map[string]running{}}
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -183,20 +183,20 @@ func (r *run) take() map[string]bool {
 	return touched
 }
 
-// adjust starts a cluster's lookout if the cluster exists and stops it otherwise. soon requests an
+// adjust starts a cluster's comparer if the cluster exists and stops it otherwise. soon requests an
 // early check.
 func (r *run) adjust(ctx context.Context, wg *sync.WaitGroup, name string, soon bool) {
 	_, exists := r.deps.Inventory.Cluster(name)
-	present, looking := r.lookouts[name]
+	present, looking := r.comparers[name]
 	switch {
 	case exists && !looking:
 		ctx, stop := context.WithCancel(ctx)
-		present = running{newLookout(r.Controller, name, r.term), stop}
-		r.lookouts[name] = present
+		present = running{newComparer(r.Controller, name, r.term), stop}
+		r.comparers[name] = present
 		wg.Go(func() { present.run(ctx) })
 	case !exists && looking:
 		present.stop()
-		delete(r.lookouts, name)
+		delete(r.comparers, name)
 		return
 	}
 	if exists && soon {

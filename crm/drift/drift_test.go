@@ -23,7 +23,7 @@ func TestLostUnitIsFound(t *testing.T) {
 	w := newWorld(t)
 	w.running("a", unit(0))
 	w.running("a", unit(1))
-	l := w.lookout("a", 1)
+	l := w.comparer("a", 1)
 	if l.look(t.Context()) || len(w.sink.list()) > 0 {
 		t.Fatalf("all is well, got %v", w.sink.list())
 	}
@@ -46,7 +46,7 @@ func TestUnitThatIsOnlyMissedOnceIsNotLost(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.record("a", unit(0), model.UnitRunning)
-	l := w.lookout("a", 1)
+	l := w.comparer("a", 1)
 	l.look(t.Context())
 	w.hold("a", unit(0))
 	l.look(t.Context())
@@ -66,7 +66,7 @@ func TestUnitThatAListHidesIsNotLost(t *testing.T) {
 	w := newWorld(t)
 	w.running("a", unit(0))
 	client, _ := w.fleet.Client("a")
-	l := w.lookout("a", 1)
+	l := w.comparer("a", 1)
 	ref := w.inv.UnitsOn("a")
 	for range 3 {
 		l.judgeAbsent(t.Context(), client, ref, nil)
@@ -87,7 +87,7 @@ func TestChangedConditionIsTaken(t *testing.T) {
 	w.running("a", unit(0))
 	w.running("a", unit(1))
 	w.sims["a"].SetFaults(sim.Faults{Units: []sim.UnitFault{{ID: unit(1), Condition: "Down", Message: "out of memory"}}})
-	w.lookout("a", 1).look(t.Context())
+	w.comparer("a", 1).look(t.Context())
 	if diff := cmp.Diff(w.sink.list(), []string{"changed a cart " + unit(1) + " Down"}); diff != "" {
 		t.Errorf("got -, want +\n%s", diff)
 	}
@@ -101,7 +101,7 @@ func TestOrphanIsReportedOnce(t *testing.T) {
 	w := newWorld(t)
 	w.running("a", unit(0))
 	w.hold("a", unit(1))
-	l := w.lookout("a", 1)
+	l := w.comparer("a", 1)
 	if !l.look(t.Context()) || len(w.events("a")) > 0 {
 		t.Errorf("after one look: got events %v, want none yet and another look soon", w.events("a"))
 	}
@@ -119,7 +119,7 @@ func TestOrphanIsReportedOnce(t *testing.T) {
 	}
 	// The next leader finds it too, and need not tell.
 	l.rest()
-	l = w.lookout("a", 2)
+	l = w.comparer("a", 2)
 	for range 3 {
 		l.look(t.Context())
 	}
@@ -148,7 +148,7 @@ func TestOrphanIsRemoved(t *testing.T) {
 	foreign, another := "nginx-7d5b8c9f6d-x2x4z", unit(2)
 	w.hold("a", foreign)
 	w.hold("a", another)
-	l := w.lookout("a", 7)
+	l := w.comparer("a", 7)
 	now := time.Now()
 	l.clock = func() time.Time { return now }
 	for range 3 {
@@ -187,7 +187,7 @@ func TestOrphanThatBecameAUnitStays(t *testing.T) {
 	w := newWorld(t)
 	w.cfg.OrphanPolicy = OrphanRemove
 	w.hold("a", unit(0))
-	l := w.lookout("a", 1)
+	l := w.comparer("a", 1)
 	client, _ := w.fleet.Client("a")
 	record := model.DeploymentRecord{ID: unit(0), DeploymentUnitID: unit(0), PackageName: "shop", ClassKey: "Cart"}
 	w.record("a", unit(0), model.UnitPending)
@@ -210,7 +210,7 @@ func TestOrphanThatBecomesAUnitWhileItIsRemoved(t *testing.T) {
 	w.cfg.OrphanPolicy = OrphanRemove
 	w.former("a", unit(0))
 	w.sims["a"].SetFaults(sim.Faults{Calls: []string{"delete"}, HangReply: true})
-	l := w.lookout("a", 1)
+	l := w.comparer("a", 1)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -236,7 +236,7 @@ func TestOrphanIsOfferedForAdoption(t *testing.T) {
 	w.cfg.OrphanPolicy = OrphanAdopt
 	w.hold("a", unit(0))
 	w.hold("a", unit(1))
-	l := w.lookout("a", 1)
+	l := w.comparer("a", 1)
 	for range 2 {
 		l.look(t.Context())
 	}
@@ -303,7 +303,7 @@ func TestUnitsThatComeAndGoWhileAListIsMade(t *testing.T) {
 			w.cfg.OrphanPolicy = OrphanRemove
 			tt.before(w)
 			w.sims["a"].SetFaults(tt.faults)
-			l := w.lookout("a", 1)
+			l := w.comparer("a", 1)
 			unproven := make(chan bool)
 			go func() { unproven <- l.look(t.Context()) }()
 			if tt.faults.HangReply {
@@ -326,7 +326,7 @@ func TestCRMWithoutListing(t *testing.T) {
 	w := newWorld(t)
 	w.running("a", unit(0))
 	w.sims["a"].SetFaults(sim.Faults{Unimplemented: []string{"records"}})
-	if w.lookout("a", 1).look(t.Context()) {
+	if w.comparer("a", 1).look(t.Context()) {
 		t.Error("got something unproven, want nothing")
 	}
 	if diff := cmp.Diff(w.sink.list(), []string{"poll a"}); diff != "" {
@@ -348,7 +348,7 @@ func TestBadListProvesNothing(t *testing.T) {
 			w := newWorld(t)
 			w.record("a", unit(0), model.UnitRunning)
 			w.hold("a", unit(1))
-			l := w.lookout("a", 1)
+			l := w.comparer("a", 1)
 			l.look(t.Context())
 			absent, orphans := len(l.absent), len(l.orphans)
 			w.sims["a"].SetFaults(faults)
@@ -372,7 +372,7 @@ func TestPages(t *testing.T) {
 		w.running("a", unit(n))
 	}
 	w.hold("a", unit(8))
-	l := w.lookout("a", 1)
+	l := w.comparer("a", 1)
 	for range 2 {
 		l.look(t.Context())
 	}
@@ -403,7 +403,7 @@ func TestLookIsBounded(t *testing.T) {
 	w := newWorld(t)
 	w.cfg.LookTimeout = 30 * time.Millisecond
 	w.sims["a"].SetFaults(sim.Faults{Calls: []string{"records"}, Hang: true})
-	l := w.lookout("a", 1)
+	l := w.comparer("a", 1)
 	begun := time.Now()
 	l.look(t.Context())
 	if took := time.Since(begun); took > patience/2 {

@@ -29,7 +29,7 @@ func TestUnitThatEndedIsLost(t *testing.T) {
 				w.hold("a", unit(0))
 				w.running("a", unit(1))
 				w.report("a", unit(0), condition)
-				l := w.lookout("a", 1)
+				l := w.comparer("a", 1)
 				if !l.look(t.Context()) {
 					t.Error("a unit had ended for the first time: got no wish to look again soon")
 				}
@@ -51,7 +51,7 @@ func TestUnitThatEndedForAMomentIsNotLost(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.running("a", unit(0))
-	l := w.lookout("a", 1)
+	l := w.comparer("a", 1)
 	for range 3 {
 		w.report("a", unit(0), "Terminated")
 		l.look(t.Context())
@@ -88,12 +88,12 @@ func TestWhatACRMSaysByNameCounts(t *testing.T) {
 			w.report("a", unit(0), tt.byName)
 			client, _ := w.fleet.Client("a")
 			refs := w.inv.UnitsOn("a")
-			w.lookout("a", 1).ask(t.Context(), client, refs[0], true)
+			w.comparer("a", 1).ask(t.Context(), client, refs[0], true)
 			if diff := cmp.Diff(w.sink.list(), tt.ended); diff != "" {
 				t.Errorf("ended: got -, want +\n%s", diff)
 			}
 			w.sink.words = nil
-			w.lookout("a", 1).ask(t.Context(), client, refs[0], false)
+			w.comparer("a", 1).ask(t.Context(), client, refs[0], false)
 			if diff := cmp.Diff(w.sink.list(), tt.missing); diff != "" {
 				t.Errorf("missing: got -, want +\n%s", diff)
 			}
@@ -108,7 +108,7 @@ func TestUnitThatEndedAndIsForgottenIsLost(t *testing.T) {
 	w := newWorld(t)
 	w.running("a", unit(0))
 	w.report("a", unit(0), "Deleted")
-	l := w.lookout("a", 1)
+	l := w.comparer("a", 1)
 	l.look(t.Context())
 	if _, err := w.sims["a"].Lose(unit(0)); err != nil {
 		t.Fatal(err)
@@ -131,7 +131,7 @@ func TestMassOfEndedUnits(t *testing.T) {
 	for n := range all {
 		w.running("a", unit(n))
 	}
-	l := w.lookout("a", 1)
+	l := w.comparer("a", 1)
 	w.sims["a"].SetFaults(sim.Faults{Condition: "Terminated"})
 	l.look(t.Context())
 	w.sims["a"].SetFaults(sim.Faults{})

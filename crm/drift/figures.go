@@ -13,7 +13,7 @@ const withoutFigures = 10 * time.Minute
 
 // tellListed passes a list on. If the CRM serves the units' metrics separately from the records, it
 // fetches and adds them. The result of that request does not affect the findings.
-func (l *lookout) tellListed(ctx context.Context, client crm.Client, records []model.DeploymentRecord) {
+func (l *comparer) tellListed(ctx context.Context, client crm.Client, records []model.DeploymentRecord) {
 	defer func() { l.deps.Listed(l.name, records) }()
 	measurer, ok := client.(crm.Measurer)
 	if !ok || len(records) == 0 || l.clock().Before(l.figuresFrom) {

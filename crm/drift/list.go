@@ -16,7 +16,7 @@ import (
 // A page that is shorter than requested is normally the last one, but a CRM may have a lower page
 // limit. So while a unit is still missing, list requests more pages until one brings nothing new.
 // This also ends the list if a CRM ignores the offset.
-func (l *lookout) list(ctx context.Context, client crm.Client, units []inventory.UnitRef) ([]model.DeploymentRecord, error) {
+func (l *comparer) list(ctx context.Context, client crm.Client, units []inventory.UnitRef) ([]model.DeploymentRecord, error) {
 	var records []model.DeploymentRecord
 	seen := map[string]bool{}
 	for offset := 0; ; {

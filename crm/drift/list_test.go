@@ -63,7 +63,7 @@ func TestListPages(t *testing.T) {
 			t.Parallel()
 			cfg := DefaultConfig()
 			cfg.PageSize = 2
-			l := &lookout{Controller: &Controller{cfg: cfg, deps: Deps{}.withCallbacks()}}
+			l := &comparer{Controller: &Controller{cfg: cfg, deps: Deps{}.withCallbacks()}}
 			client := &lister{ids: five, page: tt.page}
 			var units []inventory.UnitRef
 			for _, id := range tt.recorded {
@@ -96,7 +96,7 @@ func TestListIsBounded(t *testing.T) {
 	cfg.PageSize, cfg.MaxRecords = 2, 6
 	n := 0
 	client := &lister{page: func([]string, int, int) []string { n += 2; return []string{unit(n - 2), unit(n - 1)} }}
-	if _, err := (&lookout{Controller: &Controller{cfg: cfg, deps: Deps{}.withCallbacks()}}).list(t.Context(), client, nil); err == nil {
+	if _, err := (&comparer{Controller: &Controller{cfg: cfg, deps: Deps{}.withCallbacks()}}).list(t.Context(), client, nil); err == nil {
 		t.Error("a list without end was taken for complete")
 	}
 	if client.calls > 4 {

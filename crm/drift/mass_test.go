@@ -25,7 +25,7 @@ func TestTwoNamesForOneCRM(t *testing.T) {
 			w.addCluster("alias", view.Spec.BaseURL)
 			w.running("a", unit(0))
 			w.former("a", unit(1))
-			l := w.lookout("alias", 1)
+			l := w.comparer("alias", 1)
 			for range 4 {
 				l.look(t.Context())
 			}
@@ -72,7 +72,7 @@ func TestMassOfOrphansIsKept(t *testing.T) {
 		w.former("a", unit(n))
 	}
 	for term := range uint64(2) {
-		l := w.lookout("a", 1+term)
+		l := w.comparer("a", 1+term)
 		for range 4 {
 			l.look(t.Context())
 		}
@@ -87,7 +87,7 @@ func TestMassOfOrphansIsKept(t *testing.T) {
 	if _, err := w.sims["a"].Lose(unit(10)); err != nil {
 		t.Fatal(err)
 	}
-	l := w.lookout("a", 3)
+	l := w.comparer("a", 3)
 	for range 3 {
 		l.look(t.Context())
 	}
@@ -110,7 +110,7 @@ func TestThousandsOfOrphansAreToldOfTogether(t *testing.T) {
 	}
 	begun := time.Now()
 	for term := range uint64(2) {
-		l := w.lookout("a", 1+term)
+		l := w.comparer("a", 1+term)
 		for range 3 {
 			l.look(t.Context())
 		}
@@ -125,7 +125,7 @@ func TestThousandsOfOrphansAreToldOfTogether(t *testing.T) {
 		t.Errorf("it took %v", took)
 	}
 	w.hold("a", unit(0))
-	l := w.lookout("a", 3)
+	l := w.comparer("a", 3)
 	for range 3 {
 		l.look(t.Context())
 	}

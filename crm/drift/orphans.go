@@ -40,7 +40,7 @@ const (
 // number of other units. It reports whether one of them needs another check. Foreign units, whose
 // ids do not have our form, are only reported: the legacy package manager may have left them, or
 // another client runs them.
-func (l *lookout) judgeOrphans(ctx context.Context, client crm.Client, unknown, foreign []model.DeploymentRecord, recorded int) (unproven bool) {
+func (l *comparer) judgeOrphans(ctx context.Context, client crm.Client, unknown, foreign []model.DeploymentRecord, recorded int) (unproven bool) {
 	defer l.showOrphans()
 	all := slices.Concat(unknown, foreign)
 	seen := l.noteOrphans(all)
@@ -75,7 +75,7 @@ func (l *lookout) judgeOrphans(ctx context.Context, client crm.Client, unknown, 
 }
 
 // noteOrphans counts the unknown units of a list and returns the confirmed orphans.
-func (l *lookout) noteOrphans(unknown []model.DeploymentRecord) (proven []model.DeploymentRecord) {
+func (l *comparer) noteOrphans(unknown []model.DeploymentRecord) (proven []model.DeploymentRecord) {
 	present := map[string]bool{}
 	for _, record := range unknown {
 		id := unitID(record)
@@ -106,7 +106,7 @@ func (l *lookout) noteOrphans(unknown []model.DeploymentRecord) (proven []model.
 
 // offer queues the deployments that may want an orphan, once. It returns false if there is nothing
 // to do.
-func (l *lookout) offer(ctx context.Context, record model.DeploymentRecord) bool {
+func (l *comparer) offer(ctx context.Context, record model.DeploymentRecord) bool {
 	o := l.orphans[unitID(record)]
 	if o.woken || o.elsewhere != "" {
 		return false
@@ -119,7 +119,7 @@ func (l *lookout) offer(ctx context.Context, record model.DeploymentRecord) bool
 // clean removes the orphans whose grace period is over, but only those that this control plane is
 // known to have created: another control plane at the same CRM uses ids of the same form. It
 // reports whether more orphans are waiting to be removed.
-func (l *lookout) clean(ctx context.Context, client crm.Client, proven []model.DeploymentRecord, recorded int) (others bool) {
+func (l *comparer) clean(ctx context.Context, client crm.Client, proven []model.DeploymentRecord, recorded int) (others bool) {
 	orphans := slices.DeleteFunc(slices.Clone(proven), func(record model.DeploymentRecord) bool {
 		return l.orphans[unitID(record)].elsewhere != ""
 	})
@@ -144,7 +144,7 @@ func (l *lookout) clean(ctx context.Context, client crm.Client, proven []model.D
 // remove deletes an orphan from its cluster, unless it has been recorded in the meantime. That can
 // also happen during the call: ids follow from content, so a deployment may start to want exactly
 // this unit. The dispatcher is then told that the unit is lost, and deploys it again.
-func (l *lookout) remove(ctx context.Context, client crm.Client, record model.DeploymentRecord) {
+func (l *comparer) remove(ctx context.Context, client crm.Client, record model.DeploymentRecord) {
 	unit := unitID(record)
 	if recorded, err := l.recorded(ctx, storage.Linearizable, record); err != nil || len(recorded) > 0 {
 		return // a former leader must not remove what the next leader created
@@ -176,7 +176,7 @@ func (l *lookout) remove(ctx context.Context, client crm.Client, record model.De
 
 // recorded returns the control plane's records of a CRM's unit in this cluster. Depending on how,
 // they include everything committed on this node or on any node.
-func (l *lookout) recorded(ctx context.Context, how storage.Consistency, record model.DeploymentRecord) ([]inventory.UnitRef, error) {
+func (l *comparer) recorded(ctx context.Context, how storage.Consistency, record model.DeploymentRecord) ([]inventory.UnitRef, error) {
 	if err := l.catchUp(ctx, how); err != nil {
 		return nil, err
 	}
@@ -196,7 +196,7 @@ const maxWoken = 1000
 
 // wakeClass queues the deployments of an orphan's package. A deployment that wants the unit records
 // it, requests it from the CRM, and learns that it already exists.
-func (l *lookout) wakeClass(ctx context.Context, record model.DeploymentRecord) {
+func (l *comparer) wakeClass(ctx context.Context, record model.DeploymentRecord) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.StoreTimeout)
 	defer cancel()
 	var keys []string

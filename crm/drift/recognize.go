@@ -11,7 +11,7 @@ import (
 // recognize hands over to the dispatcher the orphans whose note names a deployment of this control
 // plane. They are recorded as its units wherever the deployment is placed, so that their objects
 // are kept or moved. It returns the other orphans.
-func (l *lookout) recognize(ctx context.Context, client crm.Client, proven []model.DeploymentRecord) (strangers []model.DeploymentRecord) {
+func (l *comparer) recognize(ctx context.Context, client crm.Client, proven []model.DeploymentRecord) (strangers []model.DeploymentRecord) {
 	watcher, able := client.(crm.Watcher)
 	if !able || len(proven) == 0 {
 		return proven
@@ -39,7 +39,7 @@ func (l *lookout) recognize(ctx context.Context, client crm.Client, proven []mod
 }
 
 // deployed reports whether a deployment with this key exists.
-func (l *lookout) deployed(ctx context.Context, key string) (exists bool) {
+func (l *comparer) deployed(ctx context.Context, key string) (exists bool) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.StoreTimeout)
 	defer cancel()
 	_, err := l.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) error {

@@ -36,7 +36,7 @@ func TestOrphanThatSaysWhoseItIs(t *testing.T) {
 			client, _ := w.fleet.Client("p")
 			w.leave(client, "cart", unit(0))
 			w.leave(client, "other", unit(1))
-			l := w.lookout("p", 1)
+			l := w.comparer("p", 1)
 			for range 2 {
 				l.look(t.Context())
 			}
@@ -83,7 +83,7 @@ func TestUnknownUnitsAreAnnounced(t *testing.T) {
 	w := newWorld(t)
 	w.hold("a", unit(0))
 	w.record("a", unit(0), model.UnitRunning)
-	l := w.lookout("a", 1)
+	l := w.comparer("a", 1)
 	l.look(t.Context())
 	if got := w.sink.unknown.Load(); got != 0 {
 		t.Errorf("got %d reports while every unit has a record, want none", got)

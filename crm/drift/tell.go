@@ -33,7 +33,7 @@ const maxTold = 20
 
 // tellFound records events for new orphans, unless they are already recorded, for example by an
 // earlier leader.
-func (l *lookout) tellFound(ctx context.Context, proven []model.DeploymentRecord) {
+func (l *comparer) tellFound(ctx context.Context, proven []model.DeploymentRecord) {
 	var untold []model.DeploymentRecord
 	for _, record := range proven {
 		if !l.orphans[unitID(record)].told {
@@ -68,7 +68,7 @@ func (l *lookout) tellFound(ctx context.Context, proven []model.DeploymentRecord
 }
 
 // found returns the event for one orphan.
-func (l *lookout) found(record model.DeploymentRecord) model.Event {
+func (l *comparer) found(record model.DeploymentRecord) model.Event {
 	unit := unitID(record)
 	if elsewhere := l.orphans[unit].elsewhere; elsewhere != "" {
 		return l.event(model.EventWarning, ReasonSharedCRM, unit,
@@ -83,7 +83,7 @@ func (l *lookout) found(record model.DeploymentRecord) model.Event {
 }
 
 // together merges many events into one, unless last already says the same.
-func (l *lookout) together(events []model.Event, last model.Event) []model.Event {
+func (l *comparer) together(events []model.Event, last model.Event) []model.Event {
 	var examples []string
 	for _, event := range events[:min(len(events), 3)] {
 		examples = append(examples, event.Unit)
@@ -98,7 +98,7 @@ func (l *lookout) together(events []model.Event, last model.Event) []model.Event
 
 // tellKept raises the alarm that there are too many orphans to remove. It does so once per
 // occurrence, even across leader changes.
-func (l *lookout) tellKept(ctx context.Context, count, all int) {
+func (l *comparer) tellKept(ctx context.Context, count, all int) {
 	if l.kept {
 		return
 	}
@@ -116,7 +116,7 @@ func (l *lookout) tellKept(ctx context.Context, count, all int) {
 	l.deps.Logger.Warn("orphans are kept", "cluster", l.name, "orphans", count, "units", all)
 }
 
-func (l *lookout) event(kind model.EventType, reason, unit, format string, args ...any) model.Event {
+func (l *comparer) event(kind model.EventType, reason, unit, format string, args ...any) model.Event {
 	return model.Event{
 		At: l.deps.Now().UTC(), Type: kind, Kind: model.EventAboutCluster, Name: l.name, Reason: reason,
 		Cluster: l.name, Unit: unit, Message: fmt.Sprintf(format, args...),
@@ -125,7 +125,7 @@ func (l *lookout) event(kind model.EventType, reason, unit, format string, args 
 
 // toldBefore returns the newest drift event for each unit in this cluster. Events about many units
 // are keyed by their reason.
-func (l *lookout) toldBefore(ctx context.Context) (map[string]model.Event, error) {
+func (l *comparer) toldBefore(ctx context.Context) (map[string]model.Event, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.StoreTimeout)
 	defer cancel()
 	var told map[string]model.Event
@@ -162,7 +162,7 @@ func isOurs(reason string) bool {
 }
 
 // write records events and reports whether the write definitely succeeded.
-func (l *lookout) write(ctx context.Context, events ...model.Event) bool {
+func (l *comparer) write(ctx context.Context, events ...model.Event) bool {
 	if len(events) == 0 {
 		return true
 	}

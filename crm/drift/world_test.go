@@ -288,10 +288,10 @@ func (w *world) controller() *Controller {
 	return c
 }
 
-// lookout returns a lookout that the test drives by hand.
-func (w *world) lookout(cluster string, term uint64) *lookout {
+// comparer returns a comparer that the test drives by hand.
+func (w *world) comparer(cluster string, term uint64) *comparer {
 	w.t.Helper()
-	return newLookout(w.controller(), cluster, term)
+	return newComparer(w.controller(), cluster, term)
 }
 
 // run looks at all clusters as the leader of term, until the test ends or stop is

@@ -179,7 +179,7 @@ func TestUnusableSettingsAreInTheLog(t *testing.T) {
 	logged := func(_ *Config, deps *Deps) { deps.Logger = slog.New(slog.NewTextHandler(&log, nil)) }
 	inWorld(t, logged, 1, func(w *world) {
 		w.crm(nth(0)).become(func(context.Context) (model.ClusterHealth, error) {
-			return model.ClusterHealth{}, &crm.CallError{Class: crm.ClassTerminal, NotSent: true, Reason: "TLS settings cannot be used: no.crt"}
+			return model.ClusterHealth{}, &crm.CallError{Class: crm.ClassTerminal, NotSent: true, Message: "TLS settings cannot be used: no.crt"}
 		})
 		stop := w.lead()
 		pass(time.Minute)

@@ -11,7 +11,7 @@ import (
 
 // unavailable is what an ingress says that has lost its CRM.
 func unavailable(context.Context) (model.ClusterHealth, error) {
-	return model.ClusterHealth{}, &crm.CallError{Class: crm.ClassRetryable, Reason: "answered 503, but the response is not from a CRM"}
+	return model.ClusterHealth{}, &crm.CallError{Class: crm.ClassRetryable, Message: "answered 503, but the response is not from a CRM"}
 }
 
 // TestDeadClusterIsUnhealthyWithinTenSeconds: with the defaults, however it died, and at

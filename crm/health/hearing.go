@@ -160,7 +160,7 @@ const (
 func (r *run) sendTerm(ctx context.Context, name string, shown uint64) error {
 	client, known := r.m.deps.Fleet.Client(name)
 	if !known {
-		return &crm.CallError{Class: crm.ClassRetryable, Reason: "there is no client"}
+		return &crm.CallError{Class: crm.ClassRetryable, Message: "there is no client"}
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.m.cfg.Timeout)
 	defer cancel()

@@ -39,7 +39,7 @@ func (m *Monitor) probeWithin(ctx context.Context, cluster model.Cluster, timeou
 		}
 	} else {
 		o.outcome, o.reason, o.message = explainProbe(err)
-		if crm.TellsGRPC(err) {
+		if crm.SpeaksGRPC(err) {
 			m.deps.Detected(cluster.Name)
 		}
 	}
@@ -86,7 +86,7 @@ func explainProbe(err error) (o outcome, reason, message string) {
 	var call *crm.CallError
 	message = "the probe failed"
 	if errors.As(err, &call) {
-		message = printable(call.Reason, maxMessage)
+		message = printable(call.Message, maxMessage)
 	}
 	switch {
 	case call != nil && call.NotSent && call.Class == crm.ClassTerminal:
@@ -110,7 +110,7 @@ func isRefused(err error) bool {
 	}
 	// A gRPC error does not carry its cause.
 	var call *crm.CallError
-	return errors.As(err, &call) && call.NotSent && strings.HasPrefix(call.Reason, "cannot connect")
+	return errors.As(err, &call) && call.NotSent && strings.HasPrefix(call.Message, "cannot connect")
 }
 
 // explainCall turns the outcome of a dispatcher call into an observation. It returns false if the
@@ -126,14 +126,14 @@ func explainCall(err error) (observation, bool) {
 	case call.Class != crm.ClassRetryable || call.Status == statusTooManyRequests:
 		// A CRM that refuses a call is alive. A call that was not sent proves nothing.
 		return o, !call.NotSent
-	case call.NotSent && call.Reason == "too many calls in flight":
+	case call.NotSent && call.Message == "too many calls in flight":
 		return o, false
 	case call.Status == statusInternal:
 		// The CRM is alive but fails on this particular request. That must not block other
 		// deployments.
 		return o, false
 	}
-	o.outcome, o.reason, o.message = missed, ReasonCallsFailed, printable(call.Reason, maxMessage)
+	o.outcome, o.reason, o.message = missed, ReasonCallsFailed, printable(call.Message, maxMessage)
 	if isRefused(err) {
 		o.outcome = refused
 	}

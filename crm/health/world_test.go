@@ -106,15 +106,15 @@ func well(context.Context) (model.ClusterHealth, error) { return report(nil), ni
 
 func hangs(ctx context.Context) (model.ClusterHealth, error) {
 	<-ctx.Done()
-	return model.ClusterHealth{}, &crm.CallError{Class: crm.ClassRetryable, Reason: "no answer in time", Err: ctx.Err()}
+	return model.ClusterHealth{}, &crm.CallError{Class: crm.ClassRetryable, Message: "no answer in time", Err: ctx.Err()}
 }
 
 func refuses(context.Context) (model.ClusterHealth, error) {
-	return model.ClusterHealth{}, &crm.CallError{Class: crm.ClassRetryable, Reason: "cannot connect", NotSent: true}
+	return model.ClusterHealth{}, &crm.CallError{Class: crm.ClassRetryable, Message: "cannot connect", NotSent: true}
 }
 
 func fails(context.Context) (model.ClusterHealth, error) {
-	return model.ClusterHealth{}, &crm.CallError{Class: crm.ClassRetryable, Status: 500, Reason: "answered 500"}
+	return model.ClusterHealth{}, &crm.CallError{Class: crm.ClassRetryable, Status: 500, Message: "answered 500"}
 }
 
 // world is a store with clusters, an inventory and a monitor.

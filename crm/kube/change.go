@@ -13,7 +13,7 @@ const manager = "oprc-pm"
 // Change replaces a unit's functions in place. The data grid keeps running, and each function's
 // pods are replaced as soon as their successors are ready. The number, order and keys of the
 // functions and the addresses of modules must stay the same, because they are part of the data
-// grid's configuration. A function whose secrets change stays paused until TendSecrets.
+// grid's configuration. A function whose secrets change stays paused until SyncSecrets.
 //
 // If the data grid is starting or being replaced, Change returns ErrNotYet.
 func (n *Namespace) Change(ctx context.Context, id string, functions []model.FunctionDeploymentSpec) error {

@@ -37,13 +37,13 @@ var (
 type Error struct {
 	// Kind is one of the errors above.
 	Kind error
-	// Reason is for people, and is stable for the same failure.
-	Reason string
+	// Message is for people, and is stable for the same failure.
+	Message string
 	// Err is the cause, for the log; may be nil.
 	Err error
 }
 
-func (e *Error) Error() string { return e.Reason }
+func (e *Error) Error() string { return e.Message }
 
 // Unwrap makes errors.Is find the kind as well as the cause.
 func (e *Error) Unwrap() []error {
@@ -54,15 +54,15 @@ func (e *Error) Unwrap() []error {
 }
 
 func notYet(format string, args ...any) error {
-	return &Error{Kind: ErrNotYet, Reason: fmt.Sprintf(format, args...)}
+	return &Error{Kind: ErrNotYet, Message: fmt.Sprintf(format, args...)}
 }
 
 func invalid(format string, args ...any) error {
-	return &Error{Kind: ErrInvalid, Reason: fmt.Sprintf(format, args...)}
+	return &Error{Kind: ErrInvalid, Message: fmt.Sprintf(format, args...)}
 }
 
 func noVolume(format string, args ...any) error {
-	return &Error{Kind: ErrNoVolume, Reason: fmt.Sprintf(format, args...)}
+	return &Error{Kind: ErrNoVolume, Message: fmt.Sprintf(format, args...)}
 }
 
 // LacksRight reports whether Kubernetes accepted the credentials but their Role lacks a permission.
@@ -75,29 +75,29 @@ func (n *Namespace) failed(verb string, resource resource, err error) error {
 		return nil
 	}
 	if plugin, is := errors.AsType[*pluginError](err); is {
-		return &Error{Kind: ErrTemporary, Reason: plugin.Error(), Err: err}
+		return &Error{Kind: ErrTemporary, Message: plugin.Error(), Err: err}
 	}
 	var status apierrors.APIStatus
 	if !errors.As(err, &status) {
-		return &Error{Kind: ErrTemporary, Reason: "the Kubernetes API " + silence(err), Err: err}
+		return &Error{Kind: ErrTemporary, Message: "the Kubernetes API " + silence(err), Err: err}
 	}
-	e := &Error{Kind: ErrInvalid, Reason: "Kubernetes refuses: " + oneLine(status.Status().Message), Err: err}
+	e := &Error{Kind: ErrInvalid, Message: "Kubernetes refuses: " + oneLine(status.Status().Message), Err: err}
 	switch code := status.Status().Code; {
 	case apierrors.IsNotFound(err) && unknownKind(status.Status()):
-		e.Reason = fmt.Sprintf("this Kubernetes has no %s: is it the one in which the CRM runs?", resource.name())
+		e.Message = fmt.Sprintf("this Kubernetes has no %s: is it the one in which the CRM runs?", resource.name())
 	case apierrors.IsNotFound(err):
-		e.Kind, e.Reason = ErrNotFound, oneLine(status.Status().Message)
+		e.Kind, e.Message = ErrNotFound, oneLine(status.Status().Message)
 	case apierrors.IsUnauthorized(err):
-		e.Kind, e.Reason = ErrForbidden, "Kubernetes does not accept the credentials"
+		e.Kind, e.Message = ErrForbidden, "Kubernetes does not accept the credentials"
 	case apierrors.IsForbidden(err) && strings.Contains(status.Status().Message, "cannot "+verb):
 		e.Kind = ErrForbidden
-		e.Reason = fmt.Sprintf("the right to %s %s in namespace %s is missing", verb, resource.name(), n.name)
+		e.Message = fmt.Sprintf("the right to %s %s in namespace %s is missing", verb, resource.name(), n.name)
 	case apierrors.IsConflict(err):
-		e.Kind, e.Reason = ErrConflict, oneLine(status.Status().Message)
+		e.Kind, e.Message = ErrConflict, oneLine(status.Status().Message)
 	case code >= http.StatusInternalServerError || code == http.StatusTooManyRequests || code == http.StatusRequestTimeout:
-		e.Kind, e.Reason = ErrTemporary, fmt.Sprintf("the Kubernetes API answers with status %d", code)
+		e.Kind, e.Message = ErrTemporary, fmt.Sprintf("the Kubernetes API answers with status %d", code)
 		if resource == forwards { // only its words tell a missing tunnel from a dead kubelet
-			e.Reason += ": " + shorten(oneLine(status.Status().Message))
+			e.Message += ": " + shorten(oneLine(status.Status().Message))
 		}
 	}
 	return e

@@ -84,7 +84,7 @@ func (n *Namespace) SaveFiles(ctx context.Context, f *Files) (changed bool, err 
 	if f.version == "" {
 		_, err = n.of(resource).Create(ctx, object, metav1.CreateOptions{FieldManager: manager})
 		if apierrors.IsAlreadyExists(err) {
-			return false, &Error{Kind: ErrConflict, Reason: "another client just created " + kind + " " + f.Name, Err: err}
+			return false, &Error{Kind: ErrConflict, Message: "another client just created " + kind + " " + f.Name, Err: err}
 		}
 		return true, n.failed("create", resource, err)
 	}

@@ -59,7 +59,7 @@ func onLostMachines(pods []pod) bool {
 }
 
 func lostMachine(pods []pod) error {
-	return &Error{Kind: ErrNotYet, Reason: "its pods are stopping, but " + pods[0].machineReason(), Err: ErrMachineLost}
+	return &Error{Kind: ErrNotYet, Message: "its pods are stopping, but " + pods[0].machineReason(), Err: ErrMachineLost}
 }
 
 // remains reads what is left of a deleted unit. If a Deployment was prepared for the unit and the

@@ -75,7 +75,7 @@ func openPort(conn streaming.Connection, port int64) (*podConn, error) {
 		// Any text on this stream means that the port is unreachable.
 		text, _ := io.ReadAll(io.LimitReader(failures, 1<<10))
 		if len(text) > 0 {
-			c.failure.Store(&Error{Kind: ErrTemporary, Reason: "the port-forward fails: " + shorten(forwardNoise.ReplaceAllString(oneLine(string(text)), ""))})
+			c.failure.Store(&Error{Kind: ErrTemporary, Message: "the port-forward fails: " + shorten(forwardNoise.ReplaceAllString(oneLine(string(text)), ""))})
 			defer conn.Close()
 		}
 		close(c.told)

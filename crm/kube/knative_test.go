@@ -34,7 +34,7 @@ func TestKnative(t *testing.T) {
 ---
 kind: Service`, `status: "False", message: 'Revision "u-2" failed'}]}
 ---
-kind: Service`), State{Ready: true, Reason: `Revision "u-2" failed`}},
+kind: Service`), State{Ready: true, Message: `Revision "u-2" failed`}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()

@@ -37,12 +37,12 @@ type State struct {
 	Modules bool
 	// ShardType is the shard type in its ClassRuntime.
 	ShardType string
-	// SecretsDue: TendSecrets has work to do.
+	// SecretsDue: SyncSecrets has work to do.
 	SecretsDue bool
-	// Reason explains in one line why something cannot start. It is empty if nothing is wrong.
+	// Message explains in one line why something cannot start. It is empty if nothing is wrong.
 	// Remedy means that it ends with a command, and so must not be shortened.
-	Reason string
-	Remedy bool
+	Message string
+	Remedy  bool
 	// Grid is the unit's data grid, and Note is the note attached to it.
 	Grid Grid
 	Note Note
@@ -81,7 +81,7 @@ func (n *Namespace) Look(ctx context.Context, id string, functions []model.Funct
 		return State{}, err
 	}
 	if u.runtime.Metadata.deleting() {
-		return State{Found: true, Reason: "the unit is being deleted", Grid: gridOf(podsOf(all, gridName(u.base)))}, nil
+		return State{Found: true, Message: "the unit is being deleted", Grid: gridOf(podsOf(all, gridName(u.base)))}, nil
 	}
 	return u.state(asWritten(functions), all), nil
 }

@@ -45,13 +45,13 @@ func (n *Namespace) moduleFailure(ctx context.Context, p *pod, shards int, bindi
 	if err != nil {
 		return none, n.failed("get", podLogs, err)
 	}
-	return judgeLog(lines, start.N > 0, logFilter(p.Spec.grid()), shards, bindings)
+	return failureInLog(lines, start.N > 0, logFilter(p.Spec.grid()), shards, bindings)
 }
 
-// judgeLog is moduleFailure for the first lines of a log. whole means that no more follow. Each shard
+// failureInLog is moduleFailure for the first lines of a log. whole means that no more follow. Each shard
 // tries once for each route, and the CRM adds a route for each function. So if the class has bindings,
 // only their routes count.
-func judgeLog(lines []model.LogLine, whole bool, filter string, shards int, bindings []string) (failure loadFailure, err error) {
+func failureInLog(lines []model.LogLine, whole bool, filter string, shards int, bindings []string) (failure loadFailure, err error) {
 	began, opened := false, 0
 	for _, line := range lines {
 		if opened == shards && opened > 0 {

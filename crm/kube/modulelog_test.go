@@ -55,7 +55,7 @@ func TestJudgeLog(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		failure, err := judgeLog(lines, !tt.cut, tt.filter, 2, tt.bindings)
+		failure, err := failureInLog(lines, !tt.cut, tt.filter, 2, tt.bindings)
 		got := failure.cause
 		if err != nil {
 			got = err.Error()

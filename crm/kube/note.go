@@ -70,7 +70,7 @@ func (n *Namespace) Write(ctx context.Context, note Note) error {
 	}}
 	_, err = n.of(deployments).Apply(ctx, grid.Metadata.Name, object, metav1.ApplyOptions{FieldManager: noteManager, Force: true})
 	if apierrors.IsConflict(err) {
-		return &Error{Kind: ErrNotYet, Reason: "the Deployment " + grid.Metadata.Name + " is being changed", Err: err}
+		return &Error{Kind: ErrNotYet, Message: "the Deployment " + grid.Metadata.Name + " is being changed", Err: err}
 	}
 	return n.failed("patch", deployments, err)
 }

@@ -166,7 +166,7 @@ func (g *DataGrid) explain(err error) error {
 	if why := g.refused(); why != nil {
 		return why
 	}
-	return &Error{Kind: ErrTemporary, Reason: "cannot query the data grid for its contents", Err: err}
+	return &Error{Kind: ErrTemporary, Message: "cannot query the data grid for its contents", Err: err}
 }
 
 // gridPort returns the port on which a data grid answers queries about itself, which is its first

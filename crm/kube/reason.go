@@ -12,24 +12,24 @@ const maxReason = 200
 // say records a reason, unless there already is one. who is the affected part of the unit; it is
 // named if there are several parts.
 func (s *State) say(reason, who string, tell bool) {
-	if reason == "" || s.Reason != "" {
+	if reason == "" || s.Message != "" {
 		return
 	}
 	if tell {
 		reason = who + ": " + reason
 	}
-	s.Reason = shorten(oneLine(reason))
+	s.Message = shorten(oneLine(reason))
 }
 
 // sayRemedy is say for a reason that ends with a command. It is bounded by the lengths of names.
 func (s *State) sayRemedy(reason, who string, tell bool) {
-	if reason == "" || s.Reason != "" {
+	if reason == "" || s.Message != "" {
 		return
 	}
 	if tell {
 		reason = who + ": " + reason
 	}
-	s.Reason, s.Remedy = reason, true
+	s.Message, s.Remedy = reason, true
 }
 
 // secretTrouble returns which Secret keeps a function's pods from starting, and how to create it.

@@ -43,8 +43,8 @@ func TestReason(t *testing.T) {
 			t.Parallel()
 			_, n := newAPIServer(t, test.unit)
 			state, err := n.Look(t.Context(), "u", sampleFunctions("x:1"))
-			if err != nil || state.Reason != test.want {
-				t.Errorf("reason is %q, %v, want %q", state.Reason, err, test.want)
+			if err != nil || state.Message != test.want {
+				t.Errorf("reason is %q, %v, want %q", state.Message, err, test.want)
 			}
 		})
 	}
@@ -54,7 +54,7 @@ func TestReasonIsShort(t *testing.T) {
 	t.Parallel()
 	var s State
 	s.say(strings.Repeat("ä\n", maxReason), "f", true)
-	if want := "f: " + strings.Repeat("ä ", 64) + "ä…"; s.Reason != want {
-		t.Errorf("reason is %q, want %q", s.Reason, want)
+	if want := "f: " + strings.Repeat("ä ", 64) + "ä…"; s.Message != want {
+		t.Errorf("reason is %q, want %q", s.Message, want)
 	}
 }

@@ -289,7 +289,7 @@ func unreadable(err error) error {
 	if err == nil {
 		return nil
 	}
-	return &Error{Kind: ErrInvalid, Reason: "Kubernetes returned an unreadable object: " + err.Error(), Err: err}
+	return &Error{Kind: ErrInvalid, Message: "Kubernetes returned an unreadable object: " + err.Error(), Err: err}
 }
 
 // apply sets the given fields of a Deployment and owns them as manager. It changes only the version
@@ -309,7 +309,7 @@ func (n *Namespace) applyWith(ctx context.Context, manager string, seen *deploym
 		seen.Metadata.ResourceVersion = written.GetResourceVersion()
 	}
 	if apierrors.IsConflict(err) && !apierrors.HasStatusCause(err, metav1.CauseTypeFieldManagerConflict) {
-		return &Error{Kind: ErrNotYet, Reason: "the Deployment " + seen.Metadata.Name + " is being changed", Err: err}
+		return &Error{Kind: ErrNotYet, Message: "the Deployment " + seen.Metadata.Name + " is being changed", Err: err}
 	}
 	return n.failed("patch", deployments, err)
 }

@@ -78,7 +78,7 @@ func (n *Namespace) FunctionsRestarted(ctx context.Context, id string) (model.Cl
 			progress.say("old pods are stopping", f.FunctionKey, several)
 		}
 	}
-	if reason := cmp.Or(obstacle.Reason, progress.Reason); reason != "" {
+	if reason := cmp.Or(obstacle.Message, progress.Message); reason != "" {
 		return model.ClusterRestart{State: model.RestartUnderWay, OldPods: old, Message: reason}, nil
 	}
 	return model.ClusterRestart{State: state}, nil

@@ -36,7 +36,7 @@ func TestRestartOfFunctionsUnderLoad(t *testing.T) {
 		t.Helper()
 		p.until("change", func() error { return p.Change(ctx, "u", wanted) })
 		p.pass(time.Minute)
-		p.until("resume", func() error { return p.TendSecrets(ctx, "u", wanted) })
+		p.until("resume", func() error { return p.SyncSecrets(ctx, "u", wanted) })
 		p.pass(time.Minute)
 	}
 	p.deploy("u", "cart:1")
@@ -59,7 +59,7 @@ func TestRestartOfFunctionsUnderLoad(t *testing.T) {
 			if got == want {
 				return slices.Compact(messages)
 			}
-			if s := look(); want.Message == "" && (!s.Ready || !s.Carried || !s.Protected || s.Reason != "") {
+			if s := look(); want.Message == "" && (!s.Ready || !s.Carried || !s.Protected || s.Message != "") {
 				t.Fatalf("the unit does not count as serving: %+v", s)
 			}
 			messages = append(messages, got.Message)
@@ -88,7 +88,7 @@ func TestRestartOfFunctionsUnderLoad(t *testing.T) {
 	p.cluster.SetFaults(sim.Faults{MissingSecrets: []string{secret}})
 	restart(model.ClusterRestart{State: model.RestartUnderWay, OldPods: true, Message: "the Secret " + secret +
 		" does not exist; to create it, run kubectl -n edge create secret generic " + secret + " --from-literal=KEY=VALUE"})
-	if s := look(); !s.Ready || !strings.Contains(s.Reason, secret) || s.Grid != grid || p.platform.Lost("shop.Cart") != (sim.Losses{}) {
+	if s := look(); !s.Ready || !strings.Contains(s.Message, secret) || s.Grid != grid || p.platform.Lost("shop.Cart") != (sim.Losses{}) {
 		t.Errorf("got %+v, want the reason, the old pods and the data grid %+v", s, grid)
 	}
 

@@ -124,7 +124,7 @@ func splitSecrets(functions []model.FunctionDeploymentSpec) (spec []model.Functi
 
 // PrepareSecrets is called before a unit with secrets is first deployed, and the unit must not be
 // deployed if it fails. It creates the Deployments of the functions that have secrets, paused, for
-// the CRM to fill in. TendSecrets starts them.
+// the CRM to fill in. SyncSecrets starts them.
 func (n *Namespace) PrepareSecrets(ctx context.Context, planned *model.DeploymentUnit) error {
 	if _, err := n.changeable(ctx, planned.ID); !errors.Is(err, ErrNotFound) {
 		return err // Change deals with an existing unit
@@ -194,10 +194,10 @@ func (u *unit) bare(i int) bool {
 		d.hasSecretsOf(model.FunctionDeploymentSpec{}) && d.Spec.Template.Spec.function().ReadinessProbe == nil
 }
 
-// TendSecrets resumes the paused functions of a unit that the CRM has written by now. It deletes a
+// SyncSecrets resumes the paused functions of a unit that the CRM has written by now. It deletes a
 // bare Deployment, because a rolling update would leave its pods answering for as long as a Secret
 // is missing. Restore then has it recreated. functions are as for Look.
-func (n *Namespace) TendSecrets(ctx context.Context, id string, functions []model.FunctionDeploymentSpec) error {
+func (n *Namespace) SyncSecrets(ctx context.Context, id string, functions []model.FunctionDeploymentSpec) error {
 	u, err := n.changeable(ctx, id)
 	if err != nil {
 		return err

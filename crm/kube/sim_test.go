@@ -105,7 +105,7 @@ func (p *platform) look(id, image string, wanted func(kube.State) bool) func() e
 	return func() error {
 		state, err := p.Look(p.t.Context(), id, functions(image))
 		if err == nil && !wanted(state) {
-			err = &kube.Error{Kind: kube.ErrNotYet, Reason: fmt.Sprintf("state is %+v", state)}
+			err = &kube.Error{Kind: kube.ErrNotYet, Message: fmt.Sprintf("state is %+v", state)}
 		}
 		return err
 	}
@@ -127,7 +127,7 @@ func TestOnThePlatform(t *testing.T) {
 	change := func(image string) func() error {
 		return func() error { return p.Change(t.Context(), "u", functions(image)) }
 	}
-	current := func(s kube.State) bool { return s.Current && s.Ready && s.Protected && s.Reason == "" }
+	current := func(s kube.State) bool { return s.Current && s.Ready && s.Protected && s.Message == "" }
 
 	p.deploy("u", "cart:1")
 	p.until("protect", protect)
@@ -158,7 +158,7 @@ func TestOnThePlatform(t *testing.T) {
 	p.until("run the second", p.look("u", "cart:2", current))
 	p.until("change to what does not exist", change("cart:none"))
 	p.until("say why", p.look("u", "cart:none", func(s kube.State) bool {
-		return s.Ready && !s.Current && s.Reason == "image cart:none cannot be pulled: not found"
+		return s.Ready && !s.Current && s.Message == "image cart:none cannot be pulled: not found"
 	}))
 	p.until("change again", change("cart:3"))
 	p.until("run the third", p.look("u", "cart:3", current))

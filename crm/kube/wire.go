@@ -82,7 +82,7 @@ func readStats(answer []byte) (map[Shard]uint64, error) {
 		return err
 	})
 	if err != nil {
-		return nil, &Error{Kind: ErrInvalid, Reason: "the data grid's answer cannot be read", Err: err}
+		return nil, &Error{Kind: ErrInvalid, Message: "the data grid's answer cannot be read", Err: err}
 	}
 	return counts, nil
 }

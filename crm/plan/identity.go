@@ -42,7 +42,7 @@ func hashCommon(unit model.DeploymentUnit, grid model.UnitODGM, nodes []uint64) 
 // number and location.
 func hashTemplate(d *model.Deployment, class model.Class, functions []model.FunctionDeploymentSpec) string {
 	functions, _ = unitFunctions(functions, d.Replicas, 0)
-	grid := wishedGrid(d, class)
+	grid := requestedGrid(d, class)
 	var nodes map[string][]uint64
 	var volume *model.VolumeSpec
 	if d.ODGM != nil {

@@ -54,7 +54,7 @@ func (w *work) buildUnits(class model.Class, resolved []model.FunctionDeployment
 // dataGrid returns the data grid settings for every unit. All clusters get the same settings,
 // because the members must agree on the membership.
 func (w *work) dataGrid(class model.Class, functions []model.FunctionDeploymentSpec) (grid model.UnitODGM, note string) {
-	grid = wishedGrid(w.d, class)
+	grid = requestedGrid(w.d, class)
 	if w.in.ShardType != "" {
 		w.newDefaults(&grid)
 	}
@@ -96,8 +96,8 @@ func (w *work) newDefaults(grid *model.UnitODGM) {
 	}
 }
 
-// wishedGrid returns the data grid that the deployment and its class ask for, with defaults.
-func wishedGrid(d *model.Deployment, class model.Class) model.UnitODGM {
+// requestedGrid returns the data grid that the deployment and its class ask for, with defaults.
+func requestedGrid(d *model.Deployment, class model.Class) model.UnitODGM {
 	grid := model.UnitODGM{}
 	if odgm := d.ODGM; odgm != nil {
 		grid = model.UnitODGM{

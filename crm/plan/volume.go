@@ -49,7 +49,7 @@ func makePersistent(in Input, class model.Class) (Plan, error) {
 // one.
 func volumeObstacle(in *Input, class model.Class) string {
 	d := &in.Deployment
-	grid := wishedGrid(d, class)
+	grid := requestedGrid(d, class)
 	volume := volumeOf(d, &grid)
 	switch {
 	case d.SeveralClusters():

@@ -18,7 +18,7 @@ import (
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/control"
 	"github.com/oprc/oprc-pm/crm/inventory"
-	"github.com/oprc/oprc-pm/crm/records"
+	"github.com/oprc/oprc-pm/crm/relay"
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/internal/auth/issuers"
@@ -193,11 +193,11 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	believed := issuers.New(s.cfg.Auth.Issuers, s.logger)
 	httpCfg := httpConfig(s.cfg)
 	httpCfg.Scripts.ArtifactBaseURL = artifactBase(s.cfg, s.advertised)
-	asking := records.New(fleet, inv, records.DefaultConfig())
+	asking := relay.New(fleet, inv, relay.DefaultConfig())
 	s.api = httpapi.New(httpCfg, httpapi.Deps{
 		Store: s.backend.store, Members: s.backend.members, Admin: s.backend.admin, Logger: s.logger, Metrics: set,
 		Snapshots: s.backups, NotReady: s.backups.Undecided,
-		Clusters: records.NewClusters(inv, orchestrator.Monitor(), func() time.Duration { return s.backend.store.Status().LastContact }),
+		Clusters: relay.NewClusters(inv, orchestrator.Monitor(), func() time.Duration { return s.backend.store.Status().LastContact }),
 		Records:  asking, Kubernetes: asking,
 		Configured: func(cluster string) bool {
 			_, named := crmCfg.Clusters[cluster]

@@ -105,11 +105,11 @@ func (c *cluster) enter(ctx context.Context, call string) error {
 	c.mu.Lock()
 	switch {
 	case ctx.Err() != nil:
-		failed.Class, failed.Reason, failed.NotSent = crm.ClassCanceled, "the caller gave up", true
+		failed.Class, failed.Message, failed.NotSent = crm.ClassCanceled, "the caller gave up", true
 	case c.silent:
-		failed.Class, failed.Reason, failed.NotSent = crm.ClassRetryable, "cannot connect", true
+		failed.Class, failed.Message, failed.NotSent = crm.ClassRetryable, "cannot connect", true
 	case c.refusing:
-		failed.Class, failed.Reason, failed.Status = crm.ClassTerminal, "answered 403 Forbidden", 403
+		failed.Class, failed.Message, failed.Status = crm.ClassTerminal, "answered 403 Forbidden", 403
 	default:
 		return nil
 	}
@@ -121,7 +121,7 @@ func (c *cluster) enter(ctx context.Context, call string) error {
 func (c *cluster) find(call, id string) (*unit, error) {
 	u := c.units[id]
 	if u == nil {
-		return nil, &crm.CallError{Cluster: c.name, Call: call, Class: crm.ClassNotFound, Status: 404, Reason: "the cluster runs no such unit"}
+		return nil, &crm.CallError{Cluster: c.name, Call: call, Class: crm.ClassNotFound, Status: 404, Message: "the cluster runs no such unit"}
 	}
 	return u, nil
 }

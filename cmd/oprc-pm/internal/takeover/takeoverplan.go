@@ -214,7 +214,7 @@ func askClusters(ctx context.Context, cfg crm.Config, guessed []string) (map[str
 			continue
 		}
 		all.Go(func() {
-			if _, err := client.Health(ctx); crm.TellsGRPC(err) && slices.Contains(guessed, spec.Name) {
+			if _, err := client.Health(ctx); crm.SpeaksGRPC(err) && slices.Contains(guessed, spec.Name) {
 				spec.Protocol = model.ProtocolGRPC // nodes detect the protocol in the same way
 			}
 		})

@@ -1,4 +1,4 @@
-package records
+package relay
 
 import (
 	"cmp"
@@ -12,7 +12,7 @@ import (
 var errNoKubernetes = errors.New("no access to Kubernetes")
 
 // askAs is like ask, for a query that needs access to the cluster's Kubernetes.
-func askAs[C any](ctx context.Context, r *Reader, cluster string, question func(context.Context, C) error) error {
+func askAs[C any](ctx context.Context, r *Relay, cluster string, question func(context.Context, C) error) error {
 	return ask(ctx, r, cluster, func(ctx context.Context, _ string, client crm.Client) (none struct{}, err error) {
 		able, is := client.(C)
 		if !is {
@@ -36,7 +36,7 @@ func refusal(cluster string, err error) error {
 
 // CheckVolume asks a unit's cluster about its volume. obstacle is why there will be none, and claim
 // is one that is bound or restored. Both are zero if the cluster does not answer.
-func (r *Reader) CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, claim model.BoundClaim) {
+func (r *Relay) CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, claim model.BoundClaim) {
 	err := askAs(ctx, r, unit.TargetCluster, func(ctx context.Context, c crm.VolumeAdmin) (err error) {
 		claim, err = c.CheckVolume(ctx, crm.Origin{}, unit)
 		return err
@@ -45,7 +45,7 @@ func (r *Reader) CheckVolume(ctx context.Context, unit model.DeploymentUnit) (ob
 }
 
 // Restart replaces the pod of a unit's data grid, which must be on a volume.
-func (r *Reader) Restart(ctx context.Context, unit model.UnitStatus) error {
+func (r *Relay) Restart(ctx context.Context, unit model.UnitStatus) error {
 	err := askAs(ctx, r, unit.Cluster, func(ctx context.Context, c crm.VolumeAdmin) error {
 		return c.Restart(ctx, crm.Origin{}, cmp.Or(unit.CRMID, unit.ID))
 	})

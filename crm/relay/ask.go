@@ -1,4 +1,4 @@
-package records
+package relay
 
 import (
 	"context"
@@ -17,7 +17,7 @@ type outcome[T any] struct {
 
 // askAll queries clusters in parallel and returns their outcomes in the same order. It returns when
 // all have answered or timed out.
-func askAll[T any](ctx context.Context, r *Reader, clusters []string, question func(context.Context, string, crm.Client) (T, error)) ([]outcome[T], error) {
+func askAll[T any](ctx context.Context, r *Relay, clusters []string, question func(context.Context, string, crm.Client) (T, error)) ([]outcome[T], error) {
 	select {
 	case r.lists <- struct{}{}:
 		defer func() { <-r.lists }()
@@ -43,7 +43,7 @@ func askAll[T any](ctx context.Context, r *Reader, clusters []string, question f
 }
 
 // ask queries one cluster, with its own deadline.
-func ask[T any](ctx context.Context, r *Reader, cluster string, question func(context.Context, string, crm.Client) (T, error)) outcome[T] {
+func ask[T any](ctx context.Context, r *Relay, cluster string, question func(context.Context, string, crm.Client) (T, error)) outcome[T] {
 	out := outcome[T]{cluster: cluster}
 	client, ok := r.fleet.Client(cluster)
 	if !ok {

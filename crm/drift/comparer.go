@@ -16,8 +16,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// lookout watches one cluster. Except for soon, its fields belong to one goroutine.
-type lookout struct {
+// comparer watches one cluster. Except for soon, its fields belong to one goroutine.
+type comparer struct {
 	*Controller
 	name string
 	term uint64
@@ -41,18 +41,18 @@ type lookout struct {
 	failing bool
 }
 
-func newLookout(c *Controller, name string, term uint64) *lookout {
-	return &lookout{
+func newComparer(c *Controller, name string, term uint64) *comparer {
+	return &comparer{
 		Controller: c, name: name, term: term, soon: make(chan struct{}, 1),
 		absent: map[string]int{}, orphans: map[string]*orphan{}, clock: time.Now,
 	}
 }
 
 // fence returns the value to send to the CRM instead of the term.
-func (l *lookout) fence() uint64 { return l.deps.Fence(l.name, l.term) }
+func (l *comparer) fence() uint64 { return l.deps.Fence(l.name, l.term) }
 
 // hurry requests an early check. It may be called from any goroutine.
-func (l *lookout) hurry() {
+func (l *comparer) hurry() {
 	select {
 	case l.soon <- struct{}{}:
 	default: // already requested
@@ -60,7 +60,7 @@ func (l *lookout) hurry() {
 }
 
 // run checks the cluster periodically until ctx ends.
-func (l *lookout) run(ctx context.Context) {
+func (l *comparer) run(ctx context.Context) {
 	defer l.rest()
 	// A new leader's first checks are spread evenly.
 	timer := time.NewTimer(time.Duration(rand.Float64() * float64(l.cfg.Interval)))
@@ -84,7 +84,7 @@ func (l *lookout) run(ctx context.Context) {
 }
 
 // look checks the cluster once. It reports whether a finding needs another check to confirm it.
-func (l *lookout) look(ctx context.Context) (unproven bool) {
+func (l *comparer) look(ctx context.Context) (unproven bool) {
 	view, exists := l.deps.Inventory.Cluster(l.name)
 	client, reachable := l.deps.Fleet.Client(l.name)
 	switch {
@@ -141,7 +141,7 @@ func answers(view inventory.ClusterView) bool {
 }
 
 // noteFailure counts a check that returned no list. Such a check proves nothing about any unit.
-func (l *lookout) noteFailure(ctx context.Context, err error) {
+func (l *comparer) noteFailure(ctx context.Context, err error) {
 	if crm.ClassOf(err) == crm.ClassNotSupported {
 		l.figures.unlisted.Inc()
 		l.deps.Sink.PollUnits(l.name, true)
@@ -156,7 +156,7 @@ func (l *lookout) noteFailure(ctx context.Context, err error) {
 
 // catchUp waits until the inventory includes everything committed on this node so far or, for a
 // linearizable read, on any node.
-func (l *lookout) catchUp(ctx context.Context, how storage.Consistency) error {
+func (l *comparer) catchUp(ctx context.Context, how storage.Consistency) error {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.StoreTimeout)
 	defer cancel()
 	info, err := l.deps.Store.View(ctx, storage.ReadOptions{Consistency: how}, func(storage.Reader) error { return nil })
@@ -175,7 +175,7 @@ const maxAsked = 4
 // judgeAbsent handles units that are missing from the list or listed as ended. It reports whether
 // one of them needs another check to confirm it. Both cases are counted together, because a CRM may
 // forget an ended unit between two checks.
-func (l *lookout) judgeAbsent(ctx context.Context, client crm.Client, missing, ended []inventory.UnitRef) (unproven bool) {
+func (l *comparer) judgeAbsent(ctx context.Context, client crm.Client, missing, ended []inventory.UnitRef) (unproven bool) {
 	absent := map[string]int{}
 	var group errgroup.Group
 	group.SetLimit(maxAsked)
@@ -206,7 +206,7 @@ func (l *lookout) judgeAbsent(ctx context.Context, client crm.Client, missing, e
 // check asks again. remembered means that the list showed the unit as ended. Such a unit is lost
 // even if it is only reported as down, because not every CRM distinguishes the two in a query by
 // name.
-func (l *lookout) ask(ctx context.Context, client crm.Client, unit inventory.UnitRef, remembered bool) {
+func (l *comparer) ask(ctx context.Context, client crm.Client, unit inventory.UnitRef, remembered bool) {
 	fence, began := l.fence(), time.Now()
 	status, err := client.Status(ctx, crm.Origin{Term: fence}, unit.CRMID)
 	l.deps.Heard(l.name, began, fence, false, err)
@@ -224,7 +224,7 @@ func (l *lookout) ask(ctx context.Context, client crm.Client, unit inventory.Uni
 }
 
 // showOrphans sets this cluster's part of the gauge.
-func (l *lookout) showOrphans() {
+func (l *comparer) showOrphans() {
 	proven := int64(0)
 	for id, o := range l.orphans {
 		if o.looks >= provenLooks && o.elsewhere == "" && ours(id) {
@@ -236,7 +236,7 @@ func (l *lookout) showOrphans() {
 }
 
 // rest removes this cluster's part from the gauges.
-func (l *lookout) rest() {
+func (l *comparer) rest() {
 	l.figures.orphans.Add(-l.shown)
 	l.figures.foreign.Add(-l.shownForeign)
 }

@@ -1,4 +1,4 @@
-package records
+package relay
 
 import (
 	"context"
@@ -31,7 +31,7 @@ func (k *kubelet) Log(_ context.Context, r crm.LogRequest) ([]model.LogLine, boo
 	lines := k.current
 	if r.Previous {
 		if lines = k.previous; lines == nil {
-			return nil, false, &crm.CallError{Status: http.StatusUnprocessableEntity, Reason: "previous terminated container not found"}
+			return nil, false, &crm.CallError{Status: http.StatusUnprocessableEntity, Message: "previous terminated container not found"}
 		}
 	}
 	lines = slices.Clone(lines[max(0, len(lines)-r.Tail):])
@@ -53,7 +53,7 @@ func (k *kubelet) restart() { k.previous, k.current, k.pods[0].Troubled = k.curr
 type follower struct {
 	*kubelet
 	t      *testing.T
-	reader *Reader
+	reader *Relay
 	query  model.LogQuery
 }
 

@@ -1,4 +1,4 @@
-package records
+package relay
 
 import (
 	"cmp"
@@ -12,18 +12,18 @@ import (
 
 // RestartFunctions has the pods of the units' functions replaced. A cluster that fails does not
 // stop the others; the result names it.
-func (r *Reader) RestartFunctions(ctx context.Context, units []model.UnitStatus) (model.FunctionRestart, error) {
+func (r *Relay) RestartFunctions(ctx context.Context, units []model.UnitStatus) (model.FunctionRestart, error) {
 	return r.askRestarters(ctx, units, crm.FunctionRestarter.RestartFunctions)
 }
 
 // FunctionsRestarted tells how far the last restart of the units' functions is.
-func (r *Reader) FunctionsRestarted(ctx context.Context, units []model.UnitStatus) (model.FunctionRestart, error) {
+func (r *Relay) FunctionsRestarted(ctx context.Context, units []model.UnitStatus) (model.FunctionRestart, error) {
 	return r.askRestarters(ctx, units, crm.FunctionRestarter.FunctionsRestarted)
 }
 
 // askRestarters asks about each unit. A cluster has two units while one replaces the other, and is
 // as far as the slower one.
-func (r *Reader) askRestarters(ctx context.Context, units []model.UnitStatus,
+func (r *Relay) askRestarters(ctx context.Context, units []model.UnitStatus,
 	question func(crm.FunctionRestarter, context.Context, string) (model.ClusterRestart, error),
 ) (model.FunctionRestart, error) {
 	byCluster := map[string][]model.UnitStatus{}

@@ -1,4 +1,4 @@
-package records
+package relay
 
 import (
 	"cmp"
@@ -11,7 +11,7 @@ import (
 )
 
 // RunningGrid finds the data grid that serves a unit.
-func (r *Reader) RunningGrid(ctx context.Context, unit model.UnitStatus) (model.RunningGrid, error) {
+func (r *Relay) RunningGrid(ctx context.Context, unit model.UnitStatus) (model.RunningGrid, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.Timeout)
 	defer cancel()
 	return askGrid(r, unit.Cluster, func(c crm.Invoker) (model.RunningGrid, error) {
@@ -20,14 +20,14 @@ func (r *Reader) RunningGrid(ctx context.Context, unit model.UnitStatus) (model.
 }
 
 // Invoke runs a method in a data grid, at most once.
-func (r *Reader) Invoke(ctx context.Context, grid model.RunningGrid, collection string, call model.Call) (model.CallResult, error) {
+func (r *Relay) Invoke(ctx context.Context, grid model.RunningGrid, collection string, call model.Call) (model.CallResult, error) {
 	return askGrid(r, grid.Cluster, func(c crm.Invoker) (model.CallResult, error) {
 		return c.Invoke(ctx, grid, collection, call)
 	})
 }
 
 // OpenShard connects to a shard of a data grid. The caller must close it.
-func (r *Reader) OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (objects.Shard, error) {
+func (r *Relay) OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (objects.Shard, error) {
 	return askGrid(r, grid.Cluster, func(c crm.Invoker) (objects.Shard, error) {
 		shard, err := c.OpenShard(ctx, grid, collection, partition)
 		if err != nil {
@@ -39,7 +39,7 @@ func (r *Reader) OpenShard(ctx context.Context, grid model.RunningGrid, collecti
 
 // askGrid is like askAs, but takes none of the cluster's slots: a class that hangs would hold them
 // all. The API limits these requests by deployment.
-func askGrid[T any](r *Reader, cluster string, question func(crm.Invoker) (T, error)) (none T, _ error) {
+func askGrid[T any](r *Relay, cluster string, question func(crm.Invoker) (T, error)) (none T, _ error) {
 	client, known := r.fleet.Client(cluster)
 	if !known {
 		return none, refusal(cluster, errNoClient)

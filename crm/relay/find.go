@@ -1,4 +1,4 @@
-package records
+package relay
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 type location struct{ cluster, id string }
 
 // find queries the clusters where the unit may be. The first cluster that knows it ends the search.
-func find[T any](ctx context.Context, r *Reader, id, cluster string, question func(context.Context, location, crm.Client) (T, error)) (T, error) {
+func find[T any](ctx context.Context, r *Relay, id, cluster string, question func(context.Context, location, crm.Client) (T, error)) (T, error) {
 	var none T
 	locations, failed, err := r.locations(id, cluster)
 	if err != nil {
@@ -85,7 +85,7 @@ func undecided(id string, failed []model.ClusterFailure) error {
 
 // locations lists where a unit may be: in the given cluster, or else where it is recorded, or else
 // anywhere.
-func (r *Reader) locations(id, cluster string) (locations []location, failed []model.ClusterFailure, err error) {
+func (r *Relay) locations(id, cluster string) (locations []location, failed []model.ClusterFailure, err error) {
 	for _, ref := range r.inventory.FindUnit(id) {
 		if cluster != "" && ref.Cluster != cluster {
 			continue

@@ -1,4 +1,4 @@
-package records
+package relay
 
 import (
 	"cmp"
@@ -9,7 +9,7 @@ import (
 )
 
 // CountPods counts the pods of a unit's functions, by function key.
-func (r *Reader) CountPods(ctx context.Context, unit model.UnitStatus) (map[string]model.PodCount, error) {
+func (r *Relay) CountPods(ctx context.Context, unit model.UnitStatus) (map[string]model.PodCount, error) {
 	o := ask(ctx, r, unit.Cluster, func(ctx context.Context, _ string, client crm.Client) (map[string]model.PodCount, error) {
 		counter, is := client.(crm.PodCounter)
 		if !is {

@@ -1,4 +1,4 @@
-package records
+package relay
 
 import (
 	"cmp"
@@ -61,7 +61,7 @@ func (p *podLog) read(ctx context.Context, c crm.LogReader, following bool) erro
 
 // Logs reads the logs of the pods of units. A log that cannot be read becomes a note; it is an
 // error only if none can be read.
-func (r *Reader) Logs(ctx context.Context, units []model.UnitStatus, q model.LogQuery) (model.Logs, error) {
+func (r *Relay) Logs(ctx context.Context, units []model.UnitStatus, q model.LogQuery) (model.Logs, error) {
 	logs := model.Logs{Lines: []model.LogLine{}, Notes: []string{}}
 	cursor, err := parseLogCursor(q.After)
 	if err != nil {
@@ -96,7 +96,7 @@ func (r *Reader) Logs(ctx context.Context, units []model.UnitStatus, q model.Log
 	for _, p := range pods {
 		if call, is := errors.AsType[*crm.CallError](p.err); is && (call.Status == http.StatusUnprocessableEntity || call.Class == crm.ClassNotFound) {
 			// The container has not started, has never restarted, or is gone.
-			logs.Notes = append(logs.Notes, strings.TrimPrefix(call.Reason, "Kubernetes refuses: "))
+			logs.Notes = append(logs.Notes, strings.TrimPrefix(call.Message, "Kubernetes refuses: "))
 		} else if p.err != nil {
 			failures = append(failures, refusal(p.cluster, p.err))
 			continue
@@ -129,7 +129,7 @@ func (r *Reader) Logs(ctx context.Context, units []model.UnitStatus, q model.Log
 }
 
 // logPods lists the pods of units, unhealthy pods first.
-func (r *Reader) logPods(ctx context.Context, units []model.UnitStatus, dataGrid bool) (pods []*podLog, failures []error) {
+func (r *Relay) logPods(ctx context.Context, units []model.UnitStatus, dataGrid bool) (pods []*podLog, failures []error) {
 	sources, errs := make([][]crm.LogSource, len(units)), make([]error, len(units))
 	var listing sync.WaitGroup
 	for i := range units {

@@ -1,4 +1,4 @@
-package records
+package relay
 
 import (
 	"cmp"
@@ -25,8 +25,8 @@ type Inventory interface {
 	FindUnit(id string) []inventory.UnitRef
 }
 
-// Reader queries CRMs. It is safe for concurrent use.
-type Reader struct {
+// Relay queries CRMs. It is safe for concurrent use.
+type Relay struct {
 	fleet     Fleet
 	inventory Inventory
 	cfg       Config
@@ -36,8 +36,8 @@ type Reader struct {
 }
 
 // New creates a reader; cfg must be valid. It does no I/O.
-func New(fleet Fleet, inv Inventory, cfg Config) *Reader {
-	return &Reader{
+func New(fleet Fleet, inv Inventory, cfg Config) *Relay {
+	return &Relay{
 		fleet: fleet, inventory: inv, cfg: cfg,
 		slots: slots{perCluster: cfg.PerCluster, byCluster: map[string]*slot{}},
 		lists: make(chan struct{}, cfg.MaxLists),
@@ -47,7 +47,7 @@ func New(fleet Fleet, inv Inventory, cfg Config) *Reader {
 // List returns the records that q selects, from all clusters or from q.Cluster. A cluster that does
 // not answer is listed in Failed. A cluster with an open circuit is skipped unless q names it.
 // Errors: invalid if the cluster does not exist, unavailable if too many queries are running.
-func (r *Reader) List(ctx context.Context, q model.RecordQuery) (model.RecordList, error) {
+func (r *Relay) List(ctx context.Context, q model.RecordQuery) (model.RecordList, error) {
 	list := model.RecordList{Records: []model.DeploymentRecord{}}
 	names, err := r.asked(q.Cluster, &list.Failed)
 	if err != nil {
@@ -70,7 +70,7 @@ func (r *Reader) List(ctx context.Context, q model.RecordQuery) (model.RecordLis
 }
 
 // asked returns the clusters to query. Skipped clusters are added to failed.
-func (r *Reader) asked(only string, failed *[]model.ClusterFailure) ([]string, error) {
+func (r *Relay) asked(only string, failed *[]model.ClusterFailure) ([]string, error) {
 	if only != "" {
 		if _, known := r.inventory.Cluster(only); !known {
 			return nil, unknownCluster(only)
@@ -96,7 +96,7 @@ func (r *Reader) asked(only string, failed *[]model.ClusterFailure) ([]string, e
 // pages reads the records of one cluster page by page. CRMs handle filters differently (the
 // reference CRM ignores most, and compares status as text). So only the package filter is sent, and
 // all filters are applied here.
-func (r *Reader) pages(ctx context.Context, cluster string, client crm.Client, q model.RecordQuery) ([]model.DeploymentRecord, error) {
+func (r *Relay) pages(ctx context.Context, cluster string, client crm.Client, q model.RecordQuery) ([]model.DeploymentRecord, error) {
 	var records []model.DeploymentRecord
 	seen := map[string]bool{}
 	view, _ := r.inventory.Cluster(cluster)
@@ -145,7 +145,7 @@ func finished(records []model.DeploymentRecord) []model.DeploymentRecord {
 // cluster where the unit is recorded, or else all clusters. Errors: invalid if the cluster does not
 // exist; not_found if every possible cluster says that it lacks the unit; otherwise the
 // *model.ClusterFailure of a cluster that did not answer.
-func (r *Reader) Get(ctx context.Context, id, cluster string) (model.DeploymentRecord, error) {
+func (r *Relay) Get(ctx context.Context, id, cluster string) (model.DeploymentRecord, error) {
 	return find(ctx, r, id, cluster, func(ctx context.Context, at location, client crm.Client) (model.DeploymentRecord, error) {
 		record, err := client.Record(ctx, crm.Origin{}, at.id)
 		return normal(record, at.cluster), err
@@ -153,14 +153,14 @@ func (r *Reader) Get(ctx context.Context, id, cluster string) (model.DeploymentR
 }
 
 // Status returns the state of a unit as its CRM reports it. The errors are those of Get.
-func (r *Reader) Status(ctx context.Context, id, cluster string) (model.CRMStatus, error) {
+func (r *Relay) Status(ctx context.Context, id, cluster string) (model.CRMStatus, error) {
 	return find(ctx, r, id, cluster, func(ctx context.Context, at location, client crm.Client) (model.CRMStatus, error) {
 		return client.Status(ctx, crm.Origin{}, at.id)
 	})
 }
 
 // Topology asks a cluster for its data plane; "" means the default cluster.
-func (r *Reader) Topology(ctx context.Context, cluster string) (model.TopologySnapshot, error) {
+func (r *Relay) Topology(ctx context.Context, cluster string) (model.TopologySnapshot, error) {
 	if cluster != "" {
 		if _, known := r.inventory.Cluster(cluster); !known {
 			return model.TopologySnapshot{}, unknownCluster(cluster)

@@ -1,4 +1,4 @@
-package records
+package relay
 
 import (
 	"context"
@@ -38,7 +38,7 @@ func Failure(cluster string, err error) *model.ClusterFailure {
 	case errors.Is(err, errBusy):
 		f.Class, f.Message = classBusy, errBusy.Error()
 	case errors.As(err, &call):
-		f.Class, f.Message = string(call.Class), call.Reason
+		f.Class, f.Message = string(call.Class), call.Message
 		f.Code = codeOf(call)
 		if cluster == "" {
 			f.Cluster = call.Cluster // the default cluster
