@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"runtime/debug"
-	"strings"
 	"time"
 
 	"github.com/oprc/oprc-pm/model"
@@ -39,7 +38,7 @@ func (n *Node) Inspect(ctx context.Context, ref string, question []byte) ([]byte
 	}
 	c, err := n.mux.dial(ctx, protocolInspect, id, addr)
 	if err != nil {
-		if strings.Contains(err.Error(), notSpoken) {
+		if model.Quotes(err.Error(), model.ReasonUnknownProtocol) {
 			return nil, model.Errorf(model.CodeFailedPrecondition, "%s runs an older release, which cannot do this", n.labelOf(id))
 		}
 		return nil, unavailable(err, "%s does not answer: %v", n.labelOf(id), err)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/model"
 )
 
 // handshakeTimeout bounds the exchange of preamble and answer.
@@ -276,16 +277,12 @@ func (m *mux) reply(p preamble, refused error) answer {
 	return a
 }
 
-// notSpoken is the text with which a node refuses a protocol that its release does not know. It is
-// part of the protocol: a refusal has no code, so the caller recognizes an older node by these words.
-const notSpoken = "is not spoken here"
-
 // check returns an error if a preamble must be refused.
 func (m *mux) check(p preamble) error {
 	own := m.id.clusterID()
 	switch {
 	case m.serve[p.protocol] == nil && p.protocol != protocolPresent:
-		return fmt.Errorf("%s %s", p.protocol, notSpoken)
+		return fmt.Errorf("%s %s", p.protocol, model.Sentence(model.ReasonUnknownProtocol))
 	case len(p.serverID) != 32:
 		return fmt.Errorf("server id %q must have 32 hexadecimal digits", p.serverID)
 	case p.serverID == m.id.serverID:

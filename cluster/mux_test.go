@@ -17,6 +17,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/cluster/datadir"
+	"github.com/oprc/oprc-pm/model"
 )
 
 // endpoint is a mux that echoes on the rpc protocol.
@@ -119,7 +120,7 @@ func TestMuxHandshake(t *testing.T) {
 func TestRefusalOfAProtocolKeepsItsWords(t *testing.T) {
 	t.Parallel()
 	const released = "is not spoken here" // since 5e6f7c1
-	if notSpoken != released {
+	if notSpoken := model.Sentence(model.ReasonUnknownProtocol); notSpoken != released {
 		t.Errorf("got %q, want %q", notSpoken, released)
 	}
 	from, to := newEndpoint(t, "", nil), newEndpoint(t, "", nil)

@@ -30,6 +30,11 @@ func (b *brokenClient) Deploy(context.Context, Origin, model.DeploymentUnit) (mo
 	return model.CRMResponse{}, b.fail(CallDeploy)
 }
 
+// Change implements Client.
+func (b *brokenClient) Change(context.Context, Origin, model.DeploymentUnit) error {
+	return b.fail(CallChange)
+}
+
 // Status implements Client.
 func (b *brokenClient) Status(context.Context, Origin, string) (model.CRMStatus, error) {
 	return model.CRMStatus{}, b.fail(CallStatus)

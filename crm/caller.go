@@ -115,10 +115,9 @@ func (c *caller) notSent(call string, class Class, reason string, err error) err
 
 // transportError classifies a call that got no complete response.
 func (c *caller) transportError(call string, err error) error {
-	reason, notSent := transportReason(err)
-	return &CallError{
-		Cluster: c.cluster, Call: call, Class: ClassRetryable, Message: reason, NotSent: notSent, Err: err,
-	}
+	failed := &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Err: err}
+	failed.describeTransport(err)
+	return failed
 }
 
 // tooLarge returns the reason for a response that exceeds the limit. An unreadable response counts

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -15,6 +16,9 @@ type Client interface {
 	// Deploy asks the CRM to run a unit. If the CRM already runs the unit, it accepts the call and
 	// changes nothing.
 	Deploy(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.CRMResponse, error)
+	// Change gives an existing unit the functions of unit. The unit keeps its id, and its data grid keeps
+	// running. Over gRPC this needs access to Kubernetes. Like Status, it may fail with ClassNotFound.
+	Change(ctx context.Context, from Origin, unit model.DeploymentUnit) error
 	// Status returns the state of a unit. It fails with ClassNotFound if the CRM does not know the
 	// unit.
 	Status(ctx context.Context, from Origin, id string) (model.CRMStatus, error)
@@ -31,27 +35,58 @@ type Client interface {
 	Topology(ctx context.Context) (model.TopologySnapshot, error)
 }
 
-// Changer is a Client that can change what a unit runs. The unit keeps its id, and its data grid
-// keeps running with its objects.
-type Changer interface {
-	Client
-	// Change replaces the functions of an existing unit with those of unit. It fails with
-	// ClassNotFound if the CRM does not know the unit.
-	Change(ctx context.Context, from Origin, unit model.DeploymentUnit) error
+// Cluster is the way to one cluster. Kubernetes and Pods are nil without access to its Kubernetes.
+type Cluster struct {
+	CRM        Client
+	Kubernetes Kubernetes
+	Pods       Pods
 }
 
-// Watcher is a Changer that can also read and maintain state that is only visible in Kubernetes.
-type Watcher interface {
-	Changer
-	// SyncUnit does what a unit still needs in Kubernetes: it starts a prepared data grid, protects
-	// it from restarts, restores missing objects and attaches note, unless that is empty. Then it
-	// returns the unit's state, which is Running only if the unit runs the content of unit.
-	SyncUnit(ctx context.Context, from Origin, id string, unit model.DeploymentUnit, note Note) (UnitState, error)
+// Reach returns the way to the cluster of a client.
+func Reach(client Client) Cluster {
+	c := Cluster{CRM: client}
+	c.Kubernetes, _ = client.(Kubernetes)
+	c.Pods, _ = client.(Pods)
+	return c
+}
+
+// Kubernetes is what the leader does in the namespace of a CRM.
+type Kubernetes interface {
+	// SyncUnit looks at a unit, takes the steps that it needs, and returns its phase.
+	SyncUnit(ctx context.Context, from Origin, q unitphase.Question) (unitphase.Verdict, error)
+	// RequireClaim returns an error if the claim was deleted.
+	RequireClaim(ctx context.Context, from Origin, name string) error
 	// Notes returns the notes of the units of a class (PACKAGE.CLASS), or of all units if class is
 	// "".
 	Notes(ctx context.Context, from Origin, class string) ([]Note, error)
 	// DataGrid opens a reader for the contents of a unit's data grid. The caller must close it.
 	DataGrid(ctx context.Context, from Origin, id string) (DataGrid, error)
+}
+
+// Pods is what users ask of the pods and the volume of a unit.
+type Pods interface {
+	// RunningGrid finds the data grid that serves a unit. Here and in the next two methods, a *model.Error
+	// is about the data grid, and a *CallError about Kubernetes.
+	RunningGrid(ctx context.Context, id string) (model.RunningGrid, error)
+	// Invoke runs a method, at most once.
+	Invoke(ctx context.Context, grid model.RunningGrid, collection string, call model.Call) (model.CallResult, error)
+	// OpenShard connects to a shard that the data grid has opened. The caller must close it.
+	OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (*kube.OpenedShard, error)
+	// LogSources returns the containers of a unit's functions, or of its data grid.
+	LogSources(ctx context.Context, id string, dataGrid bool) ([]kube.LogSource, error)
+	// Log reads lines. cut reports that older lines were dropped because of the size limit.
+	Log(ctx context.Context, r kube.LogRequest) (lines []model.LogLine, cut bool, err error)
+	// CountPods counts the pods of a unit's functions, by function key.
+	CountPods(ctx context.Context, id string) (map[string]model.PodCount, error)
+	// RestartFunctions returns once Kubernetes has accepted the restart, and FunctionsRestarted tells how far
+	// it is. Their results name no cluster.
+	RestartFunctions(ctx context.Context, id string) (model.ClusterRestart, error)
+	FunctionsRestarted(ctx context.Context, id string) (model.ClusterRestart, error)
+	// Restart replaces the pod of a data grid on a volume.
+	Restart(ctx context.Context, from Origin, id string) error
+	// CheckVolume checks whether a unit can get its volume, without changing anything; see NoVolume
+	// for the error. It returns the claim if that is bound or has a source.
+	CheckVolume(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.BoundClaim, error)
 }
 
 // Measurer is a Client whose CRM may report the metrics of its units separately from their records.
@@ -73,33 +108,6 @@ type DataGrid interface {
 	// that is 0.
 	Objects(ctx context.Context, of kube.Shard, prefix string, most int) (kube.Objects, error)
 	Close()
-}
-
-// UnitState is the state of a unit, including details that are only visible in Kubernetes.
-type UnitState struct {
-	model.CRMStatus
-	// Grid identifies the process of the unit's data grid. A different value means that it
-	// restarted without its objects. It is empty if no process is running.
-	Grid string
-	// Serves: the unit still serves as before. Deploying then only means that it is being protected
-	// from the side effects of changes.
-	Serves bool
-	// OldPods: a stopping pod of other content may still answer calls.
-	OldPods bool
-	// Stuck: a pod can't start without help, and the message says why.
-	Stuck bool
-	// Remedy: the message ends with a command, so it must stay whole. Its length is bounded.
-	Remedy bool
-	// Differs: someone changed the unit, so that it no longer runs the desired content.
-	Differs bool
-	// NoVolume is the reason if the unit is down because the cluster provides no volume.
-	NoVolume string
-	// Unchecked: the unit is down only because no port-forward reaches its data grid.
-	Unchecked bool
-	// ShardType is the shard type in the unit's ClassRuntime.
-	ShardType string
-	// HasModules: its data grid runs WebAssembly modules. Held: that data grid is yet to start.
-	HasModules, Held bool
 }
 
 // Origin describes on whose behalf a call is made. Reads that don't come from the dispatcher may

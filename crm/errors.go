@@ -10,6 +10,9 @@ import (
 	"net/http"
 	"strings"
 	"syscall"
+
+	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/model"
 )
 
 // Class classifies a failed call for its caller.
@@ -45,8 +48,10 @@ type CallError struct {
 	// response, or if a proxy responded instead of the CRM.
 	Status int
 	// Message is short and stable for the same failure. It has no addresses, ports or times, so a
-	// stored reason need not be rewritten on every retry.
+	// stored message need not be rewritten on every retry.
 	Message string
+	// Reason is set for the failures that callers tell apart.
+	Reason Reason
 	// NotSent: the call certainly did not reach the CRM.
 	NotSent bool
 	// Term is the highest term that the CRM has seen, if it rejected ours (ClassFenced). It is 0 if
@@ -68,8 +73,34 @@ func (e *CallError) Error() string {
 
 func (e *CallError) Unwrap() error { return e.Err }
 
-// TimedOut reports whether the call timed out, over either protocol.
-func (e *CallError) TimedOut() bool { return e.Message == reasonLate }
+// Reason says why a call got no usable answer.
+type Reason string
+
+// The reasons. Each holds over either protocol.
+const (
+	ReasonTimedOut Reason = "TimedOut"
+	// ReasonNotListening: the machine was reached, or its network says that it can't be.
+	ReasonNotListening Reason = "NotListening"
+	// ReasonNoSlot: this node has too many calls to the cluster in flight.
+	ReasonNoSlot Reason = "NoSlot"
+	// ReasonSpeaksGRPC: the CRM was called over HTTP, and the call had no effect.
+	ReasonSpeaksGRPC Reason = "SpeaksGRPC"
+	// ReasonNoAccess: the call needs access to the cluster's Kubernetes.
+	ReasonNoAccess Reason = "NoAccess"
+)
+
+// ReasonOf returns the reason of a call's error, or "".
+func ReasonOf(err error) Reason {
+	if call, is := errors.AsType[*CallError](err); is {
+		return call.Reason
+	}
+	return ""
+}
+
+// NoAccess returns the error of a call that waits for access to the cluster's Kubernetes.
+func NoAccess(cluster, call string) error {
+	return &CallError{Cluster: cluster, Call: call, Class: ClassRetryable, Reason: ReasonNoAccess, Message: kube.NoAccessText, NotSent: true}
+}
 
 // ClassOf returns the class of a call's error: ClassOK for nil, ClassRetryable
 // for an error that is not a *CallError.
@@ -133,38 +164,40 @@ func mandatory(call string) bool {
 	return call == CallDeploy || call == CallStatus || call == CallDelete
 }
 
-// reasonLate is the reason for calls that timed out.
-const reasonLate = "no answer in time"
+// lateText is the message of calls that timed out.
+const lateText = "no answer in time"
 
-// transportReason describes a connection error without the details that vary between attempts, and
-// reports whether the call was certainly not sent. The order of the cases matters: a timeout while
-// connecting matches two of them.
-func transportReason(err error) (reason string, notSent bool) {
-	var dns *net.DNSError
+// describeTransport describes a connection error without the details that vary between attempts. The order
+// of the cases matters: a timeout while connecting matches two of them.
+func (e *CallError) describeTransport(err error) {
 	var op *net.OpError
 	var timeout net.Error
-	var record tls.RecordHeaderError
+	dialed, late := errors.As(err, &op) && op.Op == "dial", errors.Is(err, context.DeadlineExceeded) || errors.As(err, &timeout) && timeout.Timeout()
+	cannotConnect := model.Sentence(model.ReasonCannotConnect)
+	e.NotSent = true
 	switch {
 	case errors.Is(err, errNoSlot):
-		return errNoSlot.Error(), true
-	case errors.As(err, &dns):
-		return "host name cannot be resolved", true
-	case errors.As(err, &op) && op.Op == "dial" && errors.Is(err, syscall.ECONNREFUSED):
-		return "cannot connect: connection refused", true
-	case errors.As(err, &op) && op.Op == "dial":
-		return "cannot connect", true
-	case isAlert(err) && errors.As(err, &op):
+		e.Reason, e.Message = ReasonNoSlot, errNoSlot.Error()
+	case errors.As(err, new(*net.DNSError)):
+		e.Message = "host name cannot be resolved"
+	case dialed && errors.Is(err, syscall.ECONNREFUSED):
+		e.Reason, e.Message = ReasonNotListening, cannotConnect+": connection refused"
+	case dialed && late:
+		e.Message = cannotConnect
+	case dialed:
+		e.Reason, e.Message = ReasonNotListening, cannotConnect
+	case isAlert(err):
 		// An alert aborts the handshake, so the peer has not read our call.
-		return "TLS connection was refused (" + strings.TrimPrefix(op.Err.Error(), "tls: ") + ")", true
-	case errors.As(err, &record), errors.Is(err, http.ErrSchemeMismatch):
-		return "server does not speak TLS", true
-	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &timeout) && timeout.Timeout():
-		return reasonLate, false
+		e.Message = "TLS connection was refused (" + strings.TrimPrefix(op.Err.Error(), "tls: ") + ")"
+	case errors.As(err, new(tls.RecordHeaderError)), errors.Is(err, http.ErrSchemeMismatch):
+		e.Message = "server does not speak TLS"
+	case late:
+		e.Reason, e.Message, e.NotSent = ReasonTimedOut, lateText, false
+	case certificateReason(err) != "":
+		e.Message = certificateReason(err)
+	default:
+		e.Message, e.NotSent = "connection was lost", false
 	}
-	if reason := certificateReason(err); reason != "" {
-		return reason, true
-	}
-	return "connection was lost", false
 }
 
 // isAlert reports whether err means that the peer refused a TLS connection.

@@ -182,6 +182,11 @@ func (c *caller) checkClass(unit model.DeploymentUnit) error {
 		"%.80s has %d characters, but the platform creates no data grid for a name longer than %d", class, len(class), maxClassName), nil)
 }
 
+// Change implements Client. The platform's CRM has no such call, so the change waits for access.
+func (c *GRPCClient) Change(context.Context, Origin, model.DeploymentUnit) error {
+	return NoAccess(c.cluster, CallChange)
+}
+
 // Status implements Client. If the response does not show whether the unit is running, Status also
 // fetches its record.
 func (c *GRPCClient) Status(ctx context.Context, from Origin, id string) (model.CRMStatus, error) {

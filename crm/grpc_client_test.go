@@ -166,7 +166,7 @@ func TestGRPCCodes(t *testing.T) {
 			if !errors.As(err, &call) || call.Class != test.want || call.Status != test.http || call.NotSent {
 				t.Fatalf("got %+v, want class %s, status %d, sent", call, test.want, test.http)
 			}
-			if call.Cluster != "edge" || call.Call != CallStatus || !strings.HasPrefix(call.Message, "answered ") && call.Message != reasonLate {
+			if call.Cluster != "edge" || call.Call != CallStatus || !strings.HasPrefix(call.Message, "answered ") && call.Message != lateText {
 				t.Errorf("got %+v, want a status call to edge that was answered", call)
 			}
 			// A response that may have come from a proxy proves nothing.

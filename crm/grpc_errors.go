@@ -68,7 +68,7 @@ func (c *GRPCClient) callError(ctx context.Context, call string, err error, answ
 	// The CRM knows our deadline and may cancel the call just before we do.
 	late := st.Code() == codes.DeadlineExceeded && !answer.answered()
 	if late || ctx.Err() != nil && (st.Code() == codes.DeadlineExceeded || st.Code() == codes.Canceled) {
-		return &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Message: reasonLate, NotSent: !answer.sent(), Err: err}
+		return &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Reason: ReasonTimedOut, Message: lateText, NotSent: !answer.sent(), Err: err}
 	}
 	if reason := localReason(st, c.cfg.MaxResponseBytes); reason != "" {
 		return &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Status: http.StatusOK, Message: reason, Err: err}
@@ -81,11 +81,12 @@ func (c *GRPCClient) callError(ctx context.Context, call string, err error, answ
 	if text := Printable(st.Message()); text != "" {
 		reason += ": " + text
 	}
+	var why Reason
 	if st.Code() == codes.DeadlineExceeded {
-		reason = reasonLate // as above
+		why, reason = ReasonTimedOut, lateText // as above
 	}
 	return namingTerm(&CallError{
-		Cluster: c.cluster, Call: call, Class: class, Status: httpStatus, Message: reason, Err: err,
+		Cluster: c.cluster, Call: call, Class: class, Status: httpStatus, Reason: why, Message: reason, Err: err,
 		// Proxies use these codes when they lose the CRM in the middle of a call.
 		relayed: st.Code() == codes.Unavailable || st.Code() == codes.Canceled,
 	}, answer.told(headerTerm))
@@ -141,7 +142,8 @@ func (c *GRPCClient) connectionError(call string, st *status.Status, answer *grp
 	case answer.sent():
 		failed.Message = "connection was lost"
 	case cause != nil:
-		failed.Message, _ = transportReason(cause)
+		failed.describeTransport(cause)
+		failed.NotSent = true
 	case st.Code() == codes.ResourceExhausted:
 		failed.Class, failed.Message = ClassTerminal, "unit is too large to be sent"
 	default:

@@ -83,7 +83,7 @@ func (c *HTTPClient) Deploy(ctx context.Context, from Origin, unit model.Deploym
 	return c.put(ctx, CallDeploy, from, unit)
 }
 
-// Change implements Changer, for CRMs that advertise support for it in their health.
+// Change implements Client, for CRMs that advertise support for it in their health.
 func (c *HTTPClient) Change(ctx context.Context, from Origin, unit model.DeploymentUnit) error {
 	_, err := c.put(ctx, CallChange, from, unit)
 	return err

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -29,7 +28,10 @@ type platformClient struct {
 	access accessCheck
 }
 
-var _ Watcher = (*platformClient)(nil)
+var (
+	_ Kubernetes = (*platformClient)(nil)
+	_ Pods       = (*platformClient)(nil)
+)
 
 // newPlatformClient adds access to Kubernetes to a client. It sends no request.
 func newPlatformClient(client closingClient, cfg ClusterConfig, set *metrics.Set, logger *slog.Logger) (*platformClient, error) {
@@ -70,20 +72,19 @@ func (c *platformClient) Deploy(ctx context.Context, from Origin, unit model.Dep
 	if err := c.checkClass(unit); err != nil {
 		return model.CRMResponse{}, err
 	}
-	err := c.once(ctx, CallDeploy, from, func(ctx context.Context) error {
+	err := c.inNamespace(ctx, CallDeploy, from, func(ctx context.Context) error {
 		if unit.HasSecrets() {
 			if err := c.namespace.PrepareSecrets(ctx, &unit); err != nil {
-				return c.explain(CallDeploy, err)
+				return err
 			}
 		}
 		if unit.Volume != nil {
-			return c.explain(CallDeploy, c.prepareVolume(ctx, &unit))
+			return c.prepareVolume(ctx, &unit)
 		}
-		err := c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, nil)
-		if errors.Is(err, kube.ErrForbidden) {
-			return nil
+		if err := c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, nil); !errors.Is(err, kube.ErrForbidden) {
+			return err
 		}
-		return c.explain(CallDeploy, err)
+		return nil
 	})
 	if err != nil {
 		return model.CRMResponse{}, err
@@ -91,10 +92,10 @@ func (c *platformClient) Deploy(ctx context.Context, from Origin, unit model.Dep
 	return c.closingClient.Deploy(ctx, from, unit)
 }
 
-// Change implements Changer.
+// Change implements Client.
 func (c *platformClient) Change(ctx context.Context, from Origin, unit model.DeploymentUnit) error {
 	functions := withMinScale(unit.Functions, c.minScale)
-	return c.once(ctx, CallChange, from, func(ctx context.Context) error {
+	return c.inNamespace(ctx, CallChange, from, func(ctx context.Context) error {
 		var refusal, err error
 		if unit.Volume != nil {
 			refusal, err = c.fitClaim(ctx, &unit)
@@ -102,161 +103,71 @@ func (c *platformClient) Change(ctx context.Context, from Origin, unit model.Dep
 		if err == nil {
 			err = c.namespace.Change(ctx, unit.ID, functions)
 		}
-		return c.explain(CallChange, cmp.Or(err, refusal))
+		return cmp.Or(err, refusal)
 	})
-}
-
-// SyncUnit implements Watcher. The CRM reports a unit as running as soon as it has created its
-// objects, and never checks again. So SyncUnit checks the unit's pods instead.
-func (c *platformClient) SyncUnit(ctx context.Context, from Origin, id string, unit model.DeploymentUnit, note Note) (UnitState, error) {
-	var state UnitState
-	err := c.once(ctx, CallStatus, from, func(ctx context.Context) error {
-		seen, err := c.namespace.Look(ctx, id, unit.Functions)
-		if err != nil {
-			return c.explain(CallStatus, err)
-		}
-		if !seen.Found {
-			return c.fail(CallStatus, ClassNotFound, "it has no resource of that name", nil)
-		}
-		if state, err = c.tend(ctx, id, unit.Functions, unit.Volume, seen); err == nil && seen.Protected && seen.Grid.Pod != "" && note.Unit != "" && !seen.Note.Equal(note) {
-			if err = c.namespace.Write(ctx, note); errors.Is(err, kube.ErrNotYet) {
-				err = nil // the next check does it
-			}
-		}
-		return c.explain(CallStatus, err)
-	})
-	return state, err
-}
-
-const (
-	textMadeAgain = "parts of it were missing and are being recreated"
-	textProtected = "its data grid is being protected from restarts"
-)
-
-// AwaitsFunctions is the message of a unit whose data grid was prepared but has not started.
-const AwaitsFunctions = "its data grid begins when its functions are ready"
-
-func newState(id, condition, message string) UnitState {
-	return UnitState{CRMStatus: model.CRMStatus{ID: id, Status: condition, Message: &message, LastUpdated: time.Now().UTC().Format(time.RFC3339Nano)}}
-}
-
-// tend performs any action that an observed unit needs, and returns its state. functions and
-// volume may be nil.
-func (c *platformClient) tend(ctx context.Context, id string, functions []model.FunctionDeploymentSpec, volume *model.UnitVolume, seen kube.State) (UnitState, error) {
-	if seen.SecretsDue {
-		if err := c.namespace.SyncSecrets(ctx, id, functions); err != nil && !errors.Is(err, kube.ErrNotYet) {
-			return UnitState{}, err
-		}
-	}
-	if err := c.tendVolume(ctx, id, volume, &seen); err != nil {
-		s, err := stateFrom(id, err)
-		s.HasModules = seen.Modules
-		return s, err
-	}
-	state := func(condition, message string) UnitState {
-		s := newState(id, condition, message)
-		s.Differs, s.ShardType, s.Remedy = seen.Differs, seen.ShardType, seen.Remedy && message == seen.Message
-		s.Grid, s.HasModules, s.Held = seen.Grid.Process(), seen.Modules, seen.Held
-		s.OldPods, s.Stuck = seen.OldPods, seen.Message != "" && message == seen.Message
-		return s
-	}
-	switch {
-	case seen.Held:
-		if err := c.namespace.Begin(ctx, id); err != nil && !errors.Is(err, kube.ErrNotYet) {
-			return UnitState{}, err
-		}
-		return state(conditionDeploying, cmp.Or(seen.Message, AwaitsFunctions)), nil
-	case seen.Missing:
-		if err := c.namespace.Restore(ctx, id, functions, volume); err != nil && !errors.Is(err, kube.ErrNotYet) {
-			return UnitState{}, err
-		}
-		return state(conditionDeploying, textMadeAgain), nil
-	case !seen.Protected:
-		// Protect it before it counts as running, because from then on it holds objects.
-		if err := c.namespace.Protect(ctx, id); err != nil && !errors.Is(err, kube.ErrNotYet) {
-			return UnitState{}, err
-		}
-		s := state(conditionDeploying, cmp.Or(seen.Message, textProtected))
-		s.Serves = seen.Ready
-		return s, nil
-	case seen.Current && seen.Ready:
-		return state(conditionRunning, ""), nil
-	case !seen.Ready && seen.Message != "":
-		return state(conditionDown, seen.Message), nil
-	}
-	s := state(conditionDeploying, seen.Message)
-	// The desired number of pods changes with the load.
-	s.Serves = seen.Ready && seen.Carried && seen.Message == ""
-	return s, nil
 }
 
 // Delete removes a unit, and succeeds only once its pods are gone. Its data grid keeps serving for
 // half a minute, and anything written to it in that time would be lost.
 func (c *platformClient) Delete(ctx context.Context, from Origin, id string) error {
-	err := c.once(ctx, CallDelete, from, func(ctx context.Context) error {
-		gone, err := c.namespace.Retire(ctx, id)
-		switch {
-		case errors.Is(err, kube.ErrForbidden):
-			return nil // same as without access to Kubernetes
-		case err != nil:
-			return c.explain(CallDelete, err)
-		case !gone:
-			return c.fail(CallDelete, ClassPending, "its data grid is stopping", nil)
-		}
-		return nil
-	})
+	err := c.untilGone(ctx, from, id, c.namespace.Retire, "its data grid is stopping")
 	if err == nil {
 		err = c.closingClient.Delete(ctx, from, id)
 	}
 	if err != nil {
 		return err
 	}
-	return c.once(ctx, CallDelete, from, func(ctx context.Context) error {
-		gone, err := c.namespace.Finish(ctx, id)
-		switch {
+	return c.untilGone(ctx, from, id, c.namespace.Finish, "its pods are stopping")
+}
+
+// untilGone takes one step of a deletion. It fails with ClassPending and the message while pods are left.
+func (c *platformClient) untilGone(ctx context.Context, from Origin, id string, stop func(context.Context, string) (bool, error), message string) error {
+	return c.inNamespace(ctx, CallDelete, from, func(ctx context.Context) error {
+		switch gone, err := stop(ctx, id); {
 		case errors.Is(err, kube.ErrForbidden):
 			return nil // we cannot see the pods stop, same as without access
-		case err != nil:
-			return c.explain(CallDelete, err)
-		case !gone:
-			return c.fail(CallDelete, ClassPending, "its pods are stopping", nil)
+		case err != nil, gone:
+			return err
 		}
-		return nil
+		return c.fail(CallDelete, ClassPending, message, nil)
 	})
 }
 
-// Notes implements Watcher.
-func (c *platformClient) Notes(ctx context.Context, from Origin, class string) (notes []Note, err error) {
-	err = c.once(ctx, CallRecords, from, func(ctx context.Context) error {
-		found, err := c.namespace.Notes(ctx, class)
-		notes = found
-		return c.explain(CallRecords, err)
-	})
-	return notes, err
+// Notes implements Kubernetes.
+func (c *platformClient) Notes(ctx context.Context, from Origin, class string) ([]Note, error) {
+	return askNamespace(ctx, c, CallRecords, from, class, c.namespace.Notes)
 }
 
-// DataGrid implements Watcher.
-func (c *platformClient) DataGrid(ctx context.Context, from Origin, id string) (grid DataGrid, err error) {
-	err = c.once(ctx, CallObjects, from, func(ctx context.Context) error {
-		found, err := c.namespace.DataGrid(ctx, id)
-		grid = found
-		return c.explain(CallObjects, err)
+// DataGrid implements Kubernetes.
+func (c *platformClient) DataGrid(ctx context.Context, from Origin, id string) (DataGrid, error) {
+	return askNamespace(ctx, c, CallObjects, from, id, c.namespace.DataGrid)
+}
+
+// inNamespace makes requests to Kubernetes as one call to the cluster.
+func (c *platformClient) inNamespace(ctx context.Context, call string, from Origin, do func(context.Context) error) error {
+	return c.once(ctx, call, from, func(ctx context.Context) error { return c.explain(call, do(ctx)) })
+}
+
+// askNamespace is inNamespace for a function with one argument and one result.
+func askNamespace[A, T any](ctx context.Context, c *platformClient, call string, from Origin, about A, ask func(context.Context, A) (T, error)) (answer T, err error) {
+	err = c.inNamespace(ctx, call, from, func(ctx context.Context) (err error) {
+		answer, err = ask(ctx, about)
+		return err
 	})
-	return grid, err
+	return answer, err
 }
 
 // explain converts a Kubernetes error into a CallError.
 func (c *platformClient) explain(call string, err error) error {
-	if err == nil {
-		return nil
+	if err == nil || errors.As(err, new(*CallError)) {
+		return err
 	}
 	failed := &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Message: "Kubernetes: connection was lost", Err: err}
 	var known *kube.Error
 	if !errors.As(err, &known) {
 		return failed
 	}
-	failed.Message = Printable(known.Message)
-	if !strings.HasPrefix(failed.Message, "Kubernetes ") {
+	if failed.Message = Printable(known.Message); !strings.HasPrefix(failed.Message, "Kubernetes") {
 		failed.Message = "Kubernetes: " + failed.Message
 	}
 	switch {

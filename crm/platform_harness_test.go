@@ -17,6 +17,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -91,6 +92,10 @@ func (s *site) time() time.Time {
 }
 
 func (s *site) serveKubernetes(w http.ResponseWriter, r *http.Request) {
+	if strings.HasSuffix(r.URL.Path, "/portforward") {
+		s.ServeHTTP(w, r)
+		return
+	}
 	s.mu.Lock()
 	before := s.before
 	if r.Method != http.MethodGet {
@@ -199,9 +204,9 @@ func (s *site) change(unit model.DeploymentUnit) error {
 	return s.call(func(ctx context.Context, c *platformClient) error { return c.Change(ctx, fromCart, unit) })
 }
 
-func (s *site) status(unit model.DeploymentUnit) (state UnitState, err error) {
+func (s *site) status(unit model.DeploymentUnit) (state unitphase.Verdict, err error) {
 	err = s.call(func(ctx context.Context, c *platformClient) error {
-		state, err = c.SyncUnit(ctx, fromCart, unit.ID, unit, Note{})
+		state, err = c.SyncUnit(ctx, fromCart, unitphase.Question{ID: unit.ID, Wanted: unit})
 		return err
 	})
 	return state, err
@@ -222,7 +227,7 @@ func (s *site) retry(what string, call func() error) {
 
 // follow asks for a unit's state until it is as wanted. Like the dispatcher, it changes a unit that
 // differs, but only once.
-func (s *site) follow(unit model.DeploymentUnit, what string, wanted func(UnitState) bool) {
+func (s *site) follow(unit model.DeploymentUnit, what string, wanted func(unitphase.Verdict) bool) {
 	s.t.Helper()
 	corrected := false
 	s.retry(what, func() error {
@@ -234,14 +239,14 @@ func (s *site) follow(unit model.DeploymentUnit, what string, wanted func(UnitSt
 			corrected = true
 			s.retry("correct it", func() error { return s.change(unit) })
 		}
-		return fmt.Errorf("the unit is %s: %q", state.Status, *state.Message)
+		return fmt.Errorf("the unit is %s: %q", state.Phase, state.Message)
 	})
 }
 
 // runs waits until a unit is running and its former pods are gone.
 func (s *site) runs(unit model.DeploymentUnit) {
 	s.t.Helper()
-	s.follow(unit, "it runs", func(state UnitState) bool { return state.Status == conditionRunning })
+	s.follow(unit, "it runs", func(state unitphase.Verdict) bool { return state.Phase == model.UnitRunning })
 	s.pass(10 * time.Second)
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -196,11 +197,11 @@ func (s *site) lacks(unit model.DeploymentUnit, prefix, secret string) {
 	s.t.Helper()
 	want := fmt.Sprintf("%sthe Secret %[2]s does not exist; to create it, run kubectl -n edge create secret generic %[2]s --from-literal=KEY=VALUE", prefix, secret)
 	for range 3 {
-		s.follow(unit, "it names the Secret", func(state UnitState) bool {
-			if state.Status == conditionRunning {
+		s.follow(unit, "it names the Secret", func(state unitphase.Verdict) bool {
+			if state.Phase == model.UnitRunning {
 				s.t.Fatalf("the unit runs without the Secret %s", secret)
 			}
-			return *state.Message == want
+			return state.Message == want
 		})
 		s.pass(15 * time.Second)
 	}
@@ -279,8 +280,8 @@ func TestMissingPullSecret(t *testing.T) {
 	private := []sim.ImageFault{{Image: "img:1", Private: true}}
 	s.SetFaults(sim.Faults{Images: private, MissingSecrets: []string{"oaas.shop.registry"}})
 	s.must(s.deploy(unit))
-	s.follow(unit, "it names the Secret", func(state UnitState) bool {
-		return strings.Contains(*state.Message, "kubectl -n edge create secret docker-registry oaas.shop.registry")
+	s.follow(unit, "it names the Secret", func(state unitphase.Verdict) bool {
+		return strings.Contains(state.Message, "kubectl -n edge create secret docker-registry oaas.shop.registry")
 	})
 	s.SetFaults(sim.Faults{Images: private})
 	s.runs(unit)

@@ -15,20 +15,8 @@ import (
 // succeeded. An HTTP/2-only server sends its settings at once, and closes the connection when it
 // reads an HTTP/1.1 request.
 
-// reasonSpeaksGRPC is the reason for HTTP calls to such a CRM. These calls have no effect.
-const reasonSpeaksGRPC = "it speaks gRPC, not HTTP"
-
-// SpeaksGRPC reports whether an HTTP call failed because the CRM speaks gRPC.
-func (e *CallError) SpeaksGRPC() bool { return e.Message == reasonSpeaksGRPC }
-
-// SpeaksGRPC is SpeaksGRPC for any error.
-func SpeaksGRPC(err error) bool {
-	var call *CallError
-	return errors.As(err, &call) && call.SpeaksGRPC()
-}
-
 func (c *caller) speaksGRPC(call string, err error) error {
-	return c.notSent(call, ClassRetryable, reasonSpeaksGRPC, err)
+	return &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Reason: ReasonSpeaksGRPC, Message: "it speaks gRPC, not HTTP", NotSent: true, Err: err}
 }
 
 // isGRPC reports whether a response is a gRPC response. Proxies send those only to gRPC clients.

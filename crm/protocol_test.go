@@ -57,7 +57,7 @@ func TestHTTPClientRecognisesGRPC(t *testing.T) {
 				CallHealth: healthErr, CallDeploy: deployErr, CallStatus: statusErr, CallRecords: recordsErr,
 				CallDelete: client.Delete(t.Context(), Origin{}, "cart-1"),
 			} {
-				if !SpeaksGRPC(err) || ClassOf(err) != ClassRetryable || MayArrive(err) {
+				if ReasonOf(err) != ReasonSpeaksGRPC || ClassOf(err) != ClassRetryable || MayArrive(err) {
 					t.Errorf("%s: got %v, want that it speaks gRPC and that the call had no effect", call, err)
 				}
 			}
@@ -96,7 +96,7 @@ func TestOthersAreNotTakenForGRPC(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer client.Close()
-			if _, err := client.Health(t.Context()); SpeaksGRPC(err) {
+			if _, err := client.Health(t.Context()); ReasonOf(err) == ReasonSpeaksGRPC {
 				t.Errorf("got %v", err)
 			}
 		})

@@ -313,5 +313,7 @@ func (rq request) checkUnnamed(cluster string) error {
 	if more > 0 {
 		list += fmt.Sprintf(" and %d more", more)
 	}
-	return model.Errorf(model.CodeConflict, "cluster %q is named in target_envs by %s: remove it from them first, or force the deletion", cluster, list)
+	refusal := frozenError(model.CodeConflict, model.ReasonNamedAsTarget, cluster, list)
+	refusal.Subjects = named
+	return refusal
 }

@@ -305,7 +305,7 @@ func (rq request) deleteDeployment(name, cluster, id string, pre precondition) e
 		}
 		switch {
 		case !gone:
-			code, message = fasthttp.StatusAccepted, "Deployment is being deleted across environments"
+			code, message = fasthttp.StatusAccepted, model.Sentence(model.ReasonStillDeleting, "across environments")
 		case last != nil:
 			message = "Deployment was deleted and has been created again"
 		}

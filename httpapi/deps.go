@@ -148,5 +148,5 @@ func (withoutClusters) Refresh(_ context.Context, name string) (model.ClusterHea
 }
 
 func clusterMissing(name string) error {
-	return model.Errorf(model.CodeNotFound, "cluster %q does not exist", name)
+	return frozenError(model.CodeNotFound, model.ReasonNoSuchCluster, name)
 }

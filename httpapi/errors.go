@@ -27,6 +27,11 @@ func invalidField(field, format string, args ...any) error {
 	return model.Invalid([]model.Problem{{Path: field, Message: message}})
 }
 
+// frozenError returns an error whose sentence the clients of earlier releases decide by.
+func frozenError(code model.Code, reason string, args ...any) *model.Error {
+	return &model.Error{Code: code, Reason: reason, Message: model.Sentence(reason, args...)}
+}
+
 // asModelError converts any handler error into the error that the client sees. An error without a
 // code is a bug or a failure of the host.
 func asModelError(err error) *model.Error {
@@ -50,9 +55,9 @@ func asModelError(err error) *model.Error {
 
 // writeError responds with err in the format that all errors share:
 //
-//	{"error":text,"code":code,"problems":[{"path","message","line"}],"oldest":N,"cluster":name,"request_id":id}
+//	{"error":text,"code":code,"reason":reason,"subjects":[name],"problems":[{"path","message","line"}],"oldest":N,"cluster":name,"request_id":id}
 //
-// problems, oldest, cluster and line appear only if they have a value. Script requests also get
+// All but error, code and request_id appear only if they have a value. Script requests also get
 // "errors":[text], because the platform's web pages print nothing else.
 func (s *Server) writeError(ctx *fasthttp.RequestCtx, requestID string, err error) {
 	e := asModelError(err)
@@ -88,6 +93,16 @@ func appendError(dst []byte, code int, message string, e *model.Error, cause err
 	dst = appendText(dst, message, hide)
 	dst = append(dst, `,"code":`...)
 	dst = appendText(dst, string(e.Code), hide)
+	if reason := model.ReasonOf(e); reason != "" {
+		dst = appendText(append(dst, `,"reason":`...), reason, hide)
+	}
+	if len(e.Subjects) > 0 {
+		dst = append(dst, `,"subjects":[`...)
+		for _, name := range e.Subjects {
+			dst = append(appendText(dst, name, hide), ',')
+		}
+		dst[len(dst)-1] = ']'
+	}
 	if len(e.Problems) > 0 {
 		dst = append(dst, `,"problems":[`...)
 		for i, p := range e.Problems[:min(len(e.Problems), maxProblems)] {

@@ -148,7 +148,7 @@ func servingUnit(key string, units []model.UnitStatus, cluster string) (model.Un
 	case cluster != "":
 		return unit, model.Errorf(model.CodeNotFound, "the deployment has no unit in cluster %q, only in %s", cluster, model.NameList(clusters))
 	case len(clusters) > 1:
-		return unit, model.Errorf(model.CodeInvalid, "the deployment runs in %s: choose one with --cluster (the query parameter cluster)", model.NameList(clusters))
+		return unit, model.Errorf(model.CodeInvalid, "the deployment runs in %s: choose one with --cluster (the query parameter cluster)", model.NameList(clusters)).Because(model.ReasonChooseCluster)
 	}
 	return best[clusters[0]], nil
 }
@@ -175,7 +175,7 @@ func (g *servingGrid) checkPartition(c model.GridCollection, partition uint32) e
 	case partition >= c.Partitions:
 		return noPartition(c.Name, c.Partitions, partition)
 	case !slices.Contains(c.Held, partition):
-		return model.Errorf(model.CodeConflict, "cluster %s does not hold partition %d: choose another one with --cluster (the query parameter cluster)", g.Cluster, partition)
+		return model.Errorf(model.CodeConflict, "cluster %s does not hold partition %d: choose another one with --cluster (the query parameter cluster)", g.Cluster, partition).Because(model.ReasonChooseCluster)
 	}
 	return nil
 }

@@ -157,7 +157,7 @@ func (s *Server) handleNoRoute(rq request) error {
 	if s.pages != "" && (rq.ctx.IsGet() || rq.ctx.IsHead()) && !bytes.HasPrefix(rq.ctx.URI().PathOriginal(), []byte("/api/")) {
 		return rq.answerPage()
 	}
-	return model.Errorf(model.CodeNotFound, "no such path: %s", printable(rq.ctx.URI().PathOriginal()))
+	return frozenError(model.CodeNotFound, model.ReasonNoSuchPath, printable(rq.ctx.URI().PathOriginal()))
 }
 
 // handleMalformed responds to input that could not be parsed as a request.

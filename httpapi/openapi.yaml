@@ -4265,6 +4265,14 @@ components:
       properties:
         error: {type: string, description: "A human-readable error message."}
         code: {type: string, description: "A machine-readable error code, such as `not_found`."}
+        reason:
+          type: string
+          description: >-
+            Tells some errors of one `code` apart. `NoSuchPath`: the server has no such route. `NoSuchCluster`: the
+            request names a cluster that does not exist. `HasDeployments`: the package can be deleted only with `cascade`.
+            `NamedAsTarget`: deployments name the cluster in `target_envs`. `ChooseCluster`: the request needs the parameter
+            `cluster`, or another value of it. A later release may add reasons.
+        subjects: {type: array, items: {type: string}, description: "The first of the deployments that name the cluster. Present only if `reason` is `NamedAsTarget`."}
         problems:
           type: array
           description: "The individual problems found in the request."
@@ -4341,6 +4349,7 @@ components:
           properties:
             ready: {type: integer}
             desired: {type: integer}
+        in_data_grid: {type: boolean, description: "True if the resource is a function that runs as a module in the data grid."}
         broken: {type: boolean, description: "True if the resource or one of its descendants needs attention."}
         rollout:
           type: object
@@ -5231,6 +5240,7 @@ components:
             object_places:
               type: integer
               description: 'The number of data grids that hold each object in memory. With 1, the objects are lost when that data grid''s pod stops. A larger number is verified only if the condition `Replicated` is `True`.'
+            unit_reason: {type: string, description: "The `reason` of the first unit that is wanted and does not run."}
             held_in:
               type: array
               description: 'The clusters that have units while a change waits because it would lose objects. `selected_envs` then names the clusters of that change.'
@@ -5914,6 +5924,7 @@ components:
         unit: {type: string}
         replaces: {type: string, description: "The ID of the unit that is deleted once this unit is running."}
         reason: {type: string}
+        holds_objects: {type: boolean, description: "True if the unit is removed and may hold objects. `reason` then says what becomes of them."}
         waits: {type: boolean, description: "True if the step is on hold until a user allows the loss of objects, or until secrets can be set."}
     PackagePlan:
       type: object
@@ -6119,8 +6130,19 @@ components:
         fails_check: {type: boolean, description: "True if the last call of the rollout's check that reached the unit failed."}
         old_pods: {type: boolean, description: "True if the unit runs, but a stopping pod of its previous content may still answer calls."}
         stuck: {type: boolean, description: "True if the unit is `DEPLOYING`, and a pod cannot start without help. `message` says why."}
-        awaits_copies: {type: boolean, description: "True if the unit is no longer wanted, and runs until other data grids have its objects."}
-        machine_lost: {type: boolean, description: "True if the unit is `DELETING`, and its last pods are on machines that do not answer."}
+        reason:
+          type: string
+          description: >-
+            The code of `message`, for programs. Absent if the message has none. A later release may add codes.
+            A pod can't start: `SecretMissing`, `PullSecretSuspected`, `ImagePullFailed`, `PodsRefused`, `Unschedulable`,
+            `ScaledToZero`, `MachineLost`, `OutOfMemory`, `ContainerFails`, `NeverReady`, `Terminating`.
+            The unit fails otherwise: `Refused`, `NoVolume`, `VolumeUnusable`, `ModuleFailed`.
+            It waits: `WaitingForCluster`, `AwaitingAccess`, `AwaitingFunctions`, `AwaitingVolume`, `AwaitingDataGrid`,
+            `LoadingModules`, `Recreating`, `Protecting`.
+            It is no longer wanted: `HandedOver`, `AwaitingCopies`, `ObjectsCarried`.
+            No check has shown that its data grid writes to disk, or has loaded its modules: `NotVerified`.
+        part: {type: string, description: "The part whose pod can't start: `function` or `data grid`. Absent if `message` is about something else."}
+        function: {type: string, description: "The key of that function."}
         adoption: {type: string, description: "Present only while a unit of the platform's legacy package manager is being taken over. `open`: the unit is adopted as soon as the deployment's plan has a unit in this cluster. `held`: the legacy package manager replaced this unit with another; this one is left unchanged until you delete it or its deployment."}
     RuntimeState:
       type: object

@@ -31,7 +31,7 @@ func (rq request) removeFromCluster(cluster string) error {
 			rq.s.deps.Logger.Warn("watch units for a waiting client", "key", d.Key, "cluster", cluster, "err", err)
 		}
 		if !gone {
-			code, message = fasthttp.StatusAccepted, "Deployment is being deleted from cluster "+cluster
+			code, message = fasthttp.StatusAccepted, model.Sentence(model.ReasonStillDeleting, "from cluster "+cluster)
 		}
 	}
 	return rq.answerJSON(code, appendDeletion(nil, d.Key, message, cluster, []string{cluster}))

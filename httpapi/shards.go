@@ -140,7 +140,7 @@ func (g *servingGrid) failure(err error) error {
 	err = g.explain(err)
 	name := "cluster " + g.unit.Cluster
 	if known, is := errors.AsType[*model.Error](err); is && !strings.Contains(known.Message, name) {
-		return &model.Error{Code: known.Code, Message: name + ": " + known.Message, Err: err}
+		return &model.Error{Code: known.Code, Reason: known.Reason, Message: name + ": " + known.Message, Err: err}
 	}
 	return err
 }
@@ -154,7 +154,7 @@ func (m *shardMap) offerOther(err error, failed *servingGrid) error {
 	if at < 0 || !is || m.cluster != "" {
 		return err
 	}
-	return &model.Error{Code: known.Code, Err: err, Message: fmt.Sprintf("%s; to use only the data grid in another cluster, add --cluster %s (the query parameter cluster)",
+	return &model.Error{Code: known.Code, Reason: model.ReasonChooseCluster, Err: err, Message: fmt.Sprintf("%s; to use only the data grid in another cluster, add --cluster %s (the query parameter cluster)",
 		known.Message, shell.Quote(m.grids[at].unit.Cluster))}
 }
 
@@ -204,7 +204,7 @@ func (m *shardMap) holders(collection string, partition uint32) ([]*servingGrid,
 	case len(holders) > 1 && !copies:
 		return nil, model.Errorf(model.CodeInvalid, "the data grids in %s each have their own objects in partition %d of collection %s: choose one with --cluster (the query parameter cluster); "+
 			"each needs an export of its own",
-			model.NameList(clusters), partition, collection)
+			model.NameList(clusters), partition, collection).Because(model.ReasonChooseCluster)
 	}
 	return holders, nil
 }

@@ -65,7 +65,7 @@ func (rq request) answerPage() error {
 	}
 	file, err := openPage(rq.s.pages, "/"+indexPage, false)
 	if err != nil {
-		return model.Errorf(model.CodeNotFound, "no such path: %s", printable([]byte(raw)))
+		return frozenError(model.CodeNotFound, model.ReasonNoSuchPath, printable([]byte(raw)))
 	}
 	return rq.answerPageFile(file, fasthttp.StatusNotFound)
 }

@@ -65,7 +65,7 @@ func (rq request) planWithWarnings(in plan.Input, have []model.UnitStatus) (chec
 	}
 	switch c := d.Persistent(); {
 	case made.NoVolume == "", c.Status == model.ConditionTrue: // a change that gives up a volume waits, with its own message
-	case made.NoVolume == plan.StartedInMemory && c.Reason == model.ReasonNoVolume:
+	case made.StartedInMemory && c.Reason == model.ReasonNoVolume:
 		warning = c.Message // the condition has the original cause
 	default:
 		warning = "objects are in memory: " + made.NoVolume

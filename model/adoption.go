@@ -12,7 +12,3 @@ const (
 	// until its deployment is deleted.
 	AdoptionHeld Adoption = "held"
 )
-
-// AdoptedMessage is the message of an adopted unit. It also identifies such units in records from
-// releases that predate Adoption.
-const AdoptedMessage = "taken over from an earlier package manager"

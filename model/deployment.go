@@ -167,6 +167,8 @@ type DeploymentStatusSummary struct {
 	// lost when that pod stops. 0 means that there are no objects to lose. A larger number is verified
 	// only if ConditionReplicated is True.
 	ObjectPlaces uint32 `json:"object_places,omitempty"`
+	// UnitReason is the Reason of the first unit that is wanted and does not run.
+	UnitReason string `json:"unit_reason,omitempty"`
 	// HeldIn lists the clusters that have units while a change waits because it would lose objects.
 	// SelectedEnvs then lists those of the change.
 	HeldIn []string `json:"held_in,omitempty"`

@@ -141,7 +141,7 @@ func ParseUnit(doc []byte) (UnitStatus, error) {
 	if err := json.Unmarshal(doc, &u); err != nil {
 		return UnitStatus{}, fmt.Errorf("parse stored unit: %w", err)
 	}
-	return u, nil
+	return u.WithReason(), nil
 }
 
 // ParseCluster is ParsePackage for a cluster.

@@ -78,6 +78,15 @@ type Error struct {
 	Message  string
 	Problems []Problem
 	Err      error
+	// Reason tells errors of one Code apart, see ReasonOf. Subjects names the resources that cause it.
+	Reason   string
+	Subjects []string
+}
+
+// Because returns the error with a reason.
+func (e *Error) Because(reason string) *Error {
+	e.Reason = reason
+	return e
 }
 
 // Errorf returns an Error without a cause.

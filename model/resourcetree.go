@@ -17,6 +17,8 @@ type ResourceNode struct {
 	Why    string     `json:"why,omitempty"`
 	Detail string     `json:"detail,omitempty"`
 	Since  *time.Time `json:"since,omitempty"`
+	// InDataGrid is set on a function that is a module.
+	InDataGrid bool `json:"in_data_grid,omitzero"`
 	// Replicas is set on a function if the request asked for it and its Kubernetes answered.
 	Replicas *PodCount `json:"replicas,omitempty"`
 	// Broken means that the resource, or one below it, needs attention.

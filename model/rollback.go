@@ -2,7 +2,6 @@ package model
 
 import (
 	"fmt"
-	"strings"
 )
 
 // Rollback is a request to roll a deployment back to an earlier revision.
@@ -61,11 +60,3 @@ func (d Deployment) WithPolicyOf(other *Deployment) Deployment {
 // Approval returns the value of Rollout.Approved that approves the revision. It includes the template,
 // because an exported document may reach a control plane where the number means another revision.
 func (r Revision) Approval() string { return fmt.Sprintf("%d@%s", r.Revision, r.Template) }
-
-const returnCause = "return to revision "
-
-// ReturnCause returns the Cause of a revision that a rollback created.
-func ReturnCause(revision uint64) string { return fmt.Sprintf("%s%d", returnCause, revision) }
-
-// IsReturn reports whether a rollback, manual or automatic, created the revision.
-func (r Revision) IsReturn() bool { return strings.HasPrefix(r.Cause, returnCause) }

@@ -100,6 +100,11 @@ type UnitStatus struct {
 	LastError          string    `json:"last_error,omitempty"`
 	Attempts           uint32    `json:"attempts,omitempty"`
 	LastTransitionTime time.Time `json:"last_transition_time"`
+	// Reason is the code of Message, if it has one. Part is the kind of the part that it concerns, and
+	// Function is the key of that part if it is a function.
+	Reason   string       `json:"reason,omitempty"`
+	Part     ResourceKind `json:"part,omitempty"`
+	Function string       `json:"function,omitempty"`
 	// NextRetryAt is when the last failed call is retried, or nil if none failed.
 	NextRetryAt *time.Time `json:"next_retry_at,omitempty"`
 	// Revision of the deployment that the unit belongs to.
@@ -135,10 +140,6 @@ type UnitStatus struct {
 	OldPods bool `json:"old_pods,omitempty"`
 	// Stuck: the unit is DEPLOYING, and a pod can't start without help. Message says why.
 	Stuck bool `json:"stuck,omitempty"`
-	// AwaitsCopies: the unit is no longer wanted, and runs until other data grids have its objects.
-	AwaitsCopies bool `json:"awaits_copies,omitempty"`
-	// MachineLost: the unit is DELETING, and its last pods are on machines that don't answer.
-	MachineLost bool `json:"machine_lost,omitempty"`
 	// Adoption is set only on units that are still being taken over.
 	Adoption Adoption `json:"adoption,omitempty"`
 }

@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/storage"
 )
 
@@ -70,7 +71,7 @@ func (d *Dispatcher) Observe(cluster string, report Report) {
 	if !report.Lost && r.capabilitiesOf(cluster).Seen() {
 		return // the unit's pods are checked directly, which is more accurate
 	}
-	o := answered(cluster, report.Condition, report.Message)
+	o := reported(cluster, unitphase.Facts{Report: &unitphase.Report{Condition: report.Condition, Message: report.Message}})
 	if report.Lost {
 		o.err = missing(cluster, "is not among the cluster's records")
 	}

@@ -96,7 +96,7 @@ func reconcileSettled(b *testing.B, d model.Deployment, clusters int) {
 	look()
 	r.mu.Lock()
 	for _, t := range r.deployments["cart"].units {
-		t.result = &callResult{call: callStatus, condition: "Running"}
+		t.result = &callResult{call: callStatus, Verdict: said("Running", "")}
 	}
 	r.mu.Unlock()
 	look()

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -163,6 +165,7 @@ func (r *run) origin(d model.Deployment, call string, record model.UnitStatus, c
 func (r *run) perform(ctx context.Context, c unitCall) {
 	began := time.Now()
 	client, known := r.deps.Fleet.Client(c.record.Cluster)
+	cluster := crm.Reach(client)
 	if !known || r.outdated(c) || !r.deps.Gate.Allow(c.record.Cluster) || c.from.Term != r.deps.Fence(c.record.Cluster, r.term) {
 		r.release(c)
 		return
@@ -171,12 +174,12 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 		r.aim(ctx, c)
 		return
 	}
-	c.replaceGrid = c.replaceGrid && (needsNoLook(c.record) || r.isSpare(ctx, c))
+	c.replaceGrid = c.replaceGrid && (unitphase.LosesNothing(c.record) || r.isSpare(ctx, c))
 	span := r.trace(&c)
 	// gofail: var callBefore struct{}
-	o := r.findRunning(ctx, client, c)
+	o := r.findRunning(ctx, cluster.Kubernetes, c)
 	if o.err == nil && o.found == nil {
-		o = makeCall(ctx, client, c)
+		o = makeCall(ctx, cluster, c)
 	}
 	if o.err == nil && c.successors != nil {
 		var err error
@@ -230,7 +233,7 @@ func (r *run) report(c unitCall, o callResult) {
 // failure. The failure is nil if the cluster answered, whatever it said about the unit.
 func aboutCluster(err error) (says bool, failure error) {
 	var call *crm.CallError
-	if errors.As(err, &call) && call.Message == noAccessText {
+	if crm.ReasonOf(err) == crm.ReasonNoAccess {
 		return false, nil
 	}
 	switch crm.ClassOf(err) {
@@ -255,121 +258,57 @@ func (r *run) logFailure(ctx context.Context, c unitCall, o callResult) {
 	r.deps.Logger.Log(ctx, level, "call to crm failed", "deployment", c.key, "unit", c.record.ID, "correlation_id", c.from.CorrelationID, "err", o.err)
 }
 
-func makeCall(ctx context.Context, client crm.Client, c unitCall) callResult {
+// makeCall makes one call for a unit.
+func makeCall(ctx context.Context, cluster crm.Cluster, c unitCall) callResult {
 	o := callResult{call: c.call, content: c.record.Content()}
-	id := c.record.CRMID
-	if id == "" {
-		id = c.record.ID // never accepted, or the response was lost
+	id := cmp.Or(c.record.CRMID, c.record.ID) // the unit was never accepted, or the response was lost
+	switch sends := c.call == callDeploy || c.call == callChange; {
+	case sends && cluster.Kubernetes == nil && (c.unit.HasSecrets() || c.unit.Volume != nil):
+		o.err = crm.NoAccess(c.record.Cluster, c.call) // the CRM would run the unit without them
+	case sends && cluster.Kubernetes != nil && c.claimUsed:
+		o.err = cluster.Kubernetes.RequireClaim(ctx, c.from, c.record.Volume.Claim)
 	}
-	if _, able := client.(crm.Watcher); !able && c.unit.HasSecrets() && (c.call == callDeploy || c.call == callChange) {
-		o.err = errNoAccess(c) // the CRM would run the functions without their secrets
+	if o.err != nil {
 		return o
-	}
-	if volumes, able := client.(crm.Volumes); able && c.claimUsed && (c.call == callDeploy || c.call == callChange) {
-		if o.err = volumes.RequireClaim(ctx, c.from, c.record.Volume.Claim); o.err != nil {
-			return o
-		}
 	}
 	switch c.call {
 	case callDeploy:
-		if _, able := client.(crm.Volumes); c.unit.Volume != nil && !able {
-			o.err = errNoAccess(c)
-			return o
-		}
 		var response model.CRMResponse
-		response, o.err = client.Deploy(ctx, c.from, c.unit)
-		o.noVolume = crm.NoVolume(o.err)
-		if o.crmID = response.ID; o.crmID == "" {
-			o.crmID = c.unit.ID
-		}
+		response, o.err = cluster.CRM.Deploy(ctx, c.from, c.unit)
+		o.crmID, o.NoVolume = cmp.Or(response.ID, c.unit.ID), crm.NoVolume(o.err)
 	case callChange:
-		changer, able := client.(crm.Changer)
-		if !able {
-			// Access to Kubernetes was removed. The call waits for access, and the unit keeps
-			// running.
-			o.err = errNoAccess(c)
-			return o
-		}
 		unit := c.unit
 		unit.ID = id
-		if o.err = changer.Change(ctx, c.from, unit); crm.Refused(o.err) {
+		if o.err = cluster.CRM.Change(ctx, c.from, unit); crm.Refused(o.err) {
 			// No status call is due while the change is open, so check here whether the unit is down.
 			c.note = crm.Note{} // it describes the refused content
-			if state, err := syncUnit(ctx, client, c, id); err == nil {
-				o.condition = state.Status
-			}
+			o.Phase = askPhase(ctx, cluster, c, id).Phase
 		}
 	case callStatus:
-		var state unitState
-		if state, o.err = syncUnit(ctx, client, c, id); o.err == nil {
-			o = answered(c.record.Cluster, state.Status, textOf(state.Message))
-			o.grid, o.differs, o.noVolume = state.Grid, state.Differs, state.NoVolume
-			o.oldPods, o.stuck = state.OldPods, state.Stuck
-			o.modules, o.replaced, o.remedy = state.modules, state.replaced, state.Remedy
-			if o.remedy || o.modules.State == model.ModulesFailed {
-				o.message = textOf(state.Message) // it is bounded, and must keep its remedy
-			}
-			if c.record.GridPod == "" {
-				o.shardType = state.ShardType
-			}
-		}
+		return askPhase(ctx, cluster, c, id)
 	case callDelete:
-		o.err = client.Delete(ctx, c.from, id)
+		o.err = cluster.CRM.Delete(ctx, c.from, id)
 	}
 	return o
 }
 
-// syncUnit fetches a unit's status with the best method that the client supports. With access to
-// Kubernetes, that method may also change the unit, see crm.Watcher.
-func syncUnit(ctx context.Context, client crm.Client, c unitCall, id string) (state unitState, err error) {
-	watcher, watches := client.(crm.Watcher)
-	volumes, seesPods := client.(crm.Volumes)
-	onVolume, checksModules := seesPods && c.record.Volume != nil, c.record.Modules != model.UnitModules{}
-	switch {
-	case watches && c.unit.ID != "":
-		state.UnitState, err = watcher.SyncUnit(ctx, c.from, id, c.unit, c.note)
-	case onVolume, seesPods && checksModules: // the CRM would call a unit running whose modules failed
-		state.UnitState, err = volumes.StandBy(ctx, c.from, id, c.record.Volume)
-	default:
-		state.CRMStatus, err = client.Status(ctx, c.from, id)
-		if !watches && (c.record.Message == crm.AwaitsFunctions || c.record.Volume != nil && !c.record.Served) {
-			state.Status, state.Message = string(model.UnitDeploying), new("its data grid waits for access to the cluster's Kubernetes")
+// askPhase finds out the phase of a unit: from its pods if possible, and otherwise from the CRM.
+func askPhase(ctx context.Context, cluster crm.Cluster, c unitCall, id string) callResult {
+	q := unitphase.Question{
+		ID: id, Record: c.record, Wanted: c.unit, Note: c.note,
+		ExpectsModules: c.modules, ReplaceGrid: c.replaceGrid, VerdictIsOld: c.verdictIsOld,
+	}
+	if cluster.Kubernetes != nil && q.NeedsPods() {
+		v, err := cluster.Kubernetes.SyncUnit(ctx, c.from, q)
+		if c.record.GridPod != "" {
+			v.ShardType = "" // it counts only when the unit is first seen
 		}
+		return statusResult(v, err)
 	}
-	if state.Serves && c.record.Phase == model.UnitRunning && c.record.Runs == "" {
-		state.Status, state.Message = string(c.record.Phase), &c.record.Message
+	status, err := cluster.CRM.Status(ctx, c.from, id)
+	if err != nil {
+		return statusResult(unitphase.Verdict{}, err)
 	}
-	process, modules := state.Grid, state.HasModules || !watches
-	if err == nil && onVolume && process != "" && process != c.record.GridPod {
-		// Each process of the data grid is checked once.
-		checked, err := volumes.VerifyGrid(ctx, c.from, id, c.record.Volume)
-		switch phase := crm.PhaseOf(checked.Status); {
-		case checked.Unchecked && c.record.Served: // an earlier process of this unit did write to disk
-			if crm.PhaseOf(state.Status) == model.UnitRunning {
-				state.Message = new("its data grid is not verified: " + textOf(checked.Message))
-			}
-		case err != nil || phase == model.UnitDown:
-			return unitState{UnitState: checked}, err
-		case phase != model.UnitRunning:
-			state.UnitState = checked
-		}
-		state.Differs = state.Differs || checked.Differs && c.unit.ID != ""
-	}
-	if err == nil && modules {
-		return withModules(ctx, client, c, id, process, state)
-	}
-	return state, err
-}
-
-func errNoAccess(c unitCall) error {
-	return &crm.CallError{Cluster: c.record.Cluster, Call: c.call, Class: crm.ClassRetryable, Message: noAccessText, NotSent: true}
-}
-
-const noAccessText = "there is no access to the cluster's Kubernetes, see oprc-pm clusters access"
-
-func textOf(text *string) string {
-	if text == nil {
-		return ""
-	}
-	return *text
+	report := unitphase.Report{Condition: status.Status, Message: *cmp.Or(status.Message, new(""))}
+	return reported(c.record.Cluster, unitphase.Facts{Question: q, Report: &report, NoAccess: cluster.Kubernetes == nil})
 }

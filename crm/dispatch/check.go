@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -104,14 +105,13 @@ func (r *run) invoke(ctx context.Context, check model.RolloutCheck, unit model.U
 	if r.cfg.AssumeChecksPass {
 		return "", 0, nil
 	}
-	client, _ := r.deps.Fleet.Client(unit.Cluster)
-	invoker, able := client.(crm.Invoker)
-	if !able {
-		return "", 0, errors.New(noAccessText)
+	pods := r.reach(unit.Cluster).Pods
+	if pods == nil {
+		return "", 0, errors.New(kube.NoAccessText)
 	}
 	finding, cancel := context.WithTimeout(ctx, r.cfg.CheckTimeout)
 	defer cancel()
-	grid, err := invoker.RunningGrid(finding, cmp.Or(unit.CRMID, unit.ID))
+	grid, err := pods.RunningGrid(finding, cmp.Or(unit.CRMID, unit.ID))
 	if err != nil {
 		return "", 0, err
 	}
@@ -128,7 +128,7 @@ func (r *run) invoke(ctx context.Context, check model.RolloutCheck, unit model.U
 	}
 	calling, cancel := context.WithTimeout(ctx, r.cfg.CheckTimeout)
 	defer cancel()
-	result, err := invoker.Invoke(calling, grid, collection.Name, call)
+	result, err := pods.Invoke(calling, grid, collection.Name, call)
 	switch {
 	case model.CodeOf(err) == model.CodeUnknownOutcome && !errors.Is(err, model.ErrCallCut):
 		return "gave no answer", call.Partition, nil

@@ -43,7 +43,7 @@ func TestConfig(t *testing.T) {
 func TestOldUnitIsRepairedQuickly(t *testing.T) {
 	t.Parallel()
 	r := (&Dispatcher{cfg: DefaultConfig()}).newRun(1)
-	result := &callResult{call: callStatus, condition: string(model.UnitDeploying)}
+	result := &callResult{call: callStatus, Verdict: said(string(model.UnitDeploying), "")}
 	if got := r.delayAfterSuccess(&unitCache{polls: 1000}, model.UnitStatus{Phase: model.UnitRunning}, result, time.Now()); got > time.Second {
 		t.Errorf("got %v until the next call, want less than a second", got)
 	}

@@ -167,7 +167,7 @@ func TestNextLeaderAimsAnew(t *testing.T) {
 			s, _ := w.situation("cart")
 			for _, unit := range s.units {
 				if unit.Cluster == "a" {
-					return unit.Phase == model.UnitDeleting && unit.Message == carriedText
+					return unit.Phase == model.UnitDeleting && unit.Reason == model.ReasonObjectsCarried
 				}
 			}
 			return false

@@ -67,8 +67,11 @@ type fusedFleet struct {
 func (f fusedFleet) Client(name string) (crm.Client, bool) {
 	client, known := f.Fleet.Client(name)
 	fused := fusedClient{Client: client, fuse: f.fuse}
-	if changer, able := client.(crm.Watcher); able {
-		return fusedChanger{fusedClient: fused, changer: changer}, known
+	if kubernetes := crm.Reach(client).Kubernetes; kubernetes != nil {
+		return struct {
+			fusedClient
+			crm.Kubernetes
+		}{fused, kubernetes}, known
 	}
 	return fused, known
 }
@@ -90,28 +93,10 @@ func (c fusedClient) Delete(ctx context.Context, from crm.Origin, id string) err
 	return err
 }
 
-// fusedChanger is a fusedClient that changes units in place.
-type fusedChanger struct {
-	fusedClient
-	changer crm.Watcher
-}
-
-func (c fusedChanger) Change(ctx context.Context, from crm.Origin, unit model.DeploymentUnit) error {
-	err := c.changer.Change(ctx, from, unit)
+func (c fusedClient) Change(ctx context.Context, from crm.Origin, unit model.DeploymentUnit) error {
+	err := c.Client.Change(ctx, from, unit)
 	c.fuse.burn()
 	return err
-}
-
-func (c fusedChanger) SyncUnit(ctx context.Context, from crm.Origin, id string, unit model.DeploymentUnit, note crm.Note) (crm.UnitState, error) {
-	return c.changer.SyncUnit(ctx, from, id, unit, note)
-}
-
-func (c fusedChanger) Notes(ctx context.Context, from crm.Origin, class string) ([]crm.Note, error) {
-	return c.changer.Notes(ctx, from, class)
-}
-
-func (c fusedChanger) DataGrid(ctx context.Context, from crm.Origin, id string) (crm.DataGrid, error) {
-	return c.changer.DataGrid(ctx, from, id)
 }
 
 // leadAlways has one leader after the other until the test ends: when the fuse

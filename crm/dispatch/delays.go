@@ -95,14 +95,14 @@ func (r *run) learn(t *unitCache, record model.UnitStatus, o *callResult) (wait 
 	if o.carried && !t.copied.IsZero() {
 		t.ends, t.aimed = endAfterCopy(t.copied, now, r.cfg.CopyPeriod), true
 	}
-	if o.differs {
-		o.differs = t.corrected != record.Content() // only once: the CRM may just represent the same content differently
+	if o.Differs {
+		o.Differs = t.corrected != record.Content() // only once: the CRM may just represent the same content differently
 		t.corrected = record.Content()
 	}
-	o.retell = now.Sub(t.told) >= doubled(textMin, textMax, t.retold) || o.remedy && t.retold < promptRemedies
+	o.retell = now.Sub(t.told) >= doubled(textMin, textMax, t.retold) || o.Whole && t.retold < promptRemedies
 	next, gone := applyResult(record, *o, r.now())
 	t.listen(record, next, *o, now)
-	return wait, gone || o.noVolume != "" || !sameUnit(record, next)
+	return wait, gone || o.NoVolume != "" || !sameUnit(record, next)
 }
 
 // textMin and textMax bound the delay before a cluster's new message about a stuck unit is
@@ -120,7 +120,7 @@ func (t *unitCache) listen(record, next model.UnitStatus, o callResult, now time
 	if o.call == callStatus && o.err == nil {
 		t.heard = ""
 		if says(o) {
-			t.heard = o.message
+			t.heard = o.Message
 		}
 	}
 	if next.Phase != record.Phase || next.Message == record.Message {
@@ -190,17 +190,17 @@ func (r *run) delayAfterSuccess(t *unitCache, record model.UnitStatus, o *callRe
 	}
 	t.failures, t.lost = 0, 0
 	switch {
-	case o.replaced, o.modules.State == model.ModulesFailed && o.modules != record.Modules:
+	case o.Replaced, o.Modules.State == model.ModulesFailed && o.Modules != record.Modules:
 		t.polls = 0
 	case record.Phase == model.UnitRunning:
 		t.polls = 0 // a repair takes several calls, however long the unit has run
-	case o.modules.State == model.ModulesCompiling && t.verdictAge(record.Modules, now) < r.cfg.ProgressDeadline:
+	case o.Modules.State == model.ModulesCompiling && t.verdictAge(record.Modules, now) < r.cfg.ProgressDeadline:
 		t.polls = min(t.polls, eagerPolls-1) // minutes are normal here, and somebody waits for the end
 	}
 	t.polls++
-	switch crm.PhaseOf(o.condition) {
+	switch o.Phase {
 	case model.UnitRunning:
-		if o.oldPods && (record.OldPods || record.Phase != model.UnitRunning) {
+		if o.OldPods && (record.OldPods || record.Phase != model.UnitRunning) {
 			return wait.Jitter(r.cfg.PollMax/3, 0.1) // the rollout waits for them to stop
 		}
 		if t.leaves {

@@ -183,28 +183,23 @@ func betterOld(a, b model.UnitStatus) bool {
 	return a.Generation < b.Generation
 }
 
-const (
-	notRegistered = "cluster is not registered"
-	waitingText   = "waiting for the cluster"
-)
-
 // note updates the message of a unit that needs a call, to show whether it is waiting for its
 // cluster.
 func (s desiredStep) note(record model.UnitStatus) model.UnitStatus {
 	if !s.known(record.Cluster) {
-		record.LastError = notRegistered
+		record.LastError = model.Sentence(model.ReasonNotRegistered)
 		return record
 	}
-	if record.LastError == notRegistered {
+	if record.LastError == model.Sentence(model.ReasonNotRegistered) {
 		record.LastError = ""
 	}
-	// Keep carriedText: it determines how the unit is deleted, see leaving.
-	waits := record.Phase == model.UnitPending || record.Phase == model.UnitDeleting && record.Message != carriedText
+	// ReasonObjectsCarried stays: it determines how the unit is deleted, see leaving.
+	waits := record.Phase == model.UnitPending || record.Phase == model.UnitDeleting && record.Reason != model.ReasonObjectsCarried
 	switch {
 	case waits && !s.open(record.Cluster):
-		record.Message = waitingText
-	case record.Message == waitingText:
-		record.Message = ""
+		return sayFrozen(record, model.ReasonWaitingForCluster)
+	case record.Reason == model.ReasonWaitingForCluster:
+		return say(record, "", "")
 	}
 	return record
 }
@@ -214,11 +209,20 @@ func enter(record model.UnitStatus, phase model.UnitPhase, message string, now t
 	if record.Phase == phase {
 		return record
 	}
-	record.Phase, record.Message, record.LastError = phase, message, ""
-	record.Attempts, record.NextRetryAt = 0, nil
-	record.Stuck, record.OldPods, record.MachineLost, record.AwaitsCopies = false, false, false, false
-	record.LastTransitionTime = now
+	record.Phase, record.LastError, record.LastTransitionTime = phase, "", now
+	record.Attempts, record.NextRetryAt, record.Stuck, record.OldPods = 0, nil, false, false
+	return say(record, "", message)
+}
+
+// say gives a record a message about the unit as a whole, and its reason.
+func say(record model.UnitStatus, reason, message string) model.UnitStatus {
+	record.Reason, record.Message, record.Part, record.Function = reason, message, "", ""
 	return record
+}
+
+// sayFrozen is say for a reason whose sentence a leader of an earlier release decides by.
+func sayFrozen(record model.UnitStatus, reason string) model.UnitStatus {
+	return say(record, reason, model.Sentence(reason))
 }
 
 // nextCall returns the call that a record needs, or "" for none. wanted means that the unit's

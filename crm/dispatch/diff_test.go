@@ -9,6 +9,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -260,7 +261,7 @@ func TestDiffNamesMissingCluster(t *testing.T) {
 	s := stepOf(desiredState{deleting: true})
 	s.known = no
 	got := diff(s, []model.UnitStatus{rec("z", "u1", model.UnitRunning)}, later)
-	if got[0].LastError != notRegistered || got[0].Phase != model.UnitDeleting {
+	if got[0].LastError != model.Sentence(model.ReasonNotRegistered) || got[0].Phase != model.UnitDeleting {
 		t.Errorf("got %+v, want DELETING and an error", got[0])
 	}
 	s.known = yes
@@ -275,7 +276,7 @@ func TestDiffSaysWhatWaitsForItsCluster(t *testing.T) {
 	s.open = func(cluster string) bool { return cluster != "a" }
 	have := []model.UnitStatus{rec("a", "u0", model.UnitDeleting), rec("b", "u2", model.UnitPending)}
 	got := diff(s, have, later)
-	for i, want := range []string{waitingText, waitingText, ""} {
+	for i, want := range []string{model.Sentence(model.ReasonWaitingForCluster), model.Sentence(model.ReasonWaitingForCluster), ""} {
 		if got[i].Message != want {
 			t.Errorf("%s: got message %q, want %q", brief(got[i:i+1]), got[i].Message, want)
 		}
@@ -335,8 +336,8 @@ func TestResultsAreSafeToRepeat(t *testing.T) {
 		{call: callDeploy, crmID: "u"},
 		{call: callDeploy, err: &crm.CallError{Class: crm.ClassRetryable, Message: "r"}},
 		{call: callDeploy, err: &crm.CallError{Class: crm.ClassTerminal, Message: "r"}},
-		{call: callStatus, condition: "Running"},
-		{call: callStatus, condition: "Failed"},
+		{call: callStatus, Verdict: said("Running", "")},
+		{call: callStatus, Verdict: said("Failed", "")},
 		{call: callStatus, err: &crm.CallError{Class: crm.ClassNotFound, Message: "r"}},
 		{call: callDelete, err: &crm.CallError{Class: crm.ClassRetryable, Message: "r"}},
 	}
@@ -346,7 +347,7 @@ func TestResultsAreSafeToRepeat(t *testing.T) {
 			once, _ := applyResult(rec("a", "u", phase), o, later)
 			twice, gone := applyResult(once, o, later.Add(time.Hour))
 			if gone || !sameUnit(once, twice) {
-				t.Errorf("%s, %s %s %v: got %+v after two, %+v after one", phase, o.call, o.condition, o.err, twice, once)
+				t.Errorf("%s, %s %s %v: got %+v after two, %+v after one", phase, o.call, o.Phase, o.err, twice, once)
 			}
 		}
 	}
@@ -412,16 +413,16 @@ func TestApplyResult(t *testing.T) {
 			phase: "PENDING", err: "deploy: reason: " + fencedText},
 		"deploy is canceled": {record: pending, outcome: callResult{call: callDeploy, err: failed(crm.ClassCanceled)}, phase: "PENDING"},
 		"foreign error":      {record: pending, outcome: callResult{call: callDeploy, err: errors.New("odd")}, phase: "PENDING", err: "deploy: odd"},
-		"runs":               {record: deploying, outcome: callResult{call: callStatus, condition: "Running"}, phase: "RUNNING", crmID: "u"},
-		"still on its way":   {record: deploying, outcome: callResult{call: callStatus, condition: "Pending"}, phase: "DEPLOYING", crmID: "u"},
-		"scales":             {record: deploying, outcome: callResult{call: callStatus, condition: "SCALING"}, phase: "RUNNING", crmID: "u"},
-		"fails":              {record: running, outcome: callResult{call: callStatus, condition: "Failed"}, phase: "DOWN", crmID: "u"},
-		"unknown condition":  {record: running, outcome: callResult{call: callStatus, condition: "Unknown"}, phase: "RUNNING", crmID: "u"},
-		"recovers":           {record: withError(running, "x"), outcome: callResult{call: callStatus, condition: "Running"}, phase: "RUNNING", crmID: "u"},
+		"runs":               {record: deploying, outcome: callResult{call: callStatus, Verdict: said("Running", "")}, phase: "RUNNING", crmID: "u"},
+		"still on its way":   {record: deploying, outcome: callResult{call: callStatus, Verdict: said("Pending", "")}, phase: "DEPLOYING", crmID: "u"},
+		"scales":             {record: deploying, outcome: callResult{call: callStatus, Verdict: said("SCALING", "")}, phase: "RUNNING", crmID: "u"},
+		"fails":              {record: running, outcome: callResult{call: callStatus, Verdict: said("Failed", "")}, phase: "DOWN", crmID: "u"},
+		"unknown condition":  {record: running, outcome: callResult{call: callStatus, Verdict: said("Unknown", "")}, phase: "RUNNING", crmID: "u"},
+		"recovers":           {record: withError(running, "x"), outcome: callResult{call: callStatus, Verdict: said("Running", "")}, phase: "RUNNING", crmID: "u"},
 		"cannot be asked": {record: running, outcome: callResult{call: callStatus, err: failed(crm.ClassRetryable)},
 			phase: "RUNNING", err: "status: reason", crmID: "u"},
-		"is only remembered":                       {record: running, outcome: answered("a", "Terminated", ""), phase: "PENDING"},
-		"is only remembered when no longer wanted": {record: deleting, outcome: answered("a", "Deleted", ""), phase: "DELETING", crmID: "u"},
+		"is only remembered":                       {record: running, outcome: reported("a", unitphase.Facts{Report: &unitphase.Report{Condition: "Terminated", Message: ""}}), phase: "PENDING"},
+		"is only remembered when no longer wanted": {record: deleting, outcome: reported("a", unitphase.Facts{Report: &unitphase.Report{Condition: "Deleted", Message: ""}}), phase: "DELETING", crmID: "u"},
 		"was lost": {record: running, outcome: callResult{call: callStatus, err: failed(crm.ClassNotFound)}, phase: "PENDING"},
 		"deleted":  {record: deleting, outcome: callResult{call: callDelete}, phase: "DELETING", crmID: "u", gone: true},
 		"deleted, but a deploy may arrive": {record: deleting, outcome: callResult{call: callDelete, uncertain: true},
@@ -432,7 +433,7 @@ func TestApplyResult(t *testing.T) {
 			phase: "DELETING", err: "delete: reason", crmID: "u"},
 		"accepted when no longer wanted": {record: deleting, outcome: callResult{call: callDeploy, crmID: "c7"}, phase: "DELETING", crmID: "c7"},
 		"deleted when wanted again":      {record: pending, outcome: callResult{call: callDelete}, phase: "PENDING"},
-		"asked when no longer wanted":    {record: deleting, outcome: callResult{call: callStatus, condition: "Failed"}, phase: "DELETING", crmID: "u"},
+		"asked when no longer wanted":    {record: deleting, outcome: callResult{call: callStatus, Verdict: said("Failed", "")}, phase: "DELETING", crmID: "u"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -477,7 +478,7 @@ func TestFailedCallsAreCounted(t *testing.T) {
 		"delete":      {failing(model.UnitDeleting), failure(callDelete, crm.ClassRetryable), 3, &at},
 		"canceled":    {failing(model.UnitPending), failure(callDeploy, crm.ClassCanceled), 2, &before},
 		"accepted":    {failing(model.UnitPending), callResult{call: callDeploy, crmID: "u"}, 0, nil},
-		"still waits": {failing(model.UnitDeploying), callResult{call: callStatus, condition: "Pending"}, 0, nil},
+		"still waits": {failing(model.UnitDeploying), callResult{call: callStatus, Verdict: said("Pending", "")}, 0, nil},
 		"lost":        {failing(model.UnitDeploying), failure(callStatus, crm.ClassNotFound), 0, nil},
 	}
 	for name, c := range cases {
@@ -516,4 +517,9 @@ func TestCallsTellOfTheirCluster(t *testing.T) {
 			}
 		})
 	}
+}
+
+// said returns the verdict on a CRM's word.
+func said(condition, message string) unitphase.Verdict {
+	return unitphase.Decide(unitphase.Facts{Report: &unitphase.Report{Condition: condition, Message: message}})
 }

@@ -38,14 +38,13 @@ func noteFor(d model.Deployment, record model.UnitStatus) crm.Note {
 // findRunning looks for a unit that already runs in a cluster, before a new one is deployed there.
 // The cluster may have been unreachable when the deployment was new. If there are several units, it
 // prefers one whose data grid can be kept.
-func (r *run) findRunning(ctx context.Context, client crm.Client, c unitCall) (o callResult) {
-	watcher, able := client.(crm.Watcher)
-	if !able || !c.first || c.call != callDeploy {
+func (r *run) findRunning(ctx context.Context, kubernetes crm.Kubernetes, c unitCall) (o callResult) {
+	if kubernetes == nil || !c.first || c.call != callDeploy {
 		return callResult{}
 	}
 	o = callResult{call: c.call}
 	var notes []crm.Note
-	notes, o.err = r.notesOf(ctx, c.record.Cluster, watcher, c.key, c.unit.PackageName+"."+c.unit.ClassKey)
+	notes, o.err = r.notesOf(ctx, c.record.Cluster, kubernetes, c.key, c.unit.PackageName+"."+c.unit.ClassKey)
 	for i, note := range notes {
 		switch {
 		case note.Unit == c.unit.ID:

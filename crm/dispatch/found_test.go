@@ -199,7 +199,7 @@ func TestManyAreFound(t *testing.T) {
 		w.putPackage(twoRoutes("img:2"))
 		until(t, "all notes are written", func() bool {
 			client, _ := w.fleet.Client("a")
-			notes, err := client.(crm.Watcher).Notes(t.Context(), crm.Origin{}, "")
+			notes, err := crm.Reach(client).Kubernetes.Notes(t.Context(), crm.Origin{}, "")
 			return err == nil && len(notes) == len(keys)
 		})
 		before := settled()

@@ -76,7 +76,7 @@ func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdat
 
 // planDesired plans the deployment of an input.
 func (r *run) planDesired(ctx context.Context, in *input, pending pendingUpdates) error {
-	planner, err := r.planner(ctx, in.stored, in.shardType, pending.noVolume(&in.stored.deployment, in.units))
+	planner, err := r.planner(ctx, in.stored, in.shardType, pending.noVolume(in.units), foundInMemory(&in.stored.deployment, in.units))
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -189,8 +190,8 @@ func TestSlowRestoreIsWaitedFor(t *testing.T) {
 			if unit.Volume == nil {
 				return false
 			}
-			state, err := client.(crm.Volumes).StandBy(t.Context(), crm.Origin{}, unit.ID, unit.Volume)
-			return err == nil && strings.Contains(textOf(state.Message), "waits for the volume that it names")
+			v, err := crm.Reach(client).Kubernetes.SyncUnit(t.Context(), crm.Origin{}, unitphase.Question{ID: unit.ID, Record: unit})
+			return err == nil && strings.Contains(v.Message, "waits for the volume that it names")
 		})
 		w.sims["a"].SetFaults(sim.Faults{})
 		w.fill("a", volumeObjects)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -17,18 +18,15 @@ import (
 // A unit that is leaving its cluster keeps running next to its successors until their data
 // grids have all its objects. The data grids copy the objects on their own.
 
-// carriedText is the message of such a unit once it can be deleted.
-const carriedText = "others have its objects"
-
 // markLeaving gives a running unit a message for as long as it stays only for its objects.
 func markLeaving(leaving []plan.Stake, units []model.UnitStatus) {
 	for i := range units {
 		u := &units[i]
 		switch stays := slices.Contains(leaving, plan.Stake{Cluster: u.Cluster, Unit: u.ID}); {
 		case stays && u.Phase == model.UnitRunning && u.Message == "":
-			u.AwaitsCopies, u.Message = true, "it stays until the data grids in the other clusters have its objects"
-		case !stays && u.AwaitsCopies:
-			u.AwaitsCopies, u.Message = false, ""
+			*u = say(*u, model.ReasonAwaitingCopies, "it stays until the data grids in the other clusters have its objects")
+		case !stays && u.Reason == model.ReasonAwaitingCopies:
+			*u = say(*u, "", "")
 		}
 	}
 }
@@ -42,7 +40,7 @@ func (in input) leaving(units []model.UnitStatus) (leaving map[storage.UnitRef]b
 		leaving[storage.UnitRef{Cluster: stake.Cluster, Unit: stake.Unit}] = true
 	}
 	for _, unit := range units {
-		if unit.Phase == model.UnitDeleting && unit.Message == carriedText {
+		if unit.Phase == model.UnitDeleting && unit.Reason == model.ReasonObjectsCarried {
 			leaving[refOf(unit)] = true
 		}
 	}
@@ -162,12 +160,11 @@ func (r *run) openCopies(ctx context.Context, t unitCall) (*copies, error) {
 }
 
 func (r *run) dataGrid(ctx context.Context, c unitCall, unit model.UnitStatus) (crm.DataGrid, error) {
-	client, _ := r.deps.Fleet.Client(unit.Cluster)
-	watcher, able := client.(crm.Watcher)
-	if !able {
-		return nil, fmt.Errorf("look at the data grid in %s: %s", unit.Cluster, noAccessText)
+	kubernetes := r.reach(unit.Cluster).Kubernetes
+	if kubernetes == nil {
+		return nil, fmt.Errorf("look at the data grid in %s: %s", unit.Cluster, kube.NoAccessText)
 	}
-	grid, err := watcher.DataGrid(ctx, c.from, cmp.Or(unit.CRMID, unit.ID))
+	grid, err := kubernetes.DataGrid(ctx, c.from, cmp.Or(unit.CRMID, unit.ID))
 	if err != nil {
 		return nil, fmt.Errorf("look at the data grid in %s: %w", unit.Cluster, err)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -465,7 +466,7 @@ func TestStuckCompilationIsPolledRarely(t *testing.T) {
 	cache, now := &unitCache{}, time.Now()
 	pollFor := func(span time.Duration) (last time.Duration) {
 		for end := now.Add(span); now.Before(end); now = now.Add(last) {
-			last = r.delayAfterSuccess(cache, record, &callResult{call: callStatus, condition: string(model.UnitDeploying), modules: record.Modules}, now)
+			last = r.delayAfterSuccess(cache, record, &callResult{call: callStatus, Verdict: unitphase.Verdict{Phase: model.UnitDeploying, Modules: record.Modules}}, now)
 		}
 		return last
 	}

@@ -142,7 +142,7 @@ func TestEvictionOfALostCluster(t *testing.T) {
 		until(t, "the stand-in runs, and the old unit waits", func() bool {
 			s, _ := w.situation("cart")
 			return slices.Equal(clustersOf(s.units), []string{"a", "b", "c"}) &&
-				s.units[0].Phase == model.UnitDeleting && s.units[0].Message == waitingText && s.units[2].Phase == model.UnitRunning
+				s.units[0].Phase == model.UnitDeleting && s.units[0].Reason == model.ReasonWaitingForCluster && s.units[2].Phase == model.UnitRunning
 		})
 		if got := w.calls("a", "delete"); got != 0 {
 			t.Errorf("delete calls: got %d, want none: the circuit is open", got)
@@ -339,7 +339,7 @@ func TestCircuitOpenMeansNoCalls(t *testing.T) {
 		w.put(cart("a", "b"))
 		until(t, "a runs, b waits", func() bool {
 			s, _ := w.situation("cart")
-			return len(s.units) == 2 && s.units[0].Phase == model.UnitRunning && s.units[1].Message == waitingText
+			return len(s.units) == 2 && s.units[0].Phase == model.UnitRunning && s.units[1].Reason == model.ReasonWaitingForCluster
 		})
 		for range 3 {
 			w.leader().Wake("cart")

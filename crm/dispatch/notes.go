@@ -180,7 +180,7 @@ func (r *run) awaitCallable(ctx context.Context, cluster string, again chan stru
 	}
 	x := r.notes
 	for {
-		callable := r.watcherOf(cluster) != nil
+		callable := r.kubernetesOf(cluster) != nil
 		x.mu.Lock()
 		current, requested := x.listers[cluster] == again, len(again) > 0
 		switch {
@@ -196,22 +196,27 @@ func (r *run) awaitCallable(ctx context.Context, cluster string, again chan stru
 	}
 }
 
-// watcherOf returns the client of a cluster whose Kubernetes may be called now, or nil.
-func (r *run) watcherOf(cluster string) crm.Watcher {
+// reach returns the way to a cluster. It is empty if the cluster is unknown.
+func (r *run) reach(cluster string) crm.Cluster {
 	client, _ := r.deps.Fleet.Client(cluster)
-	if watcher, able := client.(crm.Watcher); able && r.deps.Gate.Allow(cluster) {
-		return watcher
+	return crm.Reach(client)
+}
+
+// kubernetesOf returns the Kubernetes of a cluster if it may be called now, or nil.
+func (r *run) kubernetesOf(cluster string) crm.Kubernetes {
+	if kubernetes := r.reach(cluster).Kubernetes; kubernetes != nil && r.deps.Gate.Allow(cluster) {
+		return kubernetes
 	}
 	return nil
 }
 
 // listNotes adds the units of a cluster that have no record to the index.
 func (r *run) listNotes(ctx context.Context, cluster string) error {
-	watcher := r.watcherOf(cluster)
-	if watcher == nil {
+	kubernetes := r.kubernetesOf(cluster)
+	if kubernetes == nil {
 		return nil // WakeCluster asks again
 	}
-	notes, err := watcher.Notes(ctx, crm.Origin{Term: r.deps.Fence(cluster, r.term)}, "")
+	notes, err := kubernetes.Notes(ctx, crm.Origin{Term: r.deps.Fence(cluster, r.term)}, "")
 	if err != nil || len(notes) == 0 {
 		return err
 	}

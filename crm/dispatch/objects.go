@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -19,7 +18,7 @@ func (in input) objectEvents(d decision) []model.Event {
 		}
 	}
 	next := model.Deployment{DeploymentObserved: d.observed}
-	if c := next.Persistent(); c.Status == model.ConditionFalse && in.stored.deployment.Persistent().Status != c.Status && in.desired.plan.NoVolume != plan.StartedInMemory {
+	if c := next.Persistent(); c.Status == model.ConditionFalse && in.stored.deployment.Persistent().Status != c.Status && !in.desired.plan.StartedInMemory {
 		events = append(events, in.event(model.EventWarning, model.ReasonNoVolume, "%s", c.Message))
 	}
 	for _, unit := range d.units {
@@ -27,12 +26,12 @@ func (in input) objectEvents(d decision) []model.Event {
 			events = append(events, in.gridEnds(unit))
 		}
 		switch old, exists := findUnit(in.stored.units, refOf(unit)); {
-		case !exists, unit.Message == crm.HandedOver:
+		case !exists, unit.Reason == model.ReasonHandedOver:
 		case old.GridPod != "" && unit.GridPod != old.GridPod && unit.Volume != nil:
 			e := in.unitEvent(unit, "DataGridResumed", "the data grid of unit %s has restarted with the objects on claim %s", unit.ID, unit.Volume.Claim)
 			e.Type = model.EventNormal
 			events = append(events, e)
-		case old.Phase != model.UnitDeleting && unit.Phase == model.UnitDeleting && unit.Message == carriedText:
+		case old.Phase != model.UnitDeleting && unit.Phase == model.UnitDeleting && unit.Reason == model.ReasonObjectsCarried:
 			e := in.unitEvent(unit, "ObjectsCarried", "unit %s ends: its objects are in %s", unit.ID, model.NameList(in.desired.selected()))
 			e.Type = model.EventNormal
 			events = append(events, e)

@@ -236,5 +236,5 @@ func couldServe(unit model.UnitStatus) bool {
 // isRefused reports whether a cluster refused a unit, or a change to it, with a permanent error.
 func isRefused(unit model.UnitStatus) bool {
 	return unit.Phase == model.UnitDown && (unit.CRMID == "" || unit.Runs != "") ||
-		unit.Phase == model.UnitDeploying && unit.Runs != "" && unit.Message == refusedText
+		unit.Phase == model.UnitDeploying && unit.Runs != "" && unit.Reason == model.ReasonRefused
 }

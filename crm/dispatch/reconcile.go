@@ -91,14 +91,14 @@ func (r *run) capabilitiesOf(cluster string) plan.Capabilities {
 
 // planner returns a function that plans a deployment. The function returns the cached plan if the
 // inputs have not changed.
-func (r *run) planner(ctx context.Context, s storedState, shardType, noVolume string) (func([]model.AvoidedCluster) (plan.Plan, error), error) {
+func (r *run) planner(ctx context.Context, s storedState, shardType, noVolume string, inMemory bool) (func([]model.AvoidedCluster) (plan.Plan, error), error) {
 	if s.pkg == nil || s.deployment.DeletionRequestedAt != nil {
 		return nil, nil
 	}
 	r.mu.Lock()
 	kept, epoch := r.cacheOf(s.deployment.Key).plan, r.epoch
 	r.mu.Unlock()
-	if kept != nil && (noVolume != "" || kept.plan.ShardType != shardType) {
+	if kept != nil && (noVolume != "" || inMemory || kept.plan.ShardType != shardType) {
 		kept = nil
 	}
 	if !kept.holds(s, s.deployment.AvoidedClusters, epoch) {
@@ -117,7 +117,7 @@ func (r *run) planner(ctx context.Context, s storedState, shardType, noVolume st
 		d := s.deployment
 		d.AvoidedClusters = avoided
 		in := r.inputWithoutClusters(d, *s.pkg)
-		in.ShardType, in.Before, in.NoVolume = shardType, s.revision, cmp.Or(noVolume, in.NoVolume)
+		in.ShardType, in.Before, in.NoVolume, in.FoundInMemory = shardType, s.revision, cmp.Or(noVolume, in.NoVolume), inMemory
 		made, err := r.makePlan(in)
 		if err == nil {
 			r.mu.Lock()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
@@ -82,7 +83,7 @@ func (o observer) replicated() []model.Condition {
 		c = verdict(kind, status, model.ReasonObjectsNotCopied, "objects are in one place only, because the data grids do not copy them; "+
 			"link the clusters' routers with the platform's setting router.zenoh.peers")
 	case blind >= 0:
-		c.Message = fmt.Sprintf("the data grid in %s can't be compared: %s", o.records[blind].Cluster, noAccessText)
+		c.Message = fmt.Sprintf("the data grid in %s can't be compared: %s", o.records[blind].Cluster, kube.NoAccessText)
 	case status == model.ConditionTrue:
 		c = verdict(kind, status, "ObjectsCopied", "the data grids were seen to copy objects to each other")
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -27,38 +28,21 @@ type callResult struct {
 	crmID string
 	// found is a unit of the deployment that runs in the cluster but has no record.
 	found *crm.Note
-	// condition and message come from a status call, and condition also from a refused change;
-	// retell means that the message may replace the recorded one.
-	condition string
-	message   string
-	retell    bool
-	// oldPods and stuck are those of crm.UnitState.
-	oldPods, stuck bool
-	// remedy means that the message tells the user what to do.
-	remedy bool
+	// Verdict comes from a status call. A refused change has its Phase, and a failed deploy call its
+	// NoVolume. retell means that its message may replace the recorded one.
+	unitphase.Verdict
+	retell bool
 	// lingers means that the cluster confirmed the unit's deletion, but we cannot see the unit
 	// stop.
 	lingers bool
 	// content is what a unit was changed to.
 	content string
-	// differs means that the unit was seen running something other than the desired content.
-	differs bool
 	// doubt explains why it is unknown whether the successors have the objects of a leaving unit.
 	doubt string
 	// carried means that the successors have the objects of a leaving unit. copied is when they were
 	// seen to receive some.
 	carried bool
 	copied  time.Time
-	// grid identifies the process of the unit's data grid, if it is visible.
-	grid string
-	// modules is the verdict on the unit's modules. replaced means that the call deleted the pod of
-	// a data grid that failed to load them.
-	modules  model.UnitModules
-	replaced bool
-	// noVolume explains why the cluster cannot provide a volume for the unit.
-	noVolume string
-	// shardType is the unit's shard type, set when it is first seen running in Kubernetes.
-	shardType string
 	// attempt and retryAt are set for a failed call: the number of consecutive failures including
 	// this one, and the time of the retry.
 	attempt uint32
@@ -83,8 +67,7 @@ func applyResult(record model.UnitStatus, o callResult, now time.Time) (next mod
 	case o.err != nil:
 		return applyFailure(next, o, now), false
 	case o.call == callDelete && o.uncertain && o.lingers:
-		next.Message = lingersText
-		return next, false
+		return say(next, "", lingersText), false
 	case o.call == callDelete:
 		return next, !o.uncertain
 	case o.found != nil:
@@ -92,17 +75,17 @@ func applyResult(record model.UnitStatus, o callResult, now time.Time) (next mod
 	case o.call == callDeploy:
 		next = enter(next, model.UnitDeploying, "", now)
 	case o.call == callChange:
-		next.Runs, next.Message = "", ""
-		next = enter(next, model.UnitDeploying, "", now)
+		next = enter(say(next, "", ""), model.UnitDeploying, "", now)
+		next.Runs = ""
 	case o.call == callStatus:
 		next = applyCondition(next, o, now)
-		if o.differs && next.Runs == "" {
+		if o.Differs && next.Runs == "" {
 			next.Runs = unknownContent
 			next.Phase = model.UnitRunning
 			next = enter(next, model.UnitDeploying, "it runs something else than is wanted", now)
 		}
 		if o.carried {
-			next = enter(next, model.UnitDeleting, carriedText, now)
+			next = sayFrozen(enter(next, model.UnitDeleting, "", now), model.ReasonObjectsCarried)
 		}
 	}
 	next.LastError, next.Attempts, next.NextRetryAt = o.doubt, 0, nil
@@ -119,18 +102,18 @@ func applyFailure(record model.UnitStatus, o callResult, now time.Time) model.Un
 	switch {
 	case class == crm.ClassCanceled:
 		return record
+	case class == crm.ClassPending && errors.Is(o.err, kube.ErrMachineLost):
+		return say(record, model.ReasonMachineLost, failureText(o))
 	case class == crm.ClassPending:
-		record.Message, record.MachineLost = failureText(o), errors.Is(o.err, kube.ErrMachineLost)
-		return record
+		return say(record, "", failureText(o))
 	case (o.call == callStatus || o.call == callChange) && class == crm.ClassNotFound:
 		record = enter(record, model.UnitPending, lostText, now)
 		record.CRMID, record.Runs = "", ""
 		return record
-	case o.call == callChange && crm.Refused(o.err) && crm.PhaseOf(o.condition) != model.UnitDown:
-		record = enter(record, model.UnitDeploying, refusedText, now) // the unit goes on serving
-		record.Message = refusedText
+	case o.call == callChange && crm.Refused(o.err) && o.Phase != model.UnitDown:
+		record = sayFrozen(enter(record, model.UnitDeploying, "", now), model.ReasonRefused) // the unit goes on serving
 	case (o.call == callDeploy || o.call == callChange) && crm.Refused(o.err):
-		record = enter(record, model.UnitDown, refusedText, now)
+		record = sayFrozen(enter(record, model.UnitDown, "", now), model.ReasonRefused)
 	}
 	if settled(record) {
 		// This call only reads, so a repeated failure is not recorded each time.
@@ -149,9 +132,6 @@ func applyFailure(record model.UnitStatus, o callResult, now time.Time) model.Un
 // fencedText explains why a cluster refuses a leader that is still in office. If the leader had
 // been deposed, the run would have ended.
 const fencedText = "the cluster has seen a newer term than that of this leader, of another control plane or of this one before it was rebuilt"
-
-// refusedText marks a refused change in the record of a unit that is not down, see isRefused.
-const refusedText = "refused"
 
 const lostText = "cluster no longer knew the unit"
 
@@ -172,51 +152,63 @@ func failureText(o callResult) string {
 	return o.call + ": " + crm.Printable(o.err.Error())
 }
 
-// applyCondition copies the state that a CRM reports into the record. For a unit that is not
+// applyCondition copies the verdict of a status call into the record. For a unit that is not
 // running, it keeps the first message and replaces it only when retell allows: a constantly
 // changing message must not cause a write each time.
 func applyCondition(record model.UnitStatus, o callResult, now time.Time) model.UnitStatus {
-	phase := crm.PhaseOf(o.condition)
-	record = applyModules(record, o)
+	before := record
+	if o.Modules != (model.UnitModules{}) {
+		record.Modules = o.Modules
+	}
+	// A new verdict replaces the message at once, but a running unit keeps one that has another source.
+	news := record.Modules != before.Modules && (o.Phase != model.UnitRunning || before.Message == "" || before.Message == before.Modules.Message)
+	record.Modules.NeverRan = record.Modules.NeverRan && o.Phase != model.UnitRunning
 	// Modules can keep a unit from running that has served for long, such as an adopted one.
 	mayHaveRun := record.Modules.GridPod != "" && !record.Modules.NeverRan
-	record.Served = record.Served || record.Stateful && (record.Phase == model.UnitRunning || phase == model.UnitRunning || mayHaveRun)
-	if record.Volume != nil && o.grid != "" {
-		if o.grid != record.GridPod && phase == record.Phase {
-			record.Message = o.message // it says whether the new process is verified
-		}
-		record.Served, record.GridPod = true, o.grid // the data grid accepts writes, even if the functions are not running
+	record.Served = record.Served || record.Stateful && (record.Phase == model.UnitRunning || o.Phase == model.UnitRunning || mayHaveRun)
+	if record.Volume != nil && o.Process != "" {
+		news = news || o.Process != record.GridPod      // the message says whether the new process is verified
+		record.Served, record.GridPod = true, o.Process // the data grid accepts writes, even if the functions are not running
 	}
 	// A restart is reported at once, although the modules may take minutes to load, or never do.
-	if o.grid != "" && (phase == model.UnitRunning || record.GridPod != "" && o.modules.GridPod == o.grid) {
-		record.GridPod = o.grid
+	if o.Process != "" && (o.Phase == model.UnitRunning || record.GridPod != "" && o.Modules.GridPod == o.Process) {
+		record.GridPod = o.Process
 	}
-	stuck := o.stuck && phase == model.UnitDeploying
+	if o.Phase == "" {
+		return record // unknown to the CRM or to us: keep the last known state
+	}
+	// An earlier release may have recorded the same message without its reason.
+	news = news || o.Phase != before.Phase || o.Message == before.Message ||
+		o.Phase != model.UnitRunning && says(o) && (before.Message == "" || o.retell || o.Stuck && !before.Stuck)
+	if record = enter(record, o.Phase, "", now); news {
+		record.Reason, record.Message, record.Part, record.Function = o.Reason, o.Message, o.Part, o.Function
+	}
 	// A pod that stops later is part of no change.
-	oldPods := o.oldPods && phase == model.UnitRunning && (record.OldPods || record.Phase != phase)
-	switch {
-	case phase == "": // unknown to the CRM or to us: keep the last known state
-		return record
-	case phase != record.Phase:
-		record = enter(record, phase, o.message, now)
-	case phase != model.UnitRunning && says(o) && (record.Message == "" || o.retell || stuck && !record.Stuck):
-		record.Message = o.message
-	}
-	record.Stuck, record.OldPods = stuck, oldPods
-	return record
+	record.Stuck, record.OldPods = o.Stuck, o.OldPods && o.Phase == model.UnitRunning && (before.OldPods || before.Phase != o.Phase)
+	return record.WithReason() // as it will be read
 }
 
-// says reports whether a CRM's message adds anything to its condition.
-func says(o callResult) bool { return o.message != "" && !strings.EqualFold(o.message, o.condition) }
+// says reports whether a message adds anything to its phase.
+func says(o callResult) bool { return o.Message != "" && !o.Echo }
 
-// answered returns the result of a status check. If the CRM only remembers that it once had the
-// unit, the unit counts as lost.
-func answered(cluster, condition, message string) callResult {
-	o := callResult{call: callStatus, condition: condition, message: crm.Printable(message)}
-	if crm.Gone(condition) {
-		o.err = missing(cluster, "says that the unit is "+strings.ToLower(condition))
+// statusResult returns the result of a status call, with a message that is safe to store.
+func statusResult(v unitphase.Verdict, err error) callResult {
+	if err != nil {
+		return callResult{call: callStatus, err: err}
 	}
-	return o
+	if v.NoVolume = crm.Printable(v.NoVolume); !v.Whole {
+		v.Message = crm.Printable(v.Message)
+	}
+	return callResult{call: callStatus, Verdict: v}
+}
+
+// reported is statusResult for a CRM's word. If the CRM only remembers that it once had the unit, the unit
+// counts as lost.
+func reported(cluster string, f unitphase.Facts) callResult {
+	if unitphase.Gone(f.Report.Condition) {
+		return statusResult(unitphase.Verdict{}, missing(cluster, "says that the unit is "+strings.ToLower(f.Report.Condition)))
+	}
+	return statusResult(unitphase.Decide(f), nil)
 }
 
 // missing returns the error for a unit that the cluster no longer has.

@@ -42,7 +42,7 @@ func sameSummary(a, b *model.DeploymentStatusSummary) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return a.ReplicationFactor == b.ReplicationFactor && a.LastError == b.LastError && a.ObjectPlaces == b.ObjectPlaces &&
+	return a.ReplicationFactor == b.ReplicationFactor && a.LastError == b.LastError && a.UnitReason == b.UnitReason && a.ObjectPlaces == b.ObjectPlaces &&
 		slices.Equal(a.SelectedEnvs, b.SelectedEnvs) && slices.Equal(a.HeldIn, b.HeldIn) &&
 		sameFigure(a.AchievedQuorumAvailability, b.AchievedQuorumAvailability)
 }

@@ -114,8 +114,7 @@ func TestUnitWithSecretsIsNotSentWithoutAccess(t *testing.T) {
 	t.Parallel()
 	unit := model.DeploymentUnit{ID: "cart-1", Functions: []model.FunctionDeploymentSpec{{PullSecrets: []string{"oaas.shop.registry"}}}}
 	for _, call := range []string{callDeploy, callChange} {
-		var client struct{ crm.Changer } // any call panics
-		o := makeCall(t.Context(), client, unitCall{call: call, unit: unit})
+		o := makeCall(t.Context(), crm.Cluster{}, unitCall{call: call, unit: unit}) // any call panics
 		if says, _ := aboutCluster(o.err); o.err == nil || says || crm.Refused(o.err) {
 			t.Fatalf("%s: got %v, want a failure that is retried and says nothing about the cluster", call, o.err)
 		}

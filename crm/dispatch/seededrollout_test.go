@@ -321,9 +321,9 @@ func (f *seededFleet) Client(name string) (crm.Client, bool) {
 // seededClient shows the calls of one cluster to the judge, and answers those of the check.
 type seededClient struct {
 	crm.Client
-	crm.Invoker // the dispatcher opens no shard here
-	fleet       *seededFleet
-	name        string
+	crm.Pods // the dispatcher opens no shard here
+	fleet    *seededFleet
+	name     string
 }
 
 func (c seededClient) Deploy(ctx context.Context, from crm.Origin, unit model.DeploymentUnit) (model.CRMResponse, error) {

@@ -85,11 +85,11 @@ func (r *run) search(ctx context.Context, s storedState, k *deploymentCache) {
 // have been deleted since. An unreachable cluster is searched again before anything is deployed
 // there.
 func (r *run) searchIn(ctx context.Context, d model.Deployment, cluster string) {
-	watcher := r.watcherOf(cluster)
-	if watcher == nil {
+	kubernetes := r.kubernetesOf(cluster)
+	if kubernetes == nil {
 		return
 	}
-	notes, err := r.notesOf(ctx, cluster, watcher, d.Key, d.PackageName+"."+d.ClassKey)
+	notes, err := r.notesOf(ctx, cluster, kubernetes, d.Key, d.PackageName+"."+d.ClassKey)
 	if err != nil {
 		r.deps.Logger.Warn("cannot check whether a cluster already runs a new deployment", "cluster", cluster, "deployment", d.Key, "err", err)
 		return
@@ -100,8 +100,8 @@ func (r *run) searchIn(ctx context.Context, d model.Deployment, cluster string) 
 }
 
 // notesOf reads the notes of a deployment's units in a cluster.
-func (r *run) notesOf(ctx context.Context, cluster string, watcher crm.Watcher, key, class string) ([]crm.Note, error) {
-	notes, err := watcher.Notes(ctx, crm.Origin{Term: r.deps.Fence(cluster, r.term), Deployment: key}, class)
+func (r *run) notesOf(ctx context.Context, cluster string, kubernetes crm.Kubernetes, key, class string) ([]crm.Note, error) {
+	notes, err := kubernetes.Notes(ctx, crm.Origin{Term: r.deps.Fence(cluster, r.term), Deployment: key}, class)
 	if isForbidden(err) {
 		return nil, nil // treated like missing access
 	}

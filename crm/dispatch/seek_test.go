@@ -15,6 +15,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -91,19 +92,16 @@ func (f *notedFleet) Client(name string) (crm.Client, bool) {
 	return notedClient{Client: client, fleet: f, name: name}, known
 }
 
-// notedWatcher hides the methods that crm.Watcher shares with crm.Client one level deeper.
-type notedWatcher struct{ crm.Watcher }
-
 type notedClient struct {
 	crm.Client
-	notedWatcher
+	crm.Kubernetes
 	fleet *notedFleet
 	name  string
 }
 
-func (c notedClient) SyncUnit(ctx context.Context, from crm.Origin, id string, _ model.DeploymentUnit, _ crm.Note) (crm.UnitState, error) {
-	status, err := c.Status(ctx, from, id)
-	return crm.UnitState{CRMStatus: status}, err
+func (c notedClient) SyncUnit(ctx context.Context, from crm.Origin, q unitphase.Question) (unitphase.Verdict, error) {
+	status, err := c.Status(ctx, from, q.ID)
+	return said(status.Status, ""), err
 }
 
 // notesTimeout is how long a call to a Kubernetes that hangs takes to fail.

@@ -18,8 +18,8 @@ func (p pendingUpdates) legacyShardType(d *model.Deployment) string {
 		return ""
 	}
 	for _, o := range p.results {
-		if o.shardType != "" {
-			return o.shardType
+		if o.ShardType != "" {
+			return o.ShardType
 		}
 	}
 	return ""

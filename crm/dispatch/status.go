@@ -146,7 +146,7 @@ func (o observer) dispatched() model.Condition {
 		switch {
 		case isRefused(unit):
 			refused = append(refused, unit.Cluster)
-		case unit.Runs != "", unit.Phase == model.UnitPending && unit.Message == waitingText:
+		case unit.Runs != "", unit.Phase == model.UnitPending && unit.Reason == model.ReasonWaitingForCluster:
 			held = append(held, unit.Cluster)
 		case unit.Phase == model.UnitPending:
 			waiting = append(waiting, unit.Cluster)
@@ -237,6 +237,9 @@ func (o observer) summary(apart bool) *model.DeploymentStatusSummary {
 		AchievedQuorumAvailability: o.availability(),
 		LastError:                  o.lastError(),
 		ObjectPlaces:               o.objectPlaces(),
+	}
+	if at := slices.IndexFunc(o.wanted, func(u model.UnitStatus) bool { return u.Phase != model.UnitRunning }); at >= 0 {
+		s.UnitReason = o.wanted[at].Reason
 	}
 	if apart {
 		s.ObjectPlaces, s.AchievedQuorumAvailability = min(s.ObjectPlaces, 1), nil

@@ -15,7 +15,7 @@ func TestObserve(t *testing.T) {
 	failing := rec("b", "u2", model.UnitPending)
 	failing.LastError = "deploy: reason"
 	waiting := rec("b", "u2", model.UnitPending)
-	waiting.Message = waitingText
+	waiting = sayFrozen(waiting, model.ReasonWaitingForCluster)
 	refused := rec("b", "u2", model.UnitDown)
 	refused.CRMID, refused.LastError = "", "deploy: refused"
 	changing := rec("b", "u2", model.UnitDeploying)

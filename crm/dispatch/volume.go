@@ -33,12 +33,12 @@ func (r *run) seeksClaim(s storedState) bool {
 // searchClaim finds the claim that an earlier deployment of this name left in a cluster, so that
 // the new one is placed there. If there are several claims, the newest wins.
 func (r *run) searchClaim(ctx context.Context, d *model.Deployment, cluster string, k *deploymentCache) {
-	admin, able := r.watcherOf(cluster).(crm.VolumeAdmin)
-	if !able {
+	pods := r.reach(cluster).Pods
+	if pods == nil || !r.deps.Gate.Allow(cluster) {
 		return
 	}
 	// A cluster that does not answer cannot be chosen.
-	claim, _ := admin.CheckVolume(ctx, crm.Origin{Deployment: d.Key}, model.DeploymentUnit{
+	claim, _ := pods.CheckVolume(ctx, crm.Origin{Deployment: d.Key}, model.DeploymentUnit{
 		DeploymentKey: d.Key, PackageName: d.PackageName, ClassKey: d.ClassKey, Volume: &model.UnitVolume{Claim: plan.ClaimOf(d)},
 	})
 	r.mu.Lock()
@@ -48,19 +48,22 @@ func (r *run) searchClaim(ctx context.Context, d *model.Deployment, cluster stri
 	}
 }
 
+// foundInMemory reports whether a unit was found running without a volume.
+func foundInMemory(d *model.Deployment, units []model.UnitStatus) bool {
+	return !slices.ContainsFunc(units, servedOnVolume) && (d.VolumeClaim != "" || plan.NeverPlaced(d)) &&
+		slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Served })
+}
+
 // noVolume returns why a deployment falls back to memory, or "" if it does not.
-func (p pendingUpdates) noVolume(d *model.Deployment, units []model.UnitStatus) string {
-	switch {
-	case slices.ContainsFunc(units, servedOnVolume):
+func (p pendingUpdates) noVolume(units []model.UnitStatus) string {
+	if slices.ContainsFunc(units, servedOnVolume) {
 		return ""
-	case slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Served }) && (d.VolumeClaim != "" || plan.NeverPlaced(d)):
-		return plan.StartedInMemory // a unit was found running
 	}
 	for ref, o := range p.results {
 		// No earlier release accepted odgm.volume, so a deployment that sets it may wait for its
 		// volume.
-		if unit, _ := findUnit(units, ref); o.noVolume != "" && unit.Volume != nil && unit.Volume.Request == nil {
-			return "cluster " + ref.Cluster + ": " + o.noVolume
+		if unit, _ := findUnit(units, ref); o.NoVolume != "" && unit.Volume != nil && unit.Volume.Request == nil {
+			return "cluster " + ref.Cluster + ": " + o.NoVolume
 		}
 	}
 	return ""
@@ -103,7 +106,7 @@ func (o observer) persistence() (string, []model.Condition) {
 		c = verdict(kind, model.ConditionUnknown, "AwaitingVolume", "the data grid has not opened claim %s in cluster %s yet", claim, cluster)
 	case why == "":
 		return "", nil
-	case why == plan.StartedInMemory && len(before) > 0 && before[0].Reason == model.ReasonNoVolume:
+	case o.desired.plan.StartedInMemory && len(before) > 0 && before[0].Reason == model.ReasonNoVolume:
 		return "", before // keep the original cause
 	case o.stored.deployment.SeveralClusters():
 		c = verdict(kind, model.ConditionFalse, "SeveralClusters", "objects are in memory: %s", why)

@@ -88,7 +88,7 @@ func (w *world) must(err error) {
 
 func (w *world) restart(unit model.UnitStatus) error {
 	client, _ := w.fleet.Client("a")
-	return client.(crm.VolumeAdmin).Restart(w.t.Context(), crm.Origin{}, unit.ID)
+	return crm.Reach(client).Pods.Restart(w.t.Context(), crm.Origin{}, unit.ID)
 }
 
 // unitSays waits until some unit of cart has a text in its message or error.
@@ -255,7 +255,7 @@ func TestBrokenSuccessorGivesTheVolumeBack(t *testing.T) {
 					until(t, "there is a successor", func() bool { return len(w.unitsIn("a")) == 2 })
 					w.answers("a", "img:1")
 				} else {
-					w.unitSays(crm.HandedOver)
+					w.unitSays(model.Sentence(model.ReasonHandedOver))
 				}
 				w.putPackage(persistent("img:1"))
 				w.sims["a"].SetFaults(sim.Faults{})

@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/inventory"
+	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -67,7 +67,7 @@ func compare(before, after []inventory.UnitRef, records []model.DeploymentRecord
 // still list what it ran earlier under the unit's id. A live record wins over a dead one; on a tie,
 // the one that our unit record names wins.
 func better(unit inventory.UnitRef, record, than model.DeploymentRecord) bool {
-	if ended := crm.Gone(record.Status.Condition); ended != crm.Gone(than.Status.Condition) {
+	if ended := unitphase.Gone(record.Status.Condition); ended != unitphase.Gone(than.Status.Condition) {
 		return !ended
 	}
 	return record.ID == unit.CRMID && than.ID != unit.CRMID
@@ -86,9 +86,9 @@ func (f *findings) judge(was, unit inventory.UnitRef, record model.DeploymentRec
 	if was.Phase != unit.Phase || was.CRMID != unit.CRMID || !settled(unit) {
 		return
 	}
-	phase := crm.PhaseOf(record.Status.Condition)
+	phase := unitphase.Of(record.Status.Condition)
 	switch {
-	case crm.Gone(record.Status.Condition):
+	case unitphase.Gone(record.Status.Condition):
 		f.ended = append(f.ended, unit)
 	case phase != "" && phase != unit.Phase:
 		f.changed = append(f.changed, changedUnit{unit, record.Status.Condition, text(record.Status.Message)})
@@ -98,7 +98,7 @@ func (f *findings) judge(was, unit inventory.UnitRef, record model.DeploymentRec
 // note adds a listed unit that we have no record of.
 func (f *findings) note(record model.DeploymentRecord) {
 	switch {
-	case crm.Gone(record.Status.Condition):
+	case unitphase.Gone(record.Status.Condition):
 	case ours(unitID(record)):
 		f.unknown = append(f.unknown, record)
 	default:

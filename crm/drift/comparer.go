@@ -11,6 +11,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/inventory"
+	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -210,10 +211,10 @@ func (l *comparer) ask(ctx context.Context, client crm.Client, unit inventory.Un
 	fence, began := l.fence(), time.Now()
 	status, err := client.Status(ctx, crm.Origin{Term: fence}, unit.CRMID)
 	l.deps.Heard(l.name, began, fence, false, err)
-	phase := crm.PhaseOf(status.Status)
+	phase := unitphase.Of(status.Status)
 	switch class := crm.ClassOf(err); {
 	case class == crm.ClassNotFound,
-		err == nil && (crm.Gone(status.Status) || remembered && phase == model.UnitDown):
+		err == nil && (unitphase.Gone(status.Status) || remembered && phase == model.UnitDown):
 		l.figures.lost.Inc()
 		l.deps.Logger.Warn("unit was lost", "cluster", l.name, "deployment", unit.Deployment, "unit", unit.Unit)
 		l.deps.Sink.Lost(l.name, unit)

@@ -12,12 +12,12 @@ import (
 // plane. They are recorded as its units wherever the deployment is placed, so that their objects
 // are kept or moved. It returns the other orphans.
 func (l *comparer) recognize(ctx context.Context, client crm.Client, proven []model.DeploymentRecord) (strangers []model.DeploymentRecord) {
-	watcher, able := client.(crm.Watcher)
-	if !able || len(proven) == 0 {
+	kubernetes := crm.Reach(client).Kubernetes
+	if kubernetes == nil || len(proven) == 0 {
 		return proven
 	}
 	fence := l.fence()
-	notes, err := watcher.Notes(ctx, crm.Origin{Term: fence}, "")
+	notes, err := kubernetes.Notes(ctx, crm.Origin{Term: fence}, "")
 	if err != nil {
 		l.deps.Logger.Warn("cannot find out which deployments own the unknown units", "cluster", l.name, "err", err)
 		return proven

@@ -12,6 +12,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -63,12 +64,12 @@ func (w *world) leave(client crm.Client, deployment, id string) {
 	if _, err := client.Deploy(w.t.Context(), crm.Origin{}, content); err != nil {
 		w.t.Fatal(err)
 	}
-	watcher, able := client.(crm.Watcher)
-	if !able {
+	watcher := crm.Reach(client).Kubernetes
+	if watcher == nil {
 		w.t.Fatal("there is no access to the cluster's Kubernetes")
 	}
 	until(w.t, "unit "+id+" has its note", func() bool {
-		if _, err := watcher.SyncUnit(w.t.Context(), crm.Origin{}, id, content, crm.Note{Unit: id, Deployment: deployment, Grid: "g"}); err != nil {
+		if _, err := watcher.SyncUnit(w.t.Context(), crm.Origin{}, unitphase.Question{ID: id, Wanted: content, Note: crm.Note{Unit: id, Deployment: deployment, Grid: "g"}}); err != nil {
 			return false
 		}
 		notes, err := watcher.Notes(w.t.Context(), crm.Origin{}, "shop.Cart")

@@ -3,10 +3,7 @@ package health
 import (
 	"context"
 	"errors"
-	"net"
-	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
@@ -39,7 +36,7 @@ func (m *Monitor) probeWithin(ctx context.Context, cluster model.Cluster, timeou
 		}
 	} else {
 		o.outcome, o.reason, o.message = explainProbe(err)
-		if crm.SpeaksGRPC(err) {
+		if crm.ReasonOf(err) == crm.ReasonSpeaksGRPC {
 			m.deps.Detected(cluster.Name)
 		}
 	}
@@ -93,24 +90,10 @@ func explainProbe(err error) (o outcome, reason, message string) {
 		return unusable, ReasonNoClient, message
 	case call != nil && (call.Status == statusUnauthorized || call.Status == statusForbidden):
 		return unusable, ReasonCallerRefused, message
-	case isRefused(err):
+	case crm.ReasonOf(err) == crm.ReasonNotListening:
 		return refused, ReasonProbeFailed, message
 	}
 	return missed, ReasonProbeFailed, message
-}
-
-// isRefused reports whether nothing listens at the CRM's address.
-func isRefused(err error) bool {
-	if errors.Is(err, syscall.ECONNREFUSED) {
-		return true
-	}
-	var timeout net.Error
-	if errors.As(err, &timeout) && timeout.Timeout() || errors.Is(err, context.DeadlineExceeded) {
-		return false
-	}
-	// A gRPC error does not carry its cause.
-	var call *crm.CallError
-	return errors.As(err, &call) && call.NotSent && strings.HasPrefix(call.Message, "cannot connect")
 }
 
 // explainCall turns the outcome of a dispatcher call into an observation. It returns false if the
@@ -126,7 +109,7 @@ func explainCall(err error) (observation, bool) {
 	case call.Class != crm.ClassRetryable || call.Status == statusTooManyRequests:
 		// A CRM that refuses a call is alive. A call that was not sent proves nothing.
 		return o, !call.NotSent
-	case call.NotSent && call.Message == "too many calls in flight":
+	case call.Reason == crm.ReasonNoSlot:
 		return o, false
 	case call.Status == statusInternal:
 		// The CRM is alive but fails on this particular request. That must not block other
@@ -134,7 +117,7 @@ func explainCall(err error) (observation, bool) {
 		return o, false
 	}
 	o.outcome, o.reason, o.message = missed, ReasonCallsFailed, printable(call.Message, maxMessage)
-	if isRefused(err) {
+	if call.Reason == crm.ReasonNotListening {
 		o.outcome = refused
 	}
 	return o, true

@@ -301,7 +301,7 @@ func TestGate(t *testing.T) {
 	t.Parallel()
 	inWorld(t, nil, 2, func(w *world) {
 		m := w.monitor
-		noAnswer := &crm.CallError{Class: crm.ClassRetryable, Message: "no answer in time"}
+		noAnswer := &crm.CallError{Class: crm.ClassRetryable, Reason: crm.ReasonTimedOut, Message: "no answer in time"}
 		for range 20 {
 			m.Report(nth(0), noAnswer)
 		}
@@ -329,7 +329,7 @@ func TestGate(t *testing.T) {
 		}
 		for _, nothing := range []error{
 			&crm.CallError{Class: crm.ClassCanceled}, errors.New("not of a client"), context.Canceled,
-			&crm.CallError{Class: crm.ClassRetryable, NotSent: true, Message: "too many calls in flight"},
+			&crm.CallError{Class: crm.ClassRetryable, NotSent: true, Reason: crm.ReasonNoSlot},
 			&crm.CallError{Class: crm.ClassTerminal, NotSent: true},
 			&crm.CallError{Class: crm.ClassRetryable, Status: 500},
 		} {

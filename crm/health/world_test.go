@@ -106,11 +106,11 @@ func well(context.Context) (model.ClusterHealth, error) { return report(nil), ni
 
 func hangs(ctx context.Context) (model.ClusterHealth, error) {
 	<-ctx.Done()
-	return model.ClusterHealth{}, &crm.CallError{Class: crm.ClassRetryable, Message: "no answer in time", Err: ctx.Err()}
+	return model.ClusterHealth{}, &crm.CallError{Class: crm.ClassRetryable, Reason: crm.ReasonTimedOut, Message: "no answer in time", Err: ctx.Err()}
 }
 
 func refuses(context.Context) (model.ClusterHealth, error) {
-	return model.ClusterHealth{}, &crm.CallError{Class: crm.ClassRetryable, Message: "cannot connect", NotSent: true}
+	return model.ClusterHealth{}, &crm.CallError{Class: crm.ClassRetryable, Reason: crm.ReasonNotListening, Message: "cannot connect", NotSent: true}
 }
 
 func fails(context.Context) (model.ClusterHealth, error) {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -141,7 +140,7 @@ func (n *Namespace) GrowClaim(ctx context.Context, v *model.UnitVolume) error {
 	_, err = n.of(claims).Patch(ctx, v.Claim, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: manager})
 	if err = n.failed("patch", claims, err); errors.Is(err, ErrInvalid) {
 		// persistentvolumeclaims "NAME" is forbidden: only dynamically provisioned pvc can be resized …
-		_, why, _ := strings.Cut(err.Error(), " is forbidden: ")
+		why := forbiddenCause(err.Error())
 		return invalid("claim %s cannot grow beyond %s: %s", v.Claim, c.Spec.Resources.Requests.Storage, cmp.Or(why, err.Error()))
 	}
 	return err

@@ -33,6 +33,9 @@ var (
 	ErrNoVolume = errors.New("no volume")
 )
 
+// NoAccessText says that a node can't reach a cluster's Kubernetes.
+const NoAccessText = "there is no access to the cluster's Kubernetes, see oprc-pm clusters access"
+
 // Error is a failed call.
 type Error struct {
 	// Kind is one of the errors above.
@@ -89,7 +92,7 @@ func (n *Namespace) failed(verb string, resource resource, err error) error {
 		e.Kind, e.Message = ErrNotFound, oneLine(status.Status().Message)
 	case apierrors.IsUnauthorized(err):
 		e.Kind, e.Message = ErrForbidden, "Kubernetes does not accept the credentials"
-	case apierrors.IsForbidden(err) && strings.Contains(status.Status().Message, "cannot "+verb):
+	case apierrors.IsForbidden(err) && deniesVerb(status.Status().Message, verb):
 		e.Kind = ErrForbidden
 		e.Message = fmt.Sprintf("the right to %s %s in namespace %s is missing", verb, resource.name(), n.name)
 	case apierrors.IsConflict(err):
@@ -106,7 +109,7 @@ func (n *Namespace) failed(verb string, resource resource, err error) error {
 // unknownKind reports whether a "not found" means that the server does not know the kind, rather
 // than one object. Such a response may not even come from the API server.
 func unknownKind(status metav1.Status) bool {
-	return status.Message == "the server could not find the requested resource" || status.Details != nil &&
+	return deniesResource(status.Message) || status.Details != nil &&
 		slices.ContainsFunc(status.Details.Causes, func(c metav1.StatusCause) bool { return c.Type == metav1.CauseTypeUnexpectedServerResponse })
 }
 

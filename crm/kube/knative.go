@@ -63,9 +63,9 @@ func (s *knativeService) current(f model.FunctionDeploymentSpec) bool {
 }
 
 // trouble returns Knative's explanation of why a service does not become ready.
-func (s *knativeService) trouble() string {
+func (s *knativeService) trouble() Trouble {
 	if ready := find(s.Status.Conditions, "Ready"); ready.Status == "False" {
-		return ready.Message
+		return troubled(model.ReasonNeverReady, ready.Message)
 	}
-	return ""
+	return Trouble{}
 }

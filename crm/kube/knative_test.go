@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/oprc/oprc-pm/model"
 )
 
 const sampleKnative = `
@@ -34,7 +36,7 @@ func TestKnative(t *testing.T) {
 ---
 kind: Service`, `status: "False", message: 'Revision "u-2" failed'}]}
 ---
-kind: Service`), State{Ready: true, Message: `Revision "u-2" failed`}},
+kind: Service`), State{Ready: true, Trouble: Trouble{Reason: model.ReasonNeverReady, Message: `Revision "u-2" failed`, Part: model.ResourceFunction, Function: "f"}}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()

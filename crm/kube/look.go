@@ -39,10 +39,8 @@ type State struct {
 	ShardType string
 	// SecretsDue: SyncSecrets has work to do.
 	SecretsDue bool
-	// Message explains in one line why something cannot start. It is empty if nothing is wrong.
-	// Remedy means that it ends with a command, and so must not be shortened.
-	Message string
-	Remedy  bool
+	// Trouble explains why something cannot start. It is empty if nothing is wrong.
+	Trouble
 	// Grid is the unit's data grid, and Note is the note attached to it.
 	Grid Grid
 	Note Note
@@ -81,7 +79,7 @@ func (n *Namespace) Look(ctx context.Context, id string, functions []model.Funct
 		return State{}, err
 	}
 	if u.runtime.Metadata.deleting() {
-		return State{Found: true, Message: "the unit is being deleted", Grid: gridOf(podsOf(all, gridName(u.base)))}, nil
+		return State{Found: true, Trouble: troubled(model.ReasonTerminating, "the unit is being deleted"), Grid: gridOf(podsOf(all, gridName(u.base)))}, nil
 	}
 	return u.state(asWritten(functions), all), nil
 }
@@ -114,7 +112,7 @@ func (u *unit) lookAtFunction(s *State, i int, f model.FunctionDeploymentSpec, a
 		s.Carried = s.Carried && service.current(f)
 		s.Current = s.Current && s.Carried
 		s.Ready = s.Ready && service.Status.LatestReady != ""
-		s.say(service.trouble(), f.FunctionKey, total > 1)
+		s.blame(service.trouble(), f.FunctionKey, total > 1)
 		return
 	}
 	own := podsOf(all, functionName(u.base, i, total))
@@ -135,8 +133,8 @@ func (u *unit) lookAtFunction(s *State, i int, f model.FunctionDeploymentSpec, a
 		return p.Metadata.deleting() && p.mayAnswer() && (!old.runs(f) || old.hasOthers(f.Config) || !p.Spec.secrets().equal(secretsOf(f)))
 	})
 	own = wanting(own, f)
-	s.sayRemedy(secretTrouble(own, u.namespace), f.FunctionKey, total > 1)
-	s.say(explain(d, own), f.FunctionKey, total > 1)
+	s.blame(secretTrouble(own, u.namespace), f.FunctionKey, total > 1)
+	s.blame(explain(d, own), f.FunctionKey, total > 1)
 }
 
 func (u *unit) lookAtGrid(s *State, own []pod) {
@@ -154,7 +152,7 @@ func (u *unit) lookAtGrid(s *State, own []pod) {
 	}
 	s.Protected = s.Protected && grid.Spec.Paused
 	s.Missing = s.Missing || (grid.mayWaitForEver() || grid.Spec.Replicas == 0) && len(own) == 0
-	s.say(explain(grid, own), "data grid", true)
+	s.blame(explain(grid, own), "", true)
 }
 
 // made reports whether the CRM has created the unit. Until then nothing counts as missing.

@@ -49,7 +49,7 @@ status: {conditions: [], containerStatuses: [{name: function, state: {running: {
 		{"data grid is gone", edit(sampleUnit, sampleGrid, sampleFunction), image("x:1"), runs(func(s *State) { s.Missing = true })},
 		{"no data grid wanted", edit(sampleUnit, "addons: null", "addons: []"), image("x:1"), State{Found: true, Current: true, Carried: true, Ready: true}},
 		{"deleted", edit(sampleUnit, "name: u,", `name: u, deletionTimestamp: "2026-01-01T00:00:00Z",`), image("x:1"),
-			State{Found: true, Message: "the unit is being deleted", Grid: grid}},
+			State{Found: true, Trouble: troubled(model.ReasonTerminating, "the unit is being deleted"), Grid: grid}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()

@@ -29,33 +29,41 @@ type ModuleQuestion struct {
 	Retried, IfSpare bool
 }
 
-// VerifyModules checks whether a process has loaded its modules. It sets State, Message, DeadMethods and
-// Shards. ErrNotYet means that the process does not answer.
-func (n *Namespace) VerifyModules(ctx context.Context, q ModuleQuestion) (model.UnitModules, error) {
+// ModuleReport is a verdict without its history: State, Message, DeadMethods and Shards.
+type ModuleReport struct {
+	model.UnitModules
+	// Failure is why a request failed, if that is all that keeps State at compiling.
+	Failure string
+}
+
+// VerifyModules checks whether a process has loaded its modules. ErrNotYet means that it does not answer.
+func (n *Namespace) VerifyModules(ctx context.Context, q ModuleQuestion) (r ModuleReport, _ error) {
 	p, err := n.gridProcess(ctx, q.Unit, q.Process)
 	if err != nil {
-		return model.UnitModules{}, err
+		return r, err
 	}
 	held, named := heldShards(p.Spec.grid())
 	if !named {
-		return Unverified("the data grid's variables name no shards"), nil
+		return ModuleReport{UnitModules: Unverified("the data grid's variables name no shards")}, nil
 	}
 	open, err := n.openShards(ctx, q.Unit, held)
 	switch {
 	case errors.Is(err, ErrNotYet):
-		return model.UnitModules{}, notYet("its data grid downloads or compiles modules, and does not answer yet%s", loadingText(p, time.Now()))
+		return r, notYet("its data grid downloads or compiles modules, and does not answer yet%s", loadingText(p, time.Now()))
 	case err != nil:
 		return undecided(err), nil
 	case open < len(held):
-		message := fmt.Sprintf("its data grid downloads or compiles modules: %d of %d shards are open%s", open, len(held), loadingText(p, time.Now()))
-		return model.UnitModules{State: model.ModulesCompiling, Shards: uint32(open), Message: message}, nil
+		r.State, r.Shards = model.ModulesCompiling, uint32(open)
+		r.Message = fmt.Sprintf("its data grid downloads or compiles modules: %d of %d shards are open%s", open, len(held), loadingText(p, time.Now()))
+		return r, nil
 	}
 	failure, err := n.moduleFailure(ctx, p, len(held), q.Bindings)
 	switch {
 	case err != nil:
 		return undecided(err), nil
 	case failure.cause == "":
-		return model.UnitModules{State: model.ModulesLoaded}, nil
+		r.State = model.ModulesLoaded
+		return r, nil
 	}
 	dead := "all"
 	if len(failure.methods) > 0 {
@@ -71,7 +79,8 @@ func (n *Namespace) VerifyModules(ctx context.Context, q ModuleQuestion) (model.
 	case p.Spec.claim() != "":
 		remedy = "correct the cause, then run oprc-pm rollout restart"
 	}
-	return model.UnitModules{State: model.ModulesFailed, DeadMethods: dead, Message: fmt.Sprintf("%s; methods that fail: %s; %s", failure.cause, dead, remedy)}, nil
+	r.State, r.DeadMethods, r.Message = model.ModulesFailed, dead, fmt.Sprintf("%s; methods that fail: %s; %s", failure.cause, dead, remedy)
+	return r, nil
 }
 
 // loadingText says since when a data grid loads which modules, once that has taken a minute. The log
@@ -102,21 +111,13 @@ func Unverified(why string) model.UnitModules {
 
 // undecided returns the verdict after a failed request. It is no error of the call, because a
 // cluster must not count as failing while one of its data grids is busy.
-func undecided(err error) model.UnitModules {
+func undecided(err error) (r ModuleReport) {
 	if errors.Is(err, ErrForbidden) || errors.Is(err, ErrInvalid) {
-		return Unverified(err.Error())
+		return ModuleReport{UnitModules: Unverified(err.Error())}
 	}
-	return model.UnitModules{State: model.ModulesCompiling, Message: uncheckedText + shorten(err.Error())}
-}
-
-const uncheckedText = "its modules can't be checked yet: "
-
-// GiveUp turns the verdict after a failed request into a final one. Other verdicts stay as they are.
-func GiveUp(m model.UnitModules) model.UnitModules {
-	if why, unchecked := strings.CutPrefix(m.Message, uncheckedText); unchecked {
-		return Unverified(why)
-	}
-	return m
+	r.State, r.Failure = model.ModulesCompiling, shorten(err.Error())
+	r.Message = "its modules can't be checked yet: " + r.Failure
+	return r
 }
 
 // ReplaceGrid deletes the pod of a process of a unit's data grid, so that the next pod loads the

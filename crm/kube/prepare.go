@@ -3,7 +3,6 @@ package kube
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -84,7 +83,7 @@ func (n *Namespace) prepare(ctx context.Context, runtime, class string, volume *
 func (n *Namespace) make(ctx context.Context, manager, name string, force bool, object map[string]any) error {
 	object["apiVersion"], object["kind"] = "apps/v1", "Deployment"
 	_, err := n.of(deployments).Apply(ctx, name, &unstructured.Unstructured{Object: object}, metav1.ApplyOptions{FieldManager: manager, Force: force})
-	if apierrors.IsForbidden(err) && strings.Contains(err.Error(), "cannot patch") {
+	if apierrors.IsForbidden(err) && deniesVerb(err.Error(), "patch") {
 		return n.failed("patch", deployments, err)
 	}
 	return n.failed("create", deployments, err)

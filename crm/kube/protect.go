@@ -3,7 +3,6 @@ package kube
 import (
 	"context"
 	"errors"
-	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -163,7 +162,7 @@ func (n *Namespace) soften(ctx context.Context, d *deployment, port int64) error
 // and then reports a missing handler (422); earlier versions don't know the field (500).
 func refusesSleep(err error) bool {
 	refusal, ok := errors.AsType[*apierrors.StatusError](err)
-	return ok && strings.Contains(refusal.Error(), "lifecycle.preStop")
+	return ok && blamesPreStop(refusal.Error())
 }
 
 // isOurs reports whether a probe looks like the one that soften sets.

@@ -1,40 +1,51 @@
 package kube
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/oprc/oprc-pm/model"
 )
 
 // maxReason bounds a reason, in bytes.
 const maxReason = 200
 
-// say records a reason, unless there already is one. who is the affected part of the unit; it is
-// named if there are several parts.
-func (s *State) say(reason, who string, tell bool) {
-	if reason == "" || s.Message != "" {
-		return
-	}
-	if tell {
-		reason = who + ": " + reason
-	}
-	s.Message = shorten(oneLine(reason))
+// Trouble says why a unit does not run.
+type Trouble struct {
+	// Reason is one of those in package model, and Message is one line.
+	Reason, Message string
+	// Part is the kind of the part that it concerns, if it concerns one. Function is the key of that part, if
+	// it is a function.
+	Part     model.ResourceKind
+	Function string
+	// Whole means that the message ends with a command, and so must not be shortened. Its length is bounded.
+	Whole bool
 }
 
-// sayRemedy is say for a reason that ends with a command. It is bounded by the lengths of names.
-func (s *State) sayRemedy(reason, who string, tell bool) {
-	if reason == "" || s.Message != "" {
+func troubled(reason, message string) Trouble { return Trouble{Reason: reason, Message: message} }
+
+// blame takes the trouble of a function, or of the data grid for "", unless t already has one. named means
+// that the message should name the part.
+func (t *Trouble) blame(found Trouble, function string, named bool) {
+	if found.Message == "" || t.Message != "" {
 		return
 	}
-	if tell {
-		reason = who + ": " + reason
+	*t = found
+	if t.Part, t.Function = model.ResourceFunction, function; function == "" {
+		t.Part = model.ResourceDataGrid
 	}
-	s.Message, s.Remedy = reason, true
+	if named {
+		t.Message = cmp.Or(function, string(t.Part)) + ": " + t.Message
+	}
+	if !t.Whole {
+		t.Message = shorten(oneLine(t.Message))
+	}
 }
 
 // secretTrouble returns which Secret keeps a function's pods from starting, and how to create it.
-func secretTrouble(pods []pod, namespace string) string {
-	create := "kubectl -n " + namespace + " create secret"
+func secretTrouble(pods []pod, namespace string) Trouble {
 	for i := range pods {
 		p, names := &pods[i], pods[i].Spec.secrets()
 		for _, c := range p.Status.ContainerStatuses {
@@ -42,75 +53,57 @@ func secretTrouble(pods []pod, namespace string) string {
 				continue
 			}
 			for _, name := range names.Variables {
-				if strings.Contains(c.State.Waiting.Message, fmt.Sprintf("secret %q not found", name)) {
-					return fmt.Sprintf("the Secret %[1]s does not exist; to create it, run %[2]s generic %[1]s --from-literal=KEY=VALUE", name, create)
+				if missesSecret(c.State.Waiting.Message, name) {
+					return Trouble{Reason: model.ReasonSecretMissing, Whole: true, Message: model.Sentence(model.ReasonSecretMissing, name, namespace)}
 				}
 			}
 			// Kubernetes skips a missing pull secret, and says so only in an event.
 			if len(names.Pull) > 0 && strings.Contains(c.State.Waiting.Reason, "Image") {
-				return fmt.Sprintf("%s; check the Secret %s; to create it, run %s docker-registry %s --docker-server=HOST --docker-username=USER --docker-password=PASSWORD",
-					shorten(c.trouble(p.image(c.Name))), strings.Join(names.Pull, " or "), create, names.Pull[0])
+				return Trouble{Reason: model.ReasonPullSecretSuspected, Whole: true, Message: model.Sentence(model.ReasonPullSecretSuspected,
+					shorten(c.trouble(p.image(c.Name)).Message), strings.Join(names.Pull, " or "), namespace, names.Pull[0])}
 			}
 		}
 	}
-	return ""
+	return Trouble{}
 }
 
 // explain finds out why a Deployment's pods cannot start.
-func explain(d *deployment, pods []pod) string {
-	if reason := refusal(d); reason != "" {
-		return reason
+func explain(d *deployment, pods []pod) Trouble {
+	if failure := find(d.Status.Conditions, "ReplicaFailure"); failure.Status == "True" && failure.Message != "" {
+		return troubled(model.ReasonPodsRefused, cmp.Or(forbiddenCause(failure.Message), failure.Message))
 	}
 	if d.Spec.Replicas == 0 {
-		return "it is scaled to 0 pods"
+		return troubled(model.ReasonScaledToZero, "it is scaled to 0 pods")
 	}
 	for i := range pods {
-		if p := &pods[i]; !p.ready() && !p.Metadata.deleting() {
-			if reason := p.trouble(); reason != "" {
-				return reason
-			}
+		if p := &pods[i]; !p.ready() && !p.Metadata.deleting() && p.trouble().Reason != "" {
+			return p.trouble()
 		}
 	}
 	if anyReady(pods) || len(pods) == 0 || find(d.Status.Conditions, "Progressing").Reason != "ProgressDeadlineExceeded" {
-		return ""
+		return Trouble{}
 	}
-	reason := "container runs, but does not become ready"
+	t := troubled(model.ReasonNeverReady, "container runs, but does not become ready")
 	if c := d.Spec.Template.Spec.function(); len(c.Ports) > 0 {
-		reason += fmt.Sprintf(": does it listen on port %d?", c.Ports[0].ContainerPort)
+		t.Message += fmt.Sprintf(": does it listen on port %d?", c.Ports[0].ContainerPort)
 	}
-	return reason
-}
-
-// refusal returns why Kubernetes creates no pods: a quota or a pod policy.
-func refusal(d *deployment) string {
-	failure := find(d.Status.Conditions, "ReplicaFailure")
-	if failure.Status != "True" {
-		return ""
-	}
-	// pods "NAME" is forbidden: exceeded quota: …
-	_, why, forbidden := strings.Cut(failure.Message, " is forbidden: ")
-	if !forbidden {
-		return failure.Message
-	}
-	return why
+	return t
 }
 
 // trouble returns why a pod is not ready, if it cannot become ready by itself.
-func (p *pod) trouble() string {
+func (p *pod) trouble() Trouble {
 	if scheduled := find(p.Status.Conditions, "PodScheduled"); scheduled.Status == "False" && scheduled.Reason == "Unschedulable" {
-		// The rest of the message is about preempting other pods.
-		why, _, _ := strings.Cut(scheduled.Message, " preemption: ")
-		return "no node has room: " + why
+		return troubled(model.ReasonUnschedulable, "no node has room: "+withoutPreemption(scheduled.Message))
 	}
 	if p.onLostMachine() {
-		return p.machineReason()
+		return troubled(model.ReasonMachineLost, p.machineReason())
 	}
 	for i := range p.Status.ContainerStatuses {
-		if reason := p.Status.ContainerStatuses[i].trouble(p.image(p.Status.ContainerStatuses[i].Name)); reason != "" {
-			return reason
+		if t := p.Status.ContainerStatuses[i].trouble(p.image(p.Status.ContainerStatuses[i].Name)); t.Reason != "" {
+			return t
 		}
 	}
-	return ""
+	return Trouble{}
 }
 
 func (p *pod) image(name string) string {
@@ -124,7 +117,7 @@ func (p *pod) image(name string) string {
 
 // trouble returns why a container is not running. After a crash it is shown as terminated, then as
 // waiting, then as running until the next crash.
-func (c *containerStatus) trouble(image string) string {
+func (c *containerStatus) trouble(image string) Trouble {
 	ended := c.State.Terminated
 	if ended == nil {
 		ended = c.LastState.Terminated
@@ -132,15 +125,15 @@ func (c *containerStatus) trouble(image string) string {
 	waiting := c.State.Waiting
 	switch {
 	case waiting != nil && strings.Contains(waiting.Reason, "Image"):
-		return fmt.Sprintf("image %s cannot be pulled%s", image, pullCause(waiting.Message))
+		return troubled(model.ReasonImagePullFailed, fmt.Sprintf("image %s cannot be pulled%s", image, pullCause(waiting.Message)))
 	case ended != nil && ended.Reason == "OOMKilled":
-		return "container ran out of memory" + times(c.RestartCount)
+		return troubled(model.ReasonOutOfMemory, "container ran out of memory"+times(c.RestartCount))
 	case ended != nil && (ended.ExitCode != 0 || c.RestartCount > 0):
-		return fmt.Sprintf("container crashed with exit code %d%s", ended.ExitCode, times(c.RestartCount))
+		return troubled(model.ReasonContainerFails, fmt.Sprintf("container crashed with exit code %d%s", ended.ExitCode, times(c.RestartCount)))
 	case waiting != nil && strings.HasSuffix(waiting.Reason, "Error"):
-		return "container cannot be created: " + waiting.Message
+		return troubled(model.ReasonContainerFails, "container cannot be created: "+waiting.Message)
 	}
-	return ""
+	return Trouble{}
 }
 
 func times(restarts int) string {

@@ -53,7 +53,7 @@ func TestReason(t *testing.T) {
 func TestReasonIsShort(t *testing.T) {
 	t.Parallel()
 	var s State
-	s.say(strings.Repeat("ä\n", maxReason), "f", true)
+	s.blame(Trouble{Message: strings.Repeat("ä\n", maxReason)}, "f", true)
 	if want := "f: " + strings.Repeat("ä ", 64) + "ä…"; s.Message != want {
 		t.Errorf("reason is %q, want %q", s.Message, want)
 	}

@@ -52,7 +52,7 @@ func (n *Namespace) FunctionsRestarted(ctx context.Context, id string) (model.Cl
 		return model.ClusterRestart{}, err
 	}
 	// An obstacle matters more than the progress of another function.
-	var obstacle, progress State
+	var obstacle, progress Trouble
 	state, several, old := model.RestartNoPods, len(u.runtime.Spec.Functions) > 1, false
 	for i, f := range u.runtime.Spec.Functions {
 		if module(f) != "" {
@@ -71,11 +71,11 @@ func (n *Namespace) FunctionsRestarted(ctx context.Context, id string) (model.Cl
 		old = old || slices.ContainsFunc(own, earlier)
 		switch {
 		case !d.settled() || d.Status.AvailableReplicas < d.Spec.Replicas:
-			obstacle.sayRemedy(secretTrouble(fresh, u.namespace), f.FunctionKey, several)
-			obstacle.say(explain(d, fresh), f.FunctionKey, several)
-			progress.say("new pods are starting", f.FunctionKey, several)
+			obstacle.blame(secretTrouble(fresh, u.namespace), f.FunctionKey, several)
+			obstacle.blame(explain(d, fresh), f.FunctionKey, several)
+			progress.blame(Trouble{Message: "new pods are starting"}, f.FunctionKey, several)
 		case len(fresh) < len(own):
-			progress.say("old pods are stopping", f.FunctionKey, several)
+			progress.blame(Trouble{Message: "old pods are stopping"}, f.FunctionKey, several)
 		}
 	}
 	if reason := cmp.Or(obstacle.Message, progress.Message); reason != "" {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"google.golang.org/grpc"
@@ -133,9 +132,7 @@ func (n *Namespace) replaceIfLocked(ctx context.Context, grids []pod, claim stri
 	}
 	// Without the log, the unit's message tells the user what to do.
 	lines, _, _ := n.Log(ctx, LogRequest{LogSource: LogSource{Pod: grids[0].Metadata.Name, Container: gridContainer}, Tail: model.DefaultLogLines})
-	if !slices.ContainsFunc(lines, func(l model.LogLine) bool {
-		return strings.Contains(l.Text, "Failed to sync shard") && strings.Contains(l.Text, "Locked")
-	}) {
+	if !slices.ContainsFunc(lines, saysLocked) {
 		return nil
 	}
 	if _, err := n.liveClaim(ctx, claim); err != nil {

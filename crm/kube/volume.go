@@ -3,7 +3,6 @@ package kube
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -109,12 +108,12 @@ func (n *Namespace) TakeVolume(ctx context.Context, id string, v *model.UnitVolu
 		return err
 	}
 	scheduled := find(own[at].Status.Conditions, "PodScheduled")
-	switch {
-	case len(all) > 1, strings.Contains(scheduled.Message, onePod) && c.bound():
+	switch inUse, unbound, volume := scheduling(scheduled.Message); {
+	case len(all) > 1, inUse && c.bound():
 		return notYet("its data grid starts when the previous one has released the volume")
-	case c.bound() && (strings.Contains(strings.ToLower(scheduled.Message), "persistentvolumeclaim") || strings.Contains(scheduled.Message, "persistent volumes to bind")):
+	case c.bound() && unbound:
 		return notYet("claim %s is bound, and its data grid waits for the scheduler to try again", v.Claim)
-	case c.bound(), scheduled.Reason == "Unschedulable" && !strings.Contains(strings.ToLower(scheduled.Message), "volume"):
+	case c.bound(), scheduled.Reason == "Unschedulable" && !volume:
 		return nil
 	case c.hasSource():
 		// A restore may take hours, and the class must not start empty in memory instead.

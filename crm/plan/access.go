@@ -10,8 +10,8 @@ import (
 // We set secrets through Kubernetes, not through the CRM. So a cluster without access to it is not
 // chosen for a unit with secrets. If the cluster is named, or has a place already, the unit waits.
 
-// WithoutAccess is how a shortfall describes the clusters that are not used for this reason.
-const WithoutAccess = "without access to Kubernetes, which secrets need"
+// withoutAccess is how a shortfall describes the clusters that are not used for this reason.
+var withoutAccess = model.Sentence(model.ReasonSecretsNeedAccess)
 
 // lacksAccess reports whether a cluster could not give a new unit its secrets. Access that is about
 // to be detected counts, so that the choice does not depend on the order of the first probes.

@@ -28,7 +28,7 @@ func TestClustersWithoutAccessAreNotChosenForSecrets(t *testing.T) {
 	says(t, p, "b", "--as platform")
 
 	_, err := fails(t, unregister(in, "c"), ReasonNoFit)
-	contains(t, err.Message, "2 are "+WithoutAccess+" (a, b); see oprc-pm clusters access a")
+	contains(t, err.Message, "2 are "+withoutAccess+" (a, b); see oprc-pm clusters access a")
 	found := unregister(in, "c")
 	found.Clusters[0].Undetected = true
 	p = keepIn(found, mustMake(t, found), nil)
@@ -51,7 +51,7 @@ func TestStandInsNeedAccessForSecrets(t *testing.T) {
 		in = again(in, mustMake(t, in))
 		p := mustMake(t, avoid(in, "a"))
 		selects(t, p, "c")
-		contains(t, mustMake(t, unregister(avoid(in, "a"), "c")).Stays, WithoutAccess+" (b)")
+		contains(t, mustMake(t, unregister(avoid(in, "a"), "c")).Stays, withoutAccess+" (b)")
 
 		in = again(in, p)
 		selects(t, mustMake(t, in), "a")

@@ -112,8 +112,9 @@ func departure(p Plan, unit *model.DeploymentUnit, record model.UnitStatus) Chan
 			change.Reason = "moves to cluster " + successor.TargetCluster
 		}
 	}
+	change.HoldsObjects = change.Action == ChangeRemove && HoldsObjects(p, record, Capabilities{})
 	switch {
-	case change.Action != ChangeRemove, !HoldsObjects(p, record, Capabilities{}):
+	case !change.HoldsObjects:
 	case slices.ContainsFunc(p.Leaving, isRecord):
 		change.Reason += "; another unit first receives its objects, but the very last writes may be lost"
 	case p.TakesOver(&record):

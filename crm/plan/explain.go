@@ -235,7 +235,7 @@ func (w *work) appendDetail(dst []byte, i int, reason rejection) []byte {
 	case rejectedUnhealthy, rejectedUnknown:
 		return appendHealth(dst, c)
 	case rejectedNoAccess:
-		return append(append(dst, WithoutAccess+"; "...), accessWay(c.Name, c.Capabilities)...)
+		return append(append(dst, withoutAccess+"; "...), accessWay(c.Name, c.Capabilities)...)
 	case rejectedSpread:
 		return w.appendSpread(dst, i)
 	case rejectedAvailability:

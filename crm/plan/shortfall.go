@@ -143,7 +143,7 @@ func (r rejection) brief(several bool) string {
 	case rejectedUnknown:
 		return has + "unknown health"
 	case rejectedNoAccess:
-		return is + WithoutAccess
+		return is + withoutAccess
 	case rejectedSpread:
 		return "would break the required spread"
 	case rejectedAvailability:

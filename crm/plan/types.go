@@ -27,8 +27,10 @@ type Input struct {
 	// DefaultCluster is used if the deployment does not specify a placement. If it is empty, the
 	// planner chooses the clusters.
 	DefaultCluster string
-	// NoVolume is why a persistent class must run in memory, or "" if no reason is known.
-	NoVolume string
+	// NoVolume is why a persistent class must run in memory, or "" if no reason is known. FoundInMemory means
+	// that a unit was found running without a volume.
+	NoVolume      string
+	FoundInMemory bool
 	// Explain requests a verdict for every cluster. This costs time, so the dispatcher does not set
 	// it.
 	Explain bool
@@ -164,8 +166,10 @@ type Plan struct {
 	Undetected []string
 	// ShardType is Input.ShardType, or raft for a new STRONG class in one cluster.
 	ShardType string
-	// NoVolume is why objects are in memory though a volume was asked for.
-	NoVolume string
+	// NoVolume is why objects are in memory though a volume was asked for. StartedInMemory means that the
+	// only reason is that the deployment already exists without one.
+	NoVolume        string
+	StartedInMemory bool
 	// Avoided are the clusters that the deployment was moved away from.
 	Avoided []model.AvoidedCluster
 }
@@ -205,6 +209,8 @@ type Change struct {
 	// Replaces is the unit that is deleted once this one runs.
 	Replaces string `json:"replaces,omitempty"`
 	Reason   string `json:"reason,omitempty"`
+	// HoldsObjects means that the unit is removed, and may hold objects. Reason says what becomes of them.
+	HoldsObjects bool `json:"holds_objects,omitempty"`
 	// Waits means that the step waits until a user allows the loss of objects, or gives access to
 	// Kubernetes.
 	Waits bool `json:"waits,omitempty"`

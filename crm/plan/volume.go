@@ -19,15 +19,16 @@ const (
 	pathOption, defaultPath    = "storage_path", model.VolumeMount + "/odgm"
 )
 
-// StartedInMemory is Plan.NoVolume for a deployment that exists without a volume.
-const StartedInMemory = "only a new deployment gets a volume"
-
 // NeverPlaced reports whether a deployment has not had its first plan yet.
 func NeverPlaced(d *model.Deployment) bool { return d.Revision == 0 && len(d.PlacedOn) == 0 }
 
 // makePersistent plans a persistent class on a volume if it can have one, else in memory.
 func makePersistent(in Input, class model.Class) (Plan, error) {
 	why := volumeObstacle(&in, class)
+	started := why == "" && (in.FoundInMemory || in.NoVolume == "" && in.Deployment.VolumeClaim == "" && !NeverPlaced(&in.Deployment))
+	if why = cmp.Or(why, in.NoVolume); started {
+		why = "only a new deployment gets a volume"
+	}
 	if why == "" {
 		p, err := makePlan(backToVolume(in), class, true)
 		if err != nil {
@@ -41,7 +42,7 @@ func makePersistent(in Input, class model.Class) (Plan, error) {
 		}
 	}
 	p, err := makePlan(in, class, false)
-	p.NoVolume = why
+	p.NoVolume, p.StartedInMemory = why, started
 	return p, err
 }
 
@@ -60,10 +61,8 @@ func volumeObstacle(in *Input, class model.Class) string {
 		return "the option storage_path is not below " + model.VolumeMount
 	case uint64(len(volume.Collections))*uint64(volume.Partitions) > maxShards:
 		return fmt.Sprintf("it has more than %d shards", maxShards)
-	case in.NoVolume == "" && d.VolumeClaim == "" && !NeverPlaced(d):
-		return StartedInMemory
 	}
-	return in.NoVolume
+	return ""
 }
 
 const severalClusters = "it runs in several clusters, and a volume needs a deployment in one"

@@ -69,6 +69,6 @@ func (p Plan) OldAnswers(unit model.UnitStatus, there []model.UnitStatus) bool {
 	return unit.OldPods || slices.ContainsFunc(there, func(old model.UnitStatus) bool {
 		is := func(s Stake) bool { return s.Cluster == old.Cluster && s.Unit == old.ID }
 		stays := old.Adoption != "" || p.Spares(old.Cluster) || slices.ContainsFunc(p.Stakes, is) || slices.ContainsFunc(p.Leaving, is)
-		return old.ID != unit.ID && old.CRMID != "" && !old.MachineLost && !stays
+		return old.ID != unit.ID && old.CRMID != "" && (old.Phase != model.UnitDeleting || old.Reason != model.ReasonMachineLost) && !stays
 	})
 }

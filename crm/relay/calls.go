@@ -14,21 +14,21 @@ import (
 func (r *Relay) RunningGrid(ctx context.Context, unit model.UnitStatus) (model.RunningGrid, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.Timeout)
 	defer cancel()
-	return askGrid(r, unit.Cluster, func(c crm.Invoker) (model.RunningGrid, error) {
+	return askGrid(r, unit.Cluster, func(c crm.Pods) (model.RunningGrid, error) {
 		return c.RunningGrid(ctx, cmp.Or(unit.CRMID, unit.ID))
 	})
 }
 
 // Invoke runs a method in a data grid, at most once.
 func (r *Relay) Invoke(ctx context.Context, grid model.RunningGrid, collection string, call model.Call) (model.CallResult, error) {
-	return askGrid(r, grid.Cluster, func(c crm.Invoker) (model.CallResult, error) {
+	return askGrid(r, grid.Cluster, func(c crm.Pods) (model.CallResult, error) {
 		return c.Invoke(ctx, grid, collection, call)
 	})
 }
 
 // OpenShard connects to a shard of a data grid. The caller must close it.
 func (r *Relay) OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (objects.Shard, error) {
-	return askGrid(r, grid.Cluster, func(c crm.Invoker) (objects.Shard, error) {
+	return askGrid(r, grid.Cluster, func(c crm.Pods) (objects.Shard, error) {
 		shard, err := c.OpenShard(ctx, grid, collection, partition)
 		if err != nil {
 			return nil, err
@@ -37,15 +37,15 @@ func (r *Relay) OpenShard(ctx context.Context, grid model.RunningGrid, collectio
 	})
 }
 
-// askGrid is like askAs, but takes none of the cluster's slots: a class that hangs would hold them
+// askGrid is like askPods, but takes none of the cluster's slots: a class that hangs would hold them
 // all. The API limits these requests by deployment.
-func askGrid[T any](r *Relay, cluster string, question func(crm.Invoker) (T, error)) (none T, _ error) {
+func askGrid[T any](r *Relay, cluster string, question func(crm.Pods) (T, error)) (none T, _ error) {
 	client, known := r.fleet.Client(cluster)
 	if !known {
 		return none, refusal(cluster, errNoClient)
 	}
-	able, is := client.(crm.Invoker)
-	if !is {
+	able := crm.Reach(client).Pods
+	if able == nil {
 		return none, refusal(cluster, errNoKubernetes)
 	}
 	value, err := question(able)

@@ -61,7 +61,7 @@ func codeOf(call *crm.CallError) model.Code {
 		return model.CodeClusterFailed
 	case call.NotSent:
 		return model.CodeClusterUnavailable
-	case call.TimedOut(), call.Status == 0 && timedOut(call.Err):
+	case call.Reason == crm.ReasonTimedOut, call.Status == 0 && timedOut(call.Err):
 		return model.CodeClusterTimeout
 	case call.Status == 0 && call.Class == crm.ClassRetryable, call.Class == crm.ClassCanceled:
 		return model.CodeClusterUnavailable

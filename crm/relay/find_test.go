@@ -13,7 +13,7 @@ import (
 func TestSearchThatFindsNothing(t *testing.T) {
 	t.Parallel()
 	down := func(cluster string) *crm.CallError {
-		return &crm.CallError{Cluster: cluster, Class: crm.ClassRetryable, NotSent: true, Message: "cannot connect"}
+		return &crm.CallError{Cluster: cluster, Class: crm.ClassRetryable, NotSent: true, Reason: crm.ReasonNotListening, Message: "cannot connect"}
 	}
 	for _, test := range []struct {
 		name, cluster string

@@ -11,18 +11,18 @@ import (
 
 var errNoKubernetes = errors.New("no access to Kubernetes")
 
-// askAs is like ask, for a query that needs access to the cluster's Kubernetes.
-func askAs[C any](ctx context.Context, r *Relay, cluster string, question func(context.Context, C) error) error {
-	return ask(ctx, r, cluster, func(ctx context.Context, _ string, client crm.Client) (none struct{}, err error) {
-		able, is := client.(C)
-		if !is {
-			return none, errNoKubernetes
+// askPods is like ask, for a query that needs access to the cluster's Kubernetes.
+func askPods[T any](ctx context.Context, r *Relay, cluster string, question func(context.Context, crm.Pods) (T, error)) (T, error) {
+	o := ask(ctx, r, cluster, func(ctx context.Context, _ string, client crm.Client) (none T, _ error) {
+		if pods := crm.Reach(client).Pods; pods != nil {
+			return question(ctx, pods)
 		}
-		return none, question(ctx, able)
-	}).err
+		return none, errNoKubernetes
+	})
+	return o.value, o.err
 }
 
-// refusal converts an error of askAs for API clients.
+// refusal converts an error of askPods for API clients.
 func refusal(cluster string, err error) error {
 	failure := Failure(cluster, err)
 	switch class := crm.ClassOf(err); {
@@ -37,20 +37,26 @@ func refusal(cluster string, err error) error {
 // CheckVolume asks a unit's cluster about its volume. obstacle is why there will be none, and claim
 // is one that is bound or restored. Both are zero if the cluster does not answer.
 func (r *Relay) CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, claim model.BoundClaim) {
-	err := askAs(ctx, r, unit.TargetCluster, func(ctx context.Context, c crm.VolumeAdmin) (err error) {
-		claim, err = c.CheckVolume(ctx, crm.Origin{}, unit)
-		return err
+	claim, err := askPods(ctx, r, unit.TargetCluster, func(ctx context.Context, c crm.Pods) (model.BoundClaim, error) {
+		return c.CheckVolume(ctx, crm.Origin{}, unit)
 	})
 	return crm.NoVolume(err), claim
 }
 
 // Restart replaces the pod of a unit's data grid, which must be on a volume.
 func (r *Relay) Restart(ctx context.Context, unit model.UnitStatus) error {
-	err := askAs(ctx, r, unit.Cluster, func(ctx context.Context, c crm.VolumeAdmin) error {
-		return c.Restart(ctx, crm.Origin{}, cmp.Or(unit.CRMID, unit.ID))
+	_, err := askPods(ctx, r, unit.Cluster, func(ctx context.Context, c crm.Pods) (any, error) {
+		return nil, c.Restart(ctx, crm.Origin{}, cmp.Or(unit.CRMID, unit.ID))
 	})
 	if err != nil {
 		return refusal(unit.Cluster, err)
 	}
 	return nil
+}
+
+// CountPods counts the pods of a unit's functions, by function key.
+func (r *Relay) CountPods(ctx context.Context, unit model.UnitStatus) (map[string]model.PodCount, error) {
+	return askPods(ctx, r, unit.Cluster, func(ctx context.Context, c crm.Pods) (map[string]model.PodCount, error) {
+		return c.CountPods(ctx, cmp.Or(unit.CRMID, unit.ID))
+	})
 }

@@ -13,12 +13,13 @@ import (
 	"sync"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/model"
 )
 
 // podLog is the log of one pod while a response is being built.
 type podLog struct {
-	crm.LogRequest
+	kube.LogRequest
 	cluster string
 	// position is the end of what the client has; read moves it past lines.
 	position logPosition
@@ -29,7 +30,7 @@ type podLog struct {
 }
 
 // read reads the lines after the pod's position. following is true if the client has read before.
-func (p *podLog) read(ctx context.Context, c crm.LogReader, following bool) error {
+func (p *podLog) read(ctx context.Context, c crm.Pods, following bool) error {
 	known := !p.position.time.IsZero()
 	if known {
 		p.After = p.position.time.Add(-logOverlap)
@@ -88,7 +89,7 @@ func (r *Relay) Logs(ctx context.Context, units []model.UnitStatus, q model.LogQ
 			p.Tail = model.MaxLogLines
 		}
 		reading.Go(func() {
-			p.err = askAs(ctx, r, p.cluster, func(ctx context.Context, c crm.LogReader) error { return p.read(ctx, c, q.After != "") })
+			_, p.err = askPods(ctx, r, p.cluster, func(ctx context.Context, c crm.Pods) (any, error) { return nil, p.read(ctx, c, q.After != "") })
 		})
 	}
 	reading.Wait()
@@ -130,13 +131,12 @@ func (r *Relay) Logs(ctx context.Context, units []model.UnitStatus, q model.LogQ
 
 // logPods lists the pods of units, unhealthy pods first.
 func (r *Relay) logPods(ctx context.Context, units []model.UnitStatus, dataGrid bool) (pods []*podLog, failures []error) {
-	sources, errs := make([][]crm.LogSource, len(units)), make([]error, len(units))
+	sources, errs := make([][]kube.LogSource, len(units)), make([]error, len(units))
 	var listing sync.WaitGroup
 	for i := range units {
 		listing.Go(func() {
-			errs[i] = askAs(ctx, r, units[i].Cluster, func(ctx context.Context, c crm.LogReader) (err error) {
-				sources[i], err = c.LogSources(ctx, cmp.Or(units[i].CRMID, units[i].ID), dataGrid)
-				return err
+			sources[i], errs[i] = askPods(ctx, r, units[i].Cluster, func(ctx context.Context, c crm.Pods) ([]kube.LogSource, error) {
+				return c.LogSources(ctx, cmp.Or(units[i].CRMID, units[i].ID), dataGrid)
 			})
 		})
 	}
@@ -147,7 +147,7 @@ func (r *Relay) logPods(ctx context.Context, units []model.UnitStatus, dataGrid 
 			failures = append(failures, refusal(units[i].Cluster, errs[i]))
 		}
 		for _, source := range sources[i] {
-			if p := (&podLog{LogRequest: crm.LogRequest{LogSource: source}, cluster: units[i].Cluster}); source.Troubled {
+			if p := (&podLog{LogRequest: kube.LogRequest{LogSource: source}, cluster: units[i].Cluster}); source.Troubled {
 				pods = append(pods, p)
 			} else {
 				healthy = append(healthy, p)

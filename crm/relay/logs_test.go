@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -19,15 +20,16 @@ import (
 // of these the lines after a time. All pods have the same log.
 type kubelet struct {
 	crm.Client
-	pods              []crm.LogSource
+	crm.Pods
+	pods              []kube.LogSource
 	current, previous []model.LogLine
 }
 
-func (k *kubelet) LogSources(context.Context, string, bool) ([]crm.LogSource, error) {
+func (k *kubelet) LogSources(context.Context, string, bool) ([]kube.LogSource, error) {
 	return k.pods, nil
 }
 
-func (k *kubelet) Log(_ context.Context, r crm.LogRequest) ([]model.LogLine, bool, error) {
+func (k *kubelet) Log(_ context.Context, r kube.LogRequest) ([]model.LogLine, bool, error) {
 	lines := k.current
 	if r.Previous {
 		if lines = k.previous; lines == nil {
@@ -58,7 +60,7 @@ type follower struct {
 }
 
 func newFollower(t *testing.T) *follower {
-	k, w := &kubelet{pods: []crm.LogSource{{Pod: "p"}}}, newWorld()
+	k, w := &kubelet{pods: []kube.LogSource{{Pod: "p"}}}, newWorld()
 	w.add("edge", k)
 	return &follower{kubelet: k, t: t, reader: New(w, w, DefaultConfig())}
 }
@@ -138,7 +140,7 @@ func TestFollowerGetsEachLineOnce(t *testing.T) {
 			f.want("new", "deleted")
 		},
 		"a cursor of release 0.7": func(f *follower) {
-			key := (&podLog{cluster: "edge", LogRequest: crm.LogRequest{LogSource: f.pods[0]}}).key()
+			key := (&podLog{cluster: "edge", LogRequest: kube.LogRequest{LogSource: f.pods[0]}}).key()
 			pair := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, key), uint64(f.current[0].Time.UnixNano()))
 			f.query.After = "c" + base64.RawURLEncoding.EncodeToString(pair)
 			f.write(1100, "new")
@@ -163,7 +165,7 @@ func TestLogCursorFitsIntoAQuery(t *testing.T) {
 	f.write(0, "line")
 	for round := range 5 {
 		for i := range model.MaxLogPods {
-			f.pods = slices.Insert(f.pods, 0, crm.LogSource{Pod: fmt.Sprint("p", round, "-", i)})
+			f.pods = slices.Insert(f.pods, 0, kube.LogSource{Pod: fmt.Sprint("p", round, "-", i)})
 		}
 		if got := len(f.next().Next); got > 2048 {
 			t.Fatalf("the cursor has %d bytes", got)

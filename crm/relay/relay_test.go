@@ -108,7 +108,7 @@ func hung(asked *atomic.Int64) *scripted {
 	wait := func(ctx context.Context) error {
 		asked.Add(1)
 		<-ctx.Done()
-		return &crm.CallError{Class: crm.ClassRetryable, Message: "no answer in time", Err: ctx.Err()}
+		return &crm.CallError{Class: crm.ClassRetryable, Reason: crm.ReasonTimedOut, Message: "no answer in time", Err: ctx.Err()}
 	}
 	return &scripted{
 		records: func(ctx context.Context, _ crm.RecordFilter) ([]model.DeploymentRecord, error) { return nil, wait(ctx) },
@@ -238,7 +238,7 @@ func TestListNamesWhoDidNotAnswer(t *testing.T) {
 		w.add("no-client", nil)
 		w.add("open", hung(&asked))
 		w.views[len(w.views)-1].Health.Circuit = model.CircuitOpen
-		w.add("refused", failing(&crm.CallError{Class: crm.ClassRetryable, NotSent: true, Message: "cannot connect"}))
+		w.add("refused", failing(&crm.CallError{Class: crm.ClassRetryable, NotSent: true, Reason: crm.ReasonNotListening, Message: "cannot connect"}))
 		began := time.Now()
 		list, err := New(w, w, DefaultConfig()).List(t.Context(), model.RecordQuery{})
 		if err != nil {
@@ -331,7 +331,7 @@ func TestListWaitsForItsTurnNoLongerThanItMay(t *testing.T) {
 func TestGet(t *testing.T) {
 	t.Parallel()
 	var asked atomic.Int64
-	down := &crm.CallError{Cluster: "down", Class: crm.ClassRetryable, NotSent: true, Message: "cannot connect"}
+	down := &crm.CallError{Cluster: "down", Class: crm.ClassRetryable, NotSent: true, Reason: crm.ReasonNotListening, Message: "cannot connect"}
 	for _, test := range []struct {
 		name, id, cluster string
 		build             func(w *world)
@@ -531,7 +531,7 @@ func TestClusters(t *testing.T) {
 		{&model.Error{Code: model.CodeUnavailable, Err: context.DeadlineExceeded}, model.CodeClusterTimeout},
 		{&crm.CallError{Class: crm.ClassTerminal, Status: 500, Message: "boom"}, model.CodeClusterFailed},
 		// gRPC has an error of its own for the end of a deadline.
-		{&crm.CallError{Class: crm.ClassRetryable, Message: "no answer in time", Err: errors.New("rpc error: code = DeadlineExceeded")}, model.CodeClusterTimeout},
+		{&crm.CallError{Class: crm.ClassRetryable, Reason: crm.ReasonTimedOut, Message: "no answer in time", Err: errors.New("rpc error: code = DeadlineExceeded")}, model.CodeClusterTimeout},
 	} {
 		_, err := NewClusters(w, prober{test.err}, func() time.Duration { return 0 }).Refresh(t.Context(), "a")
 		if got := model.CodeOf(err); got != test.code {

@@ -13,25 +13,25 @@ import (
 // RestartFunctions has the pods of the units' functions replaced. A cluster that fails does not
 // stop the others; the result names it.
 func (r *Relay) RestartFunctions(ctx context.Context, units []model.UnitStatus) (model.FunctionRestart, error) {
-	return r.askRestarters(ctx, units, crm.FunctionRestarter.RestartFunctions)
+	return r.askRestarters(ctx, units, crm.Pods.RestartFunctions)
 }
 
 // FunctionsRestarted tells how far the last restart of the units' functions is.
 func (r *Relay) FunctionsRestarted(ctx context.Context, units []model.UnitStatus) (model.FunctionRestart, error) {
-	return r.askRestarters(ctx, units, crm.FunctionRestarter.FunctionsRestarted)
+	return r.askRestarters(ctx, units, crm.Pods.FunctionsRestarted)
 }
 
 // askRestarters asks about each unit. A cluster has two units while one replaces the other, and is
 // as far as the slower one.
 func (r *Relay) askRestarters(ctx context.Context, units []model.UnitStatus,
-	question func(crm.FunctionRestarter, context.Context, string) (model.ClusterRestart, error),
+	question func(crm.Pods, context.Context, string) (model.ClusterRestart, error),
 ) (model.FunctionRestart, error) {
 	byCluster := map[string][]model.UnitStatus{}
 	for _, u := range units {
 		byCluster[u.Cluster] = append(byCluster[u.Cluster], u)
 	}
 	outcomes, err := askAll(ctx, r, slices.Sorted(maps.Keys(byCluster)), func(ctx context.Context, cluster string, client crm.Client) (model.ClusterRestart, error) {
-		able, is := client.(crm.FunctionRestarter)
+		able := crm.Reach(client).Pods
 		var slowest model.ClusterRestart
 		for _, u := range byCluster[cluster] {
 			var one model.ClusterRestart
@@ -39,7 +39,7 @@ func (r *Relay) askRestarters(ctx context.Context, units []model.UnitStatus,
 			switch {
 			case u.Phase == model.UnitDeleting: // it needs no new pods, but its old ones may still run
 				one = model.ClusterRestart{State: model.RestartUnderWay, Message: "unit " + u.ID + " is being deleted"}
-			case !is:
+			case able == nil:
 				one = model.ClusterRestart{State: model.RestartFailed, Message: refusal(cluster, errNoKubernetes).Error()}
 			default:
 				if one, err = question(able, ctx, cmp.Or(u.CRMID, u.ID)); err != nil {

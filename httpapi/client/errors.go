@@ -28,6 +28,10 @@ type Error struct {
 	// Code is the kind of failure. model.CodeUnknownOutcome means that a write may or may not have
 	// been applied.
 	Code model.Code
+	// Reason tells some errors of one Code apart, such as model.ReasonHasDeployments. Subjects names the
+	// resources that cause it.
+	Reason   string
+	Subjects []string
 	// Message is human-readable.
 	Message string
 	// Problems lists the invalid fields of the request.
@@ -64,7 +68,7 @@ func (e *Error) Is(target error) bool {
 
 // Unwrap returns a *model.Error, for model.CodeOf, and the cause if no server responded.
 func (e *Error) Unwrap() []error {
-	causes := []error{&model.Error{Code: e.Code, Message: e.Message, Problems: e.Problems}}
+	causes := []error{&model.Error{Code: e.Code, Message: e.Message, Problems: e.Problems, Reason: e.Reason, Subjects: e.Subjects}}
 	if e.cause != nil {
 		causes = append(causes, e.cause)
 	}
@@ -75,7 +79,7 @@ func (e *Error) Unwrap() []error {
 func outward(ctx context.Context, err error) error {
 	if answered, ok := errors.AsType[*core.Error](err); ok {
 		return &Error{
-			Code: answered.Code, Message: err.Error(), Problems: answered.Problems, RequestID: answered.RequestID,
+			Code: answered.Code, Reason: answered.Reason, Subjects: answered.Subjects, Message: err.Error(), Problems: answered.Problems, RequestID: answered.RequestID,
 			Status: answered.Status, Server: answered.Server, Cluster: answered.Cluster, Oldest: answered.Oldest,
 		}
 	}

@@ -19,6 +19,9 @@ type Error struct {
 	Message   string
 	Problems  []model.Problem
 	RequestID string
+	// Reason and Subjects are those of model.Error.
+	Reason   string
+	Subjects []string
 	// Server that answered.
 	Server string
 	// Cluster whose CRM did not answer; empty for other errors.
@@ -35,7 +38,7 @@ func (e *Error) Error() string { return e.Message }
 
 // Unwrap lets model.CodeOf and errors.As find a *model.Error.
 func (e *Error) Unwrap() error {
-	return &model.Error{Code: e.Code, Message: e.Message, Problems: e.Problems}
+	return &model.Error{Code: e.Code, Message: e.Message, Problems: e.Problems, Reason: e.Reason, Subjects: e.Subjects}
 }
 
 // UnreachableError means that no server responded.
@@ -76,6 +79,8 @@ func errorFrom(server string, response *http.Response, body []byte) *Error {
 	var wire struct {
 		Error     string          `json:"error"`
 		Code      model.Code      `json:"code"`
+		Reason    string          `json:"reason"`
+		Subjects  []string        `json:"subjects"`
 		Problems  []model.Problem `json:"problems"`
 		Oldest    uint64          `json:"oldest"`
 		Cluster   string          `json:"cluster"`
@@ -83,7 +88,7 @@ func errorFrom(server string, response *http.Response, body []byte) *Error {
 	}
 	if json.Unmarshal(body, &wire) == nil && wire.Error != "" {
 		e.Message, e.Code, e.Problems, e.Oldest = wire.Error, wire.Code, wire.Problems, wire.Oldest
-		e.Cluster = wire.Cluster
+		e.Cluster, e.Reason, e.Subjects = wire.Cluster, wire.Reason, wire.Subjects
 		if wire.RequestID != "" {
 			e.RequestID = wire.RequestID
 		}
@@ -93,10 +98,12 @@ func errorFrom(server string, response *http.Response, body []byte) *Error {
 	if e.Code == "" {
 		e.Code = codeOfStatus(e.Status)
 	}
-	if path := surplusPath(server, e.Message); path != "" {
+	e.Reason = model.ReasonOf(e)
+	unknown := model.UnknownPath(e.Message)
+	if path := surplusPath(server, unknown); path != "" {
 		// Callers must not conclude that the resource does not exist.
 		e.Code, e.Message = model.CodeInvalid, e.Message+"; give the URL of the server without "+path
-	} else if strings.HasPrefix(e.Message, "no such path: /api/v1/") || strings.Contains(e.Message, "secrets: unknown field") {
+	} else if strings.HasPrefix(unknown, "/api/v1/") || model.Quotes(e.Message, model.ReasonSecretsUnknown) {
 		e.Message += "; " + server + " may run an older release than this program"
 	}
 	if seconds, err := strconv.Atoi(response.Header.Get("Retry-After")); err == nil && seconds >= 0 {
@@ -105,12 +112,11 @@ func errorFrom(server string, response *http.Response, body []byte) *Error {
 	return e
 }
 
-// surplusPath returns the end of a server's URL, such as /api/v1, if the server's message shows that
-// it found this in front of the path of the API. Otherwise it returns "".
-func surplusPath(server, message string) string {
-	path, unknown := strings.CutPrefix(message, "no such path: ")
+// surplusPath returns the end of a server's URL, such as /api/v1, if the server found this in front of the
+// path of the API. Otherwise it returns "". path is the one that the server does not have.
+func surplusPath(server, path string) string {
 	at := strings.LastIndex(path, "/api/v1/")
-	if !unknown || at < 0 || !strings.HasSuffix(server, path[:at]) {
+	if at < 0 || !strings.HasSuffix(server, path[:at]) {
 		return ""
 	}
 	return path[:at]

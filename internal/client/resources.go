@@ -226,7 +226,9 @@ type WriteResult struct {
 	Generation uint64 `json:"generation"`
 	// Deployments that were stored with a package.
 	Deployments []WriteResult `json:"deployments"`
-	Meta        `json:"-"`
+	// Accepted means that the server's wait ended before the work did.
+	Accepted bool `json:"-"`
+	Meta     `json:"-"`
 }
 
 // WriteOptions are the options of a write.
@@ -331,7 +333,7 @@ func (c *Client) write(ctx context.Context, method, path string, body []byte, o 
 	if err != nil {
 		return WriteResult{}, err
 	}
-	result := WriteResult{Meta: MetaOf(response.Header)}
+	result := WriteResult{Meta: MetaOf(response.Header), Accepted: response.Status == http.StatusAccepted}
 	if len(response.Body) > 0 {
 		if err := response.Decode(&result); err != nil {
 			return WriteResult{}, err

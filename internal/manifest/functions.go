@@ -6,9 +6,6 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// NothingToRun is the message about functions that have neither an image nor a module.
-const NothingToRun = "nothing to run, since container_image or wasm_module_url is missing"
-
 // Functions finds mistakes in the use of functions, across any number of documents. The platform
 // refuses to run a function that has neither an image nor a module, but a deployment may supply
 // what its package leaves unset. A function that a deployment names and its package doesn't define
@@ -108,7 +105,7 @@ func (e *Functions) Problems() []model.Problem {
 			}
 		}
 		if len(left) > 0 {
-			problems = append(problems, model.Problem{Path: one.kind + "/" + one.name + ": " + model.NameList(left), Message: NothingToRun, Line: one.line, Mistake: true})
+			problems = append(problems, model.Problem{Path: one.kind + "/" + one.name + ": " + model.NameList(left), Message: model.Sentence(model.ReasonNothingToRun), Line: one.line, Mistake: true})
 		}
 	}
 	return problems

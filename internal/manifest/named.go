@@ -5,17 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/oprc/oprc-pm/model"
 )
-
-// notInPackage is the text shared by all messages about undefined functions.
-const notInPackage = " is not defined in package "
-
-// dropsSecrets ends the message about a deployment's function that lacks the package's Secrets.
-const dropsSecrets = "replaces the package's function, so it runs without the secrets and pull_secrets named there; " +
-	"repeat them here, or use env_overrides"
 
 // namedFunctions holds the functions that deployments name, and those that packages define.
 type namedFunctions struct {
@@ -97,12 +89,12 @@ func (n *namedFunctions) problems(defined map[string]functionKeys) []model.Probl
 		known, found := defined[one.pkg]
 		path, f := "deployment/"+one.deployment+": "+one.path, known[one.function]
 		if f != nil && one.bare && hasSecrets(f) {
-			problems = append(problems, model.Problem{Path: path, Message: fmt.Sprintf("%q %s", one.function, dropsSecrets), Line: one.line})
+			problems = append(problems, model.Problem{Path: path, Message: fmt.Sprintf("%q %s", one.function, model.Sentence(model.ReasonSecretsDropped)), Line: one.line})
 		}
 		if !found || f != nil {
 			continue
 		}
-		message := fmt.Sprintf("function %q%s%s", one.function, notInPackage, one.pkg)
+		message := fmt.Sprintf("function %q%s%s", one.function, model.Sentence(model.ReasonFunctionUndefined), one.pkg)
 		if len(known) > 0 && len(problems) < enough {
 			message += "; known: " + model.KnownNames(one.function, slices.Sorted(maps.Keys(known)))
 		}
@@ -135,5 +127,5 @@ func (e *Functions) Misses(p *model.Package) bool {
 
 // TellsOfFunctions reports whether a server's warning is one that Functions also finds.
 func TellsOfFunctions(warning string) bool {
-	return strings.HasSuffix(warning, NothingToRun) || strings.HasSuffix(warning, dropsSecrets) || strings.Contains(warning, notInPackage)
+	return model.Quotes(warning, model.ReasonNothingToRun) || model.Quotes(warning, model.ReasonSecretsDropped) || model.Quotes(warning, model.ReasonFunctionUndefined)
 }

@@ -11,7 +11,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/oprc/oprc-pm/cluster"
@@ -114,16 +113,13 @@ func downloadFromOlder(ctx context.Context, node *cluster.Node, server cluster.P
 	switch {
 	case err == nil:
 		return io.NopCloser(bytes.NewReader(module)), int64(len(module)), nil
-	case model.CodeOf(err) == model.CodeNotFound, withoutCompiler(err.Error()):
+	case model.CodeOf(err) == model.CodeNotFound, model.Quotes(err.Error(), model.ReasonNoCompiler):
 		return nil, 0, modules.ErrMissing
 	case model.CodeOf(err) == model.CodeFailedPrecondition: // it does not know the question
 		return download(ctx, server.HTTPAddr, id)
 	}
 	return nil, 0, err
 }
-
-// withoutCompiler recognizes the answer of an older node that has no compiler, and so no modules.
-func withoutCompiler(answer string) bool { return strings.Contains(answer, "no compiler") }
 
 // download fetches a module from the API of another node.
 func download(ctx context.Context, addr, id string) (io.ReadCloser, int64, error) {
@@ -141,7 +137,7 @@ func download(ctx context.Context, addr, id string) (io.ReadCloser, int64, error
 	}
 	defer response.Body.Close()
 	answer, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10)) // the status says enough without it
-	if response.StatusCode == http.StatusNotFound || withoutCompiler(string(answer)) {
+	if response.StatusCode == http.StatusNotFound || model.Quotes(string(answer), model.ReasonNoCompiler) {
 		return nil, 0, modules.ErrMissing
 	}
 	return nil, 0, fmt.Errorf("the node returned status %d", response.StatusCode)

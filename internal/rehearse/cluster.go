@@ -13,6 +13,7 @@ import (
 	crmhealth "github.com/oprc/oprc-pm/crm/health"
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -107,7 +108,7 @@ func (c *cluster) enter(ctx context.Context, call string) error {
 	case ctx.Err() != nil:
 		failed.Class, failed.Message, failed.NotSent = crm.ClassCanceled, "the caller gave up", true
 	case c.silent:
-		failed.Class, failed.Message, failed.NotSent = crm.ClassRetryable, "cannot connect", true
+		failed.Class, failed.Reason, failed.Message, failed.NotSent = crm.ClassRetryable, crm.ReasonNotListening, "cannot connect", true
 	case c.refusing:
 		failed.Class, failed.Message, failed.Status = crm.ClassTerminal, "answered 403 Forbidden", 403
 	default:
@@ -167,7 +168,7 @@ func (c *cluster) Deploy(ctx context.Context, _ crm.Origin, wanted model.Deploym
 	return model.CRMResponse{ID: wanted.ID, Status: "accepted"}, nil
 }
 
-// Change implements crm.Changer.
+// Change implements crm.Client.
 func (c *cluster) Change(ctx context.Context, _ crm.Origin, wanted model.DeploymentUnit) error {
 	if err := c.enter(ctx, crm.CallChange); err != nil {
 		return err
@@ -182,27 +183,32 @@ func (c *cluster) Change(ctx context.Context, _ crm.Origin, wanted model.Deploym
 
 // Status implements crm.Client.
 func (c *cluster) Status(ctx context.Context, _ crm.Origin, id string) (model.CRMStatus, error) {
-	state, err := c.look(ctx, id)
-	return state.CRMStatus, err
+	status, _, err := c.look(ctx, id)
+	return status, err
 }
 
-// SyncUnit implements crm.Watcher.
-func (c *cluster) SyncUnit(ctx context.Context, _ crm.Origin, id string, _ model.DeploymentUnit, _ crm.Note) (crm.UnitState, error) {
-	return c.look(ctx, id)
+// SyncUnit implements crm.Kubernetes. A rehearsal assumes that every volume and module works.
+func (c *cluster) SyncUnit(ctx context.Context, _ crm.Origin, q unitphase.Question) (unitphase.Verdict, error) {
+	status, process, err := c.look(ctx, q.ID)
+	v := unitphase.Verdict{Phase: unitphase.Of(status.Status), Process: process}
+	if v.Phase == model.UnitDown {
+		v.Trouble = kube.Trouble{Reason: q.Record.Reason, Message: *status.Message, Part: q.Record.Part, Function: q.Record.Function}
+	}
+	return v, err
 }
 
-func (c *cluster) look(ctx context.Context, id string) (state crm.UnitState, err error) {
+func (c *cluster) look(ctx context.Context, id string) (status model.CRMStatus, process string, err error) {
 	if err := c.enter(ctx, crm.CallStatus); err != nil {
-		return state, err
+		return status, "", err
 	}
 	defer c.mu.Unlock()
 	u, err := c.find(crm.CallStatus, id)
 	if err != nil {
-		return state, err
+		return status, "", err
 	}
-	state.ID, state.Grid = id, u.grid
-	state.CRMStatus.Status, state.Message = u.condition()
-	return state, nil
+	status.ID = id
+	status.Status, status.Message = u.condition()
+	return status, u.grid, nil
 }
 
 // Record implements crm.Client.
@@ -255,7 +261,7 @@ func (c *cluster) Topology(context.Context) (model.TopologySnapshot, error) {
 	return model.TopologySnapshot{}, &crm.CallError{Cluster: c.name, Call: crm.CallTopology, Class: crm.ClassNotSupported, NotSent: true}
 }
 
-// Notes implements crm.Watcher. All running units are recorded, so notes are not needed.
+// Notes implements crm.Kubernetes. All running units are recorded, so notes are not needed.
 func (c *cluster) Notes(ctx context.Context, _ crm.Origin, _ string) ([]crm.Note, error) {
 	if err := c.enter(ctx, crm.CallRecords); err != nil {
 		return nil, err
@@ -264,7 +270,7 @@ func (c *cluster) Notes(ctx context.Context, _ crm.Origin, _ string) ([]crm.Note
 	return nil, nil
 }
 
-// DataGrid implements crm.Watcher.
+// DataGrid implements crm.Kubernetes.
 func (c *cluster) DataGrid(ctx context.Context, _ crm.Origin, _ string) (crm.DataGrid, error) {
 	if err := c.enter(ctx, crm.CallObjects); err != nil {
 		return nil, err
@@ -273,20 +279,10 @@ func (c *cluster) DataGrid(ctx context.Context, _ crm.Origin, _ string) (crm.Dat
 	return copied{}, nil
 }
 
-var _ crm.Volumes = (*cluster)(nil)
+var _ crm.Kubernetes = (*cluster)(nil)
 
-// VerifyGrid implements crm.Volumes. A rehearsal assumes that every volume works.
-func (c *cluster) VerifyGrid(ctx context.Context, from crm.Origin, id string, volume *model.UnitVolume) (crm.UnitState, error) {
-	return c.StandBy(ctx, from, id, volume)
-}
-
-// RequireClaim implements crm.Volumes.
+// RequireClaim implements crm.Kubernetes.
 func (*cluster) RequireClaim(context.Context, crm.Origin, string) error { return nil }
-
-// StandBy implements crm.Volumes.
-func (c *cluster) StandBy(ctx context.Context, from crm.Origin, id string, _ *model.UnitVolume) (crm.UnitState, error) {
-	return c.SyncUnit(ctx, from, id, model.DeploymentUnit{}, crm.Note{})
-}
 
 // copied is a data grid whose objects are replicated to the others.
 type copied struct{}

@@ -69,9 +69,7 @@ func (f *fleet) Client(name string) (crm.Client, bool) {
 	switch {
 	case !exists || c == nil:
 		return nil, false
-	case spec.Protocol != model.ProtocolGRPC:
-		return struct{ crm.Changer }{c}, true
-	case spec.Kubernetes == nil:
+	case spec.Protocol != model.ProtocolGRPC, spec.Kubernetes == nil:
 		return struct{ crm.Client }{c}, true
 	}
 	return c, true

@@ -60,7 +60,7 @@ func findUnits(r storage.Reader, mappings map[string]mapping) (left unitsLeft, r
 
 // nameless reports whether a unit was recorded by a release that had no Adoption field.
 func nameless(u model.UnitStatus) bool {
-	return u.Adoption == "" && u.StandsFor == "" && u.CRMID == u.ID && u.Message == model.AdoptedMessage && u.Phase != model.UnitDeleting
+	return u.Adoption == "" && u.StandsFor == "" && u.CRMID == u.ID && model.Quotes(u.Message, model.ReasonAdopted) && u.Phase != model.UnitDeleting
 }
 
 // maxUnitID is longer than the ids of any package manager.

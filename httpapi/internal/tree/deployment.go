@@ -3,7 +3,6 @@ package tree
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/oprc/oprc-pm/crm/plan"
@@ -77,9 +76,6 @@ func clusterNode(name string, info model.ClusterInfo, exists bool) model.Resourc
 	return node
 }
 
-// podTrouble matches the reasons with which package kube explains a pod that cannot start.
-var podTrouble = regexp.MustCompile(`cannot be pulled|container (crashed|ran out of memory|cannot be created|runs, but)|no node has room|pod failed|the Secret \S+ does not exist|exceeded quota|machine \S+ does not answer`)
-
 // isFailing reports whether a unit cannot run what it should. After a change in place the old pods go
 // on serving, so a unit with a bad image is DEPLOYING for ever.
 func isFailing(unit model.UnitStatus, rollout *model.RolloutStatus) bool {
@@ -104,7 +100,7 @@ func unitNode(unit model.UnitStatus, reachable bool, rollout *model.RolloutStatu
 		node.State, node.Why = degraded, "it fails the rollout's check"
 	case isFailing(unit, rollout):
 		node.State = degraded
-	case unit.AwaitsCopies:
+	case unit.Reason == model.ReasonAwaitingCopies:
 	case unit.Phase == model.UnitRunning:
 		node.State, node.Why = running, ""
 	case unit.Phase == model.UnitDeleting:

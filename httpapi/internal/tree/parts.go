@@ -42,7 +42,7 @@ func (d Deployment) partsOf(unit model.UnitStatus, node model.ResourceNode, func
 	var parts []model.ResourceNode
 	for _, f := range functions {
 		detail := functionText(f.ProvisionConfig, unit.Runs != "") + d.secretsText("secret", f.Secrets) + d.secretsText("pull secret", f.PullSecrets)
-		parts = append(parts, model.ResourceNode{Kind: model.ResourceFunction, Name: f.FunctionKey, Detail: strings.TrimPrefix(detail, "; ")})
+		parts = append(parts, model.ResourceNode{Kind: model.ResourceFunction, Name: f.FunctionKey, Detail: strings.TrimPrefix(detail, "; "), InDataGrid: isModule(f.ProvisionConfig)})
 	}
 	parts = append(parts, model.ResourceNode{Kind: model.ResourceDataGrid})
 	if unit.Volume != nil {
@@ -65,46 +65,38 @@ func (d Deployment) partsOf(unit model.UnitStatus, node model.ResourceNode, func
 	return parts
 }
 
-// culprit returns the index of the part that a unit's reason is about, or -1, and the reason
-// without the part's name. The parts begin with the functions. Package kube starts a reason with the
-// key of a function or with "data grid", unless the reason is about the only function.
+// culprit returns the index of the part that a unit's message is about, or -1, and the message without the
+// part's name. The parts begin with the functions. If the record names no part, the message may still quote
+// an image or a claim.
 func culprit(unit model.UnitStatus, why string, functions []model.FunctionDeploymentSpec) (int, string) {
-	if why == "" {
-		return -1, ""
-	}
-	grid := len(functions)
-	if rest, named := strings.CutPrefix(why, "data grid: "); named {
-		return grid, rest
-	}
-	for i, f := range functions {
-		if rest, named := strings.CutPrefix(why, f.FunctionKey+": "); named {
-			return i, rest
-		}
-	}
-	words := strings.Fields(why)
-	mentions := func(name string) bool {
+	grid, words := len(functions), strings.Fields(why)
+	quotes := func(name string) bool {
 		return name != "" && slices.ContainsFunc(words, func(word string) bool { return strings.Trim(word, `"',.:;`) == name })
 	}
-	if i := slices.IndexFunc(functions, func(f model.FunctionDeploymentSpec) bool { return mentions(imageOf(f.ProvisionConfig)) }); i >= 0 {
-		return i, why
+	named := why == unit.Message && unit.Part != ""
+	if named && unit.Part == model.ResourceDataGrid {
+		return grid, strings.TrimPrefix(why, string(unit.Part)+": ")
 	}
-	switch {
-	case unit.Volume != nil && mentions(unit.Volume.Claim):
+	for i, f := range functions {
+		if named && f.FunctionKey == unit.Function || !named && quotes(imageOf(f.ProvisionConfig)) {
+			return i, strings.TrimPrefix(why, f.FunctionKey+": ")
+		}
+	}
+	if unit.Volume != nil && quotes(unit.Volume.Claim) {
 		return grid + 1, why
-	case strings.Contains(why, "data grid"), unit.Volume != nil && strings.Contains(why, "volume"):
-		return -1, "" // the reason may be about what the data grid waits for
-	case len(functions) == 1 && unit.Grid != "" && unit.LastError == "" && (unit.Phase == model.UnitDown || podTrouble.MatchString(why)):
-		return 0, why // only the platform's units have Grid
 	}
 	return -1, ""
 }
 
+func isModule(config *model.ProvisionConfig) bool {
+	return config != nil && config.WasmModuleURL != nil && *config.WasmModuleURL != ""
+}
+
 func imageOf(config *model.ProvisionConfig) string {
 	switch {
-	case config == nil:
-	case config.WasmModuleURL != nil && *config.WasmModuleURL != "":
+	case isModule(config):
 		return *config.WasmModuleURL
-	case config.ContainerImage != nil:
+	case config != nil && config.ContainerImage != nil:
 		return *config.ContainerImage
 	}
 	return ""
@@ -118,7 +110,7 @@ func functionText(config *model.ProvisionConfig, pending bool) string {
 		return ""
 	case pending:
 		return "is to run " + image
-	case config.WasmModuleURL != nil && *config.WasmModuleURL != "":
+	case isModule(config):
 		return "runs in the data grid: " + image
 	default:
 		return "pods of " + image

@@ -57,6 +57,7 @@ func TestDeployment(t *testing.T) {
 	d := cart([]model.FunctionDeploymentSpec{function("add", "add:1")},
 		onVolume, unit("gone", model.UnitRunning, ""), unit("lost", model.UnitRunning, ""), unit("ill", model.UnitRunning, ""),
 		unit("z", model.UnitDown, "data grid: container ran out of memory"))
+	d.Units[4].Part = model.ResourceDataGrid
 	d.Document.PlacedOn = []model.PlacedCluster{{Cluster: "b"}}
 	want := []string{
 		"! deployment cart running",
@@ -78,6 +79,9 @@ func TestCulprit(t *testing.T) {
 	one := []model.FunctionDeploymentSpec{function("add", "add:1")}
 	two := append(one, function("list", "add:10"))
 	platform := model.UnitStatus{Grid: "g", Phase: model.UnitDown}
+	blaming := func(part model.ResourceKind, function string) model.UnitStatus {
+		return model.UnitStatus{Phase: model.UnitDown, Message: "any words", Part: part, Function: function}
+	}
 	volume := model.UnitStatus{Grid: "g", Phase: model.UnitDown, Volume: &model.UnitVolume{Claim: "cart-data"}}
 	for _, c := range []struct {
 		unit      model.UnitStatus
@@ -85,9 +89,10 @@ func TestCulprit(t *testing.T) {
 		why       string
 		want      int
 	}{
-		{platform, two, "list: container crashed with exit code 1", 1},
-		{platform, two, "data grid: no node has room", 2},
-		{platform, one, "container crashed with exit code 1", 0},
+		{blaming(model.ResourceFunction, "list"), two, "any words", 1},
+		{blaming(model.ResourceDataGrid, ""), two, "any words", 2},
+		{blaming(model.ResourceFunction, "add"), one, "any words", 0},
+		{blaming(model.ResourceFunction, "add"), one, "a later error", -1},
 		{platform, one, "its data grid begins when its functions are ready", -1},
 		{model.UnitStatus{Phase: model.UnitDown}, one, "quota exceeded", -1},
 		{model.UnitStatus{Phase: model.UnitDown}, two, `image "add:10" not found`, 1},

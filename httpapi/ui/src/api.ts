@@ -9,6 +9,9 @@ export class ApiError extends Error {
     readonly requestId = "",
     /** What is wrong with what was sent, piece by piece. */
     readonly problems: Problem[] = [],
+    /** The code by which the page tells errors apart, and the resources that cause this one. */
+    readonly reason = "",
+    readonly subjects: string[] = [],
   ) {
     super(message);
   }
@@ -64,17 +67,16 @@ export async function send(path: string, init: RequestInit = {}, shown = token()
   if (response.ok || response.headers.has(callStatus)) return response;
   const requestId = response.headers.get("X-Request-Id") ?? "";
   let message = `The server answered ${response.status} ${response.statusText}`.trim() + ".";
-  let problems: Problem[] = [];
+  let body: { error?: unknown; problems?: Problem[]; reason?: string; subjects?: string[] } = {};
   try {
-    const body = (await response.json()) as { error?: unknown; problems?: Problem[] };
+    body = ((await response.json()) as typeof body | null) ?? {};
     if (typeof body.error === "string") message = body.error;
-    problems = body.problems ?? [];
   } catch {
     // Something in between answered; its status is all there is to tell.
   }
   // What the server says to somebody without a token is for programs.
   if (response.status === 401 && shown === token()) loginWanted.set(shown ? message : "Sign in with a token to use this console.");
-  throw new ApiError(message, response.status, requestId, problems);
+  throw new ApiError(message, response.status, requestId, body.problems, body.reason, body.subjects);
 }
 
 export interface Answer<T> {

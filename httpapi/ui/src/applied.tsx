@@ -166,8 +166,7 @@ const list = (all: string[]): string => all.slice(0, mostClusters).join(", ") + 
 function Removals({ plan, of }: { plan: AppliedPlan; of?: string }) {
   const removed = removalsOf(plan);
   if (removed.length === 0) return null;
-  // A reason mentions objects if the unit may hold some.
-  const fates = [...new Set(removed.flatMap((c) => (c.reason?.includes("objects") ? capital(c.reason) + "." : [])))];
+  const fates = [...new Set(removed.flatMap((c) => (c.holds_objects && c.reason ? capital(c.reason) + "." : [])))];
   return (
     <p class="reason bad">
       <strong>

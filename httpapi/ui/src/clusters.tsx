@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { Act, Dialog, Lack, preview, useDoing } from "./actions";
-import { deploymentPath, send } from "./api";
+import { type ApiError, deploymentPath, send } from "./api";
 import { ClusterEvents, ClusterFacts, ClusterUnits, clusterPath, labelsOf, nodesText, readClusterYaml } from "./clusterdetails";
 import { YamlTab } from "./code";
 import { DeploymentTable } from "./deployments";
@@ -163,9 +163,9 @@ function ClusterActions({ cluster }: { cluster: Cluster }) {
     (click.target as Element).closest("dialog")?.close();
     setDraining(true);
   };
-  const inUse = (refusal: string) => {
+  const inUse = (refusal: ApiError) => {
     // A drain does not change target_envs. Only the refusal says which deployments name the cluster there.
-    const naming = /target_envs by (.+?)(?: and \d+ more)?: /.exec(refusal)?.[1]?.split(", ") ?? [];
+    const naming = refusal.reason === "NamedAsTarget" ? refusal.subjects : [];
     return (
       <>
         {naming.length > 0 && (

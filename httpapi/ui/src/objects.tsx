@@ -86,7 +86,7 @@ function Browser({ document, clusters }: { document: Deployment; clusters: strin
     if (typed.trim() === prefix && !cursor) listing.again();
     else location.hash = at({ prefix: typed.trim(), cursor: "" });
   };
-  const asksForCluster = listing.error?.status === 400 && listing.error.message.includes("--cluster");
+  const asksForCluster = listing.error?.status === 400 && listing.error.reason === "ChooseCluster";
   const several = (page?.collections.length ?? 0) > 1;
   const parted = page?.collections.some((c) => c.partitions > 1);
   const link = (o: ObjectSummary): string => at({ id: o.id, collection: o.collection, partition: String(o.partition) });

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { Act, Dialog, type Kind, asShown, preview } from "./actions";
-import { send } from "./api";
+import { type ApiError, send } from "./api";
 import { Failure, Loading, counted } from "./parts";
 import { useRead } from "./read";
 import type { DeletionPlan } from "./types";
@@ -18,7 +18,7 @@ interface Removed {
   /** The page that comes afterwards; "": this one. */
   next: string;
   /** What to do if the server refuses because it is still in use. The command then gets --force. */
-  inUse?: (refusal: string) => ComponentChildren;
+  inUse?: (refusal: ApiError) => ComponentChildren;
 }
 
 export function Removal(removed: Removed) {
@@ -52,7 +52,7 @@ function Question({ kind, name, path, query = "", shown, command, next, inUse, c
       {refused ? (
         <>
           <p class="note">{error.message}.</p>
-          {inUse(error.message)}
+          {inUse(error)}
         </>
       ) : (
         error && <Failure error={error} retry={retry} />

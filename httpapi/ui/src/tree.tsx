@@ -161,12 +161,12 @@ function lookOfNode({ kind, state, rollout }: ResourceNode): Look | undefined {
 /** The pages that tell more about an item: its own, its events and its logs. */
 function Links({ item }: { item: Item }) {
   const { package: pkg, class: key, deployment, cluster = "" } = item.names;
-  const { kind, detail } = item.node;
+  const { kind } = item.node;
   const links: [string, string][] = [];
   if (item.rest) return null;
   if (!deployment) links.push(["List the deployments", filterHref(`package:${pkg}` + (key ? ` class:${key}` : ""))]);
   else {
-    const inGrid = ["data grid", "volume", "objects"].includes(kind) || detail?.startsWith("runs in the data grid");
+    const inGrid = ["data grid", "volume", "objects"].includes(kind) || item.node.in_data_grid;
     if (pkg) links.push(["Open " + deployment, deploymentHref(deployment)]);
     if (cluster) links.push(["Open " + cluster, clusterHref(cluster)]);
     // Without a cluster, the tabs of a deployment's own page lead to the same.

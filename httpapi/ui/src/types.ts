@@ -192,6 +192,8 @@ export interface ResourceNode {
   since?: string;
   /** The pods of a function, if the request asked for them and its Kubernetes answered. */
   replicas?: { ready: number; desired: number } | undefined;
+  /** The function is a module. */
+  in_data_grid?: boolean;
   /** It needs attention, or a node below it does. */
   broken?: boolean;
   rollout?: ResourceRollout;
@@ -253,7 +255,7 @@ export interface AppliedPlan {
   shortfall?: string;
   waits?: string;
   ways?: string[];
-  changes: { action: string; cluster: string; reason?: string }[];
+  changes: { action: string; cluster: string; reason?: string; holds_objects?: boolean }[];
   waves?: { clusters: string[]; canary?: boolean; offline?: boolean }[];
 }
 

@@ -34,7 +34,7 @@ var rooms = []room{
 	{path: "cmd/oprc-pm/internal/certs", about: "tls: certificates and keys", mayImport: []string{"cmd/oprc-pm/internal/cli", "crm/kube", "internal/auth/pki", "internal/auth/secretfile", "internal/config", "model"}},
 	{path: "cmd/oprc-pm/internal/admin", about: "cluster, check, export, audit, debug and webhook: the control plane itself", mayImport: []string{"cluster/datadir", "cmd/oprc-pm/internal/cli", "cmd/oprc-pm/internal/show", "crm/kube", "fsm", "internal/classes/modules", "internal/client", "internal/config", "internal/export", "internal/namedfile", "internal/node", "internal/node/backups", "internal/observe/audit", "internal/observe/diagnosis", "model", "storage", "storage/backup", "storage/etcd"}},
 	{path: "cmd/oprc-pm/internal/serve", about: "server, dev, gitops and crm-sim: the commands that keep running", mayImport: []string{"internal/classes/modules", "cluster/datadir", "cmd/oprc-pm/internal/apply", "cmd/oprc-pm/internal/aside", "cmd/oprc-pm/internal/cli", "cmd/oprc-pm/internal/progress", "crm/kube", "crm/sim", "deploy/config", "deploy/examples", "httpapi", "internal/auth/secretfile", "internal/client", "internal/config", "internal/gitops", "internal/namedfile", "internal/node", "internal/shell", "model"}},
-	{path: "cmd/oprc-pm/internal/takeover", about: "takeover: from the platform's own package manager, and back", mayImport: []string{"cmd/oprc-pm/internal/cli", "crm", "fsm", "internal/classes/modules", "internal/client", "internal/config", "internal/node", "model", "storage", "storage/etcd"}},
+	{path: "cmd/oprc-pm/internal/takeover", about: "takeover: from the platform's own package manager, and back", mayImport: []string{"cmd/oprc-pm/internal/cli", "crm", "crm/unitphase", "fsm", "internal/classes/modules", "internal/client", "internal/config", "internal/node", "model", "storage", "storage/etcd"}},
 	{path: "cmd/oprc-pm/internal/benchcmd", about: "bench: the flags of the load harness", mayImport: []string{"bench", "cmd/oprc-pm/internal/cli", "internal/config", "internal/namedfile"}},
 	{path: "internal/node", about: "a node assembled from its settings: ports, store, log, reload, and the order of start and shutdown", mayImport: []string{"cluster", "cluster/datadir", "crm", "crm/control", "crm/drift", "crm/inventory", "crm/relay", "fsm", "httpapi", "internal/observe/audit", "internal/node/backups", "internal/config", "internal/observe/diagnosis", "internal/auth/identity", "internal/auth/issuers", "internal/classes/modules", "internal/auth/ownersocket", "internal/auth/pki", "internal/auth/secretfile", "internal/shell", "internal/observe/tracing", "internal/observe/trend", "internal/wait", "internal/node/webhooks", "model", "storage", "storage/etcd", "storage/memory"}},
 	{path: "deploy/examples", about: "the example that the program has with it"},
@@ -49,18 +49,19 @@ var rooms = []room{
 	{path: "cluster", about: "the Raft node: membership, forwarding, read index, leadership, bootstrap", mayImport: []string{"internal/observe/telemetry", "cluster/datadir", "fsm", "storage", "storage/bolt", "model", "internal/config", "cluster/internal/liblog", "internal/auth/pki", "internal/auth/secretfile", "internal/observe/tracing", "internal/wait", "cluster/raftfix"}},
 	{path: "cluster/raftfix", about: "workarounds for faults of hashicorp/raft"},
 	{path: "cluster/datadir", about: "what a node keeps on disk, and what is done with it while the node is stopped", mayImport: []string{"fsm", "storage", "storage/bolt", "cluster/internal/liblog", "internal/shell"}, testsMayImport: []string{"cluster"}},
-	{path: "crm", about: "the way to the CRMs: the contract of a client, HTTP and gRPC, TLS, credentials, the fleet", mayImport: []string{"internal/observe/telemetry", "model", "crm/crmpb", "crm/kube", "internal/auth/secretfile"}, testsMayImport: []string{"crm/sim", "crm/plan"}},
+	{path: "crm", about: "the way to the CRMs: the contract of a client, HTTP and gRPC, TLS, credentials, the fleet", mayImport: []string{"internal/observe/telemetry", "model", "crm/crmpb", "crm/kube", "crm/unitphase", "internal/auth/secretfile"}, testsMayImport: []string{"crm/sim", "crm/plan"}},
 	{path: "crm/crmpb", about: "the messages and services of the gRPC CRM, generated from `crm/proto`"},
 	{path: "crm/kube", about: "the namespace in which a platform's CRM makes its units: changing them in place, seeing their pods and objects", mayImport: []string{"model", "internal/wait", "internal/shell"}, testsMayImport: []string{"crm/sim", "crm/crmpb"}},
 	{path: "crm/plan", about: "the pure planner: requirements, placement, units, why here and why not there", mayImport: []string{"model"}},
 	{path: "crm/inventory", about: "each node's view of clusters, their health and their units, kept up by a watch", mayImport: []string{"model", "storage", "crm/plan", "internal/wait"}, testsMayImport: []string{"cluster"}},
 	{path: "crm/health", about: "the leader's probes, circuit breakers and what they make of a cluster", mayImport: []string{"internal/observe/telemetry", "model", "storage", "crm", "crm/inventory", "internal/wait"}, testsMayImport: []string{"crm/sim"}},
-	{path: "crm/dispatch", about: "the reconcile loop: make the clusters run what is planned; rollout, revisions, rollback", mayImport: []string{"model", "storage", "crm", "crm/kube", "crm/plan", "crm/inventory", "internal/shell", "internal/wait", "internal/observe/tracing"}, testsMayImport: []string{"crm/sim", "crm/health"}},
+	{path: "crm/unitphase", about: "from the facts of a unit to its phase, reason and next steps; pure", mayImport: []string{"model", "crm/kube"}},
+	{path: "crm/dispatch", about: "the reconcile loop: make the clusters run what is planned; rollout, revisions, rollback", mayImport: []string{"model", "storage", "crm", "crm/kube", "crm/unitphase", "crm/plan", "crm/inventory", "internal/shell", "internal/wait", "internal/observe/tracing"}, testsMayImport: []string{"crm/sim", "crm/health"}},
 	{path: "crm/failover", about: "moving deployments off lost and drained clusters, with a brake", mayImport: []string{"model", "storage", "crm/inventory", "crm/plan", "internal/wait"}},
-	{path: "crm/drift", about: "what CRMs hold against what is recorded: lost, changed and unknown units", mayImport: []string{"internal/observe/telemetry", "model", "storage", "crm", "crm/inventory", "internal/wait"}, testsMayImport: []string{"crm/sim"}},
+	{path: "crm/drift", about: "what CRMs hold against what is recorded: lost, changed and unknown units", mayImport: []string{"internal/observe/telemetry", "model", "storage", "crm", "crm/unitphase", "crm/inventory", "internal/wait"}, testsMayImport: []string{"crm/sim"}},
 	{path: "crm/runtimes", about: "how units are and what they do, written as runtime states", mayImport: []string{"model", "storage", "crm/inventory", "internal/wait"}},
 	{path: "crm/control", about: "what a leader run consists of", mayImport: []string{"model", "storage", "crm", "crm/plan", "crm/inventory", "crm/health", "crm/dispatch", "crm/failover", "crm/drift", "crm/runtimes", "internal/wait", "internal/observe/tracing"}, testsMayImport: []string{"crm/sim"}},
-	{path: "crm/relay", about: "questions to all CRMs at once, for the API", mayImport: []string{"model", "crm", "crm/inventory", "internal/classes/objects"}, testsMayImport: []string{"crm/sim"}},
+	{path: "crm/relay", about: "passes the requests of the API on to clusters: queries, calls, objects, logs, restarts", mayImport: []string{"model", "crm", "crm/kube", "crm/inventory", "internal/classes/objects"}, testsMayImport: []string{"crm/sim"}},
 	{path: "crm/sim", about: "the simulated CRM behind `crm-sim` and `dev`, in both protocols", mayImport: []string{"model", "crm/crmpb", "crm/sim/platform", "internal/namedfile"}},
 	{path: "crm/sim/platform", about: "the simulated platform: Kubernetes, data grids with objects, gateways, and what they do wrong", mayImport: []string{"model"}},
 	{path: "httpapi", about: "routes, middleware, handlers, watch streams", mayImport: []string{"httpapi/conns", "httpapi/internal/tree", "internal/observe/trend", "internal/observe/telemetry", "model", "storage", "storage/backup", "crm/plan", "internal/auth/access", "internal/observe/audit", "internal/config", "internal/observe/diagnosis", "internal/auth/identity", "internal/auth/issuers", "internal/manifest", "internal/classes/modules", "internal/classes/objects", "internal/classes/scripts", "internal/observe/tracing", "internal/shell"}, testsMayImport: []string{"crm", "crm/inventory", "crm/relay", "crm/health", "crm/sim", "storage/etcd"}},
@@ -108,7 +109,7 @@ var rooms = []room{
 	{path: "internal/dev/faults/disk", about: "a disk that fails on demand, and forgets what was not synced when the power goes", testsMayImport: []string{"internal/dev/faults/fabric"}},
 	{path: "internal/dev/faults/instrument", about: "building the program with failpoints, a clock that is wrong, and planted faults"},
 	{path: "internal/dev/faults/clock", about: "the wrong clock that such a program reads"},
-	{path: "internal/rehearse", about: "what a change or a lost cluster would do, played on simulated clusters in synthetic time", mayImport: []string{"internal/rehearse/bubble", "internal/wait", "model", "storage", "storage/backup", "storage/memory", "fsm", "crm", "crm/kube", "crm/inventory", "crm/health", "crm/dispatch", "crm/control"}, testsMayImport: []string{"crm/sim"}},
+	{path: "internal/rehearse", about: "what a change or a lost cluster would do, played on simulated clusters in synthetic time", mayImport: []string{"internal/rehearse/bubble", "internal/wait", "model", "storage", "storage/backup", "storage/memory", "fsm", "crm", "crm/kube", "crm/unitphase", "crm/inventory", "crm/health", "crm/dispatch", "crm/control"}, testsMayImport: []string{"crm/sim"}},
 	{path: "internal/rehearse/bubble", about: "synthetic time, for what waits a lot and must not take long", mayImport: []string{"internal/wait"}},
 	{path: "internal/shell", about: "quotes for the commands that messages suggest"},
 	{path: "internal/wait", about: "the pause that a context ends, and the spread of pauses"},
@@ -258,6 +259,25 @@ const whyMetrics = "the global metric set is shared by all nodes of a process; u
 type exemption struct{ file, symbol, reason string }
 
 var exemptions = []exemption{}
+
+// readsWords lists the files that may search messages for words, each with the source of those messages.
+// Everything else decides by reasons. wordsAnywhere are the rooms whose job it is to check words.
+var (
+	readsWords = map[string]string{
+		"model/frozen.go":                       "our earlier releases",
+		"cmd/oprc-pm/internal/cli/arguments.go": "strconv",
+		"crm/grpc_errors.go":                    "gRPC",
+		"crm/kube/modulelog.go":                 "the data grid's log",
+		"crm/kube/foreign.go":                   "Kubernetes",
+		"model/yaml_fault.go":                   "the YAML library",
+		"storage/etcd/errors.go":                "etcd and gRPC",
+		"model/decode.go":                       "the YAML library, and the same pass of the validation; it only adds a line or a hint",
+		"httpapi/apply.go":                      "the state machine; it only finds the line of the name that an error begins with",
+		"httpapi/shards.go":                     "the data grid's errors; it only avoids naming a cluster twice",
+		"crm/platform_client.go":                "package kube; it only avoids naming Kubernetes twice",
+	}
+	wordsAnywhere = []string{"internal/dev/...", "bench", "storage/storagetest", "crm/sim/..."}
+)
 
 // bannedNames are package names that say nothing about what is inside.
 var bannedNames = []string{"base", "common", "errors", "helper", "helpers", "misc", "shared", "types", "util", "utils"}

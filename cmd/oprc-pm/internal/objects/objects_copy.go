@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -43,7 +42,7 @@ no access to Kubernetes. Then large objects fail, and --overwrite deletes no ent
 				return cli.Usagef("name the platform's gateway: --gateway http://HOST:PORT")
 			}
 			err := p.copyObjects(cmd.Context(), args[0], args[1], gateway, overwrite)
-			if err != nil && strings.Contains(err.Error(), "--cluster") {
+			if model.ReasonOf(err) == model.ReasonChooseCluster {
 				return fmt.Errorf("%w\nobjects copy cannot choose a cluster; use objects export and objects import", err)
 			}
 			return err

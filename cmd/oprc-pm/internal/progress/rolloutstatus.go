@@ -150,7 +150,11 @@ func (p commands) followRollout(ctx context.Context, c *client.Client, key strin
 		}
 		return show.RolloutOver(last), meta.Index, nil
 	}, func(change client.Change) bool {
-		return change.Key == key || strings.HasPrefix(change.Key, key+"/") && model.LacksSecret(string(change.Document))
+		if strings.HasPrefix(change.Key, key+"/") {
+			unit, err := model.ParseUnit(change.Document)
+			return err == nil && blamesSecret(unit)
+		}
+		return change.Key == key
 	})
 	switch {
 	case err != nil && errors.Is(context.Cause(ctx), ErrWaitOver):

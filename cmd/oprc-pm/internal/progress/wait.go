@@ -336,7 +336,7 @@ func (r *rollout) table() cli.Table {
 			t.Rows = append(t.Rows, []string{cli.Cell(key), show.ConditionText(d), "-", "-", "-", "-"})
 		}
 		for i, u := range units {
-			row := []string{cli.Cell(key), show.ConditionText(d), cli.Cell(u.Cluster), cli.Cell(u.ID), show.UnitPhaseText(u), cli.Cell(cli.Shorten(withoutSecretCommands(show.UnitText(u)), 60))}
+			row := []string{cli.Cell(key), show.ConditionText(d), cli.Cell(u.Cluster), cli.Cell(u.ID), show.UnitPhaseText(u), cli.Cell(cli.Shorten(model.WithoutSecretCommands(show.UnitText(u)), 60))}
 			if i > 0 {
 				row[0], row[1] = "", ""
 			}
@@ -403,7 +403,7 @@ func (r *rollout) news(key string) (news, text string) {
 		return show.ConditionText(d), text
 	}
 	for _, u := range units {
-		if why := cli.Cell(withoutSecretCommands(show.UnitText(u))); show.UnitText(u) != "" && u.Phase != model.UnitRunning {
+		if why := cli.Cell(model.WithoutSecretCommands(show.UnitText(u))); show.UnitText(u) != "" && u.Phase != model.UnitRunning {
 			return why, ": " + u.Cluster + ": " + why
 		}
 	}
@@ -414,7 +414,7 @@ func (r *rollout) news(key string) (news, text string) {
 	if why == "" || d.AwaitsApproval() || slices.ContainsFunc(d.Conditions, func(c model.Condition) bool { return c.Message == why && c.Status == model.ConditionTrue }) {
 		return "", ""
 	}
-	why = cli.Cell(withoutSecretCommands(why))
+	why = cli.Cell(model.WithoutSecretCommands(why))
 	return why, ": " + why
 }
 

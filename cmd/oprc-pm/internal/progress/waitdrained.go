@@ -74,7 +74,7 @@ func WaitDrained(ctx context.Context, env *cli.Env, c *client.Client, name strin
 
 // tellCopies says which of the first units wait for their objects to be copied, and why that fails.
 func (w *drainWait) tellCopies(ctx context.Context, units []model.UnitStatus) {
-	units = slices.DeleteFunc(slices.Clone(units), func(u model.UnitStatus) bool { return !u.AwaitsCopies })
+	units = slices.DeleteFunc(slices.Clone(units), func(u model.UnitStatus) bool { return u.Reason != model.ReasonAwaitingCopies })
 	for _, u := range units[:min(len(units), maxListed)] {
 		d, err := w.c.GetDeployment(ctx, u.DeploymentKey) // only the progress is lost
 		if text := d.Replicated().Message; err == nil && text != w.said[d.Key] && text != "" {

@@ -54,12 +54,11 @@ func WaitHealthy(ctx context.Context, env *cli.Env, c *client.Client, name strin
 
 // whyUnhealthy explains why a cluster can't be used.
 func whyUnhealthy(c model.Cluster) string {
-	const noWay = "cannot connect"
 	if c.Health == nil || c.Health.Message == "" {
 		return "no node has probed it yet"
 	}
-	if rest, is := strings.CutPrefix(c.Health.Message, noWay); is {
-		return noWay + " to " + c.BaseURL + rest
+	if noWay := model.Sentence(model.ReasonCannotConnect); model.Quotes(c.Health.Message, model.ReasonCannotConnect) {
+		return strings.Replace(c.Health.Message, noWay, noWay+" to "+c.BaseURL, 1)
 	}
 	return c.Health.Message
 }

@@ -29,7 +29,7 @@ func (m *missingSecrets) note(u model.UnitStatus) {
 	id := u.DeploymentKey + "/" + u.Cluster + "/" + u.ID
 	switch {
 	case u.Phase == model.UnitDeleting:
-	case model.LacksSecret(show.UnitText(u)):
+	case blamesSecret(u):
 		if m.units == nil {
 			m.units, m.told = map[string]model.UnitStatus{}, map[[2]string]bool{}
 		}
@@ -92,9 +92,9 @@ func (m *missingSecrets) explain(err error) error {
 		return cli.ExitWith(cli.ExitFailure, errors.New(all))
 	}
 	// The error may quote the units, whose messages follow whole.
-	text := withoutSecretCommands(err.Error())
+	text := model.WithoutSecretCommands(err.Error())
 	for _, u := range m.units {
-		why := withoutSecretCommands(cli.Cell(show.UnitText(u)))
+		why := model.WithoutSecretCommands(cli.Cell(show.UnitText(u)))
 		for _, before := range []string{"; " + u.Cluster + " says ", ": " + u.Cluster + " says ", "; " + u.Cluster + ": ", ": " + u.Cluster + ": "} {
 			text = strings.ReplaceAll(text, before+why, "")
 		}
@@ -111,24 +111,14 @@ type rewordedError struct {
 func (e *rewordedError) Error() string { return e.text }
 func (e *rewordedError) Unwrap() error { return e.err }
 
-// withoutSecretCommands removes the commands from a message, for places where they are printed
-// separately.
-func withoutSecretCommands(text string) string {
-	before, command, after := model.CutSecretCommand(text)
-	if command == "" {
-		return text
-	}
-	return strings.TrimSuffix(before, "; to create it, run ") + withoutSecretCommands(after)
-}
-
 // awaitsSecret reports whether a deployment is down only for lack of a Secret. It runs by itself
 // once the user has created that, so the wait goes on. The deployment and its units arrive one by
 // one, so either may be the one that says it.
 func (r *rollout) awaitsSecret(d model.Deployment) bool {
-	awaits := surelyLacksSecret(d.Summary().Why)
+	awaits := d.UnitReason() == model.ReasonSecretMissing
 	for _, u := range r.units[d.Key] {
 		if u.Phase == model.UnitDown {
-			if !surelyLacksSecret(show.UnitText(u)) {
+			if u.LastError != "" || u.WithReason().Reason != model.ReasonSecretMissing {
 				return false
 			}
 			awaits = true
@@ -137,11 +127,10 @@ func (r *rollout) awaitsSecret(d model.Deployment) bool {
 	return awaits && (d.Status == nil || d.Status.LastError == "")
 }
 
-// surelyLacksSecret reports whether a message says that a Secret does not exist. If an image can't be
-// pulled, the pull secret is only a guess: the image's name may be wrong.
-func surelyLacksSecret(message string) bool {
-	_, command, _ := model.CutSecretCommand(message)
-	return strings.Contains(command, " create secret generic ")
+// blamesSecret reports whether a unit's text says how to create a Secret.
+func blamesSecret(u model.UnitStatus) bool {
+	reason := u.WithReason().Reason
+	return u.LastError == "" && (reason == model.ReasonSecretMissing || reason == model.ReasonPullSecretSuspected)
 }
 
 // namesSecrets reports whether any function of a revision's deployment has a Secret in any cluster.

@@ -217,12 +217,12 @@ func (d *deletion) delete(ctx context.Context, t show.Target) error {
 		_, _ = fmt.Fprintf(d.p.Err, "%s stays: it belongs to package %s\n", name, foreign.Owner)
 		return nil
 	case client.NotFound(err) && d.o.ignoreNotFound:
-		if strings.Contains(err.Error(), fmt.Sprintf("cluster %q", d.o.cluster)) {
+		if d.o.cluster != "" && model.ReasonOf(err) == model.ReasonNoSuchCluster {
 			name = "cluster/" + d.o.cluster // the deployment exists
 		}
 		d.p.Printf("%s not found\n", name)
 		return nil
-	case err != nil && strings.HasSuffix(err.Error(), "or cascade"):
+	case model.ReasonOf(err) == model.ReasonHasDeployments:
 		return fmt.Errorf("delete %s: %w (--cascade)", name, err)
 	case err != nil:
 		return fmt.Errorf("delete %s: %w", name, err)
@@ -234,7 +234,7 @@ func (d *deletion) delete(ctx context.Context, t show.Target) error {
 		d.p.Errorf("deleting %s\n", name)
 	case d.o.cluster == "":
 		d.p.Printf("%s deleted\n", name)
-	case strings.Contains(result.Message, "is being deleted"): // the server's wait is over
+	case result.Accepted: // the server's wait is over
 		return cli.Timeoutf("after %v %s still has a unit in %s; its deletion continues", d.o.wait, name, d.o.cluster)
 	default:
 		d.p.Printf("%s deleted from cluster %s\n", name, d.o.cluster)

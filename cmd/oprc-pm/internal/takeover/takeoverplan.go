@@ -13,6 +13,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
@@ -214,7 +215,7 @@ func askClusters(ctx context.Context, cfg crm.Config, guessed []string) (map[str
 			continue
 		}
 		all.Go(func() {
-			if _, err := client.Health(ctx); crm.SpeaksGRPC(err) && slices.Contains(guessed, spec.Name) {
+			if _, err := client.Health(ctx); crm.ReasonOf(err) == crm.ReasonSpeaksGRPC && slices.Contains(guessed, spec.Name) {
 				spec.Protocol = model.ProtocolGRPC // nodes detect the protocol in the same way
 			}
 		})
@@ -245,7 +246,7 @@ func (c *askedCluster) ask(ctx context.Context, client crm.Client, protocol mode
 		return
 	}
 	for _, record := range records {
-		if id := record.DeploymentUnitID; !crm.Gone(record.Status.Condition) {
+		if id := record.DeploymentUnitID; !unitphase.Gone(record.Status.Condition) {
 			if id == "" {
 				id = record.ID
 			}

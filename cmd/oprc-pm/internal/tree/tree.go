@@ -93,7 +93,7 @@ func readTree(ctx context.Context, c *client.Client, name string, collections []
 		}
 	}
 	switch {
-	case strings.Contains(err.Error(), "no such path"):
+	case model.ReasonOf(err) == model.ReasonNoSuchPath:
 		return root, fmt.Errorf("the server runs an older release, which has no trees; use oprc-pm describe: %w", err)
 	case len(collections) > 1:
 		return root, model.Errorf(model.CodeNotFound, "there is no deployment and no package %q", name)

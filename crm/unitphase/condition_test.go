@@ -1,4 +1,4 @@
-package crm
+package unitphase
 
 import (
 	"testing"
@@ -6,7 +6,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-func TestPhaseOf(t *testing.T) {
+func TestOf(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		phase model.UnitPhase
@@ -19,8 +19,8 @@ func TestPhaseOf(t *testing.T) {
 		"Unknown": {}, "": {}, "running well": {},
 	}
 	for condition, want := range cases {
-		if got := PhaseOf(condition); got != want.phase {
-			t.Errorf("PhaseOf(%q): got %q, want %q", condition, got, want.phase)
+		if got := Of(condition); got != want.phase {
+			t.Errorf("Of(%q): got %q, want %q", condition, got, want.phase)
 		}
 		if got := Gone(condition); got != want.gone {
 			t.Errorf("Gone(%q): got %v, want %v", condition, got, want.gone)

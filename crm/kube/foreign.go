@@ -1,0 +1,44 @@
+package kube
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Kubernetes tells some facts only in words. This file is the one place that reads them.
+
+// forbiddenCause returns the cause in a message such as: pods "NAME" is forbidden: exceeded quota.
+func forbiddenCause(message string) string {
+	_, cause, _ := strings.Cut(message, " is forbidden: ")
+	return cause
+}
+
+// deniesVerb reports whether a refusal comes from a missing right, and not from a policy.
+func deniesVerb(message, verb string) bool { return strings.Contains(message, "cannot "+verb) }
+
+// deniesResource reports whether a 404 is about the kind, and not about the object.
+func deniesResource(message string) bool {
+	return message == "the server could not find the requested resource"
+}
+
+// blamesPreStop reports whether a server refuses the preStop hook.
+func blamesPreStop(message string) bool { return strings.Contains(message, "lifecycle.preStop") }
+
+// missesSecret reports whether a container waits for a Secret.
+func missesSecret(message, name string) bool {
+	return strings.Contains(message, fmt.Sprintf("secret %q not found", name))
+}
+
+// withoutPreemption cuts off the part of the scheduler's message that is about other pods.
+func withoutPreemption(message string) string {
+	why, _, _ := strings.Cut(message, " preemption: ")
+	return why
+}
+
+// scheduling says what the scheduler's message blames for a pod that has no machine. inUse: another pod has the
+// claim. unbound: the claim was not bound at the last try. volume: either, or something else about a volume.
+func scheduling(message string) (inUse, unbound, volume bool) {
+	lower := strings.ToLower(message)
+	return strings.Contains(message, onePod), strings.Contains(lower, "persistentvolumeclaim") || strings.Contains(lower, "persistent volumes to bind"),
+		strings.Contains(lower, "volume")
+}

@@ -1,0 +1,85 @@
+package crm
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/crm/unitphase"
+)
+
+// SyncUnit implements Kubernetes.
+func (c *platformClient) SyncUnit(ctx context.Context, from Origin, q unitphase.Question) (unitphase.Verdict, error) {
+	f := unitphase.Facts{Question: q}
+	err := c.inNamespace(ctx, CallStatus, from, func(ctx context.Context) error { return c.observe(ctx, &f) })
+	for step := range unitphase.Steps {
+		call := CallChange
+		if step == unitphase.VerifyGrid || step == unitphase.VerifyModules {
+			call = CallObjects
+		}
+		if err == nil && f.Needs(step) {
+			err = c.inNamespace(ctx, call, from, func(ctx context.Context) error { return c.take(ctx, step, &f) })
+		}
+	}
+	return unitphase.Decide(f), err
+}
+
+// observe gathers the facts of a unit, and changes nothing.
+func (c *platformClient) observe(ctx context.Context, f *unitphase.Facts) (err error) {
+	if f.Wanted.ID == "" {
+		if f.VolumeTaken, err = c.namespace.VolumeTaken(ctx, f.ID); err != nil {
+			return err
+		}
+	}
+	if f.Pods, err = c.namespace.Look(ctx, f.ID, f.Wanted.Functions); err == nil && !f.Pods.Found {
+		return c.fail(CallStatus, ClassNotFound, "it has no resource of that name", nil)
+	}
+	return err
+}
+
+// take takes one step, and adds its result to the facts.
+func (c *platformClient) take(ctx context.Context, step unitphase.Step, f *unitphase.Facts) (err error) {
+	n := c.namespace
+	switch step {
+	case unitphase.SyncSecrets:
+		err = n.SyncSecrets(ctx, f.ID, f.Wanted.Functions)
+	case unitphase.Renew:
+		f.VolumeObstacle, err = asObstacle(cmp.Or(n.Renew(ctx, f.ID), errRenewing))
+	case unitphase.TakeVolume:
+		f.VolumeObstacle, err = asObstacle(n.TakeVolume(ctx, f.ID, f.Volume()))
+	case unitphase.Begin:
+		err = n.Begin(ctx, f.ID)
+	case unitphase.Restore:
+		err = n.Restore(ctx, f.ID, f.Wanted.Functions, f.Volume())
+	case unitphase.Protect:
+		err = n.Protect(ctx, f.ID)
+	case unitphase.WriteNote:
+		err = n.Write(ctx, f.Note)
+	case unitphase.VerifyGrid:
+		if f.GridObstacle, err = asObstacle(n.VerifyGrid(ctx, f.ID, f.Record.Volume)); f.GridObstacle == nil && err == nil {
+			f.ClaimDiffers, err = n.ClaimDiffers(ctx, f.Record.Volume)
+		}
+	case unitphase.VerifyModules:
+		if f.Modules, err = n.VerifyModules(ctx, f.ModuleQuestion()); errors.Is(err, kube.ErrNotYet) {
+			f.Modules.Message = err.Error()
+		}
+	case unitphase.ReplaceGrid:
+		err = n.ReplaceGrid(ctx, f.ID, f.Process())
+	}
+	if errors.Is(err, kube.ErrNotYet) {
+		return nil // the next call takes the step again
+	}
+	return err
+}
+
+var errRenewing error = &kube.Error{Kind: kube.ErrNotYet, Message: "its data grid is switching to another image"}
+
+// asObstacle tells an error that describes the unit from one of the request.
+func asObstacle(err error) (*kube.Error, error) {
+	known, is := errors.AsType[*kube.Error](err)
+	if is && (errors.Is(known, kube.ErrNotYet) || errors.Is(known, kube.ErrInvalid) || errors.Is(known, kube.ErrNoVolume)) {
+		return known, nil
+	}
+	return nil, err
+}

@@ -1,0 +1,98 @@
+package unitphase
+
+import (
+	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// A data grid is ready in Kubernetes long before it has compiled its modules, and also if it could
+// not load them. So each of its processes gets a verdict, which is recorded.
+
+func (f *Facts) runsModules() bool { return f.Pods.Modules && !f.handedOver() && !f.gridFails() }
+
+// hasVerdict reports whether the record has a final verdict on the process that runs.
+func (f *Facts) hasVerdict() bool {
+	m := &f.Record.Modules
+	return m.GridPod == f.Process() && m.State != model.ModulesCompiling && !f.failedByOldRule()
+}
+
+// failedByOldRule reports whether release 0.8 made the verdict. It also failed a process for a route that is
+// no method, so its verdict is made again.
+func (f *Facts) failedByOldRule() bool {
+	m := &f.Record.Modules
+	return m.GridPod == f.Process() && m.State == model.ModulesFailed && m.DeadMethods == ""
+}
+
+// ModuleQuestion returns what the step VerifyModules asks.
+func (f *Facts) ModuleQuestion() kube.ModuleQuestion {
+	next := f.Record
+	next.Modules = f.history()
+	q := kube.ModuleQuestion{Unit: f.ID, Process: f.Process(), Retried: MayReplace(next), IfSpare: !LosesNothing(next)}
+	for _, binding := range f.Wanted.FunctionBindings {
+		q.Bindings = append(q.Bindings, binding.Name)
+	}
+	return q
+}
+
+// history carries the recorded verdict over to the process that runs, which may be a new one.
+func (f *Facts) history() model.UnitModules {
+	m := f.Record.Modules
+	if m.GridPod != f.Process() {
+		if m.State == model.ModulesFailed {
+			m.Retries++
+		}
+		m.Inherited, m.GridPod = m.GridPod == "" && !m.NeverRan, f.Process()
+	}
+	m.Inherited = m.Inherited || f.failedByOldRule() && !LosesNothing(f.Record)
+	return m
+}
+
+// moduleVerdict returns the verdict to record. aboutProcess is false if it is about an earlier process.
+func (f *Facts) moduleVerdict() (m model.UnitModules, aboutProcess bool) {
+	r, process, seen := &f.Record, f.Process(), f.Modules.UnitModules
+	m = r.Modules
+	if f.VerdictIsOld && f.Modules.Failure != "" && m.GridPod == process && seen.Message == m.Message {
+		seen = kube.Unverified(f.Modules.Failure) // a cluster that can't show us its pods must still be able to run modules
+	}
+	undecided := seen.State == "" || seen.State == model.ModulesCompiling
+	switch {
+	case f.NoAccess:
+		unchecked := m.State == model.ModulesCompiling || f.ExpectsModules && r.Phase != model.UnitRunning
+		if unchecked && m.State != model.ModulesFailed && f.reported() == model.UnitRunning {
+			m = kube.Unverified(kube.NoAccessText)
+		}
+		return m, true
+	case !f.runsModules():
+		return model.UnitModules{}, false
+	case process == "":
+		m.NeverRan = m.NeverRan || f.Pods.Held && m.State == "" && r.GridPod == "" && !r.Served
+		return m, false
+	case f.hasVerdict(), f.failedByOldRule() && seen.State != model.ModulesLoaded && seen.State != model.ModulesFailed:
+		return m, true
+	case undecided && r.Phase == model.UnitRunning && (r.GridPod == "" || r.GridPod == process):
+		return model.UnitModules{}, false // it ran before anybody checked modules, so only a failure changes that
+	case seen.State == "" && (m.State == model.ModulesFailed || m.GridPod == process):
+		return m, m.State != model.ModulesFailed
+	}
+	m = f.history()
+	m.State, m.Message, m.DeadMethods, m.Shards = seen.State, seen.Message, seen.DeadMethods, max(m.Shards, seen.Shards)
+	switch {
+	case undecided:
+		m.State = model.ModulesCompiling
+	case m.State != model.ModulesFailed:
+		m.Shards, m.Retries = 0, 0
+	}
+	return m, true
+}
+
+// MayReplace reports whether the pod of a data grid that failed may be deleted unasked, if that loses
+// nothing. An upgrade of the control plane restarts no pod.
+func MayReplace(record model.UnitStatus) bool {
+	return record.Modules.NeverRan || !record.Modules.Inherited
+}
+
+// LosesNothing reports whether such a deletion is known to lose nothing: nobody was told to use the data
+// grid, or its objects are on a volume.
+func LosesNothing(record model.UnitStatus) bool {
+	return record.Modules.NeverRan || record.Volume != nil
+}

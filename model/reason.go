@@ -1,0 +1,63 @@
+package model
+
+// A reason is a word in CamelCase that says why something is as it is. Programs decide by reasons, and
+// messages are for people. A later release may add reasons.
+
+// Reasons for which a pod of a unit can't start.
+const (
+	// ReasonSecretMissing: the Secret of a function does not exist. The pod starts once it does.
+	ReasonSecretMissing = "SecretMissing"
+	// ReasonPullSecretSuspected: the image of a function with a pull secret can't be pulled. The Secret may
+	// be missing, or the name of the image may be wrong.
+	ReasonPullSecretSuspected = "PullSecretSuspected"
+	ReasonImagePullFailed     = "ImagePullFailed"
+	// ReasonPodsRefused: a quota or a pod policy refuses the pods.
+	ReasonPodsRefused    = "PodsRefused"
+	ReasonUnschedulable  = "Unschedulable"
+	ReasonScaledToZero   = "ScaledToZero"
+	ReasonMachineLost    = "MachineLost"
+	ReasonOutOfMemory    = "OutOfMemory"
+	ReasonContainerFails = "ContainerFails"
+	ReasonNeverReady     = "NeverReady"
+	// ReasonTerminating: somebody else has deleted the unit in Kubernetes.
+	ReasonTerminating = "Terminating"
+)
+
+// Other reasons of units. ReasonNoVolume and ReasonAwaitingCopies are also among them.
+const (
+	ReasonWaitingForCluster = "WaitingForCluster"
+	// ReasonAwaitingAccess: the data grid can't start without access to the cluster's Kubernetes.
+	ReasonAwaitingAccess = "AwaitingAccess"
+	// ReasonAwaitingFunctions: the data grid starts when the functions are ready.
+	ReasonAwaitingFunctions = "AwaitingFunctions"
+	ReasonRecreating        = "Recreating"
+	ReasonProtecting        = "Protecting"
+	ReasonAwaitingVolume    = "AwaitingVolume"
+	ReasonAwaitingDataGrid  = "AwaitingDataGrid"
+	// ReasonVolumeUnusable: the cluster has volumes, but the data grid can't use this one.
+	ReasonVolumeUnusable = "VolumeUnusable"
+	ReasonLoadingModules = "LoadingModules"
+	ReasonModuleFailed   = "ModuleFailed"
+	// ReasonNotVerified: no check has shown that the data grid writes to disk, or has loaded its modules.
+	ReasonNotVerified = "NotVerified"
+	// ReasonRefused: the cluster has refused the unit, or a change to it.
+	ReasonRefused = "Refused"
+	// ReasonHandedOver: the unit's successor has taken over the volume.
+	ReasonHandedOver = "HandedOver"
+	// ReasonObjectsCarried: the unit is being deleted, because other data grids have all its objects.
+	ReasonObjectsCarried = "ObjectsCarried"
+)
+
+// Reasons of errors. Most errors have only a Code.
+const (
+	// ReasonNoSuchPath: the server has no such route. It may run an earlier release.
+	ReasonNoSuchPath = "NoSuchPath"
+	// ReasonNoSuchCluster: the cluster that the request names does not exist.
+	ReasonNoSuchCluster = "NoSuchCluster"
+	// ReasonHasDeployments: a package with deployments can be deleted only with cascade.
+	ReasonHasDeployments = "HasDeployments"
+	// ReasonNamedAsTarget: deployments name the cluster in target_envs. Error.Subjects lists the first of them.
+	ReasonNamedAsTarget = "NamedAsTarget"
+	// ReasonChooseCluster: the request needs the parameter cluster, or another value of it.
+	ReasonChooseCluster = "ChooseCluster"
+)
