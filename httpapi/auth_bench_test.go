@@ -85,7 +85,7 @@ func BenchmarkTokenInTurns(b *testing.B) {
 // listen serves on a port of its own until the benchmark ends, and returns the address.
 func (g *guardedServer) listen() string {
 	g.Helper()
-	g.deps.Logger = slog.New(slog.DiscardHandler)
+	g.node.Logger = slog.New(slog.DiscardHandler)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		g.Fatal(err)

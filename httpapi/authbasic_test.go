@@ -9,6 +9,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -49,7 +50,7 @@ func TestTokenAsBasicPassword(t *testing.T) {
 		request.Header.SetMethod(put)
 		request.SetRequestURI("/api/v1/packages/p")
 		request.SetBodyString(`{"name":"p"}`)
-		request.Header.SetContentType(contentJSON)
+		request.Header.SetContentType(web.ContentJSON)
 		request.Header.Set(fasthttp.HeaderAuthorization, tt.authorization)
 		if name, value, ok := strings.Cut(tt.header, ": "); ok {
 			request.Header.Set(name, value)
@@ -61,7 +62,7 @@ func TestTokenAsBasicPassword(t *testing.T) {
 		if got != tt.want || strings.Contains(asked, "Basic") {
 			t.Errorf("%s: status %d, want %d; challenge %q: %s", tt.name, got, tt.want, asked, ctx.Response.Body())
 		}
-		if who := IdentityOf(ctx).Principal; got < 300 && who != issued.Principal() {
+		if who := web.IdentityOf(ctx).Principal; got < 300 && who != issued.Principal() {
 			t.Errorf("%s: the audit log would name %q", tt.name, who)
 		}
 		if seen := ctx.Response.String() + g.log.String(); strings.Contains(seen, token[20:40]) || strings.Contains(seen, good[40:60]) {

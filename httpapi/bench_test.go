@@ -1,11 +1,10 @@
 package httpapi
 
 import (
+	"context"
 	"log/slog"
 	"strings"
 	"testing"
-
-	"context"
 
 	"github.com/valyala/fasthttp"
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/manifest"
 )
 
@@ -23,10 +24,7 @@ var indexHTML []byte
 //go:embed openapi.yaml
 var openAPI []byte
 
-const (
-	contentHTML = "text/html; charset=utf-8"
-	contentYAML = "application/yaml; charset=utf-8"
-)
+const contentHTML = "text/html; charset=utf-8"
 
 // webPage is a page with the policy that a browser enforces on it.
 type webPage struct {
@@ -40,7 +38,7 @@ type webPage struct {
 var (
 	console      = sync.OnceValue(func() webPage { return newWebPage(indexHTML) })
 	consoleAside = sync.OnceValue(func() webPage {
-		below := `<html data-below="` + strings.TrimSuffix(consolePath, "/") + `" `
+		below := `<html data-below="` + strings.TrimSuffix(web.ConsolePath, "/") + `" `
 		return newWebPage(bytes.Replace(indexHTML, []byte("<html "), []byte(below), 1))
 	})
 )
@@ -77,50 +75,50 @@ func hashSource(body []byte, element string) string {
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 }
 
-func (s *Server) handleUI(rq request) error {
-	if s.pages != "" {
-		return rq.answerPage()
+func (s *Server) handleUI(rq web.Request) error {
+	if s.node.Pages != "" {
+		return answerPage(rq)
 	}
-	return rq.answerConsole(console())
+	return answerConsole(rq, console())
 }
 
-func (s *Server) handleConsole(rq request) error { return rq.answerConsole(consoleAside()) }
+func (s *Server) handleConsole(rq web.Request) error { return answerConsole(rq, consoleAside()) }
 
-func (rq request) answerConsole(page webPage) error {
-	h := &rq.ctx.Response.Header
+func answerConsole(rq web.Request, page webPage) error {
+	h := &rq.Ctx.Response.Header
 	h.SetContentType(contentHTML)
 	h.Set("Content-Security-Policy", page.policy)
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("X-Frame-Options", "DENY")
 	h.Set(fasthttp.HeaderCacheControl, "no-cache")
 	h.Add(fasthttp.HeaderVary, fasthttp.HeaderAcceptEncoding)
-	h.SetCanonical(headerETag, []byte(page.tag))
-	asked := &rq.ctx.Request.Header
+	h.SetCanonical(web.HeaderETag, []byte(page.tag))
+	asked := &rq.Ctx.Request.Header
 	switch {
 	case bytes.Contains(asked.Peek(fasthttp.HeaderIfNoneMatch), []byte(page.tag)):
-		rq.ctx.SetStatusCode(fasthttp.StatusNotModified)
+		rq.Ctx.SetStatusCode(fasthttp.StatusNotModified)
 	case asked.HasAcceptEncoding("gzip"):
 		h.SetContentEncoding("gzip")
-		rq.ctx.Response.SetBodyRaw(page.compressed)
+		rq.Ctx.Response.SetBodyRaw(page.compressed)
 	default:
-		rq.ctx.Response.SetBodyRaw(page.body)
+		rq.Ctx.Response.SetBodyRaw(page.body)
 	}
 	return nil
 }
 
-func (s *Server) handleOpenAPI(rq request) error {
-	rq.ctx.SetContentType(contentYAML)
+func (s *Server) handleOpenAPI(rq web.Request) error {
+	rq.Ctx.SetContentType(web.ContentYAML)
 	body := openAPI
-	if prefix := rq.prefix(); prefix != "" {
+	if prefix := rq.Prefix(); prefix != "" {
 		body = bytes.Replace(openAPI, []byte("\n  - url: /\n"), []byte("\n  - url: '"+prefix+"'\n"), 1)
 	}
-	rq.ctx.Response.SetBodyRaw(body)
+	rq.Ctx.Response.SetBodyRaw(body)
 	return nil
 }
 
 // handleSchema returns the JSON Schema with which editors complete and check users' files.
-func (s *Server) handleSchema(rq request) error {
-	rq.ctx.SetContentType("application/schema+json")
-	rq.ctx.Response.SetBodyRaw(manifest.Schema)
+func (s *Server) handleSchema(rq web.Request) error {
+	rq.Ctx.SetContentType("application/schema+json")
+	rq.Ctx.Response.SetBodyRaw(manifest.Schema)
 	return nil
 }

@@ -20,7 +20,7 @@ func TestQuestionsAboutNodes(t *testing.T) {
 	_, admin := g.issue(model.RoleAdmin, time.Hour)
 	var node string
 	var asked diagnosis.Question
-	g.deps.Inspect = func(_ context.Context, name string, question diagnosis.Question) ([]byte, error) {
+	g.node.Inspect = func(_ context.Context, name string, question diagnosis.Question) ([]byte, error) {
 		node, asked = name, question
 		return []byte(`{"node":"n","level":"debug"}`), nil
 	}

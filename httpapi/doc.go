@@ -6,8 +6,9 @@
 // limits the resources that a request may use (bytes, time, connections, watchers). It never uses
 // Raft, bbolt, gossip or a CRM directly: Deps declares what it needs from them.
 //
-// All handlers share three things: the route table in routes.go, the middleware chain in
-// middleware.go, and the mapping from error code to HTTP status in status.go.
+// This package has the server, the table of routes (routes.go) and the middleware (middleware.go).
+// The handlers are in rooms below internal: documents, fleet, classes, auth, nodes and watch. They
+// work with the request of package web, and with the plans of package plans.
 //
 // GET and PUT of a single package bypass the router (hotRoutes), because they are the most frequent
 // requests. Package conns limits the connections and keeps their deadlines.

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -28,7 +29,7 @@ func TestGrantsForNobodyAreTold(t *testing.T) {
 		`"principal":"token:ci"`:                      "no token has this ID",
 	} {
 		response := &g.call("POST", "/api/v1/access/grants", "Bearer "+token, nearby, `{"role":"viewer",`+who+`}`).Response
-		got := string(response.Header.Peek(headerWarning))
+		got := string(response.Header.Peek(web.HeaderWarning))
 		if response.StatusCode() != 200 || !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("%s: status %d, warning %q, want %q", who, response.StatusCode(), got, want)
 		}

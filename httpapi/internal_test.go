@@ -1,95 +1,19 @@
 package httpapi
 
 import (
-	"context"
-	"errors"
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"go.yaml.in/yaml/v4"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/auth/access"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/model"
-	"github.com/oprc/oprc-pm/storage"
 )
-
-// TestStatusTableIsTotal reads the codes from the source of model, so that a new
-// one cannot be forgotten here.
-func TestStatusTableIsTotal(t *testing.T) {
-	t.Parallel()
-	codes := modelCodes(t)
-	if len(codes) < 13 {
-		t.Fatalf("found only %v", codes)
-	}
-	for _, code := range codes {
-		s, ok := statusOf[code]
-		if !ok {
-			t.Errorf("code %q has no status", code)
-		}
-		if s < 400 || s > 599 {
-			t.Errorf("code %q has status %d", code, s)
-		}
-	}
-	want := map[model.Code]int{
-		"invalid": 400, "unauthenticated": 401, "forbidden": 403, "not_found": 404, "conflict": 409,
-		"failed_precondition": 412, "too_large": 413, "throttled": 429, "not_leader": 503, "unavailable": 503,
-		"gone": 410, "unknown_outcome": 504, "disk_full": 507, "internal": 500,
-		"cluster_failed": 502, "cluster_unavailable": 503, "cluster_timeout": 504,
-		"method_not_allowed": 405, "unsupported_media_type": 415, "request_timeout": 408, "header_too_large": 431, "not_implemented": 501,
-	}
-	if diff := cmp.Diff(want, statusOf); diff != "" {
-		t.Errorf("status table (-want +got):\n%s", diff)
-	}
-	if got := status("never heard of"); got != 500 {
-		t.Errorf("status of an unknown code %d, want 500", got)
-	}
-}
-
-func modelCodes(t *testing.T) []model.Code {
-	t.Helper()
-	var codes []model.Code
-	for _, name := range []string{"error.go", "records.go"} {
-		file, err := parser.ParseFile(token.NewFileSet(), "../model/"+name, nil, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		codes = append(codes, codesOf(t, file)...)
-	}
-	return codes
-}
-
-func codesOf(t *testing.T, file *ast.File) []model.Code {
-	t.Helper()
-	var codes []model.Code
-	ast.Inspect(file, func(n ast.Node) bool {
-		spec, ok := n.(*ast.ValueSpec)
-		if !ok {
-			return true
-		}
-		if kind, ok := spec.Type.(*ast.Ident); !ok || kind.Name != "Code" {
-			return true
-		}
-		for _, value := range spec.Values {
-			text, err := strconv.Unquote(value.(*ast.BasicLit).Value)
-			if err != nil {
-				t.Fatal(err)
-			}
-			codes = append(codes, model.Code(text))
-		}
-		return true
-	})
-	return codes
-}
 
 // openAPIDocument is what the tests need of the description.
 type openAPIDocument struct {
@@ -120,7 +44,7 @@ func TestOpenAPIMatchesRoutes(t *testing.T) {
 	}
 	var want, got []string
 	for _, r := range routes {
-		want = append(want, r.method+" "+strings.Replace(r.path, ":*}", "}", 1)+" "+r.name)
+		want = append(want, r.Method+" "+strings.Replace(r.Path, ":*}", "}", 1)+" "+r.Name)
 	}
 	for path, operations := range doc.Paths {
 		for method, op := range operations {
@@ -193,12 +117,12 @@ func TestRoutesSayWhetherTheyWrite(t *testing.T) {
 	t.Parallel()
 	names := map[string]bool{}
 	for _, r := range routes {
-		if names[r.name] {
-			t.Errorf("two routes are called %s", r.name)
+		if names[r.Name] {
+			t.Errorf("two routes are called %s", r.Name)
 		}
-		names[r.name] = true
-		if want := r.method != get; (r.verb != access.Read) != want {
-			t.Errorf("%s: write is %v, want %v", r.name, !want, want)
+		names[r.Name] = true
+		if want := r.Method != get; (r.Verb != access.Read) != want {
+			t.Errorf("%s: write is %v, want %v", r.Name, !want, want)
 		}
 	}
 }
@@ -222,34 +146,6 @@ func TestConfigValidate(t *testing.T) {
 	}
 }
 
-func TestRequestIDOfKey(t *testing.T) {
-	t.Parallel()
-	long := strings.Repeat("k", maxKeyBytes)
-	ids := map[string]string{
-		"plain":      requestID("abc", ""),
-		"part":       requestID("abc", "deployment d"),
-		"other part": requestID("abc", "deployment e"),
-		"long":       requestID(long, ""),
-		"longer":     requestID(long[1:]+"x", ""),
-	}
-	if got := requestID("", "x"); got != "" {
-		t.Errorf("id without a key %q, want none", got)
-	}
-	if got, want := ids["plain"], "k:abc"; got != want {
-		t.Errorf("id %q, want %q: it must never change between releases", got, want)
-	}
-	seen := map[string]string{}
-	for name, id := range ids {
-		if len(id) == 0 || len(id) > storage.MaxRequestID {
-			t.Errorf("%s: id has %d bytes", name, len(id))
-		}
-		if other, ok := seen[id]; ok {
-			t.Errorf("%s and %s have the same id", name, other)
-		}
-		seen[id] = name
-	}
-}
-
 func TestAppendText(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
@@ -266,47 +162,9 @@ func TestAppendText(t *testing.T) {
 		{"40404 400 44", true, `"4\u00304\u00304 400 44"`},
 	}
 	for _, tt := range tests {
-		if got := string(appendText(nil, tt.text, tt.hide)); got != tt.want {
+		if got := string(web.AppendText(nil, tt.text, tt.hide)); got != tt.want {
 			t.Errorf("appendText(%q, %v) = %s, want %s", tt.text, tt.hide, got, tt.want)
 		}
-	}
-}
-
-func TestCursorRoundTrip(t *testing.T) {
-	t.Parallel()
-	for _, name := range []string{"a", "shop.Cart", strings.Repeat("n", 253)} {
-		got, ok := decodeCursor(encodeCursor(name))
-		if !ok || got != name {
-			t.Errorf("cursor of %q decodes to %q, %v", name, got, ok)
-		}
-	}
-}
-
-func TestDeadlineContext(t *testing.T) {
-	t.Parallel()
-	base, stop := context.WithCancel(context.Background())
-	ctx := newDeadlineContext(base, time.Now().Add(time.Hour))
-	if err := ctx.Err(); err != nil {
-		t.Errorf("Err %v before the deadline", err)
-	}
-	child, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stop()
-	<-child.Done()
-	if err := ctx.Err(); !errors.Is(err, context.Canceled) {
-		t.Errorf("Err %v after the base ended, want canceled", err)
-	}
-	late := newDeadlineContext(context.Background(), time.Now().Add(-time.Second))
-	if err := late.Err(); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("Err %v after the deadline", err)
-	}
-	<-late.Done()
-	released := newDeadlineContext(context.Background(), time.Now().Add(time.Hour))
-	done := released.Done()
-	released.release()
-	<-done
-	if deadline, ok := released.Deadline(); !ok || deadline.IsZero() {
-		t.Errorf("Deadline %v %v", deadline, ok)
 	}
 }
 
@@ -339,3 +197,11 @@ func TestHashSource(t *testing.T) {
 		}
 	}
 }
+
+// routes is the table of a server that was given nothing.
+var routes = func() (all []web.Route) {
+	for _, row := range New(DefaultConfig(), Deps{}).routes() {
+		all = append(all, web.Route(row))
+	}
+	return all
+}()

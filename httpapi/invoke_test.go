@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -15,6 +14,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
 	"github.com/oprc/oprc-pm/model"
@@ -23,7 +23,7 @@ import (
 
 // echoGrids has data grids whose method echo answers with its payload.
 type echoGrids struct {
-	Kubernetes
+	web.Kubernetes
 	collection string
 	executions atomic.Int64
 }
@@ -71,7 +71,7 @@ func TestOnlyDevelopersOfTheProjectInvoke(t *testing.T) {
 	limited.Request.Header.SetMethod("POST")
 	limited.Request.SetRequestURI(ownEcho)
 	limited.Request.Header.Set("Authorization", w.admin)
-	limited.Request.Header.Set(headerProject, foreignWord)
+	limited.Request.Header.Set(web.HeaderProject, foreignWord)
 	if w.http.Handler(&limited); limited.Response.StatusCode() != 403 {
 		t.Errorf("got %d for a request that is limited to another project, want 403", limited.Response.StatusCode())
 	}
@@ -119,10 +119,10 @@ func TestPayloadsPassUnchangedAndAreNeverPages(t *testing.T) {
 	t.Parallel()
 	w, _ := newCallers(t)
 	for payload, kind := range map[string]string{
-		`{"a": 1}`: contentJSON, "<script>alert(1)</script>": "application/octet-stream", "\x00\xff\r\n": "application/octet-stream",
+		`{"a": 1}`: web.ContentJSON, "<script>alert(1)</script>": "application/octet-stream", "\x00\xff\r\n": "application/octet-stream",
 	} {
 		got := &w.call("POST", ownEcho, w.admin, nearby, payload).Response
-		if string(got.Body()) != payload || string(got.Header.ContentType()) != kind || string(got.Header.PeekBytes(headerNoSniff)) != "nosniff" ||
+		if string(got.Body()) != payload || string(got.Header.ContentType()) != kind || string(got.Header.PeekBytes(web.HeaderNoSniff)) != "nosniff" ||
 			!strings.Contains(string(got.Header.Peek("Content-Security-Policy")), "sandbox") {
 			t.Errorf("%q: got %s", payload, got)
 		}
@@ -175,79 +175,5 @@ func TestACallDecodesNoOtherDeployments(t *testing.T) {
 	}
 	if each := (testing.AllocsPerRun(10, call) - alone) / others; each > 4 {
 		t.Errorf("a call allocates %.1f times for each other deployment", each)
-	}
-}
-
-func TestStoredCollections(t *testing.T) {
-	t.Parallel()
-	for _, class := range []string{"Cart", `C"art`, "Wägen"} {
-		for _, names := range [][]string{nil, {"a"}, {"a", "]b", ",", "<é>"}, {"a", `b","c`}, {`a\`, "b"}} {
-			d := model.Deployment{
-				Key: `"package_name":"x`, PackageName: "shop", ClassKey: class, ODGM: &model.ODGMDataSpec{Collections: names},
-				EnvTemplates: map[string]string{"collections": `{"collections":["x"]}`},
-			}
-			user, err := model.EncodeDeployment(d)
-			if err != nil {
-				t.Fatal(err)
-			}
-			got, err := storedCollections(fmt.Appendf(nil, "{\"generation\":1,\n%s}", user))
-			if err != nil || !slices.Equal(got, d.Collections()) {
-				t.Errorf("got %q, %v from %s", got, err, user)
-			}
-		}
-	}
-}
-
-func TestCallsGoToTheUnitThatServes(t *testing.T) {
-	t.Parallel()
-	old := model.UnitStatus{ID: "old", Cluster: "a", Generation: 1, Phase: model.UnitRunning, Served: true}
-	next := model.UnitStatus{ID: "new", Cluster: "a", Generation: 2, Phase: model.UnitDeploying}
-	in := func(u model.UnitStatus, phase model.UnitPhase) model.UnitStatus { u.Phase = phase; return u }
-	// The new unit has taken over the volume and does not run. The record of the old one lags.
-	first := model.UnitStatus{ID: "old", Cluster: "a", Revision: 1, Phase: model.UnitRunning, Served: true, Volume: &model.UnitVolume{}}
-	heir := model.UnitStatus{ID: "new", Cluster: "a", Revision: 2, Phase: model.UnitDown, Served: true, Volume: first.Volume}
-	far := model.UnitStatus{ID: "far", Cluster: "b", Phase: model.UnitRunning}
-	for _, c := range []struct {
-		units         []model.UnitStatus
-		cluster, want string
-	}{
-		{[]model.UnitStatus{next, old}, "", "old"},
-		{[]model.UnitStatus{next, in(old, model.UnitDown)}, "", "old"},
-		{[]model.UnitStatus{old, in(next, model.UnitRunning)}, "", "new"},
-		{[]model.UnitStatus{first, heir}, "", "new"},
-		{[]model.UnitStatus{heir, first}, "", "new"},
-		{[]model.UnitStatus{in(old, model.UnitDeleting), far}, "", "far"},
-		{[]model.UnitStatus{old, far}, "b", "far"},
-		{[]model.UnitStatus{old, far}, "", "runs in a, b: choose one with --cluster"},
-		{[]model.UnitStatus{old}, "b", "only in a"},
-		{nil, "", "runs in no cluster"},
-	} {
-		got, err := servingUnit("d", c.units, c.cluster)
-		if err == nil && got.ID != c.want || err != nil && !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%+v in %q: got %q, %v, want %s", c.units, c.cluster, got.ID, err, c.want)
-		}
-	}
-}
-
-func TestOneProjectCannotTakeAllSlots(t *testing.T) {
-	t.Parallel()
-	s := gridSlots{gridLimits: callLimits}
-	var leaves []func()
-	fill := func(project string) (taken int) {
-		for i := range s.perNode {
-			if leave, err := s.take(project, fmt.Sprint(project, i)); err == nil {
-				leaves, taken = append(leaves, leave), taken+1
-			}
-		}
-		return taken
-	}
-	if a, b, c := fill("a"), fill("b"), fill("c"); a != s.perProject || b == 0 || a+b+c != s.perNode {
-		t.Errorf("three projects got %d, %d and %d slots", a, b, c)
-	}
-	for _, leave := range leaves {
-		leave()
-	}
-	if s.all+len(s.byDeployment)+len(s.byProject) != 0 {
-		t.Errorf("left over: %d, %v, %v", s.all, s.byDeployment, s.byProject)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/auth"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/dev/testissuer"
 	"github.com/oprc/oprc-pm/model"
@@ -25,9 +26,9 @@ func idToken(t *testing.T, p *testissuer.Provider, more string) string {
 }
 
 // login presents an issuer's token, and returns the status and the token that the server issued.
-func (g *guardedServer) login(word string) (status int, got tokenAnswer) {
+func (g *guardedServer) login(word string) (status int, got auth.TokenAnswer) {
 	g.Helper()
-	ctx := g.call("POST", loginPath, "", nearby, fmt.Sprintf(`{"id_token":%q}`, word))
+	ctx := g.call("POST", auth.LoginPath, "", nearby, fmt.Sprintf(`{"id_token":%q}`, word))
 	if ctx.Response.StatusCode() == 200 {
 		if err := json.Unmarshal(ctx.Response.Body(), &got); err != nil {
 			g.Fatal(err)
@@ -70,7 +71,7 @@ func TestLoginTokenStandsForThePerson(t *testing.T) {
 	}
 	own := model.Grant{Principal: "corp:ann", Role: model.RoleDeveloper, Project: model.AllProjects}
 	g.grant(own)
-	if got := g.status("DELETE", loginPath, login.Token); got != 200 {
+	if got := g.status("DELETE", auth.LoginPath, login.Token); got != 200 {
 		t.Errorf("sign out: status %d", got)
 	}
 	if got := g.status("GET", "/api/v1/packages", login.Token); got != 401 {
@@ -80,7 +81,7 @@ func TestLoginTokenStandsForThePerson(t *testing.T) {
 		t.Error("signing out took the person's roles")
 	}
 	// A caller without a login cannot sign out.
-	if got := g.status("DELETE", loginPath, admin); got != 200 || g.status("GET", "/api/v1/packages", admin) != 200 {
+	if got := g.status("DELETE", auth.LoginPath, admin); got != 200 || g.status("GET", "/api/v1/packages", admin) != 200 {
 		t.Errorf("sign out with a program's token: status %d, or it ended", got)
 	}
 }
@@ -115,7 +116,7 @@ func TestWordsThatAreNoLogin(t *testing.T) {
 			t.Errorf("%s: status %d", what, status)
 		}
 	}
-	if got := g.call("POST", loginPath, "", faraway, fmt.Sprintf(`{"id_token":%q}`, good)).Response.StatusCode(); got != 403 {
+	if got := g.call("POST", auth.LoginPath, "", faraway, fmt.Sprintf(`{"id_token":%q}`, good)).Response.StatusCode(); got != 403 {
 		t.Errorf("where others can read the answer: status %d", got)
 	}
 	off, p := newBelieving(t, config.AuthOff)
@@ -139,7 +140,7 @@ func TestTenLogins(t *testing.T) {
 		return storage.PutAccess{Seen: seen, Records: []storage.AccessRecord{record}}
 	})
 	var tokens []string
-	for range maxLogins + 2 {
+	for range auth.MaxLogins + 2 {
 		status, login := g.login(idToken(t, p, ""))
 		if status != 200 {
 			t.Fatalf("status %d", status)
@@ -152,14 +153,14 @@ func TestTenLogins(t *testing.T) {
 			good++
 		}
 	}
-	if last := tokens[len(tokens)-1]; good != maxLogins || g.status("GET", "/api/v1/packages", last) != 200 {
+	if last := tokens[len(tokens)-1]; good != auth.MaxLogins || g.status("GET", "/api/v1/packages", last) != 200 {
 		t.Errorf("%d tokens are good, or the last is not", good)
 	}
 	if got := g.status("GET", "/api/v1/packages", other.Token); got != 200 {
 		t.Errorf("that of somebody else: status %d", got)
 	}
 	last := tokens[len(tokens)-1]
-	if out := g.status("DELETE", loginPath, last); out != 200 || g.status("GET", "/api/v1/packages", last) != 401 {
+	if out := g.status("DELETE", auth.LoginPath, last); out != 200 || g.status("GET", "/api/v1/packages", last) != 401 {
 		t.Errorf("signing out: status %d, or the token is still good", out)
 	}
 }

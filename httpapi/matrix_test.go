@@ -16,6 +16,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/oprc/oprc-pm/fsm"
+	"github.com/oprc/oprc-pm/httpapi/internal/auth"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/auth/access"
 	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/internal/config"
@@ -145,13 +147,13 @@ func (g *guardedServer) call(method, path, authorization string, from net.Addr, 
 }
 
 // ask calls the operation of a route, about things that do not exist.
-func (g *guardedServer) ask(r route, authorization string, from net.Addr) *fasthttp.RequestCtx {
-	path := r.path
+func (g *guardedServer) ask(r web.Route, authorization string, from net.Addr) *fasthttp.RequestCtx {
+	path := r.Path
 	for _, parameter := range []string{"{name}", "{key}", "{id}", "{function}"} {
 		path = strings.ReplaceAll(path, parameter, "none")
 	}
-	method := r.method
-	if r.name == "watch" {
+	method := r.Method
+	if r.Name == "watch" {
 		method = fasthttp.MethodHead // a stream takes the connection
 	}
 	return g.call(method, strings.ReplaceAll(path, "{revision}", "1"), authorization, from, "")
@@ -192,8 +194,8 @@ func TestCVE202633413AndCVE202633343EveryRouteAndRole(t *testing.T) {
 		"password": "Basic YWRtaW46YWRtaW4=", "no token": "Bearer", "hash": "Bearer " + identity.HashOf([]byte(admin)).String(),
 	}
 	for _, r := range routes {
-		g.shares = newShares() // forget earlier bad credentials
-		least := leastRole(t, r.name)
+		g.auth.Shares = auth.NewRoom().Shares // forget earlier bad credentials
+		least := leastRole(t, r.Name)
 		check := func(who, authorization string, from net.Addr, want ...int) {
 			t.Helper()
 			ctx := g.ask(r, authorization, from)
@@ -201,11 +203,11 @@ func TestCVE202633413AndCVE202633343EveryRouteAndRole(t *testing.T) {
 			refused := got == 401 || got == 403
 			switch {
 			case len(want) == 0 && refused:
-				t.Errorf("%s, %s: status %d: %s", r.name, who, got, ctx.Response.Body())
+				t.Errorf("%s, %s: status %d: %s", r.Name, who, got, ctx.Response.Body())
 			case len(want) > 0 && !slices.Contains(want, got):
-				t.Errorf("%s, %s: status %d, want %d: %.200s", r.name, who, got, want, ctx.Response.Body())
+				t.Errorf("%s, %s: status %d, want %d: %.200s", r.Name, who, got, want, ctx.Response.Body())
 			case got == 401 && !strings.HasPrefix(string(ctx.Response.Header.Peek("WWW-Authenticate")), "Bearer "):
-				t.Errorf("%s, %s: 401 without WWW-Authenticate", r.name, who)
+				t.Errorf("%s, %s: 401 without WWW-Authenticate", r.Name, who)
 			}
 		}
 		if least == public {
@@ -238,12 +240,12 @@ func TestCVE20233300HiddenIsAsMissing(t *testing.T) {
 	answers := func() map[string]string {
 		texts := map[string]string{}
 		for _, r := range routes {
-			if r.verb != access.Read || r.resource == access.Public {
+			if r.Verb != access.Read || r.Resource == access.Public {
 				continue
 			}
 			text, _, _ := strings.Cut(string(g.ask(r, "Bearer "+none, nearby).Response.Body()), `"request_id"`)
-			if texts[r.name] = text; r.has(oneView) && !strings.Contains(text, "does not exist") {
-				t.Errorf("%s of what is not there: %s", r.name, text)
+			if texts[r.Name] = text; r.Has(web.OneView) && !strings.Contains(text, "does not exist") {
+				t.Errorf("%s of what is not there: %s", r.Name, text)
 			}
 		}
 		return texts
@@ -282,16 +284,16 @@ func TestRevocationHoldsEverywhere(t *testing.T) {
 		return storage.DeleteAccess{Seen: seen, Keys: []string{storage.TokenRecord(revoked.ID), storage.GrantRecord(grant.ID())}}
 	})
 	for i, r := range routes {
-		if leastRole(t, r.name) == public {
+		if leastRole(t, r.Name) == public {
 			continue
 		}
 		// There are more routes than one address may send bad tokens.
 		from := &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(i)), Port: 1}
 		if got := g.ask(r, "Bearer "+one, from).Response.StatusCode(); got != 401 {
-			t.Errorf("%s with a revoked token: status %d", r.name, got)
+			t.Errorf("%s with a revoked token: status %d", r.Name, got)
 		}
 		if got := g.ask(r, "Bearer "+two, nearby).Response.StatusCode(); got != 403 && got != 404 {
-			t.Errorf("%s without the role: status %d", r.name, got)
+			t.Errorf("%s without the role: status %d", r.Name, got)
 		}
 	}
 }
@@ -305,7 +307,7 @@ func TestModes(t *testing.T) {
 	for _, authorization := range []string{"", "Bearer nonsense", "Basic YWRtaW46YWRtaW4="} {
 		for _, g := range []*guardedServer{off, observe} {
 			if got := g.call("GET", "/api/v1/packages", authorization, faraway, "").Response.StatusCode(); got != 200 {
-				t.Errorf("packages with auth.mode %s and %q: status %d", g.cfg.Auth, authorization, got)
+				t.Errorf("packages with auth.mode %s and %q: status %d", g.node.Config.Auth, authorization, got)
 			}
 		}
 		if got := off.call("GET", grants, authorization, nearby, "").Response.StatusCode(); got != 403 {
@@ -349,9 +351,9 @@ func TestCVE20233299AndCVE20251296TokensAreNowhere(t *testing.T) {
 	secrets = append(secrets, secret, identity.HashOf([]byte(secret)).String())
 	seen := map[string]string{}
 	for _, r := range routes {
-		if r.verb == 0 && r.name != "saveSnapshot" { // backups hold hashes, and only admins get them
+		if r.Verb == 0 && r.Name != "saveSnapshot" { // backups hold hashes, and only admins get them
 			ctx := g.ask(r, "Bearer "+admin, nearby)
-			seen[r.name] = ctx.Response.String()
+			seen[r.Name] = ctx.Response.String()
 		}
 	}
 	for _, authorization := range []string{"Bearer " + secret + "x", "Basic " + secret, secret} {
@@ -493,7 +495,7 @@ func BenchmarkGetAllowed(b *testing.B) {
 		token string
 	}{{"open", open, ""}, {"token", guarded, "Bearer " + token}} {
 		b.Run(bm.name, func(b *testing.B) {
-			bm.g.deps.Logger = slog.New(slog.DiscardHandler)
+			bm.g.node.Logger = slog.New(slog.DiscardHandler)
 			ctx := bm.g.call("GET", "/api/v1/packages/none", bm.token, nearby, "")
 			b.ReportAllocs()
 			for b.Loop() {

@@ -10,6 +10,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/oprc/oprc-pm/httpapi/conns"
+	"github.com/oprc/oprc-pm/httpapi/internal/classes"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -21,20 +23,20 @@ type modulePort struct {
 }
 
 // open builds the port's server. download is the route that it serves.
-func (p *modulePort) open(s *Server, download *servedRoute) {
+func (p *modulePort) open(s *Server, download *web.ServedRoute) {
 	r := router.New()
 	r.RedirectTrailingSlash, r.RedirectFixedPath, r.HandleMethodNotAllowed, r.HandleOPTIONS = false, false, false, false
 	for _, method := range []string{get, fasthttp.MethodHead} {
-		r.Handle(method, download.path, s.wrap(download))
+		r.Handle(method, download.Path, s.wrap(download))
 	}
-	r.NotFound = s.wrap(serve(route{name: "not_found", handle: func(*Server, request) error {
-		return model.Errorf(model.CodeNotFound, "this port serves only GET %sID; the API has another port", artifactPath)
+	r.NotFound = s.wrap(web.Serve(web.Route{Name: "not_found", Handle: func(web.Request) error {
+		return model.Errorf(model.CodeNotFound, "this port serves only GET %sID; the API has another port", classes.ArtifactPath)
 	}}, s.unrouted))
 	p.http = &fasthttp.Server{
-		Handler: r.Handler, Logger: &libraryLogger{s.deps.Logger},
+		Handler: r.Handler, Logger: &libraryLogger{s.node.Logger},
 		// Concurrency: see conns.Table.Wrap. No request here has a body.
-		Concurrency: math.MaxInt32, MaxRequestBodySize: probeRequestBytes, ReadBufferSize: s.cfg.MaxHeaderBytes,
-		ReadTimeout: s.cfg.ReadTimeout, WriteTimeout: s.cfg.WriteTimeout, IdleTimeout: s.cfg.IdleTimeout,
+		Concurrency: math.MaxInt32, MaxRequestBodySize: probeRequestBytes, ReadBufferSize: s.node.Config.MaxHeaderBytes,
+		ReadTimeout: s.node.Config.ReadTimeout, WriteTimeout: s.node.Config.WriteTimeout, IdleTimeout: s.node.Config.IdleTimeout,
 		NoDefaultServerHeader: true, NoDefaultContentType: true, DisablePreParseMultipartForm: true,
 		SecureErrorLogMessage: true, CloseOnShutdown: true, TCPKeepalive: true,
 		ConnState: func(c net.Conn, state fasthttp.ConnState) {
@@ -52,7 +54,7 @@ func (p *modulePort) open(s *Server, download *servedRoute) {
 func (s *Server) ServeModules(l net.Listener) error {
 	p := &s.modulePort
 	if !p.conns.Listen(l) {
-		return fmt.Errorf("serve modules: %w", errors.Join(errShutdown, l.Close()))
+		return fmt.Errorf("serve modules: %w", errors.Join(web.ErrShutdown, l.Close()))
 	}
 	if err := p.http.Serve(p.conns.Wrap(l, refusedConn)); err != nil {
 		return fmt.Errorf("serve modules: %w", err)

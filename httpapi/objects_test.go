@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -18,11 +17,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/classes"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/internal/classes/objects"
 	"github.com/oprc/oprc-pm/internal/config"
@@ -30,6 +30,11 @@ import (
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
+
+type shardName struct {
+	collection string
+	partition  uint32
+}
 
 // objectGrids has one data grid, with the collections a and b of two partitions each.
 type objectGrids struct {
@@ -153,8 +158,8 @@ func newObjectOwners(t *testing.T, onList func(ctx context.Context, w *objectOwn
 	t.Cleanup(func() {
 		w.stopped()
 		serving.Wait()
-		if open, slots := w.grids.open.Load(), w.readSlots.all+w.transferSlots.all; open != 0 || slots != 0 || len(w.largeObjects.node) != 0 {
-			t.Errorf("%d shards, %d slots and %d turns are left", open, slots, len(w.largeObjects.node))
+		if open, slots := w.grids.open.Load(), w.classes.InUse(); open != 0 || slots != 0 {
+			t.Errorf("%d shards and %d slots or turns are left", open, slots)
 		}
 	})
 	w.send(w.developer[ownWord], "POST", "import", fourObjects, 200)
@@ -184,7 +189,7 @@ func (w *objectOwners) stopped() {
 func (w *objectOwners) audited() string {
 	w.Helper()
 	w.stopped()
-	if err := w.deps.Audit.Close(); err != nil {
+	if err := w.node.Audit.Close(); err != nil {
 		w.Fatal(err)
 	}
 	files, _ := filepath.Glob(filepath.Join(w.auditDir, "audit-*"))
@@ -343,7 +348,7 @@ func TestObjectsKeepTheirBytesAndAreNeverPages(t *testing.T) {
 		method, path, _ := strings.Cut(request, " ")
 		response := w.start(w.admin, method, path, nil)
 		got, err := io.ReadAll(response.Body)
-		if h := response.Header; err != nil || string(got) != want || h.Get("Content-Security-Policy") != neverAPage || h.Get("X-Content-Type-Options") != "nosniff" || h.Get("Cache-Control") != "no-store" {
+		if h := response.Header; err != nil || string(got) != want || h.Get("Content-Security-Policy") != classes.NeverAPage || h.Get("X-Content-Type-Options") != "nosniff" || h.Get("Cache-Control") != "no-store" {
 			t.Errorf("%s: got %s, %v with %v", request, got, err, h)
 		}
 	}
@@ -410,7 +415,7 @@ func TestExportsThatFailInTheMiddle(t *testing.T) {
 			return nil
 		}, "token", `401,"objects":2`},
 		"shutdown": {func(ctx context.Context, w *objectOwners) error {
-			w.watches.cancel(errShutdown)
+			w.node.BeginClosing(web.ErrShutdown)
 			<-ctx.Done()
 			return ctx.Err()
 		}, "shutting down", `503,"objects":2`},
@@ -431,7 +436,7 @@ func TestExportsThatFailInTheMiddle(t *testing.T) {
 // Expected: the clients have the lines so far. Calls and reads go on, and the exports stop reading.
 func TestExportsThatHangDelayNothingElse(t *testing.T) {
 	t.Parallel()
-	hanging, ended := make(chan struct{}, transferLimits.perDeployment), make(chan struct{}, transferLimits.perDeployment)
+	hanging, ended := make(chan struct{}, classes.TransferLimits.PerDeployment), make(chan struct{}, classes.TransferLimits.PerDeployment)
 	w := newObjectOwners(t, func(ctx context.Context, _ *objectOwners) error {
 		hanging <- struct{}{}
 		<-ctx.Done()
@@ -439,7 +444,7 @@ func TestExportsThatHangDelayNothingElse(t *testing.T) {
 		return ctx.Err()
 	})
 	var bodies []io.Closer
-	for range transferLimits.perDeployment {
+	for range classes.TransferLimits.PerDeployment {
 		body, want := w.start(w.admin, "POST", "export", nil).Body, exportHead+fourObjects[:20]
 		got := make([]byte, len(want))
 		if _, err := io.ReadFull(body, got); err != nil || string(got) != want {
@@ -498,33 +503,6 @@ func TestAnImportGoesOnlyWhereObjectsStay(t *testing.T) {
 	w.send(w.admin, "POST", "import", line, 409, "is being deleted")
 }
 
-func TestUnitsThatHoldShards(t *testing.T) {
-	t.Parallel()
-	// The deployment moves from a to b and c. The unit in d is being deleted.
-	units := []model.UnitStatus{
-		{Cluster: "a", Phase: model.UnitDown, Served: true}, {Cluster: "b", Phase: model.UnitDeploying}, {Cluster: "c", Phase: model.UnitRunning}, {Cluster: "d", Phase: model.UnitDeleting},
-	}
-	for _, c := range []struct {
-		condition     model.DeploymentCondition
-		toWrite       bool
-		cluster, want string
-	}{
-		{model.DeploymentRunning, false, "", "cab"}, {model.DeploymentRunning, false, "b", "bca"},
-		{model.DeploymentDeploying, true, "", "cab"}, {model.DeploymentRunning, true, "", "cb"}, {model.DeploymentRunning, true, "a", "acb"},
-	} {
-		var d model.Deployment
-		d.Condition, d.PlacedOn = c.condition, []model.PlacedCluster{{Cluster: "b"}, {Cluster: "c"}}
-		holding, err := holdingUnits(&d, units, c.cluster, c.toWrite)
-		got := ""
-		for _, u := range holding {
-			got += u.Cluster
-		}
-		if err != nil || got != c.want {
-			t.Errorf("%+v: got %s, %v", c, got, err)
-		}
-	}
-}
-
 func TestLargeObjectsTakeTurns(t *testing.T) {
 	t.Parallel()
 	w := newObjectOwners(t, nil)
@@ -532,10 +510,10 @@ func TestLargeObjectsTakeTurns(t *testing.T) {
 		return w.raw(fmt.Sprintf("POST %simport HTTP/1.1\r\nHost: pm\r\nAuthorization: %s\r\nContent-Length: %d\r\n\r\n", ownObjects, who, size))
 	}
 	// These bodies never come, so the node answers without them.
-	hasAll(t, announce(w.viewer[ownWord], maxBatchBytes), "403 ")
-	hasAll(t, announce(w.admin, maxBatchBytes+1), "413 ")
+	hasAll(t, announce(w.viewer[ownWord], classes.MaxBatchBytes), "403 ")
+	hasAll(t, announce(w.admin, classes.MaxBatchBytes+1), "413 ")
 
-	half := strings.Repeat("x", smallObjectBytes/2+1)
+	half := strings.Repeat("x", classes.SmallObjectBytes/2+1)
 	large := `{"id":"large","entries":{"a":"` + half + `","b":"` + half + `"}}` + "\n"
 	// A body in chunks has no length.
 	if response := w.start(w.admin, "POST", "import", io.MultiReader(strings.NewReader(large))); response.StatusCode != 200 {
@@ -547,43 +525,13 @@ func TestLargeObjectsTakeTurns(t *testing.T) {
 	}
 
 	// While other requests have all turns, only small objects pass.
-	for i := range largeObjectsPerNode {
-		other := w.largeObjects.turn(fmt.Sprint("project-", i))
-		if err := other.take(t.Context()); err != nil {
+	for i := range classes.LargeObjectsPerNode {
+		other := w.classes.LargeObjects.Turn(fmt.Sprint("project-", i))
+		if err := other.Take(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		defer other.end()
+		defer other.End()
 	}
 	w.send(w.admin, "GET", "object?id=o1", "", 200)
 	w.send(w.admin, "POST", "import", fourObjects, 200)
-	impatient, cancel := context.WithCancel(t.Context())
-	cancel()
-	shard := boundedShard{memoryShard{k: w.grids, name: shardName{"a", 0}}, w.largeObjects.turn("late")}
-	if _, _, err := shard.Get(impatient, "large", model.MaxObjectBytes); model.CodeOf(err) != model.CodeThrottled {
-		t.Errorf("got %v for a large object without a turn", err)
-	}
-}
-
-// Fault: a client reads one long line slowly, and then stops reading.
-// Expected: the write timeout ends only the stall.
-func TestAnExportOutlastsTheWriteTimeout(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		ours, theirs := net.Pipe()
-		defer ours.Close()
-		const pieces = 10
-		go func() {
-			for range pieces {
-				<-time.After(time.Second - 1)
-				_, _ = io.CopyN(io.Discard, theirs, flushBytes)
-			}
-		}()
-		body := &exportBody{conn: ours, patience: time.Second, turn: &largeTurn{}, out: bufio.NewWriter(ours)}
-		if _, err := body.Write(make([]byte, pieces*flushBytes)); err != nil {
-			t.Errorf("got %v for a slow client", err)
-		}
-		if _, err := body.Write([]byte("x")); !errors.Is(err, errExportUnread) {
-			t.Errorf("got %v for a client that stalls", err)
-		}
-	})
 }

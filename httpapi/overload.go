@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"github.com/oprc/oprc-pm/httpapi/conns"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -10,47 +11,42 @@ import (
 // server accepts a few connections beyond its limit, and answers only probes on them.
 
 // refusedConn is the whole response to a connection for which there is no room.
-const refusedConn = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nRetry-After: " + retryAfterSeconds + "\r\nContent-Length: 0\r\n\r\n"
-
-var (
-	headerForwardedFor = []byte("X-Forwarded-For")
-	headerForwarded    = []byte("Forwarded")
-)
+const refusedConn = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nRetry-After: " + web.RetryAfterSeconds + "\r\nContent-Length: 0\r\n\r\n"
 
 // admit refuses a request if the node has no capacity for it. inFlight includes this request.
-func (s *Server) admit(rq request, r *servedRoute, inFlight int64) error {
-	if c := conns.Of(rq.ctx.Conn()); c != nil {
+func (s *Server) admit(rq web.Request, r *web.ServedRoute, inFlight int64) error {
+	if c := conns.Of(rq.Ctx.Conn()); c != nil {
 		if c.Exposed {
-			s.metrics.exposed.Inc()
+			s.node.Counters.Exposed.Inc()
 		}
 		if c.Crowding != conns.Uncrowded {
 			if err := s.admitCrowded(rq, r, c); err != nil {
-				s.metrics.overloads.Inc()
+				s.node.Counters.Overloads.Inc()
 				return err
 			}
 		}
 	}
-	if inFlight > int64(s.live.Load().MaxInFlight) && !r.has(healthCheck) {
-		s.metrics.overloads.Inc()
+	if inFlight > int64(s.node.Live.Load().MaxInFlight) && !r.Has(web.HealthCheck) {
+		s.node.Counters.Overloads.Inc()
 		return model.Errorf(model.CodeUnavailable, "too many requests are being handled; try again")
 	}
 	return nil
 }
 
 // admitCrowded checks the first request of a connection that exceeds a limit.
-func (s *Server) admitCrowded(rq request, r *servedRoute, c *conns.Conn) error {
-	h := &rq.ctx.Request.Header
-	if c.Crowding == conns.CrowdedByOne && (len(h.PeekBytes(headerForwardedFor)) > 0 || len(h.PeekBytes(headerForwarded)) > 0) {
+func (s *Server) admitCrowded(rq web.Request, r *web.ServedRoute, c *conns.Conn) error {
+	h := &rq.Ctx.Request.Header
+	if c.Crowding == conns.CrowdedByOne && (len(h.PeekBytes(web.HeaderForwardedFor)) > 0 || len(h.PeekBytes(web.HeaderForwarded)) > 0) {
 		// The address belongs to a proxy, which forwards for many clients.
 		c.Crowding = conns.Uncrowded
 		return nil
 	}
-	rq.ctx.SetConnectionClose()
+	rq.Ctx.SetConnectionClose()
 	switch {
-	case r.has(healthCheck):
+	case r.Has(web.HealthCheck):
 		return nil
 	case c.Crowding == conns.CrowdedByOne:
-		return model.Errorf(model.CodeThrottled, "this address has more than %d connections (server.max_conns_per_ip)", s.live.Load().MaxConnsPerIP)
+		return model.Errorf(model.CodeThrottled, "this address has more than %d connections (server.max_conns_per_ip)", s.node.Live.Load().MaxConnsPerIP)
 	}
-	return model.Errorf(model.CodeUnavailable, "there are more than %d connections (server.max_conns); try again", s.live.Load().MaxConns)
+	return model.Errorf(model.CodeUnavailable, "there are more than %d connections (server.max_conns); try again", s.node.Live.Load().MaxConns)
 }

@@ -6,11 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/model"
 )
 
 // unitLogs has one line for each unit: its id.
-type unitLogs struct{ Kubernetes }
+type unitLogs struct{ web.Kubernetes }
 
 func (unitLogs) Logs(_ context.Context, units []model.UnitStatus, _ model.LogQuery) (logs model.Logs, _ error) {
 	for _, u := range units {

@@ -64,18 +64,6 @@ func TestPathPrefix(t *testing.T) {
 	}
 }
 
-// TestPageStaysBelowItsPath: the page asks where it was loaded from.
-func TestPageStaysBelowItsPath(t *testing.T) {
-	t.Parallel()
-	a := start(t, options{})
-	page := string(a.must(a.get("/"), 200).body)
-	for _, absolute := range []string{`fetch("/`, `EventSource("/`, `href="/`, `src="/`, "fetch(path"} {
-		if strings.Contains(page, absolute) {
-			t.Errorf("the page has %s, which is wrong below a path", absolute)
-		}
-	}
-}
-
 // TestCVE20185702WritesOfPagesAtAPublicURL: a name that is not the configured one may be one that
 // a foreign page has pointed here.
 func TestCVE20185702WritesOfPagesAtAPublicURL(t *testing.T) {

@@ -12,6 +12,9 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/nodes"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 )
 
 // Probes serves only /livez, /readyz and /metrics, on a separate port. It starts before the store
@@ -76,15 +79,15 @@ func (p *Probes) handle(ctx *fasthttp.RequestCtx) {
 	}
 	switch string(ctx.Path()) {
 	case "/livez":
-		p.answer(ctx, fasthttp.StatusOK, alive(p.node))
+		p.answer(ctx, fasthttp.StatusOK, nodes.Alive(p.node))
 	case "/readyz":
-		answer := readyAnswer{Node: p.node, Reason: "the node is starting"}
+		answer := nodes.ReadyAnswer{Node: p.node, Reason: "the node is starting"}
 		if s := p.api.Load(); s != nil {
-			answer = s.readiness(ctx)
+			answer = nodes.Readiness(ctx, s.node)
 		}
-		p.answer(ctx, answer.status(), answer)
+		p.answer(ctx, answer.Status(), answer)
 	case "/metrics":
-		answerMetrics(ctx, p.writeMetrics)
+		nodes.AnswerMetrics(ctx, p.writeMetrics)
 	default:
 		ctx.Error("/livez, /readyz and /metrics are here; the API has another port (server.http_addr)\n", fasthttp.StatusNotFound)
 	}
@@ -97,7 +100,7 @@ func (p *Probes) answer(ctx *fasthttp.RequestCtx, status int, v any) {
 		return
 	}
 	ctx.SetStatusCode(status)
-	ctx.SetContentType(contentJSON)
+	ctx.SetContentType(web.ContentJSON)
 	ctx.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
 	ctx.Response.SetBodyRaw(body)
 }

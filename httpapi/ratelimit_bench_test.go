@@ -19,7 +19,7 @@ import (
 func BenchmarkGreedyCallerInTurns(b *testing.B) {
 	const share, callers, turn = 200, 8, 2 * time.Second
 	g := newGuarded(b, config.AuthEnforce)
-	cfg := g.cfg
+	cfg := g.node.Config
 	cfg.Rates.Reads = share
 	g.Reconfigure(cfg)
 	url := g.listen() + "/api/v1/packages"

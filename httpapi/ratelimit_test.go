@@ -1,11 +1,12 @@
 package httpapi
 
 import (
-	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/auth"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -16,15 +17,15 @@ func TestRates(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := newGuarded(t, config.AuthOff)
-		cfg := g.cfg
+		cfg := g.node.Config
 		cfg.Rates = config.Rates{Reads: 3, Writes: 1}
 		g.Reconfigure(cfg)
 		read := func(want int, left string) {
 			t.Helper()
 			ctx := g.call("GET", "/api/v1/packages", "", faraway, "")
 			h := &ctx.Response.Header
-			if ctx.Response.StatusCode() != want || string(h.Peek(headerRateLimit)) != "3" || string(h.Peek(headerRateRemaining)) != left {
-				t.Errorf("status %d, %s of %s left; want %d, %s", ctx.Response.StatusCode(), h.Peek(headerRateRemaining), h.Peek(headerRateLimit), want, left)
+			if ctx.Response.StatusCode() != want || string(h.Peek(auth.HeaderRateLimit)) != "3" || string(h.Peek(auth.HeaderRateRemaining)) != left {
+				t.Errorf("status %d, %s of %s left; want %d, %s", ctx.Response.StatusCode(), h.Peek(auth.HeaderRateRemaining), h.Peek(auth.HeaderRateLimit), want, left)
 			}
 			if want == 429 && string(h.Peek("Retry-After")) != "1" {
 				t.Errorf("Retry-After %q", h.Peek("Retry-After"))
@@ -47,7 +48,7 @@ func TestRates(t *testing.T) {
 		}
 		<-time.After(time.Second)
 		read(200, "2")
-		g.Reconfigure(g.cfg)
+		g.Reconfigure(g.node.Config)
 		for range 9 {
 			if ctx := g.call("GET", "/api/v1/packages", "", faraway, ""); ctx.Response.StatusCode() != 200 {
 				t.Errorf("without a bound: status %d", ctx.Response.StatusCode())
@@ -62,54 +63,41 @@ func TestOneCallerHasOnePart(t *testing.T) {
 	g := newGuarded(t, config.AuthEnforce)
 	greedy, token := g.issue(model.RoleViewer, time.Hour)
 	_, other := g.issue(model.RoleViewer, time.Hour)
-	cfg := g.cfg
+	cfg := g.node.Config
 	cfg.MaxInFlight, cfg.MaxWaiters, cfg.MaxWatchers = 12, 8, 4
 	g.Reconfigure(cfg)
-	mine := g.shares.find(greedy.Principal())
+	mine := g.auth.Shares.Find(greedy.Principal())
 	status := func(token string) int {
 		return g.call("GET", "/api/v1/packages", "Bearer "+token, nearby, "").Response.StatusCode()
 	}
-	mine.handled.Add(2)
+	mine.Handled.Add(2)
 	if got := status(token); got != 200 {
 		t.Errorf("with 2 of 12 requests: status %d", got)
 	}
-	mine.handled.Add(1)
+	mine.Handled.Add(1)
 	if got := status(token); got != 429 {
 		t.Errorf("with 3 of 12 requests: status %d, want 429", got)
 	}
 	if got := status(other); got != 200 {
 		t.Errorf("another caller: status %d", got)
 	}
-	if got := mine.handled.Load(); got != 3 {
+	if got := mine.Handled.Load(); got != 3 {
 		t.Errorf("%d places are taken, want 3", got)
 	}
 
-	rq := request{s: g.Server, share: mine}
+	rq := web.Request{Node: g.node, Share: mine}
 	for i, want := range []bool{false, false, true} {
-		crowded, leave := rq.waits()
+		crowded, leave := rq.Waits()
 		defer leave()
 		if crowded != want {
 			t.Errorf("waiting request %d of one caller: crowded is %v", i+1, crowded)
 		}
 	}
-	crowded, leave := request{s: g.Server, share: newShare()}.waits()
+	crowded, leave := web.Request{Node: g.node, Share: web.NewShare()}.Waits()
 	defer leave()
 	if crowded {
 		t.Error("nobody else may wait")
 	}
-
-	first, second := &watchStream{share: mine}, &watchStream{share: mine}
-	if err := g.watches.reserve(first); err != nil {
-		t.Fatal(err)
-	}
-	if err := g.watches.reserve(second); model.CodeOf(err) != model.CodeThrottled {
-		t.Errorf("second of 4 streams: %v, want it refused", err)
-	}
-	g.watches.release(first)
-	if err := g.watches.reserve(second); err != nil {
-		t.Errorf("after the first has ended: %v", err)
-	}
-	g.watches.release(second)
 }
 
 // A caller that guesses credentials is slowed down, without affecting callers whose credentials are
@@ -125,7 +113,7 @@ func TestWrongCredentialsAreBounded(t *testing.T) {
 		if got := status(good); got != 200 {
 			t.Fatalf("status %d", got)
 		}
-		for range wrongAtOnce {
+		for range web.WrongAtOnce {
 			if got := status("wrong"); got != 401 {
 				t.Fatalf("status %d, want 401", got)
 			}
@@ -136,28 +124,9 @@ func TestWrongCredentialsAreBounded(t *testing.T) {
 		if got := status(good); got != 200 {
 			t.Errorf("who is known: status %d", got)
 		}
-		<-time.After(time.Second / wrongPerSecond)
+		<-time.After(time.Second / web.WrongPerSecond)
 		if got := status("wrong"); got != 401 {
 			t.Errorf("later: status %d, want 401", got)
 		}
 	})
-}
-
-// Memory stays bounded however many callers there are, and idle callers are forgotten.
-func TestSharesAreBounded(t *testing.T) {
-	t.Parallel()
-	s := newShares()
-	s.find("busy").handled.Add(1)
-	for i := range maxShares - 1 {
-		s.find(fmt.Sprint(i)).handled.Add(1)
-	}
-	if s.find("one more") != s.rest {
-		t.Error("there is no end")
-	}
-	for i := range maxShares - 1 {
-		s.find(fmt.Sprint(i)).leave()
-	}
-	if s.find("one more") == s.rest || len(s.of) != 2 {
-		t.Errorf("%d callers are known, want the busy one and the new one", len(s.of))
-	}
 }

@@ -1,59 +1,18 @@
 package httpapi
 
 import (
-	"bytes"
+	"slices"
 
-	"github.com/fasthttp/router"
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/auth"
+	"github.com/oprc/oprc-pm/httpapi/internal/classes"
+	"github.com/oprc/oprc-pm/httpapi/internal/documents"
+	"github.com/oprc/oprc-pm/httpapi/internal/fleet"
+	"github.com/oprc/oprc-pm/httpapi/internal/nodes"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/auth/access"
 )
-
-// handler handles one request. A returned error becomes the response (see writeError).
-type handler func(s *Server, rq request) error
-
-// route is one operation of the API.
-type route struct {
-	method string
-	path   string
-	// name is the operation id of the OpenAPI description and the value of the
-	// metric label route.
-	name   string
-	handle handler
-	// resource, verb and scope decide who may call the route (internal/auth/access). The literals below
-	// are unkeyed, so an operation that omits these fields does not compile.
-	resource access.Resource
-	verb     access.Verb
-	scope    access.Scope
-	traits   trait
-}
-
-// trait is a set of ways in which the middleware treats a route differently from others.
-type trait uint8
-
-const (
-	// forTenants lets callers use the route if they have rights in only some projects. All other
-	// routes require a role for all projects, even those that would reveal nothing.
-	forTenants trait = 1 << iota
-	// oneView marks a route that reads the store only once, in the view that it responds from. Its
-	// callers need no separate lookup beforehand.
-	oneView
-	// healthCheck marks a route that is never refused because of load. It is neither traced nor
-	// audited as a read.
-	healthCheck
-	// auditBackup marks a route that saves or restores the whole state.
-	auditBackup
-	// auditLogin marks a route that signs a user in or out.
-	auditLogin
-	// relayed marks a route whose work a CRM, the gateway, the compiler or another process does. It
-	// does not count towards the latency of the last hour.
-	relayed
-	// takesDryRun marks a write that changes nothing with ?dry_run=true, or passes its query on.
-	// All other writes refuse that parameter.
-	takesDryRun
-)
-
-func (r *route) has(t trait) bool { return r.traits&t != 0 }
 
 const (
 	get  = fasthttp.MethodGet
@@ -62,232 +21,188 @@ const (
 	del  = fasthttp.MethodDelete
 )
 
-// routes is the one table of operations. HEAD works wherever GET does and
-// OPTIONS everywhere.
-var routes = []route{
-	{get, "/api/v1/packages", "listPackages", (*Server).handleListPackages, access.Packages, access.Read, access.Many, forTenants},
-	{post, "/api/v1/packages", "createPackage", (*Server).handleCreatePackage, access.Packages, access.Write, access.Many, forTenants | takesDryRun},
-	{get, "/api/v1/packages/{name}", "getPackage", (*Server).handleGetPackage, access.Packages, access.Read, access.One, forTenants | oneView},
-	{post, "/api/v1/packages/{name}", "updatePackage", (*Server).handleUpdatePackage, access.Packages, access.Write, access.One, forTenants | takesDryRun},
-	{put, "/api/v1/packages/{name}", "putPackage", (*Server).handlePutPackage, access.Packages, access.Write, access.One, forTenants | takesDryRun},
-	{del, "/api/v1/packages/{name}", "deletePackage", (*Server).handleDeletePackage, access.Packages, access.Write, access.One, forTenants | takesDryRun},
-	{get, "/api/v1/packages/{name}/tree", "getPackageTree", (*Server).handlePackageTree, access.Packages, access.Read, access.One, forTenants},
+// route is a row of the table. Rows are unkeyed, so a row that does not say who may call it does not
+// compile.
+type route web.Route
 
-	{get, "/api/v1/deployments", "listDeployments", (*Server).handleListDeployments, access.Deployments, access.Read, access.Many, forTenants},
-	{post, "/api/v1/deployments", "postDeployment", (*Server).handlePostDeployment, access.Deployments, access.Write, access.Many, forTenants | takesDryRun},
-	{get, "/api/v1/deployments/{key}", "getDeployment", (*Server).handleGetDeployment, access.Deployments, access.Read, access.One, forTenants | oneView},
-	{put, "/api/v1/deployments/{key}", "putDeployment", (*Server).handlePutDeployment, access.Deployments, access.Write, access.One, forTenants | takesDryRun},
-	{del, "/api/v1/deployments/{key}", "deleteDeployment", (*Server).handleDeleteDeployment, access.Deployments, access.Write, access.One, forTenants | takesDryRun},
-	{get, "/api/v1/deployments/{key}/plan", "getDeploymentPlan", (*Server).handleDeploymentPlan, access.Deployments, access.Read, access.One, forTenants},
-	{get, "/api/v1/deployments/{key}/tree", "getDeploymentTree", (*Server).handleDeploymentTree, access.Deployments, access.Read, access.One, forTenants | relayed},
-	{get, "/api/v1/deployments/{key}/revisions", "listRevisions", (*Server).handleListRevisions, access.Deployments, access.Read, access.One, forTenants},
-	{get, "/api/v1/deployments/{key}/revisions/{revision}", "getRevision", (*Server).handleGetRevision, access.Deployments, access.Read, access.One, forTenants},
-	{get, "/api/v1/deployments/{key}/revisions/{revision}/diff", "diffRevisions", (*Server).handleDiffRevisions, access.Deployments, access.Read, access.One, forTenants},
-	{post, "/api/v1/deployments/{key}/rollback", "rollbackDeployment", (*Server).handleRollbackDeployment, access.Deployments, access.Write, access.One, forTenants | takesDryRun},
-	{post, "/api/v1/deployments/{key}/pause", "pauseDeployment", (*Server).handlePauseDeployment, access.Deployments, access.Write, access.One, forTenants},
-	{post, "/api/v1/deployments/{key}/resume", "resumeDeployment", (*Server).handleResumeDeployment, access.Deployments, access.Write, access.One, forTenants},
-	{post, "/api/v1/deployments/{key}/lose-objects", "loseObjects", (*Server).handleLoseObjects, access.Deployments, access.Write, access.One, forTenants},
-	{post, "/api/v1/deployments/{key}/restart", "restartDeployment", (*Server).handleRestart, access.Deployments, access.Write, access.One, forTenants},
-	{post, "/api/v1/deployments/{key}/restart-functions", "restartFunctions", (*Server).handleRestartFunctions, access.Deployments, access.Write, access.One, forTenants | relayed},
-	// Like logs, it reads pods on the caller's behalf, which viewers can't.
-	{get, "/api/v1/deployments/{key}/restart-functions", "getFunctionRestart", (*Server).handleFunctionsRestarted, access.Logs, access.Read, access.One, forTenants | relayed},
-	{post, "/api/v1/deployments/{key}/invoke/{method}", "invoke", (*Server).handleInvoke, access.Deployments, access.Write, access.One, forTenants | relayed},
-	{get, "/api/v1/deployments/{key}/objects", "listObjects", understood((*Server).handleListObjects), access.Objects, access.Read, access.One, forTenants | relayed},
-	{get, "/api/v1/deployments/{key}/object", "getObject", understood((*Server).handleGetObject), access.Objects, access.Read, access.One, forTenants | relayed},
-	// An export counts as a write, so that the audit log has it, and no foreign page can start one.
-	{post, "/api/v1/deployments/{key}/export", "exportObjects", (*Server).handleExportObjects, access.Objects, access.Write, access.One, forTenants | relayed},
-	{post, "/api/v1/deployments/{key}/import", "importObjects", (*Server).handleImportObjects, access.Objects, access.Write, access.One, forTenants | relayed},
-	{get, "/api/v1/deployments/{key}/logs", "getLogs", (*Server).handleLogs, access.Logs, access.Read, access.One, forTenants},
-	{get, "/api/v1/deployments/{key}/events", "listDeploymentEvents", (*Server).handleDeploymentEvents, access.Deployments, access.Read, access.One, forTenants},
-	{get, "/api/v1/deployments/{key}/units", "listUnits", (*Server).handleListUnits, access.Deployments, access.Read, access.One, forTenants},
-	{del, "/api/v1/deployments/{key}/units/{id}", "endUnit", (*Server).handleEndUnit, access.Deployments, access.Write, access.One, 0},
-	{get, "/api/v1/deployments/{key}/cluster-mappings", "getClusterMappings", (*Server).handleMappings, access.Deployments, access.Read, access.One, forTenants},
-	{get, "/api/v1/deployments/{key}/env-mappings", "getEnvMappings", (*Server).handleMappings, access.Deployments, access.Read, access.One, forTenants},
-
-	{get, "/api/v1/classes", "listClasses", (*Server).handleListClasses, access.Packages, access.Read, access.Many, forTenants},
-	{get, "/api/v1/functions", "listFunctions", (*Server).handleListFunctions, access.Packages, access.Read, access.Many, forTenants},
-
-	{get, "/api/v1/deployment-records", "listRecords", (*Server).handleListRecords, access.Deployments, access.Read, access.Many, forTenants | relayed},
-	{get, "/api/v1/deployment-records/{id}", "getRecord", (*Server).handleGetRecord, access.Deployments, access.Read, access.One, forTenants | relayed},
-	{get, "/api/v1/class-runtimes", "listClassRuntimes", (*Server).handleListClassRuntimes, access.Deployments, access.Read, access.Many, forTenants | relayed},
-	{get, "/api/v1/class-runtimes/{id}", "getClassRuntime", (*Server).handleGetRecord, access.Deployments, access.Read, access.One, forTenants | relayed},
-	{get, "/api/v1/deployment-status/{id}", "getDeploymentStatus", (*Server).handleDeploymentStatus, access.Deployments, access.Read, access.One, forTenants | relayed},
-	{get, "/api/v1/topology", "getTopology", (*Server).handleTopology, access.Deployments, access.Read, access.Many, forTenants},
-	{get, "/api/v1/events", "listEvents", (*Server).handleListEvents, access.Deployments, access.Read, access.Many, forTenants},
-
-	{get, "/api/v1/clusters", "listClusters", (*Server).handleListClusters, access.Clusters, access.Read, access.Many, forTenants},
-	{post, "/api/v1/clusters", "createCluster", (*Server).handleCreateCluster, access.Clusters, access.Write, access.Many, 0},
-	{get, "/api/v1/clusters/{name}", "getCluster", (*Server).handleGetCluster, access.Clusters, access.Read, access.One, forTenants},
-	{put, "/api/v1/clusters/{name}", "putCluster", (*Server).handlePutCluster, access.Clusters, access.Write, access.One, 0},
-	{del, "/api/v1/clusters/{name}", "deleteCluster", (*Server).handleDeleteCluster, access.Clusters, access.Write, access.One, takesDryRun},
-	{post, "/api/v1/clusters/{name}/cordon", "cordonCluster", (*Server).handleCordonCluster, access.Clusters, access.Write, access.One, 0},
-	{post, "/api/v1/clusters/{name}/uncordon", "uncordonCluster", (*Server).handleUncordonCluster, access.Clusters, access.Write, access.One, 0},
-	{post, "/api/v1/clusters/{name}/drain", "drainCluster", (*Server).handleDrainCluster, access.Clusters, access.Write, access.One, takesDryRun},
-	{get, "/api/v1/clusters/{name}/units", "listClusterUnits", (*Server).handleListClusterUnits, access.Clusters, access.Read, access.One, forTenants},
-	{get, "/api/v1/clusters/{name}/events", "listClusterEvents", (*Server).handleClusterEvents, access.Clusters, access.Read, access.One, 0},
-	{get, "/api/v1/clusters/{name}/health", "getClusterHealth", (*Server).handleClusterHealth, access.Clusters, access.Read, access.One, forTenants},
-	{get, "/api/v1/envs", "listEnvs", (*Server).handleListClusters, access.Clusters, access.Read, access.Many, forTenants},
-	{get, "/api/v1/envs/health", "listEnvHealth", (*Server).handleListClusterHealth, access.Clusters, access.Read, access.Many, forTenants},
-	{get, "/api/v1/envs/{name}/health", "getEnvHealth", (*Server).handleClusterHealth, access.Clusters, access.Read, access.One, forTenants},
-
-	{get, "/api/v1/runtime-states", "listRuntimeStates", (*Server).handleListRuntimeStates, access.RuntimeStates, access.Read, access.Many, forTenants},
-	{get, "/api/v1/runtime-states/{key}", "getRuntimeState", (*Server).handleGetRuntimeState, access.RuntimeStates, access.Read, access.One, forTenants | oneView},
-	{put, "/api/v1/runtime-states/{key}", "putRuntimeState", (*Server).handlePutRuntimeState, access.RuntimeStates, access.Write, access.One, forTenants},
-
-	{post, "/api/v1/apply", "apply", (*Server).handleApply, access.Packages, access.Write, access.Many, forTenants | takesDryRun},
-	{post, "/api/v1/rehearse", "rehearse", (*Server).handleRehearse, access.Packages, access.Write, access.Many, relayed | takesDryRun},
-	{get, "/api/v1/watch", "watch", (*Server).handleWatch, access.Deployments, access.Read, access.Many, forTenants},
-	{get, "/api/v1/summary", "getSummary", (*Server).handleSummary, access.Nodes, access.Read, access.Everywhere, 0},
-	{get, "/api/v1/trends", "getTrends", (*Server).handleTrends, access.Nodes, access.Read, access.Everywhere, 0},
-	{get, "/api/v1/session", "getSession", (*Server).handleSession, access.Nodes, access.Read, access.Everywhere, forTenants},
-	{get, "/api/v1/members", "listMembers", (*Server).handleListMembers, access.Nodes, access.Read, access.Everywhere, 0},
-	{get, "/api/v1/cluster/health", "getControlPlaneHealth", (*Server).handleControlPlaneHealth, access.Nodes, access.Read, access.Everywhere, 0},
-	{post, "/api/v1/cluster/leave", "leaveControlPlane", (*Server).handleLeave, access.Nodes, access.Write, access.Everywhere, 0},
-	{post, "/api/v1/cluster/members/{name}/remove", "removeMember", (*Server).handleRemoveMember, access.Nodes, access.Write, access.Everywhere, 0},
-	{post, "/api/v1/cluster/transfer-leader", "transferLeader", (*Server).handleTransferLeader, access.Nodes, access.Write, access.Everywhere, 0},
-	{post, "/api/v1/cluster/compact", "compactNode", (*Server).handleCompact, access.Nodes, access.Write, access.Everywhere, 0},
-	{post, "/api/v1/cluster/prune-modules", "pruneModules", (*Server).handlePruneModules, access.Nodes, access.Write, access.Everywhere, 0},
-	{post, "/api/v1/cluster/log-level", "setLogLevel", (*Server).handleLogLevel, access.Nodes, access.Write, access.Everywhere, 0},
-	{get, "/api/v1/cluster/profiles/{kind}", "getProfile", (*Server).handleProfile, access.Insides, access.Read, access.Everywhere, 0},
-	{get, "/api/v1/cluster/report", "getReport", (*Server).handleReport, access.Insides, access.Read, access.Everywhere, 0},
-	{post, "/api/v1/cluster/join", "joinControlPlane", (*Server).handleJoin, access.Nodes, access.Write, access.Everywhere, 0},
-	{get, snapshotPath, "saveSnapshot", (*Server).handleSaveSnapshot, access.State, access.Read, access.Everywhere, auditBackup},
-	{post, snapshotPath, "restoreSnapshot", (*Server).handleRestoreSnapshot, access.State, access.Write, access.Everywhere, auditBackup},
-	{get, "/api/v1/cluster/snapshots", "listSnapshots", (*Server).handleListSnapshots, access.Backups, access.Read, access.Everywhere, 0},
-	{post, "/api/v1/cluster/snapshots/run", "runSnapshot", (*Server).handleRunSnapshot, access.Backups, access.Write, access.Everywhere, auditBackup},
-
-	{get, "/api/v1/webhooks", "listWebhooks", (*Server).handleListWebhooks, access.Nodes, access.Read, access.Everywhere, 0},
-	{post, "/api/v1/webhooks/{name}/test", "testWebhook", (*Server).handleTestWebhook, access.Nodes, access.Write, access.Everywhere, 0},
-	{get, "/api/v1/audit/hashes", "listAuditHashes", (*Server).handleListAuditHashes, access.Nodes, access.Read, access.Everywhere, 0},
-	{get, "/api/v1/projects", "listProjects", (*Server).handleListProjects, access.Packages, access.Read, access.Many, forTenants},
-	{post, "/api/v1/projects", "createProject", (*Server).handleCreateProject, access.Access, access.Write, access.Everywhere, 0},
-	{put, "/api/v1/projects/{name}", "putProject", (*Server).handlePutProject, access.Access, access.Write, access.Everywhere, 0},
-	{del, "/api/v1/projects/{name}", "deleteProject", (*Server).handleDeleteProject, access.Access, access.Write, access.Everywhere, 0},
-	{post, "/api/v1/projects/{name}/packages", "movePackages", (*Server).handleMovePackages, access.Access, access.Write, access.Everywhere, takesDryRun},
-	{get, "/api/v1/access/grants", "listGrants", (*Server).handleListGrants, access.Access, access.Read, access.Many, forTenants},
-	{post, "/api/v1/access/grants", "createGrant", (*Server).handleCreateGrant, access.Access, access.Write, access.Many, forTenants},
-	{del, "/api/v1/access/grants/{id}", "deleteGrant", (*Server).handleDeleteGrant, access.Access, access.Write, access.One, forTenants},
-	{get, "/api/v1/access/tokens", "listTokens", (*Server).handleListTokens, access.Access, access.Read, access.Many, forTenants},
-	{post, "/api/v1/access/tokens", "createToken", (*Server).handleCreateToken, access.Access, access.Write, access.Many, forTenants},
-	{post, "/api/v1/access/tokens/{id}/rotate", "rotateToken", (*Server).handleRotateToken, access.Access, access.Write, access.One, forTenants},
-	{del, "/api/v1/access/tokens/{id}", "revokeToken", (*Server).handleRevokeToken, access.Access, access.Write, access.One, forTenants},
-
-	{get, "/api/v1/artifacts", "listArtifacts", (*Server).handleListArtifacts, access.Packages, access.Read, access.Many, forTenants},
-	{get, artifactPath + "{id}", "getArtifact", (*Server).handleGetArtifact, access.Public, access.Read, access.Everywhere, 0},
-	{put, artifactPath + "{id}", "putArtifact", (*Server).handlePutArtifact, access.Packages, access.Write, access.Many, forTenants | relayed},
-	{get, artifactPath + "{id}/status", "getArtifactStatus", (*Server).handleGetArtifactStatus, access.Packages, access.Read, access.Many, forTenants | relayed},
-	{post, "/api/v1/scripts/compile", "compileScript", (*Server).handleCompileScript, access.Packages, access.Write, access.Many, forTenants | relayed | takesDryRun},
-	{post, "/api/v1/scripts/build", "buildScript", (*Server).handleBuildScript, access.Packages, access.Write, access.Many, forTenants | relayed},
-	{post, "/api/v1/scripts/test", "testScript", (*Server).handleTestScript, access.Packages, access.Write, access.Many, forTenants | relayed | takesDryRun},
-	{post, "/api/v1/scripts/deploy", "deployScript", (*Server).handleDeployScript, access.Packages, access.Write, access.Many, forTenants | relayed},
-	{get, "/api/v1/scripts/{name}/{function}", "getScript", (*Server).handleGetScript, access.Packages, access.Read, access.One, forTenants},
-	{get, gatewayRoute, "getFromGateway", (*Server).handleGateway, access.Deployments, access.Read, access.Everywhere, relayed},
-	{post, gatewayRoute, "postToGateway", (*Server).handleGateway, access.Deployments, access.Write, access.Everywhere, relayed | takesDryRun},
-	{put, gatewayRoute, "putToGateway", (*Server).handleGateway, access.Deployments, access.Write, access.Everywhere, relayed | takesDryRun},
-	{del, gatewayRoute, "deleteAtGateway", (*Server).handleGateway, access.Deployments, access.Write, access.Everywhere, relayed | takesDryRun},
-
-	{get, loginPath, "listDoors", (*Server).handleListDoors, access.Public, access.Read, access.Everywhere, 0},
-	{post, loginPath, "login", (*Server).handleLogin, access.Public, access.Write, access.Everywhere, auditLogin},
-	{get, loginPath + "/{name}", "beginLogin", (*Server).handleBeginLogin, access.Public, access.Read, access.Everywhere, 0},
-	{get, loginPath + "/{name}/callback", "finishLogin", (*Server).handleFinishLogin, access.Public, access.Read, access.Everywhere, auditLogin},
-	{del, loginPath, "logout", (*Server).handleLogout, access.Public, access.Write, access.Everywhere, auditLogin},
-
-	{get, "/health", "health", (*Server).handleHealth, access.Public, access.Read, access.Everywhere, healthCheck},
-	{get, "/livez", "livez", (*Server).handleLivez, access.Public, access.Read, access.Everywhere, healthCheck},
-	{get, "/readyz", "readyz", (*Server).handleReadyz, access.Public, access.Read, access.Everywhere, healthCheck},
-	{get, "/metrics", "metrics", (*Server).handleMetrics, access.Metrics, access.Read, access.Everywhere, healthCheck},
-	{get, "/openapi.yaml", "openapi", (*Server).handleOpenAPI, access.Public, access.Read, access.Everywhere, 0},
-	{get, "/schema.json", "schema", (*Server).handleSchema, access.Public, access.Read, access.Everywhere, 0},
-	{get, consolePath, "console", (*Server).handleConsole, access.Public, access.Read, access.Everywhere, 0},
-	{get, "/", "ui", (*Server).handleUI, access.Public, access.Read, access.Everywhere, 0},
+// routes is the one table of operations. HEAD works wherever GET does and OPTIONS everywhere.
+func (s *Server) routes() []route {
+	return slices.Concat(s.documentRoutes(), fleetRoutes(), s.classRoutes(), s.accessRoutes(), s.nodeRoutes(), s.ownRoutes())
 }
 
-// servedRoute is a route with its metrics.
-type servedRoute struct {
-	route
-	metrics *routeMetrics
-	// operation is the method and path; it is the name of the route's spans.
-	operation string
-}
+// documentRoutes read, write and watch what users declare.
+func (s *Server) documentRoutes() []route {
+	return []route{
+		{get, "/api/v1/packages", "listPackages", documents.ListPackages, access.Packages, access.Read, access.Many, web.ForTenants},
+		{post, "/api/v1/packages", "createPackage", documents.CreatePackage, access.Packages, access.Write, access.Many, web.ForTenants | web.TakesDryRun},
+		{get, "/api/v1/packages/{name}", "getPackage", documents.GetPackage, access.Packages, access.Read, access.One, web.ForTenants | web.OneView},
+		{post, "/api/v1/packages/{name}", "updatePackage", documents.UpdatePackage, access.Packages, access.Write, access.One, web.ForTenants | web.TakesDryRun},
+		{put, "/api/v1/packages/{name}", "putPackage", documents.PutPackage, access.Packages, access.Write, access.One, web.ForTenants | web.TakesDryRun},
+		{del, "/api/v1/packages/{name}", "deletePackage", documents.DeletePackage, access.Packages, access.Write, access.One, web.ForTenants | web.TakesDryRun},
 
-func serve(rt route, m *routeMetrics) *servedRoute {
-	return &servedRoute{route: rt, metrics: m, operation: rt.method + " " + rt.path}
-}
+		{get, "/api/v1/deployments", "listDeployments", documents.ListDeployments, access.Deployments, access.Read, access.Many, web.ForTenants},
+		{post, "/api/v1/deployments", "postDeployment", documents.PostDeployment, access.Deployments, access.Write, access.Many, web.ForTenants | web.TakesDryRun},
+		{get, "/api/v1/deployments/{key}", "getDeployment", s.documents.GetDeployment, access.Deployments, access.Read, access.One, web.ForTenants | web.OneView},
+		{put, "/api/v1/deployments/{key}", "putDeployment", documents.PutDeployment, access.Deployments, access.Write, access.One, web.ForTenants | web.TakesDryRun},
+		{del, "/api/v1/deployments/{key}", "deleteDeployment", documents.DeleteDeployment, access.Deployments, access.Write, access.One, web.ForTenants | web.TakesDryRun},
+		{get, "/api/v1/deployments/{key}/plan", "getDeploymentPlan", documents.DeploymentPlan, access.Deployments, access.Read, access.One, web.ForTenants},
 
-// wrap adds the steps that every request passes before it reaches its route's handler.
-func (s *Server) wrap(r *servedRoute) fasthttp.RequestHandler {
-	return func(ctx *fasthttp.RequestCtx) { s.handle(request{s: s, ctx: ctx}, r) }
-}
+		{get, "/api/v1/classes", "listClasses", documents.ListClasses, access.Packages, access.Read, access.Many, web.ForTenants},
+		{get, "/api/v1/functions", "listFunctions", documents.ListFunctions, access.Packages, access.Read, access.Many, web.ForTenants},
 
-// newRouter builds the dispatcher over routes.
-func (s *Server) newRouter() fasthttp.RequestHandler {
-	r := router.New()
-	// Existing clients never rely on redirects, and redirecting a write is dangerous.
-	r.RedirectTrailingSlash, r.RedirectFixedPath = false, false
-	s.unrouted = newRouteMetrics(s.deps.Metrics, "none")
-	hot := hotRoutes{s: s}
-	for _, rt := range routes {
-		if rt.verb != access.Read && !rt.has(takesDryRun) {
-			rt.handle = withoutDryRun(rt.handle)
-		}
-		switch {
-		case rt.verb != access.Read:
-			rt.handle = fromOwnPages(understood(rt.handle))
-		case rt.scope == access.Many: // a misspelled filter would match everything
-			rt.handle = understood(rt.handle)
-		}
-		served := serve(rt, newRouteMetrics(s.deps.Metrics, rt.name))
-		hot.add(served)
-		if rt.name == "getArtifact" {
-			s.modulePort.open(s, served)
-		}
-		handle := s.wrap(served)
-		r.Handle(rt.method, rt.path, handle)
-		if rt.method == get {
-			r.Handle(fasthttp.MethodHead, rt.path, handle)
-		}
-	}
-	other := func(name string, handle handler) fasthttp.RequestHandler {
-		return s.wrap(serve(route{name: name, handle: handle}, s.unrouted))
-	}
-	r.GlobalOPTIONS = other("options", (*Server).handleOptions)
-	r.MethodNotAllowed = other("method_not_allowed", (*Server).handleMethodNotAllowed)
-	r.NotFound = other("not_found", (*Server).handleNoRoute)
-	hot.others = r.Handler
-	return hot.serve
-}
+		{get, "/api/v1/runtime-states", "listRuntimeStates", documents.ListRuntimeStates, access.RuntimeStates, access.Read, access.Many, web.ForTenants},
+		{get, "/api/v1/runtime-states/{key}", "getRuntimeState", documents.GetRuntimeState, access.RuntimeStates, access.Read, access.One, web.ForTenants | web.OneView},
+		{put, "/api/v1/runtime-states/{key}", "putRuntimeState", documents.PutRuntimeState, access.RuntimeStates, access.Write, access.One, web.ForTenants},
 
-// hotRoutes handles the most frequent requests, GET and PUT of a single package, without the
-// router, which copies a path parameter three times.
-type hotRoutes struct {
-	s        *Server
-	get, put *servedRoute
-	others   fasthttp.RequestHandler
-}
+		{post, "/api/v1/apply", "apply", documents.Apply, access.Packages, access.Write, access.Many, web.ForTenants | web.TakesDryRun},
+		{post, "/api/v1/rehearse", "rehearse", s.documents.Rehearse, access.Packages, access.Write, access.Many, web.Relayed | web.TakesDryRun},
+		{get, "/api/v1/watch", "watch", s.watches.Watch, access.Deployments, access.Read, access.Many, web.ForTenants},
 
-// hotPrefix is followed by the only parameter of the hot routes.
-const hotPrefix = "/api/v1/packages/"
-
-func (h *hotRoutes) add(rt *servedRoute) {
-	switch {
-	case rt.path != hotPrefix+"{name}":
-	case rt.method == get:
-		h.get = rt
-	case rt.method == put:
-		h.put = rt
+		{post, "/api/v1/projects/{name}/packages", "movePackages", documents.MovePackages, access.Access, access.Write, access.Everywhere, web.TakesDryRun},
 	}
 }
 
-func (h *hotRoutes) serve(ctx *fasthttp.RequestCtx) {
-	h.s.cutPrefix(ctx)
-	found := h.get
-	if !ctx.IsGet() {
-		found = h.put
+// fleetRoutes show and steer what runs where.
+func fleetRoutes() []route {
+	return []route{
+		{get, "/api/v1/packages/{name}/tree", "getPackageTree", fleet.PackageTree, access.Packages, access.Read, access.One, web.ForTenants},
+		{get, "/api/v1/deployments/{key}/tree", "getDeploymentTree", fleet.DeploymentTree, access.Deployments, access.Read, access.One, web.ForTenants | web.Relayed},
+		{get, "/api/v1/deployments/{key}/revisions", "listRevisions", fleet.ListRevisions, access.Deployments, access.Read, access.One, web.ForTenants},
+		{get, "/api/v1/deployments/{key}/revisions/{revision}", "getRevision", fleet.GetRevision, access.Deployments, access.Read, access.One, web.ForTenants},
+		{get, "/api/v1/deployments/{key}/revisions/{revision}/diff", "diffRevisions", fleet.DiffRevisions, access.Deployments, access.Read, access.One, web.ForTenants},
+		{post, "/api/v1/deployments/{key}/rollback", "rollbackDeployment", fleet.RollbackDeployment, access.Deployments, access.Write, access.One, web.ForTenants | web.TakesDryRun},
+		{post, "/api/v1/deployments/{key}/pause", "pauseDeployment", fleet.PauseDeployment, access.Deployments, access.Write, access.One, web.ForTenants},
+		{post, "/api/v1/deployments/{key}/resume", "resumeDeployment", fleet.ResumeDeployment, access.Deployments, access.Write, access.One, web.ForTenants},
+		{post, "/api/v1/deployments/{key}/lose-objects", "loseObjects", fleet.LoseObjects, access.Deployments, access.Write, access.One, web.ForTenants},
+		{post, "/api/v1/deployments/{key}/restart", "restartDeployment", fleet.Restart, access.Deployments, access.Write, access.One, web.ForTenants},
+		{post, "/api/v1/deployments/{key}/restart-functions", "restartFunctions", fleet.RestartFunctions, access.Deployments, access.Write, access.One, web.ForTenants | web.Relayed},
+		// Like logs, it reads pods on the caller's behalf, which viewers can't.
+		{get, "/api/v1/deployments/{key}/restart-functions", "getFunctionRestart", fleet.FunctionsRestarted, access.Logs, access.Read, access.One, web.ForTenants | web.Relayed},
+
+		{get, "/api/v1/deployments/{key}/logs", "getLogs", fleet.Logs, access.Logs, access.Read, access.One, web.ForTenants},
+		{get, "/api/v1/deployments/{key}/events", "listDeploymentEvents", fleet.DeploymentEvents, access.Deployments, access.Read, access.One, web.ForTenants},
+		{get, "/api/v1/deployments/{key}/units", "listUnits", fleet.ListUnits, access.Deployments, access.Read, access.One, web.ForTenants},
+		{del, "/api/v1/deployments/{key}/units/{id}", "endUnit", fleet.EndUnit, access.Deployments, access.Write, access.One, 0},
+		{get, "/api/v1/deployments/{key}/cluster-mappings", "getClusterMappings", fleet.Mappings, access.Deployments, access.Read, access.One, web.ForTenants},
+		{get, "/api/v1/deployments/{key}/env-mappings", "getEnvMappings", fleet.Mappings, access.Deployments, access.Read, access.One, web.ForTenants},
+
+		{get, "/api/v1/deployment-records", "listRecords", fleet.ListRecords, access.Deployments, access.Read, access.Many, web.ForTenants | web.Relayed},
+		{get, "/api/v1/deployment-records/{id}", "getRecord", fleet.GetRecord, access.Deployments, access.Read, access.One, web.ForTenants | web.Relayed},
+		{get, "/api/v1/class-runtimes", "listClassRuntimes", fleet.ListClassRuntimes, access.Deployments, access.Read, access.Many, web.ForTenants | web.Relayed},
+		{get, "/api/v1/class-runtimes/{id}", "getClassRuntime", fleet.GetRecord, access.Deployments, access.Read, access.One, web.ForTenants | web.Relayed},
+		{get, "/api/v1/deployment-status/{id}", "getDeploymentStatus", fleet.DeploymentStatus, access.Deployments, access.Read, access.One, web.ForTenants | web.Relayed},
+		{get, "/api/v1/topology", "getTopology", fleet.Topology, access.Deployments, access.Read, access.Many, web.ForTenants},
+		{get, "/api/v1/events", "listEvents", fleet.ListEvents, access.Deployments, access.Read, access.Many, web.ForTenants},
+
+		{get, "/api/v1/clusters", "listClusters", fleet.ListClusters, access.Clusters, access.Read, access.Many, web.ForTenants},
+		{post, "/api/v1/clusters", "createCluster", fleet.CreateCluster, access.Clusters, access.Write, access.Many, 0},
+		{get, "/api/v1/clusters/{name}", "getCluster", fleet.GetCluster, access.Clusters, access.Read, access.One, web.ForTenants},
+		{put, "/api/v1/clusters/{name}", "putCluster", fleet.PutCluster, access.Clusters, access.Write, access.One, 0},
+		{del, "/api/v1/clusters/{name}", "deleteCluster", fleet.DeleteCluster, access.Clusters, access.Write, access.One, web.TakesDryRun},
+		{post, "/api/v1/clusters/{name}/cordon", "cordonCluster", fleet.CordonCluster, access.Clusters, access.Write, access.One, 0},
+		{post, "/api/v1/clusters/{name}/uncordon", "uncordonCluster", fleet.UncordonCluster, access.Clusters, access.Write, access.One, 0},
+		{post, "/api/v1/clusters/{name}/drain", "drainCluster", fleet.DrainCluster, access.Clusters, access.Write, access.One, web.TakesDryRun},
+		{get, "/api/v1/clusters/{name}/units", "listClusterUnits", fleet.ListClusterUnits, access.Clusters, access.Read, access.One, web.ForTenants},
+		{get, "/api/v1/clusters/{name}/events", "listClusterEvents", fleet.ClusterEvents, access.Clusters, access.Read, access.One, 0},
+		{get, "/api/v1/clusters/{name}/health", "getClusterHealth", fleet.ClusterHealth, access.Clusters, access.Read, access.One, web.ForTenants},
+		{get, "/api/v1/envs", "listEnvs", fleet.ListClusters, access.Clusters, access.Read, access.Many, web.ForTenants},
+		{get, "/api/v1/envs/health", "listEnvHealth", fleet.ListClusterHealth, access.Clusters, access.Read, access.Many, web.ForTenants},
+		{get, "/api/v1/envs/{name}/health", "getEnvHealth", fleet.ClusterHealth, access.Clusters, access.Read, access.One, web.ForTenants},
+
+		{get, "/api/v1/members", "listMembers", fleet.ListMembers, access.Nodes, access.Read, access.Everywhere, 0},
 	}
-	name, ours := bytes.CutPrefix(ctx.URI().PathOriginal(), []byte(hotPrefix))
-	if !ours || len(name) == 0 || bytes.IndexByte(name, '/') >= 0 || found == nil || string(ctx.Method()) != found.method {
-		h.others(ctx)
-		return
+}
+
+// classRoutes reach a running class or its code.
+func (s *Server) classRoutes() []route {
+	return []route{
+		{post, "/api/v1/deployments/{key}/invoke/{method}", "invoke", s.classes.Invoke, access.Deployments, access.Write, access.One, web.ForTenants | web.Relayed},
+		{get, "/api/v1/deployments/{key}/objects", "listObjects", web.Understood(s.classes.ListObjects), access.Objects, access.Read, access.One, web.ForTenants | web.Relayed},
+		{get, "/api/v1/deployments/{key}/object", "getObject", web.Understood(s.classes.GetObject), access.Objects, access.Read, access.One, web.ForTenants | web.Relayed},
+		// An export counts as a write, so that the audit log has it, and no foreign page can start one.
+		{post, "/api/v1/deployments/{key}/export", "exportObjects", s.classes.ExportObjects, access.Objects, access.Write, access.One, web.ForTenants | web.Relayed},
+		{post, "/api/v1/deployments/{key}/import", "importObjects", s.classes.ImportObjects, access.Objects, access.Write, access.One, web.ForTenants | web.Relayed},
+
+		{post, "/api/v1/cluster/prune-modules", "pruneModules", classes.PruneModules, access.Nodes, access.Write, access.Everywhere, 0},
+
+		{get, "/api/v1/artifacts", "listArtifacts", classes.ListArtifacts, access.Packages, access.Read, access.Many, web.ForTenants},
+		{get, classes.ArtifactPath + "{id}", "getArtifact", classes.GetArtifact, access.Public, access.Read, access.Everywhere, 0},
+		{put, classes.ArtifactPath + "{id}", "putArtifact", classes.PutArtifact, access.Packages, access.Write, access.Many, web.ForTenants | web.Relayed},
+		{get, classes.ArtifactPath + "{id}/status", "getArtifactStatus", classes.GetArtifactStatus, access.Packages, access.Read, access.Many, web.ForTenants | web.Relayed},
+		{post, "/api/v1/scripts/compile", "compileScript", s.classes.CompileScript, access.Packages, access.Write, access.Many, web.ForTenants | web.Relayed | web.TakesDryRun},
+		{post, "/api/v1/scripts/build", "buildScript", s.classes.BuildScript, access.Packages, access.Write, access.Many, web.ForTenants | web.Relayed},
+		{post, "/api/v1/scripts/test", "testScript", s.classes.TestScript, access.Packages, access.Write, access.Many, web.ForTenants | web.Relayed | web.TakesDryRun},
+		{post, "/api/v1/scripts/deploy", "deployScript", s.classes.DeployScript, access.Packages, access.Write, access.Many, web.ForTenants | web.Relayed},
+		{get, "/api/v1/scripts/{name}/{function}", "getScript", s.classes.GetScript, access.Packages, access.Read, access.One, web.ForTenants},
+		{get, classes.GatewayRoute, "getFromGateway", s.classes.Gateway, access.Deployments, access.Read, access.Everywhere, web.Relayed},
+		{post, classes.GatewayRoute, "postToGateway", s.classes.Gateway, access.Deployments, access.Write, access.Everywhere, web.Relayed | web.TakesDryRun},
+		{put, classes.GatewayRoute, "putToGateway", s.classes.Gateway, access.Deployments, access.Write, access.Everywhere, web.Relayed | web.TakesDryRun},
+		{del, classes.GatewayRoute, "deleteAtGateway", s.classes.Gateway, access.Deployments, access.Write, access.Everywhere, web.Relayed | web.TakesDryRun},
 	}
-	h.s.handle(request{s: h.s, ctx: ctx, param: string(name)}, found)
+}
+
+// accessRoutes manage who may do what.
+func (s *Server) accessRoutes() []route {
+	return []route{
+		{get, "/api/v1/session", "getSession", auth.Session, access.Nodes, access.Read, access.Everywhere, web.ForTenants},
+		{get, "/api/v1/audit/hashes", "listAuditHashes", auth.ListAuditHashes, access.Nodes, access.Read, access.Everywhere, 0},
+		{get, "/api/v1/projects", "listProjects", auth.ListProjects, access.Packages, access.Read, access.Many, web.ForTenants},
+		{post, "/api/v1/projects", "createProject", auth.CreateProject, access.Access, access.Write, access.Everywhere, 0},
+		{put, "/api/v1/projects/{name}", "putProject", auth.PutProject, access.Access, access.Write, access.Everywhere, 0},
+		{del, "/api/v1/projects/{name}", "deleteProject", auth.DeleteProject, access.Access, access.Write, access.Everywhere, 0},
+
+		{get, "/api/v1/access/grants", "listGrants", auth.ListGrants, access.Access, access.Read, access.Many, web.ForTenants},
+		{post, "/api/v1/access/grants", "createGrant", auth.CreateGrant, access.Access, access.Write, access.Many, web.ForTenants},
+		{del, "/api/v1/access/grants/{id}", "deleteGrant", auth.DeleteGrant, access.Access, access.Write, access.One, web.ForTenants},
+		{get, "/api/v1/access/tokens", "listTokens", auth.ListTokens, access.Access, access.Read, access.Many, web.ForTenants},
+		{post, "/api/v1/access/tokens", "createToken", auth.CreateToken, access.Access, access.Write, access.Many, web.ForTenants},
+		{post, "/api/v1/access/tokens/{id}/rotate", "rotateToken", auth.RotateToken, access.Access, access.Write, access.One, web.ForTenants},
+		{del, "/api/v1/access/tokens/{id}", "revokeToken", auth.RevokeToken, access.Access, access.Write, access.One, web.ForTenants},
+
+		{get, auth.LoginPath, "listDoors", auth.ListDoors, access.Public, access.Read, access.Everywhere, 0},
+		{post, auth.LoginPath, "login", s.auth.Login, access.Public, access.Write, access.Everywhere, web.AuditLogin},
+		{get, auth.LoginPath + "/{name}", "beginLogin", auth.BeginLogin, access.Public, access.Read, access.Everywhere, 0},
+		{get, auth.LoginPath + "/{name}/callback", "finishLogin", s.auth.FinishLogin, access.Public, access.Read, access.Everywhere, web.AuditLogin},
+		{del, auth.LoginPath, "logout", s.auth.Logout, access.Public, access.Write, access.Everywhere, web.AuditLogin},
+	}
+}
+
+// nodeRoutes concern the control plane itself.
+func (s *Server) nodeRoutes() []route {
+	return []route{
+		{get, "/api/v1/summary", "getSummary", s.nodes.Summary, access.Nodes, access.Read, access.Everywhere, 0},
+		{get, "/api/v1/trends", "getTrends", nodes.Trends, access.Nodes, access.Read, access.Everywhere, 0},
+		{get, "/api/v1/cluster/health", "getControlPlaneHealth", nodes.ControlPlaneHealth, access.Nodes, access.Read, access.Everywhere, 0},
+		{post, "/api/v1/cluster/leave", "leaveControlPlane", nodes.Leave, access.Nodes, access.Write, access.Everywhere, 0},
+		{post, "/api/v1/cluster/members/{name}/remove", "removeMember", nodes.RemoveMember, access.Nodes, access.Write, access.Everywhere, 0},
+		{post, "/api/v1/cluster/transfer-leader", "transferLeader", nodes.TransferLeader, access.Nodes, access.Write, access.Everywhere, 0},
+		{post, "/api/v1/cluster/compact", "compactNode", nodes.Compact, access.Nodes, access.Write, access.Everywhere, 0},
+
+		{post, "/api/v1/cluster/log-level", "setLogLevel", nodes.LogLevel, access.Nodes, access.Write, access.Everywhere, 0},
+		{get, "/api/v1/cluster/profiles/{kind}", "getProfile", nodes.Profile, access.Insides, access.Read, access.Everywhere, 0},
+		{get, "/api/v1/cluster/report", "getReport", nodes.Report, access.Insides, access.Read, access.Everywhere, 0},
+		{post, "/api/v1/cluster/join", "joinControlPlane", nodes.Join, access.Nodes, access.Write, access.Everywhere, 0},
+		{get, nodes.SnapshotPath, "saveSnapshot", nodes.SaveSnapshot, access.State, access.Read, access.Everywhere, web.AuditBackup},
+		{post, nodes.SnapshotPath, "restoreSnapshot", s.nodes.RestoreSnapshot, access.State, access.Write, access.Everywhere, web.AuditBackup},
+		{get, "/api/v1/cluster/snapshots", "listSnapshots", nodes.ListSnapshots, access.Backups, access.Read, access.Everywhere, 0},
+		{post, "/api/v1/cluster/snapshots/run", "runSnapshot", s.nodes.RunSnapshot, access.Backups, access.Write, access.Everywhere, web.AuditBackup},
+
+		{get, "/api/v1/webhooks", "listWebhooks", nodes.ListWebhooks, access.Nodes, access.Read, access.Everywhere, 0},
+		{post, "/api/v1/webhooks/{name}/test", "testWebhook", nodes.TestWebhook, access.Nodes, access.Write, access.Everywhere, 0},
+
+		{get, "/health", "health", nodes.Health, access.Public, access.Read, access.Everywhere, web.HealthCheck},
+		{get, "/livez", "livez", nodes.Livez, access.Public, access.Read, access.Everywhere, web.HealthCheck},
+		{get, "/readyz", "readyz", nodes.Readyz, access.Public, access.Read, access.Everywhere, web.HealthCheck},
+		{get, "/metrics", "metrics", nodes.Metrics, access.Metrics, access.Read, access.Everywhere, web.HealthCheck},
+	}
+}
+
+// ownRoutes serve the files that are built into the program.
+func (s *Server) ownRoutes() []route {
+	return []route{
+		{get, "/openapi.yaml", "openapi", s.handleOpenAPI, access.Public, access.Read, access.Everywhere, 0},
+		{get, "/schema.json", "schema", s.handleSchema, access.Public, access.Read, access.Everywhere, 0},
+		{get, web.ConsolePath, "console", s.handleConsole, access.Public, access.Read, access.Everywhere, 0},
+		{get, "/", "ui", s.handleUI, access.Public, access.Read, access.Everywhere, 0},
+	}
 }

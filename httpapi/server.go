@@ -7,75 +7,45 @@ import (
 	"log/slog"
 	"math"
 	"net"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/VictoriaMetrics/metrics"
 	"github.com/valyala/fasthttp"
 
 	"github.com/oprc/oprc-pm/httpapi/conns"
-	"github.com/oprc/oprc-pm/internal/auth/identity"
-	"github.com/oprc/oprc-pm/internal/auth/issuers"
-	"github.com/oprc/oprc-pm/internal/classes/modules"
-	"github.com/oprc/oprc-pm/internal/observe/trend"
+	"github.com/oprc/oprc-pm/httpapi/internal/auth"
+	"github.com/oprc/oprc-pm/httpapi/internal/classes"
+	"github.com/oprc/oprc-pm/httpapi/internal/documents"
+	"github.com/oprc/oprc-pm/httpapi/internal/nodes"
+	"github.com/oprc/oprc-pm/httpapi/internal/watch"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 )
 
 // Server is the HTTP side of one node. Its methods may be called from many
 // goroutines.
 type Server struct {
-	// cfg is the initial configuration, and live is the current one (see Reconfigure).
-	cfg     Config
-	live    atomic.Pointer[Config]
-	deps    Deps
-	http    *fasthttp.Server
-	metrics *serverMetrics
+	node *web.Node
+	// These rooms have state of their own.
+	auth      *auth.Room
+	classes   *classes.Room
+	documents *documents.Room
+	nodes     nodes.Room
+	watches   *watch.Hub
+
+	http *fasthttp.Server
 	// unrouted counts requests that match no route or are not valid HTTP.
-	unrouted  *routeMetrics
-	watches   *watchHub
-	conns     conns.Table
-	backups   backupsSeen
-	summaries summaryCache
-	// starting is the store if it takes time to start, and otherwise nil.
-	starting starter
+	unrouted *web.RouteMetrics
+	conns    conns.Table
 	origins  originPolicy
-	guard    *identity.Guard
-	// pages is the directory of other web pages, or "" if there are none.
-	pages string
-	// gateway is nil if no gateway is configured.
-	gateway *gateway
-	// scripts is nil if no compiler is configured.
-	scripts  *scripting
-	observed observedRefusals
-	public   publicAddress
-	shares   *shares
-	decoding *decodeQueues
 	chunked  *chunkedLimits
 	// uploading has the connections that an upload has taken over as its keys.
 	uploading  sync.Map
 	modulePort modulePort
-	// proxies are the networks of server.trusted_proxies.
-	proxies atomic.Pointer[[]netip.Prefix]
-
-	callSlots, readSlots, transferSlots gridSlots
-	// largeObjects holds the turns with large objects.
-	largeObjects largePlaces
-
-	// restoring is held while a backup is restored through this node.
-	restoring sync.Mutex
-	// rehearsing is held while this node runs a rehearsal.
-	rehearsing sync.Mutex
 
 	inFlight atomic.Int64
-	waiting  atomic.Int64
-	draining atomic.Bool
 	// lastAnswers makes every response close its connection.
 	lastAnswers atomic.Bool
-
-	// base is the parent of all request contexts; stop cancels it.
-	base context.Context
-	stop context.CancelCauseFunc
 
 	shutdown sync.Once
 	// shutdownErr is set by shutdown, before Shutdown returns.
@@ -87,52 +57,24 @@ type Server struct {
 // has seen.
 const keptBodyBytes = 64 << 10
 
-var errShutdown = errors.New("http server is shutting down")
-
 // New returns a server. It neither listens nor starts anything. cfg must be valid.
 func New(cfg Config, deps Deps) *Server {
-	if deps.Logger == nil {
-		deps.Logger = slog.New(slog.DiscardHandler)
+	s := &Server{
+		node: web.NewNode(cfg, deps), auth: auth.NewRoom(), classes: classes.NewRoom(cfg), watches: watch.NewHub(),
+		origins: newOriginPolicy(cfg.CORSAllowOrigin), chunked: &chunkedLimits{},
 	}
-	deps.Logger = deps.Logger.With("component", "http")
-	if deps.Metrics == nil {
-		deps.Metrics = metrics.NewSet()
-	}
-	if deps.WriteMetrics == nil {
-		deps.WriteMetrics = deps.Metrics.WritePrometheus
-	}
-	if deps.Clusters == nil {
-		deps.Clusters = withoutClusters{}
-	}
-	if deps.Trends == nil {
-		deps.Trends = trend.NewRecorder(time.Now())
-	}
-	if deps.Issuers == nil {
-		deps.Issuers = issuers.New(nil, deps.Logger)
-	}
-	if deps.Modules == nil {
-		deps.Modules = modules.New(modules.Config{Folder: modules.Below(cfg.Scripts.ArtifactDir), MaxBytes: int64(cfg.Scripts.ArtifactMaxBytes), BaseURL: cfg.Scripts.ArtifactBaseURL}, modules.Deps{})
-	}
-	s := &Server{cfg: cfg, deps: deps, origins: newOriginPolicy(cfg.CORSAllowOrigin), public: newPublicAddress(cfg.PublicURL), shares: newShares()}
-	s.base, s.stop = context.WithCancelCause(context.Background())
-	s.watches = newWatchHub()
-	s.callSlots.gridLimits, s.readSlots.gridLimits, s.transferSlots.gridLimits = callLimits, readLimits, transferLimits
-	s.largeObjects.node = make(chan struct{}, largeObjectsPerNode)
-	s.decoding, s.chunked = newDecodeQueues(), &chunkedLimits{}
-	s.gateway, s.scripts = newGateway(cfg.Gateway), newScripting(cfg)
+	s.documents = &documents.Room{AnswerMethods: s.classes.AnswerMethods}
 	if hasPages(cfg.StaticDir) {
-		s.pages = cfg.StaticDir
+		s.node.Pages = cfg.StaticDir
 	} else if cfg.StaticDir != "" {
-		deps.Logger.Warn("the folder of web pages (server.static_dir) holds no index.html: the console stays at /", "dir", cfg.StaticDir)
+		s.node.Logger.Warn("the folder of web pages (server.static_dir) holds no index.html: the console stays at /", "dir", cfg.StaticDir)
 	}
 	s.Reconfigure(cfg)
-	s.guard = identity.NewGuard(deps.Store, deps.Issuers, time.Now)
-	s.starting, _ = deps.Store.(starter)
 	fasthttp.SetBodySizePoolLimit(keptBodyBytes, keptBodyBytes) // applies to the whole process; there is no other way to set it
 	s.http = &fasthttp.Server{
 		Handler:                      s.withUploads(s.newRouter()),
 		ErrorHandler:                 s.handleMalformed,
-		Logger:                       &libraryLogger{deps.Logger},
+		Logger:                       &libraryLogger{s.node.Logger},
 		MaxRequestBodySize:           cfg.MaxBodyBytes,
 		HeaderReceived:               s.headerReceived,
 		ReadBufferSize:               cfg.MaxHeaderBytes,
@@ -148,7 +90,7 @@ func New(cfg Config, deps Deps) *Server {
 		TCPKeepalive:                 true,
 		ConnState:                    s.noteConn,
 	}
-	s.metrics = newServerMetrics(deps.Metrics, s)
+	s.addGauges(s.node.Metrics)
 	return s
 }
 
@@ -156,7 +98,7 @@ func New(cfg Config, deps Deps) *Server {
 // several listeners at once. A crypto/tls listener serves HTTPS.
 func (s *Server) Serve(l net.Listener) error {
 	if !s.conns.Listen(l) {
-		return fmt.Errorf("serve http: %w", errors.Join(errShutdown, l.Close()))
+		return fmt.Errorf("serve http: %w", errors.Join(web.ErrShutdown, l.Close()))
 	}
 	if err := s.http.Serve(s.conns.Wrap(l, refusedConn)); err != nil {
 		return fmt.Errorf("serve http: %w", err)
@@ -166,7 +108,7 @@ func (s *Server) Serve(l net.Listener) error {
 
 // SetDraining makes /readyz return 503, so that load balancers stop sending requests before the
 // server stops accepting them.
-func (s *Server) SetDraining() { s.draining.Store(true) }
+func (s *Server) SetDraining() { s.node.Draining.Store(true) }
 
 // Drain is like SetDraining, but also moves clients to other nodes: requests are still served, even
 // on new connections, but every response closes its connection.
@@ -187,12 +129,12 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		s.modulePort.conns.CloseListeners()
 		// Streams and waits never finish by themselves, so stop them first. Plain requests have
 		// their own deadlines and are left to finish.
-		s.watches.close()
+		s.watches.Close()
+		s.node.BeginClosing(web.ErrShutdown)
 		s.linger(ctx)
 		err := s.finishRequests(ctx)
-		s.stop(errShutdown)
-		defer s.gateway.close()
-		defer s.scripts.close()
+		s.node.Stop(web.ErrShutdown)
+		defer s.classes.Close()
 		if err != nil {
 			s.conns.CloseAll()
 			s.modulePort.conns.CloseAll()
@@ -200,7 +142,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 			err = fmt.Errorf("drain http requests: %w", errors.Join(err, s.finishRequests(forced)))
 			cancel()
 		}
-		if werr := s.watches.wait(ctx); werr != nil {
+		if werr := s.watches.Wait(ctx); werr != nil {
 			err = errors.Join(err, fmt.Errorf("close watch streams: %w", werr))
 		}
 		s.shutdownErr = err
@@ -235,7 +177,7 @@ func (s *Server) finishRequests(ctx context.Context) error {
 // close. If the server closed a connection first, a request in transit would be lost.
 func (s *Server) linger(ctx context.Context) {
 	s.lastAnswers.Store(true)
-	timer := time.NewTimer(s.cfg.Linger)
+	timer := time.NewTimer(s.node.Config.Linger)
 	defer timer.Stop()
 	select {
 	case <-s.conns.Gone():
@@ -256,7 +198,7 @@ func (s *Server) noteConn(c net.Conn, state fasthttp.ConnState) {
 	case fasthttp.StateClosed:
 		s.uploading.Delete(c)
 		s.conns.Remove(c)
-		s.watches.abandon(c)
+		s.watches.Abandon(c)
 	}
 }
 
@@ -268,4 +210,28 @@ func (l *libraryLogger) Printf(format string, args ...any) {
 	if l.logger.Enabled(context.Background(), slog.LevelDebug) {
 		l.logger.Debug("http library", "message", fmt.Sprintf(format, args...))
 	}
+}
+
+// ServeOwner is like Serve, for a socket in the node's data directory. Anyone who can open the
+// socket is an admin, because they could change the files anyway.
+func (s *Server) ServeOwner(l net.Listener) error {
+	if !s.conns.Listen(l) {
+		return fmt.Errorf("serve the socket: %w", errors.Join(web.ErrShutdown, l.Close()))
+	}
+	if err := s.http.Serve(auth.OwnerListener{Listener: l}); err != nil {
+		return fmt.Errorf("serve the socket: %w", err)
+	}
+	return nil
+}
+
+// Reconfigure applies the settings that can change while the server runs: limits on bodies,
+// connections, requests, waiters and watch streams, rates, trusted proxies, the request timeout,
+// and the defaults for package requests. cfg must be valid. A lower limit applies only to new
+// connections and requests.
+func (s *Server) Reconfigure(cfg Config) {
+	s.node.Live.Store(&cfg)
+	s.conns.Bound(cfg.MaxConns, cfg.MaxConnsPerIP)
+	s.modulePort.conns.Bound(cfg.MaxConns, cfg.MaxConnsPerIP)
+	s.watches.Bound(cfg.MaxWatchers)
+	s.node.TrustProxies(cfg.TrustedProxies)
 }

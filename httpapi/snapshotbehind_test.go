@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/nodes"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -50,7 +52,7 @@ func (b *behindStore) fall(t *testing.T) {
 
 // wholeState makes and restores backups, and counts how often.
 type wholeState struct {
-	Snapshots
+	web.Snapshots
 	saved, restored int
 }
 
@@ -72,14 +74,14 @@ func TestNodeThatIsBehindGivesNoBackup(t *testing.T) {
 	g := newGuardedWith(t, config.AuthEnforce, func(d *Deps) { b.Store, d.Store, d.Snapshots = d.Store, b, state })
 	revoked, token := g.issue(model.RoleAdmin, time.Hour)
 	b.fall(t)
-	if got := g.call("POST", snapshotPath, "Bearer "+token, nearby, "x").Response.StatusCode(); got != 200 || state.restored != 1 {
+	if got := g.call("POST", nodes.SnapshotPath, "Bearer "+token, nearby, "x").Response.StatusCode(); got != 200 || state.restored != 1 {
 		t.Fatalf("restore by an admin: status %d", got)
 	}
 	g.change(func(seen uint64) storage.Command {
 		return storage.DeleteAccess{Seen: seen, Keys: []string{storage.TokenRecord(revoked.ID)}}
 	})
 	for _, method := range []string{"GET", "POST"} {
-		if got := g.call(method, snapshotPath, "Bearer "+token, nearby, "x").Response.StatusCode(); got != 401 {
+		if got := g.call(method, nodes.SnapshotPath, "Bearer "+token, nearby, "x").Response.StatusCode(); got != 401 {
 			t.Errorf("%s with a revoked token: status %d", method, got)
 		}
 	}

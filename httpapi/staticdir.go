@@ -15,6 +15,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -23,8 +24,7 @@ import (
 // directory is served, even through symbolic links.
 
 const (
-	consolePath = "/console/"
-	indexPage   = "index.html"
+	indexPage = "index.html"
 	// maxTagged is the size up to which a file is read in full to compute its ETag.
 	maxTagged = 16 << 20
 )
@@ -39,35 +39,27 @@ func hasPages(dir string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// consoleBelow returns the console's path relative to the API, without a trailing slash.
-func (s *Server) consoleBelow() string {
-	if s.pages == "" {
-		return ""
-	}
-	return strings.TrimSuffix(consolePath, "/")
-}
-
 // answerPage responds with the file at the request's path, or with the index page and 404.
-func (rq request) answerPage() error {
-	raw := string(rq.ctx.URI().PathOriginal())
-	if raw == rq.s.consoleBelow() {
-		return rq.withSlash(raw)
+func answerPage(rq web.Request) error {
+	raw := string(rq.Ctx.URI().PathOriginal())
+	if raw == rq.Node.ConsoleBelow() {
+		return withSlash(rq, raw)
 	}
-	if text, ok := unescapeSegment(raw); ok && !strings.ContainsRune(text, 0) {
+	if text, ok := web.UnescapeSegment(raw); ok && !strings.ContainsRune(text, 0) {
 		name := path.Clean("/" + text)
-		file, err := openPage(rq.s.pages, name, strings.HasSuffix(text, "/"))
+		file, err := openPage(rq.Node.Pages, name, strings.HasSuffix(text, "/"))
 		switch {
 		case errors.Is(err, errNeedsSlash):
-			return rq.withSlash(name)
+			return withSlash(rq, name)
 		case err == nil:
-			return rq.answerPageFile(file, fasthttp.StatusOK)
+			return answerPageFile(rq, file, fasthttp.StatusOK)
 		}
 	}
-	file, err := openPage(rq.s.pages, "/"+indexPage, false)
+	file, err := openPage(rq.Node.Pages, "/"+indexPage, false)
 	if err != nil {
-		return frozenError(model.CodeNotFound, model.ReasonNoSuchPath, printable([]byte(raw)))
+		return web.FrozenError(model.CodeNotFound, model.ReasonNoSuchPath, web.Printable([]byte(raw)))
 	}
-	return rq.answerPageFile(file, fasthttp.StatusNotFound)
+	return answerPageFile(rq, file, fasthttp.StatusNotFound)
 }
 
 // errNeedsSlash means that the path names a directory. It needs a trailing slash, because the links
@@ -101,26 +93,26 @@ func openPage(dir, name string, folder bool) (*os.File, error) {
 }
 
 // withSlash redirects a browser that requested a directory without the trailing slash.
-func (rq request) withSlash(name string) error {
-	target := (&url.URL{Path: name + "/", RawQuery: string(rq.ctx.URI().QueryString())}).String()
-	rq.ctx.Response.Header.Set(fasthttp.HeaderLocation, rq.prefix()+target)
-	rq.ctx.SetStatusCode(fasthttp.StatusTemporaryRedirect)
+func withSlash(rq web.Request, name string) error {
+	target := (&url.URL{Path: name + "/", RawQuery: string(rq.Ctx.URI().QueryString())}).String()
+	rq.Ctx.Response.Header.Set(fasthttp.HeaderLocation, rq.Prefix()+target)
+	rq.Ctx.SetStatusCode(fasthttp.StatusTemporaryRedirect)
 	return nil
 }
 
 // answerPageFile responds with a file and closes it. The ETag comes from the content, because all
 // files in a container image have the same modification time.
-func (rq request) answerPageFile(file *os.File, status int) error {
+func answerPageFile(rq web.Request, file *os.File, status int) error {
 	info, err := file.Stat()
 	if err != nil {
 		return errors.Join(err, file.Close())
 	}
-	h := &rq.ctx.Response.Header
+	h := &rq.Ctx.Response.Header
 	h.SetContentType(typeOfPage(file.Name()))
 	h.Set(fasthttp.HeaderCacheControl, "no-cache")
-	rq.ctx.SetStatusCode(status)
+	rq.Ctx.SetStatusCode(status)
 	if info.Size() > maxTagged {
-		rq.ctx.Response.SetBodyStream(file, int(info.Size()))
+		rq.Ctx.Response.SetBodyStream(file, int(info.Size()))
 		return nil
 	}
 	body, err := io.ReadAll(file)
@@ -130,19 +122,19 @@ func (rq request) answerPageFile(file *os.File, status int) error {
 	if status == fasthttp.StatusOK {
 		sum := sha256.Sum256(body)
 		tag := `W/"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`
-		h.SetCanonical(headerETag, []byte(tag))
-		if strings.Contains(string(rq.ctx.Request.Header.Peek(fasthttp.HeaderIfNoneMatch)), tag) {
-			rq.ctx.SetStatusCode(fasthttp.StatusNotModified)
+		h.SetCanonical(web.HeaderETag, []byte(tag))
+		if strings.Contains(string(rq.Ctx.Request.Header.Peek(fasthttp.HeaderIfNoneMatch)), tag) {
+			rq.Ctx.SetStatusCode(fasthttp.StatusNotModified)
 			return nil
 		}
 	}
-	rq.ctx.Response.SetBodyRaw(body)
+	rq.Ctx.Response.SetBodyRaw(body)
 	return nil
 }
 
 // pageTypes lists the content types that are unknown on a system without a MIME table.
 var pageTypes = map[string]string{
-	".ico": "image/x-icon", ".txt": "text/plain; charset=utf-8", ".map": contentJSON, ".woff": "font/woff", ".woff2": "font/woff2", ".webmanifest": "application/manifest+json",
+	".ico": "image/x-icon", ".txt": "text/plain; charset=utf-8", ".map": web.ContentJSON, ".woff": "font/woff", ".woff2": "font/woff2", ".webmanifest": "application/manifest+json",
 }
 
 // typeOfPage returns a file's content type, from its name. Browsers are told not to guess the type.

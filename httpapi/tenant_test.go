@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/fsm"
+	"github.com/oprc/oprc-pm/httpapi/internal/classes"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/auth/access"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/config"
@@ -103,19 +105,19 @@ func (w *tenants) do(who, method, path, body string, want int) string {
 }
 
 // about is the path of a route for what belongs to a word.
-func about(r route, word string) string {
+func about(r web.Route, word string) string {
 	names := map[access.Resource]string{access.Packages: "-p", access.Deployments: "-d", access.Logs: "-d", access.Objects: "-d", access.RuntimeStates: "-s"}
-	name := word + names[r.resource]
-	if r.resource == access.Clusters {
+	name := word + names[r.Resource]
+	if r.Resource == access.Clusters {
 		name = "east"
 	}
-	if strings.Contains(r.path, "{id}") {
+	if strings.Contains(r.Path, "{id}") {
 		name = word + "-u"
 	}
-	if strings.HasPrefix(r.path, artifactPath) {
+	if strings.HasPrefix(r.Path, classes.ArtifactPath) {
 		name = modules.IDOf([]byte(word))
 	}
-	return strings.NewReplacer("{name}", name, "{key}", name, "{id}", name, "{revision}", "1").Replace(r.path)
+	return strings.NewReplacer("{name}", name, "{key}", name, "{id}", name, "{revision}", "1").Replace(r.Path)
 }
 
 // TestDevelopersOfAProjectUploadModules covers the roles in one project.
@@ -127,7 +129,7 @@ func TestDevelopersOfAProjectUploadModules(t *testing.T) {
 	w := newTenants(t, func(d *Deps) {
 		d.Modules = modules.New(modules.Config{Folder: modules.At(t.TempDir()), MaxBytes: 100}, modules.Deps{})
 	})
-	path := artifactPath + modules.IDOf([]byte("module"))
+	path := classes.ArtifactPath + modules.IDOf([]byte("module"))
 	w.do(w.viewer[ownWord], "PUT", path, "module", 403)
 	w.do(w.developer[ownWord], "PUT", path, "module", 200)
 	if got := w.do(w.developer[foreignWord], "GET", "/api/v1/artifacts", "", 200); got != "[]\n" {
@@ -142,29 +144,29 @@ func TestTenantsSeeTheirProjectsOnly(t *testing.T) { overStores(t, tenantsSeeThe
 func tenantsSeeTheirProjectsOnly(t *testing.T, w *tenants) {
 	admin := w.member(ownWord, model.RoleAdmin)
 	for _, r := range routes {
-		if r.verb != access.Read || r.resource == access.Public || r.name == "watch" {
+		if r.Verb != access.Read || r.Resource == access.Public || r.Name == "watch" {
 			continue
 		}
 		for role, who := range map[string]string{"admin": admin, "developer": w.developer[ownWord], "viewer": w.viewer[ownWord]} {
-			own := w.call(r.method, about(r, ownWord), who, nearby, "")
-			foreign := w.call(r.method, about(r, foreignWord), who, nearby, "")
+			own := w.call(r.Method, about(r, ownWord), who, nearby, "")
+			foreign := w.call(r.Method, about(r, foreignWord), who, nearby, "")
 			// The name that was asked for may be repeated.
 			told := strings.ReplaceAll(string(foreign.Response.Body()), about(r, foreignWord)[strings.LastIndex(about(r, foreignWord), "/")+1:], "")
 			told = strings.ReplaceAll(strings.ReplaceAll(told, foreignWord+"-d", ""), foreignWord+"-p", "")
 			if strings.Contains(string(own.Response.Body()), foreignWord) || strings.Contains(told, foreignWord) {
-				t.Errorf("%s tells a %s of another project:\n%s\n%s", r.name, role, own.Response.Body(), told)
+				t.Errorf("%s tells a %s of another project:\n%s\n%s", r.Name, role, own.Response.Body(), told)
 			}
-			if !r.has(forTenants) || r.resource == access.Access && role != "admin" || (r.resource == access.Logs || r.resource == access.Objects) && role == "viewer" {
+			if !r.Has(web.ForTenants) || r.Resource == access.Access && role != "admin" || (r.Resource == access.Logs || r.Resource == access.Objects) && role == "viewer" {
 				if got := own.Response.StatusCode(); got != 403 && got != 404 {
-					t.Errorf("%s is for all projects, and a %s of one gets status %d", r.name, role, got)
+					t.Errorf("%s is for all projects, and a %s of one gets status %d", r.Name, role, got)
 				}
 				continue
 			}
-			if one := r.scope == access.One && r.resource != access.Clusters; one && foreign.Response.StatusCode() == 200 && strings.Contains(string(foreign.Response.Body()), `":{"east"`) {
-				t.Errorf("%s answers for another project: %s", r.name, foreign.Response.Body())
+			if one := r.Scope == access.One && r.Resource != access.Clusters; one && foreign.Response.StatusCode() == 200 && strings.Contains(string(foreign.Response.Body()), `":{"east"`) {
+				t.Errorf("%s answers for another project: %s", r.Name, foreign.Response.Body())
 			}
 			if got := own.Response.StatusCode(); got == 401 || got == 403 {
-				t.Errorf("%s refuses a %s his own: status %d: %s", r.name, role, got, own.Response.Body())
+				t.Errorf("%s refuses a %s his own: status %d: %s", r.Name, role, got, own.Response.Body())
 			}
 		}
 	}

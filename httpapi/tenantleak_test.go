@@ -13,6 +13,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/auth/access"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
@@ -37,14 +38,14 @@ func TestWhatATenantDoesTellsOfNoOther(t *testing.T) {
 	t.Cleanup(func() { _ = records.Close() })
 	w.log.Reset()
 	for _, r := range routes {
-		if r.resource == access.Public || r.name == "watch" {
+		if r.Resource == access.Public || r.Name == "watch" {
 			continue
 		}
 		body := ""
-		if r.method != "GET" && r.method != "DELETE" {
+		if r.Method != "GET" && r.Method != "DELETE" {
 			body = `{"name":"` + ownWord + `-p","key":"` + ownWord + `-d","dependencies":["` + ownWord + `-q"],"package_name":"` + ownWord + `-p"}`
 		}
-		w.call(r.method, about(r, ownWord), w.developer[ownWord], nearby, body)
+		w.call(r.Method, about(r, ownWord), w.developer[ownWord], nearby, body)
 	}
 	if err := records.Close(); err != nil {
 		t.Fatal(err)
@@ -78,7 +79,7 @@ func TestWhatATenantDoesTellsOfNoOther(t *testing.T) {
 	}
 	tenantRoutes := 0
 	for _, r := range routes {
-		if r.has(forTenants) {
+		if r.Has(web.ForTenants) {
 			tenantRoutes++
 		}
 	}

@@ -31,14 +31,14 @@ func withTracer(tb testing.TB, s *Server, ratio float64) {
 			tb.Error(err)
 		}
 	})
-	s.deps.Tracer = tracer
+	s.node.Tracer = tracer
 }
 
 // hotPut is a put to a store that takes everything at once.
 func hotPut(tb testing.TB) (*Server, *fasthttp.RequestCtx) {
 	tb.Helper()
 	s := hotServer(tb)
-	s.deps.Store = atOnce{s.deps.Store.(*memory.Store)}
+	s.node.Store = atOnce{s.node.Store.(*memory.Store)}
 	var ctx fasthttp.RequestCtx
 	ctx.Request.SetRequestURI("/api/v1/packages/shop")
 	ctx.Request.Header.SetMethod("PUT")

@@ -1,20 +1,17 @@
 package httpapi
 
 import (
-	"bufio"
 	"bytes"
-	"errors"
 	"io"
 	"net"
 	"net/http/httputil"
-	"os"
 	"strconv"
-	"time"
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/oprc/oprc-pm/httpapi/conns"
-	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/httpapi/internal/classes"
+	"github.com/oprc/oprc-pm/httpapi/internal/nodes"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
 )
 
 // fasthttp reads a whole body into memory before it calls a handler, and can stream only for all
@@ -26,24 +23,21 @@ import (
 // client waits for 100 Continue. detachUpload replaces whatever a client sends in it.
 const headerUpload = "X-Oprc-Upload"
 
-// transferTimeout limits the upload or download of a module, however steadily it moves.
-const transferTimeout = time.Hour
-
 // isUpload reports whether a request uploads a module or imports objects.
 func (s *Server) isUpload(header *fasthttp.RequestHeader) bool {
 	if header.IsPost() {
-		path, _, _ := bytes.Cut(s.ownPath(header.RequestURI()), []byte("?"))
+		path, _, _ := bytes.Cut(s.node.OwnPath(header.RequestURI()), []byte("?"))
 		rest, ours := bytes.CutPrefix(path, []byte("/api/v1/deployments/"))
 		_, operation, _ := bytes.Cut(rest, []byte("/"))
 		return ours && string(operation) == "import"
 	}
-	return header.IsPut() && bytes.HasPrefix(s.ownPath(header.RequestURI()), []byte(artifactPath))
+	return header.IsPut() && bytes.HasPrefix(s.node.OwnPath(header.RequestURI()), []byte(classes.ArtifactPath))
 }
 
 // detachUpload keeps fasthttp from reading the body of an upload.
 func detachUpload(header *fasthttp.RequestHeader) {
 	length := header.ContentLength()
-	if length == identityLength {
+	if length == web.IdentityLength {
 		length = 0 // a request without a length has no body
 	}
 	note := strconv.AppendInt(nil, int64(length), 10)
@@ -73,85 +67,25 @@ func (s *Server) withUploads(handle fasthttp.RequestHandler) fasthttp.RequestHan
 		ctx.HijackSetNoResponse(true)
 		ctx.Hijack(func(conn net.Conn) {
 			defer s.noteConn(ctx.Conn(), fasthttp.StateClosed)
-			u := &upload{conn: conn, body: io.LimitReader(conn, size), size: size, waits: waits, cfg: &s.cfg}
+			u := &web.Upload{Conn: conn, Body: io.LimitReader(conn, size), Size: size, Waits: waits, Cfg: &s.node.Config}
 			if size < 0 {
-				u.body = httputil.NewChunkedReader(conn)
+				u.Body = httputil.NewChunkedReader(conn)
 			}
-			ctx.SetUserValue(uploadKey{}, u)
+			ctx.SetUserValue(web.UploadKey{}, u)
 			handle(ctx)
-			u.respond(&ctx.Response)
+			u.Respond(&ctx.Response)
 		})
 	}
 }
 
-type uploadKey struct{}
-
-// upload is a request body that is read from the connection. Only silence times out.
-type upload struct {
-	conn net.Conn
-	body io.Reader
-	// size is negative for a body in chunks. read counts the bytes so far.
-	size, read int64
-	// waits is true while the client waits for 100 Continue.
-	waits bool
-	// ended is true once the body was read to its end, or failed.
-	ended bool
-	cfg   *Config
-	// The whole body may take limit, which lasts until end.
-	limit time.Duration
-	end   time.Time
-}
-
-// uploadBody returns the body of an upload, and its size or a negative number. It must arrive within
-// limit.
-func (rq request) uploadBody(limit time.Duration) (io.Reader, int64) {
-	if u, ok := rq.ctx.UserValue(uploadKey{}).(*upload); ok {
-		u.limit, u.end = limit, time.Now().Add(limit)
-		return u, u.size
+// limitsOf sets separate body limits for backups and for requests to the gateway.
+func (s *Server) limitsOf(header *fasthttp.RequestHeader) fasthttp.RequestConfig {
+	path, _, _ := bytes.Cut(header.RequestURI(), []byte("?"))
+	if bytes.HasPrefix(path, []byte(classes.GatewayPath)) && s.classes.HasGateway() {
+		return fasthttp.RequestConfig{MaxRequestBodySize: s.node.Config.Gateway.MaxPayloadBytes}
 	}
-	body := rq.ctx.PostBody() // isUpload does not recognize every spelling of the path
-	return bytes.NewReader(body), int64(len(body))
-}
-
-// Read implements io.Reader.
-func (u *upload) Read(p []byte) (int, error) {
-	if u.waits {
-		u.waits = false
-		u.conn.SetWriteDeadline(time.Now().Add(u.cfg.WriteTimeout))
-		_, _ = io.WriteString(u.conn, "HTTP/1.1 100 Continue\r\n\r\n") // the read fails too
+	if string(path) != nodes.SnapshotPath || !header.IsPost() {
+		return fasthttp.RequestConfig{MaxRequestBodySize: s.node.Live.Load().MaxBodyBytes}
 	}
-	u.conn.SetReadDeadline(within(u.cfg.ReadTimeout, u.end))
-	n, err := u.body.Read(p)
-	u.read += int64(n)
-	u.ended = err != nil
-	switch {
-	case err == nil, errors.Is(err, io.EOF) && u.read >= u.size:
-		return n, err
-	case errors.Is(err, os.ErrDeadlineExceeded):
-		return n, model.Errorf(codeRequestTimeout, "the body paused for more than %s, or took more than %s", u.cfg.ReadTimeout, u.limit)
-	}
-	return n, model.Errorf(model.CodeInvalid, "the body broke off after %d bytes", u.read)
-}
-
-// respond writes the response, and then discards the rest of a refused body. Closing a connection
-// with unread bytes would reset it, and a client that is still sending might never see the reason.
-func (u *upload) respond(response *fasthttp.Response) {
-	response.SetConnectionClose()
-	u.conn.SetWriteDeadline(time.Now().Add(u.cfg.WriteTimeout))
-	out := bufio.NewWriter(u.conn)
-	if response.Write(out) != nil || out.Flush() != nil {
-		return
-	}
-	switch {
-	case !u.ended:
-		u.conn.SetReadDeadline(time.Now().Add(u.cfg.ReadTimeout))
-		_, _ = io.Copy(io.Discard, u.body)
-	case u.size < 0: // the line that ends the chunks is still unread
-		conns.Drain(u.conn)
-	}
-}
-
-// within returns the deadline after a pause, but not later than end.
-func within(pause time.Duration, end time.Time) time.Time {
-	return time.Now().Add(min(pause, time.Until(end)))
+	return fasthttp.RequestConfig{MaxRequestBodySize: s.node.Live.Load().MaxRestoreBytes, ReadTimeout: nodes.SnapshotTimeout}
 }

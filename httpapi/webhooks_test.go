@@ -28,7 +28,7 @@ func TestLeaderIsAskedAboutWebhooks(t *testing.T) {
 	} {
 		var node string
 		var asked diagnosis.Question
-		g.deps.Inspect = func(_ context.Context, name string, question diagnosis.Question) ([]byte, error) {
+		g.node.Inspect = func(_ context.Context, name string, question diagnosis.Question) ([]byte, error) {
 			node, asked = name, question
 			return []byte(tt.answer), nil
 		}

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// checkLayout returns the packages and types of the command line that have outgrown their limits,
-// and says if internal has too many entries.
+// checkLayout returns the packages and types of the command line and the API that have outgrown their
+// limits, and says if internal has too many entries.
 func checkLayout(tr *tree) []string {
 	files, lines, methods, entries := map[string]int{}, map[string]int{}, map[string]int{}, map[string]bool{}
 	for _, f := range tr.files {
@@ -17,7 +17,7 @@ func checkLayout(tr *tree) []string {
 			entry, _, _ := strings.Cut(below, "/")
 			entries[entry] = true
 		}
-		if f.test || !covers("cmd/...", f.dir()) {
+		if f.test || !covers("cmd/...", f.dir()) && !covers("httpapi/...", f.dir()) {
 			continue
 		}
 		files[f.dir()]++
@@ -34,13 +34,19 @@ func checkLayout(tr *tree) []string {
 			findings = append(findings, fmt.Sprintf("%s has %d %s, more than %d: %s", name, count, what, most, advice))
 		}
 	}
+	most := func(name string, inCommands, inAPI int) int {
+		if strings.HasPrefix(name, "httpapi") {
+			return inAPI
+		}
+		return inCommands
+	}
 	limit(commandRoot, files[commandRoot], maxRootFiles, "source files", "put commands into a package below its folder internal")
 	limit("internal", len(entries), maxInternalEntries, "entries", "put the new package into one of them")
 	for _, dir := range sortedKeys(lines) {
-		limit(dir, lines[dir], maxCommandLines, "lines", "give some of its commands a package of their own")
+		limit(dir, lines[dir], most(dir, maxCommandLines, maxAPILines), "lines", "give some of its commands or routes a package of their own")
 	}
 	for _, name := range sortedKeys(methods) {
-		limit(name, methods[name], maxCommandMethods, "methods", "give some of them a type or a package of their own")
+		limit(name, methods[name], most(name, maxCommandMethods, maxAPIMethods), "methods", "give some of them a type or a package of their own")
 	}
 	return findings
 }
@@ -69,6 +75,8 @@ func TestLayoutCatches(t *testing.T) {
 		"source files": {maxRootFiles, many("cmd/oprc-pm/a%d.go", "package p\n")},
 		"entries":      {maxInternalEntries, many("internal/p%d/below/a.go", "package p\n")},
 		"lines":        {maxCommandLines, many("cmd/oprc-pm/internal/p/a%d.go", "package p\n")},
+		"lines,":       {maxAPILines, many("httpapi/internal/p/a%d.go", "package p\n")},
+		"methods,":     {maxAPIMethods, many("httpapi/a%d.go", "package p\nfunc (*T) M() {}\n")},
 		"methods":      {maxCommandMethods, many("cmd/oprc-pm/internal/p/a%d.go", "package p\nfunc (*T) M() {}\n")},
 	} {
 		if got := checkLayout(sources(t, tt.files(tt.most))); len(got) > 0 {
@@ -80,14 +88,14 @@ func TestLayoutCatches(t *testing.T) {
 	}
 }
 
-// TestCommandsImportDownwards keeps the order of the table: a package of the command line may import
-// only those that stand above it.
-func TestCommandsImportDownwards(t *testing.T) {
+// TestImportsRunOneWay keeps the order of the table: a package of the command line or of the API may
+// import only those of its kind that stand above it.
+func TestImportsRunOneWay(t *testing.T) {
 	t.Parallel()
 	above := map[string]bool{}
 	for _, r := range rooms {
 		for _, target := range r.mayImport {
-			if r.path != commandRoot && (target == "*" && !covers(devRooms, r.path) || covers("cmd/...", target) && !above[target]) {
+			if r.path != commandRoot && (target == "*" && !covers(devRooms, r.path) || (covers("cmd/...", target) || covers("httpapi/...", r.path) && covers("httpapi/...", target)) && !above[target]) {
 				t.Errorf("%s may import %s, which does not stand above it; %s", r.path, target, tableHint)
 			}
 		}

@@ -64,8 +64,17 @@ var rooms = []room{
 	{path: "crm/relay", about: "passes the requests of the API on to clusters: queries, calls, objects, logs, restarts", mayImport: []string{"model", "crm", "crm/kube", "crm/inventory", "internal/classes/objects"}, testsMayImport: []string{"crm/sim"}},
 	{path: "crm/sim", about: "the simulated CRM behind `crm-sim` and `dev`, in both protocols", mayImport: []string{"model", "crm/crmpb", "crm/sim/platform", "internal/namedfile"}},
 	{path: "crm/sim/platform", about: "the simulated platform: Kubernetes, data grids with objects, gateways, and what they do wrong", mayImport: []string{"model"}},
-	{path: "httpapi", about: "routes, middleware, handlers, watch streams", mayImport: []string{"httpapi/conns", "httpapi/internal/tree", "internal/observe/trend", "internal/observe/telemetry", "model", "storage", "storage/backup", "crm/plan", "internal/auth/access", "internal/observe/audit", "internal/config", "internal/observe/diagnosis", "internal/auth/identity", "internal/auth/issuers", "internal/manifest", "internal/classes/modules", "internal/classes/objects", "internal/classes/scripts", "internal/observe/tracing", "internal/shell"}, testsMayImport: []string{"crm", "crm/inventory", "crm/relay", "crm/health", "crm/sim", "storage/etcd"}},
 	{path: "httpapi/conns", about: "the connections below the HTTP server: limits, deadlines, closing"},
+	{path: "httpapi/internal/tree", about: "what runs for a package or deployment, as a tree; pure", mayImport: []string{"model", "crm/plan"}},
+	{path: "httpapi/internal/web", about: "the request, what all requests share, and the ways to read, write and answer", mayImport: []string{"crm/plan", "httpapi/conns", "internal/auth/access", "internal/auth/identity", "internal/auth/issuers", "internal/classes/modules", "internal/classes/objects", "internal/config", "internal/manifest", "internal/observe/audit", "internal/observe/diagnosis", "internal/observe/telemetry", "internal/observe/tracing", "internal/observe/trend", "internal/shell", "model", "storage", "storage/backup"}},
+	{path: "httpapi/internal/watch", about: "watch streams", mayImport: []string{"httpapi/conns", "httpapi/internal/web", "internal/config", "model", "storage"}, testsMayImport: []string{"internal/auth/identity"}},
+	{path: "httpapi/internal/auth", about: "who calls and what the caller may do; logins, tokens, grants, projects, the audit log", mayImport: []string{"httpapi/internal/web", "internal/auth/access", "internal/auth/identity", "internal/auth/issuers", "internal/config", "internal/observe/audit", "model", "storage"}},
+	{path: "httpapi/internal/plans", about: "what a change would do: plans, and the warnings and refusals that follow from them", mayImport: []string{"crm/plan", "httpapi/internal/tree", "httpapi/internal/web", "internal/manifest", "model", "storage"}},
+	{path: "httpapi/internal/classes", about: "calls, objects, modules, scripts and the gateway", mayImport: []string{"crm/plan", "httpapi/conns", "httpapi/internal/plans", "httpapi/internal/watch", "httpapi/internal/web", "internal/auth/identity", "internal/classes/modules", "internal/classes/objects", "internal/classes/scripts", "internal/config", "internal/observe/audit", "internal/observe/diagnosis", "internal/shell", "model", "storage"}},
+	{path: "httpapi/internal/documents", about: "packages, deployments and runtime states; apply, dry runs and rehearsals", mayImport: []string{"crm/plan", "httpapi/internal/plans", "httpapi/internal/web", "internal/auth/access", "internal/config", "internal/manifest", "model", "storage"}},
+	{path: "httpapi/internal/fleet", about: "clusters, units, rollouts, pods, events and trees", mayImport: []string{"crm/plan", "httpapi/internal/documents", "httpapi/internal/plans", "httpapi/internal/tree", "httpapi/internal/web", "internal/manifest", "internal/shell", "model", "storage"}},
+	{path: "httpapi/internal/nodes", about: "the control plane itself: health, members, backups, diagnosis", mayImport: []string{"httpapi/internal/web", "internal/auth/access", "internal/config", "internal/observe/diagnosis", "internal/observe/telemetry", "internal/observe/trend", "model", "storage", "storage/backup"}},
+	{path: "httpapi", about: "the server: the table of routes, the middleware, the console; the end-to-end tests of all routes", mayImport: []string{"httpapi/conns", "httpapi/internal/auth", "httpapi/internal/classes", "httpapi/internal/documents", "httpapi/internal/fleet", "httpapi/internal/nodes", "httpapi/internal/watch", "httpapi/internal/web", "internal/auth/access", "internal/config", "internal/manifest", "internal/observe/tracing", "model"}, testsMayImport: []string{"httpapi/internal/tree", "internal/observe/trend", "internal/observe/telemetry", "storage", "storage/backup", "crm/plan", "internal/observe/audit", "internal/observe/diagnosis", "internal/auth/identity", "internal/auth/issuers", "internal/classes/modules", "internal/classes/objects", "internal/classes/scripts", "internal/shell", "crm", "crm/inventory", "crm/relay", "crm/health", "crm/sim", "storage/etcd"}},
 	{path: "httpapi/client", about: "the client of the API for programs in any module", mayImport: []string{"internal/client", "internal/auth/secretfile", "model", "storage"}},
 	{path: "bench", about: "the load harness and its reports; sees only what a client sees", mayImport: []string{"internal/client", "model", "internal/wait", "internal/namedfile"}},
 	{path: "internal/client", about: "the HTTP client of the API, shared by the command line and the load harness", mayImport: []string{"model", "storage", "internal/auth/ownersocket", "internal/wait"}},
@@ -91,7 +100,6 @@ var rooms = []room{
 	{path: "cluster/internal/liblog", about: "the loggers of the Raft node's libraries, over `log/slog`"},
 	{path: "internal/observe/telemetry", about: "the table of all metrics, buckets of histograms, both text formats"},
 	{path: "internal/observe/trend", about: "a node's figures of the last hour, and their sum over all nodes", mayImport: []string{"model"}},
-	{path: "httpapi/internal/tree", about: "what runs for a package or deployment, as a tree; pure", mayImport: []string{"model", "crm/plan"}},
 	{path: "internal/observe/tracing", about: "the spans of traces, what is traced, and the way to the collector", mayImport: []string{"internal/config"}},
 	{path: "internal/auth/secretfile", about: "certificates and other secrets in files, read when they change, and TLS settings made of them", mayImport: []string{"internal/shell"}},
 	{path: "internal/dev/testcluster", about: "several real nodes in one process, for tests", mayImport: []string{"*"}},
@@ -151,7 +159,7 @@ var libraries = []library{
 	{module: "go.etcd.io/etcd/server/v3", rooms: []string{"internal/dev/testetcd"}, inTests: true},
 	{module: "go.uber.org/zap", rooms: []string{"storage/etcd", "bench", "internal/dev/testetcd"}},
 	{module: "github.com/tidwall/btree", rooms: []string{"storage/memory", "storage/bolt", "crm/inventory"}},
-	{module: "github.com/valyala/fasthttp", rooms: []string{"httpapi", "bench"}, inTests: true},
+	{module: "github.com/valyala/fasthttp", rooms: []string{"httpapi", "httpapi/internal/...", "bench"}, inTests: true},
 	{module: "github.com/fasthttp/router", rooms: []string{"httpapi"}},
 	{module: "github.com/VictoriaMetrics/metrics", rooms: []string{"*"}},
 	{module: "go.opentelemetry.io/otel", rooms: []string{"internal/observe/tracing"}},
@@ -171,7 +179,7 @@ var libraries = []library{
 	{module: "github.com/dustin/go-humanize", rooms: []string{"internal/config", "cmd/oprc-pm/..."}},
 	{module: "github.com/pelletier/go-toml/v2", rooms: []string{"internal/config"}},
 	{module: "go.yaml.in/yaml/v4", rooms: []string{"model", "internal/config"}, inTests: true},
-	{module: "github.com/go-json-experiment/json", rooms: []string{"model", "storage", "fsm", "httpapi"}, inTests: true},
+	{module: "github.com/go-json-experiment/json", rooms: []string{"model", "storage", "fsm", "httpapi/internal/..."}, inTests: true},
 	{module: "google.golang.org/grpc", rooms: []string{"crm", "crm/crmpb", "crm/kube", "crm/sim", "storage/etcd"}, inTests: true},
 	{module: "google.golang.org/protobuf", rooms: []string{"crm", "crm/crmpb", "crm/kube", "crm/sim", "internal/dev/testotlp"}, inTests: true},
 	{module: "k8s.io/client-go", rooms: []string{"crm/kube", "internal/gitops", "cmd/oprc-pm/internal/show"}},
@@ -182,7 +190,7 @@ var libraries = []library{
 	{module: "github.com/hanwen/go-fuse/v2", rooms: []string{"internal/dev/faults/disk"}},
 	{module: "go.etcd.io/gofail", rooms: []string{"internal/dev/faults/instrument"}},
 	{module: "golang.org/x/sys", rooms: []string{"internal/dev/faults/fabric", "internal/dev/faults/disk"}},
-	{module: "golang.org/x/time", rooms: []string{"httpapi"}},
+	{module: "golang.org/x/time", rooms: []string{"httpapi/internal/auth", "httpapi/internal/web"}},
 	{module: "golang.org/x/sync", rooms: []string{"*"}, inTests: true},
 	{module: "github.com/google/go-cmp", rooms: []string{"storage/storagetest", "internal/dev/testtext"}, inTests: true},
 	{module: "go.uber.org/goleak", rooms: []string{"internal/dev/testleak"}, inTests: true},
@@ -240,7 +248,7 @@ var bans = []ban{
 	{symbol: "net/http.DefaultClient", tests: true, why: "it has no timeout and its connections outlive the caller"},
 	{symbol: "net/http.Get", tests: true, why: "the default client has no timeout and its connections outlive the caller"},
 	{symbol: "net/http.Post*", tests: true, why: "the default client has no timeout and its connections outlive the caller"},
-	{symbol: "net/http/pprof.*", notIn: []string{"cmd/oprc-pm", "httpapi"}, why: "importing it registers handlers on the default mux"},
+	{symbol: "net/http/pprof.*", notIn: []string{"cmd/oprc-pm", "httpapi/..."}, why: "importing it registers handlers on the default mux"},
 	{symbol: "github.com/VictoriaMetrics/metrics.NewCounter", tests: true, why: whyMetrics},
 	{symbol: "github.com/VictoriaMetrics/metrics.NewFloatCounter", tests: true, why: whyMetrics},
 	{symbol: "github.com/VictoriaMetrics/metrics.NewGauge", tests: true, why: whyMetrics},
@@ -272,8 +280,8 @@ var (
 		"model/yaml_fault.go":                   "the YAML library",
 		"storage/etcd/errors.go":                "etcd and gRPC",
 		"model/decode.go":                       "the YAML library, and the same pass of the validation; it only adds a line or a hint",
-		"httpapi/apply.go":                      "the state machine; it only finds the line of the name that an error begins with",
-		"httpapi/shards.go":                     "the data grid's errors; it only avoids naming a cluster twice",
+		"httpapi/internal/documents/apply.go":   "the state machine; it only finds the line of the name that an error begins with",
+		"httpapi/internal/classes/shards.go":    "the data grid's errors; it only avoids naming a cluster twice",
 		"crm/platform_client.go":                "package kube; it only avoids naming Kubernetes twice",
 	}
 	wordsAnywhere = []string{"internal/dev/...", "bench", "storage/storagetest", "crm/sim/..."}
@@ -296,6 +304,8 @@ const (
 	maxRootFiles       = 3
 	maxCommandLines    = 3500
 	maxCommandMethods  = 80
+	maxAPILines        = 4500
+	maxAPIMethods      = 90
 	maxInternalEntries = 14
 )
 

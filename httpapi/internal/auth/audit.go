@@ -1,0 +1,78 @@
+package auth
+
+import (
+	"strconv"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/auth/access"
+	"github.com/oprc/oprc-pm/internal/observe/audit"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// credentialSocket is the credential of callers on the node's own socket.
+const credentialSocket = "socket"
+
+// Intend records a change before it is made, if the settings forbid unrecorded changes.
+func Intend(rq web.Request, r *web.ServedRoute) error {
+	if rq.Node.Audit == nil || r.Verb != access.Write || !rq.Node.Audit.Intends() {
+		return nil
+	}
+	if !rq.Node.Audit.Refuses() && rq.Node.Audit.Note(rq.Record(r, audit.Intent)) {
+		return nil
+	}
+	return model.Errorf(model.CodeUnavailable, "this node cannot write its audit log, so it refuses changes (audit.on_full is refuse); nothing was changed, and reads still work")
+}
+
+// Audit records a finished request, if requests of its kind are audited.
+func Audit(rq web.Request, r *web.ServedRoute) {
+	var event audit.Event
+	_, credential := web.Sender(rq.Ctx)
+	switch status := rq.Ctx.Response.StatusCode(); {
+	case status == fasthttp.StatusUnauthorized || status == fasthttp.StatusForbidden:
+		event = audit.Denied
+	case r.Has(web.AuditBackup):
+		event = audit.Backup
+	case r.Has(web.AuditLogin):
+		event = audit.Login
+	case r.Verb == access.Write:
+		event = audit.Change
+	case credential == credentialSocket:
+		event = audit.Socket
+	case rq.Node.Audit.Reads() && !r.Has(web.HealthCheck) && r.Path != "":
+		event = audit.Read
+	default:
+		return
+	}
+	record := rq.Record(r, event)
+	record.Status = rq.Ctx.Response.StatusCode()
+	if count, counted := rq.Ctx.UserValue(web.AuditedObjects{}).(int); counted {
+		record.Objects = &count
+	}
+	if r.Verb == access.Write {
+		// For a read, the index shows how recent the response is.
+		record.Index, _ = strconv.ParseUint(string(rq.Ctx.Response.Header.PeekBytes(web.HeaderIndex)), 10, 64)
+	}
+	rq.Node.Audit.Note(record)
+}
+
+// ListAuditHashes returns the hashes that the control plane stores of the nodes' audit
+// records.
+func ListAuditHashes(rq web.Request) error {
+	opts, err := rq.ReadOptions()
+	if err != nil {
+		return err
+	}
+	hashes := []storage.AuditHash{}
+	_, err = rq.View(opts, func(r storage.Reader) error {
+		list, err := storage.ListAuditHashes(r)
+		hashes = append(hashes[:0], list...)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return rq.AnswerValue(hashes)
+}

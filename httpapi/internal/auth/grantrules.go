@@ -1,0 +1,103 @@
+package auth
+
+import (
+	"strings"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/auth/access"
+	"github.com/oprc/oprc-pm/internal/auth/identity"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// A project's admin grants roles in that project, and creates and revokes its tokens. Anything that
+// concerns all projects, or other projects, is hidden from that admin.
+//
+// A project's token has roles only in that project, no matter who grants them. So an admin who
+// takes one over, for example by rotating its secret, gains no rights, now or later.
+
+// callerIn returns the caller with the rights found in a view.
+func callerIn(rq web.Request, r storage.Reader) (*identity.Caller, error) {
+	c, err := rq.Node.Guard.Renewed(r, web.CallerOf(rq.Ctx))
+	if identity.Refused(err) {
+		err = web.Unauthenticated(err)
+	}
+	return c, err
+}
+
+// governs reports whether a caller manages access rights in a project, or in all projects.
+func governs(c *identity.Caller, project string) bool {
+	return c.Rights.Has(access.Access, access.Write) || model.ValidProject(project) && c.Projects[project].Has(access.Access, access.Write)
+}
+
+// governed returns the project to use if the caller names none: all projects, or the only project
+// in which the caller is an admin.
+func governed(c *identity.Caller, project string) (string, error) {
+	if project != "" {
+		return project, nil
+	}
+	if governs(c, model.AllProjects) {
+		return model.AllProjects, nil
+	}
+	for name := range c.Projects {
+		if !governs(c, name) {
+			continue
+		}
+		if project != "" {
+			return "", web.InvalidField("project", "choose a project with --project: %s is admin of several", c.Principal)
+		}
+		project = name
+	}
+	return web.OrElse(project, model.AllProjects), nil
+}
+
+// mayGive refuses to grant a role with more rights than the caller has in that project.
+func mayGive(c *identity.Caller, role model.Role, project string) error {
+	if c.Rights.MayGrant(role) || model.ValidProject(project) && (c.Rights|c.Projects[project]).MayGrantIn(role) {
+		return nil
+	}
+	if len(c.Projects) > 0 {
+		return model.Errorf(model.CodeForbidden, "%s cannot grant the role %s %s", c.Principal, role, whereHolds(project))
+	}
+	return model.Errorf(model.CodeForbidden, "%s cannot grant the role %s, which has more rights than %s", c.Principal, role, web.OrElse(string(c.Role), "nothing"))
+}
+
+func whereHolds(project string) string {
+	if project == model.AllProjects {
+		return "for all projects"
+	}
+	return "in project " + project
+}
+
+// staysInProject refuses to give a project's token a role in another project.
+func staysInProject(r storage.Reader, g model.Grant) error {
+	id, isToken := strings.CutPrefix(g.Principal, model.TokenPrincipal(""))
+	if !isToken {
+		return nil
+	}
+	t, there, err := storage.ReadToken(r, id)
+	if err != nil || !there || t.Project == "" || t.Project == g.Project {
+		return err
+	}
+	return model.Errorf(model.CodeConflict, "%s belongs to one project, whose admins may take it over, so it cannot get a role elsewhere: create another token for that", g.Principal)
+}
+
+// mayTake refuses to change a token that the caller may not see, or that has more rights than the
+// caller. grants holds all grants.
+func mayTake(c *identity.Caller, t model.AccessToken, grants []model.Grant) error {
+	if !governs(c, model.AllProjects) && (t.Project == "" || !governs(c, t.Project)) {
+		return model.Errorf(model.CodeNotFound, "token %q does not exist", t.ID)
+	}
+	for _, g := range grants {
+		if g.Group != "" || g.Principal != t.Principal() {
+			continue
+		}
+		if err := mayGive(c, g.Role, g.Project); err != nil {
+			return err
+		}
+	}
+	if role := access.Holds(grants, t.Principal(), t.Groups...).Role; role != "" {
+		return mayGive(c, role, model.AllProjects)
+	}
+	return nil
+}

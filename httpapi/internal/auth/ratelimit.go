@@ -1,0 +1,166 @@
+package auth
+
+import (
+	"math"
+	"net/netip"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/auth/access"
+	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// One caller must not use up the capacity that all callers need. The limits depend on the caller's
+// identity, so they are checked after permit. The identity is the principal if callers are
+// authenticated, and otherwise the address.
+//
+//   - server.rates limits a caller's request rate; the default is no limit.
+//   - With auth.mode: enforce, a caller holds at most a quarter of the slots for requests,
+//     for waiting and for watch streams.
+//   - Invalid credentials are rate-limited, because each attempt costs a read of the store
+//     or a signature check.
+
+// maxShares limits how many callers are tracked. All further callers use one common share.
+const maxShares = 16 << 10
+
+// shares holds the shares of all callers.
+type shares struct {
+	mu sync.RWMutex // guards the field "of"
+	of map[string]*web.Share
+	// rest is the common share for callers beyond maxShares.
+	rest *web.Share
+}
+
+func newShares() *shares { return &shares{of: map[string]*web.Share{}, rest: web.NewShare()} }
+
+// Find returns a caller's share.
+func (s *shares) Find(who string) *web.Share {
+	s.mu.RLock()
+	found := s.of[who]
+	s.mu.RUnlock()
+	if found != nil {
+		return found
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if found = s.of[who]; found != nil {
+		return found
+	}
+	if len(s.of) >= maxShares {
+		now := time.Now()
+		for who, one := range s.of {
+			if one.IsIdle(now) {
+				delete(s.of, who)
+			}
+		}
+		if len(s.of) >= maxShares {
+			return s.rest
+		}
+	}
+	found = web.NewShare()
+	s.of[who] = found
+	return found
+}
+
+// TakeShare refuses a request if the caller's share is used up. If it returns a share, that share
+// holds a slot for the request until leave is called.
+func (room *Room) TakeShare(rq web.Request, r *web.ServedRoute) (*web.Share, error) {
+	cfg := rq.Node.Live.Load()
+	perSecond := cfg.Rates.Reads
+	if r.Verb == access.Write {
+		perSecond = cfg.Rates.Writes
+	}
+	fair := rq.Node.Config.Auth == config.AuthEnforce
+	if !fair && perSecond == 0 || r.Has(web.HealthCheck) || r.Resource == access.Public {
+		return nil, nil
+	}
+	who, credential := "", ""
+	if caller := web.CallerOf(rq.Ctx); caller != nil {
+		who, credential = caller.Principal, caller.Credential
+	}
+	if credential == credentialSocket {
+		return nil, nil // the node's owner is here to fix problems
+	}
+	if who == "" {
+		who = networkOf(rq.Node.ClientAddr(rq.Ctx)).String()
+	}
+	mine := room.Shares.Find(who)
+	if mine.Handled.Add(1) > web.Part(cfg.MaxInFlight) && fair {
+		mine.Leave()
+		rq.Node.Counters.Throttled.Inc()
+		return nil, model.Errorf(model.CodeThrottled, "%s already uses a quarter of this node's concurrent requests (server.max_in_flight is %d); try again", who, cfg.MaxInFlight)
+	}
+	if perSecond == 0 {
+		return mine, nil
+	}
+	limiter := &mine.Reads
+	if r.Verb == access.Write {
+		limiter = &mine.Writes
+	}
+	if !mayAsk(rq, bounded(limiter, perSecond), perSecond) {
+		mine.Leave()
+		rq.Node.Counters.Throttled.Inc()
+		return nil, model.Errorf(model.CodeThrottled, "%s sends more than %d such requests a second (server.rates)", who, perSecond)
+	}
+	return mine, nil
+}
+
+// Headers that report how much of the caller's rate limit is left.
+const (
+	HeaderRateLimit     = "Ratelimit-Limit"
+	HeaderRateRemaining = "Ratelimit-Remaining"
+	headerRateReset     = "Ratelimit-Reset"
+)
+
+// bounded returns a caller's limiter, and replaces it if the setting has changed. The burst is one
+// second's worth of requests.
+func bounded(at *atomic.Pointer[rate.Limiter], perSecond int) *rate.Limiter {
+	for {
+		l := at.Load()
+		if l != nil && l.Burst() == perSecond {
+			return l
+		}
+		at.CompareAndSwap(l, rate.NewLimiter(rate.Limit(perSecond), perSecond))
+	}
+}
+
+// mayAsk counts one request against the caller's rate limit, and reports the remainder in headers.
+func mayAsk(rq web.Request, l *rate.Limiter, perSecond int) bool {
+	ok := l.Allow()
+	left := max(0, l.Tokens())
+	h := &rq.Ctx.Response.Header
+	h.Set(HeaderRateLimit, strconv.Itoa(perSecond))
+	h.Set(HeaderRateRemaining, strconv.Itoa(int(left)))
+	h.Set(headerRateReset, strconv.Itoa(int(math.Ceil((float64(perSecond)-left)/float64(perSecond)))))
+	return ok
+}
+
+// wrongOf returns the limiter for invalid credentials from the request's address, or an error if
+// its limit is exceeded.
+func (room *Room) wrongOf(rq web.Request) (*rate.Limiter, error) {
+	from := networkOf(rq.Node.ClientAddr(rq.Ctx)).String()
+	wrong := room.Shares.Find(from).Wrong
+	if rq.Node.Config.Auth == config.AuthEnforce && wrong.Tokens() < 1 {
+		rq.Node.Counters.Throttled.Inc()
+		return nil, model.Errorf(model.CodeThrottled, "%s has sent too many wrong credentials; try again", from)
+	}
+	return wrong, nil
+}
+
+// networkOf returns the range of addresses that one client controls. For IPv6 that is a whole /64.
+func networkOf(addr netip.Addr) netip.Addr {
+	if !addr.Is6() {
+		return addr
+	}
+	network, err := addr.Prefix(64)
+	if err != nil {
+		return addr
+	}
+	return network.Addr()
+}

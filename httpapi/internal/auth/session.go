@@ -1,0 +1,52 @@
+package auth
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/auth/access"
+	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// sessionAnswer tells a client its identity and rights, so that it offers only actions that are
+// allowed.
+type sessionAnswer struct {
+	// Principal is empty if callers are not authenticated.
+	Principal string     `json:"principal"`
+	Role      model.Role `json:"role"`
+	// SignedIn is true if a cookie identifies the caller. Signing out ends that session.
+	SignedIn bool `json:"signed_in"`
+	// Projects lists the caller's projects, if the caller has no role for all projects. Other
+	// projects are hidden.
+	Projects []string `json:"projects,omitempty"`
+	// Needs lists the required role for each kind of change that the caller may not make.
+	Needs map[string]model.Role `json:"needs"`
+}
+
+// changeable lists the kinds of changes that a session reports on.
+var changeable = map[string]access.Resource{
+	"packages": access.Packages, "deployments": access.Deployments, "clusters": access.Clusters, "nodes": access.Nodes, "backups": access.Backups,
+	"state": access.State,
+}
+
+// Session answers GET /api/v1/session.
+func Session(rq web.Request) error {
+	answer := sessionAnswer{Needs: map[string]model.Role{}}
+	caller := web.CallerOf(rq.Ctx)
+	if caller != nil {
+		answer.Principal, answer.Role, answer.SignedIn = caller.Principal, caller.Role, rq.HasCookie()
+	}
+	if rq.Node.IsTenant(caller) {
+		answer.Projects = slices.Sorted(maps.Keys(caller.Projects))
+	}
+	if rq.Node.Config.Auth == config.AuthEnforce && caller != nil {
+		for kind, resource := range changeable {
+			if !caller.Rights.Has(resource, access.Write) && !web.InSome(caller, resource, access.Write) {
+				answer.Needs[kind] = access.Least(resource, access.Write)
+			}
+		}
+	}
+	return rq.AnswerValue(answer)
+}

@@ -1,0 +1,157 @@
+package auth
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/auth/identity"
+	"github.com/oprc/oprc-pm/internal/auth/issuers"
+	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Users sign in to the console through a redirect to their issuer and back. The state needed to
+// finish the sign-in is in a cookie, so that any node can finish it. Their token then goes in a
+// second cookie, which scripts cannot read and which is valid only for requests from the console's
+// own pages.
+
+const (
+	// attemptLifetime is how long a user has to sign in.
+	attemptLifetime = 10 * time.Minute
+	// maxPage limits the requested page, and maxCode the code that an issuer sends back, in bytes.
+	maxPage = 1 << 10
+	maxCode = 8 << 10
+)
+
+// webAttempt is what web.AttemptCookie holds.
+type webAttempt struct {
+	issuers.Attempt
+	// Page is the console page to open after the sign-in.
+	Page string `json:"page"`
+}
+
+// BeginLogin redirects a browser to an issuer.
+func BeginLogin(rq web.Request) error {
+	name, err := rq.PathParam("name")
+	if err != nil {
+		return err
+	}
+	if rq.Node.Config.Auth == config.AuthOff {
+		return errNobodySignsIn
+	}
+	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	flow, err := rq.Node.Issuers.Flow(ctx, name)
+	if err != nil {
+		return issuerFailed(rq, name, err)
+	}
+	if err := refusesSignIn(rq); err != nil {
+		return err
+	}
+	attempt := webAttempt{Attempt: issuers.NewAttempt(callback(rq, name)), Page: string(rq.Ctx.QueryArgs().Peek("page"))}
+	if len(attempt.Page) > maxPage || !strings.HasPrefix(attempt.Page, "#") {
+		attempt.Page = ""
+	}
+	text, err := json.Marshal(attempt)
+	if err != nil {
+		return err
+	}
+	if rq.Ctx.IsGet() { // HEAD must not disturb a sign-in in progress
+		rq.SetCookie(web.AttemptCookie, base64.RawURLEncoding.EncodeToString(text), attemptLifetime, fasthttp.CookieSameSiteLaxMode)
+	}
+	goTo(rq, flow.URL(attempt.Attempt))
+	return nil
+}
+
+// FinishLogin handles a browser that returns from an issuer.
+func (room *Room) FinishLogin(rq web.Request) error {
+	name, err := rq.PathParam("name")
+	if err != nil {
+		return err
+	}
+	var attempt webAttempt
+	text, err := base64.RawURLEncoding.DecodeString(string(rq.Ctx.Request.Header.Cookie(web.AttemptCookie)))
+	if err != nil || json.Unmarshal(text, &attempt) != nil || attempt.Redirect != callback(rq, name) {
+		return model.Errorf(model.CodeInvalid, "this login did not begin in this browser within the last %v: start again at %s/", attemptLifetime, origin(rq)+rq.Node.ConsoleBelow())
+	}
+	// Only the issuer's response ends the attempt. A probe of the URL or an older tab does not.
+	if !rq.Ctx.IsGet() {
+		goTo(rq, origin(rq)+rq.Node.ConsoleBelow()+"/")
+		return nil
+	}
+	args := rq.Ctx.QueryArgs()
+	if string(args.Peek("state")) == attempt.State {
+		rq.SetCookie(web.AttemptCookie, "", 0, fasthttp.CookieSameSiteLaxMode)
+	}
+	if refused := args.Peek("error"); len(refused) > 0 {
+		return model.Errorf(model.CodeForbidden, "%s did not sign you in: %s %s", name, web.Printable(refused), web.Printable(args.Peek("error_description")))
+	}
+	code := args.Peek("code")
+	if len(code) > maxCode {
+		return web.InvalidField("code", "code is longer than %d bytes", maxCode)
+	}
+	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	flow, err := rq.Node.Issuers.Flow(ctx, name)
+	if err != nil {
+		return issuerFailed(rq, name, err)
+	}
+	tokens, err := flow.Finish(ctx, attempt.Attempt, string(args.Peek("state")), string(code))
+	if err != nil {
+		return issuerFailed(rq, name, err)
+	}
+	login, err := room.signIn(rq, tokens)
+	if err != nil {
+		return err
+	}
+	if login.Warning != "" {
+		rq.SetCookie(web.WarningCookie, url.PathEscape(login.Warning), time.Minute, fasthttp.CookieSameSiteLaxMode)
+	}
+	rq.SetCookie(web.LoginCookie, login.Token, identity.LoginLifetime, fasthttp.CookieSameSiteStrictMode)
+	goTo(rq, origin(rq)+rq.Node.ConsoleBelow()+"/"+attempt.Page)
+	return nil
+}
+
+// issuerFailed returns an error that explains why the sign-in failed.
+func issuerFailed(rq web.Request, name string, err error) error {
+	if identity.Refused(err) {
+		return web.Unauthenticated(err)
+	}
+	if model.CodeOf(err) != model.CodeInternal {
+		return err
+	}
+	rq.Node.LoggerFor(rq.Ctx).Warn("sign-in at an issuer is unavailable", "issuer", name, "err", err)
+	return &model.Error{Code: model.CodeUnavailable, Message: "the issuer " + name + " cannot sign anybody in right now: the log of node " + rq.Node.NodeName + " says why", Err: err}
+}
+
+// origin returns this server's URL as the client sees it, without a trailing slash.
+func origin(rq web.Request) string {
+	if public := rq.Node.Public.Origin.Text; public != "" {
+		return public + rq.Prefix()
+	}
+	scheme := "http://"
+	if rq.Ctx.IsTLS() {
+		scheme = "https://"
+	}
+	return scheme + string(rq.Ctx.Host()) + rq.Prefix()
+}
+
+// callback returns the URL to which an issuer redirects browsers.
+func callback(rq web.Request, issuer string) string {
+	return origin(rq) + LoginPath + "/" + issuer + "/callback"
+}
+
+// goTo redirects a browser, and forbids caching of the redirect.
+func goTo(rq web.Request, location string) {
+	h := &rq.Ctx.Response.Header
+	h.Set(fasthttp.HeaderCacheControl, "no-store")
+	h.Set("Referrer-Policy", "no-referrer")
+	h.Set(fasthttp.HeaderLocation, location)
+	rq.Ctx.SetStatusCode(fasthttp.StatusSeeOther)
+}

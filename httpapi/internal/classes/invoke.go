@@ -1,0 +1,148 @@
+package classes
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/plans"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// Invoke runs a method of a deployment. This node calls the data grid itself, without the
+// leader, and only once.
+func (room *Room) Invoke(rq web.Request) error {
+	call, err := readCall(rq)
+	if err != nil {
+		return err
+	}
+	ctx := rq.Deadline(model.MaxCallTime)
+	defer ctx.Release()
+	g, err := room.reachGrid(ctx, rq, call.Cluster)
+	rq.Ctx.Response.Header.DelBytes(web.HeaderIndex) // the audit log would take it for the index of a change
+	if err != nil {
+		return err
+	}
+	defer g.leave()
+	collection := g.Collections[0]
+	if err := plans.CheckCollections(rq, &g.deployment, collection.Name); err != nil {
+		return err
+	}
+	if err := fitCall(rq, &g, collection, &call); err != nil {
+		return err
+	}
+	if err := keepFromResending(rq); err != nil {
+		return err
+	}
+	result, err := rq.Node.Kubernetes.Invoke(ctx, g.RunningGrid, collection.Name, call)
+	if err != nil {
+		return g.explain(err)
+	}
+	answerPayload(rq, result)
+	return nil
+}
+
+// keepFromResending sends a browser an interim response. If a connection ends before the first byte
+// of a response, a browser sends even a POST again, and a page can't prevent that. A proxy gets no
+// interim response: it answers by itself if this node dies, and some take it for the final one.
+func keepFromResending(rq web.Request) error {
+	h := &rq.Ctx.Request.Header
+	has := func(name string) bool { return len(h.Peek(name)) > 0 }
+	if !has(fasthttp.HeaderOrigin) || !h.IsHTTP11() || slices.ContainsFunc([]string{"X-Forwarded-For", "X-Real-Ip", "Forwarded", "Via"}, has) {
+		return nil
+	}
+	conn := rq.Ctx.Conn()
+	err := conn.SetWriteDeadline(time.Now().Add(rq.Node.Config.WriteTimeout))
+	if err == nil {
+		_, err = conn.Write([]byte("HTTP/1.1 100 Continue\r\n\r\n"))
+	}
+	if err != nil {
+		return &model.Error{Code: model.CodeUnavailable, Message: "the connection ended before the method was called", Err: err}
+	}
+	return nil
+}
+
+// readCall reads a call from the request, and names it in the audit log. The payload is the body,
+// whatever its type.
+func readCall(rq web.Request) (call model.Call, err error) {
+	key, err := rq.PathParam("key")
+	if err != nil {
+		return call, err
+	}
+	if call.Method, err = rq.PathParam("method"); err != nil {
+		return call, err
+	}
+	if err := rq.RefuseEmpty("object", "cluster"); err != nil {
+		return call, err
+	}
+	if id, given, _ := rq.Query("object"); given { // RefuseEmpty has returned the error
+		if call.Object, err = model.ObjectID(id); err != nil {
+			return call, web.InvalidField("object", "%v", err)
+		}
+	}
+	rq.IsAbout(strings.TrimSpace(key + " " + call.Method + " " + call.Object))
+	if call.Cluster, err = rq.QueryName("cluster"); err != nil {
+		return call, err
+	}
+	partition, _, err := rq.QueryCount("partition")
+	if err != nil {
+		return call, err
+	}
+	call.Partition, call.Payload = uint32(partition), rq.Ctx.Request.Body()
+	if len(call.Payload) > model.MaxCallBytes {
+		return call, model.Errorf(model.CodeTooLarge, "the payload exceeds %d bytes; send larger ones to the platform's gateway", model.MaxCallBytes)
+	}
+	return call, rq.CheckSpelling()
+}
+
+// fitCall checks a call against the data grid, which would report an unknown method as a module that
+// is not loaded.
+func fitCall(rq web.Request, g *servingGrid, c model.GridCollection, call *model.Call) error {
+	if _, known := c.Methods[call.Method]; !known {
+		return model.Errorf(model.CodeNotFound, "the class that runs has no method %q; it has %s", call.Method, cmp.Or(strings.Join(methodsOf(rq, g, c), ", "), "none"))
+	}
+	if err := c.Fit(call); err != nil {
+		return err
+	}
+	return g.checkPartition(c, call.Partition)
+}
+
+// methodsOf returns the names of a data grid's methods. It leaves out the route that the CRM adds for
+// each function, if the class has bindings.
+func methodsOf(rq web.Request, g *servingGrid, c model.GridCollection) []string {
+	var revision model.Revision
+	// On an error, the list only gets longer.
+	_, _ = rq.Look(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
+		revision, _, err = storage.DecodeRevision(r, g.deployment.Key, g.unit.Revision)
+		return err
+	})
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.Methods)), func(name string) bool {
+		return c.Methods[name].Stateless && len(revision.Bindings) > 0 && !slices.Contains(revision.Bindings, name)
+	})
+}
+
+// NeverAPage is the content security policy of a response that holds what users wrote.
+const NeverAPage = "default-src 'none'; sandbox"
+
+// answerPayload responds with the payload of a method, unchanged. It comes from our origin, so a
+// browser must never show it as a page.
+func answerPayload(rq web.Request, result model.CallResult) {
+	h := &rq.Ctx.Response.Header
+	h.Set(model.HeaderCallStatus, string(result.Status))
+	h.Set(fasthttp.HeaderContentSecurityPolicy, NeverAPage)
+	h.SetContentType("application/octet-stream")
+	if json.Valid(result.Payload) {
+		h.SetContentType(web.ContentJSON)
+	}
+	if result.Status != model.CallOkay {
+		h.SetStatusCode(fasthttp.StatusUnprocessableEntity)
+	}
+	rq.Ctx.Response.SetBodyRaw(result.Payload)
+}

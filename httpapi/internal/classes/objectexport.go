@@ -1,0 +1,239 @@
+package classes
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http/httputil"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/httpapi/conns"
+	"github.com/oprc/oprc-pm/httpapi/internal/plans"
+	"github.com/oprc/oprc-pm/httpapi/internal/watch"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/classes/objects"
+	"github.com/oprc/oprc-pm/internal/observe/audit"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// An export's handler writes to the connection itself, and returns when the export has ended. So the
+// audit log, the metrics and the trace get its real outcome, although the client got 200 long before.
+
+// exportFlushEvery is how often a slow export sends what it has.
+const exportFlushEvery = 250 * time.Millisecond
+
+var (
+	errExportUnread   = model.Errorf(web.CodeRequestTimeout, "the client has stopped reading the export")
+	errExportShutdown = model.Errorf(model.CodeUnavailable, "this node is shutting down; export again")
+)
+
+// clusterChoice reads the cluster of an export or import.
+func clusterChoice(rq web.Request) (string, error) {
+	if err := rq.RefuseEmpty("cluster"); err != nil {
+		return "", err
+	}
+	return rq.QueryName("cluster")
+}
+
+// ExportObjects streams all objects of a deployment.
+func (room *Room) ExportObjects(rq web.Request) error {
+	cluster, err := clusterChoice(rq)
+	if err := cmp.Or(err, rq.CheckSpelling()); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancelCause(rq.Node.Base)
+	defer cancel(nil)
+	defer context.AfterFunc(rq.Node.Closing, func() { cancel(errExportShutdown) })()
+	m, err := room.reachShards(ctx, rq, &room.transferSlots, cluster, false)
+	if err != nil {
+		return err
+	}
+	defer m.close()
+	if err := plans.CheckCollections(rq, &m.deployment, collectionNames(m.collections)...); err != nil {
+		return err
+	}
+	shards, err := m.openAll(ctx)
+	if err != nil {
+		return m.cause(ctx, err)
+	}
+	if rq.Node.Audit != nil && !rq.Node.Audit.Intends() {
+		rq.Node.Audit.Note(rq.Record(rq.Route, audit.Intent)) // the node may die before the end
+	}
+	if warning := m.leftOut(); warning != "" {
+		rq.Warn(warning)
+	}
+	body := startExport(rq, m.large, cancel)
+	file := objects.NewWriter(body, m.deployment.Key, collectionNames(m.collections))
+	if err = writeExport(ctx, rq, m, shards, file); err == nil {
+		err = file.Finish()
+	} else {
+		err = m.cause(ctx, err)
+		told := web.AsModelError(err)
+		if told.Code == model.CodeInternal {
+			told = model.Errorf(told.Code, "internal error; the log of node %s has the cause under the request id %s", rq.Node.NodeName, rq.ID())
+		}
+		_ = file.Fail(model.Errorf(told.Code, "%s", told.Message)) // the client may be gone
+	}
+	rq.CountObjects(file.Count())
+	body.finish(err == nil)
+	return err
+}
+
+// heldShard is a shard in all its holders.
+type heldShard struct {
+	shardName
+	holders []objects.Shard
+}
+
+// openAll opens every shard in all its holders.
+func (m *shardMap) openAll(ctx context.Context) ([]heldShard, error) {
+	var all []heldShard
+	for _, name := range shardsOf(m.collections, nil) {
+		grids, err := m.holders(name.collection, name.partition)
+		if err != nil {
+			return nil, err
+		}
+		held := heldShard{shardName: name}
+		for _, g := range grids {
+			shard, err := m.open(ctx, g, name.collection, name.partition)
+			if err != nil {
+				return nil, err
+			}
+			held.holders = append(held.holders, shard)
+		}
+		all = append(all, held)
+	}
+	return all, nil
+}
+
+// leftOut returns a warning if the caller's choice of a cluster leaves out data grids that have run.
+// One that holds only other partitions is read anyway.
+func (m *shardMap) leftOut() string {
+	if m.cluster == "" {
+		return ""
+	}
+	own := m.grids[0].Collections[0]
+	var others []string
+	copies := m.copies(own, m.cluster)
+	for _, u := range m.units[1:] {
+		read := slices.ContainsFunc(m.used, func(g *servingGrid) bool {
+			return g.unit.Cluster == u.Cluster && !slices.ContainsFunc(g.Collections[0].Held, func(p uint32) bool { return slices.Contains(own.Held, p) })
+		})
+		if hasRun(u) && !read {
+			others, copies = append(others, u.Cluster), copies && m.copies(own, u.Cluster)
+		}
+	}
+	switch {
+	case len(others) == 0:
+		return ""
+	case copies:
+		return fmt.Sprintf("the export has only the copies in cluster %s. It lacks what has not been copied from %s yet, which may be everything if the data grid has just started",
+			m.cluster, model.NameList(others))
+	}
+	return fmt.Sprintf("the export lacks the objects in %s, because each cluster has its own: export each with --cluster, to a file of its own", model.NameList(others))
+}
+
+// writeExport writes all lines but the last. It returns nil only if they hold every object.
+func writeExport(ctx context.Context, rq web.Request, m *shardMap, shards []heldShard, file *objects.Writer) error {
+	allowed, flushed := rq.Standing(), time.Now()
+	exporter := objects.NewExporter(func(o model.Object) error {
+		defer m.large.End()
+		if err := rq.StillDeveloper(ctx, &allowed, &m.deployment); err != nil {
+			return err
+		}
+		if err := file.Write(o); err != nil || time.Since(flushed) < exportFlushEvery {
+			return err
+		}
+		flushed = time.Now()
+		return file.Flush()
+	})
+	for _, shard := range shards {
+		// The first page of a large shard takes long.
+		if err := file.Flush(); err != nil {
+			return err
+		}
+		if err := exporter.Partition(ctx, shard.collection, shard.partition, shard.holders); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(m.confirm(ctx), exporter.Err())
+}
+
+// exportBody is the body of an export. Only a client that stalls is dropped.
+type exportBody struct {
+	conn     net.Conn
+	patience time.Duration
+	turn     *largeTurn
+	out      *bufio.Writer
+	// chunks is nil for HTTP/1.0, where the body ends with the connection.
+	chunks   io.WriteCloser
+	watching sync.WaitGroup
+}
+
+// startExport takes over the connection. It calls gone if the client closes it. finish must follow.
+func startExport(rq web.Request, turn *largeTurn, gone context.CancelCauseFunc) *exportBody {
+	b := &exportBody{conn: rq.Ctx.Conn(), patience: rq.Node.Config.WriteTimeout, turn: turn}
+	b.out = bufio.NewWriterSize(b.conn, watch.FlushBytes)
+	rq.Ctx.HijackSetNoResponse(true)
+	rq.Ctx.Hijack(func(net.Conn) {}) // the library only has to close the connection
+	conns.LimitSendBuffer(b.conn)
+
+	keepPrivate(rq, model.ContentTypeObjects)
+	rq.WarnUnknown("query parameter", rq.UnknownParameters(), func(name string) string { return model.Suggestion(name, rq.Asked.Names) })
+	h := &rq.Ctx.Response.Header
+	h.Set(fasthttp.HeaderContentDisposition, "attachment")
+	h.Set("X-Accel-Buffering", "no")
+	h.SetConnectionClose()
+	if rq.Ctx.Request.Header.IsHTTP11() {
+		h.SetContentLength(-1)
+		b.chunks = httputil.NewChunkedWriter(b.out)
+	} else {
+		h.SetContentLength(web.IdentityLength)
+	}
+	_, _ = b.out.Write(h.Header()) // Flush returns the error
+
+	// A client sends nothing after its request, so the end of its input means that it has gone.
+	b.conn.SetReadDeadline(time.Time{})
+	b.watching.Go(func() {
+		_, _ = io.CopyN(io.Discard, b.conn, watch.FlushBytes)
+		gone(errExportUnread)
+	})
+	return b
+}
+
+// Write implements io.Writer.
+func (b *exportBody) Write(p []byte) (int, error) {
+	var to io.Writer = b.out
+	if b.chunks != nil {
+		to = b.chunks
+	}
+	for piece := range slices.Chunk(p, watch.FlushBytes) {
+		b.conn.SetWriteDeadline(b.turn.deadline(b.patience))
+		if _, err := to.Write(piece); err != nil || b.out.Flush() != nil {
+			return 0, errExportUnread
+		}
+	}
+	return len(p), nil
+}
+
+// finish ends the body. One that is not whole breaks off, so that curl and proxies notice it too.
+func (b *exportBody) finish(whole bool) {
+	switch {
+	case whole && b.chunks != nil:
+		// The client has the count by now, or notices that it has not.
+		_ = b.chunks.Close()
+		_, _ = b.out.WriteString("\r\n")
+		_ = b.out.Flush()
+	case !whole && b.chunks == nil:
+		conns.ResetOnClose(b.conn)
+	}
+	b.conn.SetReadDeadline(time.Unix(1, 0))
+	b.watching.Wait()
+}

@@ -1,0 +1,238 @@
+package classes
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/httpapi/internal/plans"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/classes/objects"
+	"github.com/oprc/oprc-pm/internal/shell"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// MaxBatchBytes limits the body of an import: one line of the greatest length, and its end.
+const MaxBatchBytes = model.MaxObjectLineBytes + 2
+
+// shardBatch is the part of a batch that belongs to one shard.
+type shardBatch struct {
+	shardName
+	objects []model.Object
+	shard   objects.Shard
+}
+
+// ImportObjects writes a batch of objects. Its body comes as an upload, so that nothing is
+// kept for a caller who is refused.
+func (room *Room) ImportObjects(rq web.Request) error {
+	cluster, err := clusterChoice(rq)
+	overwrite, _, badSwitch := rq.QueryBool("overwrite")
+	if err := cmp.Or(err, rq.RefuseEmpty("overwrite"), badSwitch, rq.CheckSpelling()); err != nil {
+		return err
+	}
+	reaching, cancel := objectsDeadline(rq)
+	defer cancel()
+	m, err := room.reachShards(reaching, rq, &room.transferSlots, cluster, true)
+	if err != nil {
+		return err
+	}
+	defer m.close()
+	lines, err := readBatch(reaching, rq, m.large)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := objectsDeadline(rq) // the upload may have taken long
+	defer cancel()
+	batches, err := m.splitBatch(ctx, lines)
+	if err != nil {
+		return err
+	}
+	if err := openBatches(ctx, rq, m, batches); err != nil {
+		return err
+	}
+	result := model.ImportResult{Failed: []model.ImportFailure{}, DataGrids: m.processes()}
+	for _, b := range batches {
+		rq.CountObjects(result.Written + len(b.objects)) // after an error, any of them may be written
+		part, err := objects.Import(ctx, b.shard, b.objects, overwrite)
+		if err != nil {
+			return m.cause(ctx, err)
+		}
+		result.Written, result.Unchanged = result.Written+part.Written, result.Unchanged+part.Unchanged
+		result.Failed = append(result.Failed, part.Failed...)
+	}
+	rq.CountObjects(result.Written)
+	if err := cmp.Or(m.confirm(ctx), confirmStaying(rq, m)); err != nil {
+		return err
+	}
+	return rq.AnswerValue(result)
+}
+
+// readBatch reads the body. It reads a large one only when the request has its turn.
+func readBatch(ctx context.Context, rq web.Request, turn *largeTurn) ([]byte, error) {
+	tooLarge := model.Errorf(model.CodeTooLarge, "the body exceeds %d bytes; send fewer objects at a time", MaxBatchBytes)
+	body, size := rq.UploadBody(largeTransferTimeout)
+	if size > MaxBatchBytes {
+		return nil, tooLarge
+	}
+	var lines bytes.Buffer
+	lines.Grow(int(min(max(size, 0), SmallObjectBytes)) + bytes.MinRead)
+	if _, err := lines.ReadFrom(io.LimitReader(body, SmallObjectBytes+1)); err != nil || lines.Len() <= SmallObjectBytes {
+		return lines.Bytes(), err
+	}
+	if err := turn.Take(ctx); err != nil {
+		return nil, err
+	}
+	lines.Grow(max(int(size)-lines.Len(), 0) + bytes.MinRead)
+	if _, err := lines.ReadFrom(io.LimitReader(body, int64(MaxBatchBytes+1-lines.Len()))); err != nil {
+		return nil, err
+	}
+	if lines.Len() > MaxBatchBytes {
+		return nil, tooLarge
+	}
+	return lines.Bytes(), nil
+}
+
+// splitBatch checks all lines of a batch, and groups the objects by shard. A short batch can be
+// large in memory, so it may need the turn too.
+func (m *shardMap) splitBatch(ctx context.Context, lines []byte) ([]*shardBatch, error) {
+	type place struct {
+		shardName
+		id string
+	}
+	var batches []*shardBatch
+	byShard, seen, number, size := map[shardName]*shardBatch{}, map[place]int{}, 0, 0
+	for line := range bytes.Lines(lines) {
+		if number++; len(bytes.TrimSpace(line)) == 0 {
+			continue
+		}
+		if size+model.EstimateObjectSize(line) > SmallObjectBytes {
+			if err := m.large.Take(ctx); err != nil {
+				return nil, err
+			}
+		}
+		o, err := m.parseObject(line)
+		at := place{shardName{o.Collection, o.Partition}, o.ID}
+		switch size += o.Size(); {
+		case err == nil && size > model.MaxObjectBytes:
+			return nil, model.Errorf(model.CodeTooLarge, "the objects have more than %d MiB together; send fewer at a time", model.MaxObjectBytes>>20)
+		case err == nil && seen[at] > 0:
+			err = model.Errorf(model.CodeInvalid, "object %q is in line %d too", o.ID, seen[at])
+		case len(seen) == model.MaxObjectsPerRequest:
+			return nil, model.Errorf(model.CodeTooLarge, "the body has more than %d objects; send fewer at a time", model.MaxObjectsPerRequest)
+		}
+		if err != nil {
+			known := web.AsModelError(err)
+			problem := model.Problem{Path: "body", Message: known.Message, Line: number}
+			if len(known.Problems) > 0 {
+				problem.Message = known.Problems[0].Message
+			}
+			return nil, model.Invalid([]model.Problem{problem})
+		}
+		if seen[at] = number; byShard[at.shardName] == nil {
+			byShard[at.shardName] = &shardBatch{shardName: at.shardName}
+			batches = append(batches, byShard[at.shardName])
+		}
+		byShard[at.shardName].objects = append(byShard[at.shardName].objects, o)
+	}
+	return batches, nil
+}
+
+// parseObject reads a line, and fills in the name of its collection.
+func (m *shardMap) parseObject(line []byte) (o model.Object, _ error) {
+	if err := o.UnmarshalJSON(line); err != nil {
+		return o, err
+	}
+	c, err := m.collection(o.Collection)
+	if o.Collection = c.Name; err == nil && o.Partition >= c.Partitions {
+		err = noPartition(c.Name, c.Partitions, o.Partition)
+	}
+	return o, err
+}
+
+// openBatches opens the shards of all batches, if the caller may write there and the objects will stay.
+func openBatches(ctx context.Context, rq web.Request, m *shardMap, batches []*shardBatch) error {
+	names := make([]string, len(batches))
+	for i, b := range batches {
+		names[i] = b.collection
+	}
+	if err := plans.CheckCollections(rq, &m.deployment, names...); err != nil {
+		return err
+	}
+	for _, b := range batches {
+		var err error
+		if b.shard, err = m.openOne(ctx, b.collection, b.partition); err != nil {
+			return err
+		}
+	}
+	return confirmStaying(rq, m)
+}
+
+// confirmStaying reads the deployment again, and refuses the data grids of an import if the dispatcher
+// may end them without asking. Their objects would be lost in silence.
+func confirmStaying(rq web.Request, m *shardMap) error {
+	var subject plans.Subject
+	_, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
+		subject, err = plans.ReadSubject(r, m.deployment.Key)
+		return err
+	})
+	rq.Ctx.Response.Header.DelBytes(web.HeaderIndex) // the audit log would take it for the index of a change
+	if err != nil {
+		return err
+	}
+	if subject.Deployment.DeletionRequestedAt != nil {
+		return model.Errorf(model.CodeConflict, "the deployment is being deleted")
+	}
+	serving, ending := servingUnits(subject.Have), endingUnits(rq.Node, subject)
+	for _, g := range m.used {
+		var why string
+		switch now := serving[g.unit.Cluster]; {
+		case now.ID != g.unit.ID, slices.ContainsFunc(ending, func(u model.UnitStatus) bool { return u.Cluster == now.Cluster && u.ID == now.ID }):
+			why = "a change will end the data grid in cluster %s"
+		case !hasRun(now):
+			why = "the deployment does not run in cluster %s yet"
+		default:
+			continue
+		}
+		return model.Errorf(model.CodeConflict, why+"; run oprc-pm rollout status %s --wait, and import again", g.unit.Cluster, shell.Quote(m.deployment.Key))
+	}
+	return nil
+}
+
+// endingUnits returns the units that the plan removes without waiting for permission, unless a
+// successor takes over their volume. The status of the rollout cannot tell: a paused or failed one
+// goes on later, and a drain makes no new revision.
+func endingUnits(node *web.Node, subject plans.Subject) []model.UnitStatus {
+	if node.PlanInput == nil {
+		return nil
+	}
+	in := plans.Input(node, subject)
+	made, err := plan.Make(in)
+	if err != nil {
+		return nil // without a plan, the dispatcher changes nothing
+	}
+	subject.Have = plan.Adopt(made, subject.Have)
+	changes := plan.Compare(plans.Keep(node, made, subject, in.Clusters), subject.Have)
+	return slices.DeleteFunc(slices.Clone(subject.Have), func(u model.UnitStatus) bool {
+		return made.TakesOver(&u) || !slices.ContainsFunc(changes, func(c plan.Change) bool {
+			return c.Action == plan.ChangeRemove && c.Cluster == u.Cluster && c.Unit == u.ID
+		})
+	})
+}
+
+// processes returns a short hash of the processes of the data grids.
+func (m *shardMap) processes() string {
+	all := make([]string, len(m.grids))
+	for i, g := range m.grids {
+		all[i] = g.unit.Cluster + " " + g.Process
+	}
+	slices.Sort(all)
+	sum := sha256.Sum256(fmt.Append(nil, all))
+	return hex.EncodeToString(sum[:6])
+}

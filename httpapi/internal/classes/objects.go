@@ -1,0 +1,291 @@
+package classes
+
+import (
+	"bytes"
+	"context"
+	"encoding/base64"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/plans"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/classes/objects"
+	"github.com/oprc/oprc-pm/internal/shell"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// This file lists and reads the objects of a deployment. As for a call, the node that gets the
+// request asks the data grids itself.
+
+// defaultObjectPage is the size of a page if the request names none.
+const defaultObjectPage = 100
+
+// headerCluster names the cluster that an object was read from. A client needs it to call the object,
+// because a call goes only to a cluster that holds the partition.
+const headerCluster = "X-Oprc-Cluster"
+
+// objectsDeadline returns the context for a page, an object or a batch.
+func objectsDeadline(rq web.Request) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(rq.Node.Base, model.MaxObjectsTime,
+		model.Errorf(model.CodeClusterTimeout, "the data grid took more than %s; try again, or with fewer objects at a time", model.MaxObjectsTime))
+}
+
+// keepPrivate marks a response that holds what users wrote. It comes from our origin, so a browser
+// must never show it as a page.
+func keepPrivate(rq web.Request, contentType string) {
+	h := &rq.Ctx.Response.Header
+	h.Set(fasthttp.HeaderCacheControl, "no-store")
+	h.Set(fasthttp.HeaderContentSecurityPolicy, NeverAPage)
+	h.SetContentType(contentType)
+}
+
+func objectQuery(rq web.Request) (q model.ObjectQuery, err error) {
+	if q.Cluster, err = rq.QueryName("cluster"); err != nil {
+		return q, err
+	}
+	if q.Collection, _, err = rq.Query("collection"); err != nil {
+		return q, err
+	}
+	if q.Cursor, _, err = rq.Query("cursor"); err != nil {
+		return q, err
+	}
+	if q.Prefix, _, err = rq.Query("prefix"); err != nil {
+		return q, err
+	}
+	if q.Prefix != "" {
+		if q.Prefix, err = model.ObjectID(q.Prefix); err != nil {
+			return q, web.InvalidField("prefix", "no id begins with this prefix: ids have up to 160 letters, digits or characters of ._:-, and there are no wildcards")
+		}
+	}
+	partition, given, err := rq.QueryCount("partition")
+	if err != nil {
+		return q, err
+	}
+	if given {
+		number := uint32(partition)
+		q.Partition = &number
+	}
+	switch q.Limit, given, err = rq.QueryCount("limit"); {
+	case err != nil:
+		return q, err
+	case !given:
+		q.Limit = defaultObjectPage
+	case q.Limit > model.MaxObjectsPerRequest:
+		return q, web.InvalidField("limit", "must be from 0 to %d", model.MaxObjectsPerRequest)
+	}
+	return q, rq.CheckSpelling()
+}
+
+// shardName names a partition of a collection.
+type shardName struct {
+	collection string
+	partition  uint32
+}
+
+// shardsOf returns the shards of collections in order, or only those with one number.
+func shardsOf(collections []model.ObjectCollection, only *uint32) (shards []shardName) {
+	for _, c := range collections {
+		for partition := range c.Partitions {
+			if only == nil || *only == partition {
+				shards = append(shards, shardName{c.Name, partition})
+			}
+		}
+	}
+	return shards
+}
+
+// ListObjects returns a page of objects, which may span several shards.
+func (room *Room) ListObjects(rq web.Request) error {
+	q, err := objectQuery(rq)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := objectsDeadline(rq)
+	defer cancel()
+	// An import asks for its collections with the limit 0, so that must go where the import goes.
+	m, err := room.reachShards(ctx, rq, &room.readSlots, q.Cluster, q.Limit == 0)
+	if err != nil {
+		return err
+	}
+	defer m.close()
+	first, err := m.collection(q.Collection)
+	if err != nil {
+		return err
+	}
+	listed := m.collections
+	if q.Collection != "" {
+		listed = []model.ObjectCollection{first}
+	}
+	if err := plans.CheckCollections(rq, &m.deployment, collectionNames(listed)...); err != nil {
+		return err
+	}
+	shards := shardsOf(listed, q.Partition)
+	if len(shards) == 0 {
+		return noPartition(first.Name, first.Partitions, *q.Partition)
+	}
+	page, err := m.list(ctx, shards, q)
+	if err != nil {
+		return m.cause(ctx, err)
+	}
+	keepPrivate(rq, web.ContentJSON)
+	return rq.AnswerValue(page)
+}
+
+// list fills a page from shards, starting at the query's cursor.
+func (m *shardMap) list(ctx context.Context, shards []shardName, q model.ObjectQuery) (model.ObjectPage, error) {
+	page := model.ObjectPage{Objects: []model.ObjectSummary{}, Collections: m.collections}
+	shards, from, err := skipTo(q.Cursor, shards, q.Prefix)
+	var shard objects.Shard
+	for err == nil && len(shards) > 0 {
+		at := shards[0]
+		if len(page.Objects) == q.Limit {
+			page.Cursor = objectCursor(at, from, q.Prefix)
+			break
+		}
+		if shard == nil {
+			if shard, err = m.openOne(ctx, at.collection, at.partition); err != nil {
+				break
+			}
+		}
+		var found []model.ObjectSummary
+		found, from, err = objects.List(ctx, shard, q.Prefix, from, q.Limit-len(page.Objects))
+		for _, o := range found {
+			o.Collection, o.Partition = at.collection, at.partition
+			page.Objects = append(page.Objects, o)
+		}
+		if from == nil {
+			shards, shard = shards[1:], nil
+		}
+	}
+	return page, err
+}
+
+// objectCursor returns the cursor of a position in a shard: the partition, a checksum and the
+// position. The checksum stands for the collection too, and for the prefix.
+func objectCursor(at shardName, position []byte, prefix string) string {
+	sum := crc32.ChecksumIEEE(fmt.Appendf(nil, "%q %d %q %s", at.collection, at.partition, prefix, position))
+	head := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(nil, at.partition), sum)
+	return base64.RawURLEncoding.EncodeToString(append(head, position...))
+}
+
+// skipTo returns the shards from a cursor on, and the position in the first of them.
+func skipTo(cursor string, shards []shardName, prefix string) ([]shardName, []byte, error) {
+	const head = 8
+	if cursor == "" {
+		return shards, nil, nil
+	}
+	if raw, err := base64.RawURLEncoding.DecodeString(cursor); err == nil && len(raw) >= head {
+		partition, position := binary.BigEndian.Uint32(raw), raw[head:]
+		if at := slices.IndexFunc(shards, func(s shardName) bool {
+			return s.partition == partition && objectCursor(s, position, prefix) == cursor
+		}); at >= 0 {
+			return shards[at:], position, nil
+		}
+	}
+	return nil, nil, web.InvalidField("cursor", "the cursor is not from this listing, or the collections have changed; list again from the start")
+}
+
+func objectRef(rq web.Request) (ref model.ObjectRef, asText bool, err error) {
+	if err := rq.RefuseEmpty("cluster", "collection"); err != nil {
+		return ref, false, err
+	}
+	if ref.Cluster, err = rq.QueryName("cluster"); err != nil {
+		return ref, false, err
+	}
+	ref.Collection, _, _ = rq.Query("collection") // RefuseEmpty has returned the error
+	partition, _, err := rq.QueryCount("partition")
+	if err != nil {
+		return ref, false, err
+	}
+	ref.Partition = uint32(partition)
+	if asText, _, err = rq.QueryBool("as_text"); err != nil {
+		return ref, false, err
+	}
+	if ref.ID, _, err = rq.Query("id"); err != nil {
+		return ref, false, err
+	}
+	if ref.ID, err = model.ObjectID(ref.ID); err != nil {
+		return ref, false, web.InvalidField("id", "%v", err)
+	}
+	return ref, asText, rq.CheckSpelling()
+}
+
+// GetObject returns one object, as a line of an export.
+func (room *Room) GetObject(rq web.Request) error {
+	ref, asText, err := objectRef(rq)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := objectsDeadline(rq)
+	defer cancel()
+	m, err := room.reachShards(ctx, rq, &room.readSlots, ref.Cluster, false)
+	if err != nil {
+		return err
+	}
+	o, err := readObject(ctx, rq, m, ref)
+	if err != nil {
+		m.close()
+		return err
+	}
+	encode := o.AppendJSON
+	if asText {
+		encode = o.AppendJSONAsText
+	}
+	line := append(encode(nil), '\n')
+	keepPrivate(rq, web.ContentJSON)
+	rq.Ctx.Response.Header.Set(headerCluster, m.used[0].unit.Cluster)
+	body := &download{ReadCloser: heldLine{bytes.NewReader(line), m}, conn: rq.Ctx.Conn(), patience: rq.Node.Config.WriteTimeout, end: time.Now().Add(largeTransferTimeout)}
+	rq.Ctx.Response.SetBodyStream(body, len(line))
+	return nil
+}
+
+// heldLine is a response that keeps its request's slot and turn until it is sent.
+type heldLine struct {
+	*bytes.Reader
+	m *shardMap
+}
+
+// Close implements io.Closer.
+func (l heldLine) Close() error {
+	l.m.close()
+	return nil
+}
+
+func readObject(ctx context.Context, rq web.Request, m *shardMap, ref model.ObjectRef) (o model.Object, _ error) {
+	c, err := m.collection(ref.Collection)
+	if err != nil {
+		return o, err
+	}
+	if ref.Partition >= c.Partitions {
+		return o, noPartition(c.Name, c.Partitions, ref.Partition)
+	}
+	if err := plans.CheckCollections(rq, &m.deployment, c.Name); err != nil {
+		return o, err
+	}
+	shard, err := m.openOne(ctx, c.Name, ref.Partition)
+	if err != nil {
+		return o, err
+	}
+	o, found, err := shard.Get(ctx, ref.ID, model.MaxObjectBytes)
+	switch {
+	case err != nil:
+		return o, m.cause(ctx, err)
+	case !found && (len(m.collections) > 1 || c.Partitions > 1):
+		list := "oprc-pm objects list " + shell.Quote(m.deployment.Key) + " --prefix " + ref.ID
+		if m.cluster != "" {
+			list += " --cluster " + shell.Quote(m.cluster)
+		}
+		return o, model.Errorf(model.CodeNotFound, "object %q does not exist in partition %d of collection %s; to search all partitions, run %s", ref.ID, ref.Partition, c.Name, list)
+	case !found:
+		return o, model.Errorf(model.CodeNotFound, "object %q does not exist", ref.ID)
+	}
+	if o.Partition = ref.Partition; c.Name != m.collections[0].Name {
+		o.Collection = c.Name
+	}
+	return o, nil
+}

@@ -1,0 +1,269 @@
+package classes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/classes/objects"
+	"github.com/oprc/oprc-pm/internal/shell"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// This file finds the data grids that hold the shards of a deployment. It goes by the unit records
+// and the pods that run, because the document may describe a change that still waits.
+
+// shardMap knows where the shards of a deployment are, for one request. It must be closed.
+type shardMap struct {
+	kubernetes web.Kubernetes
+	deployment model.Deployment
+	// cluster is the caller's choice, or "".
+	cluster string
+	toWrite bool
+	// units are those that may hold shards, one in each cluster.
+	units []model.UnitStatus
+	// grids have answered, and the preferred ones come first. silent is why another one has not.
+	grids  []*servingGrid
+	silent error
+	// collections are those of all grids. They differ between grids only during a rollout.
+	collections []model.ObjectCollection
+
+	// opened are the shards to close, and used are their grids.
+	opened []objects.Shard
+	used   []*servingGrid
+	large  *largeTurn
+	leave  func()
+}
+
+// reachShards finds the data grids of the deployment in the path, if the caller is a developer in its
+// project. Before a collection is used, plans.CheckCollections must accept it.
+func (room *Room) reachShards(ctx context.Context, rq web.Request, slots *gridSlots, cluster string, toWrite bool) (*shardMap, error) {
+	d, units, err := rq.DeveloperDeployment()
+	rq.Ctx.Response.Header.DelBytes(web.HeaderIndex) // it says nothing about objects
+	if err != nil {
+		return nil, err
+	}
+	if units, err = holdingUnits(&d, units, cluster, toWrite); err != nil {
+		return nil, err
+	}
+	project := cmp.Or(d.Project, model.DefaultProject)
+	m := &shardMap{kubernetes: rq.Node.Kubernetes, deployment: d, cluster: cluster, toWrite: toWrite, units: units, large: room.LargeObjects.Turn(project)}
+	if m.leave, err = slots.take(project, d.Key); err != nil {
+		rq.Node.Counters.Throttled.Inc()
+		return nil, err
+	}
+	if err := m.find(ctx); err != nil {
+		m.close()
+		return nil, err
+	}
+	return m, nil
+}
+
+// holdingUnits returns the unit that serves in each cluster. First comes the chosen one, then those
+// that have run, then those that stay.
+func holdingUnits(d *model.Deployment, all []model.UnitStatus, cluster string, toWrite bool) ([]model.UnitStatus, error) {
+	units := slices.Collect(maps.Values(servingUnits(all)))
+	if cluster != "" || len(units) == 0 {
+		if _, err := servingUnit(d.Key, all, cluster); err != nil {
+			return nil, err
+		}
+	}
+	rank := func(u model.UnitStatus) int {
+		return slices.Index([]bool{u.Cluster == cluster, hasRun(u) && placedIn(d, u.Cluster), hasRun(u), true}, true)
+	}
+	slices.SortFunc(units, func(a, b model.UnitStatus) int { return cmp.Or(rank(a)-rank(b), strings.Compare(a.Cluster, b.Cluster)) })
+	if toWrite && d.Condition == model.DeploymentRunning && slices.ContainsFunc(units, func(u model.UnitStatus) bool { return placedIn(d, u.Cluster) }) {
+		// All planned units run, so the others are about to end.
+		units = slices.DeleteFunc(units, func(u model.UnitStatus) bool { return u.Cluster != cluster && !placedIn(d, u.Cluster) })
+	}
+	return units, nil
+}
+
+func placedIn(d *model.Deployment, cluster string) bool {
+	return slices.ContainsFunc(d.PlacedOn, func(p model.PlacedCluster) bool { return p.Cluster == cluster })
+}
+
+// find asks for the data grids of the units. If the chosen cluster holds everything, it asks no other.
+func (m *shardMap) find(ctx context.Context) error {
+	units := m.units
+	if m.cluster != "" {
+		if m.ask(ctx, units[:1]); m.silent != nil {
+			return m.silent
+		}
+		if units = units[1:]; m.grids[0].holdsAll() {
+			return nil
+		}
+	}
+	if m.ask(ctx, units); m.silent != nil && m.cluster == "" {
+		return m.offerOther(m.silent, nil)
+	}
+	return nil
+}
+
+// ask adds the data grids of units, and their collections.
+func (m *shardMap) ask(ctx context.Context, units []model.UnitStatus) {
+	grids, failures := make([]servingGrid, len(units)), make([]error, len(units))
+	var asking sync.WaitGroup
+	for i, unit := range units {
+		grids[i] = servingGrid{deployment: m.deployment, unit: unit}
+		asking.Go(func() { grids[i].RunningGrid, failures[i] = m.kubernetes.RunningGrid(ctx, unit) })
+	}
+	asking.Wait()
+	for i := range grids {
+		if failures[i] != nil {
+			m.silent = cmp.Or(m.silent, grids[i].failure(failures[i]))
+			continue
+		}
+		m.grids = append(m.grids, &grids[i])
+		for _, c := range grids[i].Collections {
+			if at := slices.IndexFunc(m.collections, func(known model.ObjectCollection) bool { return known.Name == c.Name }); at >= 0 {
+				m.collections[at].Partitions = max(m.collections[at].Partitions, c.Partitions)
+			} else {
+				m.collections = append(m.collections, model.ObjectCollection{Name: c.Name, Partitions: c.Partitions})
+			}
+		}
+	}
+}
+
+// holdsAll reports whether a data grid holds every partition of its collections.
+func (g *servingGrid) holdsAll() bool {
+	return !slices.ContainsFunc(g.Collections, func(c model.GridCollection) bool { return len(c.Held) < int(c.Partitions) })
+}
+
+// failure explains an error of a data grid, and names its cluster.
+func (g *servingGrid) failure(err error) error {
+	err = g.explain(err)
+	name := "cluster " + g.unit.Cluster
+	if known, is := errors.AsType[*model.Error](err); is && !strings.Contains(known.Message, name) {
+		return &model.Error{Code: known.Code, Reason: known.Reason, Message: name + ": " + known.Message, Err: err}
+	}
+	return err
+}
+
+// offerOther adds the way around a data grid that has failed, if another one holds every partition.
+func (m *shardMap) offerOther(err error, failed *servingGrid) error {
+	at := slices.IndexFunc(m.grids, func(g *servingGrid) bool {
+		return g != failed && hasRun(g.unit) && g.holdsAll() && (!m.toWrite || placedIn(&m.deployment, g.unit.Cluster))
+	})
+	known, is := errors.AsType[*model.Error](err)
+	if at < 0 || !is || m.cluster != "" {
+		return err
+	}
+	return &model.Error{Code: known.Code, Reason: model.ReasonChooseCluster, Err: err, Message: fmt.Sprintf("%s; to use only the data grid in another cluster, add --cluster %s (the query parameter cluster)",
+		known.Message, shell.Quote(m.grids[at].unit.Cluster))}
+}
+
+// collection returns the collection with a name; "" means the first.
+func (m *shardMap) collection(name string) (model.ObjectCollection, error) {
+	for _, c := range m.collections {
+		if c.Name == name || name == "" {
+			return c, nil
+		}
+	}
+	return model.ObjectCollection{}, model.Errorf(model.CodeNotFound, "the deployment runs no collection %q, only %s", web.Printable([]byte(name)), model.NameList(collectionNames(m.collections)))
+}
+
+func collectionNames(collections []model.ObjectCollection) []string {
+	names := make([]string, len(collections))
+	for i, c := range collections {
+		names[i] = c.Name
+	}
+	return names
+}
+
+// holders returns the data grids to use for a partition: one, or several that copy to each other.
+func (m *shardMap) holders(collection string, partition uint32) ([]*servingGrid, error) {
+	var holders []*servingGrid
+	var clusters []string
+	copies := true
+	for _, g := range m.grids {
+		at := slices.IndexFunc(g.Collections, func(c model.GridCollection) bool { return c.Name == collection })
+		if at < 0 {
+			continue
+		}
+		c := g.Collections[at]
+		if _, held := slices.BinarySearch(c.Held, partition); !held {
+			continue
+		}
+		if g.unit.Cluster == m.cluster {
+			return []*servingGrid{g}, nil
+		}
+		holders, clusters = append(holders, g), append(clusters, g.unit.Cluster)
+		copies = copies && m.copies(c, g.unit.Cluster)
+	}
+	switch {
+	case m.silent != nil && (len(holders) == 0 || !copies):
+		return nil, m.silent
+	case len(holders) == 0:
+		return nil, model.Errorf(model.CodeConflict, "no data grid holds partition %d of collection %s; see oprc-pm describe deployment %s", partition, collection, shell.Quote(m.deployment.Key))
+	case len(holders) > 1 && !copies:
+		return nil, model.Errorf(model.CodeInvalid, "the data grids in %s each have their own objects in partition %d of collection %s: choose one with --cluster (the query parameter cluster); "+
+			"each needs an export of its own",
+			model.NameList(clusters), partition, collection).Because(model.ReasonChooseCluster)
+	}
+	return holders, nil
+}
+
+// copies reports whether the data grid in a cluster exchanges the objects of a collection with others.
+// Raft copies nothing between a data grid and the one that replaces it.
+func (m *shardMap) copies(c model.GridCollection, cluster string) bool {
+	return c.Copies() && (c.ShardType != model.ShardTypeRaft || placedIn(&m.deployment, cluster))
+}
+
+// open opens a shard in one of its holders.
+func (m *shardMap) open(ctx context.Context, g *servingGrid, collection string, partition uint32) (objects.Shard, error) {
+	shard, err := m.kubernetes.OpenShard(ctx, g.RunningGrid, collection, partition)
+	if err != nil {
+		return nil, m.offerOther(g.failure(err), g)
+	}
+	if m.opened = append(m.opened, shard); !slices.Contains(m.used, g) {
+		m.used = append(m.used, g)
+	}
+	return boundedShard{shard, m.large}, nil
+}
+
+// openOne opens a shard in the preferred one of its holders.
+func (m *shardMap) openOne(ctx context.Context, collection string, partition uint32) (objects.Shard, error) {
+	holders, err := m.holders(collection, partition)
+	if err != nil {
+		return nil, err
+	}
+	return m.open(ctx, holders[0], collection, partition)
+}
+
+// confirm checks that the data grids that were used are still the ones that serve. A pod that was
+// replaced goes on answering for half a minute.
+func (m *shardMap) confirm(ctx context.Context) error {
+	for _, g := range m.used {
+		now, err := m.kubernetes.RunningGrid(ctx, g.unit)
+		if err == nil && now.Process != g.Process {
+			err = model.Errorf(model.CodeConflict, "the data grid has restarted meanwhile; try again")
+		}
+		if err != nil {
+			return m.offerOther(g.failure(err), g)
+		}
+	}
+	return nil
+}
+
+// cause returns the best explanation for an error of a shard, which knows only its connection.
+func (m *shardMap) cause(ctx context.Context, err error) error {
+	if code := model.CodeOf(err); ctx.Err() == nil && (code == model.CodeClusterUnavailable || code == model.CodeClusterTimeout) {
+		err = cmp.Or(m.confirm(ctx), err)
+	}
+	return cmp.Or(context.Cause(ctx), err)
+}
+
+func (m *shardMap) close() {
+	for _, shard := range m.opened {
+		shard.Close()
+	}
+	m.large.End()
+	m.leave()
+}

@@ -1,0 +1,398 @@
+package documents
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/plans"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/manifest"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// viewMethods is the view of a deployment that tells how to call it.
+const viewMethods = "methods"
+
+// GetDeployment answers GET /api/v1/deployments/{key}.
+func (room *Room) GetDeployment(rq web.Request) error {
+	key, err := rq.PathParam("key")
+	if err != nil {
+		return err
+	}
+	view, err := rq.QueryView(web.ViewFull, web.ViewSummary, web.ViewYAML, viewMethods)
+	if err != nil {
+		return err
+	}
+	switch {
+	case view == viewMethods:
+		return room.AnswerMethods(rq, key)
+	case view != web.ViewFull:
+		return answerView(rq, key, view)
+	case fills(rq):
+		return answerFilled(rq, key)
+	}
+	return answerDocument(rq, "deployment", storage.DeploymentPrefix, key)
+}
+
+// answerView responds with a deployment's summary, or with its desired state as YAML that can be
+// applied.
+func answerView(rq web.Request, key, view string) error {
+	opts, err := rq.ReadOptions()
+	if err != nil {
+		return err
+	}
+	var d model.Deployment
+	found := false
+	if _, err := rq.View(opts, func(r storage.Reader) (err error) {
+		d, found, err = web.ReadDeployment(r, key)
+		return err
+	}); err != nil {
+		return err
+	}
+	if !found {
+		return web.DeploymentMissing(key)
+	}
+	rq.SetETag(d.ResourceVersion)
+	if view == web.ViewSummary {
+		return rq.AnswerValue(d.Summary())
+	}
+	return AnswerWish(rq, d)
+}
+
+// AnswerWish responds with a deployment's desired state, as YAML.
+func AnswerWish(rq web.Request, d model.Deployment) error {
+	text, err := WishOf(d)
+	if err != nil {
+		return err
+	}
+	return answerYAML(rq, text)
+}
+
+// WishOf returns the fields of a deployment that the user wrote, as YAML.
+func WishOf(d model.Deployment) ([]byte, error) {
+	members, err := model.EncodeDeployment(d)
+	if err != nil {
+		return nil, fmt.Errorf("encode deployment %q: %w", d.Key, err)
+	}
+	return yamlOf(members)
+}
+
+// PostDeployment creates or replaces a deployment. Existing clients accept only status 200
+// here.
+func PostDeployment(rq web.Request) error {
+	return storeDeployment(rq, "", func(storage.Outcome) int { return fasthttp.StatusOK })
+}
+
+// PutDeployment answers PUT /api/v1/deployments/{key}.
+func PutDeployment(rq web.Request) error {
+	key, err := rq.PathParam("key")
+	if err != nil {
+		return err
+	}
+	return storeDeployment(rq, key, web.CreatedOr200)
+}
+
+// storeDeployment stores the desired state in the body, and waits for the outcome on request. If
+// inPath is not empty, the deployment must have that key.
+func storeDeployment(rq web.Request, inPath string, code func(storage.Outcome) int) error {
+	key, pre, err := rq.PutOptions()
+	if err != nil {
+		return err
+	}
+	wait, err := rq.QueryWait()
+	if err != nil {
+		return err
+	}
+	dryRun, _, err := rq.QueryBool("dry_run")
+	if err != nil {
+		return err
+	}
+	takeOver, _, err := rq.QueryBool("take_over")
+	if err != nil {
+		return err
+	}
+	force, _, err := rq.QueryBool("force")
+	if err != nil {
+		return err
+	}
+	d, err := web.DecodeBody(rq, model.DecodeDeployment)
+	if err = allowStored(rq, err, force, storage.DeploymentPrefix, d.Key); err != nil {
+		return err
+	}
+	if inPath != "" {
+		if err := web.RequireName("key", d.Key, inPath); err != nil {
+			return err
+		}
+	}
+	if err := plans.RefuseChecks(rq, manifest.Set{Deployments: []model.Deployment{d}}, force); err != nil {
+		return err
+	}
+	rq.WarnFunctions(model.Manifest{Deployments: []model.Deployment{d}})
+	rq.WarnIneffective(d.Ineffective())
+	plans.WarnUnusedNames(rq, d)
+	if pre, err = pre.On(rq, storage.DeploymentPrefix, d.Key); err != nil {
+		return err
+	}
+	mode, err := pre.Mode(storage.Upsert)
+	if err != nil {
+		return err
+	}
+	cmd, err := storage.NewPutDeployment(d, mode, pre.Version)
+	if err != nil {
+		return err
+	}
+	cmd.KeepOwner = !takeOver
+	if dryRun {
+		return dryRunDeployment(rq, cmd, d, pre)
+	}
+	res, err := rq.Apply(cmd, web.RequestID(key, ""))
+	if err != nil {
+		return pre.Explain(err)
+	}
+	rq.SetETag(res.ResourceVersion)
+	plans.WarnTargets(rq, res.Index, cmd)
+	rq.WarnNamed(d)
+	plans.WarnVolumes(rq, res.Index, cmd)
+	answer := deploymentAnswer{id: d.Key, status: web.OutcomeWord(res.Outcome), generation: res.Generation}
+	answer.message = "Deployment " + answer.status + " successfully"
+	if wait == 0 {
+		return rq.AnswerJSON(code(res.Outcome), rq.WithWarnings(answer.append(nil)))
+	}
+	return answerWhenSettled(rq, answer, res, code(res.Outcome), wait)
+}
+
+// answerWhenSettled waits until the deployment is running or known to be down. If the wait times
+// out, it responds with 202: the desired state is stored but not yet reached.
+func answerWhenSettled(rq web.Request, answer deploymentAnswer, res storage.Result, code int, wait time.Duration) error {
+	last, settled, err := awaitDeployment(rq, answer.id, res.Index, wait, func(d *observedDeployment) bool {
+		return d.settled(res.Generation)
+	})
+	if err != nil {
+		// The write succeeded, even though its effect could not be watched.
+		rq.Node.Logger.Warn("watch deployment for a waiting client", "key", answer.id, "err", err)
+	}
+	switch {
+	case settled && last.deleting():
+		answer.status, answer.message = "deleted", "The deployment was deleted meanwhile"
+	case last == nil:
+		answer.status, answer.message = "deploying", "The deployment is stored; its state is not known yet"
+		code = fasthttp.StatusAccepted
+	case settled && last.Generation > res.Generation:
+		// A rollback creates a new revision, and that may be running, but it is not what the client
+		// asked for.
+		answer.status, answer.message = "replaced", "Another change or a rollback replaced it"
+	case settled && last.Condition != model.DeploymentDown && last.failed(res.Generation):
+		answer.status, answer.message = "failed", "The rollout has failed; the previous revision was kept"
+	case settled && last.Condition == model.DeploymentRunning:
+		answer.status, answer.message = "running", "The deployment runs in all its environments"
+	case settled:
+		answer.status, answer.message = "down", "The deployment is down"
+	default:
+		answer.status, answer.message = "deploying", "The deployment is stored and still being brought up"
+		code = fasthttp.StatusAccepted
+	}
+	if !last.deleting() {
+		answer.condition = last.Condition
+		if last.Status != nil && last.Status.LastError != "" {
+			answer.message += ": " + last.Status.LastError
+		}
+	}
+	return rq.AnswerJSON(code, rq.WithWarnings(answer.append(nil)))
+}
+
+// deploymentAnswer is the response to a PUT of a deployment.
+type deploymentAnswer struct {
+	id, status, message string
+	generation          uint64
+	// condition is empty unless the client waited.
+	condition model.DeploymentCondition
+}
+
+func (a deploymentAnswer) append(dst []byte) []byte {
+	dst = AppendOutcome(dst, a.id, a.status, a.message)
+	dst = append(dst, `,"generation":`...)
+	dst = strconv.AppendUint(dst, a.generation, 10)
+	if a.condition != "" {
+		dst = append(dst, `,"condition":`...)
+		dst = web.AppendText(dst, string(a.condition), false)
+	}
+	return append(dst, '}', '\n')
+}
+
+// DeleteDeployment marks the deployment as deleted. With ?wait= it responds once the last
+// unit is gone. With ?cluster= it removes the deployment from one cluster, and deletes it if it has
+// no other.
+func DeleteDeployment(rq web.Request) error {
+	name, err := rq.PathParam("key")
+	if err != nil {
+		return err
+	}
+	if err := rq.RefuseEmpty("cluster", "env"); err != nil {
+		return err
+	}
+	cluster, err := rq.QueryAlias("cluster", "env")
+	if err != nil {
+		return err
+	}
+	dryRun, _, err := rq.QueryBool("dry_run")
+	switch {
+	case err != nil:
+		return err
+	case dryRun && cluster != "":
+		return noDryRunWith("cluster")
+	case dryRun:
+		return dryRunDeleteDeployment(rq, name)
+	}
+	key, pre, err := rq.WriteOptions()
+	if err != nil {
+		return err
+	}
+	if pre, err = pre.On(rq, storage.DeploymentPrefix, name); err != nil {
+		return err
+	}
+	if cluster == "" {
+		return deleteDeployment(rq, name, "", web.RequestID(key, ""), pre)
+	}
+	for attempt := 1; ; attempt++ {
+		version, only, err := onlyIn(rq, name, cluster)
+		if errors.Is(err, errNoDeployment) {
+			return answerDeletedBefore(rq, name, cluster, key, pre)
+		}
+		if err != nil {
+			return err
+		}
+		if !only {
+			return removeFromCluster(rq, cluster)
+		}
+		// Another target may have been added since. In that case, remove only this one.
+		seen, id := pre, web.RequestID(key, "")
+		if seen.Version == 0 {
+			seen.Version = version
+			if attempt > 1 || version == 0 { // the first id covers the version that the first attempt read
+				id = web.ChangeID(key, "delete", version)
+			}
+		}
+		err = deleteDeployment(rq, name, cluster, id, seen)
+		if err == nil || pre.Version != 0 || attempt == web.MaxChanges || model.CodeOf(err) != model.CodeFailedPrecondition {
+			return err
+		}
+	}
+}
+
+// deleteDeployment deletes a deployment from all clusters. deleted_envs lists the environments that
+// have a unit when the request arrives, or the targets if there are no units. cluster is the
+// cluster named in the request, if any, and id is the command's id.
+func deleteDeployment(rq web.Request, name, cluster, id string, pre web.Precondition) error {
+	wait, err := rq.QueryWait()
+	if err != nil {
+		return err
+	}
+	envs, err := environmentsOf(rq, name)
+	if err != nil {
+		return err
+	}
+	res, err := rq.Apply(storage.DeleteDeployment{Key: name, IfMatch: pre.Version}, id)
+	if err != nil {
+		return pre.Explain(err)
+	}
+	code, message := fasthttp.StatusOK, "Deployment deleted across environments"
+	if wait > 0 {
+		last, gone, err := awaitDeployment(rq, name, res.Index, wait, func(d *observedDeployment) bool {
+			// A newer put cancels the delete, so there is nothing left to wait for.
+			return d == nil || d.DeletionRequestedAt == nil
+		})
+		if err != nil {
+			rq.Node.Logger.Warn("watch deployment for a waiting client", "key", name, "err", err)
+		}
+		switch {
+		case !gone:
+			code, message = fasthttp.StatusAccepted, model.Sentence(model.ReasonStillDeleting, "across environments")
+		case last != nil:
+			message = "Deployment was deleted and has been created again"
+		}
+	}
+	return rq.AnswerJSON(code, appendDeletion(nil, name, message, cluster, envs))
+}
+
+// answerDeletedBefore handles a request to delete a deployment from its only cluster when the
+// deployment does not exist. If the request is a retry, its first attempt deleted the deployment.
+// The store still knows the idempotency key, but the version that it applied to is no longer known.
+func answerDeletedBefore(rq web.Request, name, cluster, key string, pre web.Precondition) error {
+	if key == "" {
+		return pre.Explain(web.DeploymentMissing(name))
+	}
+	match := pre.Version
+	if match == 0 {
+		match = noVersion // keeps a deployment that is created in the meantime
+	}
+	_, err := rq.Apply(storage.DeleteDeployment{Key: name, IfMatch: match}, web.RequestID(key, ""))
+	switch code := model.CodeOf(err); {
+	case err == nil, code == model.CodeConflict:
+	case code == model.CodeFailedPrecondition && pre.Version == 0:
+		return web.DeploymentMissing(name)
+	default:
+		return pre.Explain(err)
+	}
+	return rq.AnswerJSON(fasthttp.StatusOK, appendDeletion(nil, name, "Deployment deleted across environments", cluster, []string{cluster}))
+}
+
+func appendDeletion(dst []byte, id, message, cluster string, envs []string) []byte {
+	dst = append(dst, `{"message":`...)
+	dst = web.AppendText(dst, message, false)
+	dst = append(dst, `,"id":`...)
+	dst = web.AppendText(dst, id, false)
+	if cluster != "" {
+		dst = append(dst, `,"cluster":`...)
+		dst = web.AppendText(dst, cluster, false)
+	}
+	dst = append(dst, `,"deleted_envs":[`...)
+	for i, env := range envs {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = web.AppendText(dst, env, false)
+	}
+	return append(dst, ']', '}', '\n')
+}
+
+// environmentsOf returns the environments where a deployment has units or, if it has no units,
+// where it should have them. It returns none for a deployment that does not exist.
+func environmentsOf(rq web.Request, name string) ([]string, error) {
+	var envs []string
+	_, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
+		envs = nil
+		units, err := storage.DecodeUnits(r, name)
+		if err != nil {
+			return err
+		}
+		for _, unit := range units {
+			envs = append(envs, unit.Cluster)
+		}
+		if len(envs) > 0 {
+			return nil
+		}
+		doc, err := r.Get(storage.DeploymentKey(name))
+		if err != nil || doc == nil {
+			return err
+		}
+		d, err := model.ParseDeployment(doc)
+		if err != nil {
+			return fmt.Errorf("decode deployment %q: %w", name, err)
+		}
+		envs = d.Environments()
+		if len(envs) == 0 {
+			for _, placed := range d.PlacedOn {
+				envs = append(envs, placed.Cluster)
+			}
+		}
+		return nil
+	})
+	slices.Sort(envs)
+	return slices.Compact(envs), err
+}

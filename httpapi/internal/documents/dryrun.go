@@ -1,0 +1,243 @@
+package documents
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/plans"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// rehearse runs commands on an overlay of the current state, with the same rules as at commit, and
+// calls look with the result. It stops at the first rejected command and returns that rejection.
+// look must not keep anything that the overlay returns.
+func rehearse(rq web.Request, commands []storage.Command, look func(after storage.Reader, results []storage.Result) error) (storage.ReadInfo, error) {
+	if rq.Node.NewMachine == nil || rq.Node.PlanInput == nil {
+		return storage.ReadInfo{}, plans.ErrNoPlans()
+	}
+	return rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
+		after, results, err := pretend(rq, r, commands)
+		if err != nil {
+			return err
+		}
+		return look(after, results)
+	})
+}
+
+// pretend runs commands on an overlay of r. It stops at the first rejected command, and returns the
+// results of the earlier ones.
+func pretend(rq web.Request, r storage.Reader, commands []storage.Command) (storage.Reader, []storage.Result, error) {
+	after := storage.NewOverlay(r)
+	results := make([]storage.Result, 0, len(commands))
+	machine, now := rq.Node.NewMachine(), time.Now()
+	for _, command := range commands {
+		// Any index works as long as no document has it.
+		index := rq.Node.Store.Status().AppliedIndex + uint64(len(results)) + 1
+		projects, err := rq.Projects(command)
+		if err != nil {
+			return nil, results, err
+		}
+		request := storage.Request{Command: command, From: storage.From{Projects: projects}}
+		applied, _, err := machine.Apply(after, index, 0, []storage.Proposal{{Request: request, At: now}})
+		if err != nil {
+			return nil, results, fmt.Errorf("rehearse %T: %w", command, err)
+		}
+		if err := applied[0].Err(); err != nil {
+			return nil, results, err
+		}
+		results = append(results, applied[0])
+	}
+	return after, results, nil
+}
+
+// wouldWord describes what a write would do, for a dry run.
+func wouldWord(o storage.Outcome) string {
+	switch o {
+	case storage.Created:
+		return plans.WouldCreate
+	case storage.Unchanged:
+		return plans.WouldNothing
+	}
+	return plans.WouldUpdate
+}
+
+// DryRunReturn responds with the predicted result of a rollback. change determines the target
+// revision.
+func DryRunReturn(rq web.Request, change deploymentChange, to *model.Revision) error {
+	name, err := rq.PathParam("key")
+	if err != nil {
+		return err
+	}
+	pre, err := dryRunPrecondition(rq)
+	if err != nil {
+		return err
+	}
+	d, err := changedDeployment(rq, name, change)
+	if err != nil {
+		return pre.Explain(err)
+	}
+	version := d.ResourceVersion
+	if pre.Version != 0 {
+		version = pre.Pick(version)
+	}
+	cmd, err := storage.NewPutDeployment(d, storage.Update, version)
+	if err != nil {
+		return err
+	}
+	answer, err := planOf(rq, cmd, pre, loseLater(name))
+	if err != nil {
+		return err
+	}
+	if answer.Revision = to.Revision; to.GoodSince != nil {
+		answer.Waves = nil // they would show canaries, which a return to a good revision skips
+	}
+	return rq.AnswerLarge(&answer)
+}
+
+// dryRunDeployment responds with the predicted result of storing a deployment with cmd.
+func dryRunDeployment(rq web.Request, cmd storage.PutDeployment, d model.Deployment, pre web.Precondition) error {
+	answer, err := planOf(rq, cmd, pre, loseByApply)
+	if err != nil {
+		return err
+	}
+	plans.WarnTargets(rq, 0, cmd) // planOf has waited for the clusters
+	rq.WarnNamed(d)
+	return rq.AnswerLarge(&answer)
+}
+
+// planOf returns the plan for a deployment as it would be stored. lose is the hint on how to allow
+// the loss of objects.
+func planOf(rq web.Request, cmd storage.PutDeployment, pre web.Precondition, lose string) (plans.Answer, error) {
+	var subject plans.Subject
+	info, err := rehearse(rq, []storage.Command{cmd}, func(after storage.Reader, results []storage.Result) error {
+		var err error
+		subject, err = plans.ReadSubject(after, cmd.Key)
+		subject.Would, subject.Lose = wouldWord(results[0].Outcome), lose
+		return err
+	})
+	if err != nil {
+		return plans.Answer{}, pre.Explain(err)
+	}
+	if err := rq.AwaitInventory(info.Index); err != nil {
+		return plans.Answer{}, err
+	}
+	return plans.Make(rq, subject, true)
+}
+
+// packagePlan is the predicted result of storing a package.
+type packagePlan struct {
+	ID    string `json:"id"`
+	Would string `json:"would"`
+	// Deployments lists the package's deployments and what would happen to their units.
+	Deployments []plans.DeploymentPlan `json:"deployments"`
+	// Plans holds the full plans of the embedded deployments.
+	Plans []plans.Answer `json:"plans"`
+	// Omitted is how many deployments were skipped because there are too many.
+	Omitted int `json:"omitted"`
+}
+
+// dryRunPackage responds with the predicted result of storing a package and its embedded
+// deployments.
+func dryRunPackage(rq web.Request, cmd storage.PutPackage, embedded []storage.PutDeployment, pre web.Precondition) error {
+	commands := []storage.Command{cmd}
+	for _, c := range embedded {
+		commands = append(commands, c)
+	}
+	answer := packagePlan{ID: cmd.Name, Deployments: []plans.DeploymentPlan{}, Plans: []plans.Answer{}}
+	would := map[string]string{}
+	var subjects []plans.Subject
+	look := func(r storage.Reader) error {
+		expected, err := expect(r, cmd, embedded)
+		if err != nil {
+			return err
+		}
+		after, _, err := pretend(rq, r, []storage.Command{asOne(commands)})
+		if err != nil {
+			return err
+		}
+		answer.Would, answer.Omitted, subjects = wouldWord(expected[0].outcome), 0, subjects[:0]
+		for i, c := range embedded {
+			would[c.Key] = wouldWord(expected[i+1].outcome)
+		}
+		return storage.ByPackage.Scan(after, cmd.Name, "", func(key string) (bool, error) {
+			if _, isEmbedded := would[key]; len(subjects) >= plans.MaxPackagePlans && !isEmbedded {
+				answer.Omitted++
+				return true, nil
+			}
+			subject, err := plans.ReadSubject(after, key)
+			subject.Would = web.OrElse(would[key], plans.WouldNothing)
+			subjects = append(subjects, subject)
+			return true, err
+		})
+	}
+	if rq.Node.NewMachine == nil || rq.Node.PlanInput == nil {
+		return plans.ErrNoPlans()
+	}
+	info, err := rq.View(storage.ReadOptions{}, look)
+	if err != nil {
+		return pre.Explain(err)
+	}
+	if err := rq.AwaitInventory(info.Index); err != nil {
+		return err
+	}
+	for _, subject := range subjects {
+		_, isEmbedded := would[subject.Deployment.Key]
+		subject.Lose = loseByApply
+		if !isEmbedded {
+			subject.Lose = loseLater(subject.Deployment.Key) // apply can allow it only for the deployments in its files
+		}
+		planned, err := plans.Make(rq, subject, isEmbedded)
+		if err != nil {
+			return err
+		}
+		if isEmbedded {
+			answer.Plans = append(answer.Plans, planned)
+		}
+		answer.Deployments = append(answer.Deployments, planned.Short())
+	}
+	plans.WarnTargets(rq, 0, embedded...)
+	return rq.AnswerLarge(&answer)
+}
+
+// DeploymentPlan returns where a deployment should run now, and why.
+func DeploymentPlan(rq web.Request) error {
+	key, err := rq.PathParam("key")
+	if err != nil {
+		return err
+	}
+	if rq.Node.PlanInput == nil {
+		return plans.ErrNoPlans()
+	}
+	opts, err := rq.ReadOptions()
+	if err != nil {
+		return err
+	}
+	var subject plans.Subject
+	info, err := rq.View(opts, func(r storage.Reader) error {
+		var err error
+		subject, err = plans.ReadSubject(r, key)
+		subject.Would = plans.WouldNothing
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if err := rq.AwaitInventory(info.Index); err != nil {
+		return err
+	}
+	answer, err := plans.Make(rq, subject, true)
+	if err != nil {
+		return err
+	}
+	return rq.AnswerLarge(&answer)
+}
+
+// loseByApply is the command that lets a change from files lose objects.
+const loseByApply = "oprc-pm apply -f FILE --lose-objects"
+
+// loseLater returns the equivalent hint for a change that is made another way.
+func loseLater(key string) string {
+	return "make the change, then oprc-pm rollout resume " + key + " --lose-objects"
+}

@@ -1,0 +1,158 @@
+package documents
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/go-json-experiment/json"
+	jsonv1 "github.com/go-json-experiment/json/v1"
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// The platform's legacy package manager stores derived values in a deployment besides the desired
+// state, and its clients display them: the functions, where it runs, and its data grid. With
+// Config.Legacy, a request without ?view= gets deployments with these values filled in. They are
+// never stored: applied again, they would pin the deployment to its current clusters.
+
+// fills reports whether deployments must be filled in.
+func fills(rq web.Request) bool {
+	if !rq.Node.Config.Legacy {
+		return false
+	}
+	_, given, err := rq.Query("view")
+	return err == nil && !given
+}
+
+// answerFilled responds with one deployment, filled in.
+func answerFilled(rq web.Request, key string) error {
+	opts, err := rq.ReadOptions()
+	if err != nil {
+		return err
+	}
+	var body []byte
+	var version uint64
+	_, err = rq.View(opts, func(r storage.Reader) error {
+		d, found, err := web.ReadDeployment(r, key)
+		if err != nil || !found {
+			body = nil
+			return err
+		}
+		version = d.ResourceVersion
+		body, err = filled(r, &d)
+		return err
+	})
+	switch {
+	case err != nil:
+		return err
+	case body == nil:
+		return web.DeploymentMissing(key)
+	}
+	rq.SetETag(version)
+	return rq.AnswerJSON(fasthttp.StatusOK, append(body, '\n'))
+}
+
+// filledDeployments lists deployments, filled in. A filter on an environment selects the
+// deployments that run there, whether or not they name it.
+func filledDeployments(q storage.DeploymentQuery) func(storage.Reader, string, storage.Visit) error {
+	env := q.Environment
+	q.Environment = ""
+	return func(r storage.Reader, from string, visit storage.Visit) error {
+		return storage.ListDeployments(r, q, from, func(key string, doc []byte) (bool, error) {
+			d, err := model.ParseDeployment(doc)
+			if err != nil {
+				return false, fmt.Errorf("decode deployment %q: %w", key, err)
+			}
+			if env != "" && !slices.Contains(targetsOf(&d), env) {
+				return true, nil
+			}
+			body, err := filled(r, &d)
+			if err != nil {
+				return false, err
+			}
+			return visit(key, body)
+		})
+	}
+}
+
+// filled fills a deployment in and encodes it.
+func filled(r storage.Reader, d *model.Deployment) ([]byte, error) {
+	if d.Condition == "" {
+		d.Condition = model.DeploymentPending
+	}
+	d.TargetEnvs = targetsOf(d)
+	if len(d.Functions) == 0 {
+		var err error
+		if d.Functions, err = functionsOf(r, d); err != nil {
+			return nil, err
+		}
+	}
+	fillGrid(d)
+	body, err := json.Marshal(d, json.Deterministic(true), jsonv1.OmitEmptyWithLegacySemantics(true))
+	if err != nil {
+		return nil, fmt.Errorf("encode deployment %q: %w", d.Key, err)
+	}
+	return body, nil
+}
+
+// targetsOf returns a deployment's targets or, if it has none, where it runs.
+func targetsOf(d *model.Deployment) []string {
+	if len(d.TargetEnvs) > 0 {
+		return d.TargetEnvs
+	}
+	var placed []string
+	for _, place := range d.PlacedOn {
+		placed = append(placed, place.Cluster)
+	}
+	if placed == nil && d.Status != nil {
+		return d.Status.SelectedEnvs
+	}
+	return placed
+}
+
+// functionsOf returns the functions of the newest revision, or the package's functions if there is
+// no revision yet.
+func functionsOf(r storage.Reader, d *model.Deployment) ([]model.FunctionDeploymentSpec, error) {
+	revision, found, err := storage.DecodeRevision(r, d.Key, d.Revision)
+	if err != nil || found && len(revision.Deployment.Functions) > 0 {
+		return revision.Deployment.Functions, err
+	}
+	p, err := storage.DecodePackageFor(r, d)
+	if p == nil {
+		return nil, err
+	}
+	return p.FunctionsOf(d.ClassKey), nil
+}
+
+// fillGrid fills in the data grid settings that the deployment leaves unset.
+func fillGrid(d *model.Deployment) {
+	if d.ODGM == nil {
+		d.ODGM = &model.ODGMDataSpec{}
+	}
+	grid := d.ODGM
+	if len(grid.Collections) == 0 {
+		grid.Collections = []string{d.PackageName + "." + d.ClassKey}
+	}
+	if grid.Log == nil {
+		level := "info"
+		grid.Log = &level
+	}
+	if places := uint32(len(d.TargetEnvs)); grid.ReplicaCount == nil && places > 0 { //nolint:gosec // as many as there are clusters
+		grid.ReplicaCount = &places
+	}
+	if len(grid.EnvNodeIDs) > 0 {
+		return
+	}
+	for _, place := range d.PlacedOn {
+		if len(place.NodeIDs) == 0 {
+			continue
+		}
+		if grid.EnvNodeIDs == nil {
+			grid.EnvNodeIDs = map[string][]uint64{}
+		}
+		grid.EnvNodeIDs[place.Cluster] = place.NodeIDs
+	}
+}

@@ -1,0 +1,227 @@
+package documents
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/plans"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/manifest"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// GetPackage answers GET /api/v1/packages/{name}.
+func GetPackage(rq web.Request) error {
+	name, err := rq.PathParam("name")
+	if err != nil {
+		return err
+	}
+	view, err := rq.QueryView(web.ViewFull, web.ViewYAML)
+	if err != nil {
+		return err
+	}
+	if view == web.ViewYAML {
+		return answerPackageYAML(rq, name)
+	}
+	return answerDocument(rq, "package", storage.PackagePrefix, name)
+}
+
+// CreatePackage answers POST /api/v1/packages.
+func CreatePackage(rq web.Request) error {
+	return storePackage(rq, "", storage.Create)
+}
+
+// UpdatePackage answers POST /api/v1/packages/{name}.
+func UpdatePackage(rq web.Request) error {
+	name, err := rq.PathParam("name")
+	if err != nil {
+		return err
+	}
+	return storePackage(rq, name, storage.Update)
+}
+
+// PutPackage answers PUT /api/v1/packages/{name}.
+func PutPackage(rq web.Request) error {
+	name, err := rq.PathParam("name")
+	if err != nil {
+		return err
+	}
+	return storePackage(rq, name, storage.Upsert)
+}
+
+// storePackage stores the package in the body. If inPath is not empty, the package must have that
+// name. Embedded deployments are validated, and stored as deployments if ?apply_deployments= or the
+// configuration enables that. Otherwise they are dropped with a warning. ?take_over=true takes over
+// embedded deployments that belong to another package. With ?force=true, deployed classes may be
+// removed, and values that no cluster can run are kept. With ?dry_run=true nothing is stored.
+func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
+	key, pre, err := rq.PutOptions()
+	if err != nil {
+		return err
+	}
+	applyDeployments, given, err := rq.QueryBool("apply_deployments")
+	if err != nil {
+		return err
+	}
+	if !given {
+		applyDeployments = rq.Node.Live.Load().ApplyDeployments
+	}
+	force, _, err := rq.QueryBool("force")
+	if err != nil {
+		return err
+	}
+	dryRun, _, err := rq.QueryBool("dry_run")
+	if err != nil {
+		return err
+	}
+	takeOver, _, err := rq.QueryBool("take_over")
+	if err != nil {
+		return err
+	}
+	pkg, err := web.DecodeBody(rq, model.DecodePackage)
+	if err = allowStored(rq, err, force, storage.PackagePrefix, pkg.Name); err != nil {
+		return err
+	}
+	if inPath != "" {
+		if err := web.RequireName("name", pkg.Name, inPath); err != nil {
+			return err
+		}
+	}
+	if pre, err = pre.On(rq, storage.PackagePrefix, pkg.Name); err != nil {
+		return err
+	}
+	if mode, err = pre.Mode(mode); err != nil {
+		return err
+	}
+	rq.WarnFunctions(model.Manifest{Package: &pkg, Deployments: pkg.Deployments})
+	rq.WarnIneffective(pkg.Ineffective())
+	deployments := pkg.Deployments
+	pkg.Deployments = nil
+	cmd, err := storage.NewPutPackage(pkg, mode, pre.Version)
+	if err != nil {
+		return err
+	}
+	cmd.Force = force
+	var commands []storage.PutDeployment
+	switch {
+	case applyDeployments:
+		if commands, err = embeddedDeployments(pkg.Name, deployments, takeOver); err != nil {
+			return err
+		}
+		if err := plans.RefuseChecks(rq, manifest.Set{Packages: []model.Package{pkg}, Deployments: deployments}, force); err != nil {
+			return err
+		}
+		plans.WarnUnusedNames(rq, deployments...)
+	case len(deployments) > 0 && !given:
+		rq.Warn(fmt.Sprintf("deployments: %d embedded in the package, but not created; use ?apply_deployments=true to create them", len(deployments)))
+	}
+	if dryRun {
+		return dryRunPackage(rq, cmd, commands, pre)
+	}
+	if len(commands) > 0 {
+		return storeTogether(rq, cmd, commands, key, pre)
+	}
+	res, err := rq.Apply(cmd, web.RequestID(key, ""))
+	if err != nil {
+		return pre.Explain(err)
+	}
+	rq.SetETag(res.ResourceVersion)
+	return rq.AnswerJSON(web.CreatedOr200(res.Outcome), rq.WithWarnings(appendPackageAnswer(newAnswer(), pkg.Name, web.OutcomeWord(res.Outcome), nil)))
+}
+
+// embeddedDeployments builds the commands for a package's embedded deployments, before anything is
+// stored.
+func embeddedDeployments(pkg string, deployments []model.Deployment, takeOver bool) ([]storage.PutDeployment, error) {
+	commands := make([]storage.PutDeployment, len(deployments))
+	for i, d := range deployments {
+		if d.PackageName == "" {
+			d.PackageName, deployments[i].PackageName = pkg, pkg
+		}
+		if d.PackageName != pkg {
+			return nil, web.InvalidField(fmt.Sprintf("deployments[%d].package_name", i), "is %q, but the package is %q", d.PackageName, pkg)
+		}
+		cmd, err := storage.NewPutDeployment(d, 0, 0)
+		if err != nil {
+			return nil, err
+		}
+		cmd.KeepOwner = !takeOver
+		commands[i] = cmd
+	}
+	return commands, nil
+}
+
+// storedDeployment is an embedded deployment in the response to a package write.
+type storedDeployment struct {
+	key, status string
+	generation  uint64
+}
+
+func appendPackageAnswer(dst []byte, id, status string, deployments []storedDeployment) []byte {
+	dst = AppendOutcome(dst, id, status, "Package "+status+" successfully")
+	if len(deployments) > 0 {
+		dst = append(dst, `,"deployments":[`...)
+		for i, d := range deployments {
+			if i > 0 {
+				dst = append(dst, ',')
+			}
+			dst = append(dst, `{"id":`...)
+			dst = web.AppendText(dst, d.key, false)
+			dst = append(dst, `,"status":`...)
+			dst = append(web.AppendText(dst, d.status, false), `,"generation":`...)
+			dst = append(strconv.AppendUint(dst, d.generation, 10), '}')
+		}
+		dst = append(dst, ']')
+	}
+	return append(dst, '}', '\n')
+}
+
+// AppendOutcome begins the response to a write, in the format that existing clients expect.
+func AppendOutcome(dst []byte, id, status, message string) []byte {
+	dst = append(dst, `{"id":`...)
+	dst = web.AppendText(dst, id, false)
+	dst = append(dst, `,"status":`...)
+	dst = web.AppendText(dst, status, false)
+	dst = append(dst, `,"message":`...)
+	return web.AppendText(dst, message, false)
+}
+
+// newAnswer allocates a buffer that is large enough for most responses to a write.
+func newAnswer() []byte { return make([]byte, 0, 192) }
+
+// DeletePackage answers DELETE /api/v1/packages/{name}.
+func DeletePackage(rq web.Request) error {
+	name, err := rq.PathParam("name")
+	if err != nil {
+		return err
+	}
+	key, pre, err := rq.WriteOptions()
+	if err != nil {
+		return err
+	}
+	cascade, given, err := rq.QueryBool("cascade")
+	if err != nil {
+		return err
+	}
+	if !given {
+		cascade = rq.Node.Live.Load().DeleteCascade
+	}
+	dryRun, _, err := rq.QueryBool("dry_run")
+	if err != nil {
+		return err
+	}
+	if dryRun {
+		return dryRunDeletePackage(rq, name, cascade)
+	}
+	if pre, err = pre.On(rq, storage.PackagePrefix, name); err != nil {
+		return err
+	}
+	cmd := storage.DeletePackage{Name: name, IfMatch: pre.Version, Cascade: cascade}
+	if _, err := rq.Apply(cmd, web.RequestID(key, "")); err != nil {
+		return pre.Explain(err)
+	}
+	rq.Ctx.SetStatusCode(fasthttp.StatusNoContent)
+	return nil
+}

@@ -1,0 +1,97 @@
+package documents
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// packageSummary is a package as one line of a list.
+type packageSummary struct {
+	Name            string     `json:"name"`
+	Version         *string    `json:"version"`
+	Disabled        bool       `json:"disabled,omitempty"`
+	ResourceVersion uint64     `json:"resource_version"`
+	UpdatedAt       *time.Time `json:"updated_at,omitempty"`
+	Classes         []string   `json:"classes"`
+	Functions       int        `json:"functions"`
+	Dependencies    []string   `json:"dependencies"`
+	// Deployments is the number of the package's deployments.
+	Deployments int `json:"deployments"`
+}
+
+// summarizePackage returns the summary of a stored package, as JSON.
+func summarizePackage(r storage.Reader, name string, doc []byte) ([]byte, error) {
+	p, err := model.ParsePackage(doc)
+	if err != nil {
+		return nil, fmt.Errorf("read package %q: %w", name, err)
+	}
+	s := packageSummary{
+		Name: p.Name, Version: p.Version, Disabled: p.Disabled, ResourceVersion: p.ResourceVersion, UpdatedAt: p.UpdatedAt,
+		Classes: make([]string, len(p.Classes)), Functions: len(p.Functions), Dependencies: append([]string{}, p.Dependencies...),
+	}
+	for i, class := range p.Classes {
+		s.Classes[i] = class.Key
+	}
+	if err := storage.ByPackage.Scan(r, name, "", func(string) (bool, error) {
+		s.Deployments++
+		return true, nil
+	}); err != nil {
+		return nil, err
+	}
+	return json.Marshal(s)
+}
+
+// answerPackageYAML responds with the user-written fields of a package, as YAML that can be
+// applied.
+func answerPackageYAML(rq web.Request, name string) error {
+	opts, err := rq.ReadOptions()
+	if err != nil {
+		return err
+	}
+	var doc []byte
+	if _, err := rq.View(opts, func(r storage.Reader) error {
+		found, err := r.Get(storage.PackageKey(name))
+		doc = bytes.Clone(found)
+		return err
+	}); err != nil {
+		return err
+	}
+	if doc == nil {
+		return model.Errorf(model.CodeNotFound, "package %q does not exist", name)
+	}
+	p, err := model.ParsePackage(doc)
+	if err != nil {
+		return fmt.Errorf("read package %q: %w", name, err)
+	}
+	members, err := model.EncodePackage(p)
+	if err != nil {
+		return fmt.Errorf("encode package %q: %w", name, err)
+	}
+	text, err := yamlOf(members)
+	if err != nil {
+		return err
+	}
+	rq.SetETag(p.ResourceVersion)
+	return answerYAML(rq, text)
+}
+
+// yamlOf writes the members of a document as YAML.
+func yamlOf(members []byte) ([]byte, error) {
+	text, err := model.MarshalYAML(json.RawMessage("{" + string(members) + "}"))
+	if err != nil {
+		return nil, fmt.Errorf("write YAML: %w", err)
+	}
+	return text, nil
+}
+
+func answerYAML(rq web.Request, text []byte) error {
+	rq.Ctx.SetContentType(web.ContentYAML)
+	rq.Ctx.Response.SetBodyRaw(text)
+	return nil
+}

@@ -1,0 +1,62 @@
+package documents
+
+import (
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// GetRuntimeState answers GET /api/v1/runtime-states/{key}.
+func GetRuntimeState(rq web.Request) error {
+	key, err := rq.PathParam("key")
+	if err != nil {
+		return err
+	}
+	return answerDocument(rq, "runtime state", storage.RuntimeStatePrefix, key)
+}
+
+// PutRuntimeState answers PUT /api/v1/runtime-states/{key}.
+func PutRuntimeState(rq web.Request) error {
+	name, err := rq.PathParam("key")
+	if err != nil {
+		return err
+	}
+	key, pre, err := rq.WriteOptions()
+	if err != nil {
+		return err
+	}
+	if pre.Exists {
+		return web.InvalidField("If-Match", "header If-Match: * is not supported here; name a resource version")
+	}
+	state, err := web.DecodeBody(rq, model.DecodeRuntimeState)
+	if err != nil {
+		return err
+	}
+	if err := web.RequireName("key", state.Key, name); err != nil {
+		return err
+	}
+	if pre, err = pre.On(rq, storage.RuntimeStatePrefix, name); err != nil {
+		return err
+	}
+	cmd, err := storage.NewUpdateRuntimeState(state, pre.Version)
+	if err != nil {
+		return err
+	}
+	res, err := rq.Apply(cmd, web.RequestID(key, ""))
+	if err != nil {
+		return err
+	}
+	rq.SetETag(res.ResourceVersion)
+	word := web.OutcomeWord(res.Outcome)
+	body := AppendOutcome(nil, name, word, "Runtime state "+word+" successfully")
+	return rq.AnswerJSON(web.CreatedOr200(res.Outcome), append(body, '}', '\n'))
+}
+
+// ListRuntimeStates answers GET /api/v1/runtime-states.
+func ListRuntimeStates(rq web.Request) error {
+	return rq.AnswerList(web.Listing{
+		Scan: func(r storage.Reader, from string, visit storage.Visit) error {
+			return storage.ListRuntimeStates(r, from, visit)
+		},
+	})
+}

@@ -1,0 +1,242 @@
+package fleet
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	jsonv1 "github.com/go-json-experiment/json/v1"
+	"github.com/valyala/fasthttp"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// ListClusters returns the clusters and their last known health. It waits for the CRMs only
+// if the client asks for that.
+func ListClusters(rq web.Request) error {
+	clusters, err := visibleClusters(rq)
+	if err != nil {
+		return err
+	}
+	return answerHealth(rq, clusters)
+}
+
+// ListClusterHealth answers GET /api/v1/envs/health.
+func ListClusterHealth(rq web.Request) error {
+	clusters, err := visibleClusters(rq)
+	if err != nil {
+		return err
+	}
+	health := make([]model.ClusterHealth, len(clusters))
+	for i, c := range clusters {
+		health[i] = c.Health
+	}
+	return answerHealth(rq, health)
+}
+
+// visibleClusters reads all clusters from memory, as fresh as the request asks.
+func visibleClusters(rq web.Request) ([]model.ClusterInfo, error) {
+	refresh, err := awaitClusters(rq)
+	if err != nil {
+		return nil, err
+	}
+	clusters := rq.Node.Clusters.Clusters()
+	if refresh {
+		setFailedClusters(rq, refreshAll(rq, clusters))
+	}
+	return clusters, nil
+}
+
+// GetCluster returns a stored cluster and its last known status.
+func GetCluster(rq web.Request) error {
+	info, err := cluster(rq)
+	if err != nil {
+		return err
+	}
+	spec, ok := rq.Node.Clusters.Spec(info.Name)
+	if !ok {
+		return web.ClusterMissing(info.Name)
+	}
+	spec.Health, spec.Units = &info.Health, &info.Units
+	body, err := json.Marshal(spec, jsonv1.OmitEmptyWithLegacySemantics(true))
+	if err != nil {
+		return fmt.Errorf("encode cluster: %w", err)
+	}
+	rq.SetETag(spec.ResourceVersion)
+	return rq.AnswerJSON(fasthttp.StatusOK, append(body, '\n'))
+}
+
+// ClusterHealth answers GET /api/v1/clusters/{name}/health.
+func ClusterHealth(rq web.Request) error {
+	info, err := cluster(rq)
+	if err != nil {
+		return err
+	}
+	return answerHealth(rq, info.Health)
+}
+
+// cluster reads the cluster named in the path, as fresh as the request asks.
+func cluster(rq web.Request) (model.ClusterInfo, error) {
+	name, err := rq.PathParam("name")
+	if err != nil {
+		return model.ClusterInfo{}, err
+	}
+	refresh, err := awaitClusters(rq)
+	if err != nil {
+		return model.ClusterInfo{}, err
+	}
+	info, ok := rq.Node.Clusters.Cluster(name)
+	if !ok {
+		return info, web.ClusterMissing(name)
+	}
+	if refresh {
+		ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+		defer ctx.Release()
+		if info.Health, err = rq.Node.Clusters.Refresh(ctx, name); err != nil {
+			return info, err
+		}
+	}
+	return info, nil
+}
+
+// awaitClusters waits until the view of the clusters satisfies ?min_index= or an explicit
+// ?consistency=. Without either, it uses the current view, which reflects what this node has
+// applied. It also reads ?refresh=.
+func awaitClusters(rq web.Request) (refresh bool, err error) {
+	if refresh, _, err = rq.QueryBool("refresh"); err != nil {
+		return false, err
+	}
+	opts, err := rq.ReadOptions()
+	if err != nil {
+		return false, err
+	}
+	_, given, err := rq.Query("consistency")
+	if err != nil {
+		return false, err
+	}
+	if given || opts.MinIndex > 0 {
+		if !given {
+			opts.Consistency = storage.Stale
+		}
+		info, err := rq.View(opts, func(storage.Reader) error { return nil })
+		if err != nil {
+			return false, err
+		}
+		return refresh, rq.AwaitInventory(info.Index)
+	}
+	ctx, cancel := context.WithTimeout(rq.Node.Base, web.CatchUp)
+	defer cancel()
+	status := rq.Node.Store.Status()
+	rq.SetLastContact(status.LastContact)
+	if rq.Node.Clusters.WaitFor(ctx, status.AppliedIndex) == nil {
+		rq.SetIndex(status.AppliedIndex)
+	}
+	return refresh, nil
+}
+
+// maxRefreshes limits how many clusters one request probes at once.
+const maxRefreshes = 32
+
+// refreshAll probes every CRM and stores the results in clusters. It returns the clusters that did
+// not respond; they keep their last known health.
+func refreshAll(rq web.Request, clusters []model.ClusterInfo) []model.ClusterFailure {
+	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	failures := make([]*model.ClusterFailure, len(clusters))
+	var group errgroup.Group
+	group.SetLimit(maxRefreshes)
+	for i := range clusters {
+		group.Go(func() error {
+			health, err := rq.Node.Clusters.Refresh(ctx, clusters[i].Name)
+			if err != nil {
+				failures[i] = clusterFailed(clusters[i].Name, err)
+				return nil
+			}
+			clusters[i].Health = health
+			return nil
+		})
+	}
+	_ = group.Wait() // the functions return no errors
+	var failed []model.ClusterFailure
+	for _, f := range failures {
+		if f != nil {
+			failed = append(failed, *f)
+		}
+	}
+	return failed
+}
+
+// clusterFailed makes sure that an error from a CRM names its cluster.
+func clusterFailed(name string, err error) *model.ClusterFailure {
+	var known *model.ClusterFailure
+	if errors.As(err, &known) {
+		return known
+	}
+	f := &model.ClusterFailure{Cluster: name, Code: model.CodeClusterFailed, Message: "its CRM is unreachable", Err: err}
+	if errors.Is(err, context.DeadlineExceeded) {
+		f.Code, f.Message = model.CodeClusterTimeout, "no answer in time"
+	}
+	return f
+}
+
+const (
+	headerFailedClusters = "X-Oprc-Failed-Clusters"
+	headerFailedCount    = "X-Oprc-Failed-Count"
+	// maxFailedShown limits how many clusters the header names.
+	maxFailedShown = 100
+)
+
+// setFailedClusters lists the clusters that are missing from a partial response:
+// name=class,name=class.
+func setFailedClusters(rq web.Request, failed []model.ClusterFailure) {
+	if len(failed) == 0 {
+		return
+	}
+	parts := make([]string, 0, min(len(failed), maxFailedShown))
+	for _, f := range failed[:min(len(failed), maxFailedShown)] {
+		parts = append(parts, web.HeaderSafe(f.Cluster)+"="+web.HeaderSafe(web.OrElse(f.Class, string(f.Code))))
+	}
+	slices.Sort(parts)
+	h := &rq.Ctx.Response.Header
+	h.Set(headerFailedClusters, strings.Join(parts, ","))
+	h.Set(headerFailedCount, strconv.Itoa(len(failed)))
+}
+
+// ListMembers returns the members of the control plane.
+func ListMembers(rq web.Request) error {
+	members := []storage.Member{}
+	if rq.Node.Members != nil {
+		ctx, cancel := context.WithTimeout(rq.Node.Base, rq.Node.Live.Load().RequestTimeout)
+		defer cancel()
+		found, err := rq.Node.Members(ctx)
+		if err != nil {
+			return fmt.Errorf("list members: %w", err)
+		}
+		members = append(members, found...)
+	}
+	return rq.AnswerValue(members)
+}
+
+// neverSeen is the encoded last_seen of a cluster that has never been reached.
+var neverSeen, isNull = []byte(`"last_seen":"0001-01-01T00:00:00Z"`), []byte(`"last_seen":null`)
+
+// answerHealth responds with the health of clusters. The platform's web pages hide last_seen only
+// if it is null, and would otherwise show the year 1.
+func answerHealth(rq web.Request, v any) error {
+	if !rq.Node.Config.Legacy {
+		return rq.AnswerValue(v)
+	}
+	body, err := json.Marshal(v)
+	if err != nil {
+		return fmt.Errorf("encode answer: %w", err)
+	}
+	return rq.AnswerJSON(fasthttp.StatusOK, append(bytes.ReplaceAll(body, neverSeen, isNull), '\n'))
+}

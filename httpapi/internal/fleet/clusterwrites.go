@@ -1,0 +1,283 @@
+package fleet
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/documents"
+	"github.com/oprc/oprc-pm/httpapi/internal/plans"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// CreateCluster answers POST /api/v1/clusters.
+func CreateCluster(rq web.Request) error {
+	return storeCluster(rq, "", storage.Create)
+}
+
+// PutCluster answers PUT /api/v1/clusters/{name}.
+func PutCluster(rq web.Request) error {
+	name, err := rq.PathParam("name")
+	if err != nil {
+		return err
+	}
+	return storeCluster(rq, name, storage.Upsert)
+}
+
+// storeCluster stores the cluster in the body. If inPath is not empty, the cluster must have that
+// name.
+func storeCluster(rq web.Request, inPath string, mode storage.PutMode) error {
+	key, pre, err := rq.PutOptions()
+	if err != nil {
+		return err
+	}
+	c, err := web.DecodeBody(rq, model.DecodeCluster)
+	if err != nil {
+		return err
+	}
+	if inPath != "" {
+		if err := web.RequireName("name", c.Name, inPath); err != nil {
+			return err
+		}
+	}
+	if pre, err = pre.On(rq, storage.ClusterPrefix, c.Name); err != nil {
+		return err
+	}
+	if mode, err = pre.Mode(mode); err != nil {
+		return err
+	}
+	rq.WarnIneffective(c.Ineffective())
+	c.ManagedBy = model.ManagedByAPI
+	id := web.RequestID(key, "")
+	if mode != storage.Create {
+		asked := pre.Version
+		if pre.Version, err = followStored(rq, &c, asked); err != nil {
+			return err
+		}
+		if pre.Version != asked { // the version is not the client's, and it differs when the client retries
+			id = web.ChangeID(key, "put", pre.Version)
+		}
+	}
+	cmd, err := storage.NewPutCluster(c, mode, pre.Version)
+	if err != nil {
+		return err
+	}
+	left, err := leftBehind(rq, c)
+	if err != nil {
+		return err
+	}
+	res, err := rq.Apply(cmd, id)
+	if err != nil {
+		return pre.Explain(err)
+	}
+	if left != "" {
+		rq.Ctx.Response.Header.Add(web.HeaderWarning, `299 - "`+web.HeaderSafe(left)+`"`)
+	}
+	return answerCluster(rq, c.Name, web.CreatedOr200(res.Outcome), web.OutcomeWord(res.Outcome), res)
+}
+
+// followStored copies the manager and the detected facts from the stored cluster to c, its
+// replacement. A cluster from the configuration cannot be replaced, only cordoned and drained. In
+// that case followStored returns the version that it read, which must still be current at the
+// write.
+func followStored(rq web.Request, c *model.Cluster, ifMatch uint64) (uint64, error) {
+	present, found, err := storedCluster(rq, c.Name)
+	if err != nil || !found {
+		return ifMatch, err
+	}
+	c.KeepDetected(present)
+	if present.ManagedBy != model.ManagedByConfig {
+		return ifMatch, nil
+	}
+	if ifMatch == 0 {
+		ifMatch = present.ResourceVersion
+	}
+	return ifMatch, documents.OnlySwitched(present, c)
+}
+
+// storedCluster reads a cluster's document.
+func storedCluster(rq web.Request, name string) (c model.Cluster, found bool, err error) {
+	_, err = rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
+		doc, err := r.Get(storage.ClusterKey(name))
+		if err != nil || doc == nil {
+			found = false
+			return err
+		}
+		found = true
+		if c, err = model.ParseCluster(doc); err != nil {
+			return fmt.Errorf("read cluster %q: %w", name, err)
+		}
+		return nil
+	})
+	return c, found, err
+}
+
+// answerCluster responds to a write of a cluster once this node's view includes it, so that the
+// client can read its own write here.
+func answerCluster(rq web.Request, name string, code int, word string, res storage.Result) error {
+	rq.Node.SeeWrite(res.Index)
+	rq.SetETag(res.ResourceVersion)
+	body := documents.AppendOutcome(nil, name, word, "Cluster "+word+" successfully")
+	return rq.AnswerJSON(code, rq.WithWarnings(append(body, '}', '\n')))
+}
+
+// CordonCluster answers POST /api/v1/clusters/{name}/cordon.
+func CordonCluster(rq web.Request) error {
+	return changeCluster(rq, "cordoned", func(c *model.Cluster) { c.Cordoned = true })
+}
+
+// UncordonCluster answers POST /api/v1/clusters/{name}/uncordon.
+func UncordonCluster(rq web.Request) error {
+	return changeCluster(rq, "uncordoned", func(c *model.Cluster) { c.Cordoned, c.Draining = false, false })
+}
+
+// DrainCluster answers POST /api/v1/clusters/{name}/drain.
+func DrainCluster(rq web.Request) error {
+	dryRun, _, err := rq.QueryBool("dry_run")
+	if err != nil {
+		return err
+	}
+	if dryRun {
+		return plans.DryRunDrain(rq)
+	}
+	return changeCluster(rq, "draining", func(c *model.Cluster) { c.Draining = true })
+}
+
+// changeCluster changes the cluster named in the path, regardless of its manager. word is the
+// status in the response.
+func changeCluster(rq web.Request, word string, change func(*model.Cluster)) error {
+	name, err := rq.PathParam("name")
+	if err != nil {
+		return err
+	}
+	key, pre, err := rq.WriteOptions()
+	if err != nil {
+		return err
+	}
+	var begun uint64
+	if pre.Version == 0 {
+		if begun, err = begunBefore(rq, word+" cluster "+name); err != nil {
+			return err
+		}
+	}
+	for attempt := 1; ; attempt++ {
+		c, found, err := storedCluster(rq, name)
+		switch {
+		case err != nil:
+			return err
+		case !found:
+			return pre.Explain(web.ClusterMissing(name))
+		case begun != 0 && c.ResourceVersion > begun:
+			// The change was made, but its response was lost. Keep any later changes.
+			rq.SetIndex(c.ResourceVersion)
+			return answerCluster(rq, name, fasthttp.StatusOK, "unchanged", storage.Result{Index: c.ResourceVersion, ResourceVersion: c.ResourceVersion})
+		}
+		change(&c)
+		version := c.ResourceVersion
+		if pre.Version != 0 {
+			version = pre.Pick(version)
+		}
+		cmd, err := storage.NewPutCluster(c, storage.Update, version)
+		if err != nil {
+			return err
+		}
+		res, err := rq.Apply(cmd, web.ChangeID(key, word, version))
+		switch {
+		case err == nil && res.Outcome == storage.Unchanged:
+			return answerCluster(rq, name, fasthttp.StatusOK, "unchanged", res)
+		case err == nil:
+			return answerCluster(rq, name, fasthttp.StatusOK, word, res)
+		case pre.Version != 0 || attempt == web.MaxChanges || model.CodeOf(err) != model.CodeFailedPrecondition:
+			return pre.Explain(err)
+		}
+	}
+}
+
+// DeleteCluster answers DELETE /api/v1/clusters/{name}.
+func DeleteCluster(rq web.Request) error {
+	name, err := rq.PathParam("name")
+	if err != nil {
+		return err
+	}
+	key, pre, err := rq.WriteOptions()
+	if err != nil {
+		return err
+	}
+	force, _, err := rq.QueryBool("force")
+	if err != nil {
+		return err
+	}
+	if !force {
+		if err := checkUnnamed(rq, name); err != nil {
+			return err
+		}
+	}
+	dryRun, _, err := rq.QueryBool("dry_run")
+	if err != nil {
+		return err
+	}
+	if dryRun {
+		return documents.DryRunDeleteCluster(rq, name, force)
+	}
+	if pre, err = pre.On(rq, storage.ClusterPrefix, name); err != nil {
+		return err
+	}
+	res, err := rq.Apply(storage.DeleteCluster{Name: name, IfMatch: pre.Version, Force: force}, web.RequestID(key, ""))
+	if err != nil {
+		return pre.Explain(err)
+	}
+	rq.Node.SeeWrite(res.Index)
+	if rq.Node.Configured != nil && rq.Node.Configured(name) {
+		rq.SetIndex(res.Index)
+		return rq.AnswerJSON(fasthttp.StatusOK, append(documents.AppendOutcome(nil, name, "deleted", comesBack), '}', '\n'))
+	}
+	rq.Ctx.SetStatusCode(fasthttp.StatusNoContent)
+	return nil
+}
+
+// comesBack warns that a deletion will not last.
+const comesBack = "The cluster is deleted, but the configuration of this node still names it: " +
+	"it comes back when a node with that configuration becomes the leader, at the latest after a restart. Remove it from the configuration first"
+
+// maxNamed is how many deployments are listed when the deletion of a cluster is refused.
+const maxNamed = 5
+
+// checkUnnamed refuses while any deployment names the cluster in target_envs, even if the cluster
+// is drained. Without the cluster, those deployments cannot reach their desired state, and their
+// substitute clusters have nothing to substitute for. If a deployment adds the cluster between this
+// check and the delete, its conditions report the problem.
+func checkUnnamed(rq web.Request, cluster string) error {
+	var named []string
+	more := 0
+	_, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
+		named, more = nil, 0
+		doc, err := r.Get(storage.ClusterKey(cluster))
+		if err != nil || doc == nil {
+			return err // the command reports what is missing
+		}
+		return storage.ByEnvironment.Scan(r, cluster, "", func(key string) (bool, error) {
+			d, found, err := web.ReadDeployment(r, key)
+			switch {
+			case err != nil || !found || d.DeletionRequestedAt != nil:
+			case len(named) == maxNamed:
+				more++
+			default:
+				named = append(named, key)
+			}
+			return true, err
+		})
+	})
+	if err != nil || len(named) == 0 {
+		return err
+	}
+	list := strings.Join(named, ", ")
+	if more > 0 {
+		list += fmt.Sprintf(" and %d more", more)
+	}
+	refusal := web.FrozenError(model.CodeConflict, model.ReasonNamedAsTarget, cluster, list)
+	refusal.Subjects = named
+	return refusal
+}

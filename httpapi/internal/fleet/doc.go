@@ -1,0 +1,3 @@
+// Package fleet serves the routes about what runs where: clusters, units, rollouts, revisions, pods,
+// events and trees.
+package fleet

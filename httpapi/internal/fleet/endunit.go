@@ -1,0 +1,56 @@
+package fleet
+
+import (
+	"slices"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// EndUnit deletes a unit that an earlier package manager replaced with another one. The units
+// that a deployment runs are managed through the deployment only.
+func EndUnit(rq web.Request) error {
+	key, err := rq.PathParam("key")
+	if err != nil {
+		return err
+	}
+	id, err := rq.PathParam("id")
+	if err != nil {
+		return err
+	}
+	var d model.Deployment
+	var units []model.UnitStatus
+	found := false
+	if _, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
+		if d, found, err = web.ReadDeployment(r, key); err == nil && found {
+			units, err = storage.DecodeUnits(r, key)
+		}
+		return err
+	}); err != nil {
+		return err
+	}
+	if !found {
+		return web.DeploymentMissing(key)
+	}
+	at := slices.IndexFunc(units, func(u model.UnitStatus) bool { return u.ID == id })
+	switch {
+	case at < 0:
+		return model.Errorf(model.CodeNotFound, "deployment %q has no unit %q", key, id)
+	case units[at].Adoption != model.AdoptionHeld:
+		return model.Errorf(model.CodeConflict, "unit %q is in use by deployment %q: only a held unit can be ended", id, key)
+	}
+	now := time.Now().UTC()
+	unit := units[at]
+	unit.Phase, unit.Message, unit.LastTransitionTime = model.UnitDeleting, "ended by hand", now
+	if _, err := rq.Apply(storage.RecordUnitStatus{Deployment: key, Generation: d.Generation, Put: []model.UnitStatus{unit}, Events: []model.Event{{
+		At: now, Type: model.EventNormal, Kind: model.EventAboutDeployment, Name: key, Reason: "HeldUnitEnded", Message: "unit " + id + " in cluster " + unit.Cluster + " is ended by hand",
+	}}}, ""); err != nil {
+		return err
+	}
+	rq.Ctx.SetStatusCode(fasthttp.StatusNoContent)
+	return nil
+}

@@ -1,0 +1,122 @@
+package fleet
+
+import (
+	"context"
+	"slices"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/documents"
+	"github.com/oprc/oprc-pm/httpapi/internal/plans"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/shell"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+func logQuery(rq web.Request) (q model.LogQuery, err error) {
+	if q.Cluster, err = rq.QueryName("cluster"); err != nil {
+		return q, err
+	}
+	if q.DataGrid, _, err = rq.QueryBool("data_grid"); err != nil {
+		return q, err
+	}
+	if q.Previous, _, err = rq.QueryBool("previous"); err != nil {
+		return q, err
+	}
+	if q.After, _, err = rq.Query("after"); err != nil {
+		return q, err
+	}
+	var given bool
+	if q.Tail, given, err = rq.QueryCount("tail"); err == nil && given && (q.Tail < 1 || q.Tail > model.MaxLogLines) {
+		err = web.InvalidField("tail", "must be from 1 to %d", model.MaxLogLines)
+	}
+	return q, err
+}
+
+// Logs answers GET /api/v1/deployments/{key}/logs.
+func Logs(rq web.Request) error {
+	q, err := logQuery(rq)
+	if err != nil {
+		return err
+	}
+	d, units, err := rq.DeveloperDeployment()
+	if err != nil {
+		return err
+	}
+	if q.Cluster != "" {
+		if units = slices.DeleteFunc(units, func(u model.UnitStatus) bool { return u.Cluster != q.Cluster }); len(units) == 0 {
+			return model.Errorf(model.CodeNotFound, "deployment %q has no unit in cluster %q", d.Key, q.Cluster)
+		}
+	}
+	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	logs, err := rq.Node.Kubernetes.Logs(ctx, units, q)
+	if err != nil {
+		return err
+	}
+	return rq.AnswerLarge(&logs)
+}
+
+// Restart replaces the pod of a data grid on a volume. It responds once Kubernetes has
+// accepted the request.
+func Restart(rq web.Request) error {
+	d, units, err := rq.DeveloperDeployment()
+	if err != nil {
+		return err
+	}
+	units = slices.DeleteFunc(units, func(u model.UnitStatus) bool { return u.Phase == model.UnitDeleting })
+	switch {
+	case slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Volume == nil }):
+		return model.Errorf(model.CodeConflict, "deployment %q keeps its objects in memory, and a restart would lose them; to restart only its functions, run oprc-pm rollout restart %s --functions", d.Key, shell.Quote(d.Key))
+	case len(units) == 0:
+		return model.Errorf(model.CodeConflict, "deployment %q has no data grid", d.Key)
+	}
+	var revision model.Revision
+	if _, err := rq.Look(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
+		revision, _, err = storage.DecodeRevision(r, d.Key, d.Revision)
+		return err
+	}); err != nil {
+		return err
+	}
+	if err := plans.MissingModule(rq, revision.Deployment.Functions); err != nil {
+		return model.Errorf(model.CodeOf(err), "the data grid would not answer after a restart: %s", web.AsModelError(err).Message)
+	}
+	// During a change there are two units, and only one of them has a pod to restart.
+	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	for _, unit := range units {
+		if err = rq.Node.Kubernetes.Restart(ctx, unit); err == nil {
+			return rq.AnswerJSON(fasthttp.StatusOK, append(documents.AppendOutcome(nil, d.Key, "restarted", "The data grid gets a new pod"), '}', '\n'))
+		}
+	}
+	return err
+}
+
+// RestartFunctions responds once each cluster has accepted the restart or failed. It is no
+// option of Restart, because an older node would ignore that and restart the data grid.
+func RestartFunctions(rq web.Request) error {
+	return answerRestart(rq, web.Kubernetes.RestartFunctions)
+}
+
+// FunctionsRestarted answers GET /api/v1/deployments/{key}/restart-functions.
+func FunctionsRestarted(rq web.Request) error {
+	return answerRestart(rq, web.Kubernetes.FunctionsRestarted)
+}
+
+func answerRestart(rq web.Request, ask func(web.Kubernetes, context.Context, []model.UnitStatus) (model.FunctionRestart, error)) error {
+	d, units, err := rq.DeveloperDeployment()
+	if err != nil {
+		return err
+	}
+	if len(units) == 0 {
+		return model.Errorf(model.CodeConflict, "deployment %q runs in no cluster; to see why, run oprc-pm rollout status %s", d.Key, shell.Quote(d.Key))
+	}
+	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	restart, err := ask(rq.Node.Kubernetes, ctx, units)
+	if err != nil {
+		return err
+	}
+	return rq.AnswerValue(restart)
+}

@@ -1,0 +1,86 @@
+package fleet
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/documents"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/manifest"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+const contentDiff = "text/x-diff; charset=utf-8"
+
+// DiffRevisions returns the differences between a revision and the one in ?to=, or the newest
+// one.
+func DiffRevisions(rq web.Request) error {
+	key, err := rq.PathParam("key")
+	if err != nil {
+		return err
+	}
+	from, err := revisionNumber(rq)
+	if err != nil {
+		return err
+	}
+	to, given, err := rq.QueryCount("to")
+	if err != nil {
+		return err
+	}
+	if given && to == 0 {
+		return web.InvalidField("to", "query parameter to must be the number of a revision, from 1")
+	}
+	opts, err := rq.ReadOptions()
+	if err != nil {
+		return err
+	}
+	var before, after model.Revision
+	if _, err := rq.View(opts, func(r storage.Reader) error {
+		number := uint64(to)
+		if !given {
+			d, found, err := web.ReadDeployment(r, key)
+			if err != nil {
+				return err
+			}
+			if !found {
+				return web.DeploymentMissing(key)
+			}
+			number = d.Revision
+		}
+		if before, err = keptRevision(r, key, from); err == nil {
+			after, err = keptRevision(r, key, number)
+		}
+		return err
+	}); err != nil {
+		return err
+	}
+	old, err := documents.WishOf(before.Deployment)
+	if err != nil {
+		return err
+	}
+	wanted, err := documents.WishOf(after.Deployment)
+	if err != nil {
+		return err
+	}
+	name := func(r model.Revision) string { return key + " revision " + strconv.FormatUint(r.Revision, 10) }
+	rq.Ctx.SetContentType(contentDiff)
+	rq.Ctx.Response.SetBodyString(manifest.Diff(name(before), name(after), string(old), string(wanted)))
+	return nil
+}
+
+// keptRevision reads one revision of a deployment.
+func keptRevision(r storage.Reader, key string, number uint64) (revision model.Revision, err error) {
+	record, err := r.Get(storage.RevisionKey(key, number))
+	if err != nil {
+		return revision, err
+	}
+	if record == nil {
+		return revision, revisionMissing(key, number)
+	}
+	if revision, err = model.ParseRevision(bytes.Clone(record)); err != nil {
+		return revision, fmt.Errorf("read revision %d of %q: %w", number, key, err)
+	}
+	return revision, nil
+}

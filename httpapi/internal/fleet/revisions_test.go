@@ -1,0 +1,32 @@
+package fleet
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Fault: A rollback follows a move, which changed nothing but the project of the Secrets.
+// Expected: It is refused, since it would change nothing, unless the revision is named.
+func TestRollbackDoesNotUndoAMove(t *testing.T) {
+	document := model.Deployment{Key: "cart", Functions: []model.FunctionDeploymentSpec{{FunctionKey: "add", Secrets: []string{"db"}}}}
+	revisions := []model.Revision{
+		{Revision: 1, Template: "shop", Deployment: document, GoodSince: new(time.Now())},
+		{Revision: 2, Template: "web", Deployment: document},
+	}
+	d := document
+	d.Revision = 2
+	none := func([]string) ([]string, error) { return nil, nil }
+	if _, err := returnTo(d, revisions, 0, none); model.CodeOf(err) != model.CodeConflict || !strings.Contains(err.Error(), "move the package back") {
+		t.Errorf("got %v, want a conflict that says what to do", err)
+	}
+	if to, err := returnTo(d, revisions, 1, none); err != nil || to.Revision != 1 {
+		t.Errorf("named: got revision %d, %v, want 1", to.Revision, err)
+	}
+	revisions[1].Deployment.TargetEnvs = []string{"a"}
+	if to, err := returnTo(d, revisions, 0, none); err != nil || to.Revision != 1 {
+		t.Errorf("another document: got revision %d, %v, want 1", to.Revision, err)
+	}
+}

@@ -1,0 +1,222 @@
+package fleet
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/httpapi/internal/plans"
+	"github.com/oprc/oprc-pm/httpapi/internal/tree"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// These bound the work for the tree of a package.
+const (
+	// mostRollouts is the number of its rollouts. Each needs a plan.
+	mostRollouts = 5
+	// mostTreeUnits is the number of units after which no further deployment is read.
+	mostTreeUnits = 5000
+)
+
+// branch is a deployment in a tree. subject is set if its rollout is to be shown.
+type branch struct {
+	tree.Deployment
+	subject *plans.Subject
+}
+
+// DeploymentTree returns the tree of one deployment.
+func DeploymentTree(rq web.Request) error {
+	key, err := rq.PathParam("key")
+	if err != nil {
+		return err
+	}
+	replicas, _, err := rq.QueryBool("replicas")
+	if err != nil {
+		return err
+	}
+	deployments, err := viewTree(rq, func(storage.Reader) ([]string, error) { return []string{key}, nil })
+	if err != nil {
+		return err
+	}
+	root := tree.OfDeployment(deployments[0], rq.Node.Clusters.Cluster)
+	if replicas && rq.Node.Kubernetes != nil {
+		countPods(rq, root, deployments[0].Units)
+	}
+	return rq.AnswerLarge(root)
+}
+
+// These bound the questions to Kubernetes for one tree.
+const (
+	mostCountedClusters = 10
+	countingTime        = 2 * time.Second
+)
+
+// countPods adds the replicas to the functions in a deployment's worst clusters. A function stays
+// without them if its cluster does not answer in time: the tree is needed most when a cluster is ill.
+func countPods(rq web.Request, root model.ResourceNode, units []model.UnitStatus) {
+	ctx := rq.Deadline(countingTime)
+	defer ctx.Release()
+	var asking sync.WaitGroup
+	for _, cluster := range root.Children[:min(len(root.Children), mostCountedClusters)] {
+		for _, node := range cluster.Children {
+			unit := units[slices.IndexFunc(units, func(u model.UnitStatus) bool { return u.Cluster == cluster.Name && u.ID == node.Name })]
+			asking.Go(func() {
+				counts, _ := rq.Node.Kubernetes.CountPods(ctx, unit)
+				for i, part := range node.Children {
+					if count, known := counts[part.Name]; known && part.Kind == model.ResourceFunction {
+						node.Children[i].Replicas = &count
+					}
+				}
+			})
+		}
+	}
+	asking.Wait()
+}
+
+// PackageTree returns the tree of a package, with its worst deployments.
+func PackageTree(rq web.Request) error {
+	name, err := rq.PathParam("name")
+	if err != nil {
+		return err
+	}
+	var pkg model.Package
+	var all []model.DeploymentSummary
+	deployments, err := viewTree(rq, func(r storage.Reader) ([]string, error) {
+		doc, err := r.Get(storage.PackageKey(name))
+		if err != nil {
+			return nil, err
+		}
+		if doc == nil {
+			return nil, model.Errorf(model.CodeNotFound, "package %q does not exist", name)
+		}
+		if pkg, err = model.ParsePackage(bytes.Clone(doc)); err != nil {
+			return nil, fmt.Errorf("read package %q: %w", name, err)
+		}
+		all, err = summariesOf(rq.Node, r, name)
+		return tree.Choose(all), err
+	})
+	if err != nil {
+		return err
+	}
+	return rq.AnswerLarge(tree.OfPackage(pkg, all, deployments, rq.Node.Clusters.Cluster))
+}
+
+// viewTree reads the deployments whose keys choose returns, in one view. It plans their rollouts
+// after the view has ended.
+func viewTree(rq web.Request, choose func(storage.Reader) ([]string, error)) ([]tree.Deployment, error) {
+	opts, err := rq.ReadOptions()
+	if err != nil {
+		return nil, err
+	}
+	var branches []branch
+	info, err := rq.View(opts, func(r storage.Reader) error {
+		keys, err := choose(r)
+		if err == nil {
+			branches, err = readBranches(r, keys)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err := rq.AwaitInventory(info.Index); err != nil {
+		return nil, err
+	}
+	deployments := make([]tree.Deployment, len(branches))
+	for i, b := range branches {
+		if b.subject != nil && rq.Node.PlanInput != nil {
+			b.Rollout = rolloutOf(rq.Node, b)
+		}
+		deployments[i] = b.Deployment
+	}
+	return deployments, nil
+}
+
+// rolloutOf plans a deployment without asking its cluster about volumes: the tree must not be slow
+// when a cluster is. It returns nil if there is no plan; the deployment's state says why.
+func rolloutOf(node *web.Node, b branch) *model.ResourceRollout {
+	subject := *b.subject
+	in := plans.Input(node, subject)
+	if persistent := subject.Deployment.Persistent(); persistent.Reason == model.ReasonNoVolume {
+		in.NoVolume = persistent.Message
+	}
+	made, err := plan.Make(in)
+	if err != nil {
+		return nil
+	}
+	subject.Have = plan.Adopt(made, subject.Have)
+	made = plans.Keep(node, made, subject, in.Clusters)
+	return tree.RolloutOf(b.Deployment, subject.Before, made, node.Clusters.Cluster)
+}
+
+// summariesOf returns the summaries of a package's deployments.
+func summariesOf(node *web.Node, r storage.Reader, pkg string) (all []model.DeploymentSummary, err error) {
+	err = storage.ListDeployments(r, storage.DeploymentQuery{Package: pkg}, "", func(_ string, doc []byte) (bool, error) {
+		var summary model.DeploymentSummary
+		text, err := node.Summaries.Of(doc)
+		if err == nil {
+			err = json.Unmarshal(text, &summary)
+		}
+		all = append(all, summary)
+		return true, err
+	})
+	return all, err
+}
+
+func readBranches(r storage.Reader, keys []string) ([]branch, error) {
+	branches, rollouts, units := make([]branch, len(keys)), 0, 0
+	for i, key := range keys {
+		if units >= mostTreeUnits {
+			return branches[:i], nil
+		}
+		d, err := readTreeDeployment(r, key)
+		if err != nil {
+			return nil, err
+		}
+		branches[i].Deployment, units = d, units+len(d.Units)
+		if tree.RollsOut(&d.Document) && rollouts < mostRollouts {
+			subject, err := plans.ReadSubject(r, key)
+			if err != nil {
+				return nil, err
+			}
+			branches[i].subject = &subject
+			rollouts++
+		}
+	}
+	return branches, nil
+}
+
+// readTreeDeployment reads a deployment, its units and their revisions.
+func readTreeDeployment(r storage.Reader, key string) (d tree.Deployment, err error) {
+	var found bool
+	if d.Document, found, err = web.ReadDeployment(r, key); err != nil {
+		return d, err
+	}
+	if !found {
+		return d, web.DeploymentMissing(key)
+	}
+	if d.Units, err = storage.DecodeUnits(r, key); err != nil {
+		return d, err
+	}
+	numbers := map[uint64]bool{d.Document.Revision: true}
+	for _, unit := range d.Units {
+		numbers[unit.Revision] = true
+	}
+	d.Revisions = map[uint64]model.Revision{}
+	for number := range numbers {
+		revision, found, err := storage.DecodeRevision(r, key, number)
+		if err != nil {
+			return d, err
+		}
+		if found {
+			d.Revisions[number] = revision
+		}
+	}
+	return d, nil
+}

@@ -1,0 +1,155 @@
+package nodes
+
+import (
+	"bytes"
+	"context"
+	"time"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// adminOf returns the ClusterAdmin. Not every storage driver has servers to manage.
+func adminOf(rq web.Request) (web.ClusterAdmin, error) {
+	if rq.Node.Admin == nil {
+		return nil, model.Errorf(model.CodeFailedPrecondition, "this node's storage driver has no servers to manage; that requires storage.type raft")
+	}
+	return rq.Node.Admin, nil
+}
+
+// ControlPlaneHealth returns the leader's view of the servers.
+func ControlPlaneHealth(rq web.Request) error {
+	admin, err := adminOf(rq)
+	if err != nil {
+		return err
+	}
+	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	state, err := admin.Health(ctx)
+	if err != nil {
+		return err
+	}
+	return rq.AnswerValue(state)
+}
+
+// Compact shrinks this node's files. That takes longer than the usual request timeout.
+func Compact(rq web.Request) error {
+	admin, err := adminOf(rq)
+	if err != nil {
+		return err
+	}
+	ctx := rq.Deadline(compactTimeout)
+	defer ctx.Release()
+	result, err := admin.Compact(ctx)
+	if err != nil {
+		return err
+	}
+	return rq.AnswerValue(result)
+}
+
+// compactTimeout is the timeout for a compaction.
+const compactTimeout = 10 * time.Minute
+
+// serverOutcome is the response to an operation on a server.
+type serverOutcome struct {
+	// Status is leaving, removed, transferred or joined.
+	Status string `json:"status"`
+	Node   string `json:"node,omitempty"`
+	Leader string `json:"leader,omitempty"`
+}
+
+// Leave removes this node from the control plane. The node responds, then stops.
+func Leave(rq web.Request) error {
+	return administer(rq, func(ctx context.Context, admin web.ClusterAdmin) (serverOutcome, error) {
+		force, _, err := rq.QueryBool("force")
+		if err != nil {
+			return serverOutcome{}, err
+		}
+		back, _, err := rq.QueryBool("until_start")
+		switch {
+		case err != nil:
+			return serverOutcome{}, err
+		case back && force:
+			return serverOutcome{}, web.InvalidField("until_start", "until_start and force cannot be combined")
+		case back:
+			err = admin.LeaveUntilStart(ctx)
+		default:
+			err = admin.Leave(ctx, force)
+		}
+		return serverOutcome{Status: "leaving", Node: rq.Node.NodeName}, err
+	})
+}
+
+// RemoveMember removes a server from the control plane, by id or name.
+func RemoveMember(rq web.Request) error {
+	return administer(rq, func(ctx context.Context, admin web.ClusterAdmin) (serverOutcome, error) {
+		ref, err := rq.PathParam("name")
+		if err != nil {
+			return serverOutcome{}, err
+		}
+		force, _, err := rq.QueryBool("force")
+		if err != nil {
+			return serverOutcome{}, err
+		}
+		return serverOutcome{Status: "removed", Node: ref}, admin.Remove(ctx, ref, force)
+	})
+}
+
+// TransferLeader makes another server the leader.
+func TransferLeader(rq web.Request) error {
+	return administer(rq, func(ctx context.Context, admin web.ClusterAdmin) (serverOutcome, error) {
+		var body struct {
+			To string `json:"to"`
+		}
+		err := rq.SmallBody(&body)
+		if err != nil {
+			return serverOutcome{}, err
+		}
+		id := ""
+		if body.To != "" {
+			if id, err = admin.Resolve(body.To); err != nil {
+				return serverOutcome{}, err
+			}
+		}
+		return serverOutcome{Status: "transferred", Leader: body.To}, admin.TransferLeadership(ctx, id)
+	})
+}
+
+// maxJoinAddrs limits the addresses in one request.
+const maxJoinAddrs = 64
+
+// Join makes this node contact other nodes to join them.
+func Join(rq web.Request) error {
+	return administer(rq, func(ctx context.Context, admin web.ClusterAdmin) (serverOutcome, error) {
+		var body struct {
+			Addrs []string `json:"addrs"`
+		}
+		if err := rq.SmallBody(&body); err != nil {
+			return serverOutcome{}, err
+		}
+		if len(body.Addrs) == 0 || len(body.Addrs) > maxJoinAddrs {
+			return serverOutcome{}, web.InvalidField("addrs", "addrs must name 1 to %d gossip addresses, HOST or HOST:PORT", maxJoinAddrs)
+		}
+		for _, addr := range body.Addrs {
+			if !web.ValidToken([]byte(addr), web.MaxNameBytes) || bytes.ContainsAny([]byte(addr), "/@") {
+				return serverOutcome{}, web.InvalidField("addrs", "%q is not HOST or HOST:PORT", web.Printable([]byte(addr)))
+			}
+		}
+		return serverOutcome{Status: "joined", Node: rq.Node.NodeName}, admin.Join(ctx, body.Addrs)
+	})
+}
+
+// administer runs an operation on the servers and responds with its outcome.
+func administer(rq web.Request, do func(ctx context.Context, admin web.ClusterAdmin) (serverOutcome, error)) error {
+	admin, err := adminOf(rq)
+	if err != nil {
+		return err
+	}
+	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	outcome, err := do(ctx, admin)
+	if err != nil {
+		return err
+	}
+	return rq.AnswerValue(outcome)
+}

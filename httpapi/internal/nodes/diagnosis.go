@@ -1,0 +1,103 @@
+package nodes
+
+import (
+	"time"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
+)
+
+const (
+	// borrowed is the default duration of a temporary log level, and longestBorrowed is the
+	// maximum.
+	borrowed        = 10 * time.Minute
+	longestBorrowed = 24 * time.Hour
+	// profiled is the default sampling time for a profile or a report.
+	profiled = 5 * time.Second
+
+	contentTar     = "application/x-tar"
+	contentProfile = "application/octet-stream"
+)
+
+// LogLevel changes a node's log level temporarily.
+func LogLevel(rq web.Request) error {
+	body := struct {
+		Level string `json:"level"`
+		For   string `json:"for"`
+		Node  string `json:"node"`
+	}{For: borrowed.String()}
+	if err := rq.SmallBody(&body); err != nil {
+		return err
+	}
+	question := diagnosis.Question{About: diagnosis.AboutLogLevel}
+	switch body.Level {
+	case "debug", "info", "warn", "error":
+		question.Level = body.Level
+	case "default":
+	default:
+		return web.InvalidField("level", "level must be debug, info, warn or error, or default for the configured level, not %q", web.Printable([]byte(body.Level)))
+	}
+	var err error
+	if question.For, err = time.ParseDuration(body.For); err != nil || question.For <= 0 || question.For > longestBorrowed {
+		return web.InvalidField("for", "for must be a time such as 10m, at most %v, not %q", longestBorrowed, web.Printable([]byte(body.For)))
+	}
+	answer, err := rq.Inspect(body.Node, question)
+	if err != nil {
+		return err
+	}
+	return rq.AnswerJSON(200, answer)
+}
+
+// looked reads which node to inspect, and for how long.
+func looked(rq web.Request) (node string, span time.Duration, err error) {
+	if err := rq.RefuseEmpty("node"); err != nil {
+		return "", 0, err
+	}
+	if node, err = rq.QueryName("node"); err != nil {
+		return "", 0, err
+	}
+	seconds, given, err := rq.QueryCount("seconds")
+	if err != nil || !given {
+		return node, profiled, err
+	}
+	if span = time.Duration(seconds) * time.Second; span > diagnosis.MostProfiled {
+		return "", 0, web.InvalidField("seconds", "query parameter seconds must be at most %d", int(diagnosis.MostProfiled.Seconds()))
+	}
+	return node, span, nil
+}
+
+// Profile returns a profile of a node.
+func Profile(rq web.Request) error {
+	kind, err := rq.PathParam("kind")
+	if err != nil {
+		return err
+	}
+	node, span, err := looked(rq)
+	if err != nil {
+		return err
+	}
+	if err := diagnosis.CheckProfile(kind, span); err != nil {
+		return web.InvalidField("kind", "%v", err)
+	}
+	return answerFile(rq, contentProfile, node, diagnosis.Question{About: diagnosis.AboutProfile, Profile: kind, For: span})
+}
+
+// Report returns a node's full diagnostic report.
+func Report(rq web.Request) error {
+	node, span, err := looked(rq)
+	if err != nil {
+		return err
+	}
+	return answerFile(rq, contentTar, node, diagnosis.Question{About: diagnosis.AboutReport, For: span})
+}
+
+func answerFile(rq web.Request, kind, node string, question diagnosis.Question) error {
+	file, err := rq.Inspect(node, question)
+	if err != nil {
+		return err
+	}
+	rq.Ctx.SetContentType(kind)
+	rq.Ctx.Response.Header.Set("Cache-Control", "no-store")
+	rq.Ctx.Response.SetBodyRaw(file)
+	return nil
+}

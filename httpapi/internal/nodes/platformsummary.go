@@ -1,0 +1,176 @@
+package nodes
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// platformSummary is the platform-wide state that belongs to no single document.
+type platformSummary struct {
+	Failover failoverSummary `json:"failover"`
+	Backup   backupSummary   `json:"backup"`
+}
+
+type failoverSummary struct {
+	// Braked is true if most clusters appear lost, so nothing is evicted.
+	Braked bool `json:"braked"`
+	// Since and Message come from the event that reported it.
+	Since   *time.Time `json:"since,omitempty"`
+	Message string     `json:"message,omitempty"`
+}
+
+type backupSummary struct {
+	// Scheduled is true if backups are created automatically.
+	Scheduled bool `json:"scheduled"`
+	// Destinations lists where backups are stored. If it is empty, no backup can be created.
+	Destinations []string `json:"destinations"`
+	// ClusterID distinguishes this control plane's backups from others at the same destination.
+	ClusterID string `json:"cluster_id,omitempty"`
+	// NewestAt is when this control plane's newest backup was created, and NextAt is when the next
+	// is due. NextAt is unset if a backup is due now.
+	NewestAt    *time.Time `json:"newest_at,omitempty"`
+	NewestBytes int64      `json:"newest_bytes,omitempty"`
+	NextAt      *time.Time `json:"next_at,omitempty"`
+	// Running is the backup that the responding node is creating.
+	Running *model.RunningBackup `json:"running,omitempty"`
+	// LastError explains why backups have failed since FailingSince, or why their state is unknown.
+	LastError    string     `json:"last_error,omitempty"`
+	FailingSince *time.Time `json:"failing_since,omitempty"`
+}
+
+// Summary returns an operator's overview of the whole platform.
+func (room *Room) Summary(rq web.Request) error {
+	opts, err := rq.ReadOptions()
+	if err != nil {
+		return err
+	}
+	var answer platformSummary
+	if _, err := rq.View(opts, func(r storage.Reader) error {
+		answer.Failover = failoverSummary{}
+		newest, err := newestEvent(r, storage.EventQuery{Kind: model.EventAboutCluster, Name: model.AllClusters},
+			model.EventFailoverBraked, model.EventFailoverResumed)
+		if err == nil && newest != nil && newest.Reason == model.EventFailoverBraked {
+			answer.Failover = failoverSummary{Braked: true, Since: &newest.At, Message: newest.Message}
+		}
+		return err
+	}); err != nil {
+		return err
+	}
+	if answer.Backup, err = room.backups.look(rq.Node); err != nil {
+		return err
+	}
+	return rq.AnswerValue(answer)
+}
+
+// newestEvent returns the newest event with one of the reasons, or nil.
+func newestEvent(r storage.Reader, q storage.EventQuery, reasons ...string) (found *model.Event, err error) {
+	q.NewestFirst = true
+	err = storage.ListEvents(r, q, func(e model.Event, _ []byte) (bool, error) {
+		for _, reason := range reasons {
+			if e.Reason == reason {
+				found = &e
+				return false, nil
+			}
+		}
+		return true, nil
+	})
+	return found, err
+}
+
+const (
+	// backupsKept is how long the state of the backups is cached. They are remote, and many clients
+	// may ask.
+	backupsKept = 30 * time.Second
+	// backupsPatience is the timeout for listing their destinations.
+	backupsPatience = 2 * time.Second
+)
+
+// backupsSeen caches the state of the backups.
+type backupsSeen struct {
+	mu   sync.Mutex
+	at   time.Time
+	last backupSummary
+}
+
+// look returns the state of the backups. Concurrent callers wait for the running check and share
+// its result.
+func (b *backupsSeen) look(node *web.Node) (backupSummary, error) {
+	if node.Snapshots == nil {
+		return backupSummary{Destinations: []string{}}, nil
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.at.IsZero() || time.Since(b.at) >= backupsKept {
+		ctx, cancel := context.WithTimeout(node.Base, backupsPatience)
+		defer cancel()
+		now, err := lookAtBackups(ctx, node)
+		if err != nil {
+			return now, err
+		}
+		b.at, b.last = time.Now(), now
+	}
+	seen := b.last
+	seen.Running = node.Snapshots.Running() // never cached, because it changes constantly
+	return seen, nil
+}
+
+// forget invalidates the cache.
+func (b *backupsSeen) forget() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.at = time.Time{}
+}
+
+// judge computes the age of this control plane's backups from the list of all backups, newest
+// first. Other control planes may use the same destination. A backup dated in the future comes from
+// a clock that was ahead, and the schedule ignores it.
+func (b *backupSummary) judge(list []model.StoredBackup, interval time.Duration) {
+	newest, soon := map[string]time.Time{}, time.Now().Add(time.Minute)
+	var oldest time.Time // the oldest among each destination's newest backup
+	for _, stored := range list {
+		if _, known := newest[stored.Destination]; known || stored.ClusterID != b.ClusterID || stored.CreatedAt.After(soon) {
+			continue
+		}
+		if newest[stored.Destination] = stored.CreatedAt; b.NewestAt == nil {
+			b.NewestAt, b.NewestBytes = &stored.CreatedAt, stored.Size
+		}
+		oldest = stored.CreatedAt
+	}
+	if b.Scheduled && len(newest) > 0 && len(newest) == len(b.Destinations) {
+		next := oldest.Add(interval)
+		b.NextAt = &next
+	}
+}
+
+func lookAtBackups(ctx context.Context, node *web.Node) (backupSummary, error) {
+	interval := node.Snapshots.Interval()
+	seen := backupSummary{
+		Scheduled: interval > 0, Destinations: append([]string{}, node.Snapshots.Destinations()...), ClusterID: node.Store.Status().ClusterID,
+	}
+	list, err := node.Snapshots.List(ctx)
+	switch {
+	case err != nil && model.CodeOf(err) == model.CodeFailedPrecondition:
+		return seen, nil // no destination is configured
+	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
+		seen.LastError = "the backup destination does not respond"
+	case err != nil:
+		seen.LastError = err.Error()
+	default:
+		seen.judge(list, interval)
+	}
+	// The timeout above was only for the backup destination. This read is local.
+	_, err = node.Store.View(node.Base, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
+		event, err := newestEvent(r, storage.EventQuery{Kind: model.EventAboutNode}, model.EventBackupFailed, model.EventBackupRecovered)
+		if err == nil && event != nil && event.Reason == model.EventBackupFailed && seen.Scheduled {
+			seen.LastError, seen.FailingSince = event.Message, &event.At
+		}
+		return err
+	})
+	return seen, err
+}

@@ -1,0 +1,231 @@
+package nodes
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strconv"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/auth/access"
+	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+	"github.com/oprc/oprc-pm/storage/backup"
+)
+
+// The path and the limits of backups.
+const (
+	SnapshotPath = "/api/v1/cluster/snapshot"
+	// restoreTimeout is the timeout for a restore, and SnapshotTimeout for the transfer of a
+	// backup.
+	restoreTimeout  = 15 * time.Minute
+	SnapshotTimeout = time.Hour
+
+	contentBackup = "application/vnd.oprc.backup"
+	headerDigest  = "X-Oprc-Digest"
+	headerContent = "X-Oprc-Content-Digest"
+)
+
+func snapshotsOf(rq web.Request) (web.Snapshots, error) {
+	if rq.Node.Snapshots == nil {
+		return nil, model.Errorf(model.CodeFailedPrecondition, "this node does not create backups")
+	}
+	return rq.Node.Snapshots, nil
+}
+
+// stillAllowed checks the caller's rights in a view, as fresh as opts asks. Backups are read and
+// restored outside the request views that normally check rights, and this node may not have seen a
+// revocation yet.
+func stillAllowed(rq web.Request, opts storage.ReadOptions) error {
+	if rq.Node.Config.Auth != config.AuthEnforce {
+		return nil
+	}
+	_, err := rq.View(opts, func(storage.Reader) error { return nil })
+	return err
+}
+
+// SaveSnapshot streams a backup. An error after the first byte aborts the connection. The
+// file ends in a checksum.
+func SaveSnapshot(rq web.Request) error {
+	snapshots, err := snapshotsOf(rq)
+	if err != nil {
+		return err
+	}
+	opts, err := rq.ReadOptions()
+	if err != nil {
+		return err
+	}
+	if err := stillAllowed(rq, opts); err != nil {
+		return err
+	}
+	rq.Ctx.SetContentType(contentBackup)
+	if rq.Ctx.IsHead() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(rq.Node.Base, SnapshotTimeout)
+	r, w := io.Pipe()
+	stream := &snapshotStream{
+		PipeReader: r, conn: rq.Ctx.Conn(), patience: rq.Node.Config.WriteTimeout, cancel: cancel, done: make(chan struct{}),
+	}
+	begun := make(chan backup.Header, 1)
+	failed := make(chan error, 1)
+	go func() { // ends with the stream
+		defer close(stream.done)
+		err := snapshots.Save(ctx, w, opts.Consistency, func(h backup.Header) error {
+			begun <- h
+			return nil
+		})
+		failed <- err
+		if err := w.CloseWithError(err); err != nil {
+			rq.Node.Logger.Debug("backup stream closed", "err", err)
+		}
+	}()
+	select {
+	case h := <-begun:
+		rq.SetIndex(h.Index)
+		rq.Ctx.Response.Header.Set(headerDigest, h.Digest)
+		rq.Ctx.Response.Header.Set(headerContent, h.ContentDigest)
+		rq.Ctx.Response.Header.Set(fasthttp.HeaderContentDisposition,
+			`attachment; filename="oprc-`+strconv.FormatUint(h.Index, 10)+`.backup"`)
+		return rq.AnswerStream(stream)
+	case err := <-failed:
+		if err == nil {
+			err = errors.New("the backup has no header")
+		}
+		return errors.Join(err, stream.Close())
+	}
+}
+
+// snapshotStream is a response body in which each piece has its own write deadline.
+type snapshotStream struct {
+	*io.PipeReader
+	conn     net.Conn
+	patience time.Duration
+	cancel   context.CancelFunc
+	done     chan struct{}
+}
+
+// Read implements io.Reader.
+func (s *snapshotStream) Read(p []byte) (int, error) {
+	n, err := s.PipeReader.Read(p)
+	if derr := s.conn.SetWriteDeadline(time.Now().Add(s.patience)); derr != nil {
+		return n, derr
+	}
+	return n, err
+}
+
+// Close stops the backup and waits for it.
+func (s *snapshotStream) Close() error {
+	s.cancel()
+	err := s.PipeReader.Close()
+	<-s.done
+	return err
+}
+
+// restoreAnswer describes what was restored.
+type restoreAnswer struct {
+	Status      string            `json:"status"`
+	Index       uint64            `json:"index"`
+	FromCluster string            `json:"from_cluster"`
+	FromIndex   uint64            `json:"from_index"`
+	Content     string            `json:"content_digest"`
+	Documents   map[string]uint64 `json:"documents"`
+}
+
+// RestoreSnapshot replaces the control plane's state with the backup in the body.
+func (room *Room) RestoreSnapshot(rq web.Request) error {
+	snapshots, err := snapshotsOf(rq)
+	if err != nil {
+		return err
+	}
+	force, _, err := rq.QueryBool("force")
+	if err != nil {
+		return err
+	}
+	body := rq.Ctx.PostBody()
+	if len(body) == 0 {
+		return web.InvalidField("body", "the body must be a backup")
+	}
+	if !room.restoring.TryLock() {
+		return model.Errorf(model.CodeUnavailable, "this node is restoring another backup; try again")
+	}
+	defer room.restoring.Unlock()
+	still := func() error { return stillAllowed(rq, storage.ReadOptions{}) }
+	if err := still(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(rq.Node.Base, restoreTimeout)
+	defer cancel()
+	h, result, err := snapshots.Restore(ctx, bytes.NewReader(body), backup.RestoreOptions{
+		Force: force, Access: isAdmin(rq), AccessStays: rq.Warn, Still: still,
+	})
+	if err != nil {
+		return err
+	}
+	rq.SetIndex(result.Index)
+	recordRestore(rq, h)
+	return rq.AnswerValue(restoreAnswer{
+		Status: "restored", Index: result.Index, FromCluster: h.ClusterID, FromIndex: h.Index, Content: h.ContentDigest, Documents: h.Documents,
+	})
+}
+
+// recordRestore stores the event about a restore. The event is a command of its own, which every
+// release knows. If the restore itself wrote it, replicas of an earlier release would differ.
+func recordRestore(rq web.Request, h backup.Header) {
+	event := model.Event{
+		At: time.Now().UTC(), Type: model.EventWarning, Kind: model.EventAboutNode, Name: rq.Node.NodeName,
+		Reason: model.EventBackupRestored, RequestID: rq.ID(),
+		Message: fmt.Sprintf("the state was replaced with the backup of %s: cluster %s at index %d", h.CreatedAt.Format(time.RFC3339), h.ClusterID, h.Index),
+	}
+	if caller := web.CallerOf(rq.Ctx); caller != nil {
+		event.ChangedBy = model.ChangedBy{By: caller.Principal, ByName: caller.Name}
+	}
+	ctx, cancel := context.WithTimeout(rq.Node.Base, rq.Node.Live.Load().RequestTimeout)
+	defer cancel()
+	if _, err := rq.Node.Store.Apply(ctx, storage.Request{Command: storage.RecordEvents{Events: []model.Event{event}}}); err != nil {
+		rq.Node.Logger.Warn("event was not recorded", "reason", event.Reason, "err", err)
+		rq.Warn("the backup is restored, but the event about it may be missing")
+	}
+}
+
+// isAdmin reports whether the caller is a real admin, and not merely allowed because access control
+// is off.
+func isAdmin(rq web.Request) bool {
+	c := web.CallerOf(rq.Ctx)
+	return c != nil && c.Rights.Has(access.State, access.Write)
+}
+
+// ListSnapshots lists the scheduled backups.
+func ListSnapshots(rq web.Request) error {
+	return answerBackups(rq, rq.Node.Live.Load().RequestTimeout, web.Snapshots.List)
+}
+
+// RunSnapshot creates a backup now, at the destinations of scheduled backups.
+func (room *Room) RunSnapshot(rq web.Request) error {
+	defer room.backups.forget()
+	return answerBackups(rq, restoreTimeout, web.Snapshots.Run)
+}
+
+func answerBackups(rq web.Request, timeout time.Duration, get func(web.Snapshots, context.Context) ([]model.StoredBackup, error)) error {
+	snapshots, err := snapshotsOf(rq)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(rq.Node.Base, timeout)
+	defer cancel()
+	list, err := get(snapshots, ctx)
+	if err != nil {
+		return err
+	}
+	if list == nil {
+		list = []model.StoredBackup{}
+	}
+	return rq.AnswerValue(list)
+}

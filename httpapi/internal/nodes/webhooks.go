@@ -1,0 +1,34 @@
+package nodes
+
+import (
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// askLeader sends a question to the leader and responds with its answer.
+func askLeader(rq web.Request, question diagnosis.Question) error {
+	leader := rq.Node.Store.Status()
+	if leader.LeaderID == "" {
+		return model.Errorf(model.CodeUnavailable, "there is no leader, so no node sends events")
+	}
+	answer, err := rq.Inspect(leader.LeaderID, question)
+	if err != nil {
+		return err
+	}
+	return rq.AnswerJSON(200, answer)
+}
+
+// ListWebhooks returns the status of the webhooks.
+func ListWebhooks(rq web.Request) error {
+	return askLeader(rq, diagnosis.Question{About: diagnosis.AboutWebhooks})
+}
+
+// TestWebhook sends an event to a webhook.
+func TestWebhook(rq web.Request) error {
+	name, err := rq.PathParam("name")
+	if err != nil {
+		return err
+	}
+	return askLeader(rq, diagnosis.Question{About: diagnosis.AboutWebhookTest, Webhook: name})
+}

@@ -1,0 +1,152 @@
+package plans
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/httpapi/internal/tree"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// Answer is a plan as clients see it.
+type Answer struct {
+	ID string `json:"id"`
+	// Would is what the write would do to the document: create, update, nothing;
+	// or roll, when only its units change.
+	Would string `json:"would"`
+	// Revision is the revision that a rollback would restore.
+	Revision uint64 `json:"revision,omitempty"`
+	// Reason and Message explain why there is no plan.
+	Reason  string `json:"reason,omitempty"`
+	Message string `json:"message,omitempty"`
+
+	Units        []model.DeploymentUnit `json:"units"`
+	PlacedOn     []model.PlacedCluster  `json:"placed_on"`
+	Requirements plan.Requirements      `json:"requirements"`
+	Verdicts     []plan.Verdict         `json:"verdicts"`
+	// Changes are the steps from the recorded units to the planned ones.
+	Changes []plan.Change `json:"changes"`
+	// Waves is the order in which the clusters change. It is empty if they all change at once.
+	Waves       []plan.Wave `json:"waves,omitempty"`
+	Shortfall   string      `json:"shortfall"`
+	UnknownEnvs []string    `json:"unknown_envs"`
+	// Stranded lists the clusters that the deployment should leave but cannot. Stays has the
+	// reason.
+	Stranded []string `json:"stranded"`
+	Stays    string   `json:"stays,omitempty"`
+	Template string   `json:"template"`
+	// Waits describes the objects that would be lost, and the clusters where secrets can't be set.
+	// Ways lists the user's options for the objects.
+	Waits string   `json:"waits,omitempty"`
+	Ways  []string `json:"ways,omitempty"`
+	// Objects describes where the objects will be stored. Warning concerns the volume of a
+	// persistent class.
+	Objects string `json:"objects,omitempty"`
+	Warning string `json:"warning,omitempty"`
+}
+
+// DeploymentPlan is the short form of a Answer.
+type DeploymentPlan struct {
+	ID      string `json:"id"`
+	Would   string `json:"would"`
+	Reason  string `json:"reason,omitempty"`
+	Message string `json:"message,omitempty"`
+	// Changes omits the changes that keep a unit as it is.
+	Changes   []plan.Change `json:"changes"`
+	Waves     []plan.Wave   `json:"waves,omitempty"`
+	Shortfall string        `json:"shortfall,omitempty"`
+	Waits     string        `json:"waits,omitempty"`
+	Ways      []string      `json:"ways,omitempty"`
+}
+
+// Make computes where a deployment should run, from the same input as the dispatcher. Having no
+// plan is not an error, because the write would still be accepted.
+func Make(rq web.Request, s Subject, explain bool) (Answer, error) {
+	in := Input(rq.Node, s)
+	in.Explain = explain
+	answer := Answer{ID: s.Deployment.Key, Would: s.Would}
+	checked, err := planWithWarnings(rq, in, s.Have)
+	made := checked.Plan
+	answer.Objects, answer.Warning = made.ObjectsText(), checked.warning
+	var unplannable *plan.Error
+	switch {
+	case errors.As(err, &unplannable):
+		answer.Reason, answer.Message = unplannable.Reason, unplannable.Message
+	case err != nil:
+		return answer, fmt.Errorf("plan deployment %q: %w", s.Deployment.Key, err)
+	default:
+		s.Have = plan.Adopt(made, s.Have)
+		made = Keep(rq.Node, made, s, in.Clusters)
+		answer.Changes = plan.Compare(made, s.Have)
+		if waves := tree.Waves(&s.Deployment, s.Before, made, s.Have, rq.Node.Clusters.Cluster); len(waves) > 1 {
+			answer.Waves = waves
+		}
+		if len(made.Stakes) > 0 {
+			answer.Waits, answer.Ways = made.StakesText(), made.Ways(s.Lose, checked.oldClaim)
+		}
+		if made.NoAccess != "" {
+			answer.Waits = strings.TrimPrefix(answer.Waits+"; "+made.NoAccess, "; ")
+		}
+	}
+	answer.Units, answer.PlacedOn, answer.Requirements = made.Units, made.Placed, made.Requirements
+	answer.Verdicts, answer.Shortfall, answer.UnknownEnvs = made.Verdicts, made.Shortfall, made.UnknownEnvs
+	answer.Stranded, answer.Stays, answer.Template = made.Stranded, made.Stays, made.Template
+	if err := judgeDrains(rq.Node, s, in.Clusters, &answer); err != nil {
+		return answer, err
+	}
+	if answer.Would == WouldNothing && slices.ContainsFunc(answer.Changes, Changes) {
+		answer.Would = wouldRoll
+	}
+	return answer, nil
+}
+
+// Input returns the input from which the dispatcher would plan a deployment.
+func Input(node *web.Node, subject Subject) plan.Input {
+	in := node.PlanInput(subject.Deployment, subject.pkg)
+	in.Before = subject.Before
+	return in
+}
+
+// hindrance is the condition that an in-place change waits for while some node could not read the
+// result.
+const hindrance = "all nodes run this release"
+
+// Keep merges a plan with the recorded units, as the dispatcher does.
+func Keep(node *web.Node, made plan.Plan, subject Subject, clusters []plan.Cluster) plan.Plan {
+	manners := func(cluster string) plan.Capabilities {
+		at, known := slices.BinarySearchFunc(clusters, cluster, func(c plan.Cluster, name string) int { return strings.Compare(c.Name, name) })
+		if !known {
+			return plan.Capabilities{}
+		}
+		return clusters[at].Capabilities
+	}
+	kept := plan.Keep(made, subject.Have, manners)
+	if !kept.Renames() && len(kept.Leaving) == 0 || subject.format >= storage.ContentFormat ||
+		node.Understood == nil || node.Understood(storage.RaiseFormat{}) == nil {
+		return kept
+	}
+	return plan.Keep(made, subject.Have, func(cluster string) plan.Capabilities {
+		m := manners(cluster)
+		m.InPlace = false
+		if m.Platform {
+			m.Hindrance = hindrance
+		}
+		return m
+	})
+}
+
+// Changes reports whether a step of a plan changes a unit, now or later.
+func Changes(c plan.Change) bool { return c.Action != plan.ChangeKeep || c.Waits }
+
+// Short returns the part of the answer that a list of plans shows.
+func (a Answer) Short() DeploymentPlan {
+	return DeploymentPlan{
+		ID: a.ID, Would: a.Would, Reason: a.Reason, Message: a.Message, Shortfall: a.Shortfall, Waits: a.Waits, Ways: a.Ways, Waves: a.Waves,
+		Changes: slices.DeleteFunc(slices.Clone(a.Changes), func(c plan.Change) bool { return !Changes(c) }),
+	}
+}

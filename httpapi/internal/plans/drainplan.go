@@ -1,0 +1,142 @@
+package plans
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// drainAnswer is the predicted result of draining a cluster.
+type drainAnswer struct {
+	ID    string `json:"id"`
+	Would string `json:"would"`
+	// Moves has an entry for each deployment with units in the cluster.
+	Moves []drainMove `json:"moves"`
+	// Omitted is how many deployments were skipped because there are too many.
+	Omitted int `json:"omitted"`
+}
+
+type drainMove struct {
+	Deployment string `json:"deployment"`
+	// To lists the clusters that take over. It is empty if the deployment already runs elsewhere,
+	// or stays.
+	To []string `json:"to"`
+	// Stays explains why the deployment cannot leave. It is empty if it can.
+	Stays string `json:"stays,omitempty"`
+}
+
+// DryRunDrain responds with where a cluster's deployments would move.
+func DryRunDrain(rq web.Request) error {
+	name, err := rq.PathParam("name")
+	if err != nil {
+		return err
+	}
+	if rq.Node.PlanInput == nil {
+		return ErrNoPlans()
+	}
+	answer := drainAnswer{ID: name, Would: WouldUpdate, Moves: []drainMove{}}
+	var subjects []Subject
+	info, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
+		subjects, answer.Omitted = subjects[:0], 0
+		doc, err := r.Get(storage.ClusterKey(name))
+		switch {
+		case err != nil:
+			return err
+		case doc == nil:
+			return web.ClusterMissing(name)
+		}
+		return storage.ListDeployments(r, storage.DeploymentQuery{Cluster: name}, "", func(key string, _ []byte) (bool, error) {
+			if len(subjects) >= MaxPackagePlans {
+				answer.Omitted++
+				return true, nil
+			}
+			subject, err := ReadSubject(r, key)
+			subjects = append(subjects, subject)
+			return true, err
+		})
+	})
+	if err != nil {
+		return err
+	}
+	if err := rq.AwaitInventory(info.Index); err != nil {
+		return err
+	}
+	// Deployments that move first use up capacity for those that follow.
+	taken := map[string]int{}
+	for _, subject := range subjects {
+		if subject.Deployment.DeletionRequestedAt != nil {
+			continue
+		}
+		move, err := leave(rq.Node, subject, name, taken)
+		if err != nil {
+			return err
+		}
+		answer.Moves = append(answer.Moves, move)
+	}
+	return rq.AnswerLarge(&answer)
+}
+
+// judgeDrains annotates a plan's placements in draining clusters: the deployment either leaves when
+// its turn comes, or cannot leave.
+func judgeDrains(node *web.Node, subject Subject, clusters []plan.Cluster, answer *Answer) error {
+	for i := range clusters {
+		if !clusters[i].ToLeave || answer.Reason != "" {
+			continue
+		}
+		name := clusters[i].Name
+		move, err := leave(node, subject, name, map[string]int{})
+		if err != nil {
+			return err
+		}
+		reason := "being drained: leaves soon"
+		if move.Stays != "" {
+			answer.Stranded, answer.Stays = append(slices.Clone(answer.Stranded), name), move.Stays
+			reason = "being drained, but can't leave: " + move.Stays
+		}
+		for v := range answer.Verdicts {
+			if verdict := &answer.Verdicts[v]; verdict.Cluster == name {
+				verdict.Reasons = append(slices.Clone(verdict.Reasons), reason)
+			}
+		}
+	}
+	return nil
+}
+
+// leave plans a deployment without the given cluster, as the dispatcher does during a drain.
+func leave(node *web.Node, subject Subject, cluster string, taken map[string]int) (drainMove, error) {
+	move := drainMove{Deployment: subject.Deployment.Key, To: []string{}}
+	in := Input(node, subject)
+	in.Clusters = slices.Clone(in.Clusters)
+	for i := range in.Clusters {
+		c := &in.Clusters[i]
+		c.Units += taken[c.Name]
+		c.Cordoned = c.Cordoned || c.Name == cluster
+	}
+	in.Deployment.AvoidedClusters = append(slices.Clone(in.Deployment.AvoidedClusters),
+		model.AvoidedCluster{Cluster: cluster, Reason: model.AvoidDrain, Message: "the cluster is drained", Since: time.Now()})
+	made, err := plan.Make(in)
+	var unplannable *plan.Error
+	switch {
+	case errors.As(err, &unplannable):
+		move.Stays = unplannable.Message
+		return move, nil
+	case err != nil:
+		return move, fmt.Errorf("plan deployment %q: %w", subject.Deployment.Key, err)
+	case len(made.Units) == 0 || slices.ContainsFunc(made.Units, func(u model.DeploymentUnit) bool { return u.TargetCluster == cluster }):
+		move.Stays = web.OrElse(web.OrElse(made.Stays, made.Shortfall), "no other cluster fits")
+		return move, nil
+	}
+	for _, unit := range made.Units {
+		if !slices.ContainsFunc(subject.Deployment.PlacedOn, func(p model.PlacedCluster) bool { return p.Cluster == unit.TargetCluster }) {
+			move.To = append(move.To, unit.TargetCluster)
+			taken[unit.TargetCluster]++
+		}
+	}
+	return move, nil
+}

@@ -1,0 +1,72 @@
+package plans
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/manifest"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// RefuseChecks refuses a rollout check whose method could never be called, unless force is set. It
+// always refuses a check that could reach another project, as a call of a user would be.
+func RefuseChecks(rq web.Request, set manifest.Set, force bool) error {
+	set.Deployments = slices.DeleteFunc(slices.Clone(set.Deployments), func(d model.Deployment) bool { return d.Check() == nil })
+	if len(set.Deployments) == 0 {
+		return nil
+	}
+	var problems []model.Problem
+	_, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
+		for i := range set.Deployments {
+			d := &set.Deployments[i]
+			pkg, err := r.Get(storage.PackageKey(d.PackageName))
+			if err != nil {
+				return err
+			}
+			if d.Project, _ = rq.Projects(storage.PutPackage{Name: d.PackageName}); pkg != nil { // the write reports the error
+				d.Project = storage.ProjectOf(pkg)
+			}
+		}
+		problems, err = set.CheckProblems(context.Background(), web.StoredIn{r})
+		return err
+	})
+	if err == nil && !force {
+		err = model.Invalid(problems)
+	}
+	for i := 0; err == nil && i < len(set.Deployments); i++ {
+		err = CheckCollections(rq, &set.Deployments[i], set.Deployments[i].Collections()[0])
+	}
+	return err
+}
+
+// rolloutWarning says why a deployment's check or canaries would hold up its rollouts, or returns "".
+func rolloutWarning(in plan.Input, made plan.Plan) string {
+	var blind, warnings []string
+	d := &in.Deployment
+	canary := len(d.Rollout.Canaries()) == 0
+	if len(made.Units) == 0 || canary && d.Check() == nil {
+		return ""
+	}
+	for _, unit := range made.Units {
+		at, known := slices.BinarySearchFunc(in.Clusters, unit.TargetCluster, func(c plan.Cluster, name string) int { return strings.Compare(c.Name, name) })
+		if !known {
+			continue
+		}
+		cluster := in.Clusters[at]
+		canary = canary || d.Rollout.IsCanary(cluster.Name, cluster.Environments)
+		if d.Check() != nil && !cluster.Capabilities.Seen() && !cluster.Undetected {
+			blind = append(blind, cluster.Name)
+		}
+	}
+	if len(blind) > 0 {
+		warnings = append(warnings, "rollout.check needs access to the Kubernetes of "+model.NameList(blind)+", so a rollout waits there; see oprc-pm clusters access")
+	}
+	if !canary {
+		warnings = append(warnings, "rollout.canary names none of the selected clusters, so each rollout waits for an approval without a canary")
+	}
+	return strings.Join(warnings, "; ")
+}

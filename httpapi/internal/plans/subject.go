@@ -1,0 +1,82 @@
+package plans
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// ErrNoPlans returns the error of a node that was given no planner.
+func ErrNoPlans() error {
+	return model.Errorf(model.CodeUnavailable, "this node cannot make plans")
+}
+
+// What a write would do to a document.
+const (
+	WouldCreate  = "create"
+	WouldUpdate  = "update"
+	WouldNothing = "nothing"
+	// wouldRoll means that the deployment is unchanged, but its units change.
+	wouldRoll = "roll"
+)
+
+// MaxPackagePlans limits how many deployments the dry run of a package plans.
+const MaxPackagePlans = 500
+
+// Subject is a deployment to plan, as it is stored or as it would be stored.
+type Subject struct {
+	Deployment model.Deployment
+	// pkg may lack what concerns only other deployments.
+	pkg model.Package
+	// Before is the deployment's newest revision, or nil if it has none.
+	Before *model.Revision
+	// Have lists the recorded units.
+	Have []model.UnitStatus
+	// format is the format version of the state.
+	format int
+	Would  string
+	// Lose is the hint on how to allow the loss of objects for a change that is not stored yet. It
+	// is empty for a stored change.
+	Lose string
+}
+
+// ReadSubject reads what the plan of a deployment is made from.
+func ReadSubject(r storage.Reader, key string) (Subject, error) {
+	var s Subject
+	d, found, err := web.ReadDeployment(r, key)
+	if err != nil {
+		return s, err
+	}
+	if !found {
+		return s, web.DeploymentMissing(key)
+	}
+	pkg, err := storage.DecodePackageFor(r, &d)
+	if err != nil {
+		return s, err
+	}
+	s.Deployment = d
+	if pkg != nil {
+		s.pkg = *pkg
+	}
+	if s.format, err = storage.FormatOfContent(r); err != nil {
+		return s, err
+	}
+	if d.Revision > 0 {
+		doc, err := r.Get(storage.RevisionKey(key, d.Revision))
+		if err != nil {
+			return s, err
+		}
+		if doc != nil {
+			revision, err := model.ParseRevision(bytes.Clone(doc))
+			if err != nil {
+				return s, fmt.Errorf("read revision %d of %q: %w", d.Revision, key, err)
+			}
+			s.Before = &revision
+		}
+	}
+	s.Have, err = storage.DecodeUnits(r, key)
+	return s, err
+}

@@ -1,0 +1,87 @@
+package plans
+
+import (
+	"slices"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/manifest"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// WarnTargets warns about targets that match no cluster or environment. Such a deployment is still
+// stored, because the cluster may be added later, but a user who made a typo should be told. index
+// is the log index of a write of these deployments. It also warns about their collections.
+func WarnTargets(rq web.Request, index uint64, stored ...storage.PutDeployment) {
+	warnCollections(rq, index, stored)
+	var targets []string
+	for _, d := range stored {
+		targets = append(targets, d.Environments...)
+	}
+	unknown := UnknownTargets(rq.Node, targets)
+	if len(unknown) == 0 {
+		return
+	}
+	// The cluster may have been added a moment ago, through another node.
+	if err := rq.AwaitInventory(index); err != nil {
+		return
+	}
+	if unknown = UnknownTargets(rq.Node, unknown); len(unknown) > 0 {
+		rq.Warn(TargetNames(rq.Node).Warning(unknown))
+	}
+}
+
+// WarnUnusedNames warns about settings of deployments that name a place in vain.
+func WarnUnusedNames(rq web.Request, deployments ...model.Deployment) {
+	unused := func() (texts []string) {
+		for i := range deployments {
+			texts = append(texts, manifest.UnusedNames(&deployments[i], func(name string) bool { return IsCluster(rq.Node, name) })...)
+		}
+		slices.Sort(texts)
+		return slices.Compact(texts)
+	}
+	if len(unused()) == 0 {
+		return
+	}
+	// The cluster may have been added a moment ago, through another node. On an error, only the
+	// warning is lost.
+	info, err := rq.Look(storage.ReadOptions{}, func(storage.Reader) error { return nil })
+	if err == nil && rq.AwaitInventory(info.Index) == nil {
+		texts := unused()
+		rq.WarnIneffective(texts[:min(len(texts), web.MaxWarnings)])
+	}
+}
+
+// IsCluster reports whether a cluster has this name, or is about to be registered under it.
+func IsCluster(node *web.Node, name string) bool {
+	_, known := node.Clusters.Cluster(name)
+	return known || node.Configured != nil && node.Configured(name)
+}
+
+// TargetNames returns the names of all clusters and their environments.
+func TargetNames(node *web.Node) *manifest.Targets {
+	var names manifest.Targets
+	for _, c := range node.Clusters.Clusters() {
+		names.Add(c.Name, c.Environments)
+	}
+	return &names
+}
+
+// UnknownTargets returns, without duplicates, the targets that are not a cluster, not a cluster's
+// environment, and not about to be registered.
+func UnknownTargets(node *web.Node, targets []string) []string {
+	var unknown []string
+	var clusters []model.ClusterInfo
+	for _, name := range targets {
+		if IsCluster(node, name) || slices.Contains(unknown, name) {
+			continue
+		}
+		if clusters == nil {
+			clusters = node.Clusters.Clusters()
+		}
+		if !slices.ContainsFunc(clusters, func(c model.ClusterInfo) bool { return slices.Contains(c.Environments, name) }) {
+			unknown = append(unknown, name)
+		}
+	}
+	return unknown
+}

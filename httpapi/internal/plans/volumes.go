@@ -1,0 +1,134 @@
+package plans
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+const (
+	// SideLookTime limits how long a request waits for a cluster or a node if it can answer without them,
+	// as for a warning about volumes or modules.
+	SideLookTime = 3 * time.Second
+	// clockSlack is how far a Kubernetes cluster's clock may lag behind ours.
+	clockSlack = 3 * time.Second
+)
+
+// checkedPlan is a plan with what its cluster says about its volume.
+type checkedPlan struct {
+	plan.Plan
+	// warning tells the user that a persistent class gets no volume, a volume that already holds objects
+	// or one of another size, that a cluster can't reach a module, that a class pauses to compile one, and
+	// that a check or a canary can't work.
+	warning string
+	// oldClaim is the claim from an earlier stay in the cluster to which the deployment moves.
+	oldClaim model.BoundClaim
+}
+
+// planWithWarnings is like plan.Make, but asks the cluster about a volume that is not in use yet, or that
+// should have a certain size.
+func planWithWarnings(rq web.Request, in plan.Input, have []model.UnitStatus) (checkedPlan, error) {
+	made, err := plan.Make(in)
+	var warning string
+	var old model.BoundClaim
+	d, served := &in.Deployment, slices.ContainsFunc(have, func(u model.UnitStatus) bool { return u.Served })
+	v := made.Volume()
+	arrives := v != nil && !slices.ContainsFunc(have, func(u model.UnitStatus) bool {
+		return u.Cluster == made.Units[0].TargetCluster && u.Phase != model.UnitDeleting
+	})
+	if v != nil && rq.Node.Kubernetes != nil && (!served || arrives || v.Request != nil && v.Request.Size != nil) {
+		ctx := rq.Deadline(SideLookTime - time.Since(rq.Ctx.Time()))
+		defer ctx.Release()
+		obstacle, claim := rq.Node.Kubernetes.CheckVolume(ctx, made.Units[0])
+		cluster, created := made.Units[0].TargetCluster, claim.CreatedAt.UTC().Format(time.RFC3339)
+		switch {
+		case obstacle != "" && served:
+		case obstacle != "" && v.Request != nil:
+			warning = "it waits for the volume that odgm.volume asks for: cluster " + cluster + ": " + obstacle
+		case obstacle != "":
+			in.NoVolume = "cluster " + cluster + ": " + obstacle
+			made, err = plan.Make(in)
+		case claim.Name == "":
+		case served && arrives:
+			old = claim
+			warning = fmt.Sprintf("cluster %s still has claim %s of this class, created %s, so the class would continue there with its old objects", cluster, v.Claim, created)
+		case !served && d.CreatedAt != nil && d.CreatedAt.Sub(claim.CreatedAt) > clockSlack:
+			warning = fmt.Sprintf("it continues with the objects that an earlier deployment %s of %s left on claim %s, created %s", d.Key, made.Class, v.Claim, created)
+		}
+		warning = joinWarnings(warning, sizeWarning(claim, v.Request))
+	}
+	switch c := d.Persistent(); {
+	case made.NoVolume == "", c.Status == model.ConditionTrue: // a change that gives up a volume waits, with its own message
+	case made.StartedInMemory && c.Reason == model.ReasonNoVolume:
+		warning = c.Message // the condition has the original cause
+	default:
+		warning = "objects are in memory: " + made.NoVolume
+	}
+	return checkedPlan{made, joinWarnings(warning, moduleWarning(rq.Node, made.Units), compilePause(made, have), rolloutWarning(in, made)), old}, err
+}
+
+func joinWarnings(warnings ...string) string {
+	return strings.Join(slices.DeleteFunc(warnings, func(w string) bool { return w == "" }), "; ")
+}
+
+// sizeWarning says that a claim is larger than the deployment asks for, or returns "".
+func sizeWarning(claim model.BoundClaim, request *model.VolumeSpec) string {
+	if request == nil || request.Size == nil {
+		return ""
+	}
+	has, unknown := model.ParseQuantity(claim.Size)
+	wanted, err := model.ParseQuantity(*request.Size)
+	if unknown != nil || err != nil || has <= wanted {
+		return ""
+	}
+	return fmt.Sprintf("odgm.volume.size is %s, but claim %s keeps its %s, because Kubernetes does not shrink claims", *request.Size, claim.Name, claim.Size)
+}
+
+// warningMarks are in the documents of deployments that planWithVolume may warn about.
+var warningMarks = [][]byte{[]byte(`"volume":{`), []byte(`"wasm_module_url":"`), []byte(`"check":{`), []byte(`"canary":[`)}
+
+// WarnVolumes adds the warnings of planWithVolume for deployments that were stored up to a log
+// index. On an error, only the warning is lost.
+func WarnVolumes(rq web.Request, index uint64, stored ...storage.PutDeployment) {
+	if rq.Node.PlanInput == nil {
+		return
+	}
+	for _, d := range stored {
+		var subject Subject
+		_, err := rq.Look(storage.ReadOptions{Consistency: storage.Stale, MinIndex: index}, func(r storage.Reader) error {
+			pkg, err := storage.DecodePackageFor(r, &model.Deployment{PackageName: d.Package, ClassKey: d.Class})
+			if pkg != nil && hasVolumesOrModules(pkg) || slices.ContainsFunc(warningMarks, func(mark []byte) bool { return bytes.Contains(d.Document, mark) }) {
+				subject, err = ReadSubject(r, d.Key)
+			}
+			return err
+		})
+		if err != nil || subject.Deployment.Key == "" || rq.AwaitInventory(index) != nil {
+			continue
+		}
+		checked, _ := planWithWarnings(rq, Input(rq.Node, subject), subject.Have)
+		warning := checked.warning
+		// A plan has no such warning, because apply uploads modules only after it has planned.
+		if err := MissingModule(rq, checked.Functions); err != nil {
+			warning = joinWarnings(warning, web.AsModelError(err).Message)
+		}
+		if warning != "" && len(stored) > 1 {
+			warning = "deployment " + d.Key + ": " + warning
+		}
+		if warning != "" {
+			rq.Warn(warning)
+		}
+	}
+}
+
+// hasVolumesOrModules reports whether a package has a persistent class or a function with a module.
+func hasVolumesOrModules(p *model.Package) bool {
+	return slices.ContainsFunc(p.Classes, func(c model.Class) bool { return c.StateSpec != nil && c.StateSpec.Persistent }) ||
+		slices.ContainsFunc(p.Functions, func(f model.Function) bool { return f.ProvisionConfig != nil && f.ProvisionConfig.WasmModuleURL != nil })
+}

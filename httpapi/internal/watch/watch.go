@@ -1,0 +1,161 @@
+package watch
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// Watch responds with an endless stream of server-sent events, one per change, in index order
+// (see watchStream). The stream takes over the connection so that each write has its own deadline.
+func (hub *Hub) Watch(rq web.Request) error {
+	opts, err := watchOptions(rq)
+	if err != nil {
+		return err
+	}
+	view, err := askedView(rq)
+	if err != nil {
+		return err
+	}
+	h := &rq.Ctx.Response.Header
+	h.SetContentType("text/event-stream; charset=utf-8")
+	h.Set(fasthttp.HeaderCacheControl, "no-store")
+	h.Set("X-Accel-Buffering", "no")
+	if rq.Ctx.IsHead() {
+		return nil
+	}
+	if opts.Since == 0 {
+		// "From now on" is pinned to an index that the client learns.
+		opts.Since = rq.Node.Store.Status().AppliedIndex
+	} else if err := checkReached(rq, opts.Since); err != nil {
+		h.SetContentType(web.ContentJSON)
+		return err
+	}
+	stream, err := hub.openWatch(rq, opts, view)
+	if err != nil {
+		h.SetContentType(web.ContentJSON)
+		return err
+	}
+	rq.SetIndex(opts.Since)
+	h.SetContentLength(web.IdentityLength)
+	stream.header = bytes.Clone(h.Header())
+	rq.Ctx.HijackSetNoResponse(true)
+	rq.Ctx.Hijack(stream.serve)
+	return nil
+}
+
+// checkReached refuses an index that the control plane has not reached. Another node may have
+// returned the index before this node applied it, so the check uses the control plane's latest
+// index. An index that is still ahead dates from before the state was replaced. A stream from it
+// would silently skip every change until that index is reached again.
+func checkReached(rq web.Request, since uint64) error {
+	if since <= rq.Node.Store.Status().AppliedIndex {
+		return nil
+	}
+	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	info, err := rq.Node.Store.View(ctx, storage.ReadOptions{}, func(storage.Reader) error { return nil })
+	if err != nil || since <= info.Index {
+		return err
+	}
+	return &model.Error{
+		Code:    model.CodeGone,
+		Message: fmt.Sprintf("index %d is ahead of the control plane, which is at %d; read the state again", since, info.Index),
+		Err:     &storage.CompactedError{Since: since, Oldest: info.Index},
+	}
+}
+
+// watchOptions reads ?since= or Last-Event-ID, and ?kind=.
+func watchOptions(rq web.Request) (storage.WatchOptions, error) {
+	var opts storage.WatchOptions
+	var err error
+	if opts.Since, err = rq.QueryIndex("since"); err != nil {
+		return opts, err
+	}
+	// A reconnecting browser repeats the old query, but sends the newer position in this header.
+	if last := rq.Ctx.Request.Header.Peek("Last-Event-ID"); len(last) > 0 {
+		if opts.Since, err = strconv.ParseUint(string(last), 10, 64); err != nil {
+			return opts, web.InvalidField("Last-Event-ID", "header Last-Event-ID must be a log index, not %q", web.Printable(last))
+		}
+	}
+	opts.Kinds, err = queryKinds(rq)
+	return opts, err
+}
+
+// queryKinds reads ?kind=package,deployment; none means all.
+func queryKinds(rq web.Request) ([]storage.Kind, error) {
+	var kinds []storage.Kind
+	rq.Asked.Note("kind")
+	for key, value := range rq.Ctx.QueryArgs().All() {
+		if string(key) != "kind" {
+			continue
+		}
+		for text := range strings.SplitSeq(string(value), ",") {
+			kind := storage.Kind(strings.TrimSpace(text))
+			if !slices.Contains(watchKinds, kind) {
+				return nil, web.InvalidField("kind", "query parameter kind must be one of %s, not %q", joinKinds(watchKinds), web.Printable([]byte(text)))
+			}
+			kinds = append(kinds, kind)
+			if len(kinds) > 16 {
+				return nil, web.InvalidField("kind", "query parameter kind names too many kinds")
+			}
+		}
+	}
+	return kinds, nil
+}
+
+// watchKinds are the kinds of documents whose changes can be watched.
+var watchKinds = []storage.Kind{
+	storage.KindPackage, storage.KindDeployment, storage.KindUnit, storage.KindRuntimeState,
+	storage.KindCluster, storage.KindClusterHealth, storage.KindEvent, storage.KindRevision,
+}
+
+func joinKinds(kinds []storage.Kind) string {
+	names := make([]string, len(kinds))
+	for i, kind := range kinds {
+		names[i] = string(kind)
+	}
+	return strings.Join(names, ", ")
+}
+
+// openWatch reserves a slot for a stream and opens the watcher in the store.
+func (hub *Hub) openWatch(rq web.Request, opts storage.WatchOptions, view watchView) (*watchStream, error) {
+	opts.Moves = rq.Node.IsTenant(web.CallerOf(rq.Ctx))
+	stream := &watchStream{node: rq.Node, hub: hub, conn: rq.Ctx.Conn(), index: opts.Since, wanted: opts, view: view, allowed: rq.Standing()}
+	if rq.Node.Config.Auth == config.AuthEnforce {
+		stream.share = rq.Share
+	}
+	if err := hub.reserve(stream); err != nil {
+		rq.Node.Counters.WatchRefusals.Inc()
+		return nil, err
+	}
+	if stream.allowed.Caller != nil {
+		// The stream must end when the right is revoked, even if nothing else changes.
+		if len(opts.Kinds) == 0 {
+			opts.Kinds = watchKinds
+		}
+		opts.Kinds = append(slices.Clone(opts.Kinds), storage.KindAccess)
+	}
+	watcher, err := rq.Node.Store.Watch(rq.Node.Closing, opts)
+	if err == nil {
+		// The right may have been revoked before the stream could see that.
+		if err = stream.allowed.Check(rq.Node.Closing); err != nil {
+			watcher.Close()
+		}
+	}
+	if err != nil {
+		hub.release(stream)
+		return nil, err
+	}
+	stream.watcher = watcher
+	return stream, nil
+}

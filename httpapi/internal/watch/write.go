@@ -1,0 +1,76 @@
+package watch
+
+import (
+	"net"
+
+	"github.com/oprc/oprc-pm/httpapi/conns"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// FlushBytes is how much is collected before it is written. A client has WatchWriteTimeout to read
+// that much.
+const FlushBytes = 64 << 10
+
+// keptBuffer is the size of the buffer that a stream keeps between writes.
+const keptBuffer = 4 << 10
+
+// gather collects the data for one write of a stream: its own bytes, and references to bytes that
+// it shares with other streams.
+type gather struct {
+	// buf holds the stream's own bytes. The bytes from sealed on are not in pieces yet.
+	buf    []byte
+	sealed int
+	// pieces holds the data to write before them, and pieceBytes is its size. A piece of buf stays
+	// valid when buf is reallocated.
+	pieces     [][]byte
+	pieceBytes int
+	// rest is what is left of pieces during a write.
+	rest net.Buffers
+}
+
+func (g *gather) size() int { return g.pieceBytes + len(g.buf) - g.sealed }
+
+// event adds an event. memo is nil if the encoding is not shared, or no longer shared.
+func (g *gather) event(e storage.Event, memo *storage.Memo, lastOfIndex bool) {
+	if memo != nil {
+		b := sharedEvent(e, memo)
+		if !lastOfIndex {
+			b = withoutID(b)
+		}
+		g.seal()
+		g.piece(b)
+		return
+	}
+	begin := len(g.buf)
+	g.buf = appendEvent(g.buf, e)
+	if !lastOfIndex {
+		g.buf = append(g.buf[:begin], withoutID(g.buf[begin:])...)
+	}
+}
+
+func (g *gather) piece(b []byte) {
+	g.pieces = append(g.pieces, b)
+	g.pieceBytes += len(b)
+}
+
+func (g *gather) seal() {
+	if own := g.buf[g.sealed:]; len(own) > 0 {
+		g.piece(own)
+		g.sealed = len(g.buf)
+	}
+}
+
+// writeTo writes everything, with one system call if the connection allows, and keeps no references
+// afterwards.
+func (g *gather) writeTo(conn net.Conn) error {
+	g.seal()
+	g.rest = g.pieces
+	err := conns.WriteBuffers(conn, &g.rest)
+	clear(g.pieces)
+	g.pieces, g.pieceBytes, g.rest = g.pieces[:0], 0, nil
+	if cap(g.buf) > keptBuffer {
+		g.buf = nil
+	}
+	g.buf, g.sealed = g.buf[:0], 0
+	return err
+}

@@ -1,0 +1,116 @@
+package web
+
+import (
+	"bytes"
+	"strings"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/internal/observe/audit"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// anonymous is the principal of a request without credentials.
+const anonymous = "anonymous"
+
+// Sender returns the caller's principal and the id of the caller's credential.
+func Sender(ctx *fasthttp.RequestCtx) (principal, credential string) {
+	who := IdentityOf(ctx)
+	if who.Principal == "" {
+		return anonymous, ""
+	}
+	return who.Principal, who.Credential
+}
+
+// Record builds the audit record of a request. From the request's content it takes only the
+// operation and the object's name, because the rest may contain secrets.
+func (rq Request) Record(r *ServedRoute, event audit.Event) audit.Record {
+	record := audit.Record{Event: event, RequestID: rq.ID(), TraceID: rq.Span.TraceID(), Route: r.Name, Name: rq.auditedName(r)}
+	record.Principal, record.Credential = Sender(rq.Ctx)
+	if addr := rq.Node.ClientAddr(rq.Ctx); addr.IsValid() {
+		record.Address = addr.String()
+	}
+	return record
+}
+
+// AuditedName is the key under which a request keeps the name of what it changes.
+type AuditedName struct{}
+
+// IsAbout sets the object name for the audit record. "" means the name in the path.
+func (rq Request) IsAbout(name string) {
+	if rq.Node.Audit != nil && name != "" {
+		rq.Ctx.SetUserValue(AuditedName{}, name)
+	}
+}
+
+// AuditedObjects is the key under which a request keeps how many objects it has sent or written.
+type AuditedObjects struct{}
+
+// CountObjects sets the number of objects for the audit record.
+func (rq Request) CountObjects(count int) { rq.Ctx.SetUserValue(AuditedObjects{}, count) }
+
+// auditedName returns the name of the object that a request changed, or else the name in its path.
+func (rq Request) auditedName(r *ServedRoute) string {
+	if name, ok := rq.Ctx.UserValue(AuditedName{}).(string); ok {
+		return name
+	}
+	_, parameter, ok := bytes.Cut([]byte(r.Path), []byte("{"))
+	if !ok {
+		return ""
+	}
+	parameter, _, _ = bytes.Cut(parameter, []byte("}"))
+	name, err := rq.PathParam(string(parameter))
+	if err != nil {
+		return "" // not a valid name
+	}
+	return name
+}
+
+// NameOf returns the name of the document that a client's command changes.
+func NameOf(command storage.Command) string {
+	switch c := command.(type) {
+	case storage.PutPackage:
+		return c.Name
+	case storage.DeletePackage:
+		return c.Name
+	case storage.PutDeployment:
+		return c.Key
+	case storage.DeleteDeployment:
+		return c.Key
+	case storage.TakeOver:
+		return c.Deployment.Key
+	case storage.PutCluster:
+		return c.Name
+	case storage.DeleteCluster:
+		return c.Name
+	case storage.UpdateRuntimeState:
+		return c.Key
+	case storage.PutScript:
+		return c.Package
+	case storage.PutAccess:
+		if len(c.Records) > 0 {
+			return nameOfAccess(c.Records[0])
+		}
+	case storage.Together:
+		if len(c.Commands) > 0 {
+			return NameOf(c.Commands[0])
+		}
+	}
+	return ""
+}
+
+// nameOfAccess returns the id of a token, the name of a project, or the content of a grant.
+func nameOfAccess(r storage.AccessRecord) string {
+	if storage.IsGrantRecord(r.Key) {
+		if g, err := model.ParseGrant(r.Document); err == nil {
+			return GrantInWords(g)
+		}
+	}
+	_, name, _ := strings.Cut(r.Key, "/")
+	return name
+}
+
+// GrantInWords formats a grant as the arguments of `oprc-pm access grant`. Once a grant is deleted,
+// its id means nothing to a reader of the audit log.
+func GrantInWords(g model.Grant) string { return string(g.Role) + " " + g.Subject() + " " + g.Project }

@@ -1,0 +1,94 @@
+package web
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/config"
+)
+
+// Config limits the resources that clients can use. Sizes are in bytes.
+type Config struct {
+	// API holds the user's settings, see internal/config.
+	config.API
+	// Auth decides what happens to unauthorized requests.
+	Auth config.AuthMode
+	// Legacy makes the API respond like the platform's legacy package manager, see legacy.go.
+	Legacy bool
+	// StaticDir holds web pages that are served in place of the console, see staticdir.go.
+	StaticDir string
+	// Gateway is where requests for objects are forwarded.
+	Gateway config.Gateway
+	// Scripts configures how scripts are built and where modules are stored.
+	Scripts config.Scripts
+	// MaxRestoreBytes replaces MaxBodyBytes for the upload of a backup to restore.
+	MaxRestoreBytes int
+	// DeleteCascade is the default for ?cascade= when a package is deleted.
+	DeleteCascade bool
+	// ApplyDeployments is the default for ?apply_deployments=, which creates the deployments
+	// embedded in a package.
+	ApplyDeployments bool
+
+	// Linger is how long an idle connection stays open for another request while the server shuts
+	// down.
+	Linger time.Duration
+	// MaxWait caps ?wait=.
+	MaxWait time.Duration
+	// MaxWaiters is how many requests may wait with ?wait= at once. Further requests get the
+	// current state immediately. It is less than MaxInFlight, so that waiting clients cannot occupy
+	// every slot.
+	MaxWaiters int
+	// DefaultPage is how many items a list without ?limit returns; 0 means all.
+	DefaultPage int
+	// MaxPage caps ?limit=.
+	MaxPage int
+	// ListChunkBytes is how much of a list is held in memory at once. A list
+	// that fits is a consistent view of one index; a longer one is read and sent
+	// chunk by chunk.
+	ListChunkBytes int
+	// WatchHeartbeat is how often an idle watch stream sends its index.
+	WatchHeartbeat time.Duration
+	// WatchWriteTimeout closes a watch stream whose client does not read.
+	WatchWriteTimeout time.Duration
+}
+
+// DefaultConfig returns the defaults.
+func DefaultConfig() Config {
+	settings := config.DefaultConfig()
+	return Config{
+		API:               settings.Server.API,
+		Auth:              settings.Auth.Mode,
+		Gateway:           settings.Gateway,
+		Scripts:           settings.Scripts,
+		MaxRestoreBytes:   settings.Backup.MaxRestoreBytes,
+		DeleteCascade:     settings.Packages.DeleteCascade,
+		ApplyDeployments:  settings.Packages.ApplyDeployments,
+		Linger:            100 * time.Millisecond,
+		MaxWait:           5 * time.Minute,
+		MaxWaiters:        512,
+		DefaultPage:       0,
+		MaxPage:           1000,
+		ListChunkBytes:    4 << 20,
+		WatchHeartbeat:    15 * time.Second,
+		WatchWriteTimeout: 10 * time.Second,
+	}
+}
+
+// Validate returns all errors in c.
+func (c Config) Validate() error {
+	errs := []error{config.Check("", &c.API)}
+	check := func(ok bool, name, must string) {
+		if !ok {
+			errs = append(errs, fmt.Errorf("%s must be %s", name, must))
+		}
+	}
+	check(c.MaxWait > 0, "max_wait", "positive")
+	check(c.MaxWaiters >= 0 && c.MaxWaiters < c.MaxInFlight, "max_waiters", "at least 0 and below max_in_flight")
+	check(c.MaxPage >= 1, "max_page", "positive")
+	check(c.DefaultPage >= 0 && c.DefaultPage <= c.MaxPage, "default_page", "at least 0 and at most max_page")
+	check(c.ListChunkBytes >= 1, "list_chunk_bytes", "positive")
+	check(c.WatchHeartbeat > 0, "watch_heartbeat", "positive")
+	check(c.WatchWriteTimeout > 0, "watch_write_timeout", "positive")
+	return errors.Join(errs...)
+}

@@ -1,0 +1,68 @@
+package web
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// deadlineContext is a context with a deadline that creates its timer only when Done is called.
+// Most reads and many writes finish without waiting, and never call it.
+type deadlineContext struct {
+	base     context.Context
+	deadline time.Time
+
+	// mu guards inner and cancel, which are created by the first call of Done.
+	mu     sync.Mutex
+	inner  context.Context
+	cancel context.CancelFunc
+}
+
+var _ context.Context = (*deadlineContext)(nil)
+
+func newDeadlineContext(base context.Context, deadline time.Time) *deadlineContext {
+	return &deadlineContext{base: base, deadline: deadline}
+}
+
+// Release frees the timer. If Done was never called before the release, the context expires at its
+// deadline.
+func (c *deadlineContext) Release() {
+	c.mu.Lock()
+	cancel := c.cancel
+	c.mu.Unlock()
+	if cancel != nil {
+		cancel()
+	}
+}
+
+func (c *deadlineContext) materialize() context.Context {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.inner == nil {
+		c.inner, c.cancel = context.WithDeadline(c.base, c.deadline)
+	}
+	return c.inner
+}
+
+func (c *deadlineContext) Deadline() (time.Time, bool) { return c.deadline, true }
+
+func (c *deadlineContext) Done() <-chan struct{} { return c.materialize().Done() }
+
+func (c *deadlineContext) Err() error {
+	c.mu.Lock()
+	inner := c.inner
+	c.mu.Unlock()
+	switch {
+	case inner != nil:
+		return inner.Err()
+	case c.base.Err() != nil:
+		return c.base.Err()
+	case !time.Now().Before(c.deadline):
+		return context.DeadlineExceeded
+	}
+	return nil
+}
+
+// Value materializes the context, so that the context package finds its own
+// cancel machinery in it and derives contexts without a goroutine.
+func (c *deadlineContext) Value(key any) any { return c.materialize().Value(key) }

@@ -1,0 +1,231 @@
+package web
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/internal/auth/issuers"
+	"github.com/oprc/oprc-pm/internal/classes/modules"
+	"github.com/oprc/oprc-pm/internal/classes/objects"
+	"github.com/oprc/oprc-pm/internal/observe/audit"
+	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
+	"github.com/oprc/oprc-pm/internal/observe/tracing"
+	"github.com/oprc/oprc-pm/internal/observe/trend"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+	"github.com/oprc/oprc-pm/storage/backup"
+)
+
+// ClusterReader reports the known state of the clusters and their CRMs. All methods except WaitFor
+// and Refresh return immediately, from memory.
+type ClusterReader interface {
+	// Clusters returns every cluster, sorted by name. The caller owns the slice.
+	Clusters() []model.ClusterInfo
+	// Cluster returns one cluster, and false when it does not exist.
+	Cluster(name string) (model.ClusterInfo, bool)
+	// Spec returns a cluster as it is stored.
+	Spec(name string) (model.Cluster, bool)
+	// WaitFor returns when the view includes the log index, or when ctx is done.
+	WaitFor(ctx context.Context, index uint64) error
+	// Refresh probes a cluster's CRM now. An unreachable CRM is a result, not an error. Errors:
+	// not_found, or *model.ClusterFailure if ctx is done first.
+	Refresh(ctx context.Context, name string) (model.ClusterHealth, error)
+}
+
+// RecordReader reads records from the CRMs. Errors: invalid for a cluster that does not exist,
+// not_found, *model.ClusterFailure if a CRM did not respond.
+type RecordReader interface {
+	// List returns what q selects, and which clusters did not answer.
+	List(ctx context.Context, q model.RecordQuery) (model.RecordList, error)
+	// Get and Status find a unit by its own id or by its id in the CRM. They search one cluster, or
+	// all if cluster is "".
+	Get(ctx context.Context, id, cluster string) (model.DeploymentRecord, error)
+	Status(ctx context.Context, id, cluster string) (model.CRMStatus, error)
+	// Topology returns the topology of a cluster's data plane; "" means the default cluster.
+	Topology(ctx context.Context, cluster string) (model.TopologySnapshot, error)
+}
+
+// Kubernetes gives access to the pods and volumes of units. Errors: conflict if access or rights
+// are missing, *model.ClusterFailure if a cluster did not respond.
+type Kubernetes interface {
+	Logs(ctx context.Context, units []model.UnitStatus, q model.LogQuery) (model.Logs, error)
+	// CheckVolume returns why a unit will get no volume, or its claim if that is bound.
+	CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, claim model.BoundClaim)
+	// Restart replaces the pod of a data grid on a volume.
+	Restart(ctx context.Context, unit model.UnitStatus) error
+	// RestartFunctions has the pods of functions replaced. FunctionsRestarted tells how far that is.
+	RestartFunctions(ctx context.Context, units []model.UnitStatus) (model.FunctionRestart, error)
+	FunctionsRestarted(ctx context.Context, units []model.UnitStatus) (model.FunctionRestart, error)
+	// CountPods counts the pods of a unit's functions, by function key.
+	CountPods(ctx context.Context, unit model.UnitStatus) (map[string]model.PodCount, error)
+	// RunningGrid finds the data grid that serves a unit.
+	RunningGrid(ctx context.Context, unit model.UnitStatus) (model.RunningGrid, error)
+	// Invoke runs a method there, at most once. Only after unknown_outcome may it have run.
+	Invoke(ctx context.Context, grid model.RunningGrid, collection string, call model.Call) (model.CallResult, error)
+	// OpenShard connects to a shard that a data grid has opened. The caller must close it.
+	OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (objects.Shard, error)
+}
+
+// Deps is what the API serves.
+type Deps struct {
+	Store storage.Store
+	// Members lists the servers of the cluster as this node sees them.
+	Members func(ctx context.Context) ([]storage.Member, error)
+	// Admin manages those servers. It is nil if the driver has none.
+	Admin ClusterAdmin
+	// NotReady returns why this node should get no requests although its store is ready, or "". If
+	// nil, there is never such a reason.
+	NotReady func(ctx context.Context) string
+	// Snapshots creates backups. If nil, this node creates none.
+	Snapshots Snapshots
+	// Clusters reports the state of the clusters. If nil, there are none.
+	Clusters ClusterReader
+	// Records reads from the CRMs. If nil, there are none.
+	Records RecordReader
+	// Kubernetes is nil if there is no access to Kubernetes.
+	Kubernetes Kubernetes
+	// Configured reports whether this node's configuration names a cluster, which is then
+	// registered again after a deletion. If nil, it names none.
+	Configured func(cluster string) bool
+	// PlanInput combines a deployment and its package with the clusters, neighbors and policy that
+	// the dispatcher would use, so that a dry run matches the real plan. If nil, plans are not
+	// available.
+	PlanInput func(d model.Deployment, p model.Package) plan.Input
+	// Understood refuses a command that some node could not read, so that a plan shows what has to
+	// wait for an upgrade. If nil, all nodes can read all commands.
+	Understood func(storage.Command) error
+	// KnowFields returns an error that names a node without the fields whose tag "since" has this
+	// value. If nil, all nodes have all fields.
+	KnowFields func(since string) error
+	// NewMachine creates the state machine (fsm.NewMachine) that a dry run applies to a view of the
+	// state. If nil, dry runs are not available.
+	NewMachine func() storage.Machine
+	// Rehearse tries a change on a copy of the platform and returns the report as JSON. It runs in
+	// a separate process, which stops when ctx is done. If nil, this node cannot rehearse.
+	Rehearse func(ctx context.Context, r Rehearsal) ([]byte, error)
+	// Inspect asks the node with the given id or name a question about itself; "" means this node.
+	// If nil, inspection is not available.
+	Inspect func(ctx context.Context, node string, question diagnosis.Question) ([]byte, error)
+	// Modules stores modules. If nil, the server stores them in Config.Scripts.ArtifactDir, as a node
+	// that is alone.
+	Modules *modules.Store
+	// CheckModuleURLs returns an error if documents should not name modules by this node's URLs yet.
+	// If nil, they always may.
+	CheckModuleURLs func() error
+	// Trends counts this node's requests and writes for the figures of the last hour. If nil, there
+	// are no figures.
+	Trends *trend.Recorder
+	// Issuers identify callers that have no oprc-pm token. If nil, there are none.
+	Issuers *issuers.Set
+	// Audit records who did what. If nil, nothing is recorded.
+	Audit *audit.Log
+	// Tracer creates the spans of requests. If nil, nothing is traced.
+	Tracer  *tracing.Tracer
+	Logger  *slog.Logger
+	Metrics *metrics.Set
+	// WriteMetrics writes all metrics of the process for /metrics. If nil, only Metrics is written.
+	WriteMetrics func(io.Writer)
+	Version      string
+	NodeName     string
+}
+
+// fillIn gives the dependencies that may be nil their defaults.
+func (deps *Deps) fillIn(cfg Config) {
+	if deps.Logger == nil {
+		deps.Logger = slog.New(slog.DiscardHandler)
+	}
+	deps.Logger = deps.Logger.With("component", "http")
+	if deps.Metrics == nil {
+		deps.Metrics = metrics.NewSet()
+	}
+	if deps.WriteMetrics == nil {
+		deps.WriteMetrics = deps.Metrics.WritePrometheus
+	}
+	if deps.Clusters == nil {
+		deps.Clusters = withoutClusters{}
+	}
+	if deps.Trends == nil {
+		deps.Trends = trend.NewRecorder(time.Now())
+	}
+	if deps.Issuers == nil {
+		deps.Issuers = issuers.New(nil, deps.Logger)
+	}
+	if deps.Modules == nil {
+		deps.Modules = modules.New(modules.Config{Folder: modules.Below(cfg.Scripts.ArtifactDir), MaxBytes: int64(cfg.Scripts.ArtifactMaxBytes), BaseURL: cfg.Scripts.ArtifactBaseURL}, modules.Deps{})
+	}
+}
+
+// withoutClusters is the ClusterReader of a server that was given none.
+type withoutClusters struct{}
+
+func (withoutClusters) Clusters() []model.ClusterInfo { return []model.ClusterInfo{} }
+
+func (withoutClusters) Cluster(string) (model.ClusterInfo, bool) { return model.ClusterInfo{}, false }
+
+func (withoutClusters) Spec(string) (model.Cluster, bool) { return model.Cluster{}, false }
+
+func (withoutClusters) WaitFor(context.Context, uint64) error { return nil }
+
+func (withoutClusters) Refresh(_ context.Context, name string) (model.ClusterHealth, error) {
+	return model.ClusterHealth{}, ClusterMissing(name)
+}
+
+// ClusterMissing returns the error for a cluster that is not registered.
+func ClusterMissing(name string) error {
+	return FrozenError(model.CodeNotFound, model.ReasonNoSuchCluster, name)
+}
+
+// ClusterAdmin manages the servers of the control plane itself. Errors are *model.Error.
+type ClusterAdmin interface {
+	// Health returns the leader's view of the servers.
+	Health(ctx context.Context) (storage.ClusterState, error)
+	// Leave removes this node from the control plane. The node stops soon after, and does not
+	// rejoin until Join invites it back.
+	Leave(ctx context.Context, force bool) error
+	// LeaveUntilStart is like Leave, but the node rejoins when it is restarted.
+	LeaveUntilStart(ctx context.Context) error
+	// Remove removes the server with the given id or name from the control plane.
+	Remove(ctx context.Context, ref string, force bool) error
+	// Resolve finds the id of a server by its id or name.
+	Resolve(ref string) (string, error)
+	// TransferLeadership makes the server with the given id the leader; "" means any server.
+	TransferLeadership(ctx context.Context, id string) error
+	// Join contacts other nodes at their gossip addresses.
+	Join(ctx context.Context, addrs []string) error
+	// Compact shrinks this node's files.
+	Compact(ctx context.Context) (storage.Compaction, error)
+}
+
+// Rehearsal is a change that is tried on a simulated copy of the platform.
+type Rehearsal struct {
+	// Text is the manifest to apply. It may be empty.
+	Text []byte
+	// Lose lists the clusters that stop responding afterwards.
+	Lose []string
+	// Force and TakeOver mean the same as for an apply.
+	Force, TakeOver bool
+}
+
+// Snapshots creates and restores backups. Any error that is not a *model.Error is a bug.
+type Snapshots interface {
+	// Save writes a backup to w; begin gets its header first.
+	Save(ctx context.Context, w io.Writer, consistency storage.Consistency, begin func(backup.Header) error) error
+	// Restore replaces the state of the control plane.
+	Restore(ctx context.Context, file io.ReadSeeker, opts backup.RestoreOptions) (backup.Header, storage.Result, error)
+	// List returns the backups at the scheduled destinations, newest first. Run creates one there
+	// now. Errors: failed_precondition if there is no destination.
+	List(ctx context.Context) ([]model.StoredBackup, error)
+	Run(ctx context.Context) ([]model.StoredBackup, error)
+	// Interval returns the time between scheduled backups, or 0 if none are scheduled.
+	Interval() time.Duration
+	// Destinations returns where Run and the schedule store backups, without credentials.
+	Destinations() []string
+	// Running returns the progress of the backup that this node is creating, or nil if there is
+	// none.
+	Running() *model.RunningBackup
+}

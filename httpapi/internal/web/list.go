@@ -1,0 +1,252 @@
+package web
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// Listing is a list of documents, or of items derived from them.
+type Listing struct {
+	// Scan visits the list's documents in key order, starting at a name.
+	Scan func(r storage.Reader, from string, visit storage.Visit) error
+	// Render, if not nil, appends the items derived from one document, each preceded by
+	// ItemSeparator. Without it, the document itself is the item.
+	Render func(dst, doc []byte) ([]byte, error)
+	// Unpaged lists are always returned in full, because their items are not the scanned documents.
+	Unpaged bool
+	// Pages multiplies the maximum page size; 0 means the usual size.
+	Pages int
+}
+
+// ItemSeparator stands between the items of a list.
+const ItemSeparator = ",\n"
+
+// AnswerList responds with a bare array. A list that fits in one chunk is a consistent view of one
+// index, and is sent at once. A longer list is read chunk by chunk while it is sent. Each chunk is
+// consistent and none is older than the index in the response header, so a watch from that index
+// misses nothing.
+func (rq Request) AnswerList(l Listing) error {
+	opts, err := rq.ReadOptions()
+	if err != nil {
+		return err
+	}
+	var p page
+	if !l.Unpaged {
+		if p, err = rq.page(max(1, l.Pages)); err != nil {
+			return err
+		}
+	}
+	c := newChunk(l, rq.Node.Config.ListChunkBytes)
+	defer c.release()
+	info, err := rq.View(opts, func(r storage.Reader) error {
+		c.reset(p)
+		return l.Scan(r, p.from, c.visit)
+	})
+	if err != nil {
+		return err
+	}
+	body, err := c.body()
+	if err != nil {
+		return err
+	}
+	if c.more {
+		rq.linkNext(c.last)
+	}
+	if !c.overflow {
+		rq.Ctx.SetContentType(ContentJSON)
+		rq.Ctx.Response.SetBody(append(body, ']', '\n'))
+		return nil
+	}
+	rq.Ctx.SetContentType(ContentJSON)
+	return rq.AnswerStream(rq.packed(&listStream{
+		node: rq.Node, conn: rq.Ctx.Conn(), allowed: rq.Standing(), listing: l, unread: bytes.Clone(body), began: len(body) > len(`[`),
+		opts: storage.ReadOptions{Consistency: storage.Stale, MinIndex: info.Index},
+		from: storage.After(c.copied), until: c.until(),
+	}))
+}
+
+// chunk collects the documents of a list that are held in memory at once.
+type chunk struct {
+	Listing
+	budget int
+	page   page
+
+	// raw holds an opening bracket followed by the documents, and ends holds the end offset of
+	// each. In a list without render, raw already has the separators and ends is unused.
+	raw  []byte
+	ends []int
+	// pooled is where raw came from.
+	pooled *[]byte
+	// last is the last name that belongs to the page, and copied is the last name in raw. They
+	// differ if the page exceeds the budget.
+	last, copied   string
+	overflow, more bool
+}
+
+// chunkBuffers pools the grown buffers of chunks. Without it, growing a new buffer each time is
+// most of the cost of a list.
+var chunkBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// newChunk returns an empty chunk. Release it when its body is no longer needed.
+func newChunk(l Listing, budget int) chunk {
+	pooled := chunkBuffers.Get().(*[]byte)
+	return chunk{Listing: l, budget: budget, raw: *pooled, pooled: pooled}
+}
+
+func (c *chunk) release() {
+	*c.pooled = c.raw[:0]
+	chunkBuffers.Put(c.pooled)
+}
+
+// reset prepares the chunk for a (repeated) scan.
+func (c *chunk) reset(p page) {
+	*c = chunk{Listing: c.Listing, budget: c.budget, page: p, raw: append(c.raw[:0], '['), ends: c.ends[:0], pooled: c.pooled}
+}
+
+func (c *chunk) visit(name string, doc []byte) (bool, error) {
+	if c.page.skip > 0 {
+		c.page.skip--
+		return true, nil
+	}
+	if c.page.limited {
+		if c.page.limit == 0 {
+			c.more = c.last != ""
+			return false, nil
+		}
+		c.page.limit--
+	}
+	c.last = name
+	if c.overflow {
+		// Only looking for the end of the page now.
+		return true, nil
+	}
+	c.copied = name
+	if c.Render == nil {
+		if len(c.raw) > len(`[`) {
+			c.raw = append(c.raw, ItemSeparator...)
+		}
+		c.raw = append(c.raw, doc...)
+	} else {
+		c.raw = append(c.raw, doc...)
+		c.ends = append(c.ends, len(c.raw))
+	}
+	c.overflow = len(c.raw) >= c.budget
+	return !c.overflow || c.page.limited, nil
+}
+
+// until returns the last name of a page that overflows. Empty means the end of the list.
+func (c *chunk) until() string {
+	if c.page.limited {
+		return c.last
+	}
+	return ""
+}
+
+// body is an opening bracket and the items of the chunk. It may alias the chunk.
+func (c *chunk) body() ([]byte, error) {
+	if c.Render == nil {
+		return c.raw, nil
+	}
+	dst, start := []byte{'['}, len(`[`)
+	var err error
+	for _, end := range c.ends {
+		if dst, err = c.Render(dst, c.raw[start:end]); err != nil {
+			return nil, err
+		}
+		start = end
+	}
+	if len(dst) > len(`[`) {
+		dst = append(dst[:len(`[`)], dst[len(`[`)+len(ItemSeparator):]...)
+	}
+	return dst, nil
+}
+
+// listStream is the body of a list that is longer than one chunk. fasthttp reads it while writing
+// to the socket, so a slow client delays the reads and does not increase memory use.
+type listStream struct {
+	node *Node
+	conn net.Conn
+	// allowed rechecks the client's rights, which may be revoked before a slow client has read
+	// everything.
+	allowed Standing
+	listing Listing
+	opts    storage.ReadOptions
+
+	unread []byte
+	// from is where the next chunk begins. until is the last name of the page.
+	from, until string
+	// began is true once an item has been sent, so the next one needs a separator.
+	began bool
+	ended bool
+}
+
+func (l *listStream) Read(p []byte) (int, error) {
+	for len(l.unread) == 0 {
+		if l.ended {
+			return 0, io.EOF
+		}
+		if err := l.next(); err != nil {
+			// The status is already sent, so the only way to signal the error is to abort the body.
+			l.node.Logger.Warn("list broken off", "err", err)
+			return 0, err
+		}
+	}
+	n := copy(p, l.unread)
+	l.unread = l.unread[n:]
+	return n, nil
+}
+
+// next reads one more chunk, or the end.
+func (l *listStream) next() error {
+	// Each chunk gets the write timeout of a whole response.
+	if err := l.conn.SetWriteDeadline(time.Now().Add(l.node.Config.WriteTimeout)); err != nil {
+		return fmt.Errorf("extend write deadline: %w", err)
+	}
+	ctx := newDeadlineContext(l.node.Base, time.Now().Add(l.node.Live.Load().RequestTimeout))
+	defer ctx.Release()
+	c := newChunk(l.listing, l.node.Config.ListChunkBytes)
+	defer c.release()
+	_, err := l.node.Store.View(ctx, l.opts, func(r storage.Reader) error {
+		c.reset(page{})
+		if err := l.allowed.checkIn(r); err != nil {
+			return err
+		}
+		return l.listing.Scan(l.node.Shown(r, l.allowed.Caller), l.from, func(name string, doc []byte) (bool, error) {
+			if l.until != "" && name > l.until {
+				return false, nil
+			}
+			return c.visit(name, doc)
+		})
+	})
+	if err != nil {
+		return fmt.Errorf("read next part of a list: %w", err)
+	}
+	body, err := c.body()
+	if err != nil {
+		return err
+	}
+	items := body[len(`[`):]
+	body = nil
+	if l.began && len(items) > 0 {
+		body = append(body, ItemSeparator...)
+	}
+	body = append(body, items...)
+	l.began = l.began || len(items) > 0
+	if c.overflow {
+		l.from = storage.After(c.copied)
+	} else {
+		body = append(body, ']', '\n')
+		l.ended = true
+	}
+	l.unread = body
+	return nil
+}
+
+// Close is called by fasthttp when it is done with the body.
+func (l *listStream) Close() error { return nil }

@@ -1,0 +1,138 @@
+package web
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/auth/access"
+	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
+	"github.com/oprc/oprc-pm/internal/shell"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// StoredIn adapts a view to manifest.Stored.
+type StoredIn struct{ storage.Reader }
+
+// GetCluster implements manifest.Stored.
+func (s StoredIn) GetCluster(_ context.Context, name string) (model.Cluster, error) {
+	return ReadStored(s, storage.ClusterKey(name), model.ParseCluster)
+}
+
+// GetPackage implements manifest.Stored.
+func (s StoredIn) GetPackage(_ context.Context, name string) (model.Package, error) {
+	return ReadStored(s, storage.PackageKey(name), model.ParsePackage)
+}
+
+// GetDeployment implements manifest.Stored.
+func (s StoredIn) GetDeployment(_ context.Context, key string) (model.Deployment, error) {
+	return ReadStored(s, storage.DeploymentKey(key), model.ParseDeployment)
+}
+
+// ReadStored parses the document under a key.
+func ReadStored[T any](r storage.Reader, key []byte, parse func([]byte) (T, error)) (v T, err error) {
+	document, err := r.Get(key)
+	switch {
+	case err != nil:
+		return v, err
+	case document == nil:
+		return v, model.Errorf(model.CodeNotFound, "%s does not exist", key)
+	}
+	return parse(bytes.Clone(document))
+}
+
+// AwaitInventory waits until the view of the clusters includes the index.
+func (rq Request) AwaitInventory(index uint64) error {
+	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	if err := rq.Node.Clusters.WaitFor(ctx, index); err != nil {
+		return &model.Error{Code: model.CodeUnavailable, Message: "this node's view of the clusters is behind", Err: err}
+	}
+	return nil
+}
+
+// inspectPatience is the time that a node gets for an answer, beyond what the question takes.
+const inspectPatience = 30 * time.Second
+
+// Inspect asks a node a question about itself: the node named in the request, or else this one.
+func (rq Request) Inspect(node string, question diagnosis.Question) ([]byte, error) {
+	if rq.Node.Inspect == nil {
+		return nil, model.Errorf(model.CodeFailedPrecondition, "this node does not support diagnostics")
+	}
+	patience := inspectPatience
+	if question.About != diagnosis.AboutLogLevel {
+		patience += question.For
+	}
+	ctx := rq.Deadline(patience)
+	defer ctx.Release()
+	return rq.Node.Inspect(ctx, node, question)
+}
+
+// DeveloperDeployment returns the deployment in the path and its units, if the caller is a developer
+// in its project. Other writes have their project checked at commit, but these requests commit
+// nothing.
+func (rq Request) DeveloperDeployment() (d model.Deployment, units []model.UnitStatus, err error) {
+	key, err := rq.PathParam("key")
+	if err != nil {
+		return d, nil, err
+	}
+	var found bool
+	if _, err = rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
+		if d, found, err = ReadDeployment(r, key); err == nil && found {
+			units, err = storage.DecodeUnits(r, key)
+		}
+		return err
+	}); err != nil {
+		return d, nil, err
+	}
+	if !found {
+		return d, nil, DeploymentMissing(key)
+	}
+	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	now := rq.Standing() // the caller's rights may have changed in this view
+	if err := rq.StillDeveloper(ctx, &now, &d); err != nil {
+		return d, nil, err
+	}
+	project := cmp.Or(d.Project, model.DefaultProject)
+	if wanted := rq.Ctx.Request.Header.Peek(HeaderProject); rq.Route.Verb == access.Write && len(wanted) > 0 && string(wanted) != project {
+		return d, nil, model.Errorf(model.CodeForbidden, "deployment %q is in project %s, and the request is limited to %s by --project, OPRC_PROJECT or the header %s",
+			key, project, Printable(wanted), HeaderProject)
+	}
+	if rq.Node.Kubernetes == nil {
+		return d, nil, model.Errorf(model.CodeConflict, "this node has no access to Kubernetes")
+	}
+	return d, units, nil
+}
+
+// StillDeveloper checks that the caller has the route's right now, in the project of a deployment.
+func (rq Request) StillDeveloper(ctx context.Context, now *Standing, d *model.Deployment) error {
+	if err := now.Check(ctx); err != nil {
+		return err
+	}
+	project := cmp.Or(d.Project, model.DefaultProject)
+	if c := now.Caller; c != nil && rq.Node.Config.Auth == config.AuthEnforce && !(c.Rights|c.Projects[project]).Has(rq.Route.Resource, rq.Route.Verb) {
+		rq.Node.Counters.Refusals[WhyNoRight].Inc()
+		return model.Errorf(model.CodeForbidden, "this needs the role developer in project %s: an admin can give it (oprc-pm access grant developer %s --project %[1]s)",
+			project, shell.Quote(c.Principal))
+	}
+	return nil
+}
+
+// DeploymentMissing returns the error for a deployment that does not exist.
+func DeploymentMissing(key string) error {
+	return model.Errorf(model.CodeNotFound, "deployment %q does not exist", key)
+}
+
+// ReadDeployment reads a deployment's document.
+func ReadDeployment(r storage.Reader, key string) (d model.Deployment, found bool, err error) {
+	doc, err := r.Get(storage.DeploymentKey(key))
+	if err != nil || doc == nil {
+		return d, false, err
+	}
+	d, err = model.ParseDeployment(doc)
+	return d, true, err
+}

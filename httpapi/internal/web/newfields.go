@@ -1,0 +1,85 @@
+package web
+
+import (
+	"bytes"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+var overridesMark = []byte(`"env_overrides":{`)
+
+// newField is a field that has a "since" tag.
+type newField struct {
+	name, since string
+	// mark is the field's encoded beginning. Quotes are escaped inside JSON strings, so a mark
+	// never matches there.
+	mark []byte
+}
+
+var newFields = newFieldsOf(reflect.TypeFor[model.Package](), nil)
+
+// newFieldsOf appends the new fields of a type and its nested types, each name once.
+func newFieldsOf(t reflect.Type, found []newField) []newField {
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Map:
+		found = newFieldsOf(t.Elem(), found)
+	case reflect.Struct:
+		for f := range t.Fields() {
+			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+			since := f.Tag.Get("since")
+			if since != "" && !slices.ContainsFunc(found, func(n newField) bool { return n.name == name }) {
+				mark := `"` + name + `":`
+				switch f.Type { // a variable or a cluster may have the same name, but never such a value
+				case reflect.TypeFor[[]string](), reflect.TypeFor[*[]string]():
+					mark += `["`
+				case reflect.TypeFor[*model.RolloutCheck]():
+					mark += `{"method":`
+				}
+				found = append(found, newField{name, since, []byte(mark)})
+			}
+			if name != "" {
+				found = newFieldsOf(f.Type, found)
+			}
+		}
+	default:
+	}
+	return found
+}
+
+// checkNewFields refuses a document while some node would ignore one of its fields when planning.
+// Otherwise the units would be replaced whenever that node became the leader.
+func (n *Node) checkNewFields(cmd storage.Command) error {
+	var document []byte
+	switch c := cmd.(type) {
+	case storage.Together:
+		for _, one := range c.Commands {
+			if err := n.checkNewFields(one); err != nil {
+				return err
+			}
+		}
+	case storage.PutPackage:
+		document = c.Document
+	case storage.PutDeployment:
+		document = c.Document
+		if n.Understood != nil && bytes.Contains(document, overridesMark) {
+			if err := n.Understood(storage.RecordRuntimeStates{}); err != nil {
+				return err
+			}
+		}
+	}
+	for _, f := range newFields {
+		// Search without the leading quote first: quotes are frequent, so that is faster, and
+		// usually no second search is needed.
+		if n.KnowFields == nil || !bytes.Contains(document, f.mark[1:]) || !bytes.Contains(document, f.mark) {
+			continue
+		}
+		if err := n.KnowFields(f.since); err != nil {
+			return model.Errorf(model.CodeOf(err), "%s: %v", f.name, err)
+		}
+	}
+	return nil
+}

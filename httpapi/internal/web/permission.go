@@ -1,0 +1,73 @@
+package web
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/internal/auth/access"
+	"github.com/oprc/oprc-pm/internal/auth/identity"
+	"github.com/oprc/oprc-pm/internal/shell"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// challenge tells clients how to authenticate.
+const challenge = `Bearer realm="oprc-pm"`
+
+// Values of refusal.why.
+const (
+	WhyNobody  = "no_credentials"
+	WhyBad     = "bad_credentials"
+	WhyPlain   = "plain_http"
+	WhyNoRight = "no_right"
+)
+
+// Challenge asks for credentials, or for different ones if some were sent.
+func (rq Request) Challenge(shown bool) {
+	value := challenge
+	if shown {
+		value += `, error="invalid_token"`
+		rq.dropCookie()
+	}
+	rq.Ctx.Response.Header.Set(fasthttp.HeaderWWWAuthenticate, value)
+}
+
+// Unauthenticated returns the error for a caller whose credential is missing or not valid.
+func Unauthenticated(err error) error {
+	return &model.Error{Code: model.CodeUnauthenticated, Message: err.Error(), Err: err}
+}
+
+// May refuses a request that the caller has no right to make. An object that the caller may not
+// read is reported as not found.
+func (rq Request) May(c *identity.Caller, r *ServedRoute) error {
+	if mayCall(c, r) {
+		return nil
+	}
+	if r.Scope == access.One && r.Verb == access.Read && r.Resource != access.Logs && r.Resource != access.Objects { // a viewer sees the deployment
+		return rq.missing(r)
+	}
+	needed := access.Least(r.Resource, r.Verb)
+	who := "has no role"
+	switch {
+	case c.Role != "":
+		who = "has the role " + string(c.Role)
+	case len(c.Projects) > 0:
+		who = "has roles in single projects only"
+	}
+	return model.Errorf(model.CodeForbidden, "this needs the role %s, and %s %s: an admin can give it (oprc-pm access grant %s %s%s)",
+		needed, c.Principal, who, needed, shell.Quote(c.Principal), rq.projectFlag(c, r))
+}
+
+// projectFlag limits a suggested grant to the request's project, if a role there is enough. Without
+// the flag the grant would apply to all projects.
+func (rq Request) projectFlag(c *identity.Caller, r *ServedRoute) string {
+	project := string(rq.Ctx.Request.Header.Peek(HeaderProject))
+	if project == "" && len(c.Projects) > 0 {
+		project = slices.Min(slices.Collect(maps.Keys(c.Projects)))
+	}
+	if !r.Has(ForTenants) || !model.ValidProject(project) || !access.RightsIn(access.Least(r.Resource, r.Verb)).Has(r.Resource, r.Verb) {
+		return ""
+	}
+	return " --project " + project
+}

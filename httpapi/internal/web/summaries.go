@@ -1,0 +1,98 @@
+package web
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Values of ?view= for a deployment.
+const (
+	ViewFull    = "full"
+	ViewSummary = "summary"
+	ViewYAML    = "yaml"
+)
+
+// QueryView reads ?view=, which is one of views; the first is the default.
+func (rq Request) QueryView(views ...string) (string, error) {
+	const name = "view"
+	text, given, err := rq.Query(name)
+	if err != nil || !given || text == "" {
+		return views[0], err
+	}
+	for _, view := range views {
+		if text == view {
+			return view, nil
+		}
+	}
+	return "", InvalidField(name, "query parameter %s must be %s, not %q", name, strings.Join(views, " or "), Printable([]byte(text)))
+}
+
+// keptSummaries is the size of one cache generation; the cache holds at most two. It is somewhat
+// more than the longest page of summaries.
+const keptSummaries = 24_000
+
+// SummaryCache caches the summaries that lists and streams have returned. Building a summary
+// decodes the whole document, and a list of ten thousand changes little between readers. A summary
+// that goes unused while the cache fills twice is dropped.
+type SummaryCache struct {
+	mu         sync.Mutex
+	young, old map[[sha256.Size]byte][]byte
+}
+
+// Of returns the summary of a stored deployment, as JSON. The caller must not modify it.
+func (c *SummaryCache) Of(doc []byte) ([]byte, error) {
+	sum := sha256.Sum256(doc)
+	if summary := c.find(sum); summary != nil {
+		return summary, nil
+	}
+	d, err := model.ParseDeployment(doc)
+	if err != nil {
+		return nil, fmt.Errorf("read deployment: %w", err)
+	}
+	summary, err := json.Marshal(d.Summary())
+	if err == nil {
+		c.keep(sum, summary)
+	}
+	return summary, err
+}
+
+func (c *SummaryCache) find(sum [sha256.Size]byte) []byte {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if summary := c.young[sum]; summary != nil {
+		return summary
+	}
+	summary := c.old[sum]
+	if summary != nil {
+		c.put(sum, summary)
+	}
+	return summary
+}
+
+func (c *SummaryCache) keep(sum [sha256.Size]byte, summary []byte) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.put(sum, summary)
+}
+
+// put is called with mu held.
+func (c *SummaryCache) put(sum [sha256.Size]byte, summary []byte) {
+	if c.young == nil || len(c.young) >= keptSummaries {
+		c.young, c.old = map[[sha256.Size]byte][]byte{}, c.young
+	}
+	c.young[sum] = summary
+}
+
+// Append renders an item of a list of summaries.
+func (c *SummaryCache) Append(dst, doc []byte) ([]byte, error) {
+	summary, err := c.Of(doc)
+	if err != nil {
+		return nil, err
+	}
+	return append(append(dst, ItemSeparator...), summary...), nil
+}

@@ -1,0 +1,89 @@
+package web
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/httpapi/conns"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// UploadKey is the key of a request's Upload among its user values.
+type UploadKey struct{}
+
+// Upload is a request body that is read from the connection. Only silence times out.
+type Upload struct {
+	Conn net.Conn
+	Body io.Reader
+	// Size is negative for a body in chunks. read counts the bytes so far.
+	Size, read int64
+	// Waits is true while the client waits for 100 Continue.
+	Waits bool
+	// ended is true once the body was read to its end, or failed.
+	ended bool
+	Cfg   *Config
+	// The whole body may take limit, which lasts until end.
+	limit time.Duration
+	end   time.Time
+}
+
+// UploadBody returns the body of an upload, and its size or a negative number. It must arrive within
+// limit.
+func (rq Request) UploadBody(limit time.Duration) (io.Reader, int64) {
+	if u, ok := rq.Ctx.UserValue(UploadKey{}).(*Upload); ok {
+		u.limit, u.end = limit, time.Now().Add(limit)
+		return u, u.Size
+	}
+	body := rq.Ctx.PostBody() // isUpload does not recognize every spelling of the path
+	return bytes.NewReader(body), int64(len(body))
+}
+
+// Read implements io.Reader.
+func (u *Upload) Read(p []byte) (int, error) {
+	if u.Waits {
+		u.Waits = false
+		u.Conn.SetWriteDeadline(time.Now().Add(u.Cfg.WriteTimeout))
+		_, _ = io.WriteString(u.Conn, "HTTP/1.1 100 Continue\r\n\r\n") // the read fails too
+	}
+	u.Conn.SetReadDeadline(Within(u.Cfg.ReadTimeout, u.end))
+	n, err := u.Body.Read(p)
+	u.read += int64(n)
+	u.ended = err != nil
+	switch {
+	case err == nil, errors.Is(err, io.EOF) && u.read >= u.Size:
+		return n, err
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return n, model.Errorf(CodeRequestTimeout, "the body paused for more than %s, or took more than %s", u.Cfg.ReadTimeout, u.limit)
+	}
+	return n, model.Errorf(model.CodeInvalid, "the body broke off after %d bytes", u.read)
+}
+
+// Respond writes the response, and then discards the rest of a refused body. Closing a connection
+// with unread bytes would reset it, and a client that is still sending might never see the reason.
+func (u *Upload) Respond(response *fasthttp.Response) {
+	response.SetConnectionClose()
+	u.Conn.SetWriteDeadline(time.Now().Add(u.Cfg.WriteTimeout))
+	out := bufio.NewWriter(u.Conn)
+	if response.Write(out) != nil || out.Flush() != nil {
+		return
+	}
+	switch {
+	case !u.ended:
+		u.Conn.SetReadDeadline(time.Now().Add(u.Cfg.ReadTimeout))
+		_, _ = io.Copy(io.Discard, u.Body)
+	case u.Size < 0: // the line that ends the chunks is still unread
+		conns.Drain(u.Conn)
+	}
+}
+
+// Within returns the deadline after a pause, but not later than end.
+func Within(pause time.Duration, end time.Time) time.Time {
+	return time.Now().Add(min(pause, time.Until(end)))
+}

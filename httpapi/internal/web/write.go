@@ -1,0 +1,174 @@
+package web
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"strconv"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/internal/auth/access"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// maxKeyBytes limits the length of an Idempotency-Key.
+const maxKeyBytes = 128
+
+// IdempotencyKey reads the Idempotency-Key header.
+func (rq Request) IdempotencyKey() (string, error) {
+	raw := rq.Ctx.Request.Header.Peek(headerIdempotency)
+	if raw == nil {
+		return "", nil
+	}
+	if !ValidToken(raw, maxKeyBytes) {
+		return "", InvalidField(headerIdempotency, "header %s must be 1 to %d bytes of visible ASCII", headerIdempotency, maxKeyBytes)
+	}
+	return string(raw), nil
+}
+
+// RequestID derives a command's id from the client's key, so the same key always gives the same id.
+// part distinguishes the commands of one request. Without a key the id is empty, and the store
+// generates one.
+func RequestID(key, part string) string {
+	switch {
+	case key == "":
+		return ""
+	case part == "" && len(key)+len("k:") <= storage.MaxRequestID:
+		return "k:" + key
+	}
+	sum := sha256.Sum256([]byte(part + "\x00" + key))
+	return "h:" + hex.EncodeToString(sum[:])
+}
+
+// PutOptions reads the headers that every put understands.
+func (rq Request) PutOptions() (key string, pre Precondition, err error) {
+	if key, err = rq.IdempotencyKey(); err != nil {
+		return "", pre, err
+	}
+	pre, err = rq.precondition()
+	return key, pre, err
+}
+
+// WriteOptions reads the headers that every other write understands.
+func (rq Request) WriteOptions() (key string, pre Precondition, err error) {
+	if key, pre, err = rq.PutOptions(); err == nil && pre.absent {
+		err = InvalidField("If-None-Match", "header If-None-Match is not supported here: this request changes an existing resource")
+	}
+	return key, pre, err
+}
+
+// Apply commits a command, and sets the headers that report its index.
+func (rq Request) Apply(cmd storage.Command, id string) (storage.Result, error) {
+	if err := rq.CheckSpelling(); err != nil {
+		return storage.Result{}, err
+	}
+	if err := rq.Node.Started(); err != nil {
+		return storage.Result{}, err
+	}
+	if err := rq.Node.checkNewFields(cmd); err != nil {
+		return storage.Result{}, err
+	}
+	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	rq.IsAbout(NameOf(cmd))
+	// gofail: var writeBefore struct{}
+	from := rq.commandOrigin(cmd)
+	var err error
+	if from.Projects, err = rq.Projects(cmd); err != nil {
+		return storage.Result{}, err
+	}
+	if from.Projects != "" && id != "" {
+		id = RequestID(id, "of "+from.By.By) // keys are scoped to the caller
+	}
+	res, err := rq.Node.Store.Apply(ctx, storage.Request{Command: cmd, ID: id, From: from})
+	for err != nil && from.AccessIndex > 0 && res.Code == model.CodeUnavailable {
+		if from.AccessIndex, err = rq.allowedAnew(ctx, from.AccessIndex); err == nil {
+			from.Projects, err = rq.Projects(cmd)
+		}
+		if err == nil {
+			res, err = rq.Node.Store.Apply(ctx, storage.Request{Command: cmd, ID: id, From: from})
+		}
+	}
+	if res.Index > 0 {
+		rq.SetIndex(res.Index)
+	}
+	if res.Code == model.CodeForbidden && len(res.Problems) == 0 { // with a problem, the cause is a project limit instead
+		return res, rq.foreign(cmd)
+	}
+	if err != nil {
+		// A store's error states whether the write may have happened. A bare context error does
+		// not, so assume the worst.
+		var known *model.Error
+		if !errors.As(err, &known) && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)) {
+			err = &model.Error{Code: model.CodeUnknownOutcome, Message: "the write was not confirmed in time; it may still happen", Err: err}
+		}
+		return res, err
+	}
+	rq.countWrite(res)
+	return res, nil
+}
+
+// OutcomeWord returns the status field of the response to a put.
+func OutcomeWord(o storage.Outcome) string {
+	switch o {
+	case storage.Created:
+		return "created"
+	case storage.Unchanged:
+		return "unchanged"
+	default:
+		return "updated"
+	}
+}
+
+// CreatedOr200 returns the HTTP status for an upsert.
+func CreatedOr200(o storage.Outcome) int {
+	if o == storage.Created {
+		return fasthttp.StatusCreated
+	}
+	return fasthttp.StatusOK
+}
+
+// CatchUp is how long a read of the clusters waits for the inventory to reach this node's applied
+// index, so that the response can report that index. It normally takes microseconds.
+const CatchUp = 100 * time.Millisecond
+
+// SeeWrite waits briefly until this node's view of the clusters includes a write. The write has
+// succeeded either way.
+func (n *Node) SeeWrite(index uint64) {
+	ctx, cancel := context.WithTimeout(n.Base, CatchUp)
+	defer cancel()
+	if err := n.Clusters.WaitFor(ctx, index); err != nil {
+		n.Logger.Debug("the view of the clusters is behind a write", "index", index, "err", err)
+	}
+}
+
+// MaxChanges limits the attempts to read, change and store a document that others change
+// concurrently. The dispatcher writes a deployment about ten times in a row when it replaces a unit,
+// and each of those writes can cost an attempt.
+const MaxChanges = 32
+
+// ChangeID returns the id of a command that changes one version of a document. A later version gets
+// a new id, because the earlier change has already been applied or refused.
+func ChangeID(key, what string, version uint64) string {
+	return RequestID(key, what+"@"+strconv.FormatUint(version, 10))
+}
+
+// IsEditable reports whether a resource is a kind of document that users write.
+func IsEditable(resource access.Resource) bool {
+	return resource == access.Packages || resource == access.Deployments || resource == access.Clusters
+}
+
+// countWrite adds an accepted command to the changes of the last hour.
+func (rq Request) countWrite(res storage.Result) {
+	if res.Duplicate || res.Outcome == storage.Unchanged {
+		return
+	}
+	rq.Node.Trends.Changed()
+	if rq.Route != nil && IsEditable(rq.Route.Resource) {
+		rq.Node.Trends.Edited()
+	}
+}
