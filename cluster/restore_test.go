@@ -218,6 +218,14 @@ func TestRestoreSurvivesTheLeader(t *testing.T) {
 		// changes.
 		c.Restart(leader)
 		c.WaitReady()
+		for _, i := range c.Up() {
+			now, _ := saveFrom(t, c.Node(i))
+			for key := range keysOf(t, now) {
+				if strings.HasPrefix(key, storage.RuntimeStatePrefix) {
+					t.Errorf("node %d has %s of the restore that was refused", i, key)
+				}
+			}
+		}
 		_, result, err = backup.Restore(t.Context(), node, bytes.NewReader(file), backup.RestoreOptions{})
 	} else {
 		c.Restart(leader)

@@ -380,7 +380,7 @@ func (w *world) effects() []effect {
 			all = append(all, effect{call, name})
 		}
 	}
-	slices.SortStableFunc(all, func(a, b effect) int { return a.At.Compare(b.At) })
+	slices.SortFunc(all, func(a, b effect) int { return cmp.Compare(a.Order, b.Order) })
 	return all
 }
 

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -304,16 +303,16 @@ func (w *world) wantedWasNotDeleted(t *testing.T) {
 // after, before any of another was deleted.
 func (w *world) madeBeforeBroken(t *testing.T, made, broken string) {
 	t.Helper()
-	at := func(cluster, name string, effect sim.Effect) (at time.Time) {
+	at := func(cluster, name string, effect sim.Effect) uint64 {
 		for _, call := range w.sims[cluster].Calls(0) {
 			if call.Name == name && (effect == "" || call.Effect == effect) {
-				return call.At
+				return call.Order
 			}
 		}
-		return at
+		return 0
 	}
 	seen, deleted := at(made, "status", ""), at(broken, "delete", sim.EffectDeleted)
-	if seen.IsZero() || deleted.IsZero() || !seen.Before(deleted) {
-		t.Errorf("unit in %s was seen at %v, the one in %s deleted at %v; want it in that order", made, seen, broken, deleted)
+	if seen == 0 || seen > deleted {
+		t.Errorf("unit in %s was seen by call %d, the one in %s deleted by call %d; want it in that order", made, seen, broken, deleted)
 	}
 }

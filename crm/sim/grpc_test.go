@@ -95,7 +95,7 @@ func TestBothProtocolsShareOneState(t *testing.T) {
 	}
 	got := v.Calls(0)[0]
 	want := Call{
-		Seq: 1, At: got.At, Name: "deploy", Protocol: "grpc", Unit: "u1", Deployment: "cart", Term: 3, Generation: 2,
+		Seq: 1, At: got.At, Order: got.Order, Name: "deploy", Protocol: "grpc", Unit: "u1", Deployment: "cart", Term: 3, Generation: 2,
 		CorrelationID: "abc", IdempotencyKey: "once", Traceparent: "00-1-2-01", Status: 200, Effect: EffectCreated,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {

@@ -3,6 +3,7 @@ package sim
 import (
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -11,6 +12,9 @@ type Call struct {
 	// Seq numbers the calls from 1.
 	Seq uint64    `json:"seq"`
 	At  time.Time `json:"at"`
+	// Order sorts the calls to all simulators of a process. At can't: in synthetic time, a call and
+	// the call that it causes may have the same time.
+	Order uint64 `json:"-"`
 	// Name is health, deploy, status, record, records or delete. gRPC adds check (HealthService)
 	// and topology. Calls to a platform's Kubernetes are kube-get, kube-list, kube-patch or
 	// kube-delete. The execution of a method is invoke. See also ObjectHeld.
@@ -33,6 +37,8 @@ type Call struct {
 	Effect Effect `json:"effect,omitempty"`
 }
 
+var lastOrder atomic.Uint64
+
 // journal keeps the most recent calls, in the order in which they took effect, and counts all
 // calls.
 type journal struct {
@@ -52,7 +58,7 @@ func (j *journal) add(call Call) {
 	defer j.mu.Unlock()
 	j.last++
 	j.counts[call.Name]++
-	call.Seq = j.last
+	call.Seq, call.Order = j.last, lastOrder.Add(1)
 	if len(j.calls) >= 2*j.size {
 		j.calls = append(j.calls[:0], j.calls[len(j.calls)-j.size+1:]...)
 	}

@@ -30,6 +30,7 @@ func TestConformance(t *testing.T) {
 				node := open(t, cfg, "node")
 				leads(t, node)
 				other := open(t, cfg, "other")
+				neverLeads(t, other)
 				t.Cleanup(func() { sameState(t, node, other) })
 				return node
 			}, storagetest.HistoryBytes(historyBytes))

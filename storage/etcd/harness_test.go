@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"sync"
 	"testing"
 	"time"
 
@@ -112,6 +113,19 @@ func lead(t testing.TB, s *etcd.Store) {
 func leads(t testing.TB, s *etcd.Store) {
 	t.Helper()
 	eventually(t, s.Status().NodeName+" leads", func() bool { return s.Status().Role == storage.RoleLeader })
+}
+
+// neverLeads makes a node give up leadership whenever it gets it. After a restore all nodes stand
+// again, and any of them may win.
+func neverLeads(t testing.TB, s *etcd.Store) {
+	var done sync.WaitGroup
+	done.Go(func() {
+		_ = s.Lead(t.Context(), func(ctx context.Context, _ uint64) {
+			for s.Resign(ctx) != nil && wait.For(ctx, 10*time.Millisecond) { // until another node stands
+			}
+		})
+	})
+	t.Cleanup(done.Wait)
 }
 
 // someLeads waits until one of the nodes leads, and returns it.

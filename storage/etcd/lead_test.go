@@ -198,6 +198,7 @@ func TestRestoreFencesTheRun(t *testing.T) {
 	})
 	term := <-terms
 	other := open(t, cfg, "other")
+	neverLeads(t, other)
 	put(t, other, "p", "saved")
 	var file bytes.Buffer
 	if _, err := backup.Save(ctx, other, &file, backup.SaveOptions{Node: "other", Driver: "etcd", Dir: t.TempDir(), At: time.Now()}); err != nil {
