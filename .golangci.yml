@@ -9,7 +9,6 @@
 version: "2"
 
 run:
-  timeout: 10m
   # The gate has no stdin and no second chance: never change go.mod.
   modules-download-mode: readonly
 

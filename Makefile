@@ -9,26 +9,26 @@ LDFLAGS := -s -w -X main.buildVersion=$(VERSION)
 export GOFLAGS := $(shell go env GOFLAGS) -gcflags=all=-dwarf=false
 
 # Compiler and linker take a quarter less time when they collect their garbage less often.
-# Tests run without the variable, since some of them measure memory.
-GO      := GOGC=400 go
-GO_TEST := $(GO) test -exec 'env -u GOGC'
+GO := GOGC=400 go
+# Runs a part of the tests: $(call go_test,quick). The script names the parts.
+go_test = $(GO) test -exec '"$(CURDIR)/.ci/run-tests" $1'
 
 # Without this, the race detector returns its records of every large object to the kernel, and
-# faults them in again.
-export GORACE := clear_shadow_mmap_threshold=1073741824 $(GORACE)
+# faults them in again. And each process would sleep for a second before it exits.
+export GORACE := clear_shadow_mmap_threshold=1073741824 atexit_sleep_ms=50 $(GORACE)
 
 # Given on the command line: make test GOTESTFLAGS='-run TestX -v'. A test that is asked for runs,
 # slow or not.
 GOTESTFLAGS ?=
-SLOW        := $(shell awk '/^Test/ { printf "%s%s", sep, $$1; sep = "|" }' .ci/slow-tests)
 QUICK        = $(shell go list ./... | awk 'FNR == NR { if ($$1 == "*") slow[$$2]; next } \
   { name = $$0; sub("^[^/]*/[^/]*/[^/]*/", "", name); if (!(name in slow)) print }' .ci/slow-tests -)
+WITHOUT_RACE = $(shell awk '/^[a-z]/ { print "./" $$1 }' .ci/without-race)
 FUZZTIME    ?= 30s
 EXAMPLE     ?= deploy/examples/echo.yml
 
 # Tests that wait more than they compute go first: the others run meanwhile. But not those of
 # ./internal/dev/testproc: beside its many processes, nodes in one process lose their elections.
-FIRST := ./cluster ./crm/control
+FIRST := ./cluster ./storage/etcd ./cmd/oprc-pm
 
 .DEFAULT_GOAL := help
 
@@ -50,20 +50,21 @@ cluster: build ## three nodes and two simulated clusters on loopback, until ^C
 
 # Compiled as `make build` compiles, so that what both need is compiled once. With -json each package
 # is reported as soon as it has run.
-QUICK_TEST = CGO_ENABLED=0 $(GO_TEST) -trimpath -vet=off -p 4
+PLAIN = -trimpath -vet=off -p 4
 
 .PHONY: test
 test: ## the tests, without the slow ones that .ci/slow-tests names: a few minutes
 ifeq ($(GOTESTFLAGS),)
 	$(info Compiling and running the tests; a line follows for each package. The first run compiles for some minutes.)
-	@$(QUICK_TEST) -json -skip '^($(SLOW))$$' $(QUICK) | CGO_ENABLED=0 $(GO) run -trimpath ./internal/dev/citool tests
+	@CGO_ENABLED=0 $(call go_test,quick) $(PLAIN) -json $(QUICK) | CGO_ENABLED=0 $(GO) run -trimpath ./internal/dev/citool tests
 else
-	@$(QUICK_TEST) $(GOTESTFLAGS) ./...
+	@CGO_ENABLED=0 $(GO) test -exec 'env -u GOGC' $(PLAIN) $(GOTESTFLAGS) ./...
 endif
 
 .PHONY: test-all
-test-all: ## every test, with the race detector and in random order: twenty minutes, and a C compiler
-	$(GO_TEST) -race -shuffle=on -timeout 40m $(GOTESTFLAGS) $(FIRST) ./...
+test-all: ## every test in random order, nearly all with the race detector: ten minutes, and a C compiler
+	$(call go_test,race) -race -p 3 -shuffle=on -timeout 40m $(GOTESTFLAGS) $(FIRST) ./...
+	CGO_ENABLED=0 $(call go_test,without-race) $(PLAIN) -shuffle=on $(GOTESTFLAGS) $(WITHOUT_RACE)
 
 .PHONY: conformance
 conformance: ## the suite of all storage drivers, as one table: driver by case
@@ -226,6 +227,10 @@ proto: ## generate crm/crmpb from crm/proto
 .PHONY: lint
 lint: ## run the linters that CI runs
 	.ci/lint
+
+.PHONY: vulncheck
+vulncheck: ## look for known vulnerabilities in the code that the program calls; needs the internet
+	go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./cmd/oprc-pm
 
 .PHONY: fmt
 fmt: ## format the Go sources

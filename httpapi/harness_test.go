@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -28,7 +29,13 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-func TestMain(m *testing.M) { os.Exit(testleak.Run(m)) }
+func TestMain(m *testing.M) {
+	// These tests mostly wait, so more of them run at once than there are CPUs.
+	if err := flag.Set("test.parallel", "4"); err != nil {
+		panic(err)
+	}
+	os.Exit(testleak.Run(m))
+}
 
 // patience is how long a test waits for something that must happen.
 const patience = time.Minute

@@ -1,10 +1,13 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 func TestReportTests(t *testing.T) {
@@ -223,5 +226,39 @@ func TestConformanceTable(t *testing.T) {
 	failed.note("./cluster", "TestConformance/3/shared/package/ok", "fail")
 	if err := failed.print(io.Discard); err == nil {
 		t.Error("a case failed: no error")
+	}
+}
+
+func TestReportSaysWhatItWaitsFor(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		events, send := io.Pipe()
+		go func() {
+			<-time.After(30 * time.Second)
+			fmt.Fprintln(send, `{"Action":"run","Package":"p","Test":"TestLong"}`)
+			<-time.After(15 * time.Second)
+			fmt.Fprintln(send, `{"Action":"pass","Package":"p","Test":"TestLong"}`)
+			_ = send.Close()
+		}()
+		var out strings.Builder
+		if err := reportTests(events, &out, io.Discard); err != nil {
+			t.Fatal(err)
+		}
+		if want := "...   0 passed, compiling\n...   0 passed, 1 running, such as p TestLong\n"; !strings.HasPrefix(out.String(), want) {
+			t.Errorf("got %q, want it to begin with %q", out.String(), want)
+		}
+	})
+}
+
+func TestOnlyABareDeadlineIsNoFailure(t *testing.T) {
+	t.Parallel()
+	for output, want := range map[string]bool{
+		"fuzz: elapsed: 5s, execs: 98648\n--- FAIL: FuzzX (5.04s)\n    context deadline exceeded\nFAIL\nexit status 1\n":      true,
+		"--- FAIL: FuzzX (0.04s)\n    --- FAIL: FuzzX/seed#0 (0.00s)\n        x_test.go:9: context deadline exceeded\nFAIL\n": false,
+		"--- FAIL: FuzzX (5.04s)\n    context deadline exceeded\n    Failing input written to testdata/fuzz/x\nFAIL\n":        false,
+	} {
+		if got := deadlineOnly([]byte(output)); got != want {
+			t.Errorf("got %v, want %v for %q", got, want, output)
+		}
 	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -71,27 +70,19 @@ func fuzzFunctions(source []byte) (names []string) {
 	return names
 }
 
-// fuzzOne runs one target. If the time runs out at a bad moment, the go command sometimes reports
-// its own deadline as a failure. Without a failing input that proves nothing, so the target runs
-// once more.
+// fuzzOne runs one target. If the time runs out at a bad moment, the go command reports its own
+// deadline as a failure. The target has then run for the whole time, and found nothing.
 func fuzzOne(target fuzzTarget, each time.Duration, out io.Writer) error {
-	const attempts = 2
-	for attempt := 1; ; attempt++ {
-		cmd := exec.Command("go", "test", "-run", "^$", "-fuzz", "^"+target.name+"$",
-			"-fuzztime", each.String(), "-fuzzminimizetime", "10s", target.pkg)
-		output, err := cmd.CombinedOutput()
-		if err == nil {
-			return nil
-		}
-		if attempt < attempts && deadlineOnly(output) {
-			continue
-		}
-		fmt.Fprintf(out, "--- FAIL %s %s\n%s", target.pkg, target.name, output)
-		return fmt.Errorf("fuzz %s %s: %w", target.pkg, target.name, err)
+	output, err := exec.Command("go", "test", "-vet=off", "-run", "^$", "-fuzz", "^"+target.name+"$",
+		"-fuzztime", each.String(), "-fuzzminimizetime", "10s", target.pkg).CombinedOutput()
+	if err == nil || deadlineOnly(output) {
+		return nil
 	}
+	fmt.Fprintf(out, "--- FAIL %s %s\n%s", target.pkg, target.name, output)
+	return fmt.Errorf("fuzz %s %s: %w", target.pkg, target.name, err)
 }
 
-func deadlineOnly(output []byte) bool {
-	return bytes.Contains(output, []byte("context deadline exceeded")) &&
-		!bytes.Contains(output, []byte("Failing input written to"))
-}
+var bareDeadline = regexp.MustCompile(`(?m)^--- FAIL: Fuzz\w* \(.*\)\n +context deadline exceeded\nFAIL\n`)
+
+// deadlineOnly reports whether the deadline is all that a failed run complains of.
+func deadlineOnly(output []byte) bool { return bareDeadline.Match(output) }

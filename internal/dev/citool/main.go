@@ -5,7 +5,7 @@
 //	citool tracked checks for content that must not be committed
 //	citool conformance runs the suite of all storage drivers and prints a table
 //
-// It uses only the standard library and starts no goroutines.
+// It uses only the standard library.
 package main
 
 import (

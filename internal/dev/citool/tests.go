@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -26,6 +27,9 @@ const crashLines = 20
 
 var crashStart = regexp.MustCompile(`^(panic|fatal error): `)
 
+// quietLimit is how long the report stays silent before it says what it is waiting for.
+const quietLimit = 20 * time.Second
+
 // A testEvent is one line of go test -json (go doc test2json).
 type testEvent struct {
 	Action  string
@@ -39,7 +43,11 @@ type testEvent struct {
 
 // A testReport collects the events of one run. Tests and subtests count alike.
 type testReport struct {
+	// mu guards all fields while events are read.
+	mu  sync.Mutex
 	out io.Writer
+	// quiet fires when no line was printed for quietLimit.
+	quiet *time.Timer
 	// output holds the output of each test, or of its package under an empty name. It is dropped as
 	// soon as the test passes.
 	output  map[testID]*strings.Builder
@@ -87,6 +95,10 @@ func reportTests(r io.Reader, out, totals io.Writer) error {
 		said:    map[testID][]string{},
 		crashes: map[string][]string{},
 	}
+	rep.mu.Lock()
+	rep.quiet = time.AfterFunc(quietLimit, rep.showProgress)
+	rep.mu.Unlock()
+	defer rep.quiet.Stop()
 	lines := bufio.NewReader(r)
 	for {
 		line, err := lines.ReadString('\n')
@@ -118,9 +130,23 @@ func reportTests(r io.Reader, out, totals io.Writer) error {
 	}
 }
 
+// showProgress says how far the run is, so that a slow compiler or a long test does not look like a hang.
+func (rep *testReport) showProgress() {
+	rep.mu.Lock()
+	defer rep.mu.Unlock()
+	doing := "compiling"
+	if running := rep.runningIn(func(testID) bool { return true }); len(running) > 0 {
+		doing = fmt.Sprintf("%d running, such as %s", len(running), running[0])
+	}
+	fmt.Fprintf(rep.out, "...   %d passed, %s\n", len(rep.passed), doing)
+	rep.quiet.Reset(quietLimit)
+}
+
 // line processes one line of input. A line that is not an event (output of make, a message of the
 // go command) is printed unchanged.
 func (rep *testReport) line(text string) {
+	rep.mu.Lock()
+	defer rep.mu.Unlock()
 	var ev testEvent
 	if !strings.HasPrefix(text, "{") || json.Unmarshal([]byte(text), &ev) != nil || ev.Action == "" {
 		fmt.Fprint(rep.out, text)
@@ -195,6 +221,7 @@ func (rep *testReport) endPackage(id testID, ev testEvent) {
 		verdict = "none"
 	}
 	fmt.Fprintf(rep.out, "%s  %s  %.1fs\n", verdict, id.pkg, ev.Elapsed)
+	rep.quiet.Reset(quietLimit)
 	delete(rep.output, id)
 }
 
@@ -254,6 +281,9 @@ func (rep *testReport) leave(selected func(testID) bool) {
 
 // finish completes the counts and prints the summary.
 func (rep *testReport) finish() {
+	rep.mu.Lock()
+	defer rep.mu.Unlock()
+	rep.quiet.Stop()
 	all := func(testID) bool { return true }
 	for _, test := range rep.runningIn(all) {
 		rep.fail(test)
