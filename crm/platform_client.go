@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -163,6 +164,9 @@ func (c *platformClient) explain(call string, err error) error {
 		return err
 	}
 	failed := &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Message: "Kubernetes: connection was lost", Err: err}
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		failed.Reason = ReasonNotListening
+	}
 	var known *kube.Error
 	if !errors.As(err, &known) {
 		return failed

@@ -145,8 +145,8 @@ func ListUnits(r Reader, deployment string, visit func(ref UnitRef, record []byt
 func DecodeUnits(r Reader, deployment string) ([]model.UnitStatus, error) {
 	units := []model.UnitStatus{}
 	err := ListUnits(r, deployment, func(ref UnitRef, record []byte) (bool, error) {
-		var unit model.UnitStatus
-		if err := json.Unmarshal(record, &unit); err != nil {
+		unit, err := model.ParseUnit(record)
+		if err != nil {
 			return false, fmt.Errorf("decode unit %s of %q in %q: %w", ref.Unit, deployment, ref.Cluster, err)
 		}
 		units = append(units, unit)

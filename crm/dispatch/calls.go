@@ -309,6 +309,6 @@ func askPhase(ctx context.Context, cluster crm.Cluster, c unitCall, id string) c
 	if err != nil {
 		return statusResult(unitphase.Verdict{}, err)
 	}
-	report := unitphase.Report{Condition: status.Status, Message: *cmp.Or(status.Message, new(""))}
+	report := unitphase.Report{Condition: status.Status, Message: crm.Printable(*cmp.Or(status.Message, new("")))}
 	return reported(c.record.Cluster, unitphase.Facts{Question: q, Report: &report, NoAccess: cluster.Kubernetes == nil})
 }

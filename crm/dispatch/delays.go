@@ -99,7 +99,7 @@ func (r *run) learn(t *unitCache, record model.UnitStatus, o *callResult) (wait 
 		o.Differs = t.corrected != record.Content() // only once: the CRM may just represent the same content differently
 		t.corrected = record.Content()
 	}
-	o.retell = now.Sub(t.told) >= doubled(textMin, textMax, t.retold) || o.Whole && t.retold < promptRemedies
+	o.retell = now.Sub(t.told) >= doubled(textMin, textMax, t.retold) || o.Whole && o.Reason != model.ReasonModuleFailed && t.retold < promptRemedies
 	next, gone := applyResult(record, *o, r.now())
 	t.listen(record, next, *o, now)
 	return wait, gone || o.NoVolume != "" || !sameUnit(record, next)

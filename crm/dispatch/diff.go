@@ -193,8 +193,10 @@ func (s desiredStep) note(record model.UnitStatus) model.UnitStatus {
 	if record.LastError == model.Sentence(model.ReasonNotRegistered) {
 		record.LastError = ""
 	}
-	// ReasonObjectsCarried stays: it determines how the unit is deleted, see leaving.
-	waits := record.Phase == model.UnitPending || record.Phase == model.UnitDeleting && record.Reason != model.ReasonObjectsCarried
+	// Two reasons stay: one determines how the unit is deleted (see leaving), the other that no rollout
+	// waits for its pods.
+	stays := record.Reason == model.ReasonObjectsCarried || record.Reason == model.ReasonMachineLost
+	waits := record.Phase == model.UnitPending || record.Phase == model.UnitDeleting && !stays
 	switch {
 	case waits && !s.open(record.Cluster):
 		return sayFrozen(record, model.ReasonWaitingForCluster)

@@ -523,3 +523,16 @@ func TestCallsTellOfTheirCluster(t *testing.T) {
 func said(condition, message string) unitphase.Verdict {
 	return unitphase.Decide(unitphase.Facts{Report: &unitphase.Report{Condition: condition, Message: message}})
 }
+
+// A cluster that can't be called must not hide a reason that later steps decide by.
+func TestUnreachableClusterKeepsReasonsThatDecide(t *testing.T) {
+	t.Parallel()
+	step := desiredStep{known: func(string) bool { return true }, open: func(string) bool { return false }}
+	for reason, want := range map[string]string{
+		model.ReasonMachineLost: model.ReasonMachineLost, model.ReasonObjectsCarried: model.ReasonObjectsCarried, "": model.ReasonWaitingForCluster,
+	} {
+		if got := step.note(model.UnitStatus{Phase: model.UnitDeleting, Reason: reason}).Reason; got != want {
+			t.Errorf("got %q for %q, want %q", got, reason, want)
+		}
+	}
+}

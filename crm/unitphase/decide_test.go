@@ -98,6 +98,15 @@ func TestDecide(t *testing.T) {
 	}
 }
 
+// The CRM calls a unit running whose data grid was never started. That must not count at the second look either.
+func TestPreparedUnitKeepsWaitingForAccess(t *testing.T) {
+	t.Parallel()
+	f := factsOf(crmSays("Running"), func(f *Facts) { f.NoAccess, f.Record.Reason = true, model.ReasonAwaitingAccess })
+	if got := Decide(f); got.Phase != model.UnitDeploying || got.Reason != model.ReasonAwaitingAccess {
+		t.Errorf("got %+v, want a unit that still waits", got)
+	}
+}
+
 // TestFailedModulesOutlastTheirProcess: the alarm must not end with every retry.
 func TestFailedModulesOutlastTheirProcess(t *testing.T) {
 	t.Parallel()

@@ -138,7 +138,7 @@ func isPassing(obstacle *kube.Error) bool {
 // awaitsAccess reports whether the data grid waits for a step that we can't take.
 func (f *Facts) awaitsAccess() bool {
 	r := &f.Record
-	return f.NoAccess && (r.Reason == model.ReasonAwaitingFunctions || r.Volume != nil && !r.Served)
+	return f.NoAccess && (r.Reason == model.ReasonAwaitingFunctions || r.Reason == model.ReasonAwaitingAccess || r.Volume != nil && !r.Served)
 }
 
 // reported returns the phase by the CRM's word, or "" if that says nothing.

@@ -108,6 +108,8 @@ type PlanChange struct {
 	Reason   string `json:"reason"`
 	// Waits is true if objects would be lost, so the change waits for permission.
 	Waits bool `json:"waits"`
+	// HoldsObjects is true if the unit is removed and may hold objects.
+	HoldsObjects bool `json:"holds_objects"`
 }
 
 // PackagePlan is the predicted result of storing a package.

@@ -134,7 +134,7 @@ func takeOverUnit(r storage.Reader, c *storage.RecordUnitStatus, cluster, id str
 				c.Remove = append(c.Remove, storage.UnitRef{Cluster: cluster, Unit: u.ID})
 			}
 		case u.Phase != model.UnitDeleting:
-			u.Adoption = model.AdoptionHeld
+			u.Adoption, u.Reason, u.Part, u.Function = model.AdoptionHeld, "", "", ""
 			u.Message = "an earlier package manager put " + id + " in its place; it stays until its deployment is deleted"
 			c.Put = append(c.Put, u)
 		}

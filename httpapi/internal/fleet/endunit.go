@@ -46,6 +46,7 @@ func EndUnit(rq web.Request) error {
 	now := time.Now().UTC()
 	unit := units[at]
 	unit.Phase, unit.Message, unit.LastTransitionTime = model.UnitDeleting, "ended by hand", now
+	unit.Reason, unit.Part, unit.Function = "", "", ""
 	if _, err := rq.Apply(storage.RecordUnitStatus{Deployment: key, Generation: d.Generation, Put: []model.UnitStatus{unit}, Events: []model.Event{{
 		At: now, Type: model.EventNormal, Kind: model.EventAboutDeployment, Name: key, Reason: "HeldUnitEnded", Message: "unit " + id + " in cluster " + unit.Cluster + " is ended by hand",
 	}}}, ""); err != nil {

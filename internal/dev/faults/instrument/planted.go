@@ -59,8 +59,8 @@ var planted = []Planted{
 	},
 	{
 		"unit-forgotten", "a unit counts as deleted when its cluster did not answer",
-		"github.com/oprc/oprc-pm/crm/dispatch", "calls.go", "o = makeCall(ctx, client, c)\n",
-		"o = makeCall(ctx, client, c)\n\tif c.call == callDelete {\n\t\to.err = nil\n\t}\n",
+		"github.com/oprc/oprc-pm/crm/dispatch", "calls.go", "o = makeCall(ctx, cluster, c)\n",
+		"o = makeCall(ctx, cluster, c)\n\tif c.call == callDelete {\n\t\to.err = nil\n\t}\n",
 	},
 	{
 		"term-left-out", "clusters are not told which leader calls",
