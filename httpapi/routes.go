@@ -177,7 +177,6 @@ func (s *Server) nodeRoutes() []route {
 		{post, "/api/v1/cluster/members/{name}/remove", "removeMember", nodes.RemoveMember, access.Nodes, access.Write, access.Everywhere, 0},
 		{post, "/api/v1/cluster/transfer-leader", "transferLeader", nodes.TransferLeader, access.Nodes, access.Write, access.Everywhere, 0},
 		{post, "/api/v1/cluster/compact", "compactNode", nodes.Compact, access.Nodes, access.Write, access.Everywhere, 0},
-
 		{post, "/api/v1/cluster/log-level", "setLogLevel", nodes.LogLevel, access.Nodes, access.Write, access.Everywhere, 0},
 		{get, "/api/v1/cluster/profiles/{kind}", "getProfile", nodes.Profile, access.Insides, access.Read, access.Everywhere, 0},
 		{get, "/api/v1/cluster/report", "getReport", nodes.Report, access.Insides, access.Read, access.Everywhere, 0},

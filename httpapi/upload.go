@@ -2,9 +2,7 @@ package httpapi
 
 import (
 	"bytes"
-	"io"
 	"net"
-	"net/http/httputil"
 	"strconv"
 
 	"github.com/valyala/fasthttp"
@@ -67,10 +65,7 @@ func (s *Server) withUploads(handle fasthttp.RequestHandler) fasthttp.RequestHan
 		ctx.HijackSetNoResponse(true)
 		ctx.Hijack(func(conn net.Conn) {
 			defer s.noteConn(ctx.Conn(), fasthttp.StateClosed)
-			u := &web.Upload{Conn: conn, Body: io.LimitReader(conn, size), Size: size, Waits: waits, Cfg: &s.node.Config}
-			if size < 0 {
-				u.Body = httputil.NewChunkedReader(conn)
-			}
+			u := web.NewUpload(conn, size, waits, &s.node.Config)
 			ctx.SetUserValue(web.UploadKey{}, u)
 			handle(ctx)
 			u.Respond(&ctx.Response)

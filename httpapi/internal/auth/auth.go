@@ -15,7 +15,7 @@ import (
 
 // Every request passes through permit, whatever its route: permit authenticates the caller and
 // checks that the operation is allowed at all. A read is checked again in the view that it is
-// answered from (see authrecheck.go), so that a revoked right is gone on every node.
+// answered from (see web/recheck.go), so that a revoked right is gone on every node.
 
 // errPlain is returned for credentials that were sent unencrypted.
 var errPlain = errors.New("the credentials came over plain HTTP, where others can read them: replace them (oprc-pm token rotate), and use HTTPS")

@@ -17,7 +17,7 @@ import (
 )
 
 // One caller must not use up the capacity that all callers need. The limits depend on the caller's
-// identity, so they are checked after permit. The identity is the principal if callers are
+// identity, so they are checked after Permit. The identity is the principal if callers are
 // authenticated, and otherwise the address.
 //
 //   - server.rates limits a caller's request rate; the default is no limit.
@@ -69,7 +69,7 @@ func (s *shares) Find(who string) *web.Share {
 }
 
 // TakeShare refuses a request if the caller's share is used up. If it returns a share, that share
-// holds a slot for the request until leave is called.
+// holds a slot for the request until Leave is called.
 func (room *Room) TakeShare(rq web.Request, r *web.ServedRoute) (*web.Share, error) {
 	cfg := rq.Node.Live.Load()
 	perSecond := cfg.Rates.Reads

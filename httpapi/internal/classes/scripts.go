@@ -43,7 +43,7 @@ func (s *scripting) close() {
 }
 
 // scripting returns the support for scripts, or an error that explains why it is unavailable.
-func (room *Room) scripting(rq web.Request) (*scripting, error) {
+func (room *Room) scripting() (*scripting, error) {
 	if room.scripts == nil {
 		return nil, model.Errorf(model.CodeUnavailable, "this node has no compiler configured: set scripts.compiler_url (OPRC_COMPILER_URL)")
 	}
@@ -86,7 +86,7 @@ type scriptAnswer struct {
 // script reads the request. With named, the request must name a class.
 func (room *Room) script(rq web.Request, named bool) (*scripting, scriptRequest, error) {
 	in := scriptRequest{}
-	scripting, err := room.scripting(rq)
+	scripting, err := room.scripting()
 	if err != nil {
 		return nil, in, err
 	}
@@ -240,7 +240,7 @@ type sourceAnswer struct {
 
 // GetScript returns the source of a class, or of the function that runs it.
 func (room *Room) GetScript(rq web.Request) error {
-	if _, err := room.scripting(rq); err != nil {
+	if _, err := room.scripting(); err != nil {
 		return err
 	}
 	pkg, err := rq.PathParam("name")

@@ -70,7 +70,7 @@ func predict(rq web.Request, a *application) (prediction, error) {
 }
 
 func (f *prediction) look(rq web.Request, a *application, r storage.Reader) error {
-	set, stored := a.Set, web.StoredIn{r}
+	set, stored := a.Set, web.StoredIn{Reader: r}
 	// Work on copies: the values that are kept depend on the stored state, which may differ on the
 	// next call.
 	set.Clusters, set.Deployments = slices.Clone(set.Clusters), slices.Clone(set.Deployments)
@@ -160,7 +160,7 @@ func (f *prediction) compare(set *manifest.Set, r storage.Reader, force bool, ta
 // predictCluster returns the change to a cluster, which depends on its manager.
 func predictCluster(c model.Cluster, r storage.Reader) (predictedObject, string, error) {
 	one := predictedObject{kind: "cluster", name: c.Name}
-	present, err := web.StoredIn{r}.GetCluster(context.Background(), c.Name)
+	present, err := web.StoredIn{Reader: r}.GetCluster(context.Background(), c.Name)
 	if err != nil && model.CodeOf(err) != model.CodeNotFound {
 		return one, "", err
 	}

@@ -31,7 +31,7 @@ func RefuseChecks(rq web.Request, set manifest.Set, force bool) error {
 				d.Project = storage.ProjectOf(pkg)
 			}
 		}
-		problems, err = set.CheckProblems(context.Background(), web.StoredIn{r})
+		problems, err = set.CheckProblems(context.Background(), web.StoredIn{Reader: r})
 		return err
 	})
 	if err == nil && !force {

@@ -14,9 +14,9 @@ type Config struct {
 	config.API
 	// Auth decides what happens to unauthorized requests.
 	Auth config.AuthMode
-	// Legacy makes the API respond like the platform's legacy package manager, see legacy.go.
+	// Legacy makes the API respond like the platform's legacy package manager, see documents/legacy.go.
 	Legacy bool
-	// StaticDir holds web pages that are served in place of the console, see staticdir.go.
+	// StaticDir holds web pages that are served in place of the console, see httpapi/staticdir.go.
 	StaticDir string
 	// Gateway is where requests for objects are forwarded.
 	Gateway config.Gateway

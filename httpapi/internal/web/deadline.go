@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// deadlineContext is a context with a deadline that creates its timer only when Done is called.
+// DeadlineContext is a context with a deadline that creates its timer only when Done is called.
 // Most reads and many writes finish without waiting, and never call it.
-type deadlineContext struct {
+type DeadlineContext struct {
 	base     context.Context
 	deadline time.Time
 
@@ -18,15 +18,15 @@ type deadlineContext struct {
 	cancel context.CancelFunc
 }
 
-var _ context.Context = (*deadlineContext)(nil)
+var _ context.Context = (*DeadlineContext)(nil)
 
-func newDeadlineContext(base context.Context, deadline time.Time) *deadlineContext {
-	return &deadlineContext{base: base, deadline: deadline}
+func newDeadlineContext(base context.Context, deadline time.Time) *DeadlineContext {
+	return &DeadlineContext{base: base, deadline: deadline}
 }
 
 // Release frees the timer. If Done was never called before the release, the context expires at its
 // deadline.
-func (c *deadlineContext) Release() {
+func (c *DeadlineContext) Release() {
 	c.mu.Lock()
 	cancel := c.cancel
 	c.mu.Unlock()
@@ -35,7 +35,7 @@ func (c *deadlineContext) Release() {
 	}
 }
 
-func (c *deadlineContext) materialize() context.Context {
+func (c *DeadlineContext) materialize() context.Context {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.inner == nil {
@@ -44,11 +44,14 @@ func (c *deadlineContext) materialize() context.Context {
 	return c.inner
 }
 
-func (c *deadlineContext) Deadline() (time.Time, bool) { return c.deadline, true }
+// Deadline implements context.Context.
+func (c *DeadlineContext) Deadline() (time.Time, bool) { return c.deadline, true }
 
-func (c *deadlineContext) Done() <-chan struct{} { return c.materialize().Done() }
+// Done implements context.Context.
+func (c *DeadlineContext) Done() <-chan struct{} { return c.materialize().Done() }
 
-func (c *deadlineContext) Err() error {
+// Err implements context.Context.
+func (c *DeadlineContext) Err() error {
 	c.mu.Lock()
 	inner := c.inner
 	c.mu.Unlock()
@@ -65,4 +68,4 @@ func (c *deadlineContext) Err() error {
 
 // Value materializes the context, so that the context package finds its own
 // cancel machinery in it and derives contexts without a goroutine.
-func (c *deadlineContext) Value(key any) any { return c.materialize().Value(key) }
+func (c *DeadlineContext) Value(key any) any { return c.materialize().Value(key) }

@@ -110,19 +110,19 @@ func (rq Request) missing(r *ServedRoute) error {
 	return model.Errorf(model.CodeNotFound, "%s %q does not exist", kind, name)
 }
 
-// allowedWatcher is a watcher that stops when its caller loses the required right.
-type allowedWatcher struct {
+// AllowedWatcher is a watcher that stops when its caller loses the required right.
+type AllowedWatcher struct {
 	storage.Watcher
 	allowed Standing
 }
 
 // Follow opens a watcher for the duration of a request.
-func (rq Request) Follow(ctx context.Context, since uint64, kinds ...storage.Kind) (*allowedWatcher, error) {
+func (rq Request) Follow(ctx context.Context, since uint64, kinds ...storage.Kind) (*AllowedWatcher, error) {
 	watcher, err := rq.Node.Store.Watch(ctx, storage.WatchOptions{Since: since, Kinds: append(kinds, storage.KindAccess), Moves: rq.Node.IsTenant(CallerOf(rq.Ctx))})
 	if err != nil {
 		return nil, err
 	}
-	w := &allowedWatcher{watcher, rq.Standing()}
+	w := &AllowedWatcher{watcher, rq.Standing()}
 	// The right may have been revoked before the watcher could see that.
 	if err := w.allowed.Check(ctx); err != nil {
 		w.Close()
@@ -132,7 +132,7 @@ func (rq Request) Follow(ctx context.Context, since uint64, kinds ...storage.Kin
 }
 
 // Next implements storage.Watcher.
-func (w *allowedWatcher) Next(ctx context.Context) ([]storage.Event, uint64, error) {
+func (w *AllowedWatcher) Next(ctx context.Context) ([]storage.Event, uint64, error) {
 	events, index, err := w.Watcher.Next(ctx)
 	if err == nil {
 		err = w.allowed.Check(ctx)
@@ -176,7 +176,7 @@ func (a *Standing) Check(ctx context.Context) error {
 	return a.renew(now, err)
 }
 
-// checkIn is like check, but uses the given view.
+// checkIn is like Check, but uses the given view.
 func (a *Standing) checkIn(r storage.Reader) error {
 	if a.Caller == nil {
 		return nil

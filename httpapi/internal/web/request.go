@@ -38,8 +38,8 @@ func (rq Request) ID() string {
 }
 
 // Deadline returns a context that is canceled after timeout, or when the server has shut down. The
-// caller must call release.
-func (rq Request) Deadline(timeout time.Duration) *deadlineContext {
+// caller must call Release.
+func (rq Request) Deadline(timeout time.Duration) *DeadlineContext {
 	return newDeadlineContext(rq.Node.Base, time.Now().Add(timeout))
 }
 
@@ -251,7 +251,7 @@ func (rq Request) View(opts storage.ReadOptions, fn func(storage.Reader) error) 
 	return info, err
 }
 
-// Look is like view, but sets no headers. Use it for data that is not part of the response.
+// Look is like View, but sets no headers. Use it for data that is not part of the response.
 func (rq Request) Look(opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error) {
 	if err := rq.Node.startedFor(opts); err != nil {
 		return storage.ReadInfo{}, err

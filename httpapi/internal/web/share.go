@@ -20,10 +20,10 @@ const (
 
 // Share tracks the resources that one caller uses.
 type Share struct {
-	// Reads and writes are nil until a limit is set.
+	// Reads and Writes are nil until a limit is set.
 	Reads, Writes atomic.Pointer[rate.Limiter]
 	Wrong         *rate.Limiter
-	// Handled, waiting and watching count the slots that the caller holds.
+	// Handled, waiting and Watching count the slots that the caller holds.
 	Handled, waiting, Watching atomic.Int64
 }
 

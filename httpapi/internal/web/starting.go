@@ -23,7 +23,7 @@ func (n *Node) Started() error {
 	return nil
 }
 
-// startedFor is like started, for a read. A stale read of the local state is always possible.
+// startedFor is like Started, for a read. A stale read of the local state is always possible.
 func (n *Node) startedFor(opts storage.ReadOptions) error {
 	if opts.Consistency == storage.Stale {
 		return nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/http/httputil"
 	"os"
 	"time"
 
@@ -20,18 +21,28 @@ type UploadKey struct{}
 
 // Upload is a request body that is read from the connection. Only silence times out.
 type Upload struct {
-	Conn net.Conn
-	Body io.Reader
-	// Size is negative for a body in chunks. read counts the bytes so far.
-	Size, read int64
-	// Waits is true while the client waits for 100 Continue.
-	Waits bool
+	conn net.Conn
+	body io.Reader
+	// size is negative for a body in chunks. read counts the bytes so far.
+	size, read int64
+	// waits is true while the client waits for 100 Continue.
+	waits bool
 	// ended is true once the body was read to its end, or failed.
 	ended bool
-	Cfg   *Config
+	cfg   *Config
 	// The whole body may take limit, which lasts until end.
 	limit time.Duration
 	end   time.Time
+}
+
+// NewUpload returns the body of this size that follows on a connection. waits is true if the client
+// waits for 100 Continue.
+func NewUpload(conn net.Conn, size int64, waits bool, cfg *Config) *Upload {
+	u := &Upload{conn: conn, body: io.LimitReader(conn, size), size: size, waits: waits, cfg: cfg}
+	if size < 0 {
+		u.body = httputil.NewChunkedReader(conn)
+	}
+	return u
 }
 
 // UploadBody returns the body of an upload, and its size or a negative number. It must arrive within
@@ -39,7 +50,7 @@ type Upload struct {
 func (rq Request) UploadBody(limit time.Duration) (io.Reader, int64) {
 	if u, ok := rq.Ctx.UserValue(UploadKey{}).(*Upload); ok {
 		u.limit, u.end = limit, time.Now().Add(limit)
-		return u, u.Size
+		return u, u.size
 	}
 	body := rq.Ctx.PostBody() // isUpload does not recognize every spelling of the path
 	return bytes.NewReader(body), int64(len(body))
@@ -47,20 +58,20 @@ func (rq Request) UploadBody(limit time.Duration) (io.Reader, int64) {
 
 // Read implements io.Reader.
 func (u *Upload) Read(p []byte) (int, error) {
-	if u.Waits {
-		u.Waits = false
-		u.Conn.SetWriteDeadline(time.Now().Add(u.Cfg.WriteTimeout))
-		_, _ = io.WriteString(u.Conn, "HTTP/1.1 100 Continue\r\n\r\n") // the read fails too
+	if u.waits {
+		u.waits = false
+		u.conn.SetWriteDeadline(time.Now().Add(u.cfg.WriteTimeout))
+		_, _ = io.WriteString(u.conn, "HTTP/1.1 100 Continue\r\n\r\n") // the read fails too
 	}
-	u.Conn.SetReadDeadline(Within(u.Cfg.ReadTimeout, u.end))
-	n, err := u.Body.Read(p)
+	u.conn.SetReadDeadline(Within(u.cfg.ReadTimeout, u.end))
+	n, err := u.body.Read(p)
 	u.read += int64(n)
 	u.ended = err != nil
 	switch {
-	case err == nil, errors.Is(err, io.EOF) && u.read >= u.Size:
+	case err == nil, errors.Is(err, io.EOF) && u.read >= u.size:
 		return n, err
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return n, model.Errorf(CodeRequestTimeout, "the body paused for more than %s, or took more than %s", u.Cfg.ReadTimeout, u.limit)
+		return n, model.Errorf(CodeRequestTimeout, "the body paused for more than %s, or took more than %s", u.cfg.ReadTimeout, u.limit)
 	}
 	return n, model.Errorf(model.CodeInvalid, "the body broke off after %d bytes", u.read)
 }
@@ -69,17 +80,17 @@ func (u *Upload) Read(p []byte) (int, error) {
 // with unread bytes would reset it, and a client that is still sending might never see the reason.
 func (u *Upload) Respond(response *fasthttp.Response) {
 	response.SetConnectionClose()
-	u.Conn.SetWriteDeadline(time.Now().Add(u.Cfg.WriteTimeout))
-	out := bufio.NewWriter(u.Conn)
+	u.conn.SetWriteDeadline(time.Now().Add(u.cfg.WriteTimeout))
+	out := bufio.NewWriter(u.conn)
 	if response.Write(out) != nil || out.Flush() != nil {
 		return
 	}
 	switch {
 	case !u.ended:
-		u.Conn.SetReadDeadline(time.Now().Add(u.Cfg.ReadTimeout))
-		_, _ = io.Copy(io.Discard, u.Body)
-	case u.Size < 0: // the line that ends the chunks is still unread
-		conns.Drain(u.Conn)
+		u.conn.SetReadDeadline(time.Now().Add(u.cfg.ReadTimeout))
+		_, _ = io.Copy(io.Discard, u.body)
+	case u.size < 0: // the line that ends the chunks is still unread
+		conns.Drain(u.conn)
 	}
 }
 
