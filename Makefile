@@ -26,9 +26,9 @@ WITHOUT_RACE = $(shell awk '/^[a-z]/ { print "./" $$1 }' .ci/without-race)
 FUZZTIME    ?= 30s
 EXAMPLE     ?= deploy/examples/echo.yml
 
-# Tests that wait more than they compute go first: the others run meanwhile. But not those of
-# ./internal/dev/testproc: beside its many processes, nodes in one process lose their elections.
-FIRST := ./cluster ./storage/etcd ./cmd/oprc-pm
+# Tests that wait more than they compute go first: the others run meanwhile. ./internal/dev/testproc
+# comes after ./cluster: beside its many processes, nodes in one process lose their elections.
+FIRST := ./cluster ./storage/etcd ./cmd/oprc-pm ./cluster/datadir ./bench ./internal/dev/testproc
 
 .DEFAULT_GOAL := help
 
