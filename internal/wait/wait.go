@@ -1,4 +1,4 @@
-// Package wait provides two things that every timed loop needs: a pause that a context can cancel,
+// Package wait provides what every loop needs: waits that a context can cancel, wake-ups,
 // and jitter, so that many loops do not act at the same moment.
 //
 // It starts no goroutines and holds no locks.
@@ -23,6 +23,24 @@ func For(ctx context.Context, d time.Duration) bool {
 		return true
 	case <-ctx.Done():
 		return false
+	}
+}
+
+// On waits until c delivers a value or is closed, and returns false if ctx ends first.
+func On[T any](ctx context.Context, c <-chan T) bool {
+	select {
+	case <-c:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// Wake signals on c without blocking. If c is full, its reader has been woken already.
+func Wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
 	}
 }
 

@@ -1,6 +1,7 @@
 package modules
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -55,9 +56,7 @@ func New(cfg Config, deps Deps) *Store {
 	if deps.Peers == nil {
 		deps.Peers = func() ([]Peer, bool) { return nil, true }
 	}
-	if deps.Logger == nil {
-		deps.Logger = slog.New(slog.DiscardHandler)
-	}
+	deps.Logger = cmp.Or(deps.Logger, slog.New(slog.DiscardHandler))
 	return &Store{
 		cfg: cfg, deps: deps, room: room{folder: cfg.Folder, limit: cfg.MaxBytes, spare: deps.Spare},
 		named:  namedSet{due: map[string]time.Time{}, needed: map[string]bool{}, absent: map[string]bool{}, changed: make(chan struct{}, 1)},
@@ -179,7 +178,7 @@ func (s *Store) majority(ctx context.Context, peers []Peer, voter, here bool, ca
 		return true, []error{errNoVoter}
 	case holders > voters/2:
 		return false, nil
-	case !s.copies.take(ctx, patience):
+	case !s.copies.take(ctx, syncPatience): // a copy may hold its slot that long
 		return true, []error{errors.New("this node is busy copying other modules")}
 	}
 	defer s.copies.give()

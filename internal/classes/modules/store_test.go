@@ -30,6 +30,23 @@ type node struct {
 	// older and learner say what the others know about it.
 	older, learner bool
 	calls          atomic.Int64
+	// syncTime is how long its disk takes for a module.
+	syncTime time.Duration
+}
+
+// slowDisk delays the second answer of a connection, which says that a module is synced.
+type slowDisk struct {
+	net.Conn
+	syncTime time.Duration
+	answers  int
+}
+
+func (d *slowDisk) Write(p []byte) (int, error) {
+	if d.answers++; d.answers == 2 && d.syncTime > 0 {
+		<-time.After(d.syncTime)
+		_ = d.SetWriteDeadline(time.Time{}) // the write reports a closed pipe
+	}
+	return d.Conn.Write(p)
 }
 
 // nodes returns stores that are connected by pipes.
@@ -54,7 +71,7 @@ func nodes(t *testing.T, count int) []*node {
 			}
 			near, far := net.Pipe()
 			if !n.frozen.Load() {
-				serving.Go(func() { n.Serve(t.Context(), far) })
+				serving.Go(func() { n.Serve(t.Context(), &slowDisk{Conn: far, syncTime: n.syncTime}) })
 			}
 			return near, nil
 		}
@@ -135,6 +152,23 @@ func TestPutNeedsAMajority(t *testing.T) {
 		wantCode(t, "without room on the other voter", n[0].put("b"), model.CodeDiskFull)
 		n[2].older = true
 		wantCode(t, "beside an older release", n[0].put("b"), "")
+	})
+}
+
+// TestUploadsWaitForSlowDisks uploads more modules at once than a node copies at once.
+//
+// Fault: The other voter takes a minute to sync a module.
+// Expected: The uploads that find no slot wait for one, and succeed.
+func TestUploadsWaitForSlowDisks(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := nodes(t, 2)
+		n[1].syncTime = time.Minute
+		var uploads sync.WaitGroup
+		for i := range cap(n[0].copies) + 2 {
+			uploads.Go(func() { wantCode(t, "upload", n[0].put(strconv.Itoa(i)), "") })
+		}
+		uploads.Wait()
 	})
 }
 
