@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -24,6 +25,7 @@ import (
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
+	"github.com/oprc/oprc-pm/model"
 )
 
 // Interfaces that programs and scripts rely on must stay. Each list in testdata/released records
@@ -182,6 +184,13 @@ func memberNames(place string, value any, to map[string]bool) {
 func TestReleasedRoutesAndAnswers(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
+	// Until its first probe, a cluster counts as the platform's, and its units have other members.
+	waitFor(t, "the clusters are healthy", func() error {
+		if out := oprc(t, server, "", "get", "clusters").out; strings.Count(out, model.ClusterHealthy) != 2 {
+			return errors.New(out)
+		}
+		return nil
+	})
 	text, err := os.ReadFile(example)
 	if err != nil {
 		t.Fatal(err)
@@ -239,6 +248,7 @@ func TestReleasedRoutesAndAnswers(t *testing.T) {
 		}
 	}
 	closedAnswers(t, answers)
+	platformAnswers(t, answers)
 	keep(t, "routes", routes)
 	keep(t, "answers", answers)
 }
@@ -292,6 +302,22 @@ func closedAnswers(t *testing.T, answers map[string]bool) {
 		if json.Unmarshal([]byte(text), &answer) == nil {
 			memberNames(fmt.Sprintf("as admin, %s %s %d", rq[0], rq[1], status), answer, answers)
 		}
+	}
+}
+
+// platformAnswers adds the members that only the units of the platform's CRM have.
+func platformAnswers(t *testing.T, answers map[string]bool) {
+	t.Helper()
+	server, _ := startTwoPlatformClusters(t)
+	withObjects := strings.Replace(shopInTwo("", ""), "stateless: true", "stateless: false", 1)
+	oprc(t, server, withObjects, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
+	for _, path := range []string{"/api/v1/deployments/{key}/units", "/api/v1/clusters/{name}/units"} {
+		status, text := askNode(t, server, "", http.MethodGet, strings.NewReplacer("{key}", "D", "{name}", "east").Replace(path), "")
+		var answer any
+		if err := json.Unmarshal([]byte(text), &answer); err != nil {
+			t.Fatal(err)
+		}
+		memberNames(fmt.Sprintf("GET %s %d", path, status), answer, answers)
 	}
 }
 

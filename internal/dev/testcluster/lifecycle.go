@@ -37,14 +37,7 @@ func (c *Cluster) start(i int, cfg cluster.Config) *cluster.Node {
 	if s.node != nil {
 		c.t.Fatalf("node %d is up already", i)
 	}
-	node := cluster.New(cfg, c.deps(i))
-	err := node.Open(context.Background())
-	if errors.Is(err, syscall.EADDRINUSE) {
-		// If a port was taken while the node was down, the node moves to new ports.
-		cfg.ClusterAddr, cfg.GossipAddr = anyAddr, anyAddr
-		node = cluster.New(cfg, c.deps(i))
-		err = node.Open(context.Background())
-	}
+	node, err := c.open(i, cfg)
 	if err != nil {
 		c.t.Fatalf("open node %d: %v", i, err)
 	}
@@ -52,6 +45,18 @@ func (c *Cluster) start(i int, cfg cluster.Config) *cluster.Node {
 	c.fabric.gossipsAt(node.GossipAddr(), i)
 	s.cfg.ClusterAddr, s.cfg.GossipAddr = node.ClusterAddr(), node.GossipAddr()
 	return node
+}
+
+// open opens node i. If a port was taken while the node was down, the node moves to new ports.
+func (c *Cluster) open(i int, cfg cluster.Config) (*cluster.Node, error) {
+	node := cluster.New(cfg, c.deps(i))
+	err := node.Open(context.Background())
+	if errors.Is(err, syscall.EADDRINUSE) {
+		cfg.ClusterAddr, cfg.GossipAddr = anyAddr, anyAddr
+		node = cluster.New(cfg, c.deps(i))
+		err = node.Open(context.Background())
+	}
+	return node, err
 }
 
 func (c *Cluster) deps(i int) cluster.Deps {
@@ -64,8 +69,7 @@ func (c *Cluster) deps(i int) cluster.Deps {
 
 // TryStart starts node i, which is down, and returns why it does not start.
 func (c *Cluster) TryStart(i int) error {
-	node := cluster.New(c.slots[i].cfg, c.deps(i))
-	err := node.Open(context.Background())
+	node, err := c.open(i, c.slots[i].cfg)
 	if err == nil {
 		err = errors.Join(errors.New("it started"), node.Close())
 	}

@@ -2,6 +2,7 @@ package testcluster
 
 import (
 	"context"
+	"net"
 	"testing"
 
 	"github.com/oprc/oprc-pm/storage"
@@ -15,6 +16,22 @@ func TestOneNode(t *testing.T) {
 	}
 	if got, want := res.Outcome, storage.Created; got != want {
 		t.Errorf("outcome = %v, want %v", got, want)
+	}
+}
+
+// TestRestartWithATakenGossipPort covers the port whose library returns only the text of its error.
+//
+// Fault: Another socket takes the port while the node is down.
+// Expected: The node starts on new ports.
+func TestRestartWithATakenGossipPort(t *testing.T) {
+	c := New(t, 1)
+	old := c.Node(0).GossipAddr()
+	c.Stop(0)
+	if taken, err := net.Listen("tcp", old); err == nil { // or else it is taken already
+		defer taken.Close()
+		if got := c.Restart(0).GossipAddr(); got == old {
+			t.Errorf("the node still has %s", got)
+		}
 	}
 }
 
