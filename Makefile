@@ -22,7 +22,6 @@ export GORACE := clear_shadow_mmap_threshold=1073741824 atexit_sleep_ms=50 $(GOR
 GOTESTFLAGS ?=
 QUICK        = $(shell go list ./... | awk 'FNR == NR { if ($$1 == "*") slow[$$2]; next } \
   { name = $$0; sub("^[^/]*/[^/]*/[^/]*/", "", name); if (!(name in slow)) print }' .ci/slow-tests -)
-WITHOUT_RACE = $(shell awk '/^[a-z]/ { print "./" $$1 }' .ci/without-race)
 FUZZTIME    ?= 30s
 EXAMPLE     ?= deploy/examples/echo.yml
 
@@ -62,9 +61,8 @@ else
 endif
 
 .PHONY: test-all
-test-all: ## every test in random order, nearly all with the race detector: ten minutes, and a C compiler
-	$(call go_test,race) -race -p 3 -shuffle=on -timeout 40m $(GOTESTFLAGS) $(FIRST) ./...
-	CGO_ENABLED=0 $(call go_test,without-race) $(PLAIN) -shuffle=on $(GOTESTFLAGS) $(WITHOUT_RACE)
+test-all: ## every test, with the race detector and in random order: fifteen minutes, and a C compiler
+	$(call go_test,all) -race -p 3 -shuffle=on -timeout 40m $(GOTESTFLAGS) $(FIRST) ./...
 
 .PHONY: conformance
 conformance: ## the suite of all storage drivers, as one table: driver by case

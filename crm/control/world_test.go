@@ -59,6 +59,8 @@ type world struct {
 	crmCfg  crm.Config
 	cfg     Config
 	logger  *slog.Logger
+	// parsed holds the results of parseOnce.
+	parsed sync.Map
 
 	// mu guards what follows.
 	mu sync.Mutex
@@ -109,7 +111,7 @@ func newWorld(t *testing.T, clusters int) *world {
 	h, d, f, r := &w.cfg.Health, &w.cfg.Dispatch, &w.cfg.Failover, &w.cfg.Drift
 	h.Interval, h.Timeout, h.FailureThreshold = 100*time.Millisecond, 2*time.Second, 3
 	h.OpenTimeout, h.RetryTimeout, h.RecordDelay = 100*time.Millisecond, 200*time.Millisecond, 5*time.Millisecond
-	d.PollMin, d.PollMax, d.SettledPollInterval = 2*time.Millisecond, 20*time.Millisecond, 200*time.Millisecond
+	d.PollMin, d.PollMax, d.SettledPollInterval = timeToRunning/2, timeToRunning, 200*time.Millisecond
 	d.BackoffMin, d.BackoffMax, d.BackoffLong = 5*time.Millisecond, 50*time.Millisecond, 100*time.Millisecond
 	d.RefusedRetryInterval, d.UncertainPeriod, d.CoalesceDelay = 50*time.Millisecond, 20*time.Millisecond, time.Millisecond
 	f.Toleration, f.Recovery, f.BrakeHoldOff = time.Second, 300*time.Millisecond, 300*time.Millisecond
@@ -230,12 +232,25 @@ func (w *world) scan(prefix string, fn func(value []byte) error) {
 	}
 }
 
+// parseOnce decodes each stored value only once: tests poll, and decoding is slow under the race detector.
+// Callers share the result.
+func parseOnce[T any](w *world, value []byte, parse func([]byte) (T, error)) (T, error) {
+	if known, is := w.parsed.Load(string(value)); is {
+		return known.(T), nil
+	}
+	parsed, err := parse(value)
+	if err == nil {
+		w.parsed.Store(string(value), parsed)
+	}
+	return parsed, err
+}
+
 // deployments are all there are, by key.
 func (w *world) deployments() map[string]model.Deployment {
 	w.t.Helper()
 	all := map[string]model.Deployment{}
 	w.scan(storage.DeploymentPrefix, func(value []byte) error {
-		d, err := model.ParseDeployment(value)
+		d, err := parseOnce(w, value, model.ParseDeployment)
 		all[d.Key] = d
 		return err
 	})
@@ -247,7 +262,7 @@ func (w *world) units() map[string][]model.UnitStatus {
 	w.t.Helper()
 	all := map[string][]model.UnitStatus{}
 	w.scan(storage.UnitPrefix, func(value []byte) error {
-		u, err := model.ParseUnit(value)
+		u, err := parseOnce(w, value, model.ParseUnit)
 		all[u.DeploymentKey] = append(all[u.DeploymentKey], u)
 		return err
 	})
