@@ -41,8 +41,7 @@ func (BinaryOptions) measure(_ context.Context, x *experiment) error {
 // else it needs.
 func staticallyLinked(path string) (static bool, why string, err error) {
 	file, err := elf.Open(path)
-	var format *elf.FormatError
-	if errors.As(err, &format) {
+	if _, ok := errors.AsType[*elf.FormatError](err); ok {
 		return false, "unknown: not an ELF file", nil
 	}
 	if err != nil {

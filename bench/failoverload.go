@@ -187,15 +187,13 @@ func (c *failoverClient) attempt(ctx context.Context, now time.Time, i int) (*fa
 	conn.req.Header.SetHost(conn.addr)
 	conn.req.Header.SetBytesV("Idempotency-Key", c.key)
 	if err := conn.roundTrip(ctx, now); err != nil {
-		var op *net.OpError
-		if errors.As(err, &op) && op.Op == "dial" {
+		if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
 			return trouble(troubleRefused, err)
 		}
 		return trouble(troubleLost, err)
 	}
 	err := c.load.docs.checkPut(i, &conn.resp)
-	var unable *statusError
-	if errors.As(err, &unable) {
+	if _, ok := errors.AsType[*statusError](err); ok {
 		return trouble(troubleUnable, err)
 	}
 	return nil, err
@@ -203,12 +201,10 @@ func (c *failoverClient) attempt(ctx context.Context, now time.Time, i int) (*fa
 
 // reason returns the text of err without the details that vary between attempts.
 func reason(err error) string {
-	var status *statusError
-	if errors.As(err, &status) {
+	if status, ok := errors.AsType[*statusError](err); ok {
 		return fmt.Sprintf("status %d: %s", status.status, status.body)
 	}
-	var op *net.OpError
-	if errors.As(err, &op) {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
 		return op.Op + ": " + op.Err.Error()
 	}
 	return err.Error()

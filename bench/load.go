@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 )
@@ -64,8 +65,7 @@ type tally struct {
 }
 
 func (t *tally) add(err error) {
-	var wrong *WrongAnswerError
-	if errors.As(err, &wrong) {
+	if _, ok := errors.AsType[*WrongAnswerError](err); ok {
 		t.wrong++
 	} else {
 		t.errors++
@@ -74,10 +74,8 @@ func (t *tally) add(err error) {
 }
 
 func (t *tally) sample(text string) {
-	for _, known := range t.samples {
-		if known == text {
-			return
-		}
+	if slices.Contains(t.samples, text) {
+		return
 	}
 	if len(t.samples) < maxSamples {
 		t.samples = append(t.samples, text)

@@ -73,8 +73,7 @@ func (s machineSample) othersSince(before machineSample) *float64 {
 		return nil
 	}
 	busy, own, all := float64(s.busy)-float64(before.busy), float64(s.own)-float64(before.own), float64(s.all-before.all)
-	share := max(busy-own, 0) / all
-	return &share
+	return new(max(busy-own, 0) / all)
 }
 
 // quietShare is the largest share of other work at which a machine still counts as quiet.

@@ -40,7 +40,6 @@ type usageSample struct {
 
 type processSample struct {
 	name  string
-	pid   int
 	cpu   time.Duration
 	rss   uint64
 	anon  uint64
@@ -55,7 +54,7 @@ type processSample struct {
 func sampleUsage(processes []Process) usageSample {
 	sample := usageSample{self: selfCPU()}
 	for _, p := range processes {
-		s := processSample{name: p.Name, pid: p.PID}
+		s := processSample{name: p.Name}
 		var cpuErr, memErr error
 		s.cpu, cpuErr = readCPU(p.PID)
 		s.rss, s.anon, memErr = readMemory(p.PID)

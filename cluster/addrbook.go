@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/oprc/oprc-pm/cluster/datadir"
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 // addrBook holds the addresses of the other servers. The most recent address wins, whether it came
@@ -61,10 +62,7 @@ func (b *addrBook) learn(id, addr string) {
 	if !changed {
 		return
 	}
-	select {
-	case b.dirty <- struct{}{}:
-	default:
-	}
+	wait.Wake(b.dirty)
 	if before != "" && b.moved != nil {
 		b.moved(id, addr)
 	}

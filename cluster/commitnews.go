@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 // A follower learns of a commit from the leader's next message. If no entry follows, the library
@@ -100,10 +102,7 @@ func (p *progress) begin(id raft.ServerID, a *raft.AppendEntriesRequest) func(ta
 
 // wake makes runCommitNews check for followers to notify of a commit.
 func (p *progress) wake() {
-	select {
-	case p.kick <- struct{}{}:
-	default:
-	}
+	wait.Wake(p.kick)
 }
 
 func (p *progress) enter(id raft.ServerID, term uint64) *peerProgress {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -107,7 +108,7 @@ func (n *Node) understood(data []byte) error {
 	if !ok {
 		return model.Errorf(model.CodeFailedPrecondition,
 			"the leader %s runs release %s, which does not know this change (kind %d): every node needs the release that introduced it",
-			n.cfg.NodeName, orUnknown(n.cfg.Version), kind)
+			n.cfg.NodeName, cmp.Or(n.cfg.Version, "unknown"), kind)
 	}
 	return n.allHave(f)
 }
@@ -163,13 +164,6 @@ func (n *Node) labelOf(id string) string {
 		label += " (release " + version + ")"
 	}
 	return label
-}
-
-func orUnknown(version string) string {
-	if version == "" {
-		return "unknown"
-	}
-	return version
 }
 
 // toldFeatures formats the level that a node reported; 0 stands for the releases that report none.

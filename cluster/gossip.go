@@ -18,6 +18,7 @@ import (
 
 	"github.com/oprc/oprc-pm/cluster/internal/liblog"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 // memberMeta is what a node publishes about itself through gossip. It must stay within memberlist's
@@ -280,10 +281,7 @@ func (g *gossip) setMeta(meta memberMeta) error {
 	g.meta, g.encoded = meta, encoded
 	g.mu.Unlock()
 	if changed {
-		select {
-		case g.update <- struct{}{}:
-		default:
-		}
+		wait.Wake(g.update)
 	}
 	return nil
 }

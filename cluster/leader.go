@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -62,10 +63,7 @@ func newLeadership() *leadership {
 }
 
 func (l *leadership) poke() {
-	select {
-	case l.kick <- struct{}{}:
-	default:
-	}
+	wait.Wake(l.kick)
 }
 
 // edgeSeen records an edge and cancels the current run.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -271,10 +272,7 @@ func (p *proposer) mayGo() bool {
 }
 
 func (p *proposer) makeRoom() {
-	select {
-	case p.room <- struct{}{}:
-	default:
-	}
+	wait.Wake(p.room)
 }
 
 // pack collects proposals that can share an entry, beginning with first, until the queue is empty,

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 // A read index is a log index such that a node which has applied it has applied every write
@@ -58,10 +60,7 @@ func (r *rounds) join(w readWaiter) {
 		return
 	}
 	r.metrics.readWaiters.Inc()
-	select {
-	case r.kick <- struct{}{}:
-	default:
-	}
+	wait.Wake(r.kick)
 }
 
 // run executes rounds until ctx ends.

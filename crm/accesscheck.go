@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -66,10 +67,7 @@ func (a *accessCheck) result(ctx context.Context, check func(context.Context) ac
 	if done != nil {
 		ctx, cancel := context.WithTimeout(ctx, accessPatience)
 		defer cancel()
-		select {
-		case <-done:
-		case <-ctx.Done():
-		}
+		wait.On(ctx, done)
 	}
 	return a.newest()
 }

@@ -12,6 +12,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/VictoriaMetrics/metrics"
+
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 // caller holds the logic that the clients of both protocols share: timeouts, concurrency limits,
@@ -49,11 +51,7 @@ func (c *caller) read(ctx context.Context, call string, from Origin, do func(con
 		if ClassOf(err) != ClassRetryable || attempt >= c.attempts || ctx.Err() != nil {
 			return err
 		}
-		timer := time.NewTimer(pause/2 + rand.N(pause))
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
+		if !wait.For(ctx, pause/2+rand.N(pause)) {
 			return err
 		}
 		pause *= 2

@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -170,12 +171,10 @@ func TokenKey(name string) string {
 
 // Validate returns all problems, joined.
 func (c Config) Validate() error {
-	var errs []error
+	var errs Problems
 	for _, key := range slices.Sorted(maps.Keys(c.Clusters)) {
 		cluster := c.Clusters[key]
-		if cluster.Name != "" && cluster.Name != key {
-			errs = append(errs, fmt.Errorf("cluster %q: name %q differs from its key", key, cluster.Name))
-		}
+		errs.AddIf(cluster.Name != "" && cluster.Name != key, "cluster %q: name %q differs from its key", key, cluster.Name)
 		cluster.Name = key
 		if err := cluster.Validate(); err != nil {
 			errs = append(errs, fmt.Errorf("cluster %q: %w", key, err))
@@ -192,10 +191,8 @@ func (c Config) Validate() error {
 
 // Validate returns all problems, joined. It does not check files.
 func (c ClusterConfig) Validate() error {
-	var errs []error
-	if !validClusterName(c.Name) {
-		errs = append(errs, fmt.Errorf("name must consist of at most %d letters, digits, - and _", model.MaxEnvironmentLength))
-	}
+	var errs Problems
+	errs.AddIf(!validClusterName(c.Name), "name must consist of at most %d letters, digits, - and _", model.MaxEnvironmentLength)
 	base, err := parseBaseURL(c.BaseURL)
 	switch {
 	case err != nil:
@@ -205,34 +202,20 @@ func (c ClusterConfig) Validate() error {
 	case c.Auth.Type == AuthCertificate && base.Scheme != "https":
 		errs = append(errs, errors.New("certificate authentication needs a base URL with https://"))
 	}
-	if c.Protocol != "" && c.Protocol != model.ProtocolHTTP && c.Protocol != model.ProtocolGRPC {
-		errs = append(errs, fmt.Errorf("protocol %q is neither http nor grpc", string(c.Protocol)))
-	}
+	errs.AddIf(c.Protocol != "" && c.Protocol != model.ProtocolHTTP && c.Protocol != model.ProtocolGRPC, "protocol %q is neither http nor grpc", string(c.Protocol))
 	errs = append(errs, c.validateLimits()...)
 	errs = append(errs, c.Auth.validate()...)
-	if c.Kubernetes != nil && c.Protocol != model.ProtocolGRPC {
-		errs = append(errs, errors.New("access to Kubernetes is for CRMs that speak gRPC"))
-	}
-	if c.TLS.CertFile == "" && c.TLS.KeyFile != "" {
-		errs = append(errs, errors.New("client key is given without a client certificate"))
-	}
+	errs.AddIf(c.Kubernetes != nil && c.Protocol != model.ProtocolGRPC, "access to Kubernetes is for CRMs that speak gRPC")
+	errs.AddIf(c.TLS.CertFile == "" && c.TLS.KeyFile != "", "client key is given without a client certificate")
 	return errors.Join(errs...)
 }
 
 func (c ClusterConfig) validateLimits() []error {
-	var errs []error
-	if c.Timeout <= 0 {
-		errs = append(errs, errors.New("timeout must be positive"))
-	}
-	if c.RetryAttempts < 0 {
-		errs = append(errs, errors.New("retry attempts must not be negative"))
-	}
-	if c.MaxConcurrency <= 0 {
-		errs = append(errs, errors.New("max concurrency must be positive"))
-	}
-	if c.MaxResponseBytes <= 0 {
-		errs = append(errs, errors.New("max response bytes must be positive"))
-	}
+	var errs Problems
+	errs.AddIf(c.Timeout <= 0, "timeout must be positive")
+	errs.AddIf(c.RetryAttempts < 0, "retry attempts must not be negative")
+	errs.AddIf(c.MaxConcurrency <= 0, "max concurrency must be positive")
+	errs.AddIf(c.MaxResponseBytes <= 0, "max response bytes must be positive")
 	return errs
 }
 
@@ -268,9 +251,7 @@ func (c ClusterConfig) document(name string) model.Cluster {
 		Timeout: &timeout, RetryAttempts: &attempts, MaxConcurrency: &concurrency,
 		ManagedBy: model.ManagedByConfig,
 	}
-	if cluster.Protocol == "" {
-		cluster.Protocol = model.ProtocolHTTP
-	}
+	cluster.Protocol = cmp.Or(cluster.Protocol, model.ProtocolHTTP)
 	if c.Auth.Type != AuthUnset {
 		cluster.Auth = &model.ClusterAuth{Type: model.ClusterAuthType(c.Auth.Type)}
 	}

@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -68,9 +69,7 @@ func NewFleet(cfg Config, set *metrics.Set, logger *slog.Logger) (*Fleet, error)
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	if logger == nil {
-		logger = slog.New(slog.DiscardHandler)
-	}
+	logger = cmp.Or(logger, slog.New(slog.DiscardHandler))
 	f := &Fleet{cfg: cfg, set: set, logger: logger}
 	f.members.Store(&map[string]*member{})
 	return f, nil

@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -27,9 +28,7 @@ func healthFromProto(answer *crmpb.CrmEnvHealth, cluster string, now time.Time) 
 		CRMVersion: printablePointer(answer.CrmVersion), LastSeen: timeFromProto(answer.GetLastSeen(), now),
 		NodeCount: answer.NodeCount, ReadyNodes: answer.ReadyNodes,
 	}
-	if health.ClusterName == "" {
-		health.ClusterName = cluster
-	}
+	health.ClusterName = cmp.Or(health.ClusterName, cluster)
 	if a := answer.Availability; a != nil && *a >= 0 && *a <= 1 {
 		health.Availability = a
 	}
@@ -87,8 +86,8 @@ func recordFromStatus(answer *crmpb.GetDeploymentStatusResponse, id string, now 
 	unit := answer.GetDeployment()
 	condition, phase, _ := unitState(answer)
 	record := model.DeploymentRecord{
-		ID: id, DeploymentUnitID: id, PackageName: orUnknown(unit.GetPackageName()), ClassKey: orUnknown(unit.GetClassKey()),
-		TargetEnvironment: orUnknown(unit.GetTargetEnv()),
+		ID: id, DeploymentUnitID: id, PackageName: cmp.Or(unit.GetPackageName(), "unknown"), ClassKey: cmp.Or(unit.GetClassKey(), "unknown"),
+		TargetEnvironment: cmp.Or(unit.GetTargetEnv(), "unknown"),
 		Status: model.DeploymentRecordStatus{
 			Condition: condition, Phase: phase, Message: printablePointer(answer.Message), LastUpdated: now.UTC().Format(time.RFC3339Nano),
 		},
@@ -99,13 +98,6 @@ func recordFromStatus(answer *crmpb.GetDeploymentStatusResponse, id string, now 
 		record.CreatedAt = timeFromProto(unit.GetCreatedAt(), now).Format(time.RFC3339Nano)
 	}
 	return record
-}
-
-func orUnknown(text string) string {
-	if text == "" {
-		return "unknown"
-	}
-	return text
 }
 
 func functionsFromProto(items []*crmpb.FunctionStatus) []model.FunctionStatus {

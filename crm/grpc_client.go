@@ -37,9 +37,7 @@ func NewGRPCClient(cfg ClusterConfig, set *metrics.Set, logger *slog.Logger) (*G
 	if err != nil {
 		return nil, err
 	}
-	if logger == nil {
-		logger = slog.New(slog.DiscardHandler)
-	}
+	logger = cmp.Or(logger, slog.New(slog.DiscardHandler))
 	pool := &grpcPool{cfg: cfg, target: hostPort(base)}
 	if base.Scheme == "https" {
 		pool.trust = newTrust(cfg, base.Hostname(), logger.With("cluster", cfg.Name))
@@ -104,8 +102,7 @@ func (c *GRPCClient) exchange(ctx context.Context, call string, from Origin, do 
 	var answer grpcAnswer
 	err = do(metadata.AppendToOutgoingContext(ctx, pairs...), conn.conn,
 		grpc.Header(&answer.header), grpc.Trailer(&answer.trailer), grpc.Peer(&answer.peer))
-	var judged *CallError
-	if err == nil || errors.As(err, &judged) {
+	if _, ok := errors.AsType[*CallError](err); err == nil || ok {
 		return err
 	}
 	return c.callError(ctx, call, err, &answer, conn)
@@ -129,8 +126,7 @@ func (c *GRPCClient) Health(ctx context.Context) (model.ClusterHealth, error) {
 	if err == nil {
 		return healthFromProto(answer, c.cluster, c.now()), nil
 	}
-	var failed *CallError
-	if !errors.As(err, &failed) || failed.Status == 0 {
+	if failed, ok := errors.AsType[*CallError](err); !ok || failed.Status == 0 {
 		return model.ClusterHealth{}, err // no response, so the fallback would get none either
 	}
 	var serving *crmpb.HealthCheckResponse

@@ -51,9 +51,7 @@ func NewHTTPClient(cfg ClusterConfig, set *metrics.Set, logger *slog.Logger) (*H
 	if err != nil {
 		return nil, err
 	}
-	if logger == nil {
-		logger = slog.New(slog.DiscardHandler)
-	}
+	logger = cmp.Or(logger, slog.New(slog.DiscardHandler))
 	c := &HTTPClient{
 		caller: newCaller(cfg, set), cfg: cfg,
 		base: strings.TrimRight(base.String(), "/"),

@@ -49,8 +49,7 @@ func (o Origin) headers() []header {
 // namingTerm adds the CRM's highest term to a stale-term error. The CRM returns that term in the
 // same header that terms are sent in. A value that is not a number is ignored.
 func namingTerm(err error, told string) error {
-	var refused *CallError
-	if errors.As(err, &refused) && refused.Class == ClassFenced {
+	if refused, ok := errors.AsType[*CallError](err); ok && refused.Class == ClassFenced {
 		refused.Term, _ = strconv.ParseUint(told, 10, 64)
 		if refused.Term == math.MaxUint64 {
 			refused.Term = 0 // a number that is too large also parses to this

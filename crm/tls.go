@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"cmp"
 	"log/slog"
 	"path/filepath"
 
@@ -15,9 +16,7 @@ func newTrust(cfg ClusterConfig, host string, logger *slog.Logger) *secretfile.T
 		CAFile: cfg.TLS.CAFile, CertFile: cfg.TLS.CertFile, KeyFile: cfg.TLS.KeyFile,
 		MustIdentify: cfg.Auth.Type == AuthCertificate,
 	}
-	if t.ServerName == "" {
-		t.ServerName = host
-	}
+	t.ServerName = cmp.Or(t.ServerName, host)
 	if cfg.SecretsDir != "" {
 		if t.CAFile == "" && t.CAPEM == "" {
 			t.OptionalCAFile = filepath.Join(cfg.SecretsDir, secretCA)

@@ -5925,6 +5925,7 @@ components:
         replaces: {type: string, description: "The ID of the unit that is deleted once this unit is running."}
         reason: {type: string}
         holds_objects: {type: boolean, description: "True if the unit is removed and may hold objects. `reason` then says what becomes of them."}
+        under_way: {type: boolean, description: "True if the unit is already being removed."}
         waits: {type: boolean, description: "True if the step is on hold until a user allows the loss of objects, or until secrets can be set."}
     PackagePlan:
       type: object

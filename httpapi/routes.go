@@ -25,6 +25,17 @@ const (
 // compile.
 type route web.Route
 
+// by returns a handler that reads a path parameter and passes its value to handle.
+func by(parameter string, handle func(web.Request, string) error) func(web.Request) error {
+	return func(rq web.Request) error {
+		value, err := rq.PathParam(parameter)
+		if err != nil {
+			return err
+		}
+		return handle(rq, value)
+	}
+}
+
 // routes is the one table of operations. HEAD works wherever GET does and OPTIONS everywhere.
 func (s *Server) routes() []route {
 	return slices.Concat(s.documentRoutes(), fleetRoutes(), s.classRoutes(), s.accessRoutes(), s.nodeRoutes(), s.ownRoutes())
@@ -35,41 +46,41 @@ func (s *Server) documentRoutes() []route {
 	return []route{
 		{get, "/api/v1/packages", "listPackages", documents.ListPackages, access.Packages, access.Read, access.Many, web.ForTenants},
 		{post, "/api/v1/packages", "createPackage", documents.CreatePackage, access.Packages, access.Write, access.Many, web.ForTenants | web.TakesDryRun},
-		{get, "/api/v1/packages/{name}", "getPackage", documents.GetPackage, access.Packages, access.Read, access.One, web.ForTenants | web.OneView},
-		{post, "/api/v1/packages/{name}", "updatePackage", documents.UpdatePackage, access.Packages, access.Write, access.One, web.ForTenants | web.TakesDryRun},
-		{put, "/api/v1/packages/{name}", "putPackage", documents.PutPackage, access.Packages, access.Write, access.One, web.ForTenants | web.TakesDryRun},
-		{del, "/api/v1/packages/{name}", "deletePackage", documents.DeletePackage, access.Packages, access.Write, access.One, web.ForTenants | web.TakesDryRun},
+		{get, "/api/v1/packages/{name}", "getPackage", by("name", documents.GetPackage), access.Packages, access.Read, access.One, web.ForTenants | web.OneView},
+		{post, "/api/v1/packages/{name}", "updatePackage", by("name", documents.UpdatePackage), access.Packages, access.Write, access.One, web.ForTenants | web.TakesDryRun},
+		{put, "/api/v1/packages/{name}", "putPackage", by("name", documents.PutPackage), access.Packages, access.Write, access.One, web.ForTenants | web.TakesDryRun},
+		{del, "/api/v1/packages/{name}", "deletePackage", by("name", documents.DeletePackage), access.Packages, access.Write, access.One, web.ForTenants | web.TakesDryRun},
 
 		{get, "/api/v1/deployments", "listDeployments", documents.ListDeployments, access.Deployments, access.Read, access.Many, web.ForTenants},
 		{post, "/api/v1/deployments", "postDeployment", documents.PostDeployment, access.Deployments, access.Write, access.Many, web.ForTenants | web.TakesDryRun},
-		{get, "/api/v1/deployments/{key}", "getDeployment", s.documents.GetDeployment, access.Deployments, access.Read, access.One, web.ForTenants | web.OneView},
-		{put, "/api/v1/deployments/{key}", "putDeployment", documents.PutDeployment, access.Deployments, access.Write, access.One, web.ForTenants | web.TakesDryRun},
-		{del, "/api/v1/deployments/{key}", "deleteDeployment", documents.DeleteDeployment, access.Deployments, access.Write, access.One, web.ForTenants | web.TakesDryRun},
-		{get, "/api/v1/deployments/{key}/plan", "getDeploymentPlan", documents.DeploymentPlan, access.Deployments, access.Read, access.One, web.ForTenants},
+		{get, "/api/v1/deployments/{key}", "getDeployment", by("key", s.documents.GetDeployment), access.Deployments, access.Read, access.One, web.ForTenants | web.OneView},
+		{put, "/api/v1/deployments/{key}", "putDeployment", by("key", documents.PutDeployment), access.Deployments, access.Write, access.One, web.ForTenants | web.TakesDryRun},
+		{del, "/api/v1/deployments/{key}", "deleteDeployment", by("key", documents.DeleteDeployment), access.Deployments, access.Write, access.One, web.ForTenants | web.TakesDryRun},
+		{get, "/api/v1/deployments/{key}/plan", "getDeploymentPlan", by("key", documents.DeploymentPlan), access.Deployments, access.Read, access.One, web.ForTenants},
 
 		{get, "/api/v1/classes", "listClasses", documents.ListClasses, access.Packages, access.Read, access.Many, web.ForTenants},
 		{get, "/api/v1/functions", "listFunctions", documents.ListFunctions, access.Packages, access.Read, access.Many, web.ForTenants},
 
 		{get, "/api/v1/runtime-states", "listRuntimeStates", documents.ListRuntimeStates, access.RuntimeStates, access.Read, access.Many, web.ForTenants},
-		{get, "/api/v1/runtime-states/{key}", "getRuntimeState", documents.GetRuntimeState, access.RuntimeStates, access.Read, access.One, web.ForTenants | web.OneView},
-		{put, "/api/v1/runtime-states/{key}", "putRuntimeState", documents.PutRuntimeState, access.RuntimeStates, access.Write, access.One, web.ForTenants},
+		{get, "/api/v1/runtime-states/{key}", "getRuntimeState", by("key", documents.GetRuntimeState), access.RuntimeStates, access.Read, access.One, web.ForTenants | web.OneView},
+		{put, "/api/v1/runtime-states/{key}", "putRuntimeState", by("key", documents.PutRuntimeState), access.RuntimeStates, access.Write, access.One, web.ForTenants},
 
 		{post, "/api/v1/apply", "apply", documents.Apply, access.Packages, access.Write, access.Many, web.ForTenants | web.TakesDryRun},
 		{post, "/api/v1/rehearse", "rehearse", s.documents.Rehearse, access.Packages, access.Write, access.Many, web.Relayed | web.TakesDryRun},
 		{get, "/api/v1/watch", "watch", s.watches.Watch, access.Deployments, access.Read, access.Many, web.ForTenants},
 
-		{post, "/api/v1/projects/{name}/packages", "movePackages", documents.MovePackages, access.Access, access.Write, access.Everywhere, web.TakesDryRun},
+		{post, "/api/v1/projects/{name}/packages", "movePackages", by("name", documents.MovePackages), access.Access, access.Write, access.Everywhere, web.TakesDryRun},
 	}
 }
 
 // fleetRoutes show and steer what runs where.
 func fleetRoutes() []route {
 	return []route{
-		{get, "/api/v1/packages/{name}/tree", "getPackageTree", fleet.PackageTree, access.Packages, access.Read, access.One, web.ForTenants},
-		{get, "/api/v1/deployments/{key}/tree", "getDeploymentTree", fleet.DeploymentTree, access.Deployments, access.Read, access.One, web.ForTenants | web.Relayed},
-		{get, "/api/v1/deployments/{key}/revisions", "listRevisions", fleet.ListRevisions, access.Deployments, access.Read, access.One, web.ForTenants},
-		{get, "/api/v1/deployments/{key}/revisions/{revision}", "getRevision", fleet.GetRevision, access.Deployments, access.Read, access.One, web.ForTenants},
-		{get, "/api/v1/deployments/{key}/revisions/{revision}/diff", "diffRevisions", fleet.DiffRevisions, access.Deployments, access.Read, access.One, web.ForTenants},
+		{get, "/api/v1/packages/{name}/tree", "getPackageTree", by("name", fleet.PackageTree), access.Packages, access.Read, access.One, web.ForTenants},
+		{get, "/api/v1/deployments/{key}/tree", "getDeploymentTree", by("key", fleet.DeploymentTree), access.Deployments, access.Read, access.One, web.ForTenants | web.Relayed},
+		{get, "/api/v1/deployments/{key}/revisions", "listRevisions", by("key", fleet.ListRevisions), access.Deployments, access.Read, access.One, web.ForTenants},
+		{get, "/api/v1/deployments/{key}/revisions/{revision}", "getRevision", by("key", fleet.GetRevision), access.Deployments, access.Read, access.One, web.ForTenants},
+		{get, "/api/v1/deployments/{key}/revisions/{revision}/diff", "diffRevisions", by("key", fleet.DiffRevisions), access.Deployments, access.Read, access.One, web.ForTenants},
 		{post, "/api/v1/deployments/{key}/rollback", "rollbackDeployment", fleet.RollbackDeployment, access.Deployments, access.Write, access.One, web.ForTenants | web.TakesDryRun},
 		{post, "/api/v1/deployments/{key}/pause", "pauseDeployment", fleet.PauseDeployment, access.Deployments, access.Write, access.One, web.ForTenants},
 		{post, "/api/v1/deployments/{key}/resume", "resumeDeployment", fleet.ResumeDeployment, access.Deployments, access.Write, access.One, web.ForTenants},
@@ -80,11 +91,11 @@ func fleetRoutes() []route {
 		{get, "/api/v1/deployments/{key}/restart-functions", "getFunctionRestart", fleet.FunctionsRestarted, access.Logs, access.Read, access.One, web.ForTenants | web.Relayed},
 
 		{get, "/api/v1/deployments/{key}/logs", "getLogs", fleet.Logs, access.Logs, access.Read, access.One, web.ForTenants},
-		{get, "/api/v1/deployments/{key}/events", "listDeploymentEvents", fleet.DeploymentEvents, access.Deployments, access.Read, access.One, web.ForTenants},
-		{get, "/api/v1/deployments/{key}/units", "listUnits", fleet.ListUnits, access.Deployments, access.Read, access.One, web.ForTenants},
-		{del, "/api/v1/deployments/{key}/units/{id}", "endUnit", fleet.EndUnit, access.Deployments, access.Write, access.One, 0},
-		{get, "/api/v1/deployments/{key}/cluster-mappings", "getClusterMappings", fleet.Mappings, access.Deployments, access.Read, access.One, web.ForTenants},
-		{get, "/api/v1/deployments/{key}/env-mappings", "getEnvMappings", fleet.Mappings, access.Deployments, access.Read, access.One, web.ForTenants},
+		{get, "/api/v1/deployments/{key}/events", "listDeploymentEvents", by("key", fleet.DeploymentEvents), access.Deployments, access.Read, access.One, web.ForTenants},
+		{get, "/api/v1/deployments/{key}/units", "listUnits", by("key", fleet.ListUnits), access.Deployments, access.Read, access.One, web.ForTenants},
+		{del, "/api/v1/deployments/{key}/units/{id}", "endUnit", by("key", fleet.EndUnit), access.Deployments, access.Write, access.One, 0},
+		{get, "/api/v1/deployments/{key}/cluster-mappings", "getClusterMappings", by("key", fleet.Mappings), access.Deployments, access.Read, access.One, web.ForTenants},
+		{get, "/api/v1/deployments/{key}/env-mappings", "getEnvMappings", by("key", fleet.Mappings), access.Deployments, access.Read, access.One, web.ForTenants},
 
 		{get, "/api/v1/deployment-records", "listRecords", fleet.ListRecords, access.Deployments, access.Read, access.Many, web.ForTenants | web.Relayed},
 		{get, "/api/v1/deployment-records/{id}", "getRecord", fleet.GetRecord, access.Deployments, access.Read, access.One, web.ForTenants | web.Relayed},
@@ -97,13 +108,13 @@ func fleetRoutes() []route {
 		{get, "/api/v1/clusters", "listClusters", fleet.ListClusters, access.Clusters, access.Read, access.Many, web.ForTenants},
 		{post, "/api/v1/clusters", "createCluster", fleet.CreateCluster, access.Clusters, access.Write, access.Many, 0},
 		{get, "/api/v1/clusters/{name}", "getCluster", fleet.GetCluster, access.Clusters, access.Read, access.One, web.ForTenants},
-		{put, "/api/v1/clusters/{name}", "putCluster", fleet.PutCluster, access.Clusters, access.Write, access.One, 0},
-		{del, "/api/v1/clusters/{name}", "deleteCluster", fleet.DeleteCluster, access.Clusters, access.Write, access.One, web.TakesDryRun},
+		{put, "/api/v1/clusters/{name}", "putCluster", by("name", fleet.PutCluster), access.Clusters, access.Write, access.One, 0},
+		{del, "/api/v1/clusters/{name}", "deleteCluster", by("name", fleet.DeleteCluster), access.Clusters, access.Write, access.One, web.TakesDryRun},
 		{post, "/api/v1/clusters/{name}/cordon", "cordonCluster", fleet.CordonCluster, access.Clusters, access.Write, access.One, 0},
 		{post, "/api/v1/clusters/{name}/uncordon", "uncordonCluster", fleet.UncordonCluster, access.Clusters, access.Write, access.One, 0},
 		{post, "/api/v1/clusters/{name}/drain", "drainCluster", fleet.DrainCluster, access.Clusters, access.Write, access.One, web.TakesDryRun},
-		{get, "/api/v1/clusters/{name}/units", "listClusterUnits", fleet.ListClusterUnits, access.Clusters, access.Read, access.One, web.ForTenants},
-		{get, "/api/v1/clusters/{name}/events", "listClusterEvents", fleet.ClusterEvents, access.Clusters, access.Read, access.One, 0},
+		{get, "/api/v1/clusters/{name}/units", "listClusterUnits", by("name", fleet.ListClusterUnits), access.Clusters, access.Read, access.One, web.ForTenants},
+		{get, "/api/v1/clusters/{name}/events", "listClusterEvents", by("name", fleet.ClusterEvents), access.Clusters, access.Read, access.One, 0},
 		{get, "/api/v1/clusters/{name}/health", "getClusterHealth", fleet.ClusterHealth, access.Clusters, access.Read, access.One, web.ForTenants},
 		{get, "/api/v1/envs", "listEnvs", fleet.ListClusters, access.Clusters, access.Read, access.Many, web.ForTenants},
 		{get, "/api/v1/envs/health", "listEnvHealth", fleet.ListClusterHealth, access.Clusters, access.Read, access.Many, web.ForTenants},
@@ -148,12 +159,12 @@ func (s *Server) accessRoutes() []route {
 		{get, "/api/v1/audit/hashes", "listAuditHashes", auth.ListAuditHashes, access.Nodes, access.Read, access.Everywhere, 0},
 		{get, "/api/v1/projects", "listProjects", auth.ListProjects, access.Packages, access.Read, access.Many, web.ForTenants},
 		{post, "/api/v1/projects", "createProject", auth.CreateProject, access.Access, access.Write, access.Everywhere, 0},
-		{put, "/api/v1/projects/{name}", "putProject", auth.PutProject, access.Access, access.Write, access.Everywhere, 0},
-		{del, "/api/v1/projects/{name}", "deleteProject", auth.DeleteProject, access.Access, access.Write, access.Everywhere, 0},
+		{put, "/api/v1/projects/{name}", "putProject", by("name", auth.PutProject), access.Access, access.Write, access.Everywhere, 0},
+		{del, "/api/v1/projects/{name}", "deleteProject", by("name", auth.DeleteProject), access.Access, access.Write, access.Everywhere, 0},
 
 		{get, "/api/v1/access/grants", "listGrants", auth.ListGrants, access.Access, access.Read, access.Many, web.ForTenants},
 		{post, "/api/v1/access/grants", "createGrant", auth.CreateGrant, access.Access, access.Write, access.Many, web.ForTenants},
-		{del, "/api/v1/access/grants/{id}", "deleteGrant", auth.DeleteGrant, access.Access, access.Write, access.One, web.ForTenants},
+		{del, "/api/v1/access/grants/{id}", "deleteGrant", by("id", auth.DeleteGrant), access.Access, access.Write, access.One, web.ForTenants},
 		{get, "/api/v1/access/tokens", "listTokens", auth.ListTokens, access.Access, access.Read, access.Many, web.ForTenants},
 		{post, "/api/v1/access/tokens", "createToken", auth.CreateToken, access.Access, access.Write, access.Many, web.ForTenants},
 		{post, "/api/v1/access/tokens/{id}/rotate", "rotateToken", auth.RotateToken, access.Access, access.Write, access.One, web.ForTenants},
@@ -161,8 +172,8 @@ func (s *Server) accessRoutes() []route {
 
 		{get, auth.LoginPath, "listDoors", auth.ListDoors, access.Public, access.Read, access.Everywhere, 0},
 		{post, auth.LoginPath, "login", s.auth.Login, access.Public, access.Write, access.Everywhere, web.AuditLogin},
-		{get, auth.LoginPath + "/{name}", "beginLogin", auth.BeginLogin, access.Public, access.Read, access.Everywhere, 0},
-		{get, auth.LoginPath + "/{name}/callback", "finishLogin", s.auth.FinishLogin, access.Public, access.Read, access.Everywhere, web.AuditLogin},
+		{get, auth.LoginPath + "/{name}", "beginLogin", by("name", auth.BeginLogin), access.Public, access.Read, access.Everywhere, 0},
+		{get, auth.LoginPath + "/{name}/callback", "finishLogin", by("name", s.auth.FinishLogin), access.Public, access.Read, access.Everywhere, web.AuditLogin},
 		{del, auth.LoginPath, "logout", s.auth.Logout, access.Public, access.Write, access.Everywhere, web.AuditLogin},
 	}
 }
@@ -178,7 +189,7 @@ func (s *Server) nodeRoutes() []route {
 		{post, "/api/v1/cluster/transfer-leader", "transferLeader", nodes.TransferLeader, access.Nodes, access.Write, access.Everywhere, 0},
 		{post, "/api/v1/cluster/compact", "compactNode", nodes.Compact, access.Nodes, access.Write, access.Everywhere, 0},
 		{post, "/api/v1/cluster/log-level", "setLogLevel", nodes.LogLevel, access.Nodes, access.Write, access.Everywhere, 0},
-		{get, "/api/v1/cluster/profiles/{kind}", "getProfile", nodes.Profile, access.Insides, access.Read, access.Everywhere, 0},
+		{get, "/api/v1/cluster/profiles/{kind}", "getProfile", by("kind", nodes.Profile), access.Insides, access.Read, access.Everywhere, 0},
 		{get, "/api/v1/cluster/report", "getReport", nodes.Report, access.Insides, access.Read, access.Everywhere, 0},
 		{post, "/api/v1/cluster/join", "joinControlPlane", nodes.Join, access.Nodes, access.Write, access.Everywhere, 0},
 		{get, nodes.SnapshotPath, "saveSnapshot", nodes.SaveSnapshot, access.State, access.Read, access.Everywhere, web.AuditBackup},
@@ -187,7 +198,7 @@ func (s *Server) nodeRoutes() []route {
 		{post, "/api/v1/cluster/snapshots/run", "runSnapshot", s.nodes.RunSnapshot, access.Backups, access.Write, access.Everywhere, web.AuditBackup},
 
 		{get, "/api/v1/webhooks", "listWebhooks", nodes.ListWebhooks, access.Nodes, access.Read, access.Everywhere, 0},
-		{post, "/api/v1/webhooks/{name}/test", "testWebhook", nodes.TestWebhook, access.Nodes, access.Write, access.Everywhere, 0},
+		{post, "/api/v1/webhooks/{name}/test", "testWebhook", by("name", nodes.TestWebhook), access.Nodes, access.Write, access.Everywhere, 0},
 
 		{get, "/health", "health", nodes.Health, access.Public, access.Read, access.Everywhere, web.HealthCheck},
 		{get, "/livez", "livez", nodes.Livez, access.Public, access.Read, access.Everywhere, web.HealthCheck},

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
 	"errors"
@@ -143,8 +144,5 @@ func typeOfPage(name string) string {
 	if known := pageTypes[extension]; known != "" {
 		return known
 	}
-	if known := mime.TypeByExtension(extension); known != "" {
-		return known
-	}
-	return "application/octet-stream"
+	return cmp.Or(mime.TypeByExtension(extension), "application/octet-stream")
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -120,6 +121,15 @@ func about(r web.Route, word string) string {
 	return strings.NewReplacer("{name}", name, "{key}", name, "{id}", name, "{revision}", "1").Replace(r.Path)
 }
 
+var requestIDMember = regexp.MustCompile(`"request_id":"[^"]*"`)
+
+// answerAbout returns a route's status and answer for what belongs to a word, without that word.
+func (w *tenants) answerAbout(r web.Route, who, word string) string {
+	ctx := w.call(r.Method, about(r, word), who, nearby, "")
+	body := strings.NewReplacer(word, "", modules.IDOf([]byte(word)), "").Replace(string(ctx.Response.Body()))
+	return fmt.Sprint(ctx.Response.StatusCode(), " ", requestIDMember.ReplaceAllString(body, ""))
+}
+
 // TestDevelopersOfAProjectUploadModules covers the roles in one project.
 //
 // Fault: A developer has no role for all projects.
@@ -138,7 +148,7 @@ func TestDevelopersOfAProjectUploadModules(t *testing.T) {
 }
 
 // TestTenantsSeeTheirProjectsOnly calls every read route on a tenant's own objects and on another
-// tenant's. No response contains the other tenant's words.
+// tenant's. No response contains the other tenant's words, and its objects are answered like unknown ones.
 func TestTenantsSeeTheirProjectsOnly(t *testing.T) { overStores(t, tenantsSeeTheirProjectsOnly) }
 
 func tenantsSeeTheirProjectsOnly(t *testing.T, w *tenants) {
@@ -162,8 +172,10 @@ func tenantsSeeTheirProjectsOnly(t *testing.T, w *tenants) {
 				}
 				continue
 			}
-			if one := r.Scope == access.One && r.Resource != access.Clusters; one && foreign.Response.StatusCode() == 200 && strings.Contains(string(foreign.Response.Body()), `":{"east"`) {
-				t.Errorf("%s answers for another project: %s", r.Name, foreign.Response.Body())
+			if r.Scope == access.One && r.Resource != access.Clusters {
+				if got, want := w.answerAbout(r, who, foreignWord), w.answerAbout(r, who, "absent"); got != want {
+					t.Errorf("%s answers a %s for another project with %s, and for an unknown name with %s", r.Name, role, got, want)
+				}
 			}
 			if got := own.Response.StatusCode(); got == 401 || got == 403 {
 				t.Errorf("%s refuses a %s his own: status %d: %s", r.Name, role, got, own.Response.Body())

@@ -5,6 +5,7 @@ import (
 	"encoding/base32"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -93,12 +94,7 @@ func (g Grant) Validate() []Problem {
 
 // Valid reports whether the role exists.
 func (r Role) Valid() bool {
-	for _, known := range Roles {
-		if r == known {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(Roles, r)
 }
 
 // RoleNames lists the roles for messages.

@@ -271,7 +271,7 @@ func (b *binding) bindFields(fields []field, byName map[string]int, n *node, v r
 	}
 	for i, f := range fields {
 		if f.required && seen&(1<<i) == 0 {
-			b.reportAt(f.name, "is required")
+			b.reportAt(f.name, requiredText)
 		}
 	}
 }

@@ -62,7 +62,7 @@ func Text(data []byte) ([]byte, error) {
 	if !utf8.Valid(data) {
 		at := invalidUTF8(data)
 		line, column := positionOf(data, at)
-		return nil, Errorf(CodeInvalid, "not valid UTF-8 at line %d, column %d (the byte 0x%02x): save it as UTF-8", line, column, data[at])
+		return nil, unreadable(line, "not valid UTF-8 at line %d, column %d (the byte 0x%02x): save it as UTF-8", line, column, data[at])
 	}
 	return data, nil
 }
@@ -177,5 +177,5 @@ func (r *wideReader) unit() (rune, error) {
 }
 
 func (r *wideReader) broken() error {
-	return Errorf(CodeInvalid, "not valid UTF-%d at line %d: save it as UTF-8", 8*r.width, r.line)
+	return unreadable(r.line, "not valid UTF-%d at line %d: save it as UTF-8", 8*r.width, r.line)
 }

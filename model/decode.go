@@ -5,8 +5,6 @@ import (
 	"errors"
 	"io"
 	"reflect"
-	"regexp"
-	"strconv"
 	"strings"
 )
 
@@ -121,7 +119,7 @@ func (b *binding) bindDocument(root *node, target any, check func() problems) {
 		}
 	}
 	for i := range b.list {
-		if p := &b.list[i]; strings.HasPrefix(p.Message, "is required") {
+		if p := &b.list[i]; strings.HasPrefix(p.Message, requiredText) {
 			p.Message += b.misspeltHint(p.Path)
 		}
 	}
@@ -218,17 +216,8 @@ func readOne(data []byte, f Format) (*node, error) {
 
 // problemOf converts a reader's error into a problem of the whole document.
 func problemOf(err error) Problem {
-	message := err.Error()
-	var e *Error
-	if errors.As(err, &e) {
-		message = e.Message
+	if e, is := errors.AsType[*Error](err); is {
+		return Problem{Message: e.Message, Line: e.Line}
 	}
-	p := Problem{Message: message}
-	// A reader's error starts with the position at which it failed.
-	if found := faultyLine.FindStringSubmatch(message); found != nil {
-		p.Line, _ = strconv.Atoi(found[1]) // 0 if the number is out of range
-	}
-	return p
+	return Problem{Message: err.Error()}
 }
-
-var faultyLine = regexp.MustCompile(`\bline (\d+)\b`)

@@ -239,12 +239,12 @@ func (r *jsonReader) explain(err error) error {
 	case errors.As(err, &syntactic):
 		line, column := positionOf(r.data, int(syntactic.ByteOffset))
 		if errors.Is(err, io.ErrUnexpectedEOF) {
-			return Errorf(CodeInvalid, "malformed JSON: ends too early, at line %d, column %d", line, column)
+			return unreadable(line, "malformed JSON: ends too early, at line %d, column %d", line, column)
 		}
-		return Errorf(CodeInvalid, "malformed JSON at line %d, column %d: %v", line, column, syntactic.Err)
+		return unreadable(line, "malformed JSON at line %d, column %d: %v", line, column, syntactic.Err)
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
 		line, column := positionOf(r.data, len(r.data))
-		return Errorf(CodeInvalid, "malformed JSON: ends too early, at line %d, column %d", line, column)
+		return unreadable(line, "malformed JSON: ends too early, at line %d, column %d", line, column)
 	default:
 		return err
 	}

@@ -2,6 +2,7 @@ package model
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 	"unicode/utf8"
@@ -112,7 +113,7 @@ func (r *yamlReader) scalar(y *yaml.Node, isName bool) (node, error) {
 		if !strings.HasPrefix(y.Tag, "!!") {
 			hint = ": " + quoteHint("!")
 		}
-		return node{}, Errorf(CodeInvalid, "line %d: the tag %s is not supported%s", y.Line, echo(y.Tag), hint)
+		return node{}, unreadable(y.Line, "line %d: the tag %s is not supported%s", y.Line, echo(y.Tag), hint)
 	}
 	return n, nil
 }
@@ -231,14 +232,13 @@ func (n *node) merge(sources []node) {
 }
 
 func malformed(y *yaml.Node, what string) error {
-	return Errorf(CodeInvalid, "malformed YAML: line %d, column %d: %s", y.Line, y.Column, what)
+	return unreadable(y.Line, "malformed YAML: line %d, column %d: %s", y.Line, y.Column, what)
 }
 
 // atLine adds the line number to an error about an exceeded limit.
 func atLine(y *yaml.Node, err error) error {
-	var e *Error
-	if errors.As(err, &e) {
-		return Errorf(e.Code, "%s (line %d)", e.Message, y.Line)
+	if e, ok := errors.AsType[*Error](err); ok {
+		return &Error{Code: e.Code, Message: fmt.Sprintf("%s (line %d)", e.Message, y.Line), Line: y.Line}
 	}
 	return err
 }

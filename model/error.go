@@ -81,6 +81,13 @@ type Error struct {
 	// Reason tells errors of one Code apart, see ReasonOf. Subjects names the resources that cause it.
 	Reason   string
 	Subjects []string
+	// Line is the 1-based line at which a text could not be read, or 0.
+	Line int
+}
+
+// unreadable returns the error for a text that can't be read at a line.
+func unreadable(line int, format string, args ...any) *Error {
+	return &Error{Code: CodeInvalid, Message: fmt.Sprintf(format, args...), Line: line}
 }
 
 // Because returns the error with a reason.
@@ -147,8 +154,7 @@ func CodeOf(err error) Code {
 	if err == nil {
 		return ""
 	}
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Code
 	}
 	return CodeInternal

@@ -41,6 +41,8 @@ var sentences = map[string]string{
 	ReasonRefused:             "refused",
 	ReasonAwaitingFunctions:   "its data grid begins when its functions are ready",
 	ReasonHandedOver:          "its successor has taken over the volume",
+	ReasonAwaitingAccess:      "its data grid waits for access to the cluster's Kubernetes",
+	ReasonAwaitingCopies:      "it stays until the data grids in the other clusters have its objects",
 	ReasonNotRegistered:       "cluster is not registered",
 	ReasonSecretMissing:       "the Secret %[1]s does not exist" + createSecretHint + "kubectl -n %[2]s create secret generic %[1]s --from-literal=KEY=VALUE",
 	ReasonPullSecretSuspected: "%s; check the Secret %s" + createSecretHint + "kubectl -n %s create secret docker-registry %s --docker-server=HOST --docker-username=USER --docker-password=PASSWORD",
@@ -70,12 +72,14 @@ func Quotes(message, reason string) bool {
 	return sentences[reason] != "" && strings.Contains(message, sentences[reason])
 }
 
-// WithReason returns a unit with the Reason that a leader of an earlier release did not record.
+// WithReason returns a unit with the Reason that a leader of an earlier release did not record, or dropped.
 func (u UnitStatus) WithReason() UnitStatus {
 	if u.Reason != "" || u.Message == "" {
 		return u
 	}
-	for _, reason := range []string{ReasonObjectsCarried, ReasonWaitingForCluster, ReasonRefused, ReasonAwaitingFunctions, ReasonHandedOver} {
+	for _, reason := range []string{
+		ReasonObjectsCarried, ReasonWaitingForCluster, ReasonRefused, ReasonAwaitingFunctions, ReasonHandedOver, ReasonAwaitingAccess, ReasonAwaitingCopies,
+	} {
 		if u.Message == sentences[reason] {
 			u.Reason = reason
 			return u
@@ -121,6 +125,18 @@ func UnknownPath(message string) string {
 	}
 	return ""
 }
+
+// About returns the words with which the refusal of one document among several begins. The state machine's
+// results have no other room for the document's name.
+func About(kind, name string) string { return fmt.Sprintf("%s %q", kind, name) }
+
+// IsAbout reports whether an error refuses that document.
+func (e *Error) IsAbout(kind, name string) bool {
+	return strings.HasPrefix(e.Message, About(kind, name))
+}
+
+// DocumentPath returns the start of a Problem's Path in a text with several documents. The first has index 1.
+func DocumentPath(index int) string { return fmt.Sprintf("document %d", index) }
 
 // ReturnCause returns the Cause of a revision that a rollback created.
 func ReturnCause(revision uint64) string { return fmt.Sprintf("%s%d", returnCause, revision) }

@@ -19,6 +19,9 @@ func TestRecordsOfRelease08(t *testing.T) {
 		"waiting for the cluster":                           {model.ReasonWaitingForCluster, nil},
 		"refused":                                           {model.ReasonRefused, nil},
 		"its data grid begins when its functions are ready": {model.ReasonAwaitingFunctions, nil},
+
+		"its data grid waits for access to the cluster's Kubernetes":           {model.ReasonAwaitingAccess, nil},
+		"it stays until the data grids in the other clusters have its objects": {model.ReasonAwaitingCopies, nil},
 		"the Secret s does not exist; to create it, run kubectl -n n create secret generic s --from-literal=KEY=VALUE": {
 			model.ReasonSecretMissing, []any{"s", "n"},
 		},

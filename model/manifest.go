@@ -235,7 +235,7 @@ func joinPath(prefix, path string) string {
 
 // inDocument prefixes the path of a problem with the number of its document.
 func inDocument(index int, p Problem) Problem {
-	document := fmt.Sprintf("document %d", index)
+	document := DocumentPath(index)
 	if p.Path != "" {
 		document += ": " + p.Path
 	}
@@ -247,12 +247,7 @@ func inDocument(index int, p Problem) Problem {
 // deployments share (functions) is considered last.
 func decodeManifest(root *node) (Manifest, []Problem) {
 	hasAny := func(names ...string) bool {
-		for _, name := range names {
-			if root.has(name) {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(names, root.has)
 	}
 	switch {
 	case root.kind != nodeObject:

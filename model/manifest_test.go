@@ -1,6 +1,7 @@
 package model_test
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -161,5 +162,22 @@ func TestDecodeManifestsProblems(t *testing.T) {
 				t.Errorf("got %d manifests with an error, want none", len(manifests))
 			}
 		})
+	}
+}
+
+// TestUnreadableTextsHaveTheirLine checks the member by which an editor marks the line of a syntax error.
+func TestUnreadableTextsHaveTheirLine(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]int{
+		"name: a\nversion: b: c\n":               2,
+		"name: a\n\nversion: !odd b\n":           3,
+		"name: a\nversion: \xff\n":               2,
+		"name: a\nmetadata:\n\u00a0 author: b\n": 3,
+		"{\n\"name\": \"a\",\n\"version\": ]}":   3,
+	} {
+		_, err := model.DecodeManifests([]byte(text), model.YAML)
+		if e, is := errors.AsType[*model.Error](err); !is || len(e.Problems) != 1 || e.Problems[0].Line != want {
+			t.Errorf("%q: got %#v, want one problem in line %d", text, err, want)
+		}
 	}
 }

@@ -27,7 +27,7 @@ func (c *checker) name(member, value string) {
 func nameProblem(value string) string {
 	switch {
 	case value == "":
-		return "is required"
+		return requiredText
 	case len(value) > MaxNameLength:
 		return "must be at most " + strconv.Itoa(MaxNameLength) + " characters, got " + strconv.Itoa(len(value))
 	case value == "." || value == "..":
@@ -109,7 +109,7 @@ func textProblem(value string) string {
 func (c *checker) oneOf(member, value string, allowed []string) {
 	switch {
 	case value == "":
-		c.reportAt(member, "is required")
+		c.reportAt(member, requiredText)
 	case !slices.Contains(allowed, value):
 		c.reportAt(member, "must be one of %s, got %s", strings.Join(allowed, ", "), echo(value))
 	}

@@ -67,7 +67,7 @@ func isDNSSubdomain(text string) bool {
 func (c *checker) labelKey(member, key string) bool {
 	message := labelKeyProblem(key)
 	if key == "" {
-		message = "is required"
+		message = requiredText
 	}
 	if message != "" {
 		c.reportAt(member, "%s", message)

@@ -117,7 +117,7 @@ func checkIndentation(text []byte, cut yamlCut) error {
 	if end, _ := faultPosition(err); at.line == 0 || inText || !errors.Is(err, io.EOF) && at.line > max(end, 1) {
 		return nil // the last case: the parser did not get this far
 	}
-	return Errorf(CodeInvalid, "malformed YAML: line %d begins with %s, which is no indentation: put spaces in its place", at.line, oddSpace(at.space))
+	return unreadable(at.line, "malformed YAML: line %d begins with %s, which is no indentation: put spaces in its place", at.line, oddSpace(at.space))
 }
 
 // isBefore reports whether a scalar begins at or before an indentation.

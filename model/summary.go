@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -99,13 +100,13 @@ func (d *Deployment) judge() (state DeploymentState, why string, since *time.Tim
 	}
 	switch {
 	case d.DeletionRequestedAt != nil:
-		return StateMoving, join("is being deleted", firstText(lastError, dispatched.Message)), d.DeletionRequestedAt
+		return StateMoving, join("is being deleted", cmp.Or(lastError, dispatched.Message)), d.DeletionRequestedAt
 	case d.ObservedGeneration == 0:
 		return StateMoving, "has not been acted on yet", d.CreatedAt
 	case d.ObservedGeneration < d.Generation:
 		return StateMoving, fmt.Sprintf("generation %d has not been acted on yet", d.Generation), d.UpdatedAt
 	case d.Condition == DeploymentDown:
-		why := firstText(unmet(planned), lastError, hurdle(progressing), ready.Message)
+		why := cmp.Or(unmet(planned), lastError, hurdle(progressing), ready.Message)
 		if r := d.RolloutStatus; r != nil && 0 < r.Updated && r.Updated < r.Total {
 			format := "revision %d runs in %d of %d clusters; %s"
 			if r.Phase != RolloutComplete && r.Phase != RolloutRolledBack { // the other clusters may still serve an earlier revision
@@ -115,7 +116,7 @@ func (d *Deployment) judge() (state DeploymentState, why string, since *time.Tim
 		}
 		return StateDown, why, ready.since()
 	case d.rolloutNeedsAttention(): // at the edge, some cluster is always unreachable
-		return StateDegraded, firstText(progressing.Message, lastError), &d.RolloutStatus.Since
+		return StateDegraded, cmp.Or(progressing.Message, lastError), &d.RolloutStatus.Since
 	case replicated.Status == ConditionFalse:
 		return StateDegraded, replicated.Message, replicated.since()
 	case reachable.Status == ConditionFalse:
@@ -130,14 +131,14 @@ func (d *Deployment) judge() (state DeploymentState, why string, since *time.Tim
 	case unmet(planned) != "":
 		return StateDegraded, planned.Message, planned.since()
 	case progressing.Status == ConditionFalse && progressing.Reason != ReasonNotPlanned:
-		return StateDegraded, firstText(progressing.Message, lastError), progressing.since()
+		return StateDegraded, cmp.Or(progressing.Message, lastError), progressing.since()
 	case lastError != "":
 		return StateDegraded, lastError, ready.since()
 	case d.Condition != DeploymentRunning:
 		if reachable.Status == ConditionUnknown {
 			return StateMoving, reachable.Message, ready.since() // it is waiting for an unreachable cluster
 		}
-		return StateMoving, firstText(hurdle(progressing), planned.Message), ready.since()
+		return StateMoving, cmp.Or(hurdle(progressing), planned.Message), ready.since()
 	case replicated.Reason == ReasonAwaitingCopies:
 		return StateMoving, replicated.Message, ready.since()
 	}
@@ -183,15 +184,6 @@ func (c Condition) since() *time.Time {
 		return nil
 	}
 	return &c.LastTransitionTime
-}
-
-func firstText(texts ...string) string {
-	for _, text := range texts {
-		if text != "" {
-			return text
-		}
-	}
-	return ""
 }
 
 func join(text, more string) string {

@@ -1,6 +1,9 @@
 package model
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // A JSON or YAML document is first read into a tree of nodes. The tree keeps what the binder needs
 // to check and describe every value: all members in order, including duplicates, and the original
@@ -64,12 +67,7 @@ func (n *node) forget() { n.items, n.names = nil, nil }
 
 // has reports whether an object has a member.
 func (n *node) has(name string) bool {
-	for _, have := range n.names {
-		if have == name {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(n.names, name)
 }
 
 // budget limits the resources used to read one document.

@@ -1,6 +1,9 @@
 package model
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // DeploymentUnit is what one CRM is asked to run: one deployment in one cluster. Its ID is a
 // function of deployment, cluster and content, so the same desired state always has the same id.
@@ -28,10 +31,7 @@ type DeploymentUnit struct {
 
 // Content identifies what the unit should run. Equal content gives an equal result.
 func (u DeploymentUnit) Content() string {
-	if u.StandsFor != "" {
-		return u.StandsFor
-	}
-	return u.ID
+	return cmp.Or(u.StandsFor, u.ID)
 }
 
 // UnitODGM is the object data grid of a unit: the deployment's settings and the values that the
@@ -146,10 +146,7 @@ type UnitStatus struct {
 
 // Content identifies the desired content of the unit. Equal content gives an equal result.
 func (u UnitStatus) Content() string {
-	if u.StandsFor != "" {
-		return u.StandsFor
-	}
-	return u.ID
+	return cmp.Or(u.StandsFor, u.ID)
 }
 
 // Failing reports whether the unit can't run its desired content, although its cluster answers.

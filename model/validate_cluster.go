@@ -81,7 +81,7 @@ func (c *checker) cluster(k *Cluster) {
 // environment.
 func (c *checker) clusterName(member, value string) {
 	if value == "" {
-		c.reportAt(member, "is required")
+		c.reportAt(member, requiredText)
 	} else if message := environmentProblem(value); message != "" {
 		c.reportAt(member, "%s", message)
 	}
@@ -91,7 +91,7 @@ func (c *checker) clusterName(member, value string) {
 // never quote text that may hold a password.
 func baseURLProblem(text string) string {
 	if text == "" {
-		return "is required"
+		return requiredText
 	}
 	if message := lineProblem(text, MaxLineLength); message != "" {
 		return message
@@ -124,7 +124,7 @@ func (c *checker) clusterAuth(auth *ClusterAuth) {
 		c.reportAt("username", "is only for basic authentication")
 	case auth.Type != ClusterAuthBasic:
 	case auth.Username == "":
-		c.reportAt("username", "is required for basic authentication")
+		c.reportAt("username", requiredText+" for basic authentication")
 	case strings.Contains(auth.Username, ":"):
 		c.reportAt("username", "must not hold a colon")
 	default:

@@ -188,7 +188,7 @@ func (c *checker) stateSpec(s *StateSpecification) {
 	for i, spec := range s.KeySpecs {
 		c.enterIndex(i)
 		if spec.Name == "" {
-			c.reportAt("name", "is required")
+			c.reportAt("name", requiredText)
 		}
 		c.line("name", spec.Name)
 		c.line("key_type", spec.KeyType)

@@ -36,7 +36,7 @@ func (c *checker) runtimeMetrics(m RuntimeMetrics) {
 func (c *checker) reference(member, value string) {
 	switch {
 	case value == "":
-		c.reportAt(member, "is required")
+		c.reportAt(member, requiredText)
 	case len(value) > maxQualifiedLength:
 		c.reportAt(member, "must be at most %d characters, got %d", maxQualifiedLength, len(value))
 	default:

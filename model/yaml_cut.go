@@ -122,15 +122,15 @@ func cutYAML(text []byte, each bool, size, limit int) yamlCut {
 		}
 		switch {
 		case c.values > limit:
-			return c.refuse(Errorf(CodeInvalid, "more than %d values (line %d)", limit, at.line))
+			return c.refuse(unreadable(at.line, "more than %d values (line %d)", limit, at.line))
 		case c.expanded > maxValues:
-			return c.refuse(Errorf(CodeInvalid, "more than %d values (line %d)", maxValues, at.line))
+			return c.refuse(unreadable(at.line, "more than %d values (line %d)", maxValues, at.line))
 		case c.repeated > maxExpandedBytes:
-			return c.refuse(Errorf(CodeInvalid, "%%TAG directives add more than %d bytes of text (line %d)", maxExpandedBytes, at.line))
+			return c.refuse(unreadable(at.line, "%%TAG directives add more than %d bytes of text (line %d)", maxExpandedBytes, at.line))
 		case c.surplus > maxSurplus:
 			// The library gets the text up to here, because it can say what is wrong.
 			c.pieces[len(c.pieces)-1].end = at.at
-			c.pieces = append(c.pieces, yamlPiece{refusal: Errorf(CodeInvalid, "malformed YAML before line %d", at.line)})
+			c.pieces = append(c.pieces, yamlPiece{refusal: unreadable(at.line, "malformed YAML before line %d", at.line)})
 			return c.yamlCut
 		}
 	}

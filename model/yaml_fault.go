@@ -12,8 +12,7 @@ import (
 
 // faultPosition returns where the parser failed, or 0 if the error has no position.
 func faultPosition(err error) (line, column int) {
-	var fault *yaml.LoadError
-	if errors.As(err, &fault) {
+	if fault, ok := errors.AsType[*yaml.LoadError](err); ok {
 		return fault.Mark.Line, fault.Mark.Column
 	}
 	return 0, 0
@@ -27,22 +26,29 @@ func (r *yamlReader) explain(err error) error {
 	if refusal, ok := errors.AsType[*Error](err); ok {
 		return refusal
 	}
-	return Errorf(CodeInvalid, "malformed YAML: %s", YAMLFault(r.text, err))
+	line, fault := locateYAMLFault(r.text, err)
+	return unreadable(line, "malformed YAML: %s", fault)
 }
 
 // YAMLFault describes an error of the YAML parser: its position in text and its most likely cause.
 // It quotes only the character at which the parser failed.
 func YAMLFault(text []byte, err error) string {
+	_, fault := locateYAMLFault(text, err)
+	return fault
+}
+
+// locateYAMLFault is YAMLFault, and also returns the line, or 0.
+func locateYAMLFault(text []byte, err error) (int, string) {
 	var fault *yaml.LoadError
 	if !errors.As(err, &fault) {
-		return strings.TrimPrefix(err.Error(), "yaml: ")
+		return 0, strings.TrimPrefix(err.Error(), "yaml: ")
 	}
 	line, column := faultPosition(err)
 	message := fault.Message
 	if line == 0 { // a character that is not allowed anywhere
 		at := bytes.IndexFunc(text, isControl)
 		if at < 0 {
-			return message
+			return 0, message
 		}
 		line, column = positionOf(text, at)
 		message = fmt.Sprintf("control characters are not allowed, got %s", echo(string(text[at:at+1])))
@@ -62,7 +68,7 @@ func YAMLFault(text []byte, err error) string {
 		// The parser only notices at the next line, or at the end.
 		message += fmt.Sprintf(": put a colon and a space after the name that line %d begins with, or indent that line if it continues the text above", fault.ContextMark.Line)
 	}
-	return fmt.Sprintf("line %d, column %d: %s%s", line, column, message, space)
+	return line, fmt.Sprintf("line %d, column %d: %s%s", line, column, message, space)
 }
 
 func isControl(c rune) bool {

@@ -1,6 +1,9 @@
 package model
 
-import "bytes"
+import (
+	"bytes"
+	"cmp"
+)
 
 // The YAML library has no limit on values and no way to watch it work: it builds the whole tree of
 // a document first. yamlScanner finds the same tokens as the library without allocating for them,
@@ -234,9 +237,7 @@ func (s *yamlScanner) skipBlockScalar() {
 		if s.breakAt(0) > 0 {
 			continue
 		}
-		if indent == 0 {
-			indent = widest
-		}
+		indent = cmp.Or(indent, widest)
 		if s.column() != indent {
 			return
 		}

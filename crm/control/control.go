@@ -21,6 +21,7 @@ import (
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/runtimes"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -179,9 +180,7 @@ func (c *Control) configured(cluster model.Cluster) bool {
 // Run does the leader's work for term until ctx ends. All work has stopped when Run returns. One
 // Run must have returned before the next begins.
 func (c *Control) Run(ctx context.Context, term uint64) {
-	select {
-	case <-c.deps.Inventory.Ready():
-	case <-ctx.Done():
+	if !wait.On(ctx, c.deps.Inventory.Ready()) {
 		return
 	}
 	if !c.readIdentity(ctx) {

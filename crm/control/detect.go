@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -17,12 +18,7 @@ import (
 
 // runDetection stores the settings that probes have detected, until ctx ends.
 func (c *Control) runDetection(ctx context.Context, term uint64) {
-	for {
-		select {
-		case <-c.detected.wake:
-		case <-ctx.Done():
-			return
-		}
+	for wait.On(ctx, c.detected.wake) {
 		for _, name := range c.detected.take() {
 			// A failed write is retried after the next probe.
 			if err := c.writeDetected(ctx, term, name); err != nil && ctx.Err() == nil {

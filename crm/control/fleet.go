@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/oprc/oprc-pm/crm/inventory"
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -24,10 +25,7 @@ func (s *changedClusters) add(name string) {
 	s.mu.Lock()
 	s.names = append(s.names, name)
 	s.mu.Unlock()
-	select {
-	case s.wake <- struct{}{}:
-	default: // already signaled
-	}
+	wait.Wake(s.wake)
 }
 
 func (s *changedClusters) take() []string {
@@ -56,9 +54,7 @@ func (c *Control) Follow(ctx context.Context) {
 			c.monitor.Renewed(name)
 			c.dispatcher.WakeCluster(name)
 		}
-		select {
-		case <-changed.wake:
-		case <-ctx.Done():
+		if !wait.On(ctx, changed.wake) {
 			return
 		}
 	}

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -183,12 +184,8 @@ func (r *run) takePending(key string) pendingUpdates {
 			p.results[ref] = *t.result
 		}
 	}
-	for ref, o := range k.reports {
-		p.reports[ref] = o
-	}
-	for cluster, wanted := range k.asked {
-		p.asked[cluster] = wanted
-	}
+	maps.Copy(p.reports, k.reports)
+	maps.Copy(p.asked, k.asked)
 	return p
 }
 

@@ -2,8 +2,9 @@ package dispatch
 
 import (
 	"errors"
-	"fmt"
 	"time"
+
+	"github.com/oprc/oprc-pm/crm"
 )
 
 // Config tunes the reconcile loop.
@@ -86,37 +87,20 @@ func DefaultConfig() Config {
 
 // Validate returns all problems, joined.
 func (c Config) Validate() error {
-	var errs []error
-	if c.Workers <= 0 {
-		errs = append(errs, errors.New("dispatcher workers must be positive"))
-	}
-	for _, d := range []struct {
-		name  string
-		value time.Duration
-	}{
-		{"resync interval", c.ResyncInterval},
-		{"replan interval", c.ReplanInterval},
-		{"poll min", c.PollMin},
-		{"settled poll interval", c.SettledPollInterval},
-		{"backoff min", c.BackoffMin},
-		{"refused retry interval", c.RefusedRetryInterval},
-		{"store timeout", c.StoreTimeout},
-		{"progress deadline", c.ProgressDeadline},
-		{"check interval", c.CheckInterval},
-		{"check timeout", c.CheckTimeout},
-	} {
-		if d.value <= 0 {
-			errs = append(errs, fmt.Errorf("dispatcher %s must be positive", d.name))
-		}
-	}
-	if c.PollMax < c.PollMin {
-		errs = append(errs, errors.New("dispatcher poll max must not be below poll min"))
-	}
-	if c.BackoffMax < c.BackoffMin || c.BackoffLong < c.BackoffMax {
-		errs = append(errs, errors.New("dispatcher backoffs must be ordered: min <= max <= long"))
-	}
-	if c.CoalesceDelay < 0 || c.UncertainPeriod < 0 || c.CalmPeriod < 0 || c.CopyPeriod < 0 || c.GridEnd < 0 {
-		errs = append(errs, errors.New("dispatcher coalesce delay, copy period, grid end, calm period and uncertain period must not be negative"))
-	}
+	var errs crm.Problems
+	errs.AddIf(c.Workers <= 0, "dispatcher workers must be positive")
+	errs.AddIf(c.ResyncInterval <= 0, "dispatcher resync interval must be positive")
+	errs.AddIf(c.ReplanInterval <= 0, "dispatcher replan interval must be positive")
+	errs.AddIf(c.PollMin <= 0, "dispatcher poll min must be positive")
+	errs.AddIf(c.SettledPollInterval <= 0, "dispatcher settled poll interval must be positive")
+	errs.AddIf(c.BackoffMin <= 0, "dispatcher backoff min must be positive")
+	errs.AddIf(c.RefusedRetryInterval <= 0, "dispatcher refused retry interval must be positive")
+	errs.AddIf(c.StoreTimeout <= 0, "dispatcher store timeout must be positive")
+	errs.AddIf(c.ProgressDeadline <= 0, "dispatcher progress deadline must be positive")
+	errs.AddIf(c.CheckInterval <= 0, "dispatcher check interval must be positive")
+	errs.AddIf(c.CheckTimeout <= 0, "dispatcher check timeout must be positive")
+	errs.AddIf(c.PollMax < c.PollMin, "dispatcher poll max must not be below poll min")
+	errs.AddIf(c.BackoffMax < c.BackoffMin || c.BackoffLong < c.BackoffMax, "dispatcher backoffs must be ordered: min <= max <= long")
+	errs.AddIf(c.CoalesceDelay < 0 || c.UncertainPeriod < 0 || c.CalmPeriod < 0 || c.CopyPeriod < 0 || c.GridEnd < 0, "dispatcher coalesce delay, copy period, grid end, calm period and uncertain period must not be negative")
 	return errors.Join(errs...)
 }

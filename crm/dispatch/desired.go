@@ -135,8 +135,7 @@ func without(avoided []model.AvoidedCluster, cluster string) []model.AvoidedClus
 }
 
 func asPlanError(err error) *plan.Error {
-	var planErr *plan.Error
-	if errors.As(err, &planErr) {
+	if planErr, ok := errors.AsType[*plan.Error](err); ok {
 		return planErr
 	}
 	return &plan.Error{Reason: "PlanFailed", Message: err.Error()}

@@ -244,6 +244,24 @@ func TestDiff(t *testing.T) {
 	}
 }
 
+// Fault: Access to Kubernetes is lost just after a data grid was started, and then its revision is given up.
+// Expected: The unit stays, because it may have taken objects. A unit whose data grid is known to wait is deleted.
+func TestRollbackKeepsAUnitThatMayServe(t *testing.T) {
+	t.Parallel()
+	s := stepOf(desiredState{plan: planOf("a", "u1")})
+	s.withdraw, s.plan.Stateful = true, true
+	s.capabilities = func(string) plan.Capabilities { return plan.Capabilities{Platform: true} }
+	for reason, want := range map[string]model.UnitPhase{
+		model.ReasonAwaitingAccess:    model.UnitDeploying,
+		model.ReasonAwaitingFunctions: model.UnitDeleting,
+	} {
+		have := []model.UnitStatus{sayFrozen(rec("a", "u1", model.UnitDeploying), reason)}
+		if got := diff(s, have, later)[0].Phase; got != want {
+			t.Errorf("%s: got %s, want %s", reason, got, want)
+		}
+	}
+}
+
 // stepOf is a step in which every place may be made and every cluster called.
 func stepOf(desired desiredState) desiredStep {
 	s := desiredStep{desiredState: desired, start: map[string]bool{}, known: yes, open: yes}

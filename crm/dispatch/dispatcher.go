@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -110,12 +111,8 @@ func New(cfg Config, deps Deps) (*Dispatcher, error) {
 	if deps.Gate == nil {
 		deps.Gate = openGate{}
 	}
-	if deps.Logger == nil {
-		deps.Logger = slog.New(slog.DiscardHandler)
-	}
-	if deps.Metrics == nil {
-		deps.Metrics = metrics.NewSet()
-	}
+	deps.Logger = cmp.Or(deps.Logger, slog.New(slog.DiscardHandler))
+	deps.Metrics = cmp.Or(deps.Metrics, metrics.NewSet())
 	if deps.Now == nil {
 		deps.Now = time.Now
 	}

@@ -113,6 +113,9 @@ type world struct {
 	now     func() time.Time
 	through func(Store) Store
 
+	// loaded is the last result of situation.
+	loaded atomic.Pointer[storedState]
+
 	mu   sync.Mutex
 	last *Dispatcher
 }
@@ -413,14 +416,19 @@ func (w *world) leader() (d *Dispatcher) {
 	return d
 }
 
-// situation reads what is recorded, as the dispatcher does.
+// situation reads what is recorded, as the dispatcher does. Tests poll it, and decoding is slow under the
+// race detector, so callers share the result until the next write.
 func (w *world) situation(key string) (storedState, bool) {
 	w.t.Helper()
+	if s := w.loaded.Load(); s != nil && s.deployment.Key == key && s.index == w.store.Status().AppliedIndex {
+		return *s, true
+	}
 	r := (&Dispatcher{cfg: w.cfg, deps: Deps{Store: w.store}}).newRun(1)
 	s, exists, err := r.load(w.t.Context(), key)
 	if err != nil {
 		w.t.Fatal(err)
 	}
+	w.loaded.Store(&s)
 	return s, exists
 }
 

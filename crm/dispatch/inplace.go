@@ -82,9 +82,9 @@ func atStake(stakes []plan.Stake, record model.UnitStatus) bool {
 }
 
 // holdsObjects reports whether deleting a unit that has run would lose objects without the user's
-// permission.
+// permission. A unit that waits for access may have run: its data grid may have begun just before access was lost.
 func (s desiredStep) holdsObjects(record model.UnitStatus) bool {
 	of := s.capabilitiesOf(record.Cluster)
-	return (record.Phase == model.UnitRunning || record.Served) && of.Platform &&
+	return (record.Phase == model.UnitRunning || record.Served || record.Reason == model.ReasonAwaitingAccess) && of.Platform &&
 		plan.HoldsObjects(s.plan, record, of) && !s.plan.Allows(record)
 }

@@ -24,7 +24,7 @@ func markLeaving(leaving []plan.Stake, units []model.UnitStatus) {
 		u := &units[i]
 		switch stays := slices.Contains(leaving, plan.Stake{Cluster: u.Cluster, Unit: u.ID}); {
 		case stays && u.Phase == model.UnitRunning && u.Message == "":
-			*u = say(*u, model.ReasonAwaitingCopies, "it stays until the data grids in the other clusters have its objects")
+			*u = sayFrozen(*u, model.ReasonAwaitingCopies)
 		case !stays && u.Reason == model.ReasonAwaitingCopies:
 			*u = say(*u, "", "")
 		}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 // queue hands out keys to workers. Only one worker has a key at a time. If a key is added while a
@@ -109,10 +111,7 @@ func (q *queue) addAfter(key string, after time.Duration) {
 		heap.Fix(&q.delays, d.position)
 	}
 	if d.position == 0 {
-		select {
-		case q.wake <- struct{}{}:
-		default: // woken already
-		}
+		wait.Wake(q.wake)
 	}
 }
 

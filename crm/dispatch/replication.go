@@ -73,9 +73,7 @@ func (o observer) replicated() []model.Condition {
 		return nil
 	}
 	status := before.Status
-	if o.insight.replicated != "" {
-		status = o.insight.replicated
-	}
+	status = cmp.Or(o.insight.replicated, status)
 	c := verdict(kind, model.ConditionUnknown, "NotVerified", "no data grid has been seen to receive an object from another one yet")
 	blind := slices.IndexFunc(o.records, func(u model.UnitStatus) bool { return o.inMemory(u) && !o.capabilities(u.Cluster).Seen() })
 	switch {

@@ -121,8 +121,7 @@ func (r *run) runWatch(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		var compacted *storage.CompactedError
-		if !errors.As(err, &compacted) {
+		if _, ok := errors.AsType[*storage.CompactedError](err); !ok {
 			r.deps.Logger.Warn("watching changes failed, will retry", "err", err)
 			wait.For(ctx, r.cfg.BackoffMax/10)
 		}
@@ -219,10 +218,7 @@ func (r *run) list(ctx context.Context, index storage.Index, term string) (names
 }
 
 func (r *run) requestResync() {
-	select {
-	case r.resyncNow <- struct{}{}:
-	default: // already requested
-	}
+	wait.Wake(r.resyncNow)
 }
 
 // runResync queues every deployment, on request and periodically.

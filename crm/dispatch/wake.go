@@ -8,6 +8,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -76,10 +77,7 @@ func (r *run) clusterChanged(c inventory.Change) {
 	if news.none() && !recovers {
 		return
 	}
-	select {
-	case r.clustersNow <- struct{}{}:
-	default: // already signaled
-	}
+	wait.Wake(r.clustersNow)
 }
 
 // runClusters queues the deployments affected by cluster changes.
@@ -195,10 +193,7 @@ func (r *run) clusterReturned(cluster string) {
 // not be recorded.
 func (r *run) wakeWanting() {
 	r.mu.Lock()
-	wanting := make([]string, 0, len(r.wanting))
-	for deployment := range r.wanting {
-		wanting = append(wanting, deployment)
-	}
+	wanting := slices.Collect(maps.Keys(r.wanting))
 	r.mu.Unlock()
 	slices.Sort(wanting)
 	for _, deployment := range wanting {

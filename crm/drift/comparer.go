@@ -54,10 +54,7 @@ func (l *comparer) fence() uint64 { return l.deps.Fence(l.name, l.term) }
 
 // hurry requests an early check. It may be called from any goroutine.
 func (l *comparer) hurry() {
-	select {
-	case l.soon <- struct{}{}:
-	default: // already requested
-	}
+	wait.Wake(l.soon)
 }
 
 // run checks the cluster periodically until ctx ends.

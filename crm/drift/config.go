@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/oprc/oprc-pm/crm"
 )
 
 // OrphanPolicy says what to do about units that a CRM holds but that have no record.
@@ -57,26 +59,13 @@ func DefaultConfig() Config {
 
 // Validate returns all problems, joined.
 func (c Config) Validate() error {
-	var errs []error
-	for _, d := range []struct {
-		name  string
-		value time.Duration
-	}{
-		{"interval", c.Interval},
-		{"confirm delay", c.ConfirmDelay},
-		{"look timeout", c.LookTimeout},
-		{"store timeout", c.StoreTimeout},
-	} {
-		if d.value <= 0 {
-			errs = append(errs, fmt.Errorf("drift %s must be positive", d.name))
-		}
-	}
-	if c.OrphanGrace < 0 {
-		errs = append(errs, errors.New("drift orphan grace must not be negative"))
-	}
-	if c.PageSize <= 0 || c.MaxRecords < c.PageSize {
-		errs = append(errs, errors.New("drift page size must be positive and at most max records"))
-	}
+	var errs crm.Problems
+	errs.AddIf(c.Interval <= 0, "drift interval must be positive")
+	errs.AddIf(c.ConfirmDelay <= 0, "drift confirm delay must be positive")
+	errs.AddIf(c.LookTimeout <= 0, "drift look timeout must be positive")
+	errs.AddIf(c.StoreTimeout <= 0, "drift store timeout must be positive")
+	errs.AddIf(c.OrphanGrace < 0, "drift orphan grace must not be negative")
+	errs.AddIf(c.PageSize <= 0 || c.MaxRecords < c.PageSize, "drift page size must be positive and at most max records")
 	switch c.OrphanPolicy {
 	case OrphanReport, OrphanAdopt, OrphanRemove:
 	default:

@@ -1,6 +1,7 @@
 package drift
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/inventory"
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -107,9 +109,7 @@ func New(cfg Config, deps Deps) (*Controller, error) {
 		deps.Now = time.Now
 	}
 	deps = deps.withCallbacks()
-	if deps.Logger == nil {
-		deps.Logger = slog.New(slog.DiscardHandler)
-	}
+	deps.Logger = cmp.Or(deps.Logger, slog.New(slog.DiscardHandler))
 	return &Controller{cfg: cfg, deps: deps, figures: newFigures(deps.Metrics)}, nil
 }
 
@@ -153,12 +153,7 @@ func (c *Controller) Run(ctx context.Context, term uint64) {
 	for _, view := range c.deps.Inventory.Clusters() {
 		r.adjust(ctx, &wg, view.Spec.Name, false)
 	}
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-r.wake:
-		}
+	for wait.On(ctx, r.wake) {
 		for name := range r.take() {
 			r.adjust(ctx, &wg, name, true)
 		}
@@ -169,10 +164,7 @@ func (r *run) touch(cluster string) {
 	r.mu.Lock()
 	r.touched[cluster] = true
 	r.mu.Unlock()
-	select {
-	case r.wake <- struct{}{}:
-	default: // already signaled
-	}
+	wait.Wake(r.wake)
 }
 
 func (r *run) take() map[string]bool {

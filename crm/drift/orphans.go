@@ -2,6 +2,7 @@ package drift
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -96,11 +97,7 @@ func (l *comparer) noteOrphans(unknown []model.DeploymentRecord) (proven []model
 			proven = append(proven, record)
 		}
 	}
-	for id := range l.orphans {
-		if !present[id] {
-			delete(l.orphans, id)
-		}
-	}
+	maps.DeleteFunc(l.orphans, func(id string, _ *orphan) bool { return !present[id] })
 	return proven
 }
 

@@ -2,8 +2,9 @@ package failover
 
 import (
 	"errors"
-	"fmt"
 	"time"
+
+	"github.com/oprc/oprc-pm/crm"
 )
 
 // Config tunes failover.
@@ -51,27 +52,14 @@ func DefaultConfig() Config {
 
 // Validate returns all problems, joined.
 func (c Config) Validate() error {
-	var errs []error
-	if c.MaxEvictionsPerMinute <= 0 {
-		errs = append(errs, errors.New("failover max evictions per minute must be positive"))
-	}
-	for _, d := range []struct {
-		name  string
-		value time.Duration
-	}{
-		{"toleration", c.Toleration},
-		{"recovery", c.Recovery},
-		{"brake hold-off", c.BrakeHoldOff},
-		{"confirmation", c.Confirm},
-		{"second look", c.Relook},
-		{"settle delay", c.SettleDelay},
-	} {
-		if d.value < 0 {
-			errs = append(errs, fmt.Errorf("failover %s must not be negative", d.name))
-		}
-	}
-	if c.RetryInterval <= 0 || c.StoreTimeout <= 0 {
-		errs = append(errs, errors.New("failover retry interval and store timeout must be positive"))
-	}
+	var errs crm.Problems
+	errs.AddIf(c.MaxEvictionsPerMinute <= 0, "failover max evictions per minute must be positive")
+	errs.AddIf(c.Toleration < 0, "failover toleration must not be negative")
+	errs.AddIf(c.Recovery < 0, "failover recovery must not be negative")
+	errs.AddIf(c.BrakeHoldOff < 0, "failover brake hold-off must not be negative")
+	errs.AddIf(c.Confirm < 0, "failover confirmation must not be negative")
+	errs.AddIf(c.Relook < 0, "failover second look must not be negative")
+	errs.AddIf(c.SettleDelay < 0, "failover settle delay must not be negative")
+	errs.AddIf(c.RetryInterval <= 0 || c.StoreTimeout <= 0, "failover retry interval and store timeout must be positive")
 	return errors.Join(errs...)
 }

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,9 +69,7 @@ func New(cfg Config, deps Deps) (*Controller, error) {
 	if deps.Now == nil {
 		deps.Now = time.Now
 	}
-	if deps.Logger == nil {
-		deps.Logger = slog.New(slog.DiscardHandler)
-	}
+	deps.Logger = cmp.Or(deps.Logger, slog.New(slog.DiscardHandler))
 	return &Controller{cfg: cfg, deps: deps, figures: newFigures(deps.Metrics)}, nil
 }
 
@@ -136,10 +135,7 @@ func matters(change inventory.Change) bool {
 }
 
 func (r *run) nudge() {
-	select {
-	case r.wake <- struct{}{}:
-	default: // already signaled
-	}
+	wait.Wake(r.wake)
 }
 
 // retryPause is the delay before a failed read or write is retried.
@@ -153,8 +149,7 @@ func (r *run) follow(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		var compaction *storage.CompactedError
-		if !errors.As(err, &compaction) {
+		if _, ok := errors.AsType[*storage.CompactedError](err); !ok {
 			r.deps.Logger.Warn("reading deployments failed, will retry", "err", err)
 			wait.For(ctx, retryPause)
 		}

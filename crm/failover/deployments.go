@@ -160,8 +160,7 @@ func (t *table) note(key string, data []byte) error {
 		if doc.Failover != nil {
 			next.Failover = doc.Failover.Enabled
 			if doc.Failover.Toleration != nil {
-				toleration := doc.Failover.Toleration.Value()
-				next.Toleration = &toleration
+				next.Toleration = new(doc.Failover.Toleration.Value())
 			}
 		}
 	}

@@ -2,8 +2,9 @@ package health
 
 import (
 	"errors"
-	"fmt"
 	"time"
+
+	"github.com/oprc/oprc-pm/crm"
 )
 
 // Config tunes probing and the circuit breakers.
@@ -79,31 +80,16 @@ func (c Config) Confirm() time.Duration {
 
 // Validate returns all problems, joined.
 func (c Config) Validate() error {
-	var errs []error
-	for _, d := range []struct {
-		name  string
-		value time.Duration
-	}{
-		{"interval", c.Interval},
-		{"timeout", c.Timeout},
-		{"retry after", c.RetryAfter},
-		{"open timeout", c.OpenTimeout},
-		{"retry timeout", c.RetryTimeout},
-		{"max open interval", c.MaxOpenInterval},
-		{"store timeout", c.StoreTimeout},
-	} {
-		if d.value <= 0 {
-			errs = append(errs, fmt.Errorf("health %s must be positive", d.name))
-		}
-	}
-	if c.SlowAfter < 0 || c.RecordDelay < 0 {
-		errs = append(errs, errors.New("health slow after and record delay must not be negative"))
-	}
-	if c.FailureThreshold <= 0 {
-		errs = append(errs, errors.New("health failure threshold must be positive"))
-	}
-	if c.Workers <= 0 {
-		errs = append(errs, errors.New("health workers must be positive"))
-	}
+	var errs crm.Problems
+	errs.AddIf(c.Interval <= 0, "health interval must be positive")
+	errs.AddIf(c.Timeout <= 0, "health timeout must be positive")
+	errs.AddIf(c.RetryAfter <= 0, "health retry after must be positive")
+	errs.AddIf(c.OpenTimeout <= 0, "health open timeout must be positive")
+	errs.AddIf(c.RetryTimeout <= 0, "health retry timeout must be positive")
+	errs.AddIf(c.MaxOpenInterval <= 0, "health max open interval must be positive")
+	errs.AddIf(c.StoreTimeout <= 0, "health store timeout must be positive")
+	errs.AddIf(c.SlowAfter < 0 || c.RecordDelay < 0, "health slow after and record delay must not be negative")
+	errs.AddIf(c.FailureThreshold <= 0, "health failure threshold must be positive")
+	errs.AddIf(c.Workers <= 0, "health workers must be positive")
 	return errors.Join(errs...)
 }

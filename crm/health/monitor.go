@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -66,12 +67,8 @@ func NewMonitor(cfg Config, deps Deps) (*Monitor, error) {
 	if deps.Store == nil || deps.Fleet == nil || deps.Inventory == nil {
 		return nil, errors.New("health monitor needs a store, a fleet and an inventory")
 	}
-	if deps.Logger == nil {
-		deps.Logger = slog.New(slog.DiscardHandler)
-	}
-	if deps.Metrics == nil {
-		deps.Metrics = metrics.NewSet()
-	}
+	deps.Logger = cmp.Or(deps.Logger, slog.New(slog.DiscardHandler))
+	deps.Metrics = cmp.Or(deps.Metrics, metrics.NewSet())
 	if deps.Now == nil {
 		deps.Now = time.Now
 	}

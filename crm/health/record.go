@@ -27,12 +27,7 @@ const (
 
 // runRecorder records what changed, until ctx ends or the term is over.
 func (r *run) runRecorder(ctx context.Context) {
-	for {
-		select {
-		case <-r.record:
-		case <-ctx.Done():
-			return
-		}
+	for wait.On(ctx, r.record) {
 		// Clusters often change together.
 		wait.For(ctx, r.m.cfg.RecordDelay)
 		for ctx.Err() == nil {

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strings"
@@ -25,15 +26,12 @@ func sanitise(report model.ClusterHealth, name string) model.ClusterHealth {
 		NodeCount: report.NodeCount, ReadyNodes: report.ReadyNodes,
 		Availability: share(report.Availability), Message: printable(report.Message, maxMessage), InPlace: report.InPlace, AccessUnknown: report.AccessUnknown,
 	}
-	if clean.ClusterName == "" {
-		clean.ClusterName = name
-	}
+	clean.ClusterName = cmp.Or(clean.ClusterName, name)
 	if report.Reason == crm.ReasonNoKubernetes { // this reason comes from the client; all others are determined here
 		clean.Reason = report.Reason
 	}
 	if report.CRMVersion != nil {
-		version := printable(*report.CRMVersion, maxVersion)
-		clean.CRMVersion = &version
+		clean.CRMVersion = new(printable(*report.CRMVersion, maxVersion))
 	}
 	if load := report.Load; load != nil {
 		clean.Load = &model.ClusterLoad{Units: load.Units, Capacity: load.Capacity, CPU: share(load.CPU), Memory: share(load.Memory)}
@@ -75,10 +73,7 @@ func printable(text string, most int) string {
 // assess returns the verdict that one answered probe suggests.
 func assess(cfg Config, report model.ClusterHealth, took time.Duration) verdict {
 	explain := func(otherwise string) string {
-		if report.Message != "" {
-			return report.Message
-		}
-		return otherwise
+		return cmp.Or(report.Message, otherwise)
 	}
 	switch {
 	case report.ReadyNodes != nil && *report.ReadyNodes == 0:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/inventory"
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -47,9 +48,7 @@ func (m *Monitor) Begin(ctx context.Context, term uint64) (rest func()) {
 		entries: map[string]*entry{}, schedule: schedule{workers: m.cfg.Workers}, dirty: map[string]bool{},
 		wake: make(chan struct{}, 1), record: make(chan struct{}, 1),
 	}
-	select {
-	case <-m.deps.Inventory.Ready():
-	case <-ctx.Done():
+	if !wait.On(ctx, m.deps.Inventory.Ready()) {
 		return func() {}
 	}
 	r.inherited = len(m.deps.Inventory.Clusters()) // before Subscribe shares r with another goroutine
@@ -180,7 +179,7 @@ func (r *run) hurry(e *entry) {
 // plan schedules a probe of e after a delay.
 func (r *run) plan(e *entry, after time.Duration) {
 	r.schedule.add(e, time.Now().Add(after))
-	poke(r.wake)
+	wait.Wake(r.wake)
 }
 
 func (r *run) forget(name string) {
@@ -251,7 +250,7 @@ func (r *run) probed(ctx context.Context, e *entry, o observation, doubtful bool
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.schedule.done(doubtful)
-	poke(r.wake)
+	wait.Wake(r.wake)
 	// Ignore the result if the run has ended, or if the cluster is no longer part of it.
 	if ctx.Err() != nil || r.entries[e.state.name] != e {
 		return news{}
@@ -309,7 +308,7 @@ func (r *run) take(e *entry, o observation) news {
 	r.events = append(r.events, events...)
 	if changed || len(events) > 0 {
 		r.dirty[next.name] = true
-		poke(r.record)
+		wait.Wake(r.record)
 	}
 	n := news{cluster: next.name, before: before.health, now: next.health}
 	n.changed = before.health.Status != next.health.Status || before.circuit != next.circuit
@@ -354,12 +353,4 @@ func (r *run) report(cluster string, o observation) (n news) {
 		r.plan(e, delay(r.m.cfg, &e.state))
 	}
 	return n
-}
-
-// poke sends a signal on a channel with a buffer of one, without blocking.
-func poke(word chan<- struct{}) {
-	select {
-	case word <- struct{}{}:
-	default:
-	}
 }

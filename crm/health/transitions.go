@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -100,9 +101,7 @@ func (s *state) takeMiss(cfg Config, o observation, now time.Time) {
 	case s.probes.count >= confirmations && s.raw.status != model.ClusterUnhealthy:
 		s.take(verdict{model.ClusterDegraded, ReasonProbeFailed, o.message}, now)
 	}
-	if s.circuit == "" {
-		s.circuit = model.CircuitClosed
-	}
+	s.circuit = cmp.Or(s.circuit, model.CircuitClosed)
 }
 
 // takeCall handles the result of a dispatcher call. An answered call shows that the CRM is there,

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,12 +50,8 @@ type Inventory struct {
 
 // New creates an inventory. It does no I/O. logger and set may be nil.
 func New(store Store, logger *slog.Logger, set *metrics.Set) *Inventory {
-	if logger == nil {
-		logger = slog.New(slog.DiscardHandler)
-	}
-	if set == nil {
-		set = metrics.NewSet()
-	}
+	logger = cmp.Or(logger, slog.New(slog.DiscardHandler))
+	set = cmp.Or(set, metrics.NewSet())
 	i := &Inventory{store: store, logger: logger, ready: make(chan struct{}), advanced: make(chan struct{})}
 	i.current.Store(newSnapshot())
 	i.metrics = newMetrics(set, i)
@@ -80,8 +77,7 @@ func (i *Inventory) Run(ctx context.Context) error {
 		if errors.Is(err, storage.ErrClosed) {
 			return err
 		}
-		var compacted *storage.CompactedError
-		if errors.As(err, &compacted) {
+		if compacted, ok := errors.AsType[*storage.CompactedError](err); ok {
 			i.logger.Info("inventory fell behind the change history, reloading", "since", compacted.Since, "oldest", compacted.Oldest)
 		} else {
 			i.logger.Warn("inventory lost the stream of changes", "err", err)

@@ -36,6 +36,9 @@ var (
 // NoAccessText says that a node can't reach a cluster's Kubernetes.
 const NoAccessText = "there is no access to the cluster's Kubernetes, see oprc-pm clusters access"
 
+// RefusesText begins a message that goes on with the words of Kubernetes.
+const RefusesText = "Kubernetes refuses: "
+
 // Error is a failed call.
 type Error struct {
 	// Kind is one of the errors above.
@@ -84,7 +87,7 @@ func (n *Namespace) failed(verb string, resource resource, err error) error {
 	if !errors.As(err, &status) {
 		return &Error{Kind: ErrTemporary, Message: "the Kubernetes API " + silence(err), Err: err}
 	}
-	e := &Error{Kind: ErrInvalid, Message: "Kubernetes refuses: " + oneLine(status.Status().Message), Err: err}
+	e := &Error{Kind: ErrInvalid, Message: RefusesText + oneLine(status.Status().Message), Err: err}
 	switch code := status.Status().Code; {
 	case apierrors.IsNotFound(err) && unknownKind(status.Status()):
 		e.Message = fmt.Sprintf("this Kubernetes has no %s: is it the one in which the CRM runs?", resource.name())

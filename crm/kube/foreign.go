@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Kubernetes tells some facts only in words. This file is the one place that reads them.
+// Kubernetes and the data grid tell some facts only in the words of an answer. This file reads them.
 
 // forbiddenCause returns the cause in a message such as: pods "NAME" is forbidden: exceeded quota.
 func forbiddenCause(message string) string {
@@ -42,3 +42,6 @@ func scheduling(message string) (inUse, unbound, volume bool) {
 	return strings.Contains(message, onePod), strings.Contains(lower, "persistentvolumeclaim") || strings.Contains(lower, "persistent volumes to bind"),
 		strings.Contains(lower, "volume")
 }
+
+// lacksObject reports whether a data grid's Get found no object. An absent shard has the same code.
+func lacksObject(message string) bool { return message == "object not found" }

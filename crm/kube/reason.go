@@ -118,10 +118,7 @@ func (p *pod) image(name string) string {
 // trouble returns why a container is not running. After a crash it is shown as terminated, then as
 // waiting, then as running until the next crash.
 func (c *containerStatus) trouble(image string) Trouble {
-	ended := c.State.Terminated
-	if ended == nil {
-		ended = c.LastState.Terminated
-	}
+	ended := cmp.Or(c.State.Terminated, c.LastState.Terminated)
 	waiting := c.State.Waiting
 	switch {
 	case waiting != nil && strings.Contains(waiting.Reason, "Image"):

@@ -22,8 +22,6 @@ const (
 	getMethod   = "/oprc.DataService/Get"
 	setMethod   = "/oprc.DataService/Set"
 	batchMethod = "/oprc.DataService/BatchSetValues"
-	// noObject is the message of Get for an absent object. An absent shard has the same code.
-	noObject = "object not found"
 )
 
 const (
@@ -108,7 +106,7 @@ func (s *OpenedShard) DeleteEntries(ctx context.Context, id string, keys []strin
 	return err
 }
 
-var errNoObject = errors.New(noObject)
+var errNoObject = errors.New("object not found")
 
 func (s *OpenedShard) call(ctx context.Context, method string, request []byte, maxAnswer int) (answer []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, objectTimeout+time.Duration((len(request)+maxAnswer)/slowRate)*time.Second)
@@ -118,7 +116,7 @@ func (s *OpenedShard) call(ctx context.Context, method string, request []byte, m
 	if err == nil {
 		return answer, nil
 	}
-	if said := status.Convert(err); method == getMethod && said.Code() == codes.NotFound && said.Message() == noObject {
+	if said := status.Convert(err); method == getMethod && said.Code() == codes.NotFound && lacksObject(said.Message()) {
 		return nil, errNoObject
 	}
 	return nil, s.explain(err, len(trailer) > 0)

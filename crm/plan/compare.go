@@ -97,7 +97,7 @@ func departure(p Plan, unit *model.DeploymentUnit, record model.UnitStatus) Chan
 	case slices.ContainsFunc(p.Stakes, isRecord):
 		change.Action, change.Reason, change.Waits = ChangeKeep, "stays for the objects of "+p.Class+" in its data grid", true
 	case record.Phase == model.UnitDeleting:
-		change.Reason = "being removed"
+		change.Reason, change.UnderWay = "being removed", true
 	case p.Spares(record.Cluster):
 		change.Action, change.Reason = ChangeKeep, "stays until its successor can get its secrets"
 	case len(p.Units) == 0:

@@ -47,7 +47,7 @@ func TestCompare(t *testing.T) {
 				{Action: ChangeReplace, Cluster: "a", Unit: "x2", Replaces: "x1", Reason: "changed"},
 				{Action: ChangeRemove, Cluster: "a", Unit: "x0", Reason: "replaced by x2"},
 				{Action: ChangeRemove, Cluster: "a", Unit: "x1", Reason: "replaced by x2"},
-				{Action: ChangeRemove, Cluster: "a", Unit: "x3", Reason: "being removed"},
+				{Action: ChangeRemove, Cluster: "a", Unit: "x3", Reason: "being removed", UnderWay: true},
 			},
 		},
 		"wanted again": {

@@ -83,8 +83,7 @@ func (p *Plan) AsDeployed(unit model.DeploymentUnit) model.DeploymentUnit {
 	}
 	grid := *unit.ODGM
 	for _, rows := range grid.CollectionAssignments {
-		copies := uint32(len(rows[0].Replica))
-		grid.ReplicaCount = &copies
+		grid.ReplicaCount = new(uint32(len(rows[0].Replica)))
 		break // the number is the same for all collections
 	}
 	if Copies(&unit) {

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"math"
@@ -32,9 +33,7 @@ func (p Policy) withDefaults() Policy {
 	if p.MaxClusters <= 0 {
 		p.MaxClusters = usual.MaxClusters
 	}
-	if p.ReplicaThroughput == 0 {
-		p.ReplicaThroughput = usual.ReplicaThroughput
-	}
+	p.ReplicaThroughput = cmp.Or(p.ReplicaThroughput, usual.ReplicaThroughput)
 	return p
 }
 

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -57,13 +58,8 @@ func withReplicas(config *model.ProvisionConfig, replicas *model.Replicas) *mode
 	if replicas == nil {
 		return config
 	}
-	var filled model.ProvisionConfig
-	if config != nil {
-		filled = *config
-	}
-	if filled.MaxScale == nil {
-		filled.MaxScale = replicas.Max
-	}
+	filled := valueOr(config, model.ProvisionConfig{})
+	filled.MaxScale = cmp.Or(filled.MaxScale, replicas.Max)
 	if filled.MinScale == nil {
 		filled.MinScale = replicas.Least()
 	}
@@ -92,10 +88,7 @@ func scaled(config *model.ProvisionConfig, least uint32) (_ *model.ProvisionConf
 	if own == nil && want == 0 || own != nil && *own == want {
 		return config, note
 	}
-	var filled model.ProvisionConfig
-	if config != nil {
-		filled = *config
-	}
+	filled := valueOr(config, model.ProvisionConfig{})
 	filled.MinScale = &want
 	return &filled, note
 }

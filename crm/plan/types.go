@@ -97,16 +97,11 @@ type Policy struct {
 	// DefaultCluster is used for new deployments that do not specify a placement. If it is empty,
 	// the planner chooses the clusters.
 	DefaultCluster string
-	// Failover defaults for deployments that opted in without further settings.
-	Toleration time.Duration
 }
 
 // DefaultPolicy returns the defaults.
 func DefaultPolicy() Policy {
-	return Policy{
-		Availability: 0.99, ClusterAvailability: 0.99, MaxClusters: 50,
-		ReplicaThroughput: 100, Toleration: 5 * time.Minute,
-	}
+	return Policy{Availability: 0.99, ClusterAvailability: 0.99, MaxClusters: 50, ReplicaThroughput: 100}
 }
 
 // Plan is the result of planning a deployment: the units that should exist, one per selected
@@ -211,6 +206,8 @@ type Change struct {
 	Reason   string `json:"reason,omitempty"`
 	// HoldsObjects means that the unit is removed, and may hold objects. Reason says what becomes of them.
 	HoldsObjects bool `json:"holds_objects,omitempty"`
+	// UnderWay means that the unit is already being removed.
+	UnderWay bool `json:"under_way,omitempty"`
 	// Waits means that the step waits until a user allows the loss of objects, or gives access to
 	// Kubernetes.
 	Waits bool `json:"waits,omitempty"`

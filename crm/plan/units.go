@@ -59,17 +59,13 @@ func (w *work) dataGrid(class model.Class, functions []model.FunctionDeploymentS
 		w.newDefaults(&grid)
 	}
 	if grid.ReplicaCount == nil {
-		count := uint32(len(w.places))
-		grid.ReplicaCount = &count
+		grid.ReplicaCount = new(uint32(len(w.places)))
 	}
 	grid.EnvNodeIDs = make(map[string][]uint64, len(w.places))
 	for _, p := range w.places {
 		grid.EnvNodeIDs[w.clusters[p.cluster].Name] = p.nodeIDs
 	}
-	partitions := uint32(1)
-	if grid.PartitionCount != nil {
-		partitions = *grid.PartitionCount
-	}
+	partitions := valueOr(grid.PartitionCount, 1)
 	grid.CollectionAssignments = assignShards(grid.Collections, partitions, *grid.ReplicaCount, w.allNodeIDs())
 	if grid.CollectionAssignments == nil {
 		note = fmt.Sprintf("odgm: %d collections of %d partitions are too many to assign their shards to nodes; the data grid does",
@@ -91,8 +87,7 @@ func (w *work) newDefaults(grid *model.UnitODGM) {
 		grid.ShardType = new(w.in.ShardType) // a pointer into the input would keep all of it alive
 	}
 	if w.d.ODGM == nil || w.d.ODGM.Log == nil {
-		quiet := quietLog
-		grid.Log = &quiet
+		grid.Log = new(quietLog)
 	}
 }
 
@@ -112,8 +107,7 @@ func requestedGrid(d *model.Deployment, class model.Class) model.UnitODGM {
 	}
 	grid.Collections = d.Collections()
 	if grid.Log == nil {
-		log := "info"
-		grid.Log = &log
+		grid.Log = new("info")
 	}
 	return grid
 }

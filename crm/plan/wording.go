@@ -127,13 +127,8 @@ func rewordProvision(p, before *model.ProvisionConfig) *model.ProvisionConfig {
 	if p == nil && before == nil {
 		return nil
 	}
-	var worded, was model.ProvisionConfig
-	if p != nil {
-		worded = *p
-	}
-	if before != nil {
-		was = *before
-	}
+	worded := valueOr(p, model.ProvisionConfig{})
+	was := valueOr(before, model.ProvisionConfig{})
 	for _, amount := range []struct{ is, was **model.Quantity }{
 		{&worded.CPURequest, &was.CPURequest}, {&worded.CPULimit, &was.CPULimit},
 		{&worded.MemoryRequest, &was.MemoryRequest}, {&worded.MemoryLimit, &was.MemoryLimit},
@@ -163,28 +158,25 @@ func sameAmount(a, b *model.Quantity) bool {
 
 // rewordDefault returns before if both values mean the same. A nil value stands for usual.
 func rewordDefault[T comparable](is, before *T, usual T) *T {
-	value := func(v *T) T {
-		if v == nil {
-			return usual
-		}
-		return *v
-	}
-	if value(is) == value(before) {
+	if valueOr(is, usual) == valueOr(before, usual) {
 		return before
 	}
 	return is
 }
 
+// valueOr returns what v points to, or usual if v is nil.
+func valueOr[T any](v *T, usual T) T {
+	if v == nil {
+		return usual
+	}
+	return *v
+}
+
 // rewordGrid is reword for the data grid spec. The order of collections only affects the numbers of
 // their shards.
 func rewordGrid(grid, before *model.ODGMDataSpec) *model.ODGMDataSpec {
-	var worded, was model.ODGMDataSpec
-	if grid != nil {
-		worded = *grid
-	}
-	if before != nil {
-		was = *before
-	}
+	worded := valueOr(grid, model.ODGMDataSpec{})
+	was := valueOr(before, model.ODGMDataSpec{})
 	worded.Collections = inOrder(worded.Collections, was.Collections, func(name string) string { return name })
 	worded.PartitionCount = rewordDefault(worded.PartitionCount, was.PartitionCount, 1)
 	if grid == nil && reflect.DeepEqual(worded, model.ODGMDataSpec{}) {

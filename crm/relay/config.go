@@ -2,8 +2,9 @@ package relay
 
 import (
 	"errors"
-	"fmt"
 	"time"
+
+	"github.com/oprc/oprc-pm/crm"
 )
 
 // Config limits the resources that queries to CRMs may use.
@@ -31,20 +32,12 @@ func DefaultConfig() Config {
 
 // Validate returns all problems, joined.
 func (c Config) Validate() error {
-	var errs []error
-	if c.Timeout <= 0 {
-		errs = append(errs, fmt.Errorf("timeout is %s, must be positive", c.Timeout))
-	}
-	for _, bound := range []struct {
-		name  string
-		value int
-	}{
-		{"parallel", c.Parallel}, {"per_cluster", c.PerCluster}, {"max_lists", c.MaxLists},
-		{"page_size", c.PageSize}, {"max_records", c.MaxRecords},
-	} {
-		if bound.value < 1 {
-			errs = append(errs, fmt.Errorf("%s is %d, must be at least 1", bound.name, bound.value))
-		}
-	}
+	var errs crm.Problems
+	errs.AddIf(c.Timeout <= 0, "timeout is %s, must be positive", c.Timeout)
+	errs.AddIf(c.Parallel < 1, "parallel is %d, must be at least 1", c.Parallel)
+	errs.AddIf(c.PerCluster < 1, "per_cluster is %d, must be at least 1", c.PerCluster)
+	errs.AddIf(c.MaxLists < 1, "max_lists is %d, must be at least 1", c.MaxLists)
+	errs.AddIf(c.PageSize < 1, "page_size is %d, must be at least 1", c.PageSize)
+	errs.AddIf(c.MaxRecords < 1, "max_records is %d, must be at least 1", c.MaxRecords)
 	return errors.Join(errs...)
 }

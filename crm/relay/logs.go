@@ -97,7 +97,7 @@ func (r *Relay) Logs(ctx context.Context, units []model.UnitStatus, q model.LogQ
 	for _, p := range pods {
 		if call, is := errors.AsType[*crm.CallError](p.err); is && (call.Status == http.StatusUnprocessableEntity || call.Class == crm.ClassNotFound) {
 			// The container has not started, has never restarted, or is gone.
-			logs.Notes = append(logs.Notes, strings.TrimPrefix(call.Message, "Kubernetes refuses: "))
+			logs.Notes = append(logs.Notes, strings.TrimPrefix(call.Message, kube.RefusesText))
 		} else if p.err != nil {
 			failures = append(failures, refusal(p.cluster, p.err))
 			continue

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -11,9 +12,7 @@ import (
 // control plane's.
 func normal(record model.DeploymentRecord, cluster string) model.DeploymentRecord {
 	record.ClusterName = &cluster
-	if record.DeploymentUnitID == "" {
-		record.DeploymentUnitID = record.ID
-	}
+	record.DeploymentUnitID = cmp.Or(record.DeploymentUnitID, record.ID)
 	if record.ResourceRefs == nil {
 		record.ResourceRefs = []model.ResourceReference{}
 	}

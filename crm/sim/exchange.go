@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
+
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 // Names of the calls of the contract, as in the journal and in Faults.
@@ -63,8 +66,7 @@ func (r *refusal) Error() string { return r.message }
 
 // asRefusal returns err as a refusal; an internal error becomes a 500.
 func asRefusal(err error) *refusal {
-	var r *refusal
-	if errors.As(err, &r) {
+	if r, ok := errors.AsType[*refusal](err); ok {
 		return r
 	}
 	return &refusal{http.StatusInternalServerError, "internal", "the simulator cannot keep its state"}
@@ -183,11 +185,7 @@ func (s *Sim) before(ctx context.Context, x *exchange) error {
 	name := x.call.Name
 	f := s.faults.get()
 	if f.concern(name) && f.Latency > 0 {
-		timer := time.NewTimer(time.Duration(f.Latency))
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
+		if !wait.For(ctx, time.Duration(f.Latency)) {
 			return ctx.Err()
 		}
 	}
@@ -213,10 +211,8 @@ func (s *Sim) before(ctx context.Context, x *exchange) error {
 // refuses returns the refusal that the faults prescribe for a call regardless of its content, or
 // nil.
 func (f Faults) refuses(call *Call) error {
-	for _, name := range f.Unimplemented {
-		if name == call.Name {
-			return &refusal{http.StatusNotImplemented, "unimplemented", "the simulated CRM does not know this call"}
-		}
+	if slices.Contains(f.Unimplemented, call.Name) {
+		return &refusal{http.StatusNotImplemented, "unimplemented", "the simulated CRM does not know this call"}
 	}
 	switch {
 	case !f.concern(call.Name):

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,9 +45,7 @@ type FarmUnit struct {
 // NewFarm returns an empty farm. Its clusters use the settings of template, except that they have
 // their own names and no state directory.
 func NewFarm(template Config) *Farm {
-	if template.JournalSize == 0 {
-		template.JournalSize = farmJournal
-	}
+	template.JournalSize = cmp.Or(template.JournalSize, farmJournal)
 	template.StateDir = ""
 	f := &Farm{template: template.withDefaults(), sims: map[string]*Sim{}}
 	mux := http.NewServeMux()

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/oprc/oprc-pm/crm/crmpb"
+	"github.com/oprc/oprc-pm/crm/sim/platform"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -139,12 +140,11 @@ type deploymentService struct {
 func (d deploymentService) Deploy(ctx context.Context, req *crmpb.DeployRequest) (*crmpb.DeployResponse, error) {
 	return callGRPC(ctx, d.sim, callDeploy, req.GetDeploymentUnit().GetId(), func(call *Call) (*crmpb.DeployResponse, Effect, error) {
 		unit := unitFromProto(req.GetDeploymentUnit(), call)
-		if name := resourceName(unit.ID); name == "" || len(name) > maxResourceName {
+		if name := platform.ResourceName(unit.ID); name == "" || len(name) > maxResourceName {
 			return nil, EffectRefused, &refusal{http.StatusBadRequest, "invalid", "id: does not make a resource name"}
 		}
 		effect, err := d.sim.deploy(call, unit)
-		message := "accepted"
-		return &crmpb.DeployResponse{Status: crmpb.StatusCode_OK, DeploymentId: unit.ID, Message: &message}, effect, err
+		return &crmpb.DeployResponse{Status: crmpb.StatusCode_OK, DeploymentId: unit.ID, Message: new("accepted")}, effect, err
 	})
 }
 
@@ -163,7 +163,7 @@ func (d deploymentService) GetDeploymentStatus(ctx context.Context, req *crmpb.G
 			// returned unit differs from the one that was sent.
 			Status: crmpb.StatusCode_OK, Message: &message,
 			Deployment: &crmpb.DeploymentUnit{
-				Id: unit.Unit.ID, ClassKey: resourceName(unit.Unit.ID), TargetEnv: d.sim.cfg.Name,
+				Id: unit.Unit.ID, ClassKey: platform.ResourceName(unit.Unit.ID), TargetEnv: d.sim.cfg.Name,
 				Functions: functionsToProto(unit.Unit.Functions),
 			},
 			StatusResourceRefs: refsToProto(d.sim.record(unit, Faults{}).ResourceRefs),

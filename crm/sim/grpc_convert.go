@@ -201,8 +201,7 @@ func provisionFromProto(p *crmpb.ProvisionConfig) *model.ProvisionConfig {
 		MinScale: p.MinScale, MaxScale: p.MaxScale, WasmFuel: p.WasmFuel,
 	}
 	if p.Port != nil {
-		port := uint16(p.GetPort())
-		config.Port = &port
+		config.Port = new(uint16(p.GetPort()))
 	}
 	return config
 }

@@ -101,8 +101,7 @@ func serveDeploy(s *Sim, _ *http.Request, call *Call, body []byte) (answer, erro
 		return answer{}, &refusal{http.StatusUnprocessableEntity, "invalid", "id: must be a DNS label"}
 	}
 	effect, err := s.deploy(call, unit)
-	message := "unit accepted"
-	return answer{http.StatusOK, model.CRMResponse{ID: unit.ID, Status: "accepted", Message: &message}, effect}, err
+	return answer{http.StatusOK, model.CRMResponse{ID: unit.ID, Status: "accepted", Message: new("unit accepted")}, effect}, err
 }
 
 func serveStatus(s *Sim, r *http.Request, _ *Call, _ []byte) (answer, error) {
@@ -152,8 +151,7 @@ func noRoute() *refusal {
 }
 
 func bodyRefusal(err error) *refusal {
-	var tooLarge *http.MaxBytesError
-	if errors.As(err, &tooLarge) {
+	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return &refusal{http.StatusRequestEntityTooLarge, "too_large", fmt.Sprintf("the body exceeds %d bytes", tooLarge.Limit)}
 	}
 	return &refusal{http.StatusBadRequest, "invalid", "the body cannot be read"}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"net/http"
 
 	"github.com/oprc/oprc-pm/model"
@@ -12,9 +13,7 @@ import (
 // deploy accepts a unit.
 func (s *Sim) deploy(call *Call, unit model.DeploymentUnit) (Effect, error) {
 	call.Unit = unit.ID
-	if unit.DeploymentKey != "" {
-		call.Deployment = unit.DeploymentKey
-	}
+	call.Deployment = cmp.Or(unit.DeploymentKey, call.Deployment)
 	if unit.ClassKey == "" || unit.PackageName == "" {
 		return EffectRefused, &refusal{http.StatusUnprocessableEntity, "invalid", "package_name, class_key: must not be empty"}
 	}
@@ -28,9 +27,7 @@ func (s *Sim) deploy(call *Call, unit model.DeploymentUnit) (Effect, error) {
 // delete drops the unit that a call names.
 func (s *Sim) delete(call *Call) (Effect, error) {
 	unit, _ := s.unit(call.Unit)
-	if unit.Unit.DeploymentKey != "" {
-		call.Deployment = unit.Unit.DeploymentKey
-	}
+	call.Deployment = cmp.Or(unit.Unit.DeploymentKey, call.Deployment)
 	effect, err := s.remove(call.Unit)
 	if err == nil && effect == EffectAbsent {
 		err = unknownUnit()

@@ -40,8 +40,7 @@ func (d platformService) Deploy(ctx context.Context, req *crmpb.DeployRequest) (
 			return nil, EffectRefused, &refusal{status, "refused", "the simulated cluster does not take this unit"}
 		}
 		effect, err := d.sim.platformDeploy(unit)
-		message := "accepted"
-		return &crmpb.DeployResponse{Status: crmpb.StatusCode_OK, DeploymentId: unit.ID, Message: &message}, effect, err
+		return &crmpb.DeployResponse{Status: crmpb.StatusCode_OK, DeploymentId: unit.ID, Message: new("accepted")}, effect, err
 	})
 }
 
@@ -54,7 +53,7 @@ func (d platformService) GetDeploymentStatus(ctx context.Context, req *crmpb.Get
 		return &crmpb.GetDeploymentStatusResponse{
 			Status: crmpb.StatusCode_OK, Message: &unit.Message,
 			Deployment: &crmpb.DeploymentUnit{
-				Id: unit.Unit.ID, ClassKey: resourceName(unit.Unit.ID), TargetEnv: d.sim.cfg.Name, CreatedAt: timeToProto(unit.Accepted),
+				Id: unit.Unit.ID, ClassKey: platform.ResourceName(unit.Unit.ID), TargetEnv: d.sim.cfg.Name, CreatedAt: timeToProto(unit.Accepted),
 			},
 		}, EffectNone, nil
 	})
@@ -68,8 +67,7 @@ func (d platformService) DeleteDeployment(ctx context.Context, req *crmpb.Delete
 		if err := d.sim.platform.Delete(call.Unit); err != nil {
 			return nil, EffectAbsent, platformRefusal(err)
 		}
-		message := "deleted"
-		return &crmpb.DeleteDeploymentResponse{Status: crmpb.StatusCode_OK, Message: &message}, EffectDeleted, nil
+		return &crmpb.DeleteDeploymentResponse{Status: crmpb.StatusCode_OK, Message: new("deleted")}, EffectDeleted, nil
 	})
 }
 

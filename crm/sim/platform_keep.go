@@ -11,6 +11,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 // keepInterval is how often a changed platform is saved. A killed process loses the changes of at
@@ -54,12 +56,7 @@ func runSaves(ctx context.Context, p *Platform, save func() error, logger *slog.
 	var saved uint64
 	timer := time.NewTimer(keepInterval)
 	defer timer.Stop()
-	for {
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			return
-		}
+	for wait.On(ctx, timer.C) {
 		began := time.Now()
 		if changes := p.Changes(); changes != saved {
 			saved = changes // after a failure, the next change tries again

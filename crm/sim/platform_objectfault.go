@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 // ObjectHeld is in the journal and in Counts for each call that an ObjectFault begins to hold.
@@ -63,11 +65,7 @@ func (s *Sim) beforeObjects(ctx context.Context, unit, method string) error {
 	if f == (ObjectFault{}) || s.spares(m.version, f.After) {
 		return nil
 	}
-	timer := time.NewTimer(time.Duration(f.Latency))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
+	if !wait.For(ctx, time.Duration(f.Latency)) {
 		return ctx.Err()
 	}
 	if f.Hold {

@@ -1,11 +1,13 @@
 package sim
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/sim/platform"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -131,15 +133,14 @@ func (s *Sim) functions(u Unit, now state) []model.FunctionStatus {
 	changed := now.since.UTC().Format(time.RFC3339Nano)
 	statuses := make([]model.FunctionStatus, 0, len(u.Unit.Functions))
 	for i, function := range u.Unit.Functions {
-		service := resourceName(u.Unit.ID) + "-fn-" + strconv.Itoa(i)
+		service := platform.ResourceName(u.Unit.ID) + "-fn-" + strconv.Itoa(i)
 		status := model.FunctionStatus{
 			FunctionKey: function.FunctionKey, Service: service, Port: 80,
 			PredictedURL: "http://" + service + "." + s.cfg.Name + ".svc.cluster.local",
 			Template:     templateOf(&u.Unit), Ready: &ready, Message: now.text(), LastTransitionTime: &changed,
 		}
 		if ready {
-			observed := status.PredictedURL + "/"
-			status.ObservedURL = &observed
+			status.ObservedURL = new(status.PredictedURL + "/")
 		}
 		statuses = append(statuses, status)
 	}
@@ -147,10 +148,7 @@ func (s *Sim) functions(u Unit, now state) []model.FunctionStatus {
 }
 
 func templateOf(unit *model.DeploymentUnit) string {
-	if unit.SelectedTemplate != "" {
-		return unit.SelectedTemplate
-	}
-	return "dev"
+	return cmp.Or(unit.SelectedTemplate, "dev")
 }
 
 // records returns the records that keep accepts, in the order of their ids.

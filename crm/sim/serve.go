@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 // Endpoints are the listeners that a simulator serves. At least one is set.
@@ -164,11 +166,7 @@ func (p *port) follow(ctx context.Context, network Network, refuse bool, failed 
 			p.start(failed)
 			return
 		}
-		timer := time.NewTimer(reopenInterval)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
+		if !wait.For(ctx, reopenInterval) {
 			return
 		}
 	}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -88,21 +89,11 @@ func (c Config) Validate() error {
 }
 
 func (c Config) withDefaults() Config {
-	if c.Version == "" {
-		c.Version = "sim"
-	}
-	if c.Nodes == 0 {
-		c.Nodes = 3
-	}
-	if c.Availability == 0 {
-		c.Availability = 0.99
-	}
-	if c.JournalSize == 0 {
-		c.JournalSize = 10000
-	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Version = cmp.Or(c.Version, "sim")
+	c.Nodes = cmp.Or(c.Nodes, 3)
+	c.Availability = cmp.Or(c.Availability, 0.99)
+	c.JournalSize = cmp.Or(c.JournalSize, 10000)
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.Network == nil {
 		c.Network = &machineNetwork{}
 	}

@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/sim/platform"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -29,21 +29,6 @@ const (
 type Unit struct {
 	Unit       model.DeploymentUnit `json:"unit"`
 	AcceptedAt time.Time            `json:"accepted_at"`
-}
-
-// resourceName returns the name under which a cluster stores a unit, computed as real CRMs do. Ids
-// that differ only in special characters map to the same resource.
-func resourceName(id string) string {
-	name := strings.Map(func(c rune) rune {
-		switch {
-		case c >= 'a' && c <= 'z', c >= '0' && c <= '9':
-			return c
-		case c >= 'A' && c <= 'Z':
-			return c - 'A' + 'a'
-		}
-		return '-'
-	}, id)
-	return strings.Trim(name, "-")
 }
 
 // advance rejects a term that is older than the highest seen, and records a newer one before the
@@ -74,7 +59,7 @@ func (s *Sim) putTerm(term uint64) error {
 
 // create adds a unit, unless it exists. The caller holds commitMu.
 func (s *Sim) create(unit model.DeploymentUnit) (Effect, error) {
-	name := resourceName(unit.ID)
+	name := platform.ResourceName(unit.ID)
 	s.mu.Lock()
 	present, exists := s.units[name]
 	count, capacity, inPlace := len(s.units), s.vitals.Capacity, s.vitals.InPlace
@@ -117,11 +102,11 @@ func (s *Sim) remove(id string) (Effect, error) {
 	if _, exists := s.unit(id); !exists {
 		return EffectAbsent, nil
 	}
-	if err := s.store.deleteUnit(resourceName(id)); err != nil {
+	if err := s.store.deleteUnit(platform.ResourceName(id)); err != nil {
 		return EffectNone, err
 	}
 	s.mu.Lock()
-	delete(s.units, resourceName(id))
+	delete(s.units, platform.ResourceName(id))
 	s.mu.Unlock()
 	return EffectDeleted, nil
 }
@@ -129,7 +114,7 @@ func (s *Sim) remove(id string) (Effect, error) {
 func (s *Sim) unit(id string) (Unit, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	unit, exists := s.units[resourceName(id)]
+	unit, exists := s.units[platform.ResourceName(id)]
 	return unit, exists
 }
 
@@ -168,7 +153,7 @@ func (s *Sim) Inject(unit model.DeploymentUnit) error {
 			_, err := s.platformDeploy(unit)
 			return err
 		}
-		name := resourceName(unit.ID)
+		name := platform.ResourceName(unit.ID)
 		if name == "" {
 			return &refusal{http.StatusUnprocessableEntity, "invalid", "id: must have a letter or digit"}
 		}

@@ -104,6 +104,5 @@ func counted(n int) *uint32 {
 	if n < 0 {
 		return nil
 	}
-	value := uint32(n)
-	return &value
+	return new(uint32(n))
 }

@@ -78,7 +78,7 @@ func (f *Facts) phase(modules model.UnitModules, aboutProcess bool) (model.UnitP
 	case isPassing(f.VolumeObstacle):
 		return deploying, kube.Trouble{Reason: model.ReasonAwaitingVolume, Message: f.VolumeObstacle.Message}
 	case f.awaitsAccess():
-		return deploying, kube.Trouble{Reason: model.ReasonAwaitingAccess, Message: "its data grid waits for access to the cluster's Kubernetes"}
+		return deploying, frozen(model.ReasonAwaitingAccess)
 	case f.Report != nil && f.reported() != running:
 		return f.reported(), kube.Trouble{Message: f.Report.Message}
 	case f.Report != nil, f.servesOn(), p.Protected && p.Ready && f.current() && !p.Held && !p.Missing:

@@ -110,6 +110,8 @@ type PlanChange struct {
 	Waits bool `json:"waits"`
 	// HoldsObjects is true if the unit is removed and may hold objects.
 	HoldsObjects bool `json:"holds_objects"`
+	// UnderWay is true if the unit is already being removed.
+	UnderWay bool `json:"under_way"`
 }
 
 // PackagePlan is the predicted result of storing a package.

@@ -30,8 +30,7 @@ func newSecureConn(c *tls.Conn) *secureConn {
 // gets an explanation in plain HTTP.
 func (c *secureConn) Handshake() error {
 	err := c.session.Handshake()
-	var header tls.RecordHeaderError
-	if errors.As(err, &header) && header.Conn != nil && looksLikeHTTP(header.RecordHeader) {
+	if header, ok := errors.AsType[tls.RecordHeaderError](err); ok && header.Conn != nil && looksLikeHTTP(header.RecordHeader) {
 		const body = `{"error":"this port speaks HTTPS; the URL must begin with https://","code":"invalid"}` + "\n"
 		_, werr := fmt.Fprintf(header.Conn, "HTTP/1.0 400 Bad Request\r\nContent-Type: application/json\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s", len(body), body)
 		if werr == nil {

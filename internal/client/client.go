@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -10,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	mathrand "math/rand/v2"
 	"net"
 	"net/http"
@@ -249,8 +251,7 @@ func (c *Client) failure(err error, r Request, sent *bool) error {
 	if errors.As(err, new(*credentialError)) {
 		return err
 	}
-	var answered *Error
-	if errors.As(err, &answered) {
+	if answered, ok := errors.AsType[*Error](err); ok {
 		*sent = *sent || answered.Code == model.CodeUnknownOutcome
 		// A full disk, too, only shows that this attempt changed nothing.
 		changedNothing := again(answered) || answered.Code == model.CodeDiskFull
@@ -280,10 +281,7 @@ func (c *Client) once(ctx context.Context, server string, r Request) (*Response,
 		return nil, err
 	}
 	defer func() { _ = response.Body.Close() }()
-	limit := r.maxAnswer
-	if limit == 0 {
-		limit = maxAnswerBytes
-	}
+	limit := cmp.Or(r.maxAnswer, maxAnswerBytes)
 	body, err := io.ReadAll(io.LimitReader(response.Body, int64(limit)+1))
 	if err != nil {
 		return nil, fmt.Errorf("read answer: %w", err)
@@ -317,9 +315,7 @@ func (c *Client) newRequest(ctx context.Context, server string, r Request) (*htt
 	if err != nil {
 		return nil, fmt.Errorf("make request: %w", err)
 	}
-	for name, values := range r.Header {
-		request.Header[name] = values
-	}
+	maps.Copy(request.Header, r.Header)
 	if r.Body != nil && request.Header.Get("Content-Type") == "" {
 		request.Header.Set("Content-Type", "application/json")
 	}
@@ -345,8 +341,7 @@ func notDialled(err error) bool {
 
 // plain strips the method and URL that net/http puts before the cause.
 func (c *Client) plain(err error) error {
-	var u *url.Error
-	if errors.As(err, &u) {
+	if u, ok := errors.AsType[*url.Error](err); ok {
 		err = u.Err
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
@@ -362,8 +357,7 @@ func (c *Client) plain(err error) error {
 // into account.
 func backoff(round int, err error) time.Duration {
 	wait := min(backoffMin<<min(round-1, 10), backoffMax)
-	var answered *Error
-	if errors.As(err, &answered) && answered.RetryAfter > 0 {
+	if answered, ok := errors.AsType[*Error](err); ok && answered.RetryAfter > 0 {
 		// Retry-After can't be less than a second, but an election is usually over sooner.
 		wait = min(max(wait, answered.RetryAfter/4), answered.RetryAfter)
 	}

@@ -489,3 +489,22 @@ func TestAMissingRouteSuggestsAnOlderRelease(t *testing.T) {
 		}
 	}
 }
+
+// Fault: A server breaks each connection, and the timeout ends in the middle of a further attempt.
+// Expected: The error still says how the connection broke.
+func TestTimeoutKeepsTheEarlierCause(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	attempts := 0
+	err := newClient(t, nil, "http://node").repeat(ctx, Request{Method: http.MethodGet}, func(string) error {
+		if attempts++; attempts == 1 {
+			return errors.New("tls: bad certificate")
+		}
+		cancel()
+		return context.DeadlineExceeded
+	})
+	if want := "cannot reach http://node: no answer in time; before that: tls: bad certificate"; fmt.Sprint(err) != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -89,9 +90,7 @@ func errorFrom(server string, response *http.Response, body []byte) *Error {
 	if json.Unmarshal(body, &wire) == nil && wire.Error != "" {
 		e.Message, e.Code, e.Problems, e.Oldest = wire.Error, wire.Code, wire.Problems, wire.Oldest
 		e.Cluster, e.Reason, e.Subjects = wire.Cluster, wire.Reason, wire.Subjects
-		if wire.RequestID != "" {
-			e.RequestID = wire.RequestID
-		}
+		e.RequestID = cmp.Or(wire.RequestID, e.RequestID)
 	} else {
 		e.Message, e.Body = fmt.Sprintf("%s answered %s", server, response.Status), body
 	}
@@ -156,8 +155,7 @@ func codeOfStatus(status int) model.Code {
 
 // again reports whether the same request may succeed if it is sent again.
 func again(err error) bool {
-	var unreachable *UnreachableError
-	if errors.As(err, &unreachable) {
+	if _, ok := errors.AsType[*UnreachableError](err); ok {
 		return true
 	}
 	var answered *Error

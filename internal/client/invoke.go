@@ -13,12 +13,7 @@ import (
 
 // InvokeRequest returns the request that runs a method of a deployment, at most once.
 func InvokeRequest(key string, call model.Call) Request {
-	query := url.Values{}
-	for name, value := range map[string]string{"object": call.Object, "cluster": call.Cluster} {
-		if value != "" {
-			query.Set(name, value)
-		}
-	}
+	query := given(url.Values{"object": {call.Object}, "cluster": {call.Cluster}})
 	if call.Partition != 0 {
 		query.Set("partition", strconv.FormatUint(uint64(call.Partition), 10))
 	}

@@ -15,12 +15,7 @@ const RestartFunctions = "restart-functions"
 
 // LogParameters are the query of a request for logs.
 func LogParameters(q model.LogQuery) url.Values {
-	values := url.Values{}
-	for name, value := range map[string]string{"cluster": q.Cluster, "after": q.After} {
-		if value != "" {
-			values.Set(name, value)
-		}
-	}
+	values := given(url.Values{"cluster": {q.Cluster}, "after": {q.After}})
 	for name, on := range map[string]bool{"data_grid": q.DataGrid, "previous": q.Previous} {
 		if on {
 			values.Set(name, "true")

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -18,18 +17,12 @@ const moduleStall = 3 * time.Minute
 // ModuleStatus returns the URL that documents should hold for a module, and whether a majority of
 // the nodes has the module.
 func (c *Client) ModuleStatus(ctx context.Context, id string) (address string, stored bool, err error) {
-	response, err := c.Do(ctx, Request{Method: http.MethodGet, Path: Resource("artifacts", id, "status")})
-	if err != nil {
-		return "", false, err
-	}
-	var status struct {
+	type moduleStatus struct {
 		URL    string `json:"url"`
 		Stored bool   `json:"stored"`
 	}
-	if err := json.Unmarshal(response.Body, &status); err != nil {
-		return "", false, fmt.Errorf("decode answer: %w", err)
-	}
-	return status.URL, status.Stored, nil
+	status, err := Answer[moduleStatus](ctx, c, Request{Method: http.MethodGet, Path: Resource("artifacts", id, "status")})
+	return status.URL, status.Stored, err
 }
 
 // OpenModule starts the download of a module. The caller verifies its hash, and closes it. With

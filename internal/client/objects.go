@@ -27,7 +27,7 @@ func given(query url.Values) url.Values {
 }
 
 // ListObjects returns a page of a deployment's objects.
-func (c *Client) ListObjects(ctx context.Context, key string, q model.ObjectQuery) (page model.ObjectPage, _ error) {
+func (c *Client) ListObjects(ctx context.Context, key string, q model.ObjectQuery) (model.ObjectPage, error) {
 	query := given(url.Values{"cluster": {q.Cluster}, "prefix": {q.Prefix}, "collection": {q.Collection}, "cursor": {q.Cursor}})
 	if q.Partition != nil {
 		query.Set("partition", strconv.FormatUint(uint64(*q.Partition), 10))
@@ -35,11 +35,7 @@ func (c *Client) ListObjects(ctx context.Context, key string, q model.ObjectQuer
 	if q.Limit != 0 {
 		query.Set("limit", strconv.Itoa(q.Limit))
 	}
-	response, err := c.Do(ctx, Request{Method: http.MethodGet, Path: Resource(Deployments, key, "objects"), Query: query, Wait: model.MaxObjectsTime})
-	if err == nil {
-		err = response.Decode(&page)
-	}
-	return page, err
+	return Answer[model.ObjectPage](ctx, c, Request{Method: http.MethodGet, Path: Resource(Deployments, key, "objects"), Query: query, Wait: model.MaxObjectsTime})
 }
 
 // ObjectLine returns an object as a line of an export, with its newline.
@@ -68,19 +64,15 @@ func (c *Client) OpenExport(ctx context.Context, key, cluster string) (export io
 
 // ImportObjects writes a batch of objects, which are lines without the first and last line of an
 // export. cluster may be "". A batch that may have arrived is repeated too, also at another server.
-func (c *Client) ImportObjects(ctx context.Context, key, cluster string, lines []byte, overwrite bool) (result model.ImportResult, _ error) {
+func (c *Client) ImportObjects(ctx context.Context, key, cluster string, lines []byte, overwrite bool) (model.ImportResult, error) {
 	query := given(url.Values{"cluster": {cluster}})
 	if overwrite {
 		query.Set("overwrite", "true")
 	}
-	response, err := c.Do(ctx, Request{
+	return Answer[model.ImportResult](ctx, c, Request{
 		Method: http.MethodPost, Path: Resource(Deployments, key, "import"), Query: query, Body: lines,
 		Header: http.Header{"Content-Type": {model.ContentTypeObjects}}, Wait: model.MaxObjectsTime + time.Duration(len(lines)/slowUpload)*time.Second,
 	})
-	if err == nil {
-		err = response.Decode(&result)
-	}
-	return result, err
 }
 
 // ObjectCollections returns the collections that the data grids of a deployment have. cluster may be "".

@@ -164,6 +164,15 @@ func Get[T any](ctx context.Context, c *Client, path string, query url.Values) (
 	return value, nil
 }
 
+// Answer sends a request and decodes its response into a T.
+func Answer[T any](ctx context.Context, c *Client, r Request) (answer T, _ error) {
+	response, err := c.Do(ctx, r)
+	if err == nil {
+		err = response.Decode(&answer)
+	}
+	return answer, err
+}
+
 // ListAll reads a whole collection into Ts.
 func ListAll[T any](ctx context.Context, c *Client, path string, query url.Values) ([]T, error) {
 	list, err := c.ListRaw(ctx, path, query, 0)

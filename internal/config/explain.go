@@ -40,9 +40,9 @@ func ListenError(key string, err error) error {
 		return nil
 	}
 	for _, known := range listenHints {
-		// Some libraries keep only the text of the error.
+		// Some libraries keep only the text of the error. %.0w prints nothing, and lets errors.Is find it again.
 		if errors.Is(err, known.err) || strings.Contains(err.Error(), known.err.Error()) {
-			return fmt.Errorf("%w: %s (%s)", err, known.hint, HowToSet(key))
+			return fmt.Errorf("%w%.0w: %s (%s)", err, known.err, known.hint, HowToSet(key))
 		}
 	}
 	return fmt.Errorf("%w (%s)", err, HowToSet(key))

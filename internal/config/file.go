@@ -217,10 +217,8 @@ func (r *reader) section(n *model.Tree, section reflect.Value, path, prefix stri
 
 func bySpelling(known []setting, key string) (setting, bool) {
 	for _, s := range known {
-		for _, spelling := range s.spellings() {
-			if spelling == key {
-				return s, true
-			}
+		if slices.Contains(s.spellings(), key) {
+			return s, true
 		}
 	}
 	return setting{}, false

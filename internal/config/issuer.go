@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net"
@@ -80,16 +81,9 @@ func (v *validator) issuers(issuers map[string]Issuer) {
 		v.check(issuer.JWKSFile == "" || issuer.JWKSURL == "", key+".jwks_file", "jwks_url is set too: give one of them")
 		v.check(issuer.JWKSTokenFile == "" || issuer.JWKSURL != "", key+".jwks_token_file", "requires jwks_url, where the token is sent")
 		if issuer.JWKSFile == "" {
-			v.wrap(key, checkPrivate(orText(issuer.JWKSURL, issuer.URL)))
+			v.wrap(key, checkPrivate(cmp.Or(issuer.JWKSURL, issuer.URL)))
 		}
 	}
-}
-
-func orText(text, other string) string {
-	if text == "" {
-		return other
-	}
-	return text
 }
 
 // checkPrivate refuses a URL whose responses could be forged. Anyone who supplies the keys can

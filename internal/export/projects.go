@@ -1,6 +1,7 @@
 package export
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -14,9 +15,7 @@ type projects map[string]*model.DescribedProject
 
 // of returns the data collected for a project; "" means the default project.
 func (p projects) of(name string) *model.DescribedProject {
-	if name == "" {
-		name = model.DefaultProject
-	}
+	name = cmp.Or(name, model.DefaultProject)
 	if p[name] == nil {
 		p[name] = &model.DescribedProject{Name: name}
 	}
@@ -60,8 +59,6 @@ func (p projects) sorted() []model.DescribedProject {
 
 // InProject inserts the project as the first member of a document.
 func InProject(project string, text []byte) []byte {
-	if project == "" {
-		project = model.DefaultProject
-	}
+	project = cmp.Or(project, model.DefaultProject)
 	return append(append([]byte("{"), storage.ProjectMembers(project)...), append([]byte(","), text[1:]...)...)
 }

@@ -1,6 +1,7 @@
 package gitops
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,9 +81,7 @@ type controller struct {
 
 // Run keeps the control plane's documents in sync with the resources until ctx ends.
 func Run(ctx context.Context, cfg Config) error {
-	if cfg.Grace == 0 {
-		cfg.Grace = DefaultGrace
-	}
+	cfg.Grace = cmp.Or(cfg.Grace, DefaultGrace)
 	c := &controller{
 		Config: cfg, clients: map[string]*client.Client{}, refused: map[item]bool{}, dropped: map[string]time.Time{},
 		queue: workqueue.NewTypedRateLimitingQueue(workqueue.NewTypedItemExponentialFailureRateLimiter[item](soonest, latest)),

@@ -125,7 +125,7 @@ func problemsOf(err error) string {
 	}
 	texts := make([]string, len(found.Problems))
 	for i, p := range found.Problems {
-		texts[i] = strings.TrimPrefix(p.String(), "document 1: ")
+		texts[i] = strings.TrimPrefix(p.String(), model.DocumentPath(1)+": ")
 	}
 	return strings.Join(texts, "; ")
 }

@@ -134,8 +134,7 @@ func writePart(target string, perm fs.FileMode, write func(io.Writer) error) (st
 	part := target + "." + rand.Text()[:8] + partSuffix
 	file, err := os.OpenFile(part, os.O_CREATE|os.O_EXCL|os.O_WRONLY, perm) //nolint:gosec // the user names its folder
 	if err != nil {
-		var at *fs.PathError
-		if errors.As(err, &at) {
+		if at, ok := errors.AsType[*fs.PathError](err); ok {
 			at.Path = target
 		}
 		return "", err

@@ -88,8 +88,7 @@ func (s *Service) changeLogLevel(question diagnosis.Question) ([]byte, error) {
 		if err != nil {
 			return nil, model.Errorf(model.CodeInvalid, "%v", err)
 		}
-		until := s.deps.Log.level.borrow(level, question.For).UTC()
-		answer.Until = &until
+		answer.Until = new(s.deps.Log.level.borrow(level, question.For).UTC())
 	}
 	answer.Level = strings.ToLower(s.deps.Log.level.Level().String())
 	// Log at the new level, so that the line is not filtered out.

@@ -134,7 +134,6 @@ func ControlConfig(c config.Config, local []model.Cluster) control.Config {
 	cc.Policy.ClusterAvailability = c.CRM.Planning.ClusterAvailability
 	cc.Policy.MaxClusters = c.CRM.Planning.MaxClusters
 	cc.Policy.ReplicaThroughput = c.CRM.Planning.ReplicaThroughput
-	cc.Policy.Toleration = c.CRM.Failover.Toleration
 	cc.Policy.DefaultCluster = c.CRM.DefaultCluster
 	cc.Health.Interval = c.CRM.HealthCheckInterval
 	// A short probe interval asks for fast detection, so two probe timeouts must not take long.

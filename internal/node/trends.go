@@ -6,6 +6,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/internal/observe/trend"
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/storage"
 )
 
@@ -13,12 +14,7 @@ import (
 func (s *Service) sampleTrends(ctx context.Context, inv *inventory.Inventory) {
 	tick := time.NewTicker(trend.Interval)
 	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for wait.On(ctx, tick.C) {
 		status := s.backend.store.Status()
 		s.trends.Sample(time.Now(), trend.Reading{
 			Ready: status.Ready, Leads: status.Role == storage.RoleLeader, Units: inv.RunningUnits(), CRMCalls: s.fleet.Calls(),

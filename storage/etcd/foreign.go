@@ -7,6 +7,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/storage"
 )
 
@@ -63,10 +64,7 @@ func (s *Store) tellForeign(key string, removed bool) {
 }
 
 func (s *Store) wakeAdopter() {
-	select {
-	case s.work <- struct{}{}:
-	default:
-	}
+	wait.Wake(s.work)
 }
 
 // seen returns the value that another writer gave a shared key. The caller holds mu.

@@ -37,10 +37,7 @@ func (r *readRounds) join() *readRound {
 	r.mu.Lock()
 	round := r.next
 	r.mu.Unlock()
-	select {
-	case r.kick <- struct{}{}:
-	default:
-	}
+	wait.Wake(r.kick)
 	return round
 }
 

@@ -102,7 +102,7 @@ func (c *Cluster) Units() []Unit {
 func (c *Cluster) Unit(id string) (Unit, error) {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()
-	if r := c.runtimes[resourceName(id)]; r != nil {
+	if r := c.runtimes[ResourceName(id)]; r != nil {
 		return c.unit(r), nil
 	}
 	return Unit{}, notFound("deployment not found")
@@ -118,7 +118,7 @@ func (c *Cluster) unit(r *classRuntime) Unit {
 func (c *Cluster) Deploy(unit model.DeploymentUnit) (created bool, err error) {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()
-	name := resourceName(unit.ID)
+	name := ResourceName(unit.ID)
 	if name == "" || len(name) > maxName {
 		return false, badRequest("invalid deployment_id")
 	}
@@ -138,7 +138,7 @@ const maxName = 253
 func (c *Cluster) Delete(id string) error {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()
-	r := c.runtimes[resourceName(id)]
+	r := c.runtimes[ResourceName(id)]
 	if r == nil {
 		return notFound("deployment not found")
 	}
@@ -151,7 +151,7 @@ func (c *Cluster) Delete(id string) error {
 func (c *Cluster) Lose(id string) bool {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()
-	r := c.runtimes[resourceName(id)]
+	r := c.runtimes[ResourceName(id)]
 	if r == nil {
 		return false
 	}

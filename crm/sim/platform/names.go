@@ -12,8 +12,9 @@ const (
 	classLabel = "oaas.io/class"
 )
 
-// resourceName returns the name of the ClassRuntime that a CRM creates for an id.
-func resourceName(id string) string { return strings.Trim(dashed(id), "-") }
+// ResourceName returns the name of the ClassRuntime that a CRM creates for an id. Ids that differ
+// only in special characters map to the same resource.
+func ResourceName(id string) string { return strings.Trim(dashed(id), "-") }
 
 func dashed(id string) string {
 	return strings.Map(func(c rune) rune {
@@ -30,7 +31,7 @@ func dashed(id string) string {
 // serviceBase returns the name prefix of a class's services: at most 63 characters, not starting
 // with a digit.
 func serviceBase(name string) string {
-	base := resourceName(name)
+	base := ResourceName(name)
 	if base != "" && base[0] >= '0' && base[0] <= '9' {
 		base = "a" + base
 	}

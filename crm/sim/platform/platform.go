@@ -1,6 +1,7 @@
 package platform
 
 import (
+	"cmp"
 	"container/heap"
 	"errors"
 	"math/rand/v2"
@@ -57,9 +58,7 @@ func (c Config) Validate() error {
 }
 
 func (c Config) withDefaults() Config {
-	if c.Second == 0 {
-		c.Second = time.Second
-	}
+	c.Second = cmp.Or(c.Second, time.Second)
 	if c.Now == nil {
 		c.Now = time.Now
 	}

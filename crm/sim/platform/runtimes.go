@@ -1,6 +1,7 @@
 package platform
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -244,13 +245,10 @@ func (c *Cluster) functionStatus(r *classRuntime) []FunctionStatus {
 		status := FunctionStatus{
 			FunctionKey: f.FunctionKey, Service: service, Port: 80, PredictedURL: serviceURL(service, c.name), Template: r.spec.SelectedTemplate,
 		}
-		if status.Template == "" {
-			status.Template = "dev"
-		}
+		status.Template = cmp.Or(status.Template, "dev")
 		if !c.platform.cfg.FSMOff {
 			d := c.deployments[service]
-			ready := d != nil && d.available(c) > 0
-			status.Ready = &ready
+			status.Ready = new(d != nil && d.available(c) > 0)
 		}
 		list = append(list, status)
 	}

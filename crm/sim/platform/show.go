@@ -1,6 +1,7 @@
 package platform
 
 import (
+	"maps"
 	"strconv"
 	"time"
 )
@@ -50,9 +51,7 @@ func setDefault(shown tree, value any, path ...string) {
 func withRevision(annotations any, revision int) tree {
 	out := tree{"deployment.kubernetes.io/revision": strconv.Itoa(revision)}
 	given, _ := annotations.(tree)
-	for name, value := range given {
-		out[name] = value
-	}
+	maps.Copy(out, given)
 	return out
 }
 

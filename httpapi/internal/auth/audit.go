@@ -61,18 +61,11 @@ func Audit(rq web.Request, r *web.ServedRoute) {
 // ListAuditHashes returns the hashes that the control plane stores of the nodes' audit
 // records.
 func ListAuditHashes(rq web.Request) error {
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return err
-	}
 	hashes := []storage.AuditHash{}
-	_, err = rq.View(opts, func(r storage.Reader) error {
+	err := rq.Read(func(r storage.Reader) error {
 		list, err := storage.ListAuditHashes(r)
 		hashes = append(hashes[:0], list...)
 		return err
 	})
-	if err != nil {
-		return err
-	}
-	return rq.AnswerValue(hashes)
+	return rq.AnswerResult(hashes, err)
 }

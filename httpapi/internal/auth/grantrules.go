@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
@@ -48,7 +49,7 @@ func governed(c *identity.Caller, project string) (string, error) {
 		}
 		project = name
 	}
-	return web.OrElse(project, model.AllProjects), nil
+	return cmp.Or(project, model.AllProjects), nil
 }
 
 // mayGive refuses to grant a role with more rights than the caller has in that project.
@@ -59,7 +60,7 @@ func mayGive(c *identity.Caller, role model.Role, project string) error {
 	if len(c.Projects) > 0 {
 		return model.Errorf(model.CodeForbidden, "%s cannot grant the role %s %s", c.Principal, role, whereHolds(project))
 	}
-	return model.Errorf(model.CodeForbidden, "%s cannot grant the role %s, which has more rights than %s", c.Principal, role, web.OrElse(string(c.Role), "nothing"))
+	return model.Errorf(model.CodeForbidden, "%s cannot grant the role %s, which has more rights than %s", c.Principal, role, cmp.Or(string(c.Role), "nothing"))
 }
 
 func whereHolds(project string) string {

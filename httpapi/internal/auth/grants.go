@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -63,12 +64,8 @@ type grantAnswer struct {
 
 // ListGrants answers GET /api/v1/access/grants.
 func ListGrants(rq web.Request) error {
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return err
-	}
 	list := []grantAnswer{}
-	_, err = rq.View(opts, func(r storage.Reader) error {
+	err := rq.Read(func(r storage.Reader) error {
 		caller, err := callerIn(rq, r)
 		if err != nil {
 			return err
@@ -82,10 +79,7 @@ func ListGrants(rq web.Request) error {
 		}
 		return err
 	})
-	if err != nil {
-		return err
-	}
-	return rq.AnswerValue(list)
+	return rq.AnswerResult(list, err)
 }
 
 // CreateGrant answers POST /api/v1/access/grants.
@@ -153,7 +147,7 @@ func matchesNobody(node *web.Node, r storage.Reader, by *identity.Caller, g mode
 		}
 		return "no token has this ID (see oprc-pm token list)", nil
 	}
-	prefix, _, _ := strings.Cut(web.OrElse(g.Principal, g.Group), ":")
+	prefix, _, _ := strings.Cut(cmp.Or(g.Principal, g.Group), ":")
 	switch names := node.Issuers.Names(); {
 	case slices.Contains(names, prefix), g.Group == "" && config.OwnPrincipal(prefix):
 		return "", nil
@@ -167,13 +161,9 @@ func matchesNobody(node *web.Node, r storage.Reader, by *identity.Caller, g mode
 }
 
 // DeleteGrant answers DELETE /api/v1/access/grants/{id}.
-func DeleteGrant(rq web.Request) error {
-	id, err := rq.PathParam("id")
-	if err != nil {
-		return err
-	}
+func DeleteGrant(rq web.Request, id string) error {
 	var removed model.Grant
-	err = changeAccessAs(rq, func(r storage.Reader, seen uint64, by *identity.Caller) (storage.Command, error) {
+	err := changeAccessAs(rq, func(r storage.Reader, seen uint64, by *identity.Caller) (storage.Command, error) {
 		missing := model.Errorf(model.CodeNotFound, "grant %q does not exist", id)
 		present, err := r.Get([]byte(storage.AccessPrefix + storage.GrantRecord(id)))
 		if err != nil {

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"log/slog"
 	"net"
 	"sync"
@@ -27,7 +28,7 @@ func (o *observedRefusals) tell(logger *slog.Logger, rq web.Request, r *web.Serv
 		from = host
 	}
 	who := web.IdentityOf(rq.Ctx).Principal
-	seen := observation{web.OrElse(who, from), r.Name, refused.why}
+	seen := observation{cmp.Or(who, from), r.Name, refused.why}
 	o.mu.Lock()
 	told := o.told[seen] || len(o.told) >= maxObserved
 	if !told {

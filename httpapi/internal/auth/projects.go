@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -13,14 +14,10 @@ import (
 // ListProjects lists the projects that the caller may read. It includes the default project
 // only once other projects exist.
 func ListProjects(rq web.Request) error {
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return err
-	}
 	caller := web.CallerOf(rq.Ctx)
 	tellsWho := caller != nil && caller.Rights.Has(access.Access, access.Read)
 	var list []model.Project
-	_, err = rq.View(opts, func(r storage.Reader) (err error) {
+	err := rq.Read(func(r storage.Reader) (err error) {
 		if list, err = projectsWithUsage(r); !tellsWho {
 			for i := range list {
 				list[i].CreatedBy = ""
@@ -28,10 +25,7 @@ func ListProjects(rq web.Request) error {
 		}
 		return err
 	})
-	if err != nil {
-		return err
-	}
-	return rq.AnswerValue(list)
+	return rq.AnswerResult(list, err)
 }
 
 func projectsWithUsage(r storage.Reader) ([]model.Project, error) {
@@ -70,11 +64,7 @@ func CreateProject(rq web.Request) error {
 }
 
 // PutProject replaces a project's settings, or creates the project.
-func PutProject(rq web.Request) error {
-	name, err := rq.PathParam("name")
-	if err != nil {
-		return err
-	}
+func PutProject(rq web.Request, name string) error {
 	var wanted model.Project // has all fields of a list item, so that an item can be sent back
 	if err := rq.SmallBody(&wanted); err != nil {
 		return err
@@ -82,7 +72,7 @@ func PutProject(rq web.Request) error {
 	if len(rq.Ctx.PostBody()) == 0 {
 		return web.InvalidField("body", "a body is required, {} for a project without limits")
 	}
-	if err := web.RequireName("name", web.OrElse(wanted.Name, name), name); err != nil {
+	if err := web.RequireName("name", cmp.Or(wanted.Name, name), name); err != nil {
 		return err
 	}
 	return storeProject(rq, name, wanted.Limits, false)
@@ -115,18 +105,11 @@ func storeProject(rq web.Request, name string, limits *model.ProjectLimits, isNe
 		record, err := storage.NewProjectRecord(p)
 		return storage.PutAccess{Records: []storage.AccessRecord{record}, Seen: seen}, err
 	})
-	if err != nil {
-		return err
-	}
-	return rq.AnswerValue(p)
+	return rq.AnswerResult(p, err)
 }
 
 // DeleteProject answers DELETE /api/v1/projects/{name}.
-func DeleteProject(rq web.Request) error {
-	name, err := rq.PathParam("name")
-	if err != nil {
-		return err
-	}
+func DeleteProject(rq web.Request, name string) error {
 	if name == model.DefaultProject {
 		return model.Errorf(model.CodeConflict, "project %q is built in and cannot be deleted", name)
 	}

@@ -71,12 +71,8 @@ func rolesIn(projects map[string]access.Set) map[string]model.Role {
 
 // ListTokens answers GET /api/v1/access/tokens.
 func ListTokens(rq web.Request) error {
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return err
-	}
 	list := []TokenAnswer{}
-	_, err = rq.View(opts, func(r storage.Reader) error {
+	err := rq.Read(func(r storage.Reader) error {
 		list = list[:0]
 		caller, err := callerIn(rq, r)
 		if err != nil {
@@ -94,10 +90,7 @@ func ListTokens(rq web.Request) error {
 		}
 		return err
 	})
-	if err != nil {
-		return err
-	}
-	return rq.AnswerValue(list)
+	return rq.AnswerResult(list, err)
 }
 
 // CreateToken creates a token and grants it a role in the same change. With first, it does so
@@ -268,10 +261,7 @@ func RevokeToken(rq web.Request) error {
 		keys, err := recordsOf(r, t)
 		return storage.DeleteAccess{Seen: seen, Keys: keys}, err
 	})
-	if err != nil {
-		return err
-	}
-	return rq.AnswerValue(answer)
+	return rq.AnswerResult(answer, err)
 }
 
 // changeToken changes the token named in the path.

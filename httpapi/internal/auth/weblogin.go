@@ -37,11 +37,7 @@ type webAttempt struct {
 }
 
 // BeginLogin redirects a browser to an issuer.
-func BeginLogin(rq web.Request) error {
-	name, err := rq.PathParam("name")
-	if err != nil {
-		return err
-	}
+func BeginLogin(rq web.Request, name string) error {
 	if rq.Node.Config.Auth == config.AuthOff {
 		return errNobodySignsIn
 	}
@@ -70,11 +66,7 @@ func BeginLogin(rq web.Request) error {
 }
 
 // FinishLogin handles a browser that returns from an issuer.
-func (room *Room) FinishLogin(rq web.Request) error {
-	name, err := rq.PathParam("name")
-	if err != nil {
-		return err
-	}
+func (room *Room) FinishLogin(rq web.Request, name string) error {
 	var attempt webAttempt
 	text, err := base64.RawURLEncoding.DecodeString(string(rq.Ctx.Request.Header.Cookie(web.AttemptCookie)))
 	if err != nil || json.Unmarshal(text, &attempt) != nil || attempt.Redirect != callback(rq, name) {

@@ -49,21 +49,18 @@ type artifactAnswer struct {
 
 // ListArtifacts returns the modules, sorted by id.
 func ListArtifacts(rq web.Request) error {
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return err
-	}
 	tenant := rq.Node.IsTenant(web.CallerOf(rq.Ctx))
 	var all []model.Script
 	var named []string
-	if _, err := rq.View(opts, func(r storage.Reader) (err error) {
+	err := rq.Read(func(r storage.Reader) (err error) {
 		if all, err = storage.ListScripts(r, ""); err == nil && !tenant {
 			var names modules.Names
 			names, err = modules.Read(r)
 			named = names.All()
 		}
 		return err
-	}); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 	sizes := map[string]int64{}

@@ -15,15 +15,11 @@ import (
 // AnswerMethods responds with the methods of a deployment's class, as its package declares them. While a
 // change waits, it adds those that run, and marks those that do not.
 func (room *Room) AnswerMethods(rq web.Request, key string) error {
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return err
-	}
 	var d model.Deployment
 	var p model.Package
 	var found bool
 	var units []model.UnitStatus
-	if _, err := rq.View(opts, func(r storage.Reader) (err error) {
+	if err := rq.Read(func(r storage.Reader) (err error) {
 		if d, found, err = web.ReadDeployment(r, key); err != nil || !found {
 			return err
 		}

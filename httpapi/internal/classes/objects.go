@@ -67,8 +67,7 @@ func objectQuery(rq web.Request) (q model.ObjectQuery, err error) {
 		return q, err
 	}
 	if given {
-		number := uint32(partition)
-		q.Partition = &number
+		q.Partition = new(uint32(partition))
 	}
 	switch q.Limit, given, err = rq.QueryCount("limit"); {
 	case err != nil:

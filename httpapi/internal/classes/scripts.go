@@ -2,6 +2,7 @@ package classes
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -101,7 +102,7 @@ func (room *Room) script(rq web.Request, named bool) (*scripting, scriptRequest,
 	if err := json.Unmarshal(rq.Ctx.PostBody(), &in); err != nil {
 		return nil, in, web.InvalidField("body", "the body is not the expected JSON object: %v", err)
 	}
-	in.Language = web.OrElse(in.Language, "typescript")
+	in.Language = cmp.Or(in.Language, "typescript")
 	switch {
 	case strings.TrimSpace(in.Source) == "":
 		return nil, in, web.InvalidField("source", "a source is required")
@@ -132,8 +133,7 @@ func build(rq web.Request, s *scripting, in scriptRequest) (module []byte, done 
 		return module, false, nil
 	}
 	answer := scriptAnswer{Message: "Compilation failed"}
-	var refused *scripts.SourceError
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*scripts.SourceError](err); ok {
 		answer.Errors = refused.Errors
 	} else {
 		rq.Node.LoggerFor(rq.Ctx).Warn("a script was not built", "err", err)

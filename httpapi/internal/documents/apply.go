@@ -139,7 +139,7 @@ func readApplication(rq web.Request, turn *web.Turn) (*application, error) {
 	}
 	for _, m := range documents {
 		if len(m.Projects) > 0 {
-			return nil, web.InvalidField(fmt.Sprintf("document %d: projects", m.Index), "are accepted only by oprc-pm import")
+			return nil, web.InvalidField(model.DocumentPath(m.Index)+": projects", "are accepted only by oprc-pm import")
 		}
 		a.add(m)
 	}
@@ -187,7 +187,7 @@ func (a *application) add(m model.Manifest) {
 	}
 	for _, field := range m.Unknown {
 		a.problems = append(a.problems, model.Problem{
-			Path: fmt.Sprintf("document %d: %s", m.Index, field), Message: "is not a known field and is ignored" + m.FieldHint(field),
+			Path: model.DocumentPath(m.Index) + ": " + field, Message: "is not a known field and is ignored" + m.FieldHint(field),
 			Line: m.LineOf(field), Mistake: true,
 		})
 	}
@@ -215,8 +215,7 @@ func (a *application) locate(err error) error {
 	}
 	refused := *web.AsModelError(err)
 	a.Each(func(kind, name string) {
-		// The store's errors begin with the object's kind and name.
-		if !strings.HasPrefix(refused.Message, fmt.Sprintf("%s %q", kind, name)) {
+		if !refused.IsAbout(kind, name) {
 			return
 		}
 		refused.Problems = slices.Clone(refused.Problems)

@@ -377,11 +377,11 @@ func (c change) refused(err error) error {
 	refused := *web.AsModelError(err)
 	switch command := c.command.(type) {
 	case storage.PutCluster:
-		refused.Message = fmt.Sprintf("cluster %q: %s", command.Name, refused.Message)
+		refused.Message = model.About("cluster", command.Name) + ": " + refused.Message
 	case storage.PutPackage:
-		refused.Message = fmt.Sprintf("package %q: %s", command.Name, refused.Message)
+		refused.Message = model.About("package", command.Name) + ": " + refused.Message
 	case storage.PutDeployment:
-		refused.Message = fmt.Sprintf("deployment %q: %s", command.Key, refused.Message)
+		refused.Message = model.About("deployment", command.Key) + ": " + refused.Message
 	case storage.UpdateRuntimeState:
 		refused.Message = fmt.Sprintf("runtime-state %q: %s", command.Key, refused.Message)
 	}
@@ -404,7 +404,7 @@ func OnlySwitched(present model.Cluster, c *model.Cluster) error {
 	}
 	if !bytes.Equal(before, after) {
 		return model.Errorf(model.CodeConflict,
-			"cluster %q is managed by the configuration of the nodes; only cordoned and draining can be changed here", c.Name)
+			"%s is managed by the configuration of the nodes; only cordoned and draining can be changed here", model.About("cluster", c.Name))
 	}
 	return nil
 }

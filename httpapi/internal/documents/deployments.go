@@ -20,11 +20,7 @@ import (
 const viewMethods = "methods"
 
 // GetDeployment answers GET /api/v1/deployments/{key}.
-func (room *Room) GetDeployment(rq web.Request) error {
-	key, err := rq.PathParam("key")
-	if err != nil {
-		return err
-	}
+func (room *Room) GetDeployment(rq web.Request, key string) error {
 	view, err := rq.QueryView(web.ViewFull, web.ViewSummary, web.ViewYAML, viewMethods)
 	if err != nil {
 		return err
@@ -43,13 +39,9 @@ func (room *Room) GetDeployment(rq web.Request) error {
 // answerView responds with a deployment's summary, or with its desired state as YAML that can be
 // applied.
 func answerView(rq web.Request, key, view string) error {
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return err
-	}
 	var d model.Deployment
 	found := false
-	if _, err := rq.View(opts, func(r storage.Reader) (err error) {
+	if err := rq.Read(func(r storage.Reader) (err error) {
 		d, found, err = web.ReadDeployment(r, key)
 		return err
 	}); err != nil {
@@ -90,11 +82,7 @@ func PostDeployment(rq web.Request) error {
 }
 
 // PutDeployment answers PUT /api/v1/deployments/{key}.
-func PutDeployment(rq web.Request) error {
-	key, err := rq.PathParam("key")
-	if err != nil {
-		return err
-	}
+func PutDeployment(rq web.Request, key string) error {
 	return storeDeployment(rq, key, web.CreatedOr200)
 }
 
@@ -228,11 +216,7 @@ func (a deploymentAnswer) append(dst []byte) []byte {
 // DeleteDeployment marks the deployment as deleted. With ?wait= it responds once the last
 // unit is gone. With ?cluster= it removes the deployment from one cluster, and deletes it if it has
 // no other.
-func DeleteDeployment(rq web.Request) error {
-	name, err := rq.PathParam("key")
-	if err != nil {
-		return err
-	}
+func DeleteDeployment(rq web.Request, name string) error {
 	if err := rq.RefuseEmpty("cluster", "env"); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package documents
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -167,7 +168,7 @@ func dryRunPackage(rq web.Request, cmd storage.PutPackage, embedded []storage.Pu
 				return true, nil
 			}
 			subject, err := plans.ReadSubject(after, key)
-			subject.Would = web.OrElse(would[key], plans.WouldNothing)
+			subject.Would = cmp.Or(would[key], plans.WouldNothing)
 			subjects = append(subjects, subject)
 			return true, err
 		})
@@ -202,11 +203,7 @@ func dryRunPackage(rq web.Request, cmd storage.PutPackage, embedded []storage.Pu
 }
 
 // DeploymentPlan returns where a deployment should run now, and why.
-func DeploymentPlan(rq web.Request) error {
-	key, err := rq.PathParam("key")
-	if err != nil {
-		return err
-	}
+func DeploymentPlan(rq web.Request, key string) error {
 	if rq.Node.PlanInput == nil {
 		return plans.ErrNoPlans()
 	}

@@ -1,6 +1,7 @@
 package documents
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -29,13 +30,9 @@ func fills(rq web.Request) bool {
 
 // answerFilled responds with one deployment, filled in.
 func answerFilled(rq web.Request, key string) error {
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return err
-	}
 	var body []byte
 	var version uint64
-	_, err = rq.View(opts, func(r storage.Reader) error {
+	err := rq.Read(func(r storage.Reader) error {
 		d, found, err := web.ReadDeployment(r, key)
 		if err != nil || !found {
 			body = nil
@@ -80,9 +77,7 @@ func filledDeployments(q storage.DeploymentQuery) func(storage.Reader, string, s
 
 // filled fills a deployment in and encodes it.
 func filled(r storage.Reader, d *model.Deployment) ([]byte, error) {
-	if d.Condition == "" {
-		d.Condition = model.DeploymentPending
-	}
+	d.Condition = cmp.Or(d.Condition, model.DeploymentPending)
 	d.TargetEnvs = targetsOf(d)
 	if len(d.Functions) == 0 {
 		var err error
@@ -137,8 +132,7 @@ func fillGrid(d *model.Deployment) {
 		grid.Collections = []string{d.PackageName + "." + d.ClassKey}
 	}
 	if grid.Log == nil {
-		level := "info"
-		grid.Log = &level
+		grid.Log = new("info")
 	}
 	if places := uint32(len(d.TargetEnvs)); grid.ReplicaCount == nil && places > 0 { //nolint:gosec // as many as there are clusters
 		grid.ReplicaCount = &places

@@ -14,11 +14,7 @@ import (
 )
 
 // GetPackage answers GET /api/v1/packages/{name}.
-func GetPackage(rq web.Request) error {
-	name, err := rq.PathParam("name")
-	if err != nil {
-		return err
-	}
+func GetPackage(rq web.Request, name string) error {
 	view, err := rq.QueryView(web.ViewFull, web.ViewYAML)
 	if err != nil {
 		return err
@@ -35,20 +31,12 @@ func CreatePackage(rq web.Request) error {
 }
 
 // UpdatePackage answers POST /api/v1/packages/{name}.
-func UpdatePackage(rq web.Request) error {
-	name, err := rq.PathParam("name")
-	if err != nil {
-		return err
-	}
+func UpdatePackage(rq web.Request, name string) error {
 	return storePackage(rq, name, storage.Update)
 }
 
 // PutPackage answers PUT /api/v1/packages/{name}.
-func PutPackage(rq web.Request) error {
-	name, err := rq.PathParam("name")
-	if err != nil {
-		return err
-	}
+func PutPackage(rq web.Request, name string) error {
 	return storePackage(rq, name, storage.Upsert)
 }
 
@@ -192,11 +180,7 @@ func AppendOutcome(dst []byte, id, status, message string) []byte {
 func newAnswer() []byte { return make([]byte, 0, 192) }
 
 // DeletePackage answers DELETE /api/v1/packages/{name}.
-func DeletePackage(rq web.Request) error {
-	name, err := rq.PathParam("name")
-	if err != nil {
-		return err
-	}
+func DeletePackage(rq web.Request, name string) error {
 	key, pre, err := rq.WriteOptions()
 	if err != nil {
 		return err

@@ -50,12 +50,8 @@ func summarizePackage(r storage.Reader, name string, doc []byte) ([]byte, error)
 // answerPackageYAML responds with the user-written fields of a package, as YAML that can be
 // applied.
 func answerPackageYAML(rq web.Request, name string) error {
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return err
-	}
 	var doc []byte
-	if _, err := rq.View(opts, func(r storage.Reader) error {
+	if err := rq.Read(func(r storage.Reader) error {
 		found, err := r.Get(storage.PackageKey(name))
 		doc = bytes.Clone(found)
 		return err

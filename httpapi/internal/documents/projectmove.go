@@ -30,11 +30,7 @@ type moveAnswer struct {
 const maxMovedPackages = 1000
 
 // MovePackages moves packages and their deployments into the project named in the path.
-func MovePackages(rq web.Request) error {
-	project, err := rq.PathParam("name")
-	if err != nil {
-		return err
-	}
+func MovePackages(rq web.Request, project string) error {
 	var wanted struct {
 		Packages []string `json:"packages"`
 	}
@@ -91,10 +87,7 @@ func dryRunMove(rq web.Request, command storage.MovePackages, answer moveAnswer)
 		}
 		return answer.addDeployments(r)
 	})
-	if err != nil {
-		return err
-	}
-	return rq.AnswerValue(answer)
+	return rq.AnswerResult(answer, err)
 }
 
 // addDeployments lists the deployments of the packages.

@@ -48,14 +48,10 @@ func (d *documentRead) read(r storage.Reader) error {
 
 // answerDocument responds with the document stored under prefix and name.
 func answerDocument(rq web.Request, kind, prefix, name string) error {
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return err
-	}
 	d := documentReads.Get().(*documentRead)
 	d.key = append(append(d.key[:0], prefix...), name...)
 	d.rq = rq
-	_, err = rq.View(opts, d.fn)
+	err := rq.Read(d.fn)
 	found, same, version := d.found, d.same, d.version
 	d.rq = web.Request{}
 	documentReads.Put(d)

@@ -7,20 +7,12 @@ import (
 )
 
 // GetRuntimeState answers GET /api/v1/runtime-states/{key}.
-func GetRuntimeState(rq web.Request) error {
-	key, err := rq.PathParam("key")
-	if err != nil {
-		return err
-	}
+func GetRuntimeState(rq web.Request, key string) error {
 	return answerDocument(rq, "runtime state", storage.RuntimeStatePrefix, key)
 }
 
 // PutRuntimeState answers PUT /api/v1/runtime-states/{key}.
-func PutRuntimeState(rq web.Request) error {
-	name, err := rq.PathParam("key")
-	if err != nil {
-		return err
-	}
+func PutRuntimeState(rq web.Request, name string) error {
 	key, pre, err := rq.WriteOptions()
 	if err != nil {
 		return err

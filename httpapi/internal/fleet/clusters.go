@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -176,8 +177,7 @@ func refreshAll(rq web.Request, clusters []model.ClusterInfo) []model.ClusterFai
 
 // clusterFailed makes sure that an error from a CRM names its cluster.
 func clusterFailed(name string, err error) *model.ClusterFailure {
-	var known *model.ClusterFailure
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[*model.ClusterFailure](err); ok {
 		return known
 	}
 	f := &model.ClusterFailure{Cluster: name, Code: model.CodeClusterFailed, Message: "its CRM is unreachable", Err: err}
@@ -202,7 +202,7 @@ func setFailedClusters(rq web.Request, failed []model.ClusterFailure) {
 	}
 	parts := make([]string, 0, min(len(failed), maxFailedShown))
 	for _, f := range failed[:min(len(failed), maxFailedShown)] {
-		parts = append(parts, web.HeaderSafe(f.Cluster)+"="+web.HeaderSafe(web.OrElse(f.Class, string(f.Code))))
+		parts = append(parts, web.HeaderSafe(f.Cluster)+"="+web.HeaderSafe(cmp.Or(f.Class, string(f.Code))))
 	}
 	slices.Sort(parts)
 	h := &rq.Ctx.Response.Header

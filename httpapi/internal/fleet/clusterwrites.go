@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -19,11 +20,7 @@ func CreateCluster(rq web.Request) error {
 }
 
 // PutCluster answers PUT /api/v1/clusters/{name}.
-func PutCluster(rq web.Request) error {
-	name, err := rq.PathParam("name")
-	if err != nil {
-		return err
-	}
+func PutCluster(rq web.Request, name string) error {
 	return storeCluster(rq, name, storage.Upsert)
 }
 
@@ -92,9 +89,7 @@ func followStored(rq web.Request, c *model.Cluster, ifMatch uint64) (uint64, err
 	if present.ManagedBy != model.ManagedByConfig {
 		return ifMatch, nil
 	}
-	if ifMatch == 0 {
-		ifMatch = present.ResourceVersion
-	}
+	ifMatch = cmp.Or(ifMatch, present.ResourceVersion)
 	return ifMatch, documents.OnlySwitched(present, c)
 }
 
@@ -197,11 +192,7 @@ func changeCluster(rq web.Request, word string, change func(*model.Cluster)) err
 }
 
 // DeleteCluster answers DELETE /api/v1/clusters/{name}.
-func DeleteCluster(rq web.Request) error {
-	name, err := rq.PathParam("name")
-	if err != nil {
-		return err
-	}
+func DeleteCluster(rq web.Request, name string) error {
 	key, pre, err := rq.WriteOptions()
 	if err != nil {
 		return err

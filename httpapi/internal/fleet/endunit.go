@@ -13,11 +13,7 @@ import (
 
 // EndUnit deletes a unit that an earlier package manager replaced with another one. The units
 // that a deployment runs are managed through the deployment only.
-func EndUnit(rq web.Request) error {
-	key, err := rq.PathParam("key")
-	if err != nil {
-		return err
-	}
+func EndUnit(rq web.Request, key string) error {
 	id, err := rq.PathParam("id")
 	if err != nil {
 		return err

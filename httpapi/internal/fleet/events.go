@@ -38,11 +38,7 @@ func ListEvents(rq web.Request) error {
 
 // DeploymentEvents returns the events of one deployment. The events of a deleted deployment
 // are kept for a while.
-func DeploymentEvents(rq web.Request) error {
-	key, err := rq.PathParam("key")
-	if err != nil {
-		return err
-	}
+func DeploymentEvents(rq web.Request, key string) error {
 	q, err := eventQuery(rq)
 	if err != nil {
 		return err
@@ -52,11 +48,7 @@ func DeploymentEvents(rq web.Request) error {
 }
 
 // ClusterEvents returns the events of one cluster.
-func ClusterEvents(rq web.Request) error {
-	name, err := rq.PathParam("name")
-	if err != nil {
-		return err
-	}
+func ClusterEvents(rq web.Request, name string) error {
 	q, err := eventQuery(rq)
 	if err != nil {
 		return err
@@ -152,13 +144,9 @@ func eventsSince(rq web.Request, q *storage.EventQuery) error {
 // answerEvents responds with the events that q selects, oldest first. If there are none and owner
 // does not exist, it responds with not found. owner may be nil.
 func answerEvents(rq web.Request, q storage.EventQuery, owner []byte) error {
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return err
-	}
 	var docs [][]byte
 	exists := true
-	_, err = rq.View(opts, func(r storage.Reader) error {
+	err := rq.Read(func(r storage.Reader) error {
 		docs = docs[:0]
 		err := storage.ListEvents(r, q, func(_ model.Event, doc []byte) (bool, error) {
 			docs = append(docs, bytes.Clone(doc))

@@ -114,9 +114,5 @@ func answerRestart(rq web.Request, ask func(web.Kubernetes, context.Context, []m
 	}
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
 	defer ctx.Release()
-	restart, err := ask(rq.Node.Kubernetes, ctx, units)
-	if err != nil {
-		return err
-	}
-	return rq.AnswerValue(restart)
+	return rq.AnswerResult(ask(rq.Node.Kubernetes, ctx, units))
 }

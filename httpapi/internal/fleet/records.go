@@ -103,11 +103,7 @@ func GetRecord(rq web.Request) error {
 	}
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
 	defer ctx.Release()
-	record, err := rq.Node.Records.Get(ctx, id, cluster)
-	if err != nil {
-		return err
-	}
-	return rq.AnswerValue(record)
+	return rq.AnswerResult(rq.Node.Records.Get(ctx, id, cluster))
 }
 
 // unitAddress reads the id from the path, and ?env= or its alias ?cluster=.
@@ -198,22 +194,14 @@ func DeploymentStatus(rq web.Request) error {
 	}
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
 	defer ctx.Release()
-	status, err := rq.Node.Records.Status(ctx, id, cluster)
-	if err != nil {
-		return err
-	}
-	return rq.AnswerValue(status)
+	return rq.AnswerResult(rq.Node.Records.Status(ctx, id, cluster))
 }
 
 // recordedStatus returns a deployment's recorded state, in the format that CRMs use for units.
 func recordedStatus(rq web.Request, key string) (answer statusAnswer, found bool, err error) {
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return answer, false, err
-	}
 	var d model.Deployment
 	var units []model.UnitStatus
-	_, err = rq.View(opts, func(r storage.Reader) error {
+	err = rq.Read(func(r storage.Reader) error {
 		if d, found, err = web.ReadDeployment(r, key); err != nil || !found {
 			return err
 		}

@@ -16,11 +16,7 @@ const contentDiff = "text/x-diff; charset=utf-8"
 
 // DiffRevisions returns the differences between a revision and the one in ?to=, or the newest
 // one.
-func DiffRevisions(rq web.Request) error {
-	key, err := rq.PathParam("key")
-	if err != nil {
-		return err
-	}
+func DiffRevisions(rq web.Request, key string) error {
 	from, err := revisionNumber(rq)
 	if err != nil {
 		return err
@@ -32,12 +28,8 @@ func DiffRevisions(rq web.Request) error {
 	if given && to == 0 {
 		return web.InvalidField("to", "query parameter to must be the number of a revision, from 1")
 	}
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return err
-	}
 	var before, after model.Revision
-	if _, err := rq.View(opts, func(r storage.Reader) error {
+	if err := rq.Read(func(r storage.Reader) error {
 		number := uint64(to)
 		if !given {
 			d, found, err := web.ReadDeployment(r, key)

@@ -19,18 +19,10 @@ import (
 )
 
 // ListRevisions returns the retained revisions of a deployment, oldest first.
-func ListRevisions(rq web.Request) error {
-	key, err := rq.PathParam("key")
-	if err != nil {
-		return err
-	}
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return err
-	}
+func ListRevisions(rq web.Request, key string) error {
 	var docs [][]byte
 	exists := false
-	_, err = rq.View(opts, func(r storage.Reader) error {
+	err := rq.Read(func(r storage.Reader) error {
 		docs = docs[:0]
 		doc, err := r.Get(storage.DeploymentKey(key))
 		if exists = doc != nil; err != nil || !exists {
@@ -68,11 +60,7 @@ func revisionNumber(rq web.Request) (uint64, error) {
 }
 
 // GetRevision answers GET /api/v1/deployments/{key}/revisions/{revision}.
-func GetRevision(rq web.Request) error {
-	key, err := rq.PathParam("key")
-	if err != nil {
-		return err
-	}
+func GetRevision(rq web.Request, key string) error {
 	number, err := revisionNumber(rq)
 	if err != nil {
 		return err
@@ -81,12 +69,8 @@ func GetRevision(rq web.Request) error {
 	if err != nil {
 		return err
 	}
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return err
-	}
 	var record []byte
-	_, err = rq.View(opts, func(r storage.Reader) error {
+	err = rq.Read(func(r storage.Reader) error {
 		found, err := r.Get(storage.RevisionKey(key, number))
 		record = bytes.Clone(found)
 		return err

@@ -26,12 +26,8 @@ func Topology(rq web.Request) error {
 	if source == "zenoh" {
 		return answerDataPlane(rq, cluster)
 	}
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return err
-	}
 	var deployments []model.Deployment
-	_, err = rq.View(opts, func(r storage.Reader) error {
+	err = rq.Read(func(r storage.Reader) error {
 		deployments = deployments[:0]
 		return storage.ListDeployments(r, storage.DeploymentQuery{}, "", func(_ string, doc []byte) (bool, error) {
 			d, err := model.ParseDeployment(doc)
@@ -59,11 +55,7 @@ func answerDataPlane(rq web.Request, cluster string) error {
 	}
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
 	defer ctx.Release()
-	snapshot, err := rq.Node.Records.Topology(ctx, cluster)
-	if err != nil {
-		return err
-	}
-	return rq.AnswerValue(snapshot)
+	return rq.AnswerResult(rq.Node.Records.Topology(ctx, cluster))
 }
 
 // States of graph nodes, the worst last.

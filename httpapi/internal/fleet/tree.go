@@ -31,11 +31,7 @@ type branch struct {
 }
 
 // DeploymentTree returns the tree of one deployment.
-func DeploymentTree(rq web.Request) error {
-	key, err := rq.PathParam("key")
-	if err != nil {
-		return err
-	}
+func DeploymentTree(rq web.Request, key string) error {
 	replicas, _, err := rq.QueryBool("replicas")
 	if err != nil {
 		return err
@@ -80,11 +76,7 @@ func countPods(rq web.Request, root model.ResourceNode, units []model.UnitStatus
 }
 
 // PackageTree returns the tree of a package, with its worst deployments.
-func PackageTree(rq web.Request) error {
-	name, err := rq.PathParam("name")
-	if err != nil {
-		return err
-	}
+func PackageTree(rq web.Request, name string) error {
 	var pkg model.Package
 	var all []model.DeploymentSummary
 	deployments, err := viewTree(rq, func(r storage.Reader) ([]string, error) {

@@ -13,18 +13,10 @@ import (
 
 // ListUnits returns the stored unit records of one deployment. A deployment has few: one per
 // cluster, or two while one replaces another.
-func ListUnits(rq web.Request) error {
-	key, err := rq.PathParam("key")
-	if err != nil {
-		return err
-	}
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return err
-	}
+func ListUnits(rq web.Request, key string) error {
 	var body []byte
 	found := false
-	_, err = rq.View(opts, func(r storage.Reader) error {
+	err := rq.Read(func(r storage.Reader) error {
 		doc, err := r.Get(storage.DeploymentKey(key))
 		if err != nil {
 			return err
@@ -51,18 +43,10 @@ func ListUnits(rq web.Request) error {
 }
 
 // ListClusterUnits returns the unit records of all deployments in one cluster.
-func ListClusterUnits(rq web.Request) error {
-	name, err := rq.PathParam("name")
-	if err != nil {
-		return err
-	}
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return err
-	}
+func ListClusterUnits(rq web.Request, name string) error {
 	var docs [][]byte
 	exists := true
-	_, err = rq.View(opts, func(r storage.Reader) error {
+	err := rq.Read(func(r storage.Reader) error {
 		docs = docs[:0]
 		err := storage.UnitsOnCluster(r, name, func(deployment, unit string) (bool, error) {
 			record, err := r.Get(storage.UnitKey(deployment, name, unit))
@@ -89,17 +73,9 @@ func ListClusterUnits(rq web.Request) error {
 
 // Mappings returns the deployment's id in each CRM. An unknown deployment has empty maps, as
 // existing clients expect.
-func Mappings(rq web.Request) error {
-	key, err := rq.PathParam("key")
-	if err != nil {
-		return err
-	}
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return err
-	}
+func Mappings(rq web.Request, key string) error {
 	var units []model.UnitStatus
-	_, err = rq.View(opts, func(r storage.Reader) error {
+	err := rq.Read(func(r storage.Reader) (err error) {
 		units, err = storage.DecodeUnits(r, key)
 		return err
 	})

@@ -19,17 +19,7 @@ func adminOf(rq web.Request) (web.ClusterAdmin, error) {
 
 // ControlPlaneHealth returns the leader's view of the servers.
 func ControlPlaneHealth(rq web.Request) error {
-	admin, err := adminOf(rq)
-	if err != nil {
-		return err
-	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
-	defer ctx.Release()
-	state, err := admin.Health(ctx)
-	if err != nil {
-		return err
-	}
-	return rq.AnswerValue(state)
+	return administer(rq, func(ctx context.Context, admin web.ClusterAdmin) (any, error) { return admin.Health(ctx) })
 }
 
 // Compact shrinks this node's files. That takes longer than the usual request timeout.
@@ -40,11 +30,7 @@ func Compact(rq web.Request) error {
 	}
 	ctx := rq.Deadline(compactTimeout)
 	defer ctx.Release()
-	result, err := admin.Compact(ctx)
-	if err != nil {
-		return err
-	}
-	return rq.AnswerValue(result)
+	return rq.AnswerResult(admin.Compact(ctx))
 }
 
 // compactTimeout is the timeout for a compaction.
@@ -140,16 +126,12 @@ func Join(rq web.Request) error {
 }
 
 // administer runs an operation on the servers and responds with its outcome.
-func administer(rq web.Request, do func(ctx context.Context, admin web.ClusterAdmin) (serverOutcome, error)) error {
+func administer[T any](rq web.Request, do func(ctx context.Context, admin web.ClusterAdmin) (T, error)) error {
 	admin, err := adminOf(rq)
 	if err != nil {
 		return err
 	}
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
 	defer ctx.Release()
-	outcome, err := do(ctx, admin)
-	if err != nil {
-		return err
-	}
-	return rq.AnswerValue(outcome)
+	return rq.AnswerResult(do(ctx, admin))
 }

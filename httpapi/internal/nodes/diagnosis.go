@@ -67,11 +67,7 @@ func looked(rq web.Request) (node string, span time.Duration, err error) {
 }
 
 // Profile returns a profile of a node.
-func Profile(rq web.Request) error {
-	kind, err := rq.PathParam("kind")
-	if err != nil {
-		return err
-	}
+func Profile(rq web.Request, kind string) error {
 	node, span, err := looked(rq)
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package nodes
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"io"
 	"time"
@@ -47,7 +48,7 @@ func Health(rq web.Request) error {
 	if !st.Ready {
 		code = fasthttp.StatusServiceUnavailable
 		answer.Status = "unhealthy"
-		answer.Storage = storageHealth{Status: "error", Message: web.OrElse(st.Reason, "not ready")}
+		answer.Storage = storageHealth{Status: "error", Message: cmp.Or(st.Reason, "not ready")}
 	}
 	if d, ok := rq.Node.Store.(detailed); ok {
 		answer.Storage.Details = d.Details()
@@ -101,7 +102,7 @@ func Readiness(ctx context.Context, node *web.Node) ReadyAnswer {
 	case node.Draining.Load():
 		answer.Ready, answer.Reason = false, "draining: this node is shutting down"
 	case !st.Ready:
-		answer.Reason = web.OrElse(st.Reason, "the store is not ready")
+		answer.Reason = cmp.Or(st.Reason, "the store is not ready")
 	case node.NotReady != nil:
 		answer.Reason = node.NotReady(ctx)
 		answer.Ready = answer.Reason == ""

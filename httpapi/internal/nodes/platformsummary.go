@@ -46,12 +46,8 @@ type backupSummary struct {
 
 // Summary returns an operator's overview of the whole platform.
 func (room *Room) Summary(rq web.Request) error {
-	opts, err := rq.ReadOptions()
-	if err != nil {
-		return err
-	}
 	var answer platformSummary
-	if _, err := rq.View(opts, func(r storage.Reader) error {
+	err := rq.Read(func(r storage.Reader) error {
 		answer.Failover = failoverSummary{}
 		newest, err := newestEvent(r, storage.EventQuery{Kind: model.EventAboutCluster, Name: model.AllClusters},
 			model.EventFailoverBraked, model.EventFailoverResumed)
@@ -59,7 +55,8 @@ func (room *Room) Summary(rq web.Request) error {
 			answer.Failover = failoverSummary{Braked: true, Since: &newest.At, Message: newest.Message}
 		}
 		return err
-	}); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 	if answer.Backup, err = room.backups.look(rq.Node); err != nil {
@@ -143,8 +140,7 @@ func (b *backupSummary) judge(list []model.StoredBackup, interval time.Duration)
 		oldest = stored.CreatedAt
 	}
 	if b.Scheduled && len(newest) > 0 && len(newest) == len(b.Destinations) {
-		next := oldest.Add(interval)
-		b.NextAt = &next
+		b.NextAt = new(oldest.Add(interval))
 	}
 }
 

@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -40,7 +41,7 @@ func Trends(rq web.Request) error {
 	answer.Minutes = trend.Sum(time.Now(), append(rings, rq.Node.Trends.Minutes()))
 	for i, member := range others {
 		if failures[i] != nil {
-			answer.Missing = append(answer.Missing, web.OrElse(member.Name, member.ID))
+			answer.Missing = append(answer.Missing, cmp.Or(member.Name, member.ID))
 		}
 	}
 	return rq.AnswerValue(answer)

@@ -25,10 +25,6 @@ func ListWebhooks(rq web.Request) error {
 }
 
 // TestWebhook sends an event to a webhook.
-func TestWebhook(rq web.Request) error {
-	name, err := rq.PathParam("name")
-	if err != nil {
-		return err
-	}
+func TestWebhook(rq web.Request, name string) error {
 	return askLeader(rq, diagnosis.Question{About: diagnosis.AboutWebhookTest, Webhook: name})
 }

@@ -1,6 +1,7 @@
 package plans
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -129,7 +130,7 @@ func leave(node *web.Node, subject Subject, cluster string, taken map[string]int
 	case err != nil:
 		return move, fmt.Errorf("plan deployment %q: %w", subject.Deployment.Key, err)
 	case len(made.Units) == 0 || slices.ContainsFunc(made.Units, func(u model.DeploymentUnit) bool { return u.TargetCluster == cluster }):
-		move.Stays = web.OrElse(web.OrElse(made.Stays, made.Shortfall), "no other cluster fits")
+		move.Stays = cmp.Or(made.Stays, made.Shortfall, "no other cluster fits")
 		return move, nil
 	}
 	for _, unit := range made.Units {

@@ -20,12 +20,12 @@ func (rq Request) AnswerValue(v any) error {
 	return rq.AnswerJSON(fasthttp.StatusOK, append(body, '\n'))
 }
 
-// OrElse returns text, or otherwise if text is empty.
-func OrElse(text, otherwise string) string {
-	if text == "" {
-		return otherwise
+// AnswerResult returns err if there is one, and otherwise responds like AnswerValue.
+func (rq Request) AnswerResult(v any, err error) error {
+	if err != nil {
+		return err
 	}
-	return text
+	return rq.AnswerValue(v)
 }
 
 func (rq Request) setReadHeaders(opts storage.ReadOptions, info storage.ReadInfo) {

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -136,13 +137,9 @@ type Deps struct {
 
 // fillIn gives the dependencies that may be nil their defaults.
 func (deps *Deps) fillIn(cfg Config) {
-	if deps.Logger == nil {
-		deps.Logger = slog.New(slog.DiscardHandler)
-	}
+	deps.Logger = cmp.Or(deps.Logger, slog.New(slog.DiscardHandler))
 	deps.Logger = deps.Logger.With("component", "http")
-	if deps.Metrics == nil {
-		deps.Metrics = metrics.NewSet()
-	}
+	deps.Metrics = cmp.Or(deps.Metrics, metrics.NewSet())
 	if deps.WriteMetrics == nil {
 		deps.WriteMetrics = deps.Metrics.WritePrometheus
 	}

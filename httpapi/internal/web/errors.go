@@ -122,13 +122,11 @@ func AppendError(dst []byte, code int, message string, e *model.Error, cause err
 		}
 		dst = append(dst, ']')
 	}
-	var compacted *storage.CompactedError
-	if errors.As(cause, &compacted) {
+	if compacted, ok := errors.AsType[*storage.CompactedError](cause); ok {
 		dst = append(dst, `,"oldest":`...)
 		dst = strconv.AppendUint(dst, compacted.Oldest, 10)
 	}
-	var failed *model.ClusterFailure
-	if errors.As(cause, &failed) {
+	if failed, ok := errors.AsType[*model.ClusterFailure](cause); ok {
 		dst = append(dst, `,"cluster":`...)
 		dst = AppendText(dst, failed.Cluster, hide)
 	}

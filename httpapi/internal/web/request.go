@@ -251,6 +251,16 @@ func (rq Request) View(opts storage.ReadOptions, fn func(storage.Reader) error) 
 	return info, err
 }
 
+// Read is View with the options that the query asks for.
+func (rq Request) Read(fn func(storage.Reader) error) error {
+	opts, err := rq.ReadOptions()
+	if err != nil {
+		return err
+	}
+	_, err = rq.View(opts, fn)
+	return err
+}
+
 // Look is like View, but sets no headers. Use it for data that is not part of the response.
 func (rq Request) Look(opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error) {
 	if err := rq.Node.startedFor(opts); err != nil {

@@ -2,6 +2,7 @@ package web
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -56,9 +57,7 @@ func SeesProject(projects map[string]access.Set, project string) bool {
 	if project == model.SharedProject {
 		return len(projects) > 0
 	}
-	if project == "" {
-		project = model.DefaultProject
-	}
+	project = cmp.Or(project, model.DefaultProject)
 	return projects[project].Has(access.Deployments, access.Read)
 }
 
@@ -216,7 +215,7 @@ func (rq Request) Projects(cmd storage.Command) (string, error) {
 	}
 	switch {
 	case wanted != "" && slices.Contains(writable, wanted), len(writable) == 1 && wanted == "":
-		return OrElse(wanted, writable[0]), nil
+		return cmp.Or(wanted, writable[0]), nil
 	case wanted != "" || len(writable) == 0:
 		return "", model.Errorf(model.CodeForbidden, "this needs the role %s in the project, and %s does not have it", model.RoleDeveloper, caller.Principal)
 	}
@@ -266,14 +265,14 @@ func (rq Request) foreign(cmd storage.Command) error {
 		case !theirs:
 			continue
 		case readable && len(wanted) > 0:
-			return model.Errorf(model.CodeForbidden, "%s %q is in a project that this request may not change: it is in %s, and the request is limited to %s by --project, OPRC_PROJECT or the header %s",
-				kind, name, OrElse(project, model.DefaultProject), wanted, HeaderProject)
+			return model.Errorf(model.CodeForbidden, "%s is in a project that this request may not change: it is in %s, and the request is limited to %s by --project, OPRC_PROJECT or the header %s",
+				model.About(kind, name), cmp.Or(project, model.DefaultProject), wanted, HeaderProject)
 		case readable:
-			return model.Errorf(model.CodeForbidden, "%s %q is in a project that this request may not change: that needs the role %s there", kind, name, model.RoleDeveloper)
+			return model.Errorf(model.CodeForbidden, "%s is in a project that this request may not change: that needs the role %s there", model.About(kind, name), model.RoleDeveloper)
 		case makes:
-			return model.Errorf(model.CodeConflict, "%s %q cannot be created: the name is taken", kind, name)
+			return model.Errorf(model.CodeConflict, "%s cannot be created: the name is taken", model.About(kind, name))
 		}
-		return model.Errorf(model.CodeNotFound, "%s %q does not exist", kind, name)
+		return model.Errorf(model.CodeNotFound, "%s does not exist", model.About(kind, name))
 	}
 	return model.Errorf(model.CodeConflict, "another request changed this at the same time; nothing was changed: try again")
 }

@@ -102,8 +102,7 @@ func (rq Request) Apply(cmd storage.Command, id string) (storage.Result, error) 
 	if err != nil {
 		// A store's error states whether the write may have happened. A bare context error does
 		// not, so assume the worst.
-		var known *model.Error
-		if !errors.As(err, &known) && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)) {
+		if _, ok := errors.AsType[*model.Error](err); !ok && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)) {
 			err = &model.Error{Code: model.CodeUnknownOutcome, Message: "the write was not confirmed in time; it may still happen", Err: err}
 		}
 		return res, err

@@ -6,16 +6,13 @@ import { clusterHref, deploymentHref, href } from "./route";
 import { useStore } from "./store";
 import type { Applied, AppliedPlan, AppliedThing, Problem } from "./types";
 
-/** The line of a problem, or 0. Some line numbers appear only in the message. */
-export const lineOf = (p: Problem): number => p.line ?? Number(/\bline (\d+)/.exec(p.message)?.[1] ?? 0);
-
 /** The problems of a YAML text, each with a link to its line. */
 export function Problems({ problems, goTo }: { problems: Problem[]; goTo: (line: number) => void }) {
   if (problems.length === 0) return null;
   return (
     <ul class="problems">
       {problems.slice(0, mostShown).map((p, i) => {
-        const line = lineOf(p);
+        const line = p.line ?? 0;
         return (
           <li key={i}>
             {line > 0 && (
@@ -51,7 +48,7 @@ const mostShown = 100;
 const fewChanges = 4;
 
 /** The steps that stop and remove a unit, without the removals that are already under way. */
-const removalsOf = (plan: AppliedPlan | undefined): AppliedPlan["changes"] => plan?.changes.filter((c) => c.action === "remove" && c.reason !== "being removed") ?? [];
+const removalsOf = (plan: AppliedPlan | undefined): AppliedPlan["changes"] => plan?.changes.filter((c) => c.action === "remove" && !c.under_way) ?? [];
 
 /** The number of units that the changes stop and remove. */
 export const removals = (applied: Applied): number =>

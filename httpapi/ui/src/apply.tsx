@@ -1,7 +1,7 @@
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Act, Lack, useDoing, useLack } from "./actions";
 import { type ApiError, send, words } from "./api";
-import { Changes, Mistakes, Outcome, Problems, lineOf, removals } from "./applied";
+import { Changes, Mistakes, Outcome, Problems, removals } from "./applied";
 import { Yaml } from "./code";
 import { type Conflict, Conflicting, accept, conflictOf } from "./conflict";
 import { Rescued, draft, edit, safe, wholeExample } from "./draft";
@@ -87,7 +87,7 @@ export function ApplyPage() {
       <h1>Apply</h1>
       <Rescued />
       <div class="apply">
-        <Editor field={editor} text={text} wrong={wrong.map(lineOf)} disabled={lack !== ""} />
+        <Editor field={editor} text={text} wrong={wrong.map((p) => p.line ?? 0)} disabled={lack !== ""} />
         <section aria-label="What would change" aria-busy={!current && text.trim() !== ""}>
           <Lack kind="packages" />
           {error && <Failure error={error} />}

@@ -255,7 +255,7 @@ export interface AppliedPlan {
   shortfall?: string;
   waits?: string;
   ways?: string[];
-  changes: { action: string; cluster: string; reason?: string; holds_objects?: boolean }[];
+  changes: { action: string; cluster: string; reason?: string; holds_objects?: boolean; under_way?: boolean }[];
   waves?: { clusters: string[]; canary?: boolean; offline?: boolean }[];
 }
 

@@ -6,6 +6,8 @@
 package access
 
 import (
+	"slices"
+
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -187,12 +189,7 @@ func means(g model.Grant, principal string, groups []string) bool {
 	if g.Group == "" {
 		return g.Principal != "" && g.Principal == principal
 	}
-	for _, group := range groups {
-		if g.Principal == "" && g.Group == group {
-			return true
-		}
-	}
-	return false
+	return g.Principal == "" && slices.Contains(groups, g.Group)
 }
 
 // Least returns the lowest role that has a right.

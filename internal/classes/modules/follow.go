@@ -221,8 +221,5 @@ func (n *namedSet) next() (id string, due time.Time) {
 }
 
 func (n *namedSet) signal() {
-	select {
-	case n.changed <- struct{}{}:
-	default:
-	}
+	wait.Wake(n.changed)
 }

@@ -97,8 +97,7 @@ func (r *Reader) readOther(text []byte, at place, noObject error) error {
 	case other.Count != nil && !bytes.ContainsRune(text, ','): // it has no other member
 		return r.readCount(string(other.Count), at)
 	}
-	var refusal *model.Error
-	if errors.As(noObject, &refusal) && len(refusal.Problems) > 0 && refusal.Problems[0].Line > 1 {
+	if refusal, ok := errors.AsType[*model.Error](noObject); ok && len(refusal.Problems) > 0 && refusal.Problems[0].Line > 1 {
 		at = place{line: at.line + uint32(refusal.Problems[0].Line) - 1}
 	}
 	return at.errorf("%v", noObject)

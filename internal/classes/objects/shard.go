@@ -42,8 +42,7 @@ const (
 
 // refusal returns the message of an error after which the shard takes other calls.
 func refusal(err error) (message string, ok bool) {
-	var e *model.Error
-	if errors.As(err, &e) && (e.Code == model.CodeTooLarge || e.Code == model.CodeClusterFailed) {
+	if e, ok := errors.AsType[*model.Error](err); ok && (e.Code == model.CodeTooLarge || e.Code == model.CodeClusterFailed) {
 		return e.Message, true
 	}
 	return "", false

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/classes/modules"
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 const (
@@ -59,11 +60,7 @@ func (c *Compiler) Compile(ctx context.Context, source, language string) ([]byte
 		if !errors.Is(err, ErrUnavailable) || attempt > c.retries {
 			return module, err
 		}
-		pause := time.NewTimer(time.Duration(attempt) * repeatAfter)
-		select {
-		case <-pause.C:
-		case <-ctx.Done():
-			pause.Stop()
+		if !wait.For(ctx, time.Duration(attempt)*repeatAfter) {
 			return nil, fmt.Errorf("%w: %w", ErrUnavailable, context.Cause(ctx))
 		}
 	}

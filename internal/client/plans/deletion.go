@@ -37,15 +37,11 @@ func OfDeletion(ctx context.Context, c *client.Client, collection, name string, 
 	case client.Clusters:
 		query.Set("force", strconv.FormatBool(force))
 	}
-	response, err := c.Do(ctx, client.Request{
+	planned, err = client.Answer[Deletion](ctx, c, client.Request{
 		Method: http.MethodDelete, Path: client.Resource(collection, name), Query: query, Header: http.Header{"If-Match": {noVersion}},
 	})
-	switch {
-	case model.CodeOf(err) == model.CodeFailedPrecondition:
+	if model.CodeOf(err) == model.CodeFailedPrecondition {
 		return planned, fmt.Errorf("the node may run an older release, which has no dry run of a deletion; nothing was deleted: %w", err)
-	case err != nil:
-		return planned, err
 	}
-	err = response.Decode(&planned)
 	return planned, err
 }

@@ -85,14 +85,8 @@ func OfPackage(ctx context.Context, c *client.Client, p model.Package, deploymen
 
 // dryRun sends a PUT that stores nothing.
 func dryRun[T any](ctx context.Context, c *client.Client, path string, query url.Values, body []byte) (T, error) {
-	var answer T
 	query.Set("dry_run", "true")
-	response, err := c.Do(ctx, client.Request{Method: http.MethodPut, Path: path, Query: query, Body: body})
-	if err != nil {
-		return answer, err
-	}
-	err = response.Decode(&answer)
-	return answer, err
+	return client.Answer[T](ctx, c, client.Request{Method: http.MethodPut, Path: path, Query: query, Body: body})
 }
 
 // Get reads where a stored deployment should run now, and why.

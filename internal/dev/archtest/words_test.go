@@ -5,6 +5,8 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,7 +15,7 @@ import (
 
 var (
 	// messageExpr matches an expression that holds a message for people.
-	messageExpr = regexp.MustCompile(`(\.Error\(\)|\.(Message|LastError|Why|Warning|Cause|Shortfall|NoVolume|Waits|Detail)|^(why|message|warning))$`)
+	messageExpr = regexp.MustCompile(`(\.(Error|Message)\(\)|\.(Message|LastError|Why|Warning|Cause|Shortfall|NoVolume|Waits|Detail)|^(why|message|warning))$`)
 	searchFunc  = regexp.MustCompile(`^(strings\.(Contains|HasPrefix|HasSuffix|Cut|CutPrefix|CutSuffix|Index|LastIndex|EqualFold)|\w+\.(MatchString|FindString\w*))$`)
 	someWord    = regexp.MustCompile(`[a-zA-Z]{2}`)
 )
@@ -52,7 +54,8 @@ func checkWords(tr *tree, allowed map[string]string) (findings []string) {
 			decides := false
 			switch n := n.(type) {
 			case *ast.BinaryExpr:
-				decides = (n.Op == token.EQL || n.Op == token.NEQ) && (isMessage(n.X) && hasWords(n.Y) || isMessage(n.Y) && hasWords(n.X))
+				decides = (n.Op == token.EQL || n.Op == token.NEQ) && (isMessage(n.X) && hasWords(n.Y) || isMessage(n.Y) && hasWords(n.X) ||
+					strings.HasSuffix(types.ExprString(n.X), ".Reason") && isSentence(n.Y))
 			case *ast.SwitchStmt:
 				decides = n.Tag != nil && isMessage(n.Tag)
 			case *ast.CallExpr:
@@ -97,6 +100,8 @@ func TestWordsCatches(t *testing.T) {
 		`_ = strings.Contains(u.Message, u.Cluster)`:   0,
 		`_ = u.Message == "refused"`:                   1,
 		`_ = u.LastError != carried`:                   1,
+		`_ = change.Reason == "being removed"`:         1,
+		`_ = status.Message() == carried`:              1,
 		`switch u.Message {}`:                          1,
 		`_ = strings.HasSuffix(err.Error(), "it")`:     1,
 		`_ = strings.Contains(text, "is being ended")`: 1,
@@ -105,6 +110,39 @@ func TestWordsCatches(t *testing.T) {
 		source := "package crm\nconst carried = \"others have it\"\nfunc f() {\n" + code + "\n}"
 		if got := checkWords(sources(t, map[string]string{"crm/a.go": source}), nil); len(got) != want {
 			t.Errorf("%s: got %q, want %d findings", code, got, want)
+		}
+	}
+}
+
+// scriptDecides matches TypeScript that compares a text with several words, or searches a message by a pattern.
+var scriptDecides = regexp.MustCompile(`([!=]== |case |\.(includes|startsWith|endsWith|indexOf)\()"[^"]*[a-z] [a-z-]|` +
+	`\.(test|exec)\([\w.?]*\b(message|why|last_error)\b|\b(message|why|last_error)\??\.(match\(|(includes|startsWith|endsWith)\(")`)
+
+func TestConsoleDoesNotDecideByWords(t *testing.T) {
+	t.Parallel()
+	for code, want := range map[string]bool{
+		`c.reason === "Refused"`:              false,
+		`c.reason !== "being removed"`:        true,
+		`error.message.includes("--cluster")`: true,
+		`/line (\d+)/.exec(p.message)`:        true,
+	} {
+		if got := scriptDecides.MatchString(code); got != want {
+			t.Errorf("%s: found is %t, want %t", code, got, want)
+		}
+	}
+	files, err := filepath.Glob(filepath.Join(root(t), "httpapi/ui/src/*.ts*"))
+	if len(files) == 0 {
+		t.Fatalf("found no source of the console: %v", err)
+	}
+	for _, file := range files {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, line := range strings.Split(string(source), "\n") {
+			if scriptDecides.MatchString(line) {
+				t.Errorf("%s:%d: this decides by the words of a message: give the fact a reason or a member in the API", file, i+1)
+			}
 		}
 	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -125,10 +126,7 @@ func (c conformance) print(stdout io.Writer) error {
 	for _, name := range cases {
 		fmt.Fprint(w, name)
 		for _, driver := range conformanceDrivers {
-			result := c[name][driver.name]
-			if result == "" {
-				result = "missing"
-			}
+			result := cmp.Or(c[name][driver.name], "missing")
 			if result != "pass" {
 				bad++
 			}

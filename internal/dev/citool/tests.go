@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -289,20 +290,20 @@ func (rep *testReport) finish() {
 		rep.fail(test)
 	}
 	rep.leave(all)
-	for _, pkg := range sortedKeys(rep.builds) {
+	for _, pkg := range slices.Sorted(maps.Keys(rep.builds)) {
 		fmt.Fprintf(rep.out, "--- BUILD %s\n%s", pkg, rep.builds[pkg])
 	}
 	rep.printSlowest()
 	for _, id := range rep.skipped {
 		fmt.Fprintf(rep.out, "skipped: %s\n", id)
 	}
-	for _, pkg := range sortedKeys(rep.unrun) {
+	for _, pkg := range slices.Sorted(maps.Keys(rep.unrun)) {
 		fmt.Fprintf(rep.out, "never ran: %d tests of %s\n", rep.unrun[pkg], pkg)
 	}
 	for _, id := range rep.failed {
 		fmt.Fprintf(rep.out, "failed: %s\n%s", id, strings.Join(rep.said[id], ""))
 	}
-	for _, pkg := range sortedKeys(rep.crashes) {
+	for _, pkg := range slices.Sorted(maps.Keys(rep.crashes)) {
 		if rep.failedIn(pkg) {
 			fmt.Fprintf(rep.out, "crashed: %s\n%s", pkg, strings.Join(rep.crashes[pkg], ""))
 		}
@@ -319,13 +320,4 @@ func (rep *testReport) printSlowest() {
 	for _, r := range rep.passed[:shown] {
 		fmt.Fprintf(rep.out, "  %7.2fs  %s\n", r.elapsed.Seconds(), r.id)
 	}
-}
-
-func sortedKeys[V any](m map[string]V) []string {
-	keys := make([]string, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return keys
 }

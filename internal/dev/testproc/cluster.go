@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"path/filepath"
 	"strconv"
@@ -249,9 +250,7 @@ func (c *Cluster) Do(ctx context.Context, n *Node, method, path string, header h
 		return nil, nil, err
 	}
 	c.identify(request)
-	for name, values := range header {
-		request.Header[name] = values
-	}
+	maps.Copy(request.Header, header)
 	response, err := c.HTTP.Do(request)
 	if err != nil {
 		return nil, nil, err

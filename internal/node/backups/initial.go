@@ -139,8 +139,7 @@ func (m *Manager) restoreInitial(ctx context.Context) error {
 			return nil
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", c.file.Name, err))
-		var later *backup.VersionError
-		if !backup.Refused(err) || errors.As(err, &later) {
+		if _, ok := errors.AsType[*backup.VersionError](err); !backup.Refused(err) || ok {
 			// The backup is not damaged, so falling back to an older one would be wrong. A node of
 			// the release that created it can read it.
 			return errors.Join(errs...)

@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"sync/atomic"
 	"time"
 
@@ -36,9 +37,7 @@ type managerMetrics struct {
 const intervalsUntilOverdue = 2
 
 func newManagerMetrics(set *metrics.Set, interval func() time.Duration, now func() time.Time) *managerMetrics {
-	if set == nil {
-		set = metrics.NewSet()
-	}
+	set = cmp.Or(set, metrics.NewSet())
 	m := &managerMetrics{
 		ok:      set.NewCounter(metricRuns + `{result="ok"}`),
 		failed:  set.NewCounter(metricRuns + `{result="failed"}`),

@@ -52,10 +52,7 @@ func (m *Manager) Interval() time.Duration {
 func (s *schedule) pause(ctx context.Context, d time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
-	select {
-	case <-s.replaced:
-	case <-ctx.Done():
-	}
+	wait.On(ctx, s.replaced)
 }
 
 // Lead creates the scheduled backups, as the leader of term, until ctx ends. The first one is due
@@ -70,10 +67,7 @@ func (m *Manager) Lead(ctx context.Context, term uint64) {
 		times := m.times.Load()
 		if times.Interval <= 0 {
 			m.metrics.newest.Store(0)
-			select {
-			case <-times.replaced:
-			case <-ctx.Done():
-			}
+			wait.On(ctx, times.replaced)
 			continue
 		}
 		m.metrics.newest.CompareAndSwap(0, m.deps.Now().UnixNano())

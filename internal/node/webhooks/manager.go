@@ -1,6 +1,7 @@
 package webhooks
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -105,10 +106,7 @@ func (m *Manager) Lead(ctx context.Context, term uint64) {
 	for ctx.Err() == nil {
 		now := m.settings.Load()
 		if len(now.webhooks) == 0 {
-			select {
-			case <-now.replaced:
-			case <-ctx.Done():
-			}
+			wait.On(ctx, now.replaced)
 			continue
 		}
 		r := run{Manager: m, term: term, saved: map[string]uint64{}}
@@ -195,8 +193,7 @@ func (r *run) send(ctx context.Context, replaced <-chan struct{}) {
 func (r *run) follow(ctx context.Context) {
 	for ctx.Err() == nil {
 		if err := r.followOnce(ctx); err != nil && ctx.Err() == nil {
-			var compacted *storage.CompactedError
-			if !errors.As(err, &compacted) { // that error means the watcher fell behind; it starts over
+			if _, ok := errors.AsType[*storage.CompactedError](err); !ok { // that error means the watcher fell behind; it starts over
 				r.clock.pause(ctx, readRetry)
 			}
 		}
@@ -211,10 +208,7 @@ func (r *run) followOnce(ctx context.Context) error {
 	defer watcher.Close()
 	for {
 		for _, s := range r.streams {
-			select {
-			case s.wake <- struct{}{}:
-			default:
-			}
+			wait.Wake(s.wake)
 		}
 		// Every write wakes a waiting watcher, so pause instead of watching all the time.
 		r.clock.pause(ctx, lookInterval)
@@ -299,9 +293,7 @@ func (m *Manager) Warnings() []string {
 	for _, name := range slices.Sorted(maps.Keys(streams)) {
 		if late := streams[name].waiting(); late > Late {
 			why := streams[name].describe().Error
-			if why == "" {
-				why = "the receiver is slow"
-			}
+			why = cmp.Or(why, "the receiver is slow")
 			all = append(all, fmt.Sprintf("webhook %s: an event has been waiting for %v: %s", name, late.Round(time.Minute), why))
 		}
 	}

@@ -60,9 +60,7 @@ type page struct {
 // run sends until ctx ends.
 func (s *stream) run(ctx context.Context) {
 	defer s.sender.close()
-	select {
-	case <-s.known:
-	case <-ctx.Done():
+	if !wait.On(ctx, s.known) {
 		return
 	}
 	for ctx.Err() == nil {
@@ -80,10 +78,7 @@ func (s *stream) run(ctx context.Context) {
 		if p.more {
 			continue
 		}
-		select {
-		case <-s.wake:
-		case <-ctx.Done():
-		}
+		wait.On(ctx, s.wake)
 	}
 }
 
@@ -217,8 +212,7 @@ func (s *stream) advance(to uint64) {
 func (s *stream) begin(m message) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	at := m.at.UTC()
-	s.status.WaitingSince = &at
+	s.status.WaitingSince = new(m.at.UTC())
 }
 
 func (s *stream) delivered(m message) {

@@ -133,9 +133,6 @@ func (p commands) accessListCommand() *cobra.Command {
 		Args: cli.UsageArgs(cobra.NoArgs),
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := cli.CheckOutput(output); err != nil {
-			return err
-		}
 		var grants []cli.Grant
 		if err := p.Access(cmd.Context(), http.MethodGet, []string{"grants"}, nil, &grants); err != nil {
 			return fmt.Errorf("access list: %w", err)
@@ -162,9 +159,8 @@ func (p commands) accessListCommand() *cobra.Command {
 		t.Write(p.Out)
 		return nil
 	}
-	p.OwnerFlags(cmd)
 	p.OutputFlag(cmd, &output)
-	return cmd
+	return p.OwnerFlags(cmd)
 }
 
 // issuedToken is a token as the server returns it. The secret, Token, is returned only once.

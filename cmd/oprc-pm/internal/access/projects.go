@@ -59,9 +59,6 @@ func (p commands) projectListCommand() *cobra.Command {
 		Args:    cli.UsageArgs(cobra.NoArgs),
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := cli.CheckOutput(output); err != nil {
-			return err
-		}
 		var projects []model.Project
 		if err := p.Ask(cmd.Context(), http.MethodGet, client.Resource("projects"), nil, &projects); err != nil {
 			return fmt.Errorf("project list: %w", err)
@@ -76,9 +73,8 @@ func (p commands) projectListCommand() *cobra.Command {
 		t.Write(p.Out)
 		return nil
 	}
-	p.OwnerFlags(cmd)
 	p.OutputFlag(cmd, &output)
-	return cmd
+	return p.OwnerFlags(cmd)
 }
 
 // projectRow returns the table row of a project.

@@ -81,9 +81,6 @@ func (p commands) tokenListCommand() *cobra.Command {
 		Args: cli.UsageArgs(cobra.NoArgs),
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := cli.CheckOutput(output); err != nil {
-			return err
-		}
 		var tokens []issuedToken
 		if err := p.Access(cmd.Context(), http.MethodGet, []string{"tokens"}, nil, &tokens); err != nil {
 			return fmt.Errorf("token list: %w", err)
@@ -102,9 +99,8 @@ func (p commands) tokenListCommand() *cobra.Command {
 		t.Write(p.Out)
 		return nil
 	}
-	p.OwnerFlags(cmd)
 	p.OutputFlag(cmd, &output)
-	return cmd
+	return p.OwnerFlags(cmd)
 }
 
 func joinRoles(roles []model.Role, projects map[string]model.Role) string {

@@ -57,9 +57,6 @@ not accepted.`,
 }
 
 func (p commands) acceptEtcd(cmd *cobra.Command, o acceptOptions) error {
-	if err := cli.CheckOutput(o.output); err != nil {
-		return err
-	}
 	cfg, err := p.ServerConfig(o.configFile)
 	if err != nil {
 		return err
@@ -75,12 +72,8 @@ func (p commands) acceptEtcd(cmd *cobra.Command, o acceptOptions) error {
 	if err != nil {
 		return fmt.Errorf("cluster accept-etcd: %w", err)
 	}
-	if o.output == cli.OutputJSON || o.output == cli.OutputYAML {
-		if err := p.PrintStructured(o.output, report); err != nil {
-			return err
-		}
-	} else {
-		p.printAcceptance(report)
+	if err := p.PrintReport(o.output, report, func() { p.printAcceptance(report) }); err != nil {
+		return err
 	}
 	if !report.Fits && !report.Done {
 		return cli.ExitWith(cli.ExitConflict, cli.ErrSilent)

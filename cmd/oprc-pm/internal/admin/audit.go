@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -45,9 +46,8 @@ The command exits with 1 if it finds such a line.`,
 		ask := p.OwnDir != "" || cmd.Flags().Changed("server")
 		return p.auditCheck(cmd.Context(), args[0], output, ask)
 	}
-	p.OwnerFlags(cmd)
 	p.OutputFlag(cmd, &output)
-	return cmd
+	return p.OwnerFlags(cmd)
 }
 
 // knownHeads returns the hashes that the control plane keeps for the audit log in dir.
@@ -72,9 +72,6 @@ func (p commands) knownHeads(ctx context.Context, dir string) (heads []audit.Hea
 }
 
 func (p commands) auditCheck(ctx context.Context, dir, output string, ask bool) error {
-	if err := cli.CheckOutput(output); err != nil {
-		return err
-	}
 	var known []audit.Head
 	if ask {
 		var err error
@@ -86,15 +83,8 @@ func (p commands) auditCheck(ctx context.Context, dir, output string, ask bool) 
 	if err != nil {
 		return fmt.Errorf("check audit record: %w", err)
 	}
-	if output == cli.OutputJSON || output == cli.OutputYAML {
-		err = p.PrintStructured(output, report)
-	} else {
-		p.printAudit(report)
-	}
-	if err == nil && report.Finding != nil {
-		err = cli.ExitWith(cli.ExitFailure, cli.ErrSilent)
-	}
-	return err
+	err = p.PrintReport(output, report, func() { p.printAudit(report) })
+	return cmp.Or(err, cli.ExitIf(report.Finding != nil, cli.ExitFailure))
 }
 
 func (p commands) printAudit(r audit.Report) {

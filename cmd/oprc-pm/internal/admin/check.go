@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -34,9 +35,6 @@ The command exits with 1 if it finds a problem.`,
 }
 
 func (p commands) check(dir, output string, positions bool) error {
-	if err := cli.CheckOutput(output); err != nil {
-		return err
-	}
 	report, err := datadir.Check(dir)
 	if err != nil {
 		return fmt.Errorf("check: %w", err)
@@ -68,7 +66,7 @@ func (p commands) complain(report datadir.CheckReport) {
 
 func (p commands) printCheck(r datadir.CheckReport) {
 	if r.ServerID != "" {
-		p.Printf("server %s of cluster %s\n", r.ServerID, orNone(r.ClusterID))
+		p.Printf("server %s of cluster %s\n", r.ServerID, cmp.Or(r.ClusterID, "(none)"))
 		p.Printf("log (%s) holds index %d to %d, term %d; term now %d\n", r.LogStore, r.FirstIndex, r.LastIndex, r.LastTerm, r.Term)
 		p.Printf("configuration: %s\n", peersText(r.Configuration))
 	}
@@ -91,13 +89,6 @@ func (p commands) printCheck(r datadir.CheckReport) {
 	if len(r.Problems) == 0 {
 		p.Printf("no problem was found\n")
 	}
-}
-
-func orNone(text string) string {
-	if text == "" {
-		return "(none)"
-	}
-	return text
 }
 
 func (p commands) clusterRejoinCommand() *cobra.Command {
@@ -148,9 +139,6 @@ damaged too.`,
 
 // setAside runs rejoin or rebuild and prints the result.
 func (p commands) setAside(verb, dir, output string, do func() (datadir.SetAside, error), next string) error {
-	if err := cli.CheckOutput(output); err != nil {
-		return err
-	}
 	if dir == "" {
 		return cli.Usagef("--data-dir must be given")
 	}
@@ -161,9 +149,5 @@ func (p commands) setAside(verb, dir, output string, do func() (datadir.SetAside
 	if err != nil {
 		return cli.Damaged(fmt.Errorf("cluster %s: %w", verb, err))
 	}
-	if output == cli.OutputJSON || output == cli.OutputYAML {
-		return p.PrintStructured(output, result)
-	}
-	p.Printf("moved to %s: %v\n%s\n", result.To, result.Moved, next)
-	return nil
+	return p.PrintReport(output, result, func() { p.Printf("moved to %s: %v\n%s\n", result.To, result.Moved, next) })
 }

@@ -39,7 +39,7 @@ at once.`,
 			if !slices.Contains(logLevels, level) {
 				return cli.Usagef("the level is one of %s, not %q", strings.Join(logLevels, ", "), args[0])
 			}
-			return p.changeLogLevels(cmd.Context(), level, node, span)
+			return p.WithClient(func(c *client.Client) error { return p.changeLogLevels(cmd.Context(), c, level, node, span) })
 		},
 	})
 	cmd.Flags().DurationVar(&span, "for", span, "how long the level applies, at most 24h")
@@ -47,12 +47,7 @@ at once.`,
 	return cmd
 }
 
-func (p commands) changeLogLevels(ctx context.Context, level, node string, span time.Duration) error {
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func (p commands) changeLogLevels(ctx context.Context, c *client.Client, level, node string, span time.Duration) error {
 	nodes, err := cli.MembersNamed(ctx, c, node)
 	if err != nil {
 		return fmt.Errorf("cluster log-level: %w", err)

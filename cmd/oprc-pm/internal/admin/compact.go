@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"time"
@@ -65,25 +64,18 @@ func (p commands) compact(ctx context.Context, node string) error {
 		}
 		p.Servers = []string{server}
 	}
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	response, err := c.Do(ctx, client.Request{Method: http.MethodPost, Path: client.Resource("cluster", "compact"), Once: true})
-	if err != nil {
-		return fmt.Errorf("cluster compact: %w", err)
-	}
-	var result storage.Compaction
-	if err := json.Unmarshal(response.Body, &result); err != nil {
-		return fmt.Errorf("decode compaction: %w", err)
-	}
-	snapshot := "a snapshot was made"
-	if !result.Snapshot {
-		snapshot = "nothing changed since the last snapshot"
-	}
-	p.Printf("%s: %s; state: %d bytes became %d\n", result.Node, snapshot, result.Before, result.After)
-	return nil
+	return p.WithClient(func(c *client.Client) error {
+		result, err := client.Answer[storage.Compaction](ctx, c, client.Request{Method: http.MethodPost, Path: client.Resource("cluster", "compact"), Once: true})
+		if err != nil {
+			return fmt.Errorf("cluster compact: %w", err)
+		}
+		snapshot := "a snapshot was made"
+		if !result.Snapshot {
+			snapshot = "nothing changed since the last snapshot"
+		}
+		p.Printf("%s: %s; state: %d bytes became %d\n", result.Node, snapshot, result.Before, result.After)
+		return nil
+	})
 }
 
 // serverOf returns the API URL of the node with the given name or id.

@@ -50,7 +50,7 @@ of a node on this machine (--data-dir).`,
 		if o.span < 0 || o.span > diagnosis.MostProfiled {
 			return cli.Usagef("--for must be at most %v", diagnosis.MostProfiled)
 		}
-		return p.debug(cmd.Context(), o)
+		return p.WithClient(func(c *client.Client) error { return p.debug(cmd.Context(), c, o) })
 	}
 	p.OwnerFlags(cmd)
 	cmd.Flags().StringVar(&o.out, "out", "", "`FILE` for the archive, - for standard output; default: oprc-pm-debug-TIME.tar.gz")
@@ -59,12 +59,7 @@ of a node on this machine (--data-dir).`,
 	return cmd
 }
 
-func (p commands) debug(ctx context.Context, o debugOptions) error {
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func (p commands) debug(ctx context.Context, c *client.Client, o debugOptions) error {
 	nodes, err := cli.MembersNamed(ctx, c, o.node)
 	if err != nil {
 		return fmt.Errorf("debug: %w", err)

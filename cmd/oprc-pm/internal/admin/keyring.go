@@ -1,8 +1,8 @@
 package admin
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -44,40 +44,23 @@ type nodeKeys struct {
 }
 
 func (p commands) clusterKeyring(ctx context.Context, output string) error {
-	if err := cli.CheckOutput(output); err != nil {
-		return err
-	}
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	response, err := c.Do(ctx, client.Request{Method: http.MethodGet, Path: client.Resource(client.Members)})
-	if err != nil {
-		return fmt.Errorf("cluster keyring: %w", err)
-	}
-	var members []storage.Member
-	if err := json.Unmarshal(response.Body, &members); err != nil {
-		return fmt.Errorf("decode members: %w", err)
-	}
-	nodes := make([]nodeKeys, len(members))
-	agree := true
-	for i, m := range members {
-		nodes[i] = nodeKeys{Name: m.Name, Alive: m.Alive, Security: m.Security, Keys: append([]string{}, m.GossipKeys...)}
-		if m.Alive && m.Security == "" {
-			nodes[i].Security = string(config.SecurityOff)
+	return p.WithClient(func(c *client.Client) error {
+		members, err := client.Answer[[]storage.Member](ctx, c, client.Request{Method: http.MethodGet, Path: client.Resource(client.Members)})
+		if err != nil {
+			return fmt.Errorf("cluster keyring: %w", err)
 		}
-		agree = agree && m.Alive && nodes[i].Security == nodes[0].Security && slices.Equal(nodes[i].Keys, nodes[0].Keys)
-	}
-	if output == cli.OutputJSON || output == cli.OutputYAML {
-		err = p.PrintStructured(output, nodes)
-	} else {
-		p.printKeyring(nodes, agree)
-	}
-	if err == nil && !agree {
-		err = cli.ExitWith(cli.ExitFailure, cli.ErrSilent)
-	}
-	return err
+		nodes := make([]nodeKeys, len(members))
+		agree := true
+		for i, m := range members {
+			nodes[i] = nodeKeys{Name: m.Name, Alive: m.Alive, Security: m.Security, Keys: append([]string{}, m.GossipKeys...)}
+			if m.Alive && m.Security == "" {
+				nodes[i].Security = string(config.SecurityOff)
+			}
+			agree = agree && m.Alive && nodes[i].Security == nodes[0].Security && slices.Equal(nodes[i].Keys, nodes[0].Keys)
+		}
+		err = p.PrintReport(output, nodes, func() { p.printKeyring(nodes, agree) })
+		return cmp.Or(err, cli.ExitIf(!agree, cli.ExitFailure))
+	})
 }
 
 func (p commands) printKeyring(nodes []nodeKeys, agree bool) {

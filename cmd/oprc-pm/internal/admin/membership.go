@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -40,31 +41,14 @@ The command exits with 1 if a node is unhealthy.`,
 }
 
 func (p commands) clusterHealth(ctx context.Context, output string) error {
-	if err := cli.CheckOutput(output); err != nil {
-		return err
-	}
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	response, err := c.Do(ctx, client.Request{Method: http.MethodGet, Path: client.Resource("cluster", "health")})
-	if err != nil {
-		return fmt.Errorf("cluster health: %w", err)
-	}
-	var state storage.ClusterState
-	if err := json.Unmarshal(response.Body, &state); err != nil {
-		return fmt.Errorf("decode cluster health: %w", err)
-	}
-	if output == cli.OutputJSON || output == cli.OutputYAML {
-		err = p.PrintStructured(output, state)
-	} else {
-		p.printHealth(state)
-	}
-	if err == nil && !state.Healthy {
-		err = cli.ExitWith(cli.ExitFailure, cli.ErrSilent)
-	}
-	return err
+	return p.WithClient(func(c *client.Client) error {
+		state, err := client.Answer[storage.ClusterState](ctx, c, client.Request{Method: http.MethodGet, Path: client.Resource("cluster", "health")})
+		if err != nil {
+			return fmt.Errorf("cluster health: %w", err)
+		}
+		err = p.PrintReport(output, state, func() { p.printHealth(state) })
+		return cmp.Or(err, cli.ExitIf(!state.Healthy, cli.ExitFailure))
+	})
 }
 
 func (p commands) printHealth(state storage.ClusterState) {
@@ -164,36 +148,33 @@ func forceQuery(force bool) url.Values {
 // administer sends one membership request and prints the outcome. It never retries: the request may
 // have succeeded, and a retry could apply it twice.
 func (p commands) administer(ctx context.Context, path []string, query url.Values, body map[string]any) error {
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	request := client.Request{Method: http.MethodPost, Path: client.Resource(append([]string{"cluster"}, path...)...), Query: query, Once: true}
-	if body != nil {
-		if request.Body, err = json.Marshal(body); err != nil {
-			return fmt.Errorf("encode request: %w", err)
+	return p.WithClient(func(c *client.Client) (err error) {
+		request := client.Request{Method: http.MethodPost, Path: client.Resource(append([]string{"cluster"}, path...)...), Query: query, Once: true}
+		if body != nil {
+			if request.Body, err = json.Marshal(body); err != nil {
+				return fmt.Errorf("encode request: %w", err)
+			}
 		}
-	}
-	response, err := c.Do(ctx, request)
-	if err != nil {
-		return fmt.Errorf("cluster %s: %w", path[len(path)-1], err)
-	}
-	var outcome struct {
-		Status string `json:"status"`
-		Node   string `json:"node"`
-		Leader string `json:"leader"`
-	}
-	if err := json.Unmarshal(response.Body, &outcome); err != nil {
-		return fmt.Errorf("decode answer: %w", err)
-	}
-	switch {
-	case outcome.Node != "":
-		p.Printf("node/%s %s\n", outcome.Node, outcome.Status)
-	case outcome.Leader != "":
-		p.Printf("leadership %s to %s\n", outcome.Status, outcome.Leader)
-	default:
-		p.Printf("leadership %s\n", outcome.Status)
-	}
-	return nil
+		response, err := c.Do(ctx, request)
+		if err != nil {
+			return fmt.Errorf("cluster %s: %w", path[len(path)-1], err)
+		}
+		var outcome struct {
+			Status string `json:"status"`
+			Node   string `json:"node"`
+			Leader string `json:"leader"`
+		}
+		if err := json.Unmarshal(response.Body, &outcome); err != nil {
+			return fmt.Errorf("decode answer: %w", err)
+		}
+		switch {
+		case outcome.Node != "":
+			p.Printf("node/%s %s\n", outcome.Node, outcome.Status)
+		case outcome.Leader != "":
+			p.Printf("leadership %s to %s\n", outcome.Status, outcome.Leader)
+		default:
+			p.Printf("leadership %s\n", outcome.Status)
+		}
+		return nil
+	})
 }

@@ -58,9 +58,6 @@ with its old log could become a second leader, under the old configuration.`,
 }
 
 func (p commands) recoverCluster(o recoverOptions) error {
-	if err := cli.CheckOutput(o.output); err != nil {
-		return err
-	}
 	if o.dataDir == "" {
 		return cli.Usagef("--data-dir must be given")
 	}
@@ -85,12 +82,8 @@ func (p commands) recoverCluster(o recoverOptions) error {
 	if err != nil && !errors.Is(err, datadir.ErrObjections) {
 		return cli.Damaged(fmt.Errorf("cluster recover: %w", err))
 	}
-	if o.output == cli.OutputJSON || o.output == cli.OutputYAML {
-		if perr := p.PrintStructured(o.output, report); perr != nil {
-			return perr
-		}
-	} else {
-		p.printRecovery(report, err != nil)
+	if perr := p.PrintReport(o.output, report, func() { p.printRecovery(report, err != nil) }); perr != nil {
+		return perr
 	}
 	if err != nil {
 		return cli.ExitWith(cli.ExitConflict, cli.ErrSilent)

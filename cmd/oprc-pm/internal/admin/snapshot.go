@@ -61,19 +61,14 @@ A backup holds no objects of classes: objects export saves them.`,
   oprc-pm cluster snapshot save - > pm.backup`,
 		Args: cli.UsageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return p.snapshotSave(cmd.Context(), strings.Join(args, ""), stale)
+			return p.WithClient(func(c *client.Client) error { return p.snapshotSave(cmd.Context(), c, strings.Join(args, ""), stale) })
 		},
 	})
 	cmd.Flags().BoolVar(&stale, "stale", false, "back up the state of the node that responds, even if it is behind; works without a leader")
 	return cmd
 }
 
-func (p commands) snapshotSave(ctx context.Context, file string, stale bool) error {
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func (p commands) snapshotSave(ctx context.Context, c *client.Client, file string, stale bool) error {
 	query := url.Values{}
 	if stale {
 		query.Set("consistency", "stale")
@@ -181,48 +176,45 @@ func (p commands) snapshotRestore(ctx context.Context, file, name string, force,
 	if err != nil {
 		return err
 	}
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	if force && !yes {
-		p.Errorf("This replaces all that the cluster at %s holds with the state of cluster %s at %s (index %d, %s).\nType yes to continue: ",
-			strings.Join(c.Servers(), ", "), h.ClusterID, h.CreatedAt.Format(time.RFC3339), h.Index, documentsText(h.Documents))
-		var answer string
-		if _, err := fmt.Fscanln(p.In, &answer); err != nil || answer != "yes" {
-			return cli.Usagef("nothing was restored")
+	return p.WithClient(func(c *client.Client) error {
+		if force && !yes {
+			p.Errorf("This replaces all that the cluster at %s holds with the state of cluster %s at %s (index %d, %s).\nType yes to continue: ",
+				strings.Join(c.Servers(), ", "), h.ClusterID, h.CreatedAt.Format(time.RFC3339), h.Index, documentsText(h.Documents))
+			var answer string
+			if _, err := fmt.Fscanln(p.In, &answer); err != nil || answer != "yes" {
+				return cli.Usagef("nothing was restored")
+			}
 		}
-	}
-	// The modules go first, so that restored units find them. A failure does not hold back the
-	// documents.
-	unrestored := p.restoreModulesOf(ctx, c, file, named.Named)
-	ctx, cancel := context.WithTimeout(ctx, restoreWait)
-	defer cancel()
-	response, err := c.Upload(ctx, client.Request{
-		Method: http.MethodPost, Path: client.Resource("cluster", "snapshot"), Query: forceQuery(force),
-	}, "application/vnd.oprc.backup", size, func() (io.ReadCloser, error) { return os.Open(file) })
-	if model.CodeOf(err) == model.CodeConflict && !force {
-		return fmt.Errorf("restore: %w (--force)", err)
-	}
-	if err != nil {
-		return fmt.Errorf("restore: %w", err)
-	}
-	var done struct {
-		Index   uint64 `json:"index"`
-		Content string `json:"content_digest"`
-	}
-	if err := json.Unmarshal(response.Body, &done); err != nil {
-		return fmt.Errorf("decode answer: %w", err)
-	}
-	p.Printf("restored %s: %s, now at index %d, content %s\n", name, documentsText(h.Documents), done.Index, done.Content)
-	for _, warning := range client.MetaOf(response.Header).Warnings {
-		p.Warn(name, warning)
-	}
-	if unrestored != nil {
-		return fmt.Errorf("the documents are restored, but not every module: %w", unrestored)
-	}
-	return nil
+		// The modules go first, so that restored units find them. A failure does not hold back the
+		// documents.
+		unrestored := p.restoreModulesOf(ctx, c, file, named.Named)
+		ctx, cancel := context.WithTimeout(ctx, restoreWait)
+		defer cancel()
+		response, err := c.Upload(ctx, client.Request{
+			Method: http.MethodPost, Path: client.Resource("cluster", "snapshot"), Query: forceQuery(force),
+		}, "application/vnd.oprc.backup", size, func() (io.ReadCloser, error) { return os.Open(file) })
+		if model.CodeOf(err) == model.CodeConflict && !force {
+			return fmt.Errorf("restore: %w (--force)", err)
+		}
+		if err != nil {
+			return fmt.Errorf("restore: %w", err)
+		}
+		var done struct {
+			Index   uint64 `json:"index"`
+			Content string `json:"content_digest"`
+		}
+		if err := json.Unmarshal(response.Body, &done); err != nil {
+			return fmt.Errorf("decode answer: %w", err)
+		}
+		p.Printf("restored %s: %s, now at index %d, content %s\n", name, documentsText(h.Documents), done.Index, done.Content)
+		for _, warning := range client.MetaOf(response.Header).Warnings {
+			p.Warn(name, warning)
+		}
+		if unrestored != nil {
+			return fmt.Errorf("the documents are restored, but not every module: %w", unrestored)
+		}
+		return nil
+	})
 }
 
 // InspectFile verifies a backup file from start to end. named lists the modules that it names.
@@ -274,9 +266,6 @@ that a deployment needs is not beside it.`,
 }
 
 func (p commands) snapshotInspect(file, output string) error {
-	if err := cli.CheckOutput(output); err != nil {
-		return err
-	}
 	h, named, size, err := InspectFile(file)
 	if err != nil {
 		return err
@@ -353,29 +342,19 @@ location, read it back, and remove old backups.`,
 }
 
 func (p commands) snapshots(ctx context.Context, request client.Request, output string) error {
-	if err := cli.CheckOutput(output); err != nil {
-		return err
-	}
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	response, err := c.Do(ctx, request)
-	if err != nil {
-		return fmt.Errorf("snapshots: %w", err)
-	}
-	var list []model.StoredBackup
-	if err := json.Unmarshal(response.Body, &list); err != nil {
-		return fmt.Errorf("decode snapshots: %w", err)
-	}
-	if output == cli.OutputJSON || output == cli.OutputYAML {
-		return p.PrintStructured(output, list)
-	}
-	t := cli.Table{Header: []string{"NAME", "INDEX", "SIZE", "AGE", "DESTINATION"}}
-	for _, b := range list {
-		t.Rows = append(t.Rows, []string{b.Name, strconv.FormatUint(b.Index, 10), strconv.FormatInt(b.Size, 10), cli.Age(p.Now(), &b.CreatedAt), b.Destination})
-	}
-	t.Write(p.Out)
-	return nil
+	return p.WithClient(func(c *client.Client) error {
+		list, err := client.Answer[[]model.StoredBackup](ctx, c, request)
+		if err != nil {
+			return fmt.Errorf("snapshots: %w", err)
+		}
+		if output == cli.OutputJSON || output == cli.OutputYAML {
+			return p.PrintStructured(output, list)
+		}
+		t := cli.Table{Header: []string{"NAME", "INDEX", "SIZE", "AGE", "DESTINATION"}}
+		for _, b := range list {
+			t.Rows = append(t.Rows, []string{b.Name, strconv.FormatUint(b.Index, 10), strconv.FormatInt(b.Size, 10), cli.Age(p.Now(), &b.CreatedAt), b.Destination})
+		}
+		t.Write(p.Out)
+		return nil
+	})
 }

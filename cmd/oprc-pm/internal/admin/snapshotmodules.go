@@ -39,8 +39,7 @@ func (p commands) saveModulesOf(ctx context.Context, c *client.Client, file stri
 	for _, id := range named.Named {
 		if !folder.Has(id) {
 			module, err := c.OpenModule(ctx, id, silent != nil)
-			var refusal *client.Error
-			if errors.As(err, &refusal) && (refusal.Code == model.CodeNotFound || refusal.Code == model.CodeUnavailable) {
+			if refusal, ok := errors.AsType[*client.Error](err); ok && (refusal.Code == model.CodeNotFound || refusal.Code == model.CodeUnavailable) {
 				if refusal.Code == model.CodeUnavailable {
 					silent = err
 				}

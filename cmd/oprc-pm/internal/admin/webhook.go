@@ -40,9 +40,6 @@ before they were delivered.`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := cli.CheckOutput(output); err != nil {
-			return err
-		}
 		webhooks, err := p.webhooks(cmd.Context())
 		if err != nil {
 			return fmt.Errorf("webhook list: %w", err)
@@ -58,9 +55,8 @@ before they were delivered.`,
 		t.Write(p.Out)
 		return nil
 	}
-	p.OwnerFlags(cmd)
 	p.OutputFlag(cmd, &output)
-	return cmd
+	return p.OwnerFlags(cmd)
 }
 
 func (p commands) webhooks(ctx context.Context) (webhooks []model.WebhookStatus, err error) {

@@ -107,52 +107,49 @@ func (p commands) apply(ctx context.Context, o applyOptions) error {
 		set.Each(func(kind, name string) { p.Printf("%s/%s valid (dry run)\n", kind, name) })
 		return nil
 	}
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	if err := CheckRunnable(ctx, p.Env, c, set); err != nil {
-		return err
-	}
-	if err := set.Modules.Locate(ctx, c); err != nil {
-		return err
-	}
-	if err := TellNamed(ctx, p.Env, c, set.Functions, o.Strict); err != nil {
-		return err
-	}
-	set.switches = newSwitches(set.Set)
-	if err := KeepSwitches(ctx, p.Env, c, &set); err != nil {
-		return err
-	}
-	surplus, err := p.surplusOf(ctx, c, set, o.prune, o.dryRun == "server")
-	if err != nil {
-		return err
-	}
-	set.pruned = surplus.deployments
-	if o.dryRun == "server" {
-		WarnOfTargets(p.Env, set, serverTargets(ctx, c))
-		return p.dryRunManifests(ctx, c, set)
-	}
-	applied, err := Send(ctx, p.Env, c, set)
-	p.EndWarnings()
-	if err != nil {
-		return err
-	}
-	if err := p.deleteSurplus(ctx, c, surplus); err != nil {
-		return err
-	}
-	if err := TellStakes(ctx, p.Env, c, applied.Deployments, o.lose); err != nil || o.wait == 0 {
-		return err
-	}
-	ctx, cancel := context.WithTimeoutCause(ctx, o.wait, progress.ErrWaitOver) // one timeout for all of them
-	defer cancel()
-	for _, name := range applied.clusters {
-		if err := progress.WaitHealthy(ctx, p.Env, c, name, o.wait); err != nil {
+	return p.WithClient(func(c *client.Client) error {
+		if err := CheckRunnable(ctx, p.Env, c, set); err != nil {
 			return err
 		}
-	}
-	return progress.WaitRunning(ctx, p.Env, c, append(applied.Deployments, applied.followers...), o.wait)
+		if err := set.Modules.Locate(ctx, c); err != nil {
+			return err
+		}
+		if err := TellNamed(ctx, p.Env, c, set.Functions, o.Strict); err != nil {
+			return err
+		}
+		set.switches = newSwitches(set.Set)
+		if err := KeepSwitches(ctx, p.Env, c, &set); err != nil {
+			return err
+		}
+		surplus, err := p.surplusOf(ctx, c, set, o.prune, o.dryRun == "server")
+		if err != nil {
+			return err
+		}
+		set.pruned = surplus.deployments
+		if o.dryRun == "server" {
+			WarnOfTargets(p.Env, set, serverTargets(ctx, c))
+			return p.dryRunManifests(ctx, c, set)
+		}
+		applied, err := Send(ctx, p.Env, c, set)
+		p.EndWarnings()
+		if err != nil {
+			return err
+		}
+		if err := p.deleteSurplus(ctx, c, surplus); err != nil {
+			return err
+		}
+		if err := TellStakes(ctx, p.Env, c, applied.Deployments, o.lose); err != nil || o.wait == 0 {
+			return err
+		}
+		ctx, cancel := context.WithTimeoutCause(ctx, o.wait, progress.ErrWaitOver) // one timeout for all of them
+		defer cancel()
+		for _, name := range applied.clusters {
+			if err := progress.WaitHealthy(ctx, p.Env, c, name, o.wait); err != nil {
+				return err
+			}
+		}
+		return progress.WaitRunning(ctx, p.Env, c, append(applied.Deployments, applied.followers...), o.wait)
+	})
 }
 
 // Sent is the result of applying a set.

@@ -163,8 +163,7 @@ func decodeDocument(d export.Document, format model.Format) ([]model.Manifest, e
 	if err != nil {
 		// Only on error: pad with empty lines, so that line numbers match the stream.
 		_, err = model.DecodeManifestsToApply(append(bytes.Repeat([]byte("\n"), d.Line-1), d.Text...), format)
-		var invalid *model.Error
-		if errors.As(err, &invalid) {
+		if invalid, ok := errors.AsType[*model.Error](err); ok {
 			err = model.Invalid(renumber(invalid.Problems, d.Index))
 		}
 		return nil, err
@@ -179,8 +178,8 @@ func decodeDocument(d export.Document, format model.Format) ([]model.Manifest, e
 // renumber sets the document's number in the stream on the problems from decoding it alone.
 func renumber(problems []model.Problem, index int) []model.Problem {
 	for i, problem := range problems {
-		if rest, ok := strings.CutPrefix(problem.Path, "document 1"); ok {
-			problems[i].Path = fmt.Sprintf("document %d%s", index, rest)
+		if rest, ok := strings.CutPrefix(problem.Path, model.DocumentPath(1)); ok {
+			problems[i].Path = model.DocumentPath(index) + rest
 		}
 	}
 	return problems

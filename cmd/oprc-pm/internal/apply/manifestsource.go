@@ -158,8 +158,7 @@ func checkRedirect(next *http.Request, via []*http.Request) error {
 
 // fetchError explains why a URL could not be read, without quoting the raw URL.
 func fetchError(address string, err error) error {
-	var failed *url.Error
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*url.Error](err); ok {
 		err = failed.Err
 	}
 	if errors.Is(err, context.DeadlineExceeded) {

@@ -54,9 +54,6 @@ The command exits with 0 if nothing would change, and with 1 if something would.
 }
 
 func (p commands) plan(ctx context.Context, names []string, o planOptions) error {
-	if err := cli.CheckOutput(o.output); err != nil {
-		return err
-	}
 	if len(names) > 0 && len(o.Files) > 0 {
 		return cli.Usagef("give names or -f, not both")
 	}
@@ -73,46 +70,36 @@ func (p commands) plan(ctx context.Context, names []string, o planOptions) error
 		p.EndWarnings()
 	}
 	set.Force, set.TakeOver = o.force, o.take
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	if err := CheckRunnable(ctx, p.Env, c, set); err != nil {
-		return err
-	}
-	if err := set.Modules.Locate(ctx, c); err != nil {
-		return err
-	}
-	if err := TellNamed(ctx, p.Env, c, set.Functions, o.Strict); err != nil {
-		return err
-	}
-	if err := KeepSwitches(ctx, p.Env, c, &set); err != nil {
-		return err
-	}
-	if len(set.Deployments) > 0 {
-		WarnOfTargets(p.Env, set, serverTargets(ctx, c))
-	}
-	found, err := p.askPlans(ctx, c, names, set)
-	if err != nil {
-		return err
-	}
-	for _, pkg := range found.Packages {
-		if pkg.Would == "update" {
-			if err := p.tellRolledBack(ctx, c, pkg.ID, set.images, set.hasDeployment); err != nil {
-				return err
+	return p.WithClient(func(c *client.Client) error {
+		if err := CheckRunnable(ctx, p.Env, c, set); err != nil {
+			return err
+		}
+		if err := set.Modules.Locate(ctx, c); err != nil {
+			return err
+		}
+		if err := TellNamed(ctx, p.Env, c, set.Functions, o.Strict); err != nil {
+			return err
+		}
+		if err := KeepSwitches(ctx, p.Env, c, &set); err != nil {
+			return err
+		}
+		if len(set.Deployments) > 0 {
+			WarnOfTargets(p.Env, set, serverTargets(ctx, c))
+		}
+		found, err := p.askPlans(ctx, c, names, set)
+		if err != nil {
+			return err
+		}
+		for _, pkg := range found.Packages {
+			if pkg.Would == "update" {
+				if err := p.tellRolledBack(ctx, c, pkg.ID, set.images, set.hasDeployment); err != nil {
+					return err
+				}
 			}
 		}
-	}
-	if o.output == cli.OutputJSON || o.output == cli.OutputYAML {
-		err = p.PrintStructured(o.output, found)
-	} else {
-		p.printPlans(found, o.output == cli.OutputWide)
-	}
-	if err == nil && found.changed() {
-		return cli.ExitWith(cli.ExitFailure, cli.ErrSilent)
-	}
-	return err
+		err = p.PrintReport(o.output, found, func() { p.printPlans(found, o.output == cli.OutputWide) })
+		return cmp.Or(err, cli.ExitIf(found.changed(), cli.ExitFailure))
+	})
 }
 
 // planSet is the machine-readable output of plan.

@@ -105,8 +105,7 @@ func (s surplus) each(fn func(name string)) {
 func (p commands) deleteSurplus(ctx context.Context, c *client.Client, s surplus) error {
 	for _, key := range slices.Sorted(maps.Keys(s.deployments)) {
 		_, err := DeleteOwn(ctx, c, key, s.deployments[key], client.WriteOptions{})
-		var foreign *ForeignError
-		if errors.As(err, &foreign) {
+		if _, ok := errors.AsType[*ForeignError](err); ok {
 			continue
 		}
 		if err != nil && !client.NotFound(err) {

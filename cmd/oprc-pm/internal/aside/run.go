@@ -94,8 +94,7 @@ func Run(ctx context.Context, job Job) (Result, error) {
 	if errors.Is(err, ErrMemory) {
 		return Result{}, err
 	}
-	var ended *exec.ExitError
-	if err != nil && !errors.As(err, &ended) {
+	if _, ok := errors.AsType[*exec.ExitError](err); err != nil && !ok {
 		return Result{}, fmt.Errorf("run %s: %w", cmd.Path, err)
 	}
 	result := Result{Stdout: stdout.Bytes(), Stderr: stderr.Bytes(), Code: cmd.ProcessState.ExitCode()}

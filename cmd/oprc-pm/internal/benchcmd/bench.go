@@ -121,10 +121,7 @@ func (p commands) benchOutputFlags(cmd *cobra.Command, flags *benchFlags, out st
 
 // benchServer returns the server to load if none is given.
 func (p commands) benchServer() string {
-	if value := p.Getenv("OPRC_SERVER"); value != "" {
-		return value
-	}
-	return cli.DefaultServer
+	return cmp.Or(p.Getenv("OPRC_SERVER"), cli.DefaultServer)
 }
 
 // prepareBench validates the flags and sets how child processes are started.

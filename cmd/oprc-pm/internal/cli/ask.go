@@ -25,26 +25,23 @@ func (p *Env) Access(ctx context.Context, method string, path []string, body, an
 // Ask connects, sends one request with body as JSON, and decodes the response into answer. Either
 // may be nil. A POST is never repeated.
 func (p *Env) Ask(ctx context.Context, method, path string, body, answer any) error {
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	request := client.Request{Method: method, Path: path, NotTwice: method == http.MethodPost}
-	if body != nil {
-		if request.Body, err = json.Marshal(body); err != nil {
-			return fmt.Errorf("encode request: %w", err)
+	return p.WithClient(func(c *client.Client) (err error) {
+		request := client.Request{Method: method, Path: path, NotTwice: method == http.MethodPost}
+		if body != nil {
+			if request.Body, err = json.Marshal(body); err != nil {
+				return fmt.Errorf("encode request: %w", err)
+			}
 		}
-	}
-	response, err := c.Do(ctx, request)
-	if err != nil || answer == nil {
-		return err
-	}
-	for _, warning := range client.MetaOf(response.Header).Warnings {
-		p.Errorf("warning: %s\n", Cell(warning))
-	}
-	if err := json.Unmarshal(response.Body, answer); err != nil {
-		return fmt.Errorf("decode answer: %w", err)
-	}
-	return nil
+		response, err := c.Do(ctx, request)
+		if err != nil || answer == nil {
+			return err
+		}
+		for _, warning := range client.MetaOf(response.Header).Warnings {
+			p.Errorf("warning: %s\n", Cell(warning))
+		}
+		if err := json.Unmarshal(response.Body, answer); err != nil {
+			return fmt.Errorf("decode answer: %w", err)
+		}
+		return nil
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"sync"
@@ -79,8 +80,6 @@ func (p *Env) askNode(ctx context.Context, c *client.Client, m storage.Member, r
 // AboutNode is a request that names a node in its query.
 func AboutNode(path, id string, query url.Values) client.Request {
 	asked := url.Values{"node": {id}}
-	for name, values := range query {
-		asked[name] = values
-	}
+	maps.Copy(asked, query)
 	return client.Request{Method: http.MethodGet, Path: path, Query: asked}
 }

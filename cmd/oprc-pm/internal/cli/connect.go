@@ -60,3 +60,13 @@ func (p *Env) Client() (*client.Client, error) {
 	}
 	return c, nil
 }
+
+// WithClient calls use with a client, and closes the client afterwards.
+func (p *Env) WithClient(use func(*client.Client) error) error {
+	c, err := p.Client()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return use(c)
+}

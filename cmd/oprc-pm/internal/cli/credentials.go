@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -75,8 +76,6 @@ func (p *Env) OwnNode(cmd *cobra.Command) {
 		return
 	}
 	dir := p.Getenv("OPRC_DATA_DIR")
-	if dir == "" {
-		dir = "data"
-	}
+	dir = cmp.Or(dir, "data")
 	p.Servers = []string{SocketOf(dir)}
 }

@@ -44,6 +44,14 @@ func (e *exitError) Unwrap() error { return e.err }
 // ExitWith returns an error that is printed as err, and ends the program with code.
 func ExitWith(code int, err error) error { return &exitError{code, err} }
 
+// ExitIf ends a command with code and no message if its report has a finding. Otherwise it is nil.
+func ExitIf(finding bool, code int) error {
+	if finding {
+		return ExitWith(code, ErrSilent)
+	}
+	return nil
+}
+
 // Usagef returns an error for wrong usage or invalid configuration.
 func Usagef(format string, args ...any) error {
 	return &exitError{ExitUsage, fmt.Errorf(format, args...)}
@@ -80,8 +88,7 @@ func (p *Env) Finish(ctx context.Context, err error) int {
 
 // ExitCode classifies err.
 func ExitCode(ctx context.Context, err error) int {
-	var decided *exitError
-	if errors.As(err, &decided) {
+	if decided, ok := errors.AsType[*exitError](err); ok {
 		return decided.code
 	}
 	var settings *node.SettingsError
@@ -138,8 +145,7 @@ func textOf(err error) string {
 		return text.String()
 	}
 	fmt.Fprintf(&text, "error: %s\n", strings.ReplaceAll(sentence, "\n", "\n  "))
-	var answered *client.Error
-	if errors.As(err, &answered) && answered.Code == model.CodeInternal && answered.RequestID != "" {
+	if answered, ok := errors.AsType[*client.Error](err); ok && answered.Code == model.CodeInternal && answered.RequestID != "" {
 		fmt.Fprintf(&text, "  request id: %s (%s)\n", answered.RequestID, answered.Server)
 	}
 	return text.String()
@@ -147,8 +153,7 @@ func textOf(err error) string {
 
 // Damaged sets the exit code for errors about a damaged data directory or mismatched keys in etcd.
 func Damaged(err error) error {
-	var damage *datadir.DamageError
-	if errors.As(err, &damage) || errors.Is(err, etcd.ErrChanged) {
+	if _, ok := errors.AsType[*datadir.DamageError](err); ok || errors.Is(err, etcd.ErrChanged) {
 		return &exitError{ExitDamaged, err}
 	}
 	return err

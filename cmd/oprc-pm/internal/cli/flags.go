@@ -6,8 +6,21 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// OutputFlag declares -o with the formats of a list.
+// OutputFlag declares -o with the formats of a list. The command, whose RunE must be set by now,
+// refuses any other format before it runs.
 func (p *Env) OutputFlag(cmd *cobra.Command, output *string) {
+	UncheckedOutputFlag(cmd, output)
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := CheckOutput(*output); err != nil {
+			return err
+		}
+		return run(cmd, args)
+	}
+}
+
+// UncheckedOutputFlag only declares -o, for a command that calls CheckOutput after other checks.
+func UncheckedOutputFlag(cmd *cobra.Command, output *string) {
 	cmd.Flags().StringVarP(output, "output", "o", OutputTable, "table, wide, json or yaml")
 	FixedCompletion(cmd, "output", outputFormats...)
 }

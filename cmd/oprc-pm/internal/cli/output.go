@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -24,10 +25,8 @@ var outputFormats = []string{OutputTable, OutputWide, OutputJSON, OutputYAML}
 
 // CheckOutput rejects a format that does not exist.
 func CheckOutput(format string) error {
-	for _, known := range outputFormats {
-		if format == known {
-			return nil
-		}
+	if slices.Contains(outputFormats, format) {
+		return nil
 	}
 	return Usagef("--output %q is not one of %s", format, strings.Join(outputFormats, ", "))
 }
@@ -50,6 +49,15 @@ func (p *Env) PrintStructured(format string, v any) error {
 	default:
 		return Usagef("--output %q is neither json nor yaml", format)
 	}
+	return nil
+}
+
+// PrintReport prints v as JSON or YAML if format is one of them, and otherwise calls asText.
+func (p *Env) PrintReport(format string, v any, asText func()) error {
+	if format == OutputJSON || format == OutputYAML {
+		return p.PrintStructured(format, v)
+	}
+	asText()
 	return nil
 }
 

@@ -87,14 +87,11 @@ func (p *Env) WithBackup(ctx context.Context, from string, fn func(io.Reader) er
 		}
 		return errors.Join(fn(file), file.Close())
 	}
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	response, err := c.Stream(ctx, client.Request{Method: http.MethodGet, Path: client.Resource("cluster", "snapshot")}, SnapshotStall)
-	if err != nil {
-		return err
-	}
-	return errors.Join(fn(response.Body), response.Body.Close())
+	return p.WithClient(func(c *client.Client) error {
+		response, err := c.Stream(ctx, client.Request{Method: http.MethodGet, Path: client.Resource("cluster", "snapshot")}, SnapshotStall)
+		if err != nil {
+			return err
+		}
+		return errors.Join(fn(response.Body), response.Body.Close())
+	})
 }

@@ -58,7 +58,7 @@ needs access to Kubernetes (see clusters access).`,
 			if call.Payload, err = p.readPayload(data); err != nil {
 				return cli.Usagef("--data: %v", err)
 			}
-			return p.invoke(cmd.Context(), args[0], call)
+			return p.WithClient(func(c *client.Client) error { return p.invoke(cmd.Context(), c, args[0], call) })
 		},
 	})
 	cmd.Flags().StringVar(&call.Object, "object", "", "`ID` of the object; a stateless method takes none")
@@ -97,12 +97,7 @@ func (p commands) readPayload(data string) ([]byte, error) {
 	return payload, nil
 }
 
-func (p commands) invoke(ctx context.Context, key string, call model.Call) error {
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func (p commands) invoke(ctx context.Context, c *client.Client, key string, call model.Call) error {
 	var result model.CallResult
 	response, err := c.Do(ctx, client.InvokeRequest(key, call))
 	if err == nil {

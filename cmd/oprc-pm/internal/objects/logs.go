@@ -37,7 +37,9 @@ needs access to Kubernetes (see clusters access).`,
 			if q.Tail < 0 || q.Tail > model.MaxLogLines {
 				return cli.Usagef("--tail must be from 0 to %d", model.MaxLogLines)
 			}
-			return p.logs(cmd.Context(), strings.TrimPrefix(args[0], "deployment/"), q, follow)
+			return p.WithClient(func(c *client.Client) error {
+				return p.logs(cmd.Context(), c, strings.TrimPrefix(args[0], "deployment/"), q, follow)
+			})
 		},
 	})
 	cmd.Flags().BoolVar(&q.DataGrid, "data-grid", false, "show the data grid, which also runs WebAssembly functions")
@@ -49,12 +51,7 @@ needs access to Kubernetes (see clusters access).`,
 	return cmd
 }
 
-func (p commands) logs(ctx context.Context, key string, q model.LogQuery, follow bool) error {
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func (p commands) logs(ctx context.Context, c *client.Client, key string, q model.LogQuery, follow bool) error {
 	var told []string
 	// The API reads at least one line, to know where the log ends.
 	skip := q.Tail == 0
@@ -65,7 +62,7 @@ func (p commands) logs(ctx context.Context, key string, q model.LogQuery, follow
 		case err == nil:
 			q.After = logs.Next
 		case q.After != "" && ctx.Err() != nil:
-			return nil
+			return nil //nolint:nilerr // An interrupt is the usual end of --follow.
 		case q.After != "" && slices.Contains([]model.Code{model.CodeUnavailable, model.CodeClusterUnavailable, model.CodeClusterTimeout}, code):
 			logs.Notes = []string{err.Error() + "; trying again"}
 		default:

@@ -54,37 +54,34 @@ no access to Kubernetes. Then large objects fail, and --overwrite deletes no ent
 }
 
 func (p commands) copyObjects(ctx context.Context, from, to, gateway string, overwrite bool) error {
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	pairs, err := p.partitionPairs(ctx, c, from, to)
-	if err != nil {
-		return err
-	}
-	if gateway != "" {
-		return p.copyThroughGateway(ctx, from, to, pairs, gateway, overwrite)
-	}
-	// The export may take long, so find out now whether the target can be written.
-	if _, err := c.ObjectCollections(ctx, to, ""); err != nil {
-		return fmt.Errorf("import into deployment/%s: %w", to, err)
-	}
-	file, err := p.namelessFile()
-	if err != nil {
-		return err
-	}
-	defer func() { _ = file.Close() }() // its content is not kept
-	if err := p.receiveExport(ctx, c, &objectExport{key: from}, file); err != nil {
-		return fmt.Errorf("export the objects of deployment/%s: %w", from, err)
-	}
-	// The import pairs the collections in order by itself, because the two have no name in common.
-	im := &objectImport{key: to, overwrite: overwrite, source: "the export of deployment/" + from}
-	if err := p.sendObjects(ctx, c, im, file); err != nil {
-		return p.importStopped(ctx, im, "copied", err)
-	}
-	p.Printf("deployment/%s to deployment/%s: %s copied, %d there already\n", from, to, model.Counted(im.tally.written, "object"), im.tally.unchanged)
-	return im.tally.failures("copied")
+	return p.WithClient(func(c *client.Client) error {
+		pairs, err := p.partitionPairs(ctx, c, from, to)
+		if err != nil {
+			return err
+		}
+		if gateway != "" {
+			return p.copyThroughGateway(ctx, from, to, pairs, gateway, overwrite)
+		}
+		// The export may take long, so find out now whether the target can be written.
+		if _, err := c.ObjectCollections(ctx, to, ""); err != nil {
+			return fmt.Errorf("import into deployment/%s: %w", to, err)
+		}
+		file, err := p.namelessFile()
+		if err != nil {
+			return err
+		}
+		defer func() { _ = file.Close() }() // its content is not kept
+		if err := p.receiveExport(ctx, c, &objectExport{key: from}, file); err != nil {
+			return fmt.Errorf("export the objects of deployment/%s: %w", from, err)
+		}
+		// The import pairs the collections in order by itself, because the two have no name in common.
+		im := &objectImport{key: to, overwrite: overwrite, source: "the export of deployment/" + from}
+		if err := p.sendObjects(ctx, c, im, file); err != nil {
+			return p.importStopped(ctx, im, "copied", err)
+		}
+		p.Printf("deployment/%s to deployment/%s: %s copied, %d there already\n", from, to, model.Counted(im.tally.written, "object"), im.tally.unchanged)
+		return im.tally.failures("copied")
+	})
 }
 
 // partitionPairs reads two deployments, and pairs each partition of the first with its target.

@@ -40,19 +40,14 @@ An export may take any time, but fails if the node is silent for 10 minutes.`,
   oprc-pm objects export cart | jq 'select(.entries.total > 100)'`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return p.exportObjects(cmd.Context(), args[0], cluster, file)
+			return p.WithClient(func(c *client.Client) error { return p.exportObjects(cmd.Context(), c, args[0], cluster, file) })
 		},
 	})
 	cmd.Flags().StringVarP(&file, "filename", "f", "-", "`FILE` to write, or - for standard output")
 	return cmd
 }
 
-func (p commands) exportObjects(ctx context.Context, key, cluster, file string) error {
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func (p commands) exportObjects(ctx context.Context, c *client.Client, key, cluster, file string) (err error) {
 	begun, export, where := p.Now(), &objectExport{key: key, cluster: cluster}, ""
 	if p.IsOutput(file) {
 		info, isFile := p.OutputFile()

@@ -69,7 +69,7 @@ func (p commands) objectsImportCommand() *cobra.Command {
 			case 0:
 				return cli.Usagef("name the file with -f FILE, or standard input with -f -")
 			case 1:
-				return p.importObjects(cmd.Context(), im, files[0])
+				return p.WithClient(func(c *client.Client) error { return p.importObjects(cmd.Context(), c, im, files[0]) })
 			}
 			return cli.Usagef("-f is given %d times; import each file by itself", len(files))
 		},
@@ -79,12 +79,7 @@ func (p commands) objectsImportCommand() *cobra.Command {
 	return cmd
 }
 
-func (p commands) importObjects(ctx context.Context, im *objectImport, path string) error {
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func (p commands) importObjects(ctx context.Context, c *client.Client, im *objectImport, path string) error {
 	file, err := p.openToReadTwice(path)
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
+	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -38,42 +39,36 @@ with -o wide. A data grid lists a large partition slowly; --prefix shortens the 
 }
 
 func (p commands) listObjects(ctx context.Context, key string, query model.ObjectQuery, output string) error {
-	if err := cli.CheckOutput(output); err != nil {
-		return err
-	}
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	if err := findServer(ctx, c, key); err != nil {
-		return fmt.Errorf("list the objects of deployment/%s: %w", key, err)
-	}
-	list := &show.Listing{Env: p.Env, Kind: &show.Kind{Name: "objects"}, Output: output}
-	for {
-		page, err := c.ListObjects(ctx, key, query)
-		if err != nil {
+	return p.WithClient(func(c *client.Client) error {
+		if err := findServer(ctx, c, key); err != nil {
 			return fmt.Errorf("list the objects of deployment/%s: %w", key, err)
 		}
-		raws := make([]json.RawMessage, len(page.Objects))
-		for i, o := range page.Objects {
-			if raws[i], err = json.Marshal(o); err != nil {
-				return fmt.Errorf("encode output: %w", err)
+		list := &show.Listing{Env: p.Env, Kind: &show.Kind{Name: "objects"}, Output: output}
+		for {
+			page, err := c.ListObjects(ctx, key, query)
+			if err != nil {
+				return fmt.Errorf("list the objects of deployment/%s: %w", key, err)
+			}
+			raws := make([]json.RawMessage, len(page.Objects))
+			for i, o := range page.Objects {
+				if raws[i], err = json.Marshal(o); err != nil {
+					return fmt.Errorf("encode output: %w", err)
+				}
+			}
+			list.Kind.Tabulate = show.Tabulate(objectColumns(page.Collections))
+			if err := list.Add(raws); err != nil {
+				return err
+			}
+			if query.Cursor = page.Cursor; query.Cursor == "" {
+				list.End()
+				return nil
+			}
+			// The next page may take long.
+			if len(list.Held.Rows) > 0 {
+				list.WriteRows()
 			}
 		}
-		list.Kind.Tabulate = show.Tabulate(objectColumns(page.Collections))
-		if err := list.Add(raws); err != nil {
-			return err
-		}
-		if query.Cursor = page.Cursor; query.Cursor == "" {
-			list.End()
-			return nil
-		}
-		// The next page may take long.
-		if len(list.Held.Rows) > 0 {
-			list.WriteRows()
-		}
-	}
+	})
 }
 
 // objectColumns returns the columns for the objects in these collections.
@@ -110,7 +105,7 @@ object, use objects list --prefix ID.`,
 			if ref.ID, err = model.ObjectID(args[1]); err != nil {
 				return cli.Usagef("%v", err)
 			}
-			return p.getObject(cmd.Context(), args[0], ref)
+			return p.WithClient(func(c *client.Client) error { return p.getObject(cmd.Context(), c, args[0], ref) })
 		},
 	})
 	cmd.Flags().StringVar(&ref.Collection, "collection", "", "`NAME` of the collection that holds the object (default the first)")
@@ -118,14 +113,10 @@ object, use objects list --prefix ID.`,
 	return cmd
 }
 
-func (p commands) getObject(ctx context.Context, key string, ref model.ObjectRef) error {
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func (p commands) getObject(ctx context.Context, c *client.Client, key string, ref model.ObjectRef) error {
 	var line []byte
-	if err = findServer(ctx, c, key); err == nil {
+	err := findServer(ctx, c, key)
+	if err == nil {
 		line, err = c.ObjectLine(ctx, key, ref)
 	}
 	if err != nil {

@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -41,17 +42,14 @@ nodes that run outside that Kubernetes.`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: show.CompleteNames(p.Env, client.Clusters),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := p.Client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			cluster, err := c.GetCluster(cmd.Context(), args[0])
-			if err != nil {
-				return fmt.Errorf("read cluster/%s: %w", args[0], err)
-			}
-			p.printAccess(cluster, namespace, account)
-			return nil
+			return p.WithClient(func(c *client.Client) error {
+				cluster, err := c.GetCluster(cmd.Context(), args[0])
+				if err != nil {
+					return fmt.Errorf("read cluster/%s: %w", args[0], err)
+				}
+				p.printAccess(cluster, namespace, account)
+				return nil
+			})
 		},
 	})
 	cmd.Flags().StringVar(&namespace, "namespace", "", "`NAMESPACE` of the CRM (default: the cluster's setting, else the namespace in its URL, else its name)")
@@ -68,9 +66,7 @@ func (p commands) printAccess(cluster model.Cluster, namespace, account string) 
 	if namespace == "" {
 		_, namespace = crm.ServiceOf(cluster.BaseURL)
 	}
-	if namespace == "" {
-		namespace = cluster.Name
-	}
+	namespace = cmp.Or(namespace, cluster.Name)
 	home, name, elsewhere := strings.Cut(account, "/")
 	if !elsewhere {
 		home, name = namespace, account

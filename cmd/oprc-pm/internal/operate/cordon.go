@@ -61,17 +61,12 @@ func (p commands) clusterActionCommand(action string, cmd *cobra.Command, wait *
 	cmd.Args = cli.UsageArgs(cobra.MinimumNArgs(1))
 	cmd.ValidArgsFunction = show.CompleteNames(p.Env, client.Clusters)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return p.actOnClusters(cmd.Context(), action, args, wait)
+		return p.WithClient(func(c *client.Client) error { return p.actOnClusters(cmd.Context(), c, action, args, wait) })
 	}
 	return p.ClientFlags(cmd)
 }
 
-func (p commands) actOnClusters(ctx context.Context, action string, names []string, wait *time.Duration) error {
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func (p commands) actOnClusters(ctx context.Context, c *client.Client, action string, names []string, wait *time.Duration) error {
 	var since uint64
 	for _, name := range names {
 		result, err := c.ActOnCluster(ctx, name, action, client.WriteOptions{})

@@ -122,8 +122,7 @@ func (o clusterOptions) cluster(name string) (model.Cluster, error) {
 		}
 	}
 	if o.given("call-timeout") {
-		text := model.Duration(o.callTimeout.String())
-		c.Timeout = &text
+		c.Timeout = new(model.Duration(o.callTimeout.String()))
 	}
 	if o.given("auth") || o.username != "" {
 		c.Auth = &model.ClusterAuth{Type: model.ClusterAuthType(o.auth), Username: o.username}
@@ -153,24 +152,21 @@ func (p commands) createCluster(ctx context.Context, name string, o clusterOptio
 	if err != nil {
 		return err
 	}
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	result, err := c.CreateCluster(ctx, cluster, client.WriteOptions{})
-	switch {
-	case model.CodeOf(err) == model.CodeConflict && o.ignoreIfThere:
-		p.Printf("cluster/%s unchanged\n", name)
-	case model.CodeOf(err) == model.CodeConflict:
-		return fmt.Errorf("create cluster/%s: %w: change it with oprc-pm apply -f FILE (oprc-pm get cluster %[1]s -o yaml prints the file)", name, err)
-	case err != nil:
-		return fmt.Errorf("create cluster/%s: %w", name, err)
-	default:
-		p.PrintWritten("cluster", name, result)
-	}
-	if o.waitUntilHealthy == 0 {
-		return nil
-	}
-	return progress.WaitHealthy(ctx, p.Env, c, name, o.waitUntilHealthy)
+	return p.WithClient(func(c *client.Client) error {
+		result, err := c.CreateCluster(ctx, cluster, client.WriteOptions{})
+		switch {
+		case model.CodeOf(err) == model.CodeConflict && o.ignoreIfThere:
+			p.Printf("cluster/%s unchanged\n", name)
+		case model.CodeOf(err) == model.CodeConflict:
+			return fmt.Errorf("create cluster/%s: %w: change it with oprc-pm apply -f FILE (oprc-pm get cluster %[1]s -o yaml prints the file)", name, err)
+		case err != nil:
+			return fmt.Errorf("create cluster/%s: %w", name, err)
+		default:
+			p.PrintWritten("cluster", name, result)
+		}
+		if o.waitUntilHealthy == 0 {
+			return nil
+		}
+		return progress.WaitHealthy(ctx, p.Env, c, name, o.waitUntilHealthy)
+	})
 }

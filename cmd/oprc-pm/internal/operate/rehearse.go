@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,7 +73,7 @@ is stuck.`,
 	flags.StringVar(&o.config, "config", "", "`FILE` with the settings of the nodes")
 	flags.DurationVar(&o.unitStart, "unit-start", defaults.ToRunning, "how long a unit takes to come up")
 	flags.DurationVar(&o.lookAhead, "look-ahead", defaults.Ahead, "maximum simulated time for each step")
-	p.OutputFlag(cmd, &o.output)
+	cli.UncheckedOutputFlag(cmd, &o.output)
 	for _, name := range []string{"drain", "lose"} {
 		cli.FlagCompletion(cmd, name, show.CompleteNames(p.Env, client.Clusters))
 	}
@@ -121,15 +122,8 @@ func (p commands) rehearse(ctx context.Context, o rehearseOptions) error {
 	if err != nil {
 		return fmt.Errorf("rehearse: %w%s", err, apply.ForceHint(err, o.force))
 	}
-	if o.output == cli.OutputJSON || o.output == cli.OutputYAML {
-		err = p.PrintStructured(o.output, report)
-	} else {
-		p.printRehearsal(report, o.output == cli.OutputWide)
-	}
-	if err == nil && report.Harm {
-		return cli.ExitWith(cli.ExitFailure, cli.ErrSilent)
-	}
-	return err
+	err = p.PrintReport(o.output, report, func() { p.printRehearsal(report, o.output == cli.OutputWide) })
+	return cmp.Or(err, cli.ExitIf(report.Harm, cli.ExitFailure))
 }
 
 // locateForRehearsal gives the modules in the files the URLs that apply would give them.
@@ -138,12 +132,9 @@ func (p commands) locateForRehearsal(ctx context.Context, o rehearseOptions, sta
 		set.Modules.LocateStored(ctx, state, set.Set)
 		return nil
 	}
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	return set.Modules.Locate(ctx, c)
+	return p.WithClient(func(c *client.Client) error {
+		return set.Modules.Locate(ctx, c)
+	})
 }
 
 func (o rehearseOptions) check() error {

@@ -64,41 +64,38 @@ objects import when the rollout is complete.`,
 		if cmd.Flags().Changed("revision") && (revision == 0 || lose || len(args) > 1) {
 			return cli.Usagef("--revision needs a number from 1 and one deployment, and excludes --lose-objects")
 		}
-		c, err := p.Client()
-		if err != nil {
-			return err
-		}
-		defer c.Close()
-		for _, key := range args {
-			if action == client.Resume && !lose {
-				if approved, err := p.approve(cmd.Context(), c, key, revision); err != nil {
-					return err
-				} else if approved {
+		return p.WithClient(func(c *client.Client) (err error) {
+			for _, key := range args {
+				if action == client.Resume && !lose {
+					if approved, err := p.approve(cmd.Context(), c, key, revision); err != nil {
+						return err
+					} else if approved {
+						continue
+					}
+				}
+				allowed := false
+				if lose {
+					if allowed, err = p.loseObjects(cmd.Context(), c, key); err != nil {
+						return err
+					}
+				}
+				result, err := c.ActOnDeployment(cmd.Context(), key, action, client.WriteOptions{})
+				if err != nil {
+					return fmt.Errorf("%s deployment/%s: %w", action, key, err)
+				}
+				if !allowed || result.Status != "unchanged" { // the permission alone has released the change
+					p.PrintWritten("deployment", key, result)
+				}
+				if action != client.Resume {
 					continue
 				}
-			}
-			allowed := false
-			if lose {
-				if allowed, err = p.loseObjects(cmd.Context(), c, key); err != nil {
+				// resume alone does not release a change that would lose objects.
+				if err := apply.TellStakes(cmd.Context(), p.Env, c, []progress.Applied{{Key: key, Changed: true}}, false); err != nil {
 					return err
 				}
 			}
-			result, err := c.ActOnDeployment(cmd.Context(), key, action, client.WriteOptions{})
-			if err != nil {
-				return fmt.Errorf("%s deployment/%s: %w", action, key, err)
-			}
-			if !allowed || result.Status != "unchanged" { // the permission alone has released the change
-				p.PrintWritten("deployment", key, result)
-			}
-			if action != client.Resume {
-				continue
-			}
-			// resume alone does not release a change that would lose objects.
-			if err := apply.TellStakes(cmd.Context(), p.Env, c, []progress.Applied{{Key: key, Changed: true}}, false); err != nil {
-				return err
-			}
-		}
-		return nil
+			return nil
+		})
 	}
 	return p.ClientFlags(cmd)
 }
@@ -176,7 +173,7 @@ you apply the deployment's own file again.`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: show.CompleteNames(p.Env, client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return p.rolloutUndo(cmd.Context(), args[0], revision, wait)
+			return p.WithClient(func(c *client.Client) error { return p.rolloutUndo(cmd.Context(), c, args[0], revision, wait) })
 		},
 	})
 	cmd.Flags().Uint64Var(&revision, "to-revision", 0, "`NUMBER` of the revision (0: the last good one)")
@@ -184,12 +181,7 @@ you apply the deployment's own file again.`,
 	return cmd
 }
 
-func (p commands) rolloutUndo(ctx context.Context, key string, revision uint64, wait time.Duration) error {
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func (p commands) rolloutUndo(ctx context.Context, c *client.Client, key string, revision uint64, wait time.Duration) error {
 	result, err := c.Rollback(ctx, key, revision, client.WriteOptions{})
 	if err != nil {
 		return fmt.Errorf("undo deployment/%s: %w", key, err)

@@ -42,7 +42,7 @@ shard compiles WebAssembly modules. A deployment with objects in memory is refus
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case functions:
-			return p.restartFunctions(cmd.Context(), args, limit)
+			return p.WithClient(func(c *client.Client) error { return p.restartFunctions(cmd.Context(), c, args, limit) })
 		case limit != 0:
 			return cli.Usagef("--wait needs --functions; to follow the restart of a data grid, run oprc-pm get units")
 		}
@@ -71,12 +71,7 @@ type functionRestart struct {
 	waiting map[string][]string
 }
 
-func (p commands) restartFunctions(ctx context.Context, keys []string, limit time.Duration) error {
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func (p commands) restartFunctions(ctx context.Context, c *client.Client, keys []string, limit time.Duration) (err error) {
 	r := functionRestart{p: p, c: c, refused: map[restartPlace]bool{}, said: map[restartPlace]string{}, waiting: map[string][]string{}}
 	var failures []string
 	for _, key := range keys {
@@ -101,12 +96,8 @@ func (p commands) restartFunctions(ctx context.Context, keys []string, limit tim
 // begin asks for the restart, and returns why clusters did not accept it. The request may be sent
 // twice, because a second restart does no harm.
 func (r *functionRestart) begin(ctx context.Context, key string) (failures []string, _ error) {
-	response, err := r.c.Do(ctx, client.Request{Method: http.MethodPost, Path: client.Resource(client.Deployments, key, client.RestartFunctions)})
+	restart, err := client.Answer[model.FunctionRestart](ctx, r.c, client.Request{Method: http.MethodPost, Path: client.Resource(client.Deployments, key, client.RestartFunctions)})
 	if err != nil {
-		return nil, err
-	}
-	var restart model.FunctionRestart
-	if err := response.Decode(&restart); err != nil {
 		return nil, err
 	}
 	if restart.State == model.RestartNoPods {

@@ -39,19 +39,14 @@ and with 5 on timeout.`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: show.CompleteNames(p.Env, client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return p.rolloutStatus(cmd.Context(), args[0], wait)
+			return p.WithClient(func(c *client.Client) error { return p.rolloutStatus(cmd.Context(), c, args[0], wait) })
 		},
 	})
 	cli.WaitFlag(cmd, &wait, "wait up to this long for the rollout to finish")
 	return cmd
 }
 
-func (p commands) rolloutStatus(ctx context.Context, key string, wait time.Duration) error {
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func (p commands) rolloutStatus(ctx context.Context, c *client.Client, key string, wait time.Duration) error {
 	if wait == 0 {
 		d, err := c.GetDeployment(ctx, key)
 		if err != nil {

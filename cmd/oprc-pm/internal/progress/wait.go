@@ -1,11 +1,13 @@
 package progress
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/url"
 	"slices"
 	"strconv"
@@ -300,10 +302,7 @@ func (r *rollout) reason(d model.Deployment) string {
 			return u.Cluster + ": " + cli.Cell(show.UnitText(u))
 		}
 	}
-	if why := d.Summary().Why; why != "" {
-		return why
-	}
-	return "no reason is given"
+	return cmp.Or(d.Summary().Why, "no reason is given")
 }
 
 // waiting describes what is still missing.
@@ -347,11 +346,7 @@ func (r *rollout) table() cli.Table {
 }
 
 func (r *rollout) sorted(key string) []model.UnitStatus {
-	var ids []string
-	for id := range r.units[key] {
-		ids = append(ids, id)
-	}
-	slices.Sort(ids)
+	ids := slices.Sorted(maps.Keys(r.units[key]))
 	units := make([]model.UnitStatus, len(ids))
 	for i, id := range ids {
 		units[i] = r.units[key][id]

@@ -1,6 +1,7 @@
 package remove
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -90,30 +91,27 @@ func (p commands) delete(ctx context.Context, args []string, o deleteOptions) er
 	if err != nil {
 		return err
 	}
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	d := &deletion{p: p, c: c, o: o, owners: owners}
-	if o.dryRun != "none" {
-		return d.preview(ctx, targets)
-	}
-	for i, t := range targets {
-		if t.Kind.Collection != client.Deployments && len(o.files) > 0 && i > 0 {
-			// A package or cluster can be deleted only after its deployments are gone.
-			if err := d.waitGone(ctx); err != nil {
+	return p.WithClient(func(c *client.Client) error {
+		d := &deletion{p: p, c: c, o: o, owners: owners}
+		if o.dryRun != "none" {
+			return d.preview(ctx, targets)
+		}
+		for i, t := range targets {
+			if t.Kind.Collection != client.Deployments && len(o.files) > 0 && i > 0 {
+				// A package or cluster can be deleted only after its deployments are gone.
+				if err := d.waitGone(ctx); err != nil {
+					return err
+				}
+			}
+			if err := d.delete(ctx, t); err != nil {
 				return err
 			}
 		}
-		if err := d.delete(ctx, t); err != nil {
-			return err
+		if o.wait > 0 {
+			return d.waitGone(ctx)
 		}
-	}
-	if o.wait > 0 {
-		return d.waitGone(ctx)
-	}
-	return nil
+		return nil
+	})
 }
 
 // deleteTargets returns what to delete, in order. For deployments from files, owners holds the
@@ -310,10 +308,7 @@ func (d *deletion) deleteDeployment(ctx context.Context, key string, o client.Wr
 // waitGone waits until the deleted deployments disappear, which happens when their last unit is
 // gone.
 func (d *deletion) waitGone(ctx context.Context) error {
-	wait := d.o.wait
-	if wait == 0 {
-		wait = cli.DefaultWait
-	}
+	wait := cmp.Or(d.o.wait, cli.DefaultWait)
 	waiting, cancel := context.WithTimeoutCause(ctx, wait, progress.ErrWaitOver)
 	defer cancel()
 	for len(d.leaving) > 0 {

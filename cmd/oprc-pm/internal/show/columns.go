@@ -1,6 +1,7 @@
 package show
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -144,10 +145,7 @@ var functionColumns = []Column[functionRow]{
 		if f.ProvisionConfig == nil {
 			return ""
 		}
-		if image := cli.Optional(f.ProvisionConfig.ContainerImage); image != "" {
-			return image
-		}
-		return cli.Optional(f.ProvisionConfig.WasmModuleURL)
+		return cmp.Or(cli.Optional(f.ProvisionConfig.ContainerImage), cli.Optional(f.ProvisionConfig.WasmModuleURL))
 	}},
 	{"DESCRIPTION", true, func(f functionRow, _ time.Time) string { return cli.Shorten(cli.Optional(f.Description), 60) }},
 	{"PACKAGE", true, func(f functionRow, _ time.Time) string { return f.Package }},

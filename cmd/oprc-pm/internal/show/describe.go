@@ -40,37 +40,34 @@ func (p commands) describe(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	for i, t := range targets {
-		if t.Name == "" {
-			return cli.Usagef("say which of the %s to describe", t.Kind.Name)
-		}
-		g := targetGroup{kind: t.Kind, names: []string{t.Name}}
-		found, err := fetch(ctx, c, g, url.Values{}, 0)
-		if err == nil && len(found.Items) > 1 {
-			err = p.warnOfNamesakes(ctx, c, g, len(found.Items), false)
-		}
-		if err != nil {
-			return err
-		}
-		if i > 0 {
-			p.Printf("\n")
-		}
-		d := &description{p: p, c: c, now: p.Now()}
-		for n, raw := range found.Items {
-			if n > 0 {
-				p.Printf("---\n")
+	return p.WithClient(func(c *client.Client) error {
+		for i, t := range targets {
+			if t.Name == "" {
+				return cli.Usagef("say which of the %s to describe", t.Kind.Name)
 			}
-			if err := d.describe(ctx, t.Kind, raw); err != nil {
+			g := targetGroup{kind: t.Kind, names: []string{t.Name}}
+			found, err := fetch(ctx, c, g, url.Values{}, 0)
+			if err == nil && len(found.Items) > 1 {
+				err = p.warnOfNamesakes(ctx, c, g, len(found.Items), false)
+			}
+			if err != nil {
 				return err
 			}
+			if i > 0 {
+				p.Printf("\n")
+			}
+			d := &description{p: p, c: c, now: p.Now()}
+			for n, raw := range found.Items {
+				if n > 0 {
+					p.Printf("---\n")
+				}
+				if err := d.describe(ctx, t.Kind, raw); err != nil {
+					return err
+				}
+			}
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // description prints one resource.

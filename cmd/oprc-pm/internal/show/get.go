@@ -96,46 +96,43 @@ func (p commands) get(cmd *cobra.Command, args []string, o getOptions) error {
 	if o.limit < 0 {
 		return cli.Usagef("--limit must not be negative")
 	}
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	groups := groupTargets(targets)
-	for i := range groups {
-		if err := groups[i].setSelector(strings.Join(slices.DeleteFunc(slices.Clone(o.selectors), func(s string) bool { return strings.TrimSpace(s) == "" }), ",")); err != nil {
-			return err
+	return p.WithClient(func(c *client.Client) error {
+		groups := groupTargets(targets)
+		for i := range groups {
+			if err := groups[i].setSelector(strings.Join(slices.DeleteFunc(slices.Clone(o.selectors), func(s string) bool { return strings.TrimSpace(s) == "" }), ",")); err != nil {
+				return err
+			}
 		}
-	}
-	if o.watch {
-		return p.getWatch(cmd, c, groups, o)
-	}
-	for i, group := range groups {
-		query, err := queryOf(cmd, group.kind)
-		if err != nil {
-			return err
+		if o.watch {
+			return p.getWatch(cmd, c, groups, o)
 		}
-		if o.consistency != "" {
-			query.Set("consistency", o.consistency)
+		for i, group := range groups {
+			query, err := queryOf(cmd, group.kind)
+			if err != nil {
+				return err
+			}
+			if o.consistency != "" {
+				query.Set("consistency", o.consistency)
+			}
+			if group.project, err = p.projectFilter(cmd, c, group.kind, query); err != nil {
+				return err
+			}
+			if i > 0 && !o.noHeaders && (o.output == cli.OutputTable || o.output == cli.OutputWide) {
+				p.Printf("\n")
+			}
+			more, err := p.getGroup(cmd.Context(), c, group, query, o, len(targets) == 1)
+			if err != nil {
+				return err
+			}
+			if more {
+				p.warnMore(group.kind, o.limit)
+			}
 		}
-		if group.project, err = p.projectFilter(cmd, c, group.kind, query); err != nil {
-			return err
+		if o.path != nil {
+			return o.path.print(p.Env, len(targets) == 1 && targets[0].Name != "")
 		}
-		if i > 0 && !o.noHeaders && (o.output == cli.OutputTable || o.output == cli.OutputWide) {
-			p.Printf("\n")
-		}
-		more, err := p.getGroup(cmd.Context(), c, group, query, o, len(targets) == 1)
-		if err != nil {
-			return err
-		}
-		if more {
-			p.warnMore(group.kind, o.limit)
-		}
-	}
-	if o.path != nil {
-		return o.path.print(p.Env, len(targets) == 1 && targets[0].Name != "")
-	}
-	return nil
+		return nil
+	})
 }
 
 // getGroup prints the documents of a group as they arrive. alone means that it is the only group.

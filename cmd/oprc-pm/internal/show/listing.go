@@ -37,33 +37,27 @@ type Listing struct {
 func PrintList(ctx context.Context, env *cli.Env, kindName string, query url.Values, output string) error {
 	p := commands{env}
 
-	if err := cli.CheckOutput(output); err != nil {
-		return err
-	}
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	k, err := KindByName(kindName)
-	if err != nil {
-		return err
-	}
-	found, err := fetch(ctx, c, targetGroup{kind: k}, query, 0)
-	if err != nil {
-		return err
-	}
-	if kindName == client.Revisions && output != cli.OutputJSON && output != cli.OutputYAML {
-		if err := nameChangedFields(found.Items); err != nil {
+	return p.WithClient(func(c *client.Client) error {
+		k, err := KindByName(kindName)
+		if err != nil {
 			return err
 		}
-	}
-	list := &Listing{Env: p.Env, Kind: k, Output: output}
-	if err := list.Add(found.Items); err != nil {
-		return err
-	}
-	list.End()
-	return nil
+		found, err := fetch(ctx, c, targetGroup{kind: k}, query, 0)
+		if err != nil {
+			return err
+		}
+		if kindName == client.Revisions && output != cli.OutputJSON && output != cli.OutputYAML {
+			if err := nameChangedFields(found.Items); err != nil {
+				return err
+			}
+		}
+		list := &Listing{Env: p.Env, Kind: k, Output: output}
+		if err := list.Add(found.Items); err != nil {
+			return err
+		}
+		list.End()
+		return nil
+	})
 }
 
 // Add prints some more documents.

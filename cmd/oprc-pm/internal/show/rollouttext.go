@@ -1,6 +1,7 @@
 package show
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -103,10 +104,7 @@ func WaitsForAccess(d model.Deployment) bool {
 
 // UnitText returns a unit's last error, or else its message.
 func UnitText(u model.UnitStatus) string {
-	if u.LastError != "" {
-		return u.LastError
-	}
-	return u.Message
+	return cmp.Or(u.LastError, u.Message)
 }
 
 // UnitPhaseText returns a unit's phase, and says if the unit is failing although it is not down.

@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -114,9 +115,6 @@ func (p commands) takeoverConfig(file string) (config.Config, etcd.Config, error
 }
 
 func (p commands) takeoverPlan(cmd *cobra.Command, file, output string, back bool) error {
-	if err := cli.CheckOutput(output); err != nil {
-		return err
-	}
 	cfg, ec, err := p.takeoverConfig(file)
 	if err != nil {
 		return err
@@ -131,15 +129,8 @@ func (p commands) takeoverPlan(cmd *cobra.Command, file, output string, back boo
 	} else if err := p.planForth(cmd.Context(), cfg, survey, &report); err != nil {
 		return err
 	}
-	if output == cli.OutputJSON || output == cli.OutputYAML {
-		err = p.PrintStructured(output, report)
-	} else {
-		p.printTakeover(report)
-	}
-	if err == nil && report.Decide {
-		err = cli.ExitWith(cli.ExitConflict, cli.ErrSilent)
-	}
-	return err
+	err = p.PrintReport(output, report, func() { p.printTakeover(report) })
+	return cmp.Or(err, cli.ExitIf(report.Decide, cli.ExitConflict))
 }
 
 func (p commands) planForth(ctx context.Context, cfg config.Config, survey etcd.Survey, report *takeoverReport) error {

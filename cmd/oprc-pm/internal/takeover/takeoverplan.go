@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -247,9 +248,7 @@ func (c *askedCluster) ask(ctx context.Context, client crm.Client, protocol mode
 	}
 	for _, record := range records {
 		if id := record.DeploymentUnitID; !unitphase.Gone(record.Status.Condition) {
-			if id == "" {
-				id = record.ID
-			}
+			id = cmp.Or(id, record.ID)
 			c.units[id] = record.ClassKey
 		}
 	}

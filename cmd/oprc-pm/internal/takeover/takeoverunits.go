@@ -82,29 +82,26 @@ another one. Without this command it runs until its deployment is deleted.`,
 }
 
 func (p commands) takeoverEnd(ctx context.Context, unit string) error {
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	clusters, err := client.ListAll[struct{ Name string }](ctx, c, client.Resource(client.Clusters), nil)
-	if err != nil {
-		return err
-	}
-	for _, cluster := range clusters {
-		units, err := client.ListAll[model.UnitStatus](ctx, c, client.Resource(client.Clusters, cluster.Name, "units"), nil)
+	return p.WithClient(func(c *client.Client) error {
+		clusters, err := client.ListAll[struct{ Name string }](ctx, c, client.Resource(client.Clusters), nil)
 		if err != nil {
 			return err
 		}
-		at := slices.IndexFunc(units, func(u model.UnitStatus) bool { return u.ID == unit || u.CRMID == unit })
-		if at < 0 {
-			continue
+		for _, cluster := range clusters {
+			units, err := client.ListAll[model.UnitStatus](ctx, c, client.Resource(client.Clusters, cluster.Name, "units"), nil)
+			if err != nil {
+				return err
+			}
+			at := slices.IndexFunc(units, func(u model.UnitStatus) bool { return u.ID == unit || u.CRMID == unit })
+			if at < 0 {
+				continue
+			}
+			if _, err := c.Do(ctx, client.Request{Method: http.MethodDelete, Path: client.Resource(client.Deployments, units[at].DeploymentKey, "units", units[at].ID)}); err != nil {
+				return fmt.Errorf("end unit %s: %w", unit, err)
+			}
+			p.Printf("unit/%s is being ended in cluster %s\n", unit, cluster.Name)
+			return nil
 		}
-		if _, err := c.Do(ctx, client.Request{Method: http.MethodDelete, Path: client.Resource(client.Deployments, units[at].DeploymentKey, "units", units[at].ID)}); err != nil {
-			return fmt.Errorf("end unit %s: %w", unit, err)
-		}
-		p.Printf("unit/%s is being ended in cluster %s\n", unit, cluster.Name)
-		return nil
-	}
-	return cli.ExitWith(cli.ExitNotFound, fmt.Errorf("no unit %s is recorded", unit))
+		return cli.ExitWith(cli.ExitNotFound, fmt.Errorf("no unit %s is recorded", unit))
+	})
 }

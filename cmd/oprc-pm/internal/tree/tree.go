@@ -47,27 +47,17 @@ package holds at most 100 deployments, each with its 10 worst clusters.`,
 }
 
 func (p commands) tree(ctx context.Context, args []string, output string) error {
-	if err := cli.CheckOutput(output); err != nil {
-		return err
-	}
 	name, collections, err := treeTarget(args)
 	if err != nil {
 		return err
 	}
-	c, err := p.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	root, err := readTree(ctx, c, name, collections)
-	if err != nil {
-		return err
-	}
-	if output == cli.OutputJSON || output == cli.OutputYAML {
-		return p.PrintStructured(output, root)
-	}
-	p.Printf("%s", treeText(root, output == cli.OutputWide, p.Now()))
-	return nil
+	return p.WithClient(func(c *client.Client) error {
+		root, err := readTree(ctx, c, name, collections)
+		if err != nil {
+			return err
+		}
+		return p.PrintReport(output, root, func() { p.Printf("%s", treeText(root, output == cli.OutputWide, p.Now())) })
+	})
 }
 
 // treeTarget returns the name in the arguments, and the collections in which to look for it.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/storage/storagetest"
 )
 
@@ -138,10 +139,5 @@ func (r *registers) judge(dir string) error {
 
 // pauseFor keeps a client from hammering a server that is down.
 func pauseFor(ctx context.Context, random *rand.Rand) {
-	timer := time.NewTimer(time.Duration(5+random.IntN(20)) * time.Millisecond)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
+	wait.For(ctx, time.Duration(5+random.IntN(20))*time.Millisecond)
 }

@@ -50,9 +50,7 @@ func (s *server) tend(ctx context.Context) error {
 		if p == nil {
 			return err
 		}
-		select {
-		case <-p.done:
-		case <-ctx.Done():
+		if !wait.On(ctx, p.done) {
 			s.kill()
 			return nil
 		}
@@ -81,9 +79,7 @@ func (s *server) start(ctx context.Context) (*process, error) {
 			return p, nil
 		}
 		s.mu.Unlock()
-		select {
-		case <-s.wake:
-		case <-ctx.Done():
+		if !wait.On(ctx, s.wake) {
 			return nil, nil
 		}
 	}
@@ -120,10 +116,7 @@ func (s *server) hold() (release func()) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.held--
-		select {
-		case s.wake <- struct{}{}:
-		default:
-		}
+		wait.Wake(s.wake)
 	}
 }
 

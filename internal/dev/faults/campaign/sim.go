@@ -88,9 +88,7 @@ func (s *sim) tend(ctx context.Context) error {
 		s.process = p
 		s.started++
 		s.mu.Unlock()
-		select {
-		case <-p.done:
-		case <-ctx.Done():
+		if !wait.On(ctx, p.done) {
 			p.signal(syscall.SIGKILL)
 			<-p.done
 			return nil

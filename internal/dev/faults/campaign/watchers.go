@@ -81,8 +81,7 @@ func (w *watcher) run(ctx context.Context) {
 func (w *watcher) lost(err error) (since uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	var answered *client.Error
-	if errors.As(err, &answered) && answered.Code == model.CodeGone {
+	if answered, ok := errors.AsType[*client.Error](err); ok && answered.Code == model.CodeGone {
 		w.anew++
 		w.whole = false
 		return answered.Oldest

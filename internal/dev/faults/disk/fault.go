@@ -4,6 +4,7 @@ package disk
 
 import (
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -74,10 +75,8 @@ func (f Fault) hits(op Op, path string) bool {
 			return false
 		}
 	}
-	for _, mine := range f.Ops {
-		if mine == op {
-			return true
-		}
+	if slices.Contains(f.Ops, op) {
+		return true
 	}
 	return len(f.Ops) == 0
 }

@@ -70,8 +70,7 @@ func Isolate(args ...string) (int, error) {
 		case s := <-signals:
 			_ = cmd.Process.Signal(s) // It may have exited in the meantime.
 		case err := <-ended:
-			var exit *exec.ExitError
-			if err != nil && !errors.As(err, &exit) {
+			if _, ok := errors.AsType[*exec.ExitError](err); err != nil && !ok {
 				return 0, err
 			}
 			return cmd.ProcessState.ExitCode(), nil
