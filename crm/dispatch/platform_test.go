@@ -20,6 +20,8 @@ func onPlatform(p **sim.Platform, access bool) option {
 		*p = sim.NewPlatform(sim.PlatformConfig{Second: 10 * time.Millisecond})
 		w.protocol, w.crm.SecretsDir = model.ProtocolGRPC, w.t.TempDir()
 		w.cfg.GridEnd = 350 * time.Millisecond
+		// Pods take several of those seconds for each step, so more frequent polls would see nothing new.
+		w.cfg.PollMin, w.cfg.PollMax, w.cfg.SettledPollInterval = 15*time.Millisecond, 30*time.Millisecond, 300*time.Millisecond
 		for name, cfg := range sims {
 			cfg.Platform = *p
 			if access {

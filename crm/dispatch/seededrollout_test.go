@@ -41,7 +41,7 @@ func TestSeededRollouts(t *testing.T) {
 				for number := 2; number <= 4 && !w.t.Failed(); number++ {
 					f.round(number)
 				}
-			}, withClusters(names...))
+			}, withClusters(names...), withConfig(func(c *Config) { c.PollMin, c.PollMax = seededStart/5, seededStart/3 }))
 		})
 	}
 }
