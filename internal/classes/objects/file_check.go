@@ -6,6 +6,7 @@ import (
 	"hash/maphash"
 	"io"
 	"slices"
+	"sync/atomic"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -88,21 +89,22 @@ func targetOf(name string, header *Header, target []model.ObjectCollection) (int
 	return 0, fmt.Errorf("the deployment has no collection for %.200q, only %s%s", name, model.NameList(has), rule)
 }
 
-// CheckExport reads an export as a node sends it, to its end, and returns the number of objects if
-// it is whole. It parses only lines of more than MaxEntryBytes, and calls tooLarge for each entry
-// that an import could not write.
-func CheckExport(export io.Reader, tooLarge func(id, key string, size int)) (int, error) {
+// CheckExport reads an export as a node sends it, to its end, and fails unless it is whole. It keeps
+// count at the number of objects so far. It parses only lines of more than MaxEntryBytes, and calls
+// tooLarge for each entry that an import could not write.
+func CheckExport(export io.Reader, count *atomic.Int64, tooLarge func(id, key string, size int)) error {
 	r := NewReader(export)
 	for {
 		o, err := r.next(MaxEntryBytes)
 		switch {
 		case errors.Is(err, io.EOF) && r.header == nil:
-			return r.count, model.Errorf(model.CodeInvalid, "the first line of the export is missing")
+			return model.Errorf(model.CodeInvalid, "the first line of the export is missing")
 		case errors.Is(err, io.EOF):
-			return r.count, nil
+			return nil
 		case err != nil:
-			return r.count, err
+			return err
 		}
+		count.Store(int64(r.count))
 		for key, value := range o.Entries {
 			if size := len(key) + len(value.Data); size > MaxEntryBytes {
 				tooLarge(o.ID, key, size)

@@ -35,7 +35,7 @@ func (r *Reader) Line() int { return int(r.at.line) }
 // the end of a whole file. A fault of the file has the code invalid, and its message names the line.
 func (r *Reader) Next() (model.Object, error) { return r.next(0) }
 
-// next only counts the objects that a Writer has written with fewer than skipBelow bytes.
+// next returns an empty object for each one that a Writer has written with fewer than skipBelow bytes.
 func (r *Reader) next(skipBelow int) (model.Object, error) {
 	for {
 		text, at, err := r.split.next()
@@ -46,8 +46,7 @@ func (r *Reader) next(skipBelow int) (model.Object, error) {
 			return model.Object{}, err
 		}
 		var o model.Object
-		skip := len(text) < skipBelow && bytes.HasPrefix(text, []byte(`{"id":`))
-		if !skip {
+		if len(text) >= skipBelow || !bytes.HasPrefix(text, []byte(`{"id":`)) {
 			err = o.UnmarshalJSON(text)
 		}
 		if err != nil {
@@ -60,9 +59,8 @@ func (r *Reader) next(skipBelow int) (model.Object, error) {
 			return model.Object{}, at.errorf("an object follows the count, which ends an export; %s", plainFileHint)
 		}
 		r.at = at
-		if r.count++; !skip {
-			return o, nil
-		}
+		r.count++
+		return o, nil
 	}
 }
 

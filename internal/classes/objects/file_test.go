@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/iotest"
 	"unicode/utf16"
@@ -138,13 +139,13 @@ func TestExportCutOffAnywhereIsRefused(t *testing.T) {
 	for n := range len(wholeExport) - 1 {
 		part := wholeExport[:n]
 		_, fileErr := CheckFile(strings.NewReader(part), collectionsNamed("a", "b"))
-		_, exportErr := CheckExport(strings.NewReader(part), nil)
+		exportErr := CheckExport(strings.NewReader(part), new(atomic.Int64), nil)
 		for _, err := range []error{fileErr, exportErr} {
 			if err == nil || n > 0 && !strings.Contains(err.Error(), "cut off") {
 				t.Errorf("%q: got %v", part, err)
 			}
 		}
-		if _, err := CheckExport(io.MultiReader(strings.NewReader(part), iotest.ErrReader(io.ErrClosedPipe)), nil); !errors.Is(err, io.ErrClosedPipe) {
+		if err := CheckExport(io.MultiReader(strings.NewReader(part), iotest.ErrReader(io.ErrClosedPipe)), new(atomic.Int64), nil); !errors.Is(err, io.ErrClosedPipe) {
 			t.Errorf("%q, then a broken connection: got %v", part, err)
 		}
 	}
@@ -186,20 +187,21 @@ func TestCheckExport(t *testing.T) {
 	var export bytes.Buffer
 	w := NewWriter(&export, "d", []string{"a"})
 	large := model.Object{ID: "large", Entries: map[string]model.ObjectValue{"k": {Data: make([]byte, MaxEntryBytes)}, "small": {}}}
-	if err := errors.Join(w.Write(model.Object{ID: "a"}), w.Write(large), w.Finish()); err != nil {
+	if err := errors.Join(w.Write(model.Object{ID: "a"}), w.Write(large), w.Write(model.Object{ID: "z"}), w.Finish()); err != nil {
 		t.Fatal(err)
 	}
 	var told []any
-	count, err := CheckExport(&export, func(id, key string, size int) { told = append(told, id, key, size) })
-	if diff := cmp.Diff(told, []any{"large", "k", MaxEntryBytes + 1}); diff != "" || count != 2 || err != nil {
-		t.Errorf("got %d, %v (-got +want)\n%s", count, err, diff)
+	var count atomic.Int64
+	err := CheckExport(&export, &count, func(id, key string, size int) { told = append(told, id, key, size) })
+	if diff := cmp.Diff(told, []any{"large", "k", MaxEntryBytes + 1}); diff != "" || count.Load() != 3 || err != nil {
+		t.Errorf("got %d, %v (-got +want)\n%s", count.Load(), err, diff)
 	}
 
 	if err := NewWriter(&export, "d", nil).Fail(errors.New("the pod is gone")); err != nil {
 		t.Fatal(err)
 	}
 	for file, want := range map[string]string{export.String(): "the pod is gone", plainLines: "the first line of the export is missing"} {
-		if _, err := CheckExport(strings.NewReader(file), nil); err == nil || !strings.Contains(err.Error(), want) {
+		if err := CheckExport(strings.NewReader(file), &count, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", file, err, want)
 		}
 	}

@@ -59,7 +59,7 @@ func (p commands) exportObjects(ctx context.Context, c *client.Client, key, clus
 		err = namedfile.Write(file, 0o600, func(w io.Writer) error {
 			err := p.receiveExport(ctx, c, export, w)
 			// After a change with --lose-objects, the file has the only copy.
-			if err == nil && export.count == 0 && missing == nil && info.Mode().IsRegular() && hasObjects(file) {
+			if err == nil && export.count.Load() == 0 && missing == nil && info.Mode().IsRegular() && hasObjects(file) {
 				return fmt.Errorf("the deployment has no objects, but %s has some, so the file is unchanged\n"+
 					"to bring them back, use objects import; to export anyway, remove the file or choose another name", file)
 			}
@@ -69,7 +69,7 @@ func (p commands) exportObjects(ctx context.Context, c *client.Client, key, clus
 	if err != nil {
 		return fmt.Errorf("export the objects of deployment/%s: %w", key, err)
 	}
-	p.Errorf("deployment/%s: %s exported%s (%s in %s)\n", key, model.Counted(export.count, "object"), where,
+	p.Errorf("deployment/%s: %s exported%s (%s in %s)\n", key, model.Counted(int(export.count.Load()), "object"), where,
 		humanize.IBytes(export.bytes.Load()), p.Now().Sub(begun).Round(10*time.Millisecond))
 	p.WarnOfSuffix(file)
 	for _, text := range export.warnings {
@@ -100,8 +100,8 @@ type objectExport struct {
 	// room for a line of progress.
 	toDevice, toPipe bool
 
-	lines, bytes atomic.Uint64
-	count        int
+	bytes atomic.Uint64
+	count atomic.Int64
 	// tooLarge names the entries that an import would refuse.
 	tooLarge []string
 	// warnings are those of the node.
@@ -115,7 +115,7 @@ func (p commands) receiveExport(ctx context.Context, c *client.Client, e *object
 		w = &wholeLines{w: cli.Escaping{W: w}}
 	} else if !e.toPipe {
 		defer p.showProgress(func() string {
-			return fmt.Sprintf("%s exported, %s", model.Counted(int(max(e.lines.Load(), 1)-1), "object"), humanize.IBytes(e.bytes.Load()))
+			return fmt.Sprintf("%s exported, %s", model.Counted(int(e.count.Load()), "object"), humanize.IBytes(e.bytes.Load()))
 		})()
 	}
 	if err := findServer(ctx, c, e.key); err != nil {
@@ -128,14 +128,13 @@ func (p commands) receiveExport(ctx context.Context, c *client.Client, e *object
 	e.warnings = warnings
 	defer func() { _ = body.Close() }() // only read
 	var writing error
-	e.count, err = objects.CheckExport(io.TeeReader(body, cli.WriterFunc(func(b []byte) (n int, _ error) {
-		e.lines.Add(uint64(bytes.Count(b, []byte("\n"))))
+	err = objects.CheckExport(io.TeeReader(body, cli.WriterFunc(func(b []byte) (n int, _ error) {
 		e.bytes.Add(uint64(len(b)))
 		if writing == nil {
 			n, writing = w.Write(b)
 		}
 		return n, writing
-	})), func(id, key string, size int) {
+	})), &e.count, func(id, key string, size int) {
 		e.tooLarge = append(e.tooLarge, fmt.Sprintf("%.100q of object %s (%s)", key, id, humanize.IBytes(uint64(size))))
 	})
 	switch {
@@ -144,7 +143,7 @@ func (p commands) receiveExport(ctx context.Context, c *client.Client, e *object
 	case err == nil || ctx.Err() != nil:
 		return err
 	case model.CodeOf(err) != model.CodeInvalid:
-		err = fmt.Errorf("the connection to the node failed after %s: %w", model.Counted(e.count, "object"), err)
+		err = fmt.Errorf("the connection to the node failed after %s: %w", model.Counted(int(e.count.Load()), "object"), err)
 	}
 	// The reader takes a short export for invalid input, but this one is not the user's.
 	return cli.ExitWith(cli.ExitFailure, fmt.Errorf("%w\nthe export is not whole; repeat the command", err))

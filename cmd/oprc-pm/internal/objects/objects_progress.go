@@ -20,14 +20,16 @@ func (p commands) showProgress(text func() string) (end func()) {
 	}
 	const eraseRest = "\x1b[K"
 	out, begun, done := cli.Unescaping(p.Err), p.Now(), make(chan struct{})
+	draw := func() { fmt.Fprintf(out, "\r%s, %s%s", text(), cli.HumanDuration(p.Now().Sub(begun)), eraseRest) }
+	draw() // before the work begins, however late the goroutine starts
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		ticker := time.NewTicker(progressPace)
 		defer ticker.Stop()
 		for {
-			fmt.Fprintf(out, "\r%s, %s%s", text(), cli.HumanDuration(p.Now().Sub(begun)), eraseRest)
 			select {
 			case <-ticker.C:
+				draw()
 			case <-done:
 				fmt.Fprint(out, "\r"+eraseRest)
 				return
