@@ -50,6 +50,10 @@ func newEnvironment(environ []string) environment {
 // Variable returns one variable from an environment in os.Environ format, with surrounding spaces
 // and quotes removed. It returns "" if the variable is not set.
 func Variable(environ []string, name string) string {
+	// Every command asks hundreds of times while it declares its flags, mostly in vain.
+	if !slices.ContainsFunc(environ, func(entry string) bool { return strings.HasPrefix(entry, name) }) {
+		return ""
+	}
 	env := newEnvironment(environ)
 	if link := env.links[name]; link != "" {
 		return link // the caller asked for it by name

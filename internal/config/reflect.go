@@ -4,7 +4,9 @@ import (
 	"encoding"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
+	"sync"
 )
 
 // A setting is a field with a key, or a section of such fields.
@@ -15,33 +17,48 @@ type setting struct {
 	value reflect.Value
 }
 
-// members returns the direct children of a section, including the fields of embedded structs.
-func members(section reflect.Value, path string) []setting {
-	var found []setting
-	for field, value := range section.Fields() {
-		key, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
-		switch {
-		case field.Anonymous:
-			found = append(found, members(value, path)...)
-		case key != "" && key != "-":
-			found = append(found, setting{join(path, key), field.Tag, value})
+// keyedFields returns the fields of a section that have a key, which replaces their Name. It includes
+// those of embedded structs. If deep is set, an inner section is replaced by its own fields.
+func keyedFields(section reflect.Type, deep bool) (found []reflect.StructField) {
+	for field := range section.Fields() {
+		field.Name, _, _ = strings.Cut(field.Tag.Get("yaml"), ",")
+		switch keyed := field.Name != "" && field.Name != "-"; {
+		case field.Anonymous, keyed && deep && field.Type.Kind() == reflect.Struct:
+			for _, inner := range keyedFields(field.Type, deep) {
+				inner.Name, inner.Index = join(field.Name, inner.Name), slices.Concat(field.Index, inner.Index)
+				found = append(found, inner)
+			}
+		case keyed:
+			found = append(found, field)
 		}
 	}
 	return found
 }
 
-// settingsOf returns all individual settings in a section, recursively.
-func settingsOf(section reflect.Value, path string) []setting {
-	var found []setting
-	for _, s := range members(section, path) {
-		if s.value.Kind() == reflect.Struct {
-			found = append(found, settingsOf(s.value, s.key)...)
-		} else {
-			found = append(found, s)
-		}
+// settingsAt returns the settings that some keyedFields of a section hold.
+func settingsAt(section reflect.Value, path string, fields []reflect.StructField) []setting {
+	found := make([]setting, len(fields))
+	for i := range fields {
+		found[i] = setting{join(path, fields[i].Name), fields[i].Tag, section.FieldByIndex(fields[i].Index)}
 	}
 	return found
 }
+
+// members returns the direct children of a section.
+func members(section reflect.Value, path string) []setting {
+	return settingsAt(section, path, keyedFields(section.Type(), false))
+}
+
+// settingsOf returns all individual settings in a section, recursively.
+func settingsOf(section reflect.Value, path string) []setting {
+	if section.Type() == reflect.TypeFor[Config]() {
+		return settingsAt(section, path, configFields())
+	}
+	return settingsAt(section, path, keyedFields(section.Type(), true))
+}
+
+// configFields is computed once, because every command needs it several times.
+var configFields = sync.OnceValue(func() []reflect.StructField { return keyedFields(reflect.TypeFor[Config](), true) })
 
 // named reports whether the setting is a map of sections with user-chosen names.
 func (s setting) named() bool {
