@@ -58,8 +58,9 @@ func roundTrip(t testing.TB, p storage.Proposal) {
 	if err != nil {
 		t.Fatalf("decode what %+v was encoded to: %v", p, err)
 	}
-	if diff := cmp.Diff(decoded(t, p), got, compareCommands); diff != "" {
-		t.Fatalf("round trip (-want +got):\n%s", diff)
+	// cmp takes long for the bytes of documents.
+	if want := decoded(t, p); !reflect.DeepEqual(want, got) && !cmp.Equal(want, got, compareCommands) {
+		t.Fatalf("round trip (-want +got):\n%s", cmp.Diff(want, got, compareCommands))
 	}
 	again, err := EncodeProposal(got)
 	if err != nil || !bytes.Equal(again, encoded) {
