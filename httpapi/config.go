@@ -10,10 +10,6 @@ type (
 	Deps = web.Deps
 	// ClusterAdmin manages the servers of the control plane.
 	ClusterAdmin = web.ClusterAdmin
-	// ClusterReader reports the state of the clusters.
-	ClusterReader = web.ClusterReader
-	// RecordReader reads from the CRMs.
-	RecordReader = web.RecordReader
 	// Kubernetes reaches the pods and the data grids of units.
 	Kubernetes = web.Kubernetes
 	// Snapshots creates backups.

@@ -1,6 +1,8 @@
 package documents
 
 import (
+	"cmp"
+
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -26,10 +28,7 @@ func ChangeDeployment(rq web.Request, what string, change deploymentChange) (mod
 		if d, err = changedDeployment(rq, name, change); err != nil {
 			return d, storage.Result{}, pre.Explain(err)
 		}
-		version := d.ResourceVersion
-		if pre.Version != 0 {
-			version = pre.Pick(version)
-		}
+		version := cmp.Or(pre.Pick(d.ResourceVersion), d.ResourceVersion)
 		cmd, err := storage.NewPutDeployment(d, storage.Update, version)
 		if err != nil {
 			return d, storage.Result{}, err
@@ -49,15 +48,11 @@ func ChangeDeployment(rq web.Request, what string, change deploymentChange) (mod
 func changedDeployment(rq web.Request, name string, change deploymentChange) (model.Deployment, error) {
 	var d model.Deployment
 	_, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
-		var found bool
 		var err error
-		if d, found, err = web.ReadDeployment(r, name); err != nil {
+		if d, err = web.ExistingDeployment(r, name); err != nil {
 			return err
 		}
-		switch {
-		case !found:
-			return web.DeploymentMissing(name)
-		case d.DeletionRequestedAt != nil:
+		if d.DeletionRequestedAt != nil {
 			// A put would cancel the delete.
 			return model.Errorf(model.CodeConflict, "deployment %q is being deleted", name)
 		}

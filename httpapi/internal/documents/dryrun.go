@@ -79,10 +79,7 @@ func DryRunReturn(rq web.Request, change deploymentChange, to *model.Revision) e
 	if err != nil {
 		return pre.Explain(err)
 	}
-	version := d.ResourceVersion
-	if pre.Version != 0 {
-		version = pre.Pick(version)
-	}
+	version := cmp.Or(pre.Pick(d.ResourceVersion), d.ResourceVersion)
 	cmd, err := storage.NewPutDeployment(d, storage.Update, version)
 	if err != nil {
 		return err

@@ -171,10 +171,7 @@ func changeCluster(rq web.Request, word string, change func(*model.Cluster)) err
 			return answerCluster(rq, name, fasthttp.StatusOK, "unchanged", storage.Result{Index: c.ResourceVersion, ResourceVersion: c.ResourceVersion})
 		}
 		change(&c)
-		version := c.ResourceVersion
-		if pre.Version != 0 {
-			version = pre.Pick(version)
-		}
+		version := cmp.Or(pre.Pick(c.ResourceVersion), c.ResourceVersion)
 		cmd, err := storage.NewPutCluster(c, storage.Update, version)
 		if err != nil {
 			return err

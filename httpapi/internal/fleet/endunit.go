@@ -18,19 +18,9 @@ func EndUnit(rq web.Request, key string) error {
 	if err != nil {
 		return err
 	}
-	var d model.Deployment
-	var units []model.UnitStatus
-	found := false
-	if _, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
-		if d, found, err = web.ReadDeployment(r, key); err == nil && found {
-			units, err = storage.DecodeUnits(r, key)
-		}
+	d, units, err := rq.DeploymentAndUnits(key)
+	if err != nil {
 		return err
-	}); err != nil {
-		return err
-	}
-	if !found {
-		return web.DeploymentMissing(key)
 	}
 	at := slices.IndexFunc(units, func(u model.UnitStatus) bool { return u.ID == id })
 	switch {

@@ -32,12 +32,9 @@ func DiffRevisions(rq web.Request, key string) error {
 	if err := rq.Read(func(r storage.Reader) error {
 		number := uint64(to)
 		if !given {
-			d, found, err := web.ReadDeployment(r, key)
+			d, err := web.ExistingDeployment(r, key)
 			if err != nil {
 				return err
-			}
-			if !found {
-				return web.DeploymentMissing(key)
 			}
 			number = d.Revision
 		}

@@ -186,12 +186,8 @@ func readBranches(r storage.Reader, keys []string) ([]branch, error) {
 
 // readTreeDeployment reads a deployment, its units and their revisions.
 func readTreeDeployment(r storage.Reader, key string) (d tree.Deployment, err error) {
-	var found bool
-	if d.Document, found, err = web.ReadDeployment(r, key); err != nil {
+	if d.Document, err = web.ExistingDeployment(r, key); err != nil {
 		return d, err
-	}
-	if !found {
-		return d, web.DeploymentMissing(key)
 	}
 	if d.Units, err = storage.DecodeUnits(r, key); err != nil {
 		return d, err

@@ -46,12 +46,9 @@ type Subject struct {
 // ReadSubject reads what the plan of a deployment is made from.
 func ReadSubject(r storage.Reader, key string) (Subject, error) {
 	var s Subject
-	d, found, err := web.ReadDeployment(r, key)
+	d, err := web.ExistingDeployment(r, key)
 	if err != nil {
 		return s, err
-	}
-	if !found {
-		return s, web.DeploymentMissing(key)
 	}
 	pkg, err := storage.DecodePackageFor(r, &d)
 	if err != nil {

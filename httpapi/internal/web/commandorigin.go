@@ -3,7 +3,6 @@ package web
 import (
 	"context"
 
-	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
 	"github.com/oprc/oprc-pm/model"
@@ -44,12 +43,7 @@ func (rq Request) commandOrigin(cmd storage.Command) (from storage.From) {
 func (rq Request) allowedAnew(ctx context.Context, seen uint64) (uint64, error) {
 	caller, err := rq.Node.Guard.Current(ctx, CallerOf(rq.Ctx))
 	if err != nil {
-		if identity.Refused(err) {
-			rq.Node.Counters.Refusals[WhyBad].Inc()
-			rq.Challenge(true)
-			return 0, Unauthenticated(err)
-		}
-		return 0, err
+		return 0, rq.recheckFailed(err)
 	}
 	if err := rq.May(caller, rq.Route); err != nil {
 		rq.Node.Counters.Refusals[WhyNoRight].Inc()

@@ -71,6 +71,21 @@ func (rq Request) Inspect(node string, question diagnosis.Question) ([]byte, err
 	return rq.Node.Inspect(ctx, node, question)
 }
 
+// DeploymentAndUnits reads a deployment that must exist, and its units.
+func (rq Request) DeploymentAndUnits(key string) (d model.Deployment, units []model.UnitStatus, err error) {
+	var found bool
+	_, err = rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
+		if d, found, err = ReadDeployment(r, key); err == nil && found {
+			units, err = storage.DecodeUnits(r, key)
+		}
+		return err
+	})
+	if err == nil && !found {
+		err = DeploymentMissing(key) // outside the view, which sets the read headers only if it succeeds
+	}
+	return d, units, err
+}
+
 // DeveloperDeployment returns the deployment in the path and its units, if the caller is a developer
 // in its project. Other writes have their project checked at commit, but these requests commit
 // nothing.
@@ -79,17 +94,8 @@ func (rq Request) DeveloperDeployment() (d model.Deployment, units []model.UnitS
 	if err != nil {
 		return d, nil, err
 	}
-	var found bool
-	if _, err = rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
-		if d, found, err = ReadDeployment(r, key); err == nil && found {
-			units, err = storage.DecodeUnits(r, key)
-		}
-		return err
-	}); err != nil {
+	if d, units, err = rq.DeploymentAndUnits(key); err != nil {
 		return d, nil, err
-	}
-	if !found {
-		return d, nil, DeploymentMissing(key)
 	}
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
 	defer ctx.Release()
@@ -135,4 +141,13 @@ func ReadDeployment(r storage.Reader, key string) (d model.Deployment, found boo
 	}
 	d, err = model.ParseDeployment(doc)
 	return d, true, err
+}
+
+// ExistingDeployment is ReadDeployment for a deployment that must exist.
+func ExistingDeployment(r storage.Reader, key string) (model.Deployment, error) {
+	d, found, err := ReadDeployment(r, key)
+	if err == nil && !found {
+		err = DeploymentMissing(key)
+	}
+	return d, err
 }

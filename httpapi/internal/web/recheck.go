@@ -41,17 +41,22 @@ func (a *allowedRead) read(r storage.Reader) error {
 	return a.fn(a.rq.Node.Shown(r, now))
 }
 
+// recheckFailed returns the error for a caller whose credentials could not be confirmed.
+func (rq Request) recheckFailed(err error) error {
+	if !identity.Refused(err) {
+		return err
+	}
+	rq.Node.Counters.Refusals[WhyBad].Inc()
+	rq.Challenge(true)
+	return Unauthenticated(err)
+}
+
 // stillMay returns the caller with the rights found in a view. It returns an error if the caller
 // has lost the required right.
 func (rq Request) stillMay(r storage.Reader, c *identity.Caller) (*identity.Caller, error) {
 	now, err := rq.Node.Guard.Renewed(r, c)
 	if err != nil {
-		if identity.Refused(err) {
-			rq.Node.Counters.Refusals[WhyBad].Inc()
-			rq.Challenge(true)
-			return nil, Unauthenticated(err)
-		}
-		return nil, err
+		return nil, rq.recheckFailed(err)
 	}
 	if now == c {
 		return now, nil // already checked
