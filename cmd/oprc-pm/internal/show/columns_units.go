@@ -1,7 +1,6 @@
 package show
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/url"
 	"slices"
@@ -129,57 +128,31 @@ func readyFunctions(r model.DeploymentRecord) string {
 
 // The keys of documents in lists and in the change stream.
 
-func unitChangeKey(raw json.RawMessage) string {
-	var u model.UnitStatus
-	if json.Unmarshal(raw, &u) != nil {
-		return ""
-	}
+func unitChangeKey(u model.UnitStatus) string {
 	return u.DeploymentKey + "/" + u.Cluster + "/" + u.ID
 }
 
-func revisionKey(raw json.RawMessage) string {
-	var r model.Revision
-	if json.Unmarshal(raw, &r) != nil {
-		return ""
-	}
+func revisionKey(r model.Revision) string {
 	return strconv.FormatUint(r.Revision, 10)
 }
 
-func revisionChangeKey(raw json.RawMessage) string {
-	var r model.Revision
-	if json.Unmarshal(raw, &r) != nil {
-		return ""
-	}
+func revisionChangeKey(r model.Revision) string {
 	return fmt.Sprintf("%s/%020d", r.DeploymentKey, r.Revision)
 }
 
-func eventKey(raw json.RawMessage) string {
-	var e model.Event
-	if json.Unmarshal(raw, &e) != nil {
-		return ""
-	}
+func eventKey(e model.Event) string {
 	return cli.UintText(e.Sequence)
 }
 
-func eventChangeKey(raw json.RawMessage) string {
-	var e model.Event
-	if json.Unmarshal(raw, &e) != nil {
-		return ""
-	}
+func eventChangeKey(e model.Event) string {
 	return fmt.Sprintf("%020d", e.Sequence)
 }
 
-func matchRevision(raw json.RawMessage, query url.Values) bool {
-	var r model.Revision
-	deployment := query.Get("deployment")
-	return json.Unmarshal(raw, &r) == nil && (deployment == "" || deployment == r.DeploymentKey)
+func matchRevision(r model.Revision, query url.Values) bool {
+	return admits(query, "deployment", r.DeploymentKey)
 }
 
-func matchEvent(raw json.RawMessage, query url.Values) bool {
-	var e model.Event
-	if json.Unmarshal(raw, &e) != nil {
-		return false
-	}
+func matchEvent(e model.Event, query url.Values) bool {
 	equal := func(parameter, value string) bool {
 		return query.Get(parameter) == "" || strings.EqualFold(query.Get(parameter), value)
 	}

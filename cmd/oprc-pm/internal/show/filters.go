@@ -1,7 +1,6 @@
 package show
 
 import (
-	"encoding/json"
 	"net/url"
 	"slices"
 	"strconv"
@@ -114,11 +113,7 @@ func daysInHours(text string) string {
 
 // The match functions filter changed documents in the same way as the server filters lists.
 
-func matchPackage(raw json.RawMessage, query url.Values) bool {
-	var p model.Package
-	if json.Unmarshal(raw, &p) != nil {
-		return false
-	}
+func matchPackage(p model.Package, query url.Values) bool {
 	if pattern := query.Get("name_pattern"); !strings.Contains(p.Name, pattern) {
 		return false
 	}
@@ -131,27 +126,18 @@ func matchPackage(raw json.RawMessage, query url.Values) bool {
 	})
 }
 
-func matchDeployment(raw json.RawMessage, query url.Values) bool {
-	var d model.Deployment
-	if json.Unmarshal(raw, &d) != nil {
-		return false
-	}
-	equal := func(parameter, value string) bool {
-		return query.Get(parameter) == "" || query.Get(parameter) == value
-	}
+func matchDeployment(d model.Deployment, query url.Values) bool {
 	env := query.Get("target_env")
-	return equal("package_name", d.PackageName) && equal("class_key", d.ClassKey) &&
+	return admits(query, "package_name", d.PackageName) && admits(query, "class_key", d.ClassKey) &&
 		(query.Get("condition") == "" || strings.EqualFold(query.Get("condition"), string(d.Condition))) &&
 		(env == "" || slices.Contains(d.TargetEnvs, env))
 }
 
-func matchUnit(raw json.RawMessage, query url.Values) bool {
-	var u model.UnitStatus
-	if json.Unmarshal(raw, &u) != nil {
-		return false
-	}
-	equal := func(parameter, value string) bool {
-		return query.Get(parameter) == "" || query.Get(parameter) == value
-	}
-	return equal("deployment", u.DeploymentKey) && equal("env", u.Cluster)
+func matchUnit(u model.UnitStatus, query url.Values) bool {
+	return admits(query, "deployment", u.DeploymentKey) && admits(query, "env", u.Cluster)
+}
+
+// admits reports whether a parameter is empty or has the given value.
+func admits(query url.Values, parameter, value string) bool {
+	return query.Get(parameter) == "" || query.Get(parameter) == value
 }

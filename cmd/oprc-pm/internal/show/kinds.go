@@ -66,13 +66,13 @@ var Kinds = []*Kind{
 		Name: "packages", Singular: "package", Aliases: []string{"pkg", "pkgs"},
 		Collection: client.Packages, addressable: true, event: storage.KindPackage,
 		filters: map[string]string{"tag": "tags", "name-pattern": "name_pattern", "disabled": "disabled"},
-		key:     keyOf("name"), matches: matchPackage, Tabulate: Tabulate(packageColumns),
+		key:     keyOf("name"), matches: matchBy(matchPackage), Tabulate: Tabulate(packageColumns),
 	},
 	{
 		Name: "deployments", Singular: "deployment", Aliases: []string{"deploy", "deploys"},
 		Collection: client.Deployments, addressable: true, event: storage.KindDeployment,
 		filters: map[string]string{"package": "package_name", "class": "class_key", "env": "target_env", "condition": "condition"},
-		key:     keyOf("key"), matches: matchDeployment, Tabulate: Tabulate(deploymentColumns),
+		key:     keyOf("key"), matches: matchBy(matchDeployment), Tabulate: Tabulate(deploymentColumns),
 	},
 	{
 		Name: "classes", Singular: "class", Aliases: []string{"cls"}, Collection: client.Classes,
@@ -92,18 +92,18 @@ var Kinds = []*Kind{
 	{
 		Name: "units", Singular: "unit", below: client.Deployments, parameter: "deployment", event: storage.KindUnit,
 		filters: map[string]string{"deployment": "deployment", "env": "env", "cluster": "env"},
-		key:     keyOf("id"), changeKey: unitChangeKey, matches: matchUnit, Tabulate: Tabulate(unitColumns),
+		key:     keyOf("id"), changeKey: keyBy(unitChangeKey), matches: matchBy(matchUnit), Tabulate: Tabulate(unitColumns),
 	},
 	{
 		Name: "revisions", Singular: "revision", Aliases: []string{"rev", "revs"},
 		below: client.Deployments, parameter: "deployment", event: storage.KindRevision, fades: true,
 		filters: map[string]string{"deployment": "deployment"},
-		key:     revisionKey, changeKey: revisionChangeKey, matches: matchRevision, Tabulate: Tabulate(revisionColumns),
+		key:     keyBy(revisionKey), changeKey: keyBy(revisionChangeKey), matches: matchBy(matchRevision), Tabulate: Tabulate(revisionColumns),
 	},
 	{
 		Name: "events", Singular: "event", Aliases: []string{"ev"}, Collection: client.Events, event: storage.KindEvent, fades: true, newest: 500,
 		filters: map[string]string{"kind": "kind", "name": "name", "type": "type", "reason": "reason", "since": "since", "text": "text", "by": "by", "before": "before"},
-		key:     eventKey, changeKey: eventChangeKey, matches: matchEvent, Tabulate: Tabulate(eventColumns),
+		key:     keyBy(eventKey), changeKey: keyBy(eventChangeKey), matches: matchBy(matchEvent), Tabulate: Tabulate(eventColumns),
 	},
 	{
 		Name: "records", Singular: "record", Aliases: []string{"deployment-records"}, Collection: client.Records,
@@ -203,6 +203,25 @@ func ParseTargets(args []string) ([]Target, error) {
 		targets = append(targets, Target{k, name})
 	}
 	return targets, nil
+}
+
+// keyBy returns a function that decodes a document and computes its key.
+func keyBy[T any](key func(T) string) func(json.RawMessage) string {
+	return func(raw json.RawMessage) string {
+		var document T
+		if json.Unmarshal(raw, &document) != nil {
+			return ""
+		}
+		return key(document)
+	}
+}
+
+// matchBy returns a function that decodes a document and checks it against the filters.
+func matchBy[T any](match func(T, url.Values) bool) func(json.RawMessage, url.Values) bool {
+	return func(raw json.RawMessage, query url.Values) bool {
+		var document T
+		return json.Unmarshal(raw, &document) == nil && match(document, query)
+	}
 }
 
 // keyOf returns a function that reads one member of a document.
