@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -42,10 +41,7 @@ func writeReadyFile(path string, r ready) error {
 	if err != nil {
 		return fmt.Errorf("write ready file: %w", err)
 	}
-	if err := namedfile.Write(path, 0o600, func(w io.Writer) error {
-		_, err := w.Write(append(data, '\n'))
-		return err
-	}); err != nil {
+	if err := namedfile.Write(path, 0o600, namedfile.Bytes(append(data, '\n'))); err != nil {
 		return fmt.Errorf("write ready file: %w", err)
 	}
 	return nil

@@ -41,13 +41,9 @@ type Failure struct {
 	Error string `json:"error"`
 }
 
-// The kinds of runs. An empty Kind is KindLoad.
-const (
-	// KindLoad: subjects are loaded in turns, and compared.
-	KindLoad = "load"
-	// KindExperiment: a scenario is run and its figures are recorded.
-	KindExperiment = "experiment"
-)
+// KindExperiment is the Kind of a run in which a scenario is run and its figures are recorded. In a
+// run with an empty Kind, subjects are loaded in turns, and compared.
+const KindExperiment = "experiment"
 
 // Series is a time series, for plots.
 type Series struct {

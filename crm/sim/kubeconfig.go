@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
-	"io"
 
 	"github.com/oprc/oprc-pm/internal/namedfile"
 )
@@ -48,10 +47,7 @@ func WriteKubeconfig(path string, all ...KubeAccess) error {
 	if err != nil {
 		return fmt.Errorf("encode kubeconfig: %w", err)
 	}
-	if err := namedfile.Write(path, 0o600, func(w io.Writer) error {
-		_, err := w.Write(append(data, '\n'))
-		return err
-	}); err != nil {
+	if err := namedfile.Write(path, 0o600, namedfile.Bytes(append(data, '\n'))); err != nil {
 		return fmt.Errorf("write kubeconfig: %w", err)
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -167,4 +168,10 @@ func again(err error) bool {
 		return true
 	}
 	return false
+}
+
+// DropsDeployed reports whether a package was refused because it drops a deployed class.
+func DropsDeployed(err error) bool {
+	refused, ok := errors.AsType[*model.Error](err)
+	return ok && refused.Code == model.CodeConflict && slices.ContainsFunc(refused.Problems, func(p model.Problem) bool { return p.Path == "classes" })
 }

@@ -3,7 +3,6 @@ package gitops
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -37,7 +36,7 @@ func (r *resource) keep(ctx context.Context) (time.Duration, error) {
 	if documents != nil {
 		next.Written = writtenAfter(r, documents, wrote)
 	}
-	if err != nil && !dropsClasses(err) {
+	if err != nil && !client.DropsDeployed(err) {
 		if documents != nil {
 			next.Written = append(next.Written, r.dropped()...)
 		}
@@ -195,7 +194,7 @@ func changing(pkg string, deployments []model.Deployment, documents []found) []m
 // them.
 func (r *resource) writePackage(ctx context.Context, p model.Package, own, changing []model.Deployment) (client.WriteResult, error) {
 	result, err := r.api.PutPackageWith(ctx, p, changing, client.WriteOptions{})
-	if !dropsClasses(err) {
+	if !client.DropsDeployed(err) {
 		return result, err
 	}
 	present, unknown := r.api.ListDeployments(ctx, url.Values{"package_name": {p.Name}})
@@ -219,12 +218,6 @@ func (r *resource) writePackage(ctx context.Context, p model.Package, own, chang
 		return result, unknown
 	}
 	return r.api.PutPackageWith(ctx, p, slices.Concat(changing, along.Deployments), client.WriteOptions{})
-}
-
-// dropsClasses reports whether a package was refused because it lacks classes that are deployed.
-func dropsClasses(err error) bool {
-	refused, ok := errors.AsType[*model.Error](err)
-	return ok && refused.Code == model.CodeConflict && slices.ContainsFunc(refused.Problems, func(p model.Problem) bool { return p.Path == "classes" })
 }
 
 // wish returns the desired state of a deployment, or nil if no resource describes it. own holds

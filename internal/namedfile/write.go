@@ -58,6 +58,14 @@ func Write(path string, perm fs.FileMode, write func(io.Writer) error) error {
 	return os.Remove(part)
 }
 
+// Bytes returns a write function for content that is already complete.
+func Bytes(content []byte) func(io.Writer) error {
+	return func(w io.Writer) error {
+		_, err := w.Write(content)
+		return err
+	}
+}
+
 // Check reports why Write would fail for a path. Call it before long work whose result goes there.
 // It changes nothing.
 func Check(path string) error {

@@ -3,7 +3,6 @@ package access
 import (
 	"fmt"
 	"net/http"
-	"strconv"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
@@ -91,12 +90,10 @@ func (p commands) projectRow(project model.Project) []string {
 		made = cli.Age(p.Now(), &project.CreatedAt)
 	}
 	return []string{
-		project.Name, full(used.Packages, limits.Packages, decimal), full(used.Deployments, limits.Deployments, decimal),
+		project.Name, full(used.Packages, limits.Packages, cli.UintText), full(used.Deployments, limits.Deployments, cli.UintText),
 		full(used.Bytes, limits.Bytes, humanize.IBytes), made, cli.Cell(project.CreatedBy),
 	}
 }
-
-func decimal(n uint64) string { return strconv.FormatUint(n, 10) }
 
 // full formats a usage, followed by its limit if there is one.
 func full(used, limit uint64, text func(uint64) string) string {

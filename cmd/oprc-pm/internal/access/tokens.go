@@ -3,7 +3,6 @@ package access
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"net/http"
@@ -174,7 +173,7 @@ func (p commands) writeGrants(path, name, role string, lifetime time.Duration) e
 	if err != nil {
 		return err
 	}
-	err = namedfile.WriteNew(path, 0o644, func(w io.Writer) error { _, err := w.Write(text); return err })
+	err = namedfile.WriteNew(path, 0o644, namedfile.Bytes(text))
 	if errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrNotExist) {
 		return cli.Usagef("%v: name a new file", err)
 	} else if err != nil {

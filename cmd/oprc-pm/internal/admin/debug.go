@@ -85,7 +85,7 @@ func (p commands) debug(ctx context.Context, c *client.Client, o debugOptions) e
 		_, err := p.Out.Write(data)
 		return err
 	}
-	if err := namedfile.Write(o.out, 0o600, func(w io.Writer) error { _, err := w.Write(data); return err }); err != nil {
+	if err := namedfile.Write(o.out, 0o600, namedfile.Bytes(data)); err != nil {
 		return fmt.Errorf("write the archive: %w", err)
 	}
 	p.Printf("%s\n", o.out)

@@ -2,7 +2,6 @@ package apply
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -128,15 +127,9 @@ func (a *application) applyDeployment(ctx context.Context, d model.Deployment) (
 	return result, nil
 }
 
-// dropsDeployed reports whether a package was refused because it drops a deployed class.
-func dropsDeployed(err error) bool {
-	failed, ok := errors.AsType[*model.Error](err)
-	return ok && failed.Code == model.CodeConflict && slices.ContainsFunc(failed.Problems, func(p model.Problem) bool { return p.Path == "classes" })
-}
-
 // ForceHint suggests --force if a package was refused for dropping a deployed class.
 func ForceHint(err error, forced bool) string {
-	if forced || !dropsDeployed(err) {
+	if forced || !client.DropsDeployed(err) {
 		return ""
 	}
 	return "\n--force stores it anyway: those deployments keep running unchanged"

@@ -137,7 +137,7 @@ func (p commands) askPlans(ctx context.Context, c *client.Client, names []string
 			}
 		}
 		planned, err := plans.OfPackage(ctx, c, pkg, along, set.Force)
-		if dropsDeployed(err) {
+		if client.DropsDeployed(err) {
 			// Deployments may be moving to other packages of the set.
 			if leaving, unknown := deploymentsOf(ctx, c, set, pkg); unknown == nil && leaving.complete {
 				planned, err = plans.OfPackage(ctx, c, pkg, along, true)

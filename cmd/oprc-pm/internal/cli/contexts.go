@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -102,7 +101,7 @@ func (p *Env) KeepContexts(change func(c *Contexts)) error {
 	if err != nil {
 		return fmt.Errorf("encode the contexts: %w", err)
 	}
-	if err := namedfile.Write(path, 0o600, func(w io.Writer) error { _, err := w.Write(append(text, '\n')); return err }); err != nil {
+	if err := namedfile.Write(path, 0o600, namedfile.Bytes(append(text, '\n'))); err != nil {
 		return fmt.Errorf("save the contexts: %w", err)
 	}
 	p.kept = c

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -143,10 +142,7 @@ func Run(ctx context.Context, env *cli.Env, s *node.Service, readyFile string, r
 
 // writeReadyFile writes one line of JSON atomically.
 func writeReadyFile(path string, data []byte) error {
-	if err := namedfile.Write(path, 0o644, func(w io.Writer) error {
-		_, err := w.Write(append(data, '\n'))
-		return err
-	}); err != nil {
+	if err := namedfile.Write(path, 0o644, namedfile.Bytes(append(data, '\n'))); err != nil {
 		return fmt.Errorf("write ready file: %w", err)
 	}
 	return nil

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/dev/faults/disk"
-	"github.com/oprc/oprc-pm/internal/dev/faults/fabric"
 )
 
 // etcdMembers is the number of etcd members, if etcd stores the documents.
@@ -54,30 +53,16 @@ var (
 		}},
 		{"etcd-split", "a member of etcd does not reach the others", func(_ context.Context, r *round) (func() error, error) {
 			m := r.anyMember()
-			return r.around(m, r.etcd, cut), nil
+			return r.between(m, r.etcd, cut, cut), nil
 		}},
 		{"etcd-cut", "a server does not reach a member of etcd", func(ctx context.Context, r *round) (func() error, error) {
-			return r.around(r.anyMember(), []*server{theLeader(ctx, r)}, cut), nil
+			return r.between(r.anyMember(), []*server{theLeader(ctx, r)}, cut, cut), nil
 		}},
 	}
 	kindsForEtcd = slices.Concat(etcdKinds, etcdKinds, processKinds, platformKinds, clockKinds, pointKinds)
 )
 
 func (r *round) anyMember() *server { return r.etcd[r.random.IntN(len(r.etcd))] }
-
-// around changes the links between a host and some other hosts, in both directions.
-func (r *round) around(s *server, others []*server, l fabric.Link) (end func() error) {
-	set := func(l fabric.Link) {
-		for _, other := range others {
-			if other != s {
-				r.fabric.Set(s.host, other.host, l)
-				r.fabric.Set(other.host, s.host, l)
-			}
-		}
-	}
-	set(l)
-	return func() error { set(fabric.Link{}); return nil }
-}
 
 // addEtcd creates the members of an etcd, and returns their client endpoints.
 func (c *cluster) addEtcd(program string) (endpoints []string, err error) {

@@ -15,21 +15,21 @@ var cut = fabric.Link{Cut: true}
 
 var networkKinds = []kind{
 	{"cut", "a server is cut off from the others", func(ctx context.Context, r *round) (func() error, error) {
-		return r.between(anyone(ctx, r), cut, cut), nil
+		return r.between(anyone(ctx, r), r.servers, cut, cut), nil
 	}},
 	{"cut-leader", "the leader is cut off from the others", func(ctx context.Context, r *round) (func() error, error) {
-		return r.between(theLeader(ctx, r), cut, cut), nil
+		return r.between(theLeader(ctx, r), r.servers, cut, cut), nil
 	}},
 	{"deaf", "a server hears nothing of the others", func(ctx context.Context, r *round) (func() error, error) {
-		return r.between(theLeader(ctx, r), fabric.Link{}, cut), nil
+		return r.between(theLeader(ctx, r), r.servers, fabric.Link{}, cut), nil
 	}},
 	{"mute", "the others hear nothing of a server", func(ctx context.Context, r *round) (func() error, error) {
-		return r.between(theLeader(ctx, r), cut, fabric.Link{}), nil
+		return r.between(theLeader(ctx, r), r.servers, cut, fabric.Link{}), nil
 	}},
 	{"chase", "whoever leads is cut off, again and again", func(ctx context.Context, r *round) (func() error, error) {
 		return meanwhile(ctx, func(ctx context.Context) {
 			for ctx.Err() == nil {
-				end := r.between(theLeader(ctx, r), cut, cut)
+				end := r.between(theLeader(ctx, r), r.servers, cut, cut)
 				wait.For(ctx, 700*time.Millisecond)
 				_ = end() // It cannot fail.
 			}
@@ -53,7 +53,7 @@ var networkKinds = []kind{
 		s := anyone(ctx, r)
 		return meanwhile(ctx, func(ctx context.Context) {
 			for ctx.Err() == nil {
-				end := r.between(s, cut, cut)
+				end := r.between(s, r.servers, cut, cut)
 				wait.For(ctx, 150*time.Millisecond)
 				_ = end() // It cannot fail.
 				wait.For(ctx, 150*time.Millisecond)
@@ -65,14 +65,14 @@ var networkKinds = []kind{
 	}},
 	{"far-one", "a server is very far from the others", func(ctx context.Context, r *round) (func() error, error) {
 		far := fabric.Link{Delay: 200 * time.Millisecond, Jitter: 100 * time.Millisecond}
-		return r.between(theLeader(ctx, r), far, far), nil
+		return r.between(theLeader(ctx, r), r.servers, far, far), nil
 	}},
 	{"loss", "a tenth of all packets is lost", func(_ context.Context, r *round) (func() error, error) {
 		return r.links(everywhere, fabric.Link{Loss: 0.1}), nil
 	}},
 	{"loss-one", "half of a server's packets are lost", func(ctx context.Context, r *round) (func() error, error) {
 		bad := fabric.Link{Loss: 0.5}
-		return r.between(anyone(ctx, r), bad, bad), nil
+		return r.between(anyone(ctx, r), r.servers, bad, bad), nil
 	}},
 	{"repeat", "packets arrive twice, and late", func(_ context.Context, r *round) (func() error, error) {
 		return r.links(everywhere, fabric.Link{Repeat: 0.3, Jitter: 10 * time.Millisecond}), nil
@@ -106,10 +106,10 @@ func (r *round) links(match func(from, to int) bool, l fabric.Link) (end func() 
 	return func() error { set(fabric.Link{}); return nil }
 }
 
-// between changes the links from a server to all other servers, and the links back.
-func (r *round) between(s *server, out, in fabric.Link) (end func() error) {
+// between changes the links from a server to the others, and the links back.
+func (r *round) between(s *server, others []*server, out, in fabric.Link) (end func() error) {
 	set := func(out, in fabric.Link) {
-		for _, other := range r.servers {
+		for _, other := range others {
 			if other != s {
 				r.fabric.Set(s.host, other.host, out)
 				r.fabric.Set(other.host, s.host, in)
