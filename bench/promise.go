@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -37,10 +38,7 @@ func (p *Promise) measured(m measurement) {
 
 // target is the number that was promised.
 func (p *Promise) target() *float64 {
-	if p.AtLeast != nil {
-		return p.AtLeast
-	}
-	return p.AtMost
+	return cmp.Or(p.AtLeast, p.AtMost)
 }
 
 func (p *Promise) wantedText() string {

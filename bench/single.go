@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -116,10 +117,7 @@ func (o Options) Validate() error {
 
 // target returns the name of the target to load.
 func (o Options) target() string {
-	if o.Target == "" {
-		return OprcName
-	}
-	return o.Target
+	return cmp.Or(o.Target, OprcName)
 }
 
 // measure runs the workload of o on its target and on the comparison targets.
@@ -163,10 +161,7 @@ func (p *Plan) add(ctx context.Context, t target, consistency, name string) erro
 	if err != nil {
 		return err
 	}
-	if name == "" {
-		name = w.name
-	}
-	s, err := w.subject(name)
+	s, err := w.subject(cmp.Or(name, w.name))
 	if err != nil {
 		return err
 	}

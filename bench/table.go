@@ -2,6 +2,7 @@ package bench
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -55,10 +56,7 @@ func (m Machine) String() string {
 }
 
 func orUnknown(text string) string {
-	if text == "" {
-		return "unknown processor"
-	}
-	return text
+	return cmp.Or(text, "unknown processor")
 }
 
 func (r *Run) writeTable(out io.Writer) {

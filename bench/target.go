@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -177,10 +178,7 @@ func openFsync(o Options, dir string) (target, error) {
 	case o.Load.Rate > 0:
 		return nil, errors.New("a group of records waits until it is full: a disk has no fixed rate")
 	}
-	group := o.FsyncGroup
-	if group == 0 {
-		group = max(1, o.Load.Clients/2)
-	}
+	group := cmp.Or(o.FsyncGroup, max(1, o.Load.Clients/2))
 	log, err := NewFsync(dir, o.DocumentBytes, group)
 	if err != nil {
 		return nil, err

@@ -114,12 +114,9 @@ func yamlText(text string) *yaml.Node {
 
 // isPrintable reports whether text can be written without escapes.
 func isPrintable(text string) bool {
-	for _, r := range text {
-		if (r < ' ' && r != '\n') || (r >= 0x7f && r <= 0x9f) || r == 0x2028 || r == 0x2029 || r == 0xfeff || r >= 0xfffe && r <= 0xffff || changesDirection(r) {
-			return false
-		}
-	}
-	return true
+	return !strings.ContainsFunc(text, func(r rune) bool {
+		return (r < ' ' && r != '\n') || (r >= 0x7f && r <= 0x9f) || r == 0x2028 || r == 0x2029 || r == 0xfeff || r >= 0xfffe && r <= 0xffff || changesDirection(r)
+	})
 }
 
 // isAmbiguous reports whether a parser for any YAML version would read unquoted text as a number, a

@@ -78,12 +78,7 @@ func (c *checker) eachVariable(member string, variables map[string]string) {
 }
 
 func isVariableName(name string) bool {
-	for i := range len(name) {
-		if name[i] < ' ' || name[i] > '~' || name[i] == '=' {
-			return false
-		}
-	}
-	return true // the map check rejects empty names
+	return !strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r > '~' || r == '=' }) // the map check rejects empty names
 }
 
 // attributes checks a map that is joined into one string, NAME=VALUE,NAME=VALUE.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"strings"
+	"slices"
 )
 
 // maxDiscarded limits how much of a plain request is read on a TLS port.
@@ -42,12 +42,7 @@ func (c *secureConn) Handshake() error {
 }
 
 func looksLikeHTTP(header [5]byte) bool {
-	for _, method := range []string{"GET /", "HEAD ", "POST ", "PUT /", "DELET", "OPTIO"} {
-		if strings.HasPrefix(string(header[:]), method) {
-			return true
-		}
-	}
-	return false
+	return slices.Contains([]string{"GET /", "HEAD ", "POST ", "PUT /", "DELET", "OPTIO"}, string(header[:]))
 }
 
 // ConnectionState exposes the client's certificate. The library also uses this method to detect

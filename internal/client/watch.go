@@ -181,9 +181,7 @@ func (w *Watch) take(m message) (Change, bool, error) {
 		return Change{}, false, nil
 	}
 	if wire.Index != w.seen.index {
-		if w.seen.index > w.done {
-			w.done = w.seen.index
-		}
+		w.done = max(w.done, w.seen.index)
 		w.seen.index, w.seen.count, w.skip = wire.Index, 0, 0
 	}
 	// An id marks the last change up to that index.

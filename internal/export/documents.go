@@ -2,6 +2,7 @@ package export
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -186,9 +187,6 @@ func DependencyOrder(n int, of func(i int) (name string, dependencies []string))
 
 // circle returns the error for a dependency cycle.
 func circle(names []string) error {
-	text := names[0]
-	for _, name := range names[1:] {
-		text += " -> " + name
-	}
+	text := strings.Join(names, " -> ")
 	return model.Invalid([]model.Problem{{Path: "package/" + names[0] + ": dependencies", Message: "form a cycle: " + text}})
 }

@@ -1,6 +1,7 @@
 package gitops
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -145,11 +146,7 @@ func howIsCluster(c *model.Cluster) finding {
 	case c.Health == nil || c.Health.Status == "" || c.Health.Status == model.ClusterUnknown:
 		return isFalse(reasonProgressing, "the cluster has not been probed yet")
 	case c.Health.Status != model.ClusterHealthy:
-		reason := c.Health.Reason
-		if reason == "" {
-			reason = c.Health.Status
-		}
-		return isFalse(reason, c.Health.Message)
+		return isFalse(cmp.Or(c.Health.Reason, c.Health.Status), c.Health.Message)
 	}
 	return isTrue(model.ClusterHealthy, "")
 }

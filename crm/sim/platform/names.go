@@ -1,6 +1,7 @@
 package platform
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -36,10 +37,7 @@ func serviceBase(name string) string {
 		base = "a" + base
 	}
 	base = strings.TrimRight(base[:min(len(base), maxLabel)], "-")
-	if base == "" {
-		return "default"
-	}
-	return base
+	return cmp.Or(base, "default")
 }
 
 // functionService returns the name of a function's Deployment and service. It depends on how many

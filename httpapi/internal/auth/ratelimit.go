@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"maps"
 	"math"
 	"net/netip"
 	"strconv"
@@ -54,11 +55,7 @@ func (s *shares) Find(who string) *web.Share {
 	}
 	if len(s.of) >= maxShares {
 		now := time.Now()
-		for who, one := range s.of {
-			if one.IsIdle(now) {
-				delete(s.of, who)
-			}
-		}
+		maps.DeleteFunc(s.of, func(_ string, one *web.Share) bool { return one.IsIdle(now) })
 		if len(s.of) >= maxShares {
 			return s.rest
 		}

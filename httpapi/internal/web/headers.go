@@ -1,5 +1,7 @@
 package web
 
+import "slices"
+
 // ContentYAML is the content type of YAML answers.
 const ContentYAML = "application/yaml; charset=utf-8"
 
@@ -37,12 +39,7 @@ func ValidToken(b []byte, limit int) bool {
 	if len(b) == 0 || len(b) > limit {
 		return false
 	}
-	for _, c := range b {
-		if c <= ' ' || c > '~' {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(b, func(c byte) bool { return c <= ' ' || c > '~' })
 }
 
 // Headers in which proxies name the client.

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -38,16 +39,11 @@ func (w *Watched) look() {
 		return // the files have never been usable
 	}
 	first := state.Config.Certificates[0].Leaf
-	var last *x509.Certificate
-	if authorities, err := Certificates(state.Authorities); err == nil {
-		for _, authority := range authorities {
-			if last == nil || authority.NotAfter.After(last.NotAfter) {
-				last = authority
-			}
+	if authorities, err := Certificates(state.Authorities); err == nil && len(authorities) > 0 {
+		last := slices.MaxFunc(authorities, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
+		if !last.NotAfter.After(first.NotAfter) {
+			first = last
 		}
-	}
-	if last != nil && !last.NotAfter.After(first.NotAfter) {
-		first = last
 	}
 	w.ending.Store(first)
 }

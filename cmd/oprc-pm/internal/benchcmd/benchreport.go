@@ -1,6 +1,7 @@
 package benchcmd
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -22,10 +23,7 @@ func (p commands) finishBench(flags *benchFlags, report *bench.Report, err error
 			writeErr = report.WriteHTMLFile(bench.HTMLPath(flags.out))
 		}
 	}
-	if err != nil {
-		return err
-	}
-	return writeErr
+	return cmp.Or(err, writeErr)
 }
 
 // printReport prints a report in the requested format.

@@ -1,6 +1,7 @@
 package show
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -74,10 +75,7 @@ func clusterStatus(c clusterRow) string {
 
 // OrUnknown returns a cluster's status, or Unknown if it has none yet.
 func OrUnknown(status string) string {
-	if status == "" {
-		return model.ClusterUnknown
-	}
-	return status
+	return cmp.Or(status, model.ClusterUnknown)
 }
 
 func nodesText(h model.ClusterHealth) string {
