@@ -24,12 +24,13 @@ const patience = time.Minute
 // not have it.
 func findBrowser(t testing.TB) string {
 	t.Helper()
-	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
+	// The first is the same engine without the browser's own windows, which take seconds to start.
+	for _, name := range []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"} {
 		if path, err := exec.LookPath(name); err == nil {
 			return path
 		}
 	}
-	const missing = "there is no browser: install Debian's package chromium"
+	const missing = "there is no browser: install Debian's package chromium-headless-shell"
 	if os.Getenv("CI") != "" {
 		t.Fatal(missing)
 	}
