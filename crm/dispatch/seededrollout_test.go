@@ -75,9 +75,10 @@ type seededRelease struct {
 	policy   model.Rollout
 	approved bool
 	// sent is the time of the first deploy call to each cluster. okay holds the clusters in which the
-	// check has succeeded, and lost those that were cut off after that call.
-	sent       map[string]time.Time
-	okay, lost map[string]bool
+	// check has succeeded, and lost those that were cut off after that call. excused holds those of them
+	// that were then recorded as unreachable, which ends their wave however young it is.
+	sent                map[string]time.Time
+	okay, lost, excused map[string]bool
 }
 
 func (f *seededFleet) chance(percent int) bool { return f.random.IntN(100) < percent }
@@ -180,6 +181,9 @@ func (f *seededFleet) step() {
 	for _, name := range f.names {
 		if f.cut[name] && !f.offline[name] {
 			f.offline[name] = true
+			f.mu.Lock()
+			f.now.excused[name] = f.now.lost[name]
+			f.mu.Unlock()
 			f.w.unhealthy(name)
 		}
 	}
@@ -229,6 +233,7 @@ func (f *seededFleet) judgeDeploy(name, image string) {
 	for other, at := range r.sent {
 		passed := !strings.HasPrefix(image, "stuck") && time.Since(at) >= seededStart+r.policy.Soak.Value() && (r.policy.Check == nil || r.okay[other])
 		switch {
+		case r.excused[other] && *r.policy.MaxOffline != "0":
 		case time.Since(at) < time.Second:
 			together++
 		case !passed && (!r.lost[other] || *r.policy.MaxOffline == "0"):
@@ -248,7 +253,7 @@ func (f *seededFleet) failf(format string, args ...any) {
 
 func (f *seededFleet) release(image string, policy *model.Rollout) {
 	f.mu.Lock()
-	f.now = seededRelease{image: image, sent: map[string]time.Time{}, okay: map[string]bool{}, lost: map[string]bool{}}
+	f.now = seededRelease{image: image, sent: map[string]time.Time{}, okay: map[string]bool{}, lost: map[string]bool{}, excused: map[string]bool{}}
 	if policy != nil {
 		f.now.policy = *policy
 	}
