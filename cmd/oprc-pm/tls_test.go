@@ -81,14 +81,15 @@ func TestCommandsOverTLS(t *testing.T) {
 	}
 	get := func(args ...string) result {
 		t.Helper()
-		return oprc(t, server, "", append([]string{"get", "packages", "--timeout", "5s"}, args...)...)
+		return oprc(t, server, "", append([]string{"get", "packages"}, args...)...)
 	}
 	get("--ca-file", ca).want(t, cli.ExitOK)
 	get(append(cert(dir), "--ca-file", ca)...).want(t, cli.ExitOK)
 	runIn(t.Context(), []string{"OPRC_SERVER=" + server, "OPRC_CA_FILE=" + ca}, "", "get", "packages").want(t, cli.ExitOK)
 	contains(t, get().want(t, cli.ExitUnavailable).err, "--ca-file")
 	contains(t, get("--ca-file", filepath.Join(strangers, "api-ca.crt")).want(t, cli.ExitUnavailable).err, "unknown authority")
-	contains(t, get(append(cert(strangers), "--ca-file", ca)...).want(t, cli.ExitUnavailable).err, "tls")
+	// Only this failure is retried until the timeout.
+	contains(t, get(append(cert(strangers), "--ca-file", ca, "--timeout=15s")...).want(t, cli.ExitUnavailable).err, "tls")
 	contains(t, get("--ca-file", filepath.Join(dir, "none")).want(t, cli.ExitUsage).err, "--ca-file")
 	contains(t, get("--key-file", ca).want(t, cli.ExitUsage).err, "--cert-file")
 	contains(t, oprc(t, "http://"+s.Addresses().HTTPSAddr, "", "get", "packages").want(t, cli.ExitUsage).err, "https://")

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -490,21 +491,27 @@ func TestAMissingRouteSuggestsAnOlderRelease(t *testing.T) {
 	}
 }
 
-// Fault: A server breaks each connection, and the timeout ends in the middle of a further attempt.
+// Fault: Each connection breaks or can't be made, and the timeout ends in the middle of a further attempt.
 // Expected: The error still says how the connection broke.
 func TestTimeoutKeepsTheEarlierCause(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	attempts := 0
-	err := newClient(t, nil, "http://node").repeat(ctx, Request{Method: http.MethodGet}, func(string) error {
-		if attempts++; attempts == 1 {
-			return errors.New("tls: bad certificate")
-		}
+	for _, cause := range []error{
+		errors.New("tls: bad certificate"),
+		&tls.CertificateVerificationError{Err: errors.New("unknown authority")},
+		&net.OpError{Op: "dial", Err: errors.New("no route to host")},
+	} {
+		ctx, cancel := context.WithCancel(t.Context())
+		attempts := 0
+		err := newClient(t, nil, "http://node").repeat(ctx, Request{Method: http.MethodGet}, func(string) error {
+			if attempts++; attempts == 1 {
+				return cause
+			}
+			cancel()
+			return context.DeadlineExceeded
+		})
 		cancel()
-		return context.DeadlineExceeded
-	})
-	if want := "cannot reach http://node: no answer in time; before that: tls: bad certificate"; fmt.Sprint(err) != want {
-		t.Errorf("got %v, want %s", err, want)
+		if want := "cannot reach http://node: no answer in time; before that: " + cause.Error(); fmt.Sprint(err) != want {
+			t.Errorf("got %v, want %s", err, want)
+		}
 	}
 }

@@ -119,7 +119,7 @@ func (c *Client) repeat(ctx context.Context, r Request, once func(server string)
 	// heard is the newest refusal of a server that still answers. It tells why the request failed, such as
 	// for lack of a leader, so it must not be hidden by a dead server or by our own deadline.
 	var heard *Error
-	broke := "" // how a connection broke last, which a timeout must not hide either
+	broke := "" // how a connection failed last, which a timeout must not hide either
 	for attempt := 0; ; attempt++ {
 		index := (first + attempt) % len(c.servers)
 		err := once(c.servers[index])
@@ -131,7 +131,7 @@ func (c *Client) repeat(ctx context.Context, r Request, once func(server string)
 		err = c.failure(err, r, &sent)
 		if lost, is := errors.AsType[*UnreachableError](err); is && late && broke != "" {
 			lost.Err = fmt.Errorf("%w; before that: %s", lost.Err, broke)
-		} else if is && !late && !refused {
+		} else if is && !late {
 			broke = lost.Err.Error()
 		}
 		if answered, is := errors.AsType[*Error](err); is {
