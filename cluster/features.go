@@ -45,7 +45,7 @@ var releases = []release{
 	{name: "0.6", level: vouchingFeatures, maxKind: 34},
 	{name: "0.7", level: 15, maxKind: 34},
 	copiesModules,
-	{name: "0.9", level: 17, maxKind: 34},
+	{name: "0.9", level: 18, maxKind: 36},
 }
 
 // ownFeatures is the level of this program.

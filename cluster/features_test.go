@@ -170,3 +170,15 @@ func TestPeersKnowWhoCopiesModules(t *testing.T) {
 		t.Errorf("fields of 0.8 after the upgrade: %v", err)
 	}
 }
+
+// Fault: A site joins, or a backup with sites is restored, while a node of release 0.8 runs.
+// Expected: Both are refused, because that node would stop at the entry.
+func TestSitesNeedEveryNodeUpgraded(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t, 1, testcluster.WithConfig(func(_ int, c *cluster.Config) { c.Features = 16 }))
+	for _, command := range []storage.Command{storage.PutSite{Cluster: "edge", Document: []byte("{}")}, storage.CommitRestore{ID: "r", Format: storage.SitesFormat}} {
+		if err := c.Node(0).Understood(command); model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "needs release 0.9") {
+			t.Errorf("%T: got %v", command, err)
+		}
+	}
+}

@@ -38,6 +38,8 @@ type Deps struct {
 	Inspect func(ctx context.Context, question []byte) ([]byte, error)
 	// Modules serves a connection that another node opened with DialModules; nil closes them all.
 	Modules func(ctx context.Context, c net.Conn)
+	// Sites does the same for DialSites.
+	Sites func(c net.Conn)
 	// Tracer creates the spans of commands from traced requests; nil disables them.
 	Tracer *tracing.Tracer
 	// DiskFault is for tests: a disk that fails or stalls.
@@ -62,6 +64,7 @@ type Node struct {
 	warn      func() []string
 	inspected func(ctx context.Context, question []byte) ([]byte, error)
 	modules   func(ctx context.Context, c net.Conn)
+	sites     func(c net.Conn)
 	tracer    *tracing.Tracer
 	// moduleDials maps a server id to a channel with one token for each dial in progress.
 	moduleDials sync.Map
@@ -174,7 +177,7 @@ func New(cfg Config, deps Deps) *Node {
 		base:      deps.Logger.With("node", cfg.NodeName),
 		network:   deps.Network,
 		metrics:   newNodeMetrics(deps.Metrics),
-		diskFault: deps.DiskFault, diskLook: deps.DiskSpace, warn: deps.Warnings, inspected: deps.Inspect, modules: deps.Modules, tracer: deps.Tracer,
+		diskFault: deps.DiskFault, diskLook: deps.DiskSpace, warn: deps.Warnings, inspected: deps.Inspect, modules: deps.Modules, sites: deps.Sites, tracer: deps.Tracer,
 		leader:   newLeadership(),
 		observed: make(chan raft.Observation, 16),
 		done:     make(chan struct{}),
@@ -366,6 +369,7 @@ func (n *Node) openNetwork() (err error) {
 		protocolRPC:     n.server.serve,
 		protocolInspect: n.serveInspect,
 		protocolModules: n.serveModules,
+		protocolSites:   n.serveSites,
 	}
 	return nil
 }

@@ -46,6 +46,8 @@ const (
 	protocolInspect protocol = 5
 	// protocolModules carries one call about a module.
 	protocolModules protocol = 6
+	// protocolSites carries all requests to the agents whose tunnels the peer holds.
+	protocolSites protocol = 7
 )
 
 func (p protocol) String() string {
@@ -62,6 +64,8 @@ func (p protocol) String() string {
 		return "inspect"
 	case protocolModules:
 		return "modules"
+	case protocolSites:
+		return "sites"
 	}
 	return fmt.Sprintf("protocol %d", uint8(p))
 }

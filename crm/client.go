@@ -54,6 +54,9 @@ func Reach(client Client) Cluster {
 type Kubernetes interface {
 	// SyncUnit looks at a unit, takes the steps that it needs, and returns its phase.
 	SyncUnit(ctx context.Context, from Origin, q unitphase.Question) (unitphase.Verdict, error)
+	// CacheModules has a site's agent fetch the modules of a unit, and fails with ClassPending until it has them.
+	// It then returns the unit with the agent's URLs. Without an agent it does nothing.
+	CacheModules(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.DeploymentUnit, error)
 	// RequireClaim returns an error if the claim was deleted.
 	RequireClaim(ctx context.Context, from Origin, name string) error
 	// Notes returns the notes of the units of a class (PACKAGE.CLASS), or of all units if class is

@@ -23,7 +23,7 @@ type Config struct {
 	// to the same server.
 	Clusters map[string]ClusterConfig
 	// Defaults apply where a cluster's document leaves a setting out. Only Timeout, RetryAttempts,
-	// MaxConcurrency, MaxResponseBytes, MinScale and Dialer are used.
+	// MaxConcurrency, MaxResponseBytes, MinScale, Dialer and Sites are used.
 	Defaults ClusterConfig
 	// DefaultCluster is used if a request names no cluster. If it is empty or does not exist, the
 	// cluster named default is used, or else the first by name.
@@ -73,6 +73,8 @@ type ClusterConfig struct {
 	// Dialer opens the connections to the CRM and to its Kubernetes. If it is nil, they use the machine's
 	// network.
 	Dialer Dialer
+	// Sites is used in its place if BaseURL is that of a site. If it is nil, no agent is connected.
+	Sites *Sites
 
 	// The rest is for planning, see model.Cluster.
 	Labels           map[string]string

@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -172,12 +173,15 @@ const lateText = "no answer in time"
 func (e *CallError) describeTransport(err error) {
 	var op *net.OpError
 	var timeout net.Error
+	var notSent tunnel.NotSentError
 	dialed, late := errors.As(err, &op) && op.Op == "dial", errors.Is(err, context.DeadlineExceeded) || errors.As(err, &timeout) && timeout.Timeout()
 	cannotConnect := model.Sentence(model.ReasonCannotConnect)
 	e.NotSent = true
 	switch {
 	case errors.Is(err, errNoSlot):
 		e.Reason, e.Message = ReasonNoSlot, errNoSlot.Error()
+	case errors.As(err, &notSent):
+		e.Message = string(notSent)
 	case errors.As(err, new(*net.DNSError)):
 		e.Message = "host name cannot be resolved"
 	case dialed && errors.Is(err, syscall.ECONNREFUSED):

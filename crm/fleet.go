@@ -223,6 +223,10 @@ func (c Config) resolve(cluster model.Cluster) (ClusterConfig, error) {
 	if k := cluster.Kubernetes; k != nil {
 		cfg.Kubernetes = &KubernetesConfig{Context: k.Context, Namespace: k.Namespace}
 	}
+	if cfg.site() != nil { // the agent has its own credentials, and gets none of ours
+		cfg.Auth, cfg.TLS = AuthConfig{}, TLSConfig{}
+		return cfg, cfg.Validate()
+	}
 	elsewhere := configured && serverOf(local.BaseURL) != serverOf(cluster.BaseURL)
 	if elsewhere && local.identifies() {
 		return cfg, errOtherServer

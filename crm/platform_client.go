@@ -13,6 +13,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -24,6 +25,9 @@ type platformClient struct {
 	caller
 	namespace *kube.Namespace
 	minScale  uint32
+	// site is nil if the cluster is connected directly.
+	site  *tunnel.Site
+	sites *Sites
 	// access is checked until all permissions have been confirmed. After that, a call that lacks one
 	// reports it.
 	access accessCheck
@@ -41,7 +45,7 @@ func newPlatformClient(client closingClient, cfg ClusterConfig, set *metrics.Set
 		return nil, fmt.Errorf("access to Kubernetes: %w", err)
 	}
 	logger.Debug("using Kubernetes to change and watch units", "cluster", cfg.Name)
-	return &platformClient{closingClient: client, caller: newCaller(cfg, set), namespace: namespace, minScale: cfg.MinScale}, nil
+	return &platformClient{closingClient: client, caller: newCaller(cfg, set), namespace: namespace, minScale: cfg.MinScale, site: cfg.site(), sites: cfg.Sites}, nil
 }
 
 // Health implements Client. It also reports missing permissions.
@@ -73,7 +77,11 @@ func (c *platformClient) Deploy(ctx context.Context, from Origin, unit model.Dep
 	if err := c.checkClass(unit); err != nil {
 		return model.CRMResponse{}, err
 	}
-	err := c.inNamespace(ctx, CallDeploy, from, func(ctx context.Context) error {
+	unit, err := c.CacheModules(ctx, from, unit)
+	if err != nil {
+		return model.CRMResponse{}, err
+	}
+	err = c.inNamespace(ctx, CallDeploy, from, func(ctx context.Context) error {
 		if unit.HasSecrets() {
 			if err := c.namespace.PrepareSecrets(ctx, &unit); err != nil {
 				return err
@@ -82,7 +90,7 @@ func (c *platformClient) Deploy(ctx context.Context, from Origin, unit model.Dep
 		if unit.Volume != nil {
 			return c.prepareVolume(ctx, &unit)
 		}
-		if err := c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, nil); !errors.Is(err, kube.ErrForbidden) {
+		if err := c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, nil, unit.Functions...); !errors.Is(err, kube.ErrForbidden) {
 			return err
 		}
 		return nil

@@ -39,7 +39,7 @@ func (c *platformClient) prepareVolume(ctx context.Context, unit *model.Deployme
 	if _, err := c.fitClaim(ctx, unit); err != nil {
 		return err
 	}
-	return c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, unit.Volume)
+	return c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, unit.Volume, unit.Functions...)
 }
 
 // fitClaim creates or expands the claim of a unit. refusal is why the claim cannot get the requested

@@ -17,6 +17,9 @@ type Dialer interface {
 
 // newDialer returns the dialer for one CRM.
 func newDialer(cfg ClusterConfig) Dialer {
+	if site := cfg.site(); site != nil {
+		return site
+	}
 	if cfg.Dialer != nil {
 		return cfg.Dialer
 	}

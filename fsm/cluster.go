@@ -78,6 +78,9 @@ func (a *applier) deleteCluster(p storage.Proposal, c storage.DeleteCluster) (st
 	if err := a.dropUnits(p, c.Name, units); err != nil {
 		return storage.Result{}, err
 	}
+	if err := a.revokeSite(c.Name); err != nil {
+		return storage.Result{}, err
+	}
 	if err := a.removePresent(storage.KindClusterHealth, c.Name, storage.ClusterHealthKey(c.Name)); err != nil {
 		return storage.Result{}, err
 	}

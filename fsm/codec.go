@@ -77,10 +77,13 @@ const (
 	kindPutScript           kind = 33
 	// kindRecordCreated is a kindRecordDeployment that includes the deployment's creation time.
 	kindRecordCreated kind = 34
+	kindPutSite       kind = 35
+	// kindCommitSitesRestore is a CommitRestore of a backup with sites.
+	kindCommitSitesRestore kind = 36
 )
 
 // MaxKind is the newest kind of command.
-const MaxKind = byte(kindRecordCreated)
+const MaxKind = byte(kindCommitSitesRestore)
 
 // PeekKind returns the kind of an encoded proposal, even one that this program does not know, or 0
 // if there is none. For a wrapped proposal it returns the newer of the two kinds, because a release
@@ -232,6 +235,8 @@ func appendCommand(b []byte, command storage.Command) (k kind, key string, _ []b
 		return kindPutScript, c.Package, appendText(appendText(b, c.Class), c.Document), nil
 	case storage.PutCluster:
 		return kindPutCluster, c.Name, appendCluster(b, c), nil
+	case storage.PutSite:
+		return kindPutSite, c.Cluster, appendText(appendText(b, c.Before), c.Document), nil
 	case storage.DeleteCluster:
 		b = binary.AppendUvarint(b, c.IfMatch)
 		return kindDeleteCluster, c.Name, appendBool(b, c.Force), nil
@@ -368,7 +373,7 @@ func PeekKey(encoded []byte) string {
 		return storage.ScriptPrefix + key
 	case kindPutDeployment, kindPutDeploymentKept, kindDeleteDeployment, kindRecordUnitStatus, kindRecordDeployment, kindRecordCreated, kindTakeOver:
 		return storage.DeploymentPrefix + key
-	case kindPutCluster:
+	case kindPutCluster, kindPutSite:
 		return storage.ClusterPrefix + key
 	case kindRecordAuditHash:
 		return string(storage.AuditHashesOf(key))
@@ -418,13 +423,15 @@ func (d *decoder) command(k kind, key string) storage.Command {
 		c := storage.PutCluster{Name: key, Mode: d.mode(), IfMatch: d.uvarint(), Document: d.text()}
 		c.ManagedBy = model.ClusterManager(d.text())
 		return c
+	case kindPutSite:
+		return storage.PutSite{Cluster: key, Before: d.text(), Document: d.text()}
 	case kindDeleteCluster:
 		return storage.DeleteCluster{Name: key, IfMatch: d.uvarint(), Force: d.bool()}
 	case kindRecordClusterHealth:
 		return d.clusterHealth()
 	case kindRecordEvents:
 		return storage.EncodedEvents{Events: d.events()}
-	case kindStageRestore, kindAbortRestore, kindCommitRestore, kindCommitNewerRestore, kindCommitProjectsRestore:
+	case kindStageRestore, kindAbortRestore, kindCommitRestore, kindCommitNewerRestore, kindCommitProjectsRestore, kindCommitSitesRestore:
 		return d.restore(k, key)
 	case kindPutAccess, kindDeleteAccess:
 		return d.access(k)

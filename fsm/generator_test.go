@@ -120,6 +120,9 @@ func (g *generator) command() storage.Command {
 	case 12, 13, 18, 19, 20:
 		return g.putCluster()
 	case 14:
+		if g.IntN(3) == 0 {
+			return storage.PutSite{Cluster: g.name("env", 4), Before: []byte([]string{"", "{}"}[g.IntN(2)]), Document: []byte(`{"token":"a"}`)}
+		}
 		return storage.DeleteCluster{Name: g.name("env", 4), IfMatch: g.ifMatch(), Force: g.IntN(3) == 0}
 	case 15:
 		return g.health()

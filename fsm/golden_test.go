@@ -129,6 +129,8 @@ func goldenProposals() map[string]storage.Proposal {
 			Observed: &model.DeploymentObserved{ObservedGeneration: 2, Condition: model.DeploymentRunning},
 		}),
 		"put_script":           propose(storage.PutScript{Package: "p", Class: "C", Document: []byte(`"package_name":"p"`)}),
+		"put_site":             propose(storage.PutSite{Cluster: "edge", Before: []byte(`{}`), Document: []byte(`{"token":"a"}`)}),
+		"commit_sites_restore": propose(storage.CommitRestore{ID: "r", Parts: 1, Format: storage.SitesFormat}),
 		"update_runtime_state": propose(storage.UpdateRuntimeState{Key: "s", IfMatch: 6, Document: []byte(`"key":"s"`)}),
 		"put_package_forced": propose(storage.PutPackage{
 			Name: "shop", Mode: storage.Update, IfMatch: 1000, Document: []byte(`"name":"shop"`),

@@ -184,6 +184,8 @@ func (a *applier) apply(p storage.Proposal) (storage.Result, error) {
 		return a.putScript(p, c)
 	case storage.PutCluster:
 		return a.putCluster(p, c)
+	case storage.PutSite:
+		return a.putSite(c)
 	case storage.DeleteCluster:
 		return a.deleteCluster(p, c)
 	case storage.RaiseFormat:

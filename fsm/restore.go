@@ -80,6 +80,9 @@ func (a *applier) commitRestore(c storage.CommitRestore) (storage.Result, error)
 	if err := a.keepProjects(); err != nil {
 		return storage.Result{}, err
 	}
+	if err := a.keepSitesFormat(); err != nil {
+		return storage.Result{}, err
+	}
 	note, err := json.Marshal(storage.Restored{ID: c.ID, Index: a.index, FromCluster: header.ClusterID, FromIndex: header.Index})
 	if err != nil {
 		return storage.Result{}, err
@@ -141,7 +144,8 @@ func (a *applier) replaceState(c storage.CommitRestore, takesAccess bool) error 
 	stays := func(key []byte) bool {
 		return clustersOwn(key) || !takesAccess && bytes.HasPrefix(key, []byte(storage.AccessPrefix))
 	}
-	old := &stateCursor{tx: a.tx, stays: stays}
+	// The backup only adds records of sites. A present one is newer, and may say that a token is revoked.
+	old := &stateCursor{tx: a.tx, stays: func(key []byte) bool { return stays(key) || isSite(key) }}
 	_, err := backup.Read(backup.StagedFile(a.tx, c.ID, c.Parts), func(key, value []byte) error {
 		if stays(key) {
 			return nil
@@ -150,7 +154,7 @@ func (a *applier) replaceState(c storage.CommitRestore, takesAccess bool) error 
 			return err
 		}
 		present, err := a.tx.Get(key)
-		if err != nil || bytes.Equal(present, value) {
+		if err != nil || bytes.Equal(present, value) || present != nil && isSite(key) {
 			return err
 		}
 		return a.change(bytes.Clone(key), present, bytes.Clone(value))

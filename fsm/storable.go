@@ -98,6 +98,9 @@ func (c *storableCheck) ofPlatform(command storage.Command) {
 			c.access(r.Key)
 			c.document(r.Document)
 		}
+	case storage.PutSite:
+		c.name("cluster", command.Cluster)
+		c.document(command.Document)
 	case storage.RecordAuditHash:
 		c.name("node", command.Node)
 		c.term("hash", command.Hash)

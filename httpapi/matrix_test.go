@@ -32,7 +32,7 @@ const public model.Role = "public"
 // leastRoles lists the minimum role of every operation. It is written by hand, not derived from the
 // route table, so that it catches mistakes there.
 var leastRoles = map[model.Role][]string{
-	public: {"listDoors", "login", "logout", "beginLogin", "finishLogin", "health", "livez", "readyz", "openapi", "schema", "ui", "console", "getArtifact"},
+	public: {"listDoors", "login", "logout", "beginLogin", "finishLogin", "health", "livez", "readyz", "openapi", "schema", "ui", "console", "getArtifact", "openTunnel"},
 	model.RoleViewer: {
 		"listPackages", "getPackage", "listDeployments", "getDeployment", "getDeploymentPlan", "getDeploymentTree", "getPackageTree", "getTrends", "listRevisions", "getRevision", "diffRevisions",
 		"listDeploymentEvents", "listUnits", "getClusterMappings", "getEnvMappings", "listClasses", "listFunctions", "listRecords",
@@ -48,7 +48,7 @@ var leastRoles = map[model.Role][]string{
 		"putArtifact", "compileScript", "buildScript", "testScript", "deployScript",
 	},
 	model.RoleOperator: {
-		"createCluster", "putCluster", "deleteCluster", "cordonCluster", "uncordonCluster", "drainCluster", "leaveControlPlane",
+		"createCluster", "putCluster", "deleteCluster", "cordonCluster", "uncordonCluster", "drainCluster", "joinCluster", "revokeAgent", "leaveControlPlane",
 		"removeMember", "transferLeader", "compactNode", "setLogLevel", "pruneModules", "joinControlPlane", "listSnapshots", "runSnapshot", "testWebhook",
 	},
 	model.RoleAdmin: {

@@ -1882,6 +1882,68 @@ paths:
           $ref: '#/components/responses/E507'
         default:
           $ref: '#/components/responses/Error'
+  /api/v1/clusters/{name}/agent:
+    post:
+      operationId: joinCluster
+      tags: [clusters]
+      summary: "Issue a token for a cluster's agent"
+      description: >-
+        Registers the cluster if it is new. Its present token or direct connection stays until an agent connects with the new
+        token. The request is refused with 412 while a node runs release 0.8 or earlier.
+      parameters:
+        - $ref: '#/components/parameters/name'
+        - $ref: '#/components/parameters/dryRun'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                namespace: {type: string, description: "The namespace of the CRM. It is required unless the registered cluster has one."}
+                labels: {type: object, additionalProperties: {type: string}, description: "Labels to add to the cluster."}
+                environments: {type: array, items: {type: string}, description: "Environments to add to the cluster."}
+                replace: {type: boolean, description: "Admits the agent although the cluster's units run in another namespace or Kubernetes."}
+      responses:
+        '200':
+          description: The settings for the agent.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [namespace]
+                properties:
+                  token: {type: string, description: "The site's token. It is shown only once, and opens only this cluster's tunnel. A dry run has none."}
+                  namespace: {type: string}
+                  url: {type: string, description: "The setting `agents.url`, or else `server.public_url`."}
+                  image: {type: string, description: "The setting `agents.image`."}
+                  authorities: {type: string, description: "The certificates that the agent should trust, in PEM form."}
+        default:
+          $ref: '#/components/responses/Error'
+    delete:
+      operationId: revokeAgent
+      tags: [clusters]
+      summary: "Revoke the token of a cluster's agent"
+      description: The agent is disconnected within 10 seconds. The cluster's units keep running.
+      parameters:
+        - $ref: '#/components/parameters/name'
+      responses:
+        '204':
+          description: The cluster has no valid token.
+        default:
+          $ref: '#/components/responses/Error'
+  /api/v1/tunnel:
+    get:
+      operationId: openTunnel
+      tags: [clusters]
+      summary: "Open the tunnel of an agent"
+      description: >-
+        This WebSocket is only for `oprc-pm agent`, and for nodes that share an etcd. An agent must send its site's token, whatever
+        `auth.mode` is. Access tokens are refused.
+      responses:
+        '101':
+          description: The connection is the tunnel now.
+        default:
+          $ref: '#/components/responses/Error'
   /api/v1/clusters/{name}/units:
     get:
       operationId: listClusterUnits
@@ -2846,6 +2908,11 @@ paths:
       responses:
         '200':
           description: The module.
+          content:
+            application/wasm:
+              schema: {type: string, format: binary}
+        '206':
+          description: The end of the module, if the request has a `Range` that reaches to its end.
           content:
             application/wasm:
               schema: {type: string, format: binary}
@@ -6124,6 +6191,7 @@ components:
             dead_methods: {type: string, description: "The names of the methods that fail because their module did not load, or `all`."}
             retries: {type: integer, description: "How many times the data grid has started again after a failure, counted since the modules last loaded."}
             never_ran: {type: boolean, description: "True if the unit was seen before its data grid first started, and has not run since."}
+            cached: {type: boolean, description: "True if the data grid gets all modules from its site's agent, and so can start while the site is offline."}
             inherited: {type: boolean, description: "True if the data grid process may have started before this release of the control plane was running."}
         volume:
           $ref: '#/components/schemas/UnitVolume'
@@ -6255,7 +6323,7 @@ components:
         weight:
           type: integer
           description: 'The cluster''s share of new units, from 0 to 10,000. A cluster of weight 200 gets about twice as many units as a cluster of the same size with weight 100. With 0, it gets only the deployments that name it. A change does not move existing units.'
-          x-default: '100'
+          x-default: '100, or 0 with an agent'
           x-change: nothing
         capacity:
           type: integer
@@ -6367,6 +6435,14 @@ components:
         since: {type: string, format: date-time, description: "When the status last changed. Absent if the status was never known."}
         circuit: {type: string, enum: [closed, open, half_open], description: "The state of the circuit breaker for calls to the CRM. `closed`: calls are sent. `open`: no calls are sent. `half_open`: only probes are sent. Absent if the cluster is not being probed."}
         in_place: {type: boolean, description: "True if units in this cluster can be changed in place, without losing their objects."}
+        agent:
+          type: object
+          description: "The state of the cluster's agent. Absent if the cluster is connected directly."
+          required: [connected]
+          properties:
+            connected: {type: boolean}
+            since: {type: string, format: date-time, description: "When the agent connected, or when the leader first missed it. Absent if no agent has ever connected."}
+            version: {type: string, description: "The release of the agent that connected last."}
         access_unknown: {type: boolean, description: "True if the cluster's Kubernetes has not answered whether the node's credentials suffice. A new persistent class waits for that answer."}
         fence:
           type: object

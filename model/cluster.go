@@ -19,7 +19,8 @@ type Cluster struct {
 	// Environments are additional names by which deployments may target the cluster.
 	Environments []string `json:"environments,omitempty"`
 	// Weight shifts the balance of load: a cluster of weight 200 gets twice as many units as one of
-	// 100. With 0, it only gets deployments that target it by name. The default is 100.
+	// 100. With 0, it only gets deployments that target it by name. The default is 100, and 0 for a
+	// cluster with an agent.
 	Weight *uint32 `json:"weight,omitempty"`
 	// Capacity is the maximum number of units in the cluster. If unset, the limit that the CRM
 	// reports applies, if any.
@@ -49,6 +50,9 @@ type Cluster struct {
 	Health *ClusterHealth `json:"health,omitempty" bind:"ignored"`
 	Units  *int           `json:"units,omitempty" bind:"ignored"`
 }
+
+// DefaultWeight is the weight of a directly connected cluster that sets none.
+const DefaultWeight = 100
 
 // The members that Cluster.Detected may name.
 const (

@@ -35,6 +35,8 @@ type ClusterHealth struct {
 	// Fence is the fencing state between this control plane and the CRM. It is unset until there is
 	// one.
 	Fence *ClusterFence `json:"fence,omitempty"`
+	// Agent is set for a cluster that is reached through an agent.
+	Agent *AgentStatus `json:"agent,omitempty"`
 }
 
 // ClusterFence records the terms by which a CRM knows a control plane, so that the CRM can reject a

@@ -73,6 +73,9 @@ func (c *Cluster) SetDefaults() {
 			c.Detected = append(slices.Clone(c.Detected), DetectedProtocol)
 		}
 	}
+	if c.Weight == nil && IsSiteURL(c.BaseURL) { // a site may be stolen, so it gets only what is meant for it
+		c.Weight = new(uint32)
+	}
 	if c.Auth != nil && c.Auth.Type == "" {
 		c.Auth.Type = ClusterAuthNone
 	}

@@ -34,6 +34,8 @@ type UnitModules struct {
 	NeverRan bool `json:"never_ran,omitempty"`
 	// Inherited: the process may be older than this release of the control plane.
 	Inherited bool `json:"inherited,omitempty"`
+	// Cached: the data grid gets all modules from its site's agent, and so can start while the site is offline.
+	Cached bool `json:"cached,omitempty"`
 }
 
 // HasModules reports whether a function of the unit is a WebAssembly module.

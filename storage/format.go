@@ -25,6 +25,9 @@ const (
 	// document to users of other projects. It would also leave scripts behind when it deletes their
 	// package.
 	ProjectsFormat = 4
+	// SitesFormat is the format of a state with the records of sites. A release that does not know it could
+	// reach no site, and would move deployments away from them.
+	SitesFormat = 5
 )
 
 // Format returns the format of the state behind r. Every copy of the state records it in its

@@ -23,6 +23,7 @@ import "fmt"
 //	index/event/KIND/NAME\0SEQUENCE(20)
 //	requests/INDEX(8 bytes, big endian)   request ids and results of one entry
 //	scripts/PACKAGE/CLASS                 document: a source and its build output
+//	sites/CLUSTER                         JSON of Site
 //	system/cluster_id                     text, minted by the first entry
 //	system/event_sequence                 decimal text: the sequence of the newest event
 //	system/event_sequence_sent            JSON: how far events were sent to each webhook, see EventsSent

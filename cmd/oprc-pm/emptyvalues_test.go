@@ -33,11 +33,11 @@ var harmlessWhenEmpty = map[string][]string{
 		"token revoke --project", "token rotate --project", "webhook --project",
 	},
 	"the command refuses it by itself": {
-		"apply --dry-run", "delete --dry-run", "--image", "get --disabled", "dev --apply", "--http-addr", "--cluster-addr", "--gossip-addr",
+		"apply --dry-run", "delete --dry-run", "apply --image", "diff --image", "plan --image", "get --disabled", "dev --apply", "--http-addr", "--cluster-addr", "--gossip-addr",
 		"objects copy --gateway", "create cluster --url", "crm-sim --name", "tls init --name",
 	},
 	"grants or serves less than a value would": {
-		"--cert-file", "--key-file", "token create --role", "create cluster --environment", "create cluster --username", "tls --host",
+		"--cert-file", "--key-file", "token create --role", "create cluster --environment", "clusters join --environment", "create cluster --username", "tls --host",
 		"crm-sim --control-listen", "crm-sim --grpc-listen", "crm-sim --kubeconfig",
 	},
 	"the default is as safe as any value": {

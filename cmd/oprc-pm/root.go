@@ -40,7 +40,7 @@ func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 
 // helpGroups gives the section of the help for each command that is not under "Use".
 var helpGroups = map[string]string{
-	"server": "node", "dev": "node", "gitops": "node", "crm-sim": "node", "check": "node",
+	"server": "node", "dev": "node", "agent": "node", "gitops": "node", "crm-sim": "node", "check": "node",
 	"tls": "other", "takeover": "other", "audit": "other", "debug": "other", "bench": "other", "version": "other", "completion": "other",
 }
 

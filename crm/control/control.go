@@ -84,6 +84,8 @@ type Deps struct {
 	// MissingModule returns an error if one of the URLs leads to a module of this control plane that no node
 	// has. It may be nil.
 	MissingModule func(ctx context.Context, urls []string) error
+	// Agent is health.Deps.Agent.
+	Agent func(ctx context.Context, cluster string, answered bool) (status model.AgentStatus, excused bool)
 	// Tracer creates spans for calls to CRMs. If it is nil, no spans are created.
 	Tracer *tracing.Tracer
 	// Now is the clock for recorded times; nil means time.Now.
@@ -123,7 +125,7 @@ func New(cfg Config, deps Deps) (*Control, error) {
 	var err error
 	if c.monitor, err = health.NewMonitor(cfg.Health, health.Deps{
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory,
-		Configured: c.configured, Admitted: c.admitted, Detected: c.detected.add, Standing: c.ownTerm,
+		Configured: c.configured, Admitted: c.admitted, Detected: c.detected.add, Standing: c.ownTerm, Agent: deps.Agent,
 		Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now,
 	}); err != nil {
 		return nil, fmt.Errorf("create health monitor: %w", err)

@@ -26,6 +26,8 @@ type unitCall struct {
 	from  crm.Origin
 	// successors are the units that receive the objects of a leaving unit.
 	successors []model.UnitStatus
+	// replacement is the planned unit in the cluster of a unit that is being deleted, if there is one.
+	replacement *model.DeploymentUnit
 	// peers are the deployment's running units in other clusters. They are set only with replaceGrid.
 	peers []model.UnitStatus
 	// late means that the call comes long after the request that caused it.
@@ -116,6 +118,11 @@ func (r *run) due(in input, wanted map[storage.UnitRef]model.DeploymentUnit, uni
 		}
 		if leaves {
 			next.successors = successors
+		}
+		if planned := in.desired.plan.Units; call == callDelete && record.GridPod != "" {
+			if at := slices.IndexFunc(planned, func(u model.DeploymentUnit) bool { return u.TargetCluster == record.Cluster }); at >= 0 {
+				next.replacement = &planned[at]
+			}
 		}
 		if call == callDeploy && r.capabilitiesOf(record.Cluster).Platform {
 			next.unit = in.desired.plan.AsDeployed(unit)
@@ -267,6 +274,8 @@ func makeCall(ctx context.Context, cluster crm.Cluster, c unitCall) callResult {
 		o.err = crm.NoAccess(c.record.Cluster, c.call) // the CRM would run the unit without them
 	case sends && cluster.Kubernetes != nil && c.claimUsed:
 		o.err = cluster.Kubernetes.RequireClaim(ctx, c.from, c.record.Volume.Claim)
+	case cluster.Kubernetes != nil && c.replacement != nil && c.replacement.HasModules():
+		_, o.err = cluster.Kubernetes.CacheModules(ctx, c.from, *c.replacement) // the old data grid serves during the download
 	}
 	if o.err != nil {
 		return o

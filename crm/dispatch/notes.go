@@ -43,12 +43,15 @@ type noteIndex struct {
 	// refusing holds the clusters whose last listing failed quickly. The fault may be over, and asking
 	// costs little, so each new deployment asks them itself.
 	refusing map[string]bool
+	// sites holds the environments of each site of weight 0. Such a site may be stolen or stalled, so it has no
+	// goroutine: only the deployments that name it ask it, wait for it, and believe it.
+	sites map[string][]string
 }
 
 func newNoteIndex() *noteIndex {
 	x := &noteIndex{
 		listers: map[string]chan struct{}{}, listed: make(chan struct{}),
-		unrecorded: map[string][]storage.UnitRef{}, refusing: map[string]bool{},
+		unrecorded: map[string][]storage.UnitRef{}, refusing: map[string]bool{}, sites: map[string][]string{},
 	}
 	close(x.listed)
 	return x
@@ -80,7 +83,7 @@ func (r *run) listChanged(c inventory.Change) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	same := c.Before != nil && c.After != nil && sameTime(c.Before.Spec.CreatedAt, c.After.Spec.CreatedAt) &&
-		c.Before.Spec.BaseURL == c.After.Spec.BaseURL && reflect.DeepEqual(c.Before.Spec.Kubernetes, c.After.Spec.Kubernetes)
+		!inventory.IsAside(&c.After.Spec) && c.Before.Spec.BaseURL == c.After.Spec.BaseURL && reflect.DeepEqual(c.Before.Spec.Kubernetes, c.After.Spec.Kubernetes)
 	if again := x.listers[c.Cluster]; again != nil && !same {
 		close(again)
 		delete(x.listers, c.Cluster)
@@ -104,6 +107,11 @@ func (r *run) listAgain(cluster string) {
 // The caller holds notes.mu.
 func (r *run) startLister(cluster string) {
 	x := r.notes
+	delete(x.sites, cluster)
+	if view, _ := r.deps.Inventory.Cluster(cluster); inventory.IsAside(&view.Spec) {
+		x.sites[cluster] = view.Spec.Environments
+		return
+	}
 	if x.ctx == nil || x.listers[cluster] != nil || !r.capabilitiesOf(cluster).Seen() {
 		return
 	}
@@ -236,6 +244,16 @@ func (r *run) listNotes(ctx context.Context, cluster string) error {
 	return nil
 }
 
+// sitesOf returns the sites of weight 0 that a deployment names. The caller holds mu.
+func (x *noteIndex) sitesOf(d *model.Deployment) (named []string) {
+	for site, environments := range x.sites {
+		if inventory.Names(d, site, environments) {
+			named = append(named, site)
+		}
+	}
+	return named
+}
+
 // isForbidden reports whether Kubernetes refused a call for its credentials or rights.
 func isForbidden(err error) bool {
 	var failed *crm.CallError
@@ -244,11 +262,11 @@ func isForbidden(err error) bool {
 
 // clustersOf returns the clusters in which a deployment may have units without a record. While first
 // listings are under way, listed is closed when they have ended; otherwise it is nil.
-func (x *noteIndex) clustersOf(key string) (clusters []string, listed <-chan struct{}) {
+func (x *noteIndex) clustersOf(d *model.Deployment) (clusters []string, listed <-chan struct{}) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	clusters = slices.Collect(maps.Keys(x.refusing))
-	for _, ref := range x.unrecorded[key] {
+	clusters = slices.AppendSeq(x.sitesOf(d), maps.Keys(x.refusing))
+	for _, ref := range x.unrecorded[d.Key] {
 		clusters = append(clusters, ref.Cluster)
 	}
 	slices.Sort(clusters)

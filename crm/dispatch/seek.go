@@ -21,6 +21,9 @@ const (
 	sought
 )
 
+// maxFound limits the units of one deployment that a cluster can have recorded. A rollout leaves at most two.
+const maxFound = 8
+
 // seekingAtOnce is how many clusters one search queries concurrently.
 const seekingAtOnce = 8
 
@@ -40,7 +43,7 @@ func (r *run) seek(ctx context.Context, s storedState) bool {
 		r.queue.addAfter(d.Key, r.backoff(d.Key))
 		return true
 	}
-	clusters, listed := r.notes.clustersOf(d.Key)
+	clusters, listed := r.notes.clustersOf(&d)
 	needed := listed != nil || len(clusters) > 0 || r.seeksClaim(s)
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -62,13 +65,13 @@ func (r *run) seek(ctx context.Context, s storedState) bool {
 func (r *run) search(ctx context.Context, s storedState, k *deploymentCache) {
 	var group errgroup.Group
 	group.SetLimit(seekingAtOnce)
-	clusters, _ := r.notes.clustersOf(s.deployment.Key)
+	clusters, _ := r.notes.clustersOf(&s.deployment)
 	for _, cluster := range clusters {
 		group.Go(func() error { r.searchIn(ctx, s.deployment, cluster); return nil })
 	}
 	if r.seeksClaim(s) {
 		r.notes.mu.Lock()
-		clusters = slices.Collect(maps.Keys(r.notes.listers))
+		clusters = slices.AppendSeq(r.notes.sitesOf(&s.deployment), maps.Keys(r.notes.listers))
 		r.notes.mu.Unlock()
 		for _, cluster := range clusters {
 			group.Go(func() error { r.searchClaim(ctx, &s.deployment, cluster, k); return nil })
@@ -105,5 +108,6 @@ func (r *run) notesOf(ctx context.Context, cluster string, kubernetes crm.Kubern
 	if isForbidden(err) {
 		return nil, nil // treated like missing access
 	}
-	return slices.DeleteFunc(notes, func(note crm.Note) bool { return note.Deployment != key }), err
+	notes = slices.DeleteFunc(notes, func(note crm.Note) bool { return note.Deployment != key })
+	return notes[:min(len(notes), maxFound)], err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -38,13 +39,18 @@ func (l *comparer) recognize(ctx context.Context, client crm.Client, proven []mo
 	return strangers
 }
 
-// deployed reports whether a deployment with this key exists.
+// deployed reports whether a deployment with this key exists, and may have a unit in the cluster.
 func (l *comparer) deployed(ctx context.Context, key string) (exists bool) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.StoreTimeout)
 	defer cancel()
+	view, _ := l.deps.Inventory.Cluster(l.name)
 	_, err := l.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) error {
 		document, err := reader.Get(storage.DeploymentKey(key))
-		exists = document != nil
+		if exists = document != nil; exists && inventory.IsAside(&view.Spec) {
+			var d model.Deployment
+			d, err = model.ParseDeployment(document)
+			exists = inventory.Names(&d, l.name, view.Spec.Environments)
+		}
 		return err
 	})
 	return err == nil && exists

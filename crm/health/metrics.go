@@ -49,14 +49,27 @@ func circuitName(cluster string) string {
 	return fmt.Sprintf(`oprc_crm_cluster_circuit{cluster=%q}`, cluster)
 }
 
+func agentName(cluster string) string {
+	return fmt.Sprintf(`oprc_crm_agent_connected{cluster=%q}`, cluster)
+}
+
 // show publishes a cluster's state.
 func (m *monitorMetrics) show(cluster string, s *state) {
 	m.set.GetOrCreateGauge(statusName(cluster), nil).Set(float64(severity[s.health.Status]))
 	m.set.GetOrCreateGauge(circuitName(cluster), nil).Set(circuitLevel[s.circuit])
+	switch agent := s.health.Agent; {
+	case agent == nil:
+		m.set.UnregisterMetric(agentName(cluster))
+	case agent.Connected:
+		m.set.GetOrCreateGauge(agentName(cluster), nil).Set(1)
+	default:
+		m.set.GetOrCreateGauge(agentName(cluster), nil).Set(0)
+	}
 }
 
 // hide removes the metrics that show published.
 func (m *monitorMetrics) hide(cluster string) {
 	m.set.UnregisterMetric(statusName(cluster))
 	m.set.UnregisterMetric(circuitName(cluster))
+	m.set.UnregisterMetric(agentName(cluster))
 }

@@ -41,6 +41,8 @@ type Deps struct {
 	// Detected is called when a probe detects a setting that belongs in the cluster's document: the
 	// CRM speaks gRPC, or its Kubernetes is accessible. It must not block. May be nil.
 	Detected func(cluster string)
+	// Agent is sites.Hub.Agent. If it is nil, sites are probed like other clusters.
+	Agent func(ctx context.Context, cluster string, answered bool) (status model.AgentStatus, excused bool)
 	// Standing returns how CRMs identify this control plane: its name, and its term before each
 	// CRM's recorded base is added. If it is nil, the monitor does not track terms.
 	Standing func(term uint64) (self string, own uint64)

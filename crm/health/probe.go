@@ -40,6 +40,9 @@ func (m *Monitor) probeWithin(ctx context.Context, cluster model.Cluster, timeou
 			m.deps.Detected(cluster.Name)
 		}
 	}
+	if m.deps.Agent != nil && model.IsSiteURL(cluster.BaseURL) && ctx.Err() == nil {
+		m.addAgent(ctx, cluster.Name, &o)
+	}
 	if ctx.Err() == nil {
 		m.metrics.probed(o)
 	}

@@ -65,7 +65,11 @@ func (m *Monitor) Refresh(ctx context.Context, cluster string) (model.ClusterHea
 			health = live
 		}
 	}
+	if o.excused {
+		return health, nil
+	}
 	s := state{health: health}
+	s.takeAgent(o.agent, now)
 	v := verdict{model.ClusterUnhealthy, o.reason, o.message}
 	switch o.outcome {
 	case answered:

@@ -113,11 +113,12 @@ const (
 // messages and the CRM's unit count do not trigger a write; they are only written along with other
 // changes.
 func significant(recorded, now model.ClusterHealth) bool {
-	return saysWhatToDo(now.Reason) && recorded.Message != now.Message || recorded.Status != now.Status || recorded.Reason != now.Reason || recorded.Circuit != now.Circuit ||
+	lostSite := now.Agent != nil && now.Circuit == model.CircuitOpen // its message says which part has failed
+	return (saysWhatToDo(now.Reason) || lostSite) && recorded.Message != now.Message || recorded.Status != now.Status || recorded.Reason != now.Reason || recorded.Circuit != now.Circuit ||
 		recorded.ClusterName != now.ClusterName || differ(recorded.CRMVersion, now.CRMVersion) ||
 		recorded.InPlace != now.InPlace || recorded.AccessUnknown != now.AccessUnknown || differ(recorded.Fence, now.Fence) || differ(recorded.NodeCount, now.NodeCount) || differ(recorded.ReadyNodes, now.ReadyNodes) ||
 		apart(recorded.Availability, now.Availability, availabilityStep) ||
-		loadDiffers(recorded.Load, now.Load)
+		loadDiffers(recorded.Load, now.Load) || agentDiffers(recorded.Agent, now.Agent)
 }
 
 // saysWhatToDo reports whether the message for a reason names something that an operator must fix

@@ -264,6 +264,10 @@ func (r *run) probed(ctx context.Context, e *entry, o observation, doubtful bool
 	if !o.absent {
 		e.absent = 0
 	}
+	if o.excused {
+		r.plan(e, r.m.cfg.retryAfter()/2)
+		return news{}
+	}
 	first := e.untouched
 	n = r.take(e, o)
 	if e.held && !(e.state.asks && o.outcome == answered) {
@@ -315,7 +319,7 @@ func (r *run) take(e *entry, o observation) news {
 	n.needsHand = needsHand(next.health.Reason) && before.health.Reason != next.health.Reason
 	n.opened = before.allowed() && !next.allowed()
 	n.admitted = !before.allowed() && next.allowed()
-	if n.changed {
+	if n.changed || agentDiffers(before.health.Agent, next.health.Agent) {
 		r.m.metrics.show(next.name, &next)
 	}
 	return n

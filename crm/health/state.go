@@ -134,6 +134,9 @@ type observation struct {
 	terms *answeredTerm
 	// twice means that a second probe was sent while the first was unanswered, and it failed too.
 	twice bool
+	// agent is set by the probe of a site. excused means that the probe failed because a node has ended.
+	agent   *model.AgentStatus
+	excused bool
 }
 
 // failed reports whether the CRM should have answered but did not.

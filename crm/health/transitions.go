@@ -13,6 +13,12 @@ import (
 // the monotonic time for measuring durations; wall is the time to record.
 func advance(cfg Config, s state, o observation, now, wall time.Time) (next state, changed bool, events []model.Event) {
 	before := s.health
+	if o.excused {
+		return s, false, nil
+	}
+	if o.terms == nil && !o.call {
+		s.takeAgent(o.agent, wall)
+	}
 	switch {
 	case o.terms != nil:
 		told, news := s.takeTerm(*o.terms, wall)
@@ -113,6 +119,9 @@ func (s *state) takeCall(cfg Config, o observation, now, wall time.Time) {
 			s.calls, s.probes.score = row{}, 0
 		}
 		return
+	}
+	if s.health.Agent != nil {
+		return // all calls fail together when a tunnel moves to another node, so only probes judge a site
 	}
 	s.forgetOldCalls(cfg, now)
 	s.calls.add(o.weight())

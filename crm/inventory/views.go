@@ -106,14 +106,11 @@ func (v *ClusterView) Info() model.ClusterInfo {
 	}
 }
 
-// usualWeight is the weight of a cluster that sets none.
-const usualWeight = 100
-
 func (v *ClusterView) weight() uint32 {
 	if v.Spec.Weight != nil {
 		return *v.Spec.Weight
 	}
-	return usualWeight
+	return model.DefaultWeight
 }
 
 // capacity returns the capacity from the document, or else the one that the CRM reports; nil means

@@ -21,7 +21,7 @@ func (n *Namespace) Change(ctx context.Context, id string, functions []model.Fun
 	if err != nil {
 		return err
 	}
-	wanted := asWritten(functions)
+	wanted := u.asWritten(functions)
 	if !sameGrid(u.runtime.Spec.Functions, wanted) {
 		return invalid("an in-place change cannot add, remove, rename or reorder functions, or move modules")
 	}

@@ -12,6 +12,8 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/oprc/oprc-pm/crm/tunnel"
 )
 
 // The kinds of errors, for errors.Is.
@@ -120,10 +122,15 @@ func unknownKind(status metav1.Status) bool {
 func silence(err error) string {
 	var op *net.OpError
 	var timeout net.Error
+	var notSent tunnel.NotSentError
 	var certificate *tls.CertificateVerificationError
 	switch {
 	case errors.Is(err, context.Canceled):
 		return "call was canceled"
+	case errors.Is(err, errTooLarge):
+		return errTooLarge.Error()
+	case errors.As(err, &notSent):
+		return "cannot be reached: " + string(notSent)
 	case errors.As(err, &op) && op.Op == "dial":
 		return "cannot be reached"
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &timeout) && timeout.Timeout():

@@ -34,7 +34,8 @@ type State struct {
 	// Outdated: its data grid is on a volume and should run a different image; see Renew.
 	Outdated bool
 	// Modules: its data grid runs WebAssembly modules; see VerifyModules.
-	Modules bool
+	// Cached: it gets all of them from an agent.
+	Modules, Cached bool
 	// ShardType is the shard type in its ClassRuntime.
 	ShardType string
 	// SecretsDue: SyncSecrets has work to do.
@@ -81,7 +82,7 @@ func (n *Namespace) Look(ctx context.Context, id string, functions []model.Funct
 	if u.runtime.Metadata.deleting() {
 		return State{Found: true, Trouble: troubled(model.ReasonTerminating, "the unit is being deleted"), Grid: gridOf(podsOf(all, gridName(u.base)))}, nil
 	}
-	return u.state(asWritten(functions), all), nil
+	return u.state(u.asWritten(functions), all), nil
 }
 
 func (u *unit) state(functions []model.FunctionDeploymentSpec, all []pod) State {
@@ -96,7 +97,7 @@ func (u *unit) state(functions []model.FunctionDeploymentSpec, all []pod) State 
 		if module(f) == "" {
 			u.lookAtFunction(&s, i, f, all)
 		} else {
-			s.Modules = u.wantsGrid()
+			s.Modules, s.Cached = u.wantsGrid(), (s.Cached || !s.Modules) && cachedModule.MatchString(module(f))
 		}
 	}
 	if u.wantsGrid() {
@@ -145,7 +146,7 @@ func (u *unit) lookAtGrid(s *State, own []pod) {
 		s.Missing, s.Protected = u.made(), false
 		return
 	}
-	s.Note, s.Outdated, s.ShardType = noteOf(grid.Metadata), grid.outdated(own), u.runtime.Spec.Grid.ShardType
+	s.Note, s.Outdated, s.ShardType = noteOf(grid.Metadata), grid.outdated(own), boundedName(u.runtime.Spec.Grid.ShardType)
 	if grid.waits() && len(own) == 0 {
 		s.Held, s.Protected = true, false
 		return
@@ -204,7 +205,7 @@ func gridOf(pods []pod) Grid {
 	if best == nil {
 		return Grid{}
 	}
-	g := Grid{Pod: best.Metadata.Name, Ready: best.ready()}
+	g := Grid{Pod: boundedName(best.Metadata.Name), Ready: best.ready()}
 	for _, c := range best.Status.ContainerStatuses {
 		g.Restarts += c.RestartCount
 		if c.State.Running != nil {

@@ -49,12 +49,12 @@ func (n *Namespace) VerifyModules(ctx context.Context, q ModuleQuestion) (r Modu
 	open, err := n.openShards(ctx, q.Unit, held)
 	switch {
 	case errors.Is(err, ErrNotYet):
-		return r, notYet("its data grid downloads or compiles modules, and does not answer yet%s", loadingText(p, time.Now()))
+		return r, notYet("its data grid downloads or compiles modules, and does not answer yet%s", loadingText(p, n.now()))
 	case err != nil:
 		return undecided(err), nil
 	case open < len(held):
 		r.State, r.Shards = model.ModulesCompiling, uint32(open)
-		r.Message = fmt.Sprintf("its data grid downloads or compiles modules: %d of %d shards are open%s", open, len(held), loadingText(p, time.Now()))
+		r.Message = fmt.Sprintf("its data grid downloads or compiles modules: %d of %d shards are open%s", open, len(held), loadingText(p, n.now()))
 		return r, nil
 	}
 	failure, err := n.moduleFailure(ctx, p, len(held), q.Bindings)

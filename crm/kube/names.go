@@ -43,3 +43,6 @@ func functionName(base string, i, total int) string {
 }
 
 func gridName(base string) string { return base + "-odgm" }
+
+// boundedName cuts a name that will be stored. Only a cluster that lies has a longer one.
+func boundedName(name string) string { return strings.ToValidUTF8(name[:min(len(name), 253)], "") }

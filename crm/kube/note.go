@@ -45,6 +45,8 @@ const (
 	noteManager = "oprc-pm-note"
 	// noteAnnotation is on the Deployment of a data grid.
 	noteAnnotation = "oprc-pm/unit"
+	// maxNoteBytes is the limit of Kubernetes for annotations. A site may lie, and notes are stored.
+	maxNoteBytes = 256 << 10
 )
 
 // Write attaches a note to the data grid of its unit. It returns ErrNotYet if there is no data
@@ -99,7 +101,7 @@ func (n *Namespace) Notes(ctx context.Context, class string) ([]Note, error) {
 // noteOf reads a note. It returns the zero value if the note is missing or unreadable.
 func noteOf(m metadata) Note {
 	var note Note
-	if text := m.Annotations[noteAnnotation]; text == "" || json.Unmarshal([]byte(text), &note) != nil {
+	if text := m.Annotations[noteAnnotation]; text == "" || len(text) > maxNoteBytes || json.Unmarshal([]byte(text), &note) != nil {
 		return Note{}
 	}
 	return note

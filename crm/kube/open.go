@@ -17,6 +17,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
+	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/internal/shell"
 )
 
@@ -31,6 +32,10 @@ type Config struct {
 	Namespace string
 	// Dial opens the connections to the API server. If it is nil, they use the machine's network.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// NoProxy ignores the environment's proxy. At a site, that is the way to the control plane.
+	NoProxy bool
+	// Site, if not nil, is the agent through which the API server is reached. Only Namespace applies then.
+	Site *tunnel.Site
 }
 
 // Namespace is the namespace of one CRM. It is safe for concurrent use.
@@ -82,6 +87,9 @@ func open(cfg Config, timeout time.Duration) (*Namespace, error) {
 	}
 	config.UserAgent = "oprc-pm"
 	config.Timeout, config.Dial = timeout, cfg.Dial
+	if cfg.NoProxy && config.Proxy == nil {
+		config.Proxy = http.ProxyURL(nil)
+	}
 	config.QPS, config.Burst = requestsPerSecond, requestBurst
 	// The library would print them on standard error.
 	config.WarningHandlerWithContext = rest.NoWarnings{}
@@ -130,6 +138,9 @@ func (n *Namespace) Close() {
 
 // access returns how to reach the API server, and the namespace.
 func access(cfg Config) (*rest.Config, string, error) {
+	if cfg.Site != nil {
+		return siteAccess(*cfg.Site), cfg.Namespace, nil
+	}
 	if cfg.Kubeconfig == "" {
 		return podAccess(cfg)
 	}

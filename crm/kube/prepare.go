@@ -35,16 +35,16 @@ const (
 //   - get a 30-second grace period, ignore the stop signal, and keep serving for that long.
 //
 // The Deployment itself has no labels, or the CRM would mistake it for its own and create nothing.
-// volume may be nil.
-func (n *Namespace) Prepare(ctx context.Context, id, class string, volume *model.UnitVolume) error {
+// volume may be nil. functions matter only if their modules are cached.
+func (n *Namespace) Prepare(ctx context.Context, id, class string, volume *model.UnitVolume, functions ...model.FunctionDeploymentSpec) error {
 	_, err := n.unit(ctx, id)
 	if !errors.Is(err, ErrNotFound) {
 		return err // leave an existing Deployment unchanged
 	}
-	return n.prepare(ctx, runtimeName(id), class, volume)
+	return n.prepare(ctx, runtimeName(id), class, volume, functions)
 }
 
-func (n *Namespace) prepare(ctx context.Context, runtime, class string, volume *model.UnitVolume) error {
+func (n *Namespace) prepare(ctx context.Context, runtime, class string, volume *model.UnitVolume, functions []model.FunctionDeploymentSpec) error {
 	base := baseName(runtime)
 	labels := map[string]any{"app": gridName(base), classLabel: class, ownerLabel: runtime}
 	container := map[string]any{"name": gridContainer, "image": placeholder}
@@ -65,6 +65,9 @@ func (n *Namespace) prepare(ctx context.Context, runtime, class string, volume *
 		"metadata": map[string]any{"name": gridName(base), "annotations": map[string]any{waitsAnnotation: "true"}},
 		"spec":     spec,
 	}); err != nil {
+		return err
+	}
+	if err := n.awaitCache(ctx, gridName(base), functions); err != nil {
 		return err
 	}
 	// manager would lose these fields with its next apply to the Deployment.
@@ -116,7 +119,7 @@ func (n *Namespace) Begin(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	if !ready && (len(rivals) > 0 || time.Since(grid.Metadata.CreationTimestamp) < patienceForFunctions) {
+	if !ready && (len(rivals) > 0 || n.now().Sub(grid.Metadata.CreationTimestamp) < patienceForFunctions) {
 		return notYet("the unit's data grid begins when its functions are ready")
 	}
 	return n.apply(ctx, manager, grid, true, map[string]any{})

@@ -28,7 +28,7 @@ func (n *Namespace) Restore(ctx context.Context, id string, functions []model.Fu
 	}
 	// The ClassRuntime of a new unit names the secrets of a function only once that has started.
 	known := slices.Clone(u.runtime.Spec.Functions)
-	if functions = asWritten(functions); sameGrid(known, functions) {
+	if functions = u.asWritten(functions); sameGrid(known, functions) {
 		for i := range known {
 			if !known[i].HasSecrets() {
 				known[i] = functions[i]
@@ -58,7 +58,7 @@ func (n *Namespace) Restore(ctx context.Context, id string, functions []model.Fu
 	} else if err := n.awaitEnd(ctx, u); err != nil {
 		return err
 	} else if u.wantsGrid() && u.runtime.Spec.Class != "" {
-		if err := n.prepare(ctx, u.runtime.Metadata.Name, u.runtime.Spec.Class, volume); err != nil && (volume != nil || !errors.Is(err, ErrForbidden)) {
+		if err := n.prepare(ctx, u.runtime.Metadata.Name, u.runtime.Spec.Class, volume, known); err != nil && (volume != nil || !errors.Is(err, ErrForbidden)) {
 			return err
 		}
 	}

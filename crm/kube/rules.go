@@ -43,9 +43,7 @@ kind: Role
 metadata: {name: %[1]s, namespace: %[2]q}
 rules:
 `, manager, namespace)
-	for _, rule := range Rules() {
-		fmt.Fprintf(&b, "- {apiGroups: [%q], resources: [%q], verbs: [%s]}\n", rule.Group, rule.Resource, strings.Join(rule.Verbs, ", "))
-	}
+	b.WriteString(rulesYAML())
 	fmt.Fprintf(&b, `---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -53,5 +51,14 @@ metadata: {name: "%[1]s:%[4]s:%[3]s", namespace: %[2]q}
 subjects: [{kind: ServiceAccount, name: %[3]q, namespace: %[4]q}]
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: %[1]s}
 `, manager, namespace, account, home)
+	return b.String()
+}
+
+// rulesYAML returns Rules as the items of a Role.
+func rulesYAML() string {
+	var b strings.Builder
+	for _, rule := range Rules() {
+		fmt.Fprintf(&b, "- {apiGroups: [%q], resources: [%q], verbs: [%s]}\n", rule.Group, rule.Resource, strings.Join(rule.Verbs, ", "))
+	}
 	return b.String()
 }

@@ -32,7 +32,7 @@ func (n *Namespace) RunningGrid(ctx context.Context, id string) (model.RunningGr
 	if !serving.Ready {
 		return model.RunningGrid{}, model.GridNotReady("the data grid has no pod that is ready")
 	}
-	p := &found.Items[slices.IndexFunc(found.Items, func(p pod) bool { return p.Metadata.Name == serving.Pod })]
+	p := &found.Items[slices.IndexFunc(found.Items, func(p pod) bool { return boundedName(p.Metadata.Name) == serving.Pod })]
 	collections, err := p.Spec.collections()
 	return model.RunningGrid{
 		Pod: serving.Pod, Process: fmt.Sprintf("%s/%s/%d", serving.Pod, p.Metadata.UID, serving.Restarts), Port: p.Spec.gridPort(), Collections: collections,

@@ -202,7 +202,7 @@ func (n *Namespace) SyncSecrets(ctx context.Context, id string, functions []mode
 	if err != nil {
 		return err
 	}
-	if functions = asWritten(functions); !sameGrid(u.runtime.Spec.Functions, functions) {
+	if functions = u.asWritten(functions); !sameGrid(u.runtime.Spec.Functions, functions) {
 		functions = u.runtime.Spec.Functions
 	}
 	for i, f := range functions {

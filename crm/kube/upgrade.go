@@ -18,6 +18,8 @@ import (
 	"k8s.io/client-go/rest"
 	streaming "k8s.io/streaming/pkg/httpstream"
 	"k8s.io/streaming/pkg/httpstream/spdy"
+
+	"github.com/oprc/oprc-pm/crm/tunnel"
 )
 
 // A port-forward begins as a request whose connection then carries SPDY. client-go's own upgrades ignore
@@ -32,6 +34,9 @@ const (
 // upgrade opens a port-forward through a WebSocket, as current API servers prefer. If the server or a proxy
 // in front of it has no WebSockets, it asks for SPDY itself.
 func (n *Namespace) upgrade(ctx context.Context, url string) (streaming.Connection, error) {
+	if t, is := n.config.Transport.(*siteTransport); is {
+		return n.upgradeAtSite(ctx, t.site, url)
+	}
 	secured, err := rest.TLSConfigFor(n.config)
 	if err != nil {
 		return nil, fmt.Errorf("use the credentials for Kubernetes: %w", err)
@@ -69,7 +74,7 @@ func (n *Namespace) openWebSocket(ctx context.Context, url string, like *http.Tr
 		_ = conn.Close()
 		return nil, apierrors.NewBadRequest("the WebSocket has another protocol")
 	}
-	return &tunnel{Conn: conn}, nil
+	return &tunnel.Socket{Conn: conn}, nil
 }
 
 func (n *Namespace) openSPDY(ctx context.Context, url string, through *http.Transport) (net.Conn, error) {

@@ -48,7 +48,7 @@ func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolu
 	}
 	defer g.Close()
 	switch writes, err := g.writesToDisk(ctx); {
-	case err != nil && time.Since(gridOf(grids).Started) > patienceForVolume && g.refused() != nil:
+	case err != nil && n.now().Sub(gridOf(grids).Started) > patienceForVolume && g.refused() != nil:
 		return &Error{Kind: ErrInvalid, Message: "cannot check whether the data grid writes to disk: " + err.Error(), Err: ErrUnchecked}
 	case err != nil && g.refused() != nil:
 		return notYet("its data grid can't be checked yet: %v", err)

@@ -118,7 +118,7 @@ func (n *Namespace) TakeVolume(ctx context.Context, id string, v *model.UnitVolu
 	case c.hasSource():
 		// A restore may take hours, and the class must not start empty in memory instead.
 		return notYet("claim %[1]s waits for the volume that it names as its source, see kubectl -n %[2]s describe pvc %[1]s", v.Claim, n.name)
-	case min(time.Since(own[at].Metadata.CreationTimestamp), time.Since(c.Metadata.CreationTimestamp)) < patienceForVolume:
+	case min(n.now().Sub(own[at].Metadata.CreationTimestamp), n.now().Sub(c.Metadata.CreationTimestamp)) < patienceForVolume:
 		return notYet("claim %s waits for a volume of storage class %q", v.Claim, c.class())
 	}
 	return noVolume("storage class %q gave no %s volume within %v, see kubectl -n %s describe pvc %s", c.class(), onePod, patienceForVolume, n.name, v.Claim)

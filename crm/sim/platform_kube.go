@@ -21,6 +21,7 @@ var platformRoutes = sync.OnceValue(func() http.Handler {
 		mux.HandleFunc(prefix+"/namespaces/{namespace}/{kind}/{name}", serveKube)
 	}
 	mux.HandleFunc("/api/v1/namespaces/{namespace}/pods/{name}/portforward", serveForward)
+	mux.HandleFunc("GET /api/v1/namespaces/{namespace}", serveNamespace)
 	mux.HandleFunc("POST /apis/authorization.k8s.io/v1/selfsubjectaccessreviews", serveRights)
 	mux.HandleFunc("GET /api/v1/namespaces/{namespace}/pods/{name}/log", serveLog)
 	mux.HandleFunc("GET /openapi/v3/apis/oaas.io/v1alpha1", serveSchema)
@@ -31,6 +32,12 @@ var platformRoutes = sync.OnceValue(func() http.Handler {
 	mux.HandleFunc("/", noKubeRoute)
 	return mux
 })
+
+// serveNamespace serves the cluster's namespace. Its uid follows from its name, and so outlasts a restart.
+func serveNamespace(w http.ResponseWriter, r *http.Request) {
+	name := simOf(r).cfg.Name
+	writeJSON(w, http.StatusOK, map[string]any{"kind": "Namespace", "apiVersion": "v1", "metadata": map[string]any{"name": name, "uid": "uid-" + name}})
+}
 
 // serveRights answers permission checks. A caller has all permissions, but only in the cluster's
 // own namespace.

@@ -75,6 +75,7 @@ func (f *Facts) moduleVerdict() (m model.UnitModules, aboutProcess bool) {
 		return m, m.State != model.ModulesFailed
 	}
 	m = f.history()
+	m.Cached = f.Pods.Cached
 	m.State, m.Message, m.DeadMethods, m.Shards = seen.State, seen.Message, seen.DeadMethods, max(m.Shards, seen.Shards)
 	switch {
 	case undecided:

@@ -509,6 +509,20 @@ crm:
   #      # Protects.
   #      namespace: ""
 
+# This section configures the agents through which sites connect (docs/sites.md).
+agents:
+  # Sites reach the API at this URL, for example https://pm.example.com:8443. If empty, oprc-pm
+  # clusters join uses server.public_url, or else its own --server.
+  # SIGHUP.
+  url: ""
+  # Sites run this image of oprc-pm. If empty, oprc-pm clusters join needs --image.
+  # SIGHUP.
+  image: ""
+  # Agents trust the authorities in this PEM file, in addition to the public ones. Connected agents
+  # learn a change of the file within seconds. If empty, they get api-ca.crt from the folder of
+  # server.tls.cert_file, where oprc-pm tls issue puts it.
+  ca_file: ""
+
 # This section configures the gateway through which web pages reach objects.
 gateway:
   # This is the platform's gateway, for example http://gateway:80. If empty, /api/gateway/

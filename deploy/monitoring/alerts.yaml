@@ -144,12 +144,20 @@ groups:
           runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcslowwrites
 
       - alert: OprcClusterUnhealthy
-        expr: max by (namespace, job, cluster) (oprc_crm_cluster_status) == 4
+        expr: max by (namespace, job, cluster) (oprc_crm_cluster_status) == 4 unless max by (namespace, job, cluster) (oprc_crm_agent_connected) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The CRM of cluster {{ $labels.cluster }} does not answer {{ $labels.job }}.
           runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcclusterunhealthy
+
+      - alert: OprcAgentAway
+        expr: max by (namespace, job, cluster) (oprc_crm_agent_connected) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The agent of cluster {{ $labels.cluster }} is not connected to {{ $labels.job }}.
+          runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcagentaway
 
       - alert: OprcFailoverBraked
         expr: max by (namespace, job) (oprc_failover_braked) == 1

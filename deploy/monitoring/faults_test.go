@@ -99,6 +99,8 @@ var faults = []struct {
 	{"a cluster is lost", []string{`oprc_crm_cluster_status{instance="a",cluster="edge"} 1x59 4x120`}, []string{"OprcClusterUnhealthy"}},
 	{"a cluster is lost while another node begins to lead", []string{`oprc_crm_cluster_status{instance="a",cluster="edge"} 1x59 4x2 stale _x117`,
 		`oprc_crm_cluster_status{instance="b",cluster="edge"} _x61 4x118`}, []string{"OprcClusterUnhealthy"}},
+	{"a site is offline", []string{`oprc_crm_cluster_status{instance="a",cluster="edge"} 1x59 4x120`, `oprc_crm_agent_connected{instance="a",cluster="edge"} 1x59 0x120`}, []string{"OprcAgentAway"}},
+	{"an agent can't reach its CRM", []string{`oprc_crm_cluster_status{instance="a",cluster="edge"} 1x59 4x120`, `oprc_crm_agent_connected{instance="a",cluster="edge"} 1x180`}, []string{"OprcClusterUnhealthy"}},
 	{"a cluster is degraded", []string{`oprc_crm_cluster_status{instance="a",cluster="edge"} 1x59 2x120`}, nil},
 	{"most clusters look lost", []string{`oprc_failover_braked{instance="a"} 0x59 1x120`}, []string{"OprcFailoverBraked"}},
 	{"a node lacks a module", []string{`oprc_modules_missing{instance="b"} 0x59 1x120`}, []string{"OprcModulesMissing"}},

@@ -91,3 +91,13 @@ func (s Clusters) Units(ctx context.Context, name string, opts ...Option) iter.S
 func (s Clusters) Events(ctx context.Context, name string, filter EventFilter, opts ...Option) iter.Seq2[model.Event, error] {
 	return whole[model.Event](ctx, s.c, read(filter.query(), core.Clusters, name, core.Events), opts)
 }
+
+// Join registers a cluster if it is new, and issues a token for its agent.
+func (s Clusters) Join(ctx context.Context, name string, asked model.JoinRequest) (model.JoinTicket, error) {
+	return ordered[model.JoinTicket](ctx, s.c, asked, core.Clusters, name, "agent")
+}
+
+// RevokeAgent ends the tokens of a cluster's agent, and its connection.
+func (s Clusters) RevokeAgent(ctx context.Context, name string) (Result, error) {
+	return s.c.change(ctx, write(http.MethodDelete, 0, nil, core.Clusters, name, "agent"), nil)
+}

@@ -178,6 +178,8 @@ var operations = map[string]calls{
 	"uncordonCluster": {func(ctx context.Context, c pm) error { return only(c.Clusters.Uncordon(ctx, "x", client.IfVersion(4))) }},
 	"drainCluster": {func(ctx context.Context, c pm) error { return only(c.Clusters.Drain(ctx, "x", client.IfVersion(4))) },
 		func(ctx context.Context, c pm) error { return only(c.Clusters.PlanDrain(ctx, "x")) }},
+	"joinCluster":       {func(ctx context.Context, c pm) error { return only(c.Clusters.Join(ctx, "x", model.JoinRequest{})) }},
+	"revokeAgent":       {func(ctx context.Context, c pm) error { return only(c.Clusters.RevokeAgent(ctx, "x")) }},
 	"listClusterUnits":  {func(ctx context.Context, c pm) error { return drain(c.Clusters.Units(ctx, "x", fresh...)) }},
 	"listClusterEvents": {func(ctx context.Context, c pm) error { return drain(c.Clusters.Events(ctx, "x", event, fresh...)) }},
 	"getClusterHealth": {func(ctx context.Context, c pm) error {
@@ -268,15 +270,16 @@ var sameAs = map[string]string{
 	"postDeployment": "putDeployment", "getEnvMappings": "getClusterMappings",
 	"listEnvs": "listClusters", "listEnvHealth": "listClusters", "getEnvHealth": "getClusterHealth",
 	"listClassRuntimes": "listRecords", "getClassRuntime": "getRecord",
-	"ui": "", "console": "", "beginLogin": "", "finishLogin": "",
+	"ui": "", "console": "", "beginLogin": "", "finishLogin": "", "openTunnel": "",
 	"getFromGateway": "", "postToGateway": "", "putToGateway": "", "deleteAtGateway": "",
 	"listArtifacts": "", "compileScript": "", "buildScript": "", "testScript": "", "deployScript": "", "getScript": "",
 }
 
 // unsaid are parameters that nobody needs here, and why.
 var unsaid = map[string]string{
-	"getObject as_text": "model.Object keeps the bytes of numbers",
-	"offset":            "lists are read page after page", "cursor": "likewise", "limit": "likewise",
+	"joinCluster dry_run": "only the command line needs the defaults before the token",
+	"getObject as_text":   "model.Object keeps the bytes of numbers",
+	"offset":              "lists are read page after page", "cursor": "likewise", "limit": "likewise",
 	"target_cluster": "is target_env", "env": "is cluster",
 	"strict":        "the documents have no unknown fields",
 	"If-None-Match": "answers are not cached", "Last-Event-ID": "is since",

@@ -21,6 +21,8 @@ type Config struct {
 	// This section configures the clusters that deployments run in. The clusters listed here are
 	// registered when this node is the leader. You can add more through the API at run time.
 	CRM CRM `yaml:"crm"`
+	// This section configures the agents through which sites connect (docs/sites.md).
+	Agents Agents `yaml:"agents"`
 	// This section configures the gateway through which web pages reach objects.
 	Gateway Gateway `yaml:"gateway"`
 	// This section configures classes that are written as scripts (docs/takeover.md).

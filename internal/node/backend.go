@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"net"
 
 	"github.com/oprc/oprc-pm/cluster"
 	"github.com/oprc/oprc-pm/fsm"
@@ -26,6 +27,9 @@ type backend struct {
 	knowModules func() error
 	// peers is modules.Deps.Peers.
 	peers func() ([]modules.Peer, bool)
+	// dialSites and acceptSites are Dial and Accept of sites.Deps.
+	dialSites   func(ctx context.Context, node string) (net.Conn, error)
+	acceptSites func(conn net.Conn, key string) (net.Conn, error)
 	// admin manages the servers; it is nil if the driver has none. left is closed when this node
 	// has left the cluster and must stop.
 	admin httpapi.ClusterAdmin
@@ -81,7 +85,7 @@ func raftBackend(ctx context.Context, cfg config.Config, httpAddr, version strin
 		peers:   func() ([]modules.Peer, bool) { return raftPeers(node) },
 		admin:   node,
 		left:    node.Left(),
-		inspect: node.Inspect,
+		inspect: node.Inspect, dialSites: node.DialSites,
 		reconfigure: func(cfg config.Config) {
 			node.Reconfigure(cfg.Disk, cfg.Raft.CatchUp)
 		},

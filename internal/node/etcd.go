@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/sites"
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/config"
@@ -26,6 +27,11 @@ func etcdBackend(ctx context.Context, cfg config.Config, httpAddr, version strin
 	if err != nil {
 		return nil, err
 	}
+	key, err := sites.NewPeerKey()
+	if err != nil {
+		return nil, err
+	}
+	ec.Node.PeerKey = key.Public
 	store, err := etcd.Open(ctx, ec, deps)
 	if err != nil {
 		return nil, err
@@ -35,8 +41,9 @@ func etcdBackend(ctx context.Context, cfg config.Config, httpAddr, version strin
 		store:      store,
 		members:    peers.members,
 		understood: store.Understood, knowFields: store.KnowFields, knowModules: store.KnowModules,
-		peers:    func() ([]modules.Peer, bool) { return etcdModulePeers(store) },
-		handOver: store.Resign,
+		peers:     func() ([]modules.Peer, bool) { return etcdModulePeers(store) },
+		handOver:  store.Resign,
+		dialSites: etcdRelay{store, key}.dial, acceptSites: etcdRelay{store, key}.accept,
 		close: func(context.Context) error {
 			peers.client.CloseIdleConnections()
 			return store.Close()

@@ -19,6 +19,7 @@ import (
 	"github.com/oprc/oprc-pm/crm/control"
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/relay"
+	"github.com/oprc/oprc-pm/crm/sites"
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/internal/auth/issuers"
@@ -65,6 +66,7 @@ type Service struct {
 	writeMetrics func(io.Writer)
 	backend      *backend
 	fleet        *crm.Fleet
+	hub          *sites.Hub
 	backups      *backups.Manager
 	webhooks     *webhooks.Manager
 	trends       *trend.Recorder
@@ -152,7 +154,7 @@ func Start(ctx context.Context, cfg config.Config, deps Deps) (_ *Service, err e
 		return nil, errors.Join(err, listener.Close(), secure.close())
 	}
 	if s.backend, err = openBackend(ctx, cfg, s.advertised, deps.Build.Version, cluster.Deps{
-		Logger: logger, Metrics: set, Warnings: s.warnings, Inspect: s.inspected, Modules: s.modules.Serve, Tracer: s.tracer,
+		Logger: logger, Metrics: set, Warnings: s.warnings, Inspect: s.inspected, Modules: s.modules.Serve, Sites: s.serveSites, Tracer: s.tracer,
 	}); err != nil {
 		return nil, errors.Join(fmt.Errorf("open the node: %w", err), listener.Close(), secure.close(), closeTracer(s.tracer))
 	}
@@ -166,6 +168,11 @@ func Start(ctx context.Context, cfg config.Config, deps Deps) (_ *Service, err e
 // startParts starts the components that use the open store.
 func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metrics.Set) error {
 	logger := s.logger.With("component", "crm")
+	hub, err := s.newHub()
+	if err != nil {
+		return err
+	}
+	s.hub, crmCfg.Defaults.Sites = hub, &crm.Sites{Tunnels: hub, OwnModule: s.ownModule}
 	fleet, err := crm.NewFleet(crmCfg, set, logger)
 	if err != nil {
 		return fmt.Errorf("make CRM clients: %w", err)
@@ -180,7 +187,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	inv := inventory.New(s.backend.store, logger, set)
 	orchestrator, err := control.New(ControlConfig(s.cfg, crmCfg.LocalClusters()), control.Deps{
 		Store: countedStore{s.backend.store, s.trends}, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set, Tracer: s.tracer,
-		KnowVolumes: s.backend.knowVolumes, MissingModule: s.modules.Missing,
+		KnowVolumes: s.backend.knowVolumes, MissingModule: s.modules.Missing, Agent: hub.Agent,
 	})
 	if err != nil {
 		return fmt.Errorf("make orchestration: %w", err)
@@ -198,7 +205,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 		Store: s.backend.store, Members: s.backend.members, Admin: s.backend.admin, Logger: s.logger, Metrics: set,
 		Snapshots: s.backups, NotReady: s.backups.Undecided,
 		Clusters: relay.NewClusters(inv, orchestrator.Monitor(), func() time.Duration { return s.backend.store.Status().LastContact }),
-		Records:  asking, Kubernetes: asking,
+		Records:  asking, Kubernetes: asking, Sites: hub,
 		Configured: func(cluster string) bool {
 			_, named := crmCfg.Clusters[cluster]
 			return named
@@ -296,6 +303,7 @@ func (s *Service) startOrchestration(work context.Context, inv *inventory.Invent
 		}
 	})
 	s.working.Go(func() { orchestrator.Follow(work) })
+	s.working.Go(func() { s.hub.Run(work) })
 	s.working.Go(func() { s.modules.Run(work, s.backend.store) })
 	s.working.Go(func() { s.watchModules(work) })
 	s.working.Go(func() { s.sampleTrends(work, inv) })

@@ -43,7 +43,7 @@ func clusterConfig(c config.Config, httpAddr, version string) cluster.Config {
 func httpConfig(c config.Config) httpapi.Config {
 	hc := httpapi.DefaultConfig()
 	hc.API = c.Server.API
-	hc.Auth = c.Auth.Mode
+	hc.Auth, hc.Agents = c.Auth.Mode, c.Agents
 	hc.Legacy = c.Compatible == config.CompatibleField
 	hc.StaticDir, hc.Gateway, hc.Scripts = c.Server.StaticDir, c.Gateway, c.Scripts
 	hc.MaxRestoreBytes = c.Backup.MaxRestoreBytes

@@ -284,6 +284,11 @@ var _ crm.Kubernetes = (*cluster)(nil)
 // RequireClaim implements crm.Kubernetes.
 func (*cluster) RequireClaim(context.Context, crm.Origin, string) error { return nil }
 
+// CacheModules implements crm.Kubernetes.
+func (*cluster) CacheModules(_ context.Context, _ crm.Origin, unit model.DeploymentUnit) (model.DeploymentUnit, error) {
+	return unit, nil
+}
+
 // copied is a data grid whose objects are replicated to the others.
 type copied struct{}
 

@@ -143,6 +143,8 @@ func (s *Store) Understood(command storage.Command) error {
 		return s.readByAll(storage.AccessFormat)
 	case storage.MovePackages, storage.PutScript:
 		return s.readByAll(storage.ProjectsFormat)
+	case storage.PutSite:
+		return s.readByAll(storage.SitesFormat)
 	case storage.DeleteAccess, storage.RecordAuditHash:
 		return s.readByAll(storage.AccessFormat)
 	case storage.CommitRestore:

@@ -56,6 +56,7 @@ func EveryKind(t testing.TB) []storage.Command {
 		storage.PutPackage{Name: "library", Mode: storage.Create, Document: line(model.EncodePackage(library)), Classes: []string{"Base"}},
 		putShop,
 		storage.PutCluster{Name: "east", Document: line(model.EncodeCluster(east)), ManagedBy: model.ManagedByAPI},
+		storage.PutSite{Cluster: "east", Document: []byte(`{"next_token":"a"}`)},
 		storage.RecordClusterHealth{Clusters: []storage.NamedHealth{
 			{Name: "east", Health: model.ClusterHealth{ClusterName: "east", Status: "Healthy", LastSeen: at}},
 		}},

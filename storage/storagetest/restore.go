@@ -29,6 +29,7 @@ var restoreTests = []storeTest{
 	{"restore/ok_leader_run_begins_anew", testRestoreLeader},
 	{"restore/ok_beside_writes", testRestoreBesideWrites},
 	{"restore/ok_access_stays", testAccess},
+	{"restore/ok_sites_stay", testSites},
 }
 
 // save creates a backup of the store.

@@ -239,8 +239,8 @@ spec:
                 description: 'The cluster''s share of new units, from 0 to 10,000.
                   A cluster of weight 200 gets about twice as many units as a cluster
                   of the same size with weight 100. With 0, it gets only the deployments
-                  that name it. A change does not move existing units. Default: 100.
-                  A change restarts nothing.'
+                  that name it. A change does not move existing units. Default: 100,
+                  or 0 with an agent. A change restarts nothing.'
                 format: int64
                 maximum: 4294967295
                 minimum: 0

@@ -122,6 +122,15 @@ func GetArtifact(rq web.Request) error {
 	if err != nil {
 		return err
 	}
+	// An agent resumes a download. Other ranges get the whole module, as RFC 9110 allows.
+	if from, to, err := fasthttp.ParseByteRange(rq.Ctx.Request.Header.Peek(fasthttp.HeaderRange), int(size)); err == nil && from <= to && to == int(size)-1 {
+		if _, err := io.CopyN(io.Discard, body.ReadCloser, int64(from)); err != nil {
+			return errors.Join(err, body.Close())
+		}
+		rq.Ctx.SetStatusCode(fasthttp.StatusPartialContent)
+		rq.Ctx.Response.Header.SetContentRange(from, to, int(size))
+		size -= int64(from)
+	}
 	conns.LimitSendBuffer(body.conn)
 	rq.Ctx.SetContentType(contentWASM)
 	rq.Ctx.Response.Header.Set(fasthttp.HeaderCacheControl, "public, max-age=31536000, immutable")

@@ -2,7 +2,11 @@
 // scripts, and the way through to the platform's gateway.
 package classes
 
-import "github.com/oprc/oprc-pm/httpapi/internal/web"
+import (
+	"sync"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+)
 
 // Room holds the clients that these routes use, and the slots that limit their requests.
 type Room struct {
@@ -12,6 +16,8 @@ type Room struct {
 	scripts *scripting
 
 	callSlots, readSlots, transferSlots gridSlots
+	// busySites has the sites that carry an export or import as its keys.
+	busySites sync.Map
 	// LargeObjects holds the turns with large objects.
 	LargeObjects largePlaces
 }

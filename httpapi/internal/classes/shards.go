@@ -58,11 +58,32 @@ func (room *Room) reachShards(ctx context.Context, rq web.Request, slots *gridSl
 		rq.Node.Counters.Throttled.Inc()
 		return nil, err
 	}
-	if err := m.find(ctx); err != nil {
+	if err = m.find(ctx); err == nil && slots == &room.transferSlots {
+		err = room.takeSites(rq, m)
+	}
+	if err != nil {
 		m.close()
 		return nil, err
 	}
 	return m, nil
+}
+
+// takeSites reserves the sites of an export or import. A second one would fill a slow link, and starve the probes.
+func (room *Room) takeSites(rq web.Request, m *shardMap) error {
+	for _, g := range m.grids {
+		if spec, _ := rq.Node.Clusters.Spec(g.unit.Cluster); !model.IsSiteURL(spec.BaseURL) {
+			continue
+		}
+		if _, busy := room.busySites.LoadOrStore(g.unit.Cluster, nil); busy {
+			return model.Errorf(model.CodeThrottled, "the agent of cluster %s carries another export or import; try again", g.unit.Cluster)
+		}
+		leave := m.leave
+		m.leave = func() {
+			room.busySites.Delete(g.unit.Cluster)
+			leave()
+		}
+	}
+	return nil
 }
 
 // holdingUnits returns the unit that serves in each cluster. First comes the chosen one, then those

@@ -10,6 +10,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -25,6 +26,9 @@ func moduleWarning(node *web.Node, units []model.DeploymentUnit) string {
 				return fmt.Sprintf("data grids can't pull the module of %s, because its URL has both a tag and a digest: leave out the tag", f.FunctionKey)
 			}
 			c, known := node.Clusters.Cluster(units[i].TargetCluster)
+			if _, own := modules.IDAt(node.Config.Scripts.ArtifactBaseURL, address); own && model.IsSiteURL(c.BaseURL) {
+				continue // the agent fetches it
+			}
 			if why := whyUnreachable(address, c.BaseURL); known && why != "" {
 				return fmt.Sprintf("cluster %s can't download the module of %s, %s: "+
 					"set scripts.artifact_base_url to an address that the cluster reaches, and apply the module again", c.Name, f.FunctionKey, why)

@@ -82,6 +82,8 @@ func NameOf(command storage.Command) string {
 		return c.Deployment.Key
 	case storage.PutCluster:
 		return c.Name
+	case storage.PutSite:
+		return c.Cluster
 	case storage.DeleteCluster:
 		return c.Name
 	case storage.UpdateRuntimeState:

@@ -22,6 +22,8 @@ type Config struct {
 	Gateway config.Gateway
 	// Scripts configures how scripts are built and where modules are stored.
 	Scripts config.Scripts
+	// Agents has the defaults for the agents of sites.
+	Agents config.Agents
 	// MaxRestoreBytes replaces MaxBodyBytes for the upload of a backup to restore.
 	MaxRestoreBytes int
 	// DeleteCascade is the default for ?cascade= when a package is deleted.

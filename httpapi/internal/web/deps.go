@@ -10,6 +10,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/sites"
 	"github.com/oprc/oprc-pm/internal/auth/issuers"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/classes/objects"
@@ -90,6 +91,8 @@ type Deps struct {
 	Records RecordReader
 	// Kubernetes is nil if there is no access to Kubernetes.
 	Kubernetes Kubernetes
+	// Sites holds the tunnels of agents. If nil, no agent can connect.
+	Sites *sites.Hub
 	// Configured reports whether this node's configuration names a cluster, which is then
 	// registered again after a deletion. If nil, it names none.
 	Configured func(cluster string) bool

@@ -304,3 +304,11 @@ func TestUploadsWithoutRoomAreRefused(t *testing.T) {
 	refused(2, second, http.StatusInsufficientStorage, "scripts.artifact_max_bytes")
 	refused(0, second, http.StatusInsufficientStorage, "no majority")
 }
+
+// peakSoFar returns the most resident memory that a process has had, or 0 if it has ended.
+func peakSoFar(p *Process) (bytes int64) {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
+	_, line, _ := strings.Cut(string(status), "VmHWM:")
+	_, _ = fmt.Sscanf(line, "%d kB", &bytes)
+	return bytes << 10
+}

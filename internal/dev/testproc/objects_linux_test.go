@@ -198,11 +198,3 @@ func measureObjects(t *testing.T, n int) (imported, exported objectFigures) {
 	}
 	return imported, exported
 }
-
-// peakSoFar returns the most resident memory that a process has had, or 0 if it has ended.
-func peakSoFar(p *Process) (bytes int64) {
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
-	_, line, _ := strings.Cut(string(status), "VmHWM:")
-	_, _ = fmt.Sscanf(line, "%d kB", &bytes)
-	return bytes << 10
-}

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/export"
 	"github.com/oprc/oprc-pm/internal/namedfile"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/backup"
 )
 
@@ -55,7 +57,23 @@ func (p commands) export(ctx context.Context, file, from string, projects bool) 
 		p.Errorf("warning: the export holds all projects, not only %s: --project and OPRC_PROJECT do not narrow it\n", p.Project)
 	}
 	err = p.writeExport(file, h, documents)
-	return errors.Join(err, p.WarnOfModules(documents, nil), documents.Close())
+	return errors.Join(err, p.WarnOfModules(documents, nil), p.warnOfSites(documents), documents.Close())
+}
+
+// warnOfSites warns that an export lacks the tokens of agents.
+func (p commands) warnOfSites(documents *export.Documents) error {
+	sites := 0
+	err := documents.Each(storage.KindCluster, func(name string, text []byte) error {
+		if bytes.Contains(text, []byte(model.SiteURL(name))) {
+			sites++
+		}
+		return nil
+	})
+	if sites > 0 {
+		p.Errorf("warning: the export has %s with an agent, but no token: in another control plane, each must join again; cluster snapshot save and restore carry the tokens\n",
+			model.Counted(sites, "cluster"))
+	}
+	return err
 }
 
 func (p commands) writeExport(file string, h backup.Header, documents *export.Documents) error {

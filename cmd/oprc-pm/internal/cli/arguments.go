@@ -32,7 +32,6 @@ const dryRunHint = "--dry-run needs a value: --dry-run=client validates the file
 // Group sets up a command that only has subcommands. Run alone, it shows its help. An unknown
 // subcommand is a usage error.
 func Group(cmd *cobra.Command) *cobra.Command {
-	cmd.SuggestionsMinimumDistance = 2
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
 			return nil
@@ -40,7 +39,7 @@ func Group(cmd *cobra.Command) *cobra.Command {
 		text := fmt.Sprintf("unknown command %q for %q", args[0], cmd.CommandPath())
 		if hint, known := foreignCommands[cmd.CommandPath()+" "+args[0]]; known {
 			text += ": " + hint
-		} else if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
+		} else if near := nearestCommands(cmd, args[0]); len(near) > 0 {
 			text += ", did you mean " + strings.Join(near, " or ") + "?"
 		}
 		return Usagef("%s", text)
@@ -127,4 +126,13 @@ func FlagText(err error) string {
 		return text[:at] + ": must be a number"
 	}
 	return text[:at] + ": must be a whole number"
+}
+
+// nearestCommands returns the subcommands that are one slip away from a word, or else two.
+func nearestCommands(cmd *cobra.Command, word string) (near []string) {
+	for slips := 1; slips <= 2 && len(near) == 0; slips++ {
+		cmd.SuggestionsMinimumDistance = slips
+		near = cmd.SuggestionsFor(word)
+	}
+	return near
 }

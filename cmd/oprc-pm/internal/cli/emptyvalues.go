@@ -17,7 +17,7 @@ import (
 // which include their subcommands; nil stands for all commands that have the flag.
 var NeverEmpty = map[string][]string{
 	// These limit a deletion or a right.
-	"cluster":   {"delete", "invoke", "objects"},
+	"cluster":   {"agent", "delete", "invoke", "objects"},
 	"peers":     nil,
 	"prune-tag": nil,
 	"project": {
@@ -33,10 +33,11 @@ var NeverEmpty = map[string][]string{
 	// These select the target.
 	"artifacts": nil, "data-dir": nil, "filename": nil, "from": nil, "from-backup": nil, "from-export": nil, "grants-file": nil,
 	"join": nil, "kube-context": nil, "kube-namespace": nil, "namespace": nil, "profile": nil, "server": nil,
-	"service-account": nil, "storage": nil, "to": nil,
+	"service-account": nil, "storage": nil, "to": nil, "crm-url": {"agent", "clusters"}, "modules-addr": nil, "modules-dir": nil, "public-url": nil,
+	"image":      {"clusters"},
 	"collection": {"objects"},
 	"dir":        {"tls"},
-	"kubeconfig": {"cluster", "gitops", "tls"},
+	"kubeconfig": {"agent", "cluster", "gitops", "tls"},
 	"node":       {"cluster"},
 	"object":     {"invoke"},
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
-	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
@@ -82,7 +81,7 @@ crm.secrets_dir/NAME, or in CRM_NAME_TOKEN.`,
 	f.StringVar(&o.protocol, "protocol", "", "http or grpc (default: detect it)")
 	f.StringToStringVar(&o.labels, "label", nil, "`KEY=VALUE` for selectors and spreading; may be repeated")
 	f.StringSliceVar(&o.environments, "environment", nil, "additional name that deployments can use to target the cluster; may be repeated")
-	f.Uint32Var(&o.weight, "weight", show.UsualWeight, "share of the load relative to other clusters; 0: only deployments that name this cluster")
+	f.Uint32Var(&o.weight, "weight", model.DefaultWeight, "share of the load relative to other clusters; 0: only deployments that name this cluster")
 	f.Uint32Var(&o.capacity, "capacity", 0, "maximum number of units to place there (default: what the CRM reports)")
 	f.Uint32Var(&o.maxConcurrency, "max-concurrency", 0, "maximum number of concurrent calls (default: the nodes' setting)")
 	f.Uint32Var(&o.retryAttempts, "retry-attempts", 0, "how often a read is retried (default: the nodes' setting)")

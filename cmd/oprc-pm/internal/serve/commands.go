@@ -1,4 +1,4 @@
-// Package serve holds the commands that run until they are stopped: server, dev, gitops and crm-sim.
+// Package serve holds the commands that run until they are stopped: server, dev, agent, gitops and crm-sim.
 // It tunes the runtime for them, and internal/node assembles the node. It may use cli, progress and
 // apply.
 package serve
@@ -16,5 +16,5 @@ type commands struct{ *cli.Env }
 func Commands(env *cli.Env) []*cobra.Command {
 	p := commands{env}
 
-	return []*cobra.Command{p.serverCommand(), p.devCommand(), p.gitopsCommand(), p.crmSimCommand()}
+	return []*cobra.Command{p.serverCommand(), p.devCommand(), p.agentCommand(), p.gitopsCommand(), p.crmSimCommand()}
 }

@@ -2,7 +2,6 @@ package serve
 
 import (
 	"context"
-	"log/slog"
 	"net/http"
 	"strings"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/gitops"
-	"github.com/oprc/oprc-pm/internal/node"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -103,7 +101,7 @@ func (p commands) gitops(ctx context.Context, o gitopsOptions) error {
 		}
 		namespaces[namespace] = project
 	}
-	logger := slog.New(slog.NewTextHandler(p.Err, &slog.HandlerOptions{ReplaceAttr: node.MaskAttr}))
+	logger := p.textLogger()
 	logger.Info("syncing the control plane from resources", "namespaces", strings.Join(o.namespaces, ","), "servers", p.Servers)
 	return gitops.Run(ctx, gitops.Config{Kubernetes: kubernetes, Namespaces: namespaces, Client: p.lastingClient, Logger: logger, Grace: o.grace})
 }

@@ -48,6 +48,7 @@ var clusterColumns = []Column[clusterRow]{
 		}
 		return cli.HumanDuration(now.Sub(c.Health.LastSeen)) + " ago"
 	}},
+	{agentTitle, true, func(c clusterRow, now time.Time) string { return agentText(c.Health.Agent, now) }},
 	{"REASON", false, func(c clusterRow, _ time.Time) string {
 		return strings.TrimSuffix(c.Health.Reason+": "+c.Health.Message, ": ")
 	}},
@@ -59,6 +60,21 @@ var clusterColumns = []Column[clusterRow]{
 	{"MANAGED BY", true, func(c clusterRow, _ time.Time) string { return string(c.ManagedBy) }},
 	{"CRM VERSION", true, func(c clusterRow, _ time.Time) string { return cli.Optional(c.Health.CRMVersion) }},
 	{"CALLS ITSELF", true, func(c clusterRow, _ time.Time) string { return c.Health.ClusterName }},
+}
+
+// agentTitle is the title of a column that is shown only if some cluster has an agent.
+const agentTitle = "AGENT"
+
+func agentText(a *model.AgentStatus, now time.Time) string {
+	switch {
+	case a == nil:
+		return ""
+	case a.Since.IsZero():
+		return "never connected"
+	case a.Connected:
+		return fmt.Sprintf("connected for %s (%s)", cli.Age(now, &a.Since), a.Version)
+	}
+	return fmt.Sprintf("away for %s (%s)", cli.Age(now, &a.Since), a.Version)
 }
 
 // clusterStatus also shows why a healthy cluster gets no units.
@@ -89,12 +105,9 @@ func nodesText(h model.ClusterHealth) string {
 	return ready + "/" + cli.UintText(uint64(*h.NodeCount))
 }
 
-// UsualWeight is the default weight of a cluster.
-const UsualWeight = 100
-
 func weightText(c clusterRow) string {
 	if c.Weight == nil {
-		return strconv.Itoa(UsualWeight)
+		return strconv.Itoa(model.DefaultWeight)
 	}
 	return cli.UintText(uint64(*c.Weight))
 }

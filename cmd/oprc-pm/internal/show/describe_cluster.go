@@ -22,7 +22,7 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 		availability = cli.ShareText(*h.Availability) + " (assumed: its CRM reports it, and nothing measures it)"
 	}
 	d.fields("Cluster", c.Name, "Status", clusterStatus(c), "Reason", h.Reason, "Message", h.Message,
-		"Since", d.when(h.Since), "Last seen", d.when(&h.LastSeen), "Circuit", h.Circuit,
+		"Since", d.when(h.Since), "Last seen", d.when(&h.LastSeen), "Circuit", h.Circuit, "Agent", agentText(h.Agent, d.now),
 		"Nodes ready", nodesText(h), "Availability", availability, "Load", loadText(h.Load),
 		"URL", c.BaseURL, "Protocol", string(c.Protocol), "Labels", labelsText(c.Labels),
 		"Environments", strings.Join(c.Environments, ", "), "Weight", weightText(c), "Capacity", capacity,
@@ -37,6 +37,15 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 		return err
 	}
 	d.section("Units", t)
+	uncached := cli.Table{Header: []string{"UNIT", "DEPLOYMENT"}}
+	for _, unit := range units {
+		if h.Agent != nil && unit.Modules.State != "" && !unit.Modules.Cached {
+			uncached.Rows = append(uncached.Rows, []string{unit.ID, unit.DeploymentKey})
+		}
+	}
+	if len(uncached.Rows) > 0 {
+		d.section("Units that can't start offline, because their modules don't come from the agent", uncached)
+	}
 	if err := d.deploymentsSection(ctx, url.Values{"target_env": {c.Name}}); err != nil {
 		return err
 	}

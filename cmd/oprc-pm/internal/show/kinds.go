@@ -258,7 +258,7 @@ func Tabulate[T any](columns []Column[T]) func([]json.RawMessage, bool, time.Tim
 		t := cli.Table{Rows: make([][]string, len(raws))}
 		for _, c := range columns {
 			known := func(v T) bool { return c.Value(v, now) != "" }
-			if !wide && c.Wide && (c.Title != senderTitle || !slices.ContainsFunc(documents, known)) {
+			if optional := c.Title == agentTitle || !wide && c.Title == senderTitle; optional && !slices.ContainsFunc(documents, known) || !optional && !wide && c.Wide {
 				continue
 			}
 			t.Header = append(t.Header, c.Title)

@@ -1,4 +1,4 @@
-package kube
+package tunnel
 
 import (
 	"errors"
@@ -8,15 +8,19 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// tunnel is the stream of bytes that the messages of a WebSocket carry, as a net.Conn. client-go
+// goodbyeTimeout is how long Close waits for the peer.
+const goodbyeTimeout = time.Second
+
+// Socket is the stream of bytes that the messages of a WebSocket carry, as a net.Conn. client-go
 // has such a type, but its package links all core types of Kubernetes, a twentieth of the image.
-type tunnel struct {
+type Socket struct {
 	*websocket.Conn
 	// rest is the unread part of the current message, or nil.
 	rest io.Reader
 }
 
-func (t *tunnel) Read(p []byte) (n int, err error) {
+// Read implements net.Conn.
+func (t *Socket) Read(p []byte) (n int, err error) {
 	for n == 0 && err == nil && len(p) > 0 {
 		if t.rest == nil {
 			if _, t.rest, err = t.NextReader(); err != nil {
@@ -33,19 +37,21 @@ func (t *tunnel) Read(p []byte) (n int, err error) {
 	return n, err
 }
 
-func (t *tunnel) Write(p []byte) (int, error) {
+// Write implements net.Conn.
+func (t *Socket) Write(p []byte) (int, error) {
 	if err := t.WriteMessage(websocket.BinaryMessage, p); err != nil {
 		return 0, err
 	}
 	return len(p), nil
 }
 
-// Close says goodbye first, or else the API server would log an error.
-func (t *tunnel) Close() error {
+// Close says goodbye first, or else an API server would log an error.
+func (t *Socket) Close() error {
 	_ = t.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""), time.Now().Add(goodbyeTimeout))
 	return t.Conn.Close()
 }
 
-func (t *tunnel) SetDeadline(at time.Time) error {
+// SetDeadline implements net.Conn.
+func (t *Socket) SetDeadline(at time.Time) error {
 	return errors.Join(t.SetReadDeadline(at), t.SetWriteDeadline(at))
 }

@@ -1,0 +1,110 @@
+package operate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
+	"github.com/oprc/oprc-pm/crm/agent"
+	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// tryTimeout limits the test of the URL that an agent will use.
+const tryTimeout = 5 * time.Second
+
+func (p commands) clustersJoinCommand() *cobra.Command {
+	var asked model.JoinRequest
+	var m kube.AgentManifests
+	var revoke bool
+	cmd := p.ClientFlags(&cobra.Command{
+		Use:   "join CLUSTER",
+		Short: "Connect a site through an agent, and print the agent's manifests",
+		Long: `Register a cluster if it is new, issue a token for its agent, and print the agent's
+manifests for kubectl apply -f -. The agent dials out, so the site needs no open port, and
+the control plane gets no credential of the site. The output holds the token.
+
+A new cluster has weight 0: it gets only the deployments that name it. For a registered
+cluster, the present token or direct connection stays until the new agent has connected.
+No pod of a class restarts. Run the command again, with the same flags, to replace the
+token or to upgrade the agent.`,
+		Example: `  oprc-pm clusters join edge-1 --namespace oaas | kubectl --context edge-1 apply -f -
+  oprc-pm clusters join edge-2 --namespace oaas --label tier=edge --public-url https://pm.example.com > edge-2.yaml
+  oprc-pm clusters join edge-1 --revoke`,
+		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
+		ValidArgsFunction: show.CompleteNames(p.Env, client.Clusters),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if revoke && slices.ContainsFunc([]string{"namespace", "label", "environment", "crm-url", "image", "public-url", "no-volume", "replace"}, cmd.Flags().Changed) {
+				return cli.Usagef("--revoke prints no manifests, and takes none of their flags")
+			}
+			m.Cluster = args[0]
+			return p.WithClient(func(c *client.Client) error {
+				if revoke {
+					return p.revokeAgent(cmd.Context(), c, m.Cluster)
+				}
+				return p.join(cmd.Context(), c, asked, m)
+			})
+		},
+	})
+	f := cmd.Flags()
+	f.StringVar(&asked.Namespace, "namespace", "", "`NAMESPACE` of the CRM, where the agent runs too (default: that of the registered cluster)")
+	f.StringToStringVar(&asked.Labels, "label", nil, "`KEY=VALUE` for selectors and spreading; may be repeated")
+	f.StringSliceVar(&asked.Environments, "environment", nil, "additional name that deployments can use to target the cluster; may be repeated")
+	f.StringVar(&m.CRMURL, "crm-url", agent.DefaultCRMURL, "`URL` of the CRM, as a pod in its namespace reaches it")
+	f.StringVar(&m.Image, "image", "", "`IMAGE` of oprc-pm (default: the nodes' setting agents.image)")
+	f.StringVar(&m.URL, "public-url", "", "`URL` at which the site reaches the control plane (default: the nodes' setting agents.url, else --server)")
+	f.BoolVar(&m.NoVolume, "no-volume", false, "keep the agent's cache in an emptyDir, for a site without storage")
+	f.BoolVar(&asked.Replace, "replace", false, "admit the agent although the cluster's units run in another namespace or Kubernetes")
+	f.BoolVar(&revoke, "revoke", false, "end the agent's token and its connection; the units keep running")
+	return cmd
+}
+
+func (p commands) revokeAgent(ctx context.Context, c *client.Client, cluster string) error {
+	if err := c.RevokeAgent(ctx, cluster); err != nil {
+		return fmt.Errorf("revoke the agent of cluster/%s: %w", cluster, err)
+	}
+	p.Printf("cluster/%s admits no agent until you join it again\n", cluster)
+	return nil
+}
+
+// join asks for the defaults first, so that a mistake in the flags changes nothing.
+func (p commands) join(ctx context.Context, c *client.Client, asked model.JoinRequest, m kube.AgentManifests) error {
+	if _, err := agent.CRMAddr(m.CRMURL); err != nil {
+		return cli.Usagef("--crm-url: %v", err)
+	}
+	defaults, err := c.JoinCluster(ctx, m.Cluster, asked, true)
+	if err != nil {
+		return fmt.Errorf("join cluster/%s: %w", m.Cluster, err)
+	}
+	chosen := cmp.Or(m.URL, defaults.URL)
+	url, image := cmp.Or(chosen, p.Servers[0]), cmp.Or(m.Image, defaults.Image)
+	switch loopback, err := agent.CheckServer(url); {
+	case chosen == "" && (loopback || err != nil):
+		return cli.Usagef("a site can't use the address in --server: give the https:// URL at which it reaches the control plane with --public-url, or set agents.url on the nodes")
+	case err != nil:
+		return cli.Usagef("--public-url, or the nodes' setting agents.url: %v", err)
+	case image == "":
+		return cli.Usagef("the agent's image is not known: give an image of oprc-pm with --image, or set agents.image on the nodes")
+	}
+	trying, cancel := context.WithTimeout(ctx, tryTimeout)
+	defer cancel()
+	if err := agent.Try(trying, url, []byte(defaults.Authorities)); err != nil {
+		p.Errorf("warning: an agent on this machine could not connect to %s: %v\n", url, err)
+	}
+	if m.NoVolume {
+		p.Errorf("warning: without a volume, a new pod of the agent has no modules while the site is offline, and no certificate authority that is newer than this join\n")
+	}
+	if m.JoinTicket, err = c.JoinCluster(ctx, m.Cluster, asked, false); err != nil {
+		return fmt.Errorf("join cluster/%s: %w", m.Cluster, err)
+	}
+	m.URL, m.Image = url, image
+	p.Errorf("cluster/%s waits for its agent; oprc-pm get clusters shows when it has connected\n", m.Cluster)
+	return m.Write(p.Out)
+}

@@ -1,0 +1,122 @@
+// Package agent runs at a site, and dials out to the control plane. It is a pipe to the site's CRM and
+// Kubernetes, and a cache of modules. It plans nothing and decides nothing. Package tunnel has the protocol.
+package agent
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/internal/wait"
+)
+
+// The time between the starts of two attempts grows by half, from minPause to maxPause. With its jitter, it
+// stays below 30 s.
+const minPause, maxPause, jitter = 250 * time.Millisecond, 24 * time.Second, 0.25
+
+// steady is how long a connection must last for the pause to start over.
+const steady = 5 * time.Second
+
+// Config holds the settings and the dependencies of an agent. All are required.
+type Config struct {
+	Cluster, Version string
+	// Servers are URLs of the control plane. They are tried in turn.
+	Servers []string
+	Token   string
+	// Authorities, in PEM form, are trusted in addition to the system's. They may be empty.
+	Authorities []byte
+	// CRM is the CRM's HOST:PORT.
+	CRM        string
+	Kubernetes *kube.Namespace
+	// Dir keeps the modules and the learned authorities. Modules is where data grids download from.
+	Dir     string
+	Modules net.Listener
+	Logger  *slog.Logger
+}
+
+type agent struct {
+	Config
+	process string
+	trust   *trust
+	cache   *cache
+	// turn counts the attempts, and so selects one of the Servers.
+	turn atomic.Int64
+}
+
+// Run keeps the site connected and serves its modules, until ctx ends. It fails only at the start. It closes
+// Kubernetes and Modules.
+func Run(ctx context.Context, cfg Config) error {
+	defer cfg.Modules.Close()
+	defer cfg.Kubernetes.Close()
+	a := &agent{Config: cfg, process: rand.Text()}
+	proxy, err := cfg.Kubernetes.Proxy(ctx)
+	if err != nil {
+		return err
+	}
+	if a.cache, err = openCache(cfg.Dir, a.download, cfg.Logger); err != nil {
+		return err
+	}
+	a.trust = openTrust(cfg.Dir, cfg.Authorities, cfg.Logger)
+	server := &http.Server{Handler: a.cache, ReadHeaderTimeout: time.Minute, IdleTimeout: time.Minute}
+	var parts sync.WaitGroup
+	defer parts.Wait()
+	defer server.Close()
+	parts.Go(func() { _ = server.Serve(cfg.Modules) }) // it ends only by Close
+	parts.Go(func() { a.cache.run(ctx, cfg.Kubernetes.Survey) })
+
+	for pause := minPause; ctx.Err() == nil; pause = min(maxPause, pause*3/2) {
+		began := time.Now()
+		if conn, modulesURL, err := a.connect(ctx); err == nil {
+			a.Logger.Info("connected to the control plane", "server", a.server(), "cluster", a.Cluster)
+			wait.Wake(a.cache.wake)
+			tunnel.Serve(ctx, conn, a.routes(proxy, modulesURL))
+			a.Logger.Info("the connection to the control plane has ended", "dur", time.Since(began))
+			if a.turn.Add(1); time.Since(began) > steady {
+				began, pause = time.Now(), minPause
+			}
+		} else if ctx.Err() == nil {
+			a.Logger.Warn("cannot connect to the control plane, will retry", "server", a.server(), "err", err)
+			a.turn.Add(1)
+			a.trust.doubtTime(err)
+		}
+		wait.For(ctx, wait.Jitter(pause, jitter)-time.Since(began))
+	}
+	return nil
+}
+
+func (a *agent) server() string { return a.Servers[a.turn.Load()%int64(len(a.Servers))] }
+
+// connect opens a tunnel. It also returns the URL at which data grids reach this agent.
+func (a *agent) connect(ctx context.Context) (_ net.Conn, modulesURL string, _ error) {
+	namespace := a.Kubernetes.Name()
+	found, err := a.Kubernetes.Survey(ctx)
+	switch {
+	case err != nil:
+		return nil, "", fmt.Errorf("read namespace %s: %w", namespace, err)
+	case found.Agent == "":
+		modulesURL = "http://" + a.Modules.Addr().String()
+	case found.Holder == a.Cluster:
+		modulesURL = "http://" + found.Agent + "." + namespace + ".svc"
+	default:
+		return nil, "", fmt.Errorf("namespace %s belongs to the agent of cluster %s (Deployment %s): was kubectl's --context wrong?", namespace, found.Holder, found.Agent)
+	}
+	hello, err := json.Marshal(tunnel.Hello{
+		Cluster: a.Cluster, Version: a.Version, Process: a.process, Namespace: namespace, NamespaceUID: found.UID,
+		Units: found.Runtimes[:min(len(found.Runtimes), tunnel.MaxHelloUnits)],
+	})
+	if err != nil {
+		return nil, "", err
+	}
+	header := http.Header{"Authorization": {"Bearer " + a.Token}, tunnel.HelloHeader: {string(hello)}, "User-Agent": {"oprc-pm-agent/" + a.Version}}
+	conn, err := tunnel.Dial(ctx, a.trust.transport(), a.server(), tunnel.AgentProtocol, header)
+	return conn, modulesURL, err
+}

@@ -1,0 +1,170 @@
+package agent
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/internal/classes/modules"
+	"github.com/oprc/oprc-pm/internal/dev/testleak"
+	"github.com/oprc/oprc-pm/internal/dev/testtls"
+	"github.com/oprc/oprc-pm/internal/wait"
+)
+
+func TestMain(m *testing.M) { os.Exit(testleak.Run(m)) }
+
+var quiet = slog.New(slog.DiscardHandler)
+
+func noError(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func serveTLS(t *testing.T, ca *testtls.CA, handler http.HandlerFunc) string {
+	server := httptest.NewUnstartedServer(handler)
+	server.TLS, server.Config.ErrorLog = &tls.Config{Certificates: []tls.Certificate{ca.Server(t, "127.0.0.1")}}, log.New(io.Discard, "", 0)
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+// namespace returns access to an API server, with the token "own".
+func namespace(t *testing.T, handler http.HandlerFunc) *kube.Namespace {
+	ca, file := testtls.NewCA(t), t.TempDir()+"/kubeconfig"
+	noError(t, sim.WriteKubeconfig(file, sim.KubeAccess{Name: "oaas", Server: serveTLS(t, ca, handler), Auth: sim.Auth{Token: "own"}, Authorities: []byte(ca.PEM())}))
+	n, err := kube.Open(kube.Config{Kubeconfig: file, NoProxy: true})
+	noError(t, err)
+	t.Cleanup(n.Close)
+	return n
+}
+
+// Fault: the control plane sends its own credentials to Kubernetes, or asks it to act as another user.
+// Expected: Kubernetes sees only the agent's token.
+func TestKubernetesSeesOnlyTheAgent(t *testing.T) {
+	t.Parallel()
+	proxy, err := namespace(t, func(w http.ResponseWriter, r *http.Request) {
+		_, _ = fmt.Fprint(w, r.URL.Path, r.Header["Authorization"], r.Header["Impersonate-User"], r.Header["Impersonate-Extra-Scopes"])
+	}).Proxy(t.Context())
+	noError(t, err)
+	request, answer := httptest.NewRequest(http.MethodGet, "/kubernetes/api/v1", nil), httptest.NewRecorder()
+	request.Header = http.Header{"Authorization": {"Bearer theirs"}, "Impersonate-User": {"admin"}, "Impersonate-Extra-Scopes": {"all"}}
+	new(agent).routes(proxy, "").ServeHTTP(answer, request)
+	if got, want := answer.Body.String(), "/api/v1[Bearer own] [] []"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// Fault: kubectl's --context was wrong, and the namespace already has the agent of another site.
+// Expected: the newer agent does not connect.
+func TestANamespaceHasOneAgent(t *testing.T) {
+	t.Parallel()
+	const deployment = `{"metadata":{"name":"agent-%[1]s","creationTimestamp":"%[2]d-01-01T00:00:00Z","labels":{"app.kubernetes.io/name":"oprc-pm-agent"},
+		"annotations":{"oprc-pm/cluster":%[1]q}},"spec":{"template":{"spec":{"containers":[{}]}}}}`
+	a := &agent{Config: Config{Cluster: "new", Kubernetes: namespace(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = fmt.Fprintf(w, `{"kind":"DeploymentList","items":[%s,%s]}`, fmt.Sprintf(deployment, "new", 2025), fmt.Sprintf(deployment, "old", 2024))
+	})}}
+	if _, _, err := a.connect(t.Context()); err == nil || !strings.Contains(err.Error(), "belongs to the agent of cluster old") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestTrust(t *testing.T) {
+	t.Parallel()
+	dir, first, second := t.TempDir(), testtls.NewCA(t), testtls.NewCA(t)
+	server := serveTLS(t, second, func(http.ResponseWriter, *http.Request) {})
+	trust := openTrust(dir, []byte(first.PEM()), quiet)
+	connects := func(when string, want bool) {
+		t.Helper()
+		response, err := (&http.Client{Transport: trust.transport()}).Get(server)
+		if trust.doubtTime(err); (err == nil && response.Body.Close() == nil) != want {
+			t.Errorf("%s: got %v, want a connection: %v", when, err, want)
+		}
+	}
+	connects("with an unknown authority", false)
+	noError(t, trust.learn(tunnel.Trust{Authorities: second.PEM()}))
+	trust = openTrust(dir, nil, quiet)
+	connects("after a restart", true)
+	noError(t, trust.learn(tunnel.Trust{Time: time.Now().AddDate(50, 0, 0)}))
+	connects("after a node has told a late time", false)
+	connects("at the next attempt", true)
+	noError(t, trust.learn(tunnel.Trust{Authorities: first.PEM()}))
+	connects("after the authority was removed", false)
+}
+
+// Fault: a download breaks, brings other bytes, or its file is damaged later.
+// Expected: only the right module is served. It stays while a Deployment names it or Kubernetes is down.
+func TestCache(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		id, pieces := modules.IDOf([]byte("module")), []string{"wrong", "mod", "ule", "module"}
+		c, err := openCache(t.TempDir(), func(_ context.Context, _ string, part *os.File, _ func(int)) error {
+			piece := pieces[0]
+			pieces = pieces[1:]
+			if _, err := part.WriteString(piece); err != nil || piece == "mod" {
+				return errStalled
+			}
+			return nil
+		}, quiet)
+		noError(t, err)
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		defer running.Wait()
+		defer stop()
+		began := time.Now()
+		running.Go(func() {
+			c.run(ctx, func(context.Context) (found kube.Survey, err error) {
+				if time.Since(began) < 3*time.Hour {
+					found.Modules = []string{id}
+				} else if time.Since(began) < 6*time.Hour {
+					err = errors.New("down")
+				}
+				return found, err
+			})
+		})
+		servedAt := func(at time.Duration, want bool) {
+			t.Helper()
+			wait.For(ctx, at-time.Since(began))
+			answer := httptest.NewRecorder()
+			if c.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, tunnel.CachePath+id, nil)); (answer.Code == http.StatusOK) != want || want && answer.Body.String() != "module" {
+				t.Errorf("after %v: got %d %s, want the module: %v", at, answer.Code, answer.Body, want)
+			}
+		}
+		servedAt(time.Millisecond, false)
+		servedAt(time.Minute, true)
+		noError(t, os.WriteFile(c.dir+"/"+id+".wasm", []byte("rotten"), 0o600))
+		servedAt(time.Minute, false)
+		servedAt(2*time.Hour, true)
+		servedAt(5*time.Hour, true)
+		servedAt(8*time.Hour, false)
+	})
+}
+
+func TestAwait(t *testing.T) {
+	t.Parallel()
+	statuses := make(chan int, 2)
+	statuses <- http.StatusNotFound
+	statuses <- http.StatusOK
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(<-statuses) }))
+	defer server.Close()
+	if err := Await(t.Context(), server.URL, quiet); err != nil || len(statuses) > 0 {
+		t.Errorf("got %v, with %d answers left", err, len(statuses))
+	}
+}

@@ -1,0 +1,189 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/internal/classes/modules"
+	"github.com/oprc/oprc-pm/internal/wait"
+)
+
+const (
+	// surveyInterval is how often the cache reads which modules the Deployments name.
+	surveyInterval = time.Minute
+	// keepUnused is how long a module stays after it was last named or asked for. A new module comes before its
+	// Deployment, and a rollback may need the old one.
+	keepUnused = time.Hour
+	// partSuffix ends the name of a file that holds the beginning of a module.
+	partSuffix = ".part"
+)
+
+// downloader appends the rest of a module to a file, and reports its progress.
+type downloader func(ctx context.Context, id string, part *os.File, progress func(percent int)) error
+
+// cache keeps the modules of a site, and serves them to its data grids.
+type cache struct {
+	dir      string
+	folder   modules.Folder
+	download downloader
+	logger   *slog.Logger
+	wake     chan struct{}
+
+	// mu guards the maps, whose keys are the ids of modules.
+	mu sync.Mutex
+	// used says when a module was last named or asked for. missing has the modules that are to be fetched.
+	used    map[string]time.Time
+	missing map[string]tunnel.Module
+}
+
+func openCache(dir string, download downloader, logger *slog.Logger) (*cache, error) {
+	dir = filepath.Join(dir, "modules")
+	if err := os.MkdirAll(dir, 0o750); err != nil {
+		return nil, fmt.Errorf("create the cache of modules: %w", err)
+	}
+	return &cache{
+		dir: dir, folder: modules.At(dir), download: download, logger: logger, wake: make(chan struct{}, 1),
+		used: map[string]time.Time{}, missing: map[string]tunnel.Module{},
+	}, nil
+}
+
+// want reports whether the cache has an intact copy of a module. If not, it has the module fetched.
+func (c *cache) want(id string) (state tunnel.Module, whole bool) {
+	whole = c.folder.Has(id)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.used[id] = time.Now()
+	state, known := c.missing[id]
+	if !whole && !known {
+		c.missing[id] = state
+		wait.Wake(c.wake)
+	}
+	return state, whole
+}
+
+// ServeHTTP serves the modules that the cache has. Any pod may ask, so a request can't bring a new one to the site.
+func (c *cache) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	id := strings.TrimPrefix(r.URL.Path, tunnel.CachePath)
+	file, _, err := c.folder.Open(id)
+	if errors.Is(err, modules.ErrDamaged) {
+		c.want(id)
+	}
+	if err != nil {
+		http.Error(w, "the agent does not have this module", http.StatusNotFound)
+		return
+	}
+	defer file.Close()
+	w.Header().Set("Content-Type", "application/wasm")
+	http.ServeContent(w, r, "", time.Time{}, file)
+}
+
+// run fetches the missing modules, one at a time, and removes the unused ones.
+func (c *cache) run(ctx context.Context, survey func(context.Context) (kube.Survey, error)) {
+	for retry := time.Second; ctx.Err() == nil; {
+		found, err := survey(ctx)
+		if err == nil {
+			c.keepOnly(found.Modules)
+		}
+		pause := surveyInterval
+		if c.fetchMissing(ctx) && err == nil {
+			retry = time.Second
+		} else {
+			pause, retry = retry, min(maxPause, 2*retry)
+		}
+		select {
+		case <-time.After(pause):
+		case <-c.wake:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// keepOnly wants the named modules, and removes all files that were unused for keepUnused.
+func (c *cache) keepOnly(named []string) {
+	sizes, _ := c.folder.Sizes() // after an error, each module is checked
+	for _, id := range named {
+		if _, there := sizes[id]; !there {
+			c.want(id)
+		}
+	}
+	files, _ := os.ReadDir(c.dir) // the next survey tries again
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, id := range named {
+		c.used[id] = time.Now()
+	}
+	for _, file := range files {
+		id, _, _ := strings.Cut(file.Name(), ".")
+		if at, known := c.used[id]; !known {
+			c.used[id] = time.Now()
+		} else if time.Since(at) > keepUnused {
+			_ = os.Remove(filepath.Join(c.dir, file.Name()))
+		}
+	}
+	for id, at := range c.used {
+		if time.Since(at) > keepUnused {
+			delete(c.used, id)
+			delete(c.missing, id)
+		}
+	}
+}
+
+// fetchMissing tries each missing module once, and reports whether all have arrived.
+func (c *cache) fetchMissing(ctx context.Context) (all bool) {
+	c.mu.Lock()
+	ids := slices.Collect(maps.Keys(c.missing))
+	c.mu.Unlock()
+	all = true
+	for _, id := range ids {
+		if err := c.fetch(ctx, id); err != nil {
+			c.logger.Warn("cannot fetch a module, will retry", "module", id, "err", err)
+			c.note(id, tunnel.Module{Failure: err.Error()})
+			all = false
+			continue
+		}
+		c.logger.Info("fetched a module", "module", id)
+		c.mu.Lock()
+		delete(c.missing, id)
+		c.mu.Unlock()
+	}
+	return all
+}
+
+func (c *cache) note(id string, state tunnel.Module) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.missing[id] = state
+}
+
+// fetch completes the file with the beginning of a module, and stores it if its hash is right.
+func (c *cache) fetch(ctx context.Context, id string) error {
+	if c.folder.Has(id) {
+		return nil
+	}
+	part, err := os.OpenFile(filepath.Join(c.dir, id+partSuffix), os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600)
+	if err != nil {
+		return err
+	}
+	defer part.Close()
+	if err := c.download(ctx, id, part, func(percent int) { c.note(id, tunnel.Module{Percent: percent}) }); err != nil {
+		return err
+	}
+	_, err = c.folder.Put(id, io.NewSectionReader(part, 0, modules.MaxSize))
+	if err != nil && !errors.As(err, new(*modules.MismatchError)) {
+		return err // a full disk must not cost the download again
+	}
+	return errors.Join(err, os.Remove(part.Name()))
+}

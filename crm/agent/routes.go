@@ -1,0 +1,86 @@
+package agent
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/internal/classes/modules"
+)
+
+const (
+	// crmTimeout is shorter than a probe's timeout, so that the node learns which part has failed.
+	crmTimeout    = 3 * time.Second
+	maxTrustBytes = 1 << 20
+)
+
+// routes returns all that the control plane can do at the site. No request names an address.
+func (a *agent) routes(kubernetes http.Handler, modulesURL string) http.Handler {
+	kubernetes = http.StripPrefix(tunnel.KubernetesPath, kubernetes)
+	mux := http.NewServeMux()
+	mux.Handle(tunnel.KubernetesPath+"/", kubernetes)
+	mux.HandleFunc("GET "+tunnel.PingPath, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
+	mux.HandleFunc("PUT "+tunnel.TrustPath, a.handleTrust)
+	mux.HandleFunc("POST "+tunnel.CRMStream, a.handleCRM)
+	mux.HandleFunc("POST "+tunnel.UpgradeStream, func(w http.ResponseWriter, r *http.Request) {
+		near, far := net.Pipe()
+		var serving sync.WaitGroup
+		defer serving.Wait()
+		serving.Go(func() { tunnel.Serve(r.Context(), far, kubernetes) })
+		splice(w, r, near)
+	})
+	mux.HandleFunc("PUT "+tunnel.ModulesPath+"{id}", func(w http.ResponseWriter, r *http.Request) {
+		id := r.PathValue("id")
+		if !modules.IsID(id) {
+			http.NotFound(w, r)
+			return
+		}
+		module, whole := a.cache.want(id)
+		if whole {
+			module.URL = modulesURL + tunnel.CachePath + id
+		}
+		_ = json.NewEncoder(w).Encode(module) // the node asks again
+	})
+	return mux
+}
+
+func (a *agent) handleTrust(w http.ResponseWriter, r *http.Request) {
+	var told tunnel.Trust
+	err := json.NewDecoder(io.LimitReader(r.Body, maxTrustBytes)).Decode(&told)
+	if err == nil {
+		err = a.trust.learn(told)
+	}
+	if err != nil {
+		a.Logger.Warn("cannot store the control plane's certificate authorities", "err", err)
+		w.WriteHeader(http.StatusInternalServerError)
+	}
+}
+
+func (a *agent) handleCRM(w http.ResponseWriter, r *http.Request) {
+	conn, err := (&net.Dialer{Timeout: crmTimeout}).DialContext(r.Context(), "tcp", a.CRM)
+	if err != nil {
+		a.Logger.Warn("cannot reach the CRM; is --crm-url right?", "addr", a.CRM, "err", err)
+		w.WriteHeader(http.StatusBadGateway)
+		return
+	}
+	splice(w, r, conn)
+}
+
+// splice joins the two bodies of a request with a connection, until either side ends.
+func splice(w http.ResponseWriter, r *http.Request, conn net.Conn) {
+	defer context.AfterFunc(r.Context(), func() { _ = conn.Close() })()
+	var sending sync.WaitGroup
+	defer sending.Wait()
+	defer r.Body.Close()
+	defer conn.Close()
+	sending.Go(func() {
+		defer conn.Close()
+		_, _ = io.Copy(conn, r.Body) // the protocols inside notice an early end
+	})
+	_ = tunnel.Stream(w, conn)
+}

@@ -1,0 +1,36 @@
+package agent
+
+import (
+	"cmp"
+	"errors"
+	"net"
+	"net/netip"
+	"net/url"
+	"strings"
+)
+
+// DefaultCRMURL is the CRM's Service in our installation guide, as a pod of its namespace sees it.
+const DefaultCRMURL = "http://oprc-crm:8088"
+
+// CRMAddr returns the HOST:PORT of a CRM's URL.
+func CRMAddr(crmURL string) (string, error) {
+	u, err := url.Parse(crmURL)
+	if err != nil || u.Hostname() == "" || strings.TrimSuffix(crmURL, "/") != "http://"+u.Host {
+		return "", errors.New("must be http://HOST:PORT, such as " + DefaultCRMURL)
+	}
+	return net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80")), nil
+}
+
+// CheckServer checks a URL of the control plane, and reports whether it leads to the caller's own machine.
+func CheckServer(server string) (loopback bool, _ error) {
+	u, err := url.Parse(server)
+	if err != nil || u.Hostname() == "" || u.User != nil || strings.ContainsAny(server, "?#,") {
+		return false, errors.New("must be a URL such as https://pm.example.com")
+	}
+	ip, _ := netip.ParseAddr(u.Hostname()) // a name gives the zero address
+	loopback = strings.EqualFold(u.Hostname(), "localhost") || ip.IsLoopback() || ip.IsUnspecified()
+	if strings.HasPrefix(server, "https://") || strings.HasPrefix(server, "http://") && loopback {
+		return loopback, nil
+	}
+	return loopback, errors.New("must begin with https://, because anybody on the way could otherwise take over the site")
+}

@@ -1,0 +1,105 @@
+package kube
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"net/http/httputil"
+	"slices"
+	"strings"
+
+	utilnet "k8s.io/apimachinery/pkg/util/net"
+	"k8s.io/client-go/rest"
+)
+
+// This file has what an agent does in its own Kubernetes.
+
+const (
+	// An agent's Deployment has agentApp as its nameLabel, and its cluster's name as clusterAnnotation.
+	nameLabel, agentApp = "app.kubernetes.io/name", "oprc-pm-agent"
+	clusterAnnotation   = "oprc-pm/cluster"
+)
+
+var namespaces = resource{Version: "v1", Resource: "namespaces"}
+
+// Survey is what an agent finds in its namespace.
+type Survey struct {
+	UID string
+	// Holder is the cluster of the oldest agent's Deployment, and Agent is that Deployment's name. Both are empty
+	// if there is none.
+	Holder, Agent string
+	// Runtimes are the ClassRuntimes that have a Deployment, and Modules the ids of the cached modules that those
+	// name.
+	Runtimes, Modules []string
+}
+
+// Survey reads the namespace and its Deployments.
+func (n *Namespace) Survey(ctx context.Context) (s Survey, _ error) {
+	var own struct {
+		Metadata metadata `json:"metadata"`
+	}
+	body, err := n.requests.Get().AbsPath("/api/v1/namespaces", n.name).Do(ctx).Raw()
+	if err = cmp.Or(err, json.Unmarshal(body, &own)); err != nil {
+		return s, n.failed("get", namespaces, err)
+	}
+	all, err := selected[deployment](ctx, n, deployments, "")
+	if err != nil {
+		return s, err
+	}
+	s.UID = own.Metadata.UID
+	if agent := oldestAgent(all); agent != nil {
+		s.Holder, s.Agent = agent.Metadata.Annotations[clusterAnnotation], agent.Metadata.Name
+	}
+	for i := range all {
+		if runtime := all[i].Metadata.Labels[ownerLabel]; runtime != "" && !slices.Contains(s.Runtimes, runtime) {
+			s.Runtimes = append(s.Runtimes, runtime)
+		}
+		settings, _ := all[i].Spec.Template.Spec.grid().variable("ODGM_COLLECTION")
+		for _, id := range cachedModule.FindAllStringSubmatch(settings, -1) {
+			s.Modules = append(s.Modules, id[1])
+		}
+	}
+	return s, nil
+}
+
+func oldestAgent(all []deployment) (oldest *deployment) {
+	for i := range all {
+		d := &all[i]
+		if d.Metadata.Labels[nameLabel] == agentApp && !d.Metadata.deleting() && len(d.Spec.Template.Spec.Containers) > 0 &&
+			(oldest == nil || d.Metadata.CreationTimestamp.Before(oldest.Metadata.CreationTimestamp)) {
+			oldest = d
+		}
+	}
+	return oldest
+}
+
+// RuntimeName returns the name of a unit in Survey.Runtimes.
+func RuntimeName(id string) string { return runtimeName(id) }
+
+// Proxy passes requests on to the API server, with the namespace's credentials in place of the caller's. It
+// closes its idle connections when ctx ends.
+func (n *Namespace) Proxy(ctx context.Context) (http.Handler, error) {
+	config := rest.CopyConfig(n.config)
+	config.NextProtos = []string{"http/1.1"} // HTTP/2 can't switch to a port-forward
+	server, _, err := rest.DefaultServerUrlFor(config)
+	if err != nil {
+		return nil, fmt.Errorf("use the address of Kubernetes: %w", err)
+	}
+	transport, err := rest.TransportFor(config)
+	if err != nil {
+		return nil, fmt.Errorf("use the credentials for Kubernetes: %w", err)
+	}
+	context.AfterFunc(ctx, func() { utilnet.CloseIdleConnectionsFor(transport) })
+	return &httputil.ReverseProxy{Transport: transport, ErrorLog: log.New(io.Discard, "", 0), Rewrite: func(r *httputil.ProxyRequest) {
+		r.SetURL(server)
+		for name := range r.Out.Header {
+			if name == "Authorization" || strings.HasPrefix(name, "Impersonate-") {
+				r.Out.Header.Del(name)
+			}
+		}
+	}}, nil
+}

@@ -1,0 +1,78 @@
+# The agent that connects cluster {{.Cluster}} to oprc-pm. The Secret holds its token: keep this text out of git.
+apiVersion: v1
+kind: ServiceAccount
+metadata: {{.Meta}}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {{.Meta}}
+rules:
+{{.Rules}}- {apiGroups: [""], resources: ["namespaces"], verbs: [get]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {{.Meta}}
+subjects: [{kind: ServiceAccount, name: {{.Name}}, namespace: {{json .Namespace}}}]
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{.Name}}}
+---
+apiVersion: v1
+kind: Secret
+metadata: {{.Meta}}
+stringData:
+  token: {{json .Token}}
+  ca.crt: {{json .Authorities}}
+{{- if not .NoVolume}}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {{.Meta}}
+spec:
+  accessModes: [ReadWriteOnce]
+  resources: {requests: {storage: 1Gi}}
+{{- end}}
+---
+apiVersion: v1
+kind: Service
+metadata: {{.Meta}}
+spec:
+  selector: {{.Labels}}
+  ports: [{name: modules, port: 80, targetPort: modules}]
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {{.Meta}}
+spec:
+  replicas: 1
+  strategy: {type: Recreate}
+  selector: {matchLabels: {{.Labels}}}
+  template:
+    metadata:
+      labels: {{.Labels}}
+      # A new token restarts the agent.
+      annotations: {oprc-pm/token-sum: {{json .TokenSum}}}
+    spec:
+      serviceAccountName: {{.Name}}
+      enableServiceLinks: false
+      securityContext: {runAsNonRoot: true, fsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
+      containers:
+      - name: agent
+        image: {{json .Image}}
+        imagePullPolicy: IfNotPresent # the site may be offline when the pod starts
+        command: [oprc-pm, agent]
+        args:
+        - {{print "--cluster=" .Cluster | json}}
+        - {{print "--server=" .URL | json}}
+        - {{print "--crm-url=" .CRMURL | json}}
+        - --token-file=/secret/token
+        - --ca-file=/secret/ca.crt
+        - --modules-dir=/cache
+        - --modules-addr=:8080
+        ports: [{name: modules, containerPort: 8080}]
+        resources: {requests: {cpu: 10m, memory: 64Mi}, limits: {cpu: "1", memory: 256Mi}}
+        securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+        volumeMounts:
+        - {name: secret, mountPath: /secret, readOnly: true}
+        - {name: cache, mountPath: /cache}
+      volumes:
+      - {name: secret, secret: {secretName: {{.Name}}}}
+      - {name: cache, {{if .NoVolume}}emptyDir: {}{{else}}persistentVolumeClaim: {claimName: {{.Name}}}{{end}}}

@@ -1,0 +1,43 @@
+package kube
+
+import (
+	"crypto/sha256"
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"io"
+	"text/template"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+//go:embed agent.yaml
+var agentTemplate string
+
+// AgentManifests describes the objects that run the agent of a cluster.
+type AgentManifests struct {
+	model.JoinTicket
+	Cluster, CRMURL string
+	// NoVolume keeps the cache in an emptyDir.
+	NoVolume bool
+}
+
+// AgentName returns the name of all objects of a cluster's agent.
+func AgentName(cluster string) string { return baseName(runtimeName(agentApp + "-" + cluster)) }
+
+// Write writes the objects as a YAML stream.
+func (m AgentManifests) Write(w io.Writer) error {
+	quote := func(text string) (string, error) {
+		quoted, err := json.Marshal(text)
+		return string(quoted), err
+	}
+	name := AgentName(m.Cluster)
+	labels := fmt.Sprintf("{%s: %s, app.kubernetes.io/instance: %s}", nameLabel, agentApp, name)
+	return template.Must(template.New("").Funcs(template.FuncMap{"json": quote}).Parse(agentTemplate)).Execute(w, struct {
+		AgentManifests
+		Name, Labels, Meta, Rules, TokenSum string
+	}{
+		AgentManifests: m, Name: name, Labels: labels, Rules: rulesYAML(), TokenSum: fmt.Sprintf("%.4x", sha256.Sum256([]byte(m.Token))),
+		Meta: fmt.Sprintf("{name: %s, namespace: %q, labels: %s, annotations: {%s: %q}}", name, m.Namespace, labels, clusterAnnotation, m.Cluster),
+	})
+}

@@ -1,0 +1,72 @@
+package kube
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// At a site, a new unit gets its modules from the agent's cache. Plans keep the control plane's URLs.
+
+// waitManager owns the container with which a data grid waits for its modules.
+const waitManager = "oprc-pm-modules"
+
+// cachedModule matches the end of a URL in an agent's cache, and captures the module's id.
+var cachedModule = regexp.MustCompile(tunnel.CachePath + `([0-9a-f]{64})`)
+
+// WithModule returns a function whose module is at another URL.
+func WithModule(f model.FunctionDeploymentSpec, url string) model.FunctionDeploymentSpec {
+	f.ProvisionConfig = new(*f.ProvisionConfig)
+	f.ProvisionConfig.WasmModuleURL = &url
+	return f
+}
+
+// asWritten is like the function asWritten, but keeps the unit's URL of a module that it gets from the cache.
+func (u *unit) asWritten(functions []model.FunctionDeploymentSpec) []model.FunctionDeploymentSpec {
+	written := asWritten(functions)
+	for i := range min(len(written), len(u.runtime.Spec.Functions)) {
+		has := module(u.runtime.Spec.Functions[i])
+		if id := cachedModule.FindStringSubmatch(has); id != nil && strings.Contains(strings.ToLower(module(written[i])), "/"+id[1]) {
+			written[i] = WithModule(written[i], has)
+		}
+	}
+	return written
+}
+
+// awaitCache gives a prepared data grid an init container that waits for its cached modules. After a power cut,
+// the data grid would otherwise start before DNS or the agent, and never try again. The container has the
+// agent's image, which the site has already.
+func (n *Namespace) awaitCache(ctx context.Context, grid string, functions []model.FunctionDeploymentSpec) error {
+	var urls []any
+	for _, f := range functions {
+		if cachedModule.MatchString(module(f)) && !slices.Contains(urls, any(module(f))) {
+			urls = append(urls, module(f))
+		}
+	}
+	if len(urls) == 0 {
+		return nil
+	}
+	agents, err := list[deployment](ctx, n, deployments, nameLabel, agentApp)
+	if err != nil || oldestAgent(agents) == nil { // an agent outside a pod has no image
+		return err
+	}
+	agent := oldestAgent(agents).Spec.Template.Spec
+	pod := map[string]any{"initContainers": []any{map[string]any{
+		"name": "await-modules", "image": agent.Containers[0].Image, "imagePullPolicy": "IfNotPresent", "command": []any{"oprc-pm", "agent", "await"}, "args": urls,
+		"resources": map[string]any{ // a quota may require all four
+			"requests": map[string]any{"cpu": "10m", "memory": "32Mi"}, "limits": map[string]any{"cpu": "500m", "memory": "128Mi"},
+		},
+		"securityContext": map[string]any{
+			"runAsNonRoot": true, "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true,
+			"capabilities": map[string]any{"drop": []any{"ALL"}}, "seccompProfile": map[string]any{"type": "RuntimeDefault"},
+		},
+	}}}
+	if len(agent.ImagePullSecrets) > 0 {
+		pod["imagePullSecrets"] = agent.ImagePullSecrets
+	}
+	return n.make(ctx, waitManager, grid, true, map[string]any{"metadata": map[string]any{"name": grid}, "spec": map[string]any{"template": map[string]any{"spec": pod}}})
+}

@@ -1,0 +1,69 @@
+package kube
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"k8s.io/client-go/rest"
+
+	"github.com/oprc/oprc-pm/crm/tunnel"
+)
+
+// These limit one answer from the Kubernetes of a site, which may be stolen. The values are counted too,
+// because an item of two bytes decodes into hundreds. Both allow a list of about 400 Deployments.
+const maxSiteBytes, maxSiteValues = 8 << 20, 100_000
+
+var errTooLarge = errors.New("sends an answer that is too large for a site")
+
+// siteTransport reaches the Kubernetes of a site through its agent.
+type siteTransport struct {
+	site tunnel.Site
+	// ahead is how many nanoseconds the site's clock was ahead of ours in the last answer.
+	ahead atomic.Int64
+}
+
+// siteAccess has no credentials: the agent adds its own.
+func siteAccess(site tunnel.Site) *rest.Config {
+	return &rest.Config{Host: "http://agent" + tunnel.KubernetesPath, Transport: &siteTransport{site: site}}
+}
+
+func (t *siteTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := t.site.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	if at, err := http.ParseTime(response.Header.Get("Date")); err == nil {
+		t.ahead.Store(int64(time.Until(at)))
+	}
+	isText := response.StatusCode == http.StatusOK && strings.HasSuffix(r.URL.Path, "/log") && r.Response == nil
+	if !isText { // the readers of logs have their own limits
+		response.Body = &boundedBody{ReadCloser: response.Body}
+	}
+	return response, nil
+}
+
+type boundedBody struct {
+	io.ReadCloser
+	bytes, values int
+}
+
+func (b *boundedBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	if b.bytes, b.values = b.bytes+n, b.values+bytes.Count(p[:n], []byte(",")); b.bytes > maxSiteBytes || b.values > maxSiteValues {
+		return 0, errTooLarge
+	}
+	return n, err
+}
+
+// now returns the time to compare the cluster's timestamps with. A site may have booted with an old clock.
+func (n *Namespace) now() time.Time {
+	if t, is := n.config.Transport.(*siteTransport); is {
+		return time.Now().Add(time.Duration(t.ahead.Load()))
+	}
+	return time.Now()
+}

@@ -1,0 +1,165 @@
+package sites
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// EventRefused is the reason of the event about an agent that has a valid token, and is refused all the same.
+const EventRefused = "AgentRefused"
+
+// word matches the texts of a Hello that are stored.
+var word = regexp.MustCompile(`^[!-~]{1,100}$`)
+
+// Admission lets one agent open a tunnel.
+type Admission struct{ cluster, tunnel string }
+
+// pacing keeps one site from filling the log of the store. An agent's own backoff stays below the first rate.
+type pacing struct{ connections, events *rate.Limiter }
+
+func (h *Hub) pacingOf(cluster string) *pacing {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.pacing[cluster] == nil {
+		h.pacing[cluster] = &pacing{rate.NewLimiter(rate.Every(5*time.Second), 20), rate.NewLimiter(rate.Every(time.Hour), 1)}
+	}
+	return h.pacing[cluster]
+}
+
+// application is an agent's request, with what the store says about its cluster.
+type application struct {
+	tunnel.Hello
+	site    storage.Site
+	cluster model.Cluster
+	// fresh means that the agent shows the token of the last join for the first time.
+	fresh bool
+	// stranger means that the cluster has units, and that they run in another namespace than the agent.
+	stranger bool
+}
+
+// Admit decides whether an agent may connect, and records that this node holds its tunnel. tokenHash is the
+// SHA-256 of its token, in hexadecimal. Errors are *model.Error.
+func (h *Hub) Admit(ctx context.Context, hello tunnel.Hello, tokenHash string) (Admission, error) {
+	a := application{Hello: hello}
+	if _, err := h.deps.Store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) error { return a.read(r, tokenHash) }); err != nil {
+		return Admission{}, err
+	}
+	if !h.pacingOf(a.Cluster).connections.Allow() {
+		return Admission{}, model.Errorf(model.CodeThrottled, "the agent of cluster %s connects too often", a.Cluster)
+	}
+	if slices.ContainsFunc([]string{a.Version, a.Process, a.Namespace, a.NamespaceUID}, func(text string) bool { return !word.MatchString(text) }) {
+		return Admission{}, model.Errorf(model.CodeInvalid, "header %s needs a version, a process, a namespace and its uid", tunnel.HelloHeader)
+	}
+	if why := h.objection(ctx, &a); why != "" {
+		h.recordRefusal(ctx, a.Cluster, why)
+		return Admission{}, model.Errorf(model.CodeConflict, "%s", why)
+	}
+	if err := h.useAgent(ctx, a.cluster, a.Namespace); err != nil {
+		return Admission{}, err
+	}
+	site := a.site
+	if a.fresh {
+		site.Token, site.NextToken, site.Replace = tokenHash, "", false
+	}
+	site.NamespaceUID, site.Process, site.Version = a.NamespaceUID, a.Process, a.Version
+	site.Tunnel, site.ConnectedAt, site.Node, site.Epoch = rand.Text(), time.Now().UTC(), h.deps.Node, h.holding(a.Cluster).Epoch
+	put, err := storage.NewPutSite(a.Cluster, site)
+	if err == nil {
+		_, err = h.deps.Store.Apply(ctx, storage.Request{Command: put})
+	}
+	return Admission{a.Cluster, site.Tunnel}, err
+}
+
+func (a *application) read(r storage.Reader, tokenHash string) (err error) {
+	if a.site, err = storage.ReadSite(r, a.Cluster); err != nil {
+		return err
+	}
+	document, err := r.Get(storage.ClusterKey(a.Cluster))
+	if err != nil {
+		return err
+	}
+	if a.fresh = tokenHash == a.site.NextToken; document == nil || !a.fresh && tokenHash != a.site.Token {
+		return model.Errorf(model.CodeUnauthenticated, "the token is not that of this cluster's agent, or it was revoked or replaced: run oprc-pm clusters join again")
+	}
+	if a.cluster, err = model.ParseCluster(document); err != nil || a.NamespaceUID == a.site.NamespaceUID {
+		return err
+	}
+	// The uid is unknown while a cluster is connected directly. One of its units then identifies the namespace.
+	return storage.UnitsOnCluster(r, a.Cluster, func(deployment, id string) (bool, error) {
+		document, err := r.Get(storage.UnitKey(deployment, a.Cluster, id))
+		if err != nil {
+			return false, err
+		}
+		unit, err := model.ParseUnit(document)
+		if err != nil || unit.CRMID == "" {
+			return true, err
+		}
+		a.stranger = a.site.NamespaceUID != "" || !slices.Contains(a.Units, kube.RuntimeName(unit.CRMID))
+		return a.stranger, nil
+	})
+}
+
+// objection returns why an agent with a valid token must stay out, or "".
+func (h *Hub) objection(ctx context.Context, a *application) string {
+	switch {
+	case !a.fresh && !model.IsSiteURL(a.cluster.BaseURL):
+		return fmt.Sprintf("an apply or a restore has connected cluster %s directly again; to admit its agent, set its base_url to %s", a.Cluster, model.SiteURL(a.Cluster))
+	case a.stranger && (!a.fresh || !a.site.Replace):
+		return fmt.Sprintf("the agent runs in another namespace or Kubernetes than the units of cluster %[1]s; "+
+			"if that place replaces the old one, run oprc-pm clusters join %[1]s --replace", a.Cluster)
+	case !a.fresh && a.Process != a.site.Process && h.answers(ctx, a.Cluster):
+		return fmt.Sprintf("another agent is connected with the token of cluster %s; was a disk cloned, or were the manifests applied twice?", a.Cluster)
+	}
+	return ""
+}
+
+// answers reports whether the connected agent of a cluster answers a ping.
+func (h *Hub) answers(ctx context.Context, cluster string) bool {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	return tunnel.Site{Cluster: cluster, Through: h}.Ask(ctx, http.MethodGet, tunnel.PingPath, nil, nil) == nil
+}
+
+func (h *Hub) recordRefusal(ctx context.Context, cluster, why string) {
+	if !h.pacingOf(cluster).events.Allow() {
+		return
+	}
+	event := model.Event{At: time.Now().UTC(), Type: model.EventWarning, Kind: model.EventAboutCluster, Name: cluster, Cluster: cluster, Reason: EventRefused, Message: why}
+	if _, err := h.deps.Store.Apply(ctx, storage.Request{Command: storage.RecordEvents{Events: []model.Event{event}}}); err != nil {
+		h.deps.Logger.Warn("cannot record that an agent was refused", "cluster", cluster, "why", why, "err", err)
+	}
+}
+
+// useAgent makes a cluster's document lead to its agent, unless it does already.
+func (h *Hub) useAgent(ctx context.Context, c model.Cluster, namespace string) error {
+	if model.IsSiteURL(c.BaseURL) && c.Kubernetes != nil && c.Kubernetes.Namespace == namespace {
+		return nil
+	}
+	if c.Weight == nil { // the default of a site is 0, and a switch must move no deployment
+		c.Weight = new(uint32(model.DefaultWeight))
+	}
+	manager := c.ManagedBy
+	c.UseAgent(namespace)
+	if problems := c.Validate(); len(problems) > 0 {
+		return model.Errorf(model.CodeInvalid, "%s", problems[0])
+	}
+	put, err := storage.NewPutCluster(c, storage.Update, c.ResourceVersion)
+	if err != nil {
+		return err
+	}
+	put.ManagedBy = manager // join has checked that the nodes' settings no longer name the cluster
+	_, err = h.deps.Store.Apply(ctx, storage.Request{Command: put})
+	return err
+}

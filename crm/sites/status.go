@@ -1,0 +1,84 @@
+package sites
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/model"
+)
+
+const (
+	// grace is how long agents get to find another node. They need up to 30 s to notice a silent one.
+	grace = 45 * time.Second
+	// settling is how long after a connection a failure may still belong to the previous tunnel.
+	settling = 10 * time.Second
+	// holdingPath asks another node for a holding. holdingTimeout is how long that node may take.
+	holdingPath, holdingTimeout = "/holding", time.Second
+)
+
+// holding is what a node says about the tunnel of one cluster.
+type holding struct {
+	Holds bool   `json:"holds"`
+	Epoch string `json:"epoch"`
+}
+
+func (h *Hub) holding(cluster string) holding {
+	t, epoch := h.tunnelOf(cluster)
+	return holding{t != nil, epoch}
+}
+
+func (h *Hub) answerHolding(w http.ResponseWriter, cluster string) {
+	_ = json.NewEncoder(w).Encode(h.holding(cluster)) // the caller treats a lost answer like a lost node
+}
+
+// Agent returns the status of a site's agent after a probe. excused means that a failed probe says nothing
+// about the site, because the agent is moving to another node.
+func (h *Hub) Agent(ctx context.Context, cluster string, answered bool) (status model.AgentStatus, excused bool) {
+	site, err := h.record(ctx, cluster)
+	if err != nil {
+		return status, true
+	}
+	status = model.AgentStatus{Connected: answered, Since: site.ConnectedAt, Version: site.Version}
+	if answered || site.Tunnel == "" {
+		h.forgetFailure(cluster)
+		return status, false
+	}
+	var there holding
+	if site.Node == h.deps.Node {
+		there = h.holding(cluster)
+	} else {
+		ctx, cancel := context.WithTimeout(ctx, holdingTimeout)
+		defer cancel()
+		// A node that does not answer has no epoch.
+		_ = tunnel.Site{Cluster: cluster, Through: via{h, site.Node}}.Ask(ctx, http.MethodGet, holdingPath, nil, &there)
+	}
+	status.Connected = there.Holds
+	moving := there.Epoch != site.Epoch || time.Since(site.ConnectedAt).Abs() < settling
+	return status, h.failingFor(cluster) < grace && moving
+}
+
+// failingFor returns how long a site's probes have failed in a row. A node that probed it in an earlier term
+// starts anew.
+func (h *Hub) failingFor(cluster string) time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	f := h.failing[cluster]
+	if time.Since(f.last) > grace {
+		f.first = time.Now()
+	}
+	f.last = time.Now()
+	h.failing[cluster] = f
+	return f.last.Sub(f.first)
+}
+
+func (h *Hub) forgetFailure(cluster string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.failing, cluster)
+}
+
+// failures has the times of the first and the last failed probe in a row.
+type failures struct{ first, last time.Time }

@@ -1,0 +1,77 @@
+package tunnel
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// handshakeTimeout includes the node's wait for a leader, and its ping of an earlier agent.
+const handshakeTimeout = 20 * time.Second
+
+// Dial opens a WebSocket to the API at a URL, with the dialer, proxy and TLS settings of a transport. A node's
+// refusal is a *model.Error.
+func Dial(ctx context.Context, like *http.Transport, server, protocol string, header http.Header) (net.Conn, error) {
+	// The library heeds only the deadline of a context once it is connected.
+	keep := func() bool { return false }
+	defer func() { keep() }()
+	dialer := websocket.Dialer{Proxy: like.Proxy, TLSClientConfig: like.TLSClientConfig, Subprotocols: []string{protocol}, HandshakeTimeout: handshakeTimeout}
+	dialer.NetDialContext = func(dialing context.Context, network, addr string) (net.Conn, error) {
+		conn, err := like.DialContext(dialing, network, addr)
+		if err == nil {
+			keep = context.AfterFunc(ctx, func() { _ = conn.Close() })
+		}
+		return conn, err
+	}
+	conn, response, err := dialer.DialContext(ctx, "ws"+strings.TrimPrefix(strings.TrimRight(server, "/"), "http")+Path, header)
+	if response == nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if err == nil {
+		return &Socket{Conn: conn}, nil
+	}
+	var refusal struct {
+		Error string     `json:"error"`
+		Code  model.Code `json:"code"`
+	}
+	if json.NewDecoder(io.LimitReader(response.Body, maxAnswerBytes)).Decode(&refusal) != nil || refusal.Code == "" {
+		return nil, fmt.Errorf("the answer has status %d, and does not come from a node", response.StatusCode)
+	}
+	return nil, model.Errorf(refusal.Code, "%s", refusal.Error)
+}
+
+// Accept answers a request for a WebSocket that another HTTP server has read from conn. key is the request's
+// Sec-WebSocket-Key.
+func Accept(conn net.Conn, protocol, key string) (net.Conn, error) {
+	request := &http.Request{Method: http.MethodGet, Header: http.Header{
+		"Connection": {"Upgrade"}, "Upgrade": {"websocket"}, "Sec-Websocket-Version": {"13"}, "Sec-Websocket-Key": {key},
+	}}
+	upgrader := websocket.Upgrader{HandshakeTimeout: handshakeTimeout, Error: func(http.ResponseWriter, *http.Request, int, error) {}}
+	socket, err := upgrader.Upgrade(hijacked{conn: conn}, request, http.Header{"Sec-Websocket-Protocol": {protocol}})
+	if err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	return &Socket{Conn: socket}, nil
+}
+
+// hijacked gives a connection to the library, which calls no other method if it has an Error function.
+type hijacked struct {
+	http.ResponseWriter
+	conn net.Conn
+}
+
+func (h hijacked) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	return h.conn, bufio.NewReadWriter(bufio.NewReader(h.conn), bufio.NewWriter(h.conn)), nil
+}

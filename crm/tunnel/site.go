@@ -1,0 +1,128 @@
+package tunnel
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"time"
+)
+
+// maxAnswerBytes limits an answer that the agent itself composes.
+const maxAnswerBytes = 4 << 10
+
+// NotSentError says why a request did not reach the CRM or the Kubernetes of a site.
+type NotSentError string
+
+func (e NotSentError) Error() string { return string(e) }
+
+// The reasons for which a request is not sent.
+const (
+	ErrNoAgent NotSentError = "the site's agent is not connected"
+	ErrNoCRM   NotSentError = "the agent can't reach the CRM; its log says why"
+	ErrBusy    NotSentError = "too many requests to the site are open"
+)
+
+// Site makes a node's requests to one agent.
+type Site struct {
+	Cluster string
+	// Through carries a request to the agent of the cluster that is its host. If it is nil, no agent is
+	// connected.
+	Through http.RoundTripper
+}
+
+// RoundTrip sends a request to the agent. It ignores the host, so that no redirect can lead elsewhere.
+func (s Site) RoundTrip(r *http.Request) (*http.Response, error) {
+	if s.Through == nil {
+		return nil, ErrNoAgent
+	}
+	r = r.Clone(r.Context())
+	r.URL.Scheme, r.URL.Host, r.Host = "http", s.Cluster, s.Cluster
+	return s.Through.RoundTrip(r)
+}
+
+// Ask sends a request with a JSON body, and decodes the answer. in and out may be nil.
+func (s Site) Ask(ctx context.Context, method, path string, in, out any) error {
+	var body bytes.Buffer
+	if in != nil {
+		if err := json.NewEncoder(&body).Encode(in); err != nil {
+			return err
+		}
+	}
+	response, err := s.send(ctx, method, path, &body)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	switch {
+	case response.StatusCode >= http.StatusMultipleChoices:
+		return fmt.Errorf("the agent answers with status %d", response.StatusCode)
+	case out == nil:
+		return nil
+	}
+	return json.NewDecoder(io.LimitReader(response.Body, maxAnswerBytes)).Decode(out)
+}
+
+func (s Site) send(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, method, path, body)
+	if err != nil {
+		return nil, err
+	}
+	return s.RoundTrip(request)
+}
+
+// DialContext connects to the site's CRM, whatever the address.
+func (s Site) DialContext(ctx context.Context, _, _ string) (net.Conn, error) {
+	return s.open(ctx, CRMStream)
+}
+
+// DialUpgrade opens a connection for one request to Kubernetes that switches the protocol.
+func (s Site) DialUpgrade(ctx context.Context, _, _ string) (net.Conn, error) {
+	return s.open(ctx, UpgradeStream)
+}
+
+// open starts a stream. As with any dialer, ctx limits only the start.
+func (s Site) open(ctx context.Context, path string) (net.Conn, error) {
+	life, cancel := context.WithCancel(context.Background())
+	body, writer := io.Pipe()
+	end := func() {
+		cancel()
+		_ = body.Close()
+	}
+	defer context.AfterFunc(ctx, end)()
+	response, err := s.send(life, http.MethodPost, path, body)
+	if err != nil {
+		end()
+		if ctx.Err() != nil {
+			err = ctx.Err()
+		}
+		return nil, err
+	}
+	context.AfterFunc(life, func() { _ = response.Body.Close() })
+	if response.StatusCode != http.StatusOK {
+		end()
+		return nil, ErrNoCRM
+	}
+	return &stream{Reader: response.Body, Writer: writer, end: end}, nil
+}
+
+// stream is the two bodies of a request, as a net.Conn. It has no deadlines; gRPC and SPDY do not need them.
+type stream struct {
+	io.Reader
+	io.Writer
+	end func()
+}
+
+func (c *stream) Close() error {
+	c.end()
+	return nil
+}
+
+func (*stream) SetDeadline(time.Time) error      { return nil }
+func (*stream) SetReadDeadline(time.Time) error  { return nil }
+func (*stream) SetWriteDeadline(time.Time) error { return nil }
+func (*stream) LocalAddr() net.Addr              { return &net.UnixAddr{Net: "tunnel", Name: "node"} }
+func (*stream) RemoteAddr() net.Addr             { return &net.UnixAddr{Net: "tunnel", Name: "agent"} }

@@ -1,0 +1,139 @@
+package fleet
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/auth/identity"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// JoinCluster registers a cluster if it is new, and issues a token for its agent. A cluster's present agent or
+// direct connection stays until an agent shows that token.
+func JoinCluster(rq web.Request, name string) error {
+	var asked model.JoinRequest
+	dryRun, _, err := rq.QueryBool("dry_run")
+	if err := cmp.Or(err, rq.SmallBody(&asked)); err != nil {
+		return err
+	}
+	c, namespace, err := joinedCluster(rq, name, asked)
+	if err != nil {
+		return err
+	}
+	if rq.Node.Understood != nil {
+		if err := rq.Node.Understood(storage.PutSite{Cluster: name, Document: []byte("{}")}); err != nil {
+			return err
+		}
+	}
+	cfg := rq.Node.Live.Load()
+	ticket := model.JoinTicket{Namespace: namespace, URL: cmp.Or(cfg.Agents.URL, cfg.PublicURL), Image: cfg.Agents.Image}
+	if rq.Node.Sites != nil {
+		ticket.Authorities = rq.Node.Sites.Authorities()
+	}
+	if !dryRun {
+		ticket.Token, err = issueToken(rq, c, asked.Replace)
+	}
+	rq.Ctx.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
+	return rq.AnswerResult(ticket, err)
+}
+
+// joinedCluster returns the document that a join stores, and the agent's namespace.
+func joinedCluster(rq web.Request, name string, asked model.JoinRequest) (c model.Cluster, namespace string, _ error) {
+	c, found, err := storedCluster(rq, name)
+	if namespace = asked.Namespace; namespace == "" && c.Kubernetes != nil {
+		namespace = c.Kubernetes.Namespace
+	}
+	switch {
+	case err != nil:
+		return c, "", err
+	case rq.Node.Configured != nil && rq.Node.Configured(name):
+		return c, "", model.Errorf(model.CodeConflict, "the nodes' settings connect cluster %s directly: remove it from them, and join it then; its units keep running", name)
+	case c.Protocol == model.ProtocolHTTP && !c.Detects(model.DetectedProtocol):
+		return c, "", model.Errorf(model.CodeConflict, "the CRM of cluster %s speaks HTTP; an agent needs the platform's CRM, which speaks gRPC", name)
+	case namespace == "":
+		return c, "", web.InvalidField("namespace", "the namespace of the CRM is not known yet: give it with --namespace")
+	}
+	labels := map[string]string{}
+	maps.Copy(labels, c.Labels)
+	maps.Copy(labels, asked.Labels)
+	c.Name, c.Labels = name, labels
+	for _, environment := range asked.Environments[:min(len(asked.Environments), model.MaxEntries+1)] {
+		if !slices.Contains(c.Environments, environment) {
+			c.Environments = append(c.Environments, environment)
+		}
+	}
+	site := c
+	site.UseAgent(namespace)
+	site.SetDefaults()
+	if problems := site.Validate(); len(problems) > 0 {
+		return c, "", web.InvalidField(problems[0].Path, "%s", problems[0])
+	}
+	if !found {
+		c = site
+	}
+	return c, namespace, nil
+}
+
+func issueToken(rq web.Request, c model.Cluster, replace bool) (string, error) {
+	mode := storage.Update
+	if c.ResourceVersion == 0 {
+		mode = storage.Create
+	}
+	put, err := storage.NewPutCluster(c, mode, c.ResourceVersion)
+	if err != nil {
+		return "", err
+	}
+	token, err := identity.NewToken(identity.NewID())
+	if err != nil {
+		return "", err
+	}
+	if _, err := rq.Apply(put, ""); err != nil {
+		return "", err
+	}
+	return token, changeSite(rq, c.Name, func(site *storage.Site) bool {
+		site.NextToken, site.Replace = identity.HashOf([]byte(token)).String(), replace
+		return true
+	})
+}
+
+// RevokeAgent ends the tokens of a cluster's agent, and so its tunnel. The units keep running.
+func RevokeAgent(rq web.Request, name string) error {
+	if _, found, err := storedCluster(rq, name); err != nil || !found {
+		return cmp.Or(err, web.ClusterMissing(name))
+	}
+	rq.Ctx.SetStatusCode(fasthttp.StatusNoContent)
+	return changeSite(rq, name, func(site *storage.Site) bool {
+		had := site.Token != "" || site.NextToken != ""
+		site.Token, site.NextToken, site.Tunnel = "", "", ""
+		return had
+	})
+}
+
+// changeSite stores a change to a site's record, which its agent changes with each connection. change reports
+// whether there is one.
+func changeSite(rq web.Request, name string, change func(*storage.Site) bool) error {
+	for attempt := 1; ; attempt++ {
+		var site storage.Site
+		_, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
+			site, err = storage.ReadSite(r, name)
+			return err
+		})
+		if err != nil || !change(&site) {
+			return err
+		}
+		put, err := storage.NewPutSite(name, site)
+		if err != nil {
+			return err
+		}
+		res, err := rq.Apply(put, "")
+		if res.Code != model.CodeFailedPrecondition || attempt == web.MaxChanges {
+			rq.Node.SeeWrite(res.Index)
+			return err
+		}
+	}
+}

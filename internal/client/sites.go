@@ -1,0 +1,34 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"strconv"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// JoinCluster registers a cluster if it is new, and issues a token for its agent.
+func (c *Client) JoinCluster(ctx context.Context, name string, asked model.JoinRequest, dryRun bool) (ticket model.JoinTicket, _ error) {
+	body, err := json.Marshal(asked)
+	if err != nil {
+		return ticket, err
+	}
+	response, err := c.Do(ctx, Request{
+		Method: http.MethodPost, Path: Path("api", "v1", Clusters, name, "agent"), Query: url.Values{"dry_run": {strconv.FormatBool(dryRun)}}, Body: body,
+		NotTwice: !dryRun, // a late first attempt would replace the token of the second
+	})
+	if err != nil {
+		return ticket, err
+	}
+	err = json.Unmarshal(response.Body, &ticket)
+	return ticket, err
+}
+
+// RevokeAgent ends the tokens of a cluster's agent.
+func (c *Client) RevokeAgent(ctx context.Context, name string) error {
+	_, err := c.Do(ctx, Request{Method: http.MethodDelete, Path: Path("api", "v1", Clusters, name, "agent")})
+	return err
+}

@@ -1,0 +1,89 @@
+package node
+
+import (
+	"context"
+	"encoding/pem"
+	"fmt"
+	"net"
+	"path/filepath"
+	"slices"
+
+	"github.com/oprc/oprc-pm/crm/sites"
+	"github.com/oprc/oprc-pm/internal/auth/pki"
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
+	"github.com/oprc/oprc-pm/internal/classes/modules"
+	"github.com/oprc/oprc-pm/storage/etcd"
+)
+
+// newHub returns the holder of the node's tunnels. The backend must be open.
+func (s *Service) newHub() (*sites.Hub, error) {
+	path := s.cfg.Agents.CAFile
+	if own := s.cfg.Server.TLS.CertFile; path == "" && own != "" {
+		path = filepath.Join(filepath.Dir(own), pki.AuthorityCert(pki.API))
+	}
+	file := secretfile.New(path)
+	if s.cfg.Agents.CAFile != "" && certificatesIn(file) == "" {
+		return nil, badSettings("agents.ca_file: %s can't be read, or holds no certificate", s.cfg.Agents.CAFile)
+	}
+	return sites.NewHub(sites.Deps{
+		Store: s.backend.store, Node: s.backend.store.Status().NodeID, Dial: s.backend.dialSites, Accept: s.backend.acceptSites,
+		Authorities: func() string { return certificatesIn(file) }, Logger: s.logger.With("component", "sites"),
+	}), nil
+}
+
+// certificatesIn returns the certificates of a PEM file. The file may also hold a key, which must not reach a site.
+func certificatesIn(file *secretfile.File) string {
+	content, err := file.ReadOptional()
+	if err != nil || content == nil {
+		return ""
+	}
+	var all []byte
+	for block, rest := pem.Decode([]byte(content.Text())); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "CERTIFICATE" {
+			all = append(all, pem.EncodeToMemory(block)...)
+		}
+	}
+	return string(all)
+}
+
+// serveSites serves another node's connection to the hub.
+func (s *Service) serveSites(conn net.Conn) {
+	if s.up.Load() {
+		s.hub.ServeRelay(conn)
+	}
+}
+
+// ownModule is crm.Sites.OwnModule. A stored URL may date from before a change of the base URL.
+func (s *Service) ownModule(url string) string {
+	id, own := modules.IDAt(artifactBase(s.cfg, s.advertised), url)
+	if !own {
+		file, _, err := s.modules.OpenHere(id)
+		if err != nil {
+			return ""
+		}
+		_ = file.Close() // it was only read
+	}
+	return id
+}
+
+// etcdRelay connects the hubs of the nodes that share an etcd.
+type etcdRelay struct {
+	store *etcd.Store
+	key   *sites.PeerKey
+}
+
+func (r etcdRelay) dial(ctx context.Context, id string) (net.Conn, error) {
+	nodes, _ := r.store.Nodes()
+	at := slices.IndexFunc(nodes, func(n etcd.Node) bool { return n.ID == id })
+	if at < 0 {
+		return nil, fmt.Errorf("node %s does not run", id)
+	}
+	return r.key.Dial(ctx, nodes[at].HTTPAddr, nodes[at].PeerKey)
+}
+
+func (r etcdRelay) accept(conn net.Conn, key string) (net.Conn, error) {
+	return r.key.Accept(conn, key, func(public string) bool {
+		nodes, _ := r.store.Nodes()
+		return slices.ContainsFunc(nodes, func(n etcd.Node) bool { return n.PeerKey == public })
+	})
+}

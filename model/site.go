@@ -1,0 +1,64 @@
+package model
+
+import (
+	"net/url"
+	"strings"
+	"time"
+)
+
+// A site is a cluster that the control plane reaches through an agent, which runs there and dials out.
+
+// siteDomain never resolves (RFC 2606). So a program that knows no agents can't dial a wrong CRM.
+const siteDomain = ".agent.invalid"
+
+// SiteURL returns the base_url of a site. Only the agent knows the CRM's real address.
+func SiteURL(cluster string) string { return "http://" + cluster + siteDomain }
+
+// IsSiteURL reports whether a cluster with this base_url is reached through its agent.
+func IsSiteURL(baseURL string) bool {
+	if !strings.Contains(baseURL, siteDomain) {
+		return false
+	}
+	base, err := url.Parse(baseURL)
+	return err == nil && strings.HasSuffix(base.Hostname(), siteDomain)
+}
+
+// UseAgent makes the cluster a site whose CRM runs in the namespace. It drops the settings of a direct
+// connection.
+func (c *Cluster) UseAgent(namespace string) {
+	c.BaseURL, c.Protocol, c.Auth, c.TLS, c.ManagedBy = SiteURL(c.Name), ProtocolGRPC, nil, nil, ManagedByAPI
+	c.Detected = []string{DetectedProtocol}
+	c.DetectKubernetes(&ClusterKubernetes{Namespace: namespace})
+}
+
+// AgentStatus is what the leader knows of a site's agent.
+type AgentStatus struct {
+	Connected bool `json:"connected"`
+	// Since is when the agent connected, or when the leader first missed it. It is unset if no agent has ever
+	// connected.
+	Since time.Time `json:"since,omitzero"`
+	// Version is the release of the agent that connected last.
+	Version string `json:"version,omitempty"`
+}
+
+// JoinRequest asks for a token with which an agent can connect a cluster.
+type JoinRequest struct {
+	// Namespace is where the CRM runs. A registered cluster may know it already.
+	Namespace string `json:"namespace,omitempty"`
+	// Labels and Environments are added to those of the cluster.
+	Labels       map[string]string `json:"labels,omitempty"`
+	Environments []string          `json:"environments,omitempty"`
+	// Replace admits an agent from another namespace than the one that runs the cluster's units.
+	Replace bool `json:"replace,omitzero"`
+}
+
+// JoinTicket has what an agent needs.
+type JoinTicket struct {
+	// Token is shown only here. A dry run has none.
+	Token     string `json:"token,omitempty"`
+	Namespace string `json:"namespace"`
+	// URL, Image and Authorities (PEM) come from the node's settings, and may be empty.
+	URL         string `json:"url,omitempty"`
+	Image       string `json:"image,omitempty"`
+	Authorities string `json:"authorities,omitempty"`
+}

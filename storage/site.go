@@ -1,0 +1,65 @@
+package storage
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"time"
+)
+
+// SitePrefix is the prefix of the records of sites. They are never announced to watchers.
+const SitePrefix = "sites/"
+
+// SiteKey is the key of a site's record.
+func SiteKey(cluster string) []byte { return []byte(SitePrefix + cluster) }
+
+// Site says which agent may connect a cluster, and which node holds its tunnel. The zero value admits none.
+type Site struct {
+	// Token is the SHA-256 of the token in use. NextToken is that of a newer one, which takes its place when
+	// an agent first connects with it.
+	Token     string `json:"token,omitempty"`
+	NextToken string `json:"next_token,omitempty"`
+	// Replace admits the agent with NextToken from any namespace.
+	Replace bool `json:"replace,omitempty"`
+	// NamespaceUID identifies the namespace of the last agent, Process its process, and Version its release.
+	NamespaceUID string `json:"namespace_uid,omitempty"`
+	Process      string `json:"process,omitempty"`
+	Version      string `json:"version,omitempty"`
+	// Tunnel identifies the newest tunnel, which may have ended since. It is empty after a revocation.
+	Tunnel      string    `json:"tunnel,omitempty"`
+	ConnectedAt time.Time `json:"connected_at,omitzero"`
+	// Node is the id of the node that accepted the tunnel. Epoch changes whenever that node drops all tunnels.
+	Node  string `json:"node,omitempty"`
+	Epoch string `json:"epoch,omitempty"`
+
+	// stored is the record as it was read.
+	stored []byte
+}
+
+// ReadSite returns the record of a site, or the zero value.
+func ReadSite(r Reader, cluster string) (site Site, _ error) {
+	value, err := r.Get(SiteKey(cluster))
+	if err != nil || value == nil {
+		return site, err
+	}
+	if err := json.Unmarshal(value, &site); err != nil {
+		return site, fmt.Errorf("read the record of site %s: %w", cluster, err)
+	}
+	site.stored = bytes.Clone(value)
+	return site, nil
+}
+
+// PutSite replaces the record of a registered cluster's site. It is rejected with failed_precondition unless
+// the present record equals Before.
+type PutSite struct {
+	Cluster          string
+	Before, Document []byte
+}
+
+func (PutSite) command() {}
+
+// NewPutSite returns the command that stores the changes to a record from ReadSite.
+func NewPutSite(cluster string, site Site) (PutSite, error) {
+	document, err := json.Marshal(site)
+	return PutSite{Cluster: cluster, Before: site.stored, Document: document}, err
+}
