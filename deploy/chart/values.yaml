@@ -91,6 +91,18 @@ ingress:
   tlsSecret: ""
   annotations: {}
 
+# How the agents of sites reach the nodes (docs/sites.md). Without a host they use the ingress, if
+# that has a tlsSecret.
+agents:
+  # A DNS name of yours. The chart then publishes the API on port 443 of a LoadBalancer Service,
+  # and adds the name to the API's certificate. Point the name at that Service.
+  host: ""
+  # For that Service.
+  annotations: {}
+  # Name of a Secret whose ca.crt has the authorities that agents trust beside the public ones.
+  # Empty: the Secret with the API's certificate.
+  caSecret: ""
+
 # A route of the Gateway API, where there are parentRefs. With auth.mode enforce it needs
 # Gateway API 1.4, or the experimental channel of 1.1 to 1.3.
 gateway:

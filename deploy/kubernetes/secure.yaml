@@ -426,6 +426,8 @@ spec:
           value: /data
         - name: OPRC_SCRIPTS_ARTIFACT_ADDR
           value: 0.0.0.0:8082
+        - name: OPRC_AGENTS_IMAGE
+          value: registry.example.com/oprc-pm:TAG
         - name: OPRC_SERVER
           value: unix:///data/node/admin.sock
         image: registry.example.com/oprc-pm:TAG
@@ -542,6 +544,12 @@ spec:
               - key: tls.key
                 path: api/tls.key
               name: oprc-pm-api
+          - secret:
+              items:
+              - key: ca.crt
+                path: api/api-ca.crt
+              name: oprc-pm-api
+              optional: true
           - secret:
               items:
               - key: gossip.keys

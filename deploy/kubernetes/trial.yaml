@@ -239,6 +239,8 @@ spec:
           value: /data
         - name: OPRC_SCRIPTS_ARTIFACT_ADDR
           value: 0.0.0.0:8082
+        - name: OPRC_AGENTS_IMAGE
+          value: registry.example.com/oprc-pm:TAG
         image: registry.example.com/oprc-pm:TAG
         imagePullPolicy: IfNotPresent
         lifecycle:

@@ -55,7 +55,18 @@ labels:
 {{- define "oprc-pm.hosts" -}}
 {{- $name := include "oprc-pm.name" . -}}
 {{- $ns := .Release.Namespace -}}
-{{- concat (list $name (printf "%s.%s" $name $ns) (printf "%s.%s.svc" $name $ns) (printf "*.%s-peers.%s" $name $ns) "localhost" "127.0.0.1") .Values.tls.hosts | uniq | toJson -}}
+{{- concat (list $name (printf "%s.%s" $name $ns) (printf "%s.%s.svc" $name $ns) (printf "*.%s-peers.%s" $name $ns) "localhost" "127.0.0.1" (.Values.agents).host) .Values.tls.hosts | compact | uniq | toJson -}}
+{{- end -}}
+
+{{- /* The URL at which sites reach the API, or nothing. */ -}}
+{{- define "oprc-pm.agentsURL" -}}
+{{- if dig "agents" "url" "" .Values.config -}}
+{{- .Values.config.agents.url -}}
+{{- else if (.Values.agents).host -}}
+https://{{ .Values.agents.host }}
+{{- else if and .Values.ingress.enabled .Values.ingress.tlsSecret (not (contains "*" .Values.ingress.host)) -}}
+https://{{ .Values.ingress.host }}
+{{- end -}}
 {{- end -}}
 
 {{- /* The address at which a node serves modules, and its port. */ -}}

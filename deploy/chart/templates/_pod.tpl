@@ -45,8 +45,12 @@ spec:
         - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
         # The root is read-only, and an emptyDir would keep `kubectl drain` from working.
         - {name: TMPDIR, value: /data}
-        # Not in the ConfigMap: a pod of 0.7 that restarts during an upgrade would refuse that file.
+        # Not in the ConfigMap: an older pod that restarts during an upgrade would refuse that file.
         - {name: OPRC_SCRIPTS_ARTIFACT_ADDR, value: {{ include "oprc-pm.modulesAddr" . | quote }}}
+        - {name: OPRC_AGENTS_IMAGE, value: {{ dig "agents" "image" "" .Values.config | default (include "oprc-pm.image" .) | quote }}}
+        {{- with include "oprc-pm.agentsURL" . }}
+        - {name: OPRC_AGENTS_URL, value: {{ . | quote }}}
+        {{- end }}
         {{- if ne (include "oprc-pm.mode" .) "off" }}
         # Verbs that are run in this pod are its owner's: they need no token.
         - {name: OPRC_SERVER, value: "unix:///data/node/admin.sock"}
@@ -82,6 +86,7 @@ spec:
           {{- if $tls }}
           - secret: {name: {{ $name }}-nodes, items: [{key: tls.crt, path: nodes/tls.crt}, {key: tls.key, path: nodes/tls.key}, {key: ca.crt, path: nodes/ca.crt}]}
           - secret: {name: {{ $name }}-api, items: [{key: tls.crt, path: api/tls.crt}, {key: tls.key, path: api/tls.key}]}
+          - secret: {name: {{ (.Values.agents).caSecret | default (print $name "-api") | quote }}, optional: true, items: [{key: ca.crt, path: api/api-ca.crt}]}
           - secret: {name: {{ $name }}-gossip, items: [{key: gossip.keys, path: gossip/gossip.keys}]}
           {{- end }}
           {{- with .Values.backup.secret }}

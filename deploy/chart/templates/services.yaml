@@ -61,3 +61,24 @@ spec:
     {{- if ne .Values.tls.source "none" }}
     - {name: https, port: 8443, targetPort: https}
     {{- end }}
+{{- if (.Values.agents).host }}
+{{- if ne (include "oprc-pm.mode" .) "enforce" }}
+{{- fail "agents.host publishes the whole API, and so needs auth.mode enforce" }}
+{{- end }}
+---
+# For the agents of sites: any node that is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "oprc-pm.metadata" (list . "-agents") | nindent 2 }}
+  {{- with .Values.agents.annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: LoadBalancer
+  selector:
+    {{- include "oprc-pm.nodes" . | nindent 4 }}
+  ports:
+    - {name: https, port: 443, targetPort: https}
+{{- end }}
