@@ -126,6 +126,8 @@ func TestEditing(t *testing.T) {
 	b.see("2 changes to make")
 	b.goTo("#/clusters")
 	b.click("Connect a cluster")
+	b.see("oprc-pm clusters join edge-1")
+	b.click("Connect directly")
 	b.see("Line 2", "base_url is required") // only the user knows it
 	b.click(editor)
 	b.paste("name: mine\n")

@@ -20,6 +20,9 @@ export const labelsOf = (c: Cluster): string[] => Object.entries(c.labels ?? {})
 
 export const nodesText = ({ health: h }: Cluster): string => (h.node_count == null ? "" : `${h.ready_nodes ?? "?"} of ${h.node_count}`);
 
+/** Whether a cluster's agent is connected, or "" if it has none. */
+export const agentText = ({ health: { agent } }: Cluster): string => (!agent ? "" : agent.connected ? "connected" : agent.since ? "away" : "never connected");
+
 function loadText({ units, capacity, cpu, memory }: NonNullable<Cluster["health"]["load"]> = {}): string {
   const share = (name: string, n?: number) => n !== undefined && `${name} ${Math.round(100 * n)} %`;
   const held = units !== undefined && unitsText({ units, capacity });
@@ -38,7 +41,10 @@ export function ClusterFacts({ cluster: c }: { cluster: Cluster }) {
   return (
     <Facts
       of={[
-        ["URL", c.base_url && <code class="whole">{c.base_url}</code>, "long"],
+        ["Agent", agentText(c)],
+        [h.agent?.connected ? "Connected" : "Went away", h.agent?.since && <Moment at={h.agent.since} />],
+        ["Version of its agent", h.agent?.version, "long"],
+        ["URL", !h.agent && c.base_url && <code class="whole">{c.base_url}</code>, "long"],
         ["Protocol", c.protocol],
         ["Version of its Class Runtime Manager (CRM)", h.crm_version, "long"],
         ["Nodes ready", nodesText(c)],

@@ -1,10 +1,10 @@
 import { useState } from "preact/hooks";
 import { Act, Dialog, Lack, preview, useDoing } from "./actions";
 import { type ApiError, deploymentPath, send } from "./api";
-import { ClusterEvents, ClusterFacts, ClusterUnits, clusterPath, labelsOf, nodesText, readClusterYaml } from "./clusterdetails";
+import { ClusterEvents, ClusterFacts, ClusterUnits, agentText, clusterPath, labelsOf, nodesText, readClusterYaml } from "./clusterdetails";
 import { YamlTab } from "./code";
 import { DeploymentTable } from "./deployments";
-import { Edit, New } from "./draft";
+import { Edit, edit } from "./draft";
 import { clusters, connection, deployments, session } from "./live";
 import { Named, Names, Why } from "./cells";
 import { FleetMap, GroupBy, byHealth, clusterWhy, unitsText } from "./map";
@@ -35,7 +35,7 @@ export function Clusters() {
     <>
       <div class="title">
         <h1>Clusters</h1>
-        <New kind="clusters" />
+        <Connect />
       </div>
       <div class="tools">
         <input
@@ -74,6 +74,34 @@ export function Clusters() {
   );
 }
 
+const directExample = `name: edge-1
+base_url: # write the URL of the cluster's CRM here, with its scheme and port
+`;
+
+/** Offers both ways to a new cluster. A join prints a token, so it stays on the command line. */
+function Connect() {
+  const [open, setOpen] = useState(false);
+  return (
+    <div class="actions">
+      <Act kind="clusters" look="main" onClick={() => setOpen(true)}>
+        Connect a cluster
+      </Act>
+      {open && (
+        <Dialog
+          title="Connect a cluster"
+          command="oprc-pm clusters join edge-1 --namespace oaas | kubectl --context edge-1 apply -f -"
+          close={() => setOpen(false)}
+          ready
+          act={{ name: "Connect directly", kind: "clusters", run: async () => edit(directExample) }}
+        >
+          <p>A cluster in the control plane's own Kubernetes can be connected directly, by the URL of its CRM.</p>
+          <p>For any other cluster, run the command below with its name and its CRM's namespace. It installs an agent there, which dials out and needs no open port.</p>
+        </Dialog>
+      )}
+    </div>
+  );
+}
+
 const capacityText = (c: Cluster): string => (c.capacity === undefined ? "" : count(c.capacity));
 
 const clusterColumns = [
@@ -82,6 +110,7 @@ const clusterColumns = [
   { title: "Units", kind: "number wide", cell: (c: Cluster) => count(c.units) },
   { title: "Capacity", kind: "number wide extra", has: capacityText, cell: capacityText },
   { title: "Nodes", kind: "number wide", has: nodesText, cell: nodesText },
+  { title: "Agent", kind: "class wide", has: agentText, cell: agentText },
   { title: "Why", kind: "why", has: clusterWhy, cell: (c: Cluster) => <Why text={clusterWhy(c)} /> },
   { title: "Labels", kind: "class wide", has: (c: Cluster) => labelsOf(c).length, cell: (c: Cluster) => <Names of={labelsOf(c)} /> },
   { title: "Since", kind: "time", cell: (c: Cluster) => <Ago at={c.health.since} /> },

@@ -83,9 +83,6 @@ functions:
 package_name: hello
 class_key: Greeter
 `,
-  clusters: `name: edge-1
-base_url: # write the URL of the cluster's CRM here, with its scheme and port
-`,
 };
 
 /** A package with its deployment, which needs nothing else to be valid. */
@@ -96,7 +93,7 @@ export function New({ kind }: { kind: keyof typeof examples }) {
   return (
     <div class="actions">
       <Act kind={kind} look="main" onClick={() => edit(kind === "deployments" ? wholeExample : examples[kind])}>
-        {{ packages: "New package", deployments: "New deployment", clusters: "Connect a cluster" }[kind]}
+        {{ packages: "New package", deployments: "New deployment" }[kind]}
       </Act>
     </div>
   );

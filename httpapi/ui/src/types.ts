@@ -164,6 +164,8 @@ export interface Cluster {
     cluster_name?: string;
     last_seen?: string;
     circuit?: string;
+    /** since is absent if no agent has ever connected. */
+    agent?: { connected: boolean; since?: string; version?: string };
     availability?: number | null;
     /** cpu and memory are the shares in use, from 0 to 1. */
     load?: { cpu?: number; memory?: number; units?: number; capacity?: number };
