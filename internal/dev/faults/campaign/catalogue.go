@@ -17,7 +17,7 @@ type kind struct {
 
 var (
 	// kindsForRaft are the faults for servers that store the documents themselves.
-	kindsForRaft = slices.Concat(processKinds, networkKinds, diskKinds, clockKinds, pointKinds, platformKinds, operatorKinds, copyKinds, twinKinds)
+	kindsForRaft = slices.Concat(processKinds, networkKinds, diskKinds, clockKinds, pointKinds, platformKinds, siteKinds, operatorKinds, copyKinds, twinKinds)
 	// kinds lists all faults, grouped by target.
 	kinds = slices.Concat(kindsForRaft, releaseKinds, etcdKinds)
 )

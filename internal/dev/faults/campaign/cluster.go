@@ -55,8 +55,9 @@ type cluster struct {
 	here    *fabric.Host
 	servers []*server
 	// twin is a spare machine, without a server of its own.
-	twin *server
-	sims []*sim
+	twin  *server
+	sims  []*sim
+	sites []*site
 	// etcd holds the members of the etcd that stores the documents, if etcd is used.
 	etcd []*server
 	http *http.Client
@@ -71,6 +72,8 @@ type cluster struct {
 type shape struct {
 	Servers  int
 	LogStore string
+	// Sites is the number of clusters behind agents.
+	Sites int
 	// Program is the program that the servers run at first.
 	Program string
 	// Etcd is the etcd program that stores the documents, or "" if etcd is not used.
@@ -117,9 +120,6 @@ func raise(ctx context.Context, dir, program string, s shape) (c *cluster, err e
 		}
 		text += fmt.Sprintf("storage: {type: etcd, etcd: {session_ttl: 2s, endpoints: [%s]}}\n", strings.Join(endpoints, ", "))
 	}
-	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
-		return c, err
-	}
 	for i := range s.Servers {
 		node, err := c.addServer("node-" + strconv.Itoa(i))
 		if err != nil {
@@ -129,6 +129,16 @@ func raise(ctx context.Context, dir, program string, s shape) (c *cluster, err e
 		c.servers = append(c.servers, node)
 	}
 	if c.twin, err = c.addServer("twin"); err != nil {
+		return c, err
+	}
+	if s.Sites > 0 {
+		secure, err := c.secureAPI()
+		if err != nil {
+			return c, err
+		}
+		text += secure
+	}
+	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		return c, err
 	}
 	var join []string
@@ -148,7 +158,11 @@ func raise(ctx context.Context, dir, program string, s shape) (c *cluster, err e
 	for _, node := range append(c.etcd, c.servers...) {
 		c.tend(ctx, node.tend)
 	}
-	return c, c.ready(ctx)
+	err = c.ready(ctx)
+	for i := 0; i < s.Sites && err == nil; i++ {
+		err = c.addSite(ctx, i)
+	}
+	return c, err
 }
 
 // tend runs a function that keeps a process running. If that function fails, the round ends.

@@ -66,6 +66,9 @@ func (l *load) judge(ctx context.Context, number int) error {
 			until(ctx, convergeLimit, "watchers have seen all", func() error { return w.reached(marker) }),
 			w.judge(writes))
 	}
+	for _, s := range c.sites {
+		err = errors.Join(err, s.judge(ctx, c))
+	}
 	return errors.Join(err, until(ctx, convergeLimit, "clusters hold what is planned", func() error { return l.judgeFleet(ctx) }),
 		l.judgeJournals(ctx))
 }

@@ -15,7 +15,10 @@ import (
 // exist. All of those deployments must be running.
 func (l *load) judgeFleet(ctx context.Context) error {
 	c := l.cluster
-	wanted := map[string]bool{}
+	wanted, units := map[string]bool{}, map[string]int{}
+	for _, s := range c.sites {
+		wanted[s.name], units[s.name] = true, 1 // site.judge has called that unit
+	}
 	for _, d := range l.deployments {
 		for key := range d.present {
 			wanted[key] = true
@@ -36,7 +39,6 @@ func (l *load) judgeFleet(ctx context.Context) error {
 	if len(deployments) != len(wanted) {
 		return fmt.Errorf("%d deployments are stored, want %d", len(deployments), len(wanted))
 	}
-	units := map[string]int{}
 	for _, s := range c.sims {
 		if err := l.judgeCluster(ctx, s, units); err != nil {
 			return err

@@ -69,6 +69,9 @@ func startLoad(ctx context.Context, c *cluster, seed uint64) (*load, error) {
 		l.deployments = append(l.deployments, d)
 		l.running.Go(func() { d.run(ctx) })
 	}
+	for i, s := range c.sites {
+		l.running.Go(func() { s.deploy(ctx, l, 300+i, random(300+i)) })
+	}
 	return l, nil
 }
 

@@ -3,6 +3,7 @@
 package campaign
 
 import (
+	"context"
 	"errors"
 	"os"
 	"os/exec"
@@ -10,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/oprc/oprc-pm/internal/dev/faults/fabric"
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 // process is one run of the program on a host.
@@ -42,6 +44,21 @@ func launch(h *fabric.Host, program, log string, env []string, args ...string) (
 		close(p.done)
 	}()
 	return p, nil
+}
+
+// keepRunning launches a process again whenever it exits, until ctx ends.
+func keepRunning(ctx context.Context, started func(*process), h *fabric.Host, program, log string, env []string, args ...string) error {
+	for ; ctx.Err() == nil; wait.For(ctx, restartPause) {
+		p, err := launch(h, program, log, env, args...)
+		if err != nil {
+			return err
+		}
+		if started(p); !wait.On(ctx, p.done) {
+			p.signal(syscall.SIGKILL)
+			<-p.done
+		}
+	}
+	return nil
 }
 
 // signal sends a signal. It does nothing if the process has exited.

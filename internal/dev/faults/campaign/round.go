@@ -94,6 +94,9 @@ func Run(ctx context.Context, o Options) (result Result, err error) {
 	r := &round{Options: o, random: newRandom(o.Seed), result: Result{Struck: map[string]int{}}}
 	form := randomShape(r.random)
 	form.Program, form.Etcd = cmp.Or(o.Earlier, o.Program), o.Etcd
+	if o.Earlier == "" { // earlier releases refuse a join
+		form.Sites = siteCount
+	}
 	o.Log.Info("round", "seed", o.Seed, "servers", form.Servers, "log_store", form.LogStore, "upgraded", o.Earlier != "", "etcd", o.Etcd != "")
 	if r.cluster, err = raise(ctx, o.Dir, o.Program, form); err != nil {
 		return r.result, err

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/dev/faults/fabric"
-	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -76,27 +75,16 @@ func (s *sim) url() string {
 
 // tend runs the simulated cluster until ctx ends.
 func (s *sim) tend(ctx context.Context) error {
-	for {
-		p, err := launch(s.host, s.program, filepath.Join(s.dir, s.name+".log"), nil,
-			"crm-sim", "--name", s.name, "--listen", s.address(simPort), "--grpc-listen", s.address(simGRPCPort),
-			"--control-listen", s.address(simControlPort), "--state-dir", filepath.Join(s.dir, s.name),
-			"--latency", "2ms", "--time-to-running", "100ms", "--journal-size", "2000000", "--log-level", "warn")
-		if err != nil {
-			return err
-		}
+	started := func(p *process) {
 		s.mu.Lock()
+		defer s.mu.Unlock()
 		s.process = p
 		s.started++
-		s.mu.Unlock()
-		if !wait.On(ctx, p.done) {
-			p.signal(syscall.SIGKILL)
-			<-p.done
-			return nil
-		}
-		if !wait.For(ctx, restartPause) {
-			return nil
-		}
 	}
+	return keepRunning(ctx, started, s.host, s.program, filepath.Join(s.dir, s.name+".log"), nil,
+		"crm-sim", "--name", s.name, "--listen", s.address(simPort), "--grpc-listen", s.address(simGRPCPort),
+		"--control-listen", s.address(simControlPort), "--state-dir", filepath.Join(s.dir, s.name),
+		"--latency", "2ms", "--time-to-running", "100ms", "--journal-size", "2000000", "--log-level", "warn")
 }
 
 // runs returns the number of runs, including the current one.

@@ -1,0 +1,183 @@
+//go:build linux
+
+package campaign
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/auth/pki"
+	"github.com/oprc/oprc-pm/internal/dev/faults/fabric"
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+)
+
+const (
+	siteCount, httpsPort = 2, 8443
+	// siteLimit allows an agent to notice a dead tunnel and to wait out its longest pause, and the leader to
+	// carry out the last change.
+	siteLimit = 90 * time.Second
+)
+
+// site is a simulated platform with an agent, on its own host. The platform listens only on that host's
+// loopback. It runs one class with objects in memory, in a deployment that has the site's name.
+type site struct {
+	name  string
+	host  *fabric.Host
+	agent atomic.Pointer[process]
+	// The deployer writes image, the class's newest one, and fault. The judge reads them while clients pause.
+	image string
+	fault error
+	// calls is the count in an object of the class, as the judge last saw it.
+	calls int
+}
+
+// secureAPI creates one certificate for all servers, and returns the settings that use it.
+func (c *cluster) secureAPI() (string, error) {
+	var hosts []string
+	for _, s := range c.servers {
+		hosts = append(hosts, s.host.Addr.String())
+	}
+	folder := pki.Folder{Path: filepath.Join(c.dir, "pki"), Now: time.Now}
+	_, err := folder.Init("faults")
+	return fmt.Sprintf("server: {https_addr: '0.0.0.0:%d', tls: {cert_file: %q, key_file: %q}}\n",
+			httpsPort, filepath.Join(folder.Path, "all", pki.APICert), filepath.Join(folder.Path, "all", pki.APIKey)),
+		errors.Join(err, folder.Node("all", hosts, 24*time.Hour))
+}
+
+// addSite joins a site, and keeps its processes running.
+func (c *cluster) addSite(ctx context.Context, i int) (err error) {
+	s := &site{name: fmt.Sprint("site-", i)}
+	if s.host, err = c.fabric.Add(s.name); err != nil {
+		return err
+	}
+	var ticket model.JoinTicket
+	if err := until(ctx, readyLimit, s.name+" joins", func() error {
+		return c.postJSON(ctx, c.servers[0], "/api/v1/clusters/"+s.name+"/agent", `{"namespace":"`+s.name+`"}`, &ticket)
+	}); err != nil {
+		return err
+	}
+	var servers []string
+	for n := range c.servers {
+		servers = append(servers, "https://"+c.servers[(n+i)%len(c.servers)].address(httpsPort))
+	}
+	path, crm := filepath.Join(c.dir, s.name), fmt.Sprint("127.0.0.1:", simGRPCPort)
+	keep := func(started func(*process), args ...string) {
+		c.tend(ctx, func(ctx context.Context) error {
+			return keepRunning(ctx, started, s.host, c.program, path+"."+args[0]+".log", []string{"OPRC_TOKEN=" + ticket.Token}, args...)
+		})
+	}
+	keep(func(*process) {}, "crm-sim", "--name", s.name, "--as", "platform", "--second", "20ms", "--listen", fmt.Sprint("127.0.0.1:", simPort),
+		"--grpc-listen", crm, "--kubeconfig", path+".kubeconfig", "--log-level", "warn")
+	keep(s.agent.Store, "agent", "--cluster", s.name, "--server", strings.Join(servers, ","), "--crm-url", "http://"+crm,
+		"--kubeconfig", path+".kubeconfig", "--modules-dir", path, "--ca-file", filepath.Join(c.dir, "pki", pki.AuthorityCert(pki.API)))
+	c.sites = append(c.sites, s)
+	return nil
+}
+
+func (c *cluster) postJSON(ctx context.Context, s *server, path, body string, into any) error {
+	a, err := c.send(ctx, s, http.MethodPost, path, "", body)
+	if err != nil || !a.ok() {
+		return errors.Join(err, fmt.Errorf("%s at %s: status %d: %s", path, s.name, a.status, a.body))
+	}
+	return json.Unmarshal(a.body, into)
+}
+
+// deploy gives the site's class a new image every few seconds.
+func (s *site) deploy(ctx context.Context, l *load, id int, random *rand.Rand) {
+	d := &deployer{load: l, id: id, random: random}
+	l.open.RLock()
+	_, s.fault = l.insist(ctx, random, http.MethodPut, "/api/v1/packages/counter", s.name, strings.Replace(packageOf("counter", "1"), `"stateless":true`, `"stateless":false`, 1))
+	l.open.RUnlock()
+	for ctx.Err() == nil && s.fault == nil {
+		l.open.RLock()
+		s.image = fmt.Sprint("example.com/f:", d.sent)
+		d.do(ctx, http.MethodPost, "", fmt.Sprintf(`{"key":%[1]q,"package_name":"counter","class_key":"A","target_envs":[%[1]q],`+
+			`"functions":[{"function_key":"A.f","provision_config":{"container_image":%[2]q}}]}`, s.name, s.image), 0)
+		s.fault = errors.Join(d.faults...)
+		l.open.RUnlock()
+		wait.For(ctx, time.Duration(500+random.IntN(3000))*time.Millisecond)
+	}
+}
+
+// judge checks that the newest image answers through every server, and that an object has kept its count.
+func (s *site) judge(ctx context.Context, c *cluster) error {
+	err := s.fault
+	for _, server := range c.servers {
+		if err != nil {
+			break
+		}
+		var lost error
+		err = until(ctx, siteLimit, s.name+" runs the newest image", func() error {
+			var answer struct {
+				Image string `json:"image"`
+				Calls int    `json:"calls"`
+			}
+			if err := c.postJSON(ctx, server, "/api/v1/deployments/"+s.name+"/invoke/f?object=counter", "", &answer); err != nil {
+				return err
+			}
+			if answer.Calls <= s.calls {
+				lost = fmt.Errorf("the object at %s counts %d calls, after %d", s.name, answer.Calls, s.calls)
+			}
+			if s.calls = answer.Calls; answer.Image != s.image {
+				return fmt.Errorf("%s answers, want %s", answer.Image, s.image)
+			}
+			return nil
+		})
+		err = errors.Join(err, lost)
+	}
+	return err
+}
+
+var siteKinds = []kind{
+	{"agent-kill", "a site's agent is killed", atSite(func(_ *round, s *site, on bool) {
+		if on {
+			s.signal(syscall.SIGKILL)
+		}
+	})},
+	{"agent-hang", "a site's agent hangs", atSite(func(_ *round, s *site, on bool) {
+		s.signal(map[bool]syscall.Signal{true: syscall.SIGSTOP, false: syscall.SIGCONT}[on])
+	})},
+	{"uplink-cut", "a site's uplink drops everything", uplink(cut)},
+	{"uplink-bad", "a site's uplink is slow, and loses packets", uplink(fabric.Link{Delay: 150 * time.Millisecond, Loss: 0.1})},
+}
+
+func (s *site) signal(sig syscall.Signal) {
+	if p := s.agent.Load(); p != nil {
+		p.signal(sig)
+	}
+}
+
+// atSite turns a fault on at a random site, and later off.
+func atSite(set func(r *round, s *site, on bool)) func(context.Context, *round) (func() error, error) {
+	return func(_ context.Context, r *round) (func() error, error) {
+		if len(r.sites) == 0 {
+			return nil, nil
+		}
+		s := r.sites[r.random.IntN(len(r.sites))]
+		set(r, s, true)
+		return func() error { set(r, s, false); return nil }, nil
+	}
+}
+
+func uplink(faulty fabric.Link) func(context.Context, *round) (func() error, error) {
+	return atSite(func(r *round, s *site, on bool) {
+		var link fabric.Link
+		if on {
+			link = faulty
+		}
+		for _, server := range r.servers {
+			r.fabric.Set(s.host, server.host, link)
+			r.fabric.Set(server.host, s.host, link)
+		}
+	})
+}
