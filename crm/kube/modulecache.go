@@ -39,7 +39,8 @@ func (u *unit) asWritten(functions []model.FunctionDeploymentSpec) []model.Funct
 
 // awaitCache gives a prepared data grid an init container that waits for its cached modules. After a power cut,
 // the data grid would otherwise start before DNS or the agent, and never try again. The container has the
-// agent's image, which the site has already.
+// agent's image, which the site has already. It requests no resources: that would rank the pod above the CRM's,
+// which then gets no processor while the data grid compiles.
 func (n *Namespace) awaitCache(ctx context.Context, grid string, functions []model.FunctionDeploymentSpec) error {
 	var urls []any
 	for _, f := range functions {
@@ -57,9 +58,6 @@ func (n *Namespace) awaitCache(ctx context.Context, grid string, functions []mod
 	agent := oldestAgent(agents).Spec.Template.Spec
 	pod := map[string]any{"initContainers": []any{map[string]any{
 		"name": "await-modules", "image": agent.Containers[0].Image, "imagePullPolicy": "IfNotPresent", "command": []any{"oprc-pm", "agent", "await"}, "args": urls,
-		"resources": map[string]any{ // a quota may require all four
-			"requests": map[string]any{"cpu": "10m", "memory": "32Mi"}, "limits": map[string]any{"cpu": "500m", "memory": "128Mi"},
-		},
 		"securityContext": map[string]any{
 			"runAsNonRoot": true, "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true,
 			"capabilities": map[string]any{"drop": []any{"ALL"}}, "seccompProfile": map[string]any{"type": "RuntimeDefault"},

@@ -58,6 +58,9 @@ func TestADataGridAwaitsCachedModules(t *testing.T) {
 	if err := n.awaitCache(t.Context(), "grid", []model.FunctionDeploymentSpec{WithModule(f, cached), WithModule(f, "oci://other/m"), WithModule(f, cached)}); err != nil {
 		t.Fatal(err)
 	}
+	if strings.Contains(string(patch), "resources") {
+		t.Errorf("%s changes the pod's quality of service", patch)
+	}
 	for _, want := range []string{`"args":["` + cached + `"]`, `"command":["oprc-pm","agent","await"]`, `"image":"pm:1"`, `"name":"pull"`} {
 		if !strings.Contains(string(patch), want) {
 			t.Errorf("%s lacks %s", patch, want)
