@@ -49,8 +49,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// newProgram starts the program with the example in it, and with further flags of dev.
-func newProgram(t testing.TB, flags ...string) *program {
+func freeAddr(t testing.TB) string {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err == nil {
@@ -59,7 +58,13 @@ func newProgram(t testing.TB, flags ...string) *program {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &program{TB: t, dir: t.TempDir(), addr: listener.Addr().String()}
+	return listener.Addr().String()
+}
+
+// newProgram starts the program with the example in it, and with further flags of dev.
+func newProgram(t testing.TB, flags ...string) *program {
+	t.Helper()
+	p := &program{TB: t, dir: t.TempDir(), addr: freeAddr(t)}
 	p.url = "http://" + p.addr
 	p.log = filepath.Join(p.dir, "log")
 	p.start(append(flags, "--example")...)
