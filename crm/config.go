@@ -74,7 +74,7 @@ type ClusterConfig struct {
 	// network.
 	Dialer Dialer
 	// Sites is used in its place if BaseURL is that of a site. If it is nil, no agent is connected.
-	Sites *Sites
+	Sites *Sites `json:"-"`
 
 	// The rest is for planning, see model.Cluster.
 	Labels           map[string]string

@@ -420,9 +420,7 @@ func (d *decoder) command(k kind, key string) storage.Command {
 	case kindPutScript:
 		return storage.PutScript{Package: key, Class: string(d.text()), Document: d.text()}
 	case kindPutCluster:
-		c := storage.PutCluster{Name: key, Mode: d.mode(), IfMatch: d.uvarint(), Document: d.text()}
-		c.ManagedBy = model.ClusterManager(d.text())
-		return c
+		return storage.PutCluster{Name: key, Mode: d.mode(), IfMatch: d.uvarint(), Document: d.text(), ManagedBy: model.ClusterManager(d.text())}
 	case kindPutSite:
 		return storage.PutSite{Cluster: key, Before: d.text(), Document: d.text()}
 	case kindDeleteCluster:

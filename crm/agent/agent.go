@@ -69,7 +69,7 @@ func Run(ctx context.Context, cfg Config) error {
 	server := &http.Server{Handler: a.cache, ReadHeaderTimeout: time.Minute, IdleTimeout: time.Minute}
 	var parts sync.WaitGroup
 	defer parts.Wait()
-	defer server.Close()
+	defer func() { _ = server.Close() }()
 	parts.Go(func() { _ = server.Serve(cfg.Modules) }) // it ends only by Close
 	parts.Go(func() { a.cache.run(ctx, cfg.Kubernetes.Survey) })
 

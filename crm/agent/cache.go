@@ -85,7 +85,7 @@ func (c *cache) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the agent does not have this module", http.StatusNotFound)
 		return
 	}
-	defer file.Close()
+	defer func() { _ = file.Close() }()
 	w.Header().Set("Content-Type", "application/wasm")
 	http.ServeContent(w, r, "", time.Time{}, file)
 }
@@ -177,7 +177,7 @@ func (c *cache) fetch(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	defer part.Close()
+	defer func() { _ = part.Close() }() // the hash finds a failed write
 	if err := c.download(ctx, id, part, func(percent int) { c.note(id, tunnel.Module{Percent: percent}) }); err != nil {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -53,7 +52,7 @@ type application struct {
 // SHA-256 of its token, in hexadecimal. Errors are *model.Error.
 func (h *Hub) Admit(ctx context.Context, hello tunnel.Hello, tokenHash string) (Admission, error) {
 	a := application{Hello: hello}
-	if _, err := h.deps.Store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) error { return a.read(r, tokenHash) }); err != nil {
+	if _, err := h.deps.Store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) error { return a.read(r, tokenHash, h.deps.RuntimeName) }); err != nil {
 		return Admission{}, err
 	}
 	if !h.pacingOf(a.Cluster).connections.Allow() {
@@ -82,7 +81,7 @@ func (h *Hub) Admit(ctx context.Context, hello tunnel.Hello, tokenHash string) (
 	return Admission{a.Cluster, site.Tunnel}, err
 }
 
-func (a *application) read(r storage.Reader, tokenHash string) (err error) {
+func (a *application) read(r storage.Reader, tokenHash string, runtimeName func(string) string) (err error) {
 	if a.site, err = storage.ReadSite(r, a.Cluster); err != nil {
 		return err
 	}
@@ -106,7 +105,7 @@ func (a *application) read(r storage.Reader, tokenHash string) (err error) {
 		if err != nil || unit.CRMID == "" {
 			return true, err
 		}
-		a.stranger = a.site.NamespaceUID != "" || !slices.Contains(a.Units, kube.RuntimeName(unit.CRMID))
+		a.stranger = a.site.NamespaceUID != "" || !slices.Contains(a.Units, runtimeName(unit.CRMID))
 		return a.stranger, nil
 	})
 }

@@ -47,6 +47,8 @@ type Deps struct {
 	Accept func(conn net.Conn, key string) (net.Conn, error)
 	// Authorities returns the certificates that agents should trust, in PEM form.
 	Authorities func() string
+	// RuntimeName is kube.RuntimeName. Importing it would link client-go into all that uses the API.
+	RuntimeName func(unit string) string
 	Logger      *slog.Logger
 }
 

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/crm/sites"
 	"github.com/oprc/oprc-pm/internal/auth/pki"
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
@@ -27,7 +28,7 @@ func (s *Service) newHub() (*sites.Hub, error) {
 	}
 	return sites.NewHub(sites.Deps{
 		Store: s.backend.store, Node: s.backend.store.Status().NodeID, Dial: s.backend.dialSites, Accept: s.backend.acceptSites,
-		Authorities: func() string { return certificatesIn(file) }, Logger: s.logger.With("component", "sites"),
+		Authorities: func() string { return certificatesIn(file) }, RuntimeName: kube.RuntimeName, Logger: s.logger.With("component", "sites"),
 	}), nil
 }
 
