@@ -106,6 +106,8 @@ type orchestration struct {
 	options OrchestrateOptions
 	farm    *Farm
 	local   *Local
+	// secrets is the nodes' crm.secrets_dir on a platform.
+	secrets string
 	// named counts the deployments with named targets, which come on top of those of options.
 	named int
 	// restingCPU is the share of a core that all nodes together took while nothing changed.
@@ -117,10 +119,9 @@ func (x *experiment) startOrchestration(ctx context.Context, o OrchestrateOption
 	if err != nil {
 		return nil, err
 	}
-	host := x.host
+	host, secrets := x.host, ""
 	if o.platformSecond > 0 {
-		secrets, err := farm.writeKubeconfigs(x.dir, o.Clusters)
-		if err != nil {
+		if secrets, err = farm.writeKubeconfigs(x.dir, o.Clusters); err != nil {
 			return nil, fmt.Errorf("write kubeconfigs: %w", err)
 		}
 		host.Env = append(slices.Clone(host.Env), "CRM_SECRETS_DIR="+secrets)
@@ -129,7 +130,7 @@ func (x *experiment) startOrchestration(ctx context.Context, o OrchestrateOption
 	if err != nil {
 		return nil, err
 	}
-	return &orchestration{experiment: x, options: o, farm: farm, local: local}, nil
+	return &orchestration{experiment: x, options: o, farm: farm, local: local, secrets: secrets}, nil
 }
 
 // deploy registers the clusters, creates the deployments, and checks that they run there.

@@ -103,6 +103,12 @@ func fleetPromises() []promiseRow {
 			atMost("calls for a deployment with named targets", fleetCostPromise, "× of 20", ofFigure("platform", "calls for a deployment with named targets"+ratio)),
 			atMost("time to RUNNING beside one that hangs", platformHangPromise, "× without", ofFigure("platform", "time to RUNNING beside a Kubernetes that hangs, over without")),
 		}},
+		{"3 nodes, 1,000 sites with agents", "little more than direct clusters cost", []promisePart{
+			atMost("more memory of a node", 250, "MiB", ofFigure("agents", agentsMemory)),
+			atMost("all back after a restart of all nodes", 60, "s", ofFigure("agents", agentsBack)),
+			atMost("an idle agent", 50, "MiB", ofFigure("agents", agentMemory)),
+			atMost("invoke, with 10 ms round trips", 1.5, "× direct", ofFigure("agents", agentInvoke)),
+		}},
 		{"CPU for a package with 1,000 classes and deployments", "13 × with 100", []promisePart{command("apply"), command("plan"), command("diff")}},
 	}
 }

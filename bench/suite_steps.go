@@ -27,6 +27,7 @@ func suiteSteps() []suiteStep {
 		experimentStep("deploy", 15, 4, DefaultDeployOptions(), SmokeDeployOptions()),
 		experimentStep("fleet", 150, 5, suiteFleet(), smokeFleet()),
 		experimentStep("platform", 70, 4, suitePlatform(), smokePlatform()),
+		experimentStep("agents", 150, 6, suiteAgents(), smokeAgents()),
 		experimentStep("package", 40, 4, suitePackage(), smokePackage()),
 		experimentStep("binary", 1, 1, BinaryOptions{}, BinaryOptions{}),
 		experimentStep("scale", 235, 5, puts, smokePuts),

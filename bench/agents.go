@@ -1,0 +1,182 @@
+package bench
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/valyala/fasthttp"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/oprc/oprc-pm/crm/agent"
+	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// agentsOptions describes a fleet that is first connected directly, and then through agents.
+type agentsOptions struct {
+	whole OrchestrateOptions
+	// rest is how long the nodes' memory is watched, and calls is the number of invocations in each way.
+	rest  time.Duration
+	calls int
+}
+
+func suiteAgents() agentsOptions {
+	o := suitePlatform().whole
+	o.Nodes, o.Clusters, o.UnitsEach = 3, 1000, 1
+	return agentsOptions{whole: o, rest: 30 * time.Second, calls: 200}
+}
+
+func smokeAgents() agentsOptions {
+	o := smokePlatform().whole
+	o.Clusters, o.UnitsEach = 3, 1
+	return agentsOptions{whole: o, calls: 3}
+}
+
+// The figures that have a promise.
+const (
+	agentsMemory = "more memory of a node than with direct clusters"
+	agentsBack   = "all sites back after a restart of all nodes"
+	agentMemory  = "resident memory of an idle agent"
+	agentInvoke  = "median of invoke through an agent, over direct"
+)
+
+// Validate implements Experiment.
+func (o agentsOptions) Validate() error { return o.whole.Validate() }
+
+func (o agentsOptions) describe() Run { return o.whole.describe("agents", 1) }
+
+func (o agentsOptions) measure(ctx context.Context, x *experiment) error {
+	if err := o.measureOne(ctx, x); err != nil {
+		return err
+	}
+	b, err := x.startOrchestration(ctx, o.whole)
+	if err != nil {
+		return err
+	}
+	// Each measurement follows a restart, so that neither has the garbage of the other.
+	var memory [2][]float64
+	for i, connect := range []func(context.Context) error{b.registerClusters, b.startAgents} {
+		if err := connect(ctx); err != nil {
+			return err
+		}
+		began := time.Now()
+		if err := b.local.restart(ctx); err != nil {
+			return err
+		}
+		if err := b.awaitProbed(ctx, began, i == 1); err != nil {
+			return err
+		}
+		if i == 1 {
+			x.figure(Figure{Name: agentsBack, Value: time.Since(began).Seconds(), Unit: "s"})
+		}
+		if memory[i], err = peakOfEach(ctx, b.local.Processes(), o.rest); err != nil {
+			return err
+		}
+	}
+	more := slices.Clone(memory[1])
+	for i := range more {
+		more[i] -= memory[0][i]
+	}
+	x.figure(Figure{Name: agentsMemory, Value: slices.Max(more), Unit: "MiB", Note: fmt.Sprintf("without TLS; peaks of %.0f against %.0f", memory[1], memory[0])})
+	return nil
+}
+
+// peakOfEach returns the peak memory of each process in a period, sorted, so that the leader comes last.
+func peakOfEach(ctx context.Context, processes []Process, period time.Duration) ([]float64, error) {
+	peaks := make([]float64, len(processes))
+	var watching errgroup.Group
+	for i := range processes {
+		watching.Go(func() (err error) {
+			peaks[i], err = peakMemory(ctx, processes[i:i+1], func() error { return pause(ctx, period) })
+			return err
+		})
+	}
+	err := watching.Wait()
+	slices.Sort(peaks)
+	return peaks, err
+}
+
+// restart kills all nodes, and starts them again with the same addresses of the API.
+func (l *Local) restart(ctx context.Context) (err error) {
+	for _, node := range l.nodes {
+		err = errors.Join(err, node.kill())
+	}
+	var starting errgroup.Group
+	for i, node := range l.nodes {
+		starting.Go(func() error {
+			cfg := node.cfg
+			cfg.args = slices.Concat(cfg.args, []string{"--http-addr", node.ready.HTTPAddr})
+			started, err := startChild(ctx, cfg)
+			if err == nil {
+				l.nodes[i] = started
+			}
+			return err
+		})
+	}
+	if err = errors.Join(err, starting.Wait()); err != nil {
+		return err
+	}
+	return l.awaitOK(ctx, readyPath)
+}
+
+// awaitProbed waits until all clusters are healthy, and their agents have connected after a time.
+func (b *orchestration) awaitProbed(ctx context.Context, after time.Time, agents bool) error {
+	return b.until(ctx, "all clusters probed", 500*time.Millisecond, func(c *connection) (bool, string, error) {
+		var clusters []model.ClusterInfo
+		err := c.getJSON(ctx, clustersPath, &clusters)
+		clusters = slices.DeleteFunc(clusters, func(c model.ClusterInfo) bool {
+			a := c.Health.Agent
+			return c.Health.Status != model.ClusterHealthy || agents && (a == nil || !a.Connected || a.Since.Before(after))
+		})
+		return len(clusters) == b.options.Clusters, fmt.Sprintf("%d of %d", len(clusters), b.options.Clusters), err
+	})
+}
+
+func joinCluster(ctx context.Context, c *connection, name string) (ticket model.JoinTicket, _ error) {
+	answer, err := c.call(ctx, fasthttp.MethodPost, clustersPath+"/"+name+"/agent", fmt.Appendf(nil, `{"namespace":%q}`, name))
+	if err == nil {
+		err = json.Unmarshal(answer, &ticket)
+	}
+	return ticket, err
+}
+
+// startAgents switches all clusters to agents, which run in this process.
+func (b *orchestration) startAgents(ctx context.Context) error {
+	life, stop := context.WithCancel(ctx)
+	var agents errgroup.Group
+	b.atEnd(func() error { stop(); return agents.Wait() })
+	addrs := b.local.Addrs()
+	err := forEach(ctx, addrs, b.host.opTimeout(), b.options.Clusters, func(c *connection, i int) error {
+		name, _ := b.farm.cluster(i)
+		ticket, err := joinCluster(ctx, c, name)
+		if err != nil {
+			return err
+		}
+		cfg := agent.Config{
+			Cluster: name, Version: "bench", Token: ticket.Token, Servers: []string{"http://" + addrs[i%len(addrs)]},
+			CRM: fmt.Sprint(b.farm.crms[name]), Dir: filepath.Join(b.secrets, name), Logger: slog.New(slog.DiscardHandler),
+		}
+		if cfg.Kubernetes, err = kube.Open(kube.Config{Kubeconfig: b.kubeconfig(name)}); err != nil {
+			return err
+		}
+		if cfg.Modules, err = net.Listen("tcp", "127.0.0.1:0"); err == nil {
+			agents.Go(func() error { return agent.Run(life, cfg) })
+		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("start agents: %w", err)
+	}
+	return b.awaitProbed(ctx, time.Time{}, true)
+}
+
+func (b *orchestration) kubeconfig(cluster string) string {
+	return filepath.Join(b.secrets, cluster, "kubeconfig")
+}
