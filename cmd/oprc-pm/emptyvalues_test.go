@@ -33,7 +33,7 @@ var harmlessWhenEmpty = map[string][]string{
 		"token revoke --project", "token rotate --project", "webhook --project",
 	},
 	"the command refuses it by itself": {
-		"apply --dry-run", "delete --dry-run", "apply --image", "diff --image", "plan --image", "get --disabled", "dev --apply", "--http-addr", "--cluster-addr", "--gossip-addr",
+		"apply --dry-run", "delete --dry-run", "apply --image", "diff --image", "plan --image", "rehearse --image", "get --disabled", "dev --apply", "--http-addr", "--cluster-addr", "--gossip-addr",
 		"objects copy --gateway", "create cluster --url", "crm-sim --name", "tls init --name",
 	},
 	"grants or serves less than a value would": {

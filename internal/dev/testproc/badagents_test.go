@@ -20,9 +20,9 @@ import (
 )
 
 // dialAs opens a tunnel as an agent would.
-func dialAs(t *testing.T, n *Node, protocol, cluster, token string) (net.Conn, error) {
+func dialAs(t *testing.T, n *Node, cluster, token string) (net.Conn, error) {
 	hello := fmt.Sprintf(`{"cluster":%[1]q,"version":"1","process":"p","namespace":%[1]q,"namespace_uid":"u"}`, cluster)
-	return tunnel.Dial(t.Context(), &http.Transport{DialContext: new(net.Dialer).DialContext}, n.URL(""), protocol,
+	return tunnel.Dial(t.Context(), &http.Transport{DialContext: new(net.Dialer).DialContext}, n.URL(""), tunnel.AgentProtocol,
 		http.Header{"Authorization": {"Bearer " + token}, tunnel.HelloHeader: {hello}})
 }
 
@@ -51,7 +51,7 @@ func (s *sites) checkBadAgents(t *testing.T, holder, leader *Node) {
 	defer running.Wait()
 	defer stop()
 	connect := func(cluster string) net.Conn {
-		conn, err := dialAs(t, holder, tunnel.AgentProtocol, cluster, s.join(t, cluster))
+		conn, err := dialAs(t, holder, cluster, s.join(t, cluster))
 		noError(t, err)
 		context.AfterFunc(ctx, func() { _ = conn.Close() })
 		return conn

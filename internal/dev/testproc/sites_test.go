@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/internal/dev/testetcd"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -230,7 +229,7 @@ func (s *sites) checkTokenOpensNothingElse(t *testing.T, token string) {
 	}
 	s.join(t, "other")
 	for cluster, token := range map[string]string{"other": token, "unknown": token, "edge": s.token} {
-		if _, err := dialAs(t, s.Nodes[0], tunnel.AgentProtocol, cluster, token); model.CodeOf(err) != model.CodeUnauthenticated {
+		if _, err := dialAs(t, s.Nodes[0], cluster, token); model.CodeOf(err) != model.CodeUnauthenticated {
 			t.Errorf("the tunnel of %s with another token: got %v", cluster, err)
 		}
 	}
@@ -256,5 +255,40 @@ func TestADirectClusterBecomesASite(t *testing.T) {
 	noError(t, s.GetJSON(s.Nodes[0], "/api/v1/clusters/edge", &c))
 	if last := s.unit(t); last.ID != first.ID || *c.Weight != 100 || c.Labels["tier"] != "edge" {
 		t.Errorf("got unit %+v in %+v", last, c)
+	}
+}
+
+// Fault: join gets a flag that would leave the site with an agent that can't work.
+// Expected: it says what is wrong, and registers nothing.
+func TestJoinRefusesMistakes(t *testing.T) {
+	t.Parallel()
+	c := NewCluster(t, 1)
+	server := c.Nodes[0].URL("")
+	for flags, want := range map[string]string{
+		"edge":                    "--namespace",
+		"edge --namespace O_o":    "name of a namespace",
+		"ed.ge --namespace o":     "name",
+		"edge --namespace o":      "--public-url",
+		"edge --crm-url crm:8088": "http://HOST:PORT",
+		"edge --revoke":           "edge",
+		"edge --revoke --replace": "none of their flags",
+		"edge --namespace o --public-url http://pm.example": "https://",
+		"edge --namespace o --public-url " + server:         "--image",
+	} {
+		if code, out := oprcPM(t, strings.Fields("clusters join --server "+server+" "+flags)...); code == 0 || !strings.Contains(out, want) {
+			t.Errorf("%s: exit code %d, want %q in: %s", flags, code, want, out)
+		}
+	}
+	var clusters []model.ClusterInfo
+	if err := c.GetJSON(c.Nodes[0], "/api/v1/clusters", &clusters); err != nil || len(clusters) > 0 {
+		t.Errorf("got %+v, %v", clusters, err)
+	}
+	// Without auth.mode, a tunnel needs its token all the same.
+	token := anyToken.FindString(runTool(t, "clusters", "join", "edge", "--namespace=o", "--image=i", "--server", server, "--public-url", server))
+	runTool(t, "clusters", "join", "edge", "--revoke", "--server", server)
+	for _, token := range []string{"", token} {
+		if _, err := dialAs(t, c.Nodes[0], "edge", token); model.CodeOf(err) != model.CodeUnauthenticated {
+			t.Errorf("got %v, want unauthenticated", err)
+		}
 	}
 }
