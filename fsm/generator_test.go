@@ -120,9 +120,6 @@ func (g *generator) command() storage.Command {
 	case 12, 13, 18, 19, 20:
 		return g.putCluster()
 	case 14:
-		if g.IntN(3) == 0 {
-			return storage.PutSite{Cluster: g.name("env", 4), Before: []byte([]string{"", "{}"}[g.IntN(2)]), Document: []byte(`{"token":"a"}`)}
-		}
 		return storage.DeleteCluster{Name: g.name("env", 4), IfMatch: g.ifMatch(), Force: g.IntN(3) == 0}
 	case 15:
 		return g.health()
@@ -145,6 +142,9 @@ func (g *generator) command() storage.Command {
 		return g.takeOver()
 	default:
 		if g.IntN(3) == 0 {
+			if g.index%2 == 0 {
+				return storage.PutSite{Cluster: g.name("env", 4), Before: []byte([]string{"", "{}", `{"token":"a"}`}[g.IntN(3)]), Document: []byte(`{"token":"a"}`)}
+			}
 			return storage.PutScript{Package: g.name("p", 8), Class: "c", Document: []byte([]string{"", `"source":"1"`, `"source":"2"`}[g.IntN(3)])}
 		}
 		c := stateCommand(g, g.name("s", 5), g.name("status", 3))

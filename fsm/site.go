@@ -20,6 +20,8 @@ func (a *applier) putSite(c storage.PutSite) (storage.Result, error) {
 		return a.reject(model.CodeNotFound, "%s does not exist", subject{"cluster", c.Cluster})
 	case !bytes.Equal(present, c.Before):
 		return a.reject(model.CodeFailedPrecondition, "the agent or the token of %s changed meanwhile; try again", subject{"cluster", c.Cluster})
+	case bytes.Equal(present, c.Document):
+		return storage.Result{Index: a.index, Outcome: storage.Unchanged}, nil
 	}
 	if _, err := a.raiseFormatTo(storage.SitesFormat); err != nil {
 		return storage.Result{}, err
