@@ -95,3 +95,16 @@ func TestUnknownUnitsAreAnnounced(t *testing.T) {
 		t.Errorf("got %d reports of the unknown unit, want 1", got)
 	}
 }
+
+// Fault: A stolen site shows a unit whose note names a deployment that is not meant for it.
+// Expected: The note counts only if the site's weight lets any deployment run there.
+func TestASiteCannotClaimAForeignDeployment(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	for _, weight := range []uint32{0, 100} {
+		w.register(model.Cluster{Name: "site", BaseURL: model.SiteURL("site"), Weight: &weight})
+		if got := w.comparer("site", 1).deployed(t.Context(), "cart"); got != (weight > 0) {
+			t.Errorf("weight %d: the note counts: %v", weight, got)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"strings"
 	"sync"
@@ -103,7 +104,7 @@ func (d *direction) carry(ctx context.Context, to, from net.Conn) {
 }
 
 // Fault: a site has a slow link, which breaks in the middle of a module.
-// Expected: the download resumes, an export passes, and the site is never Unhealthy.
+// Expected: the download resumes, one export passes at a time, and the site is never Unhealthy.
 func TestASlowSite(t *testing.T) {
 	t.Parallel()
 	moduleBytes, objects := 1_500_000, 100
@@ -133,8 +134,18 @@ func TestASlowSite(t *testing.T) {
 
 	s.run(t, "", "objects", "import", "D", "-f", writeExport(t, objects))
 	began = time.Now()
-	out := s.run(t, fmt.Sprint(objects, " objects"), "objects", "export", "D", "-f", dataDir(t)+"/export")
-	t.Logf("after %v: %s", time.Since(began), out)
+	s.HTTP.Timeout = 5 * time.Minute
+	exports := make(chan string, 2)
+	for range 2 { // the link makes an export last for seconds
+		go func() {
+			_, body, err := s.Do(t.Context(), s.Nodes[0], http.MethodPost, "/api/v1/deployments/D/export", nil, "")
+			exports <- fmt.Sprint(string(body), err)
+		}()
+	}
+	if refused, whole := <-exports, <-exports; !strings.Contains(refused, "carries another export") || !strings.Contains(whole, fmt.Sprintf(`{"count":%d}`, objects)) {
+		t.Errorf("two exports at once: got %.200s and %.200s", refused, whole)
+	}
+	t.Logf("%d objects are exported after %v", objects, time.Since(began))
 	if events := s.events(t); strings.Contains(events, "ClusterUnhealthy") {
 		t.Errorf("got the events %s", events)
 	}
