@@ -184,7 +184,7 @@ func TestPodPatch(t *testing.T) {
 	if want := []string{"oprc-pm", "sidecar"}; !slices.Equal(names, want) {
 		t.Errorf("got containers %q, want %q", names, want)
 	}
-	if want := []string{"POD_NAME=", "POD_IP=", "TMPDIR=/data/tmp", "OPRC_SCRIPTS_ARTIFACT_ADDR=0.0.0.0:8082", "OPRC_SERVER=unix:///data/node/admin.sock", "HTTPS_PROXY=http://proxy:3128"}; !slices.Equal(variables, want) {
+	if want := []string{"POD_NAME=", "POD_IP=", "TMPDIR=/data/tmp", "OPRC_SCRIPTS_ARTIFACT_ADDR=0.0.0.0:8082", "OPRC_AGENTS_IMAGE=registry.example.com/oprc-pm:TAG", "OPRC_SERVER=unix:///data/node/admin.sock", "HTTPS_PROXY=http://proxy:3128"}; !slices.Equal(variables, want) {
 		t.Errorf("got variables %q, want %q", variables, want)
 	}
 	if pod.Spec.Containers[0].Lifecycle != nil || pod.Spec.Containers[0].LivenessProbe == nil || pod.Annotations["team"] != "oaas" ||

@@ -181,7 +181,7 @@ func cleanUp(ctx context.Context, c *pm.ClientWithResponses) error {
 }
 
 // elsewhere are reads that need what this node has not, or do not end.
-var elsewhere = []string{"watch", "beginLogin", "finishLogin", "getLogs", "getFunctionRestart", "listObjects", "getObject"}
+var elsewhere = []string{"watch", "openTunnel", "beginLogin", "finishLogin", "getLogs", "getFunctionRestart", "listObjects", "getObject"}
 
 // readAll calls every operation that reads, by its own description, and wants what is described.
 func readAll(ctx context.Context, c *pm.ClientWithResponses) error {
