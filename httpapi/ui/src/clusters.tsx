@@ -79,7 +79,7 @@ base_url: # write the URL of the cluster's CRM here, with its scheme and port
 `;
 
 /** Offers both ways to a new cluster. A join prints a token, so it stays on the command line. */
-function Connect() {
+export function Connect() {
   const [open, setOpen] = useState(false);
   return (
     <div class="actions">

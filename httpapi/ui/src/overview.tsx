@@ -1,5 +1,6 @@
 import { ApiError } from "./api";
 import { Named, Why } from "./cells";
+import { Connect } from "./clusters";
 import { serversText } from "./controlplane";
 import { New } from "./draft";
 import { clusters, connection, controlPlane, deployments, events, platform, session } from "./live";
@@ -101,7 +102,7 @@ function Attention() {
       <div class="title">
         {needs.length + list.length > 0 && <Sign {...(shown[0]?.look ?? well)} />}
         <h1>{headline(needs.length, list.length, told)}</h1>
-        <New kind={all.length === 0 ? "clusters" : "deployments"} />
+        {all.length === 0 ? <Connect /> : <New kind="deployments" />}
       </div>
       {list.length === 0 && (
         <Empty>
