@@ -54,6 +54,8 @@ func Reach(client Client) Cluster {
 type Kubernetes interface {
 	// SyncUnit looks at a unit, takes the steps that it needs, and returns its phase.
 	SyncUnit(ctx context.Context, from Origin, q unitphase.Question) (unitphase.Verdict, error)
+	// Watch reports changes of the units until ctx ends, the client is closed, or it may have missed one.
+	Watch(ctx context.Context, to kube.Watcher) error
 	// CacheModules has a site's agent fetch the modules of a unit, and fails with ClassPending until it has them.
 	// It then returns the unit with the agent's URLs. Without an agent it does nothing.
 	CacheModules(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.DeploymentUnit, error)

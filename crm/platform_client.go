@@ -31,6 +31,10 @@ type platformClient struct {
 	// access is checked until all permissions have been confirmed. After that, a call that lacks one
 	// reports it.
 	access accessCheck
+	// open ends with Close. unwatched means that Kubernetes has denied the last watch.
+	open      context.Context
+	close     context.CancelFunc
+	unwatched atomic.Bool
 }
 
 var (
@@ -45,7 +49,9 @@ func newPlatformClient(client closingClient, cfg ClusterConfig, set *metrics.Set
 		return nil, fmt.Errorf("access to Kubernetes: %w", err)
 	}
 	logger.Debug("using Kubernetes to change and watch units", "cluster", cfg.Name)
-	return &platformClient{closingClient: client, caller: newCaller(cfg, set), namespace: namespace, minScale: cfg.MinScale, site: cfg.site(), sites: cfg.Sites}, nil
+	c := &platformClient{closingClient: client, caller: newCaller(cfg, set), namespace: namespace, minScale: cfg.MinScale, site: cfg.site(), sites: cfg.Sites}
+	c.open, c.close = context.WithCancel(context.Background())
+	return c, nil
 }
 
 // Health implements Client. It also reports missing permissions.
@@ -54,13 +60,14 @@ func (c *platformClient) Health(ctx context.Context) (model.ClusterHealth, error
 	if err != nil {
 		return health, err
 	}
-	health.InPlace = true
+	health.InPlace, health.Unwatched = true, c.unwatched.Load()
 	c.access.result(ctx, func(ctx context.Context) accessResult { return checkRights(ctx, c.cluster, c.namespace) }).addTo(&health)
 	return health, nil
 }
 
 // Close closes the connections to the CRM and to Kubernetes.
 func (c *platformClient) Close() {
+	c.close()
 	c.access.close()
 	c.closingClient.Close()
 	c.namespace.Close()

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/oprc/oprc-pm/model"
+
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/crm/unitphase"
 )
@@ -13,16 +15,20 @@ import (
 func (c *platformClient) SyncUnit(ctx context.Context, from Origin, q unitphase.Question) (unitphase.Verdict, error) {
 	f := unitphase.Facts{Question: q}
 	err := c.inNamespace(ctx, CallStatus, from, func(ctx context.Context) error { return c.observe(ctx, &f) })
+	busy := f.Pods.Knative
 	for step := range unitphase.Steps {
 		call := CallChange
 		if step == unitphase.VerifyGrid || step == unitphase.VerifyModules {
 			call = CallObjects
 		}
 		if err == nil && f.Needs(step) {
+			busy = true
 			err = c.inNamespace(ctx, call, from, func(ctx context.Context) error { return c.take(ctx, step, &f) })
 		}
 	}
-	return unitphase.Decide(f), err
+	v := unitphase.Decide(f)
+	v.AtRest = !busy && v.Phase == model.UnitRunning && !v.OldPods
+	return v, err
 }
 
 // observe gathers the facts of a unit, and changes nothing.

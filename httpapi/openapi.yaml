@@ -6443,6 +6443,7 @@ components:
             connected: {type: boolean}
             since: {type: string, format: date-time, description: "When the agent connected, or when the leader first missed it. Absent if no agent has ever connected."}
             version: {type: string, description: "The release of the agent that connected last."}
+        unwatched: {type: boolean, description: "True if the Role in the cluster's Kubernetes lacks the right to watch. The leader then polls each unit every 10 seconds."}
         access_unknown: {type: boolean, description: "True if the cluster's Kubernetes has not answered whether the node's credentials suffice. A new persistent class waits for that answer."}
         fence:
           type: object

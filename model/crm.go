@@ -32,6 +32,8 @@ type ClusterHealth struct {
 	// AccessUnknown means that the node has credentials for the cluster's Kubernetes, which has not
 	// answered whether they suffice. A new persistent class waits for that answer.
 	AccessUnknown bool `json:"access_unknown,omitempty"`
+	// Unwatched means that the Role lacks the right to watch, so the leader polls each unit.
+	Unwatched bool `json:"unwatched,omitempty"`
 	// Fence is the fencing state between this control plane and the CRM. It is unset until there is
 	// one.
 	Fence *ClusterFence `json:"fence,omitempty"`

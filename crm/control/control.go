@@ -133,12 +133,13 @@ func New(cfg Config, deps Deps) (*Control, error) {
 	if c.dispatcher, err = dispatch.New(cfg.Dispatch, dispatch.Deps{
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory, Gate: c.monitor,
 		Policy: cfg.Policy, Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, Heard: c.monitor.Heard,
-		Tracer: deps.Tracer, KnowVolumes: deps.KnowVolumes, MissingModule: deps.MissingModule,
+		Tracer: deps.Tracer, KnowVolumes: deps.KnowVolumes, MissingModule: deps.MissingModule, Suspect: c.monitor.Suspect,
 	}); err != nil {
 		return nil, fmt.Errorf("create dispatcher: %w", err)
 	}
 	cfg.Failover.Confirm = max(cfg.Failover.Confirm, cfg.Health.Confirm())
 	cfg.Failover.Relook = max(cfg.Failover.Relook, cfg.Health.Relook())
+	cfg.Failover.SiteLag = cfg.Health.SiteLag()
 	if c.failover, err = failover.New(cfg.Failover, failover.Deps{
 		Store: deps.Store, Inventory: deps.Inventory, Mover: c.dispatcher,
 		Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now,

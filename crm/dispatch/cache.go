@@ -106,6 +106,7 @@ type unitCache struct {
 	// uncertainUntil is set when a deploy call of this run or an earlier one got no response. The
 	// CRM may still act on the call until then.
 	uncertainUntil time.Time
+	hints          unitHints
 }
 
 // cacheOf returns the in-memory state of a deployment. The caller holds mu.
@@ -140,8 +141,9 @@ func (r *run) forget(key string) {
 	defer r.mu.Unlock()
 	if k, exists := r.deployments[key]; exists {
 		r.count(k, nil)
-		for _, t := range k.units {
+		for ref, t := range k.units {
 			t.phase = "" // cancels queued calls, as in run.see
+			r.dropHints(ref.Cluster, t)
 		}
 	}
 	delete(r.deployments, key)
@@ -277,6 +279,7 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 			t.phase = "" // this cancels a queued call
 		default:
 			delete(k.units, ref)
+			r.dropHints(ref.Cluster, t)
 		}
 	}
 	return caches
@@ -311,6 +314,7 @@ func (t *unitCache) enter(phase model.UnitPhase) {
 		t.due, t.ends = t.ends, time.Time{}
 		t.failures, t.polls, t.lost, t.failed = 0, 0, 0, ""
 		t.compared, t.ended, t.confirmed = 0, false, 0
+		t.hints.resting = false
 	}
 	if phase != model.UnitDeleting {
 		t.copied, t.aimed = time.Time{}, false

@@ -52,7 +52,7 @@ func (r *run) dispatch(ctx context.Context, in input, units []model.UnitStatus) 
 	for _, unit := range in.desired.plan.Units {
 		wanted[storage.UnitRef{Cluster: unit.TargetCluster, Unit: unit.ID}] = unit
 	}
-	calls, again := r.due(in, wanted, units)
+	calls, again := r.due(ctx, in, wanted, units)
 	for _, c := range calls {
 		if c.successors != nil {
 			r.wg.Go(func() { r.compare(ctx, c) })
@@ -65,7 +65,7 @@ func (r *run) dispatch(ctx context.Context, in input, units []model.UnitStatus) 
 
 // due selects the calls that may start, marks them as started, and computes when the next one is
 // due. A call that waits for its cluster becomes due when the cluster is back, see WakeCluster.
-func (r *run) due(in input, wanted map[storage.UnitRef]model.DeploymentUnit, units []model.UnitStatus) (calls []unitCall, again time.Duration) {
+func (r *run) due(ctx context.Context, in input, wanted map[storage.UnitRef]model.DeploymentUnit, units []model.UnitStatus) (calls []unitCall, again time.Duration) {
 	polled := map[string]bool{}
 	for _, unit := range units {
 		if _, asked := polled[unit.Cluster]; !asked {
@@ -99,6 +99,9 @@ func (r *run) due(in input, wanted map[storage.UnitRef]model.DeploymentUnit, uni
 			continue // deleted once the successors run again, which triggers a reconcile
 		}
 		leaves = leaves && len(successors) > 0
+		if h := &t.hints; h.resting && (record.Phase != model.UnitRunning || h.wanted != isWanted || !h.note.Equal(noteFor(d, record))) {
+			t.due = now // the change is ours, so no hint reports it
+		}
 		if wait := t.due.Sub(now); wait > 0 && (t.leaves || !leaves) {
 			again = sooner(again, wait)
 			continue
@@ -126,6 +129,9 @@ func (r *run) due(in input, wanted map[storage.UnitRef]model.DeploymentUnit, uni
 		}
 		if call == callDeploy && r.capabilitiesOf(record.Cluster).Platform {
 			next.unit = in.desired.plan.AsDeployed(unit)
+		}
+		if t.hints.resting = false; r.capabilitiesOf(record.Cluster).Seen() {
+			r.expectHints(ctx, next)
 		}
 		calls = append(calls, next)
 	}

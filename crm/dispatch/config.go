@@ -26,6 +26,8 @@ type Config struct {
 	// SettledPollInterval is the time between status calls for a unit that is down, or that runs in
 	// a cluster that cannot be listed. The jitter is 20%.
 	SettledPollInterval time.Duration
+	// WatchedPollInterval replaces it for a running unit whose Kubernetes is watched.
+	WatchedPollInterval time.Duration
 	// BackoffMin and BackoffMax bound the time before a failed call is retried: it starts at
 	// BackoffMin and doubles, with jitter. After ten consecutive failures it grows further, up to
 	// BackoffLong.
@@ -69,6 +71,7 @@ func DefaultConfig() Config {
 		PollMin:              50 * time.Millisecond,
 		PollMax:              3 * time.Second,
 		SettledPollInterval:  30 * time.Second,
+		WatchedPollInterval:  6 * time.Hour,
 		BackoffMin:           200 * time.Millisecond,
 		BackoffMax:           30 * time.Second,
 		BackoffLong:          5 * time.Minute,
@@ -93,6 +96,7 @@ func (c Config) Validate() error {
 	errs.AddIf(c.ReplanInterval <= 0, "dispatcher replan interval must be positive")
 	errs.AddIf(c.PollMin <= 0, "dispatcher poll min must be positive")
 	errs.AddIf(c.SettledPollInterval <= 0, "dispatcher settled poll interval must be positive")
+	errs.AddIf(c.WatchedPollInterval <= 0, "dispatcher watched poll interval must be positive")
 	errs.AddIf(c.BackoffMin <= 0, "dispatcher backoff min must be positive")
 	errs.AddIf(c.RefusedRetryInterval <= 0, "dispatcher refused retry interval must be positive")
 	errs.AddIf(c.StoreTimeout <= 0, "dispatcher store timeout must be positive")

@@ -74,7 +74,7 @@ func doubled(low, high time.Duration, times int) time.Duration {
 func (r *run) learn(t *unitCache, record model.UnitStatus, o *callResult) (wait time.Duration, news bool) {
 	now := time.Now()
 	t.busy = false
-	wait = r.delay(t, record, o, now)
+	wait = r.watchedWait(t, record.Cluster, o, r.delay(t, record, o, now))
 	if t.phase != record.Phase || o.call == callChange && !t.began.of(record.LastTransitionTime) {
 		wait = 0 // the desired state changed during the call, so the old delay does not apply
 	}
@@ -219,7 +219,7 @@ func (r *run) delayAfterSuccess(t *unitCache, record model.UnitStatus, o *callRe
 const looksPerSecond = 20
 
 // settledWait returns the time until a running unit is checked again. If its pods are visible, this
-// is a third of the usual interval, because nothing else reports that they are gone.
+// is a third of the usual interval, because without a watch nothing reports that they are gone.
 func (r *run) settledWait(cluster string) time.Duration {
 	view, known := r.deps.Inventory.Cluster(cluster)
 	if !known || !view.Capabilities().Seen() {

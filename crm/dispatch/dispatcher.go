@@ -80,6 +80,8 @@ type Deps struct {
 	// Heard receives the result of each call that carried such a term, when the call began, and
 	// whether it was meant to change something. It must not block. May be nil.
 	Heard func(cluster string, began time.Time, shown uint64, changes bool, err error)
+	// Suspect is told of a cluster whose watch has lost its connection. It must not block. May be nil.
+	Suspect func(cluster string)
 }
 
 // Dispatcher makes the clusters run what the deployments ask for. It works only during Run, which
@@ -121,6 +123,9 @@ func New(cfg Config, deps Deps) (*Dispatcher, error) {
 	}
 	if deps.Heard == nil {
 		deps.Heard = func(string, time.Time, uint64, bool, error) {}
+	}
+	if deps.Suspect == nil {
+		deps.Suspect = func(string) {}
 	}
 	d := &Dispatcher{cfg: cfg, deps: deps, polled: map[string]bool{}}
 	d.clusterBuffers.New = func() any { return new([]plan.Cluster) }

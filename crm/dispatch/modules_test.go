@@ -48,7 +48,8 @@ func newModuleWorld(t *testing.T, access bool) *moduleWorld {
 		}
 		_, _ = io.WriteString(w, "\x00asm\x0d\x00\x01\x00")
 	})
-	m.world = newWorld(t, onPlatform(new(*sim.Platform), access), func(_ *world, sims map[string]*sim.Config) {
+	m.world = newWorld(t, onPlatform(new(*sim.Platform), access), func(w *world, sims map[string]*sim.Config) {
+		w.cfg.WatchedPollInterval = w.cfg.SettledPollInterval // the tests check what repeated looks do
 		m.platform = sim.NewPlatform(sim.PlatformConfig{
 			Second: 10 * time.Millisecond, Delays: sim.PlatformDelays{Compile: 100 * compileTime},
 			Now: func() time.Time { return time.Now().Add(time.Duration(m.skipped.Load())) },

@@ -236,7 +236,9 @@ func TestAnotherNumberOfPodsIsNoNews(t *testing.T) {
 		events := w.events("cart")
 		w.scaleByHand("a", w.unitIn("a").ID, 3)
 		began := len(w.sims["a"].Calls(0))
-		until(t, "its pods are looked at", func() bool { return len(w.sims["a"].Calls(0)) >= began+20 })
+		if w.pass(2 * time.Second); len(w.sims["a"].Calls(0)) == began {
+			t.Error("its pods were not looked at")
+		}
 		if got := w.events("cart"); !slices.Equal(got, events) {
 			t.Errorf("events: got %v, want still %v", got, events)
 		}

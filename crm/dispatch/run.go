@@ -39,6 +39,7 @@ type run struct {
 	deployments map[string]*deploymentCache
 	phases      map[model.UnitPhase]int
 	lanes       map[laneKey]*lane
+	watches     map[string]*clusterWatch
 	// wanting are the deployments that would use another cluster if they could, or
 	// that could not be recorded.
 	wanting map[string]bool
@@ -68,6 +69,7 @@ func (d *Dispatcher) newRun(term uint64) *run {
 		deployments: map[string]*deploymentCache{},
 		phases:      map[model.UnitPhase]int{},
 		lanes:       map[laneKey]*lane{},
+		watches:     map[string]*clusterWatch{},
 		wanting:     map[string]bool{},
 		waiting:     map[string]map[string]bool{},
 		changed:     map[string]clusterNews{},

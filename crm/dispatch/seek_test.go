@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/internal/wait"
@@ -370,4 +371,10 @@ func TestFoundUnitIsForgottenWithItsDeployment(t *testing.T) {
 			t.Error("the deleted unit has a record again")
 		}
 	})
+}
+
+// Watch never begins, so the units are polled.
+func (notedClient) Watch(ctx context.Context, _ kube.Watcher) error {
+	<-ctx.Done()
+	return ctx.Err()
 }

@@ -57,6 +57,9 @@ func (l *comparer) hurry() {
 	wait.Wake(l.soon)
 }
 
+// siteFactor is how much less often a site is listed. Its uplink may be metered, and the dispatcher sees its pods.
+const siteFactor = 10
+
 // run checks the cluster periodically until ctx ends.
 func (l *comparer) run(ctx context.Context) {
 	defer l.rest()
@@ -74,6 +77,9 @@ func (l *comparer) run(ctx context.Context) {
 		case <-timer.C:
 		}
 		delay := l.cfg.Interval
+		if view, _ := l.deps.Inventory.Cluster(l.name); model.IsSiteURL(view.Spec.BaseURL) {
+			delay *= siteFactor
+		}
 		if l.look(ctx) {
 			delay = min(delay, l.cfg.ConfirmDelay)
 		}

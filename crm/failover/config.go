@@ -27,6 +27,8 @@ type Config struct {
 	// deployments based on an earlier leader's records. Both follow from the probe settings, see
 	// health.Config.
 	Confirm, Relook time.Duration
+	// SiteLag is added to Confirm if there are sites, which are probed less often.
+	SiteLag time.Duration
 	// RetryInterval is the delay before the dispatcher is asked again for a move that it has not
 	// made, for example because no cluster was eligible.
 	RetryInterval time.Duration

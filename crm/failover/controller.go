@@ -273,6 +273,7 @@ func summarize(view inventory.ClusterView) Cluster {
 		Seen:     !view.Health.LastSeen.IsZero(),
 		Cordoned: view.Spec.Cordoned,
 		Draining: view.Spec.Draining,
+		Site:     model.IsSiteURL(view.Spec.BaseURL),
 	}
 	if view.Health.Since != nil {
 		cluster.Since = view.Health.Since.UTC()

@@ -22,6 +22,9 @@ func (c Config) Decide(in State, now time.Time) Decisions {
 		if cluster.Draining {
 			r.out.Drains[name] = Drain{}
 		}
+		if cluster.Site {
+			r.cfg.Confirm = c.Confirm + c.SiteLag
+		}
 	}
 	r.out.Memory.Asked = maps.Clone(in.Memory.Asked)
 	if r.out.Memory.Asked == nil {

@@ -297,7 +297,7 @@ func TestDrainAndBrake(t *testing.T) {
 func TestConfirm(t *testing.T) {
 	t.Parallel()
 	cfg := config()
-	cfg.Confirm, cfg.Relook = 30*time.Second, 40*time.Second
+	cfg.Confirm, cfg.Relook, cfg.SiteLag = 30*time.Second, 40*time.Second, 13*time.Second
 	zero := time.Duration(0)
 	atOnce := Deployment{Key: "x", Failover: true, Toleration: &zero, Placed: named("a")}
 	tests := []struct {
@@ -310,6 +310,7 @@ func TestConfirm(t *testing.T) {
 	}{
 		{"no toleration: clusters lost at the same moment must show first", time.Hour, four(map[string]Cluster{"a": dead(20 * time.Second)}), atOnce, nil, 10 * time.Second},
 		{"no toleration, once they would have", time.Hour, four(map[string]Cluster{"a": dead(30 * time.Second)}), atOnce, named("x from a: Failover"), firstPatience},
+		{"a site that was lost at the same moment shows later", time.Hour, four(map[string]Cluster{"a": dead(30 * time.Second), "b": with(healthy(), func(c *Cluster) { c.Site = true })}), atOnce, nil, 13 * time.Second},
 		{"a longer toleration is no longer for it", time.Hour, four(map[string]Cluster{"a": dead(5 * time.Minute)}), opted("x", "a"), named("x from a: Failover"), firstPatience},
 		{"a new leader looks again before it believes a record", 30 * time.Second, four(map[string]Cluster{"a": dead(time.Hour)}), opted("x", "a"), nil, 10 * time.Second},
 		{"a new leader that has looked", 40 * time.Second, four(map[string]Cluster{"a": dead(time.Hour)}), opted("x", "a"), named("x from a: Failover"), firstPatience},

@@ -33,6 +33,8 @@ type Cluster struct {
 	Suspect  bool
 	Cordoned bool
 	Draining bool
+	// Site means that the cluster is reached through an agent.
+	Site bool
 }
 
 // lost reports whether a cluster that once worked is down.

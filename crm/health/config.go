@@ -56,6 +56,12 @@ func DefaultConfig() Config {
 	}
 }
 
+// SiteInterval is the time between probes of a site that answers. Its uplink may be metered.
+func (c Config) SiteInterval() time.Duration { return 5 * c.Interval }
+
+// SiteLag is how much later than other clusters a site may be found lost.
+func (c Config) SiteLag() time.Duration { return (c.SiteInterval() - c.Interval) * 11 / 10 }
+
 // retryAfter returns the delay before a failed probe is retried.
 func (c Config) retryAfter() time.Duration { return min(c.RetryAfter, c.Interval) }
 

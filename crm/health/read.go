@@ -41,6 +41,20 @@ func (m *Monitor) Renewed(cluster string) {
 	}
 }
 
+// Suspect has a cluster probed at once, because a connection to it has ended. It does not block.
+func (m *Monitor) Suspect(cluster string) {
+	r := m.running.Load()
+	if r == nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	// Only a site is probed so rarely that this matters.
+	if e := r.entries[cluster]; e != nil && e.queue != nil && e.state.health.Agent != nil && !e.state.suspect() {
+		r.plan(e, max(0, m.cfg.retryAfter()-time.Since(e.begun)))
+	}
+}
+
 // Refresh probes a cluster now, on any node, and returns the result of that one probe, without
 // damping or history. On the leader it counts like any other probe, unless it fails right after
 // another probe. Errors: not_found, or unavailable if ctx ended before the response. A CRM that
@@ -121,7 +135,11 @@ func (m *Monitor) View(cluster string, recorded model.ClusterHealth, lastContact
 			seen, recorded.Stale = live, !asked
 		}
 	} else if answering(recorded) && lastContact >= 0 {
-		seen = m.now().Add(-lastContact - m.cfg.Interval)
+		interval := m.cfg.Interval
+		if recorded.Agent != nil {
+			interval = m.cfg.SiteInterval()
+		}
+		seen = m.now().Add(-lastContact - interval)
 	}
 	if seen.After(recorded.LastSeen) {
 		recorded.LastSeen = seen

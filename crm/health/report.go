@@ -24,7 +24,7 @@ func sanitise(report model.ClusterHealth, name string) model.ClusterHealth {
 	clean := model.ClusterHealth{
 		ClusterName: printable(report.ClusterName, maxName), Status: status(report.Status),
 		NodeCount: report.NodeCount, ReadyNodes: report.ReadyNodes,
-		Availability: share(report.Availability), Message: printable(report.Message, maxMessage), InPlace: report.InPlace, AccessUnknown: report.AccessUnknown,
+		Availability: share(report.Availability), Message: printable(report.Message, maxMessage), InPlace: report.InPlace, AccessUnknown: report.AccessUnknown, Unwatched: report.Unwatched,
 	}
 	clean.ClusterName = cmp.Or(clean.ClusterName, name)
 	if report.Reason == crm.ReasonNoKubernetes { // this reason comes from the client; all others are determined here
@@ -100,6 +100,7 @@ func (s *state) takeFigures(report model.ClusterHealth) {
 	s.health.ClusterName, s.health.CRMVersion = report.ClusterName, report.CRMVersion
 	s.health.NodeCount, s.health.ReadyNodes, s.health.InPlace = report.NodeCount, report.ReadyNodes, report.InPlace
 	s.health.Availability, s.health.Load, s.health.AccessUnknown = report.Availability, report.Load, report.AccessUnknown
+	s.health.Unwatched = report.Unwatched
 }
 
 // How much a number must differ from the recorded one to be recorded again. This is a distance, not
@@ -116,7 +117,8 @@ func significant(recorded, now model.ClusterHealth) bool {
 	lostSite := now.Agent != nil && now.Circuit == model.CircuitOpen // its message says which part has failed
 	return (saysWhatToDo(now.Reason) || lostSite) && recorded.Message != now.Message || recorded.Status != now.Status || recorded.Reason != now.Reason || recorded.Circuit != now.Circuit ||
 		recorded.ClusterName != now.ClusterName || differ(recorded.CRMVersion, now.CRMVersion) ||
-		recorded.InPlace != now.InPlace || recorded.AccessUnknown != now.AccessUnknown || differ(recorded.Fence, now.Fence) || differ(recorded.NodeCount, now.NodeCount) || differ(recorded.ReadyNodes, now.ReadyNodes) ||
+		recorded.InPlace != now.InPlace || recorded.AccessUnknown != now.AccessUnknown || recorded.Unwatched != now.Unwatched ||
+		differ(recorded.Fence, now.Fence) || differ(recorded.NodeCount, now.NodeCount) || differ(recorded.ReadyNodes, now.ReadyNodes) ||
 		apart(recorded.Availability, now.Availability, availabilityStep) ||
 		loadDiffers(recorded.Load, now.Load) || agentDiffers(recorded.Agent, now.Agent)
 }

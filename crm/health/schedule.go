@@ -164,7 +164,12 @@ func secondDelay(cfg Config, s *state) time.Duration {
 // retried soon, until the cluster's status is clear. For a cluster that answers calls but not
 // probes this never happens, so it returns to the normal interval.
 func delay(cfg Config, s *state) time.Duration {
-	switch {
+	switch agent := s.health.Agent; {
+	case agent != nil && !agent.Connected && s.circuit == model.CircuitOpen:
+		// Without a tunnel a probe costs the site nothing, and it finds the tunnel's return.
+		return wait.Jitter(min(cfg.Interval, openDelay(cfg, s.tries)), 0.1)
+	case agent != nil && agent.Connected && !s.suspect() && s.health.Status == model.ClusterHealthy && !s.health.AccessUnknown:
+		return wait.Jitter(cfg.SiteInterval(), 0.1)
 	case s.circuit == model.CircuitOpen:
 		return wait.Jitter(openDelay(cfg, s.tries), 0.1)
 	case s.probes.count > 0 && s.probes.count < cfg.FailureThreshold:

@@ -45,7 +45,7 @@ kind: Service`), State{Ready: true, Trouble: Trouble{Reason: model.ReasonNeverRe
 			if err != nil {
 				t.Fatal(err)
 			}
-			test.want.Found, test.want.Grid = true, got.Grid
+			test.want.Found, test.want.Knative, test.want.Grid = true, true, got.Grid
 			if diff := cmp.Diff(got, test.want); diff != "" {
 				t.Errorf("state (-got +want):\n%s", diff)
 			}

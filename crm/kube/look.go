@@ -36,6 +36,8 @@ type State struct {
 	// Modules: its data grid runs WebAssembly modules; see VerifyModules.
 	// Cached: it gets all of them from an agent.
 	Modules, Cached bool
+	// Knative: a function is a Service of Knative, which Watch does not follow.
+	Knative bool
 	// ShardType is the shard type in its ClassRuntime.
 	ShardType string
 	// SecretsDue: SyncSecrets has work to do.
@@ -110,6 +112,7 @@ func (u *unit) state(functions []model.FunctionDeploymentSpec, all []pod) State 
 func (u *unit) lookAtFunction(s *State, i int, f model.FunctionDeploymentSpec, all []pod) {
 	total := len(u.runtime.Spec.Functions)
 	if service := u.service(i); service != nil {
+		s.Knative = true
 		s.Carried = s.Carried && service.current(f)
 		s.Current = s.Current && s.Carried
 		s.Ready = s.Ready && service.Status.LatestReady != ""

@@ -255,14 +255,16 @@ func selected[T any](ctx context.Context, n *Namespace, r resource, selector str
 	return found.Items, nil
 }
 
-// reading begins a request that reads objects. Every unit is read every few seconds, so the answers
+// reading begins a request that reads objects. Units are read often, so the answers
 // are decoded straight into our types. The dynamic client would parse each several times.
-func (n *Namespace) reading(r resource) *rest.Request {
+func (n *Namespace) reading(r resource) *rest.Request { return n.readingWith(n.requests, r) }
+
+func (n *Namespace) readingWith(client rest.Interface, r resource) *rest.Request {
 	root := "/apis"
 	if r.Group == "" {
 		root = "/api"
 	}
-	return n.requests.Get().AbsPath(root, r.Group, r.Version).Namespace(n.name).Resource(r.Resource).SetHeader("Accept", runtime.ContentTypeJSON)
+	return client.Get().AbsPath(root, r.Group, r.Version).Namespace(n.name).Resource(r.Resource).SetHeader("Accept", runtime.ContentTypeJSON)
 }
 
 // read sends a request and decodes its answer. kind points to the field of into that gets the kind.

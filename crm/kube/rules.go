@@ -10,7 +10,7 @@ type Rule struct {
 	Group    string
 	Resource string
 	Verbs    []string
-	// Optional: in-place changes work without it. Roles from release 0.6 lack it.
+	// Optional: in-place changes work without it. Roles from earlier releases lack it.
 	Optional bool
 }
 
@@ -26,6 +26,8 @@ func Rules() []Rule {
 		{Group: knativeServices.Group, Resource: knativeServices.Resource, Verbs: []string{"list"}},
 		{Resource: claims.Resource, Verbs: []string{"get", "create", "patch", "delete"}, Optional: true},
 		{Resource: podLogs.Resource, Verbs: []string{"get"}, Optional: true},
+		{Group: deployments.Group, Resource: deployments.Resource, Verbs: []string{"watch"}, Optional: true},
+		{Resource: pods.Resource, Verbs: []string{"watch"}, Optional: true},
 	}
 }
 

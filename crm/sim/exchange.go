@@ -25,6 +25,7 @@ const (
 
 	callKubeGet     = "kube-get"
 	callKubeList    = "kube-list"
+	callKubeWatch   = "kube-watch"
 	callKubeCreate  = "kube-create"
 	callKubePatch   = "kube-patch"
 	callKubeDelete  = "kube-delete"
@@ -36,7 +37,7 @@ const (
 )
 
 var callNames = []string{callHealth, callDeploy, callStatus, callRecord, callRecords, callDelete, callCheck, callTopology, callFigures,
-	callKubeGet, callKubeList, callKubeCreate, callKubePatch, callKubeDelete, callKubeForward, callKubeReview, callInvoke}
+	callKubeGet, callKubeList, callKubeWatch, callKubeCreate, callKubePatch, callKubeDelete, callKubeForward, callKubeReview, callInvoke}
 
 // Protocols of a call.
 const (

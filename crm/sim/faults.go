@@ -47,6 +47,8 @@ type Faults struct {
 	MissingSecrets []string `json:"missing_secrets,omitempty"`
 	// Volumes is the fault of volumes on a platform.
 	Volumes VolumeFault `json:"volumes,omitempty"`
+	// Watches is the fault of watches on a platform.
+	Watches WatchFault `json:"watches,omitempty"`
 	// SlowStats: the data grids of a platform never finish counting their objects, as on a large
 	// volume.
 	SlowStats bool `json:"slow_stats,omitempty"`
@@ -96,7 +98,7 @@ func (f Faults) Validate() error {
 	if f.Status != 0 && !validStatus(f.Status) {
 		errs = append(errs, errors.New("status must be between 200 and 599"))
 	}
-	errs = append(errs, validateCalls("calls", f.Calls), validateCalls("unimplemented", f.Unimplemented), f.Volumes.Validate(), f.Objects.validate())
+	errs = append(errs, validateCalls("calls", f.Calls), validateCalls("unimplemented", f.Unimplemented), f.Volumes.Validate(), f.Watches.validate(), f.Objects.validate())
 	for i, u := range f.Units {
 		if err := u.validate(); err != nil {
 			errs = append(errs, fmt.Errorf("units[%d]: %w", i, err))

@@ -126,6 +126,10 @@ func serveKube(w http.ResponseWriter, r *http.Request) {
 		noKubeRoute(w, r)
 		return
 	}
+	if r.URL.Query().Get("watch") == "true" {
+		serveWatch(w, r)
+		return
+	}
 	s, name := simOf(r), r.PathValue("name")
 	request := platform.Request{
 		Kind: r.PathValue("kind"), Name: name, Selector: r.URL.Query().Get("labelSelector"),
@@ -148,7 +152,7 @@ func serveKube(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodDelete && name != "":
 		request.Verb, call = "delete", callKubeDelete
 	}
-	if call == "" || r.URL.Query().Get("watch") == "true" {
+	if call == "" {
 		kubeRefuse(w, &refusal{http.StatusMethodNotAllowed, "MethodNotAllowed", "the simulated API server does not do this"})
 		return
 	}

@@ -27,6 +27,8 @@ type Verdict struct {
 	// that the data grid's pod was just deleted, so that the next one loads them.
 	Modules  model.UnitModules
 	Replaced bool
+	// AtRest means that the unit runs, and that only a change of its pods or Deployments can alter the verdict.
+	AtRest bool
 }
 
 // Decide turns the facts of a unit into its phase.

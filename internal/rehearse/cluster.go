@@ -284,6 +284,12 @@ var _ crm.Kubernetes = (*cluster)(nil)
 // RequireClaim implements crm.Kubernetes.
 func (*cluster) RequireClaim(context.Context, crm.Origin, string) error { return nil }
 
+// Watch never begins, so the units are polled.
+func (*cluster) Watch(ctx context.Context, _ kube.Watcher) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
 // CacheModules implements crm.Kubernetes.
 func (*cluster) CacheModules(_ context.Context, _ crm.Origin, unit model.DeploymentUnit) (model.DeploymentUnit, error) {
 	return unit, nil

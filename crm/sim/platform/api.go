@@ -69,6 +69,10 @@ func (c *Cluster) list(k kind, selected string) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	if c.changes.since == 0 {
+		c.platform.number++ // no watch begins at version 0
+		c.changes.since = c.platform.number
+	}
 	items := []tree{}
 	for _, name := range c.names(k) {
 		if r := c.find(k, name); s.matches(r.labels()) {
@@ -320,6 +324,7 @@ func (c *Cluster) remove(k kind, r Request) (Result, error) {
 		p := c.pods[r.Name]
 		if p.evicted {
 			delete(c.pods, p.name)
+			c.touch(&p.resource)
 			break
 		}
 		if p.forced = grace == 0 && p.claim != nil; p.forced {

@@ -24,7 +24,7 @@ func (c *Cluster) change(r *resource, edit func(body tree, o owners) error, read
 		r.generation++
 	}
 	r.body, r.owners = body, managers
-	c.platform.touch(r)
+	c.touch(r)
 	then()
 	return nil
 }

@@ -114,7 +114,7 @@ func (c *Cluster) schedule(p *pod) string {
 		return "pod has unbound immediate PersistentVolumeClaims"
 	}
 	setDefault(v.body, "pvc-"+v.uid, "spec", "volumeName")
-	c.platform.touch(&v.resource)
+	c.touch(&v.resource)
 	p.claim = v
 	return ""
 }

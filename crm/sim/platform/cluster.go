@@ -47,6 +47,7 @@ type Cluster struct {
 	turn int
 	// downloads are the modules that data grids wait for.
 	downloads []Download
+	changes   changeLog
 }
 
 // Join adds a cluster, or returns the existing one with that name, as when its CRM restarts. images,

@@ -67,6 +67,7 @@ func (c *Cluster) applyDeployment(name string, config tree, manager string, forc
 		}
 		d.class = text(d.labels(), ownerLabel)
 		c.deployments[name] = d
+		c.touch(&d.resource)
 		index(c.owned, d.class, name, d)
 		c.roll(d)
 		return nil
@@ -266,7 +267,7 @@ func (c *Cluster) deleteSet(set *replicaSet, orphan bool) {
 		case orphan:
 			delete(d.pods, p.name)
 			p.orphan = true
-			c.platform.touch(&p.resource)
+			c.touch(&p.resource)
 		default:
 			c.endPod(p, -1)
 		}
@@ -287,6 +288,7 @@ func (c *Cluster) children(r *classRuntime) []*deployment {
 // grace is negative.
 func (c *Cluster) deleteDeployment(d *deployment, grace time.Duration) {
 	delete(c.deployments, d.name)
+	c.touch(&d.resource)
 	unindex(c.owned, d.class, d.name)
 	for _, p := range podsOf(d) {
 		c.endPod(p, grace)

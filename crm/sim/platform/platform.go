@@ -102,6 +102,9 @@ type Platform struct {
 	ended   []EndedGrid
 	// objects and bytes are what the running data grids hold.
 	objects, bytes int
+	// alarm runs the next event while there are watchers.
+	alarm    *time.Timer
+	watchers int
 }
 
 // New returns a platform. It panics if cfg is invalid.
@@ -128,6 +131,7 @@ func (p *Platform) enter() {
 	if p.now.After(p.time) {
 		p.time = p.now
 	}
+	p.setAlarm()
 }
 
 // Settle runs all events that are due.
@@ -147,6 +151,7 @@ func (p *Platform) in(d time.Duration, do func()) { p.at(p.time.Add(p.real(d)), 
 func (p *Platform) at(at time.Time, do func()) {
 	p.scheduled++
 	heap.Push(&p.due, event{at: at, number: p.scheduled, do: do})
+	p.setAlarm()
 }
 
 // maxRepeats limits how many missed runs of a recurring event are made up after a long idle time.

@@ -120,6 +120,7 @@ func (c *Cluster) startPod(set *replicaSet) {
 	p.number, p.generation = platform.number, 0
 	at(body, "metadata", "labels").(tree)["pod-template-hash"] = set.hash
 	c.pods[name], owner.pods[name] = p, p
+	c.touch(&p.resource)
 	index(c.callable, text(p.labels(), "app"), name, p)
 	platform.in(platform.cfg.Delays.Start, func() { c.startContainer(p) })
 	c.schedule(p)
@@ -132,7 +133,7 @@ func (c *Cluster) startContainer(p *pod) {
 	}
 	platform := c.platform
 	image := c.images(p.image)
-	platform.touch(&p.resource)
+	c.touch(&p.resource)
 	if why := c.schedule(p); why != "" {
 		p.waiting, p.message = unschedulable, "0/1 nodes are available: "+why
 		platform.at(platform.again(platform.cfg.Delays.Start), func() { c.startContainer(p) })
@@ -162,8 +163,8 @@ func (c *Cluster) startContainer(p *pod) {
 	available := p.ready.Add(platform.real(time.Duration(owner.spec.MinReadySeconds) * time.Second))
 	platform.at(available, func() {
 		if p.started.Equal(began) {
-			platform.touch(&p.resource)
-			platform.touch(&owner.resource)
+			c.touch(&p.resource)
+			c.touch(&owner.resource)
 			c.roll(owner)
 		}
 	})
@@ -195,7 +196,7 @@ func (c *Cluster) endPod(p *pod, grace time.Duration) {
 		return
 	}
 	p.ends = ends
-	platform.touch(&p.resource)
+	c.touch(&p.resource)
 	if lasts == 0 {
 		c.podEnded(p)
 		return
@@ -218,6 +219,7 @@ func (c *Cluster) podEnded(p *pod) {
 		return
 	}
 	p.ended = true
+	c.touch(&p.resource)
 	c.endGrid(p)
 	c.collect(p.claim)
 	// Callers keep trying it for a while.
@@ -268,6 +270,7 @@ func (c *Cluster) CrashGrid(unit string) error {
 		}
 		c.endGrid(p)
 		c.crash(p, "OOMKilled")
+		c.touch(&p.resource)
 		p.started, p.answers, p.ready = time.Time{}, time.Time{}, time.Time{}
 		p.waiting, p.message = crashLoop, "back-off restarting failed container"
 		c.platform.in(c.platform.cfg.Delays.Start, func() { c.startContainer(p) })
@@ -287,7 +290,7 @@ func (c *Cluster) EvictGrid(unit string) error {
 	for _, p := range podsOf(d) {
 		p.evicted = true
 		delete(d.pods, p.name)
-		c.platform.touch(&p.resource)
+		c.touch(&p.resource)
 		c.podEnded(p)
 	}
 	return nil

@@ -138,16 +138,12 @@ func (r *classRuntime) message() string {
 func (c *Cluster) deleteRuntime(r *classRuntime) {
 	if r.deleted.IsZero() {
 		r.deleted = c.platform.time
-		c.platform.touch(&r.resource)
+		c.touch(&r.resource)
 		c.notice(r)
 	}
 }
 
 // touch gives an object that has changed a new version.
-func (p *Platform) touch(r *resource) {
-	p.number++
-	r.version = p.number
-}
 
 // notice schedules a reconcile of a changed class.
 func (c *Cluster) notice(r *classRuntime) {
@@ -200,7 +196,7 @@ func (c *Cluster) reconcile(r *classRuntime) {
 	r.phase, r.observed, r.looked = phase, r.generation, p.time
 	r.available = r.available || phase == phaseAvailable
 	r.functions = c.functionStatus(r)
-	p.touch(&r.resource)
+	c.touch(&r.resource)
 	if phase != phaseAvailable {
 		again()
 	}

@@ -15,6 +15,9 @@ func (c *Cluster) show(k kind, name string) tree {
 	}
 	shown := r.render(c.name)
 	metadata := shown["metadata"].(tree)
+	if k == pods || k == deployments {
+		metadata["managedFields"] = managedFields
+	}
 	switch k {
 	case classRuntimes:
 		c.showRuntime(c.runtimes[name], shown, metadata)

@@ -14,6 +14,8 @@ rules:
 - {apiGroups: ["serving.knative.dev"], resources: ["services"], verbs: [list]}
 - {apiGroups: [""], resources: ["persistentvolumeclaims"], verbs: [get, create, patch, delete]}
 - {apiGroups: [""], resources: ["pods/log"], verbs: [get]}
+- {apiGroups: ["apps"], resources: ["deployments"], verbs: [watch]}
+- {apiGroups: [""], resources: ["pods"], verbs: [watch]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -22,7 +22,7 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 		availability = cli.ShareText(*h.Availability) + " (assumed: its CRM reports it, and nothing measures it)"
 	}
 	d.fields("Cluster", c.Name, "Status", clusterStatus(c), "Reason", h.Reason, "Message", h.Message,
-		"Since", d.when(h.Since), "Last seen", d.when(&h.LastSeen), "Circuit", h.Circuit, "Agent", agentText(h.Agent, d.now),
+		"Since", d.when(h.Since), "Last seen", d.when(&h.LastSeen), "Circuit", h.Circuit, "Agent", agentText(h.Agent, d.now), "Polled", polledText(c.Name, h),
 		"Nodes ready", nodesText(h), "Availability", availability, "Load", loadText(h.Load),
 		"URL", c.BaseURL, "Protocol", string(c.Protocol), "Labels", labelsText(c.Labels),
 		"Environments", strings.Join(c.Environments, ", "), "Weight", weightText(c), "Capacity", capacity,
@@ -73,4 +73,16 @@ func loadText(load *model.ClusterLoad) string {
 	share("CPU", load.CPU)
 	share("memory", load.Memory)
 	return strings.Join(parts, ", ")
+}
+
+// polledText says what it costs that a cluster can't be watched, and how to end that.
+func polledText(cluster string, h model.ClusterHealth) string {
+	if !h.Unwatched {
+		return ""
+	}
+	command := "access"
+	if h.Agent != nil {
+		command = "join"
+	}
+	return "each unit every 10s, which costs about 240 MB a day for each: the Role lacks the right to watch; apply what oprc-pm clusters " + command + " " + cluster + " prints"
 }

@@ -1,0 +1,164 @@
+package dispatch
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// clusterWatch is the watch of a cluster's Kubernetes. It exists while the cluster has units, and run.mu
+// guards it.
+type clusterWatch struct {
+	stop context.CancelFunc
+	// live means that every change arrives as a hint.
+	live bool
+	// units is keyed by kube.RuntimeName.
+	units map[string]*unitCache
+}
+
+// unitHints decides when a watched unit is looked at.
+type unitHints struct {
+	deployment, name string
+	// covered means that the watch has been live since the last look began, and hinted that it has
+	// reported a change since then.
+	covered, hinted bool
+	// calm counts the looks in a row that found nothing to do. resting means that the unit is not polled.
+	calm    int
+	resting bool
+	// wanted and note are what the last look compared the unit with.
+	wanted bool
+	note   crm.Note
+	// spent is how far into the future the unit has used up its looks on a hint.
+	spent time.Time
+}
+
+const (
+	// calmLooks is 2 because the ClassRuntime is not watched: the CRM updates it after the pods.
+	calmLooks = 2
+	// hintBurst is how many hints are followed at once. Later ones get one look in each poll interval, so a
+	// crash loop costs no more than polling.
+	hintBurst = 5
+)
+
+// expectHints registers the unit of a call that is about to start, and starts its cluster's watch. The
+// caller holds mu.
+func (r *run) expectHints(ctx context.Context, c unitCall) {
+	cluster, h := c.record.Cluster, &c.cache.hints
+	name := kube.RuntimeName(cmp.Or(c.record.CRMID, c.record.ID))
+	if h.name != name {
+		r.dropHints(cluster, c.cache)
+	}
+	w := r.watches[cluster]
+	if w == nil {
+		ctx, stop := context.WithCancel(ctx)
+		w = &clusterWatch{stop: stop, units: map[string]*unitCache{}}
+		r.watches[cluster] = w
+		r.wg.Go(func() { r.runClusterWatch(ctx, cluster, w) })
+	}
+	w.units[name] = c.cache
+	h.deployment, h.name, h.wanted, h.note = c.key, name, c.unit.ID != "", c.note
+	h.covered, h.hinted, h.resting = w.live, false, false
+}
+
+// dropHints forgets a unit, and ends the watch with the last one. The caller holds mu.
+func (r *run) dropHints(cluster string, t *unitCache) {
+	w := r.watches[cluster]
+	if w == nil || w.units[t.hints.name] != t {
+		return
+	}
+	if delete(w.units, t.hints.name); len(w.units) == 0 {
+		w.stop()
+		delete(r.watches, cluster)
+	}
+}
+
+// runClusterWatch keeps a watch going until ctx ends. While none is live, the units are polled.
+func (r *run) runClusterWatch(ctx context.Context, cluster string, w *clusterWatch) {
+	to := kube.Watcher{
+		Began:       func() { r.setLive(cluster, w, true) },
+		Changed:     func(unit string) { r.unitChanged(cluster, w, unit) },
+		Interrupted: func() { r.deps.Suspect(cluster) },
+	}
+	for failures, pause := 0, time.Duration(0); wait.For(ctx, pause); {
+		kubernetes, began := r.kubernetesOf(cluster), time.Now()
+		if pause = r.settledWait(cluster); kubernetes == nil {
+			continue
+		}
+		err := kubernetes.Watch(ctx, to)
+		r.setLive(cluster, w, false)
+		r.deps.Logger.Debug("a watch has ended", "cluster", cluster, "err", err)
+		if failures++; time.Since(began) > r.cfg.BackoffMax {
+			failures = 1
+		}
+		if pause = r.growing(failures); isForbidden(err) {
+			pause = r.cfg.RefusedRetryInterval
+		}
+	}
+}
+
+// setLive notes that a watch has begun or ended. At its end, polling begins again.
+func (r *run) setLive(cluster string, w *clusterWatch, live bool) {
+	within := r.settledWait(cluster)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	w.live = live
+	for _, t := range w.units {
+		if t.hints.covered = false; t.hints.resting {
+			r.lookWithin(t, rand.N(within))
+		}
+	}
+}
+
+// unitChanged takes a hint.
+func (r *run) unitChanged(cluster string, w *clusterWatch, unit string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	t := w.units[unit]
+	if t == nil || t.hints.hinted {
+		return
+	}
+	t.hints.hinted, t.hints.calm = true, 0
+	if !t.busy && t.failures == 0 && (t.phase == model.UnitRunning || t.phase == model.UnitDown || t.hints.resting) {
+		r.lookWithin(t, r.hintWait(cluster, &t.hints))
+	}
+}
+
+// lookWithin brings the next look at a unit forward. The caller holds mu.
+func (r *run) lookWithin(t *unitCache, delay time.Duration) {
+	t.hints.resting = false
+	if due := time.Now().Add(delay); due.Before(t.due) {
+		t.due = due
+		r.queue.addAfter(t.hints.deployment, delay)
+	}
+}
+
+// hintWait returns the time until a hint is followed. One change causes several hints, so it is never 0.
+func (r *run) hintWait(cluster string, h *unitHints) time.Duration {
+	interval := r.settledWait(cluster)
+	ahead := min(max(time.Until(h.spent), 0), hintBurst*interval) + interval
+	h.spent = time.Now().Add(ahead)
+	return max(r.cfg.PollMin, ahead-hintBurst*interval)
+}
+
+// watchedWait returns the time until the next call for a unit; polled is that time without a watch. The
+// caller holds mu.
+func (r *run) watchedWait(t *unitCache, cluster string, o *callResult, polled time.Duration) time.Duration {
+	h := &t.hints
+	if h.calm++; !o.AtRest || !h.covered || h.hinted || t.leaves {
+		h.calm = 0
+	}
+	switch {
+	case h.hinted && o.err == nil && (o.Phase == model.UnitRunning || o.Phase == model.UnitDown):
+		return min(polled, r.hintWait(cluster, h))
+	case h.calm >= calmLooks:
+		h.resting = true
+		return wait.Jitter(r.cfg.WatchedPollInterval, 0.2)
+	}
+	return polled
+}
