@@ -61,6 +61,10 @@ type Kubernetes interface {
 	CacheModules(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.DeploymentUnit, error)
 	// RequireClaim returns an error if the claim was deleted.
 	RequireClaim(ctx context.Context, from Origin, name string) error
+	// MarkClaim records the layout of a volume on its claim. CheckClaim fails with ClassPending unless a volume
+	// covers that layout.
+	MarkClaim(ctx context.Context, from Origin, v model.UnitVolume) error
+	CheckClaim(ctx context.Context, from Origin, v model.UnitVolume) error
 	// Notes returns the notes of the units of a class (PACKAGE.CLASS), or of all units if class is
 	// "".
 	Notes(ctx context.Context, from Origin, class string) ([]Note, error)

@@ -58,3 +58,13 @@ func (c *platformClient) fitClaim(ctx context.Context, unit *model.DeploymentUni
 func (c *platformClient) RequireClaim(ctx context.Context, from Origin, name string) error {
 	return c.inNamespace(ctx, CallStatus, from, func(ctx context.Context) error { return c.namespace.RequireClaim(ctx, name) })
 }
+
+// MarkClaim implements Kubernetes.
+func (c *platformClient) MarkClaim(ctx context.Context, from Origin, v model.UnitVolume) error {
+	return c.inNamespace(ctx, CallDelete, from, func(ctx context.Context) error { return c.namespace.MarkClaim(ctx, v) })
+}
+
+// CheckClaim implements Kubernetes.
+func (c *platformClient) CheckClaim(ctx context.Context, from Origin, v model.UnitVolume) error {
+	return c.inNamespace(ctx, CallDeploy, from, func(ctx context.Context) error { return c.namespace.CheckClaim(ctx, v) })
+}

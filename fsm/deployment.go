@@ -63,6 +63,11 @@ func (a *applier) storeDeployment(p storage.Proposal, c storage.PutDeployment, o
 	if err := a.reindexDeployment(c.Key, old, []string{c.Package}, c.Environments); err != nil {
 		return storage.Result{}, err
 	}
+	if bytes.Contains(c.Document, storage.EverywhereMark) {
+		if _, err := a.raiseFormatTo(storage.SitesFormat); err != nil {
+			return storage.Result{}, err
+		}
+	}
 	if !old.exists() {
 		observed = observedOfNew
 	}

@@ -4392,6 +4392,7 @@ components:
         revision: {type: integer, description: "The revision that is running or being rolled out. Absent if there is none yet."}
         pinned_to: {type: integer, description: "The revision that a rollback restored. The deployment keeps the functions of that revision, even if its package changes, until the deployment is applied again. Absent if the deployment is not pinned."}
         stranded: {type: boolean, description: "True if the deployment should leave a cluster, but no other cluster is eligible."}
+        sites: {$ref: "#/components/schemas/SiteCounts"}
         awaits_approval: {type: boolean, description: "True if the rollout waits for an approval. The state is then `degraded`, because a user must act, but nothing has failed."}
         since: {type: string, format: date-time, description: "When the deployment entered this state. Absent if unknown."}
         resource_version: {type: integer}
@@ -5308,6 +5309,7 @@ components:
               type: integer
               description: 'The number of data grids that hold each object in memory. With 1, the objects are lost when that data grid''s pod stops. A larger number is verified only if the condition `Replicated` is `True`.'
             unit_reason: {type: string, description: "The `reason` of the first unit that is wanted and does not run."}
+            sites: {$ref: "#/components/schemas/SiteCounts"}
             held_in:
               type: array
               description: 'The clusters that have units while a change waits because it would lose objects. `selected_envs` then names the clusters of that change.'
@@ -5475,6 +5477,10 @@ components:
           type: string
           readOnly: true
           description: 'The shard type that the data grids use if `odgm.shard_type` is not set. It is chosen when the deployment is created and does not change.'
+        site_selection:
+          type: string
+          readOnly: true
+          description: 'Present while each site has its own objects. It is a digest of the selector and the targets that the units follow.'
         volume_claim:
           type: string
           readOnly: true
@@ -5505,10 +5511,37 @@ components:
                 type: string
                 format: date-time
                 description: 'The time since which the deployment has avoided the cluster.'
+    SiteCounts:
+      type: object
+      description: 'The state of a deployment with `placement.everywhere`, which has no `placed_on` and no `selected_envs`. Each site counts under one state.'
+      required: [total, running]
+      properties:
+        total: {type: integer, description: "The sites that match, and those that keep a unit because of its objects."}
+        running: {type: integer, description: "The newest revision runs there."}
+        offline: {type: integer, description: "The cluster does not answer."}
+        failing: {type: integer, description: "The cluster answers, and can't run its unit."}
+        held: {type: integer, description: "Nothing changes there until a user acts."}
+        changing: {type: integer, description: "A unit is starting, changing or being deleted."}
+        waiting: {type: integer, description: "The rollout has not reached the site."}
+        worst:
+          type: array
+          description: 'The first ten sites that are failing, held, waiting without a unit, or offline, in that order.'
+          items:
+            type: object
+            required: [cluster, state, why]
+            properties:
+              cluster: {type: string, description: "The name of the site."}
+              state: {type: string, description: "The name of the count that includes the site."}
+              why: {type: string, description: "The reason, for people."}
     Placement:
       type: object
       description: 'Rules for choosing the deployment''s clusters. `selector`, `requirements` and required affinity rules also apply to the clusters that `target_envs` names. `oprc-pm plan -o wide` shows why each cluster is chosen or not.'
       properties:
+        everywhere:
+          type: boolean
+          description: 'Runs the deployment in every cluster that matches, now and later. Each cluster has its own objects, and its own volume if the class is persistent. `target_envs` and `available_envs` narrow the clusters, and weights do not count. It can''t be combined with `clusters`, `spread`, `failover.enabled`, or a shard type other than `none`. It can''t be turned on while the objects are in memory.'
+          x-default: 'false'
+          x-change: placement
         clusters:
           type: integer
           description: 'The number of clusters to choose, at least 1 and limited by the setting `crm.planning.max_clusters` (50 by default). It applies to each environment in `target_envs`, or to the whole deployment if there are no targets. Clusters that `target_envs` names are always used, regardless of this number. Unless the shard type is `mst`, changing the number of clusters replaces all data grids.'
@@ -5635,7 +5668,7 @@ components:
         max_offline:
           type: string
           description: 'How many of the deployment''s clusters can be offline when the rollout completes. They get the revision when they return. Write a number such as `2`, or a percentage such as `10%`, which is rounded down. While more are offline, `progress_deadline` runs.'
-          x-default: '0'
+          x-default: '0; 50% with `placement.everywhere`, unless `rollback_on_partial` is set'
         canary:
           type: array
           description: 'The clusters or environments that change first. After their soak and check, the other clusters wait until you run `oprc-pm rollout resume`. The first revision of a deployment needs no approval.'
@@ -6198,6 +6231,7 @@ components:
         in_wave: {type: boolean, description: "True if the unit has changed, and its wave has yet to pass its soak and check."}
         fails_check: {type: boolean, description: "True if the last call of the rollout's check that reached the unit failed."}
         old_pods: {type: boolean, description: "True if the unit runs, but a stopping pod of its previous content may still answer calls."}
+        untried: {type: boolean, description: "True if the deployment runs everywhere, and has not run at this site since the site matched. Such a site fails no rollout that another site runs."}
         stuck: {type: boolean, description: "True if the unit is `DEPLOYING`, and a pod cannot start without help. `message` says why."}
         reason:
           type: string
@@ -6207,7 +6241,7 @@ components:
             `ScaledToZero`, `MachineLost`, `OutOfMemory`, `ContainerFails`, `NeverReady`, `Terminating`.
             The unit fails otherwise: `Refused`, `NoVolume`, `VolumeUnusable`, `ModuleFailed`.
             It waits: `WaitingForCluster`, `AwaitingAccess`, `AwaitingFunctions`, `AwaitingVolume`, `AwaitingDataGrid`,
-            `LoadingModules`, `Recreating`, `Protecting`.
+            `LoadingModules`, `Recreating`, `Protecting`, `ObjectsAtStake`.
             It is no longer wanted: `HandedOver`, `AwaitingCopies`, `ObjectsCarried`.
             No check has shown that its data grid writes to disk, or has loaded its modules: `NotVerified`.
         part: {type: string, description: "The part whose pod can't start: `function` or `data grid`. Absent if `message` is about something else."}

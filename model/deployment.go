@@ -60,6 +60,9 @@ type DeploymentObserved struct {
 	// VolumeClaim is the PersistentVolumeClaim that holds the objects. If empty, they are in
 	// memory.
 	VolumeClaim string `json:"volume_claim,omitempty"`
+	// SiteSelection is set while each site has its own objects. It is a digest of the selector and the targets
+	// that the units follow.
+	SiteSelection string `json:"site_selection,omitempty"`
 }
 
 // RequestNote identifies the request that created a generation of a document.
@@ -172,6 +175,8 @@ type DeploymentStatusSummary struct {
 	// HeldIn lists the clusters that have units while a change waits because it would lose objects.
 	// SelectedEnvs then lists those of the change.
 	HeldIn []string `json:"held_in,omitempty"`
+	// Sites replaces the lists of clusters if the deployment runs everywhere.
+	Sites *SiteCounts `json:"sites,omitempty"`
 }
 
 // Replicated returns the deployment's ConditionReplicated, or an empty condition.

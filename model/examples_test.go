@@ -71,7 +71,7 @@ func checkManifests(t *testing.T, manifests []model.Manifest) {
 // A package says the same in YAML, in JSON and as it is shown to people.
 func TestExampleForms(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"echo.yml", "shop.yml", "thumbnails.yml"} {
+	for _, name := range []string{"echo.yml", "shop.yml", "thumbnails.yml", "everywhere.yml"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			want, unknown, err := model.DecodePackage(readExample(t, name), model.YAML)

@@ -3,6 +3,9 @@ package model
 // Placement controls which clusters a deployment may run in and which it prefers. It filters and
 // ranks the candidates that follow from target_envs, or from its absence.
 type Placement struct {
+	// Everywhere runs the deployment in every cluster that matches, each with its own objects. It is the first
+	// field, so that the state machine finds it without decoding.
+	Everywhere bool `json:"everywhere,omitempty" since:"0.9"`
 	// Clusters is the number of clusters to run in if the deployment does not name them. The
 	// default is as many as its availability requires.
 	Clusters *uint32 `json:"clusters,omitempty"`

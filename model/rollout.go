@@ -16,7 +16,8 @@ type Rollout struct {
 	// MaxUnavailable is how many clusters may lack a running unit before the rollout stops changing
 	// further clusters. The default is 1.
 	MaxUnavailable *Share `json:"max_unavailable,omitempty"`
-	// MaxOffline is how many clusters may be offline when the rollout completes. The default is 0.
+	// MaxOffline is how many clusters may be offline when the rollout completes. The default is 0, or 50% with
+	// placement.everywhere and without rollback_on_partial.
 	MaxOffline *Share `json:"max_offline,omitempty" since:"0.9"`
 	// Canary names the clusters or environments that change first. The others wait for an approval.
 	// It is a pointer so that Rollout stays comparable.

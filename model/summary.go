@@ -33,6 +33,8 @@ type DeploymentSummary struct {
 	ClassKey    string `json:"class_key"`
 	// Clusters are the clusters that it is placed in or, if there are none, its targets.
 	Clusters []string `json:"clusters"`
+	// Sites is set if the deployment runs everywhere.
+	Sites *SiteCounts `json:"sites,omitempty"`
 	// Revision is the revision that is running or being rolled out; 0 means none yet.
 	Revision uint64 `json:"revision,omitempty"`
 	// PinnedTo is the revision whose functions it keeps after a rollback; 0 means none.
@@ -55,7 +57,7 @@ func (d *Deployment) Summary() DeploymentSummary {
 	if d.RolloutStatus != nil {
 		s.Revision = d.RolloutStatus.Revision
 	}
-	s.PinnedTo = d.PinnedTo()
+	s.PinnedTo, s.Sites = d.PinnedTo(), d.Sites()
 	s.State, s.Why, s.Since = d.judge()
 	s.Stranded = d.condition(ConditionPlanned).Reason == ReasonStranded
 	s.AwaitsApproval = s.State == StateDegraded && d.Condition != DeploymentDown && d.AwaitsApproval()
@@ -98,13 +100,15 @@ func (d *Deployment) judge() (state DeploymentState, why string, since *time.Tim
 	if d.Status != nil {
 		lastError = d.Status.LastError
 	}
-	switch {
+	switch sites := d.Sites(); {
 	case d.DeletionRequestedAt != nil:
 		return StateMoving, join("is being deleted", cmp.Or(lastError, dispatched.Message)), d.DeletionRequestedAt
 	case d.ObservedGeneration == 0:
 		return StateMoving, "has not been acted on yet", d.CreatedAt
 	case d.ObservedGeneration < d.Generation:
 		return StateMoving, fmt.Sprintf("generation %d has not been acted on yet", d.Generation), d.UpdatedAt
+	case sites != nil && (d.Condition != DeploymentDown || sites.Running+sites.Waiting+sites.Offline > 0):
+		return d.judgeSites(sites)
 	case d.Condition == DeploymentDown:
 		why := cmp.Or(unmet(planned), lastError, hurdle(progressing), ready.Message)
 		if r := d.RolloutStatus; r != nil && 0 < r.Updated && r.Updated < r.Total {
@@ -143,6 +147,25 @@ func (d *Deployment) judge() (state DeploymentState, why string, since *time.Tim
 		return StateMoving, replicated.Message, ready.since()
 	}
 	return StateRunning, "", ready.since()
+}
+
+// judgeSites is judge for a deployment that runs everywhere. Some site is always offline, so that comes last.
+func (d *Deployment) judgeSites(sites *SiteCounts) (state DeploymentState, why string, since *time.Time) {
+	planned, progressing := d.condition(ConditionPlanned), d.condition(ConditionProgressing)
+	since = d.condition(ConditionReady).since()
+	switch {
+	case progressing.Status == ConditionFalse && progressing.Reason != ReasonNotPlanned, d.rolloutNeedsAttention():
+		return StateDegraded, progressing.Message, progressing.since()
+	case unmet(planned) != "":
+		return StateDegraded, planned.Message, planned.since()
+	case sites.Failing+sites.Held > 0 && len(sites.Worst) > 0:
+		return StateDegraded, fmt.Sprintf("%s; %s: %s", sites, sites.Worst[0].Cluster, sites.Worst[0].Why), nil
+	case d.Condition != DeploymentRunning:
+		return StateMoving, sites.String(), since
+	case sites.Offline > 0:
+		return StateUnconfirmed, sites.String(), nil
+	}
+	return StateRunning, "", since
 }
 
 // rolloutNeedsAttention reports whether the rollout is failing, or waits for a user's decision.

@@ -140,6 +140,8 @@ type UnitStatus struct {
 	OldPods bool `json:"old_pods,omitempty"`
 	// Stuck: the unit is DEPLOYING, and a pod can't start without help. Message says why.
 	Stuck bool `json:"stuck,omitempty"`
+	// Untried: the deployment runs everywhere, and has not run at this site since the site matched.
+	Untried bool `json:"untried,omitempty"`
 	// Adoption is set only on units that are still being taken over.
 	Adoption Adoption `json:"adoption,omitempty"`
 }

@@ -14,6 +14,7 @@ func (c *checker) placement(d *Deployment) {
 	c.affinity("affinity", p.Affinity, d.Key)
 	c.affinity("anti_affinity", p.AntiAffinity, d.Key)
 	c.weights(p.Weights)
+	c.everywhere(d)
 }
 
 func (c *checker) labelRequirements(requirements []LabelRequirement) {

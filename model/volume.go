@@ -37,9 +37,9 @@ func (v *UnitVolume) Covers(old *UnitVolume) bool {
 		!slices.ContainsFunc(old.Collections, func(name string) bool { return !slices.Contains(v.Collections, name) })
 }
 
-// SeveralClusters reports whether the deployment explicitly asks for more than one cluster.
+// SeveralClusters reports whether the deployment explicitly asks for its objects to be in more than one cluster.
 func (d *Deployment) SeveralClusters() bool {
-	return len(d.TargetEnvs) > 1 || d.Placement != nil && d.Placement.Clusters != nil && *d.Placement.Clusters > 1
+	return len(d.TargetEnvs) > 1 && !d.Everywhere() || d.Placement != nil && d.Placement.Clusters != nil && *d.Placement.Clusters > 1
 }
 
 // Persistent returns the Persistent condition, or an empty one.

@@ -25,10 +25,14 @@ const (
 	// document to users of other projects. It would also leave scripts behind when it deletes their
 	// package.
 	ProjectsFormat = 4
-	// SitesFormat is the format of a state with the records of sites. A release that does not know it could
-	// reach no site, and would move deployments away from them.
+	// SitesFormat is the format of a state with the records of sites, or with placement.everywhere. A release that
+	// does not know it would move deployments away from the sites.
 	SitesFormat = 5
 )
+
+// EverywhereMark is in the document of a deployment if it has placement.everywhere. Quotes are escaped in users'
+// text, so it never matches there.
+var EverywhereMark = []byte(`"placement":{"everywhere":true`)
 
 // Format returns the format of the state behind r. Every copy of the state records it in its
 // header: files, snapshots, backups, the head in etcd.

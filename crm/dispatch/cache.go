@@ -44,6 +44,8 @@ type deploymentCache struct {
 	// plan is cached while units are in transition: every result triggers a reconcile, but none
 	// requires a new plan.
 	plan *keptPlan
+	// notBefore is the earliest time of the next reconcile, see run.pace.
+	notBefore time.Time
 }
 
 // keptPlan is a cached plan with its inputs.

@@ -37,6 +37,8 @@ type unitCall struct {
 	// claimUsed means that objects were written to the unit's claim, so an empty claim must not be
 	// created under its name.
 	claimUsed bool
+	// leavesClaim means that the unit is being deleted, and that a later one may go on with its claim.
+	leavesClaim bool
 	// modules means that a platform is to run modules for the unit. replaceGrid means that its data
 	// grid failed to load them, and that the next try is due. verdictIsOld means that the recorded
 	// verdict on them has not changed for minutes.
@@ -122,10 +124,9 @@ func (r *run) due(ctx context.Context, in input, wanted map[storage.UnitRef]mode
 		if leaves {
 			next.successors = successors
 		}
-		if planned := in.desired.plan.Units; call == callDelete && record.GridPod != "" {
-			if at := slices.IndexFunc(planned, func(u model.DeploymentUnit) bool { return u.TargetCluster == record.Cluster }); at >= 0 {
-				next.replacement = &planned[at]
-			}
+		if call == callDelete && record.GridPod != "" {
+			next.replacement = in.desired.plan.UnitIn(record.Cluster)
+			next.leavesClaim = next.replacement == nil && d.SiteSelection != "" && servedOnVolume(record) && t.polls == 0
 		}
 		if call == callDeploy && r.capabilitiesOf(record.Cluster).Platform {
 			next.unit = in.desired.plan.AsDeployed(unit)
@@ -280,6 +281,10 @@ func makeCall(ctx context.Context, cluster crm.Cluster, c unitCall) callResult {
 		o.err = crm.NoAccess(c.record.Cluster, c.call) // the CRM would run the unit without them
 	case sends && cluster.Kubernetes != nil && c.claimUsed:
 		o.err = cluster.Kubernetes.RequireClaim(ctx, c.from, c.record.Volume.Claim)
+	case c.call == callDeploy && c.record.Untried && c.unit.Volume != nil:
+		o.err = cluster.Kubernetes.CheckClaim(ctx, c.from, *c.unit.Volume)
+	case cluster.Kubernetes != nil && c.leavesClaim:
+		o.err = cluster.Kubernetes.MarkClaim(ctx, c.from, *c.record.Volume)
 	case cluster.Kubernetes != nil && c.replacement != nil && c.replacement.HasModules():
 		_, o.err = cluster.Kubernetes.CacheModules(ctx, c.from, *c.replacement) // the old data grid serves during the download
 	}

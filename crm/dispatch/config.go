@@ -49,6 +49,8 @@ type Config struct {
 	// CoalesceDelay is how long the first result of a deployment waits for more results, so that
 	// one command records them all.
 	CoalesceDelay time.Duration
+	// SitesInterval is the least time between two writes of the status of a deployment that runs everywhere.
+	SitesInterval time.Duration
 	// StoreTimeout bounds one read or write of the store.
 	StoreTimeout time.Duration
 	// ProgressDeadline is the default for deployments that do not set it.
@@ -81,6 +83,7 @@ func DefaultConfig() Config {
 		GridEnd:              35 * time.Second,
 		CalmPeriod:           time.Minute,
 		CoalesceDelay:        5 * time.Millisecond,
+		SitesInterval:        time.Second,
 		StoreTimeout:         10 * time.Second,
 		ProgressDeadline:     10 * time.Minute,
 		CheckInterval:        10 * time.Second,

@@ -46,7 +46,12 @@ func decide(in input, h revisionHistory) decision {
 	rollback, target := rollbackTargetOf(in.stored, in.desired.plan, h)
 	places, moves := settlePlaces(in.stored.deployment.PlacedOn, in.desired.plan.Placed, in.units)
 	roll := in.rollout(revision, rollback, places, h.returnsToGood(in.stored.deployment, in.desired.plan, revision.Revision))
-	p := roll.advance()
+	var p progress
+	if in.desired.plan.Everywhere() {
+		p = in.advanceSites(roll, revision.GoodSince != nil)
+	} else {
+		p = roll.advance()
+	}
 	rolledBack := p.status.Phase == model.RolloutRolledBack
 	if p.asksRollbackTarget || rolledBack && rollback == rollbackUnknown {
 		return decision{asksRevisions: true}
@@ -58,6 +63,9 @@ func decide(in input, h revisionHistory) decision {
 	}, in.units, in.now)
 	roll.markWave(p, in.desired, d.units)
 	markLeaving(in.desired.plan.Leaving, d.units)
+	if in.desired.plan.Everywhere() {
+		in.markUntried(d.units)
+	}
 	if !rolledBack {
 		d.checks = p.calls
 	}

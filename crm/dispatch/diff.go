@@ -115,7 +115,7 @@ func (s desiredStep) move(record model.UnitStatus, wanted map[storage.UnitRef]*m
 		}
 		return record
 	case isWanted:
-		if _, held := s.plan.VolumeStake(); held && record.Phase == model.UnitDeleting {
+		if stake, _ := s.plan.StakeIn(record.Cluster); (stake.Claim != "" || s.plan.HoldsAll()) && record.Phase == model.UnitDeleting {
 			return record // its pod would compete for the volume
 		}
 		if record.Phase == model.UnitDeleting {
@@ -132,6 +132,8 @@ func (s desiredStep) move(record model.UnitStatus, wanted map[storage.UnitRef]*m
 		return record
 	case selected[record.Cluster]:
 		return enter(record, model.UnitDeleting, "replaced", now)
+	case s.plan.Everywhere() && s.plan.HoldsAll():
+		return record
 	}
 	for _, place := range s.places {
 		if place.Replaces == record.Cluster {

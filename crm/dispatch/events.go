@@ -61,7 +61,14 @@ func (in input) planEvents(d decision, moves []movement) []model.Event {
 	if runs(d.observed) && !runs(in.stored.deployment.DeploymentObserved) {
 		behind := d.observed.RolloutStatus.BehindClusters()
 		clusters := slices.DeleteFunc(in.desired.selected(), func(cluster string) bool { return slices.Contains(behind, cluster) })
-		events = append(events, in.event(model.EventNormal, "DeploymentRunning", "runs in %s", model.NameList(clusters)))
+		where := model.NameList(clusters)
+		if sites := d.observed.Status.Sites; sites != nil {
+			where = sites.String()
+		}
+		events = append(events, in.event(model.EventNormal, "DeploymentRunning", "runs in %s", where))
+	}
+	if d.observed.SiteSelection != "" {
+		return fewerEvents(events)
 	}
 	return events
 }
@@ -186,7 +193,9 @@ func (in input) rolloutEvents(now *model.RolloutStatus, name string) []model.Eve
 	case model.RolloutComplete:
 		if before != nil && was != model.RolloutComplete && (now.Revision > 1 || was != model.RolloutProgressing) {
 			where := "everywhere"
-			if behind := now.BehindClusters(); len(behind) > 0 {
+			if in.desired.plan.Everywhere() {
+				where = fmt.Sprintf("in %d of %s", now.Updated, model.Counted(int(now.Total), "site"))
+			} else if behind := now.BehindClusters(); len(behind) > 0 {
 				where = "in all clusters that are online, but not yet in " + model.NameList(behind)
 			}
 			add(model.EventNormal, "RolloutComplete", "revision %d runs %s", now.Revision, where)

@@ -94,7 +94,7 @@ func (p pendingUpdates) found() map[storage.UnitRef]*crm.Note {
 // placeFound marks a new deployment as placed in the clusters where its units or its claim were
 // found.
 func (p pendingUpdates) placeFound(d *model.Deployment) {
-	if !isNew(*d) {
+	if !isNew(*d) || d.Everywhere() {
 		return
 	}
 	for ref, note := range p.found() {

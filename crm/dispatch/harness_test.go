@@ -447,6 +447,9 @@ func (w *world) running() {
 		if !exists || d.ObservedGeneration != d.Generation || d.Condition != model.DeploymentRunning {
 			return false
 		}
+		if sites := d.Sites(); sites != nil {
+			return len(s.units) == int(sites.Total)
+		}
 		return len(s.units) == len(d.Status.SelectedEnvs)
 	})
 }

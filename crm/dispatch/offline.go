@@ -50,10 +50,13 @@ func (r rollout) wasSent(place clusterState) bool {
 // staysComplete reports whether a rollout that was complete still is. A missing unit was then lost,
 // has moved, or is in a cluster that was offline.
 func (r rollout) staysComplete() bool {
+	if r.good && r.count(stageStale) == 0 {
+		return true
+	}
 	if r.before == nil || r.before.Phase != model.RolloutComplete || r.before.Revision != r.revision {
 		return false
 	}
-	same := r.before.Generation == r.generation
+	same := r.before.Generation == r.generation || r.good
 	return (same || len(r.unknown) == 0) && !slices.ContainsFunc(r.clusters, func(c clusterState) bool {
 		changes := c.stage != stageFresh && (!same || c.stage == stageStale && !r.parallel())
 		return changes && !slices.Contains(r.before.BehindClusters(), c.cluster)

@@ -162,7 +162,7 @@ func clusterStates(desired desiredState, placed []model.PlacedCluster, units []m
 // be lost, either there or in the place that it takes over. A lost cluster blocks nothing, but one
 // missed call does not make a cluster lost.
 func heldFor(p plan.Plan, placed []model.PlacedCluster, cluster string, lost func(string) bool) bool {
-	if _, held := p.VolumeStake(); held {
+	if p.HoldsAll() {
 		return true // a volume outlasts the outage of its cluster, and a new unit would be empty
 	}
 	if _, held := p.StakeIn(cluster); held {

@@ -19,6 +19,9 @@ import (
 // again is the time until the next reconcile if nothing happens earlier; 0 means that only an event
 // triggers one.
 func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, err error) {
+	if left := r.pauseLeft(key); left > 0 {
+		return left, nil
+	}
 	r.metrics.reconciles.Inc()
 	s, exists, err := r.load(ctx, key)
 	if err != nil {
@@ -60,6 +63,7 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 		return 0, nil
 	}
 	r.recorded(key, d)
+	r.pace(in, d)
 	pending.settle(in.desired)
 	if d.returnTo != nil {
 		if err := r.returnTo(ctx, in.stored, *d.returnTo); err != nil {

@@ -104,6 +104,8 @@ func applyFailure(record model.UnitStatus, o callResult, now time.Time) model.Un
 		return record
 	case class == crm.ClassPending && errors.Is(o.err, kube.ErrMachineLost):
 		return say(record, model.ReasonMachineLost, failureText(o))
+	case class == crm.ClassPending && errors.Is(o.err, kube.ErrOtherLayout):
+		return say(record, model.ReasonObjectsAtStake, failureText(o))
 	case class == crm.ClassPending:
 		return say(record, "", failureText(o))
 	case (o.call == callStatus || o.call == callChange) && class == crm.ClassNotFound:
@@ -163,6 +165,7 @@ func applyCondition(record model.UnitStatus, o callResult, now time.Time) model.
 	// A new verdict replaces the message at once, but a running unit keeps one that has another source.
 	news := record.Modules != before.Modules && (o.Phase != model.UnitRunning || before.Message == "" || before.Message == before.Modules.Message)
 	record.Modules.NeverRan = record.Modules.NeverRan && o.Phase != model.UnitRunning
+	record.Untried = record.Untried && o.Phase != model.UnitRunning
 	// Modules can keep a unit from running that has served for long, such as an adopted one.
 	mayHaveRun := record.Modules.GridPod != "" && !record.Modules.NeverRan
 	record.Served = record.Served || record.Stateful && (record.Phase == model.UnitRunning || o.Phase == model.UnitRunning || mayHaveRun)

@@ -41,6 +41,8 @@ type rollout struct {
 	key string
 	// opened means that a data grid that compiles has opened another shard, which is progress.
 	opened bool
+	// good means that the deployment runs everywhere, and that the revision has completed a rollout.
+	good bool
 }
 
 // rollbackTarget says whether there is a revision to roll back to.

@@ -14,7 +14,7 @@ import (
 func sameObserved(a, b model.DeploymentObserved) bool {
 	return a.ObservedGeneration == b.ObservedGeneration && a.Condition == b.Condition && a.Revision == b.Revision && a.ShardType == b.ShardType && a.DefaultCluster == b.DefaultCluster &&
 		slices.EqualFunc(a.Conditions, b.Conditions, sameCondition) && sameSummary(a.Status, b.Status) &&
-		a.VolumeClaim == b.VolumeClaim && sameRollout(a.RolloutStatus, b.RolloutStatus) &&
+		a.VolumeClaim == b.VolumeClaim && a.SiteSelection == b.SiteSelection && sameRollout(a.RolloutStatus, b.RolloutStatus) &&
 		plan.SamePlaces(a.PlacedOn, b.PlacedOn) && slices.EqualFunc(a.AvoidedClusters, b.AvoidedClusters, sameAvoided)
 }
 
@@ -43,7 +43,7 @@ func sameSummary(a, b *model.DeploymentStatusSummary) bool {
 		return a == b
 	}
 	return a.ReplicationFactor == b.ReplicationFactor && a.LastError == b.LastError && a.UnitReason == b.UnitReason && a.ObjectPlaces == b.ObjectPlaces &&
-		slices.Equal(a.SelectedEnvs, b.SelectedEnvs) && slices.Equal(a.HeldIn, b.HeldIn) &&
+		slices.Equal(a.SelectedEnvs, b.SelectedEnvs) && slices.Equal(a.HeldIn, b.HeldIn) && reflect.DeepEqual(a.Sites, b.Sites) &&
 		sameFigure(a.AchievedQuorumAvailability, b.AchievedQuorumAvailability)
 }
 

@@ -32,7 +32,7 @@ const seekingAtOnce = 8
 // deployment again.
 func (r *run) seek(ctx context.Context, s storedState) bool {
 	d := s.deployment
-	if !isNew(d) || len(s.units) > 0 || d.DeletionRequestedAt != nil {
+	if !isNew(d) || d.Everywhere() || len(s.units) > 0 || d.DeletionRequestedAt != nil {
 		r.notes.drop(d.Key, s.units)
 		return false
 	}

@@ -51,7 +51,7 @@ func (in input) observe(v view) model.DeploymentObserved {
 	if by := d.MadeBy(); by.ID != "" {
 		request = &by
 	}
-	return model.DeploymentObserved{
+	observed := model.DeploymentObserved{
 		LastRequest:        request,
 		ObservedGeneration: d.Generation,
 		Condition:          o.condition(),
@@ -64,7 +64,12 @@ func (in input) observe(v view) model.DeploymentObserved {
 		ShardType:          in.shardType,
 		DefaultCluster:     in.defaultCluster,
 		VolumeClaim:        claim,
+		SiteSelection:      o.siteSelection(),
 	}
+	if observed.SiteSelection != "" {
+		o.countSites(&observed)
+	}
+	return observed
 }
 
 // transitionTime keeps the time of a condition whose status did not change.
@@ -187,7 +192,7 @@ func (o observer) progressing() model.Condition {
 		return verdict(kind, model.ConditionFalse, "Deleting", "the deployment is deleted")
 	case o.desired.unplanned:
 		return verdict(kind, model.ConditionFalse, model.ReasonNotPlanned, "there is no plan to carry out")
-	case len(o.desired.plan.Stakes) > 0:
+	case o.desired.plan.ChangeWaits():
 		return verdict(kind, model.ConditionFalse, ReasonObjectsAtStake, "the change waits: %s", o.desired.plan.StakesText())
 	case o.progress.Phase == model.RolloutPaused && o.progress.Message == o.desired.plan.NoAccess:
 		return verdict(kind, model.ConditionFalse, model.ReasonSecretsNeedAccess, "%s", o.progress.Message)
@@ -300,7 +305,7 @@ func (o observer) lastError() string {
 		}
 	}
 	for _, unit := range slices.Concat(o.wanted, o.records) {
-		if unit.LastError != "" {
+		if unit.LastError != "" && !(o.desired.plan.Everywhere() && o.isOffline(unit.Cluster)) {
 			return unit.Cluster + ": " + unit.LastError
 		}
 	}

@@ -96,14 +96,18 @@ func (o observer) persistence() (string, []model.Condition) {
 	const kind = model.ConditionPersistent
 	before := slices.DeleteFunc(slices.Clone(o.stored.deployment.Conditions), func(c model.Condition) bool { return c.Type != kind })
 	claim, cluster := o.volume()
+	where := "in cluster " + cluster
+	if o.desired.plan.Everywhere() {
+		where = "at each site"
+	}
 	var c model.Condition
 	switch why := o.desired.plan.NoVolume; {
 	case o.desired.deleting || o.desired.unplanned:
 		return o.stored.deployment.VolumeClaim, before
 	case claim != "" && slices.ContainsFunc(o.records, servedOnVolume):
-		c = verdict(kind, model.ConditionTrue, "OnVolume", "objects are on claim %s in cluster %s", claim, cluster)
+		c = verdict(kind, model.ConditionTrue, "OnVolume", "objects are on claim %s %s", claim, where)
 	case claim != "":
-		c = verdict(kind, model.ConditionUnknown, "AwaitingVolume", "the data grid has not opened claim %s in cluster %s yet", claim, cluster)
+		c = verdict(kind, model.ConditionUnknown, "AwaitingVolume", "the data grid has not opened claim %s %s yet", claim, where)
 	case why == "":
 		return "", nil
 	case o.desired.plan.StartedInMemory && len(before) > 0 && before[0].Reason == model.ReasonNoVolume:

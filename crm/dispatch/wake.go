@@ -209,7 +209,7 @@ func (desired desiredState) wants(d model.DeploymentObserved) (another, soon boo
 	}
 	soon = desired.plan.Shortfall != "" || len(desired.staying()) > 0 || desired.awaits() || desired.planErr != nil && (desired.planErr.Reason == plan.ReasonNoFit || desired.planErr.Reason == model.ReasonModuleMissing)
 	another = soon || desired.planErr != nil || len(desired.plan.UnknownEnvs) > 0 || len(desired.avoided) > 0 || len(desired.plan.Blocked) > 0
-	another = another || len(d.RolloutStatus.BehindClusters()) > 0 // a cluster without a unit wakes nobody else
+	another = another || desired.plan.Everywhere() || len(d.RolloutStatus.BehindClusters()) > 0 // a cluster without a unit wakes nobody else
 	for _, place := range d.PlacedOn {
 		another = another || place.For != "" || place.Unfit
 	}

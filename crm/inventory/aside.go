@@ -12,9 +12,9 @@ func IsAside(c *model.Cluster) bool {
 	return c.Weight != nil && *c.Weight == 0 && model.IsSiteURL(c.BaseURL)
 }
 
-// Names reports whether a deployment names a cluster or one of its environments, or is placed there.
+// Names reports whether a deployment names a cluster or one of its environments, is placed there, or runs everywhere.
 func Names(d *model.Deployment, cluster string, environments []string) bool {
-	return slices.ContainsFunc(d.TargetEnvs, func(target string) bool { return target == cluster || slices.Contains(environments, target) }) ||
+	return d.Everywhere() || slices.ContainsFunc(d.TargetEnvs, func(target string) bool { return target == cluster || slices.Contains(environments, target) }) ||
 		d.Placement != nil && d.Placement.Weights[cluster] > 0 || d.Failover != nil && slices.Contains(d.Failover.Backups, cluster) ||
 		slices.ContainsFunc(d.PlacedOn, func(p model.PlacedCluster) bool { return p.Cluster == cluster })
 }

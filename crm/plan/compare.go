@@ -17,8 +17,12 @@ func Compare(p Plan, have []model.UnitStatus) []Change {
 	for n := range p.Units {
 		wanted[p.Units[n].TargetCluster] = &p.Units[n]
 	}
+	byCluster := map[string][]model.UnitStatus{}
+	for _, record := range have {
+		byCluster[record.Cluster] = append(byCluster[record.Cluster], record)
+	}
 	for n := range p.Units {
-		change := arrival(p, n, have)
+		change := arrival(p, n, byCluster)
 		if slices.Contains(p.Blocked, change.Cluster) {
 			change.Reason, change.Waits = "its secrets need access to Kubernetes", true
 		}
@@ -52,16 +56,16 @@ func b2i(b bool) int {
 }
 
 // arrival returns what happens to a unit of the plan.
-func arrival(p Plan, n int, have []model.UnitStatus) Change {
+func arrival(p Plan, n int, byCluster map[string][]model.UnitStatus) Change {
 	unit, replaces := &p.Units[n], p.replaces(p.Units[n].TargetCluster)
 	change := Change{Action: ChangeCreate, Cluster: unit.TargetCluster, Unit: unit.ID, Reason: "new in this cluster"}
 	var old, moved string
-	for _, record := range have {
+	for _, record := range slices.Concat(byCluster[unit.TargetCluster], byCluster[replaces]) {
 		switch {
 		case record.Cluster == unit.TargetCluster && record.ID == unit.ID:
 			switch {
 			case record.Phase != model.UnitDeleting && record.Content() != unit.Content():
-				return Change{Action: ChangeInPlace, Cluster: record.Cluster, Unit: record.ID, Reason: "changed; its data grid stays"}
+				return Change{Action: ChangeInPlace, Cluster: record.Cluster, Unit: record.ID, Reason: "changed; its data grid stays", Waits: p.dropsSites}
 			case record.Phase != model.UnitDeleting && record.Runs != "":
 				return Change{Action: ChangeKeep, Cluster: record.Cluster, Unit: record.ID, Reason: "its change waits for the cluster"}
 			case record.Phase != model.UnitDeleting:
@@ -83,8 +87,7 @@ func arrival(p Plan, n int, have []model.UnitStatus) Change {
 	}
 	_, here := p.StakeIn(unit.TargetCluster)
 	_, there := p.StakeIn(replaces)
-	_, anywhere := p.VolumeStake()
-	change.Waits = here || there || anywhere
+	change.Waits = here || there || p.HoldsAll()
 	return change
 }
 
@@ -100,7 +103,9 @@ func departure(p Plan, unit *model.DeploymentUnit, record model.UnitStatus) Chan
 		change.Reason, change.UnderWay = "being removed", true
 	case p.Spares(record.Cluster):
 		change.Action, change.Reason = ChangeKeep, "stays until its successor can get its secrets"
-	case len(p.Units) == 0:
+	case unit == nil && p.dropsSites:
+		change.Action, change.Reason, change.Waits = ChangeKeep, "stays while the change waits", true
+	case len(p.Units) == 0 && !p.Everywhere():
 		change.Action, change.Reason = ChangeKeep, "there is no plan, so everything stays"
 	case unit != nil:
 		change.Reason = "replaced by " + unit.ID

@@ -49,19 +49,20 @@ func hashTemplate(d *model.Deployment, class model.Class, functions []model.Func
 		nodes, volume = d.ODGM.EnvNodeIDs, d.ODGM.Volume
 	}
 	return shortHash(sha256.Sum256(encode(struct {
-		Unit      model.DeploymentUnit
-		Templates map[string]string
-		Nodes     map[string][]uint64
-		Overrides map[string]model.EnvOverride `json:",omitempty"`
-		Volume    *model.VolumeSpec            `json:",omitempty"`
-		Project   string                       `json:",omitempty"`
+		Unit       model.DeploymentUnit
+		Templates  map[string]string
+		Nodes      map[string][]uint64
+		Overrides  map[string]model.EnvOverride `json:",omitempty"`
+		Volume     *model.VolumeSpec            `json:",omitempty"`
+		Project    string                       `json:",omitempty"`
+		Everywhere bool                         `json:",omitempty"`
 	}{
 		Unit: model.DeploymentUnit{
 			DeploymentKey: d.Key, PackageName: d.PackageName, ClassKey: d.ClassKey, Functions: functions,
 			FunctionBindings: notNil(class.FunctionBindings), NFRRequirements: d.NFRRequirements,
 			ODGM: &grid, Telemetry: fillTelemetry(d.Telemetry),
 		},
-		Templates: d.EnvTemplates, Nodes: nodes, Overrides: d.EnvOverrides, Volume: volume, Project: projectOfSecrets(d, functions),
+		Templates: d.EnvTemplates, Nodes: nodes, Overrides: d.EnvOverrides, Volume: volume, Project: projectOfSecrets(d, functions), Everywhere: d.Everywhere(),
 	}, d.Key)))
 }
 

@@ -48,7 +48,7 @@ func Keep(p Plan, have []model.UnitStatus, capabilities func(cluster string) Cap
 		slices.SortStableFunc(have, byCluster)
 	}
 	p.findBlocked(have, capabilities)
-	if len(p.Units) == 0 || len(have) == 0 && !slices.ContainsFunc(p.Units, long) {
+	if len(p.Units) == 0 && !p.Everywhere() || len(have) == 0 && !slices.ContainsFunc(p.Units, long) {
 		return p
 	}
 	kept := make(map[string]string, len(p.Units)) // ids by cluster
@@ -80,13 +80,14 @@ func Keep(p Plan, have []model.UnitStatus, capabilities func(cluster string) Cap
 		case !capabilities(record.Cluster).Platform || !HoldsObjects(p, *record, capabilities(record.Cluster)):
 		case p.carries(record, capabilities):
 			p.Leaving = append(p.Leaving, Stake{Cluster: record.Cluster, Unit: record.ID})
-		case p.Allows(*record), p.TakesOver(record):
+		case p.Allows(*record), p.TakesOver(record), record.Volume != nil && p.leavesAlone(record.Cluster):
 		case record.Volume != nil:
 			p.Stakes = append(p.Stakes, Stake{Cluster: record.Cluster, Unit: record.ID, Claim: record.Volume.Claim, Why: p.whyNotTakenOver(record)})
 		default:
 			p.Stakes = append(p.Stakes, Stake{Cluster: record.Cluster, Unit: record.ID, Way: p.wayOn(record, capabilities)})
 		}
 	}
+	p.dropsSites = p.reselects && slices.ContainsFunc(p.Stakes, func(s Stake) bool { return p.UnitIn(s.Cluster) == nil })
 	return p
 }
 
@@ -247,6 +248,9 @@ func (p Plan) StakesText() string {
 		clusters[i] = s.Cluster
 	}
 	text := fmt.Sprintf("it would lose the objects of %s in %s", p.Class, model.NameList(slices.Compact(clusters)))
+	if !p.ChangeWaits() {
+		return text + ", which the placement no longer matches; the other sites do not wait"
+	}
 	if s, found := p.VolumeStake(); found {
 		text += fmt.Sprintf(": %s, so objects stay behind on claim %s", s.Why, s.Claim)
 	}
@@ -268,6 +272,9 @@ func (p Plan) VolumeStake() (Stake, bool) {
 func (p Plan) Ways(lose string, old model.BoundClaim) []string {
 	if len(p.Stakes) == 0 {
 		return nil
+	}
+	if p.Everywhere() {
+		return p.siteWays(lose)
 	}
 	var ways []string
 	if !slices.ContainsFunc(p.Stakes, func(s Stake) bool { return s.Way == "" }) {

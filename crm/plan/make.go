@@ -28,15 +28,20 @@ func Make(in Input) (Plan, error) {
 	}
 	class := in.Package.Classes[at]
 	in.reword(&class)
+	if d.Everywhere() {
+		return makeEverywhere(in, class)
+	}
 	if class.StateSpec != nil && class.StateSpec.Persistent {
 		return makePersistent(in, class)
 	}
 	plan, err := makePlan(in, class, false)
 	if d.ODGM != nil && d.ODGM.Volume != nil {
-		plan.NoVolume = "odgm.volume needs a class with state_spec.persistent: true"
+		plan.NoVolume = notPersistent
 	}
 	return plan, err
 }
+
+const notPersistent = "odgm.volume needs a class with state_spec.persistent: true"
 
 // makePlan plans a class on a volume, or in memory.
 func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
@@ -80,10 +85,8 @@ func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 		return plan, err
 	}
 	plan.Units, plan.Vacant, plan.Placed = units, vacant, w.record()
-	plan.Functions, plan.Template = functions, hashTemplate(d, class, functions)
-	plan.Grid, plan.Bindings = d.ODGM, namesOf(class.FunctionBindings)
-	plan.ShardType, plan.Avoided, plan.Undetected = in.ShardType, d.AvoidedClusters, w.undetected()
-	plan.Deployment, plan.Class, plan.Stateful = d.Key, d.PackageName+"."+d.ClassKey, holdsObjects(d, class)
+	plan.Undetected = w.undetected()
+	plan.describe(&in, class, functions)
 	if onVolume && d.ODGM != nil && (d.ODGM.ShardType != nil && *d.ODGM.ShardType != "none" || d.ODGM.ReplicaCount != nil && *d.ODGM.ReplicaCount > 1) {
 		plan.Requirements.note("odgm: on a volume, shard_type is none and replica_count is 1")
 	}
@@ -91,12 +94,21 @@ func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 		plan.Requirements.note("odgm: shards of type %s don't copy their objects to each other, so a move to another cluster would lose them",
 			shardTypeText(units))
 	}
-	if d.Rollout != nil {
-		plan.Allowed = plan.allowedBy(d.Rollout.LoseObjects)
-	}
 	plan.Requirements.MinScale = least
 	plan.Requirements.Notes = append(plan.Requirements.Notes, notes...)
 	return plan, nil
+}
+
+// describe completes a plan that has its units.
+func (p *Plan) describe(in *Input, class model.Class, functions []model.FunctionDeploymentSpec) {
+	d := &in.Deployment
+	p.Functions, p.Template = functions, hashTemplate(d, class, functions)
+	p.Grid, p.Bindings = d.ODGM, namesOf(class.FunctionBindings)
+	p.ShardType, p.Avoided = in.ShardType, d.AvoidedClusters
+	p.Deployment, p.Class, p.Stateful = d.Key, d.PackageName+"."+d.ClassKey, holdsObjects(d, class)
+	if d.Rollout != nil {
+		p.Allowed = p.allowedBy(d.Rollout.LoseObjects)
+	}
 }
 
 // SaysNotWhere reports whether a deployment does not specify where to run.

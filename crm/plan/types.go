@@ -167,6 +167,10 @@ type Plan struct {
 	StartedInMemory bool
 	// Avoided are the clusters that the deployment was moved away from.
 	Avoided []model.AvoidedCluster
+	// Selection is the SiteSelection of a deployment that runs everywhere, and otherwise empty. reselects means
+	// that another one is recorded, and dropsSites that this removes sites with objects; Keep fills that in.
+	Selection             string
+	reselects, dropsSites bool
 }
 
 // Requirements is the planner's interpretation of the deployment's non-functional requirements.
@@ -235,6 +239,7 @@ const (
 	ReasonClassNotFound      = "ClassNotFound"
 	ReasonFunctionNotFound   = "FunctionNotFound"
 	ReasonInvalidSecrets     = "InvalidSecrets"
+	ReasonObjectsInMemory    = "ObjectsInMemory"
 )
 
 // Error explains why there is no plan. Existing units stay as they are.

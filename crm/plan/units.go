@@ -58,6 +58,9 @@ func (w *work) dataGrid(class model.Class, functions []model.FunctionDeploymentS
 	if w.in.ShardType != "" {
 		w.newDefaults(&grid)
 	}
+	if w.d.Everywhere() {
+		isolate(&grid)
+	}
 	if grid.ReplicaCount == nil {
 		grid.ReplicaCount = new(uint32(len(w.places)))
 	}

@@ -129,9 +129,8 @@ func putOnVolume(grid *model.UnitODGM, v *model.UnitVolume, node uint64) {
 	options := map[string]string{}
 	maps.Copy(options, grid.Options)
 	options[backendOption], options[pathOption] = diskBackend, v.Path
-	grid.Options, grid.ShardType, grid.ReplicaCount = options, new("none"), new(uint32(1))
-	// Gateways keep calling a peer that is gone.
-	grid.ZenohMode = cmp.Or(grid.ZenohMode, new("client"))
+	grid.Options = options
+	isolate(grid)
 	grid.CollectionAssignments = make(map[string][]model.ShardAssignment, len(v.Collections))
 	for _, collection := range v.Collections {
 		rows := make([]model.ShardAssignment, v.Partitions)
@@ -143,6 +142,13 @@ func putOnVolume(grid *model.UnitODGM, v *model.UnitVolume, node uint64) {
 	}
 }
 
+// isolate makes a data grid keep its objects to itself.
+func isolate(grid *model.UnitODGM) {
+	grid.ShardType, grid.ReplicaCount = new("none"), new(uint32(1))
+	// Gateways keep calling a peer that is gone.
+	grid.ZenohMode = cmp.Or(grid.ZenohMode, new("client"))
+}
+
 // diskShard returns the id of a shard on disk. The data grid names the shard's folder after it, so
 // it must never change. It has 53 bits, which every JSON parser preserves exactly.
 func diskShard(collection string, partition uint32) uint64 {
@@ -150,7 +156,7 @@ func diskShard(collection string, partition uint32) uint64 {
 	return binary.BigEndian.Uint64(sum[:])>>(64-53+shardBits)<<shardBits | uint64(partition+1)
 }
 
-// Volume returns the volume of the plan's only unit, or nil if objects are in memory.
+// Volume returns the volume that each unit of the plan has, or nil if objects are in memory.
 func (p *Plan) Volume() *model.UnitVolume {
 	if len(p.Units) == 0 {
 		return nil
@@ -160,15 +166,17 @@ func (p *Plan) Volume() *model.UnitVolume {
 
 // TakesOver reports whether the plan's unit keeps all objects on the volume of a recorded unit.
 func (p *Plan) TakesOver(record *model.UnitStatus) bool {
-	return p.Volume().Covers(record.Volume) && p.Units[0].TargetCluster == record.Cluster
+	return p.Volume().Covers(record.Volume) && p.UnitIn(record.Cluster) != nil
 }
 
 // whyNotTakenOver explains why the plan does not reuse the volume of a recorded unit.
 func (p *Plan) whyNotTakenOver(record *model.UnitStatus) string {
 	switch v, old := p.Volume(), record.Volume; {
+	case p.Everywhere() && p.UnitIn(record.Cluster) == nil:
+		return "the placement leaves them out"
 	case v == nil:
 		return cmp.Or(p.NoVolume, "the class is not persistent any more")
-	case p.Units[0].TargetCluster != record.Cluster:
+	case p.UnitIn(record.Cluster) == nil:
 		return "a volume does not move to cluster " + p.Units[0].TargetCluster
 	case v.Claim != old.Claim:
 		return "another class gets another volume"
@@ -184,6 +192,8 @@ func (p *Plan) whyNotTakenOver(record *model.UnitStatus) string {
 // ObjectsText tells users where the plan's objects are kept. It returns "" if the class has none.
 func (p *Plan) ObjectsText() string {
 	switch {
+	case p.Volume() != nil && p.Everywhere():
+		return fmt.Sprintf("on claim %s at each site", p.Volume().Claim)
 	case p.Volume() != nil:
 		return fmt.Sprintf("on claim %s in cluster %s", p.Volume().Claim, p.Units[0].TargetCluster)
 	case !p.Stateful || len(p.Units) == 0:

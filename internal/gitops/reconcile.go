@@ -248,6 +248,9 @@ func (r *resource) columns(documents []found) (class, clusters string, revision 
 	}
 	d := documents[0].deployment
 	var names []string
+	if sites := d.Sites(); sites != nil {
+		names = []string{sites.String()}
+	}
 	for _, place := range d.PlacedOn {
 		names = append(names, place.Cluster)
 	}

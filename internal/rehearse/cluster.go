@@ -284,6 +284,10 @@ var _ crm.Kubernetes = (*cluster)(nil)
 // RequireClaim implements crm.Kubernetes.
 func (*cluster) RequireClaim(context.Context, crm.Origin, string) error { return nil }
 
+func (*cluster) MarkClaim(context.Context, crm.Origin, model.UnitVolume) error { return nil }
+
+func (*cluster) CheckClaim(context.Context, crm.Origin, model.UnitVolume) error { return nil }
+
 // Watch never begins, so the units are polled.
 func (*cluster) Watch(ctx context.Context, _ kube.Watcher) error {
 	<-ctx.Done()

@@ -169,6 +169,10 @@ func (p picture) shortage(d *model.Deployment) (short Shortage, is bool) {
 		short.Wanted, short.Reason = max(short.Wanted, short.Running+1), planned.Message
 		return short, true
 	}
+	if sites := d.Sites(); sites != nil {
+		short.Wanted, short.Reason = int(sites.Total), "runs in "+sites.String()
+		return short, short.Running < short.Wanted
+	}
 	var without []string
 	for _, place := range d.PlacedOn {
 		if !running[place.Cluster] {

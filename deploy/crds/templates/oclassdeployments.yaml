@@ -924,6 +924,16 @@ spec:
                     maximum: 4294967295
                     minimum: 0
                     type: integer
+                  everywhere:
+                    description: 'Runs the deployment in every cluster that matches,
+                      now and later. Each cluster has its own objects, and its own
+                      volume if the class is persistent. `target_envs` and `available_envs`
+                      narrow the clusters, and weights do not count. It can''t be
+                      combined with `clusters`, `spread`, `failover.enabled`, or a
+                      shard type other than `none`. It can''t be turned on while the
+                      objects are in memory. Default: false. A change may move deployments
+                      to other clusters.'
+                    type: boolean
                   requirements:
                     description: 'Conditions on a cluster''s labels, such as `[{key:
                       region, operator: NotIn, values: [us]}]`. A cluster must meet
@@ -1110,8 +1120,8 @@ spec:
                       when the rollout completes. They get the revision when they
                       return. Write a number such as `2`, or a percentage such as
                       `10%`, which is rounded down. While more are offline, `progress_deadline`
-                      runs. Default: 0. A change restarts nothing. Write a string
-                      or a number.'
+                      runs. Default: 0; 50% with `placement.everywhere`, unless `rollback_on_partial`
+                      is set. A change restarts nothing. Write a string or a number.'
                     x-kubernetes-preserve-unknown-fields: true
                   max_unavailable:
                     description: 'How many of the deployment''s clusters can be without

@@ -95,6 +95,9 @@ func (room *Room) reachGrid(ctx context.Context, rq web.Request, cluster string)
 	if g.deployment, units, err = rq.DeveloperDeployment(); err != nil {
 		return g, err
 	}
+	if err = requireSite(&g.deployment, cluster); err != nil {
+		return g, err
+	}
 	if g.unit, err = servingUnit(g.deployment.Key, units, cluster); err != nil {
 		return g, err
 	}
@@ -190,4 +193,13 @@ func (g *servingGrid) checkPartition(c model.GridCollection, partition uint32) e
 // noPartition is the error for a partition beyond those of a collection.
 func noPartition(collection string, partitions, asked uint32) error {
 	return model.Errorf(model.CodeInvalid, "there is no partition %d: collection %s has %s, numbered from 0", asked, collection, model.Counted(int(partitions), "partition"))
+}
+
+// requireSite makes the caller name the site, even while there is only one: a script must not break when the
+// second site joins.
+func requireSite(d *model.Deployment, cluster string) error {
+	if d.SiteSelection == "" || cluster != "" {
+		return nil
+	}
+	return model.Errorf(model.CodeInvalid, "each site of the deployment has its own objects: choose one with --cluster (the query parameter cluster)").Because(model.ReasonChooseCluster)
 }

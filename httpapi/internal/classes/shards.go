@@ -89,6 +89,10 @@ func (room *Room) takeSites(rq web.Request, m *shardMap) error {
 // holdingUnits returns the unit that serves in each cluster. First comes the chosen one, then those
 // that have run, then those that stay.
 func holdingUnits(d *model.Deployment, all []model.UnitStatus, cluster string, toWrite bool) ([]model.UnitStatus, error) {
+	if d.SiteSelection != "" { // the objects of other sites are no copies
+		unit, err := servingUnit(d.Key, all, cluster)
+		return []model.UnitStatus{unit}, cmp.Or(requireSite(d, cluster), err)
+	}
 	units := slices.Collect(maps.Values(servingUnits(all)))
 	if cluster != "" || len(units) == 0 {
 		if _, err := servingUnit(d.Key, all, cluster); err != nil {

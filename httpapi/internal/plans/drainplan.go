@@ -129,6 +129,11 @@ func leave(node *web.Node, subject Subject, cluster string, taken map[string]int
 		return move, nil
 	case err != nil:
 		return move, fmt.Errorf("plan deployment %q: %w", subject.Deployment.Key, err)
+	case made.Everywhere():
+		if _, held := Keep(node, made, subject, in.Clusters).StakeIn(cluster); held {
+			move.Stays = "its objects there would be lost"
+		}
+		return move, nil
 	case len(made.Units) == 0 || slices.ContainsFunc(made.Units, func(u model.DeploymentUnit) bool { return u.TargetCluster == cluster }):
 		move.Stays = cmp.Or(made.Stays, made.Shortfall, "no other cluster fits")
 		return move, nil

@@ -43,7 +43,10 @@ func planWithWarnings(rq web.Request, in plan.Input, have []model.UnitStatus) (c
 	arrives := v != nil && !slices.ContainsFunc(have, func(u model.UnitStatus) bool {
 		return u.Cluster == made.Units[0].TargetCluster && u.Phase != model.UnitDeleting
 	})
-	if v != nil && rq.Node.Kubernetes != nil && (!served || arrives || v.Request != nil && v.Request.Size != nil) {
+	if made.Everywhere() && made.Stateful && (!served || d.SiteSelection == "") {
+		warning = "each site has its own objects, so the sites' routers must not be linked: while a site's data grid is away, another site's would take its writes"
+	}
+	if v != nil && !made.Everywhere() && rq.Node.Kubernetes != nil && (!served || arrives || v.Request != nil && v.Request.Size != nil) {
 		ctx := rq.Deadline(SideLookTime - time.Since(rq.Ctx.Time()))
 		defer ctx.Release()
 		obstacle, claim := rq.Node.Kubernetes.CheckVolume(ctx, made.Units[0])
@@ -92,7 +95,7 @@ func sizeWarning(claim model.BoundClaim, request *model.VolumeSpec) string {
 }
 
 // warningMarks are in the documents of deployments that planWithVolume may warn about.
-var warningMarks = [][]byte{[]byte(`"volume":{`), []byte(`"wasm_module_url":"`), []byte(`"check":{`), []byte(`"canary":[`)}
+var warningMarks = [][]byte{[]byte(`"volume":{`), []byte(`"wasm_module_url":"`), []byte(`"check":{`), []byte(`"canary":[`), storage.EverywhereMark}
 
 // WarnVolumes adds the warnings of planWithVolume for deployments that were stored up to a log
 // index. On an error, only the warning is lost.

@@ -3,6 +3,7 @@ package tree
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/oprc/oprc-pm/crm/plan"
@@ -34,6 +35,16 @@ func OfDeployment(d Deployment, clusters Clusters) model.ResourceNode {
 	for _, place := range d.Document.PlacedOn {
 		units[place.Cluster], standsFor[place.Cluster] = nil, place.For
 	}
+	waits := map[string]string{}
+	if sites := summary.Sites; sites != nil {
+		node.Detail += ", " + sites.String()
+		node.Why = strings.TrimPrefix(strings.TrimPrefix(node.Why, sites.String()), "; ")
+		for _, site := range sites.Worst {
+			if units[site.Cluster] = nil; site.State == model.SiteHeld || site.State == model.SiteWaiting {
+				waits[site.Cluster] = site.Why
+			}
+		}
+	}
 	for _, unit := range d.Units {
 		units[unit.Cluster] = append(units[unit.Cluster], unit)
 	}
@@ -43,6 +54,9 @@ func OfDeployment(d Deployment, clusters Clusters) model.ResourceNode {
 		if target := standsFor[name]; target != "" {
 			cluster.Detail = "stands in for " + target
 		}
+		if why := waits[name]; why != "" {
+			cluster.State, cluster.Why, cluster.Since = degraded, why, nil
+		}
 		for _, unit := range here {
 			branch := unitNode(unit, exists && plan.Reachable(info.Health), d.Document.RolloutStatus)
 			branch.Children = d.partsOf(unit, branch, d.functionsOf(unit, standsFor[name], info.Environments))
@@ -50,7 +64,14 @@ func OfDeployment(d Deployment, clusters Clusters) model.ResourceNode {
 		}
 		node.Children = append(node.Children, sorted(marked(cluster)))
 	}
-	return sorted(marked(node))
+	if node = sorted(marked(node)); summary.Sites != nil {
+		// A failing site needs a person, and an offline one mostly does not.
+		place := func(cluster model.ResourceNode) uint {
+			return uint(slices.IndexFunc(summary.Sites.Worst, func(s model.SiteTrouble) bool { return s.Cluster == cluster.Name })) // -1 comes last
+		}
+		slices.SortStableFunc(node.Children, func(a, b model.ResourceNode) int { return cmp.Compare(place(a), place(b)) })
+	}
+	return node
 }
 
 // clusterNode shows the health of the cluster itself. A cluster is not down because a unit in it is.

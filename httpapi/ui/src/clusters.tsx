@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { Act, Dialog, Lack, preview, useDoing } from "./actions";
-import { type ApiError, deploymentPath, send } from "./api";
+import { type ApiError, deploymentPath, read, send } from "./api";
 import { ClusterEvents, ClusterFacts, ClusterUnits, agentText, clusterPath, labelsOf, nodesText, readClusterYaml } from "./clusterdetails";
 import { YamlTab } from "./code";
 import { DeploymentTable } from "./deployments";
@@ -14,7 +14,7 @@ import { Removal } from "./remove";
 import { clusterHref, deploymentHref, filterHref, href, replace, route } from "./route";
 import { useStore } from "./store";
 import { Table } from "./table";
-import type { Cluster, DrainPlan } from "./types";
+import type { Cluster, DrainPlan, Unit } from "./types";
 
 /** The value of ?map= for a map without groups; no label has this name. */
 const ungrouped = "-";
@@ -131,8 +131,11 @@ export function ClusterPage({ name, tab }: { name: string; tab: string }) {
   const { state } = useStore(connection);
   const { worst } = useStore(deployments);
   const cluster = all.find((c) => c.name === name);
+  // A deployment that runs everywhere lists no clusters, so its units tell.
+  const everywhere = worst.some((d) => d.sites);
+  const units = useRead(async () => (everywhere ? (await read<Unit[]>(clusterPath(name) + "/units")).body : []), [name, everywhere, cluster?.units]).value;
   if (!cluster) return state === "loading" ? <Loading /> : <Missing text={`There is no cluster ${name}`} list="clusters" />;
-  const here = worst.filter((d) => d.clusters.includes(name));
+  const here = worst.filter((d) => (d.sites ? units?.some((u) => u.deployment_key === d.key) : d.clusters.includes(name)));
   const why = clusterWhy(cluster);
   return (
     <>

@@ -15,6 +15,7 @@ import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title
 import { clusterHref, deploymentHref, href, packageHref, route } from "./route";
 import { useRead } from "./read";
 import { Removal } from "./remove";
+import { Sites } from "./sites";
 import { useStore } from "./store";
 import { summaryOf } from "./summary";
 import { Table } from "./table";
@@ -84,7 +85,7 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
       <Announcer word={lookOfDeployment(summary).word} name={name} />
       {error && <Failure error={error.status === 404 ? new ApiError(`${name} was deleted. This is its last state.`, 404) : error} retry={error.status === 404 ? undefined : changed} />}
       <Reasons summary={summary} units={units} />
-      {document.conditions?.some((c) => c.reason === "ObjectsAtStake") && <WaysOn name={name} version={version} />}
+      {(!!summary.sites?.held || document.conditions?.some((c) => c.reason === "ObjectsAtStake")) && <WaysOn name={name} version={version} />}
       {!!summary.pinned_to && (
         <p class="note">Pinned to revision {summary.pinned_to}: it was rolled back, and ignores changes to the functions in its package until its own file is applied again.</p>
       )}
@@ -189,6 +190,7 @@ const sentence = (text: string): string => (/[.!?]$/.test(text) || secretCommand
 function ObjectPlaces({ document }: { document: Deployment }) {
   const persistent = document.conditions?.find((c) => c.type === "Persistent");
   const places = document.status?.object_places;
+  if (document.status?.sites) return <p class="soft">Each site has its own objects, {document.volume_claim ? `on claim ${document.volume_claim}` : "in memory"}.</p>;
   if (persistent?.status === "True") return <p class="soft">Objects are on claim {document.volume_claim}, which outlives the pods and the deployment.</p>;
   if (persistent?.status === "False") return <p class="note">The class is persistent, but {persistent.message}</p>;
   if (!places) return null;
@@ -208,17 +210,19 @@ function Now({ document, units, version }: { document: Deployment; units: Unit[]
     const status = known.find((c) => c.name === name)?.health.status;
     return !status || status === "Healthy" ? "" : status;
   };
+  const sites = document.status?.sites;
   return (
     <>
+      {sites && <Sites of={sites} />}
       <Resources path={deploymentPath(document.key)} versions={[version, known]} />
       <DeploymentFacts document={document} units={units} />
-      <h2>Units</h2>
+      <h2>{sites ? "Objects" : "Units"}</h2>
       <ObjectPlaces document={document} />
       {units.length === 0 ? (
         <Empty>
           Not running in any cluster. <a href={deploymentHref(document.key, "placement")}>See why</a>
         </Empty>
-      ) : (
+      ) : sites ? null : (
         <Table
           label="Units"
           wraps
@@ -374,7 +378,7 @@ function placesOf(plan: Plan, document: Deployment): Place[] {
       if (stands && !reasons.some((r) => r.includes(stands))) reasons.unshift("stands in for " + stands);
       const left = avoided.get(cluster);
       if (left) reasons.push(`the deployment left this cluster at ${left.since}${left.message ? ": " + left.message : ""}`);
-      return { cluster, chosen: placed.has(cluster), reasons };
+      return { cluster, chosen: document.status?.sites ? !!verdicts.get(cluster)?.selected : placed.has(cluster), reasons };
     })
     .sort((a, b) => Number(b.chosen) - Number(a.chosen) || (a.cluster < b.cluster ? -1 : 1));
 }

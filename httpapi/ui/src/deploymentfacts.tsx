@@ -39,7 +39,7 @@ export function DeploymentFacts({ document, units }: { document: Deployment; uni
     <Facts
       of={[
         ["Revision", document.rollout_status?.revision || ""],
-        ["Units running", `${count(running)} of ${count(units.length)}`],
+        ["Units running", document.status?.sites ? "" : `${count(running)} of ${count(units.length)}`],
         ["Replicas wanted, per function and cluster", replicas, "long"],
         [
           first?.gateway_url ? "URL to call" : "Path to call at the gateway",

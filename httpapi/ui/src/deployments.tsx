@@ -8,6 +8,7 @@ import { Ago, Empty, Failure, Loading, Mark, count, lookOfDeployment, stateLooks
 import { deploymentHref, filterHref, replace, route } from "./route";
 import { useStore } from "./store";
 import { summaryOf } from "./summary";
+import { sitesText } from "./sites";
 import { Table } from "./table";
 import type { Summary } from "./types";
 
@@ -115,9 +116,9 @@ export function DeploymentTable({ rows }: { rows: Summary[] }) {
 
 const columns = [
   { title: "State", kind: "state", cell: (d: Summary) => <Mark look={lookOfDeployment(d)} /> },
-  { title: "Name", kind: "name", cell: (d: Summary) => <Named name={d.key} href={deploymentHref(d.key)} why={d.why || pinnedText(d) || `${d.package_name}.${d.class_key} in ${placesText(d.clusters)}`} /> },
+  { title: "Name", kind: "name", cell: (d: Summary) => <Named name={d.key} href={deploymentHref(d.key)} why={d.why || pinnedText(d) || `${d.package_name}.${d.class_key} in ${placesText(d)}`} /> },
   { title: "Class", kind: "class wide", cell: (d: Summary) => <span title={`${d.package_name}.${d.class_key}`}>{`${d.package_name}.${d.class_key}`}</span> },
-  { title: "Clusters", kind: "cluster wide", cell: (d: Summary) => <span title={d.clusters.join(", ")}>{placesText(d.clusters)}</span> },
+  { title: "Clusters", kind: "cluster wide", cell: (d: Summary) => <span title={d.clusters.join(", ")}>{placesText(d)}</span> },
   { title: "Revision", kind: "number wide", cell: (d: Summary) => d.revision },
   { title: "Why", kind: "why", has: (d: Summary) => d.why || d.pinned_to, cell: (d: Summary) => (d.why ? <Why text={d.why} /> : pinnedText(d)) },
   { title: "Since", kind: "time", cell: (d: Summary) => <Ago at={d.since} /> },
@@ -129,6 +130,7 @@ function pinnedText(d: Summary): string {
 }
 
 /** Two names, and how many more. */
-function placesText(clusters: string[]): string {
+function placesText({ clusters, sites }: Summary): string {
+  if (sites) return sitesText(sites);
   return clusters.length <= 2 ? clusters.join(", ") : `${clusters[0]} and ${count(clusters.length - 1)} more`;
 }

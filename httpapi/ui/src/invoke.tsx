@@ -88,7 +88,7 @@ export function Invoke({ document, clusters, only, called }: { document: Deploym
   const cluster = form.cluster || clusters[0];
   const target: Target = only ?? {
     ...(!method.stateless && form.object && { object: form.object }),
-    ...(cluster && (form.cluster || clusters.length > 1) && { cluster }),
+    ...(cluster && (form.cluster || clusters.length > 1 || document.status?.sites) && { cluster }),
     ...(partitions > 1 && form.partition && { partition: form.partition }),
   };
   const field = (name: keyof typeof form, shows = form[name]) => ({

@@ -97,7 +97,7 @@ function Browser({ document, clusters }: { document: Deployment; clusters: strin
         <button type="submit" class="main">
           Find
         </button>
-        {(cluster || clusters.length > 1) && (
+        {(cluster || clusters.length > 1 || asksForCluster) && (
           <select aria-label="Cluster" value={cluster} onChange={(e) => (location.hash = at({ cluster: e.currentTarget.value, cursor: "" }))}>
             <option value="">{asksForCluster ? "Choose a cluster" : "Any cluster"}</option>
             {[...new Set([...clusters, cluster])].filter(Boolean).map((c) => (

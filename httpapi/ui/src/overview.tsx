@@ -10,6 +10,7 @@ import type { Look } from "./parts";
 import { Approve } from "./rollout";
 import { clusterHref, deploymentHref, filterHref, href, replace, route } from "./route";
 import { useStore } from "./store";
+import { siteLooks } from "./sites";
 import { Table } from "./table";
 import { LastHour } from "./trends";
 import type { Cluster, ControlPlane, Platform, State, Summary } from "./types";
@@ -36,9 +37,18 @@ const mostNeeds = 6;
 function deploymentNeeds(all: Summary[], clusters: Cluster[]): Need[] {
   const known = new Set(clusters.map((c) => c.name));
   return all
-    .filter((d) => d.state === "down" || d.state === "degraded" || (d.state === "unconfirmed" && d.clusters.some((c) => !known.has(c))))
+    .filter((d) => d.state === "down" || d.state === "degraded" || (d.state === "unconfirmed" && !d.sites && d.clusters.some((c) => !known.has(c))))
     .sort(worstFirst)
     .map((d) => ({ id: "d/" + d.key, kind: "Deployment", look: lookOfDeployment(d), name: d.key, href: deploymentHref(d.key), why: d.why ?? "", since: d.since, approves: d.awaits_approval ? d.revision : undefined }));
+}
+
+/** The sites that answer, and where a deployment that runs everywhere needs a person. */
+function siteNeeds(all: Summary[]): Need[] {
+  return all.flatMap((d) =>
+    (d.sites?.worst ?? [])
+      .filter((s) => s.state === "failing")
+      .map((s): Need => ({ id: `site/${d.key}/${s.cluster}`, kind: "Cluster", look: siteLooks[s.state], name: s.cluster, href: deploymentHref(d.key), why: `${d.key}: ${s.why}` })),
+  );
 }
 
 function clusterNeeds(all: Cluster[]): Need[] {
@@ -92,7 +102,7 @@ function Attention() {
   if (state === "loading" && byKey.size === 0) return <Loading />;
   const list = [...byKey.values()];
   const tally = tallyOf(list);
-  const kinds = [platformNeeds(plane, told), [...clusterNeeds(all), ...drainNeeds(all, list)], deploymentNeeds(list, all)] as const;
+  const kinds = [platformNeeds(plane, told), [...siteNeeds(list), ...clusterNeeds(all), ...drainNeeds(all, list)], deploymentNeeds(list, all)] as const;
   const needs = kinds.flat();
   const shown = kinds.flatMap((some) => [...some].sort((a, b) => severity(a) - severity(b)).slice(0, mostNeeds)).sort((a, b) => severity(a) - severity(b));
   const figures = <Figures tally={tally} more={more} clusters={all} plane={plane} told={told} />;

@@ -10,6 +10,7 @@ export interface Summary {
   package_name: string;
   class_key: string;
   clusters: string[];
+  sites?: SiteCounts;
   revision?: number;
   /** The revision whose functions it keeps after a rollback. */
   pinned_to?: number;
@@ -19,6 +20,15 @@ export interface Summary {
   awaits_approval?: boolean;
   since?: string;
   resource_version: number;
+}
+
+export type SiteState = "running" | "offline" | "failing" | "held" | "changing" | "waiting";
+
+/** The state of a deployment that runs everywhere. */
+export interface SiteCounts extends Partial<Record<SiteState, number>> {
+  total: number;
+  running: number;
+  worst?: { cluster: string; state: SiteState; why: string }[];
 }
 
 export interface Condition {
@@ -44,7 +54,7 @@ export interface Deployment {
   env_overrides?: object;
   replicas?: { min?: number; max?: number; target?: number };
   functions?: { function_key: string; provision_config?: Scale | null }[] | null;
-  status?: { object_places?: number };
+  status?: { object_places?: number; sites?: SiteCounts };
   odgm?: { partition_count?: number | null };
   rollout?: { paused?: boolean; on_failure?: string; progress_deadline?: string; check?: { method: string } };
   rollback_on_partial?: boolean;

@@ -60,7 +60,8 @@ func TellStakes(ctx context.Context, env *cli.Env, c *client.Client, applied []p
 			continue
 		case err != nil:
 			return fmt.Errorf("plan deployment/%s: %w", applied[i].Key, err)
-		case planned.Reason == plan.ReasonInvalidSecrets, planned.Reason != "" && model.Quotes(planned.Message, model.ReasonSecretsNeedAccess):
+		case planned.Reason == plan.ReasonInvalidSecrets, planned.Reason == plan.ReasonObjectsInMemory, planned.Reason == model.ReasonNoVolume,
+			planned.Reason != "" && model.Quotes(planned.Message, model.ReasonSecretsNeedAccess):
 			_, _ = fmt.Fprintf(p.Err, "warning: deployment/%s cannot be placed (%s): %s\n", planned.ID, cli.Cell(planned.Reason), cli.Cell(planned.Message))
 		case planned.Waits == "":
 		case !lose, len(planned.Ways) == 0: // without ways it does not wait for objects

@@ -278,7 +278,7 @@ func (r *rollout) outcomeOf(key string) (running bool, err error) {
 		return false, fmt.Errorf("deployment/%s cannot be planned (%s); what it runs is left as it is", key, why)
 	}
 	for _, u := range r.sorted(key) {
-		if u.Phase == model.UnitDown && u.Modules.State == model.ModulesFailed && u.Revision == d.Revision {
+		if u.Phase == model.UnitDown && u.Modules.State == model.ModulesFailed && u.Revision == d.Revision && !u.Untried {
 			return false, &moduleError{u}
 		}
 	}
@@ -330,6 +330,13 @@ func (r *rollout) table() cli.Table {
 	t := cli.Table{Header: []string{"DEPLOYMENT", "CONDITION", "CLUSTER", "UNIT", "PHASE", "MESSAGE"}}
 	for _, key := range r.order {
 		d := r.deployments[key]
+		if sites := d.Sites(); sites != nil {
+			t.Rows = append(t.Rows, []string{cli.Cell(key), show.ConditionText(d), "everywhere", "-", "-", sites.String()})
+			for _, site := range sites.Worst {
+				t.Rows = append(t.Rows, []string{"", "", cli.Cell(site.Cluster), "-", cli.Cell(string(site.State)), cli.Cell(cli.Shorten(model.WithoutSecretCommands(site.Why), 60))})
+			}
+			continue
+		}
 		units := r.sorted(key)
 		if len(units) == 0 {
 			t.Rows = append(t.Rows, []string{cli.Cell(key), show.ConditionText(d), "-", "-", "-", "-"})
@@ -383,6 +390,10 @@ func (r *rollout) news(key string) (news, text string) {
 	d, units := r.deployments[key], r.sorted(key)
 	if d.ObservedGeneration < d.Generation {
 		return "", ""
+	}
+	if sites := d.Sites(); sites != nil {
+		text = strings.TrimSuffix(": "+sites.String()+"; "+waveNews(d), "; ")
+		return show.ConditionText(d) + text, text
 	}
 	if d.Condition == model.DeploymentRunning {
 		phases := make([]string, len(units))

@@ -217,6 +217,12 @@ func (r *rollout) warn() {
 				r.p.Warn("deployment/"+key, "in "+u.Cluster+", "+u.Modules.Message)
 			}
 		}
+		if d := r.deployments[key]; d.Sites() != nil {
+			for _, site := range d.Sites().Worst {
+				r.p.Errorf("warning: deployment/%s: %s is %s: %s\n", key, cli.Cell(site.Cluster), cli.Cell(string(site.State)), cli.Cell(site.Why))
+			}
+			continue
+		}
 		if s := r.deployments[key].RolloutStatus; len(s.BehindClusters()) > 0 {
 			r.p.Errorf("warning: deployment/%s: %s\n", key, cli.Cell(s.Message))
 		}

@@ -290,6 +290,9 @@ func endText(d model.Deployment, along bool) (text string) {
 		return text + fmt.Sprintf("  its objects stay on claim %[1]s: apply it again to keep using them\n"+
 			"  to delete them, in the CRM's namespace: kubectl delete pvc %[1]s\n", d.VolumeClaim)
 	}
+	if sites := d.Sites(); sites != nil {
+		return text + fmt.Sprintf("  this deletes its units at %s, with the objects held there\n", model.Counted(int(sites.Total), "site"))
+	}
 	if len(d.PlacedOn) > 0 {
 		text += fmt.Sprintf("  this deletes %s in %s, with the objects held there\n", model.Counted(len(d.PlacedOn), "unit"), model.NameList(d.Summary().Clusters))
 	}

@@ -88,7 +88,7 @@ func ConditionText(d model.Deployment) string {
 		return string(d.Condition) + " (old)"
 	case d.Summary().State == model.StateUnconfirmed:
 		return string(d.Condition) + " (unconfirmed)"
-	case d.Condition == model.DeploymentDown && d.Summary().State == model.StateDegraded:
+	case (d.Condition == model.DeploymentDown || d.Condition == model.DeploymentRunning && d.Sites() != nil) && d.Summary().State == model.StateDegraded:
 		return string(d.Condition) + " (degraded)" // it runs in some of its clusters
 	}
 	return string(d.Condition)
@@ -96,6 +96,9 @@ func ConditionText(d model.Deployment) string {
 
 // environmentsText lists the clusters of a deployment, and marks those of a change that is held.
 func environmentsText(d model.Deployment) string {
+	if sites := d.Sites(); sites != nil {
+		return sites.String()
+	}
 	if d.Status == nil || len(d.Status.HeldIn) == 0 {
 		return strings.Join(environmentsOf(d), ",")
 	}

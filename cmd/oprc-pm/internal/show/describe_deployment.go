@@ -34,7 +34,9 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 		return err
 	}
 	d.deploymentFields(dep, revision.Cause, planned.Ways, planned.Warning)
-	if err := d.troubleSection(ctx, dep, units); err != nil {
+	if dep.Sites() != nil {
+		d.sitesSection(dep)
+	} else if err := d.troubleSection(ctx, dep, units); err != nil {
 		return err
 	}
 	conditions := cli.Table{Header: []string{"TYPE", "STATUS", "REASON", "SINCE", "MESSAGE"}}
@@ -44,14 +46,16 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 	}
 	d.section("Conditions", conditions)
 
-	d.placementSection(dep, planned)
-	d.askClusters(ctx, units)
-	t, err := tableOf(units, unitDetailColumns, d.now)
-	if err != nil {
-		return err
+	if dep.Sites() == nil {
+		d.placementSection(dep, planned)
+		d.askClusters(ctx, units)
+		t, err := tableOf(units, unitDetailColumns, d.now)
+		if err != nil {
+			return err
+		}
+		d.section("Units", t)
+		d.replicasSection(ctx, dep.Key)
 	}
-	d.section("Units", t)
-	d.replicasSection(ctx, dep.Key)
 	d.deploymentSecrets(dep, revision)
 	if err := d.methodsSection(ctx, dep.Key); err != nil {
 		return err
@@ -89,11 +93,15 @@ func (d *description) deploymentFields(dep model.Deployment, cause string, ways 
 		rollout = RolloutText(dep, cause) + ", since " + d.when(&dep.RolloutStatus.Since)
 	}
 	next := ways
-	if !WaitsForObjects(dep) || len(ways) == 0 {
+	if !WaitsForObjects(dep) && dep.Sites() == nil || len(ways) == 0 {
 		next = []string{RolloutNext(dep)}
 	}
+	places := placesText(dep.PlacedOn)
+	if sites := dep.Sites(); sites != nil {
+		places = sites.String()
+	}
 	fields := []string{"Deployment", dep.Key, "Package", dep.PackageName, "Class", dep.ClassKey,
-		"Condition", ConditionText(dep), "Why", dep.Summary().Why, "Environments", strings.Join(dep.TargetEnvs, ", "), "Placed in", placesText(dep.PlacedOn),
+		"Condition", ConditionText(dep), "Why", dep.Summary().Why, "Environments", strings.Join(dep.TargetEnvs, ", "), "Placed in", places,
 		"Requirements", requirementsText(dep.NFRRequirements), "Availability", availability,
 		"Generation", metaText(dep.Meta), "Observed", observed, "Rollout", rollout, "Next", next[0]}
 	for _, way := range next[1:] {
@@ -269,6 +277,10 @@ func requirementsText(r model.NFRRequirements) string {
 func objectsFields(d model.Deployment) []string {
 	save := "to save them: oprc-pm objects export " + d.Key + " -f FILE"
 	switch {
+	case d.Sites() != nil && d.VolumeClaim != "":
+		return []string{"Objects", "each site has its own, on claim " + d.VolumeClaim, "", save + " --cluster SITE"}
+	case d.Sites() != nil && d.Status.ObjectPlaces > 0:
+		return []string{"Objects", "each site has its own, in memory; they end with the pod of its data grid", "", save + " --cluster SITE"}
 	case d.VolumeClaim != "":
 		return []string{"Objects", "on claim " + d.VolumeClaim + ", which outlives the pods and the deployment", "", save}
 	case d.Status == nil || d.Status.ObjectPlaces == 0:

@@ -58,3 +58,14 @@ func consequence(dep model.Deployment, units []model.UnitStatus, cluster, status
 	}
 	return "units move away after crm.failover.toleration in this state"
 }
+
+// sitesSection lists the worst sites of a deployment that runs everywhere, if any is in trouble.
+func (d *description) sitesSection(dep model.Deployment) {
+	t := cli.Table{Header: []string{"CLUSTER", "STATE", "WHY"}}
+	for _, site := range dep.Sites().Worst {
+		t.Rows = append(t.Rows, []string{cli.Cell(site.Cluster), cli.Cell(string(site.State)), cli.Cell(site.Why)})
+	}
+	if len(t.Rows) > 0 {
+		d.section("Worst sites (oprc-pm get units --deployment "+dep.Key+" lists all units)", t)
+	}
+}

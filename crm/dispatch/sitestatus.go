@@ -1,0 +1,111 @@
+package dispatch
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// countSites replaces the parts of a status that list clusters, or that one site would decide for all.
+func (o observer) countSites(observed *model.DeploymentObserved) {
+	clusters := o.desired.selected()
+	for _, u := range o.records {
+		if o.desired.deleting || u.Phase != model.UnitDeleting {
+			clusters = append(clusters, u.Cluster)
+		}
+	}
+	slices.Sort(clusters)
+	counts, worst := &model.SiteCounts{}, model.DeploymentRunning
+	var serves, down bool
+	for _, cluster := range slices.Compact(clusters) {
+		state, why := o.siteState(cluster)
+		counts.Total++
+		*counts.Of(state)++
+		if why != "" {
+			counts.Worst = append(counts.Worst, model.SiteTrouble{Cluster: cluster, State: state, Why: why})
+		}
+		runs, broke := runsIn(o.records, cluster), state == model.SiteFailing && !isNewcomer(o.records, cluster)
+		serves = serves || runs
+		down = down || broke && !runs && slices.ContainsFunc(unitsIn(o.records, cluster), func(u model.UnitStatus) bool { return u.Phase == model.UnitDown })
+		if broke || state == model.SiteChanging || state == model.SiteWaiting {
+			worst = model.DeploymentDeploying
+		}
+	}
+	order := []model.SiteState{model.SiteFailing, model.SiteHeld, model.SiteWaiting, model.SiteOffline}
+	slices.SortStableFunc(counts.Worst, func(a, b model.SiteTrouble) int { return slices.Index(order, a.State) - slices.Index(order, b.State) })
+	counts.Worst = counts.Worst[:min(len(counts.Worst), model.MaxWorstSites)]
+	switch p := o.progress; {
+	case o.desired.deleting:
+		worst = model.DeploymentDeleted
+	case down, !serves && counts.Changing == 0 && (counts.Total == 0 || observed.Condition == model.DeploymentDown):
+		worst = model.DeploymentDown
+	case !serves, p == nil, p.Phase != model.RolloutComplete, p.Generation != observed.ObservedGeneration:
+		worst = model.DeploymentDeploying
+	}
+	s := observed.Status
+	observed.Condition, s.Sites, s.ReplicationFactor = worst, counts, 1
+	s.SelectedEnvs, s.HeldIn, s.AchievedQuorumAvailability = nil, nil, nil
+	for i, c := range observed.Conditions {
+		if c.Type == ConditionReady && !o.desired.deleting && !o.desired.unplanned && !o.givenUp() {
+			if c = verdict(c.Type, model.ConditionTrue, "Running", "%s", counts); worst != model.DeploymentRunning {
+				c.Status, c.Reason = model.ConditionFalse, "UnitsNotRunning"
+			}
+			c.LastTransitionTime = transitionTime(o.stored.deployment.Conditions, c, o.now)
+			observed.Conditions[i] = c
+		}
+	}
+}
+
+// siteState returns the state of a site. why is empty unless the site belongs among the worst.
+func (o observer) siteState(cluster string) (state model.SiteState, why string) {
+	p, there := &o.desired.plan, unitsIn(o.records, cluster)
+	planned := p.UnitIn(cluster)
+	_, atStake := p.StakeIn(cluster)
+	at := slices.IndexFunc(there, func(u model.UnitStatus) bool {
+		return planned != nil && u.ID == planned.ID && u.Content() == planned.Content()
+	})
+	switch {
+	case o.isOffline(cluster):
+		return model.SiteOffline, cmp.Or(o.outage(cluster), &outage{}).text(o.cfg.CalmPeriod)
+	case o.desired.deleting:
+		return model.SiteChanging, ""
+	case planned == nil && !o.desired.unplanned:
+		return model.SiteHeld, "it no longer matches, and its unit stays until a user allows the loss of objects"
+	case atStake:
+		return model.SiteHeld, "the change would lose its objects"
+	case slices.Contains(p.Blocked, cluster):
+		return model.SiteHeld, "its secrets need access to Kubernetes"
+	case at >= 0:
+		return o.unitState(there[at], there)
+	case len(there) == 0:
+		return model.SiteWaiting, "it gets its unit when the rollout goes on"
+	}
+	// Only older units are there.
+	old := there[max(0, slices.IndexFunc(there, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning }))]
+	if state, why = o.unitState(old, nil); state == model.SiteRunning && !o.desired.unplanned {
+		state = model.SiteWaiting
+	}
+	return state, why
+}
+
+// unitState is siteState for a site that answers, by one of its units.
+func (o observer) unitState(u model.UnitStatus, there []model.UnitStatus) (model.SiteState, string) {
+	deadline := cmp.Or(o.stored.deployment.Rollout, &model.Rollout{}).ProgressDeadline.Or(o.cfg.ProgressDeadline)
+	switch {
+	case u.FailsCheck:
+		return model.SiteFailing, "it fails the rollout's check"
+	case u.Phase == model.UnitRunning && u.Runs == "" && !o.desired.plan.OldAnswers(u, there):
+		return model.SiteRunning, ""
+	case u.Reason == model.ReasonObjectsAtStake:
+		return model.SiteHeld, u.Message
+	case u.Failing(), isRefused(u), o.now.Sub(u.LastTransitionTime) >= deadline:
+		return model.SiteFailing, cmp.Or(u.LastError, u.Message, "its unit does not run")
+	}
+	return model.SiteChanging, ""
+}
+
+func (in input) isOffline(cluster string) bool {
+	offline, _ := in.site(cluster)
+	return offline
+}

@@ -1,0 +1,158 @@
+package plan
+
+import (
+	"crypto/sha256"
+	"slices"
+	"strings"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Everywhere reports whether the plan is for placement.everywhere. Its units are then sorted by cluster, and
+// it has no places.
+func (p *Plan) Everywhere() bool { return p.Selection != "" }
+
+// UnitIn returns the planned unit of a cluster, or nil.
+func (p *Plan) UnitIn(cluster string) *model.DeploymentUnit {
+	at := 0
+	if p.Everywhere() {
+		at, _ = slices.BinarySearchFunc(p.Units, cluster, func(u model.DeploymentUnit, name string) int { return strings.Compare(u.TargetCluster, name) })
+	} else {
+		at = slices.IndexFunc(p.Units, func(u model.DeploymentUnit) bool { return u.TargetCluster == cluster })
+	}
+	if at < 0 || at == len(p.Units) || p.Units[at].TargetCluster != cluster {
+		return nil
+	}
+	return &p.Units[at]
+}
+
+// leavesAlone reports whether a site is out of the plan because the site has changed, not the deployment.
+func (p *Plan) leavesAlone(cluster string) bool {
+	return p.Everywhere() && !p.reselects && p.UnitIn(cluster) == nil
+}
+
+// ChangeWaits reports whether a change of the deployment waits because of objects. A site that leaves by
+// itself holds up no change.
+func (p *Plan) ChangeWaits() bool {
+	return slices.ContainsFunc(p.Stakes, func(s Stake) bool { return !p.leavesAlone(s.Cluster) })
+}
+
+// HoldsAll reports whether no cluster may get a new unit until a user allows the loss of objects. The new unit
+// would begin on an empty volume, or the selector may be mistyped.
+func (p *Plan) HoldsAll() bool {
+	if p.Everywhere() {
+		return p.dropsSites
+	}
+	_, held := p.VolumeStake()
+	return held
+}
+
+// makeEverywhere plans a unit for each cluster that matches. Each unit is planned as if it were the only one.
+func makeEverywhere(in Input, class model.Class) (Plan, error) {
+	d, onVolume := &in.Deployment, class.StateSpec != nil && class.StateSpec.Persistent
+	if err := refuseEverywhere(&in, class, onVolume); err != nil {
+		return Plan{}, err
+	}
+	functions, err := resolveFunctions(d, &in.Package, class)
+	if err != nil {
+		return Plan{}, err
+	}
+	functions, d.PlacedOn = in.rewordFunctions(functions), nil
+	w := newWork(&in, class, onVolume)
+	defer w.release()
+	w.secrets = len(secretsOf(d, functions)) > 0
+	var present []string
+	if in.Neighbours != nil {
+		present = in.Neighbours.DeploymentClusters(d.Key)
+	}
+	p := Plan{Selection: selectionOf(d)}
+	p.reselects = p.Selection != d.SiteSelection
+	for _, site := range w.matchingSites(present, &p) {
+		w.places = append(w.places[:0], selection{cluster: site, was: -1, from: -1})
+		w.assignNodeIDs()
+		units, _, least, notes := w.buildUnits(class, functions)
+		p.Units, p.Undetected = append(p.Units, units...), append(p.Undetected, w.undetected()...)
+		p.Requirements.MinScale, p.Requirements.Notes = least, append(p.Requirements.Notes, notes...)
+	}
+	slices.Sort(p.Requirements.Notes)
+	p.Requirements.Clusters, p.Requirements.Notes = len(p.Units), slices.Compact(p.Requirements.Notes)
+	if len(p.Units) == 0 {
+		// The last site may leave, so an empty plan is a plan. But a typo must not stop a class without objects either.
+		if p.Shortfall = "no cluster matches the placement"; len(present) == 0 || p.reselects && !holdsObjects(d, class) {
+			return Plan{Verdicts: p.Verdicts}, Errorf(ReasonNoFit, "%s", p.Shortfall)
+		}
+	}
+	if err := checkSecrets(p.Units, d.Project); err != nil {
+		return Plan{}, err
+	}
+	if !onVolume && d.ODGM != nil && d.ODGM.Volume != nil {
+		p.NoVolume = notPersistent
+	}
+	p.describe(&in, class, functions)
+	return p, nil
+}
+
+// refuseEverywhere returns why a deployment can't be planned for all sites, or nil.
+func refuseEverywhere(in *Input, class model.Class, onVolume bool) error {
+	switch d := &in.Deployment; {
+	case in.narrowed:
+		return errNeedsAll
+	case len(d.PlacedOn) > 0 && d.SiteSelection == "" && d.VolumeClaim == "" && holdsObjects(d, class):
+		return Errorf(ReasonObjectsInMemory, "placement.everywhere can't be turned on while the objects are in memory: export them, delete the deployment, apply it again, and import them")
+	case onVolume && volumeObstacle(in, class) != "":
+		return Errorf(model.ReasonNoVolume, "a persistent class needs a volume at each site, but %s", volumeObstacle(in, class))
+	}
+	return nil
+}
+
+// selectionOf returns a digest of the settings that can remove a site.
+func selectionOf(d *model.Deployment) string {
+	return shortHash(sha256.Sum256(encode(struct {
+		Labels    model.Placement
+		Targets   []string `json:",omitempty"`
+		Available []string `json:",omitempty"`
+	}{model.Placement{Selector: d.Placement.Selector, Requirements: d.Placement.Requirements}, d.TargetEnvs, d.AvailableEnvs}, d.Key)))
+}
+
+// matchingSites returns the clusters that get a unit, and adds the verdicts to p. present are the clusters that
+// have one: a cordon, a full cluster and affinity only keep new units out.
+func (w *work) matchingSites(present []string, p *Plan) (sites []int) {
+	w.readTargets() // a target that is unknown may join later
+	available := w.available()
+	for i := range w.clusters {
+		reason := w.rejectNew(i, true)
+		if _, has := slices.BinarySearch(present, w.clusters[i].Name); has {
+			reason = w.rejectPlaced(i, &model.PlacedCluster{}, "")
+		}
+		v := Verdict{Cluster: w.clusters[i].Name}
+		switch _, offered := slices.BinarySearch(available, i); {
+		case offered && w.candidate(i) && reason == fits:
+			sites, v.Selected, v.Reasons = append(sites, i), true, w.words.only("matches the placement")
+		case !w.in.Explain:
+		case !offered:
+			v.Reasons = w.words.only("not among available_envs")
+		case !w.candidate(i):
+			v.Reasons = w.words.only("not a target")
+		default:
+			v.Reasons = []string{w.because(i, reason)}
+		}
+		if w.in.Explain {
+			p.Verdicts = append(p.Verdicts, v)
+		}
+	}
+	return sites
+}
+
+// siteWays is Ways for a plan that runs everywhere.
+func (p *Plan) siteWays(lose string) (ways []string) {
+	switch {
+	case !p.ChangeWaits():
+		ways = append(ways, "keep the objects: give the site its labels back, or end its drain")
+	case lose == "":
+		ways = append(ways, "drop the change: apply the previous file again")
+	}
+	if lose == "" {
+		lose = "oprc-pm rollout resume " + p.Deployment + " --lose-objects"
+	}
+	return append(ways, "save the objects of each site first: oprc-pm objects export "+p.Deployment+" --cluster "+p.Stakes[0].Cluster+" -f FILE", "lose the objects: "+lose)
+}

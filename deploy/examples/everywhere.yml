@@ -1,0 +1,21 @@
+# yaml-language-server: $schema=http://127.0.0.1:8080/schema.json
+# A class at every site, each with its own objects on its own volume.
+# make run EXAMPLE=deploy/examples/everywhere.yml shows it; docs/everywhere.md is its guide.
+name: shops
+classes:
+  - key: Till
+    state_spec: {persistent: true}
+    function_bindings:
+      - {name: echo, function_key: Till.echo}
+functions:
+  - key: Till.echo
+    provision_config:
+      container_image: ghcr.io/pawissanutt/oaas-rs/echo-fn:dev-alpha
+    config: {HTTP_PORT: "80"}
+deployments:
+  - key: till
+    class_key: Till
+    placement:
+      everywhere: true
+      # selector: {tier: edge}   # without a selector, every cluster matches
+    rollout: {wave: 10%, max_unavailable: 10%}

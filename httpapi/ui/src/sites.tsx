@@ -1,0 +1,47 @@
+import { Named, Why } from "./cells";
+import { type Look, Mark, count, counted, failing, stateLooks } from "./parts";
+import { clusterHref } from "./route";
+import { Table } from "./table";
+import type { SiteCounts, SiteState } from "./types";
+
+// A deployment that runs everywhere counts its sites, and lists only the worst.
+
+export const siteLooks: Record<SiteState, Look> = {
+  failing,
+  held: { word: "Held", sign: "pause", tone: "warn" },
+  offline: { word: "Offline", sign: "question", tone: "warn" },
+  changing: { ...stateLooks.moving, word: "Changing" },
+  waiting: { word: "Waiting", sign: "pause", tone: "busy" },
+  running: stateLooks.running,
+};
+
+export const sitesText = (sites: SiteCounts): string => `${count(sites.running)} of ${counted(sites.total, "site")}`;
+
+/** The number of sites in each state, and the worst ones with their reasons. */
+export function Sites({ of }: { of: SiteCounts }) {
+  const states = (Object.keys(siteLooks) as SiteState[]).filter((state) => of[state]);
+  return (
+    <>
+      <h2>{counted(of.total, "site")}</h2>
+      <p class="tools">
+        {states.map((state) => (
+          <Mark key={state} look={{ ...siteLooks[state], word: `${count(of[state]!)} ${state}` }} />
+        ))}
+      </p>
+      {of.worst && (
+        <Table
+          label="Worst sites"
+          wraps
+          keyOf={(s) => s.cluster}
+          rows={of.worst}
+          columns={[
+            { title: "State", kind: "state", cell: (s) => <Mark look={siteLooks[s.state]} /> },
+            { title: "Worst sites", kind: "name", cell: (s) => <Named name={s.cluster} href={clusterHref(s.cluster)} why={s.why} /> },
+            { title: "Why", kind: "why", cell: (s) => <Why text={s.why} /> },
+          ]}
+        />
+      )}
+      <h2>All sites</h2>
+    </>
+  );
+}
