@@ -55,6 +55,8 @@ var experiments = []struct {
 		"initial convergence", "calls for a deployment with named targets, large over small", "time to RUNNING beside a Kubernetes that hangs, over without",
 	}},
 	{"agents", smokeAgents(), suiteAgents(), []string{agentsBack, agentMemory, agentInvoke}},
+	{"watched", smokeWatched(), suiteWatched(), []string{watchedRest, watchedConverge, watchedCrash}},
+	{"everywhere", smokeEverywhere(), suiteEverywhere(), []string{everywhereMemory, "Raft log for a rollout, large over small"}},
 	{"package", smokePackage(), suitePackage(), []string{"CPU for apply, large"}},
 	{"restart", RestartOptions{Packages: 200, Bytes: 2048, Turns: 1, NoJoin: true, JoinLimit: 1}, DefaultRestartOptions(), []string{
 		"ready after a stop", "ready after a kill", "ready after a loss of power",

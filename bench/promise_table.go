@@ -109,6 +109,19 @@ func fleetPromises() []promiseRow {
 			atMost("an idle agent", 50, "MiB", ofFigure("agents", agentMemory)),
 			atMost("invoke, with 10 ms round trips", 1.5, "× direct", ofFigure("agents", agentInvoke)),
 		}},
+		{"1 node, 200 watched clusters, 600 deployments", "far less than release 0.8, which polls", []promisePart{
+			atMost("CPU at rest", 0.2, "× 0.8", ofFigure("watched", watchedRest)),
+			atLeast("convergence", 1.5, "× 0.8", ofFigure("watched", watchedConverge)),
+			atMost("from a crash to the unit's state", 3, "s", ofFigure("watched", watchedCrash)),
+		}},
+		{"1 node, one class at 500 sites", "13 × at 50 sites; a site does not depend on the others", []promisePart{
+			atMost("first deployment, CPU", 13, "× of 50", ofFigure("everywhere", everywhereCosts[0].Name+ratio)),
+			atMost("first deployment, Raft log", 13, "× of 50", ofFigure("everywhere", everywhereCosts[1].Name+ratio)),
+			atMost("waves of 10 %, CPU", 13, "× of 50", ofFigure("everywhere", everywhereCosts[2].Name+ratio)),
+			atMost("waves of 10 %, Raft log", 13, "× of 50", ofFigure("everywhere", everywhereCosts[3].Name+ratio)),
+			atMost("calls to others for one more site", 0, "calls", ofFigure("everywhere", everywhereOneMore)),
+			atMost("memory", 1024, "MiB", ofFigure("everywhere", everywhereMemory)),
+		}},
 		{"CPU for a package with 1,000 classes and deployments", "13 × with 100", []promisePart{command("apply"), command("plan"), command("diff")}},
 	}
 }

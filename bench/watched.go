@@ -1,0 +1,124 @@
+package bench
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// watchedOptions compares a fleet whose Kubernetes is watched with release 0.8, which polls.
+type watchedOptions struct {
+	whole OrchestrateOptions
+	turns int
+	// baseline is the program of release 0.8, beside this one. If it is empty, this program takes its turns too.
+	baseline string
+}
+
+func suiteWatched() watchedOptions {
+	o := suitePlatform().whole
+	// A unit is polled twice more before it rests. One round of drift takes 30 s.
+	o.Settle, o.Quiet = 25*time.Second, 30*time.Second
+	return watchedOptions{whole: o, turns: 2, baseline: "bench-0.8"}
+}
+
+func smokeWatched() watchedOptions {
+	o := smokePlatform().whole
+	o.Clusters, o.Deployments, o.Settle, o.Quiet = 2, 2, 0, 100*time.Millisecond
+	return watchedOptions{whole: o, turns: 1}
+}
+
+// The figures that have a promise.
+const (
+	watchedRest     = "leader CPU at rest, over that of 0.8"
+	watchedConverge = "convergence, over that of 0.8"
+	watchedCrash    = "from a pod's crash to its unit's record"
+)
+
+// Validate implements Experiment.
+func (o watchedOptions) Validate() error { return o.whole.Validate() }
+
+func (o watchedOptions) describe() Run { return o.whole.describe("watched", o.turns) }
+
+func (o watchedOptions) measure(ctx context.Context, x *experiment) error {
+	programs := []string{x.host.Executable, x.host.Executable}
+	if o.baseline != "" {
+		programs[1] = filepath.Join(filepath.Dir(x.host.Executable), o.baseline)
+	}
+	if _, err := os.Stat(programs[1]); err != nil {
+		x.host.progress("there is no %s to compare with; make bench builds it", programs[1])
+		programs = programs[:1]
+	}
+	var rates, rests [2][]float64
+	var crashes []float64
+	for range o.turns {
+		for i, program := range programs {
+			o.whole.program = program
+			if _, err := x.host.conduct(Run{Name: x.run.Name + ", " + filepath.Base(program)}, func(turn *experiment) error {
+				b, err := turn.startOrchestration(ctx, o.whole)
+				if err == nil {
+					err = b.deploy(ctx)
+				}
+				if err == nil {
+					err = pause(ctx, o.whole.Settle)
+				}
+				if err != nil {
+					return err
+				}
+				cpu, err := b.cpuDuring(func() error { return pause(ctx, o.whole.Quiet) })
+				rates[i], rests[i] = append(rates[i], float64(o.whole.units())/b.run.TurnSeconds), append(rests[i], cpu/o.whole.Quiet.Seconds())
+				for n := 0; err == nil && i == 0 && n < min(5, o.whole.Deployments); n++ {
+					var took time.Duration
+					took, err = b.crash(ctx, deploymentName(n))
+					crashes = append(crashes, took.Seconds())
+				}
+				return err
+			}); err != nil {
+				return err
+			}
+		}
+	}
+	x.figure(Figure{Name: watchedCrash, Value: slices.Max(crashes), Unit: "s", Note: "the longest of " + countText(len(crashes), "time")})
+	for i, suffix := range []string{"", " of 0.8"}[:len(programs)] {
+		x.median(Figure{Name: "convergence" + suffix, Unit: "units/s"}, rates[i])
+		x.median(Figure{Name: "leader CPU at rest" + suffix, Unit: "of a core"}, rests[i])
+	}
+	if len(programs) > 1 {
+		x.median(Figure{Name: watchedConverge, Unit: "×"}, ratios(rates[0], rates[1]))
+		x.median(Figure{Name: watchedRest, Unit: "×"}, ratios(rests[0], rests[1]))
+	}
+	return nil
+}
+
+// cpuDuring returns the processor seconds of the busiest node while do runs, and at least one tick of the clock.
+func (b *orchestration) cpuDuring(do func() error) (float64, error) {
+	before := sampleUsage(b.local.Processes())
+	err := do()
+	_, most := cpuOf(sampleUsage(b.local.Processes()).since(before))
+	return max(most, 0.01), err
+}
+
+// crash crashes a data grid of a deployment, and returns the time until its unit's record shows that.
+func (b *orchestration) crash(ctx context.Context, key string) (time.Duration, error) {
+	path := deploymentsPath + "/" + key + "/units"
+	var before []model.UnitStatus
+	if err := get(ctx, b.local.Addrs()[0], b.host.opTimeout(), path, &before); err != nil {
+		return 0, err
+	}
+	farm, began := newConnection(b.farm.child.ready.HTTPAddr, b.host.opTimeout()), time.Now()
+	defer farm.close()
+	if _, err := farm.call(ctx, fasthttp.MethodPost, "/c/"+before[0].Cluster+"/sim/units/"+before[0].ID+"/crash", nil); err != nil {
+		return 0, err
+	}
+	err := b.until(ctx, "a crash is recorded", 10*time.Millisecond, func(c *connection) (bool, string, error) {
+		var now []model.UnitStatus
+		err := c.getJSON(ctx, path, &now)
+		return err == nil && (now[0].Phase != model.UnitRunning || now[0].GridPod != before[0].GridPod), "", err
+	})
+	return time.Since(began), err
+}
