@@ -126,7 +126,7 @@ func (r *run) due(ctx context.Context, in input, wanted map[storage.UnitRef]mode
 		}
 		if call == callDelete && record.GridPod != "" {
 			next.replacement = in.desired.plan.UnitIn(record.Cluster)
-			next.leavesClaim = next.replacement == nil && d.SiteSelection != "" && servedOnVolume(record) && t.polls == 0
+			next.leavesClaim = (next.replacement == nil || record.Untried) && d.SiteSelection != "" && servedOnVolume(record) && t.polls == 0
 		}
 		if call == callDeploy && r.capabilitiesOf(record.Cluster).Platform {
 			next.unit = in.desired.plan.AsDeployed(unit)

@@ -49,6 +49,9 @@ func decide(in input, h revisionHistory) decision {
 	var p progress
 	if in.desired.plan.Everywhere() {
 		p = in.advanceSites(roll, revision.GoodSince != nil)
+		if in.desired.plan.HoldsAll() {
+			places = in.stored.deployment.PlacedOn // the previous file must find its volume again
+		}
 	} else {
 		p = roll.advance()
 	}

@@ -161,6 +161,12 @@ func (s desiredStep) keptUnits(have []model.UnitStatus, wanted map[storage.UnitR
 			needed[place.Replaces] = true
 		}
 	}
+	serves := func(u model.UnitStatus) bool { return selected[u.Cluster] && u.Phase == model.UnitRunning }
+	if s.plan.Everywhere() && !s.plan.Stateful && len(selected) > 0 && !slices.ContainsFunc(have, serves) {
+		for _, record := range have { // the class moves as a whole, so it must not stop first
+			needed[record.Cluster] = needed[record.Cluster] || !selected[record.Cluster]
+		}
+	}
 	best := map[string]model.UnitStatus{}
 	kept := map[string]string{}
 	for _, record := range have {

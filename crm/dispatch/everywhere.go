@@ -24,6 +24,8 @@ func (in input) markUntried(units []model.UnitStatus) {
 		if _, old := findUnit(in.units, refOf(*u)); !old {
 			u.Untried = in.isNewcomer(u.Cluster)
 		}
+		// An offline site may match again before its unit is gone. It returns as a newcomer all the same.
+		u.Untried = u.Untried || u.Phase == model.UnitDeleting && in.desired.plan.UnitIn(u.Cluster) == nil
 	}
 }
 
@@ -61,9 +63,11 @@ func (in input) advanceSites(r rollout, good bool) progress {
 	goesOn := p.status.Phase == model.RolloutProgressing
 	for _, c := range all {
 		newcomer := in.isNewcomer(c.cluster)
-		safe := good || p.status.Phase == model.RolloutComplete || goesOn && p.status.Reason != model.RolloutFailing && (c.canary || !r.unapproved)
+		proven := good || p.status.Phase == model.RolloutComplete
+		// A site whose old unit has just ended for its successor is in the middle of its wave.
+		emptied := !newcomer && c.stage == stageEmpty && goesOn && (c.canary || !r.unapproved)
 		switch {
-		case (newcomer || c.stage == stageEmpty) && safe && !c.offline && !c.held:
+		case (newcomer && proven || emptied) && !c.offline && !c.held:
 			p.start[c.cluster] = true
 		case newcomer && !goesOn:
 			delete(p.start, c.cluster)
@@ -81,7 +85,8 @@ func (in input) standsAside(r rollout, good bool) func(clusterState) bool {
 	others := slices.ContainsFunc(r.clusters, hopeful)
 	late := r.count(stageFresh) > 0 && (r.carried(model.RolloutFailed) || r.stalled(model.RolloutChanging) >= r.limit())
 	return func(c clusterState) bool {
-		return in.isNewcomer(c.cluster) && !c.canary && (good || late || veterans && r.revision > 1 || others && !hopeful(c))
+		needsApproval := r.unapproved && c.waits()
+		return in.isNewcomer(c.cluster) && !c.canary && !needsApproval && (good || late || veterans && r.revision > 1 || others && !hopeful(c))
 	}
 }
 

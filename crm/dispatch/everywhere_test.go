@@ -244,6 +244,7 @@ func TestAReturningSiteNeedsItsPartitions(t *testing.T) {
 		two := atEdge("edge", nil)
 		two.ODGM = &model.ODGMDataSpec{PartitionCount: new(uint32(2))}
 		w.runWithObjects(two)
+		w.setOffline("c", true)
 		w.label("closed", "c")
 		w.settlesAt("RUNNING Complete 2 of 2 sites")
 		w.put(atEdge("edge", nil))
@@ -251,6 +252,8 @@ func TestAReturningSiteNeedsItsPartitions(t *testing.T) {
 		w.allow()
 		w.settlesAt("RUNNING Complete 2 of 2 sites")
 		w.label("edge", "c")
+		w.settlesAt("RUNNING Complete 2 of 3 sites; 1 offline")
+		w.setOffline("c", false)
 		d := w.settlesAt("RUNNING Complete 2 of 3 sites; 1 held")
 		contains(t, d.Summary().Why, "2 partitions")
 		w.put(two)
@@ -265,7 +268,9 @@ func TestEverywhereKeepsAVolume(t *testing.T) {
 		w.running()
 		before := w.unitIn("a")
 		w.put(atEdge("cloud", nil))
-		w.settlesAt("DEPLOYING Paused 0 of 1 site; 1 held")
+		if d := w.settlesAt("DEPLOYING Paused 0 of 1 site; 1 held"); len(d.PlacedOn) != 1 {
+			t.Errorf("got the places %v while the change is held, want that of the volume", d.PlacedOn)
+		}
 		w.runWithObjects(atEdge("edge", nil))
 		w.put(cart("a"))
 		contains(t, w.atStake(), "b, c")
@@ -287,5 +292,57 @@ func TestEverywhereIsRefusedForObjectsInMemory(t *testing.T) {
 		if s, _ := w.situation("cart"); condition(t, s.deployment, ConditionPlanned).Reason != plan.ReasonObjectsInMemory || len(s.units) != 1 || s.units[0].Phase != model.UnitRunning {
 			t.Errorf("got %+v and %+v, want no plan, and the unit as it was", s.deployment.Conditions, s.units)
 		}
+	})
+}
+
+func TestAPilotProvesARevisionForNewSites(t *testing.T) {
+	for want, rollout := range map[string]*model.Rollout{
+		"DEPLOYING Paused 1 of 3 sites; 2 waiting":            {Canary: &[]string{"a"}},
+		"DEPLOYING Failed 0 of 3 sites; 1 failing, 2 waiting": {Check: &model.RolloutCheck{Method: "add"}},
+	} {
+		t.Run(want, func(t *testing.T) {
+			withSites(t, persistent("img:1"), func(_ *testing.T, w *world) {
+				d := atEdge("edge", rollout)
+				d.TargetEnvs = []string{"a"}
+				w.put(d)
+				w.settlesAt("RUNNING Complete 1 of 1 site")
+				w.sims["a"].SetFaults(sim.Faults{Units: []sim.UnitFault{{Image: "img:2", MethodsThrow: "no"}}})
+				p := persistent("img:2")
+				d.TargetEnvs, d.Functions = nil, p.FunctionsOf("Cart")
+				w.put(d)
+				w.settlesAt(want)
+			})
+		})
+	}
+}
+
+func TestAPermissionOutlastsANewSite(t *testing.T) {
+	withSites(t, twoRoutes("img:1"), func(_ *testing.T, w *world) {
+		w.runWithObjects(atEdge("edge", nil))
+		w.edit("a", func(c *model.Cluster) { c.Cordoned = true })
+		w.setOffline("c", true)
+		w.putPackage(persistent("img:2"))
+		w.atStake()
+		w.allow()
+		until(w.t, "the cordoned site's unit is being deleted", func() bool { return w.unitIn("a").Phase == model.UnitDeleting })
+		w.label("edge", "d")
+		w.settlesAt("RUNNING Complete 3 of 4 sites; 1 offline")
+		w.setOffline("c", false)
+		w.settlesAt("RUNNING Complete 4 of 4 sites")
+	})
+}
+
+func TestAClassWithoutObjectsRunsUntilASiteDoes(t *testing.T) {
+	p := shop("img:1")
+	p.Classes[0].FunctionBindings[0].Stateless = true
+	withSites(t, p, func(t *testing.T, w *world) {
+		w.put(cart("d"))
+		w.running()
+		w.put(atEdge("edge", &model.Rollout{Paused: true}))
+		if w.settlesAt("DEPLOYING Paused 0 of 4 sites; 4 waiting"); len(w.sims["d"].Units()) != 1 {
+			t.Error("the class runs nowhere")
+		}
+		w.put(atEdge("edge", nil))
+		w.settlesAt("RUNNING Complete 3 of 3 sites")
 	})
 }

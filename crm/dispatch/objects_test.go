@@ -22,10 +22,13 @@ func keeping(image string) model.Package {
 func (w *world) allow() {
 	w.t.Helper()
 	s, _ := w.situation("cart")
-	made, err := plan.Make(w.leader().PlanInput(s.deployment, *s.pkg))
+	in := w.leader().PlanInput(s.deployment, *s.pkg)
+	in.Have = s.units
+	made, err := plan.Make(in)
 	if err != nil {
 		w.t.Fatal(err)
 	}
+	made = plan.Keep(made, s.units, w.leader().newRun(0).capabilitiesOf)
 	d := s.deployment
 	d.AllowLoss(made.Allowance(d.Generation))
 	w.put(d)

@@ -121,6 +121,7 @@ func (r *run) planner(ctx context.Context, s storedState, shardType, noVolume st
 		d := s.deployment
 		d.AvoidedClusters = avoided
 		in := r.inputWithoutClusters(d, *s.pkg)
+		in.Have = s.units
 		in.ShardType, in.Before, in.NoVolume, in.FoundInMemory = shardType, s.revision, cmp.Or(noVolume, in.NoVolume), inMemory
 		made, err := r.makePlan(in)
 		if err == nil {

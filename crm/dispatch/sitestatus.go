@@ -70,6 +70,8 @@ func (o observer) siteState(cluster string) (state model.SiteState, why string) 
 		return model.SiteOffline, cmp.Or(o.outage(cluster), &outage{}).text(o.cfg.CalmPeriod)
 	case o.desired.deleting:
 		return model.SiteChanging, ""
+	case planned == nil && !o.desired.unplanned && len(p.Stakes) == 0:
+		return model.SiteWaiting, ""
 	case planned == nil && !o.desired.unplanned:
 		return model.SiteHeld, "it no longer matches, and its unit stays until a user allows the loss of objects"
 	case atStake:

@@ -61,9 +61,9 @@ func makeEverywhere(in Input, class model.Class) (Plan, error) {
 	w := newWork(&in, class, onVolume)
 	defer w.release()
 	w.secrets = len(secretsOf(d, functions)) > 0
-	var present []string
-	if in.Neighbours != nil {
-		present = in.Neighbours.DeploymentClusters(d.Key)
+	present := map[string]bool{}
+	for i := range in.Have {
+		present[in.Have[i].Cluster] = true
 	}
 	p := Plan{Selection: selectionOf(d)}
 	p.reselects = p.Selection != d.SiteSelection
@@ -116,12 +116,12 @@ func selectionOf(d *model.Deployment) string {
 
 // matchingSites returns the clusters that get a unit, and adds the verdicts to p. present are the clusters that
 // have one: a cordon, a full cluster and affinity only keep new units out.
-func (w *work) matchingSites(present []string, p *Plan) (sites []int) {
+func (w *work) matchingSites(present map[string]bool, p *Plan) (sites []int) {
 	w.readTargets() // a target that is unknown may join later
 	available := w.available()
 	for i := range w.clusters {
 		reason := w.rejectNew(i, true)
-		if _, has := slices.BinarySearch(present, w.clusters[i].Name); has {
+		if present[w.clusters[i].Name] {
 			reason = w.rejectPlaced(i, &model.PlacedCluster{}, "")
 		}
 		v := Verdict{Cluster: w.clusters[i].Name}
@@ -141,6 +141,11 @@ func (w *work) matchingSites(present []string, p *Plan) (sites []int) {
 		}
 	}
 	return sites
+}
+
+// sitesDigest identifies what the plan asks of each site, whichever sites there are.
+func (p *Plan) sitesDigest() string {
+	return shortHash(sha256.Sum256(encode([]any{p.Template, p.Selection, p.Volume()}, p.Deployment)))
 }
 
 // siteWays is Ways for a plan that runs everywhere.

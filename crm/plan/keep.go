@@ -205,14 +205,17 @@ func (p Plan) Renames() bool {
 // plan to lose objects. It applies only to this exact plan and to existing units. It does not cover
 // objects that are stored in other units during or after the rollout.
 func (p Plan) Allowance(generation uint64) string {
+	if p.Everywhere() && slices.ContainsFunc(p.Stakes, func(s Stake) bool { return p.UnitIn(s.Cluster) != nil }) {
+		return fmt.Sprintf("%s.%s@%d", p.digest(), p.sitesDigest(), generation)
+	}
 	return fmt.Sprintf("%s@%d", p.digest(), generation)
 }
 
-// allowedBy returns the generation up to which an allowance permits losing units.
-func (p Plan) allowedBy(allowance string) uint64 {
-	digest, text, _ := strings.Cut(allowance, "@")
+// allowedBy returns the generation up to which an allowance permits losing units, if it has the digest.
+func allowedBy(allowance, digest string) uint64 {
+	digests, text, _ := strings.Cut(allowance, "@")
 	generation, err := strconv.ParseUint(text, 10, 64)
-	if err != nil || digest != p.digest() {
+	if err != nil || !slices.Contains(strings.Split(digests, "."), digest) {
 		return 0
 	}
 	return generation
@@ -220,7 +223,8 @@ func (p Plan) allowedBy(allowance string) uint64 {
 
 // Allows reports whether the objects of a unit may be lost.
 func (p Plan) Allows(record model.UnitStatus) bool {
-	return p.Allowed > 0 && record.Generation <= p.Allowed
+	return p.Allowed > 0 && record.Generation <= p.Allowed ||
+		p.allowedInSites > 0 && record.Generation <= p.allowedInSites && p.UnitIn(record.Cluster) != nil
 }
 
 // digest identifies a plan by the content and cluster of each unit.

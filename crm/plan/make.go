@@ -106,8 +106,8 @@ func (p *Plan) describe(in *Input, class model.Class, functions []model.Function
 	p.Grid, p.Bindings = d.ODGM, namesOf(class.FunctionBindings)
 	p.ShardType, p.Avoided = in.ShardType, d.AvoidedClusters
 	p.Deployment, p.Class, p.Stateful = d.Key, d.PackageName+"."+d.ClassKey, holdsObjects(d, class)
-	if d.Rollout != nil {
-		p.Allowed = p.allowedBy(d.Rollout.LoseObjects)
+	if d.Rollout != nil && d.Rollout.LoseObjects != "" {
+		p.Allowed, p.allowedInSites = allowedBy(d.Rollout.LoseObjects, p.digest()), allowedBy(d.Rollout.LoseObjects, p.sitesDigest())
 	}
 }
 

@@ -16,6 +16,8 @@ type Input struct {
 	// Before is the deployment's newest revision, or nil. Settings that have not changed since are
 	// planned exactly as written there.
 	Before *model.Revision
+	// Have are the recorded units. They take the place of PlacedOn if the deployment runs everywhere.
+	Have []model.UnitStatus
 	// Clusters that exist, sorted by name.
 	Clusters []Cluster
 	// Neighbours reports where other deployments run; nil means nowhere.
@@ -171,6 +173,8 @@ type Plan struct {
 	// that another one is recorded, and dropsSites that this removes sites with objects; Keep fills that in.
 	Selection             string
 	reselects, dropsSites bool
+	// allowedInSites is Allowed for the sites that stay. It outlasts the coming and going of other sites.
+	allowedInSites uint64
 }
 
 // Requirements is the planner's interpretation of the deployment's non-functional requirements.

@@ -360,7 +360,7 @@ crm:
   # a CRM is called over HTTP until it turns out to speak gRPC, and always over gRPC after that.
   # CRM_DEFAULT_PROTOCOL.
   default_protocol: auto
-  # Each CRM is probed at this interval. A failed probe is retried after a second.
+  # Each CRM is probed at this interval, and a site five times less often. A failed probe is retried after a second.
   # CRM_HEALTH_CHECK_INTERVAL.
   health_check_interval: 3s
   # This setting is accepted but has no effect: health responses come from the probes.
@@ -405,7 +405,7 @@ crm:
     recovery: 30s
   # Drift detection compares the units in each CRM with the recorded ones.
   drift:
-    # Each cluster is checked for drift at this interval.
+    # Each cluster is checked for drift at this interval, and a site ten times less often.
     interval: 30s
     # Sets what happens to orphans, which are units that the control plane has no record of:
     # report, adopt (adopts those that a deployment needs and reports the rest) or remove (removes

@@ -15,7 +15,7 @@ type CRM struct {
 	// This protocol is used for clusters that do not set their own: http, grpc or auto. With auto,
 	// a CRM is called over HTTP until it turns out to speak gRPC, and always over gRPC after that.
 	DefaultProtocol Protocol `yaml:"default_protocol" default:"auto" must:"http|grpc|auto|" env:"CRM_DEFAULT_PROTOCOL"`
-	// Each CRM is probed at this interval. A failed probe is retried after a second.
+	// Each CRM is probed at this interval, and a site five times less often. A failed probe is retried after a second.
 	HealthCheckInterval time.Duration `yaml:"health_check_interval" default:"3s" must:">0" env:"CRM_HEALTH_CHECK_INTERVAL"`
 	// This setting is accepted but has no effect: health responses come from the probes.
 	HealthCacheTTL time.Duration `yaml:"health_cache_ttl" default:"0s" must:">=0" env:"CRM_HEALTH_CACHE_TTL" ignored:"true"`
@@ -88,7 +88,7 @@ type Failover struct {
 
 // Drift configures how the units in each CRM are compared with the recorded ones.
 type Drift struct {
-	// Each cluster is checked for drift at this interval.
+	// Each cluster is checked for drift at this interval, and a site ten times less often.
 	Interval time.Duration `yaml:"interval" default:"30s" must:">0"`
 	// Sets what happens to orphans, which are units that the control plane has no record of:
 	// report, adopt (adopts those that a deployment needs and reports the rest) or remove (removes

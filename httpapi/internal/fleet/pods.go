@@ -44,6 +44,9 @@ func Logs(rq web.Request) error {
 	if err != nil {
 		return err
 	}
+	if sites := d.Sites(); sites != nil && sites.Total > mostCountedClusters && q.Cluster == "" {
+		return model.Errorf(model.CodeInvalid, "the deployment runs at %d sites: choose one with --cluster (the query parameter cluster)", sites.Total).Because(model.ReasonChooseCluster)
+	}
 	if q.Cluster != "" {
 		if units = slices.DeleteFunc(units, func(u model.UnitStatus) bool { return u.Cluster != q.Cluster }); len(units) == 0 {
 			return model.Errorf(model.CodeNotFound, "deployment %q has no unit in cluster %q", d.Key, q.Cluster)
@@ -69,6 +72,8 @@ func Restart(rq web.Request) error {
 	switch {
 	case slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Volume == nil }):
 		return model.Errorf(model.CodeConflict, "deployment %q keeps its objects in memory, and a restart would lose them; to restart only its functions, run oprc-pm rollout restart %s --functions", d.Key, shell.Quote(d.Key))
+	case d.Sites() != nil && d.Sites().Total > 1:
+		return model.Errorf(model.CodeConflict, "deployment %q has a data grid at each site, and a restart would stop them all at once; delete the data grid's pod at one site with kubectl", d.Key)
 	case len(units) == 0:
 		return model.Errorf(model.CodeConflict, "deployment %q has no data grid", d.Key)
 	}

@@ -116,7 +116,8 @@ func LoseObjects(rq web.Request) error {
 		if err != nil {
 			return model.Errorf(model.CodeConflict, "deployment %q cannot be planned: %v", d.Key, err)
 		}
-		if lost = len(plans.Keep(rq.Node, made, subject, in.Clusters).Stakes) > 0; lost {
+		made = plans.Keep(rq.Node, made, subject, in.Clusters)
+		if lost = len(made.Stakes) > 0; lost {
 			d.AllowLoss(made.Allowance(subject.Deployment.Generation))
 		}
 		return nil

@@ -108,7 +108,7 @@ func Make(rq web.Request, s Subject, explain bool) (Answer, error) {
 // Input returns the input from which the dispatcher would plan a deployment.
 func Input(node *web.Node, subject Subject) plan.Input {
 	in := node.PlanInput(subject.Deployment, subject.pkg)
-	in.Before = subject.Before
+	in.Before, in.Have = subject.Before, subject.Have
 	return in
 }
 

@@ -73,7 +73,7 @@ export function Logs(props: { name: string; clusters: string[] }) {
 function Lines({ name, clusters }: { name: string; clusters: string[] }) {
   const [grid, setGrid] = useState(route.value.query.has("grid"));
   const [previous, setPrevious] = useState(false);
-  const [cluster, setCluster] = useState(route.value.query.get("cluster") ?? "");
+  const [cluster, setCluster] = useState(route.value.query.get("cluster") ?? (clusters.length > 10 ? clusters[0]! : ""));
   const { logs, error, retry } = useLogs(`${deploymentPath(name, "logs")}?data_grid=${grid}&previous=${previous}${cluster && "&cluster=" + encodeURIComponent(cluster)}`);
   // The box follows new lines unless the reader has scrolled up.
   const box = useRef<HTMLPreElement>(null);

@@ -68,12 +68,12 @@ function Question({ kind, name, path, query = "", shown, command, next, inUse, c
           )}
           <p class={value.units > 0 ? "reason bad" : undefined}>
             {value.units > 0
-              ? `This stops ${counted(value.units, "unit")} in ${value.clusters.length > mostNamed ? counted(value.clusters.length, "cluster") : value.clusters.join(", ")}.${!value.claims ? " The objects there are lost." : value.units > value.claims.length ? " The objects in memory are lost." : ""}`
+              ? `This stops ${counted(value.units, "unit")} in ${value.clusters.length > mostNamed ? counted(value.clusters.length, "cluster") : value.clusters.join(", ")}.${!value.claims ? " The objects there are lost." : value.units > value.claims.length ? " Any objects in memory are lost." : ""}`
               : "No running units are affected."}
           </p>
           {value.claims && (
             <p>
-              Objects on volumes stay. To delete them too: <code>kubectl delete pvc {[...new Set(value.claims)].join(" ")}</code>
+              Objects on volumes stay. To delete them too: <code>kubectl delete pvc {value.claims.join(" ")}</code>
             </p>
           )}
           {value.message && <p class="note">{value.message}.</p>}

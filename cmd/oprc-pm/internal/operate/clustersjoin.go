@@ -31,10 +31,10 @@ func (p commands) clustersJoinCommand() *cobra.Command {
 manifests for kubectl apply -f -. The agent dials out, so the site needs no open port, and
 the control plane gets no credential of the site. The output holds the token.
 
-A new cluster has weight 0: it gets only the deployments that name it. For a registered
-cluster, the present token or direct connection stays until the new agent has connected.
-No pod of a class restarts. Run the command again, with the same flags, to replace the
-token or to upgrade the agent.`,
+A new cluster has weight 0: it gets only the deployments that name it or run everywhere.
+For a registered cluster, the present token or direct connection stays until the new agent
+has connected. No pod of a class restarts. Run the command again, with the same flags, to
+replace the token or to upgrade the agent.`,
 		Example: `  oprc-pm clusters join edge-1 --namespace oaas | kubectl --context edge-1 apply -f -
   oprc-pm clusters join edge-2 --namespace oaas --label tier=edge --public-url https://pm.example.com > edge-2.yaml
   oprc-pm clusters join edge-1 --revoke`,

@@ -18,6 +18,7 @@ func (l *load) judgeFleet(ctx context.Context) error {
 	wanted, units := map[string]bool{}, map[string]int{}
 	for _, s := range c.sites {
 		wanted[s.name], units[s.name] = true, 1 // site.judge has called that unit
+		wanted[everywhereKey], units[everywhereKey] = true, len(c.sites)
 	}
 	for _, d := range l.deployments {
 		for key := range d.present {

@@ -23,13 +23,15 @@ import (
 
 const (
 	siteCount, httpsPort = 2, 8443
+	everywhereKey        = "everywhere"
 	// siteLimit allows an agent to notice a dead tunnel and to wait out its longest pause, and the leader to
 	// carry out the last change.
 	siteLimit = 90 * time.Second
 )
 
 // site is a simulated platform with an agent, on its own host. The platform listens only on that host's
-// loopback. It runs one class with objects in memory, in a deployment that has the site's name.
+// loopback. It runs one class with objects in memory, in a deployment that has the site's name. It also runs
+// the deployment everywhereKey on a volume; the first site's deployer changes that.
 type site struct {
 	name  string
 	host  *fabric.Host
@@ -37,8 +39,8 @@ type site struct {
 	// The deployer writes image, the class's newest one, and fault. The judge reads them while clients pause.
 	image string
 	fault error
-	// calls is the count in an object of the class, as the judge last saw it.
-	calls int
+	// calls is the count in an object of each deployment, as the judge last saw it.
+	calls map[string]int
 }
 
 // secureAPI creates one certificate for all servers, and returns the settings that use it.
@@ -56,13 +58,13 @@ func (c *cluster) secureAPI() (string, error) {
 
 // addSite joins a site, and keeps its processes running.
 func (c *cluster) addSite(ctx context.Context, i int) (err error) {
-	s := &site{name: fmt.Sprint("site-", i)}
+	s := &site{name: fmt.Sprint("site-", i), calls: map[string]int{}}
 	if s.host, err = c.fabric.Add(s.name); err != nil {
 		return err
 	}
 	var ticket model.JoinTicket
 	if err := until(ctx, readyLimit, s.name+" joins", func() error {
-		return c.postJSON(ctx, c.servers[0], "/api/v1/clusters/"+s.name+"/agent", `{"namespace":"`+s.name+`"}`, &ticket)
+		return c.postJSON(ctx, c.servers[0], "/api/v1/clusters/"+s.name+"/agent", `{"namespace":"`+s.name+`","labels":{"kind":"site"}}`, &ticket)
 	}); err != nil {
 		return err
 	}
@@ -97,12 +99,21 @@ func (s *site) deploy(ctx context.Context, l *load, id int, random *rand.Rand) {
 	d := &deployer{load: l, id: id, random: random}
 	l.open.RLock()
 	_, s.fault = l.insist(ctx, random, http.MethodPut, "/api/v1/packages/counter", s.name, strings.Replace(packageOf("counter", "1"), `"stateless":true`, `"stateless":false`, 1))
+	first := s == l.cluster.sites[0]
+	if first && s.fault == nil {
+		_, s.fault = l.insist(ctx, random, http.MethodPut, "/api/v1/packages/till", everywhereKey,
+			strings.NewReplacer(`"stateless":true`, `"stateless":false`, `"key":"A",`, `"key":"A","state_spec":{"persistent":true},`).Replace(packageOf("till", "1")))
+	}
 	l.open.RUnlock()
 	for ctx.Err() == nil && s.fault == nil {
 		l.open.RLock()
 		s.image = fmt.Sprint("example.com/f:", d.sent)
 		d.do(ctx, http.MethodPost, "", fmt.Sprintf(`{"key":%[1]q,"package_name":"counter","class_key":"A","target_envs":[%[1]q],`+
 			`"functions":[{"function_key":"A.f","provision_config":{"container_image":%[2]q}}]}`, s.name, s.image), 0)
+		if first {
+			d.do(ctx, http.MethodPost, "", fmt.Sprintf(`{"key":%q,"package_name":"till","class_key":"A","placement":{"everywhere":true,"selector":{"kind":"site"}},`+
+				`"functions":[{"function_key":"A.f","provision_config":{"container_image":%q}}]}`, everywhereKey, s.image), 0)
+		}
 		s.fault = errors.Join(d.faults...)
 		l.open.RUnlock()
 		wait.For(ctx, time.Duration(500+random.IntN(3000))*time.Millisecond)
@@ -111,25 +122,31 @@ func (s *site) deploy(ctx context.Context, l *load, id int, random *rand.Rand) {
 
 // judge checks that the newest image answers through every server, and that an object has kept its count.
 func (s *site) judge(ctx context.Context, c *cluster) error {
-	err := s.fault
+	if s.fault != nil {
+		return s.fault
+	}
+	return errors.Join(s.judgeClass(ctx, c, s.name, s.image), s.judgeClass(ctx, c, everywhereKey, c.sites[0].image))
+}
+
+func (s *site) judgeClass(ctx context.Context, c *cluster, key, image string) (err error) {
 	for _, server := range c.servers {
 		if err != nil {
 			break
 		}
 		var lost error
-		err = until(ctx, siteLimit, s.name+" runs the newest image", func() error {
+		err = until(ctx, siteLimit, s.name+" runs the newest image of "+key, func() error {
 			var answer struct {
 				Image string `json:"image"`
 				Calls int    `json:"calls"`
 			}
-			if err := c.postJSON(ctx, server, "/api/v1/deployments/"+s.name+"/invoke/f?object=counter", "", &answer); err != nil {
+			if err := c.postJSON(ctx, server, "/api/v1/deployments/"+key+"/invoke/f?object=counter&cluster="+s.name, "", &answer); err != nil {
 				return err
 			}
-			if answer.Calls <= s.calls {
-				lost = fmt.Errorf("the object at %s counts %d calls, after %d", s.name, answer.Calls, s.calls)
+			if answer.Calls <= s.calls[key] {
+				lost = fmt.Errorf("the object of %s at %s counts %d calls, after %d", key, s.name, answer.Calls, s.calls[key])
 			}
-			if s.calls = answer.Calls; answer.Image != s.image {
-				return fmt.Errorf("%s answers, want %s", answer.Image, s.image)
+			if s.calls[key] = answer.Calls; answer.Image != image {
+				return fmt.Errorf("%s answers, want %s", answer.Image, image)
 			}
 			return nil
 		})
