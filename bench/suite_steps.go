@@ -28,7 +28,7 @@ func suiteSteps() []suiteStep {
 		experimentStep("fleet", 150, 5, suiteFleet(), smokeFleet()),
 		experimentStep("platform", 70, 4, suitePlatform(), smokePlatform()),
 		experimentStep("agents", 150, 6, suiteAgents(), smokeAgents()),
-		experimentStep("watched", 290, 3, suiteWatched(), smokeWatched()),
+		experimentStep("watched", 340, 3, suiteWatched(), smokeWatched()),
 		experimentStep("everywhere", 220, 12, suiteEverywhere(), smokeEverywhere()),
 		experimentStep("package", 40, 4, suitePackage(), smokePackage()),
 		experimentStep("binary", 1, 1, BinaryOptions{}, BinaryOptions{}),

@@ -22,8 +22,8 @@ type watchedOptions struct {
 
 func suiteWatched() watchedOptions {
 	o := suitePlatform().whole
-	// A unit is polled twice more before it rests. One round of drift takes 30 s.
-	o.Settle, o.Quiet = 25*time.Second, 30*time.Second
+	// The leader verifies within a minute that new data grids copy. One round of drift takes 30 s.
+	o.Settle, o.Quiet = time.Minute, 30*time.Second
 	return watchedOptions{whole: o, turns: 2, baseline: "bench-0.8"}
 }
 
@@ -62,10 +62,10 @@ func (o watchedOptions) measure(ctx context.Context, x *experiment) error {
 			if _, err := x.host.conduct(Run{Name: x.run.Name + ", " + filepath.Base(program)}, func(turn *experiment) error {
 				b, err := turn.startOrchestration(ctx, o.whole)
 				if err == nil {
-					err = b.deploy(ctx)
+					err = inOrder(ctx, b.deploy, b.storeObjects)
 				}
 				if err == nil {
-					err = pause(ctx, o.whole.Settle)
+					err = pause(ctx, o.whole.Settle/time.Duration(1+3*i)) // 0.8 verifies nothing
 				}
 				if err != nil {
 					return err
@@ -93,6 +93,20 @@ func (o watchedOptions) measure(ctx context.Context, x *experiment) error {
 		x.median(Figure{Name: watchedRest, Unit: "×"}, ratios(rests[0], rests[1]))
 	}
 	return nil
+}
+
+// storeObjects gives each class an object. Without one, the leader could never verify the copies, and would go
+// on trying.
+func (b *orchestration) storeObjects(ctx context.Context) error {
+	units, err := b.farm.units(ctx, b.host.opTimeout())
+	if err != nil {
+		return err
+	}
+	return forEach(ctx, []string{b.farm.child.ready.HTTPAddr}, b.host.opTimeout(), len(units), func(c *connection, i int) error {
+		u := units[i]
+		_, err := c.call(ctx, fasthttp.MethodPut, "/c/"+u.Cluster+"/sim/objects/"+u.Deployment+".Cart/"+u.Cluster, []byte("1"))
+		return err
+	})
 }
 
 // cpuDuring returns the processor seconds of the busiest node while do runs, and at least one tick of the clock.

@@ -170,6 +170,8 @@ func (p *grpcPool) prepare(state *secretfile.TLSState) (*grpcConn, error) {
 		grpc.WithNoProxy(),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithDisableRetry(),
+		// To size its window, gRPC would follow each answer with a ping, which doubles the packets of a probe.
+		grpc.WithStaticStreamWindowSize(1<<20), grpc.WithStaticConnWindowSize(1<<20),
 		grpc.WithUserAgent(userAgent),
 		grpc.WithMaxHeaderListSize(maxHeaderBytes),
 		grpc.WithIdleTimeout(90*time.Second),

@@ -55,13 +55,13 @@ func (c *platformClient) take(ctx context.Context, step unitphase.Step, f *unitp
 	case unitphase.TakeVolume:
 		f.VolumeObstacle, err = asObstacle(n.TakeVolume(ctx, f.ID, f.Volume()))
 	case unitphase.Begin:
-		err = n.Begin(ctx, f.ID)
+		err = n.Begin(ctx, &f.Pods)
 	case unitphase.Restore:
 		err = n.Restore(ctx, f.ID, f.Wanted.Functions, f.Volume())
 	case unitphase.Protect:
-		err = n.Protect(ctx, f.ID)
+		err = n.Protect(ctx, &f.Pods)
 	case unitphase.WriteNote:
-		err = n.Write(ctx, f.Note)
+		err = n.Write(ctx, &f.Pods, f.Note)
 	case unitphase.VerifyGrid:
 		if f.GridObstacle, err = asObstacle(n.VerifyGrid(ctx, f.ID, f.Record.Volume)); f.GridObstacle == nil && err == nil {
 			f.ClaimDiffers, err = n.ClaimDiffers(ctx, f.Record.Volume)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"math/rand/v2"
+	"sync"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
@@ -15,7 +16,8 @@ import (
 // clusterWatch is the watch of a cluster's Kubernetes. It exists while the cluster has units, and run.mu
 // guards it.
 type clusterWatch struct {
-	stop context.CancelFunc
+	// start is called when the first unit has settled. Units on their way are polled, so their hints are of no use.
+	start, stop func()
 	// live means that every change arrives as a hint.
 	live bool
 	// units is keyed by kube.RuntimeName.
@@ -46,8 +48,7 @@ const (
 	hintBurst = 5
 )
 
-// expectHints registers the unit of a call that is about to start, and starts its cluster's watch. The
-// caller holds mu.
+// expectHints registers the unit of a call that is about to start. The caller holds mu.
 func (r *run) expectHints(ctx context.Context, c unitCall) {
 	cluster, h := c.record.Cluster, &c.cache.hints
 	name := kube.RuntimeName(cmp.Or(c.record.CRMID, c.record.ID))
@@ -59,7 +60,7 @@ func (r *run) expectHints(ctx context.Context, c unitCall) {
 		ctx, stop := context.WithCancel(ctx)
 		w = &clusterWatch{stop: stop, units: map[string]*unitCache{}}
 		r.watches[cluster] = w
-		r.wg.Go(func() { r.runClusterWatch(ctx, cluster, w) })
+		w.start = sync.OnceFunc(func() { r.wg.Go(func() { r.runClusterWatch(ctx, cluster, w) }) })
 	}
 	w.units[name] = c.cache
 	h.deployment, h.name, h.wanted, h.note = c.key, name, c.unit.ID != "", c.note
@@ -149,12 +150,15 @@ func (r *run) hintWait(cluster string, h *unitHints) time.Duration {
 // watchedWait returns the time until the next call for a unit; polled is that time without a watch. The
 // caller holds mu.
 func (r *run) watchedWait(t *unitCache, cluster string, o *callResult, polled time.Duration) time.Duration {
-	h := &t.hints
+	h, hasSettled := &t.hints, o.err == nil && (o.Phase == model.UnitRunning || o.Phase == model.UnitDown)
+	if w := r.watches[cluster]; w != nil && hasSettled {
+		w.start()
+	}
 	if h.calm++; !o.AtRest || !h.covered || h.hinted || t.leaves {
 		h.calm = 0
 	}
 	switch {
-	case h.hinted && o.err == nil && (o.Phase == model.UnitRunning || o.Phase == model.UnitDown):
+	case h.hinted && hasSettled:
 		return min(polled, r.hintWait(cluster, h))
 	case h.calm >= calmLooks:
 		h.resting = true

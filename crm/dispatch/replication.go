@@ -34,6 +34,8 @@ type replication struct {
 	missing string
 	// suspected means that the last look missed an object.
 	suspected bool
+	// notBefore delays the first look at a new deployment.
+	notBefore time.Time
 	// grids holds the process of each unit's data grid, and whether it could be called.
 	grids map[storage.UnitRef]gridState
 	// samples holds what the last look saw.
@@ -141,7 +143,12 @@ func (r *run) lookForCopies(ctx context.Context, in input, d decision) (again ti
 	if state.busy {
 		return 0 // its end queues the deployment
 	}
-	state.follow(grids, now)
+	if isNew(in.stored.deployment) { // its data grids have nothing to compare yet
+		state.notBefore = now.Add(wait.Jitter(r.lookInterval("", 0)*2/3, 0.5))
+	}
+	if state.follow(grids, now); state.due.Before(state.notBefore) && in.stored.deployment.Generation == 1 {
+		state.due = state.notBefore
+	}
 	if len(look.units) < 2 {
 		return 0
 	}

@@ -25,7 +25,7 @@ func TestEndedPodChangesNoAnswer(t *testing.T) {
 		s, n := newAPIServer(t, objects)
 		var all []any
 		note := func(answer ...any) { all = append(all, answer...) }
-		note(n.Protect(t.Context(), "u"))
+		note(n.readAndProtect(t.Context()))
 		note(n.Look(t.Context(), "u", sampleFunctions("x:1")))
 		s.drop("pods/u-odgm-1")
 		note(n.Look(t.Context(), "u", sampleFunctions("x:1")))

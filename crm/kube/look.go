@@ -47,7 +47,13 @@ type State struct {
 	// Grid is the unit's data grid, and Note is the note attached to it.
 	Grid Grid
 	Note Note
+	// seen is what Look has read, or nil if the unit is gone or being deleted. The steps that start a unit use it:
+	// their writes fail if an object has changed since. softened means that all functions have their probes.
+	seen     *unit
+	softened bool
 }
+
+var errBeingDeleted = notYet("the unit is being deleted")
 
 // Grid is the pod of a unit's data grid. A different pod, or a higher restart count, means that it
 // restarted and lost the objects in its memory.
@@ -88,7 +94,7 @@ func (n *Namespace) Look(ctx context.Context, id string, functions []model.Funct
 }
 
 func (u *unit) state(functions []model.FunctionDeploymentSpec, all []pod) State {
-	s := State{Found: true, Ready: true, Protected: true, Current: true, Carried: true}
+	s := State{Found: true, Ready: true, Protected: true, Current: true, Carried: true, seen: u}
 	if !sameGrid(u.runtime.Spec.Functions, functions) {
 		// This change is not possible in place. Report on the existing functions instead.
 		s.Current, s.Carried, functions = false, false, u.runtime.Spec.Functions
@@ -102,7 +108,7 @@ func (u *unit) state(functions []model.FunctionDeploymentSpec, all []pod) State 
 			s.Modules, s.Cached = u.wantsGrid(), (s.Cached || !s.Modules) && cachedModule.MatchString(module(f))
 		}
 	}
-	if u.wantsGrid() {
+	if s.softened = s.Protected; u.wantsGrid() {
 		u.lookAtGrid(&s, podsOf(all, gridName(u.base)))
 	}
 	s.Differs = inPlace && differs && !s.Carried && !s.Missing && u.runtime.Status.ObservedGeneration == u.runtime.Metadata.Generation

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp/cmpopts"
+
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/oprc/oprc-pm/model"
@@ -58,7 +60,7 @@ status: {conditions: [], containerStatuses: [{name: function, state: {running: {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(got, test.want); diff != "" {
+			if diff := cmp.Diff(got, test.want, cmpopts.IgnoreUnexported(State{})); diff != "" {
 				t.Errorf("state (-got +want):\n%s", diff)
 			}
 		})

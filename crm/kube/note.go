@@ -7,8 +7,6 @@ import (
 	"slices"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -51,10 +49,10 @@ const (
 
 // Write attaches a note to the data grid of its unit. It returns ErrNotYet if there is no data
 // grid.
-func (n *Namespace) Write(ctx context.Context, note Note) error {
-	u, err := n.changeable(ctx, note.Unit)
-	if err != nil {
-		return err
+func (n *Namespace) Write(ctx context.Context, s *State, note Note) error {
+	u := s.seen
+	if u == nil {
+		return errBeingDeleted
 	}
 	grid := u.grid()
 	if grid == nil {
@@ -64,13 +62,12 @@ func (n *Namespace) Write(ctx context.Context, note Note) error {
 	if err != nil {
 		return invalid("the note cannot be encoded: %v", err)
 	}
-	object := &unstructured.Unstructured{Object: map[string]any{
-		"apiVersion": "apps/v1", "kind": "Deployment",
+	object := map[string]any{
 		"metadata": map[string]any{
 			"name": grid.Metadata.Name, "uid": grid.Metadata.UID, "annotations": map[string]any{noteAnnotation: string(text)},
 		},
-	}}
-	_, err = n.of(deployments).Apply(ctx, grid.Metadata.Name, object, metav1.ApplyOptions{FieldManager: noteManager, Force: true})
+	}
+	_, err = n.sendApply(ctx, noteManager, grid.Metadata.Name, true, object)
 	if apierrors.IsConflict(err) {
 		return &Error{Kind: ErrNotYet, Message: "the Deployment " + grid.Metadata.Name + " is being changed", Err: err}
 	}

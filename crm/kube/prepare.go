@@ -6,8 +6,6 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -84,8 +82,7 @@ func (n *Namespace) prepare(ctx context.Context, runtime, class string, volume *
 
 // make applies to a Deployment, and creates it if it does not exist.
 func (n *Namespace) make(ctx context.Context, manager, name string, force bool, object map[string]any) error {
-	object["apiVersion"], object["kind"] = "apps/v1", "Deployment"
-	_, err := n.of(deployments).Apply(ctx, name, &unstructured.Unstructured{Object: object}, metav1.ApplyOptions{FieldManager: manager, Force: force})
+	_, err := n.sendApply(ctx, manager, name, force, object)
 	if apierrors.IsForbidden(err) && deniesVerb(err.Error(), "patch") {
 		return n.failed("patch", deployments, err)
 	}
@@ -94,10 +91,10 @@ func (n *Namespace) make(ctx context.Context, manager, name string, force bool, 
 
 // Begin starts the data grid of a prepared unit once its functions are ready. Until then it returns
 // ErrNotYet.
-func (n *Namespace) Begin(ctx context.Context, id string) error {
-	u, err := n.changeable(ctx, id)
-	if err != nil {
-		return err
+func (n *Namespace) Begin(ctx context.Context, s *State) error {
+	u := s.seen
+	if u == nil {
+		return errBeingDeleted
 	}
 	grid := u.grid()
 	if grid == nil || !grid.waits() {

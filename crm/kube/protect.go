@@ -24,10 +24,10 @@ const (
 // Protect is called once a unit has started. From then on no change stops its data grid, and its
 // functions are replaced without failed invocations. The CRM often creates a new unit twice, so
 // Protect also stops what is left of the first data grid.
-func (n *Namespace) Protect(ctx context.Context, id string) error {
-	u, err := n.changeable(ctx, id)
-	if err != nil {
-		return err
+func (n *Namespace) Protect(ctx context.Context, s *State) error {
+	u := s.seen
+	if u == nil {
+		return errBeingDeleted
 	}
 	if err := n.hold(ctx, u); err != nil {
 		return err
@@ -44,6 +44,8 @@ func (n *Namespace) Protect(ctx context.Context, id string) error {
 			return err
 		}
 	}
+	// A function that got its probe just now gets new pods, which only the next look can judge.
+	s.Protected = s.softened && u.grid() != nil && u.grid().Spec.Paused
 	return nil
 }
 
@@ -67,7 +69,9 @@ func (n *Namespace) hold(ctx context.Context, u *unit) error {
 	case !grid.settled():
 		return notYet("the unit's data grid is being created or replaced")
 	}
-	return n.apply(ctx, manager, grid, true, map[string]any{"paused": true})
+	err := n.apply(ctx, manager, grid, true, map[string]any{"paused": true})
+	grid.Spec.Paused = err == nil
+	return err
 }
 
 // endSurplus stops terminating data grids that would keep serving next to the running one.
@@ -139,10 +143,10 @@ func (n *Namespace) soften(ctx context.Context, d *deployment, port int64) error
 	changed := false
 	if c.ReadinessProbe == nil || c.ReadinessProbe.isOurs() {
 		fields["readinessProbe"] = map[string]any{"tcpSocket": map[string]any{"port": port}, "periodSeconds": int64(probeSeconds)}
-		changed = c.ReadinessProbe == nil || c.ReadinessProbe.TCPSocket.Port != any(port)
+		changed = c.ReadinessProbe == nil || c.ReadinessProbe.TCPSocket.Port != any(float64(port))
 	}
 	sleep, _ := c.Lifecycle.PreStop["sleep"].(map[string]any)
-	if len(c.Lifecycle.PreStop) == 0 || sleep["seconds"] == any(int64(stopSeconds)) {
+	if len(c.Lifecycle.PreStop) == 0 || sleep["seconds"] == any(float64(stopSeconds)) {
 		fields["lifecycle"] = map[string]any{"preStop": map[string]any{"sleep": map[string]any{"seconds": int64(stopSeconds)}}}
 		changed = changed || len(c.Lifecycle.PreStop) == 0
 	}

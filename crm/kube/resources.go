@@ -6,7 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"strconv"
 	"time"
+
+	fastjson "github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,7 +18,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
-	kubejson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
 
@@ -218,6 +221,20 @@ func (n *Namespace) of(r resource) dynamic.ResourceInterface {
 	return n.client.Resource(schema.GroupVersionResource(r)).Namespace(n.name)
 }
 
+// versioned is the part of an object, or of a list, that says which one it is.
+type versioned struct {
+	Kind     string `json:"kind"`
+	Metadata struct {
+		ResourceVersion string            `json:"resourceVersion"`
+		Labels          map[string]string `json:"labels"`
+	} `json:"metadata"`
+}
+
+// lenient reads what the library of Kubernetes reads, in a fraction of its time.
+var lenient = fastjson.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+
+var errNotKubernetes = errors.New("the answer is no object")
+
 // get reads one object.
 func get[T any](ctx context.Context, n *Namespace, r resource, name string) (object T, err error) {
 	var head struct {
@@ -225,7 +242,7 @@ func get[T any](ctx context.Context, n *Namespace, r resource, name string) (obj
 	}
 	body, err := n.read(ctx, "get", r, n.reading(r).Name(name), &head, &head.Kind)
 	if err == nil {
-		err = unreadable(kubejson.Unmarshal(body, &object))
+		err = unreadable(fastjson.Unmarshal(body, &object, lenient))
 	}
 	return object, err
 }
@@ -257,14 +274,14 @@ func selected[T any](ctx context.Context, n *Namespace, r resource, selector str
 
 // reading begins a request that reads objects. Units are read often, so the answers
 // are decoded straight into our types. The dynamic client would parse each several times.
-func (n *Namespace) reading(r resource) *rest.Request { return n.readingWith(n.requests, r) }
+func (n *Namespace) reading(r resource) *rest.Request { return n.about(n.requests.Get(), r) }
 
-func (n *Namespace) readingWith(client rest.Interface, r resource) *rest.Request {
+func (n *Namespace) about(request *rest.Request, r resource) *rest.Request {
 	root := "/apis"
 	if r.Group == "" {
 		root = "/api"
 	}
-	return client.Get().AbsPath(root, r.Group, r.Version).Namespace(n.name).Resource(r.Resource).SetHeader("Accept", runtime.ContentTypeJSON)
+	return request.AbsPath(root, r.Group, r.Version).Namespace(n.name).Resource(r.Resource).SetHeader("Accept", runtime.ContentTypeJSON)
 }
 
 // read sends a request and decodes its answer. kind points to the field of into that gets the kind.
@@ -275,9 +292,15 @@ func (n *Namespace) read(ctx context.Context, verb string, r resource, request *
 		return nil, n.failed(verb, r, err)
 	}
 	body, _ := answer.Raw()
-	err := kubejson.Unmarshal(body, into)
+	err := fastjson.Unmarshal(body, into, lenient)
+	if err != nil { // the kind may follow the member that failed, or the answer may be cut off
+		var head versioned
+		if *kind = ""; fastjson.Unmarshal(body, &head, lenient) == nil {
+			*kind = head.Kind
+		}
+	}
 	if *kind == "" || *kind == "Status" {
-		return nil, n.failed(verb, r, cmp.Or(answer.Into(&unstructured.Unstructured{}), errors.New("the answer is no object")))
+		return nil, n.failed(verb, r, cmp.Or(answer.Into(&unstructured.Unstructured{}), errNotKubernetes))
 	}
 	return body, unreadable(err)
 }
@@ -305,15 +328,34 @@ func (n *Namespace) apply(ctx context.Context, manager string, seen *deployment,
 // seen.
 func (n *Namespace) applyWith(ctx context.Context, manager string, seen *deployment, force bool, meta, spec map[string]any) error {
 	meta["name"], meta["uid"], meta["resourceVersion"] = seen.Metadata.Name, seen.Metadata.UID, seen.Metadata.ResourceVersion
-	object := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "apps/v1", "kind": "Deployment", "metadata": meta, "spec": spec}}
-	written, err := n.of(deployments).Apply(ctx, seen.Metadata.Name, object, metav1.ApplyOptions{FieldManager: manager, Force: force})
+	version, err := n.sendApply(ctx, manager, seen.Metadata.Name, force, map[string]any{"metadata": meta, "spec": spec})
 	if err == nil && seen.Metadata.ResourceVersion != "" {
-		seen.Metadata.ResourceVersion = written.GetResourceVersion()
+		seen.Metadata.ResourceVersion = version
 	}
 	if apierrors.IsConflict(err) && !apierrors.HasStatusCause(err, metav1.CauseTypeFieldManagerConflict) {
 		return &Error{Kind: ErrNotYet, Message: "the Deployment " + seen.Metadata.Name + " is being changed", Err: err}
 	}
 	return n.failed("patch", deployments, err)
+}
+
+// sendApply applies to a Deployment, and returns its new version. The error is that of the library.
+func (n *Namespace) sendApply(ctx context.Context, manager, name string, force bool, object map[string]any) (version string, err error) {
+	object["apiVersion"], object["kind"] = "apps/v1", "Deployment"
+	body, err := json.Marshal(object)
+	if err != nil {
+		return "", err
+	}
+	answer := n.about(n.requests.Patch(types.ApplyPatchType), deployments).Name(name).
+		Param("fieldManager", manager).Param("force", strconv.FormatBool(force)).Body(body).Do(ctx)
+	if err := answer.Error(); err != nil {
+		return "", err
+	}
+	var written versioned
+	body, _ = answer.Raw()
+	if err := fastjson.Unmarshal(body, &written, lenient); err != nil || written.Kind == "" {
+		return "", errNotKubernetes
+	}
+	return written.Metadata.ResourceVersion, nil
 }
 
 // merge patches a ClassRuntime. Fields that the change does not name are kept.

@@ -44,7 +44,7 @@ func (n *Namespace) unit(ctx context.Context, id string) (*unit, error) {
 func (n *Namespace) changeable(ctx context.Context, id string) (*unit, error) {
 	u, err := n.unit(ctx, id)
 	if err == nil && u.runtime.Metadata.deleting() {
-		return nil, notYet("the unit is being deleted")
+		return nil, errBeingDeleted
 	}
 	return u, err
 }

@@ -2,7 +2,6 @@ package kube
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -10,6 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	fastjson "github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -71,10 +73,7 @@ type kindWatch struct {
 var errWatchBroke error = &Error{Kind: ErrTemporary, Message: "the Kubernetes API can't resume a watch"}
 
 func (w *kindWatch) follow(ctx context.Context) error {
-	var head struct {
-		Kind     string   `json:"kind"`
-		Metadata metadata `json:"metadata"`
-	}
+	var head versioned
 	request := w.n.reading(w.kind).Param("labelSelector", ownerLabel).Param("limit", "1").SetHeader("Accept", onlyMetadata+"List")
 	if _, err := w.n.read(ctx, "list", w.kind, request, &head, &head.Kind); err != nil {
 		return err
@@ -95,14 +94,14 @@ func (w *kindWatch) follow(ctx context.Context) error {
 func (w *kindWatch) WatchWithContext(ctx context.Context, from metav1.ListOptions) (watch.Interface, error) {
 	call, cancel := context.WithTimeout(ctx, watchPeriod+callTimeout)
 	unanswered := time.AfterFunc(callTimeout, cancel)
-	body, err := w.n.readingWith(w.n.raw, w.kind).SetHeader("Accept", onlyMetadata).Param("labelSelector", ownerLabel).
+	body, err := w.n.about(w.n.raw.Get(), w.kind).SetHeader("Accept", onlyMetadata).Param("labelSelector", ownerLabel).
 		Param("watch", "true").Param("allowWatchBookmarks", "true").Param("resourceVersion", from.ResourceVersion).
 		Param("timeoutSeconds", strconv.Itoa(int(watchPeriod.Seconds()))).MaxRetries(0).Stream(call)
 	unanswered.Stop()
 	if err == nil {
 		w.failures = 0
 		w.opened()
-		stream := &eventStream{events: json.NewDecoder(body), end: w.end, close: func() { cancel(); _ = body.Close() }}
+		stream := &eventStream{events: jsontext.NewDecoder(body, lenient), end: w.end, close: func() { cancel(); _ = body.Close() }}
 		return watch.NewStreamWatcher(stream, apierrors.NewClientErrorReporter(http.StatusInternalServerError, http.MethodGet, "")), nil
 	}
 	cancel()
@@ -118,7 +117,7 @@ func (w *kindWatch) WatchWithContext(ctx context.Context, from metav1.ListOption
 
 // eventStream is the watch.Decoder of one request.
 type eventStream struct {
-	events *json.Decoder
+	events *jsontext.Decoder
 	end    context.CancelCauseFunc
 	close  func()
 }
@@ -128,21 +127,17 @@ func (s *eventStream) Close() { s.close() }
 func (s *eventStream) Decode() (watch.EventType, runtime.Object, error) {
 	var event struct {
 		Type   watch.EventType `json:"type"`
-		Object struct {
-			Metadata struct {
-				ResourceVersion string            `json:"resourceVersion"`
-				Labels          map[string]string `json:"labels"`
-			} `json:"metadata"`
-		} `json:"object"`
+		Object versioned       `json:"object"`
 	}
-	err := s.events.Decode(&event)
+	err := fastjson.UnmarshalDecode(s.events, &event)
 	switch meta := event.Object.Metadata; {
 	case err == nil && event.Type != watch.Error && meta.ResourceVersion != "":
 		if event.Type != watch.Bookmark {
 			event.Type = watch.Modified
 		}
 		return event.Type, &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{ResourceVersion: meta.ResourceVersion, Labels: meta.Labels}}, nil
-	case err == nil, errors.Is(err, errTooLarge), errors.As(err, new(*json.SyntaxError)), errors.As(err, new(*json.UnmarshalTypeError)):
+	case errors.Is(err, io.ErrUnexpectedEOF): // the connection has ended
+	case err == nil, errors.Is(err, errTooLarge), errors.As(err, new(*jsontext.SyntacticError)), errors.As(err, new(*fastjson.SemanticError)):
 		s.end(errWatchBroke) // the next request would get the same answer
 	}
 	return "", nil, io.EOF
