@@ -123,7 +123,7 @@ func (o everywhereOptions) rollTwice(ctx context.Context, b *orchestration) (cos
 // logBytes returns the size of all log entries that a leader has proposed.
 func logBytes(ctx context.Context, c *connection) (float64, error) {
 	text, err := c.call(ctx, fasthttp.MethodGet, "/metrics", nil)
-	sum, found := metricValue(text, "oprc_cluster_entry_size_bytes_sum")
+	sum, found := metricValue(text, "oprc_cluster_entry_size_bytes"+"_sum")
 	if err == nil && !found {
 		err = wrongf("GET /metrics", "the size of log entries is missing")
 	}

@@ -60,6 +60,10 @@ func (r *run) dispatch(ctx context.Context, in input, units []model.UnitStatus) 
 			r.wg.Go(func() { r.compare(ctx, c) })
 			continue
 		}
+		if in.desired.plan.Everywhere() || in.stored.deployment.SiteSelection != "" {
+			r.wg.Go(func() { r.performInTurn(ctx, c) })
+			continue
+		}
 		r.laneOf(laneKey{cluster: c.record.Cluster}).submit(ctx, c.call == callStatus, func(ctx context.Context) { r.perform(ctx, c) })
 	}
 	return again

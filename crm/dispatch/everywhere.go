@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
@@ -123,6 +124,26 @@ func (r *run) pauseLeft(key string) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return time.Until(r.cacheOf(key).notBefore)
+}
+
+// maxSiteTurns limits the calls that begin together. A thousand at once would starve the probes, and the sites
+// would look lost. A turn ends after siteTurn, so hung sites can't stop the others.
+const maxSiteTurns, siteTurn = 64, 5 * time.Second
+
+// performInTurn waits for a turn, and then queues a call in its lane.
+func (r *run) performInTurn(ctx context.Context, c unitCall) {
+	select {
+	case r.siteTurns <- struct{}{}:
+		defer func() { <-r.siteTurns }()
+	case <-ctx.Done():
+		return
+	}
+	turn, end := context.WithTimeout(ctx, siteTurn)
+	r.laneOf(laneKey{cluster: c.record.Cluster}).submit(ctx, c.call == callStatus, func(ctx context.Context) {
+		defer end()
+		r.perform(ctx, c)
+	})
+	<-turn.Done()
 }
 
 // fewerEvents keeps the events of many sites from pushing all others out of the store.

@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -9,7 +10,6 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/sim"
-	"github.com/oprc/oprc-pm/crm/sim/platform"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -204,7 +204,7 @@ func TestObjectsInMemoryHoldOnlyTheirSite(t *testing.T) {
 // Expected: It waits, and does not fall back to memory. It fails no rollout.
 func TestASiteWithoutVolumesWaits(t *testing.T) {
 	withSites(t, persistent("img:1"), func(t *testing.T, w *world) {
-		w.sims["a"].SetFaults(sim.Faults{Volumes: platform.OldRelease})
+		w.sims["a"].SetFaults(sim.Faults{Volumes: "old-release"})
 		w.put(atEdge("edge", &model.Rollout{Strategy: model.RolloutWaves, OnFailure: model.OnFailureRollback}))
 		w.settlesAt("RUNNING Complete 2 of 3 sites; 1 failing")
 		w.putPackage(persistent("img:2"))
@@ -345,4 +345,31 @@ func TestAClassWithoutObjectsRunsUntilASiteDoes(t *testing.T) {
 		w.put(atEdge("edge", nil))
 		w.settlesAt("RUNNING Complete 3 of 3 sites")
 	})
+}
+
+func TestSitesAreCalledInTurns(t *testing.T) {
+	t.Parallel()
+	var more []string
+	for i := range maxSiteTurns {
+		more = append(more, fmt.Sprint("site-", i))
+	}
+	inBubble(t, func(t *testing.T, w *world) {
+		for _, s := range w.sims {
+			s.SetFaults(sim.Faults{HangReply: true})
+		}
+		d := cart()
+		d.Placement = &model.Placement{Everywhere: true}
+		w.put(d)
+		w.lead(1)
+		for _, want := range []int{maxSiteTurns, len(w.sims)} {
+			w.pass(siteTurn * 3 / 4)
+			got := 0
+			for _, s := range w.sims {
+				got += len(s.Units())
+			}
+			if got != want {
+				t.Errorf("got calls to %d sites that hang, want %d", got, want)
+			}
+		}
+	}, withClusters(more...))
 }

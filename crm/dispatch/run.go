@@ -29,6 +29,8 @@ type run struct {
 	comparing chan struct{}
 	// looking has one slot for each look at the copies of a deployment.
 	looking chan struct{}
+	// siteTurns has one slot for each recent call of the deployments that run everywhere.
+	siteTurns chan struct{}
 	// notes knows where units without a record are.
 	notes *noteIndex
 	// wg counts every goroutine of the run, calls included.
@@ -66,6 +68,7 @@ func (d *Dispatcher) newRun(term uint64) *run {
 		clustersNow: make(chan struct{}, 1),
 		comparing:   make(chan struct{}, maxComparing),
 		looking:     make(chan struct{}, maxLooking),
+		siteTurns:   make(chan struct{}, maxSiteTurns),
 		deployments: map[string]*deploymentCache{},
 		phases:      map[model.UnitPhase]int{},
 		lanes:       map[laneKey]*lane{},

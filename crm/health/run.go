@@ -279,9 +279,8 @@ func (r *run) probed(ctx context.Context, e *entry, o observation, doubtful bool
 		pause = secondDelay(r.m.cfg, &e.state)
 	}
 	after := max(pause-time.Since(e.begun), r.m.cfg.Interval/10)
-	if !e.state.suspect() {
-		// Routine probes start in batches, because waking up costs an idle leader more than a probe does.
-		after = time.Until(time.Now().Add(after).Truncate(r.m.cfg.Interval / 15))
+	if !first && !e.state.suspect() {
+		after = batched(r.m.cfg, after)
 	}
 	if e.again {
 		e.again, after = false, 0

@@ -178,6 +178,16 @@ func delay(cfg Config, s *state) time.Duration {
 	return wait.Jitter(cfg.Interval, 0.1)
 }
 
+// batched moves a routine probe to a moment that it shares with others, because waking up costs an idle leader
+// more than a probe does. It moves toward the interval, and so stays within the jitter.
+func batched(cfg Config, after time.Duration) time.Duration {
+	step := cfg.Interval / 20
+	if after < cfg.Interval {
+		after += step
+	}
+	return time.Until(time.Now().Add(after).Truncate(step))
+}
+
 // openDelay returns how long an open circuit waits after the given number of failed probes.
 func openDelay(cfg Config, tries int) time.Duration {
 	delay, longest := cfg.OpenTimeout, max(cfg.OpenTimeout, cfg.RetryTimeout)

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
 // endedPod is a pod of sampleUnit's data grid that is older than the running one.
@@ -25,7 +26,7 @@ func TestEndedPodChangesNoAnswer(t *testing.T) {
 		s, n := newAPIServer(t, objects)
 		var all []any
 		note := func(answer ...any) { all = append(all, answer...) }
-		note(n.readAndProtect(t.Context()))
+		note(n.ReadAndProtect(t.Context()))
 		note(n.Look(t.Context(), "u", sampleFunctions("x:1")))
 		s.drop("pods/u-odgm-1")
 		note(n.Look(t.Context(), "u", sampleFunctions("x:1")))
@@ -37,7 +38,7 @@ func TestEndedPodChangesNoAnswer(t *testing.T) {
 	for _, phase := range []string{"Failed", "Succeeded"} {
 		t.Run(phase, func(t *testing.T) {
 			t.Parallel()
-			if diff := cmp.Diff(answers(t, sampleUnit+endedPod(phase)), answers(t, sampleUnit)); diff != "" {
+			if diff := cmp.Diff(answers(t, sampleUnit+endedPod(phase)), answers(t, sampleUnit), cmpopts.IgnoreUnexported(State{})); diff != "" {
 				t.Errorf("answers (-got +want):\n%s", diff)
 			}
 		})

@@ -32,7 +32,7 @@ func TestErrors(t *testing.T) {
 			t.Parallel()
 			s, n := newAPIServer(t, sampleUnit)
 			s.refuse = func(*http.Request) (int, object) { return failure(test.code, test.reason, test.text, test.object) }
-			if err := n.readAndProtect(t.Context()); !errors.Is(err, test.want) || err.Error() != test.says {
+			if err := n.ReadAndProtect(t.Context()); !errors.Is(err, test.want) || err.Error() != test.says {
 				t.Errorf("error is %v, want %q", err, test.says)
 			}
 		})

@@ -16,7 +16,7 @@ func callable(t *testing.T) (*platform, model.RunningGrid) {
 	t.Helper()
 	p := newPlatform(t)
 	p.deploy("u", "cart:1")
-	p.until("protect", func() error { return p.readAndProtect(t.Context()) })
+	p.until("protect", func() error { return p.ReadAndProtect(t.Context()) })
 	p.until("run", p.look("u", "cart:1", func(s kube.State) bool { return s.Current && s.Ready && s.Protected }))
 	p.pass(time.Minute)
 	grid, err := p.RunningGrid(t.Context(), "u")

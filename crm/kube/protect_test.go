@@ -17,14 +17,14 @@ func TestProtect(t *testing.T) {
 	surplus := edit(samplePods[strings.Index(samplePods, "---"):], "u-odgm-1", "u-odgm-0",
 		"creationTimestamp", `deletionTimestamp: "2026-01-01T00:00:00Z", deletionGracePeriodSeconds: 30, creationTimestamp`)
 	s, n := newAPIServer(t, sampleUnit+surplus)
-	if err := n.readAndProtect(t.Context()); err != nil {
+	if err := n.ReadAndProtect(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	want := []string{"PATCH deployments/u-odgm oprc-pm", "DELETE pods/u-odgm-0", "PATCH deployments/u oprc-pm-keep"}
 	if diff := cmp.Diff(s.written(), want); diff != "" {
 		t.Errorf("writes (-got +want):\n%s", diff)
 	}
-	if err := n.readAndProtect(t.Context()); err != nil {
+	if err := n.ReadAndProtect(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if got := s.written(); len(got) != 0 {
@@ -47,7 +47,7 @@ func TestProtectWhileTheCRMWrites(t *testing.T) {
 		}
 		return 0, nil
 	}
-	if err := n.readAndProtect(t.Context()); !errors.Is(err, ErrNotYet) || err.Error() != "the Deployment u-odgm is being changed" {
+	if err := n.ReadAndProtect(t.Context()); !errors.Is(err, ErrNotYet) || err.Error() != "the Deployment u-odgm is being changed" {
 		t.Errorf("error is %v, want that the data grid changes", err)
 	}
 	if paused := member(s.objects["deployments/u-odgm"], "spec")["paused"]; paused != nil {
@@ -70,7 +70,7 @@ func TestProtectLeavesOthersSettings(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			s, n := newAPIServer(t, edit(sampleUnit, "        image: x:1\n", "        image: x:1\n        "+test.has+"\n"))
-			if err := n.readAndProtect(t.Context()); err != nil {
+			if err := n.ReadAndProtect(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			template := member(member(member(s.objects["deployments/u"], "spec"), "template"), "spec")
@@ -93,7 +93,7 @@ func TestProtectHasToWait(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			s, n := newAPIServer(t, test.unit)
-			if err := n.readAndProtect(t.Context()); !errors.Is(err, ErrNotYet) || err.Error() != test.want {
+			if err := n.ReadAndProtect(t.Context()); !errors.Is(err, ErrNotYet) || err.Error() != test.want {
 				t.Errorf("error is %v, want %q", err, test.want)
 			}
 			if got := s.written(); len(got) != 0 {
@@ -123,7 +123,7 @@ func TestProtectWithoutSleep(t *testing.T) {
 			sent = true
 			return failure(code, "", message, "u")
 		}
-		err := n.readAndProtect(t.Context())
+		err := n.ReadAndProtect(t.Context())
 		state, unseen := n.Look(t.Context(), "u", nil)
 		if err != nil || unseen != nil || !state.Protected || !sent {
 			t.Errorf("%s: got %+v, %v, %v, want a protected unit", message, state, err, unseen)
@@ -131,8 +131,8 @@ func TestProtectWithoutSleep(t *testing.T) {
 	}
 }
 
-// readAndProtect protects the unit u as it is now.
-func (n *Namespace) readAndProtect(ctx context.Context) error {
+// ReadAndProtect protects the unit u as it is now.
+func (n *Namespace) ReadAndProtect(ctx context.Context) error {
 	u, err := n.unit(ctx, "u")
 	if err != nil {
 		return err

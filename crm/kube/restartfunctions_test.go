@@ -40,7 +40,7 @@ func TestRestartOfFunctionsUnderLoad(t *testing.T) {
 		p.pass(time.Minute)
 	}
 	p.deploy("u", "cart:1")
-	p.until("protect", func() error { return p.readAndProtect(ctx) })
+	p.until("protect", func() error { return p.ReadAndProtect(ctx) })
 	change()
 	gateway, grid := p.cluster.Gateway(), look().Grid
 	p.until("put", func() error { return gateway.Put("shop.Cart", "c", []byte("x")) })

@@ -123,7 +123,7 @@ func TestOnThePlatform(t *testing.T) {
 	t.Parallel()
 	p := newPlatform(t)
 	p.cluster.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "cart:none", Waiting: "ImagePullBackOff", Message: "back-off: not found"}}})
-	protect := func() error { return p.readAndProtect(t.Context()) }
+	protect := func() error { return p.ReadAndProtect(t.Context()) }
 	change := func(image string) func() error {
 		return func() error { return p.Change(t.Context(), "u", functions(image)) }
 	}

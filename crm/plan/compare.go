@@ -65,7 +65,7 @@ func arrival(p Plan, n int, byCluster map[string][]model.UnitStatus) Change {
 		case record.Cluster == unit.TargetCluster && record.ID == unit.ID:
 			switch {
 			case record.Phase != model.UnitDeleting && record.Content() != unit.Content():
-				return Change{Action: ChangeInPlace, Cluster: record.Cluster, Unit: record.ID, Reason: "changed; its data grid stays", Waits: p.dropsSites}
+				return Change{Action: ChangeInPlace, Cluster: record.Cluster, Unit: record.ID, Reason: "changed; its data grid stays", Waits: p.DropsSites}
 			case record.Phase != model.UnitDeleting && record.Runs != "":
 				return Change{Action: ChangeKeep, Cluster: record.Cluster, Unit: record.ID, Reason: "its change waits for the cluster"}
 			case record.Phase != model.UnitDeleting:
@@ -103,7 +103,7 @@ func departure(p Plan, unit *model.DeploymentUnit, record model.UnitStatus) Chan
 		change.Reason, change.UnderWay = "being removed", true
 	case p.Spares(record.Cluster):
 		change.Action, change.Reason = ChangeKeep, "stays until its successor can get its secrets"
-	case unit == nil && p.dropsSites:
+	case unit == nil && p.DropsSites:
 		change.Action, change.Reason, change.Waits = ChangeKeep, "stays while the change waits", true
 	case len(p.Units) == 0 && !p.Everywhere():
 		change.Action, change.Reason = ChangeKeep, "there is no plan, so everything stays"

@@ -28,7 +28,7 @@ func (p *Plan) UnitIn(cluster string) *model.DeploymentUnit {
 
 // leavesAlone reports whether a site is out of the plan because the site has changed, not the deployment.
 func (p *Plan) leavesAlone(cluster string) bool {
-	return p.Everywhere() && !p.reselects && p.UnitIn(cluster) == nil
+	return p.Everywhere() && !p.Reselects && p.UnitIn(cluster) == nil
 }
 
 // ChangeWaits reports whether a change of the deployment waits because of objects. A site that leaves by
@@ -41,7 +41,7 @@ func (p *Plan) ChangeWaits() bool {
 // would begin on an empty volume, or the selector may be mistyped.
 func (p *Plan) HoldsAll() bool {
 	if p.Everywhere() {
-		return p.dropsSites
+		return p.DropsSites
 	}
 	_, held := p.VolumeStake()
 	return held
@@ -66,7 +66,7 @@ func makeEverywhere(in Input, class model.Class) (Plan, error) {
 		present[in.Have[i].Cluster] = true
 	}
 	p := Plan{Selection: selectionOf(d)}
-	p.reselects = p.Selection != d.SiteSelection
+	p.Reselects = p.Selection != d.SiteSelection
 	for _, site := range w.matchingSites(present, &p) {
 		w.places = append(w.places[:0], selection{cluster: site, was: -1, from: -1})
 		w.assignNodeIDs()
@@ -78,7 +78,7 @@ func makeEverywhere(in Input, class model.Class) (Plan, error) {
 	p.Requirements.Clusters, p.Requirements.Notes = len(p.Units), slices.Compact(p.Requirements.Notes)
 	if len(p.Units) == 0 {
 		// The last site may leave, so an empty plan is a plan. But a typo must not stop a class without objects either.
-		if p.Shortfall = "no cluster matches the placement"; len(present) == 0 || p.reselects && !holdsObjects(d, class) {
+		if p.Shortfall = "no cluster matches the placement"; len(present) == 0 || p.Reselects && !holdsObjects(d, class) {
 			return Plan{Verdicts: p.Verdicts}, Errorf(ReasonNoFit, "%s", p.Shortfall)
 		}
 	}

@@ -87,7 +87,7 @@ func Keep(p Plan, have []model.UnitStatus, capabilities func(cluster string) Cap
 			p.Stakes = append(p.Stakes, Stake{Cluster: record.Cluster, Unit: record.ID, Way: p.wayOn(record, capabilities)})
 		}
 	}
-	p.dropsSites = p.reselects && slices.ContainsFunc(p.Stakes, func(s Stake) bool { return p.UnitIn(s.Cluster) == nil })
+	p.DropsSites = p.Reselects && slices.ContainsFunc(p.Stakes, func(s Stake) bool { return p.UnitIn(s.Cluster) == nil })
 	return p
 }
 
@@ -224,7 +224,7 @@ func allowedBy(allowance, digest string) uint64 {
 // Allows reports whether the objects of a unit may be lost.
 func (p Plan) Allows(record model.UnitStatus) bool {
 	return p.Allowed > 0 && record.Generation <= p.Allowed ||
-		p.allowedInSites > 0 && record.Generation <= p.allowedInSites && p.UnitIn(record.Cluster) != nil
+		p.AllowedInSites > 0 && record.Generation <= p.AllowedInSites && p.UnitIn(record.Cluster) != nil
 }
 
 // digest identifies a plan by the content and cluster of each unit.

@@ -107,7 +107,7 @@ func (p *Plan) describe(in *Input, class model.Class, functions []model.Function
 	p.ShardType, p.Avoided = in.ShardType, d.AvoidedClusters
 	p.Deployment, p.Class, p.Stateful = d.Key, d.PackageName+"."+d.ClassKey, holdsObjects(d, class)
 	if d.Rollout != nil && d.Rollout.LoseObjects != "" {
-		p.Allowed, p.allowedInSites = allowedBy(d.Rollout.LoseObjects, p.digest()), allowedBy(d.Rollout.LoseObjects, p.sitesDigest())
+		p.Allowed, p.AllowedInSites = allowedBy(d.Rollout.LoseObjects, p.digest()), allowedBy(d.Rollout.LoseObjects, p.sitesDigest())
 	}
 }
 

@@ -169,12 +169,12 @@ type Plan struct {
 	StartedInMemory bool
 	// Avoided are the clusters that the deployment was moved away from.
 	Avoided []model.AvoidedCluster
-	// Selection is the SiteSelection of a deployment that runs everywhere, and otherwise empty. reselects means
-	// that another one is recorded, and dropsSites that this removes sites with objects; Keep fills that in.
+	// Selection is the SiteSelection of a deployment that runs everywhere, and otherwise empty. Reselects means
+	// that another one is recorded, and DropsSites that this removes sites with objects; Keep fills that in.
 	Selection             string
-	reselects, dropsSites bool
-	// allowedInSites is Allowed for the sites that stay. It outlasts the coming and going of other sites.
-	allowedInSites uint64
+	Reselects, DropsSites bool
+	// AllowedInSites is Allowed for the sites that stay. It outlasts the coming and going of other sites.
+	AllowedInSites uint64
 }
 
 // Requirements is the planner's interpretation of the deployment's non-functional requirements.

@@ -168,14 +168,15 @@ spec:
                           type: array
                         persistent:
                           description: If true, a new deployment of the class runs
-                            in one cluster and keeps its objects on a volume, so they
-                            survive a restart of the data grid. A deployment uses
-                            memory instead if it asks for several clusters or its
-                            cluster cannot provide a volume. The condition `Persistent`
-                            then says why. Turning this on does not move an existing
-                            deployment to a volume. Turning it off leaves the objects
-                            behind on the volume, so that change waits for permission.
-                            A change ends the data grid.
+                            in one cluster, or at each site with `placement.everywhere`,
+                            and keeps its objects on a volume, so they survive a restart
+                            of the data grid. A deployment uses memory instead if
+                            it asks for several clusters or its cluster cannot provide
+                            a volume. The condition `Persistent` then says why. Turning
+                            this on does not move an existing deployment to a volume.
+                            Turning it off leaves the objects behind on the volume,
+                            so that change waits for permission. A change ends the
+                            data grid.
                           type: boolean
                         serialization_format:
                           description: Has no effect. It is stored, and `apply` warns

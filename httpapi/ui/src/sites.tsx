@@ -36,7 +36,7 @@ export function Sites({ of }: { of: SiteCounts }) {
           rows={of.worst}
           columns={[
             { title: "State", kind: "state", cell: (s) => <Mark look={siteLooks[s.state]} /> },
-            { title: "Worst sites", kind: "name", cell: (s) => <Named name={s.cluster} href={clusterHref(s.cluster)} why={s.why} /> },
+            { title: "Worst sites", kind: "name last", cell: (s) => <Named name={s.cluster} href={clusterHref(s.cluster)} why={s.why} /> },
             { title: "Why", kind: "why", cell: (s) => <Why text={s.why} /> },
           ]}
         />

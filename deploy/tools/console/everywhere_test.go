@@ -1,0 +1,28 @@
+package main
+
+import (
+	"net/http"
+	"os"
+	"testing"
+)
+
+func TestAClassAtEverySite(t *testing.T) {
+	t.Parallel()
+	b, p := newTab(t), newProgram(t, "--as", "platform")
+	example, err := os.ReadFile("../../examples/everywhere.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.misbehave(`{"volumes":"old-release"}`)
+	p.send(http.MethodPost, p.url+"/api/v1/apply", "application/yaml", string(example))
+	b.open(p.url + "/#/deployments/till")
+	b.see("1 failing", "1 running", "Each site has its own objects")
+	b.bothSchemes("everywhere")
+	if found := b.violations(); len(found) > 0 {
+		t.Errorf("got violations of accessibility: %v", found)
+	}
+	b.goTo("#/")
+	b.see("Failing", "till: deploy")
+	b.goTo("#/clusters/oaas-1")
+	b.see("Deployments here", "1 of 2 sites")
+}
