@@ -47,6 +47,9 @@ func (t *siteTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
+// CloseIdleConnections has nothing to close. Without it, client-go prints a warning for each site.
+func (*siteTransport) CloseIdleConnections() {}
+
 type boundedBody struct {
 	io.ReadCloser
 	bytes, values int

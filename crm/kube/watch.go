@@ -47,13 +47,20 @@ func (n *Namespace) Watch(ctx context.Context, to Watcher) error {
 	var following sync.WaitGroup
 	var opened atomic.Int32
 	kinds := []resource{pods, deployments}
-	for _, kind := range kinds {
+	lists := make([]versioned, len(kinds))
+	for i, kind := range kinds {
+		request := n.reading(kind).Param("labelSelector", ownerLabel).Param("limit", "1").SetHeader("Accept", onlyMetadata+"List")
+		if _, err := n.read(ctx, "list", kind, request, &lists[i], &lists[i].Kind); err != nil {
+			return err
+		}
+	}
+	for i, kind := range kinds {
 		w := &kindWatch{n: n, kind: kind, to: to, end: end, opened: sync.OnceFunc(func() {
 			if int(opened.Add(1)) == len(kinds) {
 				to.Began()
 			}
 		})}
-		following.Go(func() { end(w.follow(ctx)) })
+		following.Go(func() { end(w.follow(ctx, lists[i].Metadata.ResourceVersion)) })
 	}
 	following.Wait()
 	return context.Cause(ctx)
@@ -72,13 +79,8 @@ type kindWatch struct {
 
 var errWatchBroke error = &Error{Kind: ErrTemporary, Message: "the Kubernetes API can't resume a watch"}
 
-func (w *kindWatch) follow(ctx context.Context) error {
-	var head versioned
-	request := w.n.reading(w.kind).Param("labelSelector", ownerLabel).Param("limit", "1").SetHeader("Accept", onlyMetadata+"List")
-	if _, err := w.n.read(ctx, "list", w.kind, request, &head, &head.Kind); err != nil {
-		return err
-	}
-	changes, err := watchtools.NewRetryWatcherWithContext(ctx, head.Metadata.ResourceVersion, w)
+func (w *kindWatch) follow(ctx context.Context, version string) error {
+	changes, err := watchtools.NewRetryWatcherWithContext(ctx, version, w)
 	if err != nil {
 		return unreadable(err)
 	}

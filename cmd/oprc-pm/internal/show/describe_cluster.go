@@ -84,5 +84,5 @@ func polledText(cluster string, h model.ClusterHealth) string {
 	if h.Agent != nil {
 		command = "join"
 	}
-	return "each unit every 10s, which costs about 240 MB a day for each: the Role lacks the right to watch; apply what oprc-pm clusters " + command + " " + cluster + " prints"
+	return "each unit every 10s, which costs about 250 MB a day for each: the Role lacks the right to watch; apply what oprc-pm clusters " + command + " " + cluster + " prints"
 }
