@@ -38,6 +38,9 @@ const (
 // copiesModules is the release whose nodes copy modules to a majority.
 var copiesModules = release{name: "0.8", level: 16, maxKind: 34}
 
+// readsSites is the first release that opens a state in storage.SitesFormat.
+var readsSites = release{name: "0.9", level: 18, maxKind: 36}
+
 // releases is append-only. A new kind of command belongs to the last row, while that is unreleased.
 var releases = []release{
 	{name: "0.1", level: untoldFeatures, maxKind: 14},
@@ -45,7 +48,7 @@ var releases = []release{
 	{name: "0.6", level: vouchingFeatures, maxKind: 34},
 	{name: "0.7", level: 15, maxKind: 34},
 	copiesModules,
-	{name: "0.9", level: 18, maxKind: 36},
+	readsSites,
 }
 
 // ownFeatures is the level of this program.
@@ -122,6 +125,7 @@ func (n *Node) allHave(f release) error {
 	for _, s := range n.raft.GetConfiguration().Configuration().Servers {
 		id := string(s.ID)
 		switch level, known := n.featuresOf(id); {
+		case !known && f.level <= readsSites.level && n.hasSitesFormat(): // an older server could not open the state anyway
 		case !known:
 			behind = append(behind, fmt.Sprintf("%s (never heard of)", n.labelOf(id)))
 		case level < f.level:
@@ -134,6 +138,16 @@ func (n *Node) allHave(f release) error {
 	return model.Errorf(model.CodeFailedPrecondition,
 		"this change needs release %s or a later one on every node: %s must be upgraded, or removed from the cluster; nothing was changed",
 		f.name, strings.Join(behind, ", "))
+}
+
+// hasSitesFormat reports whether the local state is known to have storage.SitesFormat, or a later one.
+func (n *Node) hasSitesFormat() bool {
+	format := 0
+	_, err := n.fsm.View(func(r storage.Reader) (err error) {
+		format, err = storage.FormatOfContent(r)
+		return err
+	})
+	return err == nil && format >= storage.SitesFormat
 }
 
 // forAll converts a command to its older form, if it has one and some server could not decode the

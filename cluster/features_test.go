@@ -2,6 +2,8 @@ package cluster_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -181,4 +183,31 @@ func TestSitesNeedEveryNodeUpgraded(t *testing.T) {
 			t.Errorf("%T: got %v", command, err)
 		}
 	}
+}
+
+// Fault: A node has forgotten the release of a node that is down.
+// Expected: Sites and their classes can still be changed, once the state's format shuts out older releases.
+func TestTheFormatVouchesForAnUnknownNode(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t, 3)
+	c.Stop(2)
+	c.Stop(0)
+	if err := os.Remove(filepath.Join(c.Config(0).DataDir, "features.json")); err != nil {
+		t.Fatal(err)
+	}
+	c.Start(0)
+	c.WaitReady()
+	if err := c.Node(0).KnowFields("0.9"); model.CodeOf(err) != model.CodeFailedPrecondition {
+		t.Fatalf("in the first format: got %v, want failed_precondition", err)
+	}
+	for _, command := range []storage.Command{
+		storage.PutPackage{Name: "p", Document: []byte(`"name":"p","classes":[{"key":"C"}]`), Classes: []string{"C"}},
+		storage.PutDeployment{Key: "d", Document: []byte(`"key":"d","package_name":"p","class_key":"C","placement":{"everywhere":true}`), Package: "p", Class: "C"},
+	} {
+		testcluster.Wait(t, "the write", func() error {
+			_, err := c.Node(1).Apply(t.Context(), storage.Request{Command: command})
+			return err
+		})
+	}
+	testcluster.Wait(t, "the fields to be accepted", func() error { return c.Node(0).KnowFields("0.9") })
 }
