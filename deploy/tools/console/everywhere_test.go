@@ -18,6 +18,7 @@ func TestAClassAtEverySite(t *testing.T) {
 	b.open(p.url + "/#/deployments/till")
 	b.see("1 failing", "1 running", "Each site has its own objects")
 	b.bothSchemes("everywhere")
+	b.loadAxe()
 	if found := b.violations(); len(found) > 0 {
 		t.Errorf("got violations of accessibility: %v", found)
 	}
