@@ -57,6 +57,7 @@ var experiments = []struct {
 	{"agents", smokeAgents(), suiteAgents(), []string{agentsBack, agentMemory, agentInvoke}},
 	{"watched", smokeWatched(), suiteWatched(), []string{watchedRest, watchedConverge, watchedCrash}},
 	{"everywhere", smokeEverywhere(), suiteEverywhere(), []string{everywhereMemory, "Raft log for a rollout, large over small"}},
+	{"backups", smokeObjectBackups(), suiteObjectBackups(), []string{backupTime, backupMemory, backupDelay}},
 	{"package", smokePackage(), suitePackage(), []string{"CPU for apply, large"}},
 	{"restart", RestartOptions{Packages: 200, Bytes: 2048, Turns: 1, NoJoin: true, JoinLimit: 1}, DefaultRestartOptions(), []string{
 		"ready after a stop", "ready after a kill", "ready after a loss of power",

@@ -122,6 +122,11 @@ func fleetPromises() []promiseRow {
 			atMost("calls to others for one more site", 0, "calls", ofFigure("everywhere", everywhereOneMore)),
 			atMost("memory", 1024, "MiB", ofFigure("everywhere", everywhereMemory)),
 		}},
+		{"1 node, backups of objects", "12 × the time and 1.5 × the memory for 10 × the objects; 1.5 × to RUNNING", []promisePart{
+			atMost("100,000 objects, time", 12, "× of 10,000", ofFigure("backups", backupTime)),
+			atMost("100,000 objects, memory", 1.5, "× of 10,000", ofFigure("backups", backupMemory)),
+			atMost("a new deployment while 200 sites are backed up", 1.5, "× at rest", ofFigure("backups", backupDelay)),
+		}},
 		{"CPU for a package with 1,000 classes and deployments", "13 × with 100", []promisePart{command("apply"), command("plan"), command("diff")}},
 	}
 }

@@ -132,7 +132,7 @@ type objectOwners struct {
 	addr, auditDir string
 }
 
-func newObjectOwners(t *testing.T, onList func(ctx context.Context, w *objectOwners) error) *objectOwners {
+func newObjectOwners(t *testing.T, onList func(ctx context.Context, w *objectOwners) error, with ...func(*Deps)) *objectOwners {
 	t.Helper()
 	w := &objectOwners{grids: &objectGrids{stored: map[shardName]map[string]model.Object{}}, auditDir: t.TempDir()}
 	if onList != nil {
@@ -146,7 +146,7 @@ func newObjectOwners(t *testing.T, onList func(ctx context.Context, w *objectOwn
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = records.Close() })
-	w.tenants = newTenants(t, func(d *Deps) { d.Kubernetes, d.Audit, d.Logger = w.grids, records, quiet })
+	w.tenants = newTenants(t, slices.Insert(with, 0, func(d *Deps) { d.Kubernetes, d.Audit, d.Logger = w.grids, records, quiet })...)
 	w.record(model.UnitRunning)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -1044,6 +1044,86 @@ paths:
           $ref: '#/components/responses/E409'
         default:
           $ref: '#/components/responses/Error'
+  /api/v1/deployments/{key}/backups:
+    get:
+      operationId: listObjectBackups
+      tags: [deployments]
+      summary: "List the backups of a deployment's objects"
+      description: >-
+        Lists the backups that were made in the caller's projects, also after the deployment was deleted or moved. Only an admin
+        gets those of a deleted project. If one of two destinations fails, a `Warning` header says so.
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/backupCluster'
+      responses:
+        '200':
+          description: "The backups, the newest first."
+          content:
+            application/json:
+              schema:
+                type: array
+                items: {$ref: '#/components/schemas/ObjectBackup'}
+        '400':
+          $ref: '#/components/responses/E400'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
+    post:
+      operationId: backUpObjects
+      tags: [deployments]
+      summary: "Back up a deployment's objects now"
+      description: >-
+        Exports the objects to each destination, and reads the backup back. It counts as an export, and ends if the client
+        disconnects. Without a destination, the status is 412.
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/backupCluster'
+      responses:
+        '200':
+          description: >-
+            JSON Lines. Each second, a line `{"objects":N}` counts the objects so far. The backup has succeeded only if the last
+            line also has `backup`, which is an `ObjectBackup`. Otherwise that line has `error`, or the connection is closed. It
+            has `warning` if an earlier backup was pinned.
+          content:
+            application/x-ndjson:
+              schema: {type: string, format: binary}
+        '400':
+          $ref: '#/components/responses/E400'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
+  /api/v1/deployments/{key}/backups/{id}/export:
+    post:
+      operationId: exportObjectBackup
+      tags: [deployments]
+      summary: "Export the objects in a backup"
+      description: >-
+        The node checks the whole backup first, and refuses a damaged one with 409. It also refuses `latest` with 409 and the
+        reason `ObjectBackupPinned` while an earlier backup is pinned.
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/backupCluster'
+        - $ref: '#/components/parameters/backupId'
+      responses:
+        '200':
+          description: "The export, as `exportObjects` sends it. It is complete only if it ends with its count."
+          content:
+            application/x-ndjson:
+              schema: {type: string, format: binary}
+        '400':
+          $ref: '#/components/responses/E400'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
   /api/v1/deployments/{key}/import:
     post:
       operationId: importObjects
@@ -3695,6 +3775,8 @@ components:
     callCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster in which to call the method. Required if the deployment runs in more than one cluster."}
     callPartition: {name: partition, in: query, schema: {type: integer, minimum: 0, default: 0}, description: "The partition number, as in the path of a request to the platform's gateway."}
     objectCluster: {name: cluster, in: query, schema: {type: string}, description: "If this cluster holds a partition, use its copy and no other. Required if several clusters hold the same partition and do not replicate it to each other."}
+    backupId: {name: id, in: path, required: true, schema: {type: string}, description: "The ID of a backup, or `latest`."}
+    backupCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster whose backups are meant, if each cluster has its own objects."}
     objectId: {name: id, in: query, required: true, schema: {type: string, pattern: '^[A-Za-z0-9._:-]{1,160}$'}, description: "The ID of the object, case-insensitive."}
     objectCollection: {name: collection, in: query, schema: {type: string}, description: "The collection that holds the object. Defaults to the deployment's first collection."}
     objectAsText: {name: as_text, in: query, schema: {type: boolean}, description: "If true, JSON values are returned as strings in `text` instead of in `entries`. Use this if your JSON parser would round numbers."}
@@ -5272,7 +5354,7 @@ components:
             properties:
               type:
                 type: string
-                description: 'The name of the condition: `Planned`, `Dispatched`, `Ready`, `Progressing`, `Reachable`, `Persistent` for a persistent class, or `Replicated` if data grids should copy objects to each other.'
+                description: 'The name of the condition: `Planned`, `Dispatched`, `Ready`, `Progressing`, `Reachable`, `Persistent` for a persistent class, `BackedUp` with `backup`, or `Replicated` if data grids should copy objects to each other.'
               status:
                 type: string
                 enum: ['True', 'False', Unknown]
@@ -5427,6 +5509,19 @@ components:
           description: 'If true, a rollout that fails in one cluster is rolled back in all clusters, whatever `rollout.on_failure` says. It has the same effect as `rollout.on_failure: rollback`.'
           x-default: 'the setting `crm.deploy.rollback_on_partial` (false)'
           x-change: nothing
+        backup:
+          $ref: '#/components/schemas/BackupPolicy'
+        backup_status:
+          type: object
+          readOnly: true
+          description: 'The newest backup of the objects. If each cluster has its own objects, it sums up the newest backup of each. The condition `BackedUp` says whether backups are on time. Its reason is `ObjectsBackedUp`, `ObjectBackupPinned`, `AwaitingBackup`, `ObjectBackupFailed`, `ObjectBackupOverdue` or `NoBackupDestination`.'
+          properties:
+            at: {type: string, format: date-time, description: 'The time of the oldest of those backups. It is absent if there is none.'}
+            objects: {type: integer, description: 'The number of their objects.'}
+            size: {type: integer, description: 'Their compressed size, in bytes.'}
+            clusters: {type: integer, description: 'The number of clusters that need a backup of their own. It is 1 if they share their objects.'}
+            missing: {type: integer, description: 'The number of those clusters that have no backup yet.'}
+            overdue_at: {type: string, format: date-time, description: 'When the first cluster is overdue, unless it gets another backup.'}
         revision:
           type: integer
           readOnly: true
@@ -5625,6 +5720,35 @@ components:
           description: 'How much the rule counts if it is not required, from 1 to 100. At 75, the rule influences the choice of a cluster as much as the cluster''s load (its number of units) does.'
           x-default: '50'
           x-change: nothing
+    BackupPolicy:
+      type: object
+      description: 'Has the control plane back up the deployment''s objects, to the destinations in the settings `backup.directory` and `backup.s3`. A rollback keeps the present value.'
+      x-change: nothing
+      required: [interval]
+      properties:
+        interval:
+          type: string
+          description: 'The time between two backups, such as `24h`, and at least `1h`. The control plane chooses the time of day, so that backups are spread.'
+        keep:
+          type: integer
+          minimum: 1
+          maximum: 60
+          description: 'How many scheduled backups are kept for each cluster. As many backups of `objects backups --now` are kept beside them. Pinned backups do not count.'
+          x-default: '7'
+    ObjectBackup:
+      type: object
+      description: 'A backup of a deployment''s objects that is whole, and was read back.'
+      required: [id, created_at, project, objects, size]
+      properties:
+        id: {type: string, description: 'The id of the backup. Ids sort from old to new.'}
+        created_at: {type: string, format: date-time, description: 'When the export began.'}
+        project: {type: string, description: 'The project that had the deployment at that time.'}
+        cluster: {type: string, description: 'The cluster that held the objects. It is absent if the clusters share their objects.'}
+        objects: {type: integer, description: 'The number of objects.'}
+        size: {type: integer, description: 'The compressed size, in bytes.'}
+        requested: {type: boolean, description: 'True if a user asked for the backup. Otherwise it was scheduled.'}
+        pinned: {type: boolean, description: 'True if a later backup had less than half of its objects. Retention never removes it.'}
+        files: {type: array, items: {type: string}, description: 'The location of its copy at each destination. Only operators and admins get it.'}
     Failover:
       type: object
       description: 'What happens when one of the deployment''s clusters is lost. By default, the deployment waits for the cluster to return. If a cluster is already lost, a change here can start a move at once.'

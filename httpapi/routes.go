@@ -136,6 +136,9 @@ func (s *Server) classRoutes() []route {
 		// An export counts as a write, so that the audit log has it, and no foreign page can start one.
 		{post, "/api/v1/deployments/{key}/export", "exportObjects", s.classes.ExportObjects, access.Objects, access.Write, access.One, web.ForTenants | web.Relayed},
 		{post, "/api/v1/deployments/{key}/import", "importObjects", s.classes.ImportObjects, access.Objects, access.Write, access.One, web.ForTenants | web.Relayed},
+		{get, "/api/v1/deployments/{key}/backups", "listObjectBackups", web.Understood(by("key", s.classes.ListBackups)), access.Deployments, access.Read, access.One, web.ForTenants | web.Relayed | web.AuditBackup},
+		{post, "/api/v1/deployments/{key}/backups", "backUpObjects", s.classes.BackUp, access.Objects, access.Write, access.One, web.ForTenants | web.Relayed | web.AuditBackup},
+		{post, "/api/v1/deployments/{key}/backups/{id}/export", "exportObjectBackup", by("key", s.classes.ExportBackup), access.Objects, access.Write, access.One, web.ForTenants | web.Relayed | web.AuditBackup},
 
 		{post, "/api/v1/cluster/prune-modules", "pruneModules", classes.PruneModules, access.Nodes, access.Write, access.Everywhere, 0},
 

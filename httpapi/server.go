@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"math"
 	"net"
@@ -20,6 +21,7 @@ import (
 	"github.com/oprc/oprc-pm/httpapi/internal/nodes"
 	"github.com/oprc/oprc-pm/httpapi/internal/watch"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/node/objectbackups"
 )
 
 // Server is the HTTP side of one node. Its methods may be called from many
@@ -234,4 +236,9 @@ func (s *Server) Reconfigure(cfg Config) {
 	s.modulePort.conns.Bound(cfg.MaxConns, cfg.MaxConnsPerIP)
 	s.watches.Bound(cfg.MaxWatchers)
 	s.node.TrustProxies(cfg.TrustedProxies)
+}
+
+// ExportScheduled exports objects for a scheduled backup, in the same way as for a request.
+func (s *Server) ExportScheduled(ctx context.Context, subject *objectbackups.Subject, cluster string, w io.Writer) (int, error) {
+	return s.classes.ExportScheduled(ctx, s.node, subject, cluster, w)
 }

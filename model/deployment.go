@@ -27,6 +27,8 @@ type Deployment struct {
 	// RollbackOnPartial rolls a generation back in all clusters if it fails to start in some of
 	// them. If unset, the policy decides.
 	RollbackOnPartial *bool `json:"rollback_on_partial,omitempty"`
+	// Backup has the objects backed up. It never reaches a CRM.
+	Backup *BackupPolicy `json:"backup,omitempty" since:"0.9"`
 }
 
 // DeploymentObserved is what the control plane reports of a deployment.
@@ -63,6 +65,8 @@ type DeploymentObserved struct {
 	// SiteSelection is set while each site has its own objects. It is a digest of the selector and the targets
 	// that the units follow.
 	SiteSelection string `json:"site_selection,omitempty"`
+	// BackupStatus describes the newest backups of the objects, if the deployment has a BackupPolicy.
+	BackupStatus BackupStatus `json:"backup_status,omitzero"`
 }
 
 // RequestNote identifies the request that created a generation of a document.

@@ -50,10 +50,10 @@ func (d *Deployment) AllowLoss(plan string) {
 	d.ChangeRollout(func(r *Rollout) { r.LoseObjects = plan })
 }
 
-// WithPolicyOf returns the document with the settings of other that control how changes are made. A
+// WithPolicyOf returns the document with the settings of other that control changes and backups. A
 // rollback keeps those.
 func (d Deployment) WithPolicyOf(other *Deployment) Deployment {
-	d.Rollout, d.Failover, d.RollbackOnPartial = other.Rollout, other.Failover, other.RollbackOnPartial
+	d.Rollout, d.Failover, d.RollbackOnPartial, d.Backup = other.Rollout, other.Failover, other.RollbackOnPartial, other.Backup
 	return d
 }
 

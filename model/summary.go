@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -61,6 +62,9 @@ func (d *Deployment) Summary() DeploymentSummary {
 	s.State, s.Why, s.Since = d.judge()
 	s.Stranded = d.condition(ConditionPlanned).Reason == ReasonStranded
 	s.AwaitsApproval = s.State == StateDegraded && d.Condition != DeploymentDown && d.AwaitsApproval()
+	if c := d.BackedUp(); BackupNeedsAttention(c.Reason) && (s.State == StateRunning || s.State == StateUnconfirmed) {
+		s.State, s.Why, s.Since = StateDegraded, strings.TrimSuffix(c.Message+"; "+s.Why, "; "), c.since()
+	}
 	return s
 }
 

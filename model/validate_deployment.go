@@ -54,6 +54,7 @@ func (c *checker) deployment(d *Deployment) {
 	c.placement(d)
 	c.failover(d)
 	c.rollout(d.Rollout)
+	c.backup(d.Backup)
 }
 
 func (c *checker) requirements(r *NFRRequirements) {

@@ -153,3 +153,7 @@ func ResourceVersion(doc []byte) uint64 {
 	}
 	return version
 }
+
+// AsksForBackups reports whether a deployment's document, or its user line, has a model.BackupPolicy. Quotes are
+// escaped in users' text, so the search never matches there.
+func AsksForBackups(doc []byte) bool { return bytes.Contains(doc, []byte(`backup":{"interval":`)) }

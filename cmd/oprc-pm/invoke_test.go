@@ -34,14 +34,19 @@ deployments:
   - {key: mixed, class_key: Mixed, target_envs: [edge]}`
 
 // startCallable returns a node whose simulated platform runs callableShop.
-func startCallable(t *testing.T) (server string, edge *sim.Server) {
+func startCallable(t *testing.T, changes ...func(*config.Config)) (server string, edge *sim.Server) {
 	t.Helper()
 	edge = sim.StartFor(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
 	secrets := t.TempDir()
 	if err := errors.Join(os.Mkdir(filepath.Join(secrets, "edge"), 0o700), edge.WriteKubeconfig(filepath.Join(secrets, "edge", "kubeconfig"))); err != nil {
 		t.Fatal(err)
 	}
-	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir, c.Gateway.URL = secrets, "http://127.0.0.1:1/" })
+	node, _ := startNodeWith(t, func(c *config.Config) {
+		c.CRM.SecretsDir, c.Gateway.URL = secrets, "http://127.0.0.1:1/"
+		for _, change := range changes {
+			change(c)
+		}
+	})
 	server = "http://" + node.Addresses().HTTPAddr
 	// This platform is so fast that a unit could run before the node has detected its Kubernetes.
 	oprc(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL(), "--kubernetes").want(t, cli.ExitOK)

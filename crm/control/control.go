@@ -84,6 +84,8 @@ type Deps struct {
 	// MissingModule returns an error if one of the URLs leads to a module of this control plane that no node
 	// has. It may be nil.
 	MissingModule func(ctx context.Context, urls []string) error
+	// Backups is dispatch.Deps.Backups.
+	Backups func(d *model.Deployment) (model.BackupStatus, model.Condition)
 	// Agent is health.Deps.Agent.
 	Agent func(ctx context.Context, cluster string, answered bool) (status model.AgentStatus, excused bool)
 	// Tracer creates spans for calls to CRMs. If it is nil, no spans are created.
@@ -133,7 +135,7 @@ func New(cfg Config, deps Deps) (*Control, error) {
 	if c.dispatcher, err = dispatch.New(cfg.Dispatch, dispatch.Deps{
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory, Gate: c.monitor,
 		Policy: cfg.Policy, Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, Heard: c.monitor.Heard,
-		Tracer: deps.Tracer, KnowVolumes: deps.KnowVolumes, MissingModule: deps.MissingModule, Suspect: c.monitor.Suspect,
+		Tracer: deps.Tracer, KnowVolumes: deps.KnowVolumes, MissingModule: deps.MissingModule, Suspect: c.monitor.Suspect, Backups: deps.Backups,
 	}); err != nil {
 		return nil, fmt.Errorf("create dispatcher: %w", err)
 	}
@@ -168,6 +170,9 @@ func (c *Control) Monitor() *health.Monitor { return c.monitor }
 func (c *Control) PlanInput(deployment model.Deployment, pkg model.Package) plan.Input {
 	return c.dispatcher.PlanInput(deployment, pkg)
 }
+
+// Wake has a deployment reconciled, if this node leads.
+func (c *Control) Wake(deployment string) { c.dispatcher.Wake(deployment) }
 
 // admitted tells the dispatcher that a cluster may be called again.
 func (c *Control) admitted(cluster string) { c.dispatcher.WakeCluster(cluster) }

@@ -70,6 +70,9 @@ type Deps struct {
 	// MissingModule returns an error if one of the URLs leads to a module of this control plane that no node
 	// has. It may be nil.
 	MissingModule func(ctx context.Context, urls []string) error
+	// Backups returns the state of a deployment's backups; an empty condition means unknown. It must not block.
+	// May be nil.
+	Backups func(d *model.Deployment) (model.BackupStatus, model.Condition)
 	// Tracer creates spans for calls caused by traced requests. If it is nil, no spans are created.
 	Tracer *tracing.Tracer
 	// Now is the clock for recorded times. Waits use a monotonic clock.

@@ -53,6 +53,7 @@ func (in input) planEvents(d decision, moves []movement) []model.Event {
 	events = append(events, in.unitEvents(d)...)
 	events = append(events, in.objectEvents(d)...)
 	events = append(events, in.replicationEvents(d)...)
+	events = append(events, in.backupEvents()...)
 	events = append(events, in.rolloutEvents(d.observed.RolloutStatus, d.name)...)
 	// A unit that the rollout has not reached also runs, so Ready alone would report each wave.
 	runs := func(o model.DeploymentObserved) bool {

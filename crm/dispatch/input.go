@@ -33,6 +33,9 @@ type input struct {
 	// now is the time to record. Waits are measured with the insight instead.
 	now     time.Time
 	insight insight
+	// backups and backedUp are the results of backupsOf.
+	backups  model.BackupStatus
+	backedUp []model.Condition
 	// by is the author of the change that the decision acts on, see wantedBy.
 	by model.ChangedBy
 }
@@ -55,6 +58,7 @@ func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdat
 		},
 	}
 	in.outage, in.site = r.outageOf, r.siteOf
+	in.backups, in.backedUp = r.backupsOf(&s.deployment)
 	in.insight = r.insight(s.deployment, in.units)
 	if in.shardType = shardType(s.deployment); in.shardType != s.deployment.ShardType && s.format < storage.ContentFormat {
 		in.shardType, in.needsFormat = "", true // permanent once recorded: it is not changed later

@@ -14,8 +14,14 @@ import (
 func sameObserved(a, b model.DeploymentObserved) bool {
 	return a.ObservedGeneration == b.ObservedGeneration && a.Condition == b.Condition && a.Revision == b.Revision && a.ShardType == b.ShardType && a.DefaultCluster == b.DefaultCluster &&
 		slices.EqualFunc(a.Conditions, b.Conditions, sameCondition) && sameSummary(a.Status, b.Status) &&
-		a.VolumeClaim == b.VolumeClaim && a.SiteSelection == b.SiteSelection && sameRollout(a.RolloutStatus, b.RolloutStatus) &&
+		a.VolumeClaim == b.VolumeClaim && a.SiteSelection == b.SiteSelection && sameBackups(a.BackupStatus, b.BackupStatus) && sameRollout(a.RolloutStatus, b.RolloutStatus) &&
 		plan.SamePlaces(a.PlacedOn, b.PlacedOn) && slices.EqualFunc(a.AvoidedClusters, b.AvoidedClusters, sameAvoided)
+}
+
+func sameBackups(a, b model.BackupStatus) bool {
+	same := a.At.Equal(b.At) && a.OverdueAt.Equal(b.OverdueAt)
+	a.At, a.OverdueAt = b.At, b.OverdueAt
+	return same && a == b
 }
 
 func sameAvoided(a, b model.AvoidedCluster) bool {

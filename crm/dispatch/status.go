@@ -43,7 +43,7 @@ func (in input) observe(v view) model.DeploymentObserved {
 	d := in.stored.deployment
 	claim, persistent := o.persistence()
 	replicated := o.replicated()
-	verdicts := slices.Concat([]model.Condition{o.planned(), o.dispatched(), o.ready(), o.progressing(), o.reachable()}, persistent, replicated)
+	verdicts := slices.Concat([]model.Condition{o.planned(), o.dispatched(), o.ready(), o.progressing(), o.reachable()}, persistent, replicated, in.backedUp)
 	for i := range verdicts {
 		verdicts[i].LastTransitionTime = transitionTime(d.Conditions, verdicts[i], in.now)
 	}
@@ -65,6 +65,7 @@ func (in input) observe(v view) model.DeploymentObserved {
 		DefaultCluster:     in.defaultCluster,
 		VolumeClaim:        claim,
 		SiteSelection:      o.siteSelection(),
+		BackupStatus:       in.backups,
 	}
 	if observed.SiteSelection != "" {
 		o.countSites(&observed)

@@ -229,7 +229,7 @@ func (n *Namespace) liveClaim(ctx context.Context, name string) (claim, error) {
 	c, err := get[claim](ctx, n, claims, name)
 	switch {
 	case errors.Is(err, ErrNotFound):
-		return c, invalid("claim %s was deleted: restore it, or delete and reapply the deployment to get an empty claim", name)
+		return c, invalid("claim %s was deleted: restore it, or create an empty claim of that name and import a backup (see docs/objects.md)", name)
 	case err == nil && c.Metadata.deleting():
 		return c, invalid("claim %s is being deleted and will be lost when its data grid stops: save the objects with oprc-pm objects export", name)
 	}

@@ -591,7 +591,8 @@ backup:
     # SIGHUP.
     age: 0s
   # Backups go to this directory, to S3-compatible storage, or to both. The nodes can share the
-  # directory; otherwise each leader writes to its own.
+  # directory; otherwise each leader writes to its own. The backups of deployments' objects go to
+  # the folder objects there, even without an interval. For those, the nodes must share the directory.
   # Protects.
   directory: ""
   s3:

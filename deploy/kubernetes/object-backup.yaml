@@ -1,5 +1,11 @@
-# Exports the objects of the deployment cart every night. docs/objects.md explains it.
-# Set the image and the name of your deployment.
+# Exports the objects of the deployment cart every night, to a claim named backups.
+# The field backup of a deployment does this with less work, see docs/objects.md.
+# To use this job, create that claim, set the image and the name of your deployment, and give it a token:
+#   oprc-pm token create cart-backup --role developer --project shop --ttl 8760h > token
+#   kubectl -n oaas create secret generic cart-backup --from-file=token
+# Each file is named after its pod. Delete old files yourself, and alert on failed Jobs. To restore NAME.jsonl:
+#   kubectl -n oaas create job restore --from=cronjob/cart-backup --dry-run=client -o yaml |
+#     sed 's/- export/- import/; s/$(POD)/NAME/' | kubectl apply -f -
 apiVersion: batch/v1
 kind: CronJob
 metadata: {name: cart-backup}

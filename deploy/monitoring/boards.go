@@ -31,8 +31,8 @@ var controlPlane = board{
 				queries: []query{
 					{quantile("0.99", `oprc_http_request_duration_seconds_bucket{@,route=~"(create|update|put|delete)Package"}`, "le"), "writes, 99 %"},
 					{quantile("0.5", `oprc_http_request_duration_seconds_bucket{@,route=~"(create|update|put|delete)Package"}`, "le"), "writes, half"},
-					{quantile("0.99", `oprc_http_request_duration_seconds_bucket{@,route=~"(get|list).*",route!~"getObject|listObjects"}`, "le"), "reads, 99 %"},
-					{quantile("0.5", `oprc_http_request_duration_seconds_bucket{@,route=~"(get|list).*",route!~"getObject|listObjects"}`, "le"), "reads, half"},
+					{quantile("0.99", `oprc_http_request_duration_seconds_bucket{@,route=~"(get|list).*",route!~"getObject|listObjects|listObjectBackups"}`, "le"), "reads, 99 %"},
+					{quantile("0.5", `oprc_http_request_duration_seconds_bucket{@,route=~"(get|list).*",route!~"getObject|listObjects|listObjectBackups"}`, "le"), "reads, half"},
 				}},
 			{title: "Most frequent operations", unit: "reqps",
 				queries: []query{{`topk(8, sum by (route) (rate(oprc_http_requests_total{@,` + asked + `}[$__rate_interval]))) > 0`, "{{route}}"}}},

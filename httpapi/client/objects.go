@@ -40,11 +40,15 @@ func (s Objects) Get(ctx context.Context, key string, ref model.ObjectRef) (o mo
 // output is whole only if Export returns no error. It has no time limit. With [InCluster], it lacks what
 // only other data grids have of the partitions that the chosen one holds.
 func (s Objects) Export(ctx context.Context, key string, w io.Writer, opts ...Option) (int, error) {
+	return s.export(ctx, key, "", w, opts)
+}
+
+func (s Objects) export(ctx context.Context, key, backup string, w io.Writer, opts []Option) (int, error) {
 	k := write(http.MethodPost, useCluster, nil, core.Deployments, key, "export")
 	if err := k.with(opts); err != nil {
 		return 0, err
 	}
-	export, _, err := s.c.core.OpenExport(ctx, key, k.Query.Get("cluster"))
+	export, _, err := s.c.core.OpenExport(ctx, key, k.Query.Get("cluster"), backup)
 	if err != nil {
 		return 0, outward(ctx, err)
 	}

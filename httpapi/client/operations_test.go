@@ -113,6 +113,11 @@ var operations = map[string]calls{
 	"exportObjects": {func(ctx context.Context, c pm) error {
 		return only(c.Objects.Export(ctx, "x", io.Discard, client.InCluster("a")))
 	}},
+	"listObjectBackups": {func(ctx context.Context, c pm) error { return only(c.Objects.Backups(ctx, "x", client.InCluster("a"))) }},
+	"backUpObjects":     {func(ctx context.Context, c pm) error { return only(c.Objects.BackUp(ctx, "x", client.InCluster("a"))) }},
+	"exportObjectBackup": {func(ctx context.Context, c pm) error {
+		return only(c.Objects.ExportBackup(ctx, "x", "x", io.Discard, client.InCluster("a")))
+	}},
 	"importObjects": {func(ctx context.Context, c pm) error {
 		return only(c.Objects.Import(ctx, "x", []model.Object{{ID: "o"}}, client.InCluster("a"), client.Overwrite()))
 	}},

@@ -11,7 +11,8 @@ type Backup struct {
 	// no limit. The newest backup is always kept.
 	Retention Retention `yaml:"retention"`
 	// Backups go to this directory, to S3-compatible storage, or to both. The nodes can share the
-	// directory; otherwise each leader writes to its own.
+	// directory; otherwise each leader writes to its own. The backups of deployments' objects go to
+	// the folder objects there, even without an interval. For those, the nodes must share the directory.
 	Directory string `yaml:"directory" default:"" protects:"true"`
 	S3        S3     `yaml:"s3"`
 	// If true, the control plane restores a backup at its first start, and never later. It picks

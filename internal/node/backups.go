@@ -8,21 +8,30 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/node/objectbackups"
 	"github.com/oprc/oprc-pm/model"
 )
 
-// newBackups sets up the backups of this node's store. made is called after each backup.
-func newBackups(cfg config.Config, version, moduleURL string, b *backend, modules backups.ModuleStore, logger *slog.Logger, set *metrics.Set, made func(model.StoredBackup)) (*backups.Manager, error) {
-	var destinations []backups.Destination
-	if cfg.Backup.Directory != "" {
-		destinations = append(destinations, backups.NewDirectory(cfg.Backup.Directory))
+// backupDestinations returns the configured places for backups.
+func backupDestinations(cfg config.Backup) (all []objectbackups.Destination, _ error) {
+	if cfg.Directory != "" {
+		all = append(all, objectbackups.Destination{Destination: backups.NewDirectory(cfg.Directory), Setting: "backup.directory", Directory: cfg.Directory})
 	}
-	if cfg.Backup.S3.Endpoint != "" {
-		d, err := backups.NewS3(cfg.Backup.S3)
+	if cfg.S3.Endpoint != "" {
+		d, err := backups.NewS3(cfg.S3)
 		if err != nil {
 			return nil, fmt.Errorf("backup.s3: %w", err)
 		}
-		destinations = append(destinations, d)
+		all = append(all, objectbackups.Destination{Destination: d, Setting: "backup.s3"})
+	}
+	return all, nil
+}
+
+// newBackups sets up the backups of this node's store. made is called after each backup.
+func newBackups(cfg config.Config, to []objectbackups.Destination, version, moduleURL string, b *backend, modules backups.ModuleStore, logger *slog.Logger, set *metrics.Set, made func(model.StoredBackup)) *backups.Manager {
+	var destinations []backups.Destination
+	for _, d := range to {
+		destinations = append(destinations, d.Destination)
 	}
 	return backups.New(backups.Config{
 		Schedule:       backupSchedule(cfg),
@@ -30,7 +39,7 @@ func newBackups(cfg config.Config, version, moduleURL string, b *backend, module
 		Node:           cfg.Cluster.NodeName, Release: version, Driver: string(cfg.Storage.Type), TempDir: b.tempDir, ModuleURL: moduleURL,
 	}, backups.Deps{
 		Store: b.store, Modules: modules, Destinations: destinations, Logger: logger.With("component", "backup"), Metrics: set, Made: made,
-	}), nil
+	})
 }
 
 func backupSchedule(cfg config.Config) backups.Schedule {

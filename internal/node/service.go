@@ -26,6 +26,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/node/objectbackups"
 	"github.com/oprc/oprc-pm/internal/node/webhooks"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
@@ -61,18 +62,19 @@ type Service struct {
 	logger *slog.Logger
 	deps   Deps
 	// up is true once all components below exist and can serve questions from other nodes.
-	up           atomic.Bool
-	begun        time.Time
-	writeMetrics func(io.Writer)
-	backend      *backend
-	fleet        *crm.Fleet
-	hub          *sites.Hub
-	backups      *backups.Manager
-	webhooks     *webhooks.Manager
-	trends       *trend.Recorder
-	api          *httpapi.Server
-	secure       *secureAPI
-	modules      *modules.Store
+	up            atomic.Bool
+	begun         time.Time
+	writeMetrics  func(io.Writer)
+	backend       *backend
+	fleet         *crm.Fleet
+	hub           *sites.Hub
+	backups       *backups.Manager
+	objectBackups *objectbackups.Scheduler
+	webhooks      *webhooks.Manager
+	trends        *trend.Recorder
+	api           *httpapi.Server
+	secure        *secureAPI
+	modules       *modules.Store
 	// moduleBytes is the size of the modules at the last look.
 	moduleBytes atomic.Int64
 	modulePort  modulePort
@@ -178,9 +180,12 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 		return fmt.Errorf("make CRM clients: %w", err)
 	}
 	s.fleet, s.trends = fleet, trend.NewRecorder(time.Now())
-	if s.backups, err = newBackups(s.cfg, s.deps.Build.Version, artifactBase(s.cfg, s.advertised), s.backend, s.modules, s.logger, set, s.noteBackup); err != nil {
+	destinations, err := backupDestinations(s.cfg.Backup)
+	if err != nil {
 		return err
 	}
+	s.backups = newBackups(s.cfg, destinations, s.deps.Build.Version, artifactBase(s.cfg, s.advertised), s.backend, s.modules, s.logger, set, s.noteBackup)
+	archive := s.newArchive(destinations)
 	s.webhooks = webhooks.New(s.cfg.Webhooks, webhooks.Deps{
 		Store: s.backend.store, Logger: s.logger.With("component", "webhooks"), Metrics: set, Agent: "oprc-pm/" + s.deps.Build.Version,
 	})
@@ -188,6 +193,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	orchestrator, err := control.New(ControlConfig(s.cfg, crmCfg.LocalClusters()), control.Deps{
 		Store: countedStore{s.backend.store, s.trends}, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set, Tracer: s.tracer,
 		KnowVolumes: s.backend.knowVolumes, MissingModule: s.modules.Missing, Agent: hub.Agent,
+		Backups: func(d *model.Deployment) (model.BackupStatus, model.Condition) { return s.objectBackups.Report(d) },
 	})
 	if err != nil {
 		return fmt.Errorf("make orchestration: %w", err)
@@ -203,7 +209,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	asking := relay.New(fleet, inv, relay.DefaultConfig())
 	s.api = httpapi.New(httpCfg, httpapi.Deps{
 		Store: s.backend.store, Members: s.backend.members, Admin: s.backend.admin, Logger: s.logger, Metrics: set,
-		Snapshots: s.backups, NotReady: s.backups.Undecided,
+		Snapshots: s.backups, NotReady: s.backups.Undecided, ObjectBackups: archive,
 		Clusters: relay.NewClusters(inv, orchestrator.Monitor(), func() time.Duration { return s.backend.store.Status().LastContact }),
 		Records:  asking, Kubernetes: asking, Sites: hub,
 		Configured: func(cluster string) bool {
@@ -216,6 +222,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 		WriteMetrics: s.writeMetrics, Inspect: s.inspect, Rehearse: s.rehearse, Trends: s.trends,
 		Version: s.deps.Build.Version, NodeName: s.cfg.Cluster.NodeName, Audit: s.audit, Tracer: s.tracer, Issuers: believed,
 	})
+	s.objectBackups = s.newScheduler(archive, inv, orchestrator, set)
 	s.probes.attach(s.api)
 
 	owner, err := listenOwner(s.cfg, s.logger)
@@ -324,6 +331,7 @@ func (s *Service) lead(orchestrator *control.Control) func(ctx context.Context, 
 		var parts sync.WaitGroup
 		defer parts.Wait()
 		parts.Go(func() { s.backups.Lead(ctx, term) })
+		parts.Go(func() { s.objectBackups.Lead(ctx) })
 		parts.Go(func() { s.keepGrants(ctx, term) })
 		parts.Go(func() { s.webhooks.Lead(ctx, term) })
 		orchestrator.Run(ctx, term)

@@ -123,7 +123,7 @@ groups:
       # and of requests for objects are those of a data grid.
       - alert: OprcErrors
         expr: |
-          sum by (namespace, job) (rate(oprc_http_requests_total{code="5xx", route!~"health|livez|readyz|invoke|getObject|(list|export|import)Objects"}[5m]))
+          sum by (namespace, job) (rate(oprc_http_requests_total{code="5xx", route!~"health|livez|readyz|invoke|getObject|(list|export|import|backUp)Objects|listObjectBackups|exportObjectBackup"}[5m]))
           / sum by (namespace, job) (rate(oprc_http_requests_total{route!~"health|livez|readyz"}[5m])) > 0.01
         for: 5m
         labels: {severity: critical}
@@ -173,6 +173,14 @@ groups:
         annotations:
           summary: The newest backup of {{ $labels.job }} is older than two intervals.
           runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcbackupoverdue
+
+      - alert: OprcObjectBackupOverdue
+        expr: max by (namespace, job) (oprc_object_backups_overdue) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The objects of {{ $value }} deployments of {{ $labels.job }} were not backed up in time.
+          runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcobjectbackupoverdue
 
       - alert: OprcModulesMissing
         expr: oprc_modules_missing > 0

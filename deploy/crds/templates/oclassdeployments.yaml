@@ -65,6 +65,26 @@ spec:
                 items:
                   type: string
                 type: array
+              backup:
+                description: Has the control plane back up the deployment's objects,
+                  to the destinations in the settings `backup.directory` and `backup.s3`.
+                  A rollback keeps the present value. A change restarts nothing.
+                properties:
+                  interval:
+                    description: The time between two backups, such as `24h`, and
+                      at least `1h`. The control plane chooses the time of day, so
+                      that backups are spread. A change restarts nothing. Write a
+                      string or a number.
+                    x-kubernetes-preserve-unknown-fields: true
+                  keep:
+                    description: 'How many scheduled backups are kept for each cluster.
+                      As many backups of `objects backups --now` are kept beside them.
+                      Pinned backups do not count. Default: 7. A change restarts nothing.'
+                    format: int64
+                    maximum: 4294967295
+                    minimum: 0
+                    type: integer
+                type: object
               class_key:
                 description: The `key` of the class to run. The full name, `PACKAGE.CLASS`,
                   must have at most 63 characters. If you change the class, the deployment

@@ -48,9 +48,8 @@ func (room *Room) ExportObjects(rq web.Request) error {
 	if err := cmp.Or(err, rq.CheckSpelling()); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancelCause(rq.Node.Base)
+	ctx, cancel := untilShutdown(rq)
 	defer cancel(nil)
-	defer context.AfterFunc(rq.Node.Closing, func() { cancel(errExportShutdown) })()
 	m, err := room.reachShards(ctx, rq, &room.transferSlots, cluster, false)
 	if err != nil {
 		return err
@@ -59,31 +58,41 @@ func (room *Room) ExportObjects(rq web.Request) error {
 	if err := plans.CheckCollections(rq, &m.deployment, collectionNames(m.collections)...); err != nil {
 		return err
 	}
-	shards, err := m.openAll(ctx)
+	shards, err := m.openAll(ctx, shardsOf(m.collections, nil))
 	if err != nil {
 		return m.cause(ctx, err)
-	}
-	if rq.Node.Audit != nil && !rq.Node.Audit.Intends() {
-		rq.Node.Audit.Note(rq.Record(rq.Route, audit.Intent)) // the node may die before the end
 	}
 	if warning := m.leftOut(); warning != "" {
 		rq.Warn(warning)
 	}
 	body := startExport(rq, m.large, cancel)
 	file := objects.NewWriter(body, m.deployment.Key, collectionNames(m.collections))
-	if err = writeExport(ctx, rq, m, shards, file); err == nil {
+	allowed := rq.Standing()
+	if err = m.writeExport(ctx, shards, file, func() error { return rq.StillDeveloper(ctx, &allowed, &m.deployment) }); err == nil {
 		err = file.Finish()
 	} else {
 		err = m.cause(ctx, err)
-		told := web.AsModelError(err)
-		if told.Code == model.CodeInternal {
-			told = model.Errorf(told.Code, "internal error; the log of node %s has the cause under the request id %s", rq.Node.NodeName, rq.ID())
-		}
-		_ = file.Fail(model.Errorf(told.Code, "%s", told.Message)) // the client may be gone
+		_ = file.Fail(forClient(rq, err)) // the client may be gone
 	}
 	rq.CountObjects(file.Count())
 	body.finish(err == nil)
 	return err
+}
+
+// untilShutdown returns the context of a request that may take any time.
+func untilShutdown(rq web.Request) (context.Context, context.CancelCauseFunc) {
+	ctx, cancel := context.WithCancelCause(rq.Node.Base)
+	stop := context.AfterFunc(rq.Node.Closing, func() { cancel(errExportShutdown) })
+	return ctx, func(cause error) { stop(); cancel(cause) }
+}
+
+// forClient returns what the last line of a failed answer may say.
+func forClient(rq web.Request, err error) error {
+	told := web.AsModelError(err)
+	if told.Code == model.CodeInternal {
+		return model.Errorf(told.Code, "internal error; the log of node %s has the cause under the request id %s", rq.Node.NodeName, rq.ID())
+	}
+	return model.Errorf(told.Code, "%s", told.Message)
 }
 
 // heldShard is a shard in all its holders.
@@ -92,10 +101,10 @@ type heldShard struct {
 	holders []objects.Shard
 }
 
-// openAll opens every shard in all its holders.
-func (m *shardMap) openAll(ctx context.Context) ([]heldShard, error) {
+// openAll opens shards in all their holders.
+func (m *shardMap) openAll(ctx context.Context, names []shardName) ([]heldShard, error) {
 	var all []heldShard
-	for _, name := range shardsOf(m.collections, nil) {
+	for _, name := range names {
 		grids, err := m.holders(name.collection, name.partition)
 		if err != nil {
 			return nil, err
@@ -140,12 +149,13 @@ func (m *shardMap) leftOut() string {
 	return fmt.Sprintf("the export lacks the objects in %s, because each cluster has its own: export each with --cluster, to a file of its own", model.NameList(others))
 }
 
-// writeExport writes all lines but the last. It returns nil only if they hold every object.
-func writeExport(ctx context.Context, rq web.Request, m *shardMap, shards []heldShard, file *objects.Writer) error {
-	allowed, flushed := rq.Standing(), time.Now()
+// writeExport writes all lines but the last, and calls each before each object. It returns nil only if the lines
+// hold every object.
+func (m *shardMap) writeExport(ctx context.Context, shards []heldShard, file *objects.Writer, each func() error) error {
+	flushed := time.Now()
 	exporter := objects.NewExporter(func(o model.Object) error {
 		defer m.large.End()
-		if err := rq.StillDeveloper(ctx, &allowed, &m.deployment); err != nil {
+		if err := each(); err != nil {
 			return err
 		}
 		if err := file.Write(o); err != nil || time.Since(flushed) < exportFlushEvery {
@@ -179,6 +189,9 @@ type exportBody struct {
 
 // startExport takes over the connection. It calls gone if the client closes it. finish must follow.
 func startExport(rq web.Request, turn *largeTurn, gone context.CancelCauseFunc) *exportBody {
+	if rq.Node.Audit != nil && !rq.Node.Audit.Intends() {
+		rq.Node.Audit.Note(rq.Record(rq.Route, audit.Intent)) // the node may die before the end
+	}
 	b := &exportBody{conn: rq.Ctx.Conn(), patience: rq.Node.Config.WriteTimeout, turn: turn}
 	b.out = bufio.NewWriterSize(b.conn, watch.FlushBytes)
 	rq.Ctx.HijackSetNoResponse(true)

@@ -15,11 +15,13 @@ type Room struct {
 	// scripts is nil if no compiler is configured.
 	scripts *scripting
 
-	callSlots, readSlots, transferSlots gridSlots
-	// busySites has the sites that carry an export or import as its keys.
+	callSlots, readSlots, transferSlots, backupSlots gridSlots
+	// busySites has a *siteHolder for each site that carries an export, an import or a backup.
 	busySites sync.Map
 	// LargeObjects holds the turns with large objects.
 	LargeObjects largePlaces
+	// largeBackup is the one such turn that the scheduled backups share.
+	largeBackup chan struct{}
 }
 
 // NewRoom returns a Room with all slots free. It opens no connection.
@@ -27,6 +29,7 @@ func NewRoom(cfg web.Config) *Room {
 	room := &Room{gateway: newGateway(cfg.Gateway), scripts: newScripting(cfg)}
 	room.callSlots.gridLimits, room.readSlots.gridLimits, room.transferSlots.gridLimits = callLimits, readLimits, TransferLimits
 	room.LargeObjects.node = make(chan struct{}, LargeObjectsPerNode)
+	room.backupSlots.gridLimits, room.largeBackup = readLimits, make(chan struct{}, 1)
 	return room
 }
 

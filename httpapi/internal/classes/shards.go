@@ -49,6 +49,11 @@ func (room *Room) reachShards(ctx context.Context, rq web.Request, slots *gridSl
 	if err != nil {
 		return nil, err
 	}
+	return room.reachUnits(ctx, rq, slots, d, units, cluster, toWrite)
+}
+
+// reachUnits is reachShards for the results of Request.DeveloperDeployment.
+func (room *Room) reachUnits(ctx context.Context, rq web.Request, slots *gridSlots, d model.Deployment, units []model.UnitStatus, cluster string, toWrite bool) (_ *shardMap, err error) {
 	if units, err = holdingUnits(&d, units, cluster, toWrite); err != nil {
 		return nil, err
 	}
@@ -59,7 +64,7 @@ func (room *Room) reachShards(ctx context.Context, rq web.Request, slots *gridSl
 		return nil, err
 	}
 	if err = m.find(ctx); err == nil && slots == &room.transferSlots {
-		err = room.takeSites(rq, m)
+		err = room.takeSites(rq.Node, m, &siteHolder{})
 	}
 	if err != nil {
 		m.close()
@@ -68,18 +73,26 @@ func (room *Room) reachShards(ctx context.Context, rq web.Request, slots *gridSl
 	return m, nil
 }
 
+// siteHolder is a transfer that has reserved sites. yield ends a scheduled backup, and is nil for a request.
+type siteHolder struct{ yield context.CancelCauseFunc }
+
 // takeSites reserves the sites of an export or import. A second one would fill a slow link, and starve the probes.
-func (room *Room) takeSites(rq web.Request, m *shardMap) error {
+func (room *Room) takeSites(node *web.Node, m *shardMap, holder *siteHolder) error {
 	for _, g := range m.grids {
-		if spec, _ := rq.Node.Clusters.Spec(g.unit.Cluster); !model.IsSiteURL(spec.BaseURL) {
+		if spec, _ := node.Clusters.Spec(g.unit.Cluster); !model.IsSiteURL(spec.BaseURL) {
 			continue
 		}
-		if _, busy := room.busySites.LoadOrStore(g.unit.Cluster, nil); busy {
-			return model.Errorf(model.CodeThrottled, "the agent of cluster %s carries another export or import; try again", g.unit.Cluster)
+		if other, busy := room.busySites.LoadOrStore(g.unit.Cluster, holder); busy {
+			refusal := model.Errorf(model.CodeThrottled, "the agent of cluster %s carries another export or import; try again", g.unit.Cluster)
+			yield := other.(*siteHolder).yield
+			if holder.yield != nil || yield == nil || !room.busySites.CompareAndSwap(g.unit.Cluster, other, holder) {
+				return refusal
+			}
+			yield(refusal)
 		}
 		leave := m.leave
 		m.leave = func() {
-			room.busySites.Delete(g.unit.Cluster)
+			room.busySites.CompareAndDelete(g.unit.Cluster, holder)
 			leave()
 		}
 	}

@@ -3,6 +3,7 @@ package plans
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -21,12 +22,31 @@ import (
 // CheckCollections refuses collections of a deployment if one could reach another project. The deployment that had
 // a name first owns it, and goes on unless their data grids can copy objects to each other.
 func CheckCollections(rq web.Request, d *model.Deployment, names ...string) error {
+	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	return checkCollections(ctx, rq.Node, seenBy(rq), d, names)
+}
+
+// CheckOwnCollections is CheckCollections for the node's own work. Its error names no other project.
+func CheckOwnCollections(ctx context.Context, node *web.Node, d *model.Deployment, names ...string) error {
+	return checkCollections(ctx, node, func(string) bool { return false }, d, names)
+}
+
+// seenBy returns a function that reports whether the caller may see a project.
+func seenBy(rq web.Request) func(project string) bool {
+	caller := web.CallerOf(rq.Ctx)
+	return func(project string) bool {
+		return !rq.Node.IsTenant(caller) || web.SeesProject(caller.Projects, project)
+	}
+}
+
+func checkCollections(ctx context.Context, node *web.Node, sees func(project string) bool, d *model.Deployment, names []string) error {
 	projects := map[string]string{}
 	for _, name := range names {
 		projects[name] = d.Project
 	}
 	advice := "give it another name in odgm.collections"
-	problems, err := collectionProblems(rq, projects, func(r storage.Reader, name, other string) (bool, error) {
+	problems, err := collectionProblems(ctx, node, sees, projects, func(r storage.Reader, name, other string) (bool, error) {
 		owns, mix, err := compareOwners(r, name, d.Key, other)
 		if owns && mix {
 			advice = "this deployment had the name first, so ask an admin to have the other one renamed or deleted"
@@ -82,17 +102,15 @@ func namedSince(d *model.Deployment, revisions []model.Revision, collection stri
 // collectionProblems returns why collections could reach another project, by name. projects has the
 // project of each collection. harmless, if not nil, excuses a deployment that has one of the names. It
 // scans all deployments once, and decodes no others.
-func collectionProblems(rq web.Request, projects map[string]string, harmless func(r storage.Reader, name, key string) (bool, error)) (map[string]string, error) {
+func collectionProblems(ctx context.Context, node *web.Node, sees func(project string) bool, projects map[string]string, harmless func(r storage.Reader, name, key string) (bool, error)) (map[string]string, error) {
 	problems := map[string]string{}
 	for name := range projects {
 		if strings.ContainsAny(name, "*$") {
 			problems[name] = fmt.Sprintf("collection %s has * or $ in its name, so it matches the collections of other classes", name)
 		}
 	}
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
-	defer ctx.Release()
 	// The request's own view would hide other projects from a tenant.
-	_, err := rq.Node.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
+	_, err := node.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
 		several := false
 		if err := storage.ScanPrefix(r, []byte(storage.AccessPrefix+storage.ProjectRecord("")), func(_, _ []byte) (bool, error) {
 			several = true
@@ -119,7 +137,7 @@ func collectionProblems(rq web.Request, projects map[string]string, harmless fun
 					}
 				}
 				who := "a deployment of another project"
-				if caller := web.CallerOf(rq.Ctx); !rq.Node.IsTenant(caller) || web.SeesProject(caller.Projects, theirs) {
+				if sees(theirs) {
 					who = fmt.Sprintf("deployment %s of project %s", key[len(storage.DeploymentPrefix):], theirs)
 				}
 				problems[name] = fmt.Sprintf("collection %s also belongs to %s, so their objects can mix", name, who)
@@ -187,7 +205,9 @@ func warnCollections(rq web.Request, index uint64, stored []storage.PutDeploymen
 	if len(projects) == 0 {
 		return
 	}
-	problems, _ := collectionProblems(rq, projects, nil)
+	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	problems, _ := collectionProblems(ctx, rq.Node, seenBy(rq), projects, nil)
 	for _, problem := range slices.Sorted(maps.Values(problems))[:min(len(problems), web.MaxWarnings)] {
 		rq.Warn(problem + "; oprc-pm invoke and oprc-pm objects refuse such a collection, at least for the deployment that took it later")
 	}

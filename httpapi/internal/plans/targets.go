@@ -11,9 +11,14 @@ import (
 
 // WarnTargets warns about targets that match no cluster or environment. Such a deployment is still
 // stored, because the cluster may be added later, but a user who made a typo should be told. index
-// is the log index of a write of these deployments. It also warns about their collections.
+// is the log index of a write of these deployments. It also warns about their collections and backups.
 func WarnTargets(rq web.Request, index uint64, stored ...storage.PutDeployment) {
 	warnCollections(rq, index, stored)
+	if slices.ContainsFunc(stored, func(d storage.PutDeployment) bool { return storage.AsksForBackups(d.Document) }) {
+		if err := rq.Node.ObjectBackups.Configured(); err != nil {
+			rq.Warn("backup: " + err.Error())
+		}
+	}
 	var targets []string
 	for _, d := range stored {
 		targets = append(targets, d.Environments...)

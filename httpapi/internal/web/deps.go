@@ -14,6 +14,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/auth/issuers"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/classes/objects"
+	"github.com/oprc/oprc-pm/internal/node/objectbackups"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
 	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
@@ -85,6 +86,8 @@ type Deps struct {
 	NotReady func(ctx context.Context) string
 	// Snapshots creates backups. If nil, this node creates none.
 	Snapshots Snapshots
+	// ObjectBackups holds the backups of objects. If nil, there is no destination for them.
+	ObjectBackups *objectbackups.Archive
 	// Clusters reports the state of the clusters. If nil, there are none.
 	Clusters ClusterReader
 	// Records reads from the CRMs. If nil, there are none.
@@ -143,6 +146,7 @@ func (deps *Deps) fillIn(cfg Config) {
 	deps.Logger = cmp.Or(deps.Logger, slog.New(slog.DiscardHandler))
 	deps.Logger = deps.Logger.With("component", "http")
 	deps.Metrics = cmp.Or(deps.Metrics, metrics.NewSet())
+	deps.ObjectBackups = cmp.Or(deps.ObjectBackups, &objectbackups.Archive{})
 	if deps.WriteMetrics == nil {
 		deps.WriteMetrics = deps.Metrics.WritePrometheus
 	}

@@ -38,6 +38,8 @@ func newFieldsOf(t reflect.Type, found []newField) []newField {
 					mark += `["`
 				case reflect.TypeFor[*model.RolloutCheck]():
 					mark += `{"method":`
+				case reflect.TypeFor[*model.BackupPolicy]():
+					mark += `{"interval":`
 				case reflect.TypeFor[bool]():
 					mark += `true`
 				}

@@ -33,7 +33,7 @@ const (
 	// HealthCheck marks a route that is never refused because of load. It is neither traced nor
 	// audited as a read.
 	HealthCheck
-	// AuditBackup marks a route that saves or restores the whole state.
+	// AuditBackup marks a route that saves or restores the whole state, or uses the backups of objects.
 	AuditBackup
 	// AuditLogin marks a route that signs a user in or out.
 	AuditLogin

@@ -11,7 +11,7 @@ import { Invoke } from "./invoke";
 import { clusters, watchDeployment } from "./live";
 import { Logs } from "./logs";
 import { Objects } from "./objects";
-import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title, Until, counted, lookOf, lookOfDeployment, lookOfUnit, secretCommand } from "./parts";
+import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title, Until, bytes, capital, counted, lookOf, lookOfDeployment, lookOfUnit, secretCommand } from "./parts";
 import { clusterHref, deploymentHref, href, packageHref, route } from "./route";
 import { useRead } from "./read";
 import { Removal } from "./remove";
@@ -203,6 +203,27 @@ function ObjectPlaces({ document }: { document: Deployment }) {
   );
 }
 
+/** The last backup of the objects. */
+function LastBackup({ document }: { document: Deployment }) {
+  if (!document.backup) return null;
+  const last = document.backup_status;
+  const state = document.conditions?.find((c) => c.type === "BackedUp");
+  const troubled = state?.status === "False" || state?.reason === "ObjectBackupPinned";
+  return (
+    <p class={troubled ? "note" : "soft"}>
+      {last?.at ? (
+        <>
+          Last backup: {last.clusters > 1 && `${last.clusters - (last.missing ?? 0)} of ${last.clusters} clusters, the oldest `}
+          <Ago at={last.at} />, {counted(last.objects, "object")}, {bytes(last.size)}.
+        </>
+      ) : (
+        "There is no backup yet."
+      )}
+      {troubled && ` ${capital(sentence(state.message ?? ""))}`}
+    </p>
+  );
+}
+
 function Now({ document, units, version }: { document: Deployment; units: Unit[]; version: number }) {
   const known = useStore(clusters);
   const target = document.rollout_status?.revision;
@@ -218,6 +239,7 @@ function Now({ document, units, version }: { document: Deployment; units: Unit[]
       <DeploymentFacts document={document} units={units} />
       <h2>{sites ? "Objects" : "Units"}</h2>
       <ObjectPlaces document={document} />
+      <LastBackup document={document} />
       {units.length === 0 ? (
         <Empty>
           Not running in any cluster. <a href={deploymentHref(document.key, "placement")}>See why</a>

@@ -661,12 +661,13 @@ func TestStaleUploadsAreAborted(t *testing.T) {
 	t.Parallel()
 	b := startS3(t).destination(t).(*bucket)
 	young := fileName("c", backup.Header{CreatedAt: time.Now(), Index: 8})
-	for _, name := range []string{"oprc-c-20200101T000000Z-7.backup", young, "oprc-other.tar"} {
+	for _, name := range []string{"oprc-c-20200101T000000Z-7.backup", young, "oprc-other.tar", "objects/20200101T000000Z-00000000" + ExportSuffix} {
 		if _, err := (minio.Core{Client: b.client}).NewMultipartUpload(t.Context(), b.cfg.Bucket, b.key(name), minio.PutObjectOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	put(t, b, "next.backup", []byte("x"))
+	put(t, b.Folder("objects"), "next"+ExportSuffix, []byte("x"))
 	var left []string
 	for upload := range b.client.ListIncompleteUploads(t.Context(), b.cfg.Bucket, "", true) {
 		left = append(left, upload.Key)

@@ -18,6 +18,9 @@ type Destination interface {
 	List(ctx context.Context) ([]File, error)
 	// ListAll returns all files regardless of their names, except those in subdirectories.
 	ListAll(ctx context.Context) ([]File, error)
+	// Walk returns all files, also those in subdirectories and those with PartialSuffix. Their names are relative
+	// paths.
+	Walk(ctx context.Context) ([]File, error)
 	// Remove removes a file.
 	Remove(ctx context.Context, name string) error
 	// Folder returns a subdirectory. It shares the connections, and needs no Close.

@@ -7,14 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"time"
 )
 
-// partialSuffix marks a file that is being written.
-const partialSuffix = ".partial"
+// PartialSuffix marks a file that is being written.
+const PartialSuffix = ".partial"
 
 // stalePartial is the age at which a partial file left by a crash is removed.
 const stalePartial = 24 * time.Hour
@@ -32,7 +33,7 @@ func (d *directory) Folder(name string) Destination { return NewDirectory(filepa
 
 // partialName returns the name of a file while it is being written. Each writer gets its own,
 // because two nodes may back up the same moment.
-func partialName(path string) string { return path + "." + rand.Text()[:8] + partialSuffix }
+func partialName(path string) string { return path + "." + rand.Text()[:8] + PartialSuffix }
 
 // Put writes a temporary file, syncs it and renames it.
 func (d *directory) Put(ctx context.Context, name string, _ int64, write func(w io.Writer) error) (err error) {
@@ -93,7 +94,7 @@ func (d *directory) List(context.Context) ([]File, error) {
 		if err != nil || !info.Mode().IsRegular() {
 			continue // removed in the meantime, or not ours
 		}
-		name, partial := strings.CutSuffix(entry.Name(), partialSuffix)
+		name, partial := strings.CutSuffix(entry.Name(), PartialSuffix)
 		if partial && !strings.HasSuffix(name, fileSuffix) {
 			name = strings.TrimSuffix(name, filepath.Ext(name)) // strip the writer's suffix
 		}
@@ -123,9 +124,28 @@ func (d *directory) ListAll(context.Context) ([]File, error) {
 	var files []File
 	for _, entry := range entries {
 		info, err := os.Stat(filepath.Join(d.path, entry.Name()))
-		if err == nil && info.Mode().IsRegular() && !strings.HasSuffix(entry.Name(), partialSuffix) {
+		if err == nil && info.Mode().IsRegular() && !strings.HasSuffix(entry.Name(), PartialSuffix) {
 			files = append(files, anyFile(entry.Name(), info.Size()))
 		}
+	}
+	return files, nil
+}
+
+func (d *directory) Walk(context.Context) (files []File, _ error) {
+	err := fs.WalkDir(os.DirFS(d.path), ".", func(name string, entry fs.DirEntry, err error) error {
+		var info fs.FileInfo
+		if err == nil && !entry.IsDir() {
+			if info, err = entry.Info(); err == nil {
+				files = append(files, File{Name: name, Size: info.Size()})
+			}
+		}
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil // never created, or removed in the meantime
+		}
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list files: %w", err)
 	}
 	return files, nil
 }

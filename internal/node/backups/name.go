@@ -23,6 +23,8 @@ const (
 	nameTime = "20060102T150405Z"
 	// fileSuffix is the suffix of backup file names.
 	fileSuffix = ".backup"
+	// ExportSuffix ends the name of a backup of objects, which begins with a time and a dash.
+	ExportSuffix = ".jsonl.gz"
 )
 
 var namePattern = regexp.MustCompile(`^oprc-([0-9A-Za-z]{1,64})-(\d{8}T\d{6}Z)-(\d{1,20})\.backup$`)

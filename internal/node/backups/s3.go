@@ -154,17 +154,26 @@ func (b *bucket) Put(ctx context.Context, name string, size int64, write func(w 
 	if err != nil {
 		return fmt.Errorf("upload backup: %w", err)
 	}
-	b.abortStale(ctx)
+	switch {
+	case strings.HasSuffix(name, fileSuffix):
+		b.abortStale(ctx, b.key("oprc-"))
+	case strings.HasSuffix(name, ExportSuffix):
+		b.abortStale(ctx, b.cfg.Prefix+"/")
+	}
 	return nil
 }
 
 // abortStale aborts old uploads that killed nodes left behind. Their parts are billed, but appear
 // in no object listing. Without the required permissions, they are left to a lifecycle rule.
-func (b *bucket) abortStale(ctx context.Context) {
+func (b *bucket) abortStale(ctx context.Context, prefix string) {
 	ctx, cancel := context.WithTimeout(ctx, s3Timeout)
 	defer cancel()
-	for upload := range b.client.ListIncompleteUploads(ctx, b.cfg.Bucket, b.key("oprc-"), true) {
+	for upload := range b.client.ListIncompleteUploads(ctx, b.cfg.Bucket, prefix, true) {
 		file, ours := parseName(path.Base(upload.Key), 0)
+		if stamp, _, _ := strings.Cut(path.Base(upload.Key), "-"); strings.HasSuffix(upload.Key, ExportSuffix) {
+			at, err := time.Parse(nameTime, stamp)
+			file, ours = File{Name: path.Base(upload.Key), CreatedAt: at}, err == nil
+		}
 		if ours && upload.Key == b.key(file.Name) && time.Since(file.CreatedAt) > stalePartial {
 			_ = minio.Core{Client: b.client}.AbortMultipartUpload(ctx, b.cfg.Bucket, upload.Key, upload.UploadID) // tried again after the next backup
 		}
@@ -180,20 +189,22 @@ func (b *bucket) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 }
 
 func (b *bucket) List(ctx context.Context) ([]File, error) {
-	files, err := b.list(ctx, "oprc-")
+	files, err := b.list(ctx, "oprc-", false)
 	return slices.DeleteFunc(files, func(f File) bool { return f.ClusterID == "" }), err
 }
 
-func (b *bucket) ListAll(ctx context.Context) ([]File, error) { return b.list(ctx, "") }
+func (b *bucket) ListAll(ctx context.Context) ([]File, error) { return b.list(ctx, "", false) }
+
+func (b *bucket) Walk(ctx context.Context) ([]File, error) { return b.list(ctx, "", true) }
 
 // list returns the objects whose names start with begin.
-func (b *bucket) list(ctx context.Context, begin string) ([]File, error) {
+func (b *bucket) list(ctx context.Context, begin string, recursive bool) ([]File, error) {
 	prefix := b.cfg.Prefix
 	if prefix != "" {
 		prefix += "/"
 	}
 	var files []File
-	for object := range b.client.ListObjectsIter(ctx, b.cfg.Bucket, minio.ListObjectsOptions{Prefix: prefix + begin}) {
+	for object := range b.client.ListObjectsIter(ctx, b.cfg.Bucket, minio.ListObjectsOptions{Prefix: prefix + begin, Recursive: recursive}) {
 		if object.Err != nil {
 			return nil, fmt.Errorf("list backups: %w", object.Err)
 		}

@@ -7,10 +7,16 @@ import (
 	"os"
 )
 
-// spool is an unnamed temporary file. It disappears when it is closed or the process exits.
+// spool is a NamelessFile.
 type spool struct{ file *os.File }
 
 func newSpool(dir string) (*spool, error) {
+	file, err := NamelessFile(dir)
+	return &spool{file}, err
+}
+
+// NamelessFile creates a file that disappears when it is closed or the process exits.
+func NamelessFile(dir string) (*os.File, error) {
 	file, err := os.CreateTemp(dir, "backup-*.tmp")
 	if err == nil {
 		if err = os.Remove(file.Name()); err != nil {
@@ -20,7 +26,7 @@ func newSpool(dir string) (*spool, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create a file for the backup: %w", err)
 	}
-	return &spool{file}, nil
+	return file, nil
 }
 
 // size returns the size of the file.

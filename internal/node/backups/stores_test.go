@@ -257,3 +257,21 @@ func TestReadBackThatIsCutOff(t *testing.T) {
 		})
 	}
 }
+
+// Retention uses List, and restore_if_empty uses ListAll.
+func TestOnlyWalkFindsTheBackupsOfObjects(t *testing.T) {
+	t.Parallel()
+	eachDestination(t, func(t *testing.T, d Destination) {
+		const name = "20200101T000000Z-00000000" + ExportSuffix
+		put(t, d.Folder("objects/cart/default/edge"), name, []byte("x"))
+		put(t, d.Folder("objects/cart2/default/edge"), name, []byte("x"))
+		for _, list := range []func(context.Context) ([]File, error){d.List, d.ListAll, d.Folder("objects/none").Walk} {
+			if got, err := list(t.Context()); err != nil || len(got) > 0 {
+				t.Errorf("got %v, %v, want no file", got, err)
+			}
+		}
+		if got, err := d.Folder("objects/cart").Walk(t.Context()); err != nil || !slices.Equal(got, []File{{Name: "default/edge/" + name, Size: 1}}) {
+			t.Errorf("got %v, %v, want the file of cart", got, err)
+		}
+	})
+}

@@ -138,6 +138,8 @@ var table = []Metric{
 	{"oprc_modules_bytes", Gauge, "", "Size of the WebAssembly modules on this node."},
 	{"oprc_modules_limit_bytes", Gauge, "", "The most that those modules may take (`scripts.artifact_max_bytes`)."},
 	{"oprc_modules_missing", Gauge, "", "Modules that deployments need and this node lacks."},
+	{"oprc_object_backup_runs_total", Counter, "`result`: ok, failed", "Attempts at scheduled backups of objects."},
+	{"oprc_object_backups_overdue", Gauge, "", "Deployments whose backup of objects is overdue or has no destination; 0 on a follower."},
 	{"oprc_runtime_states_written_total", Counter, "", "Runtime states written by the leader."},
 	{"oprc_tls_expiry_seconds", Gauge, "`use`: nodes, api", "Time until this node's certificate, or its last authority, expires. Alert below 14 days."},
 	{"oprc_trace_spans_total", Counter, "`result`: sent, failed, dropped", "Spans; dropped ones found the queue full."},

@@ -14,8 +14,8 @@ import (
 func (p commands) objectsCommand() *cobra.Command {
 	cmd := cli.Group(&cobra.Command{
 		Use:   "objects",
-		Short: "Show, save and move the objects of a deployment",
-		Long: `Show, save and move the objects of a deployment. You need the developer role in its
+		Short: "Show, back up and move the objects of a deployment",
+		Long: `Show, back up and move the objects of a deployment. You need the developer role in its
 project, and the control plane needs access to Kubernetes (see clusters access).
 
 To move a class from memory to a volume, under the same name:
@@ -27,9 +27,10 @@ To move a class from memory to a volume, under the same name:
 		Example: `  oprc-pm objects list cart
   oprc-pm objects get cart ann
   oprc-pm objects export cart -f cart.jsonl
-  oprc-pm objects import cart -f cart.jsonl`,
+  oprc-pm objects import cart -f cart.jsonl
+  oprc-pm objects backups cart`,
 	})
-	cmd.AddCommand(p.objectsListCommand(), p.objectsGetCommand(), p.objectsExportCommand(), p.objectsImportCommand(), p.objectsCopyCommand())
+	cmd.AddCommand(p.objectsListCommand(), p.objectsGetCommand(), p.objectsExportCommand(), p.objectsImportCommand(), p.objectsBackupsCommand(), p.objectsCopyCommand())
 	return cmd
 }
 

@@ -20,8 +20,9 @@ import (
 )
 
 func (p commands) objectsExportCommand() *cobra.Command {
-	var cluster, file string
-	cmd := p.objectsFlags(&cluster, &cobra.Command{
+	var file string
+	export := &objectExport{}
+	cmd := p.objectsFlags(&export.cluster, &cobra.Command{
 		Use:   "export DEPLOYMENT [-f FILE]",
 		Short: "Write all objects of a deployment to a file",
 		Long: `Write all objects of a deployment as JSON Lines, one object a line. The first line names
@@ -37,18 +38,21 @@ new one may be missing. Stop the writers before you move or delete the deploymen
 
 An export may take any time, but fails if the node is silent for 10 minutes.`,
 		Example: `  oprc-pm objects export cart -f cart.jsonl
+  oprc-pm objects export cart --from-backup latest -f yesterday.jsonl
   oprc-pm objects export cart | jq 'select(.entries.total > 100)'`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return p.WithClient(func(c *client.Client) error { return p.exportObjects(cmd.Context(), c, args[0], cluster, file) })
+			export.key = args[0]
+			return p.WithClient(func(c *client.Client) error { return p.exportObjects(cmd.Context(), c, export, file) })
 		},
 	})
 	cmd.Flags().StringVarP(&file, "filename", "f", "-", "`FILE` to write, or - for standard output")
+	cmd.Flags().StringVar(&export.backup, "from-backup", "", "write the objects in the backup with this `ID`, or latest (see objects backups)")
 	return cmd
 }
 
-func (p commands) exportObjects(ctx context.Context, c *client.Client, key, cluster, file string) (err error) {
-	begun, export, where := p.Now(), &objectExport{key: key, cluster: cluster}, ""
+func (p commands) exportObjects(ctx context.Context, c *client.Client, export *objectExport, file string) (err error) {
+	begun, key, where := p.Now(), export.key, ""
 	if p.IsOutput(file) {
 		info, isFile := p.OutputFile()
 		export.toDevice, export.toPipe = p.WritesToDevice(), isFile && info.Mode()&os.ModeNamedPipe != 0
@@ -96,6 +100,8 @@ func hasObjects(path string) bool {
 // objectExport is one export, and what has arrived of it.
 type objectExport struct {
 	key, cluster string
+	// backup is the id of the backup to read, or "" for the data grids.
+	backup string
 	// toDevice: the export may go to a terminal. toPipe: its reader may print to one. Neither leaves
 	// room for a line of progress.
 	toDevice, toPipe bool
@@ -118,10 +124,10 @@ func (p commands) receiveExport(ctx context.Context, c *client.Client, e *object
 			return fmt.Sprintf("%s exported, %s", model.Counted(int(e.count.Load()), "object"), humanize.IBytes(e.bytes.Load()))
 		})()
 	}
-	if err := findServer(ctx, c, e.key); err != nil {
+	if err := findServer(ctx, c, e.key); err != nil && (e.backup == "" || !client.NotFound(err)) {
 		return err
 	}
-	body, warnings, err := c.OpenExport(ctx, e.key, e.cluster)
+	body, warnings, err := c.OpenExport(ctx, e.key, e.cluster, e.backup)
 	if err != nil {
 		return err
 	}

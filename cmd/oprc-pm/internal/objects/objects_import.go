@@ -38,6 +38,10 @@ left alone; --overwrite replaces it, and deletes its entries that the file lacks
 object is ever deleted. An import may fire triggers. The command names the objects that
 fail, imports the rest, and exits with 1.
 
+--from-backup takes a backup in place of a file; objects backups lists them. An import
+does not turn the time back: newer objects stay, and a data grid never takes a deleted id
+again. For an exact restore, import into a new claim (see docs/objects.md).
+
 A line is one object, and needs only the id:
   {"id": "c1", "entries": {"count": 5, "name": "Ann"}}
 
@@ -58,29 +62,41 @@ func (p commands) objectsImportCommand() *cobra.Command {
 	var files []string
 	im := &objectImport{}
 	cmd := p.objectsFlags(&im.cluster, &cobra.Command{
-		Use:   "import DEPLOYMENT -f FILE",
-		Short: "Write the objects in a file to a deployment",
+		Use:   "import DEPLOYMENT (-f FILE | --from-backup ID)",
+		Short: "Write the objects in a file or a backup to a deployment",
 		Long:  importHelp,
 		Example: `  oprc-pm objects import cart -f cart.jsonl
+  oprc-pm objects import cart --from-backup latest
   gunzip < cart.jsonl.gz | oprc-pm objects import cart -f - --overwrite`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			switch im.key = args[0]; len(files) {
-			case 0:
-				return cli.Usagef("name the file with -f FILE, or standard input with -f -")
-			case 1:
+			switch im.key = args[0]; {
+			case im.backup != "" && len(files) > 0:
+				return cli.Usagef("use either -f or --from-backup")
+			case im.backup != "":
+				return p.WithClient(func(c *client.Client) error { return p.importObjects(cmd.Context(), c, im, "") })
+			case len(files) == 0:
+				return cli.Usagef("name the file with -f FILE, or standard input with -f -, or a backup with --from-backup ID")
+			case len(files) == 1:
 				return p.WithClient(func(c *client.Client) error { return p.importObjects(cmd.Context(), c, im, files[0]) })
 			}
 			return cli.Usagef("-f is given %d times; import each file by itself", len(files))
 		},
 	})
-	cmd.Flags().StringArrayVarP(&files, "filename", "f", nil, "`FILE` to read, or - for standard input (required)")
+	cmd.Flags().StringArrayVarP(&files, "filename", "f", nil, "`FILE` to read, or - for standard input")
+	cmd.Flags().StringVar(&im.backup, "from-backup", "", "read the backup with this `ID`, or latest")
 	cmd.Flags().BoolVar(&im.overwrite, "overwrite", false, "replace objects that exist with other contents, and delete their entries that the file lacks")
 	return cmd
 }
 
-func (p commands) importObjects(ctx context.Context, c *client.Client, im *objectImport, path string) error {
-	file, err := p.openToReadTwice(path)
+func (p commands) importObjects(ctx context.Context, c *client.Client, im *objectImport, path string) (err error) {
+	var file *os.File
+	if im.backup == "" {
+		file, err = p.openToReadTwice(path)
+	} else {
+		path = "backup " + im.backup
+		file, err = p.fetchBackup(ctx, c, im)
+	}
 	if err != nil {
 		return err
 	}
@@ -141,6 +157,8 @@ func (p commands) namelessFile() (*os.File, error) {
 type objectImport struct {
 	key, cluster string
 	overwrite    bool
+	// backup is the id of the backup to read, or "" for a file.
+	backup string
 	// source names the file in messages.
 	source string
 	// checked: the file is sound, so batches may have been sent.

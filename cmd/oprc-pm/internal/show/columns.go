@@ -54,6 +54,7 @@ var deploymentColumns = []Column[model.Deployment]{
 		}
 		return "revision " + cli.UintText(d.PinnedTo())
 	}},
+	{"LAST BACKUP", true, lastBackup},
 }
 
 // objectPlaces reports that objects are on a volume, or how many data grids hold them in memory.
@@ -88,6 +89,8 @@ func ConditionText(d model.Deployment) string {
 		return string(d.Condition) + " (old)"
 	case d.Summary().State == model.StateUnconfirmed:
 		return string(d.Condition) + " (unconfirmed)"
+	case d.Condition == model.DeploymentRunning && model.BackupNeedsAttention(d.BackedUp().Reason):
+		return string(d.Condition) + " (not backed up)"
 	case (d.Condition == model.DeploymentDown || d.Condition == model.DeploymentRunning && d.Sites() != nil) && d.Summary().State == model.StateDegraded:
 		return string(d.Condition) + " (degraded)" // it runs in some of its clusters
 	}

@@ -108,6 +108,7 @@ func (d *description) deploymentFields(dep model.Deployment, cause string, ways 
 		fields = append(fields, "", way)
 	}
 	fields = append(fields, objectsFields(dep)...)
+	fields = append(fields, "Last backup", lastBackup(dep, d.now))
 	if warning != dep.Persistent().Message { // the conditions follow
 		fields = append(fields, "Warning", warning)
 	}

@@ -1,0 +1,176 @@
+package bench
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha512"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// objectBackupOptions describes the backups of one class at every site of a fleet.
+type objectBackupOptions struct {
+	whole OrchestrateOptions
+	// each is the number of objects at each site. One site is also backed up with few, and with ten times as many.
+	each, few, turns int
+}
+
+func suiteObjectBackups() objectBackupOptions {
+	o := suitePlatform().whole
+	o.Deployments, o.UnitsEach = 1, 1
+	return objectBackupOptions{whole: o, each: 1000, few: 10_000, turns: 5}
+}
+
+func smokeObjectBackups() objectBackupOptions {
+	o := smokeEverywhere().whole
+	o.Clusters = 2
+	return objectBackupOptions{whole: o, each: 10, few: 20, turns: 1}
+}
+
+const (
+	backupTime   = "time of a backup, large over small"
+	backupMemory = "memory during a backup, large over small"
+	backupDelay  = "time to RUNNING, during backups over at rest"
+)
+
+// Validate implements Experiment.
+func (o objectBackupOptions) Validate() error { return o.whole.Validate() }
+
+func (o objectBackupOptions) describe() Run { return o.whole.describe("backups", o.turns) }
+
+func (o objectBackupOptions) measure(ctx context.Context, x *experiment) error {
+	// The memory of a fleet would hide that of a backup, so the sizes are compared with one site.
+	return inOrder(ctx,
+		func(ctx context.Context) error { return o.withSites(ctx, x, 1, o.compareSizes) },
+		func(ctx context.Context) error { return o.withSites(ctx, x, o.whole.Clusters, o.deployBeside) })
+}
+
+// withSites measures with a new node, whose class runs at every site.
+func (o objectBackupOptions) withSites(ctx context.Context, x *experiment, sites int, measure func(context.Context, *orchestration, *connection) ([]Figure, error)) error {
+	_, err := x.host.conduct(Run{Name: x.run.Name}, func(turn *experiment) error {
+		fleet := o.whole
+		fleet.Clusters = sites
+		turn.host.Env = append(slices.Clone(turn.host.Env), "OPRC_BACKUP_DIRECTORY="+filepath.Join(turn.dir, "backups"))
+		b, err := turn.startOrchestration(ctx, fleet)
+		if err != nil {
+			return err
+		}
+		c := newConnection(b.local.Addrs()[0], fleet.Limit)
+		defer c.close()
+		if err = b.registerClusters(ctx); err == nil {
+			_, err = c.call(ctx, fasthttp.MethodPost, "/api/v1/apply", fmt.Appendf(nil, everywherePackage, 1, "100%"))
+		}
+		if err == nil {
+			err = b.awaitSites(ctx, 1, sites)
+		}
+		if err != nil {
+			return err
+		}
+		figures, err := measure(ctx, b, c)
+		for _, f := range figures {
+			x.figure(f)
+		}
+		return err
+	})
+	return err
+}
+
+// fillSite imports objects of about 250 bytes.
+func (b *orchestration) fillSite(ctx context.Context, c *connection, site, count int) (err error) {
+	name, _ := b.farm.cluster(site)
+	for from := 0; from < count && err == nil; from += model.MaxObjectsPerRequest {
+		var lines []byte
+		for i := from; i < min(count, from+model.MaxObjectsPerRequest); i++ {
+			lines = fmt.Appendf(lines, `{"id":"o%07d","entries":{"a":"%x","b":"%0100d"}}`+"\n", i, sha512.Sum512([]byte(strconv.Itoa(i))), i)
+		}
+		_, err = c.call(ctx, fasthttp.MethodPost, deploymentsPath+"/till/import?cluster="+name, lines)
+	}
+	return err
+}
+
+func (o objectBackupOptions) compareSizes(ctx context.Context, b *orchestration, c *connection) ([]Figure, error) {
+	var seconds, memory [2][]float64
+	name, _ := b.farm.cluster(0)
+	for i, count := range []int{o.few, 10 * o.few} {
+		if err := b.fillSite(ctx, c, 0, count); err != nil {
+			return nil, err
+		}
+		for range o.turns {
+			peak, err := peakMemory(ctx, b.local.Processes(), func() error {
+				defer c.close() // the node closes the connection after a backup
+				began := time.Now()
+				answer, err := c.call(ctx, fasthttp.MethodPost, deploymentsPath+"/till/backups?cluster="+name, nil)
+				if seconds[i] = append(seconds[i], time.Since(began).Seconds()); err == nil && !bytes.Contains(answer, fmt.Appendf(nil, `{"objects":%d,"backup":`, count)) {
+					err = wrongf("POST backups", "the backup lacks objects: %s", answer)
+				}
+				return err
+			})
+			if memory[i] = append(memory[i], peak); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return []Figure{secondOverFirst(backupTime, seconds, "s"), secondOverFirst(backupMemory, memory, "MiB")}, nil
+}
+
+// deployBeside times new deployments at rest, and then as long as the sites get their first backup.
+func (o objectBackupOptions) deployBeside(ctx context.Context, b *orchestration, c *connection) ([]Figure, error) {
+	sites := b.options.Clusters
+	var seconds [2][]float64
+	var err error
+	for site := 0; site < sites && err == nil; site++ {
+		err = b.fillSite(ctx, c, site, o.each)
+	}
+	deploy := func(into *[]float64) error {
+		n, began := len(seconds[0])+len(seconds[1]), time.Now()
+		name, _ := b.farm.cluster(n % sites)
+		key := "new-" + strconv.Itoa(n)
+		file := strings.NewReplacer(`"shops"`, strconv.Quote(key), `"till"`, strconv.Quote(key), `"placement":{"everywhere":true}`, `"target_envs":["`+name+`"]`).Replace(everywherePackage)
+		if _, err := c.call(ctx, fasthttp.MethodPost, "/api/v1/apply", fmt.Appendf(nil, file, 1, "100%")); err != nil {
+			return err
+		}
+		defer func() { *into = append(*into, time.Since(began).Seconds()) }()
+		return b.until(ctx, "a new deployment runs", 10*time.Millisecond, func(c *connection) (bool, string, error) {
+			var d model.Deployment
+			err := c.getJSON(ctx, deploymentsPath+"/"+key, &d)
+			return d.Condition == model.DeploymentRunning, string(d.Condition), err
+		})
+	}
+	for err == nil && len(seconds[0]) < o.turns {
+		err = deploy(&seconds[0])
+	}
+	if err == nil {
+		file := strings.Replace(everywherePackage, `"rollout"`, `"backup":{"interval":"24h"},"rollout"`, 1)
+		_, err = c.call(ctx, fasthttp.MethodPost, "/api/v1/apply", fmt.Appendf(nil, file, 1, "100%"))
+	}
+	began := time.Now()
+	if err == nil {
+		err = b.until(ctx, "all sites are backed up", time.Millisecond, func(*connection) (bool, string, error) {
+			var d model.Deployment
+			err := cmp.Or(deploy(&seconds[1]), c.getJSON(ctx, deploymentsPath+"/till", &d))
+			return d.BackupStatus.Objects == sites*o.each, d.BackedUp().Message, err
+		})
+	}
+	if err != nil {
+		return nil, err
+	}
+	return []Figure{secondOverFirst(backupDelay, seconds, "s"), {Name: "first backup of all sites", Value: time.Since(began).Seconds(), Unit: "s"}}, nil
+}
+
+// secondOverFirst returns the ratio of two medians.
+func secondOverFirst(name string, samples [2][]float64, unit string) Figure {
+	var middle [2]float64
+	for i, values := range samples {
+		middle[i] = slices.Sorted(slices.Values(values))[len(values)/2]
+	}
+	return Figure{Name: name, Value: middle[1] / middle[0], Unit: "×", Note: fmt.Sprintf("%.2f against %.2f %s", middle[1], middle[0], unit)}
+}

@@ -1,0 +1,46 @@
+package client
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"sync/atomic"
+
+	core "github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Backups lists the backups of a deployment's objects, the newest first, also after its deletion. A viewer may call
+// it. If one of two destinations fails, it lists those at the other. It takes [InCluster].
+func (s Objects) Backups(ctx context.Context, key string, opts ...Option) ([]model.ObjectBackup, error) {
+	k := write(http.MethodGet, useCluster, nil, core.Deployments, key, "backups")
+	if err := k.with(opts); err != nil {
+		return nil, err
+	}
+	list, _, err := s.c.core.ObjectBackups(ctx, key, k.Query.Get("cluster"))
+	if err != nil {
+		return nil, outward(ctx, err)
+	}
+	return list, nil
+}
+
+// BackUp makes a backup, and waits until it was read back. It has no time limit, and takes [InCluster].
+func (s Objects) BackUp(ctx context.Context, key string, opts ...Option) (model.ObjectBackup, error) {
+	k := write(http.MethodPost, useCluster, nil, core.Deployments, key, "backups")
+	if err := k.with(opts); err != nil {
+		return model.ObjectBackup{}, err
+	}
+	last, err := s.c.core.BackUpObjects(ctx, key, k.Query.Get("cluster"), new(atomic.Int64))
+	if err != nil {
+		return model.ObjectBackup{}, outward(ctx, err)
+	}
+	return *last.Backup, nil
+}
+
+// ExportBackup is Export for the backup with an id, which may be model.LatestBackup.
+func (s Objects) ExportBackup(ctx context.Context, key, id string, w io.Writer, opts ...Option) (int, error) {
+	if id == "" {
+		return 0, &Error{Code: model.CodeInvalid, Message: "the id of the backup is empty"}
+	}
+	return s.export(ctx, key, id, w, opts)
+}

@@ -1,0 +1,181 @@
+package classes
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/auth/access"
+	"github.com/oprc/oprc-pm/internal/node/objectbackups"
+	"github.com/oprc/oprc-pm/internal/shell"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// This file lists and reads the backups of objects. A backup belongs to the project that had its deployment at the
+// time, so these routes need no deployment.
+
+// reachableBackups is the part of a deployment's backups that a caller has the route's right for.
+type reachableBackups struct {
+	key, cluster string
+	// all are sorted, the newest first. unlisted is why those of one destination may be missing, or nil.
+	all      []objectbackups.Backup
+	unlisted error
+	// owner is that of the deployment, if it exists and the caller has the right for it.
+	owner string
+}
+
+// ofCluster returns the backups that hold the objects of the chosen cluster.
+func (r *reachableBackups) ofCluster() []objectbackups.Backup {
+	return slices.DeleteFunc(slices.Clone(r.all), func(b objectbackups.Backup) bool { return r.cluster != "" && b.Cluster != "" && b.Cluster != r.cluster })
+}
+
+// reachBackups lists the backups of the key in the path. If it succeeds, leave must be called.
+func (room *Room) reachBackups(ctx context.Context, rq web.Request, key string) (r reachableBackups, leave func(), err error) {
+	r.key = key
+	if r.cluster, err = clusterChoice(rq); err != nil {
+		return r, nil, err
+	}
+	// The project is not known yet, so each caller gets the slots of one.
+	caller, _ := web.Sender(rq.Ctx)
+	if leave, err = room.backupSlots.take(caller, key+" for "+caller); err != nil {
+		rq.Node.Counters.Throttled.Inc()
+		return r, nil, model.Errorf(model.CodeThrottled, "this node is reading too many backups; try again")
+	}
+	r.all, r.unlisted = rq.Node.ObjectBackups.List(ctx, key)
+	switch err = r.narrow(rq); {
+	case err != nil, len(r.all) > 0:
+	case r.unlisted != nil:
+		err = r.unlisted
+	case r.owner == "":
+		err = model.Errorf(model.CodeNotFound, "deployment %q does not exist, and has no backups that you may use", key)
+	default:
+		err = rq.Node.ObjectBackups.Configured()
+	}
+	if err != nil {
+		leave()
+	}
+	return r, leave, err
+}
+
+// narrow drops the backups of other projects. Only an admin reaches those of a project that no longer exists.
+func (r *reachableBackups) narrow(rq web.Request) error {
+	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	owners, project := map[string]string{}, ""
+	for _, b := range r.all {
+		owners[b.Project] = ""
+	}
+	// The request's own view would hide the projects from a tenant.
+	_, err := rq.Node.Store.View(ctx, storage.ReadOptions{}, func(view storage.Reader) error {
+		document, err := view.Get(storage.DeploymentKey(r.key))
+		if document != nil {
+			project = cmp.Or(storage.ProjectOf(document), model.DefaultProject)
+			owners[project] = ""
+		}
+		for name := range owners {
+			if err == nil {
+				owners[name], err = objectbackups.OwnerOf(view, name)
+			}
+		}
+		return err
+	})
+	now := rq.Standing()
+	if err := cmp.Or(err, now.Check(ctx)); err != nil {
+		return err
+	}
+	c, wanted := now.Caller, string(rq.Ctx.Request.Header.Peek(web.HeaderProject))
+	may := func(project, owner string) bool {
+		return (wanted == "" || wanted == project) && (c == nil || c.Rights.Has(access.State, access.Read) ||
+			owner == owners[project] && (c.Rights|c.Projects[project]).Has(rq.Route.Resource, rq.Route.Verb))
+	}
+	r.all = slices.DeleteFunc(r.all, func(b objectbackups.Backup) bool { return !may(b.Project, b.Owner) })
+	if may(project, owners[project]) {
+		r.owner = owners[project]
+	}
+	return nil
+}
+
+// ListBackups lists the backups of a deployment's objects.
+func (room *Room) ListBackups(rq web.Request, key string) error {
+	r, leave, err := room.reachBackups(rq.Node.Closing, rq, key)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	if r.unlisted != nil {
+		rq.Warn("the list may lack backups: " + web.AsModelError(r.unlisted).Message)
+	}
+	list, c := []model.ObjectBackup{}, rq.Standing().Caller
+	for _, b := range r.ofCluster() {
+		if c != nil && !c.Rights.Has(access.Backups, access.Read) {
+			b.Files = nil
+		}
+		list = append(list, b.ObjectBackup)
+	}
+	return rq.AnswerValue(list)
+}
+
+// choose returns the backup with an id. That may be from any cluster, so that another site can take the objects.
+func (r *reachableBackups) choose(id string) (objectbackups.Backup, error) {
+	if at := slices.IndexFunc(r.all, func(b objectbackups.Backup) bool { return b.ID == id }); at >= 0 {
+		return r.all[at], nil
+	}
+	own := slices.DeleteFunc(r.ofCluster(), func(b objectbackups.Backup) bool { return r.owner != "" && b.Owner != r.owner })
+	switch {
+	case r.unlisted != nil:
+		return objectbackups.Backup{}, r.unlisted
+	case id != model.LatestBackup || len(own) == 0:
+		return objectbackups.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup %.100q; oprc-pm objects backups %s lists them", id, shell.Quote(r.key))
+	}
+	return objectbackups.Latest(own)
+}
+
+// ExportBackup streams the export in a backup.
+func (room *Room) ExportBackup(rq web.Request, key string) error {
+	id, err := rq.PathParam("id")
+	if err != nil {
+		return err
+	}
+	ctx, cancel := untilShutdown(rq)
+	defer cancel(nil)
+	r, leave, err := room.reachBackups(ctx, rq, key)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	b, err := r.choose(id)
+	if err := cmp.Or(rq.CheckSpelling(), err); err != nil {
+		return err
+	}
+	rq.IsAbout(key + "/" + b.ID)
+	export, err := rq.Node.ObjectBackups.Check(ctx, b)
+	if err != nil {
+		return err
+	}
+	if b.Cluster != "" && r.cluster != "" && b.Cluster != r.cluster {
+		rq.Warn(fmt.Sprintf("backup %s has the objects of cluster %s, not those of %s", b.ID, b.Cluster, r.cluster))
+	}
+	rq.CountObjects(b.Objects)
+	body, allowed, owner := startExport(rq, &largeTurn{}, cancel), rq.Standing(), &model.Deployment{Key: key, Meta: model.Meta{Project: b.Project}}
+	err = export(guardedWriter{body, func() error { return rq.StillDeveloper(ctx, &allowed, owner) }})
+	body.finish(err == nil)
+	return err
+}
+
+// guardedWriter writes as long as allowed returns nil.
+type guardedWriter struct {
+	io.Writer
+	allowed func() error
+}
+
+// Write implements io.Writer.
+func (w guardedWriter) Write(p []byte) (int, error) {
+	if err := w.allowed(); err != nil {
+		return 0, err
+	}
+	return w.Writer.Write(p)
+}

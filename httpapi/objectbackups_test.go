@@ -1,0 +1,104 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/node/objectbackups"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// withBackups gives the server a directory for backups.
+func withBackups(t *testing.T) func(*Deps) {
+	dir := t.TempDir()
+	return func(d *Deps) {
+		d.ObjectBackups = &objectbackups.Archive{
+			Destinations: []objectbackups.Destination{{Destination: backups.NewDirectory(dir), Setting: "backup.directory"}}, Store: d.Store, Logger: d.Logger,
+			TempDir: func() (string, error) { return dir, nil }, Spare: func(string) (int64, error) { return 1 << 30, nil },
+		}
+	}
+}
+
+// Fault: A deployment with a backup moves to another project. Then its first project is deleted, and another team
+// gets that project's name.
+// Expected: The backup stays with the first project, and in the end only an admin reaches it.
+func TestABackupStaysWithItsProject(t *testing.T) {
+	t.Parallel()
+	w := newObjectOwners(t, nil, withBackups(t))
+	own, foreign := w.developer[ownWord], w.developer[foreignWord]
+	w.send(w.viewer[ownWord], "POST", "backups", "", 403)
+	w.send(foreign, "POST", "backups", "", 404)
+	w.send(own, "POST", "backups", "", 200, `{"objects":4,"backup":`)
+	var list []model.ObjectBackup
+	if err := json.Unmarshal([]byte(w.send(w.viewer[ownWord], "GET", "backups", "", 200)), &list); err != nil || len(list) != 1 || list[0].Files != nil {
+		t.Fatalf("a viewer got %+v, %v", list, err)
+	}
+	export := "backups/" + list[0].ID + "/export"
+	// A developer in another project who may view this one.
+	viewer, token := w.issue(model.RoleViewer, time.Hour)
+	w.do(w.admin, "POST", "/api/v1/access/grants", `{"principal":"`+viewer.Principal()+`","role":"developer","project":"`+foreignWord+`"}`, 200)
+	check := func(reader string, others ...string) {
+		t.Helper()
+		w.send(reader, "POST", export, "", 200, exportHead+fourObjects+`{"count":4}`)
+		for _, who := range append(others, foreign, "Bearer "+token) {
+			w.send(who, "POST", export, "", 404)
+			w.send(who, "POST", "backups/latest/export", "", 404)
+		}
+	}
+	check(own)
+	w.send(w.viewer[ownWord], "POST", export, "", 403)
+	w.send(foreign, "GET", "backups", "", 404)
+
+	w.do(w.admin, "POST", "/api/v1/projects/"+foreignWord+"/packages", `{"packages":["`+ownWord+`-p"]}`, 200)
+	check(own)
+	w.send(foreign, "GET", "backups", "", 200, "[]")
+	w.send(w.admin, "POST", "backups/latest/export", "", 404) // it would give the objects to the other project
+
+	w.do(w.admin, "DELETE", "/api/v1/projects/"+ownWord, "", 200)
+	w.do(w.admin, "POST", "/api/v1/projects", `{"name":"`+ownWord+`"}`, 200)
+	check(w.admin, w.member(ownWord, model.RoleDeveloper))
+	w.send(w.admin, "GET", "backups", "", 200, `"files":[`)
+	name := `","name":"` + ownWord + "-d/" + list[0].ID + `","status":200,"objects":4`
+	hasAll(t, w.audited(), "backUpObjects"+name, "exportObjectBackup"+name, "listObjectBackups")
+}
+
+// behindAgents makes every cluster a site.
+type behindAgents struct{ web.ClusterReader }
+
+func (behindAgents) Spec(name string) (model.Cluster, bool) {
+	return model.Cluster{Name: name, BaseURL: model.SiteURL(name)}, true
+}
+
+func TestAScheduledBackupGivesUpItsSiteToAUser(t *testing.T) {
+	t.Parallel()
+	var hold atomic.Bool
+	held := make(chan struct{})
+	w := newObjectOwners(t, func(ctx context.Context, _ *objectOwners) error {
+		if hold.Swap(false) {
+			close(held)
+			<-ctx.Done()
+		}
+		return ctx.Err()
+	}, func(d *Deps) { d.Clusters = behindAgents{New(DefaultConfig(), Deps{Store: d.Store}).node.Clusters} })
+	backUp := func() error {
+		_, err := w.ExportScheduled(t.Context(), &objectbackups.Subject{Units: []model.UnitStatus{{Cluster: "east", Phase: model.UnitRunning}}}, "east", io.Discard)
+		return err
+	}
+	hold.Store(true)
+	first := make(chan error)
+	go func() { first <- backUp() }()
+	<-held
+	if err := backUp(); model.CodeOf(err) != model.CodeThrottled {
+		t.Errorf("a second backup at the site: got %v, want throttled", err)
+	}
+	w.send(w.developer[ownWord], "POST", "export", "", 200, `{"count":4}`)
+	if err := <-first; model.CodeOf(err) != model.CodeThrottled {
+		t.Errorf("the backup that gave up: got %v, want throttled", err)
+	}
+}

@@ -1,0 +1,48 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"sync/atomic"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// ObjectBackups lists the backups of a deployment's objects, the newest first. cluster may be "".
+func (c *Client) ObjectBackups(ctx context.Context, key, cluster string) (list []model.ObjectBackup, warnings []string, _ error) {
+	response, err := c.Do(ctx, Request{
+		Method: http.MethodGet, Path: Resource(Deployments, key, "backups"), Query: given(url.Values{"cluster": {cluster}}), Wait: model.MaxObjectsTime,
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := json.Unmarshal(response.Body, &list); err != nil {
+		return nil, nil, fmt.Errorf("decode the backups: %w", err)
+	}
+	return list, MetaOf(response.Header).Warnings, nil
+}
+
+// BackUpObjects makes a backup, and returns the last line of the answer, which has it. It keeps count at the number
+// of objects so far. cluster may be "".
+func (c *Client) BackUpObjects(ctx context.Context, key, cluster string, count *atomic.Int64) (last model.BackupProgress, _ error) {
+	// A node answers before it begins, so a request without an answer has made no backup.
+	r := Request{Method: http.MethodPost, Path: Resource(Deployments, key, "backups"), Query: given(url.Values{"cluster": {cluster}}), onlyReads: true}
+	response, err := c.Stream(ctx, r, exportStall)
+	if err != nil {
+		return last, err
+	}
+	defer func() { _ = response.Body.Close() }() // only read
+	for lines := json.NewDecoder(response.Body); last.Backup == nil; count.Store(last.Objects) {
+		if err := lines.Decode(&last); err != nil {
+			return last, fmt.Errorf("the connection to the node failed, so the backup exists only if it is listed: %w", err)
+		}
+		if last.Error != "" {
+			return last, errors.New(last.Error)
+		}
+	}
+	return last, nil
+}

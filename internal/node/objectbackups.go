@@ -1,0 +1,43 @@
+package node
+
+import (
+	"os"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"github.com/oprc/oprc-pm/cluster"
+	"github.com/oprc/oprc-pm/crm/control"
+	"github.com/oprc/oprc-pm/crm/inventory"
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/internal/node/objectbackups"
+	"github.com/oprc/oprc-pm/internal/observe/audit"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// newArchive sets up the backups of objects, at the destinations of the control plane's own backups.
+func (s *Service) newArchive(destinations []objectbackups.Destination) *objectbackups.Archive {
+	archive := &objectbackups.Archive{
+		Destinations: destinations, Store: s.backend.store, TempDir: s.backend.tempDir, Logger: s.logger.With("component", "backup"),
+		Spare: func(dir string) (int64, error) { return cluster.SpareOn(dir, s.live.Load().Disk) },
+	}
+	if archive.TempDir == nil {
+		archive.TempDir = func() (string, error) { return os.TempDir(), nil }
+	}
+	return archive
+}
+
+// newScheduler connects the scheduled backups of objects with the API's exports and with the dispatcher.
+func (s *Service) newScheduler(archive *objectbackups.Archive, inv *inventory.Inventory, orchestrator *control.Control, set *metrics.Set) *objectbackups.Scheduler {
+	return objectbackups.NewScheduler(objectbackups.Deps{
+		Archive: archive, Export: s.api.ExportScheduled, Changed: orchestrator.Wake, Metrics: set,
+		Offline: func(name string) bool {
+			view, exists := inv.Cluster(name)
+			return !exists || !plan.Reachable(view.Health)
+		},
+		Made: func(key string, b model.ObjectBackup) {
+			if s.audit != nil {
+				s.audit.Note(audit.Record{Event: audit.Backup, Principal: "node", Name: key + "/" + b.ID, Objects: &b.Objects})
+			}
+		},
+	})
+}

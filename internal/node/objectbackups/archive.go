@@ -1,0 +1,112 @@
+package objectbackups
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"io"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// Store is the part of storage.Store that this package uses.
+type Store interface {
+	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
+	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
+	Watch(ctx context.Context, opts storage.WatchOptions) (storage.Watcher, error)
+}
+
+// Archive makes, lists and reads backups. It is safe for concurrent use, also by several nodes. The zero value has
+// no destination; with one, all fields are required.
+type Archive struct {
+	Destinations []Destination
+	Store        Store
+	// TempDir returns the directory that holds an export until it is uploaded.
+	TempDir func() (string, error)
+	// Spare returns how many bytes the disk of a directory can take before the node's disk alarm.
+	Spare  func(dir string) (int64, error)
+	Logger *slog.Logger
+}
+
+// Configured returns an error if there is no destination.
+func (a *Archive) Configured() error {
+	if len(a.Destinations) == 0 {
+		return model.Errorf(model.CodeFailedPrecondition, "no objects are backed up, because the nodes have no destination; an operator must set backup.s3 or backup.directory")
+	}
+	return nil
+}
+
+// List returns the backups of all deployments that have had a key, the newest first. If a destination fails, it
+// returns those at the others with the error.
+func (a *Archive) List(ctx context.Context, key string) (all []Backup, failed error) {
+	if key == "" || key == "." || key == ".." || strings.Contains(key, "/") {
+		return nil, nil // no deployment has such a key, and it would lead to another folder
+	}
+	known := map[string]int{}
+	for _, d := range a.Destinations {
+		found, _, err := d.scan(ctx, key)
+		if err != nil {
+			failed = d.failure(err)
+		}
+		for _, b := range found {
+			b.Files = []string{d.in(b.folder).String() + "/" + b.dataName()}
+			if i, twice := known[b.folder+b.ID]; twice {
+				first := &all[i]
+				first.destinations, first.Files, first.Pinned = append(first.destinations, d), append(first.Files, b.Files...), first.Pinned || b.Pinned
+			} else {
+				known[b.folder+b.ID], all = len(all), append(all, b)
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b Backup) int { return oldestFirst(b, a) })
+	return all, failed
+}
+
+// Latest returns the first backup of a part of List that is not empty, unless a user could mean another one.
+func Latest(list []Backup) (Backup, error) {
+	newest := list[0]
+	for _, b := range list {
+		switch {
+		case b.Owner != newest.Owner:
+			return Backup{}, model.Errorf(model.CodeConflict, "several projects have had a deployment with this name: name a backup by its id")
+		case b.Cluster != newest.Cluster && b.Cluster != "" && newest.Cluster != "":
+			return Backup{}, model.Errorf(model.CodeInvalid, "clusters %s and %s each have their own backups: choose one with --cluster (the query parameter cluster)",
+				newest.Cluster, b.Cluster).Because(model.ReasonChooseCluster)
+		}
+	}
+	// A class that went from memory to a volume has left a folder. Nothing rotates there, so it has no pins.
+	if at := slices.IndexFunc(list[1:], func(b Backup) bool { return b.Pinned || b.folder != newest.folder && b.Objects > 2*newest.Objects }); at >= 0 {
+		pinned := list[1+at]
+		return Backup{}, model.Errorf(model.CodeConflict, "most objects vanished after backup %s, which has %s. The latest backup, %s, has %d. Name one of them by its id",
+			pinned.ID, model.Counted(pinned.Objects, "object"), newest.ID, newest.Objects).Because(model.ReasonObjectBackupPinned)
+	}
+	return newest, nil
+}
+
+// Check reads a whole backup, and returns a function that writes its export from an intact copy. So a damaged
+// backup is refused before its first object, and a restore needs no room on the node's disk.
+func (a *Archive) Check(ctx context.Context, b Backup) (export func(io.Writer) error, err error) {
+	for _, d := range b.destinations {
+		folder, sum := d.in(b.folder), make([]byte, hex.EncodedLen(sha256.Size))
+		err = read(ctx, folder, b.receiptName(), func(r io.Reader) error {
+			_, err := io.ReadFull(r, sum)
+			return err
+		})
+		if err == nil {
+			err = verify(ctx, folder, b.dataName(), string(sum))
+		}
+		if err == nil {
+			return func(w io.Writer) error { return unpack(ctx, folder, b.dataName(), w) }, nil
+		}
+		a.Logger.Warn("cannot read a backup of objects", "destination", folder.String(), "id", b.ID, "err", err)
+		if err = d.failure(err); errors.Is(err, errDiffers) {
+			err = model.Errorf(model.CodeConflict, "backup %s is damaged: its file at %s does not match its checksum; choose another backup", b.ID, d.Setting)
+		}
+	}
+	return nil, err
+}

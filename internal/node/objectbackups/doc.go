@@ -1,0 +1,12 @@
+// Package objectbackups backs up the objects of deployments to the destinations of the control plane's own
+// backups. The [Archive] makes, lists and reads backups, on any node. The [Scheduler] makes them on time, on the
+// leader.
+//
+// The destinations are the only record of which backups exist (files.go), so backups outlive their deployment
+// and the control plane. The state holds only a summary, which the dispatcher writes with the deployment's status.
+//
+// What it promises: a backup is listed only after it was read back. An old backup is removed only after a newer
+// one of the same deployment and cluster is listed at the same destination, and never if it is pinned.
+//
+// No goroutine outlives the call that started it.
+package objectbackups

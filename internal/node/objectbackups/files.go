@@ -1,0 +1,153 @@
+package objectbackups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// The files of a backup are in the folder objects/DEPLOYMENT/PROJECT@CREATED/CLUSTER of a destination:
+//
+//	ID.jsonl.gz                    the export, compressed
+//	ID.KIND-OBJECTS-LIFE.sha256    the receipt: a checksum as sha256sum writes it
+//	ID.pinned                      exists if retention must keep the backup
+//
+// The receipt is written last, and a backup without one does not exist. Its name has all that a list shows, so
+// a list reads no file. LIFE tells deployments with the same key apart. Every later release must read this layout.
+// No release looks for the control plane's own backups in subfolders.
+const (
+	rootFolder = "objects"
+	// sharedFolder stands for CLUSTER if the clusters share their objects. No cluster can have this name.
+	sharedFolder = "@all"
+	pinSuffix    = ".pinned"
+	idTime       = "20060102T150405Z"
+
+	kindScheduled, kindRequested = "scheduled", "requested"
+)
+
+var (
+	filePattern    = regexp.MustCompile(`^([^/]+/([^/@]+)(?:@[^/]+)?/([^/]+))/((\d{8}T\d{6}Z)-[0-9a-f]{8})(\.[^/]+)$`)
+	receiptPattern = regexp.MustCompile(`^\.(scheduled|requested)-(\d{1,15})-([0-9a-z]+)\.sha256$`)
+)
+
+// listTimeout limits the listing of a folder.
+const listTimeout = 2 * time.Minute
+
+// newID returns the id of a backup that begins at a time. The milliseconds keep ids in order.
+func newID(at time.Time) string {
+	return fmt.Sprintf("%s-%03x%05x", at.UTC().Format(idTime), at.Nanosecond()/1e6, rand.N(1<<20)) //nolint:gosec // no secret
+}
+
+// Backup is a backup with the places of its files.
+type Backup struct {
+	model.ObjectBackup
+	// Owner identifies its project, see OwnerOf.
+	Owner string
+	// life is lifeOf its deployment.
+	life string
+	// folder is below rootFolder, at each of the destinations.
+	folder       string
+	destinations []Destination
+}
+
+func (b *Backup) dataName() string { return b.ID + backups.ExportSuffix }
+
+func (b *Backup) receiptName() string {
+	kind := kindScheduled
+	if b.Requested {
+		kind = kindRequested
+	}
+	return fmt.Sprintf("%s.%s-%d-%s.sha256", b.ID, kind, b.Objects, b.life)
+}
+
+// Destination is a place for backups.
+type Destination struct {
+	backups.Destination
+	// Setting names it to users who may not see its address.
+	Setting string
+	// Directory is its path, if it is a directory.
+	Directory string
+}
+
+func (d Destination) in(folder string) backups.Destination {
+	return d.Folder(path.Join(rootFolder, folder))
+}
+
+// scan returns the backups in a folder and below it, the oldest first. leftovers are the files that an
+// interrupted backup or removal has left there more than a day ago.
+func (d Destination) scan(ctx context.Context, folder string) (found []Backup, leftovers []string, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	files, err := d.in(folder).Walk(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	type group struct {
+		Backup
+		hasData bool
+		names   []string
+	}
+	groups := map[string]*group{}
+	for _, f := range files {
+		m := filePattern.FindStringSubmatch(path.Join(folder, f.Name))
+		if m == nil {
+			continue
+		}
+		dir, project, cluster, id, suffix := m[1], m[2], m[3], m[4], m[6]
+		g := groups[dir+id]
+		if g == nil {
+			g = &group{Backup: Backup{Owner: path.Base(path.Dir(dir)), folder: dir, destinations: []Destination{d}}}
+			g.ID, g.Project, g.Cluster = id, project, strings.TrimPrefix(cluster, sharedFolder)
+			if g.CreatedAt, err = time.Parse(idTime, m[5]); err != nil {
+				continue
+			}
+			groups[dir+id] = g
+		}
+		switch receipt := receiptPattern.FindStringSubmatch(suffix); {
+		case receipt != nil:
+			g.Requested, g.life = receipt[1] == kindRequested, receipt[3]
+			g.Objects, _ = strconv.Atoi(receipt[2]) // the pattern admits only numbers
+		case suffix == backups.ExportSuffix:
+			g.hasData, g.Size = true, f.Size
+		case suffix == pinSuffix:
+			g.Pinned = true
+		case !strings.HasSuffix(suffix, backups.PartialSuffix):
+			continue // a person has put it there
+		}
+		g.names = append(g.names, f.Name)
+	}
+	for _, g := range groups {
+		if g.hasData && g.life != "" {
+			found = append(found, g.Backup)
+		} else if time.Since(g.CreatedAt) > 24*time.Hour {
+			leftovers = append(leftovers, g.names...)
+		}
+	}
+	slices.SortFunc(found, oldestFirst)
+	return found, leftovers, nil
+}
+
+func oldestFirst(a, b Backup) int { return strings.Compare(a.ID, b.ID) }
+
+// failure describes an error for the users of a deployment. It names only the innermost cause, because the others
+// have paths and addresses. Err has them all.
+func (d Destination) failure(err error) error {
+	cause := err
+	for inner := err; inner != nil; {
+		cause, inner = inner, errors.Unwrap(inner)
+		if joined, is := cause.(interface{ Unwrap() []error }); is {
+			inner = joined.Unwrap()[0]
+		}
+	}
+	return &model.Error{Code: model.CodeUnavailable, Message: fmt.Sprintf("%s: %.300s", d.Setting, strings.TrimSuffix(cause.Error(), ".")), Err: err}
+}

@@ -1,0 +1,249 @@
+package objectbackups
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+const (
+	// lookEvery is how often a keeper looks for what no change announces: a time that has come, or a site that
+	// has returned. Such a look reads only memory.
+	lookEvery = 15 * time.Second
+	// listEvery is how soon a keeper notices that a person has removed files.
+	listEvery = time.Hour
+	// The pause after a failure doubles from lookEvery up to this share of the interval, because each attempt may
+	// carry all objects over a slow link.
+	attemptsPerInterval = 24
+)
+
+// keeper keeps the backups of one deployment on time. Only run uses its fields, unless they say otherwise.
+type keeper struct {
+	*Scheduler
+	key   string
+	began time.Time
+	stop  context.CancelFunc
+	// changed announces a change of the deployment, and requested a backup that a user has made.
+	changed, requested chan struct{}
+	// results gets one result from each of the running attempts.
+	results chan result
+	running int
+
+	// subject is replaced, never changed, and attempts read it too.
+	subject atomic.Pointer[Subject]
+	// series has an element for each of the subject's Clusters.
+	series []*series
+	// listed: a listing has ended. unlisted is why the last one failed, or nil.
+	listed   bool
+	unlisted error
+	// quietUntil holds back a report that differs only in its figures.
+	quietUntil time.Time
+	// report is written under Scheduler.mu.
+	report report
+}
+
+// result is the outcome of an attempt.
+type result struct {
+	series *series
+	// shelves has those that the attempt has listed, by the index of their destination.
+	shelves map[int]shelf
+	err     error
+}
+
+// run never waits for a destination or a cluster, so that a hung one is reported as overdue.
+func (k *keeper) run(ctx context.Context) {
+	var work sync.WaitGroup
+	defer work.Wait()
+	tick := time.NewTicker(lookEvery)
+	defer tick.Stop()
+	listings, listAt, lists := make(chan listing, 1), time.Time{}, false
+	for stale := true; ; {
+		listDue := !lists && !time.Now().Before(listAt)
+		if stale || listDue {
+			stale = !k.read(ctx)
+		}
+		if !stale {
+			if listDue {
+				lists, listAt = true, time.Now().Add(wait.Jitter(listEvery, 0.1))
+				work.Go(func() { inTurn(ctx, k.listing, func() { listings <- k.list(ctx) }) })
+			}
+			if k.listed {
+				k.start(ctx, &work)
+			}
+			k.publish()
+		}
+		select {
+		case <-ctx.Done():
+		case <-tick.C:
+		case <-k.changed:
+			stale = true
+		case <-k.requested:
+			listAt = time.Time{}
+		case r := <-k.results:
+			k.finish(r)
+		case l := <-listings:
+			if lists = false; l.err != nil {
+				listAt = time.Now().Add(time.Minute)
+			}
+			k.learn(l)
+		}
+		if ctx.Err() != nil {
+			return
+		}
+	}
+}
+
+// read reads the deployment, and reports whether it still wants backups.
+func (k *keeper) read(ctx context.Context) bool {
+	var s Subject
+	_, err := k.deps.Archive.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
+		s, err = readSubject(r, k.key)
+		return err
+	})
+	if err != nil {
+		return false
+	}
+	if s.Backup == nil || s.DeletionRequestedAt != nil {
+		k.setReport(report{}) // an offline site can hold up a deletion, and the alert should end
+		return false
+	}
+	deadline, known := time.Now().Add(s.grace()), map[string]*series{}
+	switch before := k.subject.Swap(&s); {
+	case before == nil && !s.BackupStatus.OverdueAt.IsZero():
+		deadline = s.BackupStatus.OverdueAt // a change of leader must not move it
+	case before != nil && before.Owner == s.Owner && before.CreatedAt.Equal(*s.CreatedAt):
+		for _, one := range k.series {
+			known[one.cluster] = one
+		}
+	}
+	k.series = nil
+	for _, cluster := range s.Clusters() {
+		if known[cluster] == nil {
+			known[cluster] = &series{cluster: cluster, firstDeadline: deadline, shelves: make([]shelf, len(k.deps.Archive.Destinations))}
+		}
+		// The interval may have become shorter.
+		known[cluster].firstDeadline = earlier(known[cluster].firstDeadline, time.Now().Add(s.grace()))
+		k.series = append(k.series, known[cluster])
+	}
+	return true
+}
+
+// listing is what the destinations hold for a deployment.
+type listing struct {
+	began time.Time
+	// found has the backups by the index of each destination that has answered, and by folder.
+	found map[int]map[string][]Backup
+	err   error
+}
+
+func (k *keeper) list(ctx context.Context) listing {
+	l, folder := listing{began: time.Now(), found: map[int]map[string][]Backup{}}, k.subject.Load().folder()
+	for i, d := range k.deps.Archive.Destinations {
+		found, _, err := d.scan(ctx, folder)
+		if err != nil {
+			k.deps.Archive.Logger.Warn("cannot list the backups of objects", "destination", d.in(folder).String(), "err", err)
+			l.err = d.failure(err)
+			continue
+		}
+		l.found[i] = map[string][]Backup{}
+		for _, b := range found {
+			l.found[i][b.folder] = append(l.found[i][b.folder], b)
+		}
+	}
+	return l
+}
+
+func (k *keeper) learn(l listing) {
+	s := k.subject.Load()
+	k.listed, k.unlisted, k.quietUntil = true, l.err, time.Time{}
+	for i, byFolder := range l.found {
+		for _, one := range k.series {
+			one.shelve(i, shelfOf(s, l.began, byFolder[s.folderOf(one.cluster)]))
+		}
+	}
+}
+
+// start begins the attempts that are due, first for the series that has waited longest for one. A deployment never
+// has all turns, so that a fleet does not hold up other deployments.
+func (k *keeper) start(ctx context.Context, attempts *sync.WaitGroup) {
+	s := k.subject.Load()
+	due := slices.DeleteFunc(slices.Clone(k.series), func(one *series) bool {
+		return one.running || time.Now().Before(one.retryAt) || !one.due(s) && one.failure == nil || k.offline(one)
+	})
+	slices.SortStableFunc(due, func(a, b *series) int { return a.retryAt.Compare(b.retryAt) })
+	for _, one := range due[:min(len(due), atOnce-1-k.running)] {
+		one.running = true
+		k.running++
+		attempts.Go(func() {
+			inTurn(ctx, k.backingUp, func() {
+				if shelves, err := k.attempt(ctx, one.cluster); ctx.Err() == nil {
+					k.results <- result{one, shelves, err}
+				}
+			})
+		})
+	}
+}
+
+func (k *keeper) offline(one *series) bool { return one.cluster != "" && k.deps.Offline(one.cluster) }
+
+// attempt backs a cluster up to the destinations that answer and are due. If it wrote to all, the retries for a
+// failing destination would push the older backups out of the others.
+func (k *keeper) attempt(ctx context.Context, cluster string) (shelves map[int]shelf, failed error) {
+	s, archive := k.subject.Load(), k.deps.Archive
+	shelves = map[int]shelf{}
+	var due []Destination
+	for i, d := range archive.Destinations {
+		began := time.Now()
+		found, _, err := d.scan(ctx, s.folderOf(cluster))
+		if err != nil {
+			failed = d.failure(err)
+		} else if shelves[i] = shelfOf(s, began, found); shelves[i].due(s, cluster) {
+			due = append(due, d)
+		}
+	}
+	if len(due) == 0 {
+		return shelves, failed
+	}
+	b, _, err := archive.backUp(ctx, s, cluster, false, due, func(ctx context.Context, w io.Writer) (int, error) { return k.deps.Export(ctx, s, cluster, w) })
+	for _, d := range b.destinations {
+		began := time.Now()
+		found, _, err := d.scan(ctx, b.folder)
+		if err != nil {
+			failed = d.failure(err)
+			continue
+		}
+		shelves[slices.Index(archive.Destinations, d)] = shelfOf(s, began, found)
+	}
+	if len(b.destinations) > 0 {
+		k.succeeded.Inc()
+		k.deps.Made(s.Key, b.ObjectBackup)
+	}
+	return shelves, cmp.Or(err, failed)
+}
+
+func (k *keeper) finish(r result) {
+	one, pause := r.series, lookEvery
+	k.running--
+	one.running = false
+	for i, listed := range r.shelves {
+		one.shelve(i, listed)
+	}
+	switch {
+	case r.err == nil:
+		one.failures, one.failure = 0, nil
+	case model.CodeOf(r.err) != model.CodeThrottled:
+		pause = min(lookEvery<<min(one.failures, 20), k.subject.Load().interval()/attemptsPerInterval)
+		one.failures, one.failure = one.failures+1, r.err
+		k.failed.Inc()
+		k.deps.Archive.Logger.Warn("backup of objects failed, will retry", "deployment", k.key, "cluster", one.cluster, "after", pause, "err", r.err)
+	}
+	one.retryAt = time.Now().Add(pause)
+}

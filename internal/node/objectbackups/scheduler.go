@@ -1,0 +1,166 @@
+package objectbackups
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// atOnce is how many scheduled backups run at a time. As many listings run beside them.
+const atOnce = 4
+
+// Deps of a Scheduler; all are required.
+type Deps struct {
+	Archive *Archive
+	// Export exports one of the subject's Clusters. The code throttled means that another transfer goes first.
+	Export func(ctx context.Context, s *Subject, cluster string, w io.Writer) (int, error)
+	// Offline reports whether a cluster is known not to answer.
+	Offline func(cluster string) bool
+	// Changed is told of a deployment whose Report has changed. Made is told of each scheduled backup.
+	Changed func(key string)
+	Made    func(key string, b model.ObjectBackup)
+	Metrics *metrics.Set
+}
+
+// Scheduler makes the backups that deployments ask for, while its node leads.
+type Scheduler struct {
+	deps Deps
+	// backingUp and listing have an element for each one that runs. Waiters are served in order.
+	backingUp, listing chan struct{}
+	succeeded, failed  *metrics.Counter
+	// mu guards keepers and their reports.
+	mu      sync.Mutex
+	keepers map[string]*keeper
+}
+
+// NewScheduler returns a Scheduler. It does no I/O.
+func NewScheduler(deps Deps) *Scheduler {
+	s := &Scheduler{
+		deps: deps, backingUp: make(chan struct{}, atOnce), listing: make(chan struct{}, atOnce), keepers: map[string]*keeper{},
+		succeeded: deps.Metrics.NewCounter(metricRuns + `{result="ok"}`), failed: deps.Metrics.NewCounter(metricRuns + `{result="failed"}`),
+	}
+	deps.Metrics.NewGauge(metricOverdue, s.overdue)
+	return s
+}
+
+// Report returns the status and the condition of a deployment's backups. The condition is empty until this leader
+// has looked at them.
+func (s *Scheduler) Report(d *model.Deployment) (model.BackupStatus, model.Condition) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if k := s.keepers[d.Key]; k != nil && k.report.life == lifeOf(d) {
+		return k.report.status, k.report.condition
+	}
+	return model.BackupStatus{}, model.Condition{}
+}
+
+func (s *Scheduler) overdue() (count float64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, k := range s.keepers {
+		if model.BackupNeedsAttention(k.report.condition.Reason) {
+			count++
+		}
+	}
+	return count
+}
+
+// Lead runs a keeper for each deployment that asks for backups, until ctx ends.
+func (s *Scheduler) Lead(ctx context.Context) {
+	var keepers sync.WaitGroup
+	for ctx.Err() == nil {
+		if err := s.follow(ctx, &keepers); ctx.Err() == nil {
+			s.deps.Archive.Logger.Warn("following the deployments failed, will retry", "err", err)
+			wait.For(ctx, time.Second)
+		}
+	}
+	keepers.Wait()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	clear(s.keepers)
+}
+
+// requestedMark is in the stored event of Archive.Request.
+var requestedMark = []byte(`"reason":"` + model.ReasonObjectsBackedUp + `"`)
+
+// follow starts, wakes and stops the keepers as the deployments change. It decodes no deployment.
+func (s *Scheduler) follow(ctx context.Context, keepers *sync.WaitGroup) error {
+	store := s.deps.Archive.Store
+	watcher, err := store.Watch(ctx, storage.WatchOptions{Kinds: []storage.Kind{storage.KindDeployment, storage.KindEvent}})
+	if err != nil {
+		return err
+	}
+	defer watcher.Close()
+	wanted := map[string]bool{}
+	for key := range s.keepers { // only this goroutine changes the map
+		wanted[key] = false
+	}
+	_, err = store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
+		return storage.ScanPrefix(r, []byte(storage.DeploymentPrefix), func(key, document []byte) (bool, error) {
+			if storage.AsksForBackups(document) {
+				wanted[string(key[len(storage.DeploymentPrefix):])] = true
+			}
+			return true, nil
+		})
+	})
+	for err == nil {
+		for key, want := range wanted {
+			s.update(ctx, keepers, key, want)
+		}
+		clear(wanted)
+		var changes []storage.Event
+		changes, _, err = watcher.Next(ctx)
+		for _, c := range changes {
+			var event model.Event
+			if c.Kind == storage.KindDeployment {
+				wanted[c.Key] = storage.AsksForBackups(c.Document)
+			} else if bytes.Contains(c.Document, requestedMark) && json.Unmarshal(c.Document, &event) == nil && s.keepers[event.Name] != nil {
+				wait.Wake(s.keepers[event.Name].requested)
+			}
+		}
+	}
+	return err
+}
+
+func (s *Scheduler) update(ctx context.Context, keepers *sync.WaitGroup, key string, want bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch k := s.keepers[key]; {
+	case k == nil && want:
+		ctx, stop := context.WithCancel(ctx)
+		k = &keeper{Scheduler: s, key: key, began: time.Now(), stop: stop, changed: make(chan struct{}, 1), requested: make(chan struct{}, 1), results: make(chan result, atOnce)}
+		s.keepers[key] = k
+		keepers.Go(func() { k.run(ctx) })
+	case k == nil:
+	case want:
+		wait.Wake(k.changed)
+	default:
+		k.stop()
+		delete(s.keepers, key)
+	}
+}
+
+// inTurn runs work once it has one of the turns, or never if ctx ends first.
+func inTurn(ctx context.Context, turns chan struct{}, work func()) {
+	select {
+	case turns <- struct{}{}:
+		defer func() { <-turns }()
+		work()
+	case <-ctx.Done():
+	}
+}
+
+// Names of the metrics of this package; docs/metrics.md describes them.
+const (
+	metricRuns    = "oprc_object_backup_runs_total"
+	metricOverdue = "oprc_object_backups_overdue"
+)

@@ -1,0 +1,221 @@
+package objectbackups
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+func refused(context.Context, string, string) error {
+	return fmt.Errorf("dial a private address: %w", syscall.ECONNREFUSED)
+}
+
+// Fault: In one month, the leader changes every eight hours, a site is offline for four days, the destination is
+// down for two, and a site loses its objects.
+// Expected: Each site gets one backup a day when it can. Each trouble is reported once, and ends by itself. The
+// last backup with the lost objects stays.
+func TestAMonthOfBackups(t *testing.T) {
+	inWorld(t, 3, 1, func(w *world) {
+		days := func(n int) {
+			for range 3 * n {
+				w.elect()
+				w.pass(day / 3)
+			}
+		}
+		w.elect()
+		w.pass(30 * time.Second) // the next leader interrupts the first backups
+		w.holds("s0", "")
+		days(1)
+		w.set(func() { clear(w.made); w.writes = 0 })
+		days(7)
+		for _, site := range w.sites {
+			w.holds(site, "100 100 100")
+			if times := w.made[site]; len(times) != 7 || (times[6].Sub(times[0])-6*day).Abs() > lookEvery {
+				w.Errorf("%s was backed up at %v, want at the same time on seven days", site, times)
+			}
+		}
+		if s := w.subject().BackupStatus; w.writes > 21 || s.Objects != 300 || s.Clusters != 3 || s.Size != 3*w.list("s0")[0].Size {
+			w.Errorf("got %d writes for 21 backups, and the status %+v", w.writes, s)
+		}
+
+		w.set(func() { w.offline = "s1" })
+		days(4)
+		w.says(model.ReasonObjectBackupOverdue, "cluster s1 is overdue: the cluster is offline")
+		w.holds("s1", "100 100 100")
+		w.set(func() { w.offline = "" })
+		w.pass(time.Minute + lookEvery)
+		w.says(model.ReasonObjectsBackedUp, "")
+
+		w.set(func() { w.fault = refused })
+		days(2)
+		w.says(model.ReasonObjectBackupOverdue, "overdue: place-0: connection refused")
+		if s := w.subject().BackupStatus; s.Objects != 300 {
+			w.Errorf("a leader that can't list forgot the last backups: %+v", s)
+		}
+		w.set(func() { w.fault = nil })
+		w.pass(time.Hour + 2*time.Minute)
+		w.says(model.ReasonObjectsBackedUp, "")
+
+		good := w.list("s2")[0]
+		w.set(func() { w.objects["s2"] = 0 })
+		days(8)
+		w.holds("s2", "0 0 0 100p")
+		w.says(model.ReasonObjectBackupPinned, good.ID)
+		if _, err := Latest(w.list("s2")); err == nil || !strings.Contains(err.Error(), good.ID) || !strings.Contains(err.Error(), w.list("s2")[0].ID) {
+			w.Errorf("latest: got %v, want a refusal that names both backups", err)
+		}
+		w.set(func() { w.objects["s2"] = 120 })
+		days(7)
+		w.holds("s2", "120 120 120 100p")
+		w.must(os.Remove(w.files("s2/*.pinned")[0]))
+		days(2)
+		w.holds("s2", "120 120 120")
+
+		const fine, overdue = model.ReasonObjectsBackedUp, model.ReasonObjectBackupOverdue
+		want := []string{model.ReasonAwaitingBackup, fine, overdue, fine, model.ReasonObjectBackupFailed, overdue, fine, model.ReasonObjectBackupPinned, fine}
+		if !slices.Equal(w.reasons, want) || len(w.files("*/*")) != 18 {
+			w.Errorf("got the reasons %v, want %v; got %d files, want 18", w.reasons, want, len(w.files("*/*")))
+		}
+	})
+}
+
+func TestBackupsAreSpreadAndFewAtOnce(t *testing.T) {
+	inWorld(t, 24, 1, func(w *world) {
+		w.elect()
+		w.pass(day + time.Hour)
+		hours := map[int]bool{}
+		for _, site := range w.sites {
+			hours[w.list(site)[0].CreatedAt.Hour()] = true
+		}
+		if w.most != atOnce-1 || len(hours) < 12 {
+			w.Errorf("got %d at once, in %d different hours", w.most, len(hours))
+		}
+	})
+}
+
+func TestAChangeOfLeaderDoesNotPutOffTheFirstDeadline(t *testing.T) {
+	inWorld(t, 1, 1, func(w *world) {
+		w.offline = "s0"
+		for range 13 {
+			w.elect()
+			w.says(model.ReasonAwaitingBackup, "")
+			w.pass(59 * time.Minute)
+		}
+		w.says(model.ReasonObjectBackupOverdue, "offline")
+	})
+}
+
+// Fault: One of two destinations takes no file for two days.
+// Expected: The other one gets its daily backups and no more, and the deployment is overdue.
+func TestRetriesLeaveTheOtherDestinationAlone(t *testing.T) {
+	inWorld(t, 1, 2, func(w *world) {
+		w.fault = func(_ context.Context, call, _ string) error { return map[string]error{"put": syscall.EACCES}[call] }
+		w.elect()
+		w.pass(2 * day)
+		if w.says(model.ReasonObjectBackupOverdue, "place-0: permission denied"); len(w.made["s0"]) != 3 {
+			w.Errorf("got backups at %v, want the first one and two more", w.made["s0"])
+		}
+	})
+}
+
+// Fault: A backup breaks at each of its steps, and its files can't be removed.
+// Expected: It is not listed, the next attempt succeeds, and a later one removes the files.
+func TestAnInterruptedBackupDoesNotCount(t *testing.T) {
+	for name, c := range map[string]struct {
+		suffix string
+		fault  func(ctx context.Context) error
+		says   string
+	}{
+		"other bytes": {".gz", func(context.Context) error { return errGarble }, "differs"},
+		"hung upload": {".gz", func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }, "stood still"},
+		"no receipt":  {".sha256", func(context.Context) error { return syscall.EIO }, "input/output"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, 1, 1, func(w *world) {
+				w.fault = func(ctx context.Context, call, name string) error {
+					if call == "put" && strings.HasSuffix(name, c.suffix) {
+						return c.fault(ctx)
+					}
+					return map[string]error{"remove": syscall.EIO}[call]
+				}
+				w.elect()
+				w.pass(10 * time.Minute)
+				w.says(model.ReasonObjectBackupFailed, c.says)
+				w.holds("s0", "")
+				w.set(func() { w.fault = nil })
+				w.pass(10 * time.Minute)
+				w.holds("s0", "100")
+				if w.pass(2 * day); len(w.files("*/*")) != 6 {
+					w.Errorf("got the files %v, want those of three backups", w.files("*/*"))
+				}
+			})
+		})
+	}
+}
+
+func TestRequestedBackupsRotateAmongThemselves(t *testing.T) {
+	inWorld(t, 1, 1, func(w *world) {
+		w.elect()
+		w.pass(2 * time.Minute)
+		for range 5 {
+			w.set(func() { w.objects["s0"]++ })
+			_, err := w.request("s0")
+			w.must(err)
+		}
+		if w.holds("s0", "105r 104r 103r 100"); w.subject().BackupStatus.Objects != 105 {
+			w.Errorf("the leader has not learned of the last one: %+v", w.subject().BackupStatus)
+		}
+	})
+}
+
+func TestTheBackupsOfADeletedDeploymentStay(t *testing.T) {
+	inWorld(t, 1, 1, func(w *world) {
+		w.elect()
+		w.pass(day)
+		w.apply(storage.DeleteDeployment{Key: "till"})
+		w.apply(storage.RecordUnitStatus{Deployment: "till", Generation: 2, Forget: true, Remove: []storage.UnitRef{{Cluster: "s0", Unit: "u"}}})
+		w.pass(3 * day)
+		w.set(func() { w.objects["s0"] = 0 })
+		w.deploy()
+		w.pass(50 * time.Minute)
+		w.says(model.ReasonAwaitingBackup, "time for a restore")
+		w.set(func() { w.objects["s0"] = 90 })
+		w.pass(4 * day)
+		w.holds("s0", "90 90 90 100 100")
+	})
+}
+
+func TestAHungDestinationIsOverdue(t *testing.T) {
+	inWorld(t, 1, 1, func(w *world) {
+		w.elect()
+		w.pass(time.Hour)
+		mounted := make(chan struct{})
+		defer close(mounted)
+		w.set(func() { w.fault = func(context.Context, string, string) error { <-mounted; return nil } })
+		w.pass(36 * time.Hour)
+		w.says(model.ReasonObjectBackupOverdue, "")
+	})
+}
+
+func TestAFailureEndsAlsoIfNoBackupIsDue(t *testing.T) {
+	inWorld(t, 1, 1, func(w *world) {
+		w.elect()
+		w.pass(2 * time.Minute)
+		w.set(func() { w.fault = refused })
+		w.elect()
+		w.pass(4 * time.Minute)
+		w.says(model.ReasonObjectBackupFailed, "refused")
+		w.set(func() { w.fault = nil })
+		w.pass(10 * time.Minute)
+		w.says(model.ReasonObjectsBackedUp, "")
+		w.holds("s0", "100")
+	})
+}

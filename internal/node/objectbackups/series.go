@@ -1,0 +1,112 @@
+package objectbackups
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// clockSkew is how far the clocks of nodes may differ.
+const clockSkew = time.Minute
+
+// series is what a keeper knows of the backups of one cluster.
+type series struct {
+	cluster string
+	// shelves has an element for each destination.
+	shelves []shelf
+	// firstDeadline is when the series is overdue while a destination has no backup of it.
+	firstDeadline time.Time
+
+	running bool
+	// retryAt is the earliest time of the next attempt. It is zero until this leader has made one.
+	retryAt time.Time
+	// failures counts the failed attempts since the last success, and failure is the last one's cause.
+	failures int
+	failure  error
+}
+
+// shelf sums up the backups of a series at one destination. The zero value has not been listed.
+type shelf struct {
+	// listed is when the listing began.
+	listed time.Time
+	// newest is empty if the deployment has no backup there. scheduled is the time of its newest scheduled one.
+	newest    model.ObjectBackup
+	scheduled time.Time
+	// notBefore delays the first backup.
+	notBefore time.Time
+	// pinned is the id of the newest pinned backup, or "".
+	pinned string
+}
+
+// shelfOf sums up backups that are sorted from old to new.
+func shelfOf(s *Subject, listed time.Time, found []Backup) shelf {
+	sum := shelf{listed: listed}
+	for _, b := range found {
+		if b.Pinned {
+			sum.pinned = b.ID
+		}
+		switch {
+		case b.life != lifeOf(&s.Deployment):
+			// The deployment was applied again, perhaps for a restore. Until then, "latest" should not be empty.
+			sum.notBefore = s.CreatedAt.Add(model.MinBackupInterval)
+		case time.Until(b.CreatedAt) > clockSkew:
+			// A clock was ahead. No backup would be due until that time has come.
+		case b.Requested:
+			sum.newest = b.ObjectBackup
+		default:
+			sum.newest, sum.scheduled = b.ObjectBackup, b.CreatedAt
+		}
+	}
+	return sum
+}
+
+// shelve replaces a shelf, unless a later listing has done so.
+func (one *series) shelve(destination int, f shelf) {
+	if !f.listed.Before(one.shelves[destination].listed) {
+		one.shelves[destination] = f
+	}
+}
+
+func (s *Subject) interval() time.Duration { return s.Backup.Interval.Value() }
+
+// grace is how late a backup may be before it is overdue.
+func (s *Subject) grace() time.Duration { return s.interval() / 2 }
+
+// due reports whether the shelf lacks a scheduled backup from the cluster's current period. The periods of each
+// cluster begin at another time, which spreads the backups. They depend on neither the leader nor past outages.
+func (f shelf) due(s *Subject, cluster string) bool {
+	hash := sha256.Sum256([]byte(s.Key + "/" + cluster))
+	period := func(t time.Time) int64 {
+		return (t.Unix() + int64(binary.BigEndian.Uint32(hash[:]))) / int64(s.interval()/time.Second)
+	}
+	return period(f.scheduled) < period(time.Now()) && !time.Now().Before(f.notBefore)
+}
+
+func (one *series) due(s *Subject) bool {
+	return slices.ContainsFunc(one.shelves, func(f shelf) bool { return f.due(s, one.cluster) })
+}
+
+// deadline returns when the series is overdue at its worst destination.
+func (one *series) deadline(s *Subject) (first time.Time) {
+	for _, f := range one.shelves {
+		at := one.firstDeadline
+		if f.newest.ID != "" {
+			at = f.newest.CreatedAt.Add(s.interval() + s.grace())
+		} else if delayed := f.notBefore.Add(s.grace()); delayed.After(at) {
+			at = delayed
+		}
+		first = earlier(first, at)
+	}
+	return first.UTC().Truncate(time.Second)
+}
+
+// earlier returns the earlier of two times; a may be zero, which means none.
+func earlier(a, b time.Time) time.Time {
+	if a.IsZero() || b.Before(a) {
+		return b
+	}
+	return a
+}

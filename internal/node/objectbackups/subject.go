@@ -1,0 +1,91 @@
+package objectbackups
+
+import (
+	"bytes"
+	"cmp"
+	"path"
+	"slices"
+	"strconv"
+
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// Subject is a deployment whose objects are to be backed up.
+type Subject struct {
+	model.Deployment
+	Units []model.UnitStatus
+	// Owner identifies its project, see OwnerOf.
+	Owner string
+}
+
+// OwnerOf returns the name and the creation time of a project, or "" if it does not exist. So a project that
+// reuses a name does not get the backups of the earlier one. r must show all projects.
+func OwnerOf(r storage.Reader, project string) (string, error) {
+	if project == "" || project == model.DefaultProject {
+		return model.DefaultProject, nil // it can't be deleted
+	}
+	p, exists, err := storage.ReadProject(r, project)
+	if !exists {
+		return "", err
+	}
+	return project + "@" + p.CreatedAt.UTC().Format("20060102T150405.000000Z"), nil
+}
+
+// readSubject reads a deployment. Its key is empty if it does not exist.
+func readSubject(r storage.Reader, key string) (s Subject, _ error) {
+	document, err := r.Get(storage.DeploymentKey(key))
+	if document == nil || err != nil {
+		return s, err
+	}
+	if s.Deployment, err = model.ParseDeployment(bytes.Clone(document)); err != nil {
+		return s, err
+	}
+	if s.Units, err = storage.DecodeUnits(r, key); err != nil {
+		return s, err
+	}
+	s.Owner, err = OwnerOf(r, s.Project)
+	return s, err
+}
+
+// lifeOf differs between deployments that have had the same key.
+func lifeOf(d *model.Deployment) string { return strconv.FormatInt(d.CreatedAt.UnixMicro(), 36) }
+
+// folder has a subfolder for each of Clusters. A restore of the control plane can bring back a deployment
+// without its project; only admins then reach its backups.
+func (s *Subject) folder() string { return path.Join(s.Key, cmp.Or(s.Owner, s.Project)) }
+
+func (s *Subject) folderOf(cluster string) string {
+	return path.Join(s.folder(), cmp.Or(cluster, sharedFolder))
+}
+
+// Clusters returns the sorted clusters that need a backup of their own. If the clusters share their objects, it
+// returns one empty name. It returns none until a data grid has run.
+func (s *Subject) Clusters() []string {
+	shardType := s.ShardType
+	if s.ODGM != nil && s.ODGM.ShardType != nil {
+		shardType = *s.ODGM.ShardType
+	}
+	var clusters []string
+	for _, u := range s.Units {
+		switch {
+		case u.Phase == model.UnitDeleting:
+		case u.Phase != model.UnitRunning && !u.Served && (u.Volume == nil || u.Revision < 2 || u.Untried):
+			// It has no objects yet, and takes over no volume either.
+		case s.SiteSelection == "" && u.Volume == nil && (u.Copies || shardType == model.ShardTypeRaft) && s.Replicated().Status != model.ConditionFalse:
+			return []string{""}
+		default:
+			clusters = append(clusters, u.Cluster)
+		}
+	}
+	slices.Sort(clusters)
+	return slices.Compact(clusters)
+}
+
+// ofCluster names one of Subject.Clusters in a message.
+func ofCluster(cluster string) string {
+	if cluster == "" {
+		return ""
+	}
+	return " of cluster " + cluster
+}

@@ -1,0 +1,115 @@
+package model
+
+import (
+	"slices"
+	"time"
+)
+
+// BackupPolicy asks the control plane to back up the objects of a deployment.
+type BackupPolicy struct {
+	// Interval is the time between two backups. It is required.
+	Interval Duration `json:"interval"`
+	// Keep is how many scheduled backups are kept, and how many requested ones.
+	Keep *uint32 `json:"keep,omitempty"`
+}
+
+// Limits and defaults of a BackupPolicy.
+const (
+	MinBackupInterval = time.Hour
+	MaxBackupsKept    = 60
+	defaultKept       = 7
+)
+
+// Kept returns Keep or its default. p may be nil.
+func (p *BackupPolicy) Kept() int {
+	if p == nil || p.Keep == nil {
+		return defaultKept
+	}
+	return int(*p.Keep)
+}
+
+func (c *checker) backup(p *BackupPolicy) {
+	if p == nil {
+		return
+	}
+	c.enter("backup")
+	defer c.leave()
+	if p.Interval == "" {
+		c.reportAt("interval", "%s, such as 24h", requiredText)
+	} else if length, ok := c.duration("interval", &p.Interval); ok && length < MinBackupInterval {
+		c.reportAt("interval", "must be at least 1h, got %s", p.Interval)
+	}
+	if p.Kept() < 1 || p.Kept() > MaxBackupsKept {
+		c.reportAt("keep", "must be from 1 to %d, got %d", MaxBackupsKept, p.Kept())
+	}
+}
+
+// LatestBackup stands for the id of the newest ObjectBackup.
+const LatestBackup = "latest"
+
+// ObjectBackup is a backup of a deployment's objects that is whole, and was read back.
+type ObjectBackup struct {
+	// ID begins with the time, so ids sort from old to new.
+	ID string `json:"id"`
+	// CreatedAt is when the export began.
+	CreatedAt time.Time `json:"created_at"`
+	// Project had the deployment at that time.
+	Project string `json:"project"`
+	// Cluster is empty if the deployment's clusters share their objects.
+	Cluster string `json:"cluster,omitempty"`
+	Objects int    `json:"objects"`
+	// Size is that of the compressed file, in bytes.
+	Size int64 `json:"size"`
+	// Requested: a user asked for it. Otherwise it was scheduled.
+	Requested bool `json:"requested,omitempty"`
+	// Pinned: a later backup had less than half of its objects, so retention never removes it.
+	Pinned bool `json:"pinned,omitempty"`
+	// Files locates its copy at each destination. Only operators get it.
+	Files []string `json:"files,omitempty"`
+}
+
+// BackupProgress is a line of the answer to a request for an ObjectBackup. The last line has Backup or Error.
+type BackupProgress struct {
+	// Objects counts those that are exported so far.
+	Objects int64         `json:"objects"`
+	Backup  *ObjectBackup `json:"backup,omitempty"`
+	Warning string        `json:"warning,omitempty"`
+	Error   string        `json:"error,omitempty"`
+}
+
+// BackupStatus sums up the newest ObjectBackup of each cluster that has its own objects.
+type BackupStatus struct {
+	// At is the time of the oldest of those backups, or zero if there is none. Objects and Size are their sums.
+	At      time.Time `json:"at,omitzero"`
+	Objects int       `json:"objects"`
+	Size    int64     `json:"size"`
+	// Clusters counts the clusters that need a backup of their own, or is 1. Missing counts those that have none.
+	Clusters int `json:"clusters"`
+	Missing  int `json:"missing,omitempty"`
+	// OverdueAt is when the first cluster is overdue, unless it gets another backup.
+	OverdueAt time.Time `json:"overdue_at,omitzero"`
+}
+
+// ConditionBackedUp reports whether the backups of a deployment's objects are on time. Only a deployment with a
+// BackupPolicy has it.
+const ConditionBackedUp = "BackedUp"
+
+// Reasons of ConditionBackedUp, and of the events about backups of objects.
+const (
+	ReasonObjectsBackedUp = "ObjectsBackedUp"
+	ReasonAwaitingBackup  = "AwaitingBackup"
+	// ReasonObjectBackupFailed: the last attempt failed, and will be repeated.
+	ReasonObjectBackupFailed  = "ObjectBackupFailed"
+	ReasonObjectBackupOverdue = "ObjectBackupOverdue"
+	ReasonNoBackupDestination = "NoBackupDestination"
+	// ReasonObjectBackupPinned: the backups are on time, but one has lost most objects, see ObjectBackup.Pinned.
+	ReasonObjectBackupPinned = "ObjectBackupPinned"
+)
+
+// BackedUp returns the deployment's ConditionBackedUp, or an empty condition.
+func (d *Deployment) BackedUp() Condition { return d.condition(ConditionBackedUp) }
+
+// BackupNeedsAttention reports whether a reason of ConditionBackedUp asks for a person.
+func BackupNeedsAttention(reason string) bool {
+	return slices.Contains([]string{ReasonObjectBackupOverdue, ReasonNoBackupDestination}, reason)
+}
