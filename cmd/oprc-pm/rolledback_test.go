@@ -50,7 +50,7 @@ func TestPinnedRevisionIsListed(t *testing.T) {
 		if at < 0 {
 			t.Fatalf("the column is missing: %s", header)
 		}
-		return row[at:]
+		return strings.TrimSpace(row[at:strings.Index(header, "LAST BACKUP")]) + "\n"
 	}
 	file := shopWith("target_envs: [oaas-1]")
 	for _, image := range []string{"img:1", "img:2"} {
