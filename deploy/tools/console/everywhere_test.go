@@ -16,7 +16,7 @@ func TestAClassAtEverySite(t *testing.T) {
 	p.misbehave(`{"volumes":"old-release"}`)
 	p.send(http.MethodPost, p.url+"/api/v1/apply", "application/yaml", string(example)+"    backup: {interval: 24h}\n")
 	b.open(p.url + "/#/deployments/till")
-	b.see("1 failing", "1 running", "Each site has its own objects", "There is no backup yet", "the nodes have no destination")
+	b.see("1 failing", "1 running", "Each site has its own objects", "Last backup:", "0 objects")
 	b.bothSchemes("everywhere")
 	b.loadAxe()
 	if found := b.violations(); len(found) > 0 {

@@ -141,6 +141,9 @@ func (p commands) dev(ctx context.Context, o DevOptions) error {
 	// Stopped last, so that the node's final calls still get responses.
 	defer sims.Stop()
 	sims.configure(&cfg)
+	if isPlatform(o.as) { // only the simulated platform has objects to back up
+		cfg.Backup.Directory = filepath.Join(o.DataDir, "backups")
+	}
 	if err := cfg.Validate(); err != nil {
 		return cli.Usagef("the configuration is invalid:\n%w", err)
 	}
