@@ -48,7 +48,7 @@ func TestObjectsAreBackedUpAndRestored(t *testing.T) {
 
 	run(cli.ExitOK, backedUpShop+nightly, "apply -f - --wait=1m")
 	until("get deployments -o wide", "ago, 30 objects, ")
-	contains(t, run(cli.ExitOK, "", "describe deployment cart"), "Last backup", "ObjectsBackedUp")
+	contains(t, run(cli.ExitOK, "", "describe deployment cart"), "Last backup")
 	contains(t, run(cli.ExitOK, "", "get deployment cart -o yaml"), "\nrevision: 1\n")
 	run(cli.ExitOK, strings.NewReplacer("cart:1", "cart:2", "keep: 2", "keep: 5").Replace(backedUpShop+nightly), "apply -f - --wait=1m")
 	run(cli.ExitOK, "", "rollout undo cart --wait=1m")

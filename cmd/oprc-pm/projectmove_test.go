@@ -42,7 +42,7 @@ deployments: [{key: cart, class_key: Cart, target_envs: [a], env_overrides: {a: 
 	contains(t, run(module, "apply", "-f", "-").err, "WASM module")
 }
 
-// TestSharingAPlatform follows docs/security.md from one team to two: a package moves to its own
+// TestSharingAPlatform follows docs/teams.md from one team to two: a package moves to its own
 // project, and a user manages only that project.
 func TestSharingAPlatform(t *testing.T) {
 	t.Parallel()

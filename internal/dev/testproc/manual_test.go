@@ -151,6 +151,9 @@ func TestTutorial(t *testing.T) {
 		}
 	}
 	const call = "invoke disk plus --object c1 --data 5"
+	if got := printed["describe deployment Record"]; strings.Count(got, "\n") > 24 || strings.Contains(got, "null") || strings.Contains(got, "export") {
+		t.Errorf("describe of the healthy example needs more than one screen, has a null, or has advice on objects:\n%s", got)
+	}
 	n.sees(printed, map[string]string{
 		"logs hello": `invoked "greet"`, "get deployments": "volume", "describe deployment memory": "ObjectsAtStake",
 		call: `"calls":2`, "invoke memory plus --object c1 --data 5": `"calls":2`,

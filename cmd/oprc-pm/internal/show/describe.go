@@ -25,6 +25,7 @@ func (p commands) describeCommand() *cobra.Command {
   deployment  its conditions, rollout, placement with reasons, units and events
   cluster     its health, units and events
 
+A healthy deployment gets a short form; plan and get events have the rest.
 The output is meant for people. In scripts, use get -o json.`,
 		Example: `  oprc-pm describe deployment Record
   oprc-pm describe package example

@@ -49,7 +49,7 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 	if err := d.deploymentsSection(ctx, url.Values{"target_env": {c.Name}}); err != nil {
 		return err
 	}
-	return d.eventsSection(ctx, model.EventAboutCluster, c.Name)
+	return d.eventsSection(ctx, model.EventAboutCluster, c.Name, shownEvents)
 }
 
 // loadText formats the load that a CRM reports.

@@ -33,38 +33,36 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 	if err != nil && model.CodeOf(err) != model.CodeUnavailable && !client.NotFound(err) {
 		return err
 	}
-	d.deploymentFields(dep, revision.Cause, planned.Ways, planned.Warning)
+	methods, err := d.c.Methods(ctx, dep.Key)
+	if code := model.CodeOf(err); err != nil && code != model.CodeInvalid && code != model.CodeNotFound { // release 0.7 has no such view
+		return err
+	}
+	d.deploymentFields(dep, revision.Cause, planned, methods)
 	if dep.Sites() != nil {
 		d.sitesSection(dep)
 	} else if err := d.troubleSection(ctx, dep, units); err != nil {
 		return err
 	}
-	conditions := cli.Table{Header: []string{"TYPE", "STATUS", "REASON", "SINCE", "MESSAGE"}}
-	for _, c := range dep.Conditions {
-		conditions.Rows = append(conditions.Rows, []string{cli.Cell(c.Type), cli.Cell(string(c.Status)), cli.Cell(c.Reason),
-			cli.Cell(cli.Age(d.now, &c.LastTransitionTime)), cli.Cell(c.Message)})
-	}
-	d.section("Conditions", conditions)
-
+	d.conditionsSection(dep)
 	if dep.Sites() == nil {
-		d.placementSection(dep, planned)
-		d.askClusters(ctx, units)
-		t, err := tableOf(units, unitDetailColumns, d.now)
-		if err != nil {
+		if !healthy(dep) || !inItsTargets(dep) {
+			d.placementSection(dep, planned)
+		}
+		if err := d.unitSections(ctx, dep, units); err != nil {
 			return err
 		}
-		d.section("Units", t)
-		d.replicasSection(ctx, dep.Key)
 	}
 	d.deploymentSecrets(dep, revision)
-	if err := d.methodsSection(ctx, dep.Key); err != nil {
+	d.methodsSection(methods)
+	events := shownEvents
+	if healthy(dep) {
+		events = shownEventsIfHealthy
+	}
+	if err := d.eventsSection(ctx, model.EventAboutDeployment, dep.Key, events); err != nil {
 		return err
 	}
-	if err := d.eventsSection(ctx, model.EventAboutDeployment, dep.Key); err != nil {
-		return err
-	}
-	spec, err := manifest.Text(dep, model.EncodeDeployment)
-	if err != nil {
+	spec, err := manifest.BriefText(dep)
+	if spec == "" {
 		return err
 	}
 	d.p.Printf("\nSpec:\n")
@@ -74,19 +72,66 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 	return nil
 }
 
-// deploymentFields prints the settings and state of a deployment. ways are the user's options for a
-// change that waits because it would lose objects, and warning is that of its plan.
-func (d *description) deploymentFields(dep model.Deployment, cause string, ways []string, warning string) {
+// healthy reports whether a deployment runs as requested. describe then leaves out what only repeats that, so that
+// the rest fits one screen.
+func healthy(d model.Deployment) bool { return d.Summary().State == model.StateRunning }
+
+// inItsTargets reports whether a deployment is in exactly the clusters that it names, which needs no explanation.
+func inItsTargets(d model.Deployment) bool {
+	return len(d.AvoidedClusters) == 0 && slices.Equal(d.Summary().Clusters, slices.Sorted(slices.Values(d.TargetEnvs)))
+}
+
+func (d *description) conditionsSection(dep model.Deployment) {
+	t := cli.Table{Header: []string{"TYPE", "STATUS", "REASON", "SINCE", "MESSAGE"}}
+	for _, c := range dep.Conditions {
+		// The field Objects says whether copies are verified.
+		if !healthy(dep) || c.Status != model.ConditionTrue && c.Type != model.ConditionReplicated || c.Reason == model.ReasonObjectBackupPinned {
+			t.Rows = append(t.Rows, []string{cli.Cell(c.Type), cli.Cell(string(c.Status)), cli.Cell(c.Reason), cli.Cell(cli.Age(d.now, &c.LastTransitionTime)), cli.Cell(c.Message)})
+		}
+	}
+	if len(t.Rows) > 0 || !healthy(dep) {
+		d.section("Conditions", t)
+	}
+}
+
+// unitSections lists the units and their pods. The list of pods names the units too, and is enough if they just run.
+func (d *description) unitSections(ctx context.Context, dep model.Deployment, units []model.UnitStatus) error {
+	d.askClusters(ctx, units)
+	replicas := d.replicasTable(ctx, dep.Key)
+	if !healthy(dep) || slices.ContainsFunc(units, func(u model.UnitStatus) bool {
+		return u.Phase != model.UnitRunning || UnitText(u) != "" || !slices.ContainsFunc(replicas.Rows, func(row []string) bool { return slices.Contains(row, u.ID) })
+	}) {
+		t, err := tableOf(units, unitDetailColumns, d.now)
+		if err != nil {
+			return err
+		}
+		d.section("Units", t)
+	}
+	if len(replicas.Rows) > 0 {
+		d.section("Replicas", replicas)
+	}
+	return nil
+}
+
+// deploymentFields prints the settings and state of a deployment.
+func (d *description) deploymentFields(dep model.Deployment, cause string, planned plans.Plan, methods []model.Method) {
+	ways, warning := planned.Ways, planned.Warning
 	lastError, availability := "", ""
 	if dep.Status != nil {
 		lastError = dep.Status.LastError
-		if dep.Status.AchievedQuorumAvailability != nil {
+		if dep.Status.AchievedQuorumAvailability != nil && (!healthy(dep) || dep.NFRRequirements.Availability != nil) {
 			availability = asWritten(*dep.Status.AchievedQuorumAvailability) + " (assumed from what the CRMs report; nothing measures it)"
 		}
 	}
-	observed := strconv.FormatUint(dep.ObservedGeneration, 10)
+	observed, targets, updated := "", strings.Join(dep.TargetEnvs, ", "), d.when(dep.UpdatedAt)
+	if healthy(dep) && inItsTargets(dep) && dep.Sites() == nil {
+		targets = ""
+	}
+	if dep.Generation == 1 {
+		updated = ""
+	}
 	if dep.ObservedGeneration < dep.Generation {
-		observed += " (the newest has not been acted on yet)"
+		observed = strconv.FormatUint(dep.ObservedGeneration, 10) + " (the newest has not been acted on yet)"
 	}
 	rollout := ""
 	if dep.RolloutStatus != nil {
@@ -101,13 +146,17 @@ func (d *description) deploymentFields(dep model.Deployment, cause string, ways 
 		places = sites.String()
 	}
 	fields := []string{"Deployment", dep.Key, "Package", dep.PackageName, "Class", dep.ClassKey,
-		"Condition", ConditionText(dep), "Why", dep.Summary().Why, "Environments", strings.Join(dep.TargetEnvs, ", "), "Placed in", places,
+		"Condition", ConditionText(dep), "Why", dep.Summary().Why, "Environments", targets, "Placed in", places,
 		"Requirements", requirementsText(dep.NFRRequirements), "Availability", availability,
 		"Generation", metaText(dep.Meta), "Observed", observed, "Rollout", rollout, "Next", next[0]}
 	for _, way := range next[1:] {
 		fields = append(fields, "", way)
 	}
-	fields = append(fields, objectsFields(dep)...)
+	objects := objectsFields(dep)
+	if dep.Backup != nil || len(methods) > 0 && !slices.ContainsFunc(methods, func(m model.Method) bool { return !m.Stateless }) {
+		objects = objects[:min(2, len(objects))] // it needs no advice on saving objects
+	}
+	fields = append(fields, objects...)
 	fields = append(fields, "Last backup", lastBackup(dep, d.now))
 	if warning != dep.Persistent().Message { // the conditions follow
 		fields = append(fields, "Warning", warning)
@@ -115,7 +164,7 @@ func (d *description) deploymentFields(dep model.Deployment, cause string, ways 
 	if text := manifest.StaysAt(dep); text != "" {
 		fields = append(fields, "Note", "it "+text)
 	}
-	d.fields(append(fields, "Created", d.when(dep.CreatedAt), "Updated", d.when(dep.UpdatedAt), "Changed by", senderText(dep.ChangedBy),
+	d.fields(append(fields, "Created", d.when(dep.CreatedAt), "Updated", updated, "Changed by", senderText(dep.ChangedBy),
 		"Delete since", d.when(dep.DeletionRequestedAt), "Last error", lastError)...)
 }
 
@@ -166,13 +215,9 @@ func (d *description) placementSection(dep model.Deployment, planned plans.Plan)
 }
 
 // methodsSection lists the methods of a deployment, and where the platform's gateway takes them.
-func (d *description) methodsSection(ctx context.Context, key string) error {
-	methods, err := d.c.Methods(ctx, key)
-	if code := model.CodeOf(err); code == model.CodeInvalid || code == model.CodeNotFound || err == nil && len(methods) == 0 {
-		return nil // release 0.7 has no such view
-	}
-	if err != nil {
-		return err
+func (d *description) methodsSection(methods []model.Method) {
+	if len(methods) == 0 {
+		return
 	}
 	t := cli.Table{Header: []string{"NAME", "STATELESS", "POST TO THE GATEWAY"}}
 	for _, m := range methods {
@@ -187,7 +232,6 @@ func (d *description) methodsSection(ctx context.Context, key string) error {
 		t.Rows = append(t.Rows, []string{cli.Cell(m.Name), stateless, cli.Cell(where)})
 	}
 	d.section("Methods", t)
-	return nil
 }
 
 // Limits for the queries that describe sends to clusters about pending units.
@@ -220,12 +264,12 @@ func (d *description) askClusters(ctx context.Context, units []model.UnitStatus)
 	asking.Wait()
 }
 
-// shownEvents is how many events describe shows.
-const shownEvents = 20
+// These limit the events that describe shows.
+const shownEvents, shownEventsIfHealthy = 20, 3
 
 // eventsSection lists the newest events about a resource.
-func (d *description) eventsSection(ctx context.Context, kind, name string) error {
-	events, err := d.c.ListEvents(ctx, url.Values{"kind": {kind}, "name": {name}, "limit": {strconv.Itoa(shownEvents)}})
+func (d *description) eventsSection(ctx context.Context, kind, name string, limit int) error {
+	events, err := d.c.ListEvents(ctx, url.Values{"kind": {kind}, "name": {name}, "limit": {strconv.Itoa(limit)}})
 	if err != nil && !client.NotFound(err) {
 		return err
 	}

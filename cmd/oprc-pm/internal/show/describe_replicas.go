@@ -12,12 +12,12 @@ import (
 // WithReplicas returns the query that adds the replicas of functions to a deployment's tree.
 func WithReplicas() url.Values { return url.Values{"replicas": {"true"}} }
 
-// replicasSection lists the pods of each function. It prints nothing if no Kubernetes answers, or if
+// replicasTable lists the pods of each function. It is empty if no Kubernetes answers, or if
 // the server has no trees.
-func (d *description) replicasSection(ctx context.Context, key string) {
+func (d *description) replicasTable(ctx context.Context, key string) cli.Table {
 	root, err := client.Get[model.ResourceNode](ctx, d.c, client.Resource(client.Deployments, key, "tree"), WithReplicas())
 	if err != nil {
-		return
+		return cli.Table{}
 	}
 	t := cli.Table{Header: []string{"CLUSTER", "UNIT", "FUNCTION", "READY"}}
 	for _, cluster := range root.Children {
@@ -29,7 +29,5 @@ func (d *description) replicasSection(ctx context.Context, key string) {
 			}
 		}
 	}
-	if len(t.Rows) > 0 {
-		d.section("Replicas", t)
-	}
+	return t
 }

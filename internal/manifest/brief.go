@@ -1,0 +1,54 @@
+package manifest
+
+import (
+	"encoding/json"
+	"strings"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// BriefText renders what a deployment's file sets beyond its names and targets, as YAML for people. It may be empty.
+func BriefText(dep model.Deployment) (string, error) {
+	members, err := model.EncodeDeployment(dep)
+	if err != nil {
+		return "", err
+	}
+	var spec map[string]any
+	decoder := json.NewDecoder(strings.NewReader("{" + string(members) + "}"))
+	decoder.UseNumber()
+	if err := decoder.Decode(&spec); err != nil {
+		return "", err
+	}
+	dropNulls(spec)
+	for name, unneeded := range map[string]bool{
+		"key": true, "package_name": true, "class_key": true,
+		"functions": len(dep.Functions) == 0, "nfr_requirements": dep.NFRRequirements == model.NFRRequirements{},
+		"target_envs": true,
+	} {
+		if unneeded {
+			delete(spec, name)
+		}
+	}
+	encoded, err := json.Marshal(spec)
+	if err != nil || len(spec) == 0 {
+		return "", err
+	}
+	text, err := model.MarshalYAML(json.RawMessage(encoded))
+	return string(text), err
+}
+
+// dropNulls removes the members that are null from decoded JSON, at any depth.
+func dropNulls(value any) {
+	switch v := value.(type) {
+	case map[string]any:
+		for name, member := range v {
+			if dropNulls(member); member == nil {
+				delete(v, name)
+			}
+		}
+	case []any:
+		for _, element := range v {
+			dropNulls(element)
+		}
+	}
+}
