@@ -92,6 +92,14 @@ var clustersAndDeployments = board{
 				says: []saying{{0, "works", green}, {1, "braked", red}}},
 			{title: "Moves that wait", look: number, about: "Deployments that are to leave a cluster.", queries: []query{{`sum(oprc_failover_waiting_moves{@})`, ""}}},
 		}},
+		{"Calls of classes", []panel{
+			{title: "Calls, the ten busiest methods", unit: "reqps", about: "This row needs the collector of docs/calls.md. It counts the requests to the platform's gateways.",
+				queries: []query{{`topk(10, sum by (class, method) (rate(oaas_class_calls_total[$__rate_interval])))`, "{{class}} {{method}}"}}},
+			{title: "Calls that fail at the gateway", unit: "reqps", about: "The gateway answers 200 if a method itself reports an error, so such errors are missing here.",
+				queries: []query{{`topk(10, sum by (cluster, class, method, code) (rate(oaas_class_calls_total{code=~"5..|none"}[$__rate_interval])))`, "{{cluster}} {{class}} {{method}} {{code}}"}}},
+			{title: "Latency, 99 %, the ten slowest", unit: "s", about: "From the request to the answer, at the gateway.",
+				queries: []query{{"topk(10, " + quantile("0.99", `oaas_class_duration_seconds_bucket`, "cluster, class, method, le") + ")", "{{cluster}} {{class}} {{method}}"}}},
+		}},
 		{"Clusters", []panel{
 			{title: "Health", look: states, queries: []query{{`max by (cluster) (oprc_crm_cluster_status{@})`, "{{cluster}}"}},
 				says: []saying{{1, "Healthy", green}, {2, "Degraded", yellow}, {3, "Unknown", orange}, {4, "Unhealthy", red}}},

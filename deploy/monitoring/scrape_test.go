@@ -41,6 +41,14 @@ func TestNodes(t *testing.T) {
 	scrapes := 0
 	scrape := func() {
 		scrapes++
+		// The files are two scrapes of a real collector with collector.yaml, behind the platform's gateway.
+		calls, err := os.ReadFile(fmt.Sprintf("testdata/collector-%d.txt", min(scrapes, 2)))
+		if err == nil {
+			_, err = data.scrape(calls, "text/plain", time.Now(), map[string]string{"cluster": "shop-1"})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
 		for i, port := range nodePorts {
 			target := map[string]string{"job": job, "instance": fmt.Sprintf("node-%d", i+1)}
 			if port == etcdNodePort {

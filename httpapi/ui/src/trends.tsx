@@ -16,7 +16,7 @@ interface Figure {
 const figures: Figure[] = [
   { title: "Units running", of: (m) => m.units_running, unit: "", summed: false },
   { title: "Changes a second", of: (m) => m.changes_per_second, unit: "", summed: true },
-  { title: "Latency (p99)", of: (m) => m.latency_ms, unit: " ms", summed: true },
+  { title: "Control plane API latency (p99)", of: (m) => m.latency_ms, unit: " ms", summed: true },
   { title: "CRM calls a second", of: (m) => m.crm_calls_per_second, unit: "", summed: true },
 ];
 
