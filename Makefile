@@ -151,6 +151,10 @@ ui-check: ui-modules ## check the types of the console's sources, and that the p
 	@cd httpapi/ui && npx --no-install tsc --project .
 	@CGO_ENABLED=0 go -C deploy/tools run -trimpath ./console -check $(CURDIR)/httpapi/ui
 
+.PHONY: demo
+demo: ## record the README's terminal session, docs/demo.svg, with the program and simulated sites
+	@CGO_ENABLED=0 go test -trimpath ./internal/dev/testproc -count=1 -run '^TestDemo$$' -args -demo "$(CURDIR)/docs/demo.svg"
+
 .PHONY: ui-picture
 ui-picture: ui-modules ## draw the manual's pictures of the console, in docs; needs Chromium
 	@dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \

@@ -19,7 +19,7 @@ spec: {key: Record, package_name: example, class_key: Record, target_envs: [sim]
 // definedKinds are the kinds in deploy/crds.
 var definedKinds = []string{"opackages.pm.oaas.io", "oclassdeployments.pm.oaas.io", "oclusters.pm.oaas.io"}
 
-// gitops applies resources, and then tests the behavior that docs/kubernetes.md describes for them
+// gitops applies resources, and then tests the behavior that docs/gitops.md describes for them
 // and for the control plane.
 func gitops(ctx context.Context, t *test) error {
 	crds := filepath.Join(t.top, "deploy/crds/templates")
