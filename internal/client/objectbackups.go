@@ -16,6 +16,7 @@ import (
 func (c *Client) ObjectBackups(ctx context.Context, key, cluster string) (list []model.ObjectBackup, warnings []string, _ error) {
 	response, err := c.Do(ctx, Request{
 		Method: http.MethodGet, Path: Resource(Deployments, key, "backups"), Query: given(url.Values{"cluster": {cluster}}), Wait: model.MaxObjectsTime,
+		Once: true, // the node has retried a failing destination already, and all nodes share it
 	})
 	if err != nil {
 		return nil, nil, err
