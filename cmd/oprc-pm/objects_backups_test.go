@@ -97,6 +97,7 @@ func TestBackupsWithoutADestination(t *testing.T) {
 		return nil
 	})
 	contains(t, oprc(t, server, "", "get", "events").out, "NoBackupDestination")
+	contains(t, oprc(t, server, "", "describe", "deployment", "cart").out, "Conditions:\n", "Ready         True", "BackedUp      False", "Placement:\n", "Units:\n")
 	oprc(t, server, backedUpShop, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	if out := oprc(t, server, "", "get", "deployment", "cart", "-o", "yaml").out; strings.Contains(out, "BackedUp") {
 		t.Errorf("the condition outlives the field:\n%s", out)

@@ -18,7 +18,7 @@ func TestDescribeTellsOfTrouble(t *testing.T) {
 	edge := addSim(t, server, "edge-1")
 	oprc(t, server, shopWith("target_envs: [edge-1]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	r := oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK)
-	contains(t, r.out, "Placed in:     edge-1\n")
+	contains(t, r.out, "Placed in:   edge-1\n")
 	if strings.Contains(r.out, "in trouble") {
 		t.Errorf("there is no trouble:\n%s", r.out)
 	}

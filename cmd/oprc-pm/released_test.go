@@ -323,7 +323,7 @@ func platformAnswers(t *testing.T, answers map[string]bool) {
 
 func TestReleasedMetrics(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../docs/metrics.md") // which another test compares with the source
+	text, err := os.ReadFile("../../internal/observe/telemetry/table.go") // which other tests compare with the source
 	if err != nil {
 		t.Fatal(err)
 	}

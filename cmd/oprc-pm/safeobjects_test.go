@@ -101,10 +101,10 @@ func TestSmallerVolumeIsNotReportedAsDone(t *testing.T) {
 func TestPlannedThingsAreMarked(t *testing.T) {
 	t.Parallel()
 	s := startEdgeSites(t)
-	copied := strings.NewReplacer("state_spec: {persistent: true}, ", "", "[edge]", "[edge, far]").Replace(persistentShop)
+	copied := strings.NewReplacer("state_spec: {persistent: true}, ", "", "[edge]", "[edge, far], nfr_requirements: {availability: 0.9}").Replace(persistentShop)
 	s.run(cli.ExitOK, copied, "apply -f - --wait=1m")
 	contains(t, s.run(cli.ExitOK, "", "get deployment D"), "2 places (not verified)")
-	contains(t, s.run(cli.ExitOK, "", "describe deployment D"), "(assumed from what the CRMs report")
+	contains(t, s.run(cli.ExitOK, "", "describe deployment D"), "(assumed from what the CRMs report", "Spec:\n  nfr_requirements:\n    availability: 0.9\n")
 	if got := s.until("get runtime-states -o wide", "RUNNING"); !regexp.MustCompile(`edge( +-){5}\n`).MatchString(got) {
 		t.Errorf("want no figures, got:\n%s", got)
 	}

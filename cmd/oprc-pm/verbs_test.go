@@ -54,8 +54,8 @@ Record.echo   CUSTOM   ghcr.io/pawissanutt/oaas-rs/echo-fn:dev-alpha
 	contains(t, r.out, "NAME   ROLE", "dev    leader   yes     yes     127.0.0.1:")
 
 	r = oprc(t, server, "", "describe", "deployment/Record").want(t, cli.ExitOK)
-	contains(t, r.out, "Deployment:    Record\n", "Condition:     RUNNING\n", "Conditions:\n", "Ready         True",
-		"Units:\n", "  oaas-1    record-", "Spec:\n  key: Record\n")
+	contains(t, r.out, "Deployment:  Record\n", "Condition:   RUNNING\n", "Placed in:   oaas-1, oaas-2\n",
+		"Units:\n", "  oaas-1    record-", "DeploymentRunning")
 	r = oprc(t, server, "", "describe", "package", "example").want(t, cli.ExitOK)
 	contains(t, r.out, "Package:     example\n", "Classes:\n", "  Record   echo      Record.echo   PUBLIC   yes\n", "Deployments:\n", "  Record   example")
 	r = oprc(t, server, "", "describe", "cluster", "oaas-1").want(t, cli.ExitOK)

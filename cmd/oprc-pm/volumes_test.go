@@ -40,7 +40,7 @@ func TestPersistentClass(t *testing.T) {
 	run(cli.ExitOK, "", "create cluster edge --url "+edge.GRPCURL()) // its Kubernetes is yet to be found
 	run(cli.ExitOK, persistentShop, "apply -f - --wait=1m")
 	contains(t, run(cli.ExitOK, "", "get deployment D"), "volume")
-	contains(t, run(cli.ExitOK, "", "describe deployment D"), "Objects:       on claim d-")
+	contains(t, run(cli.ExitOK, "", "describe deployment D"), "Objects:     on claim d-")
 	contains(t, run(cli.ExitOK, persistentShop, "plan -f -"), "objects: on claim d-")
 	waitFor(t, "an object is stored", func() error { return edge.Gateway().Put("shop.C", "o", nil) })
 

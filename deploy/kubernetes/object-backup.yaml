@@ -3,7 +3,9 @@
 # To use this job, create that claim, set the image and the name of your deployment, and give it a token:
 #   oprc-pm token create cart-backup --role developer --project shop --ttl 8760h > token
 #   kubectl -n oaas create secret generic cart-backup --from-file=token
-# Each file is named after its pod. Delete old files yourself, and alert on failed Jobs. To restore NAME.jsonl:
+#   kubectl -n oaas apply -f deploy/kubernetes/object-backup.yaml
+# Each file is named after its pod, so the export of an emptied class never overwrites a good one.
+# Delete old files yourself, and alert on failed Jobs. To restore NAME.jsonl:
 #   kubectl -n oaas create job restore --from=cronjob/cart-backup --dry-run=client -o yaml |
 #     sed 's/- export/- import/; s/$(POD)/NAME/' | kubectl apply -f -
 apiVersion: batch/v1
