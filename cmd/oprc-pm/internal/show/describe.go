@@ -180,11 +180,11 @@ func (d *description) describePackage(ctx context.Context, pkg model.Package) er
 	}
 	d.section("Functions", functions)
 	d.packageSecrets(pkg)
-	return d.deploymentsSection(ctx, url.Values{"package_name": {pkg.Name}})
+	return d.deploymentsSection(ctx, "Deployments", url.Values{"package_name": {pkg.Name}})
 }
 
 // deploymentsSection lists the deployments that query selects.
-func (d *description) deploymentsSection(ctx context.Context, query url.Values) error {
+func (d *description) deploymentsSection(ctx context.Context, title string, query url.Values) error {
 	deployments, err := d.c.ListDeployments(ctx, query)
 	if err != nil {
 		return err
@@ -193,7 +193,7 @@ func (d *description) deploymentsSection(ctx context.Context, query url.Values) 
 	if err != nil {
 		return err
 	}
-	d.section("Deployments", t)
+	d.section(title, t)
 	return nil
 }
 

@@ -46,7 +46,7 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 	if len(uncached.Rows) > 0 {
 		d.section("Units that can't start offline, because their modules don't come from the agent", uncached)
 	}
-	if err := d.deploymentsSection(ctx, url.Values{"target_env": {c.Name}}); err != nil {
+	if err := d.deploymentsSection(ctx, "Deployments that name it", url.Values{"target_env": {c.Name}}); err != nil {
 		return err
 	}
 	return d.eventsSection(ctx, model.EventAboutCluster, c.Name, shownEvents)
