@@ -246,6 +246,12 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	if s.cfg.Auth.Mode != config.AuthOff {
 		s.working.Go(func() { believed.Run(work) })
 	}
+	s.startServing(work, listener, set)
+	return nil
+}
+
+// startServing serves the API on its ports, and reports their faults and those of the store.
+func (s *Service) startServing(work context.Context, listener net.Listener, set *metrics.Set) {
 	s.serving.Go(func() {
 		if err := s.api.Serve(listener); err != nil {
 			s.Fail(err)
@@ -273,7 +279,6 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 		case <-s.stopping:
 		}
 	})
-	return nil
 }
 
 func (s *Service) rehearse(ctx context.Context, r httpapi.Rehearsal) ([]byte, error) {
