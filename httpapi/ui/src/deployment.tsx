@@ -234,12 +234,12 @@ function Now({ document, units, version }: { document: Deployment; units: Unit[]
   const sites = document.status?.sites;
   return (
     <>
+      <LastBackup document={document} />
       {sites && <Sites of={sites} />}
       <Resources path={deploymentPath(document.key)} versions={[version, known]} />
       <DeploymentFacts document={document} units={units} />
       <h2>{sites ? "Objects" : "Units"}</h2>
       <ObjectPlaces document={document} />
-      <LastBackup document={document} />
       {units.length === 0 ? (
         <Empty>
           Not running in any cluster. <a href={deploymentHref(document.key, "placement")}>See why</a>
