@@ -214,7 +214,7 @@ function LastBackup({ document }: { document: Deployment }) {
       {last?.at ? (
         <>
           Last backup: {last.clusters > 1 && `${last.clusters - (last.missing ?? 0)} of ${last.clusters} clusters, the oldest `}
-          <Ago at={last.at} />, {counted(last.objects, "object")}, {bytes(last.size)}.
+          <Ago at={last.at} /> ago, {counted(last.objects, "object")}, {bytes(last.size)}.
         </>
       ) : (
         "There is no backup yet."
