@@ -30,7 +30,7 @@ func suiteSteps() []suiteStep {
 		experimentStep("agents", 150, 6, suiteAgents(), smokeAgents()),
 		experimentStep("watched", 340, 3, suiteWatched(), smokeWatched()),
 		experimentStep("everywhere", 220, 12, suiteEverywhere(), smokeEverywhere()),
-		experimentStep("backups", 150, 6, suiteObjectBackups(), smokeObjectBackups()),
+		experimentStep("backups", 190, 6, suiteObjectBackups(), smokeObjectBackups()),
 		experimentStep("package", 40, 4, suitePackage(), smokePackage()),
 		experimentStep("binary", 1, 1, BinaryOptions{}, BinaryOptions{}),
 		experimentStep("scale", 235, 5, puts, smokePuts),
