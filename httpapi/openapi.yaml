@@ -1051,7 +1051,8 @@ paths:
       summary: "List the backups of a deployment's objects"
       description: >-
         Lists the backups that were made in the caller's projects, also after the deployment was deleted or moved. Only an admin
-        gets those of a deleted project. If one of two destinations fails, a `Warning` header says so.
+        gets those of a deleted project. If one of two destinations fails, a `Warning` header says so. Without a destination, the
+        status is 412.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/backupCluster'

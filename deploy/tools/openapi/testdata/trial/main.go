@@ -250,7 +250,7 @@ func call(ctx context.Context, c *pm.ClientWithResponses, id, path, unit string)
 	want := map[string]int{
 		"getRuntimeState": http.StatusNotFound, "listSnapshots": http.StatusPreconditionFailed,
 		"getArtifact": http.StatusNotFound, "getScript": http.StatusServiceUnavailable,
-		"getFromGateway": http.StatusServiceUnavailable,
+		"getFromGateway": http.StatusServiceUnavailable, "listObjectBackups": http.StatusPreconditionFailed,
 	}[id]
 	if want == 0 {
 		want = http.StatusOK
