@@ -27,7 +27,7 @@ type Deployment struct {
 	// RollbackOnPartial rolls a generation back in all clusters if it fails to start in some of
 	// them. If unset, the policy decides.
 	RollbackOnPartial *bool `json:"rollback_on_partial,omitempty"`
-	// Backup has the objects backed up. It never reaches a CRM.
+	// Backup schedules backups of the objects. It never reaches a CRM.
 	Backup *BackupPolicy `json:"backup,omitempty" since:"0.9"`
 }
 

@@ -20,14 +20,14 @@ func BriefText(dep model.Deployment) (string, error) {
 		return "", err
 	}
 	dropNulls(spec)
-	for name, unneeded := range map[string]bool{
-		"key": true, "package_name": true, "class_key": true,
-		"functions": len(dep.Functions) == 0, "nfr_requirements": dep.NFRRequirements == model.NFRRequirements{},
-		"target_envs": true,
-	} {
-		if unneeded {
-			delete(spec, name)
-		}
+	for _, name := range []string{"key", "package_name", "class_key", "target_envs"} {
+		delete(spec, name)
+	}
+	if len(dep.Functions) == 0 {
+		delete(spec, "functions")
+	}
+	if dep.NFRRequirements == (model.NFRRequirements{}) {
+		delete(spec, "nfr_requirements")
 	}
 	encoded, err := json.Marshal(spec)
 	if err != nil || len(spec) == 0 {

@@ -138,8 +138,8 @@ func withoutOffer(err error) error {
 	return err
 }
 
-// exportAll writes a whole export, and returns the number of its objects. It calls each before each of them.
-func (m *shardMap) exportAll(ctx context.Context, w io.Writer, each func() error) (int, error) {
+// exportAll writes a whole export, and returns the number of its objects. It calls before for each object.
+func (m *shardMap) exportAll(ctx context.Context, w io.Writer, before func() error) (int, error) {
 	file := objects.NewWriter(w, m.deployment.Key, collectionNames(m.collections))
 	// The backup of a cluster has only the partitions that it holds, so that their loss is a fall in the count.
 	shards, err := m.openAll(ctx, slices.DeleteFunc(shardsOf(m.collections, nil), func(name shardName) bool {
@@ -148,7 +148,7 @@ func (m *shardMap) exportAll(ctx context.Context, w io.Writer, each func() error
 		})
 	}))
 	if err == nil {
-		err = m.writeExport(ctx, shards, file, each)
+		err = m.writeExport(ctx, shards, file, before)
 	}
 	if err != nil {
 		return 0, withoutOffer(m.cause(ctx, err))

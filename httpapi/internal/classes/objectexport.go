@@ -149,13 +149,13 @@ func (m *shardMap) leftOut() string {
 	return fmt.Sprintf("the export lacks the objects in %s, because each cluster has its own: export each with --cluster, to a file of its own", model.NameList(others))
 }
 
-// writeExport writes all lines but the last, and calls each before each object. It returns nil only if the lines
+// writeExport writes all lines but the last, and calls before for each object. It returns nil only if the lines
 // hold every object.
-func (m *shardMap) writeExport(ctx context.Context, shards []heldShard, file *objects.Writer, each func() error) error {
+func (m *shardMap) writeExport(ctx context.Context, shards []heldShard, file *objects.Writer, before func() error) error {
 	flushed := time.Now()
 	exporter := objects.NewExporter(func(o model.Object) error {
 		defer m.large.End()
-		if err := each(); err != nil {
+		if err := before(); err != nil {
 			return err
 		}
 		if err := file.Write(o); err != nil || time.Since(flushed) < exportFlushEvery {

@@ -67,7 +67,8 @@ func (a *Archive) List(ctx context.Context, key string) (all []Backup, failed er
 	return all, failed
 }
 
-// Latest returns the first backup of a part of List that is not empty, unless a user could mean another one.
+// Latest returns the newest backup, or an error if a user could mean another one. list must not be empty, and
+// must be in the order of List.
 func Latest(list []Backup) (Backup, error) {
 	newest := list[0]
 	for _, b := range list {

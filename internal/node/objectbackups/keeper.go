@@ -199,13 +199,19 @@ func (k *keeper) offline(one *series) bool { return one.cluster != "" && k.deps.
 func (k *keeper) attempt(ctx context.Context, cluster string) (shelves map[int]shelf, failed error) {
 	s, archive := k.subject.Load(), k.deps.Archive
 	shelves = map[int]shelf{}
-	var due []Destination
-	for i, d := range archive.Destinations {
-		began := time.Now()
+	list := func(i int) bool {
+		began, d := time.Now(), archive.Destinations[i]
 		found, _, err := d.scan(ctx, s.folderOf(cluster))
 		if err != nil {
 			failed = d.failure(err)
-		} else if shelves[i] = shelfOf(s, began, found); shelves[i].due(s, cluster) {
+			return false
+		}
+		shelves[i] = shelfOf(s, began, found)
+		return true
+	}
+	var due []Destination
+	for i, d := range archive.Destinations {
+		if list(i) && shelves[i].due(s, cluster) {
 			due = append(due, d)
 		}
 	}
@@ -214,13 +220,7 @@ func (k *keeper) attempt(ctx context.Context, cluster string) (shelves map[int]s
 	}
 	b, _, err := archive.backUp(ctx, s, cluster, false, due, func(ctx context.Context, w io.Writer) (int, error) { return k.deps.Export(ctx, s, cluster, w) })
 	for _, d := range b.destinations {
-		began := time.Now()
-		found, _, err := d.scan(ctx, b.folder)
-		if err != nil {
-			failed = d.failure(err)
-			continue
-		}
-		shelves[slices.Index(archive.Destinations, d)] = shelfOf(s, began, found)
+		list(slices.Index(archive.Destinations, d))
 	}
 	if len(b.destinations) > 0 {
 		k.succeeded.Inc()

@@ -85,7 +85,7 @@ func read(ctx context.Context, folder backups.Destination, name string, use func
 	})
 }
 
-// verify returns errDiffers unless a file has a SHA-256.
+// verify returns errDiffers if the file's SHA-256 is not sum.
 func verify(ctx context.Context, folder backups.Destination, name, sum string) error {
 	return read(ctx, folder, name, func(r io.Reader) error {
 		hash := sha256.New()
