@@ -47,6 +47,7 @@ type SimCall struct {
 	Protocol   string `json:"protocol"`
 	Unit       string `json:"unit"`
 	Deployment string `json:"deployment"`
+	Object     string `json:"object"`
 	Term       uint64 `json:"term"`
 	Status     int    `json:"status"`
 	Effect     string `json:"effect"`
@@ -127,8 +128,13 @@ func (s *Sim) Inject(unit model.DeploymentUnit) error {
 	return s.control(http.MethodPost, "/sim/units", string(body), nil)
 }
 
-func (s *Sim) control(method, path, body string, into any) (err error) {
-	request, err := http.NewRequest(method, "http://"+s.Control+path, strings.NewReader(body))
+func (s *Sim) control(method, path, body string, into any) error {
+	return s.ask(s.Control, method, path, body, into)
+}
+
+// ask sends a request to one of the simulator's addresses.
+func (s *Sim) ask(addr, method, path, body string, into any) (err error) {
+	request, err := http.NewRequest(method, "http://"+addr+path, strings.NewReader(body))
 	if err != nil {
 		return err
 	}

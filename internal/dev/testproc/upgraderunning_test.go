@@ -1,0 +1,367 @@
+package testproc
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// running is a control plane of release 0.9 that the present program has opened, with its simulated
+// clusters. The script db0d66d8-running/record describes the archives.
+type running struct {
+	*Cluster
+	archive string // the folder that the archive was unpacked into
+	sims    []*Sim
+	offline *Sim // the cluster that refuses connections, if any
+	// lastCall is the last entry of each cluster's journal that was judged, and seenPods are the pods
+	// that were judged.
+	lastCall map[string]uint64
+	seenPods map[string]bool
+}
+
+// unpackRunning unpacks an archive, and starts its clusters.
+func unpackRunning(t *testing.T, name string, clusters ...string) *running {
+	t.Helper()
+	r := &running{archive: dataDir(t), lastCall: map[string]uint64{}, seenPods: map[string]bool{}}
+	file := filepath.Join(runningDataDirs, "db0d66d8-running", name+".tar.gz")
+	if out, err := exec.CommandContext(t.Context(), "tar", "-xzf", file, "-C", r.archive).CombinedOutput(); err != nil {
+		t.Fatalf("unpack %s: %v\n%s", file, err, out)
+	}
+	for _, cluster := range clusters {
+		kubeconfig := r.path(cluster + ".kubeconfig")
+		s := NewSim(t, cluster, model.ProtocolGRPC, "--as", "platform", "--second", "5ms", "--state-dir", r.path("clusters", cluster), "--kubeconfig", kubeconfig)
+		s.Kubeconfig = kubeconfig
+		r.sims = append(r.sims, s)
+	}
+	r.startedPods(t)
+	return r
+}
+
+func (r *running) path(names ...string) string {
+	return filepath.Join(r.archive, filepath.Join(names...))
+}
+
+func (r *running) read(t *testing.T, names ...string) string {
+	t.Helper()
+	content, err := os.ReadFile(r.path(names...))
+	noError(t, err)
+	return string(content)
+}
+
+// start starts the present program on the recorded data directory.
+func (r *running) start(t *testing.T, settings string) {
+	t.Helper()
+	mustWrite(t, r.path("settings.yaml"), settings+"raft: {log_store: boltdb}\n")
+	r.Cluster = notStarted(t, 1, "--config", r.path("settings.yaml"))
+	r.Nodes[0].DataDir = r.path("node")
+	r.Start(t, 0)
+	r.WaitReady(t, 0, 30*time.Second)
+}
+
+// run runs a command that must succeed, and returns its standard output.
+func (r *running) run(t *testing.T, args ...string) string {
+	t.Helper()
+	return runTool(t, append(args, "--server", r.Nodes[0].URL(""))...)
+}
+
+// apply applies the recorded file of a deployment, after it has replaced pairs of old and new text.
+func (r *running) apply(t *testing.T, key string, oldNew ...string) {
+	t.Helper()
+	mustWrite(t, r.path("edited.yml"), strings.NewReplacer(oldNew...).Replace(r.read(t, "files", key+".yml")))
+	r.run(t, "apply", "-f", r.path("edited.yml"))
+}
+
+// settle returns when the leader has had its chance to change the given clusters. Deployments are
+// reconciled in queue order, so once a new one runs, the earlier ones have made their calls.
+func (r *running) settle(t *testing.T, key string, sims ...*Sim) {
+	t.Helper()
+	var names []string
+	for _, s := range sims {
+		names = append(names, s.Name)
+		waitFor(t, time.Minute, s.Name+" is healthy", func() error {
+			var h model.ClusterHealth
+			if err := r.GetJSON(r.Nodes[0], "/api/v1/clusters/"+s.Name+"/health", &h); err != nil {
+				return err
+			}
+			if h.Status != model.ClusterHealthy {
+				return fmt.Errorf("got %+v", h)
+			}
+			return nil
+		})
+	}
+	mustWrite(t, r.path("marker.yml"), fmt.Sprintf(`{name: %[1]s, classes: [{key: C, function_bindings: [{name: f, function_key: F}]}],
+  functions: [{key: F, provision_config: {container_image: "marker:1"}}], deployments: [{key: %[1]s, class_key: C, target_envs: [%s]}]}`,
+		markerPrefix+key, strings.Join(names, ", ")))
+	r.run(t, "apply", "-f", r.path("marker.yml"), "--wait=2m")
+}
+
+// markerPrefix begins the keys of the deployments that settle creates.
+const markerPrefix = "marker-"
+
+// owners maps the ids of a cluster's units to the keys of their deployments.
+func (s *Sim) owners(t *testing.T) map[string]string {
+	t.Helper()
+	units, err := s.Units()
+	noError(t, err)
+	owners := map[string]string{}
+	for _, u := range units {
+		owners[u.Unit.ID] = u.Unit.PackageName
+	}
+	return owners
+}
+
+// writes returns the calls since its last use that wrote to a cluster, each as "CLUSTER DEPLOYMENT: CALL".
+func (r *running) writes(t *testing.T) (all []string) {
+	t.Helper()
+	for _, s := range r.sims {
+		calls, err := s.Calls(r.lastCall[s.Name])
+		noError(t, err)
+		owners := s.owners(t)
+		for _, call := range calls {
+			r.lastCall[s.Name] = call.Seq
+			subject := call.Unit + " " + call.Object
+			for id, key := range owners {
+				if strings.Contains(call.Unit+call.Object, id) {
+					subject = key
+				}
+			}
+			if slices.Contains(writingCalls, call.Name) && !strings.HasPrefix(subject, markerPrefix) {
+				all = append(all, fmt.Sprintf("%s %s: %s", s.Name, subject, call.Name))
+			}
+		}
+	}
+	return all
+}
+
+var writingCalls = []string{"deploy", "delete", "kube-create", "kube-patch", "kube-delete"}
+
+// startedPods returns the pods that have started or restarted since its last use, each as
+// "CLUSTER DEPLOYMENT: functions" or "CLUSTER DEPLOYMENT: data grid".
+func (r *running) startedPods(t *testing.T) (all []string) {
+	t.Helper()
+	for _, s := range r.sims {
+		if s == r.offline {
+			continue
+		}
+		var list struct {
+			Items []struct {
+				Metadata struct {
+					Name   string
+					Labels map[string]string
+				}
+				Status struct{ ContainerStatuses []struct{ RestartCount int } }
+			}
+		}
+		noError(t, s.ask(s.HTTP, http.MethodGet, "/api/v1/namespaces/"+s.Name+"/pods", "", &list))
+		owners := s.owners(t)
+		for _, pod := range list.Items {
+			key, part := owners[pod.Metadata.Labels["oaas.io/owner"]], "functions"
+			if strings.HasSuffix(pod.Metadata.Labels["app"], "-odgm") {
+				part = "data grid"
+			}
+			restarts := 0
+			for _, container := range pod.Status.ContainerStatuses {
+				restarts += container.RestartCount
+			}
+			start := fmt.Sprintf("%s/%s/%d", s.Name, pod.Metadata.Name, restarts)
+			if !r.seenPods[start] && !strings.HasPrefix(key, markerPrefix) {
+				all = append(all, fmt.Sprintf("%s %s: %s", s.Name, key, part))
+			}
+			r.seenPods[start] = true
+		}
+	}
+	return all
+}
+
+// wantChanged asserts that exactly these units, each given as "CLUSTER DEPLOYMENT", have changed since its
+// last use, and in the way in which release 0.9 changes an image: with one patch, and with a new pod
+// for the functions alone.
+func (r *running) wantChanged(t *testing.T, when string, units ...string) {
+	t.Helper()
+	var want []string
+	for _, unit := range units {
+		want = append(want, unit+": kube-patch", unit+": functions")
+	}
+	got := slices.Concat(r.writes(t), r.startedPods(t))
+	if diff := cmp.Diff(got, want, cmpopts.SortSlices(strings.Compare), cmpopts.EquateEmpty()); diff != "" {
+		t.Errorf("%s: the calls that wrote, and the pods that started (-got +want):\n%s", when, diff)
+	}
+}
+
+// wantImages waits until each deployment answers with the given tags, in the order of the clusters. A
+// dash stands for no answer.
+func (r *running) wantImages(t *testing.T, want map[string]string) {
+	t.Helper()
+	waitFor(t, time.Minute, "the images", func() error {
+		got := map[string]string{}
+		for key := range want {
+			var tags []string
+			for _, s := range r.sims {
+				var answer struct{ Image string }
+				if err := s.control(http.MethodPost, "/sim/objects/"+key+".C/o1/invoke/ping", "", &answer); err != nil {
+					answer.Image = "-"
+				}
+				tags = append(tags, strings.TrimPrefix(answer.Image, key+":"))
+			}
+			got[key] = strings.Join(tags, " ")
+		}
+		if diff := cmp.Diff(got, want); diff != "" {
+			return fmt.Errorf("(-got +want):\n%s", diff)
+		}
+		return nil
+	})
+}
+
+// wantObject asserts the content of an object of a deployment.
+func (s *Sim) wantObject(t *testing.T, key, id, want string) {
+	t.Helper()
+	var got struct{ Data string }
+	if err := s.control(http.MethodGet, "/sim/objects/"+key+".C/"+id, "", &got); err != nil || got.Data != want {
+		t.Errorf("object %s of %s in %s: got %q, %v, want %q", id, key, s.Name, got.Data, err, want)
+	}
+}
+
+// recordedImages are the tags that answer in the clusters a, b, c and away of rollouts.tar.gz.
+var recordedImages = map[string]string{
+	"soaking":   "2 1 1 -",
+	"approval":  "1 2 1 -",
+	"paused":    "2 1 - -",
+	"failed":    "throws 1 - -",
+	"returning": "1 - - 2",
+	"behind":    "2 2 - 1",
+	"pinned":    "1 1 - -",
+	"gained":    "1 1 - -",
+	"lost":      "1 1 - -",
+	"renamed":   "- - - -", // its rollback has left the methods without a function
+}
+
+// openRollouts opens rollouts.tar.gz while the cluster away is still offline.
+func openRollouts(t *testing.T) *running {
+	t.Helper()
+	r := unpackRunning(t, "rollouts", "a", "b", "c", "away")
+	r.offline = r.sims[3]
+	noError(t, r.offline.SetFaults(`{"refuse": true}`))
+	r.start(t, SimsConfig(r.sims, "health_check_interval: 200ms", "drift: {interval: 200ms}"))
+	r.settle(t, "start", r.sims[:3]...)
+	r.wantImages(t, recordedImages)
+	return r
+}
+
+// complete waits until the rollouts of the deployments are complete.
+func (r *running) complete(t *testing.T, keys ...string) {
+	t.Helper()
+	for _, key := range keys {
+		r.run(t, "rollout", "status", key, "--wait=2m")
+	}
+}
+
+// wantRecordedObjects asserts that each cluster of each deployment in rollouts.tar.gz still has its object.
+func (r *running) wantRecordedObjects(t *testing.T) {
+	t.Helper()
+	for _, s := range r.sims {
+		for _, key := range s.owners(t) {
+			if !strings.HasPrefix(key, markerPrefix) {
+				s.wantObject(t, key, "o1", "o1 of "+s.Name)
+			}
+		}
+	}
+}
+
+// TestRolloutsOf09AreUndone opens the pinned deployments and the rollouts that release 0.9 left, lets
+// their offline cluster return, and undoes the rollouts. The program of 0.9 passes this test and the
+// next one, so they expect its calls.
+func TestRolloutsOf09AreUndone(t *testing.T) {
+	t.Parallel()
+	r := openRollouts(t)
+	r.wantChanged(t, "after the start")
+
+	noError(t, r.offline.SetFaults(`{}`))
+	r.offline = nil
+	r.wantImages(t, map[string]string{"returning": "1 - - 1", "behind": "2 2 - 2"})
+	r.settle(t, "return", r.sims...)
+	r.wantChanged(t, "after the return of the cluster", "away returning", "away behind")
+
+	underWay := []string{"soaking", "approval", "paused", "failed"}
+	for _, key := range underWay {
+		r.run(t, "rollout", "undo", key)
+	}
+	r.complete(t, underWay...)
+	r.wantImages(t, map[string]string{"soaking": "1 1 1 -", "approval": "1 1 1 -", "paused": "1 1 - -", "failed": "1 1 - -"})
+	r.wantChanged(t, "after the undo", "a soaking", "b approval", "a paused", "a failed")
+	r.wantRecordedObjects(t)
+}
+
+// TestRolloutsOf09AreFinished opens the same state, finishes the rollouts, and ends the pins.
+func TestRolloutsOf09AreFinished(t *testing.T) {
+	t.Parallel()
+	r := openRollouts(t)
+	r.apply(t, "soaking", "soak: 24h", "soak: 0s")
+	r.run(t, "rollout", "resume", "approval")
+	r.apply(t, "paused", "soak: 24h", "soak: 0s")
+	r.run(t, "rollout", "resume", "paused")
+	r.apply(t, "failed", "failed:throws", "failed:3")
+	r.apply(t, "pinned")
+	r.complete(t, "soaking", "approval", "paused", "failed", "pinned")
+	r.wantImages(t, map[string]string{"soaking": "2 2 2 -", "approval": "2 2 2 -", "paused": "2 2 - -", "failed": "3 3 - -", "pinned": "2 2 - -"})
+	r.wantChanged(t, "after the rollouts",
+		"b soaking", "c soaking", "a approval", "c approval", "b paused", "a failed", "b failed", "a pinned", "b pinned")
+
+	// These files change the bindings that run, so the data grids restart on their volumes.
+	changedClass := []string{"gained", "lost", "renamed"}
+	for _, key := range changedClass {
+		r.apply(t, key)
+	}
+	r.complete(t, changedClass...)
+	r.wantImages(t, map[string]string{"gained": "2 2 - -", "lost": "2 2 - -", "renamed": "2 2 - -"})
+	r.wantRecordedObjects(t)
+}
+
+// TestSitesOf09 opens the state in which release 0.9 ran a class at two sites. The agents connect with
+// their old tokens, no unit changes, and the backups of objects can be listed and imported.
+func TestSitesOf09(t *testing.T) {
+	t.Parallel()
+	r := unpackRunning(t, "sites", "shop-1", "shop-2")
+	r.start(t, fmt.Sprintf("crm: {health_check_interval: 200ms}\nbackup: {directory: %q}\n", r.path("backups")))
+	for _, s := range r.sims {
+		dir, token := dataDir(t), strings.TrimSpace(r.read(t, "tokens", s.Name))
+		startWithEnv(t, "agent", dir, []string{"OPRC_TOKEN=" + token}, "agent", "--cluster", s.Name, "--server", r.Nodes[0].URL(""),
+			"--crm-url", s.BaseURL(), "--kubeconfig", s.Kubeconfig, "--modules-dir", dir, "--modules-addr", NewAddrs(t).HTTP)
+	}
+	r.settle(t, "start", r.sims...)
+	r.wantImages(t, map[string]string{"till": "1 1"})
+	r.wantChanged(t, "after the start")
+
+	listed := r.run(t, "objects", "backups", "till")
+	for _, backup := range []struct {
+		id, site string
+		objects  []string
+	}{
+		{"20261230T081136Z-38c2e485", "shop-1", []string{"o1", "o2"}},
+		{"20261230T081136Z-393801c8", "shop-2", []string{"o1", "o2"}},
+		{"20261230T081137Z-230464c0", "shop-1", []string{"o1", "o2", "o3"}},
+		{"20261230T081138Z-08d16153", "shop-2", []string{"o1", "o2", "o3"}},
+	} {
+		if !strings.Contains(listed, backup.id) {
+			t.Errorf("the list lacks the backup %s:\n%s", backup.id, listed)
+		}
+		s := r.sims[slices.IndexFunc(r.sims, func(s *Sim) bool { return s.Name == backup.site })]
+		for _, id := range backup.objects {
+			noError(t, s.control(http.MethodPut, "/sim/objects/till.C/"+id, "spoilt", nil))
+		}
+		r.run(t, "objects", "import", "till", "--cluster", s.Name, "--from-backup", backup.id, "--overwrite")
+		for _, id := range backup.objects {
+			s.wantObject(t, "till", id, id+" of "+s.Name)
+		}
+	}
+}
