@@ -25,6 +25,8 @@ type release struct {
 	level int
 	// maxKind is its newest kind of command.
 	maxKind byte
+	// format is a format of the state that no earlier release opens, or 0.
+	format int
 }
 
 const (
@@ -38,9 +40,6 @@ const (
 // copiesModules is the release whose nodes copy modules to a majority.
 var copiesModules = release{name: "0.8", level: 16, maxKind: 34}
 
-// readsSites is the first release that opens a state in storage.SitesFormat.
-var readsSites = release{name: "0.9", level: 18, maxKind: 36}
-
 // releases is append-only. A new kind of command belongs to the last row, while that is unreleased.
 var releases = []release{
 	{name: "0.1", level: untoldFeatures, maxKind: 14},
@@ -48,7 +47,8 @@ var releases = []release{
 	{name: "0.6", level: vouchingFeatures, maxKind: 34},
 	{name: "0.7", level: 15, maxKind: 34},
 	copiesModules,
-	readsSites,
+	{name: "0.9", level: 18, maxKind: 36, format: storage.SitesFormat},
+	{name: "0.10", level: 19, maxKind: 37, format: storage.PinnedClassFormat},
 }
 
 // ownFeatures is the level of this program.
@@ -125,7 +125,7 @@ func (n *Node) allHave(f release) error {
 	for _, s := range n.raft.GetConfiguration().Configuration().Servers {
 		id := string(s.ID)
 		switch level, known := n.featuresOf(id); {
-		case !known && f.level <= readsSites.level && n.hasSitesFormat(): // an older server could not open the state anyway
+		case !known && f.level <= n.levelOfFormat(): // an older server could not open the state anyway
 		case !known:
 			behind = append(behind, fmt.Sprintf("%s (never heard of)", n.labelOf(id)))
 		case level < f.level:
@@ -140,14 +140,22 @@ func (n *Node) allHave(f release) error {
 		f.name, strings.Join(behind, ", "))
 }
 
-// hasSitesFormat reports whether the local state is known to have storage.SitesFormat, or a later one.
-func (n *Node) hasSitesFormat() bool {
+// levelOfFormat returns the level that a server is known to need to open the local state, or 0.
+func (n *Node) levelOfFormat() (level int) {
 	format := 0
 	_, err := n.fsm.View(func(r storage.Reader) (err error) {
 		format, err = storage.FormatOfContent(r)
 		return err
 	})
-	return err == nil && format >= storage.SitesFormat
+	if err != nil {
+		return 0
+	}
+	for _, r := range releases {
+		if r.format != 0 && r.format <= format {
+			level = r.level
+		}
+	}
+	return level
 }
 
 // forAll converts a command to its older form, if it has one and some server could not decode the

@@ -80,10 +80,12 @@ const (
 	kindPutSite       kind = 35
 	// kindCommitSitesRestore is a CommitRestore of a backup with sites.
 	kindCommitSitesRestore kind = 36
+	// kindCommitPinnedRestore is a CommitRestore of a backup with a pinned class.
+	kindCommitPinnedRestore kind = 37
 )
 
 // MaxKind is the newest kind of command.
-const MaxKind = byte(kindCommitSitesRestore)
+const MaxKind = byte(kindCommitPinnedRestore)
 
 // PeekKind returns the kind of an encoded proposal, even one that this program does not know, or 0
 // if there is none. For a wrapped proposal it returns the newer of the two kinds, because a release
@@ -429,7 +431,7 @@ func (d *decoder) command(k kind, key string) storage.Command {
 		return d.clusterHealth()
 	case kindRecordEvents:
 		return storage.EncodedEvents{Events: d.events()}
-	case kindStageRestore, kindAbortRestore, kindCommitRestore, kindCommitNewerRestore, kindCommitProjectsRestore, kindCommitSitesRestore:
+	case kindStageRestore, kindAbortRestore, kindCommitRestore, kindCommitNewerRestore, kindCommitProjectsRestore, kindCommitSitesRestore, kindCommitPinnedRestore:
 		return d.restore(k, key)
 	case kindPutAccess, kindDeleteAccess:
 		return d.access(k)

@@ -26,6 +26,9 @@ func appendRestore(b []byte, command storage.Command) (k kind, key string, _ []b
 		if c.Format >= storage.SitesFormat {
 			k = kindCommitSitesRestore
 		}
+		if c.Format >= storage.PinnedClassFormat {
+			k = kindCommitPinnedRestore
+		}
 		return k, c.ID, appendBool(binary.AppendUvarint(b, uint64(c.Format)), c.Access)
 	case storage.AbortRestore:
 		return kindAbortRestore, c.ID, b
@@ -39,7 +42,7 @@ func (d *decoder) restore(k kind, id string) storage.Command {
 	switch k {
 	case kindStageRestore:
 		return storage.StageRestore{ID: id, Part: d.uint32(), Data: d.text()}
-	case kindCommitRestore, kindCommitNewerRestore, kindCommitProjectsRestore, kindCommitSitesRestore:
+	case kindCommitRestore, kindCommitNewerRestore, kindCommitProjectsRestore, kindCommitSitesRestore, kindCommitPinnedRestore:
 		c := storage.CommitRestore{ID: id, Parts: d.uint32(), Sha256: [32]byte(d.bytes(32)), Force: d.bool(), MinIndex: d.uvarint()}
 		if k != kindCommitRestore {
 			c.Format, c.Access = int(d.uint32()), d.bool()

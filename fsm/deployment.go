@@ -63,10 +63,8 @@ func (a *applier) storeDeployment(p storage.Proposal, c storage.PutDeployment, o
 	if err := a.reindexDeployment(c.Key, old, []string{c.Package}, c.Environments); err != nil {
 		return storage.Result{}, err
 	}
-	if bytes.Contains(c.Document, storage.EverywhereMark) {
-		if _, err := a.raiseFormatTo(storage.SitesFormat); err != nil {
-			return storage.Result{}, err
-		}
+	if err := a.raiseFormatFor(c.Document); err != nil {
+		return storage.Result{}, err
 	}
 	if !old.exists() {
 		observed = observedOfNew
@@ -79,6 +77,17 @@ func (a *applier) storeDeployment(p storage.Proposal, c storage.PutDeployment, o
 		return result, a.putMoved(old.project, storage.KindDeployment, c.Key, key, document)
 	}
 	return result, a.put(storage.KindDeployment, c.Key, key, document)
+}
+
+// raiseFormatFor shuts out the releases that would mishandle a deployment's document.
+func (a *applier) raiseFormatFor(document []byte) (err error) {
+	switch {
+	case bytes.Contains(document, storage.PinnedClassMark):
+		_, err = a.raiseFormatTo(storage.PinnedClassFormat)
+	case bytes.Contains(document, storage.EverywhereMark):
+		_, err = a.raiseFormatTo(storage.SitesFormat)
+	}
+	return err
 }
 
 // checkOwner enforces that a deployment stays with its package. A deployment whose package is gone

@@ -38,10 +38,28 @@ func (d *Deployment) ChangeRollout(change func(*Rollout)) {
 	}
 }
 
-// MarkReturn records in the document which revision a rollback restored; 0 clears the record. It
-// removes the rollout if that leaves it empty.
+// MarkReturn records in the document which revision a rollback restored; 0 clears the record and
+// the pinned class. It removes the rollout if that leaves it empty.
 func (d *Deployment) MarkReturn(revision uint64) {
-	d.ChangeRollout(func(r *Rollout) { r.ReturnTo = revision })
+	d.ChangeRollout(func(r *Rollout) {
+		if r.ReturnTo = revision; revision == 0 {
+			r.PinnedClass = nil
+		}
+	})
+}
+
+// Restore returns the document that a rollback of d to the revision stores. It has the policy of d, but
+// no pause, because a rollback should take effect. Without pin, it follows the class of its package.
+func (r Revision) Restore(d *Deployment, pin bool) Deployment {
+	back := r.Deployment.WithPolicyOf(d)
+	back.Meta, back.DeploymentObserved = d.Meta, d.DeploymentObserved
+	back.ChangeRollout(func(rollout *Rollout) {
+		rollout.Paused, rollout.ReturnTo, rollout.PinnedClass = false, r.Revision, nil
+		if pin {
+			rollout.PinnedClass = r.Class
+		}
+	})
+	return back
 }
 
 // AllowLoss records in the document the plan that is allowed to lose objects; "" clears the record.

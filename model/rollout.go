@@ -36,6 +36,9 @@ type Rollout struct {
 	// ReturnTo is the revision that a rollback restored. If that revision is good, the rollout
 	// skips soak, canary and check.
 	ReturnTo uint64 `json:"return_to,omitempty"`
+	// PinnedClass is the class of that revision. It takes the place of the package's class, but only
+	// together with ReturnTo.
+	PinnedClass *Class `json:"pinned_class,omitempty" since:"0.10"`
 	// LoseObjects names the plan that is allowed to stop data grids and lose their objects, and the
 	// latest generation that had units when a user allowed it.
 	LoseObjects string `json:"lose_objects,omitempty"`
@@ -213,8 +216,8 @@ type Revision struct {
 	Generation    uint64 `json:"generation"`
 	// PackageResourceVersion of the package it was planned with.
 	PackageResourceVersion uint64 `json:"package_resource_version"`
-	// Template is a digest of what the revision's units have in common. Two revisions with the same
-	// template describe the same desired state.
+	// Template is a digest of what the revision's units have in common. It does not cover the
+	// class's state_spec; see IsPlannedAs.
 	Template  string    `json:"template"`
 	CreatedAt time.Time `json:"created_at"`
 	// GoodSince is when the revision first ran in all its clusters, or nil if it never did.
@@ -234,6 +237,8 @@ type Revision struct {
 	Deployment Deployment `json:"deployment"`
 	// Bindings of the class by name, in the order in which they were planned.
 	Bindings []string `json:"bindings,omitempty"`
+	// Class is the class as it was planned, see Class.Planned. Release 0.9 stored none.
+	Class *Class `json:"class,omitempty"`
 }
 
 // Values of Revision.Changed.

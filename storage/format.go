@@ -28,11 +28,17 @@ const (
 	// SitesFormat is the format of a state with the records of sites, or with placement.everywhere. A release that
 	// does not know it would move deployments away from the sites.
 	SitesFormat = 5
+	// PinnedClassFormat is the format of a state in which a rollback has pinned a class. A release that does
+	// not know it would run the pinned functions with the package's class, whose methods may lead nowhere.
+	PinnedClassFormat = 6
 )
 
 // EverywhereMark is in the document of a deployment if it has placement.everywhere. Quotes are escaped in users'
 // text, so it never matches there.
 var EverywhereMark = []byte(`"placement":{"everywhere":true`)
+
+// PinnedClassMark is EverywhereMark for rollout.pinned_class.
+var PinnedClassMark = []byte(`"pinned_class":{"key":`)
 
 // Format returns the format of the state behind r. Every copy of the state records it in its
 // header: files, snapshots, backups, the head in etcd.

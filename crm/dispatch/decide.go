@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"reflect"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
@@ -39,11 +40,11 @@ func decide(in input, h revisionHistory) decision {
 	case in.desired.unplanned:
 		return in.decideWithoutPlan()
 	}
-	if s := in.stored; !h.loaded && s.deployment.Revision > 0 && (s.revision == nil || s.revision.Template != in.desired.plan.Template || mayReturn(s.deployment)) {
+	if s := in.stored; !h.loaded && s.deployment.Revision > 0 && (s.revision == nil || !s.revision.IsPlannedAs(in.desired.plan.Template, in.desired.plan.ClassSpec) || mayReturn(s.deployment)) {
 		return decision{asksRevisions: true}
 	}
 	revision, isNew := nextRevision(in.stored, in.desired.plan, h, in.now)
-	rollback, target := rollbackTargetOf(in.stored, in.desired.plan, h)
+	rollback, target := rollbackTargetOf(in.stored, in.desired.plan, h, in.canPinClass)
 	places, moves := settlePlaces(in.stored.deployment.PlacedOn, in.desired.plan.Placed, in.units)
 	roll := in.rollout(revision, rollback, places, h.returnsToGood(in.stored.deployment, in.desired.plan, revision.Revision))
 	var p progress
@@ -62,7 +63,7 @@ func decide(in input, h revisionHistory) decision {
 	d := decision{again: p.again, name: roll.name}
 	d.units = diff(desiredStep{
 		desiredState: in.desired, start: p.start, places: places, known: in.known, open: in.open, revision: revision.Revision, capabilities: in.capabilities,
-		hold: rolledBack && rollback == rollbackToEarlier, withdraw: rolledBack && rollback != rollbackToEarlier,
+		hold: rolledBack && rollback.isEarlier(), withdraw: rolledBack && !rollback.isEarlier(),
 	}, in.units, in.now)
 	roll.markWave(p, in.desired, d.units)
 	markLeaving(in.desired.plan.Leaving, d.units)
@@ -80,7 +81,8 @@ func decide(in input, h revisionHistory) decision {
 		revision, news = proven(revision, in.stored, in.desired.plan, in.now)
 		isNew = isNew || news
 	}
-	if isNew {
+	if class := &in.desired.plan.ClassSpec; isNew || !reflect.DeepEqual(revision.Class, class) {
+		revision.Class = class // a revision of release 0.9 gets its class while the package still has it
 		d.revision = &revision
 	}
 	in.by = in.wantedBy(&revision)

@@ -24,6 +24,8 @@ type input struct {
 	site func(cluster string) (offline bool, environments []string)
 	// capabilities returns how a cluster's CRM handles units.
 	capabilities func(cluster string) plan.Capabilities
+	// canPinClass is Deps.CanPinClass.
+	canPinClass func() error
 	// shardType is the shard type of the data grids if the deployment does not set one.
 	shardType string
 	// defaultCluster is the cluster to use if the deployment does not specify a placement.
@@ -47,7 +49,7 @@ func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdat
 	units := pending.apply(s, now)
 	pending.placeFound(&s.deployment)
 	in := input{
-		stored: s, units: units, cfg: r.cfg, now: now,
+		stored: s, units: units, cfg: r.cfg, now: now, canPinClass: r.deps.CanPinClass,
 		known: func(cluster string) bool {
 			_, exists := r.deps.Inventory.Cluster(cluster)
 			return exists

@@ -52,7 +52,7 @@ func (t *unitCache) verdictAge(m model.UnitModules, now time.Time) time.Duration
 // data grid that works would end, and the next one would not answer.
 func (r *run) holdForModules(ctx context.Context, in *input) {
 	made, before := &in.desired.plan, in.stored.revision
-	if r.deps.MissingModule == nil || len(made.Units) == 0 || before == nil || before.Template == made.Template ||
+	if r.deps.MissingModule == nil || len(made.Units) == 0 || before == nil || before.IsPlannedAs(made.Template, made.ClassSpec) ||
 		!slices.ContainsFunc(in.units, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning }) {
 		return
 	}

@@ -39,16 +39,21 @@ func mayReturn(d model.Deployment) bool {
 // return_to alone does not prove that: it stays if a user edits the document, or the package changes.
 func (h revisionHistory) returnsToGood(d model.Deployment, p plan.Plan, revision uint64) bool {
 	to := d.PinnedTo()
-	if to == 0 || len(d.Functions) == 0 { // a rollback pins the functions
+	if to == 0 || len(d.Functions) == 0 && d.PinnedClass() == nil { // a rollback pins them
 		return false
 	}
 	now, restored, wasThere := resolvedSpec(d, p), false, false
+	same := func(earlier model.Revision) bool {
+		earlier, known := plan.Complete(earlier, d.Project, p.ClassSpec)
+		ofRelease09 := !known && d.PinnedClass() == nil // its rollbacks run the package's class
+		return sameSpec(earlier.Deployment, now) && (ofRelease09 || earlier.Runs(p.ClassSpec))
+	}
 	for _, earlier := range h.revisions {
 		if earlier.Revision == to {
-			restored = earlier.GoodSince != nil && sameSpec(earlier.Deployment, now)
+			restored = earlier.GoodSince != nil && same(earlier)
 		}
 		if earlier.Revision == revision-1 && to != revision {
-			wasThere = sameSpec(earlier.Deployment, now)
+			wasThere = same(earlier)
 		}
 	}
 	return restored && !wasThere
@@ -57,12 +62,12 @@ func (h revisionHistory) returnsToGood(d model.Deployment, p plan.Plan, revision
 // nextRevision returns the revision that a plan belongs to: the newest one, or a new one if the
 // desired state has changed.
 func nextRevision(s storedState, p plan.Plan, h revisionHistory, now time.Time) (revision model.Revision, isNew bool) {
-	if s.revision != nil && s.revision.Template == p.Template {
+	if s.revision != nil && s.revision.IsPlannedAs(p.Template, p.ClassSpec) {
 		return *s.revision, false
 	}
 	revision = model.Revision{
 		Revision: s.deployment.Revision + 1, DeploymentKey: s.deployment.Key, Generation: s.deployment.Generation,
-		Template: p.Template, CreatedAt: now, Deployment: resolvedSpec(s.deployment, p), Bindings: p.Bindings,
+		Template: p.Template, CreatedAt: now, Deployment: resolvedSpec(s.deployment, p), Bindings: p.Bindings, Class: &p.ClassSpec,
 	}
 	if s.pkg != nil {
 		revision.PackageResourceVersion = s.pkg.ResourceVersion
@@ -96,11 +101,11 @@ func senderOf(s storedState, changed string) model.ChangedBy {
 // only if one was requested, not if a user just applies an old document again.
 func causeOf(s storedState, p plan.Plan, revision model.Revision, h revisionHistory) string {
 	if h.returnsToGood(s.deployment, p, revision.Revision) {
-		return model.ReturnCause(s.deployment.PinnedTo()) // also if the class has gained a binding since
+		return model.ReturnCause(s.deployment.PinnedTo())
 	}
 	same := uint64(0)
 	for _, earlier := range h.revisions {
-		if earlier.Template != revision.Template {
+		if !earlier.IsPlannedAs(p.Template, p.ClassSpec) {
 			continue
 		}
 		same = earlier.Revision
@@ -158,7 +163,7 @@ func proven(revision model.Revision, s storedState, p plan.Plan, now time.Time) 
 		revision.GoodSince = &now
 	}
 	revision.Generation = s.deployment.Generation
-	revision.Deployment, revision.Bindings = resolvedSpec(s.deployment, p), p.Bindings
+	revision.Deployment, revision.Bindings, revision.Class = resolvedSpec(s.deployment, p), p.Bindings, &p.ClassSpec
 	if s.pkg != nil {
 		revision.PackageResourceVersion = s.pkg.ResourceVersion
 	}
@@ -170,13 +175,14 @@ func proven(revision model.Revision, s storedState, p plan.Plan, now time.Time) 
 // effect.
 func resolvedSpec(d model.Deployment, p plan.Plan) model.Deployment {
 	d.Meta, d.DeploymentObserved = model.Meta{}, model.DeploymentObserved{}
-	d.Functions, d.ODGM = p.Functions, p.Grid
-	d.ChangeRollout(func(r *model.Rollout) { r.Paused, r.ReturnTo, r.LoseObjects, r.Approved = false, 0, "", "" })
+	d.Functions, d.ODGM, d.EnvOverrides = p.Functions, p.Grid, p.Overrides
+	d.MarkReturn(0)
+	d.ChangeRollout(func(r *model.Rollout) { r.Paused, r.LoseObjects, r.Approved = false, "", "" })
 	return d
 }
 
 // rollbackTargetOf finds the target of a rollback, and the document to restore.
-func rollbackTargetOf(s storedState, p plan.Plan, h revisionHistory) (rollbackTarget, *model.Deployment) {
+func rollbackTargetOf(s storedState, p plan.Plan, h revisionHistory, canPinClass func() error) (rollbackTarget, *model.Deployment) {
 	if !h.loaded {
 		return rollbackUnknown, nil
 	}
@@ -185,11 +191,16 @@ func rollbackTargetOf(s storedState, p plan.Plan, h revisionHistory) (rollbackTa
 		return rollbackNone, nil
 	}
 	now := resolvedSpec(s.deployment, p)
-	if sameSpec(good.Deployment, now) {
+	whole, known := plan.Complete(*good, s.deployment.Project, plan.KnownClasses(h.revisions, s.pkg)...)
+	sameClass := whole.Runs(p.ClassSpec)
+	if sameClass && sameSpec(good.Deployment, now) {
 		return rollbackToCurrent, nil
 	}
-	target := good.Deployment.WithPolicyOf(&now)
-	target.MarkReturn(good.Revision)
+	pin := known && (canPinClass == nil || canPinClass() == nil)
+	if !pin && !sameClass {
+		return rollbackInexact, nil
+	}
+	target := whole.Restore(&now, pin)
 	return rollbackToEarlier, &target
 }
 

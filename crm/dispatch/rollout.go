@@ -57,7 +57,12 @@ const (
 	rollbackToCurrent
 	// rollbackToEarlier: the last good revision is a different one.
 	rollbackToEarlier
+	// rollbackInexact: the last good revision is a different one, but its class is unknown or can't be
+	// pinned yet.
+	rollbackInexact
 )
+
+func (t rollbackTarget) isEarlier() bool { return t == rollbackToEarlier || t == rollbackInexact }
 
 // progress is how far a rollout may go now.
 type progress struct {
@@ -202,7 +207,7 @@ func (r rollout) giveUp(p *progress, reason model.RolloutReason, failure string)
 	case rollbackUnknown:
 		p.asksRollbackTarget = true
 		p.status.Phase = model.RolloutProgressing
-	case rollbackToCurrent:
+	case rollbackToCurrent, rollbackInexact:
 		p.say(model.RolloutFailed, reason, failure)
 	default:
 		p.say(model.RolloutRolledBack, reason, fmt.Sprintf("%s was given up: %s", r.name, failure))

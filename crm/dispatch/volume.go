@@ -25,9 +25,12 @@ func claimUsed(units []model.UnitStatus, record model.UnitStatus) bool {
 // persistent, and it names no cluster.
 func (r *run) seeksClaim(s storedState) bool {
 	d := &s.deployment
-	persistent := func(c model.Class) bool { return c.Key == d.ClassKey && c.StateSpec != nil && c.StateSpec.Persistent }
+	if s.pkg == nil {
+		return false
+	}
+	class, _ := d.ClassIn(s.pkg)
 	named := func(name string) bool { _, exists := r.deps.Inventory.Cluster(name); return exists }
-	return s.pkg != nil && !slices.ContainsFunc(d.TargetEnvs, named) && slices.ContainsFunc(s.pkg.Classes, persistent)
+	return class.IsPersistent() && !slices.ContainsFunc(d.TargetEnvs, named)
 }
 
 // searchClaim finds the claim that an earlier deployment of this name left in a cluster, so that

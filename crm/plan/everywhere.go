@@ -49,7 +49,7 @@ func (p *Plan) HoldsAll() bool {
 
 // makeEverywhere plans a unit for each cluster that matches. Each unit is planned as if it were the only one.
 func makeEverywhere(in Input, class model.Class) (Plan, error) {
-	d, onVolume := &in.Deployment, class.StateSpec != nil && class.StateSpec.Persistent
+	d, onVolume := &in.Deployment, class.IsPersistent()
 	if err := refuseEverywhere(&in, class, onVolume); err != nil {
 		return Plan{}, err
 	}

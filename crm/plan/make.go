@@ -22,16 +22,18 @@ func Make(in Input) (Plan, error) {
 	if in.DefaultCluster != "" && SaysNotWhere(in.Deployment) {
 		d.TargetEnvs = []string{in.DefaultCluster}
 	}
-	at := slices.IndexFunc(in.Package.Classes, func(c model.Class) bool { return c.Key == d.ClassKey })
-	if at < 0 {
+	class, exists := d.ClassIn(&in.Package)
+	if !exists {
 		return Plan{}, Errorf(ReasonClassNotFound, "package %s has no class %s", in.Package.Name, d.ClassKey)
 	}
-	class := in.Package.Classes[at]
+	if d.PinnedClass() != nil {
+		in.Before = nil // a rollback restores the wording too, or the clusters that still run it would change
+	}
 	in.reword(&class)
 	if d.Everywhere() {
 		return makeEverywhere(in, class)
 	}
-	if class.StateSpec != nil && class.StateSpec.Persistent {
+	if class.IsPersistent() {
 		return makePersistent(in, class)
 	}
 	plan, err := makePlan(in, class, false)
@@ -103,7 +105,8 @@ func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 func (p *Plan) describe(in *Input, class model.Class, functions []model.FunctionDeploymentSpec) {
 	d := &in.Deployment
 	p.Functions, p.Template = functions, hashTemplate(d, class, functions)
-	p.Grid, p.Bindings = d.ODGM, namesOf(class.FunctionBindings)
+	p.Grid, p.Overrides = d.ODGM, d.EnvOverrides
+	p.ClassSpec, p.Bindings = class.Planned(), namesOf(class.FunctionBindings)
 	p.ShardType, p.Avoided = in.ShardType, d.AvoidedClusters
 	p.Deployment, p.Class, p.Stateful = d.Key, d.PackageName+"."+d.ClassKey, holdsObjects(d, class)
 	if d.Rollout != nil && d.Rollout.LoseObjects != "" {

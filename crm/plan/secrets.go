@@ -26,10 +26,7 @@ func withFullNames(functions []model.FunctionDeploymentSpec, project string) []m
 // SecretsOf returns the full names of the Secrets that a deployment uses in any place, sorted. The
 // package is not needed if the deployment lists its functions, as that of a revision does.
 func SecretsOf(d *model.Deployment, p *model.Package) []string {
-	var class model.Class
-	if at := slices.IndexFunc(p.Classes, func(c model.Class) bool { return c.Key == d.ClassKey }); at >= 0 {
-		class = p.Classes[at]
-	}
+	class, _ := d.ClassIn(p)
 	functions, _ := resolveFunctions(d, p, class) // without functions there are no secrets
 	return secretsOf(d, functions)
 }

@@ -135,10 +135,13 @@ type Plan struct {
 	// Functions are the functions that the deployment names, or else those that its class binds,
 	// before scaling for the requested throughput. Their secrets have short names.
 	Functions []model.FunctionDeploymentSpec
-	// Grid is the deployment's data grid spec, and Bindings names the bindings of its class. Both
-	// are in the form that was planned, which follows the wording of Input.Before.
-	Grid     *model.ODGMDataSpec
-	Bindings []string
+	// Grid and Overrides are the deployment's odgm and env_overrides. ClassSpec is its class, and Bindings
+	// names the bindings of that. All are in the form that was planned, which follows the wording of
+	// Input.Before.
+	Grid      *model.ODGMDataSpec
+	Overrides map[string]model.EnvOverride
+	ClassSpec model.Class
+	Bindings  []string
 	// Verdicts covers all clusters, including unregistered ones that places refer to, sorted by
 	// name. It is set only with Input.Explain.
 	Verdicts []Verdict

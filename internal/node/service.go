@@ -192,7 +192,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	inv := inventory.New(s.backend.store, logger, set)
 	orchestrator, err := control.New(ControlConfig(s.cfg, crmCfg.LocalClusters()), control.Deps{
 		Store: countedStore{s.backend.store, s.trends}, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set, Tracer: s.tracer,
-		KnowVolumes: s.backend.knowVolumes, MissingModule: s.modules.Missing, Agent: hub.Agent,
+		KnowVolumes: s.backend.knowVolumes, CanPinClass: s.backend.canPinClass, MissingModule: s.modules.Missing, Agent: hub.Agent,
 		Backups: func(d *model.Deployment) (model.BackupStatus, model.Condition) { return s.objectBackups.Report(d) },
 	})
 	if err != nil {

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -143,6 +144,10 @@ func (s *Store) Understood(command storage.Command) error {
 		return s.readByAll(storage.AccessFormat)
 	case storage.MovePackages, storage.PutScript:
 		return s.readByAll(storage.ProjectsFormat)
+	case storage.PutDeployment:
+		if bytes.Contains(c.Document, storage.PinnedClassMark) {
+			return s.readByAll(storage.PinnedClassFormat)
+		}
 	case storage.PutSite:
 		return s.readByAll(storage.SitesFormat)
 	case storage.DeleteAccess, storage.RecordAuditHash:
@@ -163,7 +168,7 @@ func (s *Store) readByAll(format int) error {
 // a release added. since is the name of that release, as in the tag of the fields.
 func (s *Store) KnowFields(since string) error {
 	return s.noneLacks(func(n Node) bool {
-		return !map[string]bool{"0.7": n.NewFields, "0.8": n.Modules, "0.9": n.Rollouts}[since]
+		return !map[string]bool{"0.7": n.NewFields, "0.8": n.Modules, "0.9": n.Rollouts, "0.10": n.Format >= storage.PinnedClassFormat}[since]
 	}, "it would plan without this field")
 }
 

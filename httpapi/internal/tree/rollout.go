@@ -82,7 +82,7 @@ func stageOf(made plan.Plan, planned model.DeploymentUnit, records []model.UnitS
 // revision, or nil. A cluster whose change waits for a permission is in no wave.
 func Waves(d *model.Deployment, newest *model.Revision, made plan.Plan, have []model.UnitStatus, clusters Clusters) []plan.Wave {
 	revision, returns := model.Revision{Revision: d.Revision + 1}, false
-	if newest != nil && newest.Template == made.Template {
+	if newest != nil && newest.IsPlannedAs(made.Template, made.ClassSpec) {
 		revision, returns = *newest, d.RolloutStatus != nil && d.RolloutStatus.Return
 	}
 	held := map[string]bool{}

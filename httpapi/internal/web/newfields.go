@@ -40,6 +40,8 @@ func newFieldsOf(t reflect.Type, found []newField) []newField {
 					mark += `{"method":`
 				case reflect.TypeFor[*model.BackupPolicy]():
 					mark += `{"interval":`
+				case reflect.TypeFor[*model.Class]():
+					mark += `{"key":`
 				case reflect.TypeFor[bool]():
 					mark += `true`
 				}

@@ -1,0 +1,39 @@
+package plan
+
+import "github.com/oprc/oprc-pm/model"
+
+// Complete returns a revision with its class, and reports whether that class is known. Release 0.9 stored
+// none, so its revisions get the first candidate that reproduces their template. project is the
+// deployment's.
+func Complete(r model.Revision, project string, candidates ...model.Class) (model.Revision, bool) {
+	if r.Class != nil {
+		return r, true
+	}
+	for _, class := range candidates {
+		in := Input{Deployment: r.Deployment, Before: &r}
+		d := &in.Deployment
+		d.Project, d.NFRRequirements = project, d.NFRRequirements.Fractions()
+		d.Functions = nil // so that reword can infer the order of bindings, which older revisions lack
+		in.reword(&class)
+		if class.Key == d.ClassKey && hashTemplate(d, class, r.Deployment.Functions) == r.Template {
+			r.Class = new(class.Planned())
+			return r, true
+		}
+	}
+	return r, false
+}
+
+// KnownClasses returns the candidates for Complete: the classes that a deployment's revisions have, the
+// oldest first, and then those of its package.
+func KnownClasses(revisions []model.Revision, p *model.Package) []model.Class {
+	var classes []model.Class
+	for i := range revisions {
+		if class := revisions[i].Class; class != nil {
+			classes = append(classes, *class)
+		}
+	}
+	if p != nil {
+		classes = append(classes, p.Classes...)
+	}
+	return classes
+}

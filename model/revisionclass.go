@@ -1,0 +1,79 @@
+package model
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// PinnedClass returns the class that a rollback restored, or nil if the deployment follows the class of
+// its package. Rollbacks of release 0.9 pinned only the functions.
+func (d *Deployment) PinnedClass() *Class {
+	if d.Rollout == nil || d.Rollout.ReturnTo == 0 {
+		return nil
+	}
+	return d.Rollout.PinnedClass
+}
+
+// ClassIn returns the class that the deployment runs: the pinned one, or else that of its package p.
+func (d *Deployment) ClassIn(p *Package) (Class, bool) {
+	if pinned := d.PinnedClass(); pinned != nil {
+		return *pinned, true
+	}
+	at := slices.IndexFunc(p.Classes, func(c Class) bool { return c.Key == d.ClassKey })
+	if at < 0 {
+		return Class{}, false
+	}
+	return p.Classes[at], true
+}
+
+// Planned returns the class without the members that planning ignores. Revisions store this form.
+func (c Class) Planned() Class {
+	c.Description = nil
+	if s := c.StateSpec; s != nil {
+		c.StateSpec = &StateSpecification{ConsistencyModel: s.ConsistencyModel, Persistent: s.Persistent}
+	}
+	return c
+}
+
+// IsPersistent reports whether the class asks for a volume.
+func (c Class) IsPersistent() bool { return c.StateSpec != nil && c.StateSpec.Persistent }
+
+func (c Class) consistency() ConsistencyModel {
+	if c.StateSpec == nil {
+		return ConsistencyNone
+	}
+	return cmp.Or(c.StateSpec.ConsistencyModel, ConsistencyNone)
+}
+
+func (c Class) keepsStateLike(other Class) bool {
+	return c.IsPersistent() == other.IsPersistent() && c.consistency() == other.consistency()
+}
+
+// IsPlannedAs reports whether a plan with this template and class belongs to the revision. The template
+// does not cover state_spec, and adding it would give every deployment a new revision at the upgrade.
+func (r Revision) IsPlannedAs(template string, class Class) bool {
+	return r.Template == template && (r.Class == nil || r.Class.keepsStateLike(class))
+}
+
+// Runs reports whether the revision has this class, with its bindings in any order. It is false for a
+// revision of release 0.9, whose class is unknown.
+func (r Revision) Runs(class Class) bool {
+	if r.Class == nil || !r.Class.keepsStateLike(class) {
+		return false
+	}
+	return maps.Equal(r.Class.Options, class.Options) && maps.EqualFunc(r.Class.bindingsByName(), class.bindingsByName(), sameBinding)
+}
+
+func (c Class) bindingsByName() map[string]FunctionBinding {
+	bindings := make(map[string]FunctionBinding, len(c.FunctionBindings))
+	for _, b := range c.FunctionBindings {
+		bindings[b.Name] = b
+	}
+	return bindings
+}
+
+func sameBinding(a, b FunctionBinding) bool {
+	sameCall := a.FunctionKey == b.FunctionKey && slices.Equal(a.Parameters, b.Parameters)
+	return sameCall && a.AccessModifier == b.AccessModifier && a.Stateless == b.Stateless
+}
