@@ -185,6 +185,18 @@ func TestSitesNeedEveryNodeUpgraded(t *testing.T) {
 	}
 }
 
+// Fault: A class is to be pinned, or a backup with one is restored, while a node of release 0.9 runs.
+// Expected: Both are refused.
+func TestAPinnedClassNeedsEveryNodeUpgraded(t *testing.T) {
+	t.Parallel()
+	node := testcluster.New(t, 1, testcluster.WithConfig(func(_ int, c *cluster.Config) { c.Features = 18 })).Node(0)
+	for _, err := range []error{node.KnowFields("0.10"), node.Understood(storage.CommitRestore{ID: "r", Format: storage.PinnedClassFormat})} {
+		if model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "needs release 0.10") {
+			t.Errorf("got %v", err)
+		}
+	}
+}
+
 // Fault: A node has forgotten the release of a node that is down.
 // Expected: Sites and their classes can still be changed, once the state's format shuts out older releases.
 func TestTheFormatVouchesForAnUnknownNode(t *testing.T) {

@@ -695,8 +695,10 @@ paths:
       summary: "Roll back a deployment"
       description: >-
         Returns the deployment to an earlier revision. If the request names no revision, the target is the newest earlier
-        revision that ran in all its clusters and differs from the current one. A rollback to the revision that is already
-        running leaves that revision in place. A rollback also resumes a paused rollout.
+        revision that ran in all its clusters and differs from the current one, unless an earlier rollback rejected it.
+        A rollback to the revision that is already running leaves that revision in place. A rollback also resumes a paused rollout.
+        It pins the revision's class and functions. If the class has changed, the answer is 412 while a node of release 0.9 is a
+        member, and 409 for a revision that has no `class`; apply the former package then.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/dryRun'
@@ -4473,7 +4475,7 @@ components:
           description: "The clusters in which the deployment is placed or, if it is not placed anywhere, the clusters that it targets."
           items: {type: string}
         revision: {type: integer, description: "The revision that is running or being rolled out. Absent if there is none yet."}
-        pinned_to: {type: integer, description: "The revision that a rollback restored. The deployment keeps the functions of that revision, even if its package changes, until the deployment is applied again. Absent if the deployment is not pinned."}
+        pinned_to: {type: integer, description: "The revision that a rollback restored. The deployment keeps the class and the functions of that revision, even if its package changes, until the deployment is applied again. Absent if the deployment is not pinned."}
         stranded: {type: boolean, description: "True if the deployment should leave a cluster, but no other cluster is eligible."}
         sites: {$ref: "#/components/schemas/SiteCounts"}
         awaits_approval: {type: boolean, description: "True if the rollout waits for an approval. The state is then `degraded`, because a user must act, but nothing has failed."}
@@ -5831,6 +5833,10 @@ components:
         return_to:
           type: integer
           description: 'The number of the revision that a rollback restored. A rollback writes this field, and applying the deployment''s own file clears it. Setting it yourself does not roll anything back; use `oprc-pm rollout undo` for that.'
+        pinned_class:
+          allOf:
+            - $ref: '#/components/schemas/Class'
+          description: 'The class of the revision that a rollback restored. The deployment runs it in place of the package''s class. A rollback writes this field, and it counts only together with `return_to`. A write that keeps `return_to` and `functions` keeps it too. Applying the deployment''s own file clears it.'
         lose_objects:
           type: string
           description: 'Your permission for one waiting change to replace data grids and lose their objects. The flag `--lose-objects` of `oprc-pm rollout resume` and `oprc-pm apply` writes this value, so do not write it yourself. It identifies exactly that change, and the next such change waits again.'
@@ -5862,7 +5868,11 @@ components:
         generation: {type: integer}
         package_resource_version: {type: integer, description: "The resource version of the package with which the revision was planned."}
         bindings: {type: array, items: {type: string}, description: "The names of the class's function bindings."}
-        template: {type: string, description: "A digest of what the revision's units have in common. Revisions with the same digest describe the same desired state."}
+        class:
+          allOf:
+            - $ref: '#/components/schemas/Class'
+          description: "The class as it was planned, without the members that have no effect. Absent in revisions that release 0.9 or an earlier one replaced."
+        template: {type: string, description: "A digest of what the revision's units have in common. It does not cover the class's `state_spec`."}
         created_at: {type: string, format: date-time}
         good_since: {type: string, format: date-time, description: "When the revision first ran in all its clusters. Absent if it never did."}
         cause: {type: string, description: "A note that a rollback created the revision, or that the revision equals an earlier one."}

@@ -73,6 +73,22 @@ func TestFieldsWaitForTheirReleaseOverEtcd(t *testing.T) {
 	eventually(t, "the fields of 0.8 are accepted", func() bool { return node.KnowFields("0.8") == nil })
 }
 
+// Beside a node of 0.9 no class is pinned, not even by the leader's own write.
+func TestAPinnedClassWaitsForItsReleaseOverEtcd(t *testing.T) {
+	t.Parallel()
+	servers := testetcd.Start(t, 1)
+	if _, err := servers.Client().Put(t.Context(), "/pin/nodes/old", `{"id":"old","name":"n-old","version":"0.9.0","format":5,"rollouts":true}`); err != nil {
+		t.Fatal(err)
+	}
+	node := open(t, config(servers, "/pin"), "node")
+	put := storage.PutDeployment{Key: "d", Document: []byte(`"rollout":{"return_to":1,"pinned_class":{"key":"C"}}`)}
+	for _, err := range []error{node.KnowFields("0.10"), node.Understood(put)} {
+		if model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "n-old (release 0.9.0)") {
+			t.Errorf("got %v, want a refusal that names the node", err)
+		}
+	}
+}
+
 // TestProjectsOverEtcd: the same holds for the first project. A release without projects would
 // remove the objects that it changes from their projects.
 func TestProjectsOverEtcd(t *testing.T) {

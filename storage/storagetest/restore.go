@@ -30,6 +30,7 @@ var restoreTests = []storeTest{
 	{"restore/ok_beside_writes", testRestoreBesideWrites},
 	{"restore/ok_access_stays", testAccess},
 	{"restore/ok_sites_stay", testSites},
+	{"restore/ok_pinned_class", testPinnedClass},
 }
 
 // save creates a backup of the store.

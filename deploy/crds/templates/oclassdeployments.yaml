@@ -1172,6 +1172,147 @@ spec:
                       set this field. `oprc-pm apply` never ends a pause, even if
                       the file says `false`. A change restarts nothing.
                     type: boolean
+                  pinned_class:
+                    description: The class of the revision that a rollback restored.
+                      The deployment runs it in place of the package's class. A rollback
+                      writes this field, and it counts only together with `return_to`.
+                      A write that keeps `return_to` and `functions` keeps it too.
+                      Applying the deployment's own file clears it.
+                    properties:
+                      description:
+                        description: Has no effect. It is stored to explain the class
+                          to its users.
+                        type: string
+                      function_bindings:
+                        description: The methods of the class, at most 1,000. Each
+                          binding gives a method a name and says which function serves
+                          it. Adding or removing a binding replaces the data grid,
+                          but changing their order does not.
+                        items:
+                          properties:
+                            access_modifier:
+                              description: 'Has no effect. `PUBLIC`, `INTERNAL` and
+                                `PRIVATE` are stored, but anyone who can reach the
+                                gateway can call the method. Default: `PUBLIC`.'
+                              enum:
+                              - PUBLIC
+                              - INTERNAL
+                              - PRIVATE
+                              type: string
+                            function_key:
+                              description: The `key` of the function that serves the
+                                method. The function must be in the same package.
+                                Several bindings can name the same function. A change
+                                ends the data grid.
+                              type: string
+                            name:
+                              description: The name by which callers invoke the method,
+                                unique within the class. It has at most 253 letters,
+                                digits, `.`, `_` and `-`. A change ends the data grid.
+                              type: string
+                            parameters:
+                              description: Has no effect. It is stored to list the
+                                names of the method's parameters, but calls are not
+                                checked against it.
+                              items:
+                                type: string
+                              type: array
+                            stateless:
+                              description: If true, callers invoke the method on the
+                                class, without an object. If false, each call names
+                                the object that the method works on. A change ends
+                                the data grid.
+                              type: boolean
+                          required:
+                          - function_key
+                          - name
+                          type: object
+                        type: array
+                      key:
+                        description: The name of the class, unique within the package,
+                          made of letters, digits, `.`, `_` and `-`. To be deployed,
+                          it must end with a letter or digit, and `PACKAGE.CLASS`
+                          must have at most 63 characters. Changing the key creates
+                          a new class, so its deployments start without the old objects,
+                          even on a volume. A change ends the data grid.
+                        type: string
+                      options:
+                        additionalProperties:
+                          x-kubernetes-preserve-unknown-fields: true
+                        description: 'Settings for the data grid of every deployment
+                          of the class, as names and text values, such as `{offload_max_pool_size:
+                          "32"}`. A deployment''s `odgm.options` override them by
+                          name. Changing `storage_path` or `storage_backend` makes
+                          the objects on a volume unreachable. A change ends the data
+                          grid.'
+                        type: object
+                      state_spec:
+                        description: 'How the class stores its objects. Every class
+                          has a data grid, even without this field. The control plane
+                          assumes that a class has no objects if three things hold:
+                          this field is absent; the class has methods, all `stateless`;
+                          and the deployment names no `odgm.collections`. It then
+                          replaces the data grid without asking for permission.'
+                        properties:
+                          consistency_model:
+                            description: 'With `STRONG`, a deployment counts as available
+                              only while a majority of its clusters are up, so the
+                              control plane chooses an odd number of clusters, at
+                              least 3. A new `STRONG` deployment in a single cluster
+                              also gets the shard type `raft` by default, unless it
+                              is on a volume. `NONE` needs only one cluster to be
+                              up, and `READ_YOUR_WRITE` and `BOUNDED_STALENESS` act
+                              like `NONE`. Default: `NONE`. A change may move deployments
+                              to other clusters.'
+                            enum:
+                            - NONE
+                            - READ_YOUR_WRITE
+                            - BOUNDED_STALENESS
+                            - STRONG
+                            type: string
+                          default_provider:
+                            description: Has no effect. It is stored, and `apply`
+                              warns about it.
+                            type: string
+                          key_specs:
+                            description: Has no effect. It is stored to list the keys
+                              of an object's state, but objects are not checked against
+                              it.
+                            items:
+                              properties:
+                                key_type:
+                                  description: Has no effect. It is stored as the
+                                    type of the key, and can be any line of text.
+                                  type: string
+                                name:
+                                  description: Has no effect. It is stored as the
+                                    name of the key.
+                                  type: string
+                              required:
+                              - key_type
+                              - name
+                              type: object
+                            type: array
+                          persistent:
+                            description: If true, a new deployment of the class runs
+                              in one cluster, or at each site with `placement.everywhere`,
+                              and keeps its objects on a volume, so they survive a
+                              restart of the data grid. A deployment uses memory instead
+                              if it asks for several clusters or its cluster cannot
+                              provide a volume. The condition `Persistent` then says
+                              why. Turning this on does not move an existing deployment
+                              to a volume. Turning it off leaves the objects behind
+                              on the volume, so that change waits for permission.
+                              A change ends the data grid.
+                            type: boolean
+                          serialization_format:
+                            description: Has no effect. It is stored, and `apply`
+                              warns about it.
+                            type: string
+                        type: object
+                    required:
+                    - key
+                    type: object
                   progress_deadline:
                     description: 'How long the rollout can go without progress before
                       it fails, such as `90s` or `10m`. The time starts again whenever
