@@ -56,6 +56,11 @@ func (d *Deployment) SetDefaults() {
 		dropEmpty(&d.Functions[i].Secrets)
 		dropEmpty(&d.Functions[i].PullSecrets)
 	}
+	if class := d.PinnedClass(); class != nil {
+		class.setDefaults()
+	} else if d.Rollout != nil && d.Rollout.ReturnTo == 0 {
+		d.MarkReturn(0) // a user who removes return_to ends the whole pin
+	}
 }
 
 // SetDefaults fills in omitted fields. A runtime state has no defaults today.

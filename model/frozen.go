@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 )
 
@@ -143,6 +144,16 @@ func ReturnCause(revision uint64) string { return fmt.Sprintf("%s%d", returnCaus
 
 // IsReturn reports whether a rollback, manual or automatic, created the revision.
 func (r Revision) IsReturn() bool { return strings.HasPrefix(r.Cause, returnCause) }
+
+// ReturnTarget returns the revision that the rollback restored which created this one, or 0.
+func (r Revision) ReturnTarget() uint64 {
+	text, isReturn := strings.CutPrefix(r.Cause, returnCause)
+	target, err := strconv.ParseUint(text, 10, 64)
+	if !isReturn || err != nil {
+		return 0
+	}
+	return target
+}
 
 // secretCommand matches the command in a message about a missing Secret. Messages that quote several
 // units separate them with semicolons.

@@ -27,6 +27,49 @@ func (d *Deployment) ClassIn(p *Package) (Class, bool) {
 	return p.Classes[at], true
 }
 
+// KeepPinnedClass copies the pinned class of the stored document, if d keeps the rest of that rollback.
+// Clients of earlier releases drop the class from the documents that they read and write again.
+func (d *Deployment) KeepPinnedClass(stored *Deployment) {
+	if !d.MayLackPinnedClass() || d.PinnedTo() != stored.PinnedTo() {
+		return
+	}
+	sameClass := d.PackageName == stored.PackageName && d.ClassKey == stored.ClassKey
+	if sameClass && slices.EqualFunc(d.Functions, stored.Functions, sameFunctionSpec) {
+		d.ChangeRollout(func(r *Rollout) { r.PinnedClass = stored.PinnedClass() })
+	}
+}
+
+// MayLackPinnedClass reports whether the document has the mark of a rollback, but no class.
+func (d *Deployment) MayLackPinnedClass() bool { return d.PinnedTo() != 0 && d.PinnedClass() == nil }
+
+// pinnedClass checks rollout.pinned_class like a class of a package. Its functions need not be in the package.
+func (c *checker) pinnedClass(d *Deployment) {
+	if d.Rollout == nil || d.Rollout.PinnedClass == nil {
+		return
+	}
+	class := d.Rollout.PinnedClass
+	c.enter("pinned_class")
+	defer c.leave()
+	if class.Key != d.ClassKey {
+		c.reportAt("key", "must be the deployment's class_key, got %s; remove pinned_class and return_to to follow the package", echo(class.Key))
+	}
+	c.classContent(class, &seen{unknown: true})
+}
+
+// MethodsWithout returns the names of the class's bindings that none of the functions serves.
+func (c Class) MethodsWithout(functions []FunctionDeploymentSpec) (names []string) {
+	served := make(map[string]bool, len(functions))
+	for i := range functions {
+		served[functions[i].FunctionKey] = true
+	}
+	for _, b := range c.FunctionBindings {
+		if !served[b.FunctionKey] {
+			names = append(names, b.Name)
+		}
+	}
+	return names
+}
+
 // Planned returns the class without the members that planning ignores. Revisions store this form.
 func (c Class) Planned() Class {
 	c.Description = nil

@@ -49,8 +49,8 @@ func (c *checker) rolloutCheck(check *RolloutCheck) {
 // p is the deployment's package.
 func (d *Deployment) CheckProblem(p *Package) *Problem {
 	check := d.Check()
-	at := slices.IndexFunc(p.Classes, func(c Class) bool { return c.Key == d.ClassKey })
-	if check == nil || at < 0 {
+	class, exists := d.ClassIn(p)
+	if check == nil || !exists {
 		return nil // the store refuses a deployment without its class
 	}
 	problem := func(member, format string, args ...any) *Problem {
@@ -59,10 +59,10 @@ func (d *Deployment) CheckProblem(p *Package) *Problem {
 	var names []string
 	var method *FunctionBinding
 	modules := false
-	for i, b := range p.Classes[at].FunctionBindings {
+	for i, b := range class.FunctionBindings {
 		names, modules = append(names, b.Name), modules || d.runsModule(p, b.FunctionKey)
 		if b.Name == check.Method {
-			method = &p.Classes[at].FunctionBindings[i]
+			method = &class.FunctionBindings[i]
 		}
 	}
 	switch {
@@ -78,6 +78,18 @@ func (d *Deployment) CheckProblem(p *Package) *Problem {
 		return problem("object", "method %s needs an object: name one that nothing else uses, such as rollout-check", method.Name)
 	}
 	return nil
+}
+
+// CheckLost returns the problem that the deployment's check gets if its package changes from before to
+// after, or nil.
+func (d *Deployment) CheckLost(before, after *Package) *Problem {
+	problem := d.CheckProblem(after)
+	if problem == nil || d.CheckProblem(before) != nil {
+		return nil
+	}
+	problem.Path = "deployment/" + d.Key + ": " + problem.Path
+	problem.Message = "can only fail with the new package: " + problem.Message
+	return problem
 }
 
 // runsModule reports whether the deployment runs a function from a WebAssembly module.

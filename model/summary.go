@@ -38,7 +38,7 @@ type DeploymentSummary struct {
 	Sites *SiteCounts `json:"sites,omitempty"`
 	// Revision is the revision that is running or being rolled out; 0 means none yet.
 	Revision uint64 `json:"revision,omitempty"`
-	// PinnedTo is the revision whose functions it keeps after a rollback; 0 means none.
+	// PinnedTo is the revision whose class and functions it keeps after a rollback; 0 means none.
 	PinnedTo uint64 `json:"pinned_to,omitempty"`
 	// Stranded means that it should leave a cluster, but no other cluster is eligible.
 	Stranded bool `json:"stranded,omitempty"`
@@ -68,8 +68,8 @@ func (d *Deployment) Summary() DeploymentSummary {
 	return s
 }
 
-// PinnedTo returns the revision that the deployment was rolled back to, or 0. It keeps the functions
-// of that revision, whatever its package says, until its own document is applied again.
+// PinnedTo returns the revision that the deployment was rolled back to, or 0. It keeps the class and
+// the functions of that revision, whatever its package says, until its own document is applied again.
 func (d *Deployment) PinnedTo() uint64 {
 	if d.Rollout == nil || d.DeletionRequestedAt != nil {
 		return 0

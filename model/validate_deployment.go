@@ -53,7 +53,7 @@ func (c *checker) deployment(d *Deployment) {
 	c.classLabel(d)
 	c.placement(d)
 	c.failover(d)
-	c.rollout(d.Rollout)
+	c.rollout(d)
 	c.backup(d.Backup)
 }
 

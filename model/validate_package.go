@@ -163,12 +163,16 @@ func (c *checker) classes(classes []Class, keys, functions *seen) {
 		class := &classes[i]
 		c.enterIndex(i)
 		c.uniqueName("key", class.Key, keys)
-		c.text("description", class.Description)
-		c.stateSpec(class.StateSpec)
-		c.textMap("options", class.Options)
-		c.bindings(class.FunctionBindings, functions)
+		c.classContent(class, functions)
 		c.leave()
 	}
+}
+
+func (c *checker) classContent(class *Class, functions *seen) {
+	c.text("description", class.Description)
+	c.stateSpec(class.StateSpec)
+	c.textMap("options", class.Options)
+	c.bindings(class.FunctionBindings, functions)
 }
 
 func (c *checker) stateSpec(s *StateSpecification) {

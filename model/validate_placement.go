@@ -139,7 +139,8 @@ func (c *checker) failover(d *Deployment) {
 	})
 }
 
-func (c *checker) rollout(r *Rollout) {
+func (c *checker) rollout(d *Deployment) {
+	r := d.Rollout
 	if r == nil {
 		return
 	}
@@ -155,6 +156,7 @@ func (c *checker) rollout(r *Rollout) {
 	}
 	c.eachOnce("canary", r.Canaries(), MaxTargetEnvironments, environmentProblem)
 	c.rolloutCheck(r.Check)
+	c.pinnedClass(d)
 	c.duration("soak", r.Soak)
 	c.positiveDuration("progress_deadline", r.ProgressDeadline)
 	if r.OnFailure != "" {

@@ -100,6 +100,11 @@ func (s splitPackage) partFor(d *model.Deployment) []byte {
 	for _, binding := range s.classes[d.ClassKey].bindings {
 		functions = append(functions, binding.FunctionKey)
 	}
+	if pinned := d.PinnedClass(); pinned != nil {
+		for _, binding := range pinned.FunctionBindings {
+			functions = append(functions, binding.FunctionKey)
+		}
+	}
 	for i := range d.Functions {
 		functions = append(functions, d.Functions[i].FunctionKey)
 	}

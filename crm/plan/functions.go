@@ -36,6 +36,38 @@ func resolveFunctions(d *model.Deployment, p *model.Package, class model.Class) 
 	return functions, nil
 }
 
+// refuseLostFunctions refuses a change after which a method has no function, if all methods had one. A
+// deployment may always have listed only some functions of its class, and its units must stay.
+func (in *Input) refuseLostFunctions(class model.Class) error {
+	d := &in.Deployment
+	if in.Before == nil || len(d.Functions) == 0 {
+		return nil
+	}
+	lost := class.MethodsWithout(d.Functions)
+	if len(lost) == 0 {
+		return nil
+	}
+	before, known := Complete(*in.Before, d.Project, class)
+	if !known || len(before.Class.MethodsWithout(before.Deployment.Functions)) > 0 {
+		return nil
+	}
+	return Errorf(ReasonFunctionNotFound, "%s", withoutFunctionText(class, lost))
+}
+
+// MethodsWarning says which methods of the plan have no function, or returns "".
+func (p *Plan) MethodsWarning() string {
+	lost := p.ClassSpec.MethodsWithout(p.Functions)
+	if len(lost) == 0 {
+		return ""
+	}
+	return withoutFunctionText(p.ClassSpec, lost)
+}
+
+func withoutFunctionText(class model.Class, methods []string) string {
+	return fmt.Sprintf("the deployment lists its own functions, and none of them serves %s of class %s; "+
+		"list the functions that the class binds, or list none to take them from the package", model.NameList(methods), class.Key)
+}
+
 // unitFunctions returns the functions in the form used in units: with enough replicas for the
 // requested throughput, within the owner's limit. A function's QoS is not sent to CRMs.
 func unitFunctions(resolved []model.FunctionDeploymentSpec, replicas *model.Replicas, least uint32) (functions []model.FunctionDeploymentSpec, notes []string) {

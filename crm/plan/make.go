@@ -29,6 +29,9 @@ func Make(in Input) (Plan, error) {
 	if d.PinnedClass() != nil {
 		in.Before = nil // a rollback restores the wording too, or the clusters that still run it would change
 	}
+	if err := in.refuseLostFunctions(class); err != nil {
+		return Plan{}, err
+	}
 	in.reword(&class)
 	if d.Everywhere() {
 		return makeEverywhere(in, class)
