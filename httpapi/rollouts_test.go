@@ -22,6 +22,7 @@ func (a *api) recordRevision(key string, number uint64, template string, good bo
 	d := decode[model.Deployment](a.t, a.must(a.get(deps+"/"+key), 200).body)
 	at := time.Date(2026, 1, 2, 3, 0, int(number), 0, time.UTC)
 	r := model.Revision{Revision: number, DeploymentKey: key, Generation: d.Generation, Template: template, CreatedAt: at, Deployment: d}
+	r.Class = &decode[model.Package](a.t, a.must(a.get("/api/v1/packages/"+d.PackageName), 200).body).Classes[0]
 	if good {
 		r.GoodSince = &at
 	}

@@ -24,7 +24,7 @@ func TestPackageOfWhatWasRolledBack(t *testing.T) {
 	equal(t, oprc(t, server, pkg("img:3"), "apply", "-f", "-").want(t, cli.ExitOK).err, "")
 	oprc(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, cli.ExitOK)
 	oprc(t, server, "", "rollout", "undo", "D").want(t, cli.ExitOK)
-	const want = "warning: deployment/D: was rolled back to revision 2, and keeps that revision's functions until its own file is applied again\n"
+	const want = "warning: deployment/D: was rolled back to revision 2, and keeps that revision's class and functions until its own file is applied again\n"
 	for _, verb := range []string{"plan", "diff"} {
 		equal(t, oprc(t, server, pkg("img:4"), verb, "-f", "-").want(t, cli.ExitFailure).err, want)
 		equal(t, oprc(t, server, pkg("img:4")+deployment, verb, "-f", "-").want(t, cli.ExitFailure).err, "")
@@ -61,4 +61,28 @@ func TestPinnedRevisionIsListed(t *testing.T) {
 	equal(t, pinned(), "revision 1\n")
 	oprc(t, server, file, "apply", "-f", "-").want(t, cli.ExitOK)
 	equal(t, pinned(), "-\n")
+}
+
+// Fault: A release renames its function and its method, and is undone.
+// Expected: The export passes --strict, as an import must. A package that drops a checked method does not.
+func TestAPinnedClassIsExported(t *testing.T) {
+	t.Parallel()
+	server := startNode(t)
+	pkg := func(name string) string {
+		return "name: p\nclasses: [{key: C, function_bindings: [{name: " + name + ", function_key: " + name + ", stateless: true}]}]\n" +
+			"functions: [{key: " + name + ", provision_config: {container_image: img}}]\n"
+	}
+	const deployment = "---\n{key: D, package_name: p, class_key: C, target_envs: [oaas-1]}\n"
+	for _, name := range []string{"old", "new"} {
+		oprc(t, server, pkg(name)+deployment, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
+	}
+	oprc(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, cli.ExitOK)
+	exported := oprc(t, server, "", "export").want(t, cli.ExitOK).out
+	contains(t, exported, "pinned_class:")
+	equal(t, oprc(t, server, exported, "diff", "--strict", "-f", "-").want(t, cli.ExitOK).err, "")
+
+	const checked = "{key: E, package_name: p, class_key: C, target_envs: [oaas-2], rollout: {check: {method: new}}}"
+	oprc(t, server, checked, "apply", "-f", "-").want(t, cli.ExitOK)
+	contains(t, oprc(t, server, pkg("newer"), "apply", "--strict", "-f", "-").want(t, cli.ExitUsage).err, "deployment/E: rollout.check.method")
+	contains(t, oprc(t, server, pkg("newer"), "apply", "-f", "-").want(t, cli.ExitOK).err, "deployment/E: rollout.check.method")
 }

@@ -41,6 +41,9 @@ func (n *namedFunctions) add(m model.Manifest) {
 	}
 	for i := range m.Deployments {
 		d := &m.Deployments[i]
+		if d.PinnedClass() != nil {
+			continue // the package may have dropped the functions of that revision
+		}
 		note := func(function, within string, at int, bare bool) {
 			if f := n.defined[d.PackageName][function]; f != nil && (!bare || !hasSecrets(f)) {
 				return

@@ -21,7 +21,8 @@ func (k Kept) String() string {
 // KeepSwitches copies the switches that users have set in the store into the set: a pause, a
 // cordon, a drain. Files seldom contain these, and a user who applies a file again does not mean to
 // undo another user's hold. Only resume and uncordon do that. The detected facts about a cluster
-// are kept too, and so is an approval, which covers only its own revision.
+// are kept too, and so is an approval, which covers only its own revision. A file that keeps a rollback
+// keeps its pinned class.
 //
 // judge is called for each deployment with its current and desired state. If it returns an error,
 // KeepSwitches stops.
@@ -54,6 +55,7 @@ func (s *Set) KeepSwitches(ctx context.Context, c Stored, judge func(present, wa
 		if err := judge(present, *wanted); err != nil {
 			return kept, err
 		}
+		wanted.KeepPinnedClass(&present)
 		if len(present.Rollout.Canaries()) > 0 && len(wanted.Rollout.Canaries()) > 0 && present.DeletionRequestedAt == nil {
 			wanted.ChangeRollout(func(r *model.Rollout) { r.Approved = present.Rollout.Approved })
 		}
@@ -73,5 +75,9 @@ func StaysAt(d model.Deployment) string {
 	if d.PinnedTo() == 0 {
 		return ""
 	}
-	return fmt.Sprintf("was rolled back to revision %d, and keeps that revision's functions until its own file is applied again", d.PinnedTo())
+	kept := "class and functions"
+	if d.PinnedClass() == nil {
+		kept = "functions"
+	}
+	return fmt.Sprintf("was rolled back to revision %d, and keeps that revision's %s until its own file is applied again", d.PinnedTo(), kept)
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// AnswerMethods responds with the methods of a deployment's class, as its package declares them. While a
-// change waits, it adds those that run, and marks those that do not.
+// AnswerMethods responds with the methods of a deployment's class. While a change waits, it
+// adds those that run, and marks those that do not.
 func (room *Room) AnswerMethods(rq web.Request, key string) error {
 	var d model.Deployment
 	var p model.Package
@@ -53,15 +53,11 @@ func (room *Room) AnswerMethods(rq web.Request, key string) error {
 		}
 		answer.Methods = append(answer.Methods, m)
 	}
-	for _, class := range p.Classes {
-		if class.Key != d.ClassKey {
-			continue
-		}
-		for _, b := range class.FunctionBindings {
-			_, runs := running[b.Name]
-			add(b.Name, b.Stateless, known && !runs)
-			delete(running, b.Name)
-		}
+	class, _ := d.ClassIn(&p)
+	for _, b := range class.FunctionBindings {
+		_, runs := running[b.Name]
+		add(b.Name, b.Stateless, known && !runs)
+		delete(running, b.Name)
 	}
 	for _, name := range slices.Sorted(maps.Keys(running)) {
 		add(name, running[name].Stateless, false)

@@ -149,9 +149,9 @@ func (in scriptRequest) intoDeployment(d *model.Deployment, p *model.Package, f 
 		}
 		own.ProvisionConfig = withModule(own.ProvisionConfig, f.ProvisionConfig.WasmModuleURL)
 	}
-	// A rollback pinned the deployment to earlier functions. New code ends that, as a new file does.
-	if d.Rollout != nil && d.Rollout.ReturnTo != 0 {
-		d.Rollout.ReturnTo = 0
+	// A rollback pinned the deployment to an earlier revision. New code ends that, as a new file does.
+	if d.PinnedTo() != 0 {
+		d.MarkReturn(0)
 		if d.CopiesFunctions(p) {
 			d.Functions = nil
 		}

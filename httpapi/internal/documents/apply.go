@@ -64,9 +64,15 @@ func Apply(rq web.Request) error {
 	if err != nil {
 		return err
 	}
+	for i := range a.Deployments {
+		if err := keepPinnedClass(rq, &a.Deployments[i]); err != nil {
+			return err
+		}
+	}
 	if err := plans.RefuseChecks(rq, a.Set, a.force); err != nil {
 		return err
 	}
+	a.problems = append(a.problems, plans.LostChecks(rq, a.Set)...)
 	for _, name := range rq.UnknownParameters() {
 		a.problems = append(a.problems, model.Problem{Path: "query parameter " + name, Message: "is not known here and is ignored"})
 	}

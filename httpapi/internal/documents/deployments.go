@@ -118,6 +118,9 @@ func storeDeployment(rq web.Request, inPath string, code func(storage.Outcome) i
 			return err
 		}
 	}
+	if err := keepPinnedClass(rq, &d); err != nil {
+		return err
+	}
 	if err := plans.RefuseChecks(rq, manifest.Set{Deployments: []model.Deployment{d}}, force); err != nil {
 		return err
 	}
@@ -153,6 +156,19 @@ func storeDeployment(rq web.Request, inPath string, code func(storage.Outcome) i
 		return rq.AnswerJSON(code(res.Outcome), rq.WithWarnings(answer.append(nil)))
 	}
 	return answerWhenSettled(rq, answer, res, code(res.Outcome), wait)
+}
+
+// keepPinnedClass gives a document the pinned class that its client has dropped.
+func keepPinnedClass(rq web.Request, d *model.Deployment) error {
+	if !d.MayLackPinnedClass() {
+		return nil
+	}
+	_, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
+		stored, _, err := web.ReadDeployment(r, d.Key)
+		d.KeepPinnedClass(&stored)
+		return err
+	})
+	return err
 }
 
 // answerWhenSettled waits until the deployment is running or known to be down. If the wait times

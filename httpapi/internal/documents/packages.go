@@ -3,6 +3,7 @@ package documents
 import (
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/valyala/fasthttp"
 
@@ -94,17 +95,22 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 	}
 	cmd.Force = force
 	var commands []storage.PutDeployment
+	written := manifest.Set{Packages: []model.Package{pkg}}
 	switch {
 	case applyDeployments:
-		if commands, err = embeddedDeployments(pkg.Name, deployments, takeOver); err != nil {
+		written.Deployments = deployments
+		if commands, err = embeddedDeployments(rq, pkg.Name, deployments, takeOver); err != nil {
 			return err
 		}
-		if err := plans.RefuseChecks(rq, manifest.Set{Packages: []model.Package{pkg}, Deployments: deployments}, force); err != nil {
+		if err := plans.RefuseChecks(rq, written, force); err != nil {
 			return err
 		}
 		plans.WarnUnusedNames(rq, deployments...)
 	case len(deployments) > 0 && !given:
 		rq.Warn(fmt.Sprintf("deployments: %d embedded in the package, but not created; use ?apply_deployments=true to create them", len(deployments)))
+	}
+	for _, lost := range plans.LostChecks(rq, written) {
+		rq.Warn(lost.Path + ": " + strings.ReplaceAll(lost.Message, `"`, "'")) // a header can't contain double quotes
 	}
 	if dryRun {
 		return dryRunPackage(rq, cmd, commands, pre)
@@ -122,16 +128,20 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 
 // embeddedDeployments builds the commands for a package's embedded deployments, before anything is
 // stored.
-func embeddedDeployments(pkg string, deployments []model.Deployment, takeOver bool) ([]storage.PutDeployment, error) {
+func embeddedDeployments(rq web.Request, pkg string, deployments []model.Deployment, takeOver bool) ([]storage.PutDeployment, error) {
 	commands := make([]storage.PutDeployment, len(deployments))
-	for i, d := range deployments {
+	for i := range deployments {
+		d := &deployments[i]
 		if d.PackageName == "" {
-			d.PackageName, deployments[i].PackageName = pkg, pkg
+			d.PackageName = pkg
 		}
 		if d.PackageName != pkg {
 			return nil, web.InvalidField(fmt.Sprintf("deployments[%d].package_name", i), "is %q, but the package is %q", d.PackageName, pkg)
 		}
-		cmd, err := storage.NewPutDeployment(d, 0, 0)
+		if err := keepPinnedClass(rq, d); err != nil {
+			return nil, err
+		}
+		cmd, err := storage.NewPutDeployment(*d, 0, 0)
 		if err != nil {
 			return nil, err
 		}

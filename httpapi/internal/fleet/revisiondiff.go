@@ -45,11 +45,12 @@ func DiffRevisions(rq web.Request, key string) error {
 	}); err != nil {
 		return err
 	}
-	old, err := documents.WishOf(before.Deployment)
+	withClass := before.Class != nil && after.Class != nil // release 0.9 stored none
+	old, err := revisionText(before, withClass)
 	if err != nil {
 		return err
 	}
-	wanted, err := documents.WishOf(after.Deployment)
+	wanted, err := revisionText(after, withClass)
 	if err != nil {
 		return err
 	}
@@ -57,6 +58,16 @@ func DiffRevisions(rq web.Request, key string) error {
 	rq.Ctx.SetContentType(contentDiff)
 	rq.Ctx.Response.SetBodyString(manifest.Diff(name(before), name(after), string(old), string(wanted)))
 	return nil
+}
+
+// revisionText returns a revision's document as YAML, and below it the class.
+func revisionText(r model.Revision, withClass bool) ([]byte, error) {
+	text, err := documents.WishOf(r.Deployment)
+	if err != nil || !withClass {
+		return text, err
+	}
+	class, err := model.MarshalYAML(map[string]*model.Class{"class": r.Class})
+	return append(text, class...), err
 }
 
 // keptRevision reads one revision of a deployment.

@@ -91,11 +91,13 @@ func GetRevision(rq web.Request, key string) error {
 }
 
 // returnTo chooses the target revision of a rollback. If wanted is 0, it chooses the newest
-// revision that ran everywhere and whose desired state differs from the current one. If the current
-// revision is itself a rollback, the search continues from that rollback's target. gone returns the
-// targets that no longer exist; a revision with such targets is never chosen automatically.
+// revision that ran everywhere and whose desired state differs from the current one, unless a
+// rollback has rejected it. If the current revision is itself a rollback, the search continues from that
+// rollback's target. gone returns the targets that no longer exist; a revision with such targets is never
+// chosen automatically.
 func returnTo(d model.Deployment, revisions []model.Revision, wanted uint64, gone func(envs []string) ([]string, error)) (model.Revision, error) {
-	present, from := "", uint64(math.MaxUint64)
+	var present model.Revision
+	from := uint64(math.MaxUint64)
 	if d.Rollout != nil && d.Rollout.ReturnTo != 0 {
 		from = d.Rollout.ReturnTo
 	}
@@ -104,10 +106,10 @@ func returnTo(d model.Deployment, revisions []model.Revision, wanted uint64, gon
 			return r, nil
 		}
 		if r.Revision == d.Revision && r.Generation == d.Generation {
-			present = r.Template
+			present = r
 		}
-		if r.Revision == from && present == "" {
-			present = r.Template
+		if r.Revision == from && present.Revision == 0 {
+			present = r
 		}
 	}
 	if wanted != 0 {
@@ -115,10 +117,11 @@ func returnTo(d model.Deployment, revisions []model.Revision, wanted uint64, gon
 	}
 	for i := len(revisions) - 1; i >= 0; i-- {
 		r := revisions[i]
-		if r.GoodSince == nil || r.Template == present || r.Revision >= from {
+		isPresent := r.Template == present.Template && !classesDiffer(r, present)
+		if r.Revision >= from || isPresent || !isGood(r, revisions) {
 			continue
 		}
-		if at := slices.IndexFunc(revisions, func(now model.Revision) bool { return now.Template == present }); at >= 0 && sameButProject(r, revisions[at]) {
+		if sameButProject(r, present) {
 			return r, model.Errorf(model.CodeConflict, "revision %d of deployment %q would be next, but it has the same document as the present one; "+
 				"if oprc-pm project move gave it other Secrets, move the package back, or else choose the revision to roll back to", r.Revision, d.Key)
 		}
@@ -135,10 +138,29 @@ func returnTo(d model.Deployment, revisions []model.Revision, wanted uint64, gon
 	return model.Revision{}, model.Errorf(model.CodeConflict, "deployment %q has no earlier revision that ran everywhere; choose a revision", d.Key)
 }
 
+// isGood reports whether a revision has run everywhere, and no rollback has gone past it since. A return to
+// a revision that never ran everywhere is an ordinary update.
+func isGood(r model.Revision, revisions []model.Revision) bool {
+	neverPassed := func(number uint64) bool {
+		return slices.ContainsFunc(revisions, func(r model.Revision) bool { return r.Revision == number && r.GoodSince == nil })
+	}
+	rejects := func(later model.Revision) bool {
+		target := later.ReturnTarget()
+		between := target < r.Revision && r.Revision < later.Revision
+		return target != 0 && between && !neverPassed(target)
+	}
+	return r.GoodSince != nil && !slices.ContainsFunc(revisions, rejects)
+}
+
+// classesDiffer reports whether two revisions are known to have different classes.
+func classesDiffer(a, b model.Revision) bool {
+	return a.Class != nil && b.Class != nil && !a.Runs(*b.Class)
+}
+
 // sameButProject reports whether two revisions may differ only in the project of their Secrets,
 // which no rollback changes.
 func sameButProject(a, b model.Revision) bool {
-	return len(plan.SecretsOf(&a.Deployment, &model.Package{})) > 0 && reflect.DeepEqual(a.Deployment, b.Deployment)
+	return len(plan.SecretsOf(&a.Deployment, &model.Package{})) > 0 && reflect.DeepEqual(a.Deployment, b.Deployment) && !classesDiffer(a, b)
 }
 
 // goneTargets returns a function that finds the targets that are neither a cluster nor a cluster's

@@ -30,3 +30,27 @@ func TestRollbackDoesNotUndoAMove(t *testing.T) {
 		t.Errorf("another document: got revision %d, %v, want 1", to.Revision, err)
 	}
 }
+
+// Fault: Revision 3 ran everywhere and was undone. Later two more undos follow.
+// Expected: They pass over it.
+func TestRollbackSkipsRejectedRevisions(t *testing.T) {
+	passed := new(time.Now())
+	revisions := []model.Revision{
+		{Revision: 1, Template: "a", GoodSince: passed},
+		{Revision: 2, Template: "b", GoodSince: passed},
+		{Revision: 3, Template: "c", GoodSince: passed},
+		{Revision: 4, Template: "b", GoodSince: passed, Cause: model.ReturnCause(2)},
+		{Revision: 5, Template: "d"},
+		{Revision: 6, Template: "b", GoodSince: passed, Cause: model.ReturnCause(4)},
+	}
+	d := model.Deployment{Rollout: &model.Rollout{ReturnTo: 4}}
+	d.Revision = 6
+	none := func([]string) ([]string, error) { return nil, nil }
+	if to, err := returnTo(d, revisions, 0, none); err != nil || to.Revision != 1 {
+		t.Errorf("got revision %d, %v, want 1", to.Revision, err)
+	}
+	revisions[1].GoodSince = nil
+	if to, err := returnTo(d, revisions, 0, none); err != nil || to.Revision != 3 {
+		t.Errorf("after a return to a revision that never passed: got revision %d, %v, want 3", to.Revision, err)
+	}
+}

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strconv"
 
@@ -178,6 +179,10 @@ func RollbackDeployment(rq web.Request) error {
 			return err
 		}
 	}
+	var cannotPin error
+	if rq.Node.KnowFields != nil {
+		cannotPin = rq.Node.KnowFields("0.10")
+	}
 	var to model.Revision
 	returned := false
 	change := func(r storage.Reader, d *model.Deployment) error {
@@ -201,18 +206,11 @@ func RollbackDeployment(rq web.Request) error {
 		if err := plans.MissingModule(rq, to.Deployment.Functions); err != nil {
 			return model.Errorf(model.CodeOf(err), "revision %d can't run, so nothing was changed: %s", to.Revision, web.AsModelError(err).Message)
 		}
-		back := to.Deployment.WithPolicyOf(d)
-		back.Meta, back.DeploymentObserved = d.Meta, d.DeploymentObserved
-		same, err := sameDocument(*d, back)
+		pkg, err := storage.DecodePackageFor(r, &to.Deployment)
 		if err != nil {
 			return err
 		}
-		*d = back
-		setPaused(d, false)
-		if !same {
-			d.MarkReturn(to.Revision)
-		}
-		return nil
+		return restore(d, to, revisions, cmp.Or(pkg, &model.Package{}), cannotPin)
 	}
 	if dryRun {
 		return documents.DryRunReturn(rq, change, &to)
@@ -226,6 +224,30 @@ func RollbackDeployment(rq web.Request) error {
 		word, message = "unchanged", fmt.Sprintf("Deployment is at revision %d", to.Revision)
 	}
 	return answerChange(rq, d.Key, word, message, res, to.Revision)
+}
+
+// restore changes d into the document of a rollback to one of its revisions. It refuses a rollback that
+// would run the revision's functions with another class. cannotPin names the nodes of release 0.9.
+func restore(d *model.Deployment, to model.Revision, revisions []model.Revision, pkg *model.Package, cannotPin error) error {
+	to, known := plan.Complete(to, d.Project, plan.KnownClasses(revisions, pkg)...)
+	if !known {
+		return model.Errorf(model.CodeConflict, "revision %d of deployment %q was stored without its class, and the class has changed since, so nothing was changed; "+
+			"apply the former package", to.Revision, d.Key)
+	}
+	same, err := sameDocument(*d, to.Deployment.WithPolicyOf(d))
+	if err != nil {
+		return err
+	}
+	if class, _ := d.ClassIn(pkg); same && to.Runs(class) {
+		setPaused(d, false)
+		return nil
+	}
+	if declared, _ := to.Deployment.ClassIn(pkg); cannotPin != nil && !to.Runs(declared) {
+		return model.Errorf(model.CodeFailedPrecondition, "the class has changed since revision %d, so apply the former package, or finish the upgrade: %s",
+			to.Revision, web.AsModelError(cannotPin).Message)
+	}
+	*d = to.Restore(d, cannotPin == nil)
+	return nil
 }
 
 // begunBefore returns the index at which an earlier request with the same Idempotency-Key began, or
@@ -246,7 +268,7 @@ func begunBefore(rq web.Request, what string) (index uint64, err error) {
 }
 
 // isAt reports whether a deployment runs a revision, or is rolling it out. A rollback to that
-// revision would only pin the deployment to the revision's functions, whereas a deployment that
+// revision would only pin the deployment to the revision's class and functions, whereas a deployment that
 // names no functions follows its package. A failed revision is worth retrying.
 func isAt(d model.Deployment, r model.Revision) bool {
 	s := d.RolloutStatus

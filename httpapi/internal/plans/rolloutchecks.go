@@ -1,6 +1,7 @@
 package plans
 
 import (
+	"bytes"
 	"context"
 	"slices"
 	"strings"
@@ -41,6 +42,50 @@ func RefuseChecks(rq web.Request, set manifest.Set, force bool) error {
 		err = CheckCollections(rq, &set.Deployments[i], set.Deployments[i].Collections()[0])
 	}
 	return err
+}
+
+// checkMark is in the document of a deployment that has a check.
+var checkMark = []byte(`"check":{`)
+
+// LostChecks returns the checks of stored deployments that the set's packages would break. RefuseChecks
+// judges the set's own deployments. On an error, only these warnings are lost.
+func LostChecks(rq web.Request, set manifest.Set) (problems []model.Problem) {
+	described := make(map[string]bool, len(set.Deployments))
+	for i := range set.Deployments {
+		described[set.Deployments[i].Key] = true
+	}
+	for i := range set.Packages {
+		pkg := &set.Packages[i]
+		_, _ = rq.Look(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
+			return storage.ByPackage.Scan(r, pkg.Name, "", func(key string) (bool, error) {
+				if described[key] {
+					return true, nil
+				}
+				problem, err := lostCheck(r, key, pkg)
+				if problem != nil {
+					problems = append(problems, *problem)
+				}
+				return len(problems) < web.MaxWarnings, err
+			})
+		})
+	}
+	return problems
+}
+
+func lostCheck(r storage.Reader, key string, after *model.Package) (*model.Problem, error) {
+	document, err := r.Get(storage.DeploymentKey(key))
+	if err != nil || !bytes.Contains(document, checkMark) {
+		return nil, err
+	}
+	d, err := model.ParseDeployment(bytes.Clone(document))
+	if err != nil || d.DeletionRequestedAt != nil {
+		return nil, err
+	}
+	before, err := storage.DecodePackageFor(r, &d)
+	if before == nil {
+		return nil, err
+	}
+	return d.CheckLost(before, after), nil
 }
 
 // rolloutWarning says why a deployment's check or canaries would hold up its rollouts, or returns "".

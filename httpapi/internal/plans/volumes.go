@@ -25,8 +25,8 @@ const (
 type checkedPlan struct {
 	plan.Plan
 	// warning tells the user that a persistent class gets no volume, a volume that already holds objects
-	// or one of another size, that a cluster can't reach a module, that a class pauses to compile one, and
-	// that a check or a canary can't work.
+	// or one of another size, that a cluster can't reach a module, that a class pauses to compile one, that
+	// a check or a canary can't work, and that a method has no function.
 	warning string
 	// oldClaim is the claim from an earlier stay in the cluster to which the deployment moves.
 	oldClaim model.BoundClaim
@@ -74,7 +74,7 @@ func planWithWarnings(rq web.Request, in plan.Input, have []model.UnitStatus) (c
 	default:
 		warning = "objects are in memory: " + made.NoVolume
 	}
-	return checkedPlan{made, joinWarnings(warning, moduleWarning(rq.Node, made.Units), compilePause(made, have), rolloutWarning(in, made)), old}, err
+	return checkedPlan{made, joinWarnings(warning, moduleWarning(rq.Node, made.Units), compilePause(made, have), rolloutWarning(in, made), made.MethodsWarning()), old}, err
 }
 
 func joinWarnings(warnings ...string) string {
@@ -95,7 +95,9 @@ func sizeWarning(claim model.BoundClaim, request *model.VolumeSpec) string {
 }
 
 // warningMarks are in the documents of deployments that planWithVolume may warn about.
-var warningMarks = [][]byte{[]byte(`"volume":{`), []byte(`"wasm_module_url":"`), []byte(`"check":{`), []byte(`"canary":[`), storage.EverywhereMark}
+var warningMarks = [][]byte{
+	[]byte(`"volume":{`), []byte(`"wasm_module_url":"`), checkMark, []byte(`"canary":[`), []byte(`"functions":[{`), storage.EverywhereMark,
+}
 
 // WarnVolumes adds the warnings of planWithVolume for deployments that were stored up to a log
 // index. On an error, only the warning is lost.
@@ -132,6 +134,6 @@ func WarnVolumes(rq web.Request, index uint64, stored ...storage.PutDeployment) 
 
 // hasVolumesOrModules reports whether a package has a persistent class or a function with a module.
 func hasVolumesOrModules(p *model.Package) bool {
-	return slices.ContainsFunc(p.Classes, func(c model.Class) bool { return c.StateSpec != nil && c.StateSpec.Persistent }) ||
+	return slices.ContainsFunc(p.Classes, model.Class.IsPersistent) ||
 		slices.ContainsFunc(p.Functions, func(f model.Function) bool { return f.ProvisionConfig != nil && f.ProvisionConfig.WasmModuleURL != nil })
 }

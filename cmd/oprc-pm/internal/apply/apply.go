@@ -126,6 +126,11 @@ func (p commands) apply(ctx context.Context, o applyOptions) error {
 			return err
 		}
 		set.pruned = surplus.deployments
+		if o.Strict {
+			if err := refuseLostChecks(ctx, c, set); err != nil {
+				return err
+			}
+		}
 		if o.dryRun == "server" {
 			WarnOfTargets(p.Env, set, serverTargets(ctx, c))
 			return p.dryRunManifests(ctx, c, set)

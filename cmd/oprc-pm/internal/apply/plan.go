@@ -80,6 +80,11 @@ func (p commands) plan(ctx context.Context, names []string, o planOptions) error
 		if err := TellNamed(ctx, p.Env, c, set.Functions, o.Strict); err != nil {
 			return err
 		}
+		if o.Strict {
+			if err := refuseLostChecks(ctx, c, set); err != nil {
+				return err
+			}
+		}
 		if err := KeepSwitches(ctx, p.Env, c, &set); err != nil {
 			return err
 		}

@@ -3,8 +3,10 @@ package apply
 import (
 	"cmp"
 	"context"
+	"fmt"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -32,4 +34,29 @@ func CheckRunnable(ctx context.Context, env *cli.Env, c manifest.Stored, set Man
 		}
 	}
 	return nil
+}
+
+// refuseLostChecks refuses packages that take away a method that a deployment outside the files checks. It
+// is for --strict; the server only warns.
+func refuseLostChecks(ctx context.Context, c *client.Client, set Manifests) error {
+	var problems []model.Problem
+	for _, pkg := range set.Packages {
+		stored, err := c.GetPackage(ctx, pkg.Name)
+		if client.NotFound(err) {
+			continue
+		}
+		if err != nil {
+			return fmt.Errorf("read package/%s: %w", pkg.Name, err)
+		}
+		found, err := deploymentsOf(ctx, c, set, pkg)
+		if err != nil {
+			return err
+		}
+		for _, d := range found.others {
+			if problem := d.CheckLost(&stored, &pkg); problem != nil {
+				problems = append(problems, *problem)
+			}
+		}
+	}
+	return model.Invalid(problems)
 }

@@ -162,12 +162,13 @@ func (p commands) rolloutUndoCommand() *cobra.Command {
 		Short: "Roll back to an earlier revision",
 		Long: `Roll a deployment back to an earlier revision. The default is the newest revision that ran
 everywhere and differs from the current one, so each further undo goes back one more.
-undo skips revisions that name deleted clusters; pick one of those with --to-revision.
+undo skips revisions that an earlier rollback rejected, and those that name deleted
+clusters; pick one of those with --to-revision.
 
 The rollback lifts a pause, and keeps the size of the waves. If the revision has run
 everywhere before, it skips soak, canary and check, and waits for no offline cluster.
-The deployment keeps the functions of that revision, even if its package differs, until
-you apply the deployment's own file again.`,
+The deployment keeps the class and the functions of that revision, even if its package
+differs, until you apply the deployment's own file again.`,
 		Example: `  oprc-pm rollout undo Record
   oprc-pm rollout undo Record --to-revision=3 --wait`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
@@ -192,7 +193,7 @@ func (p commands) rolloutUndo(ctx context.Context, c *client.Client, key string,
 	}
 	p.Printf("%s\n", text)
 	if result.Status != "unchanged" {
-		p.Errorf("It keeps the functions of that revision, whatever its package says, until its own file is applied again.\n")
+		p.Errorf("It keeps the class and the functions of that revision, whatever its package says, until its own file is applied again.\n")
 	}
 	if wait == 0 {
 		return nil

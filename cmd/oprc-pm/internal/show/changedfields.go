@@ -15,7 +15,7 @@ import (
 // from the one before. The revisions are those of one deployment, the oldest first.
 func nameChangedFields(revisions []json.RawMessage) error {
 	const enough = 3
-	var before any
+	var before, classBefore any
 	var previous uint64
 	for i, raw := range revisions {
 		revision, err := model.ParseRevision(raw)
@@ -30,9 +30,18 @@ func nameChangedFields(revisions []json.RawMessage) error {
 		if err := json.Unmarshal([]byte("{"+string(members)+"}"), &now); err != nil {
 			return fmt.Errorf("decode revision %d: %w", revision.Revision, err)
 		}
+		var stored struct {
+			Class any `json:"class"`
+		}
+		if err := json.Unmarshal(raw, &stored); err != nil {
+			return fmt.Errorf("decode revision %d: %w", revision.Revision, err)
+		}
 		if revision.Cause == "" && i > 0 && revision.Revision == previous+1 {
 			changed := map[string]bool{}
 			compareFields("", before, now, changed)
+			if classBefore != nil && stored.Class != nil { // release 0.9 stored none
+				compareFields("class", classBefore, stored.Class, changed)
+			}
 			names := slices.Sorted(maps.Keys(changed))
 			if revision.Cause = strings.Join(names[:min(len(names), enough)], ", "); len(names) > enough {
 				revision.Cause += fmt.Sprintf(" and %d more", len(names)-enough)
@@ -41,7 +50,7 @@ func nameChangedFields(revisions []json.RawMessage) error {
 				return fmt.Errorf("encode revision %d: %w", revision.Revision, err)
 			}
 		}
-		before, previous = now, revision.Revision
+		before, classBefore, previous = now, stored.Class, revision.Revision
 	}
 	return nil
 }
