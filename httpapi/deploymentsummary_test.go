@@ -252,6 +252,7 @@ func TestReturnIsRehearsed(t *testing.T) {
 	first := decode[model.Deployment](t, a.must(a.get(deps+"/cart"), 200).body)
 	good := time.Now()
 	a.record(storage.RecordUnitStatus{Deployment: "cart", Generation: 1, Revision: &model.Revision{
+		Class:    &model.Class{Key: "K"},
 		Revision: 1, DeploymentKey: "cart", Generation: 1, Template: "one", GoodSince: &good, Deployment: first,
 	}, Observed: &model.DeploymentObserved{ObservedGeneration: 1, Revision: 1}})
 	a.putDeployment("cart", "shop", "e1", "e2")

@@ -406,7 +406,7 @@ func TestRollbackToWhatRuns(t *testing.T) {
 			kept := d
 			kept.Functions = []model.FunctionDeploymentSpec{{FunctionKey: "f"}}
 			a.apply(storage.RecordUnitStatus{Deployment: key, Generation: d.Generation, KeepRevisionsFrom: 1,
-				Revision: &model.Revision{Revision: 1, DeploymentKey: key, Generation: d.Generation, Template: "t", Deployment: kept},
+				Revision: &model.Revision{Revision: 1, DeploymentKey: key, Generation: d.Generation, Template: "t", Deployment: kept, Class: &model.Class{Key: "K"}},
 				Observed: &model.DeploymentObserved{ObservedGeneration: d.Generation, Condition: model.DeploymentRunning, Revision: 1,
 					RolloutStatus: &model.RolloutStatus{Phase: test.phase, Generation: d.Generation, Revision: 1}}})
 			got := a.must(a.do(call{"POST", deps + "/" + key + "/rollback", `{"revision":1}`, nil}), 200)

@@ -229,6 +229,7 @@ func newTeamWith(t testing.TB, change func(*httpapi.Config)) *platform {
 		r := model.Revision{Revision: uint64(i + 5), DeploymentKey: "cart", Generation: 1, CreatedAt: ago(time.Duration(30-26*i) * time.Minute), Changed: what, RequestID: "kfDwbqXhzrCa"}
 		r.ChangedBy = model.ChangedBy{By: "token:k2x9a0bzq1m7", ByName: []string{"Ana", "ci"}[i]}
 		r.Deployment = model.Deployment{Key: "cart", PackageName: "shop", ClassKey: "Cart", TargetEnvs: []string{"north-01"}}
+		r.Class = &model.Class{Key: "Cart"}
 		if i == 0 {
 			r.GoodSince = pointer(ago(29 * time.Minute))
 		}
