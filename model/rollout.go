@@ -77,7 +77,11 @@ type RolloutStatus struct {
 	Total   uint32 `json:"total"`
 	// Reason says what the rollout waits for, or why it stopped. Release 0.8 recorded none.
 	Reason RolloutReason `json:"reason,omitempty"`
-	// Return: the rollout is a rollback to a good revision, and has yet to complete.
+	// Cause says what holds the rollout, if Reason alone does not.
+	Cause RolloutCause `json:"cause,omitempty"`
+	// Unapproved: the revision is not good without an approval, even if only its canaries are left.
+	Unapproved bool `json:"unapproved,omitempty"`
+	// Return: a rollback to a good revision has yet to complete. With the phase RolledBack, it is about to begin.
 	Return bool `json:"return,omitempty"`
 	// Behind lists the clusters that lack the revision because they are or were offline. Lost lists
 	// those that went offline in the middle of their wave. They are pointers so that RolloutStatus
@@ -86,6 +90,8 @@ type RolloutStatus struct {
 	Lost   *[]string `json:"lost,omitempty"`
 	// Message is for people: what the rollout waits for or why it failed.
 	Message string `json:"message,omitempty"`
+	// Waits is for people too: the clusters that are held for a cause that Message does not name.
+	Waits string `json:"waits,omitempty"`
 	// Since is when the phase began or last made progress. The progress deadline counts from this
 	// time.
 	Since time.Time `json:"since"`
@@ -121,11 +127,14 @@ const (
 	// RolloutClustersOffline: the rollout waits for offline clusters. A Failed rollout has this reason
 	// if nothing else went wrong, and goes on when they return.
 	RolloutClustersOffline RolloutReason = "ClustersOffline"
+	// RolloutWaiting: the clusters that are left wait for something that needs no user; the cause names it.
+	// There is no deadline.
+	RolloutWaiting RolloutReason = "Waiting"
 )
 
 // Reasons of a rollout that is Paused.
 const (
-	// RolloutHeld: a user paused the rollout, or the condition Progressing names what holds it.
+	// RolloutHeld: a user paused the rollout, or must release a change. The cause says which.
 	RolloutHeld RolloutReason = "Held"
 	// RolloutAwaitingApproval: the canaries have passed, and a user decides about the rest.
 	RolloutAwaitingApproval RolloutReason = "AwaitingApproval"
@@ -133,6 +142,8 @@ const (
 	RolloutNoCanary RolloutReason = "NoCanary"
 	// RolloutClustersLost: a second cluster went offline in the middle of its wave.
 	RolloutClustersLost RolloutReason = "ClustersLost"
+	// RolloutClustersDiffer: after a restore or an import, the clusters run something else than is recorded.
+	RolloutClustersDiffer RolloutReason = "ClustersDiffer"
 )
 
 // Reasons of a rollout that is Failed or RolledBack.
@@ -142,6 +153,47 @@ const (
 	// RolloutCheckFailed: the check failed CheckFailures times in a row in a cluster.
 	RolloutCheckFailed RolloutReason = "CheckFailed"
 )
+
+// HasDeadline reports whether a rollout that is Progressing for this reason fails at its progress deadline.
+func (r RolloutReason) HasDeadline() bool {
+	return r != RolloutSoaking && r != RolloutCheckUnreachable && r != RolloutWaiting
+}
+
+// RolloutCause tells programs what keeps a change from a cluster. Later releases may add causes.
+type RolloutCause string
+
+const (
+	// CauseUnverified: after a restore or an import, the records may not show what the cluster runs.
+	CauseUnverified RolloutCause = "Unverified"
+	// CauseObjects: the change would lose objects.
+	CauseObjects RolloutCause = ReasonObjectsAtStake
+	// CauseAccess: the unit's secrets need access to Kubernetes.
+	CauseAccess RolloutCause = ReasonSecretsNeedAccess
+	// CauseGoodUnplanned: the good revision can't be planned for the present places.
+	CauseGoodUnplanned RolloutCause = "GoodRevisionUnplanned"
+	// CauseOffline: the cluster is offline.
+	CauseOffline RolloutCause = "Offline"
+	// CausePaused: a user paused the deployment.
+	CausePaused RolloutCause = "Paused"
+	// CauseStopped: the rollout has failed.
+	CauseStopped RolloutCause = "Stopped"
+	// CauseApproval: the revision needs an approval.
+	CauseApproval RolloutCause = "Approval"
+	// CauseWave: an earlier wave has yet to pass.
+	CauseWave RolloutCause = "Wave"
+	// CauseUnavailable: max_unavailable clusters have no running unit.
+	CauseUnavailable RolloutCause = "MaxUnavailable"
+	// CauseRollbackHindered: the revision was given up, but the good one can't be written into the deployment.
+	CauseRollbackHindered RolloutCause = "RollbackHindered"
+)
+
+// Text returns Message and Waits as one text.
+func (s *RolloutStatus) Text() string {
+	if s.Message == "" || s.Waits == "" {
+		return s.Message + s.Waits
+	}
+	return s.Message + "; " + s.Waits
+}
 
 // BehindClusters returns the clusters in Behind. s may be nil.
 func (s *RolloutStatus) BehindClusters() []string {

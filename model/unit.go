@@ -142,6 +142,9 @@ type UnitStatus struct {
 	Stuck bool `json:"stuck,omitempty"`
 	// Untried: the deployment runs everywhere, and has not run at this site since the site matched.
 	Untried bool `json:"untried,omitempty"`
+	// Successor is the content that the cluster gets when this unit is gone. It is set only while a unit is
+	// being deleted to make room for another.
+	Successor string `json:"successor,omitempty"`
 	// Adoption is set only on units that are still being taken over.
 	Adoption Adoption `json:"adoption,omitempty"`
 }

@@ -61,7 +61,7 @@ func (p *Plan) findBlocked(have []model.UnitStatus, capabilities func(string) Ca
 		taken := func(u model.UnitStatus) bool {
 			return u.Content() == unit.Content() && u.CRMID != "" && u.Runs == "" && u.Phase != model.UnitPending && u.Phase != model.UnitDeleting
 		}
-		if cluster := unit.TargetCluster; unit.HasSecrets() && !capabilities(cluster).Seen() && !slices.ContainsFunc(unitsIn(have, cluster), taken) {
+		if cluster := unit.TargetCluster; unit.HasSecrets() && !capabilities(cluster).Seen() && !slices.ContainsFunc(UnitsIn(have, cluster), taken) {
 			p.Blocked = append(p.Blocked, cluster)
 			if !slices.Contains(p.Undetected, cluster) {
 				known = append(known, cluster)

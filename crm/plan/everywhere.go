@@ -37,6 +37,15 @@ func (p *Plan) ChangeWaits() bool {
 	return slices.ContainsFunc(p.Stakes, func(s Stake) bool { return !p.leavesAlone(s.Cluster) })
 }
 
+// HoldsElsewhere reports whether a change of the deployment waits for the objects of a cluster that it no longer
+// selects. A cluster that the deployment had to leave is no such case.
+func (p *Plan) HoldsElsewhere() bool {
+	return slices.ContainsFunc(p.Stakes, func(s Stake) bool {
+		avoided := slices.ContainsFunc(p.Avoided, func(a model.AvoidedCluster) bool { return a.Cluster == s.Cluster })
+		return p.UnitIn(s.Cluster) == nil && !p.leavesAlone(s.Cluster) && !avoided
+	})
+}
+
 // HoldsAll reports whether no cluster may get a new unit until a user allows the loss of objects. The new unit
 // would begin on an empty volume, or the selector may be mistyped.
 func (p *Plan) HoldsAll() bool {
@@ -67,13 +76,7 @@ func makeEverywhere(in Input, class model.Class) (Plan, error) {
 	}
 	p := Plan{Selection: selectionOf(d)}
 	p.Reselects = p.Selection != d.SiteSelection
-	for _, site := range w.matchingSites(present, &p) {
-		w.places = append(w.places[:0], selection{cluster: site, was: -1, from: -1})
-		w.assignNodeIDs()
-		units, _, least, notes := w.buildUnits(class, functions)
-		p.Units, p.Undetected = append(p.Units, units...), append(p.Undetected, w.undetected()...)
-		p.Requirements.MinScale, p.Requirements.Notes = least, append(p.Requirements.Notes, notes...)
-	}
+	w.buildSites(w.matchingSites(present, &p), class, functions, &p)
 	slices.Sort(p.Requirements.Notes)
 	p.Requirements.Clusters, p.Requirements.Notes = len(p.Units), slices.Compact(p.Requirements.Notes)
 	if len(p.Units) == 0 {
@@ -90,6 +93,17 @@ func makeEverywhere(in Input, class model.Class) (Plan, error) {
 	}
 	p.describe(&in, class, functions)
 	return p, nil
+}
+
+// buildSites gives p a unit for each of the sites.
+func (w *work) buildSites(sites []int, class model.Class, functions []model.FunctionDeploymentSpec, p *Plan) {
+	for _, site := range sites {
+		w.places = append(w.places[:0], selection{cluster: site, was: -1, from: -1})
+		w.assignNodeIDs()
+		units, _, least, notes := w.buildUnits(class, functions)
+		p.Units, p.Undetected = append(p.Units, units...), append(p.Undetected, w.undetected()...)
+		p.Requirements.MinScale, p.Requirements.Notes = least, append(p.Requirements.Notes, notes...)
+	}
 }
 
 // refuseEverywhere returns why a deployment can't be planned for all sites, or nil.

@@ -56,7 +56,7 @@ func Keep(p Plan, have []model.UnitStatus, capabilities func(cluster string) Cap
 	for i := range p.Units {
 		unit := &p.Units[i]
 		var id string
-		there := unitsIn(have, unit.TargetCluster)
+		there := UnitsIn(have, unit.TargetCluster)
 		if record := predecessor(unit, there, capabilities); record != nil {
 			id = record.ID
 			kept[unit.TargetCluster] = id
@@ -89,16 +89,6 @@ func Keep(p Plan, have []model.UnitStatus, capabilities func(cluster string) Cap
 	}
 	p.DropsSites = p.Reselects && slices.ContainsFunc(p.Stakes, func(s Stake) bool { return p.UnitIn(s.Cluster) == nil })
 	return p
-}
-
-// unitsIn returns the records of one cluster from a slice that is sorted by cluster.
-func unitsIn(have []model.UnitStatus, cluster string) []model.UnitStatus {
-	start, found := slices.BinarySearchFunc(have, cluster, func(u model.UnitStatus, name string) int { return strings.Compare(u.Cluster, name) })
-	end := start
-	for found && end < len(have) && have[end].Cluster == cluster {
-		end++
-	}
-	return have[start:end]
 }
 
 // freeID returns the id for a new unit. This is normally the id of its content. Another id is used

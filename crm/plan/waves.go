@@ -62,13 +62,3 @@ func Waves(spec *model.Rollout, waiting []WaitingCluster, total int, atOnce, rol
 func NeedsApproval(spec *model.Rollout, revision model.Revision) bool {
 	return len(spec.Canaries()) > 0 && revision.Revision > 1 && revision.GoodSince == nil && spec.Approved != revision.Approval()
 }
-
-// OldAnswers reports whether the old version may still answer calls beside a running unit, as far as
-// we can see. there holds all units of its cluster. A unit that stays for its objects does not count.
-func (p Plan) OldAnswers(unit model.UnitStatus, there []model.UnitStatus) bool {
-	return unit.OldPods || slices.ContainsFunc(there, func(old model.UnitStatus) bool {
-		is := func(s Stake) bool { return s.Cluster == old.Cluster && s.Unit == old.ID }
-		stays := old.Adoption != "" || p.Spares(old.Cluster) || slices.ContainsFunc(p.Stakes, is) || slices.ContainsFunc(p.Leaving, is)
-		return old.ID != unit.ID && old.CRMID != "" && (old.Phase != model.UnitDeleting || old.Reason != model.ReasonMachineLost) && !stays
-	})
-}

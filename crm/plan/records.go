@@ -1,0 +1,50 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// UnitsIn returns the records of one cluster from a slice that is sorted by cluster.
+func UnitsIn(have []model.UnitStatus, cluster string) []model.UnitStatus {
+	start, found := slices.BinarySearchFunc(have, cluster, func(u model.UnitStatus, name string) int { return strings.Compare(u.Cluster, name) })
+	end := start
+	for found && end < len(have) && have[end].Cluster == cluster {
+		end++
+	}
+	return have[start:end]
+}
+
+// CouldServe reports whether a unit was accepted and is not being deleted.
+func CouldServe(unit model.UnitStatus) bool {
+	return unit.CRMID != "" && unit.Phase != model.UnitPending && unit.Phase != model.UnitDeleting
+}
+
+// IsRefused reports whether a cluster refused a unit, or a change to it, with a permanent error.
+func IsRefused(unit model.UnitStatus) bool {
+	if unit.Phase == model.UnitDown {
+		return unit.CRMID == "" || unit.Runs != ""
+	}
+	return unit.Phase == model.UnitDeploying && unit.Runs != "" && unit.Reason == model.ReasonRefused
+}
+
+// IsUntried reports whether the records of a site show no unit that has run.
+func IsUntried(have []model.UnitStatus, cluster string) bool {
+	return !slices.ContainsFunc(UnitsIn(have, cluster), func(u model.UnitStatus) bool { return !u.Untried })
+}
+
+// OldAnswers reports whether the old version may still answer calls beside a running unit, as far as
+// we can see. there holds all units of its cluster. A unit that stays for its objects does not count.
+func (p Plan) OldAnswers(unit model.UnitStatus, there []model.UnitStatus) bool {
+	return unit.OldPods || slices.ContainsFunc(there, func(old model.UnitStatus) bool {
+		is := func(s Stake) bool { return s.Cluster == old.Cluster && s.Unit == old.ID }
+		machineLost := old.Phase == model.UnitDeleting && old.Reason == model.ReasonMachineLost
+		if old.ID == unit.ID || old.CRMID == "" || machineLost {
+			return false
+		}
+		stays := old.Adoption != "" || p.Spares(old.Cluster) || slices.ContainsFunc(p.Stakes, is) || slices.ContainsFunc(p.Leaving, is)
+		return !stays
+	})
+}
