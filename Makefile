@@ -210,8 +210,12 @@ k8s-test: ## install IMAGE in the Kubernetes of KUBECONFIG, and do to it what ha
 # How long, which faults, and more: make faults FAULTSFLAGS='--help'
 FAULTSFLAGS ?=
 
+# How many outages, lost units, drains and changes of leader the search of a small fleet combines.
+DISTURBANCES ?= 3
+
 .PHONY: faults
-faults: ## run control planes under random faults, and judge them (Linux)
+faults: ## search all cases of a small fleet, then run control planes under random faults (Linux)
+	@OPRC_DISTURBANCES=$(DISTURBANCES) go test -vet=off -timeout 1h -v -run '^TestAllCasesOfASmallFleet$$' ./crm/rollout
 	@go run ./internal/dev/faults $(FAULTSFLAGS)
 
 .PHONY: fuzz

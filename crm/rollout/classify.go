@@ -1,0 +1,170 @@
+package rollout
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/model"
+)
+
+var objectsHold = Hold{model.CauseObjects, "objects would be lost", UntilUserActs}
+
+// clusters classifies the selected clusters. noGood is why the good revision has no plan, if it has none.
+func (s *Subject) clusters(found *Situation, noGood Hold) []Cluster {
+	selection := cmp.Or(s.Plan, found.GoodPlan)
+	if selection == nil {
+		return nil
+	}
+	clusters := make([]Cluster, len(selection.Units))
+	for i := range clusters {
+		name := selection.Units[i].TargetCluster
+		site, c := s.Site(name), &clusters[i]
+		*c = Cluster{
+			Name: name, Link: site.Link, Canary: found.Policy.IsCanary(name, site.Environments),
+			Untried: selection.Everywhere() && plan.IsUntried(s.Units, name) && plan.IsUntried(s.Stored, name), GoodHold: noGood,
+		}
+		s.classify(c, found)
+	}
+	return clusters
+}
+
+// classify sets the fields of a cluster that follow from its records and the two plans.
+func (s *Subject) classify(c *Cluster, found *Situation) {
+	there := plan.UnitsIn(s.Units, c.Name)
+	for i := range there {
+		c.Serves = c.Serves || there[i].Phase == model.UnitRunning
+	}
+	old := newestServing(there)
+	if s.Plan != nil {
+		c.UpdateHold = s.holdOf(s.Plan, c.Name, there, false)
+	}
+	if good := found.GoodPlan; good != nil {
+		// A rejected revision must not stay for the sake of other sites.
+		c.GoodHold = s.holdOf(good, c.Name, there, old != nil && (found.Policy.Rollback || s.History.Rejects(old.Revision)))
+		c.Unchanged = s.Plan != nil && good.UnitIn(c.Name).Content() == s.Plan.UnitIn(c.Name).Content()
+	}
+	switch update := found.Policy.Revision; {
+	case s.has(c, s.Plan, c.UpdateHold, update, found.Policy.Passed):
+		c.Has, c.Unchanged = HasUpdate, c.Unchanged && c.Revision != update
+		c.InWave = c.InWave || c.Revision == update && found.Policy.tests() && s.marksNoWaves()
+		c.Sent = wasAsked(c.Unit) && (c.InWave || c.Revision == update)
+	case !isOvertaken(found.GoodPlan, c.Name, there) && s.has(c, found.GoodPlan, c.GoodHold, found.Policy.Good, true):
+		c.Has, c.InWave = HasGood, false
+	case old != nil:
+		c.Has, c.Revision = s.History.contentOf(old, found.Good), old.Revision
+	}
+}
+
+// has reports whether a cluster has the unit of a plan, or is getting it, and describes that unit in c. A unit
+// that is being deleted counts only if its revision is good and no other unit has replaced it. Otherwise it
+// would bypass the gates.
+func (s *Subject) has(c *Cluster, p *plan.Plan, hold Hold, revision uint64, isGood bool) bool {
+	if p == nil || slices.Contains(p.Blocked, c.Name) {
+		return false
+	}
+	there, planned := plan.UnitsIn(s.Units, c.Name), p.UnitIn(c.Name)
+	record := recordOf(planned, there)
+	if record == nil {
+		// The old unit makes room first, and its record ends in the command that adds the new one.
+		makesRoom := func(u model.UnitStatus) bool { return u.Successor == planned.Content() }
+		if hold != (Hold{}) || !slices.ContainsFunc(plan.UnitsIn(s.Stored, c.Name), makesRoom) {
+			return false
+		}
+		c.State, c.Revision = Starting, revision
+		return true
+	}
+	if record.Phase == model.UnitDeleting && (!isGood || newestServing(there) != nil) {
+		return false
+	}
+	c.Unit, c.Revision, c.InWave = record, record.Revision, record.InWave
+	switch {
+	case plan.IsRefused(*record):
+		c.State = Refused
+	case record.Failing():
+		c.State = Failing
+	case record.Phase == model.UnitRunning && record.Runs == "" && !p.OldAnswers(*record, there):
+		c.State = Running
+	}
+	return true
+}
+
+func recordOf(planned *model.DeploymentUnit, there []model.UnitStatus) *model.UnitStatus {
+	at := slices.IndexFunc(there, func(u model.UnitStatus) bool { return u.ID == planned.ID && u.Content() == planned.Content() })
+	if at < 0 {
+		return nil
+	}
+	return &there[at]
+}
+
+// isOvertaken reports whether a newer unit has taken over from a plan's unit, whose record is only left over.
+func isOvertaken(p *plan.Plan, cluster string, there []model.UnitStatus) bool {
+	if p == nil {
+		return false
+	}
+	record := recordOf(p.UnitIn(cluster), there)
+	return record != nil && slices.ContainsFunc(there, func(u model.UnitStatus) bool {
+		tookOver := u.Phase == model.UnitRunning || u.Volume != nil && u.Served
+		return tookOver && plan.CouldServe(u) && u.Revision > record.Revision
+	})
+}
+
+// newestServing returns the newest unit that could serve, or nil.
+func newestServing(there []model.UnitStatus) (newest *model.UnitStatus) {
+	for i := range there {
+		if u := &there[i]; plan.CouldServe(*u) && (newest == nil || u.Revision > newest.Revision) {
+			newest = u
+		}
+	}
+	return newest
+}
+
+// wasAsked reports whether a cluster has been asked for a unit, even in vain.
+func wasAsked(u *model.UnitStatus) bool {
+	if u == nil {
+		return false
+	}
+	open := u.Runs != "" || u.Phase == model.UnitPending && u.CRMID == ""
+	return u.Attempts > 0 || !open
+}
+
+// marksNoWaves reports whether release 0.8 left the rollout. It marked no units, so all that it has changed count
+// as the current wave.
+func (s *Subject) marksNoWaves() bool {
+	status := s.Deployment.RolloutStatus
+	return status != nil && status.Reason == "" && status.Phase != model.RolloutComplete
+}
+
+// holdOf returns why a plan can't give a cluster its unit now. returns exempts a unit from the objects of other sites.
+func (s *Subject) holdOf(p *plan.Plan, cluster string, there []model.UnitStatus, returns bool) Hold {
+	if slices.Contains(p.Blocked, cluster) {
+		if slices.Contains(p.Undetected, cluster) {
+			return Hold{model.CauseAccess, "waiting for the first look at its Kubernetes", UntilFactsChange}
+		}
+		return Hold{model.CauseAccess, p.NoAccess, UntilUserActs}
+	}
+	id := p.UnitIn(cluster).ID
+	keepsGrid := slices.ContainsFunc(there, func(u model.UnitStatus) bool { return u.ID == id })
+	_, atStake := p.StakeIn(cluster)
+	switch {
+	case p.DropsSites && !returns: // the selector may be mistyped
+	case keepsGrid:
+		return Hold{}
+	case atStake:
+	case p.HoldsAll() && !p.DropsSites: // a volume outlasts the outage of its cluster, and a new unit would be empty
+	case !s.predecessorAtStake(p, cluster):
+		return Hold{}
+	}
+	return objectsHold
+}
+
+// predecessorAtStake reports whether the place that a cluster takes over has objects that would be lost. A lost
+// cluster holds nothing, but one missed call does not make a cluster lost.
+func (s *Subject) predecessorAtStake(p *plan.Plan, cluster string) bool {
+	at := slices.IndexFunc(s.Places, func(place model.PlacedCluster) bool { return place.Cluster == cluster })
+	if at < 0 || s.Places[at].Replaces == "" {
+		return false
+	}
+	_, atStake := p.StakeIn(s.Places[at].Replaces)
+	return atStake && !s.Site(s.Places[at].Replaces).Lost
+}

@@ -1,0 +1,155 @@
+package rollout
+
+import (
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Cluster is a selected cluster as a rollout sees it.
+type Cluster struct {
+	Name string
+	Has  Content
+	// State is that of the update's unit or the good one's, if the cluster has either. For is how long the
+	// unit has been in its phase.
+	State State
+	For   time.Duration
+	// Revision is the number in the record of its newest unit.
+	Revision uint64
+	Link     Link
+	// Serves means that some unit runs there, whatever its content.
+	Serves bool
+	// Canary means that rollout.canary names the cluster.
+	Canary bool
+	// Untried means that the deployment runs everywhere, and has never run at this site.
+	Untried bool
+	// Unchanged means that the update asks of this cluster what the good revision did.
+	Unchanged bool
+	// Unverified means that the records may not show what the cluster runs, as after a restore.
+	Unverified bool
+	// Sent means that this rollout has asked the cluster for the update, even in vain.
+	Sent bool
+	// InWave means that the update has yet to pass its soak and check there.
+	InWave bool
+	Check  Check
+	// UpdateHold and GoodHold are the objections of the two plans, such as objects at stake.
+	UpdateHold, GoodHold Hold
+	// Unit is the record that State describes, or nil. Heard is the cluster's last message about it.
+	// Only messages use them.
+	Unit  *model.UnitStatus
+	Heard string
+}
+
+// Content says which revision's unit a cluster has.
+type Content uint8
+
+const (
+	// HasNone means that the cluster has no unit that could serve, and is getting none.
+	HasNone Content = iota
+	// HasUpdate means that it has the update's unit, or is getting it.
+	HasUpdate
+	// HasGood means the same for the good revision, if that has another unit than the update.
+	HasGood
+	// HasRejected means that it runs a revision that a rollback has undone.
+	HasRejected
+	// HasOlder means that it runs a revision from before the good one.
+	HasOlder
+	// HasOther is all else: an update that a newer one replaced, a unit for other places, or unknown content.
+	HasOther
+)
+
+// State is how far a unit has come.
+type State uint8
+
+const (
+	// Starting means that the unit does not run yet, or that an old pod may still answer beside it.
+	Starting State = iota
+	// Running means that only the unit answers.
+	Running
+	// Failing means that the unit is down, or can't start without help.
+	Failing
+	// Refused means that the cluster refused the unit with a permanent error.
+	Refused
+)
+
+// Link is the state of the connection to a cluster.
+type Link uint8
+
+const (
+	// Online means that the cluster answers.
+	Online Link = iota
+	// Faltering means that calls to the cluster fail, but that it is not recorded as unreachable yet.
+	Faltering
+	// Offline means that the cluster is recorded as unreachable.
+	Offline
+)
+
+// Check sums up the calls of rollout.check to one unit.
+type Check struct {
+	// Okay means that the last call succeeded. Busy means that a call is queued or in flight.
+	Okay, Busy bool
+	// Failures counts the calls that failed since the last success. Outcome says how the last of them
+	// did, and Command repeats it.
+	Failures         int
+	Outcome, Command string
+	// Unreached is why the last call did not reach the method, or "" if it did.
+	Unreached string
+}
+
+func (c *Cluster) offline() bool { return c.Link == Offline }
+
+func (c *Cluster) online() bool { return c.Link != Offline }
+
+func (c *Cluster) runsUpdate() bool { return c.Has == HasUpdate && c.State == Running }
+
+// changing reports whether the cluster answers, and its unit of the update does not run yet.
+func (c *Cluster) changing() bool { return c.online() && c.Has == HasUpdate && c.State != Running }
+
+// waits reports whether the cluster answers, and has yet to get the update.
+func (c *Cluster) waits() bool { return c.online() && c.Has != HasUpdate }
+
+// fails reports whether the cluster answers, and can't run the update.
+func (c *Cluster) fails() bool { return c.changing() && c.State != Starting }
+
+// behind reports whether the cluster is offline, and has not passed with the update.
+func (c *Cluster) behind() bool { return c.offline() && (!c.runsUpdate() || c.InWave) }
+
+// lost reports whether the cluster went offline in the middle of its wave.
+func (c *Cluster) lost() bool { return c.behind() && c.Sent }
+
+// held reports whether the update's plan keeps the update from the cluster.
+func (c *Cluster) held() bool { return c.Has != HasUpdate && c.UpdateHold.Cause != "" }
+
+// fleet is a list of clusters, in the order of the plan.
+type fleet []*Cluster
+
+func (f fleet) where(is func(*Cluster) bool) (found fleet) {
+	for _, c := range f {
+		if is(c) {
+			found = append(found, c)
+		}
+	}
+	return found
+}
+
+func (f fleet) count(is func(*Cluster) bool) (n int) {
+	for _, c := range f {
+		if is(c) {
+			n++
+		}
+	}
+	return n
+}
+
+func (f fleet) any(is func(*Cluster) bool) bool { return slices.ContainsFunc(f, is) }
+
+func (f fleet) names() (names []string) {
+	for _, c := range f {
+		names = append(names, c.Name)
+	}
+	return names
+}
+
+// String lists the first names, for messages.
+func (f fleet) String() string { return model.NameList(f.names()) }

@@ -1,0 +1,147 @@
+package rollout
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// failure is why an open rollout has failed. Its reason is empty if it has not.
+type failure struct {
+	reason model.RolloutReason
+	text   string
+	// old means that the rollout was Failed before this decision.
+	old bool
+	// left is the time until the deadline, if a cluster is awaited.
+	left time.Duration
+}
+
+func (r *round) findFailure() failure {
+	f := r.findNewFailure()
+	if f.old = r.staysFailed(); f.old && f.reason != model.RolloutCheckFailed {
+		f.reason, f.text = cmp.Or(r.previous.Reason, model.RolloutNotRunning), r.previous.Message
+	}
+	return f
+}
+
+func (r *round) findNewFailure() failure {
+	if r.wave.reason == model.RolloutCheckFailed {
+		return failure{reason: r.wave.reason, text: r.wave.trouble}
+	}
+	refused := r.members.where(func(c *Cluster) bool { return c.changing() && c.State == Refused })
+	awaited := r.awaited()
+	reason, waitsFor := model.RolloutNotRunning, model.RolloutChanging
+	if len(r.Unknown) == 0 && !awaited.any((*Cluster).online) {
+		if waitsFor = model.RolloutClustersOffline; !awaited.any((*Cluster).lost) {
+			reason = waitsFor
+		}
+	}
+	var f failure
+	missing := append(awaited.names(), r.Unknown...)
+	if len(missing) > 0 {
+		f.left = r.Deadline - r.stalled(waitsFor)
+	}
+	switch {
+	case len(refused) > 0:
+		f.reason, f.text = model.RolloutNotRunning, withReasons("refused by "+refused.String(), refused)
+	case len(missing) > 0 && f.left <= 0:
+		f.reason, f.text = reason, withReasons(fmt.Sprintf("not running within %s in %s", Span(r.Deadline), model.NameList(missing)), awaited)
+	}
+	return f
+}
+
+// awaited returns the clusters for which the deadline runs. The turn of an offline cluster comes when no
+// other cluster is left.
+func (r *round) awaited() fleet {
+	needsOffline := !r.absence.excused || len(r.absence.behind) == len(r.members)
+	offlineIsNext := needsOffline && r.wave.done && r.isLastWave()
+	return r.members.where(func(c *Cluster) bool {
+		if c.online() {
+			return c.changing() && c.State != Refused
+		}
+		return r.blocks(c) || c.behind() && offlineIsNext
+	})
+}
+
+// staysFailed reports whether a rollout that has failed still waits for a user. If it failed only
+// because clusters were offline before their turn, it goes on when one returns.
+func (r *round) staysFailed() bool {
+	if !r.wasFor(model.RolloutFailed, model.RolloutClustersOffline) {
+		return r.was(model.RolloutFailed)
+	}
+	return r.absence.behind.count(func(c *Cluster) bool { return r.wasBehind[c.Name] }) == len(r.wasBehind)
+}
+
+// needsResume reports whether the rollout has stopped for a reason that running units don't disprove.
+func (r *round) needsResume() bool {
+	return r.absence.suspicious || r.wasFor(model.RolloutPaused, model.RolloutClustersLost) || r.wasFor(model.RolloutFailed, model.RolloutCheckFailed)
+}
+
+// wasGivenUp reports whether an earlier decision gave the update up.
+func (r *round) wasGivenUp() bool {
+	return r.was(model.RolloutRolledBack) || r.was(model.RolloutFailed) && r.previous.Cause == model.CauseRollbackHindered
+}
+
+// givesUp reports whether the update is given up, by this decision or an earlier one.
+func (r *round) givesUp() bool {
+	switch {
+	case r.wasGivenUp():
+		return true
+	case r.failure.reason == "", r.failure.old, r.completes:
+		return false
+	case r.Paused, r.needsResume(), r.Differs != "":
+		return false
+	}
+	return r.RollsBack && r.Fallback != FallbackSame
+}
+
+// abandoned reports whether the update counts as rejected, although no rollback has replaced it.
+func (r *round) abandoned() bool {
+	return r.givesUp() && (r.Fallback == FallbackHindered || r.was(model.RolloutFailed))
+}
+
+// goesOnIn reports whether a cluster may get the update, given the rollout's failures. A parallel rollout has
+// reached most clusters when it fails, so it goes on, but not to a new site.
+func (r *round) goesOnIn(c *Cluster) bool {
+	switch {
+	case r.needsResume(), r.givesUp(), r.failure.reason == model.RolloutCheckFailed:
+		return false
+	case r.failure.reason == "", r.continues():
+		return true
+	}
+	return r.parallel() && !c.Untried
+}
+
+// hasFailed reports whether the phase is Failed. A rollout that continues fails only at its end.
+func (r *round) hasFailed() bool {
+	switch {
+	case r.failure.reason == "":
+		return false
+	case !r.continues(), r.failure.old, r.failure.reason == model.RolloutCheckFailed:
+		return true
+	}
+	ended := r.isLastWave() && len(r.wave.blockers) == 0 && r.wave.done
+	lostForGood := slices.ContainsFunc(r.wave.blockers, (*Cluster).offline) && r.stalled(model.RolloutClustersOffline) >= r.Deadline
+	return ended || lostForGood
+}
+
+// stalled returns how long the rollout has made no progress, if it now waits for the given reason.
+func (r *round) stalled(reason model.RolloutReason) time.Duration {
+	if !r.was(model.RolloutProgressing) || r.Progressed || r.restartsDeadline(reason) {
+		return 0
+	}
+	return r.Stalled
+}
+
+// restartsDeadline reports whether a wait for the given reason gets a whole deadline, because it
+// follows a wait that had none. A unit that stops during its soak gets none: that is what a soak finds.
+func (r *round) restartsDeadline(reason model.RolloutReason) bool {
+	was := r.previous.Reason
+	if was == model.RolloutSoaking {
+		return reason == model.RolloutClustersOffline
+	}
+	return was != reason && !was.HasDeadline()
+}

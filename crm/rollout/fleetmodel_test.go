@@ -1,0 +1,344 @@
+package rollout
+
+import (
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// This file models a small fleet for the search: the store, the units and the dispatcher around the real Decide.
+
+const (
+	// A soak takes one tick, and the deadline two.
+	tick          = time.Minute
+	deadlineTicks = 2
+	// heldSite is where a held image would lose objects.
+	heldSite = 1
+)
+
+var siteNames = [...]string{"a", "b", "c"}
+
+// quality is how an image behaves. A bad one fails its check, or never starts if there is no check.
+type quality uint8
+
+const (
+	works quality = iota
+	bad
+	losesObjects
+)
+
+// stored is a revision. A rollback has the image of its target.
+type stored struct {
+	// image is the number of the revision that first had this content.
+	image            uint8
+	quality          quality
+	passed, rejected bool
+}
+
+// site is a cluster with its unit.
+type site struct {
+	drained, offline bool
+	// revision is that of the unit's record, or 0 if there is none. pending means that the cluster lacks the unit.
+	revision                       uint8
+	state                          State
+	pending, serves, untried       bool
+	sent, inWave, okay, checkFails bool
+	// aged means that the leader has seen the unit run for a soak.
+	aged bool
+	// soaked and checked are what has really happened to the unit. Only the rules read them.
+	soaked, checked bool
+}
+
+// recorded is a status without its texts and times.
+type recorded struct {
+	phase               model.RolloutPhase
+	reason              model.RolloutReason
+	cause               model.RolloutCause
+	revision, updated   uint8
+	behind, lost        [len(siteNames)]bool
+	unapproved, returns bool
+	// outdated means that the deployment has a newer generation.
+	outdated bool
+}
+
+// allowance counts the events that a history may still have.
+type allowance struct{ applies, undos, pauses, disturbances uint8 }
+
+// state is all that decides how a history goes on. It is comparable, and has no timestamps.
+type state struct {
+	revisions [8]stored
+	newest    uint8
+	sites     [len(siteNames)]site
+	status    recorded
+	stalled   uint8
+	// paused, approved and allowed are the user's word on the newest revision. asked means that it needs an approval.
+	paused, approved, allowed, asked bool
+	left                             allowance
+}
+
+// scenario is a policy under which the search runs.
+type scenario struct {
+	rollout    model.Rollout
+	everywhere bool
+	// oldNode means that a rollback can't be written.
+	oldNode bool
+}
+
+func firstState(disturbances uint8) state {
+	s := state{newest: 1, left: allowance{2, 1, 1, disturbances}, status: recorded{phase: model.RolloutComplete, revision: 1, updated: 3}}
+	s.revisions[1] = stored{image: 1, passed: true}
+	for i := range s.sites {
+		s.sites[i] = site{revision: 1, state: Running, serves: true}
+	}
+	return s
+}
+
+func (s *state) update() stored { return s.revisions[s.newest] }
+
+// goodBefore returns the newest revision up to a number that has passed and is not rejected.
+func (s *state) goodBefore(number uint8) uint8 {
+	for number > 0 && (!s.revisions[number].passed || s.revisions[number].rejected) {
+		number--
+	}
+	return number
+}
+
+func (s *state) good() uint8 { return s.goodBefore(s.newest) }
+
+func (s *state) isRollback() bool { return s.update().image != s.newest }
+
+func (s *state) has(i int, revision uint8) bool {
+	return s.revisions[s.sites[i].revision].image == s.revisions[revision].image
+}
+
+func (s *state) holdsObjects(i int) bool {
+	return s.update().quality == losesObjects && !s.allowed && i == heldSite && s.sites[i].revision != 0
+}
+
+func (s *state) add(r stored) {
+	s.newest++
+	s.revisions[s.newest], s.approved, s.allowed, s.asked = r, false, false, false
+}
+
+func (s *state) apply(q quality) { s.add(stored{image: s.newest + 1, quality: q}) }
+
+func (s *state) rollBack(target uint8) {
+	for between := target + 1; between <= s.newest; between++ {
+		s.revisions[between].rejected = true
+	}
+	s.add(stored{image: s.revisions[target].image, passed: true})
+	s.paused = false
+}
+
+// undoTarget returns the revision that rollout undo chooses, or 0.
+func (s *state) undoTarget() uint8 {
+	target := s.good()
+	for target > 0 && s.revisions[target].image == s.update().image {
+		target = s.goodBefore(target - 1)
+	}
+	return target
+}
+
+// input is what Read would give to Decide. at has the index of each cluster's site.
+type input struct {
+	policy   Policy
+	previous *model.RolloutStatus
+	clusters []Cluster
+	at       []int
+}
+
+func (sc *scenario) read(s *state) input {
+	passed, complete := s.update().passed, s.status.revision == s.newest && s.status.phase == model.RolloutComplete
+	update := Update{
+		Generation: 2, Revision: uint64(s.newest), Good: uint64(s.good()), Passed: passed, Rollback: s.isRollback() && !complete,
+		Unapproved: sc.rollout.Canary != nil && !passed && !s.approved, Fallback: FallbackRestore,
+	}
+	if passed {
+		update.Fallback = FallbackSame
+	} else if sc.oldNode {
+		update.Fallback = FallbackHindered
+	}
+	d := model.Deployment{Rollout: new(sc.rollout), Placement: &model.Placement{Everywhere: sc.everywhere}}
+	d.Rollout.Paused = s.paused
+	in := input{policy: NewPolicy(&d, update, Defaults{Deadline: deadlineTicks * tick}), previous: s.status.expand()}
+	for i := range s.sites {
+		if !s.sites[i].drained {
+			in.clusters, in.at = append(in.clusters, sc.cluster(s, i)), append(in.at, i)
+		}
+	}
+	return in
+}
+
+func (sc *scenario) cluster(s *state, i int) Cluster {
+	u := &s.sites[i]
+	c := Cluster{
+		Name: siteNames[i], State: u.state, Revision: uint64(u.revision), Serves: u.serves, Untried: u.untried,
+		Canary: sc.rollout.IsCanary(siteNames[i], nil), Unchanged: s.update().passed,
+	}
+	if u.offline {
+		c.Link = Offline
+	}
+	if u.aged {
+		c.For = tick
+	}
+	if s.holdsObjects(i) {
+		c.UpdateHold = objectsHold
+	}
+	switch {
+	case s.has(i, s.newest):
+		c.Has, c.InWave, c.Sent, c.Check.Okay = HasUpdate, u.inWave, u.sent && u.revision == s.newest, u.okay
+		if u.checkFails {
+			c.Check.Failures = model.CheckFailures
+		}
+	case s.has(i, s.good()):
+		c.Has = HasGood
+	case u.revision == 0, u.pending && !u.serves:
+	case s.revisions[u.revision].rejected:
+		c.Has = HasRejected
+	case u.revision < s.good():
+		c.Has = HasOlder
+	default:
+		c.Has = HasOther
+	}
+	return c
+}
+
+func (r recorded) expand() *model.RolloutStatus {
+	names := func(set [len(siteNames)]bool) *[]string {
+		var list []string
+		for i, in := range set {
+			if in {
+				list = append(list, siteNames[i])
+			}
+		}
+		return listOf(list)
+	}
+	status := &model.RolloutStatus{
+		Phase: r.phase, Reason: r.reason, Cause: r.cause, Generation: 2, Revision: uint64(r.revision), Updated: uint32(r.updated),
+		Behind: names(r.behind), Lost: names(r.lost), Unapproved: r.unapproved, Return: r.returns,
+	}
+	if r.outdated {
+		status.Generation--
+	}
+	return status
+}
+
+func record(status *model.RolloutStatus) recorded {
+	set := func(names []string) (set [len(siteNames)]bool) {
+		for _, name := range names {
+			set[name[0]-'a'] = true
+		}
+		return set
+	}
+	return recorded{
+		phase: status.Phase, reason: status.Reason, cause: status.Cause, revision: uint8(status.Revision), updated: uint8(status.Updated),
+		behind: set(status.BehindClusters()), lost: set(status.LostClusters()), unapproved: status.Unapproved, returns: status.Return,
+	}
+}
+
+// outcome is the last decision of a reconcile, with all that began in it.
+type outcome struct {
+	input
+	Decision
+	// updated lists the clusters that began to get the update.
+	updated []string
+	// broken is the first rule that a decision broke, or "".
+	broken string
+}
+
+// reconcile decides and records until nothing more changes, as the dispatcher does after each event.
+func (sc *scenario) reconcile(s *state) (o outcome) {
+	for range 6 {
+		was := *s
+		o.input = sc.read(s)
+		// Only a status that shows progress gets this time.
+		o.Decision = Decide(o.policy, o.previous, o.clusters, Clock{Now: before, Stalled: time.Duration(s.stalled) * tick})
+		if o.broken = sc.judgeDecision(s, o.input, o.Decision); o.broken != "" {
+			return o
+		}
+		s.carryOut(&o)
+		if *s == was {
+			o.broken = sc.judgeRest(s, o)
+			return o
+		}
+	}
+	o.broken = "the decisions do not come to rest"
+	return o
+}
+
+func (s *state) carryOut(o *outcome) {
+	for at, step := range o.Steps {
+		i := o.at[at]
+		u := &s.sites[i]
+		if step.Begins != 0 {
+			*u = site{offline: u.offline, serves: u.serves, untried: u.untried, revision: s.newest, pending: true}
+			if step.Due == DueGood {
+				u.revision = s.good()
+			}
+			if s.has(i, s.newest) && !u.offline {
+				o.updated = append(o.updated, siteNames[i])
+			}
+		}
+		u.inWave, u.sent = step.InWave, u.revision == s.newest && (u.sent || !u.offline)
+		s.asked = s.asked || o.policy.Unapproved && !o.clusters[at].Canary && !s.has(i, s.newest)
+		if !u.inWave { // the leader no longer looks at these, and equal states must compare equal
+			u.okay, u.checkFails, u.aged = false, false, false
+		}
+		if s.update().passed || !s.has(i, s.newest) {
+			u.soaked, u.checked, u.sent = false, false, false
+		}
+	}
+	if s.status = record(&o.Status); !o.Status.Since.IsZero() {
+		s.stalled = 0
+	}
+	switch o.Status.Phase {
+	case model.RolloutComplete:
+		s.revisions[s.newest].passed, s.approved, s.asked = true, false, false
+	case model.RolloutRolledBack:
+		s.rollBack(s.good())
+	}
+}
+
+// canStart reports whether the unit of a site is on its way.
+func (s *state) canStart(i int) bool {
+	u := &s.sites[i]
+	return u.revision != 0 && u.state == Starting && !u.offline && (s.has(i, s.newest) || s.has(i, s.good()))
+}
+
+func (sc *scenario) start(s *state, i int) {
+	u := &s.sites[i]
+	if u.pending, u.state = false, Failing; s.revisions[u.revision].quality != bad || sc.rollout.Check != nil {
+		u.state, u.serves, u.untried = Running, true, false
+	}
+}
+
+func (s *state) check(i int) {
+	u := &s.sites[i]
+	u.checkFails = s.update().quality == bad
+	u.okay, u.checked = !u.checkFails, !u.checkFails
+}
+
+// wait lets the time pass until the next decision is due.
+func (s *state) wait(d time.Duration) {
+	if s.status.phase == model.RolloutProgressing {
+		s.stalled = min(deadlineTicks, s.stalled+uint8(d/tick))
+	}
+	for i := range s.sites {
+		if u := &s.sites[i]; u.state == Running && u.inWave {
+			u.aged, u.soaked = true, true
+		}
+	}
+}
+
+// forgetChecks is what a new generation or a new leader does.
+func (s *state) forgetChecks() {
+	for i := range s.sites {
+		s.sites[i].okay, s.sites[i].checkFails = false, false
+	}
+}
+
+// edit stores a new generation of the deployment.
+func (s *state) edit() {
+	s.status.outdated = true
+	s.forgetChecks()
+}

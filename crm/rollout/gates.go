@@ -1,0 +1,129 @@
+package rollout
+
+import (
+	"fmt"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// A gate returns why a cluster must not begin a change now, or the zero Hold.
+type gate func(r *round, c *Cluster, change Change) Hold
+
+// gates are asked in this order, and the first objection is the one that users see.
+var gates = []gate{unverified, planned, offline, paused, stopped, approval, previousWave, maxUnavailable}
+
+// Hold is the objection of a gate.
+type Hold struct {
+	// Cause is for programs, and Text for people. Text does not name the cluster, and must not change while
+	// the facts stay the same, because each change of the status is a write.
+	Cause model.RolloutCause
+	Text  string
+	Until Until
+}
+
+// Until says how a Hold ends, and so how the status shows it. No Hold has a deadline.
+type Until uint8
+
+const (
+	// UntilFactsChange leaves the rollout Progressing. If nothing else is left, its reason is Waiting.
+	UntilFactsChange Until = iota
+	// UntilUserActs pauses the rollout with the reason Held, if nothing else is left.
+	UntilUserActs
+	// UntilItsTurn is the rollout's own order, which the phase and its message describe anyway.
+	UntilItsTurn
+)
+
+// IsNotable reports whether the hold is more than a wait for the cluster's turn.
+func (h Hold) IsNotable() bool { return h.Cause != "" && h.Until != UntilItsTurn }
+
+func (r *round) firstHold(c *Cluster, change Change) Hold {
+	for _, objects := range gates {
+		if hold := objects(r, c, change); hold != (Hold{}) {
+			return hold
+		}
+	}
+	return Hold{}
+}
+
+// unverified holds all changes until we know what the cluster runs.
+func unverified(r *round, c *Cluster, _ Change) Hold {
+	switch {
+	case r.Differs != "":
+		return Hold{model.CauseUnverified, "the clusters run something else than is recorded", UntilItsTurn}
+	case c.Unverified:
+		return Hold{model.CauseUnverified, "its units have yet to be compared with their records", UntilItsTurn}
+	}
+	return Hold{}
+}
+
+// planned passes on the objection of the plan that the cluster would get: objects at stake, or missing access.
+func planned(_ *round, c *Cluster, change Change) Hold {
+	if change == Release {
+		return c.UpdateHold
+	}
+	return c.GoodHold
+}
+
+// offline holds the changes of an offline cluster, because a recorded change would reach it on its return,
+// whatever was learned by then. The exception is a change that nothing else guards.
+func offline(r *round, c *Cluster, change Change) Hold {
+	unguarded := change == Repair || r.pace.allAtOnce && (c.Has == HasNone || r.Check == nil)
+	if c.online() || unguarded && r.MaxOffline == nil {
+		return Hold{}
+	}
+	return Hold{model.CauseOffline, "it is offline", UntilItsTurn}
+}
+
+// paused lets only repairs through. A rollback lifts a pause, so one that holds a return was given later.
+func paused(r *round, _ *Cluster, change Change) Hold {
+	if !r.Paused || change == Repair {
+		return Hold{}
+	}
+	return Hold{model.CausePaused, "the deployment is paused", UntilFactsChange}
+}
+
+// stopped holds the releases of a rollout that has failed. It also holds all changes for the moment in which
+// another revision becomes the good one.
+func stopped(r *round, c *Cluster, change Change) Hold {
+	switch {
+	case r.completes, r.givesUp() && r.Fallback != FallbackHindered:
+		return Hold{model.CauseStopped, "the rollout is ending", UntilItsTurn}
+	case change != Release, r.goesOnIn(c):
+		return Hold{}
+	}
+	return Hold{model.CauseStopped, "the rollout has stopped", UntilItsTurn}
+}
+
+// approval lets only canaries have an update that needs an approval.
+func approval(r *round, c *Cluster, change Change) Hold {
+	if change != Release || !r.needsApproval || c.Canary {
+		return Hold{}
+	}
+	return Hold{model.CauseApproval, "it waits for an approval", UntilItsTurn}
+}
+
+// previousWave starts a wave when the one before it has passed, and limits its size. Releases have waves of
+// their own, so that a cluster that can't return holds up no newer revision.
+func previousWave(r *round, c *Cluster, change Change) Hold {
+	var waits bool
+	switch {
+	case change == Release && !r.pace.allAtOnce:
+		// A wave would not wait for an optional site, so the site runs the good revision first.
+		waits = !r.wave.passed || r.optional[c] || r.pace.begun[Release] >= r.pace.size
+	case change == Return, r.catchesUpInWaves(c, change):
+		waits = !r.parallel() && (r.pace.left > 0 || r.pace.begun[Return]+r.pace.begun[CatchUp] >= r.pace.size)
+	}
+	if !waits {
+		return Hold{}
+	}
+	return Hold{model.CauseWave, "it waits for its wave", UntilItsTurn}
+}
+
+// maxUnavailable leaves a cluster that serves alone while too many others don't.
+func maxUnavailable(r *round, c *Cluster, change Change) Hold {
+	limited := change == Release && !r.pace.allAtOnce || r.catchesUpInWaves(c, change)
+	if !limited || !c.Serves || !r.tooManyDown() {
+		return Hold{}
+	}
+	return Hold{model.CauseUnavailable, fmt.Sprintf("%d of %d clusters have no running unit", r.pace.down, len(r.members)), UntilItsTurn}
+}

@@ -1,0 +1,186 @@
+package rollout
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// verdict is the phase of a rollout, and why it has it.
+type verdict struct {
+	phase   model.RolloutPhase
+	reason  model.RolloutReason
+	cause   model.RolloutCause
+	message string
+}
+
+func progressing(reason model.RolloutReason, message string) verdict {
+	return verdict{phase: model.RolloutProgressing, reason: reason, message: message}
+}
+
+func pausedFor(reason model.RolloutReason, cause model.RolloutCause, message string) verdict {
+	return verdict{model.RolloutPaused, reason, cause, message}
+}
+
+// verdict is the table of phases: the first row that holds decides.
+func (r *round) verdict() verdict {
+	changing := slices.Concat(r.wave.blockers, r.beginning())
+	failing := r.wave.blockers.where((*Cluster).fails)
+	unverified := r.all.where(func(c *Cluster) bool { return c.Unverified && c.online() })
+	forUser := r.firstWait(func(h Hold) bool { return h.Until == UntilUserActs })
+	forFacts := r.firstWait(Hold.IsNotable)
+	tooManyDown := r.firstWait(func(h Hold) bool { return h.Cause == model.CauseUnavailable })
+	isQuiet := len(changing) == 0 && !r.members.any((*Cluster).changing)
+	switch {
+	case !r.open && forUser.Cause != "" && isQuiet:
+		return pausedFor(model.RolloutHeld, forUser.Cause, forUser.Text)
+	case !r.open && r.all.any(r.failsToCatchUp):
+		text := fmt.Sprintf("revision %d is failing in %s, which was offline during the rollout", r.Revision, r.all.where(r.failsToCatchUp))
+		return verdict{phase: model.RolloutComplete, reason: model.RolloutFailing, message: text}
+	case !r.open, r.completes:
+		return verdict{phase: model.RolloutComplete, message: behindText(r.behind())}
+	case r.Differs != "":
+		return pausedFor(model.RolloutClustersDiffer, "", r.Differs)
+	case r.givesUp():
+		return r.givenUp()
+	case r.absence.suspicious:
+		return pausedFor(model.RolloutClustersLost, "", model.NameList(r.absence.lost)+" went offline after they began to change, and the revision may be the cause")
+	case r.needsResume():
+		return verdict{phase: r.previous.Phase, reason: r.previous.Reason, message: r.previous.Message}
+	case r.Paused:
+		return pausedFor(model.RolloutHeld, model.CausePaused, fmt.Sprintf("paused with %d of %d clusters done", r.all.count((*Cluster).runsUpdate), r.total()))
+	case r.hasFailed():
+		return verdict{phase: model.RolloutFailed, reason: r.failure.reason, message: r.failure.text}
+	case len(failing) > 0:
+		return progressing(model.RolloutFailing, "failing in "+failing.String())
+	case r.wave.trouble != "":
+		return progressing(r.wave.reason, r.wave.trouble)
+	case len(r.wave.blockers) > 0 && !r.wave.blockers.any((*Cluster).online):
+		return progressing(model.RolloutClustersOffline, waitsFor(changing, nil)+": offline in the middle of the wave")
+	case len(changing) > 0:
+		return progressing(model.RolloutChanging, waitsFor(changing, r.Unknown))
+	case !r.wave.done:
+		return progressing(model.RolloutSoaking, r.soakText())
+	case len(unverified) > 0:
+		return verdict{model.RolloutProgressing, model.RolloutWaiting, model.CauseUnverified, "waiting for the first look at the units in " + unverified.String()}
+	case tooManyDown.Cause != "":
+		return verdict{model.RolloutProgressing, model.RolloutChanging, tooManyDown.Cause, "held: " + tooManyDown.Text}
+	case r.needsApproval && !r.all.any(func(c *Cluster) bool { return c.Canary && c.waits() }):
+		return r.askForApproval()
+	case forUser.Cause != "":
+		return pausedFor(model.RolloutHeld, forUser.Cause, forUser.Text)
+	case r.HeldElsewhere:
+		return pausedFor(model.RolloutHeld, objectsHold.Cause, objectsHold.Text)
+	case forFacts.Cause != "":
+		return verdict{model.RolloutProgressing, model.RolloutWaiting, forFacts.Cause, forFacts.String()}
+	case len(r.absence.behind) > 0:
+		return progressing(model.RolloutClustersOffline, waitsFor(r.absence.behind, nil)+": offline")
+	case r.total() == 0:
+		return progressing(model.RolloutChanging, "waiting for a cluster that matches")
+	}
+	return progressing(model.RolloutChanging, waitsFor(r.members.where((*Cluster).waits), r.Unknown))
+}
+
+// firstWait returns the first hold of a kind that keeps the update from a member, and all members that have
+// this hold. An offline cluster holds up no complete rollout.
+func (r *round) firstWait(is func(Hold) bool) (first Held) {
+	for i, c := range r.all {
+		switch wait := r.steps[i].Wait; {
+		case r.optional[c], c.offline() && !r.open:
+		case first.Cause == "" && is(wait), first.Cause != "" && wait == first.Hold:
+			first = Held{wait, append(first.Clusters, c.Name)}
+		}
+	}
+	return first
+}
+
+// givenUp returns the verdict on an update that is given up.
+func (r *round) givenUp() verdict {
+	v := verdict{model.RolloutRolledBack, r.previous.Reason, r.previous.Cause, r.previous.Message}
+	if !r.wasGivenUp() {
+		v = verdict{phase: model.RolloutRolledBack, reason: r.failure.reason, message: r.Name + " was given up: " + r.failure.text}
+	}
+	if !r.abandoned() {
+		return v
+	}
+	if v.cause != model.CauseRollbackHindered {
+		v.message += "; " + r.Hindrance
+	}
+	return verdict{model.RolloutFailed, v.reason, model.CauseRollbackHindered, v.message}
+}
+
+// askForApproval returns the verdict on a rollout whose canaries have done what they can.
+func (r *round) askForApproval() verdict {
+	const rest = "; the other clusters wait for an approval"
+	var passed, unchanged, absent fleet
+	for _, c := range r.all {
+		switch {
+		case !c.Canary:
+		case c.Unchanged:
+			unchanged = append(unchanged, c)
+		case c.runsUpdate() && !c.behind():
+			passed = append(passed, c)
+		default:
+			absent = append(absent, c)
+		}
+	}
+	switch {
+	case len(passed) > 0 && len(absent) > 0:
+		return pausedFor(model.RolloutAwaitingApproval, "", fmt.Sprintf("it has passed in %s, and does not run in %s%s", passed, absent, rest))
+	case len(passed) > 0:
+		return pausedFor(model.RolloutAwaitingApproval, "", "it has passed in "+passed.String()+rest)
+	case len(absent) > 0:
+		return pausedFor(model.RolloutNoCanary, "", "no canary can run the revision: it is offline or failing in "+absent.String()+rest)
+	case len(unchanged) > 0:
+		return pausedFor(model.RolloutNoCanary, "", "no canary has tried the revision: it changes nothing in "+unchanged.String()+rest)
+	}
+	return pausedFor(model.RolloutNoCanary, "", "no canary can run the revision: no selected cluster is in "+model.NameList(r.Canaries())+rest)
+}
+
+func (r *round) total() int { return len(r.all) + len(r.Unknown) }
+
+// behind returns the clusters that lack the update because they are or were offline.
+func (r *round) behind() fleet {
+	if r.open {
+		return r.absence.behind
+	}
+	return r.members.where(r.stillBehind)
+}
+
+// status returns the status to record.
+func (r *round) status() model.RolloutStatus {
+	v := r.verdict()
+	s := model.RolloutStatus{
+		Phase: v.phase, Reason: v.reason, Cause: v.cause, Message: v.message, Waits: r.waitsText(v.cause),
+		Generation: r.Generation, Revision: r.Revision, Total: uint32(r.total()),
+		Updated:    uint32(r.all.count((*Cluster).runsUpdate) - r.behind().count((*Cluster).runsUpdate)),
+		Behind:     listOf(r.behind().names()),
+		Unapproved: r.needsApproval, Since: r.Now,
+	}
+	switch v.phase {
+	case model.RolloutComplete:
+	case model.RolloutRolledBack:
+		s.Return = r.Fallback == FallbackRestore
+	default:
+		s.Return, s.Lost = r.Rollback, listOf(r.absence.lost)
+	}
+	if r.was(v.phase) && !r.getsOn(s) {
+		s.Since = r.previous.Since
+	}
+	return s
+}
+
+// getsOn reports whether a status shows progress, which restarts the deadline.
+func (r *round) getsOn(s model.RolloutStatus) bool {
+	moves := r.Progressed || s.Updated > r.previous.Updated || len(r.beginning()) > 0
+	return s.Phase == model.RolloutProgressing && (moves || r.restartsDeadline(s.Reason))
+}
+
+// listOf returns names as a list of model.RolloutStatus.
+func listOf(names []string) *[]string {
+	if len(names) == 0 {
+		return nil
+	}
+	return &names
+}

@@ -1,0 +1,135 @@
+package rollout
+
+import (
+	"slices"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// This file says whether a rollout is under way, which clusters it is judged by, and when it has passed.
+
+// was reports whether the last decision left this rollout in a phase.
+func (r *round) was(phase model.RolloutPhase) bool {
+	return r.previous.Phase == phase && r.previous.Revision == r.Revision && r.previous.Generation == r.Generation
+}
+
+// wasFor is was with a reason.
+func (r *round) wasFor(phase model.RolloutPhase, reason model.RolloutReason) bool {
+	return r.was(phase) && r.previous.Reason == reason
+}
+
+// wasComplete reports whether the update has been rolled out. A new policy does not change that.
+func (r *round) wasComplete() bool {
+	return r.Passed && r.previous.Phase == model.RolloutComplete && r.previous.Revision == r.Revision
+}
+
+// isOpen reports whether the update is being rolled out. A complete rollout opens again if its units change
+// without a new revision, as they do when their places change.
+func (r *round) isOpen() bool {
+	reopens := func(c *Cluster) bool {
+		return c.Has == HasOther && !r.missedPlacement(c) || c.Unverified && c.online()
+	}
+	return !r.Unplanned && (!r.wasComplete() || r.Differs != "" || r.all.any(reopens))
+}
+
+// isActive reports whether the rollout goes on by itself.
+func (r *round) isActive() bool {
+	waitsForUser := r.Paused || r.needsResume() || r.Differs != ""
+	return r.open && !r.completes && !waitsForUser && !r.givesUp()
+}
+
+// findMembers sets members and optional.
+func (r *round) findMembers() {
+	r.members = r.all
+	if !r.all.any(func(c *Cluster) bool { return c.Untried }) {
+		return
+	}
+	// The first revision needs all sites that answer, or it would be complete as soon as one runs it.
+	othersProve := r.Good != 0 && r.all.any(func(c *Cluster) bool { return !c.Untried && c.online() })
+	overdue := r.all.any((*Cluster).runsUpdate) && (r.was(model.RolloutFailed) || r.stalled(model.RolloutChanging) >= r.Deadline)
+	othersMayRun := r.all.any(mayRun)
+	r.optional = map[*Cluster]bool{}
+	for _, c := range r.all {
+		dispensable := !r.open || othersProve || overdue
+		r.optional[c] = r.mayBeOptional(c) && (dispensable || othersMayRun && !mayRun(c))
+	}
+	r.members = r.all.where(func(c *Cluster) bool { return !r.optional[c] })
+}
+
+// mayBeOptional reports whether a site has nothing to protect, so that its failure says little about the update.
+func (r *round) mayBeOptional(c *Cluster) bool { return c.Untried && !r.isCanary(c) }
+
+// mayRun reports whether nothing is known to keep a cluster from running the update.
+func mayRun(c *Cluster) bool {
+	claimHolds := c.Unit != nil && c.Unit.Reason == model.ReasonObjectsAtStake
+	return c.online() && !c.held() && !c.fails() && !claimHolds
+}
+
+// isCanary reports whether a cluster must pass before a user can approve the update.
+func (r *round) isCanary(c *Cluster) bool { return c.Canary && r.Unapproved }
+
+// findsApprovalNeeded reports whether the update needs an approval: it does from the moment at which it would
+// reach more than its canaries, whichever clusters leave afterwards.
+func (r *round) findsApprovalNeeded() bool {
+	before := r.previous.Revision == r.Revision && (r.previous.Unapproved || r.previous.Reason.NeedsApproval())
+	return r.Unapproved && (before || r.all.any(func(c *Cluster) bool { return !c.Canary && c.Has != HasUpdate }))
+}
+
+// hasPassed reports whether the update has all that it needs to be complete.
+func (r *round) hasPassed() bool {
+	lacks := func(c *Cluster) bool { return c.online() && (!c.runsUpdate() || c.Unverified) }
+	switch {
+	case r.needsResume(), r.wasGivenUp(), r.Differs != "", r.needsApproval:
+		return false
+	case r.HeldElsewhere, !r.Passed && r.members.any((*Cluster).held):
+		return false
+	case len(r.Unknown) > 0, r.members.any(lacks), !r.absence.excused:
+		return false
+	}
+	ranSomewhere := len(r.absence.behind) < len(r.members) || len(r.members) == 0 && r.Passed
+	return ranSomewhere && r.wave.done
+}
+
+// absence describes the offline clusters of an open rollout.
+type absence struct {
+	// behind are the offline clusters that have not passed with the update. excused means that the
+	// rollout need not wait for them.
+	behind  fleet
+	excused bool
+	// lost lists the clusters that the rollout has left behind in the middle of their wave, even if
+	// they are back. suspicious means that it has just grown beyond one, so the update may be the cause.
+	lost       []string
+	suspicious bool
+}
+
+func (r *round) findAbsence() absence {
+	a := absence{behind: r.members.where((*Cluster).behind)}
+	a.excused = r.Rollback || len(a.behind) <= r.MaxOffline.AtMost(len(r.members))
+	if r.previous.Revision == r.Revision {
+		a.lost = slices.Clone(r.previous.LostClusters())
+	}
+	if r.Rollback || !a.excused {
+		return a
+	}
+	for _, c := range a.behind {
+		if c.lost() && !slices.Contains(a.lost, c.Name) {
+			a.lost = append(a.lost, c.Name)
+			a.suspicious = len(a.lost) > 1 && !r.Paused
+		}
+	}
+	return a
+}
+
+// stillBehind reports whether a complete rollout has left a cluster behind that has not caught up yet.
+func (r *round) stillBehind(c *Cluster) bool {
+	return r.wasBehind[c.Name] && (c.offline() || !c.runsUpdate())
+}
+
+// isCatchingUp reports whether a cluster that was behind has its unit, which does not run yet.
+func (r *round) isCatchingUp(c *Cluster) bool { return r.wasBehind[c.Name] && c.changing() }
+
+// failsToCatchUp reports whether such a unit fails, or is overdue. That is only reported: a site that returns
+// after a week must not roll back a fleet.
+func (r *round) failsToCatchUp(c *Cluster) bool {
+	return r.isCatchingUp(c) && (c.fails() || c.For >= r.Deadline)
+}

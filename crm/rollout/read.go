@@ -1,0 +1,140 @@
+package rollout
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Subject is a deployment with all that its rollout depends on.
+type Subject struct {
+	Deployment *model.Deployment
+	// Package may be nil. Its classes complete the revisions of release 0.9.
+	Package *model.Package
+	History History
+	// Plan is the update's plan after plan.Keep, or nil if it has none. Places are the places that will be recorded.
+	Plan   *plan.Plan
+	Places []model.PlacedCluster
+	// PlanGood returns a revision's plan for the same places, after plan.Keep.
+	PlanGood func(good model.Revision) (plan.Plan, error)
+	// Units are the records, sorted by cluster. Stored are those before the latest results were applied.
+	Units, Stored []model.UnitStatus
+	Site          func(cluster string) Site
+	Defaults      Defaults
+	// CanPinClass returns an error that names a node that would plan without a pinned class. It may be nil.
+	CanPinClass func() error
+}
+
+// Site describes a cluster, whatever it runs.
+type Site struct {
+	Link Link
+	// Lost means that the cluster is offline, or has only just returned.
+	Lost         bool
+	Environments []string
+}
+
+// Situation is the input of Decide and Preview, with the revisions and plans that it was read from.
+type Situation struct {
+	Policy   Policy
+	Clusters []Cluster
+	// Update is the newest revision. If its number is not the deployment's yet, it is still to be stored.
+	Update model.Revision
+	// Good is the good revision, or nil. GoodPlan is its plan, or nil if it has none on these places. It is
+	// the Subject's Plan if the update is the good revision.
+	Good     *model.Revision
+	GoodPlan *plan.Plan
+	// Restored is the document that a rollback stores. It is set with FallbackRestore.
+	Restored *model.Deployment
+}
+
+// Read finds a deployment's two revisions, and what each selected cluster has of them.
+func Read(s Subject) Situation {
+	d := s.Deployment
+	var found Situation
+	update := Update{Generation: d.Generation, Revision: d.Revision, Unplanned: s.Plan == nil}
+	if s.Plan != nil {
+		found.Update, update.Rollback = s.History.updateOf(d, s.Plan)
+		if update.Revision = found.Update.Revision; update.Revision != d.Revision {
+			s.History = append(slices.Clip(s.History), found.Update)
+		}
+	}
+	noGood := s.findGood(&found)
+	if found.Good != nil {
+		update.Good = found.Good.Revision
+	}
+	if s.Plan != nil {
+		s.describe(&update, &found)
+	}
+	found.Policy = NewPolicy(d, update, s.Defaults)
+	found.Clusters = s.clusters(&found, noGood)
+	return found
+}
+
+// findGood sets Good and GoodPlan. If the good revision has no plan, it returns why.
+func (s *Subject) findGood(found *Situation) (noPlan Hold) {
+	if found.Good = s.History.Good(); found.Good == nil {
+		return Hold{}
+	}
+	if s.Plan != nil && found.Good.Revision == found.Update.Revision {
+		found.GoodPlan = s.Plan
+		return Hold{}
+	}
+	good, known := plan.Complete(*found.Good, s.Deployment.Project, plan.KnownClasses(s.History, s.Package)...)
+	if found.Good = &good; !known {
+		return Hold{model.CauseGoodUnplanned, unknownClassText(good.Revision), UntilUserActs}
+	}
+	made, err := s.PlanGood(good)
+	if err != nil {
+		return Hold{model.CauseGoodUnplanned, fmt.Sprintf("revision %d can't run there: %v", good.Revision, err), UntilUserActs}
+	}
+	found.GoodPlan = &made
+	return Hold{}
+}
+
+func unknownClassText(revision uint64) string {
+	return fmt.Sprintf("release 0.9 did not store the class of revision %d, so apply the former package to go back to it", revision)
+}
+
+// describe completes the description of an update that has a plan.
+func (s *Subject) describe(update *Update, found *Situation) {
+	d, good, status := s.Deployment, found.Good, s.Deployment.RolloutStatus
+	update.Unknown, update.HeldElsewhere = s.Plan.Missing(), s.Plan.HoldsElsewhere()
+	isGood := update.Good == update.Revision
+	update.Passed = isGood && (good.Generation == d.Generation || sameSpec(good.Deployment, Document(*d, s.Plan)))
+	returned := status != nil && status.Revision == update.Revision && status.Phase == model.RolloutComplete
+	update.Rollback = update.Rollback && update.Passed && !returned
+	// The first revision needs no approval, because it replaces nothing.
+	hasCanaries := len(d.Rollout.Canaries()) > 0 && update.Revision > 1
+	update.Unapproved = hasCanaries && !isGood && d.Rollout.Approved != found.Update.Approval()
+	switch {
+	case good == nil:
+	case update.Passed:
+		update.Fallback = FallbackSame
+	default:
+		s.findFallback(update, found, isGood)
+	}
+}
+
+// findFallback finds out what a rollback would do. It writes no document that would mix the good revision's
+// functions with another class.
+func (s *Subject) findFallback(update *Update, found *Situation, isGood bool) {
+	now, good := Document(*s.Deployment, s.Plan), found.Good
+	sameClass := isGood || good.Runs(s.Plan.ClassSpec)
+	if sameClass && sameSpec(good.Deployment, now) {
+		update.Fallback = FallbackSame
+		return
+	}
+	var hindrance string
+	if good.Class == nil {
+		hindrance = unknownClassText(good.Revision)
+	} else if s.CanPinClass != nil && s.CanPinClass() != nil {
+		hindrance = fmt.Sprintf("the clusters return to revision %d, but the deployment can keep its class only when all nodes run release 0.10", good.Revision)
+	}
+	if hindrance != "" && !sameClass {
+		update.Fallback, update.Hindrance = FallbackHindered, hindrance
+		return
+	}
+	update.Fallback, found.Restored = FallbackRestore, new(good.Restore(&now, hindrance == ""))
+}

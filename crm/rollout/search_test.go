@@ -1,0 +1,178 @@
+package rollout
+
+import (
+	"cmp"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// mostStates limits the search of one policy, by the number of disturbances. A change that needs more has
+// added an idea to the rollout, or a timestamp to the model.
+var mostStates = map[int]int{0: 1e9, 1: 1e9, 2: 1e9, 3: 1e9}
+
+var (
+	ping      = &model.RolloutCheck{Method: "ping"}
+	scenarios = map[string]scenario{
+		"all at once":          {},
+		"waves":                {rollout: model.Rollout{Wave: share("1")}},
+		"continue":             {rollout: model.Rollout{Wave: share("2"), OnFailure: model.OnFailureContinue}},
+		"check, roll back":     {rollout: model.Rollout{Wave: share("1"), Check: ping, OnFailure: model.OnFailureRollback}},
+		"soak, one offline":    {rollout: model.Rollout{Soak: length("1m"), MaxOffline: share("1"), OnFailure: model.OnFailureRollback}},
+		"canary":               {rollout: model.Rollout{Canary: &[]string{"a"}}},
+		"everywhere with all":  {rollout: model.Rollout{Canary: &[]string{"a"}, Soak: length("1m"), Check: ping, OnFailure: model.OnFailureRollback}, everywhere: true},
+		"beside a node of 0.9": {rollout: model.Rollout{Wave: share("1"), OnFailure: model.OnFailureRollback}, everywhere: true, oldNode: true},
+	}
+)
+
+// Fault: Two applies of good, bad or held versions, an undo, a pause and some disturbances meet in any order.
+// Expected: The rules R1 to R8 of DESIGN.md hold in every state of three clusters.
+//
+// The race detector would make the search ten times slower, so the gate and make faults run it a second time,
+// with OPRC_DISTURBANCES=2 and 3.
+func TestAllCasesOfASmallFleet(t *testing.T) {
+	t.Parallel()
+	disturbances, err := strconv.Atoi(cmp.Or(os.Getenv("OPRC_DISTURBANCES"), "0"))
+	if err != nil || mostStates[disturbances] == 0 {
+		t.Fatal("OPRC_DISTURBANCES must be a number from 0 to 3")
+	}
+	for name, sc := range scenarios {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			t.Logf("%d states", sc.search(t, disturbances))
+		})
+	}
+}
+
+// visit is a state, and the event that first led to it.
+type visit struct {
+	state
+	from  int
+	event string
+}
+
+// search visits all states breadth first, so the history that it prints for a broken rule is a shortest one.
+func (sc *scenario) search(t *testing.T, disturbances int) (states int) {
+	t.Helper()
+	first := firstState(uint8(disturbances))
+	visits, seen, settles := []visit{{state: first, from: -1}}, reached{}, map[state]bool{}
+	for at := 0; at < len(visits); at++ {
+		sc.events(visits[at].state, func(event string, after state) {
+			next := after
+			broken := sc.reconcile(&next).broken
+			if broken == "" && seen.add(next) {
+				visits = append(visits, visit{next, at, event})
+				broken = sc.judgeEnd(next, settles)
+				if after.newest > visits[at].newest && after.update().quality == works {
+					broken = cmp.Or(broken, sc.judgePreview(after))
+				}
+			}
+			if broken != "" {
+				t.Fatalf("%s\nafter: %s; %s\nstate: %+v", broken, history(visits, at), event, next)
+			}
+		})
+		if len(visits) > mostStates[disturbances] {
+			t.Fatalf("there are more than %d states", mostStates[disturbances])
+		}
+	}
+	return len(visits)
+}
+
+// reached holds the allowances with which each state was reached.
+type reached map[state][]allowance
+
+// add reports whether a state is new. It is not if it was reached with at least as many events left.
+func (r reached) add(s state) bool {
+	left := s.left
+	s.left = allowance{}
+	covers := func(a allowance) bool {
+		ofUser := a.applies >= left.applies && a.undos >= left.undos && a.pauses >= left.pauses
+		return ofUser && a.disturbances >= left.disturbances
+	}
+	if slices.ContainsFunc(r[s], covers) {
+		return false
+	}
+	r[s] = append(r[s], left)
+	return true
+}
+
+func history(visits []visit, at int) string {
+	var events []string
+	for ; at > 0; at = visits[at].from {
+		events = append(events, visits[at].event)
+	}
+	slices.Reverse(events)
+	return strings.Join(append([]string{"revision 1 runs"}, events...), "; ")
+}
+
+// events calls next with each event that can happen in a state, and the state after it.
+func (sc *scenario) events(s state, next func(event string, after state)) {
+	try := func(possible bool, event string, change func(*state)) {
+		if after := s; possible {
+			change(&after)
+			next(event, after)
+		}
+	}
+	sc.ownEvents(s, try)
+	sc.userEvents(s, try)
+	sc.disturbances(s, func(possible bool, event string, change func(*state)) {
+		try(possible && s.left.disturbances > 0, event, func(s *state) { s.left.disturbances--; change(s) })
+	})
+}
+
+// offer offers an event to the search, if it is possible.
+type offer func(possible bool, event string, change func(*state))
+
+// ownEvents are those of units, checks and time. Time passes only when nothing else is on its way.
+func (sc *scenario) ownEvents(s state, try offer) {
+	rest := s
+	o, busy := sc.reconcile(&rest), false
+	for at, i := range o.at {
+		unchecked := o.Steps[at].Checks && !s.sites[i].okay && !s.sites[i].checkFails
+		busy = busy || s.canStart(i) || unchecked
+		try(s.canStart(i), "the unit in "+siteNames[i]+" starts", func(s *state) { sc.start(s, i) })
+		try(unchecked, "the check calls "+siteNames[i], func(s *state) { s.check(i) })
+		try(s.sites[i].offline, siteNames[i]+" returns", func(s *state) { s.sites[i].offline = false })
+	}
+	try(!busy && o.Again > 0, "time passes", func(s *state) { s.wait(o.Again) })
+}
+
+func (sc *scenario) userEvents(s state, try offer) {
+	for q, word := range []string{works: "good", bad: "bad", losesObjects: "held"} {
+		try(s.left.applies > 0, "apply a "+word+" version", func(s *state) { s.left.applies--; s.apply(quality(q)) })
+	}
+	try(s.left.undos > 0 && s.undoTarget() > 0 && !sc.oldNode, "undo", func(s *state) { s.left.undos--; s.rollBack(s.undoTarget()) })
+	try(s.left.pauses > 0, "pause", func(s *state) { s.left.pauses--; s.paused = true; s.edit() })
+	try(s.paused, "resume", func(s *state) { s.paused = false; s.edit() })
+	try(s.status.reason.NeedsApproval(), "approve", func(s *state) { s.approved = true; s.edit() })
+}
+
+func (sc *scenario) disturbances(s state, try offer) {
+	selected := len(s.sites)
+	for _, u := range s.sites {
+		if u.drained {
+			selected--
+		}
+	}
+	for i, u := range s.sites {
+		name, answers := siteNames[i], !u.drained && !u.offline
+		try(answers, name+" goes offline", func(s *state) { s.sites[i].offline = true })
+		try(answers && u.serves, name+" loses its unit", func(s *state) {
+			u := &s.sites[i]
+			u.state, u.pending, u.serves, u.okay, u.aged = Starting, true, false, false, false
+		})
+		try(answers && selected > 1, name+" is drained", func(s *state) { s.sites[i] = site{drained: true} })
+		try(u.drained, name+" joins", func(s *state) { s.sites[i] = site{untried: sc.everywhere} })
+	}
+	try(s.status.phase == model.RolloutProgressing, "the leader changes", func(s *state) {
+		s.stalled = 0
+		s.forgetChecks()
+		for i := range s.sites {
+			s.sites[i].aged = false
+		}
+	})
+}

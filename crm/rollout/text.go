@@ -1,0 +1,144 @@
+package rollout
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// mostReasons limits the reasons in one message.
+const mostReasons = 3
+
+func waitsFor(clusters fleet, unknown []string) string {
+	var parts []string
+	if len(clusters) > 0 {
+		parts = append(parts, "waiting for "+model.NameList(slices.Sorted(slices.Values(clusters.names()))))
+	}
+	if len(unknown) > 0 {
+		parts = append(parts, "not registered: "+model.NameList(unknown))
+	}
+	return strings.Join(parts, "; ")
+}
+
+func behindText(behind fleet) string {
+	if len(behind) == 0 {
+		return ""
+	}
+	return "behind, and catching up once online: " + behind.String()
+}
+
+// Held is a notable hold, with the clusters that have it.
+type Held struct {
+	Hold
+	Clusters []string
+}
+
+func (h Held) String() string {
+	return fmt.Sprintf("held in %s: %s", model.NameList(h.Clusters), h.Text)
+}
+
+// held returns the first notable holds, except those of one cause.
+func (r *round) held(except model.RolloutCause) (all []Held) {
+	for i, step := range r.steps {
+		hold := step.Hold()
+		if !hold.IsNotable() || hold.Cause == except {
+			continue
+		}
+		if at := slices.IndexFunc(all, func(h Held) bool { return h.Hold == hold }); at >= 0 {
+			all[at].Clusters = append(all[at].Clusters, r.all[i].Name)
+		} else if len(all) < mostReasons {
+			all = append(all, Held{hold, []string{r.all[i].Name}})
+		}
+	}
+	return all
+}
+
+// waitsText lists the notable holds, except those of the cause that the message describes.
+func (r *round) waitsText(said model.RolloutCause) string {
+	var texts []string
+	for _, held := range r.held(said) {
+		texts = append(texts, held.String())
+	}
+	return strings.Join(texts, "; ")
+}
+
+// soakText says which clusters have changed, which come next, and when.
+func (r *round) soakText() string {
+	text := "changed: " + r.all.where(func(c *Cluster) bool { return c.runsUpdate() && (c.Revision == r.Revision || c.InWave) }).String()
+	if r.wave.soakLeft > 0 {
+		text += fmt.Sprintf("; soaking for %s, until %s at the earliest", Span(r.Soak.Value()), r.wave.soakEnds.UTC().Format(time.RFC3339))
+	}
+	if r.Check != nil {
+		text += "; checking method " + r.Check.Method
+	}
+	var next fleet
+	for _, i := range r.order {
+		if r.steps[i].Wait.Cause == model.CauseWave && len(next) < r.pace.size {
+			next = append(next, r.all[i])
+		}
+	}
+	switch {
+	case len(next) > 0:
+		text += "; next: " + next.String()
+	case r.needsApproval:
+		text += "; next: an approval"
+	}
+	return text
+}
+
+// withReasons appends to a text why units are not running, if known. It omits duplicates.
+func withReasons(text string, clusters fleet) string {
+	var known, texts []string
+	for _, c := range clusters {
+		why, quoted := c.why()
+		if why == "" || slices.Contains(known, why) || len(texts) == mostReasons {
+			continue
+		}
+		known = append(known, why)
+		switch {
+		case quoted:
+			why = c.Name + " says " + why
+		case len(clusters) > 1:
+			why = c.Name + ": " + why
+		}
+		texts = append(texts, why)
+	}
+	if len(texts) == 0 {
+		return text
+	}
+	return text + ": " + strings.Join(texts, "; ")
+}
+
+// why returns why the update's unit is not running, if known, and whether the text comes from the cluster.
+func (c *Cluster) why() (text string, quoted bool) {
+	var unit model.UnitStatus
+	if c.Unit != nil && c.Has == HasUpdate {
+		unit = *c.Unit
+	}
+	switch {
+	case unit.LastError != "":
+		return unit.LastError, false
+	case c.offline():
+		return "the cluster is offline", false
+	case unit.Phase == model.UnitRunning:
+		return "the old version still answers", false
+	case c.Heard != "":
+		return c.Heard, true
+	}
+	return unit.Message, unit.Phase == model.UnitDeploying || unit.Phase == model.UnitDown
+}
+
+// Span formats a duration without the parts that are zero: 10m, not 10m0s.
+func Span(d time.Duration) string {
+	text := d.String()
+	if strings.HasSuffix(text, "m0s") {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if strings.HasSuffix(text, "h0m") {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return text
+}

@@ -1,0 +1,121 @@
+package rollout
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// The units of the current wave have the mark InWave. It is written with the change itself, so no crash can
+// separate the two, and it is removed only when the wave has passed its soak and check.
+
+// wave is how far the current wave has come.
+type wave struct {
+	// blockers are the clusters whose unit must run before the wave can pass.
+	blockers fleet
+	// soaked means that all units have run for their soak. passed means that the check has succeeded too, so
+	// the next wave may start. done means that the rollout need not wait for this wave: it has passed, or it
+	// is the last one and has no check.
+	soaked, passed, done bool
+	// soakLeft is the rest of the soak. soakEnds is its end by the recorded times, for display.
+	soakLeft time.Duration
+	soakEnds time.Time
+	// trouble says what is wrong with the check, if anything, and reason is the kind of trouble.
+	trouble string
+	reason  model.RolloutReason
+}
+
+// isTested reports whether a cluster runs the update, and is in the current wave.
+func isTested(c *Cluster) bool { return c.InWave && c.runsUpdate() && c.online() }
+
+func (r *round) judgeWave() wave {
+	w := wave{blockers: r.members.where(r.blocks)}
+	soak, tested := r.Soak.Value(), r.members.where(isTested)
+	for _, c := range tested {
+		w.soakLeft = max(w.soakLeft, soak-c.For)
+		if c.Unit != nil && c.Unit.LastTransitionTime.Add(soak).After(w.soakEnds) {
+			w.soakEnds = c.Unit.LastTransitionTime.Add(soak)
+		}
+	}
+	w.soaked = len(w.blockers) == 0 && w.soakLeft == 0
+	if r.Check == nil {
+		w.passed, w.done = w.soaked, w.soaked || len(w.blockers) == 0 && r.isLastWave()
+		return w
+	}
+	w.passed = w.soaked && !tested.any(func(c *Cluster) bool { return !c.Check.Okay || c.Check.Busy })
+	w.done = w.passed
+	w.reason, w.trouble = r.checkTrouble()
+	return w
+}
+
+// isLastWave reports whether no cluster that answers has yet to get the update.
+func (r *round) isLastWave() bool { return !r.needsApproval && !r.members.any((*Cluster).waits) }
+
+// blocks reports whether a cluster's unit must run before the next wave starts.
+func (r *round) blocks(c *Cluster) bool {
+	switch {
+	case c.offline():
+		return c.lost() && !r.absence.excused // it keeps its place, because the update may have killed it
+	case !c.changing():
+		return false
+	case r.continues() && (c.State == Refused || r.isLate()):
+		return false
+	}
+	return !r.Rollback || c.Revision == r.Revision // else the rollback has not changed it
+}
+
+// isLate reports whether the units that don't run yet have had their time.
+func (r *round) isLate() bool {
+	asked := r.was(model.RolloutPaused) && r.previous.Reason.NeedsApproval()
+	return asked || r.staysFailed() || r.stalled(model.RolloutChanging) >= r.Deadline
+}
+
+// checkTrouble returns the worst result of the check in the current wave, or "" if all is well. The
+// text has nothing of the method's answer, because viewers read it.
+func (r *round) checkTrouble() (reason model.RolloutReason, text string) {
+	worst, unreached := &Cluster{}, &Cluster{}
+	for _, c := range r.members {
+		counts := c.online() || c.Check.Failures >= model.CheckFailures
+		switch {
+		case !c.InWave:
+		case counts && c.Check.Failures > worst.Check.Failures:
+			worst = c
+		case isTested(c) && c.Check.Unreached != "" && unreached.Name == "":
+			unreached = c
+		}
+	}
+	method, failed := r.Check.Method, worst.Check
+	switch {
+	case failed.Failures >= model.CheckFailures:
+		return model.RolloutCheckFailed, fmt.Sprintf("the check failed in %s: method %s %s, %d times in a row; the call was %s",
+			worst.Name, method, failed.Outcome, model.CheckFailures, failed.Command)
+	case failed.Failures > 0 && failed.Unreached == "":
+		return model.RolloutFailing, fmt.Sprintf("the check is failing in %s: method %s %s (%d of %d failures)", worst.Name, method, failed.Outcome, failed.Failures, model.CheckFailures)
+	case failed.Failures > 0:
+		unreached = worst
+	case unreached.Name == "":
+		return "", ""
+	}
+	return model.RolloutCheckUnreachable, fmt.Sprintf("the check can't call method %s in %s: %s; the rollout waits until a call succeeds, or rollout.check is removed",
+		method, unreached.Name, unreached.Check.Unreached)
+}
+
+// callsCheck reports whether the check is to be called in a cluster. It is repeated throughout the soak.
+func (r *round) callsCheck(c *Cluster) bool {
+	needed := !r.wave.soaked || !c.Check.Okay
+	return r.Check != nil && isTested(c) && needed && r.isActive()
+}
+
+// staysInWave reports whether a cluster's unit of the update belongs to the current wave after a step.
+func (r *round) staysInWave(c *Cluster, step Step) bool {
+	switch {
+	case !r.tests(), !r.open, r.completes, step.Due != DueUpdate:
+		return false
+	case step.Begins != 0:
+		return true
+	case !c.runsUpdate():
+		return c.InWave || c.online() // a unit that stops must pass again
+	}
+	return c.InWave && (c.offline() || !r.wave.passed || r.needsResume())
+}
