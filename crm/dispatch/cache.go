@@ -293,7 +293,7 @@ func (r *run) inherit(t *unitCache, was, unit model.UnitStatus, now time.Time) {
 		// Wait no longer than our own backoff, whatever the previous leader's clock said.
 		t.failures = int(unit.Attempts)
 		latest := r.growing(max(1, t.failures))
-		if isRefused(unit) {
+		if plan.IsRefused(unit) {
 			latest = r.cfg.RefusedRetryInterval
 		}
 		t.due = now.Add(min(unit.NextRetryAt.Sub(r.now()), latest))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -51,7 +52,7 @@ type unitCall struct {
 // each call must already be recorded.
 func (r *run) dispatch(ctx context.Context, in input, units []model.UnitStatus) (again time.Duration) {
 	wanted := map[storage.UnitRef]model.DeploymentUnit{}
-	for _, unit := range in.desired.plan.Units {
+	for _, unit := range in.desired.dueUnits() {
 		wanted[storage.UnitRef{Cluster: unit.TargetCluster, Unit: unit.ID}] = unit
 	}
 	calls, again := r.due(ctx, in, wanted, units)
@@ -115,7 +116,7 @@ func (r *run) due(ctx context.Context, in input, wanted map[storage.UnitRef]mode
 		t.busy, t.leaves = true, leaves
 		next := unitCall{
 			key: d.Key, call: call, record: record, unit: unit, cache: t, from: r.origin(d, call, record, t.confirmed),
-			late: isLate(d, now), first: len(unitsIn(units, record.Cluster)) == 1, note: noteFor(d, record),
+			late: isLate(d, now), first: len(plan.UnitsIn(units, record.Cluster)) == 1, note: noteFor(d, record),
 			claimUsed: claimUsed(units, record),
 			modules:   unit.HasModules() && r.capabilitiesOf(record.Cluster).Platform, replaceGrid: call == callStatus && r.replacementDue(t, record, now),
 			verdictIsOld: t.verdictAge(record.Modules, now) >= patientPolls*r.cfg.SettledPollInterval,
@@ -129,11 +130,11 @@ func (r *run) due(ctx context.Context, in input, wanted map[storage.UnitRef]mode
 			next.successors = successors
 		}
 		if call == callDelete && record.GridPod != "" {
-			next.replacement = in.desired.plan.UnitIn(record.Cluster)
+			next.replacement = in.desired.planIn(record.Cluster).UnitIn(record.Cluster)
 			next.leavesClaim = (next.replacement == nil || record.Untried) && d.SiteSelection != "" && servedOnVolume(record) && t.polls == 0
 		}
 		if call == callDeploy && r.capabilitiesOf(record.Cluster).Platform {
-			next.unit = in.desired.plan.AsDeployed(unit)
+			next.unit = in.desired.planIn(record.Cluster).AsDeployed(unit)
 		}
 		if t.hints.resting = false; r.capabilitiesOf(record.Cluster).Seen() {
 			r.expectHints(ctx, next)

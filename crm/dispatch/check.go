@@ -11,33 +11,21 @@ import (
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
 )
 
 // The results of a check are only in the leader's memory. A new leader has none, so it calls again.
 
-// checkResult sums up the calls of a check to one unit.
-type checkResult struct {
-	// okay means that the last call succeeded. busy means that a call is queued or in flight.
-	okay, busy bool
-	// failures counts the calls that failed since the last success, and outcome says how the last of
-	// them did. partition is the one that was called.
-	failures  int
-	outcome   string
-	partition uint32
-	// unreached is why the last call did not reach the method, or "" if it did.
-	unreached string
-}
-
 // unitCheck is the in-memory state of the check of one unit. It is guarded by run.mu.
 type unitCheck struct {
-	checkResult
+	rollout.Check
 	// generation and content identify what was checked. A resume makes a new generation, and so
 	// repeats the check.
 	generation uint64
 	content    string
-	// began is when the unit's phase began that okay is about.
+	// began is when the unit's phase began that Okay is about.
 	began time.Time
 	// due is the time of the next call.
 	due time.Time
@@ -50,7 +38,7 @@ func (t *unitCache) checkOf(generation uint64, unit model.UnitStatus) *unitCheck
 		t.check = &unitCheck{generation: generation, content: unit.Content()}
 	}
 	if !t.check.began.Equal(unit.LastTransitionTime) {
-		t.check.began, t.check.okay = unit.LastTransitionTime, false
+		t.check.began, t.check.Okay = unit.LastTransitionTime, false
 	}
 	return t.check
 }
@@ -62,10 +50,10 @@ func (r *run) callChecks(ctx context.Context, in input, d decision) (again time.
 		r.mu.Lock()
 		state := r.cacheOf(deployment.Key).units[refOf(unit)].checkOf(deployment.Generation, unit)
 		wait := time.Until(state.due)
-		starts := !state.busy && wait <= 0 && state.failures < model.CheckFailures
+		starts := !state.Busy && wait <= 0 && state.Failures < model.CheckFailures
 		if starts {
-			state.busy = true
-		} else if !state.busy {
+			state.Busy = true
+		} else if !state.Busy {
 			again = sooner(again, max(wait, 0))
 		}
 		r.mu.Unlock()
@@ -86,16 +74,16 @@ func (r *run) check(ctx context.Context, check model.RolloutCheck, unit model.Un
 	outcome, partition, err := r.invoke(ctx, check, unit)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	state.busy, state.due = false, next
-	state.okay = err == nil && outcome == "" && state.began.Equal(unit.LastTransitionTime)
+	state.Busy, state.due = false, next
+	state.Okay = err == nil && outcome == "" && state.began.Equal(unit.LastTransitionTime)
 	switch {
 	case err != nil:
 		// The first cause stays, because a text that changes would be written after each call.
-		state.unreached = cmp.Or(state.unreached, causeText(err))
+		state.Unreached = cmp.Or(state.Unreached, causeText(err))
 	case outcome != "":
-		state.failures, state.outcome, state.partition, state.unreached = state.failures+1, outcome, partition, ""
+		state.Failures, state.Outcome, state.Command, state.Unreached = state.Failures+1, outcome, invokeCommand(unit.DeploymentKey, unit.Cluster, check, partition), ""
 	default:
-		state.failures, state.unreached = 0, ""
+		state.Failures, state.Unreached = 0, ""
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -38,13 +39,13 @@ func (s seenRollout) of(status model.RolloutStatus) bool {
 
 // insight is what a run knows about a deployment in addition to the records. Decisions use it.
 type insight struct {
-	// stood is how long the rollout has made no progress.
-	stood time.Duration
+	// stalled is how long the rollout has made no progress.
+	stalled time.Duration
 	// ran is how long each unit has been in its phase. It is set only if the deployment has a rollout
 	// section, or clusters are behind.
 	ran map[storage.UnitRef]time.Duration
 	// checks holds the results of the rollout's check.
-	checks map[storage.UnitRef]checkResult
+	checks map[storage.UnitRef]rollout.Check
 	// heard holds the clusters' latest messages about units that are not running. It is set only
 	// during a rollout.
 	heard map[storage.UnitRef]string
@@ -66,16 +67,16 @@ func (r *run) insight(d model.Deployment, units []model.UnitStatus) insight {
 		known.replicated, known.missing = k.replication.found, k.replication.missing
 	}
 	if !k.rollout.seen.IsZero() {
-		known.stood, known.heard = now.Sub(k.rollout.seen), k.heard()
+		known.stalled, known.heard = now.Sub(k.rollout.seen), k.heard()
 	}
 	if d.Rollout == nil && d.RolloutStatus.BehindClusters() == nil {
 		return known
 	}
-	known.ran, known.checks = map[storage.UnitRef]time.Duration{}, map[storage.UnitRef]checkResult{}
+	known.ran, known.checks = map[storage.UnitRef]time.Duration{}, map[storage.UnitRef]rollout.Check{}
 	for _, unit := range units {
 		known.ran[refOf(unit)] = now.Sub(r.firstSeen(k, d.Key, unit, now).seen)
 		if t, exists := k.units[refOf(unit)]; exists && t.check != nil {
-			known.checks[refOf(unit)] = t.checkOf(d.Generation, unit).checkResult
+			known.checks[refOf(unit)] = t.checkOf(d.Generation, unit).Check
 		}
 	}
 	return known

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/rollout"
+
 	"github.com/oprc/oprc-pm/crm"
 )
 
@@ -89,6 +91,10 @@ func DefaultConfig() Config {
 		CheckInterval:        10 * time.Second,
 		CheckTimeout:         10 * time.Second,
 	}
+}
+
+func (c Config) rolloutDefaults() rollout.Defaults {
+	return rollout.Defaults{Deadline: c.ProgressDeadline, RollbackOnPartial: c.RollbackOnPartial}
 }
 
 // Validate returns all problems, joined.

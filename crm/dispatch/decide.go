@@ -1,16 +1,17 @@
 package dispatch
 
 import (
-	"reflect"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
 // decision is what is to be done about a deployment.
 type decision struct {
+	// desired is the input's, with the revision that each cluster is due.
+	desired desiredState
 	// units are the records to store before any call is made.
 	units []model.UnitStatus
 	// observed is what the deployment reports.
@@ -28,71 +29,43 @@ type decision struct {
 	returnTo *model.Deployment
 	// again is the time until the decision may change without an outside event; 0 means never.
 	again time.Duration
-	// asksRevisions means that the revisions must be read before deciding.
-	asksRevisions bool
 }
 
 // decide works out what is to be done. It is pure.
-func decide(in input, h revisionHistory) decision {
+func decide(in input) decision {
 	switch {
 	case in.desired.deleting:
 		return in.decideDeletion()
 	case in.desired.unplanned:
 		return in.decideWithoutPlan()
 	}
-	if s := in.stored; !h.loaded && s.deployment.Revision > 0 && (s.revision == nil || !s.revision.IsPlannedAs(in.desired.plan.Template, in.desired.plan.ClassSpec) || mayReturn(s.deployment)) {
-		return decision{asksRevisions: true}
+	old := in.stored.deployment
+	places, moves := settlePlaces(old.PlacedOn, in.desired.plan.Placed, in.units)
+	roll := in.roll(places)
+	if in.desired.plan.DropsSites {
+		places = old.PlacedOn // the previous file must find its volume again
 	}
-	revision, isNew := nextRevision(in.stored, in.desired.plan, h, in.now)
-	rollback, target := rollbackTargetOf(in.stored, in.desired.plan, h, in.canPinClass)
-	places, moves := settlePlaces(in.stored.deployment.PlacedOn, in.desired.plan.Placed, in.units)
-	roll := in.rollout(revision, rollback, places, h.returnsToGood(in.stored.deployment, in.desired.plan, revision.Revision))
-	var p progress
-	if in.desired.plan.Everywhere() {
-		p = in.advanceSites(roll, revision.GoodSince != nil)
-		if in.desired.plan.HoldsAll() {
-			places = in.stored.deployment.PlacedOn // the previous file must find its volume again
+	in.desired = roll.assign(in.desired, places)
+	d := decision{desired: in.desired, again: roll.Again, name: roll.Policy.Name, revision: in.revisionToStore(roll)}
+	step := in.step(roll, places)
+	if roll.Status.Phase == model.RolloutRolledBack {
+		step.hold, step.withdraw = roll.Status.Return, !roll.Status.Return
+		if sameRollout(old.RolloutStatus, &roll.Status) {
+			d.returnTo = roll.Restored // the decision to roll back is already recorded
 		}
-	} else {
-		p = roll.advance()
 	}
-	rolledBack := p.status.Phase == model.RolloutRolledBack
-	if p.asksRollbackTarget || rolledBack && rollback == rollbackUnknown {
-		return decision{asksRevisions: true}
-	}
-	d := decision{again: p.again, name: roll.name}
-	d.units = diff(desiredStep{
-		desiredState: in.desired, start: p.start, places: places, known: in.known, open: in.open, revision: revision.Revision, capabilities: in.capabilities,
-		hold: rolledBack && rollback.isEarlier(), withdraw: rolledBack && !rollback.isEarlier(),
-	}, in.units, in.now)
-	roll.markWave(p, in.desired, d.units)
-	markLeaving(in.desired.plan.Leaving, d.units)
-	if in.desired.plan.Everywhere() {
-		in.markUntried(d.units)
-	}
-	if !rolledBack {
-		d.checks = p.calls
-	}
-	if rolledBack && roll.carried(model.RolloutRolledBack) {
-		d.returnTo = target // the decision to roll back is already recorded
-	}
-	if p.status.Phase == model.RolloutComplete {
-		var news bool
-		revision, news = proven(revision, in.stored, in.desired.plan, in.now)
-		isNew = isNew || news
-	}
-	if class := &in.desired.plan.ClassSpec; isNew || !reflect.DeepEqual(revision.Class, class) {
-		revision.Class = class // a revision of release 0.9 gets its class while the package still has it
-		d.revision = &revision
-	}
-	in.by = in.wantedBy(&revision)
-	d.observed = in.observe(view{records: d.units, places: places, progress: &p.status, revision: revision.Revision})
+	d.units = diff(step, in.units, in.now)
+	d.checks = roll.markWave(&in.desired.plan, d.units)
+	markLeaving(in.desired.leaving(), d.units)
+	in.markUntried(d.units)
+	in.by = in.wantedBy(&roll.Update)
+	d.observed = in.observe(view{records: d.units, places: places, progress: &roll.Status, revision: roll.Update.Revision, holds: roll.holds()})
 	d.events = in.planEvents(d, moves)
 	return d
 }
 
 func (in input) decideDeletion() decision {
-	d := decision{units: diff(desiredStep{desiredState: in.desired, known: in.known, open: in.open}, in.units, in.now)}
+	d := decision{desired: in.desired, units: diff(desiredStep{desiredState: in.desired, known: in.known, open: in.open}, in.units, in.now)}
 	if len(d.units) == 0 {
 		d.forget = true
 		in.by = in.stored.deployment.ChangedBy
@@ -104,53 +77,32 @@ func (in input) decideDeletion() decision {
 	return d
 }
 
+// decideWithoutPlan leaves the rollout as it is, but still gives the good revision to the clusters that need it.
 func (in input) decideWithoutPlan() decision {
 	old := in.stored.deployment
-	d := decision{units: diff(desiredStep{desiredState: in.desired, known: in.known, open: in.open}, in.units, in.now)}
+	var roll rolled
+	if in.desired.mayRepair() {
+		roll = in.roll(old.PlacedOn)
+		in.desired = roll.assign(in.desired, nil)
+	}
+	d := decision{desired: in.desired, again: roll.Again, units: diff(in.step(roll, old.PlacedOn), in.units, in.now)}
+	in.markUntried(d.units)
 	d.observed = in.observe(view{records: d.units, places: old.PlacedOn, progress: old.RolloutStatus, revision: old.Revision})
 	in.by = in.wantedBy(nil)
 	d.events = in.planEvents(d, nil)
 	return d
 }
 
-// rollout returns the current state of the deployment's rollout.
-func (in input) rollout(revision model.Revision, rollback rollbackTarget, placed []model.PlacedCluster, returning bool) rollout {
-	d := in.stored.deployment
-	r := rollout{
-		before: d.RolloutStatus, generation: d.Generation, revision: revision.Revision, name: nameOf(revision, d.PackageName),
-		clusters: clusterStates(in.desired, placed, in.units, in.open, func(cluster string) bool { return in.outage != nil && in.outage(cluster) != nil }), unknown: in.desired.plan.Missing(),
-		partial: in.cfg.RollbackOnPartial, deadline: in.cfg.ProgressDeadline, rollback: rollback,
-		stood: in.insight.stood, now: in.now, noAccess: in.desired.plan.NoAccess,
-		key: d.Key, returning: returning,
+// step returns the target of diff.
+func (in input) step(roll rolled, places []model.PlacedCluster) desiredStep {
+	s := desiredStep{
+		desiredState: in.desired, start: map[string]bool{}, places: places, known: in.known, open: in.open, capabilities: in.capabilities,
+		revision: roll.Policy.Revision, goodRevision: roll.Policy.Good,
 	}
-	if d.Rollout != nil {
-		r.spec = *d.Rollout
+	for i, step := range roll.Steps {
+		s.start[roll.Clusters[i].Name] = step.Due != rollout.DueNeither
 	}
-	if returning {
-		r.spec.Strategy = r.spec.Way()
-		r.spec.Soak, r.spec.Canary, r.spec.Check = nil, nil, nil
-	}
-	r.unapproved = plan.NeedsApproval(&r.spec, revision)
-	// Release 0.8 marked no units, so all that it has changed count as the current wave.
-	unmarked := r.before != nil && r.before.Reason == "" && r.before.Phase != model.RolloutComplete
-	for i := range r.clusters {
-		p := &r.clusters[i]
-		ref := refOf(p.unit)
-		p.ran, p.heard, p.check = in.insight.ran[ref], in.insight.heard[ref], in.insight.checks[ref]
-		p.inWave = p.inWave || unmarked && r.gated() && p.unit.Revision == r.revision
-		if in.site != nil {
-			offline, environments := in.site(p.cluster)
-			p.offline, p.canary = offline, r.unapproved && r.spec.IsCanary(p.cluster, environments)
-		}
-		p.untouched = p.offline && !r.wasSent(*p)
-		if in.openedShard(p.unit) {
-			r.opened, r.stood = true, 0
-		}
-	}
-	if d.RollbackOnPartial != nil {
-		r.partial = *d.RollbackOnPartial
-	}
-	return r
+	return s
 }
 
 // command returns the command to record, or nil if everything is already recorded.

@@ -14,11 +14,15 @@ import (
 type desiredState struct {
 	// deleting means that no unit should exist.
 	deleting bool
-	// unplanned means that there is no plan (planErr says why), so everything stays as it is. A
+	// unplanned means that the update has no plan (planErr says why), so nothing of it starts. A
 	// failed plan must not tear down running units.
 	unplanned bool
 	planErr   *plan.Error
-	plan      plan.Plan
+	// plan is the update's. good is that of the good revision, which governs the clusters in onGood.
+	// The rollout sets those two, if the revisions differ.
+	plan   plan.Plan
+	good   *plan.Plan
+	onGood map[string]bool
 	// avoided is the value to record as the deployment's AvoidedClusters.
 	avoided []model.AvoidedCluster
 	// left holds the new entries of avoided. stuck lists the clusters that the deployment was asked
@@ -33,6 +37,44 @@ type desiredState struct {
 // awaits reports whether planning is waiting for clusters to be probed.
 func (desired desiredState) awaits() bool {
 	return desired.planErr != nil && desired.planErr.Reason == ReasonAwaitingProbes
+}
+
+// mayRepair reports whether a deployment without a plan may still get its good revision. A package that is
+// disabled or gone starts nothing.
+func (desired desiredState) mayRepair() bool {
+	return desired.planErr.Reason != plan.ReasonPackageDisabled && desired.planErr.Reason != plan.ReasonPackageNotFound
+}
+
+// planIn returns the plan that governs the units of a cluster.
+func (desired *desiredState) planIn(cluster string) *plan.Plan {
+	if desired.onGood[cluster] {
+		return desired.good
+	}
+	return &desired.plan
+}
+
+// dueUnits returns the unit of each selected cluster, from the plan that governs it.
+func (desired desiredState) dueUnits() []model.DeploymentUnit {
+	if desired.good == nil {
+		return desired.plan.Units
+	}
+	units := slices.DeleteFunc(slices.Clone(desired.plan.Units), func(u model.DeploymentUnit) bool { return desired.onGood[u.TargetCluster] })
+	for _, unit := range desired.good.Units {
+		if desired.onGood[unit.TargetCluster] {
+			units = append(units, unit)
+		}
+	}
+	return units
+}
+
+// leaving returns the units that stay until others have their objects, by the plans that govern them.
+func (desired desiredState) leaving() []plan.Stake {
+	if desired.good == nil {
+		return desired.plan.Leaving
+	}
+	isOnGood := func(s plan.Stake) bool { return desired.onGood[s.Cluster] }
+	ofGood := slices.DeleteFunc(slices.Clone(desired.good.Leaving), func(s plan.Stake) bool { return !isOnGood(s) })
+	return append(slices.DeleteFunc(slices.Clone(desired.plan.Leaving), isOnGood), ofGood...)
 }
 
 // selected returns the clusters of the plan, in order.

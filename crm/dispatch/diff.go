@@ -18,14 +18,14 @@ type desiredStep struct {
 	hold bool
 	// withdraw means that the plan was abandoned. Its units are deleted, the other units stay.
 	withdraw bool
-	// start holds the clusters in which the desired unit may be created.
+	// start holds the clusters that are due a revision, whose unit may thus be created.
 	start map[string]bool
 	// places are the plan's places, each with the place that it replaces.
 	places []model.PlacedCluster
 	// known reports whether a cluster exists, and open whether it may be called.
 	known, open func(cluster string) bool
-	// revision is the revision of new units.
-	revision uint64
+	// revision and goodRevision are the numbers of the two plans.
+	revision, goodRevision uint64
 	// capabilities returns how a cluster's CRM handles units.
 	capabilities func(cluster string) plan.Capabilities
 }
@@ -41,17 +41,23 @@ type desiredStep struct {
 func diff(s desiredStep, have []model.UnitStatus, now time.Time) []model.UnitStatus {
 	next := make([]model.UnitStatus, 0, len(have)+len(s.plan.Units))
 	wanted, selected := s.wanted()
-	if !s.deleting && !s.unplanned && !s.hold && !s.withdraw {
-		for _, unit := range s.plan.Units {
-			ref := storage.UnitRef{Cluster: unit.TargetCluster, Unit: unit.ID}
-			if _, exists := findUnit(have, ref); !exists && s.start[unit.TargetCluster] && !s.crowded(have, unit.TargetCluster) {
-				next = append(next, s.newRecord(unit, now))
-			}
+	successors := map[string]string{}
+	for ref, unit := range wanted {
+		switch _, exists := findUnit(have, ref); {
+		case exists, !s.start[ref.Cluster], s.hold, s.withdraw:
+		case s.crowded(have, ref.Cluster):
+			successors[ref.Cluster] = unit.Content()
+		default:
+			next = append(next, s.newRecord(*unit, now))
 		}
 	}
 	kept := s.keptUnits(have, wanted, selected)
 	for _, record := range have {
-		next = append(next, s.move(record, wanted, selected, kept, now))
+		record = s.move(record, wanted, selected, kept, now)
+		if record.Successor = ""; record.Phase == model.UnitDeleting {
+			record.Successor = successors[record.Cluster]
+		}
+		next = append(next, record)
 	}
 	for i := range next {
 		next[i] = s.note(next[i])
@@ -63,18 +69,19 @@ func diff(s desiredStep, have []model.UnitStatus, now time.Time) []model.UnitSta
 // crowded reports whether a new unit must wait until the old units in a cluster are gone. Two data
 // grids of one collection in a cluster permanently confuse the platform's gateways.
 func (s desiredStep) crowded(have []model.UnitStatus, cluster string) bool {
-	return s.oneAtATime(have, cluster) && slices.ContainsFunc(unitsIn(have, cluster), func(u model.UnitStatus) bool { return u.Adoption == "" })
+	return s.oneAtATime(have, cluster) && slices.ContainsFunc(plan.UnitsIn(have, cluster), func(u model.UnitStatus) bool { return u.Adoption == "" })
 }
 
 // oneAtATime reports whether a cluster may have only one unit of the deployment, because its class
 // has or had state. Units that share a volume may overlap, since the volume accepts one pod at a
 // time.
 func (s desiredStep) oneAtATime(have []model.UnitStatus, cluster string) bool {
-	if !slices.ContainsFunc(unitsIn(have, cluster), func(u model.UnitStatus) bool { return !s.plan.TakesOver(&u) }) {
+	p := s.planIn(cluster)
+	if !slices.ContainsFunc(plan.UnitsIn(have, cluster), func(u model.UnitStatus) bool { return !p.TakesOver(&u) }) {
 		return false
 	}
 	return s.capabilitiesOf(cluster).Platform &&
-		(s.plan.Stateful || slices.ContainsFunc(unitsIn(have, cluster), func(u model.UnitStatus) bool { return u.Stateful }))
+		(p.Stateful || slices.ContainsFunc(plan.UnitsIn(have, cluster), func(u model.UnitStatus) bool { return u.Stateful }))
 }
 
 // capabilitiesOf returns how a cluster's CRM handles units.
@@ -85,11 +92,12 @@ func (s desiredStep) capabilitiesOf(cluster string) plan.Capabilities {
 	return s.capabilities(cluster)
 }
 
-// wanted returns the units and the clusters of the plan.
+// wanted returns the due units, and their clusters.
 func (s desiredStep) wanted() (units map[storage.UnitRef]*model.DeploymentUnit, clusters map[string]bool) {
 	units, clusters = map[storage.UnitRef]*model.DeploymentUnit{}, map[string]bool{}
-	for i := range s.plan.Units {
-		unit := &s.plan.Units[i]
+	due := s.dueUnits()
+	for i := range due {
+		unit := &due[i]
 		units[storage.UnitRef{Cluster: unit.TargetCluster, Unit: unit.ID}] = unit
 		clusters[unit.TargetCluster] = true
 	}
@@ -98,41 +106,41 @@ func (s desiredStep) wanted() (units map[storage.UnitRef]*model.DeploymentUnit, 
 
 // move computes the next state of one record.
 func (s desiredStep) move(record model.UnitStatus, wanted map[storage.UnitRef]*model.DeploymentUnit, selected map[string]bool, kept map[string]string, now time.Time) model.UnitStatus {
-	unit := wanted[refOf(record)]
+	unit, p := wanted[refOf(record)], s.planIn(record.Cluster)
 	isWanted := unit != nil
 	switch {
 	case s.deleting:
 		return enter(record, model.UnitDeleting, "deployment is deleted", now)
-	case s.unplanned, s.hold, record.Adoption != "":
+	case s.unplanned && !s.onGood[record.Cluster], s.hold, record.Adoption != "":
 		return record
 	case s.withdraw:
 		isWanted = isWanted && record.Content() == unit.Content()
-		if isWanted && record.Runs != "" && couldServe(record) {
+		if isWanted && record.Runs != "" && plan.CouldServe(record) {
 			return takeBack(record, now)
 		}
-		if (isWanted || !couldServe(record)) && !s.holdsObjects(record) {
+		if (isWanted || !plan.CouldServe(record)) && !s.holdsObjects(record) {
 			return enter(record, model.UnitDeleting, fmt.Sprintf("revision %d was given up", s.revision), now)
 		}
 		return record
 	case isWanted:
-		if stake, _ := s.plan.StakeIn(record.Cluster); (stake.Claim != "" || s.plan.HoldsAll()) && record.Phase == model.UnitDeleting {
+		if stake, _ := p.StakeIn(record.Cluster); (stake.Claim != "" || p.HoldsAll()) && record.Phase == model.UnitDeleting {
 			return record // its pod would compete for the volume
 		}
-		if record.Phase == model.UnitDeleting {
+		if record.Phase == model.UnitDeleting && s.start[record.Cluster] {
 			return enter(record, model.UnitPending, "wanted again", now)
 		}
 		return s.settle(record, *unit, now)
-	case record.Runs != "" && (isRefused(record) || couldServe(record) && s.plan.Spares(record.Cluster)):
+	case record.Runs != "" && (plan.IsRefused(record) || plan.CouldServe(record) && p.Spares(record.Cluster)):
 		// Without its change the unit is polled again, so it is seen to serve.
 		return s.move(takeBack(record, now), wanted, selected, kept, now)
-	case atStake(s.plan.Stakes, record), atStake(s.plan.Leaving, record):
+	case atStake(p.Stakes, record), atStake(p.Leaving, record):
 		record.Runs = "" // the change in progress is no longer wanted
 		return record
-	case slices.Contains(s.plan.UnknownEnvs, record.Cluster), kept[record.Cluster] == record.ID, !s.known(record.Cluster), s.plan.Spares(record.Cluster):
+	case slices.Contains(p.UnknownEnvs, record.Cluster), kept[record.Cluster] == record.ID, !s.known(record.Cluster), p.Spares(record.Cluster):
 		return record
 	case selected[record.Cluster]:
 		return enter(record, model.UnitDeleting, "replaced", now)
-	case s.plan.Everywhere() && s.plan.HoldsAll():
+	case p.Everywhere() && p.HoldsAll():
 		return record
 	}
 	for _, place := range s.places {
@@ -170,7 +178,7 @@ func (s desiredStep) keptUnits(have []model.UnitStatus, wanted map[storage.UnitR
 	best := map[string]model.UnitStatus{}
 	kept := map[string]string{}
 	for _, record := range have {
-		if wanted[refOf(record)] != nil || !needed[record.Cluster] || !couldServe(record) || record.Adoption != "" {
+		if wanted[refOf(record)] != nil || !needed[record.Cluster] || !plan.CouldServe(record) || record.Adoption != "" {
 			continue
 		}
 		if other, exists := best[record.Cluster]; !exists || betterOld(record, other) {

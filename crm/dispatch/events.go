@@ -131,9 +131,9 @@ func (in input) unitEvents(d decision) []model.Event {
 		}
 		var reason, message string
 		switch {
-		case isRefused(unit) && !isRefused(old):
+		case plan.IsRefused(unit) && !plan.IsRefused(old):
 			reason, message = "UnitRefused", unit.LastError
-		case couldServe(old) && unit.Phase == model.UnitPending:
+		case plan.CouldServe(old) && unit.Phase == model.UnitPending:
 			reason, message = "UnitLost", "the cluster no longer knows the unit, which is deployed again"
 		case old.Phase == model.UnitRunning && unit.Phase == model.UnitDown:
 			reason, message = "UnitDown", unit.Message
@@ -171,7 +171,7 @@ func (in input) rolloutEvents(now *model.RolloutStatus, name string) []model.Eve
 	case !newReason:
 	case now.Reason == model.RolloutAwaitingApproval:
 		add(model.EventNormal, string(now.Reason), "%s: %s; to approve it, run %s", name, now.Message, fmt.Sprintf("oprc-pm rollout resume %s --revision %d", shell.Quote(in.stored.deployment.Key), now.Revision))
-	case now.Reason == model.RolloutNoCanary, now.Reason == model.RolloutClustersLost, now.Reason == model.RolloutCheckUnreachable:
+	case now.Reason == model.RolloutNoCanary, now.Reason == model.RolloutClustersLost, now.Reason == model.RolloutCheckUnreachable, now.Reason == model.RolloutClustersDiffer:
 		add(model.EventWarning, string(now.Reason), "%s: %s", name, now.Message)
 	case now.Reason == model.RolloutFailing && now.Phase == model.RolloutComplete:
 		add(model.EventWarning, "CatchUpFailed", "%s; the other clusters stay as they are", now.Message)

@@ -217,7 +217,9 @@ func TestASiteWithoutVolumesWaits(t *testing.T) {
 	})
 }
 
-func TestANewSiteWaitsForAStoppedRollout(t *testing.T) {
+// Fault: A site joins while a rollout has failed at its canary.
+// Expected: It runs the good revision at once, and gets the next one only after the approval.
+func TestANewSiteRunsTheGoodRevision(t *testing.T) {
 	withSites(t, persistent("img:1"), func(t *testing.T, w *world) {
 		w.runWithObjects(atEdge("edge", &model.Rollout{Canary: &[]string{"a"}, ProgressDeadline: new(model.Duration("1m"))}))
 		w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:bad", Waiting: "ImagePullBackOff"}}})
@@ -225,11 +227,10 @@ func TestANewSiteWaitsForAStoppedRollout(t *testing.T) {
 		w.settlesAt("DEPLOYING Failed 0 of 3 sites; 1 failing, 2 waiting")
 		w.label("edge", "d")
 		w.settlesAt("DEPLOYING Failed 0 of 4 sites; 1 failing, 3 waiting")
+		w.answers("d", "img:1")
 		w.putPackage(persistent("img:2"))
 		d := w.settlesAt("DEPLOYING Paused 1 of 4 sites; 3 waiting")
-		if worst := d.Sites().Worst; len(worst) != 1 || worst[0].Cluster != "d" || len(w.sims["d"].Units()) > 0 {
-			t.Errorf("got %+v, want that d waits without a unit", worst)
-		}
+		w.answers("d", "img:1")
 		d.Rollout.Approved = w.revisions()[2].Approval()
 		w.put(d)
 		w.settlesAt("RUNNING Complete 4 of 4 sites")
@@ -298,7 +299,7 @@ func TestEverywhereIsRefusedForObjectsInMemory(t *testing.T) {
 func TestAPilotProvesARevisionForNewSites(t *testing.T) {
 	for want, rollout := range map[string]*model.Rollout{
 		"DEPLOYING Paused 1 of 3 sites; 2 waiting":            {Canary: &[]string{"a"}},
-		"DEPLOYING Failed 0 of 3 sites; 1 failing, 2 waiting": {Check: &model.RolloutCheck{Method: "add"}},
+		"DEPLOYING Failed 0 of 3 sites; 1 failing, 2 waiting": {Wave: new(model.Share("1")), Check: &model.RolloutCheck{Method: "add"}},
 	} {
 		t.Run(want, func(t *testing.T) {
 			withSites(t, persistent("img:1"), func(_ *testing.T, w *world) {
@@ -311,6 +312,7 @@ func TestAPilotProvesARevisionForNewSites(t *testing.T) {
 				d.TargetEnvs, d.Functions = nil, p.FunctionsOf("Cart")
 				w.put(d)
 				w.settlesAt(want)
+				w.answers("b", "img:1")
 			})
 		})
 	}

@@ -12,9 +12,17 @@ import (
 func (s desiredStep) newRecord(unit model.DeploymentUnit, now time.Time) model.UnitStatus {
 	record := model.UnitStatus{
 		ID: unit.ID, DeploymentKey: unit.DeploymentKey, Cluster: unit.TargetCluster,
-		Generation: unit.Generation, Revision: s.revision, Phase: model.UnitPending, LastTransitionTime: now,
+		Generation: unit.Generation, Revision: s.revisionIn(unit.TargetCluster), Phase: model.UnitPending, LastTransitionTime: now,
 	}
 	return s.describe(record, unit)
+}
+
+// revisionIn returns the number of the revision whose plan governs a cluster.
+func (s desiredStep) revisionIn(cluster string) uint64 {
+	if s.onGood[cluster] {
+		return s.goodRevision
+	}
+	return s.revision
 }
 
 // describe adds to a record the facts that later changes depend on: the unit's content, the
@@ -26,7 +34,7 @@ func (s desiredStep) describe(record model.UnitStatus, unit model.DeploymentUnit
 		record.StandsFor = "" // as in the records of earlier releases
 	}
 	if s.capabilitiesOf(record.Cluster).Platform {
-		record.Grid, record.Stateful, record.Copies = plan.GridOf(unit), record.Stateful || s.plan.Stateful, plan.Copies(&unit)
+		record.Grid, record.Stateful, record.Copies = plan.GridOf(unit), record.Stateful || s.planIn(record.Cluster).Stateful, plan.Copies(&unit)
 		record.Volume = unit.Volume
 	}
 	return record
@@ -37,7 +45,7 @@ func (s desiredStep) describe(record model.UnitStatus, unit model.DeploymentUnit
 func (s desiredStep) settle(record model.UnitStatus, unit model.DeploymentUnit, now time.Time) model.UnitStatus {
 	switch {
 	case record.Content() == unit.Content():
-		if s.capabilitiesOf(record.Cluster).Platform && (record.Grid == "" || s.plan.Stateful && !record.Stateful) {
+		if s.capabilitiesOf(record.Cluster).Platform && (record.Grid == "" || s.planIn(record.Cluster).Stateful && !record.Stateful) {
 			return s.describe(record, unit) // recorded by an earlier release, or when the class had no state
 		}
 		return record
@@ -46,21 +54,21 @@ func (s desiredStep) settle(record model.UnitStatus, unit model.DeploymentUnit, 
 	}
 	before := record.Content()
 	record = s.describe(record, unit)
-	record.Generation, record.Revision = unit.Generation, s.revision
+	record.Generation, record.Revision = unit.Generation, s.revisionIn(record.Cluster)
 	if record.CRMID == "" {
 		return record // the cluster does not have the unit yet, so it is deployed with the desired content
 	}
 	// This also applies if a change is already in progress, because that change may have arrived.
 	record.Runs = before
 	record.Phase = model.UnitRunning
-	return enter(record, model.UnitDeploying, fmt.Sprintf("the change to revision %d waits for the cluster", s.revision), now)
+	return enter(record, model.UnitDeploying, fmt.Sprintf("the change to revision %d waits for the cluster", record.Revision), now)
 }
 
 // takeBack reverts the record of a unit whose change was abandoned before the cluster accepted it.
 // The unit keeps running its previous content.
 func takeBack(record model.UnitStatus, now time.Time) model.UnitStatus {
-	before := unknownContent                       // the change may still arrive
-	if isRefused(record) && record.Volume == nil { // a refused claim does not stop the rest of a change
+	before := unknownContent                            // the change may still arrive
+	if plan.IsRefused(record) && record.Volume == nil { // a refused claim does not stop the rest of a change
 		before = record.Runs
 	}
 	record.StandsFor, record.Runs = before, ""

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -20,8 +21,11 @@ type input struct {
 	// its outage, or nil if it is reachable.
 	known, open func(cluster string) bool
 	outage      func(cluster string) *outage
-	// site returns whether a cluster is offline, and its environments. An outage lasts longer.
-	site func(cluster string) (offline bool, environments []string)
+	site        func(cluster string) rollout.Site
+	// history holds the stored revisions, or only the newest if the others don't matter.
+	history rollout.History
+	// planAgain plans a revision for the places of update, and matches it with units. update may be nil.
+	planAgain func(revision model.Revision, update *plan.Plan) (plan.Plan, error)
 	// capabilities returns how a cluster's CRM handles units.
 	capabilities func(cluster string) plan.Capabilities
 	// canPinClass is Deps.CanPinClass.
@@ -54,12 +58,8 @@ func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdat
 			_, exists := r.deps.Inventory.Cluster(cluster)
 			return exists
 		},
-		open: func(cluster string) bool {
-			_, callable := r.deps.Fleet.Client(cluster)
-			return callable && r.deps.Gate.Allow(cluster)
-		},
 	}
-	in.outage, in.site = r.outageOf, r.siteOf
+	in.open, in.outage, in.site = r.mayCall, r.outageOf, r.siteOf
 	in.backups, in.backedUp = r.backupsOf(&s.deployment)
 	in.insight = r.insight(s.deployment, in.units)
 	if in.shardType = shardType(s.deployment); in.shardType != s.deployment.ShardType && s.format < storage.ContentFormat {
@@ -77,7 +77,30 @@ func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdat
 		return input{}, err
 	}
 	r.matchUnits(&in)
-	return in, nil
+	in.planAgain = r.replanner(in)
+	in.history, err = r.readHistory(ctx, in)
+	return in, err
+}
+
+// readHistory returns the value of input.history.
+func (r *run) readHistory(ctx context.Context, in input) (rollout.History, error) {
+	switch s := in.stored; {
+	case s.deployment.Revision == 0, in.desired.deleting:
+		return nil, nil
+	case s.revision != nil && (s.revision.Revision == 1 || in.isRolledOut()):
+		return rollout.History{*s.revision}, nil
+	}
+	return r.loadRevisions(ctx, in.stored.deployment.Key)
+}
+
+// replanner returns the value of input.planAgain.
+func (r *run) replanner(in input) func(model.Revision, *plan.Plan) (plan.Plan, error) {
+	return func(revision model.Revision, update *plan.Plan) (plan.Plan, error) {
+		d := in.stored.deployment
+		made, err := plan.MakeAgain(plan.Input{Deployment: d, Have: in.units, Policy: r.deps.Policy, ShardType: in.shardType}, revision, update,
+			func(names []string) []plan.Cluster { return r.deps.Inventory.PlanClustersNamed(names, d.Key) })
+		return plan.Keep(made, in.units, in.capabilities), err
+	}
 }
 
 // planDesired plans the deployment of an input.

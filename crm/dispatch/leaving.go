@@ -36,7 +36,7 @@ func markLeaving(leaving []plan.Stake, units []model.UnitStatus) {
 // whether another successor is still expected.
 func (in input) leaving(units []model.UnitStatus) (leaving map[storage.UnitRef]bool, successors []model.UnitStatus, late bool) {
 	leaving = map[storage.UnitRef]bool{}
-	for _, stake := range in.desired.plan.Leaving {
+	for _, stake := range in.desired.leaving() {
 		leaving[storage.UnitRef{Cluster: stake.Cluster, Unit: stake.Unit}] = true
 	}
 	for _, unit := range units {
@@ -47,7 +47,7 @@ func (in input) leaving(units []model.UnitStatus) (leaving map[storage.UnitRef]b
 	if len(leaving) == 0 {
 		return nil, nil, false
 	}
-	for _, unit := range wantedRecords(in.desired, units) {
+	for _, unit := range recordsOf(in.desired.dueUnits(), units) {
 		switch {
 		case !in.capabilities(unit.Cluster).Seen():
 		case unit.Phase == model.UnitRunning && in.open(unit.Cluster):

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
@@ -77,7 +78,7 @@ func (m *moduleWorld) unitWith(cluster string, phase model.UnitPhase, text strin
 	m.t.Helper()
 	until(m.t, "a unit in "+cluster+" is "+string(phase)+": "+text, func() bool {
 		s, _ := m.situation("cart")
-		return slices.ContainsFunc(unitsIn(s.units, cluster), func(u model.UnitStatus) bool {
+		return slices.ContainsFunc(plan.UnitsIn(s.units, cluster), func(u model.UnitStatus) bool {
 			unit = u
 			return u.Phase == phase && strings.Contains(u.Message, text)
 		})
@@ -98,7 +99,7 @@ func (m *moduleWorld) finishes(cluster string) {
 	m.t.Helper()
 	until(m.t, "the unit in "+cluster+" runs", func() bool {
 		s, _ := m.situation("cart")
-		units := unitsIn(s.units, cluster)
+		units := plan.UnitsIn(s.units, cluster)
 		if slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Modules.State == model.ModulesCompiling }) {
 			m.skipped.Add(int64(compileTime))
 		}

@@ -22,7 +22,7 @@ func (in input) objectEvents(d decision) []model.Event {
 		events = append(events, in.event(model.EventWarning, model.ReasonNoVolume, "%s", c.Message))
 	}
 	for _, unit := range d.units {
-		if old, exists := findUnit(in.units, refOf(unit)); exists && unit.Phase == model.UnitDeleting && plan.HoldsObjects(in.desired.plan, old, in.capabilities(old.Cluster)) {
+		if old, exists := findUnit(in.units, refOf(unit)); exists && unit.Phase == model.UnitDeleting && plan.HoldsObjects(*in.desired.planIn(old.Cluster), old, in.capabilities(old.Cluster)) {
 			events = append(events, in.gridEnds(unit))
 		}
 		switch old, exists := findUnit(in.stored.units, refOf(unit)); {
@@ -48,7 +48,7 @@ func (in input) objectEvents(d decision) []model.Event {
 // gridEnds returns the event that says what happens to the objects of a deleted unit.
 func (in input) gridEnds(unit model.UnitStatus) model.Event {
 	switch {
-	case in.desired.plan.TakesOver(&unit):
+	case in.desired.planIn(unit.Cluster).TakesOver(&unit):
 		e := in.unitEvent(unit, "ObjectsCarried", "unit %s ends: its successor has the objects on claim %s", unit.ID, unit.Volume.Claim)
 		e.Type = model.EventNormal
 		return e

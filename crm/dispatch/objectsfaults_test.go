@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -136,7 +137,7 @@ func TestWhatWasAllowedHoldsForUnitsOfThen(t *testing.T) {
 // unitInB is cart's newest unit in b.
 func (w *world) unitInB() model.UnitStatus {
 	s, _ := w.situation("cart")
-	units := unitsIn(s.units, "b")
+	units := plan.UnitsIn(s.units, "b")
 	if len(units) == 0 {
 		return model.UnitStatus{}
 	}

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -130,7 +131,7 @@ func TestOwnContractInPlace(t *testing.T) {
 func (w *world) onlyPlatformUnit(cluster string) string {
 	w.t.Helper()
 	s, _ := w.situation("cart")
-	units := unitsIn(s.units, cluster)
+	units := plan.UnitsIn(s.units, cluster)
 	if len(units) != 1 {
 		w.t.Fatalf("cluster %s: got units %v, want one", cluster, units)
 	}
@@ -141,7 +142,7 @@ func (w *world) onlyPlatformUnit(cluster string) string {
 func (w *world) unitIn(cluster string) model.UnitStatus {
 	w.t.Helper()
 	s, _ := w.situation("cart")
-	if units := unitsIn(s.units, cluster); len(units) == 1 {
+	if units := plan.UnitsIn(s.units, cluster); len(units) == 1 {
 		return units[0]
 	}
 	return model.UnitStatus{}

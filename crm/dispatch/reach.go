@@ -7,6 +7,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -20,7 +21,7 @@ func (o observer) reachable() model.Condition {
 		units = slices.Clone(units)
 		for _, cluster := range o.progress.BehindClusters() { // an old unit serves there
 			if !slices.ContainsFunc(o.wanted, func(u model.UnitStatus) bool { return u.Cluster == cluster }) {
-				units = append(units, unitsIn(o.records, cluster)...)
+				units = append(units, plan.UnitsIn(o.records, cluster)...)
 			}
 		}
 	}
@@ -94,9 +95,9 @@ func (s *outage) text(calm time.Duration) string {
 	at := func(t *time.Time) string { return t.UTC().Format(time.RFC3339) }
 	switch {
 	case s.since != nil && s.wavers:
-		return fmt.Sprintf("unreachable at times since %s, confirmed once it has answered for %s", at(s.since), span(calm))
+		return fmt.Sprintf("unreachable at times since %s, confirmed once it has answered for %s", at(s.since), rollout.Span(calm))
 	case s.back != nil:
-		return fmt.Sprintf("answers again since %s, confirmed after %s", at(s.back), span(calm))
+		return fmt.Sprintf("answers again since %s, confirmed after %s", at(s.back), rollout.Span(calm))
 	}
 	text := "unreachable"
 	if s.since != nil {
@@ -122,10 +123,23 @@ func (r *run) outageOf(cluster string) *outage {
 	return nil
 }
 
-// siteOf returns whether a cluster is recorded as unreachable, and its environments.
-func (r *run) siteOf(cluster string) (offline bool, environments []string) {
+// siteOf describes a cluster for a rollout.
+func (r *run) siteOf(cluster string) rollout.Site {
 	view, exists := r.deps.Inventory.Cluster(cluster)
-	return exists && !plan.Reachable(view.Health), view.Spec.Environments
+	site := rollout.Site{Lost: r.outageOf(cluster) != nil, Environments: view.Spec.Environments}
+	switch {
+	case exists && !plan.Reachable(view.Health):
+		site.Link = rollout.Offline
+	case !r.mayCall(cluster):
+		site.Link = rollout.Faltering
+	}
+	return site
+}
+
+// mayCall reports whether a cluster may be called now.
+func (r *run) mayCall(cluster string) bool {
+	_, callable := r.deps.Fleet.Client(cluster)
+	return callable && r.deps.Gate.Allow(cluster)
 }
 
 // listen tracks whether a cluster is reachable, and reports whether its deployments need an update.

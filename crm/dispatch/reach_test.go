@@ -56,7 +56,7 @@ func TestReachable(t *testing.T) {
 				}
 				return nil
 			}
-			got := observer{input: q, view: view{records: c.units}, wanted: wantedRecords(c.desired, c.units)}.reachable()
+			got := observer{input: q, view: view{records: c.units}, wanted: recordsOf(c.desired.plan.Units, c.units)}.reachable()
 			if c.unknown != "" {
 				if got.Status != model.ConditionUnknown || got.Message != c.unknown {
 					t.Errorf("got %s, %q, want Unknown, %q", got.Status, got.Message, c.unknown)

@@ -49,10 +49,8 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 			return r.backoff(key), err
 		}
 	}
-	d, err := r.decide(ctx, in)
-	if err != nil {
-		return r.backoff(key), err
-	}
+	d := decide(in)
+	in.desired = d.desired
 	// If recording fails, the results are kept for the next reconcile.
 	if err := r.carryOut(ctx, in, d); err != nil {
 		return r.backoff(key), err
@@ -135,19 +133,6 @@ func (r *run) planner(ctx context.Context, s storedState, shardType, noVolume st
 		}
 		return made, err
 	}, nil
-}
-
-// decide makes the decision, and loads the revisions if they turn out to be needed.
-func (r *run) decide(ctx context.Context, in input) (decision, error) {
-	d := decide(in, revisionHistory{})
-	if !d.asksRevisions {
-		return d, nil
-	}
-	revisions, err := r.loadRevisions(ctx, in.stored.deployment.Key)
-	if err != nil {
-		return decision{}, err
-	}
-	return decide(in, revisionHistory{loaded: true, revisions: revisions}), nil
 }
 
 // recordsReturn reports whether a decision is the first step of a rollback. The second step follows
@@ -253,4 +238,12 @@ func (r *run) note(key string, desired desiredState, d decision) time.Duration {
 	}
 	k.plan = nil // otherwise the cached plan would be reused
 	return wait.Jitter(r.cfg.ReplanInterval, 0.2)
+}
+
+// sooner returns the shorter of two waits; 0 means forever.
+func sooner(a, b time.Duration) time.Duration {
+	if a == 0 || b != 0 && b < a {
+		return b
+	}
+	return a
 }

@@ -1,11 +1,11 @@
 package dispatch
 
 import (
-	"bytes"
+	"cmp"
 	"fmt"
-	"time"
+	"slices"
 
-	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -13,62 +13,10 @@ import (
 // good one.
 const keptRevisions = 10
 
-// revisionHistory holds a deployment's revisions. They are read only when needed.
-type revisionHistory struct {
-	loaded    bool
-	revisions []model.Revision // the oldest first
-}
-
-// good returns the newest revision that ran in all its clusters, or nil if none did.
-func (h revisionHistory) good() *model.Revision {
-	for i := len(h.revisions) - 1; i >= 0; i-- {
-		if h.revisions[i].GoodSince != nil {
-			return &h.revisions[i]
-		}
-	}
-	return nil
-}
-
-// mayReturn reports whether a deployment's rollout may be a rollback that is not complete.
-func mayReturn(d model.Deployment) bool {
-	s := d.RolloutStatus
-	return d.PinnedTo() != 0 && (s == nil || s.Generation != d.Generation || s.Phase != model.RolloutComplete)
-}
-
-// returnsToGood reports whether the rollout of a revision is a rollback to a good one. The mark
-// return_to alone does not prove that: it stays if a user edits the document, or the package changes.
-func (h revisionHistory) returnsToGood(d model.Deployment, p plan.Plan, revision uint64) bool {
-	to := d.PinnedTo()
-	if to == 0 || len(d.Functions) == 0 && d.PinnedClass() == nil { // a rollback pins them
-		return false
-	}
-	now, restored, wasThere := resolvedSpec(d, p), false, false
-	same := func(earlier model.Revision) bool {
-		earlier, known := plan.Complete(earlier, d.Project, p.ClassSpec)
-		ofRelease09 := !known && d.PinnedClass() == nil // its rollbacks run the package's class
-		return sameSpec(earlier.Deployment, now) && (ofRelease09 || earlier.Runs(p.ClassSpec))
-	}
-	for _, earlier := range h.revisions {
-		if earlier.Revision == to {
-			restored = earlier.GoodSince != nil && same(earlier)
-		}
-		if earlier.Revision == revision-1 && to != revision {
-			wasThere = same(earlier)
-		}
-	}
-	return restored && !wasThere
-}
-
-// nextRevision returns the revision that a plan belongs to: the newest one, or a new one if the
-// desired state has changed.
-func nextRevision(s storedState, p plan.Plan, h revisionHistory, now time.Time) (revision model.Revision, isNew bool) {
-	if s.revision != nil && s.revision.IsPlannedAs(p.Template, p.ClassSpec) {
-		return *s.revision, false
-	}
-	revision = model.Revision{
-		Revision: s.deployment.Revision + 1, DeploymentKey: s.deployment.Key, Generation: s.deployment.Generation,
-		Template: p.Template, CreatedAt: now, Deployment: resolvedSpec(s.deployment, p), Bindings: p.Bindings, Class: &p.ClassSpec,
-	}
+// sign gives a new revision its time, its author and its cause.
+func (in input) sign(revision model.Revision) model.Revision {
+	s := in.stored
+	revision.CreatedAt = in.now
 	if s.pkg != nil {
 		revision.PackageResourceVersion = s.pkg.ResourceVersion
 	}
@@ -77,8 +25,8 @@ func nextRevision(s storedState, p plan.Plan, h revisionHistory, now time.Time) 
 		revision.RequestID = s.deployment.MadeBy().ID
 	}
 	revision.ChangedBy = senderOf(s, revision.Changed)
-	revision.Cause = causeOf(s, p, revision, h)
-	return revision, true
+	revision.Cause = cmp.Or(revision.Cause, causeOf(&s.deployment, revision, in.history))
+	return revision
 }
 
 // senderOf returns the author of a new revision: the last user to change the deployment or its
@@ -97,27 +45,20 @@ func senderOf(s storedState, changed string) model.ChangedBy {
 	return d.ChangedBy
 }
 
-// causeOf describes how a new revision relates to an identical earlier one. It counts as a rollback
-// only if one was requested, not if a user just applies an old document again.
-func causeOf(s storedState, p plan.Plan, revision model.Revision, h revisionHistory) string {
-	if h.returnsToGood(s.deployment, p, revision.Revision) {
-		return model.ReturnCause(s.deployment.PinnedTo())
-	}
-	same := uint64(0)
-	for _, earlier := range h.revisions {
-		if !earlier.IsPlannedAs(p.Template, p.ClassSpec) {
+// causeOf describes how a new revision that is no rollback to a good one relates to an identical earlier one. It
+// counts as a return only if one was requested, not if a user just applies an old document again.
+func causeOf(d *model.Deployment, revision model.Revision, history rollout.History) string {
+	cause := ""
+	for _, earlier := range history {
+		if !earlier.IsPlannedAs(revision.Template, *revision.Class) {
 			continue
 		}
-		same = earlier.Revision
-		wanted := revision.Changed != model.RevisionPackage && s.deployment.Rollout != nil
-		if wanted && s.deployment.Rollout.ReturnTo == earlier.Revision {
+		if revision.Changed != model.RevisionPackage && d.PinnedTo() == earlier.Revision && earlier.GoodSince == nil {
 			return model.ReturnCause(earlier.Revision)
 		}
+		cause = fmt.Sprintf("same as revision %d", earlier.Revision)
 	}
-	if same == 0 {
-		return ""
-	}
-	return fmt.Sprintf("same as revision %d", same)
+	return cause
 }
 
 // changedSince returns which change led to a new revision. A generation that was already acted on
@@ -153,63 +94,20 @@ func nameOf(revision model.Revision, pkg string) string {
 	return fmt.Sprintf("revision %d", revision.Revision)
 }
 
-// proven marks a revision that runs everywhere as good, and reports whether this changed it. The
-// revision also stores the clusters that it now runs in, for a later rollback.
-func proven(revision model.Revision, s storedState, p plan.Plan, now time.Time) (model.Revision, bool) {
-	if revision.GoodSince != nil && revision.Generation == s.deployment.Generation {
-		return revision, false
+// revisionToStore returns the update if it is new or has changed, and otherwise nil. A good revision stores the
+// document that it last passed with, so that a rollback returns to those clusters.
+func (in input) revisionToStore(roll rolled) *model.Revision {
+	revision, d, p := roll.Update, &in.stored.deployment, &in.desired.plan
+	hasPassed := roll.Status.Phase == model.RolloutComplete || roll.Policy.Rollback
+	switch {
+	case hasPassed && (revision.GoodSince == nil || revision.Generation != d.Generation):
+		revision.GoodSince, revision.Generation = cmp.Or(revision.GoodSince, &in.now), d.Generation
+		revision.Deployment, revision.Bindings, revision.Class = rollout.Document(*d, p), p.Bindings, &p.ClassSpec
+		revision.PackageResourceVersion = in.stored.pkg.ResourceVersion
+	case revision.Class == nil && slices.ContainsFunc(roll.Clusters, func(c rollout.Cluster) bool { return c.Has == rollout.HasUpdate }):
+		revision.Class = &p.ClassSpec // release 0.9 stored none, and a recorded unit proves this one
+	case revision.Revision == d.Revision:
+		return nil
 	}
-	if revision.GoodSince == nil {
-		revision.GoodSince = &now
-	}
-	revision.Generation = s.deployment.Generation
-	revision.Deployment, revision.Bindings, revision.Class = resolvedSpec(s.deployment, p), p.Bindings, &p.ClassSpec
-	if s.pkg != nil {
-		revision.PackageResourceVersion = s.pkg.ResourceVersion
-	}
-	return revision, true
-}
-
-// resolvedSpec returns the user's document with everything that its plan depended on, and without
-// the fields written by the control plane. It is never paused, because a rollback to it should take
-// effect.
-func resolvedSpec(d model.Deployment, p plan.Plan) model.Deployment {
-	d.Meta, d.DeploymentObserved = model.Meta{}, model.DeploymentObserved{}
-	d.Functions, d.ODGM, d.EnvOverrides = p.Functions, p.Grid, p.Overrides
-	d.MarkReturn(0)
-	d.ChangeRollout(func(r *model.Rollout) { r.Paused, r.LoseObjects, r.Approved = false, "", "" })
-	return d
-}
-
-// rollbackTargetOf finds the target of a rollback, and the document to restore.
-func rollbackTargetOf(s storedState, p plan.Plan, h revisionHistory, canPinClass func() error) (rollbackTarget, *model.Deployment) {
-	if !h.loaded {
-		return rollbackUnknown, nil
-	}
-	good := h.good()
-	if good == nil {
-		return rollbackNone, nil
-	}
-	now := resolvedSpec(s.deployment, p)
-	whole, known := plan.Complete(*good, s.deployment.Project, plan.KnownClasses(h.revisions, s.pkg)...)
-	sameClass := whole.Runs(p.ClassSpec)
-	if sameClass && sameSpec(good.Deployment, now) {
-		return rollbackToCurrent, nil
-	}
-	pin := known && (canPinClass == nil || canPinClass() == nil)
-	if !pin && !sameClass {
-		return rollbackInexact, nil
-	}
-	target := whole.Restore(&now, pin)
-	return rollbackToEarlier, &target
-}
-
-// sameSpec reports whether two documents ask for the same, however they want it rolled out.
-func sameSpec(a, b model.Deployment) bool {
-	one, err := model.EncodeDeployment(a.WithPolicyOf(&b))
-	if err != nil {
-		return false
-	}
-	other, err := model.EncodeDeployment(b)
-	return err == nil && bytes.Equal(one, other)
+	return &revision
 }

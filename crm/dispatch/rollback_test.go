@@ -12,6 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
+func length(text model.Duration) *model.Duration { return &text }
+
 // cartOf is cart with an image of its own.
 func cartOf(image string, envs ...string) model.Deployment {
 	d := cart(envs...)

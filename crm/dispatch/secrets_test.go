@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -44,7 +45,7 @@ func (w *world) runsRevision(cluster string, revision uint64) {
 	w.t.Helper()
 	until(w.t, cluster+" runs the revision", func() bool {
 		s, _ := w.situation("cart")
-		return slices.ContainsFunc(unitsIn(s.units, cluster), func(u model.UnitStatus) bool {
+		return slices.ContainsFunc(plan.UnitsIn(s.units, cluster), func(u model.UnitStatus) bool {
 			return u.Revision == revision && u.Phase == model.UnitRunning
 		})
 	})

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -91,13 +92,13 @@ func (o observer) condition() model.DeploymentCondition {
 	for _, place := range o.places {
 		places[place.Cluster] = place
 	}
-	wanted := map[string]model.UnitStatus{}
-	for _, unit := range o.wanted {
-		wanted[unit.Cluster] = unit
+	due := map[string]model.UnitStatus{}
+	for _, unit := range recordsOf(o.desired.dueUnits(), o.records) {
+		due[unit.Cluster] = unit
 	}
 	worst, behind := model.DeploymentRunning, o.leftBehind()
 	for _, cluster := range o.desired.selected() {
-		unit, exists := wanted[cluster]
+		unit, exists := due[cluster]
 		c := o.conditionIn(unit, exists, o.serves(cluster, places[cluster].Replaces))
 		excused := slices.Contains(behind, cluster) && (c != model.DeploymentDown || o.progress.Reason != model.RolloutFailing)
 		if severity(c) > severity(worst) && !excused {
@@ -134,7 +135,7 @@ func (o observer) serves(cluster, replaced string) bool {
 }
 
 func runsIn(records []model.UnitStatus, cluster string) bool {
-	return slices.ContainsFunc(unitsIn(records, cluster), func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning })
+	return slices.ContainsFunc(plan.UnitsIn(records, cluster), func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning })
 }
 
 // unplannedCondition returns the status while there is no plan. Nothing changes then, so it

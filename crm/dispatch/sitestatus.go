@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -25,9 +27,9 @@ func (o observer) countSites(observed *model.DeploymentObserved) {
 		if why != "" {
 			counts.Worst = append(counts.Worst, model.SiteTrouble{Cluster: cluster, State: state, Why: why})
 		}
-		runs, broke := runsIn(o.records, cluster), state == model.SiteFailing && !isNewcomer(o.records, cluster)
+		runs, broke := runsIn(o.records, cluster), state == model.SiteFailing && !plan.IsUntried(o.records, cluster)
 		serves = serves || runs
-		down = down || broke && !runs && slices.ContainsFunc(unitsIn(o.records, cluster), func(u model.UnitStatus) bool { return u.Phase == model.UnitDown })
+		down = down || broke && !runs && slices.ContainsFunc(plan.UnitsIn(o.records, cluster), func(u model.UnitStatus) bool { return u.Phase == model.UnitDown })
 		if broke || state == model.SiteChanging || state == model.SiteWaiting {
 			worst = model.DeploymentDeploying
 		}
@@ -59,8 +61,9 @@ func (o observer) countSites(observed *model.DeploymentObserved) {
 
 // siteState returns the state of a site. why is empty unless the site belongs among the worst.
 func (o observer) siteState(cluster string) (state model.SiteState, why string) {
-	p, there := &o.desired.plan, unitsIn(o.records, cluster)
+	p, there := &o.desired.plan, plan.UnitsIn(o.records, cluster)
 	planned := p.UnitIn(cluster)
+	hold := o.holds[cluster]
 	_, atStake := p.StakeIn(cluster)
 	at := slices.IndexFunc(there, func(u model.UnitStatus) bool {
 		return planned != nil && u.ID == planned.ID && u.Content() == planned.Content()
@@ -78,12 +81,14 @@ func (o observer) siteState(cluster string) (state model.SiteState, why string) 
 		return model.SiteHeld, "the change would lose its objects"
 	case slices.Contains(p.Blocked, cluster):
 		return model.SiteHeld, "its secrets need access to Kubernetes"
+	case hold.Until == rollout.UntilUserActs && len(there) > 0 && !slices.ContainsFunc(there, plan.CouldServe):
+		return model.SiteHeld, "it has lost its unit, and gets none: " + hold.Text
 	case at >= 0:
 		return o.unitState(there[at], there)
 	case len(there) == 0:
-		return model.SiteWaiting, "it gets its unit when the rollout goes on"
+		return model.SiteWaiting, cmp.Or(hold.Text, "it gets its unit when the rollout goes on")
 	}
-	// Only older units are there.
+	// Only other units are there.
 	old := there[max(0, slices.IndexFunc(there, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning }))]
 	if state, why = o.unitState(old, nil); state == model.SiteRunning && !o.desired.unplanned {
 		state = model.SiteWaiting
@@ -101,13 +106,12 @@ func (o observer) unitState(u model.UnitStatus, there []model.UnitStatus) (model
 		return model.SiteRunning, ""
 	case u.Reason == model.ReasonObjectsAtStake:
 		return model.SiteHeld, u.Message
-	case u.Failing(), isRefused(u), o.now.Sub(u.LastTransitionTime) >= deadline:
+	case u.Failing(), plan.IsRefused(u), o.now.Sub(u.LastTransitionTime) >= deadline:
 		return model.SiteFailing, cmp.Or(u.LastError, u.Message, "its unit does not run")
 	}
 	return model.SiteChanging, ""
 }
 
 func (in input) isOffline(cluster string) bool {
-	offline, _ := in.site(cluster)
-	return offline
+	return in.site(cluster).Link == rollout.Offline
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -34,12 +35,14 @@ type view struct {
 	places   []model.PlacedCluster
 	progress *model.RolloutStatus
 	revision uint64
+	// holds says why clusters wait, by name.
+	holds map[string]rollout.Hold
 }
 
 // observe computes a deployment's status. It is pure and stable: if nothing changed, it returns the
 // status that the deployment already has.
 func (in input) observe(v view) model.DeploymentObserved {
-	o := observer{input: in, view: v, wanted: wantedRecords(in.desired, v.records)}
+	o := observer{input: in, view: v, wanted: recordsOf(in.desired.plan.Units, v.records)}
 	d := in.stored.deployment
 	claim, persistent := o.persistence()
 	replicated := o.replicated()
@@ -83,10 +86,10 @@ func transitionTime(old []model.Condition, c model.Condition, now time.Time) tim
 	return now
 }
 
-// wantedRecords returns the records of the plan's units, in the plan's order.
-func wantedRecords(desired desiredState, units []model.UnitStatus) []model.UnitStatus {
-	records := make([]model.UnitStatus, 0, len(desired.plan.Units))
-	for _, unit := range desired.plan.Units {
+// recordsOf returns the records of planned units, in their order.
+func recordsOf(planned []model.DeploymentUnit, units []model.UnitStatus) []model.UnitStatus {
+	records := make([]model.UnitStatus, 0, len(planned))
+	for _, unit := range planned {
 		if record, exists := findUnit(units, storage.UnitRef{Cluster: unit.TargetCluster, Unit: unit.ID}); exists {
 			records = append(records, record)
 		}
@@ -150,7 +153,7 @@ func (o observer) dispatched() model.Condition {
 	var waiting, refused, held []string
 	for _, unit := range o.wanted {
 		switch {
-		case isRefused(unit):
+		case plan.IsRefused(unit):
 			refused = append(refused, unit.Cluster)
 		case unit.Runs != "", unit.Phase == model.UnitPending && unit.Reason == model.ReasonWaitingForCluster:
 			held = append(held, unit.Cluster)
@@ -195,27 +198,27 @@ func (o observer) progressing() model.Condition {
 		return verdict(kind, model.ConditionFalse, model.ReasonNotPlanned, "there is no plan to carry out")
 	case o.desired.plan.ChangeWaits():
 		return verdict(kind, model.ConditionFalse, ReasonObjectsAtStake, "the change waits: %s", o.desired.plan.StakesText())
-	case o.progress.Phase == model.RolloutPaused && o.progress.Message == o.desired.plan.NoAccess:
-		return verdict(kind, model.ConditionFalse, model.ReasonSecretsNeedAccess, "%s", o.progress.Message)
+	case o.progress.Phase == model.RolloutPaused && o.progress.Cause == model.CauseAccess:
+		return verdict(kind, model.ConditionFalse, model.ReasonSecretsNeedAccess, "%s", o.progress.Text())
 	}
 	switch o.progress.Phase {
 	case model.RolloutComplete:
 		text := fmt.Sprintf("revision %d is rolled out", o.progress.Revision)
-		if o.progress.Message != "" {
-			text += "; " + o.progress.Message + o.hurdle()
+		if o.progress.Text() != "" {
+			text += "; " + o.progress.Text() + o.hurdle()
 		}
 		for _, unit := range o.desired.plan.Leaving {
 			text += fmt.Sprintf("; unit %s stays in %s until others have its objects", unit.Unit, unit.Cluster)
 		}
 		return verdict(kind, model.ConditionTrue, "Complete", "%s", text)
 	case model.RolloutProgressing:
-		return verdict(kind, model.ConditionTrue, "RollingOut", "%s", o.progress.Message+o.hurdle())
+		return verdict(kind, model.ConditionTrue, "RollingOut", "%s", o.progress.Text()+o.hurdle())
 	}
 	reason := string(o.progress.Phase)
 	if o.progress.Phase == model.RolloutPaused && o.progress.Reason != model.RolloutHeld {
 		reason = cmp.Or(string(o.progress.Reason), reason)
 	}
-	return verdict(kind, model.ConditionFalse, reason, "%s", o.progress.Message)
+	return verdict(kind, model.ConditionFalse, reason, "%s", o.progress.Text())
 }
 
 // hurdle returns a cluster's recorded message about a unit in transition. The live message may

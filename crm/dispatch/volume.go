@@ -16,7 +16,7 @@ func servedOnVolume(u model.UnitStatus) bool { return u.Volume != nil && u.Serve
 
 // claimUsed reports whether any unit has served from the claim of a record.
 func claimUsed(units []model.UnitStatus, record model.UnitStatus) bool {
-	return record.Volume != nil && slices.ContainsFunc(unitsIn(units, record.Cluster), func(u model.UnitStatus) bool {
+	return record.Volume != nil && slices.ContainsFunc(plan.UnitsIn(units, record.Cluster), func(u model.UnitStatus) bool {
 		return servedOnVolume(u) && u.Volume.Claim == record.Volume.Claim
 	})
 }
