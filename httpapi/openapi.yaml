@@ -5552,10 +5552,16 @@ components:
               description: 'The number of clusters that should run this revision.'
             reason:
               type: string
-              description: 'Why the rollout is in its phase. While it progresses: `Changing`, `Soaking`, `Failing`, `CheckUnreachable` or `ClustersOffline`. While it is paused: `Held`, `AwaitingApproval`, `NoCanary` or `ClustersLost`. After a failure: `NotRunning`, `CheckFailed` or `ClustersOffline`. A complete rollout has `Failing` if a cluster that was behind cannot run the revision.'
+              description: 'Why the rollout is in its phase. While it progresses: `Changing`, `Soaking`, `Failing`, `CheckUnreachable`, `ClustersOffline` or `Waiting`. While it is paused: `Held`, `AwaitingApproval`, `NoCanary`, `ClustersLost` or `ClustersDiffer`. After a failure: `NotRunning`, `CheckFailed` or `ClustersOffline`. A complete rollout has `Failing` if a cluster that was behind cannot run the revision.'
+            cause:
+              type: string
+              description: 'What holds the rollout, if `reason` alone does not say so. With `Held`: `Paused`, `ObjectsAtStake`, `SecretsNeedAccess` or `GoodRevisionUnplanned`. With `Waiting`: `Unverified` or `SecretsNeedAccess`. With `Changing`: `MaxUnavailable`. After a failure: `RollbackHindered`, if the revision was given up but the good one cannot be written into the deployment. Later releases may add causes.'
+            unapproved:
+              type: boolean
+              description: 'True if the revision is not good without an approval, even if only its canaries are left.'
             return:
               type: boolean
-              description: 'True while a rollback to a good revision is not complete. It skips soak, canary and check.'
+              description: 'True while a rollback to a good revision is not complete. It skips soak, canary and check. With the phase `RolledBack`, the rollback is about to begin; without this member there is no good revision to return to.'
             behind:
               type: array
               description: 'The clusters that lack the revision because they are or were offline.'
@@ -5567,6 +5573,9 @@ components:
             message:
               type: string
               description: 'What the rollout waits for, or why it failed.'
+            waits:
+              type: string
+              description: 'The clusters that are held for a cause that `message` does not name, each with that cause.'
             since:
               type: string
               format: date-time
@@ -5951,6 +5960,7 @@ components:
           description: "The order in which the clusters change. Absent if they all change at once."
           items:
             $ref: '#/components/schemas/Wave'
+        held: {type: array, items: {type: string}, description: "The clusters that are in no wave for a reason that `waits` does not give, each entry with its reason."}
         waits: {type: string, description: "Why the change is on hold: the objects that it would lose, or the clusters in which secrets cannot be set. Absent if it is not on hold."}
         objects: {type: string, description: "A description of where the deployment's objects will be stored."}
         warning: {type: string, description: "A warning about the volume of a persistent class."}
@@ -6141,6 +6151,7 @@ components:
           description: "The order in which the clusters change. Absent if they all change at once."
           items:
             $ref: '#/components/schemas/Wave'
+        held: {type: array, items: {type: string}, description: "The clusters that are in no wave for a reason that `waits` does not give, each entry with its reason."}
         waits: {type: string, description: "Why the change is on hold. It proceeds once a user allows the loss of objects, or once secrets can be set. Absent if it is not on hold."}
         ways:
           type: array
@@ -6189,6 +6200,7 @@ components:
                 description: "The order in which the clusters change. Absent if they all change at once."
                 items:
                   $ref: '#/components/schemas/Wave'
+              held: {type: array, items: {type: string}, description: "The clusters that are in no wave for a reason that `waits` does not give, each entry with its reason."}
               waits: {type: string}
               ways:
                 type: array
@@ -6366,6 +6378,7 @@ components:
         in_wave: {type: boolean, description: "True if the unit has changed, and its wave has yet to pass its soak and check."}
         fails_check: {type: boolean, description: "True if the last call of the rollout's check that reached the unit failed."}
         old_pods: {type: boolean, description: "True if the unit runs, but a stopping pod of its previous content may still answer calls."}
+        successor: {type: string, description: "The content that the cluster gets when this unit is gone. Present only while the unit is being deleted to make room for another."}
         untried: {type: boolean, description: "True if the deployment runs everywhere, and has not run at this site since the site matched. Such a site fails no rollout that another site runs."}
         stuck: {type: boolean, description: "True if the unit is `DEPLOYING`, and a pod cannot start without help. `message` says why."}
         reason:

@@ -45,6 +45,8 @@ type Plan struct {
 	Changes  []PlanChange `json:"changes"`
 	// Waves is the order in which the clusters change. It is empty if they all change at once.
 	Waves []Wave `json:"waves"`
+	// Held names the clusters that are in no wave for a reason that Waits does not give.
+	Held []string `json:"held"`
 	// Shortfall explains why there are fewer clusters than desired.
 	Shortfall string `json:"shortfall"`
 	// UnknownEnvs are targets that do not exist.

@@ -88,9 +88,7 @@ func DryRunReturn(rq web.Request, change deploymentChange, to *model.Revision) e
 	if err != nil {
 		return err
 	}
-	if answer.Revision = to.Revision; to.GoodSince != nil {
-		answer.Waves = nil // they would show canaries, which a return to a good revision skips
-	}
+	answer.Revision = to.Revision
 	return rq.AnswerLarge(&answer)
 }
 

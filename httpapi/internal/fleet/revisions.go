@@ -12,6 +12,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/httpapi/internal/documents"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/model"
@@ -118,7 +119,8 @@ func returnTo(d model.Deployment, revisions []model.Revision, wanted uint64, gon
 	for i := len(revisions) - 1; i >= 0; i-- {
 		r := revisions[i]
 		isPresent := r.Template == present.Template && !classesDiffer(r, present)
-		if r.Revision >= from || isPresent || !isGood(r, revisions) {
+		isGood := r.GoodSince != nil && !rollout.History(revisions).Rejects(r.Revision)
+		if r.Revision >= from || isPresent || !isGood {
 			continue
 		}
 		if sameButProject(r, present) {
@@ -136,20 +138,6 @@ func returnTo(d model.Deployment, revisions []model.Revision, wanted uint64, gon
 		return model.Revision{}, model.Errorf(model.CodeConflict, "deployment %q was rolled back to revision %d, and no earlier retained revision ran everywhere; choose a revision", d.Key, from)
 	}
 	return model.Revision{}, model.Errorf(model.CodeConflict, "deployment %q has no earlier revision that ran everywhere; choose a revision", d.Key)
-}
-
-// isGood reports whether a revision has run everywhere, and no rollback has gone past it since. A return to
-// a revision that never ran everywhere is an ordinary update.
-func isGood(r model.Revision, revisions []model.Revision) bool {
-	neverPassed := func(number uint64) bool {
-		return slices.ContainsFunc(revisions, func(r model.Revision) bool { return r.Revision == number && r.GoodSince == nil })
-	}
-	rejects := func(later model.Revision) bool {
-		target := later.ReturnTarget()
-		between := target < r.Revision && r.Revision < later.Revision
-		return target != 0 && between && !neverPassed(target)
-	}
-	return r.GoodSince != nil && !slices.ContainsFunc(revisions, rejects)
 }
 
 // classesDiffer reports whether two revisions are known to have different classes.

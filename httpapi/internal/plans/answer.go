@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/oprc/oprc-pm/crm/plan"
-	"github.com/oprc/oprc-pm/httpapi/internal/tree"
+	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -32,9 +32,11 @@ type Answer struct {
 	// Changes are the steps from the recorded units to the planned ones.
 	Changes []plan.Change `json:"changes"`
 	// Waves is the order in which the clusters change. It is empty if they all change at once.
-	Waves       []plan.Wave `json:"waves,omitempty"`
-	Shortfall   string      `json:"shortfall"`
-	UnknownEnvs []string    `json:"unknown_envs"`
+	Waves []rollout.Wave `json:"waves,omitempty"`
+	// Held names the clusters that are in no wave for a reason that Waits does not give.
+	Held        []string `json:"held,omitempty"`
+	Shortfall   string   `json:"shortfall"`
+	UnknownEnvs []string `json:"unknown_envs"`
 	// Stranded lists the clusters that the deployment should leave but cannot. Stays has the
 	// reason.
 	Stranded []string `json:"stranded"`
@@ -57,11 +59,12 @@ type DeploymentPlan struct {
 	Reason  string `json:"reason,omitempty"`
 	Message string `json:"message,omitempty"`
 	// Changes omits the changes that keep a unit as it is.
-	Changes   []plan.Change `json:"changes"`
-	Waves     []plan.Wave   `json:"waves,omitempty"`
-	Shortfall string        `json:"shortfall,omitempty"`
-	Waits     string        `json:"waits,omitempty"`
-	Ways      []string      `json:"ways,omitempty"`
+	Changes   []plan.Change  `json:"changes"`
+	Waves     []rollout.Wave `json:"waves,omitempty"`
+	Held      []string       `json:"held,omitempty"`
+	Shortfall string         `json:"shortfall,omitempty"`
+	Waits     string         `json:"waits,omitempty"`
+	Ways      []string       `json:"ways,omitempty"`
 }
 
 // Make computes where a deployment should run, from the same input as the dispatcher. Having no
@@ -83,9 +86,7 @@ func Make(rq web.Request, s Subject, explain bool) (Answer, error) {
 		s.Have = plan.Adopt(made, s.Have)
 		made = Keep(rq.Node, made, s, in.Clusters)
 		answer.Changes = plan.Compare(made, s.Have)
-		if waves := tree.Waves(&s.Deployment, s.Before, made, s.Have, rq.Node.Clusters.Cluster); len(waves) > 1 {
-			answer.Waves = waves
-		}
+		answer.foresee(s.Deployment.RolloutStatus, ReadRollout(rq.Node, s, in, &made))
 		if len(made.Stakes) > 0 {
 			answer.Waits, answer.Ways = made.StakesText(), made.Ways(s.Lose, checked.oldClaim)
 		}
@@ -146,7 +147,7 @@ func Changes(c plan.Change) bool { return c.Action != plan.ChangeKeep || c.Waits
 // Short returns the part of the answer that a list of plans shows.
 func (a Answer) Short() DeploymentPlan {
 	return DeploymentPlan{
-		ID: a.ID, Would: a.Would, Reason: a.Reason, Message: a.Message, Shortfall: a.Shortfall, Waits: a.Waits, Ways: a.Ways, Waves: a.Waves,
+		ID: a.ID, Would: a.Would, Reason: a.Reason, Message: a.Message, Shortfall: a.Shortfall, Waits: a.Waits, Ways: a.Ways, Waves: a.Waves, Held: a.Held,
 		Changes: slices.DeleteFunc(slices.Clone(a.Changes), func(c plan.Change) bool { return !Changes(c) }),
 	}
 }

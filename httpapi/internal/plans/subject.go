@@ -1,9 +1,7 @@
 package plans
 
 import (
-	"bytes"
-	"fmt"
-
+	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -31,8 +29,9 @@ type Subject struct {
 	Deployment model.Deployment
 	// pkg may lack what concerns only other deployments.
 	pkg model.Package
-	// Before is the deployment's newest revision, or nil if it has none.
-	Before *model.Revision
+	// history holds the deployment's revisions. Before is the newest, or nil if it has none.
+	history rollout.History
+	Before  *model.Revision
 	// Have lists the recorded units.
 	Have []model.UnitStatus
 	// format is the format version of the state.
@@ -62,17 +61,10 @@ func ReadSubject(r storage.Reader, key string) (Subject, error) {
 		return s, err
 	}
 	if d.Revision > 0 {
-		doc, err := r.Get(storage.RevisionKey(key, d.Revision))
-		if err != nil {
+		if s.history, err = storage.DecodeRevisions(r, key); err != nil {
 			return s, err
 		}
-		if doc != nil {
-			revision, err := model.ParseRevision(bytes.Clone(doc))
-			if err != nil {
-				return s, fmt.Errorf("read revision %d of %q: %w", d.Revision, key, err)
-			}
-			s.Before = &revision
-		}
+		s.Before = s.history.Find(d.Revision)
 	}
 	s.Have, err = storage.DecodeUnits(r, key)
 	return s, err

@@ -2,12 +2,15 @@ package tree
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -187,6 +190,10 @@ func TestRollout(t *testing.T) {
 	for _, r := range append(records, model.UnitStatus{Cluster: "added"}) {
 		planned = append(planned, model.DeploymentUnit{ID: "new", TargetCluster: r.Cluster})
 	}
+	slices.SortFunc(records, func(a, b model.UnitStatus) int { return strings.Compare(a.Cluster, b.Cluster) })
+	for i := range records {
+		records[i].CRMID = records[i].ID
+	}
 	const begun = "unchanged new, refused failed, changing moving, "
 	const halted = begun + "lost old, held old, dead old, in-place old, added empty"
 	for _, c := range []struct {
@@ -204,7 +211,14 @@ func TestRollout(t *testing.T) {
 		d.Document.Rollout = &model.Rollout{Wave: &c.wave, MaxUnavailable: &c.maxUnavailable}
 		d.Document.RolloutStatus = &model.RolloutStatus{Revision: 2, Phase: c.phase}
 		var got []string
-		for _, step := range RolloutOf(d, nil, plan.Plan{Units: planned, Stakes: []plan.Stake{{Cluster: "held", Unit: "old"}}}, fleet).Steps {
+		d.Document.Revision = 1
+		s := rollout.Read(rollout.Subject{
+			Deployment: &d.Document, Plan: &plan.Plan{Units: planned, Stakes: []plan.Stake{{Cluster: "held", Unit: "old"}}}, Units: records,
+			Defaults: rollout.Defaults{Deadline: time.Hour}, Site: func(name string) rollout.Site {
+				return rollout.Site{Link: map[string]rollout.Link{"lost": rollout.Offline}[name]}
+			},
+		})
+		for _, step := range RolloutOf(d.Document.RolloutStatus, s).Steps {
 			got = append(got, step.Cluster+" "+string(step.Stage))
 		}
 		if got := strings.Join(got, ", "); got != c.want {

@@ -8,6 +8,7 @@ import (
 	"net/url"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -28,12 +29,14 @@ type Plan struct {
 	Verdicts     []plan.Verdict         `json:"verdicts,omitempty"`
 	Changes      []plan.Change          `json:"changes"`
 	// Waves is the order in which the clusters change. It is empty if they all change at once.
-	Waves       []plan.Wave `json:"waves,omitempty"`
-	Shortfall   string      `json:"shortfall,omitempty"`
-	UnknownEnvs []string    `json:"unknown_envs,omitempty"`
-	Stranded    []string    `json:"stranded,omitempty"`
-	Stays       string      `json:"stays,omitempty"`
-	Template    string      `json:"template,omitempty"`
+	Waves []rollout.Wave `json:"waves,omitempty"`
+	// Held names the clusters that are in no wave for a reason that Waits does not give.
+	Held        []string `json:"held,omitempty"`
+	Shortfall   string   `json:"shortfall,omitempty"`
+	UnknownEnvs []string `json:"unknown_envs,omitempty"`
+	Stranded    []string `json:"stranded,omitempty"`
+	Stays       string   `json:"stays,omitempty"`
+	Template    string   `json:"template,omitempty"`
 	// Waits is set if the change is on hold, and says which objects it would lose.
 	Waits string `json:"waits,omitempty"`
 	// Ways are the user's options for a change that is on hold.

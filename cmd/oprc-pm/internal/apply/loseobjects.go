@@ -41,6 +41,9 @@ func (p commands) warnOfAllStakes(ctx context.Context, c *client.Client, set Man
 		if len(d.Waves) > 0 {
 			p.Errorf("deployment/%s would change in waves: %s\n", d.ID, wavesText(d.Waves))
 		}
+		for _, held := range d.Held {
+			p.Errorf("deployment/%s would be %s\n", d.ID, cli.Cell(held))
+		}
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/internal/manifest"
@@ -270,10 +271,13 @@ func (p commands) printChanges(d plans.Plan) {
 	if len(d.Waves) > 0 {
 		p.Printf("  waves: %s\n", wavesText(d.Waves))
 	}
+	for _, held := range d.Held {
+		p.Printf("  %s\n", cli.Cell(held))
+	}
 }
 
 // wavesText lists waves in their order.
-func wavesText(waves []plan.Wave) string {
+func wavesText(waves []rollout.Wave) string {
 	const enough = 10
 	var parts []string
 	for i, wave := range waves {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -121,8 +120,8 @@ func (p commands) followRollout(ctx context.Context, c *client.Client, key strin
 			return false, 0, err
 		}
 		if first == 0 {
-			if returns, err := aboutToReturn(ctx, c, last); returns || err != nil {
-				return false, meta.Index, err
+			if s := last.RolloutStatus; s != nil && s.Phase == model.RolloutRolledBack && s.Return {
+				return false, meta.Index, nil // the rollback itself is the next write
 			}
 			first, given = last.Generation, last.Revision
 		}
@@ -173,16 +172,4 @@ func (p commands) followRollout(ctx context.Context, c *client.Client, key strin
 		}
 	}
 	return p.awaitRestart(ctx, c, last, wait)
-}
-
-// aboutToReturn reports whether the leader has given a revision up, and has yet to restore the last good one.
-func aboutToReturn(ctx context.Context, c *client.Client, d model.Deployment) (bool, error) {
-	if s := d.RolloutStatus; s == nil || s.Phase != model.RolloutRolledBack || s.Generation != d.Generation {
-		return false, nil
-	}
-	revisions, err := c.ListRevisions(ctx, d.Key)
-	revisions = slices.DeleteFunc(revisions, func(r model.Revision) bool { return r.Revision > d.Revision })
-	slices.SortFunc(revisions, func(a, b model.Revision) int { return cmp.Compare(b.Revision, a.Revision) })
-	good := slices.IndexFunc(revisions, func(r model.Revision) bool { return r.GoodSince != nil })
-	return good > 0 && !reflect.DeepEqual(revisions[good].Deployment.WithPolicyOf(&revisions[0].Deployment), revisions[0].Deployment), err
 }

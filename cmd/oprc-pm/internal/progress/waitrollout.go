@@ -28,7 +28,7 @@ func (e *pausedError) Error() string {
 	if d.AwaitsApproval() {
 		next = "oprc-pm " + show.RolloutNext(d)
 	}
-	return fmt.Sprintf("the rollout of deployment/%s is paused: %s; %s", d.Key, d.RolloutStatus.Message, next)
+	return fmt.Sprintf("the rollout of deployment/%s is paused: %s; %s", d.Key, d.RolloutStatus.Text(), next)
 }
 
 // exitCode returns the exit code of a wait that ends at a rollout that is not complete.
@@ -51,11 +51,13 @@ func (r *rollout) givenUp(d model.Deployment) error {
 	if before := r.before[d.Key]; r.applied[d.Key].Repackaged && s.Revision == before.Revision && s.Since.Equal(before.Since) {
 		return nil // that is the earlier rollout; the package's change is still to come
 	}
-	switch s.Phase {
-	case model.RolloutRolledBack:
+	switch {
+	case s.Phase == model.RolloutRolledBack && s.Return:
 		return rolledBack(d.Key, s.Message)
-	case model.RolloutFailed:
-		return fmt.Errorf("the rollout of deployment/%s has failed: %s", d.Key, s.Message)
+	case s.Phase == model.RolloutRolledBack:
+		return fmt.Errorf("deployment/%s: %s\n%s", d.Key, s.Message, show.RolloutNext(d))
+	case s.Phase == model.RolloutFailed:
+		return fmt.Errorf("the rollout of deployment/%s has failed: %s", d.Key, s.Text())
 	}
 	return nil
 }
@@ -224,7 +226,7 @@ func (r *rollout) warn() {
 			continue
 		}
 		if s := r.deployments[key].RolloutStatus; len(s.BehindClusters()) > 0 {
-			r.p.Errorf("warning: deployment/%s: %s\n", key, cli.Cell(s.Message))
+			r.p.Errorf("warning: deployment/%s: %s\n", key, cli.Cell(s.Text()))
 		}
 		for _, c := range r.deployments[key].Conditions {
 			switch {

@@ -44,8 +44,8 @@ func RolloutText(d model.Deployment, cause string) string {
 		cause = " (" + cli.Cell(cause) + ")"
 	}
 	text := fmt.Sprintf("%s: revision %d%s runs in %d of %d clusters", r.Phase, r.Revision, cause, r.Updated, r.Total)
-	if r.Message != "" {
-		text += ": " + cli.Cell(r.Message)
+	if r.Text() != "" {
+		text += ": " + cli.Cell(r.Text())
 	}
 	return text
 }
@@ -64,6 +64,10 @@ func RolloutNext(d model.Deployment) string {
 		return fmt.Sprintf("rollout resume %s --revision %d approves it, rollout undo rejects it", d.Key, r.Revision)
 	case r.Reason == model.RolloutClustersOffline && r.Phase == model.RolloutFailed:
 		return "it goes on when a cluster returns; rollout.max_offline lets it finish without them"
+	case r.Phase == model.RolloutRolledBack && !r.Return:
+		return "no revision has passed yet, so there is none to go back to; units that may hold objects stay until you apply another version"
+	case r.Cause == model.CauseRollbackHindered:
+		return "apply the former package, or a mended one"
 	case r.Phase == model.RolloutFailed:
 		return "rollout resume tries it again, rollout undo rolls it back"
 	case r.Phase == model.RolloutPaused:

@@ -1,0 +1,53 @@
+package plans
+
+import (
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/rollout"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// ReadRollout returns the rollout of a subject as the dispatcher reads it, but without what only the leader knows:
+// the results of checks, and how long it has waited. made is the plan of in, after Keep.
+func ReadRollout(node *web.Node, s Subject, in plan.Input, made *plan.Plan) rollout.Situation {
+	return rollout.Read(rollout.Subject{
+		Deployment: &s.Deployment, Package: &s.pkg, History: s.history, Plan: made, Places: made.Placed, Units: s.Have, Stored: s.Have,
+		Defaults: rollout.Defaults{Deadline: time.Hour}, // no time passes in a preview
+		PlanGood: func(good model.Revision) (plan.Plan, error) {
+			again, err := plan.MakeAgain(in, good, made, func(names []string) []plan.Cluster { return named(in.Clusters, names) })
+			return Keep(node, again, s, in.Clusters), err
+		},
+		Site: func(cluster string) rollout.Site {
+			info, exists := node.Clusters.Cluster(cluster)
+			if !exists || !plan.Reachable(info.Health) {
+				return rollout.Site{Link: rollout.Offline, Lost: true, Environments: info.Environments}
+			}
+			return rollout.Site{Environments: info.Environments}
+		},
+	})
+}
+
+// named returns the clusters that have one of the names. Both lists are sorted.
+func named(clusters []plan.Cluster, names []string) []plan.Cluster {
+	return slices.DeleteFunc(slices.Clone(clusters), func(c plan.Cluster) bool {
+		_, found := slices.BinarySearch(names, c.Name)
+		return !found
+	})
+}
+
+// foresee adds to an answer the waves of its rollout, and the clusters that are in none.
+func (a *Answer) foresee(status *model.RolloutStatus, s rollout.Situation) {
+	forecast := rollout.Preview(s.Policy, status, s.Clusters, rollout.Clock{Now: time.Now()})
+	if len(forecast.Waves) > 1 {
+		a.Waves = forecast.Waves
+	}
+	for _, held := range forecast.Held {
+		isInWaits := held.Cause == model.CauseObjects || held.Cause == model.CauseAccess
+		if !isInWaits {
+			a.Held = append(a.Held, held.String())
+		}
+	}
+}
