@@ -34,7 +34,7 @@ type Inventory interface {
 	Cluster(name string) (inventory.ClusterView, bool)
 	UnitsOn(cluster string) []inventory.UnitRef
 	FindUnit(id string) []inventory.UnitRef
-	Recorded(unit string) bool
+	Recorded(unit string, since uint64) bool
 	WaitFor(ctx context.Context, index uint64) error
 	Subscribe(fn func(inventory.Change)) (cancel func())
 }

@@ -1,6 +1,7 @@
 package drift
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+	"github.com/oprc/oprc-pm/storage/backup"
 )
 
 // TestTwoNamesForOneCRM: what is recorded for one of them is no orphan of the
@@ -131,5 +134,34 @@ func TestThousandsOfOrphansAreToldOfTogether(t *testing.T) {
 	}
 	if got := w.events("a"); !slices.Contains(got, ReasonOrphansFound+" ") || len(got) != 2 {
 		t.Errorf("one more: got events %v, want two", got)
+	}
+}
+
+// Fault: A restore drops the record of a unit that was made after the backup.
+// Expected: The policy remove spares that unit, and still removes one whose record ends later.
+func TestUnitNewerThanTheBackupIsKept(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.cfg.OrphanPolicy = OrphanRemove
+	w.running("a", unit(0))
+	var file bytes.Buffer
+	_, err := w.store.View(t.Context(), storage.ReadOptions{}, func(r storage.Reader) error {
+		_, err := backup.Write(t.Context(), &file, backup.Header{CreatedAt: time.Now(), Index: w.store.Status().AppliedIndex}, r)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.running("a", unit(1))
+	if _, _, err := backup.Restore(t.Context(), w.store, bytes.NewReader(file.Bytes()), backup.RestoreOptions{Force: true}); err != nil {
+		t.Fatal(err)
+	}
+	w.forget("a", unit(0))
+	l := w.comparer("a", 2)
+	for range 4 {
+		l.look(t.Context())
+	}
+	if diff := cmp.Diff(w.held("a"), []string{unit(1)}); diff != "" {
+		t.Errorf("units: got -, want +\n%s", diff)
 	}
 }

@@ -114,7 +114,7 @@ func (l *comparer) offer(ctx context.Context, record model.DeploymentRecord) boo
 }
 
 // clean removes the orphans whose grace period is over, but only those that this control plane is
-// known to have created: another control plane at the same CRM uses ids of the same form. It
+// known to have created since its last restore: another control plane at the same CRM uses ids of the same form. It
 // reports whether more orphans are waiting to be removed.
 func (l *comparer) clean(ctx context.Context, client crm.Client, proven []model.DeploymentRecord, recorded int) (others bool) {
 	orphans := slices.DeleteFunc(slices.Clone(proven), func(record model.DeploymentRecord) bool {
@@ -125,8 +125,15 @@ func (l *comparer) clean(ctx context.Context, client crm.Client, proven []model.
 		return false
 	}
 	l.kept = false
+	if len(orphans) == 0 {
+		return false
+	}
+	restored, err := l.lastRestore(ctx)
+	if err != nil {
+		return true
+	}
 	for _, record := range orphans {
-		if !l.deps.Inventory.Recorded(unitID(record)) {
+		if !l.deps.Inventory.Recorded(unitID(record), restored.Index) {
 			continue
 		}
 		if l.clock().Sub(l.orphans[unitID(record)].since) < l.cfg.OrphanGrace {
@@ -136,6 +143,18 @@ func (l *comparer) clean(ctx context.Context, client crm.Client, proven []model.
 		l.remove(ctx, client, record)
 	}
 	return others
+}
+
+// lastRestore returns the newest restore. Nobody chose to give up the units whose records it dropped: they may be
+// all that serves a class.
+func (l *comparer) lastRestore(ctx context.Context) (restored storage.Restored, err error) {
+	ctx, cancel := context.WithTimeout(ctx, l.cfg.StoreTimeout)
+	defer cancel()
+	_, err = l.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) (err error) {
+		restored, _, err = storage.ReadRestored(reader)
+		return err
+	})
+	return restored, err
 }
 
 // remove deletes an orphan from its cluster, unless it has been recorded in the meantime. That can

@@ -44,7 +44,7 @@ func (i *Inventory) follow(ctx context.Context) (loaded bool, err error) {
 		return false, fmt.Errorf("catch up with the store: %w", err)
 	}
 	s.keepNotes(i.current.Load())
-	i.former.noteGone(i.current.Load(), s)
+	i.former.noteGone(i.current.Load(), s, i.included.Load())
 	i.publish(s, index, nil)
 	i.metrics.loads.Inc()
 	for {

@@ -12,25 +12,26 @@ import (
 //
 // It holds the newest units, at least formerLimit and at most twice as many.
 type former struct {
-	mu             sync.Mutex
-	newest, before map[string]bool
+	mu sync.Mutex
+	// newest and before hold the last index at which each unit is known to have had a record.
+	newest, before map[string]uint64
 }
 
 const formerLimit = 25_000
 
-func (f *former) add(unit string) {
+func (f *former) add(unit string, index uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.newest == nil || len(f.newest) == formerLimit {
-		f.before, f.newest = f.newest, map[string]bool{}
+		f.before, f.newest = f.newest, map[string]uint64{}
 	}
-	f.newest[unit] = true
+	f.newest[unit] = index
 }
 
-func (f *former) has(unit string) bool {
+func (f *former) has(unit string, since uint64) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.newest[unit] || f.before[unit]
+	return max(f.newest[unit], f.before[unit]) >= max(since, 1)
 }
 
 // note remembers the units that the given changes remove.
@@ -40,23 +41,24 @@ func (f *former) note(events []storage.Event) {
 			continue
 		}
 		if _, _, unit, ok := splitUnit(e.Key); ok {
-			f.add(unit)
+			f.add(unit, e.Index-1)
 		}
 	}
 }
 
-// noteGone remembers the units that are in before but missing from the reloaded snapshot next.
-func (f *former) noteGone(before, next *snapshot) {
+// noteGone remembers the units that are in before, the snapshot of an index, but missing from the
+// reloaded snapshot next.
+func (f *former) noteGone(before, next *snapshot, index uint64) {
 	before.units.Scan(func(key string, ref *UnitRef) bool {
 		if _, there := next.units.Get(key); !there {
-			f.add(ref.Unit)
+			f.add(ref.Unit, index)
 		}
 		return true
 	})
 }
 
-// Recorded reports whether a unit was recorded for any cluster since this node started. It also
-// returns false if the unit has been forgotten.
-func (i *Inventory) Recorded(unit string) bool {
-	return len(i.FindUnit(unit)) > 0 || i.former.has(unit)
+// Recorded reports whether a unit was recorded for any cluster at an index or later, and since this
+// node started. It also returns false if the unit has been forgotten.
+func (i *Inventory) Recorded(unit string, since uint64) bool {
+	return len(i.FindUnit(unit)) > 0 || i.former.has(unit, since)
 }

@@ -30,7 +30,7 @@ func TestRemovedRecordsAreRemembered(t *testing.T) {
 	remove("b", "u2")
 	commit(record("cart", unit("cart", "a", "u9", "u9", model.UnitRunning)))
 	for id, want := range map[string]bool{"u1": true, "u2": true, "u9": true, "u10": false} {
-		if got := i.Recorded(id); got != want {
+		if got := i.Recorded(id, 0); got != want {
 			t.Errorf("%s: got recorded %v, want %v", id, got, want)
 		}
 	}
@@ -43,13 +43,13 @@ func TestFormerUnitsAreBounded(t *testing.T) {
 	t.Parallel()
 	var f former
 	for n := range 5 * formerLimit {
-		f.add(strconv.Itoa(n))
+		f.add(strconv.Itoa(n), 1)
 	}
 	if got := len(f.newest) + len(f.before); got > 2*formerLimit {
 		t.Errorf("got %d, want at most %d", got, 2*formerLimit)
 	}
 	for n := 4 * formerLimit; n < 5*formerLimit; n++ {
-		if !f.has(strconv.Itoa(n)) {
+		if !f.has(strconv.Itoa(n), 0) {
 			t.Fatalf("%d of %d is forgotten", n, 5*formerLimit)
 		}
 	}
