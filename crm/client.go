@@ -68,6 +68,10 @@ type Kubernetes interface {
 	// Notes returns the notes of the units of a class (PACKAGE.CLASS), or of all units if class is
 	// "".
 	Notes(ctx context.Context, from Origin, class string) ([]Note, error)
+	// RunningFunctions returns a digest of the functions that a unit has in the cluster. DigestFunctions returns
+	// the digest that it would have if it were deployed with the given ones; it sends no request.
+	RunningFunctions(ctx context.Context, from Origin, id string) (string, error)
+	DigestFunctions(functions []model.FunctionDeploymentSpec) string
 	// DataGrid opens a reader for the contents of a unit's data grid. The caller must close it.
 	DataGrid(ctx context.Context, from Origin, id string) (DataGrid, error)
 }

@@ -154,6 +154,20 @@ func (c *platformClient) Notes(ctx context.Context, from Origin, class string) (
 	return askNamespace(ctx, c, CallRecords, from, class, c.namespace.Notes)
 }
 
+// RunningFunctions implements Kubernetes.
+func (c *platformClient) RunningFunctions(ctx context.Context, from Origin, id string) (string, error) {
+	functions, err := askNamespace(ctx, c, CallStatus, from, id, c.namespace.Functions)
+	if err != nil {
+		return "", err
+	}
+	return c.DigestFunctions(functions), nil
+}
+
+// DigestFunctions implements Kubernetes.
+func (c *platformClient) DigestFunctions(functions []model.FunctionDeploymentSpec) string {
+	return kube.Digest(withMinScale(functions, c.minScale))
+}
+
 // DataGrid implements Kubernetes.
 func (c *platformClient) DataGrid(ctx context.Context, from Origin, id string) (DataGrid, error) {
 	return askNamespace(ctx, c, CallObjects, from, id, c.namespace.DataGrid)

@@ -785,6 +785,8 @@ paths:
       description: >-
         Without a revision in the body, continues a paused rollout or retries a failed one, and approves nothing. With a
         revision, lets that revision go beyond its canaries. The answer is 409 unless that revision waits for an approval.
+        If the rollout has the reason `ClustersDiffer`, and no pause is to be lifted, a request without a revision begins a
+        new revision, which replaces what the clusters run.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/strict'
@@ -5588,6 +5590,10 @@ components:
           type: string
           readOnly: true
           description: 'Present while each site has its own objects. It is a digest of the selector and the targets that the units follow.'
+        restore_index:
+          type: integer
+          readOnly: true
+          description: 'The index of the last restore after which the leader began to compare the units with their clusters.'
         volume_claim:
           type: string
           readOnly: true
@@ -5851,7 +5857,7 @@ components:
           description: 'Your permission for one waiting change to replace data grids and lose their objects. The flag `--lose-objects` of `oprc-pm rollout resume` and `oprc-pm apply` writes this value, so do not write it yourself. It identifies exactly that change, and the next such change waits again.'
         approved:
           type: string
-          description: 'The last revision that you approved beyond its canaries. `oprc-pm rollout resume` writes this value, so do not write it yourself. The next revision waits again.'
+          description: 'The last revision that you approved beyond its canaries, or resumed after `ClustersDiffer`. `oprc-pm rollout resume` writes this value, so do not write it yourself. The next revision waits again.'
     Approval:
       type: object
       properties:
@@ -5884,6 +5890,7 @@ components:
         template: {type: string, description: "A digest of what the revision's units have in common. It does not cover the class's `state_spec`."}
         created_at: {type: string, format: date-time}
         good_since: {type: string, format: date-time, description: "When the revision first ran in all its clusters. Absent if it never did."}
+        overrides: {type: boolean, description: "True if a resume began the revision while the clusters differed from the documents. Its failure is not rolled back."}
         cause: {type: string, description: "A note that a rollback created the revision, or that the revision equals an earlier one."}
         changed: {type: string, description: "What changed in this revision: `deployment`, `package`, or `deployment and package`. Absent for the first revision, and for one that arose only because the control plane planned the deployment again."}
         request_id: {type: string, description: "The `X-Request-Id` of the request that created the revision. Absent if unknown."}
@@ -6380,6 +6387,14 @@ components:
         old_pods: {type: boolean, description: "True if the unit runs, but a stopping pod of its previous content may still answer calls."}
         successor: {type: string, description: "The content that the cluster gets when this unit is gone. Present only while the unit is being deleted to make room for another."}
         untried: {type: boolean, description: "True if the deployment runs everywhere, and has not run at this site since the site matched. Such a site fails no rollout that another site runs."}
+        verification:
+          type: object
+          description: 'Present after a restore, or if the unit was found without a record, until the record is trusted again.'
+          properties:
+            state:
+              type: string
+              description: '`Unverified`: the cluster has yet to be compared. `Unseen`: the CRM has the unit, and the comparison needs access to Kubernetes. `Differs`: the unit runs something else than the documents say. `Found`: the unit was taken over, and no revision has passed since.'
+            functions: {type: string, description: "A digest of the functions that are compared."}
         stuck: {type: boolean, description: "True if the unit is `DEPLOYING`, and a pod cannot start without help. `message` says why."}
         reason:
           type: string

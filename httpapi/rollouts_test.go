@@ -418,3 +418,23 @@ func TestRollbackToWhatRuns(t *testing.T) {
 		})
 	}
 }
+
+// A resume answers a difference, unless it lifts a pause.
+func TestResumeOverridesADifference(t *testing.T) {
+	t.Parallel()
+	a := start(t, options{})
+	a.must(a.putPackage("shop"), 201)
+	a.must(a.do(call{"PUT", deps + "/d", throughput("d", 10), nil}), 201)
+	a.apply(storage.RecordUnitStatus{Deployment: "d", Generation: 1, Observed: &model.DeploymentObserved{
+		ObservedGeneration: 1, Condition: model.DeploymentDeploying, Revision: 1,
+		RolloutStatus: &model.RolloutStatus{Phase: model.RolloutPaused, Reason: model.RolloutClustersDiffer, Generation: 1, Revision: 1, Total: 1},
+	}})
+	a.must(a.do(call{"POST", deps + "/d/pause", "", nil}), 200)
+	for _, want := range []bool{false, true} {
+		a.must(a.do(call{"POST", deps + "/d/resume", "", nil}), 200)
+		d := decode[model.Deployment](t, a.must(a.get(deps+"/d"), 200).body)
+		if got := d.Rollout != nil && d.Rollout.Approved == d.Override(); got != want {
+			t.Errorf("got the rollout %+v, want an override: %t", d.Rollout, want)
+		}
+	}
+}

@@ -65,6 +65,8 @@ type DeploymentObserved struct {
 	// SiteSelection is set while each site has its own objects. It is a digest of the selector and the targets
 	// that the units follow.
 	SiteSelection string `json:"site_selection,omitempty"`
+	// RestoreIndex is the index of the last restore after which the unit records were marked as unverified.
+	RestoreIndex uint64 `json:"restore_index,omitempty"`
 	// BackupStatus describes the newest backups of the objects, if the deployment has a BackupPolicy.
 	BackupStatus BackupStatus `json:"backup_status,omitzero"`
 }

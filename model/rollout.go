@@ -42,7 +42,8 @@ type Rollout struct {
 	// LoseObjects names the plan that is allowed to stop data grids and lose their objects, and the
 	// latest generation that had units when a user allowed it.
 	LoseObjects string `json:"lose_objects,omitempty"`
-	// Approved is the Revision.Approval of the last revision that a user let go beyond its canaries.
+	// Approved is the Revision.Approval of the last revision that a user let go beyond its canaries, or a
+	// Deployment.Override.
 	Approved string `json:"approved,omitempty"`
 }
 
@@ -277,6 +278,8 @@ type Revision struct {
 	// Cause notes that a rollback created the revision (see IsReturn), or names the earlier
 	// revision that it equals.
 	Cause string `json:"cause,omitempty"`
+	// Overrides means that a Deployment.Override began the revision. It is never rolled back by itself.
+	Overrides bool `json:"overrides,omitempty"`
 	// Changed is what changed in this revision: RevisionDeployment and so on. It is empty for a
 	// deployment's first revision, and if only the planning changed.
 	Changed string `json:"changed,omitempty"`

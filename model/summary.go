@@ -176,6 +176,7 @@ func (d *Deployment) judgeSites(sites *SiteCounts) (state DeploymentState, why s
 func (d *Deployment) rolloutNeedsAttention() bool {
 	return d.RolloutStatus != nil && slices.Contains([]RolloutReason{
 		RolloutFailing, RolloutCheckUnreachable, RolloutCheckFailed, RolloutAwaitingApproval, RolloutNoCanary, RolloutClustersLost,
+		RolloutClustersDiffer,
 	}, d.RolloutStatus.Reason)
 }
 

@@ -145,6 +145,8 @@ type UnitStatus struct {
 	// Successor is the content that the cluster gets when this unit is gone. It is set only while a unit is
 	// being deleted to make room for another.
 	Successor string `json:"successor,omitempty"`
+	// Verification is set after a restore, and if the unit was found without a record.
+	Verification Verification `json:"verification,omitzero"`
 	// Adoption is set only on units that are still being taken over.
 	Adoption Adoption `json:"adoption,omitempty"`
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -16,6 +17,20 @@ type Restored struct {
 	// FromCluster and FromIndex describe the backup.
 	FromCluster string `json:"from_cluster"`
 	FromIndex   uint64 `json:"from_index"`
+}
+
+// VerifiedRestore begins the ID of a restore after which the leader compares the unit records with their clusters.
+// Releases up to 0.9 gave no ID this beginning, so an upgrade does not reopen their restores. The mark is in the ID
+// because every release stores that as it is.
+const VerifiedRestore = "verify-"
+
+// RestoreToVerify returns the index of the newest restore if it has the mark VerifiedRestore, and otherwise 0.
+func RestoreToVerify(r Reader) (uint64, error) {
+	restored, _, err := ReadRestored(r)
+	if !strings.HasPrefix(restored.ID, VerifiedRestore) {
+		return 0, err
+	}
+	return restored.Index, nil
 }
 
 // ReadRestored returns the newest restore, if there was one.

@@ -298,7 +298,7 @@ func (r *run) inherit(t *unitCache, was, unit model.UnitStatus, now time.Time) {
 		}
 		t.due = now.Add(min(unit.NextRetryAt.Sub(r.now()), latest))
 	}
-	if settled(unit) && !unit.OldPods {
+	if settled(unit) && !unit.OldPods && unit.Verification.State != model.Unverified {
 		// A new leader must not poll all units at once.
 		t.due = now.Add(rand.N(r.cfg.SettledPollInterval))
 	}

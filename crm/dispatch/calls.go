@@ -18,9 +18,10 @@ import (
 
 // unitCall is a call to be made for a unit.
 type unitCall struct {
-	key    string
-	call   string
-	record model.UnitStatus
+	// key and class (PACKAGE.CLASS) are those of the deployment.
+	key, class string
+	call       string
+	record     model.UnitStatus
 	// unit is the desired content. Its id is empty if the content is unknown.
 	unit  model.DeploymentUnit
 	cache *unitCache
@@ -96,6 +97,9 @@ func (r *run) due(ctx context.Context, in input, wanted map[storage.UnitRef]mode
 		if call == "" || t.busy || t.result != nil || !in.known(record.Cluster) {
 			continue
 		}
+		if !onlyReads(call) && in.doubts.holds(record.Cluster) {
+			continue
+		}
 		if !in.open(record.Cluster) {
 			t.aimed = false // as after a call that failed
 			r.await(record.Cluster, d.Key)
@@ -115,7 +119,7 @@ func (r *run) due(ctx context.Context, in input, wanted map[storage.UnitRef]mode
 		}
 		t.busy, t.leaves = true, leaves
 		next := unitCall{
-			key: d.Key, call: call, record: record, unit: unit, cache: t, from: r.origin(d, call, record, t.confirmed),
+			key: d.Key, class: d.PackageName + "." + d.ClassKey, call: call, record: record, unit: unit, cache: t, from: r.origin(d, call, record, t.confirmed),
 			late: isLate(d, now), first: len(plan.UnitsIn(units, record.Cluster)) == 1, note: noteFor(d, record),
 			claimUsed: claimUsed(units, record),
 			modules:   unit.HasModules() && r.capabilitiesOf(record.Cluster).Platform, replaceGrid: call == callStatus && r.replacementDue(t, record, now),
@@ -171,7 +175,7 @@ func (r *run) origin(d model.Deployment, call string, record model.UnitStatus, c
 	if by := d.MadeBy(); by.ID != "" {
 		from.CorrelationID, from.TraceParent = by.ID, by.TraceParent
 	}
-	if call != callStatus {
+	if !onlyReads(call) {
 		from.IdempotencyKey = fmt.Sprintf("%s-%s-%x", record.ID, call, record.LastTransitionTime.UnixNano())
 	}
 	if call == callDelete && confirmed > 0 {
@@ -196,8 +200,8 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 	c.replaceGrid = c.replaceGrid && (unitphase.LosesNothing(c.record) || r.isSpare(ctx, c))
 	span := r.trace(&c)
 	// gofail: var callBefore struct{}
-	o := r.findRunning(ctx, cluster.Kubernetes, c)
-	if o.err == nil && o.found == nil {
+	o := r.findRunning(ctx, cluster, c)
+	if o.err == nil && o.found == nil && o.seen == nil {
 		o = makeCall(ctx, cluster, c)
 	}
 	if o.err == nil && c.successors != nil {
@@ -212,7 +216,7 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 	}
 	// gofail: var callAfter struct{}
 	r.report(c, o)
-	r.deps.Heard(c.record.Cluster, began, c.from.Term, c.call != callStatus, o.err)
+	r.deps.Heard(c.record.Cluster, began, c.from.Term, !onlyReads(c.call), o.err)
 	r.logFailure(ctx, c, o)
 	r.mu.Lock()
 	wait, news := r.learn(c.cache, c.record, &o)
@@ -311,6 +315,8 @@ func makeCall(ctx context.Context, cluster crm.Cluster, c unitCall) callResult {
 		}
 	case callStatus:
 		return askPhase(ctx, cluster, c, id)
+	case callLook:
+		return look(ctx, cluster, c)
 	case callDelete:
 		o.err = cluster.CRM.Delete(ctx, c.from, id)
 	}

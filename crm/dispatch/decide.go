@@ -49,7 +49,7 @@ func decide(in input) decision {
 	d := decision{desired: in.desired, again: roll.Again, name: roll.Policy.Name, revision: in.revisionToStore(roll)}
 	step := in.step(roll, places)
 	if roll.Status.Phase == model.RolloutRolledBack {
-		step.hold, step.withdraw = roll.Status.Return, !roll.Status.Return
+		step.hold, step.withdraw = step.hold || roll.Status.Return, !roll.Status.Return
 		if sameRollout(old.RolloutStatus, &roll.Status) {
 			d.returnTo = roll.Restored // the decision to roll back is already recorded
 		}
@@ -97,7 +97,7 @@ func (in input) decideWithoutPlan() decision {
 func (in input) step(roll rolled, places []model.PlacedCluster) desiredStep {
 	s := desiredStep{
 		desiredState: in.desired, start: map[string]bool{}, places: places, known: in.known, open: in.open, capabilities: in.capabilities,
-		revision: roll.Policy.Revision, goodRevision: roll.Policy.Good,
+		revision: roll.Policy.Revision, goodRevision: roll.Policy.Good, hold: in.doubts.holdsAll(),
 	}
 	for i, step := range roll.Steps {
 		s.start[roll.Clusters[i].Name] = step.Due != rollout.DueNeither

@@ -111,7 +111,7 @@ func (s desiredStep) move(record model.UnitStatus, wanted map[storage.UnitRef]*m
 	switch {
 	case s.deleting:
 		return enter(record, model.UnitDeleting, "deployment is deleted", now)
-	case s.unplanned && !s.onGood[record.Cluster], s.hold, record.Adoption != "":
+	case s.unplanned && !s.onGood[record.Cluster], s.hold, record.Adoption != "", record.Verification.State == model.Unverified:
 		return record
 	case s.withdraw:
 		isWanted = isWanted && record.Content() == unit.Content()
@@ -247,6 +247,9 @@ func sayFrozen(record model.UnitStatus, reason string) model.UnitStatus {
 // content is known; without it the unit cannot be deployed or changed. polled means that running
 // units must be polled.
 func nextCall(record model.UnitStatus, wanted, polled bool) string {
+	if record.Verification.State == model.Unverified {
+		return callLook
+	}
 	if record.Runs != "" && record.CRMID != "" && record.Phase != model.UnitPending && record.Phase != model.UnitDeleting {
 		if wanted {
 			return callChange

@@ -338,6 +338,9 @@ func (p *player) resume() {
 	if p.restored {
 		p.restored, p.update = false, &drawnTrial{drawnVersion: p.update.drawnVersion, policy: *p.deployment().Rollout}
 	}
+	if d := p.deployment(); d.ClustersDiffer() && !d.Rollout.Paused {
+		p.editRollout(func(r *model.Rollout) { r.Approved = d.Override() })
+	}
 	p.paused = false
 	p.editRollout(func(r *model.Rollout) { r.Paused = true })
 	p.editRollout(func(r *model.Rollout) { r.Paused = false })

@@ -38,17 +38,21 @@ func noteFor(d model.Deployment, record model.UnitStatus) crm.Note {
 // findRunning looks for a unit that already runs in a cluster, before a new one is deployed there.
 // The cluster may have been unreachable when the deployment was new. If there are several units, it
 // prefers one whose data grid can be kept.
-func (r *run) findRunning(ctx context.Context, kubernetes crm.Kubernetes, c unitCall) (o callResult) {
-	if kubernetes == nil || !c.first || c.call != callDeploy {
+func (r *run) findRunning(ctx context.Context, cluster crm.Cluster, c unitCall) (o callResult) {
+	if cluster.Kubernetes == nil || !c.first || c.call != callDeploy {
 		return callResult{}
 	}
 	o = callResult{call: c.call}
 	var notes []crm.Note
-	notes, o.err = r.notesOf(ctx, c.record.Cluster, kubernetes, c.key, c.unit.PackageName+"."+c.unit.ClassKey)
+	notes, o.err = r.notesOf(ctx, c.record.Cluster, cluster.Kubernetes, c.key, c.class)
 	for i, note := range notes {
 		switch {
 		case note.Unit == c.unit.ID:
-			return callResult{} // it is the unit that we are about to deploy
+			// It is the unit that we are about to deploy, but it may have been changed in place since.
+			if o = look(ctx, cluster, c); o.err == nil && (o.seen.gone || c.record.CRMID != "") {
+				return callResult{}
+			}
+			return o
 		case o.found == nil || o.found.Grid != c.record.Grid && note.Grid == c.record.Grid:
 			o.found = &notes[i]
 		}
@@ -60,13 +64,17 @@ func (r *run) findRunning(ctx context.Context, kubernetes crm.Kubernetes, c unit
 func (p pendingUpdates) addFound(d model.Deployment, units []model.UnitStatus, now time.Time) []model.UnitStatus {
 	count := len(units)
 	for ref, note := range p.found() {
-		if slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Cluster == ref.Cluster && u.ID == note.Unit }) {
+		isIt := func(u model.UnitStatus) bool {
+			return u.Cluster == ref.Cluster && (u.ID == note.Unit || u.CRMID == note.Unit)
+		}
+		if slices.ContainsFunc(units, isIt) {
 			continue
 		}
 		units = append(units, model.UnitStatus{
 			ID: note.Unit, CRMID: note.Unit, DeploymentKey: d.Key, Cluster: ref.Cluster,
 			Generation: d.Generation, Revision: d.Revision, Phase: model.UnitDeploying, Message: foundText, LastTransitionTime: now,
 			Grid: note.Grid, Stateful: note.Stateful, Copies: note.Copies, Served: note.Stateful, Volume: note.Volume,
+			Verification: model.Verification{State: model.Unverified},
 		})
 	}
 	if len(units) > count {
@@ -77,15 +85,22 @@ func (p pendingUpdates) addFound(d model.Deployment, units []model.UnitStatus, n
 
 func (p pendingUpdates) found() map[storage.UnitRef]*crm.Note {
 	var all map[storage.UnitRef]*crm.Note
+	add := func(cluster string, note *crm.Note) {
+		if all == nil {
+			all = map[storage.UnitRef]*crm.Note{}
+		}
+		all[storage.UnitRef{Cluster: cluster, Unit: note.Unit}] = note
+	}
 	for _, heard := range []map[storage.UnitRef]callResult{p.results, p.reports} {
 		for ref, o := range heard {
-			if o.found == nil {
-				continue
+			if o.found != nil {
+				add(ref.Cluster, o.found)
 			}
-			if all == nil {
-				all = map[storage.UnitRef]*crm.Note{}
+			if o.seen != nil {
+				for _, note := range o.seen.others {
+					add(ref.Cluster, &note)
+				}
 			}
-			all[storage.UnitRef{Cluster: ref.Cluster, Unit: o.found.Unit}] = o.found
 		}
 	}
 	return all

@@ -30,8 +30,18 @@ func (w *world) anew() {
 	}
 }
 
+// override waits until a deployment pauses because its clusters differ, and resumes it as the API does.
+func (w *world) override(file model.Deployment) {
+	w.t.Helper()
+	var s storedState
+	until(w.t, "the clusters differ", func() bool { s, _ = w.situation(file.Key); return s.deployment.ClustersDiffer() })
+	file.ChangeRollout(func(r *model.Rollout) { r.Approved = s.deployment.Override() })
+	w.put(file)
+}
+
 // TestRebuiltFromDocuments: a control plane that has documents alone goes on with the units
-// that run, also where they were changed in place, and so does whatever it changes.
+// that run, also where they were changed in place, and so does whatever it changes
+// after a resume.
 func TestRebuiltFromDocuments(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -48,15 +58,18 @@ func TestRebuiltFromDocuments(t *testing.T) {
 		w.running()
 		stop()
 
-		for name, image := range map[string]string{"as it was": "img:2", "with another image": "img:3"} {
+		for _, image := range []string{"img:2", "img:3"} {
 			w.anew()
 			w.putPackage(twoRoutes(image))
 			stop := w.lead(1)
 			w.put(cart("a"))
+			if image != "img:2" {
+				w.override(cart("a"))
+			}
 			w.running()
 			w.answers("a", image)
 			if got := w.onlyPlatformUnit("a"); got != unit {
-				t.Errorf("%s: got unit %s, want still %s", name, got, unit)
+				t.Errorf("%s: got unit %s, want still %s", image, got, unit)
 			}
 			stop()
 		}
@@ -71,6 +84,7 @@ func TestRebuiltFromDocuments(t *testing.T) {
 		w.putPackage(changed)
 		w.lead(1)
 		w.put(cart("a"))
+		w.override(cart("a"))
 		until(t, "the change waits", func() bool {
 			c := progressOf(w.deployment().Conditions)
 			return c.Reason == ReasonObjectsAtStake
@@ -149,6 +163,7 @@ func TestRebuiltWherePlaced(t *testing.T) {
 		w.putPackage(twoRoutes("img:2"))
 		w.lead(1)
 		w.put(anywhere)
+		w.override(anywhere)
 		w.running()
 		w.answers(second, "img:2")
 		if got := w.unitIn(second); got.ID != unit.ID || got.Grid != unit.Grid {
@@ -208,6 +223,11 @@ func TestManyAreFound(t *testing.T) {
 		w.putPackage(twoRoutes("img:3"))
 		put()
 		w.lead(1)
+		for _, key := range keys {
+			d := cart("a")
+			d.Key = key
+			w.override(d)
+		}
 		if diff := cmp.Diff(before, settled()); diff != "" {
 			t.Errorf("units: got -, want +\n%s", diff)
 		}

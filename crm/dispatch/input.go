@@ -30,6 +30,8 @@ type input struct {
 	capabilities func(cluster string) plan.Capabilities
 	// canPinClass is Deps.CanPinClass.
 	canPinClass func() error
+	// doubts says what the verification of the units forbids.
+	doubts doubts
 	// shardType is the shard type of the data grids if the deployment does not set one.
 	shardType string
 	// defaultCluster is the cluster to use if the deployment does not specify a placement.
@@ -74,6 +76,9 @@ func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdat
 		}
 	}
 	if err != nil {
+		return input{}, err
+	}
+	if err := r.verify(ctx, &in); err != nil {
 		return input{}, err
 	}
 	r.matchUnits(&in)

@@ -18,6 +18,8 @@ type storedState struct {
 	units []model.UnitStatus // sorted
 	// revision is the deployment's newest revision, or nil if there is none yet.
 	revision *model.Revision
+	// restore is the result of storage.RestoreToVerify.
+	restore uint64
 	// index and format describe the state that this was read from.
 	index  uint64
 	format int
@@ -36,6 +38,9 @@ func (r *run) load(ctx context.Context, key string) (s storedState, exists bool,
 	s.index, err = r.view(ctx, func(reader storage.Reader) error {
 		docs = rawState{}
 		if s.format, err = storage.FormatOfContent(reader); err != nil {
+			return err
+		}
+		if s.restore, err = storage.RestoreToVerify(reader); err != nil {
 			return err
 		}
 		document, err := reader.Get(storage.DeploymentKey(key))

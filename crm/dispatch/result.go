@@ -28,6 +28,8 @@ type callResult struct {
 	crmID string
 	// found is a unit of the deployment that runs in the cluster but has no record.
 	found *crm.Note
+	// seen is the result of a look.
+	seen *sighting
 	// Verdict comes from a status call. A refused change has its Phase, and a failed deploy call its
 	// NoVolume. retell means that its message may replace the recorded one.
 	unitphase.Verdict
@@ -58,7 +60,7 @@ type callResult struct {
 // result no longer matches the record's phase, only the facts learned from the call are kept.
 func applyResult(record model.UnitStatus, o callResult, now time.Time) (next model.UnitStatus, gone bool) {
 	next = record
-	if o.err == nil && o.call == callDeploy && o.found == nil {
+	if o.err == nil && o.call == callDeploy && o.found == nil && o.seen == nil {
 		next.CRMID = o.crmID
 	}
 	switch {
@@ -66,6 +68,8 @@ func applyResult(record model.UnitStatus, o callResult, now time.Time) (next mod
 		return next, false // the desired content has changed meanwhile
 	case o.err != nil:
 		return applyFailure(next, o, now), false
+	case o.seen != nil:
+		return applySighting(next, o.seen, now)
 	case o.call == callDelete && o.uncertain && o.lingers:
 		return say(next, "", lingersText), false
 	case o.call == callDelete:
@@ -109,9 +113,7 @@ func applyFailure(record model.UnitStatus, o callResult, now time.Time) model.Un
 	case class == crm.ClassPending:
 		return say(record, "", failureText(o))
 	case (o.call == callStatus || o.call == callChange) && class == crm.ClassNotFound:
-		record = enter(record, model.UnitPending, lostText, now)
-		record.CRMID, record.Runs = "", ""
-		return record
+		return lose(record, now)
 	case o.call == callChange && crm.Refused(o.err) && o.Phase != model.UnitDown:
 		record = sayFrozen(enter(record, model.UnitDeploying, "", now), model.ReasonRefused) // the unit goes on serving
 	case (o.call == callDeploy || o.call == callChange) && crm.Refused(o.err):
@@ -128,6 +130,13 @@ func applyFailure(record model.UnitStatus, o callResult, now time.Time) model.Un
 	if !o.retryAt.IsZero() {
 		record.NextRetryAt = &o.retryAt
 	}
+	return record
+}
+
+// lose updates the record of a unit that its cluster no longer has.
+func lose(record model.UnitStatus, now time.Time) model.UnitStatus {
+	record = enter(record, model.UnitPending, lostText, now)
+	record.CRMID, record.Runs = "", ""
 	return record
 }
 

@@ -30,6 +30,7 @@ func (in input) roll(places []model.PlacedCluster) rolled {
 		s.Update = in.sign(s.Update)
 	}
 	s.Policy.Name = nameOf(s.Update, d.PackageName)
+	in.doubts.restrain(&s, d.Key)
 	clock := rollout.Clock{Now: in.now, Stalled: in.insight.stalled}
 	for i := range s.Clusters {
 		if c := &s.Clusters[i]; c.Unit != nil {

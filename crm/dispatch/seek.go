@@ -27,12 +27,13 @@ const maxFound = 8
 // seekingAtOnce is how many clusters one search queries concurrently.
 const seekingAtOnce = 8
 
-// seek looks for the units and the claim that a new deployment already has. It returns true while
-// the search is in progress; nothing is planned until then. When the search ends, it queues the
-// deployment again.
+// seek looks for the units and the claim that a new deployment already has, and for the units that a
+// restored one got after its backup. It returns true while the search is in progress; nothing is
+// planned until then. When the search ends, it queues the deployment again.
 func (r *run) seek(ctx context.Context, s storedState) bool {
 	d := s.deployment
-	if !isNew(d) || d.Everywhere() || len(s.units) > 0 || d.DeletionRequestedAt != nil {
+	mayLackRecords := isNew(d) && len(s.units) == 0 || s.wasRestored()
+	if !mayLackRecords || d.Everywhere() || d.DeletionRequestedAt != nil {
 		r.notes.drop(d.Key, s.units)
 		return false
 	}
@@ -108,6 +109,11 @@ func (r *run) notesOf(ctx context.Context, cluster string, kubernetes crm.Kubern
 	if isForbidden(err) {
 		return nil, nil // treated like missing access
 	}
+	return notesFor(key, notes), err
+}
+
+// notesFor keeps the notes of one deployment.
+func notesFor(key string, notes []crm.Note) []crm.Note {
 	notes = slices.DeleteFunc(notes, func(note crm.Note) bool { return note.Deployment != key })
-	return notes[:min(len(notes), maxFound)], err
+	return notes[:min(len(notes), maxFound)]
 }

@@ -105,6 +105,12 @@ func (c notedClient) SyncUnit(ctx context.Context, from crm.Origin, q unitphase.
 	return said(status.Status, ""), err
 }
 
+func (c notedClient) RunningFunctions(context.Context, crm.Origin, string) (string, error) {
+	return "any", nil
+}
+
+func (notedClient) DigestFunctions([]model.FunctionDeploymentSpec) string { return "any" }
+
 // notesTimeout is how long a call to a Kubernetes that hangs takes to fail.
 const notesTimeout = 10 * time.Second
 

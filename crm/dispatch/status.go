@@ -68,6 +68,7 @@ func (in input) observe(v view) model.DeploymentObserved {
 		DefaultCluster:     in.defaultCluster,
 		VolumeClaim:        claim,
 		SiteSelection:      o.siteSelection(),
+		RestoreIndex:       in.stored.restore,
 		BackupStatus:       in.backups,
 	}
 	if observed.SiteSelection != "" {

@@ -30,7 +30,7 @@ func (r *run) seeksClaim(s storedState) bool {
 	}
 	class, _ := d.ClassIn(s.pkg)
 	named := func(name string) bool { _, exists := r.deps.Inventory.Cluster(name); return exists }
-	return class.IsPersistent() && !slices.ContainsFunc(d.TargetEnvs, named)
+	return isNew(*d) && class.IsPersistent() && !slices.ContainsFunc(d.TargetEnvs, named)
 }
 
 // searchClaim finds the claim that an earlier deployment of this name left in a cluster, so that

@@ -67,7 +67,7 @@ func (h History) contentOf(record *model.UnitStatus, good *model.Revision) Conte
 // time. asksReturn means that the document is a rollback to a good revision.
 func (h History) updateOf(d *model.Deployment, p *plan.Plan) (update model.Revision, asksReturn bool) {
 	newest, target := h.Find(d.Revision), h.Find(d.PinnedTo())
-	isNew := newest == nil || !newest.IsPlannedAs(p.Template, p.ClassSpec)
+	isNew := newest == nil || d.IsOverridden() || !newest.IsPlannedAs(p.Template, p.ClassSpec)
 	if isNew {
 		update = model.Revision{
 			Revision: d.Revision + 1, DeploymentKey: d.Key, Generation: d.Generation,
@@ -75,6 +75,10 @@ func (h History) updateOf(d *model.Deployment, p *plan.Plan) (update model.Revis
 		}
 	} else {
 		update = *newest
+	}
+	if d.IsOverridden() {
+		update.Overrides, update.Cause = true, "resumed over differing clusters"
+		return update, false // the clusters run something else, so even a good revision must pass again
 	}
 	// The mark return_to alone proves nothing: it stays if a user edits the document, or the package changes.
 	pinned := len(d.Functions) > 0 || d.PinnedClass() != nil

@@ -197,6 +197,15 @@ func (c *cluster) SyncUnit(ctx context.Context, _ crm.Origin, q unitphase.Questi
 	return v, err
 }
 
+// RunningFunctions implements crm.Kubernetes. A rehearsal assumes that every unit runs what its record says.
+func (c *cluster) RunningFunctions(ctx context.Context, _ crm.Origin, id string) (string, error) {
+	_, _, err := c.look(ctx, id)
+	return c.DigestFunctions(nil), err
+}
+
+// DigestFunctions implements crm.Kubernetes.
+func (c *cluster) DigestFunctions([]model.FunctionDeploymentSpec) string { return "rehearsed" }
+
 func (c *cluster) look(ctx context.Context, id string) (status model.CRMStatus, process string, err error) {
 	if err := c.enter(ctx, crm.CallStatus); err != nil {
 		return status, "", err

@@ -143,7 +143,7 @@ func (r *Report) judge(first, last picture) {
 func stuck(c model.Condition) bool {
 	switch c.Reason {
 	case dispatch.ReasonObjectsAtStake, model.ReasonSecretsNeedAccess, dispatch.ReasonStranded, string(model.RolloutFailed), string(model.RolloutRolledBack),
-		string(model.RolloutNoCanary), string(model.RolloutClustersLost):
+		string(model.RolloutNoCanary), string(model.RolloutClustersLost), string(model.RolloutClustersDiffer):
 		return true
 	}
 	return WaitsForUser(c.Reason)

@@ -53,7 +53,7 @@ type RestoreOptions struct {
 // Restore atomically replaces the state of the cluster behind store with the backup in file. A
 // damaged file changes nothing.
 func Restore(ctx context.Context, store Target, file io.ReadSeeker, opts RestoreOptions) (Header, storage.Result, error) {
-	c := storage.CommitRestore{ID: rand.Text(), Force: opts.Force, Access: opts.Access}
+	c := storage.CommitRestore{ID: storage.VerifiedRestore + rand.Text(), Force: opts.Force, Access: opts.Access}
 	h, access, err := check(ctx, store, file, &c)
 	if err != nil {
 		return h, storage.Result{}, err

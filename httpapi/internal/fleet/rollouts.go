@@ -21,9 +21,9 @@ func PauseDeployment(rq web.Request) error {
 	return pause(rq, true, "paused")
 }
 
-// ResumeDeployment does one of three things. It lifts a pause. It retries a rollout that has
-// stopped: a stop belongs to one generation, so pausing first creates a new one. Or it approves the
-// revision that the request names.
+// ResumeDeployment lifts a pause. It retries a rollout that has stopped: a stop belongs to one
+// generation, so pausing first creates a new one. It lets the documents replace what differing
+// clusters run. Or it only approves the revision that the request names.
 func ResumeDeployment(rq web.Request) error {
 	revision, err := wantedRevision(rq)
 	if err != nil {
@@ -135,6 +135,11 @@ func LoseObjects(rq web.Request) error {
 
 func pause(rq web.Request, paused bool, word string) error {
 	d, res, err := documents.ChangeDeployment(rq, word, func(_ storage.Reader, d *model.Deployment) error {
+		// Who lifts a pause may not know of the difference, so that takes a resume of its own.
+		liftsPause := d.Rollout != nil && d.Rollout.Paused
+		if !paused && !liftsPause && d.ClustersDiffer() {
+			d.ChangeRollout(func(r *model.Rollout) { r.Approved = d.Override() })
+		}
 		setPaused(d, paused)
 		return nil
 	})
