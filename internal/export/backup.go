@@ -25,6 +25,8 @@ type Asked struct {
 	Project string
 	// Needs lists the packages that the document needs.
 	Needs []string
+	// Unfinished means that it is a deployment whose rollout is not complete.
+	Unfinished bool
 	// Text holds the user-written fields, as JSON. It is valid until the next document.
 	Text []byte
 }
@@ -41,7 +43,7 @@ func eachAsked(source io.Reader, fn func(Asked) error, see func(key string, valu
 		if !ok {
 			return nil
 		}
-		needs, keep, err := asked(kind, value)
+		a, keep, err := asked(kind, value)
 		if err != nil {
 			return fmt.Errorf("read %s: %w", key, err)
 		}
@@ -53,7 +55,7 @@ func eachAsked(source io.Reader, fn func(Asked) error, see func(key string, valu
 			return fmt.Errorf("read %s: %w", key, err)
 		}
 		text = append(append(append(text[:0], '{'), user...), '}')
-		a := Asked{Kind: kind, Name: name, Needs: needs, Text: text}
+		a.Kind, a.Name, a.Text = kind, name, text
 		if kind != storage.KindCluster {
 			a.Project = storage.ProjectOf(value)
 		}
@@ -66,24 +68,26 @@ var kindOfPrefix = map[string]storage.Kind{
 	storage.DeploymentPrefix: storage.KindDeployment, storage.RuntimeStatePrefix: storage.KindRuntimeState,
 }
 
-// asked returns the packages that a document needs, and whether it is part of the users' desired
+// asked returns what only the parsed document tells, and whether it is part of the users' desired
 // state.
-func asked(kind storage.Kind, document []byte) (needs []string, keep bool, err error) {
+func asked(kind storage.Kind, document []byte) (a Asked, keep bool, err error) {
 	switch kind {
 	case storage.KindCluster:
 		cluster, err := model.ParseCluster(document)
-		return nil, cluster.ManagedBy != model.ManagedByConfig, err
+		return a, cluster.ManagedBy != model.ManagedByConfig, err
 	case storage.KindDeployment:
 		d, err := model.ParseDeployment(document)
-		return []string{d.PackageName}, d.DeletionRequestedAt == nil, err
+		replaces := d.Revision > 1 || d.ClustersDiffer() // a first revision replaces nothing
+		unfinished := replaces && d.RolloutStatus != nil && d.RolloutStatus.Phase != model.RolloutComplete
+		return Asked{Needs: []string{d.PackageName}, Unfinished: unfinished}, d.DeletionRequestedAt == nil, err
 	case storage.KindRuntimeState:
 		state, err := model.ParseRuntimeState(document)
-		return nil, state.Cluster == "", err
+		return a, state.Cluster == "", err
 	case storage.KindPackage:
 		pkg, err := model.ParsePackage(document)
-		return pkg.Dependencies, true, err
+		return Asked{Needs: pkg.Dependencies}, true, err
 	}
-	return nil, true, nil
+	return a, true, nil
 }
 
 // ReadBackup reads and verifies a backup, and returns its documents in an order in which they can
@@ -99,6 +103,9 @@ func ReadBackup(source io.Reader, inProjects bool) (*Documents, backup.Header, e
 		if inProjects && a.Kind != storage.KindCluster {
 			found.of(a.Project)
 			a.Text = InProject(a.Project, a.Text)
+		}
+		if a.Unfinished {
+			documents.Unfinished = append(documents.Unfinished, a.Name)
 		}
 		return documents.Add(a.Kind, a.Name, a.Needs, a.Text)
 	}, see)

@@ -16,6 +16,8 @@ var Kinds = []storage.Kind{storage.KindCluster, storage.KindPackage, storage.Kin
 type Documents struct {
 	// Projects lists the described projects, if any.
 	Projects []model.DescribedProject
+	// Unfinished lists the deployments of a backup whose rollouts are not complete.
+	Unfinished []string
 
 	lists map[storage.Kind][]entry
 	text  spool

@@ -33,7 +33,10 @@ stream; it restores each document to its project.
 
 The export omits clusters from the nodes' settings, deployments that are being deleted,
 unit records, revisions, events and uploaded modules. To keep those, use cluster snapshot
-save. Neither holds the objects of classes: objects export saves them.`,
+save. Neither holds the objects of classes: objects export saves them.
+
+If a rollout is unfinished, the export holds the version that is being rolled out, and a
+warning names the deployment. See import --help for what an import does with it.`,
 		Example: `  oprc-pm export > all.yaml
   oprc-pm export -f all.yaml
   oprc-pm export --projects > all.yaml
@@ -55,6 +58,10 @@ func (p commands) export(ctx context.Context, file, from string, projects bool) 
 	if p.Project != "" {
 		// A smaller export would make a later import --prune delete the rest.
 		p.Errorf("warning: the export holds all projects, not only %s: --project and OPRC_PROJECT do not narrow it\n", p.Project)
+	}
+	if len(documents.Unfinished) > 0 {
+		p.Errorf("warning: the rollout of %s is unfinished, so the export holds a version that not all clusters run; "+
+			"after an import, a deployment with a rollout policy or with objects pauses until rollout resume\n", model.NameList(documents.Unfinished))
 	}
 	err = p.writeExport(file, h, documents)
 	return errors.Join(err, p.WarnOfModules(documents, nil), p.warnOfSites(documents), documents.Close())

@@ -138,8 +138,13 @@ func (p commands) snapshotRestoreCommand() *cobra.Command {
 		Short: "Replace the whole state with a backup",
 		Long: `Atomically replace the state of the control plane with the backup in FILE: packages,
 deployments, unit records, clusters, runtime states, revisions and events. The control
-plane keeps its id. Running units that are not in the restored state are handled by the
-orphan policy.
+plane keeps its id.
+
+The clusters may run something newer than the backup. A deployment with a rollout policy
+or with objects then pauses with the warning ClustersDiffer, and none of its pods changes.
+Apply your present files to end that, or run rollout resume to roll the backup's version
+out. Other deployments go back to the backup at once. The units of deployments that the
+backup lacks keep running, as orphans.
 
 Modules come from the folder FILE.modules, or from the folder modules beside FILE, where
 scheduled backups keep them. A warning names each one that is missing. If FILE is -, the
@@ -177,9 +182,10 @@ func (p commands) snapshotRestore(ctx context.Context, file, name string, force,
 		return err
 	}
 	return p.WithClient(func(c *client.Client) error {
-		if force && !yes {
-			p.Errorf("This replaces all that the cluster at %s holds with the state of cluster %s at %s (index %d, %s).\nType yes to continue: ",
-				strings.Join(c.Servers(), ", "), h.ClusterID, h.CreatedAt.Format(time.RFC3339), h.Index, documentsText(h.Documents))
+		asks := force && !yes
+		if asks {
+			p.Errorf("This replaces all that the cluster at %s holds with the state of cluster %s at %s (index %d, %s).\n%s\nType yes to continue: ",
+				strings.Join(c.Servers(), ", "), h.ClusterID, h.CreatedAt.Format(time.RFC3339), h.Index, documentsText(h.Documents), cli.WhereClustersDiffer)
 			var answer string
 			if _, err := fmt.Fscanln(p.In, &answer); err != nil || answer != "yes" {
 				return cli.Usagef("nothing was restored")
@@ -207,6 +213,9 @@ func (p commands) snapshotRestore(ctx context.Context, file, name string, force,
 			return fmt.Errorf("decode answer: %w", err)
 		}
 		p.Printf("restored %s: %s, now at index %d, content %s\n", name, documentsText(h.Documents), done.Index, done.Content)
+		if !asks && h.Documents["deployment"] > 0 {
+			p.Errorf("%s\n", cli.WhereClustersDiffer)
+		}
 		for _, warning := range client.MetaOf(response.Header).Warnings {
 			p.Warn(name, warning)
 		}

@@ -25,6 +25,12 @@ func (p commands) importCommand() *cobra.Command {
 pauses and cordons. Everything is validated before anything is sent. Resources that
 already match stay unchanged, so you can repeat an interrupted import.
 
+A new deployment takes over the units that already run. If they differ from its document,
+and it has a rollout policy or objects, it pauses with the warning ClustersDiffer, and none
+of its pods changes. Apply the files that match what runs, or run rollout resume to roll
+the document out. Other new deployments are changed at once. A deployment that the control
+plane already has changes as with apply.
+
 If the stream comes from export --projects, each document is restored to its project.
 The projects are created with their limits and grants, which requires the admin role.
 
@@ -97,6 +103,9 @@ func (p commands) importAll(ctx context.Context, file string, prune, take bool) 
 		return err
 	}); err != nil {
 		return err
+	}
+	if len(set.Names(storage.KindDeployment)) > 0 {
+		p.Errorf("%s\n", cli.WhereClustersDiffer)
 	}
 	if err := described.bound(ctx); err != nil || !prune {
 		return err

@@ -47,6 +47,9 @@ If a rollout has passed in its canaries and waits for an approval, resume gives 
 --revision it approves that revision or nothing, so a newer one can't slip through. A
 resume that lifts a pause, retries or has --lose-objects approves nothing.
 
+If a restore or an import has paused a deployment with ClustersDiffer, resume rolls its
+documents out as a new revision, with canaries and waves. That replaces what runs.
+
 If a change would delete data grids and the objects in them, it waits, and describe
 deployment shows which ones. --lose-objects allows the loss, but only for the change that
 is planned now, not for later changes. To keep the objects, run objects export before, and

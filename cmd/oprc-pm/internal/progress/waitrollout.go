@@ -22,7 +22,7 @@ type pausedError struct{ deployment model.Deployment }
 func (e *pausedError) Error() string {
 	d := e.deployment
 	next := "oprc-pm rollout resume " + d.Key + " continues it"
-	if show.WaitsForObjects(d) || show.WaitsForAccess(d) {
+	if d.ClustersDiffer() || show.WaitsForObjects(d) || show.WaitsForAccess(d) {
 		next = show.RolloutNext(d)
 	}
 	if d.AwaitsApproval() {

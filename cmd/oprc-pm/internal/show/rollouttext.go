@@ -56,6 +56,8 @@ func RolloutNext(d model.Deployment) string {
 	switch {
 	case r == nil || d.DeletionRequestedAt != nil || d.ObservedGeneration < d.Generation:
 		return ""
+	case d.ClustersDiffer():
+		return "rollout resume replaces what runs there"
 	case WaitsForObjects(d):
 		return "describe deployment " + d.Key + " shows your options"
 	case WaitsForAccess(d):
