@@ -1309,9 +1309,10 @@ spec:
                       properties:
                         approved:
                           description: The last revision that you approved beyond
-                            its canaries. `oprc-pm rollout resume` writes this value,
-                            so do not write it yourself. The next revision waits again.
-                            A change restarts nothing.
+                            its canaries, or resumed after `ClustersDiffer`. `oprc-pm
+                            rollout resume` writes this value, so do not write it
+                            yourself. The next revision waits again. A change restarts
+                            nothing.
                           type: string
                         canary:
                           description: The clusters or environments that change first.
