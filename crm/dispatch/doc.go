@@ -1,5 +1,5 @@
 // Package dispatch makes the clusters run what the deployments ask for: it is the leader's
-// reconcile loop, with rollouts in waves, revisions and rollback.
+// reconcile loop.
 //
 // Guarantees: The intent is stored before a CRM is called and the result afterward, so a crash
 // never loses or orphans a unit. A desired unit is never deleted, and a replaced unit is deleted
@@ -7,10 +7,10 @@
 // cluster does not delay other clusters. Every call of a leader run carries the run's term and ends
 // with the run.
 //
-// Out of scope: how to talk to a CRM (crm), where to place a deployment (crm/plan), whether a
-// cluster is lost (crm/health, crm/failover).
+// Out of scope: how to talk to a CRM (crm), where to place a deployment (crm/plan), which revision
+// a cluster is due (crm/rollout), whether a cluster is lost (crm/health, crm/failover).
 //
-// A reconcile reads one view of the store, makes pure decisions (desiredBuilder, rollout.advance,
+// A reconcile reads one view of the store, makes pure decisions (desiredBuilder, rollout.Decide,
 // diff, observe), writes one command, and then starts the calls. The pure part is decide.go and the
 // code that it calls; it uses no clock and no locks.
 //
