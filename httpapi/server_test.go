@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -135,9 +136,9 @@ func TestReadErrors(t *testing.T) {
 // Expected: The client sees a broken body, never a short list.
 func TestListBreaksOff(t *testing.T) {
 	t.Parallel()
-	reads := 0
+	var reads atomic.Int32
 	b := &brokenStore{view: func(context.Context) error {
-		if reads++; reads > 2 {
+		if reads.Add(1) > 2 {
 			return errors.New("disk on fire")
 		}
 		return nil
@@ -146,6 +147,7 @@ func TestListBreaksOff(t *testing.T) {
 	for i := range 5 {
 		a.must(a.putPackage(fmt.Sprintf("p%d", i)), 201)
 	}
+	reads.Store(0) // a write reads too, for its warnings
 	if got, err := a.try(call{"GET", pkgs, "", nil}); err == nil {
 		t.Errorf("got a whole body of %d bytes, want an error", len(got.body))
 	}
