@@ -95,9 +95,7 @@ func sizeWarning(claim model.BoundClaim, request *model.VolumeSpec) string {
 }
 
 // warningMarks are in the documents of deployments that planWithVolume may warn about.
-var warningMarks = [][]byte{
-	[]byte(`"volume":{`), []byte(`"wasm_module_url":"`), checkMark, []byte(`"canary":[`), []byte(`"functions":[{`), storage.EverywhereMark,
-}
+var warningMarks = [][]byte{[]byte(`"volume":{`), []byte(`"wasm_module_url":"`), checkMark, []byte(`"canary":[`), storage.EverywhereMark}
 
 // WarnVolumes adds the warnings of planWithVolume for deployments that were stored up to a log
 // index. On an error, only the warning is lost.
@@ -109,7 +107,8 @@ func WarnVolumes(rq web.Request, index uint64, stored ...storage.PutDeployment) 
 		var subject Subject
 		_, err := rq.Look(storage.ReadOptions{Consistency: storage.Stale, MinIndex: index}, func(r storage.Reader) error {
 			pkg, err := storage.DecodePackageFor(r, &model.Deployment{PackageName: d.Package, ClassKey: d.Class})
-			if pkg != nil && hasVolumesOrModules(pkg) || slices.ContainsFunc(warningMarks, func(mark []byte) bool { return bytes.Contains(d.Document, mark) }) {
+			isMarked := slices.ContainsFunc(warningMarks, func(mark []byte) bool { return bytes.Contains(d.Document, mark) })
+			if isMarked || pkg != nil && (hasVolumesOrModules(pkg) || mayLackFunction(d, pkg)) {
 				subject, err = ReadSubject(r, d.Key)
 			}
 			return err
@@ -136,4 +135,13 @@ func WarnVolumes(rq web.Request, index uint64, stored ...storage.PutDeployment) 
 func hasVolumesOrModules(p *model.Package) bool {
 	return slices.ContainsFunc(p.Classes, model.Class.IsPersistent) ||
 		slices.ContainsFunc(p.Functions, func(f model.Function) bool { return f.ProvisionConfig != nil && f.ProvisionConfig.WasmModuleURL != nil })
+}
+
+// mayLackFunction reports whether a deployment lists its own functions, and names not all that its class binds.
+// Many clients always list them, so this spares their writes a plan.
+func mayLackFunction(d storage.PutDeployment, p *model.Package) bool {
+	class, _ := (&model.Deployment{ClassKey: d.Class}).ClassIn(p)
+	return bytes.Contains(d.Document, []byte(`"functions":[{`)) && slices.ContainsFunc(class.FunctionBindings, func(b model.FunctionBinding) bool {
+		return !bytes.Contains(d.Document, []byte(`{"function_key":"`+b.FunctionKey+`"`))
+	})
 }
