@@ -138,6 +138,8 @@ func (s desiredStep) move(record model.UnitStatus, wanted map[storage.UnitRef]*m
 		return record
 	case slices.Contains(p.UnknownEnvs, record.Cluster), kept[record.Cluster] == record.ID, !s.known(record.Cluster), p.Spares(record.Cluster):
 		return record
+	case selected[record.Cluster] && !s.start[record.Cluster] && servedOnVolume(record):
+		return record // the unit is lost, but its record says which objects the claim has
 	case selected[record.Cluster]:
 		return enter(record, model.UnitDeleting, "replaced", now)
 	case p.Everywhere() && p.HoldsAll():

@@ -21,9 +21,16 @@ func atEdge(tier string, rollout *model.Rollout) model.Deployment {
 	return d
 }
 
-// withSites runs a test with a leader and the clusters a to d, whose routers are not linked. All but d have the
-// label tier=edge.
+// withSites is withFleet with a leader.
 func withSites(t *testing.T, p model.Package, test func(t *testing.T, w *world)) {
+	withFleet(t, p, func(t *testing.T, w *world) {
+		w.lead(1)
+		test(t, w)
+	})
+}
+
+// withFleet runs a test with the clusters a to d, whose routers are not linked. All but d have the label tier=edge.
+func withFleet(t *testing.T, p model.Package, test func(t *testing.T, w *world)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, withClusters("c", "d"), onPlatform(new(*sim.Platform), true), func(w *world, sims map[string]*sim.Config) {
@@ -35,7 +42,6 @@ func withSites(t *testing.T, p model.Package, test func(t *testing.T, w *world))
 		})
 		w.label("edge", "a", "b", "c")
 		w.putPackage(p)
-		w.lead(1)
 		test(t, w)
 	})
 }

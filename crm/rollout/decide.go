@@ -189,7 +189,7 @@ func (r *round) fallbackOf(c *Cluster) Change {
 		return Repair
 	case c.Has == HasUpdate && (c.Unchanged || !r.abandoned()):
 		return 0
-	case c.Has == HasRejected, r.Rollback, r.abandoned():
+	case c.Has == HasRejected, r.Rollback, r.abandoned() && c.Revision > r.Good:
 		return Return
 	case c.Has == HasOlder, r.missedPlacement(c):
 		return CatchUp

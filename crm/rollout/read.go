@@ -83,7 +83,8 @@ func (s *Subject) findGood(found *Situation) (noPlan Hold) {
 	}
 	good, known := plan.Complete(*found.Good, s.Deployment.Project, plan.KnownClasses(s.History, s.Package)...)
 	if found.Good = &good; !known {
-		return Hold{model.CauseGoodUnplanned, unknownClassText(good.Revision), UntilUserActs}
+		text := fmt.Sprintf("release 0.9 did not store the class of revision %d, so apply the former package to go back to it", good.Revision)
+		return Hold{model.CauseGoodUnplanned, text, UntilUserActs}
 	}
 	made, err := s.PlanGood(good)
 	if err != nil {
@@ -91,10 +92,6 @@ func (s *Subject) findGood(found *Situation) (noPlan Hold) {
 	}
 	found.GoodPlan = &made
 	return Hold{}
-}
-
-func unknownClassText(revision uint64) string {
-	return fmt.Sprintf("release 0.9 did not store the class of revision %d, so apply the former package to go back to it", revision)
 }
 
 // describe completes the description of an update that has a plan.
@@ -128,7 +125,7 @@ func (s *Subject) findFallback(update *Update, found *Situation, isGood bool) {
 	}
 	var hindrance string
 	if good.Class == nil {
-		hindrance = unknownClassText(good.Revision)
+		hindrance = fmt.Sprintf("revision %d can't be restored", good.Revision)
 	} else if s.CanPinClass != nil && s.CanPinClass() != nil {
 		hindrance = fmt.Sprintf("the clusters return to revision %d, but the deployment can keep its class only when all nodes run release 0.10", good.Revision)
 	}

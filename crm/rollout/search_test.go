@@ -13,7 +13,7 @@ import (
 
 // mostStates limits the search of one policy, by the number of disturbances. A change that needs more has
 // added an idea to the rollout, or a timestamp to the model.
-var mostStates = map[int]int{0: 1e9, 1: 1e9, 2: 1e9, 3: 1e9}
+var mostStates = map[int]int{0: 5_000, 1: 75_000, 2: 500_000, 3: 2_000_000}
 
 var (
 	ping      = &model.RolloutCheck{Method: "ping"}
