@@ -11,7 +11,6 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -100,7 +99,7 @@ func ReasonOf(err error) Reason {
 
 // NoAccess returns the error of a call that waits for access to the cluster's Kubernetes.
 func NoAccess(cluster, call string) error {
-	return &CallError{Cluster: cluster, Call: call, Class: ClassRetryable, Reason: ReasonNoAccess, Message: kube.NoAccessText, NotSent: true}
+	return &CallError{Cluster: cluster, Call: call, Class: ClassRetryable, Reason: ReasonNoAccess, Message: model.NoAccessText, NotSent: true}
 }
 
 // ClassOf returns the class of a call's error: ClassOK for nil, ClassRetryable

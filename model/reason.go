@@ -61,3 +61,9 @@ const (
 	// ReasonChooseCluster: the request needs the parameter cluster, or another value of it.
 	ReasonChooseCluster = "ChooseCluster"
 )
+
+// ReasonDeleted is the reason of a deployment's last event.
+const ReasonDeleted = "DeploymentDeleted"
+
+// NoAccessText says that a node can't reach a cluster's Kubernetes.
+const NoAccessText = "there is no access to the cluster's Kubernetes, see oprc-pm clusters access"

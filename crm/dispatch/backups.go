@@ -19,16 +19,3 @@ func (r *run) backupsOf(d *model.Deployment) (model.BackupStatus, []model.Condit
 	}
 	return model.BackupStatus{}, nil
 }
-
-// backupEvents returns an event when backups begin to fail, become overdue, or work again.
-func (in input) backupEvents() []model.Event {
-	before := in.stored.deployment.BackedUp()
-	switch {
-	case len(in.backedUp) == 0 || in.backedUp[0].Reason == before.Reason:
-	case in.backedUp[0].Status == model.ConditionFalse:
-		return []model.Event{in.event(model.EventWarning, in.backedUp[0].Reason, "%s", in.backedUp[0].Message)}
-	case in.backedUp[0].Status == model.ConditionTrue && before.Status == model.ConditionFalse:
-		return []model.Event{in.event(model.EventNormal, "ObjectBackupRecovered", "backups are on time again")}
-	}
-	return nil
-}

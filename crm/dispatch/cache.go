@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -60,7 +61,7 @@ type keptPlan struct {
 // holds reports whether planning again would give the same plan.
 func (k *keptPlan) holds(s storedState, avoided []model.AvoidedCluster, epoch uint64) bool {
 	return k != nil && k.epoch == epoch && k.generation == s.deployment.Generation && k.pkg == s.pkg.ResourceVersion &&
-		plan.SamePlaces(k.placed, s.deployment.PlacedOn) && slices.EqualFunc(k.avoided, avoided, sameAvoided)
+		plan.SamePlaces(k.placed, s.deployment.PlacedOn) && slices.EqualFunc(k.avoided, avoided, status.SameAvoided)
 }
 
 // unitCache is the in-memory state of one unit.
@@ -198,7 +199,7 @@ func (r *run) takePending(key string) pendingUpdates {
 func (p pendingUpdates) apply(s storedState, now time.Time) []model.UnitStatus {
 	moved := make([]model.UnitStatus, 0, len(s.units))
 	for _, unit := range s.units {
-		ref, gone := refOf(unit), false
+		ref, gone := storage.RefOf(unit), false
 		if o, seen := p.reports[ref]; seen && o.found == nil {
 			unit, gone = applyResult(unit, o, now)
 		}
@@ -214,7 +215,7 @@ func (p pendingUpdates) apply(s storedState, now time.Time) []model.UnitStatus {
 
 // settle drops the information that was used. Reports and requests may have been replaced
 // meanwhile. Results cannot have been, because no call starts while one is pending.
-func (p pendingUpdates) settle(desired desiredState) {
+func (p pendingUpdates) settle(desired status.Desired) {
 	p.r.mu.Lock()
 	defer p.r.mu.Unlock()
 	k := p.cache
@@ -235,7 +236,7 @@ func (p pendingUpdates) settle(desired desiredState) {
 			delete(k.asked, cluster)
 		}
 	}
-	k.stuck = desired.stuck
+	k.stuck = desired.Stuck
 }
 
 // see aligns a deployment's in-memory state with its records and returns the cache of each record.
@@ -246,13 +247,13 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 	phases := map[model.UnitPhase]int{}
 	present := make(map[storage.UnitRef]bool, len(units))
 	for i, unit := range units {
-		ref := refOf(unit)
+		ref := storage.RefOf(unit)
 		present[ref] = true
 		phases[unit.Phase]++
 		t, exists := k.units[ref]
 		if !exists {
 			t = &unitCache{phase: unit.Phase}
-			if was, inherited := findUnit(loaded, ref); inherited {
+			if was, inherited := storage.FindUnit(loaded, ref); inherited {
 				r.inherit(t, was, unit, now)
 			}
 			k.units[ref] = t

@@ -53,7 +53,7 @@ type unitCall struct {
 // each call must already be recorded.
 func (r *run) dispatch(ctx context.Context, in input, units []model.UnitStatus) (again time.Duration) {
 	wanted := map[storage.UnitRef]model.DeploymentUnit{}
-	for _, unit := range in.desired.dueUnits() {
+	for _, unit := range in.desired.DueUnits() {
 		wanted[storage.UnitRef{Cluster: unit.TargetCluster, Unit: unit.ID}] = unit
 	}
 	calls, again := r.due(ctx, in, wanted, units)
@@ -62,7 +62,7 @@ func (r *run) dispatch(ctx context.Context, in input, units []model.UnitStatus) 
 			r.wg.Go(func() { r.compare(ctx, c) })
 			continue
 		}
-		if in.desired.plan.Everywhere() || in.stored.deployment.SiteSelection != "" {
+		if in.desired.Plan.Everywhere() || in.stored.deployment.SiteSelection != "" {
 			r.wg.Go(func() { r.performInTurn(ctx, c) })
 			continue
 		}
@@ -88,7 +88,7 @@ func (r *run) due(ctx context.Context, in input, wanted map[storage.UnitRef]mode
 	busy := false
 	for i, t := range r.see(d.Key, in.stored.units, units, now) {
 		record := units[i]
-		unit, isWanted := wanted[refOf(record)]
+		unit, isWanted := wanted[storage.RefOf(record)]
 		if isWanted && unit.Content() != record.Content() {
 			unit, isWanted = model.DeploymentUnit{}, false // the rollout has not reached this unit
 		}
@@ -105,7 +105,7 @@ func (r *run) due(ctx context.Context, in input, wanted map[storage.UnitRef]mode
 			r.await(record.Cluster, d.Key)
 			continue
 		}
-		leaves := leaving[refOf(record)] && (call == callStatus || call == callDelete && !t.aimed)
+		leaves := leaving[storage.RefOf(record)] && (call == callStatus || call == callDelete && !t.aimed)
 		if leaves && call == callDelete && len(successors) == 0 && late {
 			continue // deleted once the successors run again, which triggers a reconcile
 		}
@@ -134,11 +134,11 @@ func (r *run) due(ctx context.Context, in input, wanted map[storage.UnitRef]mode
 			next.successors = successors
 		}
 		if call == callDelete && record.GridPod != "" {
-			next.replacement = in.desired.planIn(record.Cluster).UnitIn(record.Cluster)
-			next.leavesClaim = (next.replacement == nil || record.Untried) && d.SiteSelection != "" && servedOnVolume(record) && t.polls == 0
+			next.replacement = in.desired.PlanIn(record.Cluster).UnitIn(record.Cluster)
+			next.leavesClaim = (next.replacement == nil || record.Untried) && d.SiteSelection != "" && plan.ServedOnVolume(record) && t.polls == 0
 		}
 		if call == callDeploy && r.capabilitiesOf(record.Cluster).Platform {
-			next.unit = in.desired.planIn(record.Cluster).AsDeployed(unit)
+			next.unit = in.desired.PlanIn(record.Cluster).AsDeployed(unit)
 		}
 		if t.hints.resting = false; r.capabilitiesOf(record.Cluster).Seen() {
 			r.expectHints(ctx, next)

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
-	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // The results of a check are only in the leader's memory. A new leader has none, so it calls again.
@@ -48,7 +48,7 @@ func (r *run) callChecks(ctx context.Context, in input, d decision) (again time.
 	deployment := in.stored.deployment
 	for _, unit := range d.checks {
 		r.mu.Lock()
-		state := r.cacheOf(deployment.Key).units[refOf(unit)].checkOf(deployment.Generation, unit)
+		state := r.cacheOf(deployment.Key).units[storage.RefOf(unit)].checkOf(deployment.Generation, unit)
 		wait := time.Until(state.due)
 		starts := !state.Busy && wait <= 0 && state.Failures < model.CheckFailures
 		if starts {
@@ -95,7 +95,7 @@ func (r *run) invoke(ctx context.Context, check model.RolloutCheck, unit model.U
 	}
 	pods := r.reach(unit.Cluster).Pods
 	if pods == nil {
-		return "", 0, errors.New(kube.NoAccessText)
+		return "", 0, errors.New(model.NoAccessText)
 	}
 	finding, cancel := context.WithTimeout(ctx, r.cfg.CheckTimeout)
 	defer cancel()

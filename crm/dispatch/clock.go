@@ -74,9 +74,9 @@ func (r *run) insight(d model.Deployment, units []model.UnitStatus) insight {
 	}
 	known.ran, known.checks = map[storage.UnitRef]time.Duration{}, map[storage.UnitRef]rollout.Check{}
 	for _, unit := range units {
-		known.ran[refOf(unit)] = now.Sub(r.firstSeen(k, d.Key, unit, now).seen)
-		if t, exists := k.units[refOf(unit)]; exists && t.check != nil {
-			known.checks[refOf(unit)] = t.checkOf(d.Generation, unit).Check
+		known.ran[storage.RefOf(unit)] = now.Sub(r.firstSeen(k, d.Key, unit, now).seen)
+		if t, exists := k.units[storage.RefOf(unit)]; exists && t.check != nil {
+			known.checks[storage.RefOf(unit)] = t.checkOf(d.Generation, unit).Check
 		}
 	}
 	return known
@@ -109,10 +109,10 @@ func (r *run) recorded(key string, d decision) {
 
 // firstSeen returns when a unit was first seen in its recorded phase. The caller holds mu.
 func (r *run) firstSeen(k *deploymentCache, key string, unit model.UnitStatus, now time.Time) seenState {
-	if t, known := k.units[refOf(unit)]; known && t.began.of(unit.LastTransitionTime) {
+	if t, known := k.units[storage.RefOf(unit)]; known && t.began.of(unit.LastTransitionTime) {
 		return t.began
 	}
-	if before := r.remembered[key].units[refOf(unit)]; before.of(unit.LastTransitionTime) {
+	if before := r.remembered[key].units[storage.RefOf(unit)]; before.of(unit.LastTransitionTime) {
 		return before
 	}
 	return seenState{unit.LastTransitionTime, now}

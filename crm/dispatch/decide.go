@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/rollout"
+	"github.com/oprc/oprc-pm/crm/status"
+	"github.com/oprc/oprc-pm/internal/observe/tracing"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -11,16 +13,14 @@ import (
 // decision is what is to be done about a deployment.
 type decision struct {
 	// desired is the input's, with the revision that each cluster is due.
-	desired desiredState
+	desired status.Desired
 	// units are the records to store before any call is made.
 	units []model.UnitStatus
 	// observed is what the deployment reports.
 	observed model.DeploymentObserved
 	// revision is the revision to write, if not nil.
 	revision *model.Revision
-	// name is the revision's display name.
-	name   string
-	events []model.Event
+	events   []model.Event
 	// checks are the units in which the rollout's check is to be called.
 	checks []model.UnitStatus
 	// forget means that nothing is left of a deleted deployment.
@@ -34,46 +34,47 @@ type decision struct {
 // decide works out what is to be done. It is pure.
 func decide(in input) decision {
 	switch {
-	case in.desired.deleting:
+	case in.desired.Deleting:
 		return in.decideDeletion()
-	case in.desired.unplanned:
+	case in.desired.Unplanned:
 		return in.decideWithoutPlan()
 	}
 	old := in.stored.deployment
-	places, moves := settlePlaces(old.PlacedOn, in.desired.plan.Placed, in.units)
+	places, moves := settlePlaces(old.PlacedOn, in.desired.Plan.Placed, in.units)
 	roll := in.roll(places)
-	if in.desired.plan.DropsSites {
+	if in.desired.Plan.DropsSites {
 		places = old.PlacedOn // the previous file must find its volume again
 	}
 	in.desired = roll.assign(in.desired, places)
-	d := decision{desired: in.desired, again: roll.Again, name: roll.Policy.Name, revision: in.revisionToStore(roll)}
+	d := decision{desired: in.desired, again: roll.Again, revision: in.revisionToStore(roll)}
 	step := in.step(roll, places)
 	if roll.Status.Phase == model.RolloutRolledBack {
 		step.hold, step.withdraw = step.hold || roll.Status.Return, !roll.Status.Return
-		if sameRollout(old.RolloutStatus, &roll.Status) {
+		if status.SameRollout(old.RolloutStatus, &roll.Status) {
 			d.returnTo = roll.Restored // the decision to roll back is already recorded
 		}
 	}
 	d.units = diff(step, in.units, in.now)
-	d.checks = roll.markWave(&in.desired.plan, d.units)
-	markLeaving(in.desired.leaving(), d.units)
+	d.checks = roll.markWave(&in.desired.Plan, d.units)
+	markLeaving(in.desired.Leaving(), d.units)
 	in.markUntried(d.units)
-	in.by = in.wantedBy(&roll.Update)
-	d.observed = in.observe(view{records: d.units, places: places, progress: &roll.Status, revision: roll.Update.Revision, holds: roll.holds()})
-	d.events = in.planEvents(d, moves)
+	facts := in.statusInput(d.units, in.wantedBy(&roll.Update))
+	facts.Places, facts.Moves, facts.Progress, facts.Holds = places, moves, &roll.Status, roll.holds()
+	facts.Revision, facts.RevisionName = roll.Update.Revision, roll.Policy.Name
+	d.observed = status.Observe(facts)
+	d.events = status.Events(facts, d.observed)
 	return d
 }
 
 func (in input) decideDeletion() decision {
-	d := decision{desired: in.desired, units: diff(desiredStep{desiredState: in.desired, known: in.known, open: in.open}, in.units, in.now)}
+	d := decision{desired: in.desired, units: diff(desiredStep{Desired: in.desired, known: in.known, open: in.open}, in.units, in.now)}
+	facts := in.statusInput(d.units, in.stored.deployment.ChangedBy)
 	if len(d.units) == 0 {
 		d.forget = true
-		in.by = in.stored.deployment.ChangedBy
-		d.events = []model.Event{in.event(model.EventNormal, ReasonDeleted, "all units are gone")}
+		d.events = []model.Event{status.LastEvent(facts)}
 		return d
 	}
-	old := in.stored.deployment
-	d.observed = in.observe(view{records: d.units, places: old.PlacedOn, progress: old.RolloutStatus, revision: old.Revision})
+	d.observed = status.Observe(facts)
 	return d
 }
 
@@ -81,22 +82,22 @@ func (in input) decideDeletion() decision {
 func (in input) decideWithoutPlan() decision {
 	old := in.stored.deployment
 	var roll rolled
-	if in.desired.mayRepair() {
+	if in.desired.MayRepair() {
 		roll = in.roll(old.PlacedOn)
 		in.desired = roll.assign(in.desired, nil)
 	}
 	d := decision{desired: in.desired, again: roll.Again, units: diff(in.step(roll, old.PlacedOn), in.units, in.now)}
 	in.markUntried(d.units)
-	d.observed = in.observe(view{records: d.units, places: old.PlacedOn, progress: old.RolloutStatus, revision: old.Revision})
-	in.by = in.wantedBy(nil)
-	d.events = in.planEvents(d, nil)
+	facts := in.statusInput(d.units, in.wantedBy(nil))
+	d.observed = status.Observe(facts)
+	d.events = status.Events(facts, d.observed)
 	return d
 }
 
 // step returns the target of diff.
 func (in input) step(roll rolled, places []model.PlacedCluster) desiredStep {
 	s := desiredStep{
-		desiredState: in.desired, start: map[string]bool{}, places: places, known: in.known, open: in.open, capabilities: in.capabilities,
+		Desired: in.desired, start: map[string]bool{}, places: places, known: in.known, open: in.open, capabilities: in.capabilities,
 		revision: roll.Policy.Revision, goodRevision: roll.Policy.Good, hold: in.doubts.holdsAll(),
 	}
 	for i, step := range roll.Steps {
@@ -121,11 +122,39 @@ func (in input) command(d decision) *storage.RecordUnitStatus {
 	if d.revision != nil && d.revision.Revision > keptRevisions {
 		c.KeepRevisionsFrom = d.revision.Revision - keptRevisions + 1
 	}
-	if !sameObserved(d.observed, in.stored.deployment.DeploymentObserved) {
+	if !status.SameObserved(d.observed, in.stored.deployment.DeploymentObserved) {
 		c.Observed = &d.observed
 	}
 	if len(c.Put) == 0 && len(c.Remove) == 0 && c.Observed == nil && c.Revision == nil && len(c.Events) == 0 {
 		return nil
 	}
 	return &c
+}
+
+// wantedBy returns the author of the change to the deployment or its package, if this decision is
+// the first to act on that change. Later decisions have no author. revision is the current
+// revision, or nil if there is no plan.
+func (in input) wantedBy(revision *model.Revision) model.ChangedBy {
+	d := in.stored.deployment
+	switch {
+	case revision != nil && revision.Revision != d.Revision:
+		return revision.ChangedBy
+	case d.ObservedGeneration != d.Generation:
+		return d.ChangedBy
+	}
+	return model.ChangedBy{}
+}
+
+// statusInput returns the input of package status, with the places and the rollout as they are recorded.
+func (in input) statusInput(records []model.UnitStatus, by model.ChangedBy) status.Input {
+	d := &in.stored.deployment
+	return status.Input{
+		Deployment: *d, Desired: in.desired, Stored: in.stored.units, Units: in.units, Records: records,
+		Places: d.PlacedOn, Progress: d.RolloutStatus, Revision: d.Revision,
+		Known: in.known, Outage: in.outage, Site: in.site, Capabilities: in.capabilities,
+		Replicated: in.insight.replicated, Missing: in.insight.missing, Backups: in.backups, BackedUp: in.backedUp,
+		ShardType: in.shardType, DefaultCluster: in.defaultCluster, RestoreIndex: in.stored.restore,
+		CalmPeriod: in.cfg.CalmPeriod, ProgressDeadline: in.cfg.ProgressDeadline,
+		Now: in.now, By: by, TraceID: tracing.IDOf(d.MadeBy().TraceParent),
+	}
 }

@@ -71,13 +71,13 @@ func TestDesiredState(t *testing.T) {
 				}
 				return names
 			}
-			if got := fmt.Sprint(w.selected()); got != "["+c.selected+"]" {
+			if got := fmt.Sprint(w.Selected()); got != "["+c.selected+"]" {
 				t.Errorf("selected: got %s, want %s", got, c.selected)
 			}
-			if !slices.Equal(clusters(w.avoided), c.recorded) || !slices.Equal(clusters(w.left), c.left) || !slices.Equal(w.stuck, c.want) {
-				t.Errorf("got avoided %v, left %v, stuck %v; want %v, %v, %v", clusters(w.avoided), clusters(w.left), w.stuck, c.recorded, c.left, c.want)
+			if !slices.Equal(clusters(w.Avoided), c.recorded) || !slices.Equal(clusters(w.Left), c.left) || !slices.Equal(w.Stuck, c.want) {
+				t.Errorf("got avoided %v, left %v, stuck %v; want %v, %v, %v", clusters(w.Avoided), clusters(w.Left), w.Stuck, c.recorded, c.left, c.want)
 			}
-			for _, a := range w.left {
+			for _, a := range w.Left {
 				if a.Reason != model.AvoidDrain || a.Message != "drained" || !a.Since.Equal(later) {
 					t.Errorf("got %+v, want what was asked, now", a)
 				}
@@ -89,7 +89,7 @@ func TestDesiredState(t *testing.T) {
 func TestDesiredStateWithoutPackage(t *testing.T) {
 	t.Parallel()
 	w := desiredBuilder{stored: storedState{deployment: model.Deployment{PackageName: "shop"}}}.build()
-	if !w.unplanned || w.planErr == nil || w.planErr.Reason != plan.ReasonPackageNotFound {
+	if !w.Unplanned || w.PlanErr == nil || w.PlanErr.Reason != plan.ReasonPackageNotFound {
 		t.Errorf("got %+v, want unplanned, PackageNotFound", w)
 	}
 }

@@ -1,19 +1,20 @@
 package dispatch
 
 import (
-	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
 // desiredStep is the target of diff: the desired state, as far as the rollout has progressed.
 type desiredStep struct {
-	desiredState
+	status.Desired
 	// hold means that everything stays as it is.
 	hold bool
 	// withdraw means that the plan was abandoned. Its units are deleted, the other units stay.
@@ -39,11 +40,11 @@ type desiredStep struct {
 // that takes its place. Other old units are deleted at once. A unit whose deletion would lose
 // objects stays, see plan.Stake.
 func diff(s desiredStep, have []model.UnitStatus, now time.Time) []model.UnitStatus {
-	next := make([]model.UnitStatus, 0, len(have)+len(s.plan.Units))
+	next := make([]model.UnitStatus, 0, len(have)+len(s.Plan.Units))
 	wanted, selected := s.wanted()
 	successors := map[string]string{}
 	for ref, unit := range wanted {
-		switch _, exists := findUnit(have, ref); {
+		switch _, exists := storage.FindUnit(have, ref); {
 		case exists, !s.start[ref.Cluster], s.hold, s.withdraw:
 		case s.crowded(have, ref.Cluster):
 			successors[ref.Cluster] = unit.Content()
@@ -62,7 +63,7 @@ func diff(s desiredStep, have []model.UnitStatus, now time.Time) []model.UnitSta
 	for i := range next {
 		next[i] = s.note(next[i])
 	}
-	slices.SortFunc(next, compareUnits)
+	slices.SortFunc(next, storage.CompareUnits)
 	return next
 }
 
@@ -76,7 +77,7 @@ func (s desiredStep) crowded(have []model.UnitStatus, cluster string) bool {
 // has or had state. Units that share a volume may overlap, since the volume accepts one pod at a
 // time.
 func (s desiredStep) oneAtATime(have []model.UnitStatus, cluster string) bool {
-	p := s.planIn(cluster)
+	p := s.PlanIn(cluster)
 	if !slices.ContainsFunc(plan.UnitsIn(have, cluster), func(u model.UnitStatus) bool { return !p.TakesOver(&u) }) {
 		return false
 	}
@@ -95,7 +96,7 @@ func (s desiredStep) capabilitiesOf(cluster string) plan.Capabilities {
 // wanted returns the due units, and their clusters.
 func (s desiredStep) wanted() (units map[storage.UnitRef]*model.DeploymentUnit, clusters map[string]bool) {
 	units, clusters = map[storage.UnitRef]*model.DeploymentUnit{}, map[string]bool{}
-	due := s.dueUnits()
+	due := s.DueUnits()
 	for i := range due {
 		unit := &due[i]
 		units[storage.UnitRef{Cluster: unit.TargetCluster, Unit: unit.ID}] = unit
@@ -106,12 +107,12 @@ func (s desiredStep) wanted() (units map[storage.UnitRef]*model.DeploymentUnit, 
 
 // move computes the next state of one record.
 func (s desiredStep) move(record model.UnitStatus, wanted map[storage.UnitRef]*model.DeploymentUnit, selected map[string]bool, kept map[string]string, now time.Time) model.UnitStatus {
-	unit, p := wanted[refOf(record)], s.planIn(record.Cluster)
+	unit, p := wanted[storage.RefOf(record)], s.PlanIn(record.Cluster)
 	isWanted := unit != nil
 	switch {
-	case s.deleting:
+	case s.Deleting:
 		return enter(record, model.UnitDeleting, "deployment is deleted", now)
-	case s.unplanned && !s.onGood[record.Cluster], s.hold, record.Adoption != "", record.Verification.State == model.Unverified:
+	case s.Unplanned && !s.OnGood[record.Cluster], s.hold, record.Adoption != "", record.Verification.State == model.Unverified:
 		return record
 	case s.withdraw:
 		isWanted = isWanted && record.Content() == unit.Content()
@@ -138,7 +139,7 @@ func (s desiredStep) move(record model.UnitStatus, wanted map[storage.UnitRef]*m
 		return record
 	case slices.Contains(p.UnknownEnvs, record.Cluster), kept[record.Cluster] == record.ID, !s.known(record.Cluster), p.Spares(record.Cluster):
 		return record
-	case selected[record.Cluster] && !s.start[record.Cluster] && servedOnVolume(record):
+	case selected[record.Cluster] && !s.start[record.Cluster] && plan.ServedOnVolume(record):
 		return record // the unit is lost, but its record says which objects the claim has
 	case selected[record.Cluster]:
 		return enter(record, model.UnitDeleting, "replaced", now)
@@ -158,7 +159,7 @@ func (s desiredStep) move(record model.UnitStatus, wanted map[storage.UnitRef]*m
 func (s desiredStep) keptUnits(have []model.UnitStatus, wanted map[storage.UnitRef]*model.DeploymentUnit, selected map[string]bool) map[string]string {
 	runs := map[string]bool{}
 	for _, record := range have {
-		if wanted[refOf(record)] != nil && record.Phase == model.UnitRunning {
+		if wanted[storage.RefOf(record)] != nil && record.Phase == model.UnitRunning {
 			runs[record.Cluster] = true
 		}
 	}
@@ -172,7 +173,7 @@ func (s desiredStep) keptUnits(have []model.UnitStatus, wanted map[storage.UnitR
 		}
 	}
 	serves := func(u model.UnitStatus) bool { return selected[u.Cluster] && u.Phase == model.UnitRunning }
-	if s.plan.Everywhere() && !s.plan.Stateful && len(selected) > 0 && !slices.ContainsFunc(have, serves) {
+	if s.Plan.Everywhere() && !s.Plan.Stateful && len(selected) > 0 && !slices.ContainsFunc(have, serves) {
 		for _, record := range have { // the class moves as a whole, so it must not stop first
 			needed[record.Cluster] = needed[record.Cluster] || !selected[record.Cluster]
 		}
@@ -180,7 +181,7 @@ func (s desiredStep) keptUnits(have []model.UnitStatus, wanted map[storage.UnitR
 	best := map[string]model.UnitStatus{}
 	kept := map[string]string{}
 	for _, record := range have {
-		if wanted[refOf(record)] != nil || !needed[record.Cluster] || !plan.CouldServe(record) || record.Adoption != "" {
+		if wanted[storage.RefOf(record)] != nil || !needed[record.Cluster] || !plan.CouldServe(record) || record.Adoption != "" {
 			continue
 		}
 		if other, exists := best[record.Cluster]; !exists || betterOld(record, other) {
@@ -192,7 +193,7 @@ func (s desiredStep) keptUnits(have []model.UnitStatus, wanted map[storage.UnitR
 
 // betterOld reports whether old unit a is more likely to serve than old unit b.
 func betterOld(a, b model.UnitStatus) bool {
-	if servedOnVolume(a) && servedOnVolume(b) && a.Revision != b.Revision {
+	if plan.ServedOnVolume(a) && plan.ServedOnVolume(b) && a.Revision != b.Revision {
 		return a.Revision > b.Revision // the newer unit has taken over the volume
 	}
 	if aRuns, bRuns := a.Phase == model.UnitRunning, b.Phase == model.UnitRunning; aRuns != bRuns {
@@ -282,32 +283,29 @@ func nextCall(record model.UnitStatus, wanted, polled bool) string {
 // changes compares records before and after; both are sorted.
 func changes(before, after []model.UnitStatus) (put []model.UnitStatus, remove []storage.UnitRef) {
 	for _, record := range after {
-		if old, exists := findUnit(before, refOf(record)); !exists || !sameUnit(old, record) {
+		if old, exists := storage.FindUnit(before, storage.RefOf(record)); !exists || !sameUnit(old, record) {
 			put = append(put, record)
 		}
 	}
 	for _, record := range before {
-		if _, exists := findUnit(after, refOf(record)); !exists {
-			remove = append(remove, refOf(record))
+		if _, exists := storage.FindUnit(after, storage.RefOf(record)); !exists {
+			remove = append(remove, storage.RefOf(record))
 		}
 	}
 	return put, remove
 }
 
-func refOf(record model.UnitStatus) storage.UnitRef {
-	return storage.UnitRef{Cluster: record.Cluster, Unit: record.ID}
+func sameUnit(a, b model.UnitStatus) bool {
+	same := a.LastTransitionTime.Equal(b.LastTransitionTime) && sameTime(a.NextRetryAt, b.NextRetryAt) && reflect.DeepEqual(a.Volume, b.Volume)
+	a.Volume, b.Volume = nil, nil
+	a.LastTransitionTime, b.LastTransitionTime = time.Time{}, time.Time{}
+	a.NextRetryAt, b.NextRetryAt = nil, nil
+	return same && a == b
 }
 
-// compareUnits orders records by cluster, then id.
-func compareUnits(a, b model.UnitStatus) int {
-	return cmp.Or(cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.ID, b.ID))
-}
-
-// findUnit finds a record in a sorted slice.
-func findUnit(records []model.UnitStatus, ref storage.UnitRef) (model.UnitStatus, bool) {
-	i, found := slices.BinarySearchFunc(records, model.UnitStatus{Cluster: ref.Cluster, ID: ref.Unit}, compareUnits)
-	if !found {
-		return model.UnitStatus{}, false
+func sameTime(a, b *time.Time) bool {
+	if a == nil || b == nil {
+		return a == b
 	}
-	return records[i], true
+	return a.Equal(*b)
 }

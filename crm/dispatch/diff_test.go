@@ -9,6 +9,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -70,7 +71,7 @@ func TestDiff(t *testing.T) {
 		return []model.PlacedCluster{{Cluster: cluster, Replaces: replaces}}
 	}
 	cases := map[string]struct {
-		desired        desiredState
+		desired        status.Desired
 		places         []model.PlacedCluster
 		held           []string
 		hold, withdraw bool
@@ -79,139 +80,139 @@ func TestDiff(t *testing.T) {
 	}{
 		"nothing": {},
 		"new": {
-			desired: desiredState{plan: planOf("b", "u2", "a", "u1")},
+			desired: status.Desired{Plan: planOf("b", "u2", "a", "u1")},
 			want:    []string{"a/u1 PENDING", "b/u2 PENDING"},
 		},
 		"steady": {
-			desired: desiredState{plan: planOf("a", "u1")},
+			desired: status.Desired{Plan: planOf("a", "u1")},
 			have:    []model.UnitStatus{rec("a", "u1", running)},
 			want:    []string{"a/u1 RUNNING"},
 		},
 		"down stays wanted": {
-			desired: desiredState{plan: planOf("a", "u1")},
+			desired: status.Desired{Plan: planOf("a", "u1")},
 			have:    []model.UnitStatus{rec("a", "u1", down)},
 			want:    []string{"a/u1 DOWN"},
 		},
 		"changed: the new one is made first": {
-			desired: desiredState{plan: planOf("a", "u2")},
+			desired: status.Desired{Plan: planOf("a", "u2")},
 			have:    []model.UnitStatus{rec("a", "u1", running)},
 			want:    []string{"a/u1 RUNNING", "a/u2 PENDING"},
 		},
 		"changed: the old one stays while the new one comes up": {
-			desired: desiredState{plan: planOf("a", "u2")},
+			desired: status.Desired{Plan: planOf("a", "u2")},
 			have:    []model.UnitStatus{rec("a", "u1", running), rec("a", "u2", deploying)},
 			want:    []string{"a/u1 RUNNING", "a/u2 DEPLOYING"},
 		},
 		"changed: the old one stays when the new one is down": {
-			desired: desiredState{plan: planOf("a", "u2")},
+			desired: status.Desired{Plan: planOf("a", "u2")},
 			have:    []model.UnitStatus{rec("a", "u1", running), rec("a", "u2", down)},
 			want:    []string{"a/u1 RUNNING", "a/u2 DOWN"},
 		},
 		"changed: the old one goes when the new one runs": {
-			desired: desiredState{plan: planOf("a", "u2")},
+			desired: status.Desired{Plan: planOf("a", "u2")},
 			have:    []model.UnitStatus{rec("a", "u1", running), rec("a", "u2", running)},
 			want:    []string{"a/u1 DELETING", "a/u2 RUNNING"},
 		},
 		"changed: a new one elsewhere does not count": {
-			desired: desiredState{plan: planOf("a", "u2", "b", "u3")},
+			desired: status.Desired{Plan: planOf("a", "u2", "b", "u3")},
 			have:    []model.UnitStatus{rec("a", "u1", running), rec("b", "u3", running)},
 			want:    []string{"a/u1 RUNNING", "a/u2 PENDING", "b/u3 RUNNING"},
 		},
 		"changed before it was accepted": {
-			desired: desiredState{plan: planOf("a", "u2")},
+			desired: status.Desired{Plan: planOf("a", "u2")},
 			have:    []model.UnitStatus{rec("a", "u1", pending)},
 			want:    []string{"a/u1 DELETING", "a/u2 PENDING"},
 		},
 		"changed again: of the old ones the one that runs stays": {
-			desired: desiredState{plan: planOf("a", "u4")},
+			desired: status.Desired{Plan: planOf("a", "u4")},
 			have:    []model.UnitStatus{rec("a", "u1", down), rec("a", "u2", running), rec("a", "u3", deploying)},
 			want:    []string{"a/u1 DELETING", "a/u2 RUNNING", "a/u3 DELETING", "a/u4 PENDING"},
 		},
 		"changed again: when no old one runs, the oldest stays": {
-			desired: desiredState{plan: planOf("a", "u3", "b", "u5")},
+			desired: status.Desired{Plan: planOf("a", "u3", "b", "u5")},
 			have: []model.UnitStatus{
 				ofGeneration(2, rec("a", "u1", deploying)), ofGeneration(1, rec("a", "u2", down)), rec("b", "u4", down),
 			},
 			want: []string{"a/u1 DELETING", "a/u2 DOWN", "a/u3 PENDING", "b/u4 DOWN", "b/u5 PENDING"},
 		},
 		"changed after it was refused": {
-			desired: desiredState{plan: planOf("a", "u2")},
+			desired: status.Desired{Plan: planOf("a", "u2")},
 			have:    []model.UnitStatus{neverAccepted(rec("a", "u1", down))},
 			want:    []string{"a/u1 DELETING", "a/u2 PENDING"},
 		},
 		"target removed": {
-			desired: desiredState{plan: planOf("a", "u1")},
+			desired: status.Desired{Plan: planOf("a", "u1")},
 			have:    []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", running)},
 			want:    []string{"a/u1 RUNNING", "b/u2 DELETING"},
 		},
 		"target no longer configured": {
-			desired: desiredState{plan: plan.Plan{Units: planOf("a", "u1").Units, UnknownEnvs: []string{"z"}}},
+			desired: status.Desired{Plan: plan.Plan{Units: planOf("a", "u1").Units, UnknownEnvs: []string{"z"}}},
 			have:    []model.UnitStatus{rec("a", "u1", running), rec("z", "u2", running)},
 			want:    []string{"a/u1 RUNNING", "z/u2 RUNNING"},
 		},
 		"no plan: everything stays": {
-			desired: desiredState{unplanned: true},
+			desired: status.Desired{Unplanned: true},
 			have:    []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", pending), rec("c", "u3", deleting)},
 			want:    []string{"a/u1 RUNNING", "b/u2 PENDING", "c/u3 DELETING"},
 		},
 		"deleting": {
-			desired: desiredState{deleting: true},
+			desired: status.Desired{Deleting: true},
 			have:    []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", pending), rec("c", "u3", deleting)},
 			want:    []string{"a/u1 DELETING", "b/u2 DELETING", "c/u3 DELETING"},
 		},
 		"moved: the old one stays until the stand-in runs": {
-			desired: desiredState{plan: planOf("b", "u2")}, places: replacing("b", "a"),
+			desired: status.Desired{Plan: planOf("b", "u2")}, places: replacing("b", "a"),
 			have: []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", deploying)},
 			want: []string{"a/u1 RUNNING", "b/u2 DEPLOYING"},
 		},
 		"moved: the old one goes when the stand-in runs": {
-			desired: desiredState{plan: planOf("b", "u2")}, places: replacing("b", "a"),
+			desired: status.Desired{Plan: planOf("b", "u2")}, places: replacing("b", "a"),
 			have: []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", running)},
 			want: []string{"a/u1 DELETING", "b/u2 RUNNING"},
 		},
 		"moved: another one that runs is no stand-in": {
-			desired: desiredState{plan: planOf("b", "u2", "c", "u3")},
+			desired: status.Desired{Plan: planOf("b", "u2", "c", "u3")},
 			places:  append(replacing("b", "a"), model.PlacedCluster{Cluster: "c"}),
 			have:    []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", pending), rec("c", "u3", running)},
 			want:    []string{"a/u1 RUNNING", "b/u2 PENDING", "c/u3 RUNNING"},
 		},
 		"moved: what was never accepted goes at once": {
-			desired: desiredState{plan: planOf("b", "u2")}, places: replacing("b", "a"),
+			desired: status.Desired{Plan: planOf("b", "u2")}, places: replacing("b", "a"),
 			have: []model.UnitStatus{rec("a", "u1", pending)},
 			want: []string{"a/u1 DELETING", "b/u2 PENDING"},
 		},
 		"moved and back before it was done": {
-			desired: desiredState{plan: planOf("a", "u1")},
+			desired: status.Desired{Plan: planOf("a", "u1")},
 			have:    []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", deploying)},
 			want:    []string{"a/u1 RUNNING", "b/u2 DELETING"},
 		},
 		"rollout: a place that is not begun keeps what it has": {
-			desired: desiredState{plan: planOf("a", "u3", "b", "u4")}, held: []string{"b"},
+			desired: status.Desired{Plan: planOf("a", "u3", "b", "u4")}, held: []string{"b"},
 			have: []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", running)},
 			want: []string{"a/u1 RUNNING", "a/u3 PENDING", "b/u2 RUNNING"},
 		},
 		"rollout: a place that was begun goes on": {
-			desired: desiredState{plan: planOf("a", "u3", "b", "u4")}, held: []string{"a", "b"},
+			desired: status.Desired{Plan: planOf("a", "u3", "b", "u4")}, held: []string{"a", "b"},
 			have: []model.UnitStatus{rec("a", "u1", running), rec("a", "u3", pending), rec("b", "u2", running)},
 			want: []string{"a/u1 RUNNING", "a/u3 PENDING", "b/u2 RUNNING"},
 		},
 		"given up, to return: everything stays": {
-			desired: desiredState{plan: planOf("a", "u3", "b", "u4")}, hold: true,
+			desired: status.Desired{Plan: planOf("a", "u3", "b", "u4")}, hold: true,
 			have: []model.UnitStatus{rec("a", "u1", running), rec("a", "u3", deploying), rec("b", "u2", running)},
 			want: []string{"a/u1 RUNNING", "a/u3 DEPLOYING", "b/u2 RUNNING"},
 		},
 		"given up for good: what it made goes, what ran before stays": {
-			desired: desiredState{plan: planOf("a", "u3", "b", "u4")}, withdraw: true,
+			desired: status.Desired{Plan: planOf("a", "u3", "b", "u4")}, withdraw: true,
 			have: []model.UnitStatus{rec("a", "u1", running), rec("a", "u3", deploying), rec("b", "u4", running), rec("b", "u5", pending)},
 			want: []string{"a/u1 RUNNING", "a/u3 DELETING", "b/u4 DELETING", "b/u5 DELETING"},
 		},
 		"wanted again": {
-			desired: desiredState{plan: planOf("a", "u1")},
+			desired: status.Desired{Plan: planOf("a", "u1")},
 			have:    []model.UnitStatus{rec("a", "u1", deleting)},
 			want:    []string{"a/u1 PENDING"},
 		},
 		"back to the old content": {
-			desired: desiredState{plan: planOf("a", "u1")},
+			desired: status.Desired{Plan: planOf("a", "u1")},
 			have:    []model.UnitStatus{rec("a", "u1", deleting), rec("a", "u2", running)},
 			want:    []string{"a/u1 PENDING", "a/u2 RUNNING"},
 		},
@@ -236,7 +237,7 @@ func TestDiff(t *testing.T) {
 				t.Errorf("a second look changes %v and removes %v, want nothing", brief(put), remove)
 			}
 			for _, r := range got {
-				if old, exists := findUnit(c.have, refOf(r)); exists && old.Phase == r.Phase && !r.LastTransitionTime.Equal(before) {
+				if old, exists := storage.FindUnit(c.have, storage.RefOf(r)); exists && old.Phase == r.Phase && !r.LastTransitionTime.Equal(before) {
 					t.Errorf("%s: transition time moved without a transition", r.ID)
 				}
 			}
@@ -248,8 +249,8 @@ func TestDiff(t *testing.T) {
 // Expected: The unit stays, because it may have taken objects. A unit whose data grid is known to wait is deleted.
 func TestRollbackKeepsAUnitThatMayServe(t *testing.T) {
 	t.Parallel()
-	s := stepOf(desiredState{plan: planOf("a", "u1")})
-	s.withdraw, s.plan.Stateful = true, true
+	s := stepOf(status.Desired{Plan: planOf("a", "u1")})
+	s.withdraw, s.Plan.Stateful = true, true
 	s.capabilities = func(string) plan.Capabilities { return plan.Capabilities{Platform: true} }
 	for reason, want := range map[string]model.UnitPhase{
 		model.ReasonAwaitingAccess:    model.UnitDeploying,
@@ -263,9 +264,9 @@ func TestRollbackKeepsAUnitThatMayServe(t *testing.T) {
 }
 
 // stepOf is a step in which every place may be made and every cluster called.
-func stepOf(desired desiredState) desiredStep {
-	s := desiredStep{desiredState: desired, start: map[string]bool{}, known: yes, open: yes}
-	for _, cluster := range desired.selected() {
+func stepOf(desired status.Desired) desiredStep {
+	s := desiredStep{Desired: desired, start: map[string]bool{}, known: yes, open: yes}
+	for _, cluster := range desired.Selected() {
 		s.start[cluster] = true
 	}
 	return s
@@ -276,7 +277,7 @@ func no(string) bool  { return false }
 
 func TestDiffNamesMissingCluster(t *testing.T) {
 	t.Parallel()
-	s := stepOf(desiredState{deleting: true})
+	s := stepOf(status.Desired{Deleting: true})
 	s.known = no
 	got := diff(s, []model.UnitStatus{rec("z", "u1", model.UnitRunning)}, later)
 	if got[0].LastError != model.Sentence(model.ReasonNotRegistered) || got[0].Phase != model.UnitDeleting {
@@ -290,7 +291,7 @@ func TestDiffNamesMissingCluster(t *testing.T) {
 
 func TestDiffSaysWhatWaitsForItsCluster(t *testing.T) {
 	t.Parallel()
-	s := stepOf(desiredState{plan: planOf("a", "u1", "b", "u2")})
+	s := stepOf(status.Desired{Plan: planOf("a", "u1", "b", "u2")})
 	s.open = func(cluster string) bool { return cluster != "a" }
 	have := []model.UnitStatus{rec("a", "u0", model.UnitDeleting), rec("b", "u2", model.UnitPending)}
 	got := diff(s, have, later)

@@ -27,7 +27,7 @@ func TestCreateRunsInBothClusters(t *testing.T) {
 
 		d := w.deployment()
 		for kind, reason := range map[string]string{
-			ConditionPlanned: "Planned", ConditionDispatched: "Accepted", ConditionReady: "Running",
+			model.ConditionPlanned: "Planned", model.ConditionDispatched: "Accepted", model.ConditionReady: "Running",
 		} {
 			c := condition(t, d, kind)
 			if c.Status != model.ConditionTrue || c.Reason != reason || c.LastTransitionTime.IsZero() {
@@ -273,7 +273,7 @@ func TestHungClusterDelaysNobodyElse(t *testing.T) {
 		if d.Condition != model.DeploymentPending {
 			t.Errorf("condition: got %s, want PENDING", d.Condition)
 		}
-		contains(t, condition(t, d, ConditionDispatched).Message, "b")
+		contains(t, condition(t, d, model.ConditionDispatched).Message, "b")
 		if len(w.unitsIn("b")) != 0 {
 			t.Errorf("cluster b: got %v, want nothing yet", w.unitsIn("b"))
 		}
@@ -465,7 +465,7 @@ func TestRefusedUnitIsDown(t *testing.T) {
 			s, _ := w.situation("cart")
 			return len(s.units) == 2 && s.units[1].Phase == model.UnitRunning
 		})
-		c := condition(t, w.deployment(), ConditionDispatched)
+		c := condition(t, w.deployment(), model.ConditionDispatched)
 		if c.Reason != "Refused" || c.Status != model.ConditionFalse {
 			t.Errorf("got %+v, want False, Refused", c)
 		}
@@ -518,10 +518,10 @@ func TestUnknownEnvironment(t *testing.T) {
 		until(t, "the known one runs", func() bool {
 			s, _ := w.situation("cart")
 			return len(s.units) == 1 && s.units[0].Phase == model.UnitRunning &&
-				condition(t, s.deployment, ConditionReady).Message == "1 of 2 units run"
+				condition(t, s.deployment, model.ConditionReady).Message == "1 of 2 units run"
 		})
 		d := w.deployment()
-		c := condition(t, d, ConditionPlanned)
+		c := condition(t, d, model.ConditionPlanned)
 		if c.Status != model.ConditionFalse || c.Reason != plan.ReasonUnknownEnvironment {
 			t.Errorf("got %+v, want False, UnknownEnvironment", c)
 		}

@@ -8,11 +8,12 @@
 // with the run.
 //
 // Out of scope: how to talk to a CRM (crm), where to place a deployment (crm/plan), which revision
-// a cluster is due (crm/rollout), whether a cluster is lost (crm/health, crm/failover).
+// a cluster is due (crm/rollout), what the status and the events say (crm/status), whether a
+// cluster is lost (crm/health, crm/failover).
 //
 // A reconcile reads one view of the store, makes pure decisions (desiredBuilder, rollout.Decide,
-// diff, observe), writes one command, and then starts the calls. The pure part is decide.go and the
-// code that it calls; it uses no clock and no locks.
+// diff, status.Observe), writes one command, and then starts the calls. The pure part is decide.go
+// and the code that it calls; it uses no clock and no locks.
 //
 // Goroutines: Dispatcher.Run owns all of them, calls included, and waits for them before it
 // returns. Mutexes are named mu, are declared above the fields they guard, and are never held

@@ -93,7 +93,7 @@ func saysHeld(d model.Deployment, site string) bool {
 }
 
 func objectsAtStake(d model.Deployment) bool {
-	return progressOf(d.Conditions).Reason == ReasonObjectsAtStake
+	return progressOf(d.Conditions).Reason == model.ReasonObjectsAtStake
 }
 
 func needsFormerPackage(d model.Deployment) bool {

@@ -1,13 +1,13 @@
 package dispatch
 
 import (
-	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // markUntried marks the new records of sites that have never run the class. The stored records count too,
@@ -15,29 +15,16 @@ import (
 func (in input) markUntried(units []model.UnitStatus) {
 	for i := range units {
 		u := &units[i]
-		p := in.desired.planIn(u.Cluster)
+		p := in.desired.PlanIn(u.Cluster)
 		if !p.Everywhere() {
 			continue
 		}
-		if _, old := findUnit(in.units, refOf(*u)); !old {
+		if _, old := storage.FindUnit(in.units, storage.RefOf(*u)); !old {
 			u.Untried = plan.IsUntried(in.units, u.Cluster) && plan.IsUntried(in.stored.units, u.Cluster)
 		}
 		// An offline site may match again before its unit is gone. It returns as untried all the same.
 		u.Untried = u.Untried || u.Phase == model.UnitDeleting && p.UnitIn(u.Cluster) == nil
 	}
-}
-
-// siteSelection returns the value of SiteSelection. It stays while a change is held, so that the next plan
-// still knows that the deployment removes the sites.
-func (o observer) siteSelection() string {
-	p, before := &o.desired.plan, o.stored.deployment.SiteSelection
-	switch {
-	case o.desired.deleting, o.desired.unplanned, !p.Everywhere() && len(p.Stakes) > 0:
-		return before
-	case p.Everywhere() && (p.HoldsAll() || o.givenUp()):
-		return cmp.Or(before, "none")
-	}
-	return p.Selection
 }
 
 // pace delays the next reconcile of a deployment that runs everywhere. A reconcile reads all of its records,
@@ -47,7 +34,7 @@ func (r *run) pace(in input, d decision) {
 		return
 	}
 	pause := r.cfg.SitesInterval
-	if sameObserved(d.observed, in.stored.deployment.DeploymentObserved) {
+	if status.SameObserved(d.observed, in.stored.deployment.DeploymentObserved) {
 		pause = min(pause, pause*time.Duration(len(d.units))/1000)
 	}
 	r.mu.Lock()
@@ -80,16 +67,4 @@ func (r *run) performInTurn(ctx context.Context, c unitCall) {
 		r.perform(ctx, c)
 	})
 	<-turn.Done()
-}
-
-// fewerEvents keeps the events of many sites from pushing all others out of the store.
-func fewerEvents(events []model.Event) []model.Event {
-	left := model.MaxWorstSites
-	return slices.DeleteFunc(events, func(e model.Event) bool {
-		if e.Unit == "" || e.Reason == model.ReasonObjectsCarried {
-			return e.Unit != ""
-		}
-		left--
-		return left < 0
-	})
 }

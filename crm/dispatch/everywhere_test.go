@@ -296,7 +296,7 @@ func TestEverywhereIsRefusedForObjectsInMemory(t *testing.T) {
 		w.running()
 		w.put(atEdge("edge", nil))
 		w.pass(time.Minute)
-		if s, _ := w.situation("cart"); condition(t, s.deployment, ConditionPlanned).Reason != plan.ReasonObjectsInMemory || len(s.units) != 1 || s.units[0].Phase != model.UnitRunning {
+		if s, _ := w.situation("cart"); condition(t, s.deployment, model.ConditionPlanned).Reason != plan.ReasonObjectsInMemory || len(s.units) != 1 || s.units[0].Phase != model.UnitRunning {
 			t.Errorf("got %+v and %+v, want no plan, and the unit as it was", s.deployment.Conditions, s.units)
 		}
 	})

@@ -53,12 +53,12 @@ func (r *run) raiseFormat(ctx context.Context) (bool, error) {
 // format allows.
 func (r *run) matchUnits(in *input) {
 	in.capabilities = r.capabilitiesOf
-	kept := plan.Keep(in.desired.plan, in.units, in.capabilities)
+	kept := plan.Keep(in.desired.Plan, in.units, in.capabilities)
 	if in.stored.format < storage.ContentFormat && (kept.Renames() || len(kept.Leaving) > 0) {
 		in.capabilities, in.needsFormat = r.limitedCapabilities, true
-		kept = plan.Keep(in.desired.plan, in.units, in.capabilities)
+		kept = plan.Keep(in.desired.Plan, in.units, in.capabilities)
 	}
-	in.desired.plan = kept
+	in.desired.Plan = kept
 }
 
 // limitedCapabilities returns the capabilities of a cluster that may be used before the format is

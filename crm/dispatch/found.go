@@ -78,7 +78,7 @@ func (p pendingUpdates) addFound(d model.Deployment, units []model.UnitStatus, n
 		})
 	}
 	if len(units) > count {
-		slices.SortFunc(units, compareUnits)
+		slices.SortFunc(units, storage.CompareUnits)
 	}
 	return units
 }
@@ -117,7 +117,7 @@ func (p pendingUpdates) placeFound(d *model.Deployment) {
 		if note.Volume != nil {
 			d.VolumeClaim = note.Volume.Claim
 		}
-		if !isPlaced(d.PlacedOn, ref.Cluster) {
+		if !plan.IsPlaced(d.PlacedOn, ref.Cluster) {
 			d.PlacedOn = append(d.PlacedOn, model.PlacedCluster{Cluster: ref.Cluster, NodeIDs: note.Nodes})
 		}
 	}

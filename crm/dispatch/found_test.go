@@ -87,7 +87,7 @@ func TestRebuiltFromDocuments(t *testing.T) {
 		w.override(cart("a"))
 		until(t, "the change waits", func() bool {
 			c := progressOf(w.deployment().Conditions)
-			return c.Reason == ReasonObjectsAtStake
+			return c.Reason == model.ReasonObjectsAtStake
 		})
 		if ids, err := w.sims["a"].Gateway().List(cartClass); err != nil || len(ids) != 20 {
 			t.Errorf("got %d objects (%v), want 20", len(ids), err)

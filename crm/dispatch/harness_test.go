@@ -573,3 +573,13 @@ func contains(t *testing.T, text, part string) {
 		t.Errorf("got %q, want it to contain %q", text, part)
 	}
 }
+
+// progressOf returns the condition Progressing, which is empty if there is none yet.
+func progressOf(conditions []model.Condition) model.Condition {
+	for _, c := range conditions {
+		if c.Type == model.ConditionProgressing {
+			return c
+		}
+	}
+	return model.Condition{}
+}

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
@@ -178,7 +179,7 @@ func (h *history) check() {
 		for _, unit := range s.units {
 			recorded[unit.Cluster] = append(recorded[unit.Cluster], unit.ID)
 		}
-		if clusters, want := clustersOf(s.units), slices.Sorted(slices.Values(s.deployment.TargetEnvs)); !slices.Equal(clusters, want) && len(s.deployment.AvoidedClusters) == 0 {
+		if clusters, want := plan.ClustersOf(s.units), slices.Sorted(slices.Values(s.deployment.TargetEnvs)); !slices.Equal(clusters, want) && len(s.deployment.AvoidedClusters) == 0 {
 			w.t.Errorf("%s: got units in %v, want them in %v", key, clusters, want)
 		}
 	}

@@ -19,7 +19,7 @@ func (s desiredStep) newRecord(unit model.DeploymentUnit, now time.Time) model.U
 
 // revisionIn returns the number of the revision whose plan governs a cluster.
 func (s desiredStep) revisionIn(cluster string) uint64 {
-	if s.onGood[cluster] {
+	if s.OnGood[cluster] {
 		return s.goodRevision
 	}
 	return s.revision
@@ -34,7 +34,7 @@ func (s desiredStep) describe(record model.UnitStatus, unit model.DeploymentUnit
 		record.StandsFor = "" // as in the records of earlier releases
 	}
 	if s.capabilitiesOf(record.Cluster).Platform {
-		record.Grid, record.Stateful, record.Copies = plan.GridOf(unit), record.Stateful || s.planIn(record.Cluster).Stateful, plan.Copies(&unit)
+		record.Grid, record.Stateful, record.Copies = plan.GridOf(unit), record.Stateful || s.PlanIn(record.Cluster).Stateful, plan.Copies(&unit)
 		record.Volume = unit.Volume
 	}
 	return record
@@ -45,7 +45,7 @@ func (s desiredStep) describe(record model.UnitStatus, unit model.DeploymentUnit
 func (s desiredStep) settle(record model.UnitStatus, unit model.DeploymentUnit, now time.Time) model.UnitStatus {
 	switch {
 	case record.Content() == unit.Content():
-		if s.capabilitiesOf(record.Cluster).Platform && (record.Grid == "" || s.planIn(record.Cluster).Stateful && !record.Stateful) {
+		if s.capabilitiesOf(record.Cluster).Platform && (record.Grid == "" || s.PlanIn(record.Cluster).Stateful && !record.Stateful) {
 			return s.describe(record, unit) // recorded by an earlier release, or when the class had no state
 		}
 		return record
@@ -94,5 +94,5 @@ func atStake(stakes []plan.Stake, record model.UnitStatus) bool {
 func (s desiredStep) holdsObjects(record model.UnitStatus) bool {
 	of := s.capabilitiesOf(record.Cluster)
 	return (record.Phase == model.UnitRunning || record.Served || record.Reason == model.ReasonAwaitingAccess) && of.Platform &&
-		plan.HoldsObjects(s.plan, record, of) && !s.plan.Allows(record)
+		plan.HoldsObjects(s.Plan, record, of) && !s.Plan.Allows(record)
 }

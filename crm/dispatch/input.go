@@ -6,6 +6,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/rollout"
+	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -15,12 +16,12 @@ type input struct {
 	stored storedState
 	// units are stored.units, updated with the latest results.
 	units   []model.UnitStatus
-	desired desiredState
+	desired status.Desired
 	cfg     Config
 	// known reports whether a cluster exists, and open whether it may be called. outage returns
 	// its outage, or nil if it is reachable.
 	known, open func(cluster string) bool
-	outage      func(cluster string) *outage
+	outage      func(cluster string) *status.Outage
 	site        func(cluster string) rollout.Site
 	// history holds the stored revisions, or only the newest if the others don't matter.
 	history rollout.History
@@ -44,8 +45,6 @@ type input struct {
 	// backups and backedUp are the results of backupsOf.
 	backups  model.BackupStatus
 	backedUp []model.Condition
-	// by is the author of the change that the decision acts on, see wantedBy.
-	by model.ChangedBy
 }
 
 // readInput collects the inputs of a decision. It commits nothing, and uses only the features that
@@ -70,7 +69,7 @@ func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdat
 	in.defaultCluster = r.defaultCluster(s.deployment)
 	err := r.planDesired(ctx, &in, pending)
 	if shardType := pending.legacyShardType(&s.deployment); err == nil && shardType != "" {
-		if units := reopenAdoption(&in.desired.plan, in.units); units != nil {
+		if units := reopenAdoption(&in.desired.Plan, in.units); units != nil {
 			in.shardType, in.units = shardType, units
 			err = r.planDesired(ctx, &in, pending)
 		}
@@ -90,7 +89,7 @@ func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdat
 // readHistory returns the value of input.history.
 func (r *run) readHistory(ctx context.Context, in input) (rollout.History, error) {
 	switch s := in.stored; {
-	case s.deployment.Revision == 0, in.desired.deleting:
+	case s.deployment.Revision == 0, in.desired.Deleting:
 		return nil, nil
 	case s.revision != nil && (s.revision.Revision == 1 || in.isRolledOut()):
 		return rollout.History{*s.revision}, nil
@@ -119,8 +118,8 @@ func (r *run) planDesired(ctx context.Context, in *input, pending pendingUpdates
 		unprobed: r.deps.Inventory.Unprobed,
 	}.build()
 	r.holdForModules(ctx, in)
-	if !in.desired.unplanned && !in.desired.deleting {
-		in.units, in.shardType = plan.Adopt(in.desired.plan, in.units), in.desired.plan.ShardType
+	if !in.desired.Unplanned && !in.desired.Deleting {
+		in.units, in.shardType = plan.Adopt(in.desired.Plan, in.units), in.desired.Plan.ShardType
 	}
 	return nil
 }

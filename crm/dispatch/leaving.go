@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
-	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -36,18 +36,18 @@ func markLeaving(leaving []plan.Stake, units []model.UnitStatus) {
 // whether another successor is still expected.
 func (in input) leaving(units []model.UnitStatus) (leaving map[storage.UnitRef]bool, successors []model.UnitStatus, late bool) {
 	leaving = map[storage.UnitRef]bool{}
-	for _, stake := range in.desired.leaving() {
+	for _, stake := range in.desired.Leaving() {
 		leaving[storage.UnitRef{Cluster: stake.Cluster, Unit: stake.Unit}] = true
 	}
 	for _, unit := range units {
 		if unit.Phase == model.UnitDeleting && unit.Reason == model.ReasonObjectsCarried {
-			leaving[refOf(unit)] = true
+			leaving[storage.RefOf(unit)] = true
 		}
 	}
 	if len(leaving) == 0 {
 		return nil, nil, false
 	}
-	for _, unit := range recordsOf(in.desired.dueUnits(), units) {
+	for _, unit := range status.RecordsOf(in.desired.DueUnits(), units) {
 		switch {
 		case !in.capabilities(unit.Cluster).Seen():
 		case unit.Phase == model.UnitRunning && in.open(unit.Cluster):
@@ -162,7 +162,7 @@ func (r *run) openCopies(ctx context.Context, t unitCall) (*copies, error) {
 func (r *run) dataGrid(ctx context.Context, c unitCall, unit model.UnitStatus) (crm.DataGrid, error) {
 	kubernetes := r.reach(unit.Cluster).Kubernetes
 	if kubernetes == nil {
-		return nil, fmt.Errorf("look at the data grid in %s: %s", unit.Cluster, kube.NoAccessText)
+		return nil, fmt.Errorf("look at the data grid in %s: %s", unit.Cluster, model.NoAccessText)
 	}
 	grid, err := kubernetes.DataGrid(ctx, c.from, cmp.Or(unit.CRMID, unit.ID))
 	if err != nil {

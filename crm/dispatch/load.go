@@ -102,7 +102,7 @@ func (s *storedState) decode(docs rawState) error {
 		}
 		s.units = append(s.units, unit)
 	}
-	slices.SortFunc(s.units, compareUnits)
+	slices.SortFunc(s.units, storage.CompareUnits)
 	return nil
 }
 

@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // isSpare reports whether a complete listing shows that a unit's data grid has no object alone, nor a
@@ -51,7 +53,7 @@ func (t *unitCache) verdictAge(m model.UnitModules, now time.Time) time.Duration
 // holdForModules leaves a deployment as it is if a new revision has a module that no node can supply. A
 // data grid that works would end, and the next one would not answer.
 func (r *run) holdForModules(ctx context.Context, in *input) {
-	made, before := &in.desired.plan, in.stored.revision
+	made, before := &in.desired.Plan, in.stored.revision
 	if r.deps.MissingModule == nil || len(made.Units) == 0 || before == nil || before.IsPlannedAs(made.Template, made.ClassSpec) ||
 		!slices.ContainsFunc(in.units, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning }) {
 		return
@@ -63,15 +65,15 @@ func (r *run) holdForModules(ctx context.Context, in *input) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
 	defer cancel()
 	if err := r.deps.MissingModule(ctx, urls); err != nil {
-		in.desired = desiredState{
-			unplanned: true, avoided: in.stored.deployment.AvoidedClusters,
-			planErr: plan.Errorf(model.ReasonModuleMissing, "the change waits, and what runs goes on: %s", causeText(err)),
+		in.desired = status.Desired{
+			Unplanned: true, Avoided: in.stored.deployment.AvoidedClusters,
+			PlanErr: plan.Errorf(model.ReasonModuleMissing, "the change waits, and what runs goes on: %s", causeText(err)),
 		}
 	}
 }
 
 // openedShard reports whether a compiling data grid has opened a shard since its unit was stored.
 func (in input) openedShard(unit model.UnitStatus) bool {
-	stored, exists := findUnit(in.stored.units, refOf(unit))
+	stored, exists := storage.FindUnit(in.stored.units, storage.RefOf(unit))
 	return exists && unit.Modules.Shards > stored.Modules.Shards
 }

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -26,7 +27,7 @@ func (w *world) settledIn(clusters ...string) {
 	w.running()
 	until(w.t, "cart runs in these clusters alone", func() bool {
 		s, _ := w.situation("cart")
-		return len(s.units) == len(clusters) && slices.Equal(clustersOf(s.units), clusters) &&
+		return len(s.units) == len(clusters) && slices.Equal(plan.ClustersOf(s.units), clusters) &&
 			s.deployment.Condition == model.DeploymentRunning
 	})
 	if got := w.placedOn(); !slices.Equal(got, clusters) {
@@ -141,7 +142,7 @@ func TestEvictionOfALostCluster(t *testing.T) {
 		w.leader().Evict("cart", "a", model.AvoidFailover, "lost")
 		until(t, "the stand-in runs, and the old unit waits", func() bool {
 			s, _ := w.situation("cart")
-			return slices.Equal(clustersOf(s.units), []string{"a", "b", "c"}) &&
+			return slices.Equal(plan.ClustersOf(s.units), []string{"a", "b", "c"}) &&
 				s.units[0].Phase == model.UnitDeleting && s.units[0].Reason == model.ReasonWaitingForCluster && s.units[2].Phase == model.UnitRunning
 		})
 		if got := w.calls("a", "delete"); got != 0 {
@@ -168,10 +169,10 @@ func TestNoFitMeansKeep(t *testing.T) {
 			until(t, "it is said", func() bool { return count(w.events("cart"), "NoFit") > 0 })
 		}
 		until(t, "the condition says so", func() bool {
-			return condition(t, w.deployment(), ConditionPlanned).Reason == ReasonStranded
+			return condition(t, w.deployment(), model.ConditionPlanned).Reason == model.ReasonStranded
 		})
 		d := w.deployment()
-		contains(t, condition(t, d, ConditionPlanned).Message, "a")
+		contains(t, condition(t, d, model.ConditionPlanned).Message, "a")
 		if got := count(w.events("cart"), "NoFit"); got != 1 || len(d.AvoidedClusters) != 0 {
 			t.Errorf("got %d events NoFit and avoided %v, want one and none", got, d.AvoidedClusters)
 		}
@@ -182,7 +183,7 @@ func TestNoFitMeansKeep(t *testing.T) {
 		w.startSim("c", sim.Config{Name: "c"})
 		w.leader().Evict("cart", "a", model.AvoidFailover, "lost")
 		w.settledIn("b", "c")
-		if got := condition(t, w.deployment(), ConditionPlanned).Reason; got != "Planned" {
+		if got := condition(t, w.deployment(), model.ConditionPlanned).Reason; got != "Planned" {
 			t.Errorf("condition Planned: got reason %s, want Planned", got)
 		}
 	})
@@ -196,9 +197,11 @@ func TestReadmissionDropsARequest(t *testing.T) {
 		w.put(optedIn())
 		w.settledIn("a", "b")
 		w.leader().Evict("cart", "a", model.AvoidFailover, "lost")
-		until(t, "stranded", func() bool { return condition(t, w.deployment(), ConditionPlanned).Reason == ReasonStranded })
+		until(t, "stranded", func() bool {
+			return condition(t, w.deployment(), model.ConditionPlanned).Reason == model.ReasonStranded
+		})
 		w.leader().Readmit("cart", "a")
-		until(t, "not stranded any more", func() bool { return condition(t, w.deployment(), ConditionPlanned).Reason == "Planned" })
+		until(t, "not stranded any more", func() bool { return condition(t, w.deployment(), model.ConditionPlanned).Reason == "Planned" })
 	})
 }
 
@@ -296,7 +299,7 @@ func TestRecoveredClusterFillsAShortfall(t *testing.T) {
 		w.put(d)
 		until(t, "one is missing", func() bool {
 			d := w.deployment()
-			return d.Condition == model.DeploymentRunning && condition(t, d, ConditionPlanned).Reason == "NoFit"
+			return d.Condition == model.DeploymentRunning && condition(t, d, model.ConditionPlanned).Reason == "NoFit"
 		})
 		w.healthy("b")
 		w.settledIn("a", "b")
@@ -348,7 +351,7 @@ func TestCircuitOpenMeansNoCalls(t *testing.T) {
 		if got := len(w.sims["b"].Calls(0)); got != 0 || s.units[1].Attempts != 0 || s.units[1].NextRetryAt != nil {
 			t.Errorf("got %d calls and %+v, want none and no attempt", got, s.units[1])
 		}
-		c := condition(t, s.deployment, ConditionDispatched)
+		c := condition(t, s.deployment, model.ConditionDispatched)
 		if c.Reason != "WaitingForCluster" {
 			t.Errorf("condition Dispatched: got %+v, want WaitingForCluster", c)
 		}

@@ -280,7 +280,7 @@ func (x *noteIndex) clustersOf(d *model.Deployment) (clusters []string, listed <
 
 // drop takes the units of a deployment that have got a record off the index.
 func (x *noteIndex) drop(key string, units []model.UnitStatus) {
-	recorded := func(ref storage.UnitRef) bool { _, exists := findUnit(units, ref); return exists }
+	recorded := func(ref storage.UnitRef) bool { _, exists := storage.FindUnit(units, ref); return exists }
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if left := slices.DeleteFunc(x.unrecorded[key], recorded); len(left) > 0 {

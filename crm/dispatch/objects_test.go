@@ -40,7 +40,7 @@ func (w *world) atStake() (message string) {
 	until(w.t, "the change waits for objects", func() bool {
 		d := w.deployment()
 		for _, c := range d.Conditions {
-			if c.Type == ConditionProgressing && c.Reason == ReasonObjectsAtStake && d.ObservedGeneration == d.Generation {
+			if c.Type == model.ConditionProgressing && c.Reason == model.ReasonObjectsAtStake && d.ObservedGeneration == d.Generation {
 				message = c.Message
 				return true
 			}
@@ -102,7 +102,7 @@ func TestNoDataGridEndsUnasked(t *testing.T) {
 				if got, want := w.effects("a"), []string{"created " + old}; !slices.Equal(got, want) {
 					t.Errorf("cluster a: got %v, want only %v before anybody allowed more", got, want)
 				}
-				if got := count(w.events("cart"), ReasonObjectsAtStake); got != 1 {
+				if got := count(w.events("cart"), model.ReasonObjectsAtStake); got != 1 {
 					t.Errorf("events: got %d that say so, want one: %v", got, w.events("cart"))
 				}
 

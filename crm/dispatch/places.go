@@ -4,24 +4,18 @@ import (
 	"slices"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/model"
 )
-
-// movement is a deployment's move from one cluster to another.
-type movement struct {
-	from, to string
-	// back means that this is a failback: from was the stand-in for to.
-	back bool
-}
 
 // settlePlaces matches the places of a plan with the existing units. The plan says which place
 // replaces which. The state of the old units determines which of them stays meanwhile, and for how
 // long. The result is recorded, so that it also applies under the next leader. It is pure.
-func settlePlaces(before, planned []model.PlacedCluster, units []model.UnitStatus) (places []model.PlacedCluster, moves []movement) {
+func settlePlaces(before, planned []model.PlacedCluster, units []model.UnitStatus) (places []model.PlacedCluster, moves []status.Movement) {
 	places = slices.Clone(planned)
 	for i := range places {
 		p := &places[i]
-		if isPlaced(before, p.Cluster) || p.Replaces == "" {
+		if plan.IsPlaced(before, p.Cluster) || p.Replaces == "" {
 			if !holds(planned, units, p.Replaces) {
 				p.Replaces = "" // the unit is gone, or wanted again
 			}
@@ -32,7 +26,7 @@ func settlePlaces(before, planned []model.PlacedCluster, units []model.UnitStatu
 			continue
 		}
 		from := before[at]
-		moves = append(moves, movement{from: from.Cluster, to: p.Cluster, back: from.For == p.Cluster})
+		moves = append(moves, status.Movement{From: from.Cluster, To: p.Cluster, Back: from.For == p.Cluster})
 		p.Replaces = replaced(from, planned, units)
 	}
 	return places, moves
@@ -56,16 +50,8 @@ func replaced(from model.PlacedCluster, places []model.PlacedCluster, units []mo
 
 // holds reports whether a cluster that is no longer a place has a unit that could serve.
 func holds(places []model.PlacedCluster, units []model.UnitStatus, cluster string) bool {
-	return cluster != "" && !isPlaced(places, cluster) &&
+	return cluster != "" && !plan.IsPlaced(places, cluster) &&
 		slices.ContainsFunc(units, func(u model.UnitStatus) bool {
-			return u.Cluster == cluster && (plan.CouldServe(u) || servedOnVolume(u) && u.Phase == model.UnitPending)
+			return u.Cluster == cluster && (plan.CouldServe(u) || plan.ServedOnVolume(u) && u.Phase == model.UnitPending)
 		})
-}
-
-func isPlaced(places []model.PlacedCluster, cluster string) bool {
-	return slices.ContainsFunc(places, func(p model.PlacedCluster) bool { return p.Cluster == cluster })
-}
-
-func moved(moves []movement, to string) bool {
-	return slices.ContainsFunc(moves, func(m movement) bool { return m.to == to })
 }

@@ -64,10 +64,10 @@ func TestSettlePlaces(t *testing.T) {
 			}
 			for _, m := range moves {
 				back := ""
-				if m.back {
+				if m.Back {
 					back = " back"
 				}
-				gotMoves = append(gotMoves, fmt.Sprintf("%s>%s%s", m.from, m.to, back))
+				gotMoves = append(gotMoves, fmt.Sprintf("%s>%s%s", m.From, m.To, back))
 			}
 			if got := strings.Join(got, " "); got != c.want {
 				t.Errorf("places: got %q, want %q", got, c.want)

@@ -16,7 +16,7 @@ func beforeProbes(w *world, _ map[string]*sim.Config) { w.unprobed = true }
 func (w *world) expectPlanned(when string, want model.DeploymentCondition, reason string) {
 	w.t.Helper()
 	d := w.deployment()
-	if c := condition(w.t, d, ConditionPlanned); d.Condition != want || c.Reason != reason {
+	if c := condition(w.t, d, model.ConditionPlanned); d.Condition != want || c.Reason != reason {
 		w.t.Errorf("%s: got %s, %s (%s), want %s, %s", when, d.Condition, c.Reason, c.Message, want, reason)
 	}
 }
@@ -32,9 +32,9 @@ func TestWaitsForTheFirstProbes(t *testing.T) {
 		w.lead(1)
 		w.put(cart())
 		w.pass(time.Second)
-		w.expectPlanned("before the first probe", model.DeploymentPending, ReasonAwaitingProbes)
+		w.expectPlanned("before the first probe", model.DeploymentPending, model.ReasonAwaitingProbes)
 		d := w.deployment()
-		contains(t, condition(t, d, ConditionPlanned).Message, "a, b")
+		contains(t, condition(t, d, model.ConditionPlanned).Message, "a, b")
 		if d.Status.LastError != "" || len(w.events("cart")) != 0 {
 			t.Errorf("got error %q and events %v, want none: nothing is wrong", d.Status.LastError, w.events("cart"))
 		}
@@ -45,7 +45,7 @@ func TestWaitsForTheFirstProbes(t *testing.T) {
 		}
 		w.unhealthy("a")
 		w.pass(time.Second)
-		w.expectPlanned("when one is known to be lost", model.DeploymentPending, ReasonAwaitingProbes)
+		w.expectPlanned("when one is known to be lost", model.DeploymentPending, model.ReasonAwaitingProbes)
 		w.unhealthy("b")
 		w.pass(time.Second)
 		w.expectPlanned("when both are", model.DeploymentDown, plan.ReasonNoFit)
@@ -80,7 +80,7 @@ func TestTooFewClustersAreProbed(t *testing.T) {
 		d.Placement = &model.Placement{Clusters: &two}
 		w.put(d)
 		w.pass(5 * time.Second)
-		w.expectPlanned("with one that was not looked at", model.DeploymentRunning, ReasonAwaitingProbes)
+		w.expectPlanned("with one that was not looked at", model.DeploymentRunning, model.ReasonAwaitingProbes)
 		if got := w.events("cart"); slices.Contains(got, "NoFit") {
 			t.Errorf("events: got %v, want no NoFit yet", got)
 		}

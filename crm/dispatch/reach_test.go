@@ -4,73 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 )
-
-func none(string) *outage { return nil }
-
-func TestReachable(t *testing.T) {
-	t.Parallel()
-	all := []model.UnitStatus{rec("a", "u1", model.UnitRunning), rec("b", "u2", model.UnitRunning), rec("c", "u3", model.UnitRunning)}
-	planned := planOf("a", "u1", "b", "u2", "c", "u3")
-	health := func(status, reason string) model.ClusterHealth {
-		return model.ClusterHealth{Status: status, Reason: reason, Message: "cannot connect", Since: &before}
-	}
-	const since = " since 2026-01-02T03:04:05Z"
-	cases := map[string]struct {
-		desired desiredState
-		units   []model.UnitStatus
-		health  map[string]model.ClusterHealth // of others than healthy ones
-		missing string
-		want    string // "": reachable
-		unknown string
-	}{
-		"all": {desired: desiredState{plan: planned}, units: all},
-		"one is lost": {desired: desiredState{plan: planned}, units: all, health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "ProbeFailed")},
-			want: "2 of 3 units confirmed; c unreachable" + since + " (cannot connect)"},
-		"two, one that flaps and one that nobody may ask": {desired: desiredState{plan: planned}, units: all,
-			health: map[string]model.ClusterHealth{"a": health(model.ClusterUnknown, "CallerRefused"), "c": health(model.ClusterUnhealthy, "Flapping")},
-			want:   "1 of 3 units confirmed; a unreachable" + since + " (cannot connect), c unreachable" + since + " (cannot connect)"},
-		"never probed": {desired: desiredState{plan: planned}, units: all, health: map[string]model.ClusterHealth{"b": {Status: model.ClusterUnknown, Reason: "NotProbed"}},
-			want: "2 of 3 units confirmed; b unreachable"},
-		"not registered": {desired: desiredState{plan: planned}, units: all, missing: "b", want: "2 of 3 units confirmed; b is not registered"},
-		"unhealthy by their own word": {desired: desiredState{plan: planned}, units: all, health: map[string]model.ClusterHealth{
-			"a": health(model.ClusterUnhealthy, "NoReadyNodes"), "b": health(model.ClusterUnhealthy, "ReportedUnhealthy"), "c": health(model.ClusterDegraded, "ProbeFailed")}},
-		"nothing was ever heard from there": {desired: desiredState{plan: planned}, units: []model.UnitStatus{all[0], rec("c", "u3", model.UnitPending)},
-			health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "ProbeFailed")}, unknown: "no unit accepted yet; c unreachable" + since + " (cannot connect)"},
-		"an old unit does not count": {desired: desiredState{plan: planOf("a", "u1")}, units: all, health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "")}},
-		"all count when there is no plan": {desired: desiredState{unplanned: true}, units: all, health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "")},
-			want: "2 of 3 units confirmed; c unreachable" + since + " (cannot connect)"},
-		"or when all are to go": {desired: desiredState{deleting: true}, units: append(all, rec("c", "u4", model.UnitDeleting)),
-			health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "")},
-			want:   "2 of 4 units confirmed; c unreachable" + since + " (cannot connect)"},
-	}
-	for name, c := range cases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			q := input{desired: c.desired, known: func(cluster string) bool { return cluster != c.missing }}
-			q.outage = func(cluster string) *outage {
-				if h, special := c.health[cluster]; special && !plan.Reachable(h) {
-					return outageOf(h)
-				}
-				return nil
-			}
-			got := observer{input: q, view: view{records: c.units}, wanted: recordsOf(c.desired.plan.Units, c.units)}.reachable()
-			if c.unknown != "" {
-				if got.Status != model.ConditionUnknown || got.Message != c.unknown {
-					t.Errorf("got %s, %q, want Unknown, %q", got.Status, got.Message, c.unknown)
-				}
-			} else if c.want == "" {
-				if got.Status != model.ConditionTrue {
-					t.Errorf("got %+v, want True", got)
-				}
-			} else if got.Status != model.ConditionFalse || got.Message != c.want {
-				t.Errorf("got %s, %q, want False, %q", got.Status, got.Message, c.want)
-			}
-		})
-	}
-}
 
 // TestLostClusterIsTold: a deployment says at once that it does not know how its
 // units are, and that it does again; time alone changes nothing.
@@ -86,11 +21,11 @@ func TestLostClusterIsTold(t *testing.T) {
 		expect := func(when string, status model.ConditionStatus, message string) {
 			t.Helper()
 			d := w.deployment()
-			c := condition(t, d, ConditionReachable)
+			c := condition(t, d, model.ConditionReachable)
 			if c.Status != status || c.Message != message {
 				t.Errorf("%s: got %s, %q, want %s, %q", when, c.Status, c.Message, status, message)
 			}
-			if ready := condition(t, d, ConditionReady); ready.Status != model.ConditionTrue || d.Condition != model.DeploymentRunning {
+			if ready := condition(t, d, model.ConditionReady); ready.Status != model.ConditionTrue || d.Condition != model.DeploymentRunning {
 				t.Errorf("%s: got Ready %s and %s, want it as it last was", when, ready.Status, d.Condition)
 			}
 		}

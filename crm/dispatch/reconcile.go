@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -139,7 +140,7 @@ func (r *run) planner(ctx context.Context, s storedState, shardType, noVolume st
 // at once.
 func (d decision) recordsReturn(in input) bool {
 	before, now := in.stored.deployment.RolloutStatus, d.observed.RolloutStatus
-	return now != nil && now.Phase == model.RolloutRolledBack && !sameRollout(before, now)
+	return now != nil && now.Phase == model.RolloutRolledBack && !status.SameRollout(before, now)
 }
 
 // carryOut records a decision.
@@ -223,8 +224,8 @@ func (r *run) returnTo(ctx context.Context, s storedState, d model.Deployment) e
 
 // note remembers whether a deployment would use another cluster if it could. It returns when to
 // plan it again even without a change, or 0 for never.
-func (r *run) note(key string, desired desiredState, d decision) time.Duration {
-	another, soon := desired.wants(d.observed)
+func (r *run) note(key string, desired status.Desired, d decision) time.Duration {
+	another, soon := wants(desired, d.observed)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k := r.cacheOf(key)

@@ -27,11 +27,11 @@ func TestStandInOutlivesItsTarget(t *testing.T) {
 
 		w.apply(storage.DeleteCluster{Name: "b", Force: true})
 		until(t, "b is told of", func() bool {
-			return condition(t, w.deployment(), ConditionPlanned).Reason == plan.ReasonUnknownEnvironment
+			return condition(t, w.deployment(), model.ConditionPlanned).Reason == plan.ReasonUnknownEnvironment
 		})
 		d := w.deployment()
-		contains(t, condition(t, d, ConditionPlanned).Message, "b")
-		if got := condition(t, d, ConditionReady); d.Condition != model.DeploymentRunning || got.Message != "2 of 2 units run" {
+		contains(t, condition(t, d, model.ConditionPlanned).Message, "b")
+		if got := condition(t, d, model.ConditionReady); d.Condition != model.DeploymentRunning || got.Message != "2 of 2 units run" {
 			t.Errorf("got %s, %q, want it to run in both", d.Condition, got.Message)
 		}
 		for cluster, id := range before {

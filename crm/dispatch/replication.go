@@ -3,13 +3,9 @@ package dispatch
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"slices"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
-	"github.com/oprc/oprc-pm/crm/kube"
-	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -51,71 +47,11 @@ type gridState struct {
 	callable bool
 }
 
-// expectsCopies reports whether the data grids of a deployment should have each other's objects.
-func (desired desiredState) expectsCopies() bool {
-	p := &desired.plan
-	return len(p.Leaving) > 0 || len(p.Units) > 1 && p.ObjectPlaces(func(string) bool { return true }) > 1
-}
-
-// inMemory reports whether a unit holds objects in the memory of a platform's data grid. Only units that
-// have run do, whether or not they are still wanted.
-func (in input) inMemory(unit model.UnitStatus) bool {
-	of := in.capabilities(unit.Cluster)
-	return of.Platform && unit.Volume == nil && (unit.Phase == model.UnitRunning || unit.Served) && plan.HoldsObjects(in.desired.plan, unit, of)
-}
-
-// replicated returns the condition Replicated, if the deployment has one.
-func (o observer) replicated() []model.Condition {
-	const kind = model.ConditionReplicated
-	before := o.stored.deployment.Replicated()
-	switch {
-	case o.desired.unplanned && before.Type != "":
-		return []model.Condition{before}
-	case o.capabilities == nil || !o.desired.expectsCopies() || !slices.ContainsFunc(o.records, o.inMemory):
-		return nil
-	}
-	status := before.Status
-	status = cmp.Or(o.insight.replicated, status)
-	c := verdict(kind, model.ConditionUnknown, "NotVerified", "no data grid has been seen to receive an object from another one yet")
-	blind := slices.IndexFunc(o.records, func(u model.UnitStatus) bool { return o.inMemory(u) && !o.capabilities(u.Cluster).Seen() })
-	switch {
-	case status == model.ConditionFalse:
-		c = verdict(kind, status, model.ReasonObjectsNotCopied, "objects are in one place only, because the data grids do not copy them; "+
-			"link the clusters' routers with the platform's setting router.zenoh.peers")
-	case blind >= 0:
-		c.Message = fmt.Sprintf("the data grid in %s can't be compared: %s", o.records[blind].Cluster, kube.NoAccessText)
-	case status == model.ConditionTrue:
-		c = verdict(kind, status, "ObjectsCopied", "the data grids were seen to copy objects to each other")
-	}
-	if leaving := o.desired.plan.Leaving; len(leaving) > 0 {
-		waits := fmt.Sprintf("unit %s stays in %s until the data grids in %s have its objects", leaving[0].Unit, leaving[0].Cluster, model.NameList(o.desired.selected()))
-		if c.Status == model.ConditionFalse {
-			c.Message = waits + ", but " + c.Message
-		} else {
-			c.Reason, c.Message = model.ReasonAwaitingCopies, waits
-		}
-	}
-	return []model.Condition{c}
-}
-
-// replicationEvents reports that copying was disproved, or that it works again.
-func (in input) replicationEvents(d decision) []model.Event {
-	next := model.Deployment{DeploymentObserved: d.observed}
-	switch before, now := in.stored.deployment.Replicated(), next.Replicated(); {
-	case now.Status == before.Status:
-	case now.Status == model.ConditionFalse:
-		return []model.Event{in.event(model.EventWarning, model.ReasonObjectsNotCopied, "%s: %s", in.insight.missing, now.Message)}
-	case now.Status == model.ConditionTrue && before.Status == model.ConditionFalse:
-		return []model.Event{in.event(model.EventNormal, "ObjectsCopied", "the data grids copy objects to each other now")}
-	}
-	return nil
-}
-
 // lookForCopies starts a look at a deployment's data grids if one is due, and returns the time until
 // the next one.
 func (r *run) lookForCopies(ctx context.Context, in input, d decision) (again time.Duration) {
 	key, now := in.stored.deployment.Key, time.Now()
-	if r.cfg.CopyPeriod == 0 || !in.desired.expectsCopies() {
+	if r.cfg.CopyPeriod == 0 || !in.desired.ExpectsCopies() {
 		r.mu.Lock()
 		r.cacheOf(key).replication = nil
 		r.mu.Unlock()
@@ -127,8 +63,8 @@ func (r *run) lookForCopies(ctx context.Context, in input, d decision) (again ti
 	}
 	grids := map[storage.UnitRef]gridState{}
 	for _, unit := range d.units {
-		callable := unit.GridPod != "" && in.inMemory(unit) && in.capabilities(unit.Cluster).Seen() && in.outage(unit.Cluster) == nil
-		if grids[refOf(unit)] = (gridState{unit.GridPod, callable}); callable {
+		callable := unit.GridPod != "" && in.desired.InMemory(unit, in.capabilities(unit.Cluster)) && in.capabilities(unit.Cluster).Seen() && in.outage(unit.Cluster) == nil
+		if grids[storage.RefOf(unit)] = (gridState{unit.GridPod, callable}); callable {
 			look.units = append(look.units, unit)
 		}
 	}

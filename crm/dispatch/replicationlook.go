@@ -84,10 +84,10 @@ func (l copyLookup) run(ctx context.Context, open func(model.UnitStatus) (crm.Da
 			whole = false
 			continue
 		}
-		found.samples[refOf(unit)] = gridSample{}
+		found.samples[storage.RefOf(unit)] = gridSample{}
 		for shard, count := range counts {
-			holders[shard] = append(holders[shard], holder{grid, refOf(unit), count})
-			found.samples[refOf(unit)][shard] = shardSample{more: count > 0}
+			holders[shard] = append(holders[shard], holder{grid, storage.RefOf(unit), count})
+			found.samples[storage.RefOf(unit)][shard] = shardSample{more: count > 0}
 		}
 	}
 	shards := l.choose(holders)

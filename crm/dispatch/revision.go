@@ -97,7 +97,7 @@ func nameOf(revision model.Revision, pkg string) string {
 // revisionToStore returns the update if it is new or has changed, and otherwise nil. A good revision stores the
 // document that it last passed with, so that a rollback returns to those clusters.
 func (in input) revisionToStore(roll rolled) *model.Revision {
-	revision, d, p := roll.Update, &in.stored.deployment, &in.desired.plan
+	revision, d, p := roll.Update, &in.stored.deployment, &in.desired.Plan
 	hasPassed := roll.Status.Phase == model.RolloutComplete || roll.Policy.Rollback
 	switch {
 	case hasPassed && (revision.GoodSince == nil || revision.Generation != d.Generation):

@@ -98,7 +98,7 @@ func TestFirstRevisionThatIsGivenUpIsNamed(t *testing.T) {
 		w.put(cartOf("img:bad", "a", "b"))
 		w.pass(time.Minute)
 		d := w.deployment()
-		for _, text := range []string{d.RolloutStatus.Message, condition(t, d, ConditionProgressing).Message, condition(t, d, ConditionReady).Message, d.Status.LastError} {
+		for _, text := range []string{d.RolloutStatus.Message, condition(t, d, model.ConditionProgressing).Message, condition(t, d, model.ConditionReady).Message, d.Status.LastError} {
 			if !strings.HasPrefix(text, "revision 1 was given up") {
 				t.Errorf("got %q, want the revision named", text)
 			}

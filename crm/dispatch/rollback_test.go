@@ -87,7 +87,7 @@ func TestWaveSoaks(t *testing.T) {
 		if got := w.images("b"); !slices.Equal(got, []string{"img:1"}) {
 			t.Errorf("cluster b: got %v, want the old image while a soaks", got)
 		}
-		contains(t, condition(t, w.deployment(), ConditionProgressing).Message, "changed: a; soaking for 1h, until ")
+		contains(t, condition(t, w.deployment(), model.ConditionProgressing).Message, "changed: a; soaking for 1h, until ")
 		next.Rollout.Soak = length("20ms")
 		w.put(next)
 		w.phase(model.RolloutComplete)
@@ -115,7 +115,7 @@ func TestPauseAndResume(t *testing.T) {
 		if b, c := w.images("b"), w.images("c"); !slices.Equal(slices.Concat(b, c), []string{"img:1", "img:1"}) {
 			t.Errorf("got %v and %v, want nothing begun while paused", b, c)
 		}
-		if c := condition(t, w.deployment(), ConditionProgressing); c.Reason != "Paused" || c.Status != model.ConditionFalse {
+		if c := condition(t, w.deployment(), model.ConditionProgressing); c.Reason != "Paused" || c.Status != model.ConditionFalse {
 			t.Errorf("condition Progressing: got %+v, want False, Paused", c)
 		}
 		next.Rollout = &model.Rollout{Strategy: model.RolloutWaves}
@@ -172,7 +172,7 @@ func TestFailedRolloutWaitsForAPerson(t *testing.T) {
 			t.Errorf("cluster a: got %d units, want the old one beside the new", got)
 		}
 		d := w.deployment()
-		if c := condition(t, d, ConditionProgressing); c.Reason != "Failed" {
+		if c := condition(t, d, model.ConditionProgressing); c.Reason != "Failed" {
 			t.Errorf("condition Progressing: got %+v, want Failed", c)
 		}
 		contains(t, d.Status.LastError, "not running within 100ms in a")
@@ -512,7 +512,7 @@ func TestVanishedClass(t *testing.T) {
 		}
 		w.apply(storage.PutPackage{Name: p.Name, Document: document, Classes: []string{"Basket"}, Force: true})
 		until(t, "the deployment says so", func() bool {
-			return condition(t, w.deployment(), ConditionPlanned).Reason == "ClassNotFound"
+			return condition(t, w.deployment(), model.ConditionPlanned).Reason == "ClassNotFound"
 		})
 		if got := w.onlyUnitIn("a"); got != id {
 			t.Errorf("unit: got %s, want still %s", got, id)

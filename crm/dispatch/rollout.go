@@ -5,7 +5,9 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/rollout"
+	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // rolled is what package rollout has read and decided about a deployment.
@@ -21,8 +23,8 @@ func (in input) roll(places []model.PlacedCluster) rolled {
 		Deployment: d, Package: in.stored.pkg, History: in.history, Places: places, Units: in.units, Stored: in.stored.units,
 		Site: in.site, Defaults: in.cfg.rolloutDefaults(), CanPinClass: in.canPinClass,
 	}
-	if !in.desired.unplanned {
-		subject.Plan = &in.desired.plan
+	if !in.desired.Unplanned {
+		subject.Plan = &in.desired.Plan
 	}
 	subject.PlanGood = func(good model.Revision) (plan.Plan, error) { return in.planAgain(good, subject.Plan) }
 	s := rollout.Read(subject)
@@ -34,7 +36,7 @@ func (in input) roll(places []model.PlacedCluster) rolled {
 	clock := rollout.Clock{Now: in.now, Stalled: in.insight.stalled}
 	for i := range s.Clusters {
 		if c := &s.Clusters[i]; c.Unit != nil {
-			ref := refOf(*c.Unit)
+			ref := storage.RefOf(*c.Unit)
 			c.For, c.Heard, c.Check = in.insight.ran[ref], in.insight.heard[ref], in.insight.checks[ref]
 			clock.Progressed = clock.Progressed || c.Has == rollout.HasUpdate && in.openedShard(*c.Unit)
 		}
@@ -44,17 +46,17 @@ func (in input) roll(places []model.PlacedCluster) rolled {
 
 // assign returns the desired state in which the good revision's plan governs the clusters that are due it, and
 // the places that those replace.
-func (r rolled) assign(desired desiredState, places []model.PlacedCluster) desiredState {
-	if r.GoodPlan == nil || !desired.unplanned && r.Policy.Good == r.Policy.Revision {
+func (r rolled) assign(desired status.Desired, places []model.PlacedCluster) status.Desired {
+	if r.GoodPlan == nil || !desired.Unplanned && r.Policy.Good == r.Policy.Revision {
 		return desired
 	}
-	desired.good, desired.onGood = r.GoodPlan, map[string]bool{}
+	desired.Good, desired.OnGood = r.GoodPlan, map[string]bool{}
 	for i, step := range r.Steps {
-		desired.onGood[r.Clusters[i].Name] = step.Due == rollout.DueGood
+		desired.OnGood[r.Clusters[i].Name] = step.Due == rollout.DueGood
 	}
 	for _, place := range places {
-		if place.Replaces != "" && desired.onGood[place.Cluster] {
-			desired.onGood[place.Replaces] = true
+		if place.Replaces != "" && desired.OnGood[place.Cluster] {
+			desired.OnGood[place.Replaces] = true
 		}
 	}
 	return desired
@@ -110,7 +112,7 @@ func (r rolled) holds() map[string]rollout.Hold {
 // isRolledOut reports whether all units have what the plan wants, and the newest revision has passed with it.
 // The older revisions don't matter then, so they need not be read.
 func (in input) isRolledOut() bool {
-	d, newest, p := &in.stored.deployment, in.stored.revision, &in.desired.plan
+	d, newest, p := &in.stored.deployment, in.stored.revision, &in.desired.Plan
 	status := d.RolloutStatus
 	if newest == nil || status == nil || status.Phase != model.RolloutComplete {
 		return false

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -56,7 +57,7 @@ type run struct {
 	unraised time.Time
 	// outages holds the outages of clusters. An entry stays until the cluster has answered for a
 	// while.
-	outages map[string]*outage
+	outages map[string]*status.Outage
 }
 
 func (d *Dispatcher) newRun(term uint64) *run {
@@ -76,7 +77,7 @@ func (d *Dispatcher) newRun(term uint64) *run {
 		wanting:     map[string]bool{},
 		waiting:     map[string]map[string]bool{},
 		changed:     map[string]clusterNews{},
-		outages:     map[string]*outage{},
+		outages:     map[string]*status.Outage{},
 		notes:       newNoteIndex(),
 	}
 }

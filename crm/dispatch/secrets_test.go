@@ -37,7 +37,7 @@ func (w *world) waitsForAccess(cluster string) {
 		d := w.deployment()
 		return d.ObservedGeneration == d.Generation && progressOf(d.Conditions).Reason == model.ReasonSecretsNeedAccess
 	})
-	contains(w.t, condition(w.t, w.deployment(), ConditionPlanned).Message, "oprc-pm clusters access "+cluster)
+	contains(w.t, condition(w.t, w.deployment(), model.ConditionPlanned).Message, "oprc-pm clusters access "+cluster)
 }
 
 // runsRevision waits until the unit in a cluster runs a revision.

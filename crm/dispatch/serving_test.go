@@ -16,7 +16,7 @@ func (w *world) says(t *testing.T, when string, word model.DeploymentCondition, 
 	if d.Condition != word {
 		t.Errorf("%s: got %s, want %s", when, d.Condition, word)
 	}
-	if c := condition(t, d, ConditionReady); c.Status != ready || c.Message != message {
+	if c := condition(t, d, model.ConditionReady); c.Status != ready || c.Message != message {
 		t.Errorf("%s: got Ready %s, %q, want %s, %q", when, c.Status, c.Message, ready, message)
 	}
 }
@@ -48,7 +48,7 @@ func TestBadRolloutIsNoOutage(t *testing.T) {
 				w.says(t, "in the first wave", model.DeploymentDeploying, model.ConditionFalse, old)
 				w.pass(10 * time.Minute)
 				w.says(t, "when it has failed", model.DeploymentDeploying, model.ConditionFalse, old)
-				if c := condition(t, w.deployment(), ConditionProgressing); c.Status != model.ConditionFalse || c.Reason != "Failed" {
+				if c := condition(t, w.deployment(), model.ConditionProgressing); c.Status != model.ConditionFalse || c.Reason != "Failed" {
 					t.Errorf("condition Progressing: got %+v, want False, Failed", c)
 				}
 				// When the old one ends, too, it is an outage.
@@ -116,7 +116,7 @@ func TestVanishedClassIsNoOutage(t *testing.T) {
 		w.pass(time.Minute)
 		w.says(t, "without its class", model.DeploymentRunning, model.ConditionTrue,
 			"there is no plan to carry out; the units of revision 1 run in a, b")
-		if c := condition(t, w.deployment(), ConditionPlanned); c.Status != model.ConditionFalse || c.Reason != "ClassNotFound" {
+		if c := condition(t, w.deployment(), model.ConditionPlanned); c.Status != model.ConditionFalse || c.Reason != "ClassNotFound" {
 			t.Errorf("condition Planned: got %+v, want False, ClassNotFound", c)
 		}
 		written := w.written()

@@ -25,7 +25,7 @@ func TestUntakenChangeIsNotDone(t *testing.T) {
 		until(t, "a has taken the change", func() bool {
 			return w.unitIn("a").Revision == 2 && w.unitIn("a").Phase == model.UnitRunning
 		})
-		got := condition(t, w.deployment(), ConditionDispatched)
+		got := condition(t, w.deployment(), model.ConditionDispatched)
 		if got.Status != model.ConditionFalse || got.Message != "waiting for b" {
 			t.Errorf("Dispatched: got %s, %q, want False, waiting for b", got.Status, got.Message)
 		}
@@ -38,7 +38,7 @@ func TestUntakenChangeIsNotDone(t *testing.T) {
 		w.gate.set("b", false)
 		w.healthy("b")
 		w.running()
-		if got := condition(t, w.deployment(), ConditionDispatched); got.Status != model.ConditionTrue {
+		if got := condition(t, w.deployment(), model.ConditionDispatched); got.Status != model.ConditionTrue {
 			t.Errorf("Dispatched, once b has taken it: got %+v, want True", got)
 		}
 	})

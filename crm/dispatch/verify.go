@@ -9,6 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // After a restore or an import, the clusters may run something newer than the documents. Converging would then
@@ -34,7 +35,7 @@ func (r *run) verify(ctx context.Context, in *input) error {
 		return nil
 	}
 	in.capabilities = r.capabilitiesOf
-	v := verifier{input: in, plans: []plan.Plan{in.desired.plan}, digest: r.digestOf}
+	v := verifier{input: in, plans: []plan.Plan{in.desired.Plan}, digest: r.digestOf}
 	if in.stored.wasRestored() && v.isGuarded() {
 		older, err := r.planRevisions(ctx, in)
 		if err != nil {
@@ -50,8 +51,8 @@ func (r *run) verify(ctx context.Context, in *input) error {
 // planRevisions returns the plans of those stored revisions that have one.
 func (r *run) planRevisions(ctx context.Context, in *input) (plans []plan.Plan, err error) {
 	var update *plan.Plan
-	if !in.desired.unplanned {
-		update = &in.desired.plan
+	if !in.desired.Unplanned {
+		update = &in.desired.Plan
 	}
 	history, err := r.loadRevisions(ctx, in.stored.deployment.Key)
 	classes := plan.KnownClasses(history, in.stored.pkg)
@@ -91,7 +92,7 @@ func (v verifier) advance() []model.UnitStatus {
 			}
 		case state == model.Unseen && v.capabilities(record.Cluster).Seen():
 			record.Verification.State = model.Unverified
-		case state == model.Differs && !v.desired.unplanned:
+		case state == model.Differs && !v.desired.Unplanned:
 			v.adopt(record)
 		case state == model.Found && v.hasPassed():
 			record.Verification = model.Verification{}
@@ -104,7 +105,7 @@ func (v verifier) advance() []model.UnitStatus {
 }
 
 func (v verifier) isRecorded(record model.UnitStatus) bool {
-	_, exists := findUnit(v.stored.units, refOf(record))
+	_, exists := storage.FindUnit(v.stored.units, storage.RefOf(record))
 	return exists
 }
 
@@ -118,8 +119,8 @@ func (v verifier) isGuarded() bool {
 	d := v.stored.deployment
 	d.MarkReturn(0)
 	d.ChangeRollout(func(r *model.Rollout) { r.LoseObjects, r.Approved = "", "" })
-	hasObjects := v.desired.plan.Stateful || slices.ContainsFunc(v.units, func(u model.UnitStatus) bool { return u.Stateful })
-	return !v.desired.deleting && (d.Rollout != nil || hasObjects || v.desired.unplanned)
+	hasObjects := v.desired.Plan.Stateful || slices.ContainsFunc(v.units, func(u model.UnitStatus) bool { return u.Stateful })
+	return !v.desired.Deleting && (d.Rollout != nil || hasObjects || v.desired.Unplanned)
 }
 
 // recordedFunctions returns the digest of the functions that a record stands for, or "" if they are unknown. It is
@@ -135,12 +136,12 @@ func (v verifier) recordedFunctions(record model.UnitStatus) string {
 
 // adopt ends the difference of a unit that runs what the update asks for, or that a user has given up.
 func (v verifier) adopt(record *model.UnitStatus) {
-	p, seen := &v.desired.plan, record.Verification.Functions
+	p, seen := &v.desired.Plan, record.Verification.Functions
 	runs := func(unit *model.DeploymentUnit) bool { return seen != "" && seen == v.digest(record.Cluster, unit) }
 	takesObjects := func(unit model.DeploymentUnit) bool { return record.Copies && plan.Copies(&unit) && runs(&unit) }
 	switch unit := p.UnitIn(record.Cluster); {
 	case unit != nil && record.Grid == plan.GridOf(*unit) && runs(unit):
-		*record = desiredStep{desiredState: v.desired, capabilities: v.capabilities}.describe(*record, *unit)
+		*record = desiredStep{Desired: v.desired, capabilities: v.capabilities}.describe(*record, *unit)
 		d, newest := &v.stored.deployment, v.stored.revision
 		record.Generation, record.Revision, record.InWave = unit.Generation, d.Revision, !v.hasPassed() // no check has seen it
 		if newest == nil || !newest.IsPlannedAs(p.Template, p.ClassSpec) {

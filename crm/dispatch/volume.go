@@ -7,17 +7,16 @@ import (
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // A new persistent deployment is planned on a volume. If the cluster turns out not to provide one
 // before any unit has served, the deployment is planned again and stays in memory permanently.
 
-func servedOnVolume(u model.UnitStatus) bool { return u.Volume != nil && u.Served }
-
 // claimUsed reports whether any unit has served from the claim of a record.
 func claimUsed(units []model.UnitStatus, record model.UnitStatus) bool {
 	return record.Volume != nil && slices.ContainsFunc(plan.UnitsIn(units, record.Cluster), func(u model.UnitStatus) bool {
-		return servedOnVolume(u) && u.Volume.Claim == record.Volume.Claim
+		return plan.ServedOnVolume(u) && u.Volume.Claim == record.Volume.Claim
 	})
 }
 
@@ -53,19 +52,19 @@ func (r *run) searchClaim(ctx context.Context, d *model.Deployment, cluster stri
 
 // foundInMemory reports whether a unit was found running without a volume.
 func foundInMemory(d *model.Deployment, units []model.UnitStatus) bool {
-	return !slices.ContainsFunc(units, servedOnVolume) && (d.VolumeClaim != "" || plan.NeverPlaced(d)) &&
+	return !slices.ContainsFunc(units, plan.ServedOnVolume) && (d.VolumeClaim != "" || plan.NeverPlaced(d)) &&
 		slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Served })
 }
 
 // noVolume returns why a deployment falls back to memory, or "" if it does not.
 func (p pendingUpdates) noVolume(units []model.UnitStatus) string {
-	if slices.ContainsFunc(units, servedOnVolume) {
+	if slices.ContainsFunc(units, plan.ServedOnVolume) {
 		return ""
 	}
 	for ref, o := range p.results {
 		// No earlier release accepted odgm.volume, so a deployment that sets it may wait for its
 		// volume.
-		if unit, _ := findUnit(units, ref); o.NoVolume != "" && unit.Volume != nil && unit.Volume.Request == nil {
+		if unit, _ := storage.FindUnit(units, ref); o.NoVolume != "" && unit.Volume != nil && unit.Volume.Request == nil {
 			return "cluster " + ref.Cluster + ": " + o.NoVolume
 		}
 	}
@@ -79,46 +78,4 @@ func (d *Dispatcher) notUpgraded(deployment *model.Deployment) string {
 		return ""
 	}
 	return "volumes need release 0.7 on every node of the control plane"
-}
-
-// volume returns the claim that holds or will hold the deployment's objects, and its cluster.
-func (o observer) volume() (claim, cluster string) {
-	for _, unit := range o.records {
-		if servedOnVolume(unit) && unit.Phase != model.UnitDeleting {
-			return unit.Volume.Claim, unit.Cluster
-		}
-	}
-	if v := o.desired.plan.Volume(); v != nil {
-		return v.Claim, o.desired.plan.Units[0].TargetCluster
-	}
-	return "", ""
-}
-
-// persistence returns the deployment's claim, and its Persistent condition if it has one.
-func (o observer) persistence() (string, []model.Condition) {
-	const kind = model.ConditionPersistent
-	before := slices.DeleteFunc(slices.Clone(o.stored.deployment.Conditions), func(c model.Condition) bool { return c.Type != kind })
-	claim, cluster := o.volume()
-	where := "in cluster " + cluster
-	if o.desired.plan.Everywhere() {
-		where = "at each site"
-	}
-	var c model.Condition
-	switch why := o.desired.plan.NoVolume; {
-	case o.desired.deleting || o.desired.unplanned:
-		return o.stored.deployment.VolumeClaim, before
-	case claim != "" && slices.ContainsFunc(o.records, servedOnVolume):
-		c = verdict(kind, model.ConditionTrue, "OnVolume", "objects are on claim %s %s", claim, where)
-	case claim != "":
-		c = verdict(kind, model.ConditionUnknown, "AwaitingVolume", "the data grid has not opened claim %s %s yet", claim, where)
-	case why == "":
-		return "", nil
-	case o.desired.plan.StartedInMemory && len(before) > 0 && before[0].Reason == model.ReasonNoVolume:
-		return "", before // keep the original cause
-	case o.stored.deployment.SeveralClusters():
-		c = verdict(kind, model.ConditionFalse, "SeveralClusters", "objects are in memory: %s", why)
-	default:
-		c = verdict(kind, model.ConditionFalse, model.ReasonNoVolume, "objects are in memory: %s", why)
-	}
-	return claim, []model.Condition{c}
 }

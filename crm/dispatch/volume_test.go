@@ -143,7 +143,7 @@ func TestObjectsOnAVolumeSurvive(t *testing.T) {
 				w.anotherGrid(func(u model.UnitStatus) { change(w, u) })
 				w.hasAllObjects()
 				w.answers("a", "img:1")
-				if got := w.events("cart"); slices.Contains(got, "DataGridRestarted") || slices.Contains(got, ReasonObjectsAtStake) {
+				if got := w.events("cart"); slices.Contains(got, "DataGridRestarted") || slices.Contains(got, model.ReasonObjectsAtStake) {
 					t.Errorf("events: got %v, want none about a loss", got)
 				}
 			})

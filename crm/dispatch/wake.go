@@ -8,6 +8,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -203,13 +204,13 @@ func (r *run) wakeWanting() {
 
 // wants reports whether a deployment would use another cluster if it could, and whether the
 // obstacle may disappear without a change to a cluster.
-func (desired desiredState) wants(d model.DeploymentObserved) (another, soon bool) {
-	if desired.deleting {
+func wants(desired status.Desired, d model.DeploymentObserved) (another, soon bool) {
+	if desired.Deleting {
 		return false, false
 	}
-	soon = desired.plan.Shortfall != "" || len(desired.staying()) > 0 || desired.awaits() || desired.planErr != nil && (desired.planErr.Reason == plan.ReasonNoFit || desired.planErr.Reason == model.ReasonModuleMissing)
-	another = soon || desired.planErr != nil || len(desired.plan.UnknownEnvs) > 0 || len(desired.avoided) > 0 || len(desired.plan.Blocked) > 0
-	another = another || desired.plan.Everywhere() || len(d.RolloutStatus.BehindClusters()) > 0 // a cluster without a unit wakes nobody else
+	soon = desired.Plan.Shortfall != "" || len(desired.Staying()) > 0 || desired.Awaits() || desired.PlanErr != nil && (desired.PlanErr.Reason == plan.ReasonNoFit || desired.PlanErr.Reason == model.ReasonModuleMissing)
+	another = soon || desired.PlanErr != nil || len(desired.Plan.UnknownEnvs) > 0 || len(desired.Avoided) > 0 || len(desired.Plan.Blocked) > 0
+	another = another || desired.Plan.Everywhere() || len(d.RolloutStatus.BehindClusters()) > 0 // a cluster without a unit wakes nobody else
 	for _, place := range d.PlacedOn {
 		another = another || place.For != "" || place.Unfit
 	}

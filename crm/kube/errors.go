@@ -35,9 +35,6 @@ var (
 	ErrNoVolume = errors.New("no volume")
 )
 
-// NoAccessText says that a node can't reach a cluster's Kubernetes.
-const NoAccessText = "there is no access to the cluster's Kubernetes, see oprc-pm clusters access"
-
 // RefusesText begins a message that goes on with the words of Kubernetes.
 const RefusesText = "Kubernetes refuses: "
 

@@ -48,3 +48,20 @@ func (p Plan) OldAnswers(unit model.UnitStatus, there []model.UnitStatus) bool {
 		return !stays
 	})
 }
+
+// ServedOnVolume reports whether a unit has served from a volume.
+func ServedOnVolume(u model.UnitStatus) bool { return u.Volume != nil && u.Served }
+
+// IsPlaced reports whether a cluster is among the places.
+func IsPlaced(places []model.PlacedCluster, cluster string) bool {
+	return slices.ContainsFunc(places, func(p model.PlacedCluster) bool { return p.Cluster == cluster })
+}
+
+// ClustersOf returns the clusters of records that are sorted by cluster.
+func ClustersOf(units []model.UnitStatus) []string {
+	clusters := make([]string, 0, len(units))
+	for _, unit := range units {
+		clusters = append(clusters, unit.Cluster)
+	}
+	return slices.Compact(clusters)
+}

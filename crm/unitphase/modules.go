@@ -59,7 +59,7 @@ func (f *Facts) moduleVerdict() (m model.UnitModules, aboutProcess bool) {
 	case f.NoAccess:
 		unchecked := m.State == model.ModulesCompiling || f.ExpectsModules && r.Phase != model.UnitRunning
 		if unchecked && m.State != model.ModulesFailed && f.reported() == model.UnitRunning {
-			m = kube.Unverified(kube.NoAccessText)
+			m = kube.Unverified(model.NoAccessText)
 		}
 		return m, true
 	case !f.runsModules():

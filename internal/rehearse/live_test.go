@@ -18,7 +18,6 @@ import (
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/control"
-	"github.com/oprc/oprc-pm/crm/dispatch"
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/fsm"
@@ -154,7 +153,7 @@ func (p *platform) look(lost []string) (units []placed, moving string) {
 			return err
 		}
 		return each(r, storage.DeploymentPrefix, model.ParseDeployment, func(d model.Deployment) {
-			stranded := conditionOf(&d, dispatch.ConditionPlanned).Reason == dispatch.ReasonStranded
+			stranded := conditionOf(&d, model.ConditionPlanned).Reason == model.ReasonStranded
 			if d.ObservedGeneration != d.Generation {
 				moving = d.Key + " was not looked at"
 			}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/dispatch"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -123,9 +122,9 @@ func (r *Report) judge(first, last picture) {
 			r.Short = append(r.Short, short)
 			r.Harm = r.Harm || !short.Before
 		}
-		for _, kind := range []string{dispatch.ConditionProgressing, dispatch.ConditionPlanned} {
+		for _, kind := range []string{model.ConditionProgressing, model.ConditionPlanned} {
 			c := conditionOf(d, kind)
-			if !stuck(c) || isShort && c.Reason == dispatch.ReasonStranded {
+			if !stuck(c) || isShort && c.Reason == model.ReasonStranded {
 				continue
 			}
 			u := Unfinished{Deployment: d.Key, Reason: c.Reason, Message: c.Message}
@@ -142,7 +141,7 @@ func (r *Report) judge(first, last picture) {
 // stuck reports whether a condition requires a user to act.
 func stuck(c model.Condition) bool {
 	switch c.Reason {
-	case dispatch.ReasonObjectsAtStake, model.ReasonSecretsNeedAccess, dispatch.ReasonStranded, string(model.RolloutFailed), string(model.RolloutRolledBack),
+	case model.ReasonObjectsAtStake, model.ReasonSecretsNeedAccess, model.ReasonStranded, string(model.RolloutFailed), string(model.RolloutRolledBack),
 		string(model.RolloutNoCanary), string(model.RolloutClustersLost), string(model.RolloutClustersDiffer):
 		return true
 	}
@@ -163,7 +162,7 @@ func (p picture) shortage(d *model.Deployment) (short Shortage, is bool) {
 		}
 	}
 	short = Shortage{Deployment: d.Key, Running: len(running), Wanted: len(d.PlacedOn)}
-	planned := conditionOf(d, dispatch.ConditionPlanned)
+	planned := conditionOf(d, model.ConditionPlanned)
 	if planned.Status == model.ConditionFalse {
 		// It needs at least one more cluster than it has.
 		short.Wanted, short.Reason = max(short.Wanted, short.Running+1), planned.Message

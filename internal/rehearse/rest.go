@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/dispatch"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -60,7 +59,7 @@ func (r *rehearsal) underWay(now picture) bool {
 
 // rolls reports whether a rollout is progressing, or will fail at its progress deadline.
 func rolls(d *model.Deployment) bool {
-	c := conditionOf(d, dispatch.ConditionProgressing)
+	c := conditionOf(d, model.ConditionProgressing)
 	return c.Status == model.ConditionTrue && d.RolloutStatus != nil && d.RolloutStatus.Phase == model.RolloutProgressing
 }
 

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/crm/dispatch"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/internal/manifest"
@@ -275,7 +274,7 @@ func (d *description) eventsSection(ctx context.Context, kind, name string, limi
 	}
 	// Events up to a deletion belong to an earlier resource of the same name.
 	for i, e := range slices.Backward(events) {
-		if e.Reason == dispatch.ReasonDeleted {
+		if e.Reason == model.ReasonDeleted {
 			events = events[i+1:]
 			break
 		}

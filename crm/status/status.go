@@ -1,4 +1,4 @@
-package dispatch
+package status
 
 import (
 	"cmp"
@@ -8,47 +8,20 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
-	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Types of a deployment's conditions, see model.
-const (
-	ConditionPlanned     = model.ConditionPlanned
-	ConditionDispatched  = model.ConditionDispatched
-	ConditionReady       = model.ConditionReady
-	ConditionProgressing = model.ConditionProgressing
-	ConditionReachable   = model.ConditionReachable
-)
-
-// Reasons of conditions, see model.
-const (
-	ReasonStranded       = model.ReasonStranded
-	ReasonAwaitingProbes = model.ReasonAwaitingProbes
-	ReasonObjectsAtStake = model.ReasonObjectsAtStake
-)
-
-// view holds the inputs of a deployment's status, apart from the desired state.
-type view struct {
-	records  []model.UnitStatus
-	places   []model.PlacedCluster
-	progress *model.RolloutStatus
-	revision uint64
-	// holds says why clusters wait, by name.
-	holds map[string]rollout.Hold
-}
-
-// observe computes a deployment's status. It is pure and stable: if nothing changed, it returns the
+// Observe computes a deployment's status. It is pure and stable: if nothing changed, it returns the
 // status that the deployment already has.
-func (in input) observe(v view) model.DeploymentObserved {
-	o := observer{input: in, view: v, wanted: recordsOf(in.desired.plan.Units, v.records)}
-	d := in.stored.deployment
+func Observe(in Input) model.DeploymentObserved {
+	o := observer{Input: in, wanted: RecordsOf(in.Desired.Plan.Units, in.Records)}
+	d := in.Deployment
 	claim, persistent := o.persistence()
 	replicated := o.replicated()
-	verdicts := slices.Concat([]model.Condition{o.planned(), o.dispatched(), o.ready(), o.progressing(), o.reachable()}, persistent, replicated, in.backedUp)
+	verdicts := slices.Concat([]model.Condition{o.planned(), o.dispatched(), o.ready(), o.progressing(), o.reachable()}, persistent, replicated, in.BackedUp)
 	for i := range verdicts {
-		verdicts[i].LastTransitionTime = transitionTime(d.Conditions, verdicts[i], in.now)
+		verdicts[i].LastTransitionTime = transitionTime(d.Conditions, verdicts[i], in.Now)
 	}
 	var request *model.RequestNote
 	if by := d.MadeBy(); by.ID != "" {
@@ -60,16 +33,16 @@ func (in input) observe(v view) model.DeploymentObserved {
 		Condition:          o.condition(),
 		Conditions:         verdicts,
 		Status:             o.summary(len(replicated) > 0 && replicated[0].Status == model.ConditionFalse),
-		Revision:           v.revision,
-		RolloutStatus:      v.progress,
-		PlacedOn:           v.places,
-		AvoidedClusters:    in.desired.avoided,
-		ShardType:          in.shardType,
-		DefaultCluster:     in.defaultCluster,
+		Revision:           in.Revision,
+		RolloutStatus:      in.Progress,
+		PlacedOn:           in.Places,
+		AvoidedClusters:    in.Desired.Avoided,
+		ShardType:          in.ShardType,
+		DefaultCluster:     in.DefaultCluster,
 		VolumeClaim:        claim,
 		SiteSelection:      o.siteSelection(),
-		RestoreIndex:       in.stored.restore,
-		BackupStatus:       in.backups,
+		RestoreIndex:       in.RestoreIndex,
+		BackupStatus:       in.Backups,
 	}
 	if observed.SiteSelection != "" {
 		o.countSites(&observed)
@@ -87,11 +60,11 @@ func transitionTime(old []model.Condition, c model.Condition, now time.Time) tim
 	return now
 }
 
-// recordsOf returns the records of planned units, in their order.
-func recordsOf(planned []model.DeploymentUnit, units []model.UnitStatus) []model.UnitStatus {
+// RecordsOf returns the records of planned units, in their order.
+func RecordsOf(planned []model.DeploymentUnit, units []model.UnitStatus) []model.UnitStatus {
 	records := make([]model.UnitStatus, 0, len(planned))
 	for _, unit := range planned {
-		if record, exists := findUnit(units, storage.UnitRef{Cluster: unit.TargetCluster, Unit: unit.ID}); exists {
+		if record, exists := storage.FindUnit(units, storage.UnitRef{Cluster: unit.TargetCluster, Unit: unit.ID}); exists {
 			records = append(records, record)
 		}
 	}
@@ -99,8 +72,7 @@ func recordsOf(planned []model.DeploymentUnit, units []model.UnitStatus) []model
 }
 
 type observer struct {
-	input
-	view
+	Input
 	// wanted are the records of the plan's units. Units that have not been started have no record.
 	wanted []model.UnitStatus
 }
@@ -110,46 +82,39 @@ func verdict(kind string, status model.ConditionStatus, reason, format string, a
 }
 
 func (o observer) planned() model.Condition {
-	kind, p := ConditionPlanned, o.desired.plan
+	kind, p := model.ConditionPlanned, o.Desired.Plan
 	switch {
-	case o.desired.deleting:
+	case o.Desired.Deleting:
 		return verdict(kind, model.ConditionTrue, "Deleting", "all units are to be removed")
-	case o.desired.planErr != nil:
-		return verdict(kind, model.ConditionFalse, o.desired.planErr.Reason, "%s", o.desired.planErr.Message)
+	case o.Desired.PlanErr != nil:
+		return verdict(kind, model.ConditionFalse, o.Desired.PlanErr.Reason, "%s", o.Desired.PlanErr.Message)
 	case len(p.UnknownEnvs) > 0:
 		return verdict(kind, model.ConditionFalse, plan.ReasonUnknownEnvironment, "%s", unknownMessage(p.UnknownEnvs))
 	case p.NoAccess != "":
 		return verdict(kind, model.ConditionFalse, model.ReasonSecretsNeedAccess, "%s", p.NoAccess)
-	case p.Shortfall != "" && len(o.desired.unprobed) > 0:
-		return verdict(kind, model.ConditionFalse, ReasonAwaitingProbes, "%s; %s", p.Shortfall, awaitingText(o.desired.unprobed))
+	case p.Shortfall != "" && len(o.Desired.Unprobed) > 0:
+		return verdict(kind, model.ConditionFalse, model.ReasonAwaitingProbes, "%s; %s", p.Shortfall, AwaitingText(o.Desired.Unprobed))
 	case p.Shortfall != "":
 		return verdict(kind, model.ConditionFalse, plan.ReasonNoFit, "%s", p.Shortfall)
-	case len(p.Stranded)+len(o.desired.stuck) > 0:
-		return verdict(kind, model.ConditionTrue, ReasonStranded, "should leave %s, but no other cluster fits", model.NameList(o.desired.staying()))
+	case len(p.Stranded)+len(o.Desired.Stuck) > 0:
+		return verdict(kind, model.ConditionTrue, model.ReasonStranded, "should leave %s, but no other cluster fits", model.NameList(o.Desired.Staying()))
 	}
-	clusters, each := o.desired.selected(), "each of "
+	clusters, each := o.Desired.Selected(), "each of "
 	if len(clusters) == 1 {
 		each = ""
 	}
 	return verdict(kind, model.ConditionTrue, "Planned", "one unit in %s%s", each, model.NameList(clusters))
 }
 
-// staying returns the clusters that the deployment should leave but cannot.
-func (desired desiredState) staying() []string {
-	clusters := slices.Concat(desired.plan.Stranded, desired.stuck)
-	slices.Sort(clusters)
-	return slices.Compact(clusters)
-}
-
 func (o observer) dispatched() model.Condition {
-	kind := ConditionDispatched
+	kind := model.ConditionDispatched
 	switch {
-	case o.desired.deleting:
-		return verdict(kind, model.ConditionFalse, "Deleting", "units left in %s", model.NameList(clustersOf(o.records)))
-	case o.desired.unplanned:
+	case o.Desired.Deleting:
+		return verdict(kind, model.ConditionFalse, "Deleting", "units left in %s", model.NameList(plan.ClustersOf(o.Records)))
+	case o.Desired.Unplanned:
 		return verdict(kind, model.ConditionFalse, model.ReasonNotPlanned, "there is no plan to carry out")
 	case o.givenUp():
-		return verdict(kind, model.ConditionFalse, "RolledBack", "%s", o.progress.Message)
+		return verdict(kind, model.ConditionFalse, "RolledBack", "%s", o.Progress.Message)
 	}
 	var waiting, refused, held []string
 	for _, unit := range o.wanted {
@@ -172,14 +137,14 @@ func (o observer) dispatched() model.Condition {
 	case len(o.notBegun()) > 0:
 		return verdict(kind, model.ConditionFalse, "RollingOut", "not yet begun in %s", model.NameList(o.notBegun()))
 	}
-	return verdict(kind, model.ConditionTrue, "Accepted", "accepted by %s", model.NameList(o.desired.selected()))
+	return verdict(kind, model.ConditionTrue, "Accepted", "accepted by %s", model.NameList(o.Desired.Selected()))
 }
 
 // notBegun returns the clusters of the plan that the rollout has not reached.
 func (o observer) notBegun() []string {
 	var clusters []string
-	for _, unit := range o.desired.plan.Units {
-		if record, exists := findUnit(o.records, storage.UnitRef{Cluster: unit.TargetCluster, Unit: unit.ID}); !exists || record.Content() != unit.Content() {
+	for _, unit := range o.Desired.Plan.Units {
+		if record, exists := storage.FindUnit(o.Records, storage.UnitRef{Cluster: unit.TargetCluster, Unit: unit.ID}); !exists || record.Content() != unit.Content() {
 			clusters = append(clusters, unit.TargetCluster)
 		}
 	}
@@ -187,39 +152,39 @@ func (o observer) notBegun() []string {
 }
 
 func (o observer) givenUp() bool {
-	return o.progress != nil && o.progress.Phase == model.RolloutRolledBack && o.progress.Generation == o.stored.deployment.Generation
+	return o.Progress != nil && o.Progress.Phase == model.RolloutRolledBack && o.Progress.Generation == o.Deployment.Generation
 }
 
 func (o observer) progressing() model.Condition {
-	kind := ConditionProgressing
+	kind := model.ConditionProgressing
 	switch {
-	case o.desired.deleting:
+	case o.Desired.Deleting:
 		return verdict(kind, model.ConditionFalse, "Deleting", "the deployment is deleted")
-	case o.desired.unplanned:
+	case o.Desired.Unplanned:
 		return verdict(kind, model.ConditionFalse, model.ReasonNotPlanned, "there is no plan to carry out")
-	case o.desired.plan.ChangeWaits():
-		return verdict(kind, model.ConditionFalse, ReasonObjectsAtStake, "the change waits: %s", o.desired.plan.StakesText())
-	case o.progress.Phase == model.RolloutPaused && o.progress.Cause == model.CauseAccess:
-		return verdict(kind, model.ConditionFalse, model.ReasonSecretsNeedAccess, "%s", o.progress.Text())
+	case o.Desired.Plan.ChangeWaits():
+		return verdict(kind, model.ConditionFalse, model.ReasonObjectsAtStake, "the change waits: %s", o.Desired.Plan.StakesText())
+	case o.Progress.Phase == model.RolloutPaused && o.Progress.Cause == model.CauseAccess:
+		return verdict(kind, model.ConditionFalse, model.ReasonSecretsNeedAccess, "%s", o.Progress.Text())
 	}
-	switch o.progress.Phase {
+	switch o.Progress.Phase {
 	case model.RolloutComplete:
-		text := fmt.Sprintf("revision %d is rolled out", o.progress.Revision)
-		if o.progress.Text() != "" {
-			text += "; " + o.progress.Text() + o.hurdle()
+		text := fmt.Sprintf("revision %d is rolled out", o.Progress.Revision)
+		if o.Progress.Text() != "" {
+			text += "; " + o.Progress.Text() + o.hurdle()
 		}
-		for _, unit := range o.desired.plan.Leaving {
+		for _, unit := range o.Desired.Plan.Leaving {
 			text += fmt.Sprintf("; unit %s stays in %s until others have its objects", unit.Unit, unit.Cluster)
 		}
 		return verdict(kind, model.ConditionTrue, "Complete", "%s", text)
 	case model.RolloutProgressing:
-		return verdict(kind, model.ConditionTrue, "RollingOut", "%s", o.progress.Text()+o.hurdle())
+		return verdict(kind, model.ConditionTrue, "RollingOut", "%s", o.Progress.Text()+o.hurdle())
 	}
-	reason := string(o.progress.Phase)
-	if o.progress.Phase == model.RolloutPaused && o.progress.Reason != model.RolloutHeld {
-		reason = cmp.Or(string(o.progress.Reason), reason)
+	reason := string(o.Progress.Phase)
+	if o.Progress.Phase == model.RolloutPaused && o.Progress.Reason != model.RolloutHeld {
+		reason = cmp.Or(string(o.Progress.Reason), reason)
 	}
-	return verdict(kind, model.ConditionFalse, reason, "%s", o.progress.Text())
+	return verdict(kind, model.ConditionFalse, reason, "%s", o.Progress.Text())
 }
 
 // hurdle returns a cluster's recorded message about a unit in transition. The live message may
@@ -237,9 +202,9 @@ func (o observer) hurdle() string {
 
 // summary returns the status that existing clients read. apart means that the data grids do not copy.
 func (o observer) summary(apart bool) *model.DeploymentStatusSummary {
-	selected := o.desired.selected()
-	if o.desired.deleting || o.desired.unplanned || o.givenUp() {
-		selected = clustersOf(o.records)
+	selected := o.Desired.Selected()
+	if o.Desired.Deleting || o.Desired.Unplanned || o.givenUp() {
+		selected = plan.ClustersOf(o.Records)
 	}
 	s := &model.DeploymentStatusSummary{
 		ReplicationFactor:          uint32(len(selected)),
@@ -254,8 +219,8 @@ func (o observer) summary(apart bool) *model.DeploymentStatusSummary {
 	if apart {
 		s.ObjectPlaces, s.AchievedQuorumAvailability = min(s.ObjectPlaces, 1), nil
 	}
-	if len(o.desired.plan.Stakes) > 0 {
-		s.HeldIn = clustersOf(slices.DeleteFunc(slices.Clone(o.records), func(u model.UnitStatus) bool { return u.Phase == model.UnitDeleting }))
+	if len(o.Desired.Plan.Stakes) > 0 {
+		s.HeldIn = plan.ClustersOf(slices.DeleteFunc(slices.Clone(o.Records), func(u model.UnitStatus) bool { return u.Phase == model.UnitDeleting }))
 	}
 	return s
 }
@@ -263,34 +228,34 @@ func (o observer) summary(apart bool) *model.DeploymentStatusSummary {
 // objectPlaces returns how many places hold objects that are lost if a pod stops, or 0 if there are
 // no such objects. It is unknown whether a data grid in an unreachable cluster still has them.
 func (o observer) objectPlaces() uint32 {
-	if o.capabilities == nil {
+	if o.Capabilities == nil {
 		return 0
 	}
 	holds := map[string]bool{}
-	for _, unit := range o.records {
+	for _, unit := range o.Records {
 		if o.inMemory(unit) {
-			holds[unit.Cluster] = o.outage(unit.Cluster) == nil
+			holds[unit.Cluster] = o.Outage(unit.Cluster) == nil
 		}
 	}
 	if len(holds) == 0 {
 		return 0
 	}
-	for _, place := range o.places {
+	for _, place := range o.Places {
 		if holds[place.Replaces] {
 			holds[place.Cluster] = true // it inherits the data grid node of the place that it replaces
 		}
 	}
-	return o.desired.plan.ObjectPlaces(func(cluster string) bool { return holds[cluster] })
+	return o.Desired.Plan.ObjectPlaces(func(cluster string) bool { return holds[cluster] })
 }
 
 // availability returns the availability that the plan achieves. Small changes are ignored, or every
 // fluctuation of a cluster's availability would cause a write to every deployment.
 func (o observer) availability() *float64 {
-	if o.desired.deleting || o.desired.unplanned || len(o.desired.plan.Units) == 0 {
+	if o.Desired.Deleting || o.Desired.Unplanned || len(o.Desired.Plan.Units) == 0 {
 		return nil
 	}
-	now := math.Round(o.desired.plan.Requirements.AchievedAvailability*1e6) / 1e6
-	if old := o.stored.deployment.Status; old != nil && old.AchievedQuorumAvailability != nil {
+	now := math.Round(o.Desired.Plan.Requirements.AchievedAvailability*1e6) / 1e6
+	if old := o.Deployment.Status; old != nil && old.AchievedQuorumAvailability != nil {
 		before := *old.AchievedQuorumAvailability
 		if ratio := (1 - now) / (1 - before); now == before || ratio > 0.8 && ratio < 1.25 {
 			return &before
@@ -301,30 +266,21 @@ func (o observer) availability() *float64 {
 
 // lastError returns the first problem, checking the plan, the units and the rollout in this order.
 func (o observer) lastError() string {
-	if !o.desired.deleting {
-		if o.desired.planErr != nil && !o.desired.awaits() {
-			return o.desired.planErr.Message
+	if !o.Desired.Deleting {
+		if o.Desired.PlanErr != nil && !o.Desired.Awaits() {
+			return o.Desired.PlanErr.Message
 		}
-		if len(o.desired.plan.UnknownEnvs) > 0 {
-			return unknownMessage(o.desired.plan.UnknownEnvs)
+		if len(o.Desired.Plan.UnknownEnvs) > 0 {
+			return unknownMessage(o.Desired.Plan.UnknownEnvs)
 		}
 	}
-	for _, unit := range slices.Concat(o.wanted, o.records) {
-		if unit.LastError != "" && !(o.desired.plan.Everywhere() && o.isOffline(unit.Cluster)) {
+	for _, unit := range slices.Concat(o.wanted, o.Records) {
+		if unit.LastError != "" && !(o.Desired.Plan.Everywhere() && o.isOffline(unit.Cluster)) {
 			return unit.Cluster + ": " + unit.LastError
 		}
 	}
-	if !o.desired.deleting && !o.desired.unplanned && (o.givenUp() || o.progress.Phase == model.RolloutFailed) {
-		return o.progress.Message
+	if !o.Desired.Deleting && !o.Desired.Unplanned && (o.givenUp() || o.Progress.Phase == model.RolloutFailed) {
+		return o.Progress.Message
 	}
 	return ""
-}
-
-// clustersOf returns the clusters of records that are sorted by cluster.
-func clustersOf(units []model.UnitStatus) []string {
-	clusters := make([]string, 0, len(units))
-	for _, unit := range units {
-		clusters = append(clusters, unit.Cluster)
-	}
-	return slices.Compact(clusters)
 }

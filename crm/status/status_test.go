@@ -1,12 +1,35 @@
-package dispatch
+package status
 
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 )
+
+var (
+	before = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+	later  = before.Add(time.Minute)
+)
+
+// rec makes a record of unit id in cluster; accepted unless pending.
+func rec(cluster, id string, phase model.UnitPhase) model.UnitStatus {
+	r := model.UnitStatus{ID: id, Cluster: cluster, Phase: phase, LastTransitionTime: before}
+	if phase != model.UnitPending {
+		r.CRMID = id
+	}
+	return r
+}
+
+// planOf makes a plan of units given as cluster, id, cluster, id...
+func planOf(pairs ...string) (p plan.Plan) {
+	for i := 0; i < len(pairs); i += 2 {
+		p.Units = append(p.Units, model.DeploymentUnit{ID: pairs[i+1], TargetCluster: pairs[i]})
+	}
+	return p
+}
 
 func TestObserve(t *testing.T) {
 	t.Parallel()
@@ -15,21 +38,21 @@ func TestObserve(t *testing.T) {
 	failing := rec("b", "u2", model.UnitPending)
 	failing.LastError = "deploy: reason"
 	waiting := rec("b", "u2", model.UnitPending)
-	waiting = sayFrozen(waiting, model.ReasonWaitingForCluster)
+	waiting.Reason = model.ReasonWaitingForCluster
 	refused := rec("b", "u2", model.UnitDown)
 	refused.CRMID, refused.LastError = "", "deploy: refused"
 	changing := rec("b", "u2", model.UnitDeploying)
 	changing.Runs = "u0"
-	both := desiredState{plan: planOf("a", "u1", "b", "u2")}
+	both := Desired{Plan: planOf("a", "u1", "b", "u2")}
 	short, stranded := both, both
-	short.plan.Shortfall = "one is missing"
-	stranded.plan.Stranded, stranded.stuck = []string{"b"}, []string{"a", "b"}
+	short.Plan.Shortfall = "one is missing"
+	stranded.Plan.Stranded, stranded.Stuck = []string{"b"}, []string{"a", "b"}
 	phase := func(p model.RolloutPhase, message string) *model.RolloutStatus {
 		return &model.RolloutStatus{Phase: p, Generation: 4, Revision: 2, Message: message}
 	}
 	runA, runB := rec("a", "u1", model.UnitRunning), rec("b", "u2", model.UnitRunning)
 	cases := map[string]struct {
-		desired   desiredState
+		desired   Desired
 		units     []model.UnitStatus
 		rollout   *model.RolloutStatus
 		condition model.DeploymentCondition
@@ -59,17 +82,17 @@ func TestObserve(t *testing.T) {
 		"given up": {desired: both, units: nil, rollout: phase(model.RolloutRolledBack, "refused by b"),
 			condition: "DOWN", verdicts: "True/Planned False/RolledBack False/RolledBack False/RolledBack", lastError: "refused by b"},
 		"unknown target": {
-			desired: desiredState{plan: plan.Plan{Units: planOf("a", "u1").Units, UnknownEnvs: []string{"z"}}},
+			desired: Desired{Plan: plan.Plan{Units: planOf("a", "u1").Units, UnknownEnvs: []string{"z"}}},
 			units:   []model.UnitStatus{runA}, condition: "DOWN",
 			verdicts: "False/UnknownEnvironment True/Accepted False/UnitsNotRunning True/RollingOut", lastError: "not registered: z"},
 		"too few clusters fit": {desired: short, units: []model.UnitStatus{runA, runB}, rollout: phase(model.RolloutComplete, ""),
 			condition: "RUNNING", verdicts: "False/NoFit True/Accepted True/Running True/Complete"},
 		"stranded": {desired: stranded, units: []model.UnitStatus{runA, runB}, rollout: phase(model.RolloutComplete, ""),
 			condition: "RUNNING", verdicts: "True/Stranded True/Accepted True/Running True/Complete"},
-		"no plan": {desired: desiredState{unplanned: true, planErr: plan.Errorf(plan.ReasonClassNotFound, "no class")},
+		"no plan": {desired: Desired{Unplanned: true, PlanErr: plan.Errorf(plan.ReasonClassNotFound, "no class")},
 			units: []model.UnitStatus{runA}, condition: "DOWN",
 			verdicts: "False/ClassNotFound False/NotPlanned False/NotPlanned False/NotPlanned", lastError: "no class"},
-		"deleting": {desired: desiredState{deleting: true}, units: []model.UnitStatus{rec("a", "u1", model.UnitDeleting)},
+		"deleting": {desired: Desired{Deleting: true}, units: []model.UnitStatus{rec("a", "u1", model.UnitDeleting)},
 			condition: "DELETED", verdicts: "True/Deleting False/Deleting False/Deleting False/Deleting"},
 	}
 	for name, c := range cases {
@@ -78,9 +101,11 @@ func TestObserve(t *testing.T) {
 			if c.rollout == nil {
 				c.rollout = phase(model.RolloutProgressing, "")
 			}
-			q := input{stored: storedState{deployment: d}, desired: c.desired, now: before, known: yes, outage: none}
-			v := view{records: c.units, progress: c.rollout, revision: 2}
-			got := q.observe(v)
+			q := Input{
+				Deployment: d, Desired: c.desired, Records: c.units, Progress: c.rollout, Revision: 2,
+				Now: before, Known: func(string) bool { return true }, Outage: none,
+			}
+			got := Observe(q)
 			var verdicts string
 			for _, v := range got.Conditions[:4] { // the last one is TestReachable's
 				verdicts += fmt.Sprintf(" %s/%s", v.Status, v.Reason)
@@ -92,8 +117,8 @@ func TestObserve(t *testing.T) {
 				t.Errorf("got %s, error %q, generation %d, revision %d; want %s, %q, 4, 2",
 					got.Condition, got.Status.LastError, got.ObservedGeneration, got.Revision, c.condition, c.lastError)
 			}
-			q.stored.deployment.DeploymentObserved, q.now = got, later
-			if again := q.observe(v); !sameObserved(got, again) {
+			q.Deployment.DeploymentObserved, q.Now = got, later
+			if again := Observe(q); !SameObserved(got, again) {
 				t.Errorf("a second look differs: got %+v, want %+v", again, got)
 			}
 		})
@@ -103,11 +128,11 @@ func TestObserve(t *testing.T) {
 func TestAvailabilityIsNotRewrittenForWavering(t *testing.T) {
 	t.Parallel()
 	old := 0.999
-	q := input{desired: desiredState{plan: planOf("a", "u1")}}
-	q.stored.deployment.Status = &model.DeploymentStatusSummary{AchievedQuorumAvailability: &old}
+	q := Input{Desired: Desired{Plan: planOf("a", "u1")}}
+	q.Deployment.Status = &model.DeploymentStatusSummary{AchievedQuorumAvailability: &old}
 	for achieved, want := range map[float64]float64{0.999: 0.999, 0.9991: 0.999, 0.9989: 0.999, 0.9995: 0.9995, 0.99: 0.99, 1: 1} {
-		q.desired.plan.Requirements.AchievedAvailability = achieved
-		if got := (observer{input: q}).availability(); *got != want {
+		q.Desired.Plan.Requirements.AchievedAvailability = achieved
+		if got := (observer{Input: q}).availability(); *got != want {
 			t.Errorf("plan reaches %v: got %v, want %v", achieved, *got, want)
 		}
 	}
@@ -115,12 +140,12 @@ func TestAvailabilityIsNotRewrittenForWavering(t *testing.T) {
 
 func TestTransitionTimeMovesWithStatusOnly(t *testing.T) {
 	t.Parallel()
-	old := []model.Condition{{Type: ConditionReady, Status: model.ConditionFalse, Reason: "A", LastTransitionTime: before}}
-	same := model.Condition{Type: ConditionReady, Status: model.ConditionFalse, Reason: "B"}
+	old := []model.Condition{{Type: model.ConditionReady, Status: model.ConditionFalse, Reason: "A", LastTransitionTime: before}}
+	same := model.Condition{Type: model.ConditionReady, Status: model.ConditionFalse, Reason: "B"}
 	if got := transitionTime(old, same, later); !got.Equal(before) {
 		t.Errorf("same status: got %v, want %v", got, before)
 	}
-	other := model.Condition{Type: ConditionReady, Status: model.ConditionTrue}
+	other := model.Condition{Type: model.ConditionReady, Status: model.ConditionTrue}
 	if got := transitionTime(old, other, later); !got.Equal(later) {
 		t.Errorf("other status: got %v, want %v", got, later)
 	}

@@ -1,4 +1,4 @@
-package dispatch
+package status
 
 import (
 	"cmp"
@@ -6,39 +6,40 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // objectEvents returns events about the objects in data grids: a change is waiting because of them,
 // or a data grid that may hold some is being deleted.
-func (in input) objectEvents(d decision) []model.Event {
+func (in Input) objectEvents(observed model.DeploymentObserved) []model.Event {
 	var events []model.Event
-	if now := progressOf(d.observed.Conditions); now.Reason == ReasonObjectsAtStake {
-		if before := progressOf(in.stored.deployment.Conditions); before.Reason != now.Reason || before.Message != now.Message {
-			events = append(events, in.event(model.EventWarning, ReasonObjectsAtStake, "%s", now.Message))
+	if now := progressOf(observed.Conditions); now.Reason == model.ReasonObjectsAtStake {
+		if before := progressOf(in.Deployment.Conditions); before.Reason != now.Reason || before.Message != now.Message {
+			events = append(events, in.event(model.EventWarning, model.ReasonObjectsAtStake, "%s", now.Message))
 		}
 	}
-	next := model.Deployment{DeploymentObserved: d.observed}
-	if c := next.Persistent(); c.Status == model.ConditionFalse && in.stored.deployment.Persistent().Status != c.Status && !in.desired.plan.StartedInMemory {
+	next := model.Deployment{DeploymentObserved: observed}
+	if c := next.Persistent(); c.Status == model.ConditionFalse && in.Deployment.Persistent().Status != c.Status && !in.Desired.Plan.StartedInMemory {
 		events = append(events, in.event(model.EventWarning, model.ReasonNoVolume, "%s", c.Message))
 	}
-	for _, unit := range d.units {
-		if old, exists := findUnit(in.units, refOf(unit)); exists && unit.Phase == model.UnitDeleting && plan.HoldsObjects(*in.desired.planIn(old.Cluster), old, in.capabilities(old.Cluster)) {
+	for _, unit := range in.Records {
+		if old, exists := storage.FindUnit(in.Units, storage.RefOf(unit)); exists && unit.Phase == model.UnitDeleting && plan.HoldsObjects(*in.Desired.PlanIn(old.Cluster), old, in.Capabilities(old.Cluster)) {
 			events = append(events, in.gridEnds(unit))
 		}
-		switch old, exists := findUnit(in.stored.units, refOf(unit)); {
+		switch old, exists := storage.FindUnit(in.Stored, storage.RefOf(unit)); {
 		case !exists, unit.Reason == model.ReasonHandedOver:
 		case old.GridPod != "" && unit.GridPod != old.GridPod && unit.Volume != nil:
 			e := in.unitEvent(unit, "DataGridResumed", "the data grid of unit %s has restarted with the objects on claim %s", unit.ID, unit.Volume.Claim)
 			e.Type = model.EventNormal
 			events = append(events, e)
 		case old.Phase != model.UnitDeleting && unit.Phase == model.UnitDeleting && unit.Reason == model.ReasonObjectsCarried:
-			e := in.unitEvent(unit, "ObjectsCarried", "unit %s ends: its objects are in %s", unit.ID, model.NameList(in.desired.selected()))
+			e := in.unitEvent(unit, "ObjectsCarried", "unit %s ends: its objects are in %s", unit.ID, model.NameList(in.Desired.Selected()))
 			e.Type = model.EventNormal
 			events = append(events, e)
 		case old.GridPod != "" && unit.GridPod != old.GridPod:
 			events = append(events, in.unitEvent(unit, "DataGridRestarted",
 				"the data grid of unit %s began anew: it has what other clusters held copies of, and lost the rest", unit.ID))
-		case old.Phase == model.UnitRunning && unit.Phase == model.UnitDeploying && unit.Runs == "" && in.capabilities(unit.Cluster).Seen():
+		case old.Phase == model.UnitRunning && unit.Phase == model.UnitDeploying && unit.Runs == "" && in.Capabilities(unit.Cluster).Seen():
 			events = append(events, in.unitEvent(unit, "UnitIncomplete", "%s", cmp.Or(unit.Message, "some of its pods are not ready")))
 		}
 	}
@@ -46,27 +47,27 @@ func (in input) objectEvents(d decision) []model.Event {
 }
 
 // gridEnds returns the event that says what happens to the objects of a deleted unit.
-func (in input) gridEnds(unit model.UnitStatus) model.Event {
+func (in Input) gridEnds(unit model.UnitStatus) model.Event {
 	switch {
-	case in.desired.planIn(unit.Cluster).TakesOver(&unit):
+	case in.Desired.PlanIn(unit.Cluster).TakesOver(&unit):
 		e := in.unitEvent(unit, "ObjectsCarried", "unit %s ends: its successor has the objects on claim %s", unit.ID, unit.Volume.Claim)
 		e.Type = model.EventNormal
 		return e
 	case unit.Volume != nil:
 		return in.unitEvent(unit, "DataGridEnds", "the data grid of unit %s ends (%s); objects stay behind on claim %s", unit.ID, unit.Message, unit.Volume.Claim)
 	}
-	return in.unitEvent(unit, "DataGridEnds", "the data grid of unit %s ends (%s), with the objects of %s that only it holds", unit.ID, unit.Message, in.desired.plan.Class)
+	return in.unitEvent(unit, "DataGridEnds", "the data grid of unit %s ends (%s), with the objects of %s that only it holds", unit.ID, unit.Message, in.Desired.Plan.Class)
 }
 
 // unitEvent returns a warning about one unit.
-func (in input) unitEvent(unit model.UnitStatus, reason, format string, args ...any) model.Event {
+func (in Input) unitEvent(unit model.UnitStatus, reason, format string, args ...any) model.Event {
 	e := in.event(model.EventWarning, reason, format, args...)
 	e.Cluster, e.Unit = unit.Cluster, unit.ID
 	return e
 }
 
 func progressOf(conditions []model.Condition) model.Condition {
-	at := slices.IndexFunc(conditions, func(c model.Condition) bool { return c.Type == ConditionProgressing })
+	at := slices.IndexFunc(conditions, func(c model.Condition) bool { return c.Type == model.ConditionProgressing })
 	if at < 0 {
 		return model.Condition{}
 	}

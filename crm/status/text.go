@@ -1,9 +1,10 @@
-package dispatch
+package status
 
 import "github.com/oprc/oprc-pm/model"
 
 func unknownMessage(unknown []string) string { return "not registered: " + model.NameList(unknown) }
 
-func awaitingText(unprobed []string) string {
+// AwaitingText is the message of model.ReasonAwaitingProbes.
+func AwaitingText(unprobed []string) string {
 	return "waiting for the first look at " + model.NameList(unprobed)
 }

@@ -1,4 +1,4 @@
-package dispatch
+package status
 
 import (
 	"fmt"
@@ -12,16 +12,16 @@ import (
 )
 
 func (o observer) ready() model.Condition {
-	kind := ConditionReady
+	kind := model.ConditionReady
 	switch {
-	case o.desired.deleting:
+	case o.Desired.Deleting:
 		return verdict(kind, model.ConditionFalse, "Deleting", "the deployment is deleted")
-	case o.desired.unplanned && o.unplannedCondition() == model.DeploymentRunning:
+	case o.Desired.Unplanned && o.unplannedCondition() == model.DeploymentRunning:
 		return verdict(kind, model.ConditionTrue, "Running", "%s", o.withServing("there is no plan to carry out"))
-	case o.desired.unplanned:
+	case o.Desired.Unplanned:
 		return verdict(kind, model.ConditionFalse, "NotPlanned", "%s", o.withServing("there is no plan to carry out"))
 	case o.givenUp():
-		return verdict(kind, model.ConditionFalse, "RolledBack", "%s", o.withServing(fmt.Sprintf("revision %d was given up", o.progress.Revision)))
+		return verdict(kind, model.ConditionFalse, "RolledBack", "%s", o.withServing(fmt.Sprintf("revision %d was given up", o.Progress.Revision)))
 	}
 	running, behind := 0, o.leftBehind()
 	for _, unit := range o.wanted {
@@ -29,7 +29,7 @@ func (o observer) ready() model.Condition {
 			running++
 		}
 	}
-	total := len(o.desired.plan.Units) + len(o.desired.plan.Missing()) - len(behind)
+	total := len(o.Desired.Plan.Units) + len(o.Desired.Plan.Missing()) - len(behind)
 	if running < total {
 		return verdict(kind, model.ConditionFalse, "UnitsNotRunning", "%s", o.withServing(fmt.Sprintf("%d of %d units run", running, total)))
 	}
@@ -38,10 +38,10 @@ func (o observer) ready() model.Condition {
 
 // leftBehind returns the clusters that a complete rollout did not wait for, and that still lack it.
 func (o observer) leftBehind() []string {
-	if o.progress.Phase != model.RolloutComplete {
+	if o.Progress.Phase != model.RolloutComplete {
 		return nil
 	}
-	return o.progress.BehindClusters()
+	return o.Progress.BehindClusters()
 }
 
 // withServing appends to a text which units outside the plan are running, and where.
@@ -54,16 +54,16 @@ func (o observer) withServing(text string) string {
 
 // serving lists the running units that are not part of the plan, by revision.
 func (o observer) serving() string {
-	if len(o.records) == len(o.wanted) {
+	if len(o.Records) == len(o.wanted) {
 		return "" // there are no others
 	}
 	wanted := map[storage.UnitRef]bool{}
 	for _, unit := range o.wanted {
-		wanted[refOf(unit)] = true
+		wanted[storage.RefOf(unit)] = true
 	}
 	clusters := map[uint64][]string{}
-	for _, unit := range o.records {
-		if unit.Phase == model.UnitRunning && !wanted[refOf(unit)] {
+	for _, unit := range o.Records {
+		if unit.Phase == model.UnitRunning && !wanted[storage.RefOf(unit)] {
 			clusters[unit.Revision] = append(clusters[unit.Revision], unit.Cluster)
 		}
 	}
@@ -81,31 +81,31 @@ func (o observer) serving() string {
 // RUNNING, so it needs a complete rollout.
 func (o observer) condition() model.DeploymentCondition {
 	switch {
-	case o.desired.deleting:
+	case o.Desired.Deleting:
 		return model.DeploymentDeleted
-	case o.desired.unplanned:
+	case o.Desired.Unplanned:
 		return o.unplannedCondition()
-	case len(o.desired.plan.Missing()) > 0:
+	case len(o.Desired.Plan.Missing()) > 0:
 		return model.DeploymentDown
 	}
 	places := map[string]model.PlacedCluster{}
-	for _, place := range o.places {
+	for _, place := range o.Places {
 		places[place.Cluster] = place
 	}
 	due := map[string]model.UnitStatus{}
-	for _, unit := range recordsOf(o.desired.dueUnits(), o.records) {
+	for _, unit := range RecordsOf(o.Desired.DueUnits(), o.Records) {
 		due[unit.Cluster] = unit
 	}
 	worst, behind := model.DeploymentRunning, o.leftBehind()
-	for _, cluster := range o.desired.selected() {
+	for _, cluster := range o.Desired.Selected() {
 		unit, exists := due[cluster]
 		c := o.conditionIn(unit, exists, o.serves(cluster, places[cluster].Replaces))
-		excused := slices.Contains(behind, cluster) && (c != model.DeploymentDown || o.progress.Reason != model.RolloutFailing)
+		excused := slices.Contains(behind, cluster) && (c != model.DeploymentDown || o.Progress.Reason != model.RolloutFailing)
 		if severity(c) > severity(worst) && !excused {
 			worst = c
 		}
 	}
-	if worst == model.DeploymentRunning && o.progress.Phase != model.RolloutComplete {
+	if worst == model.DeploymentRunning && o.Progress.Phase != model.RolloutComplete {
 		return model.DeploymentDeploying
 	}
 	return worst
@@ -120,7 +120,7 @@ func (o observer) conditionIn(unit model.UnitStatus, exists, served bool) model.
 		return model.DeploymentRunning
 	case served:
 		return model.DeploymentDeploying
-	case o.givenUp(), !exists && o.progress.Phase == model.RolloutFailed:
+	case o.givenUp(), !exists && o.Progress.Phase == model.RolloutFailed:
 		return model.DeploymentDown // nothing is running, and nothing will start
 	case !exists:
 		return model.DeploymentDeploying
@@ -131,7 +131,7 @@ func (o observer) conditionIn(unit model.UnitStatus, exists, served bool) model.
 // serves reports whether a unit is running in a cluster, or in the cluster that it replaces. Units
 // left in an unreachable cluster do not count, since they may well be the reason for the move.
 func (o observer) serves(cluster, replaced string) bool {
-	return runsIn(o.records, cluster) || replaced != "" && o.outage(replaced) == nil && runsIn(o.records, replaced)
+	return runsIn(o.Records, cluster) || replaced != "" && o.Outage(replaced) == nil && runsIn(o.Records, replaced)
 }
 
 func runsIn(records []model.UnitStatus, cluster string) bool {
@@ -143,14 +143,14 @@ func runsIn(records []model.UnitStatus, cluster string) bool {
 // if the units match this generation.
 func (o observer) unplannedCondition() model.DeploymentCondition {
 	down := model.DeploymentDown
-	if o.desired.awaits() {
+	if o.Desired.Awaits() {
 		down = model.DeploymentPending
 	}
 	unserved := func(p model.PlacedCluster) bool { return !o.serves(p.Cluster, p.Replaces) }
-	if len(o.places) == 0 || slices.ContainsFunc(o.places, unserved) {
+	if len(o.Places) == 0 || slices.ContainsFunc(o.Places, unserved) {
 		return down
 	}
-	if p := o.progress; p != nil && p.Generation == o.stored.deployment.Generation && p.Phase == model.RolloutComplete {
+	if p := o.Progress; p != nil && p.Generation == o.Deployment.Generation && p.Phase == model.RolloutComplete {
 		return model.DeploymentRunning
 	}
 	return model.DeploymentDeploying

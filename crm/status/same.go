@@ -1,4 +1,4 @@
-package dispatch
+package status
 
 import (
 	"reflect"
@@ -9,13 +9,13 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// sameObserved compares the fields that the dispatcher writes. The deletion mark belongs to the
+// SameObserved compares the fields that the dispatcher writes. The deletion mark belongs to the
 // store.
-func sameObserved(a, b model.DeploymentObserved) bool {
+func SameObserved(a, b model.DeploymentObserved) bool {
 	return a.ObservedGeneration == b.ObservedGeneration && a.Condition == b.Condition && a.Revision == b.Revision && a.ShardType == b.ShardType && a.DefaultCluster == b.DefaultCluster &&
 		slices.EqualFunc(a.Conditions, b.Conditions, sameCondition) && sameSummary(a.Status, b.Status) &&
-		a.RestoreIndex == b.RestoreIndex && a.VolumeClaim == b.VolumeClaim && a.SiteSelection == b.SiteSelection && sameBackups(a.BackupStatus, b.BackupStatus) && sameRollout(a.RolloutStatus, b.RolloutStatus) &&
-		plan.SamePlaces(a.PlacedOn, b.PlacedOn) && slices.EqualFunc(a.AvoidedClusters, b.AvoidedClusters, sameAvoided)
+		a.RestoreIndex == b.RestoreIndex && a.VolumeClaim == b.VolumeClaim && a.SiteSelection == b.SiteSelection && sameBackups(a.BackupStatus, b.BackupStatus) && SameRollout(a.RolloutStatus, b.RolloutStatus) &&
+		plan.SamePlaces(a.PlacedOn, b.PlacedOn) && slices.EqualFunc(a.AvoidedClusters, b.AvoidedClusters, SameAvoided)
 }
 
 func sameBackups(a, b model.BackupStatus) bool {
@@ -24,11 +24,13 @@ func sameBackups(a, b model.BackupStatus) bool {
 	return same && a == b
 }
 
-func sameAvoided(a, b model.AvoidedCluster) bool {
+// SameAvoided compares two entries of a deployment's AvoidedClusters.
+func SameAvoided(a, b model.AvoidedCluster) bool {
 	return a.Cluster == b.Cluster && a.Reason == b.Reason && a.Message == b.Message && a.Since.Equal(b.Since)
 }
 
-func sameRollout(a, b *model.RolloutStatus) bool {
+// SameRollout compares two states of a rollout; either may be nil.
+func SameRollout(a, b *model.RolloutStatus) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
@@ -58,19 +60,4 @@ func sameFigure(a, b *float64) bool {
 		return a == b
 	}
 	return *a == *b
-}
-
-func sameUnit(a, b model.UnitStatus) bool {
-	same := a.LastTransitionTime.Equal(b.LastTransitionTime) && sameTime(a.NextRetryAt, b.NextRetryAt) && reflect.DeepEqual(a.Volume, b.Volume)
-	a.Volume, b.Volume = nil, nil
-	a.LastTransitionTime, b.LastTransitionTime = time.Time{}, time.Time{}
-	a.NextRetryAt, b.NextRetryAt = nil, nil
-	return same && a == b
-}
-
-func sameTime(a, b *time.Time) bool {
-	if a == nil || b == nil {
-		return a == b
-	}
-	return a.Equal(*b)
 }

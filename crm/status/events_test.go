@@ -1,4 +1,4 @@
-package dispatch
+package status
 
 import (
 	"slices"
@@ -41,8 +41,8 @@ func TestRolloutEvents(t *testing.T) {
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			q := input{now: later}
-			q.stored.deployment.Key, q.stored.deployment.RolloutStatus = "cart", c.before
+			q := Input{Now: later}
+			q.Deployment.Key, q.Deployment.RolloutStatus = "cart", c.before
 			var got []string
 			for _, event := range q.rolloutEvents(c.now, "revision 2") {
 				got = append(got, event.Reason)

@@ -1,4 +1,4 @@
-package dispatch
+package status
 
 import (
 	"cmp"
@@ -11,9 +11,9 @@ import (
 
 // countSites replaces the parts of a status that list clusters, or that one site would decide for all.
 func (o observer) countSites(observed *model.DeploymentObserved) {
-	clusters := o.desired.selected()
-	for _, u := range o.records {
-		if o.desired.deleting || u.Phase != model.UnitDeleting {
+	clusters := o.Desired.Selected()
+	for _, u := range o.Records {
+		if o.Desired.Deleting || u.Phase != model.UnitDeleting {
 			clusters = append(clusters, u.Cluster)
 		}
 	}
@@ -27,9 +27,9 @@ func (o observer) countSites(observed *model.DeploymentObserved) {
 		if why != "" {
 			counts.Worst = append(counts.Worst, model.SiteTrouble{Cluster: cluster, State: state, Why: why})
 		}
-		runs, broke := runsIn(o.records, cluster), state == model.SiteFailing && !plan.IsUntried(o.records, cluster)
+		runs, broke := runsIn(o.Records, cluster), state == model.SiteFailing && !plan.IsUntried(o.Records, cluster)
 		serves = serves || runs
-		down = down || broke && !runs && slices.ContainsFunc(plan.UnitsIn(o.records, cluster), func(u model.UnitStatus) bool { return u.Phase == model.UnitDown })
+		down = down || broke && !runs && slices.ContainsFunc(plan.UnitsIn(o.Records, cluster), func(u model.UnitStatus) bool { return u.Phase == model.UnitDown })
 		if broke || state == model.SiteChanging || state == model.SiteWaiting {
 			worst = model.DeploymentDeploying
 		}
@@ -37,8 +37,8 @@ func (o observer) countSites(observed *model.DeploymentObserved) {
 	order := []model.SiteState{model.SiteFailing, model.SiteHeld, model.SiteWaiting, model.SiteOffline}
 	slices.SortStableFunc(counts.Worst, func(a, b model.SiteTrouble) int { return slices.Index(order, a.State) - slices.Index(order, b.State) })
 	counts.Worst = counts.Worst[:min(len(counts.Worst), model.MaxWorstSites)]
-	switch p := o.progress; {
-	case o.desired.deleting:
+	switch p := o.Progress; {
+	case o.Desired.Deleting:
 		worst = model.DeploymentDeleted
 	case down, !serves && counts.Changing == 0 && (counts.Total == 0 || observed.Condition == model.DeploymentDown):
 		worst = model.DeploymentDown
@@ -49,11 +49,11 @@ func (o observer) countSites(observed *model.DeploymentObserved) {
 	observed.Condition, s.Sites, s.ReplicationFactor = worst, counts, 1
 	s.SelectedEnvs, s.HeldIn, s.AchievedQuorumAvailability = nil, nil, nil
 	for i, c := range observed.Conditions {
-		if c.Type == ConditionReady && !o.desired.deleting && !o.desired.unplanned && !o.givenUp() {
+		if c.Type == model.ConditionReady && !o.Desired.Deleting && !o.Desired.Unplanned && !o.givenUp() {
 			if c = verdict(c.Type, model.ConditionTrue, "Running", "%s", counts); worst != model.DeploymentRunning {
 				c.Status, c.Reason = model.ConditionFalse, "UnitsNotRunning"
 			}
-			c.LastTransitionTime = transitionTime(o.stored.deployment.Conditions, c, o.now)
+			c.LastTransitionTime = transitionTime(o.Deployment.Conditions, c, o.Now)
 			observed.Conditions[i] = c
 		}
 	}
@@ -61,21 +61,21 @@ func (o observer) countSites(observed *model.DeploymentObserved) {
 
 // siteState returns the state of a site. why is empty unless the site belongs among the worst.
 func (o observer) siteState(cluster string) (state model.SiteState, why string) {
-	p, there := &o.desired.plan, plan.UnitsIn(o.records, cluster)
+	p, there := &o.Desired.Plan, plan.UnitsIn(o.Records, cluster)
 	planned := p.UnitIn(cluster)
-	hold := o.holds[cluster]
+	hold := o.Holds[cluster]
 	_, atStake := p.StakeIn(cluster)
 	at := slices.IndexFunc(there, func(u model.UnitStatus) bool {
 		return planned != nil && u.ID == planned.ID && u.Content() == planned.Content()
 	})
 	switch {
 	case o.isOffline(cluster):
-		return model.SiteOffline, cmp.Or(o.outage(cluster), &outage{}).text(o.cfg.CalmPeriod)
-	case o.desired.deleting:
+		return model.SiteOffline, cmp.Or(o.Outage(cluster), &Outage{}).text(o.CalmPeriod)
+	case o.Desired.Deleting:
 		return model.SiteChanging, ""
-	case planned == nil && !o.desired.unplanned && len(p.Stakes) == 0:
+	case planned == nil && !o.Desired.Unplanned && len(p.Stakes) == 0:
 		return model.SiteWaiting, ""
-	case planned == nil && !o.desired.unplanned:
+	case planned == nil && !o.Desired.Unplanned:
 		return model.SiteHeld, "it no longer matches, and its unit stays until a user allows the loss of objects"
 	case atStake:
 		return model.SiteHeld, "the change would lose its objects"
@@ -90,7 +90,7 @@ func (o observer) siteState(cluster string) (state model.SiteState, why string) 
 	}
 	// Only other units are there.
 	old := there[max(0, slices.IndexFunc(there, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning }))]
-	if state, why = o.unitState(old, nil); state == model.SiteRunning && !o.desired.unplanned {
+	if state, why = o.unitState(old, nil); state == model.SiteRunning && !o.Desired.Unplanned {
 		state = model.SiteWaiting
 	}
 	return state, why
@@ -98,20 +98,45 @@ func (o observer) siteState(cluster string) (state model.SiteState, why string) 
 
 // unitState is siteState for a site that answers, by one of its units.
 func (o observer) unitState(u model.UnitStatus, there []model.UnitStatus) (model.SiteState, string) {
-	deadline := cmp.Or(o.stored.deployment.Rollout, &model.Rollout{}).ProgressDeadline.Or(o.cfg.ProgressDeadline)
+	deadline := cmp.Or(o.Deployment.Rollout, &model.Rollout{}).ProgressDeadline.Or(o.ProgressDeadline)
 	switch {
 	case u.FailsCheck:
 		return model.SiteFailing, "it fails the rollout's check"
-	case u.Phase == model.UnitRunning && u.Runs == "" && !o.desired.plan.OldAnswers(u, there):
+	case u.Phase == model.UnitRunning && u.Runs == "" && !o.Desired.Plan.OldAnswers(u, there):
 		return model.SiteRunning, ""
 	case u.Reason == model.ReasonObjectsAtStake:
 		return model.SiteHeld, u.Message
-	case u.Failing(), plan.IsRefused(u), o.now.Sub(u.LastTransitionTime) >= deadline:
+	case u.Failing(), plan.IsRefused(u), o.Now.Sub(u.LastTransitionTime) >= deadline:
 		return model.SiteFailing, cmp.Or(u.LastError, u.Message, "its unit does not run")
 	}
 	return model.SiteChanging, ""
 }
 
-func (in input) isOffline(cluster string) bool {
-	return in.site(cluster).Link == rollout.Offline
+func (in Input) isOffline(cluster string) bool {
+	return in.Site(cluster).Link == rollout.Offline
+}
+
+// siteSelection returns the value of SiteSelection. It stays while a change is held, so that the next plan
+// still knows that the deployment removes the sites.
+func (o observer) siteSelection() string {
+	p, before := &o.Desired.Plan, o.Deployment.SiteSelection
+	switch {
+	case o.Desired.Deleting, o.Desired.Unplanned, !p.Everywhere() && len(p.Stakes) > 0:
+		return before
+	case p.Everywhere() && (p.HoldsAll() || o.givenUp()):
+		return cmp.Or(before, "none")
+	}
+	return p.Selection
+}
+
+// fewerEvents keeps the events of many sites from pushing all others out of the store.
+func fewerEvents(events []model.Event) []model.Event {
+	left := model.MaxWorstSites
+	return slices.DeleteFunc(events, func(e model.Event) bool {
+		if e.Unit == "" || e.Reason == model.ReasonObjectsCarried {
+			return e.Unit != ""
+		}
+		left--
+		return left < 0
+	})
 }

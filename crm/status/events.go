@@ -1,46 +1,29 @@
-package dispatch
+package status
 
 import (
 	"fmt"
 	"slices"
 
 	"github.com/oprc/oprc-pm/crm/plan"
-	"github.com/oprc/oprc-pm/internal/observe/tracing"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
-// ReasonDeleted is the reason of a deployment's last event.
-const ReasonDeleted = "DeploymentDeleted"
-
-func (in input) event(kind model.EventType, reason, format string, args ...any) model.Event {
-	by := in.stored.deployment.MadeBy()
+func (in Input) event(kind model.EventType, reason, format string, args ...any) model.Event {
 	return model.Event{
-		At: in.now, Type: kind, Kind: model.EventAboutDeployment, Name: in.stored.deployment.Key,
-		Reason: reason, Message: fmt.Sprintf(format, args...), RequestID: by.ID, TraceID: tracing.IDOf(by.TraceParent),
-		ChangedBy: in.by,
+		At: in.Now, Type: kind, Kind: model.EventAboutDeployment, Name: in.Deployment.Key,
+		Reason: reason, Message: fmt.Sprintf(format, args...), RequestID: in.Deployment.MadeBy().ID, TraceID: in.TraceID,
+		ChangedBy: in.By,
 	}
 }
 
-// wantedBy returns the author of the change to the deployment or its package, if this decision is
-// the first to act on that change. Later decisions have no author. revision is the current
-// revision, or nil if there is no plan.
-func (in input) wantedBy(revision *model.Revision) model.ChangedBy {
-	d := in.stored.deployment
-	switch {
-	case revision != nil && revision.Revision != d.Revision:
-		return revision.ChangedBy
-	case d.ObservedGeneration != d.Generation:
-		return d.ChangedBy
-	}
-	return model.ChangedBy{}
-}
-
-// planEvents returns events for the notable changes of a decision. It compares with the recorded
-// state, so each change is reported exactly once, in the command that makes it.
-func (in input) planEvents(d decision, moves []movement) []model.Event {
+// Events returns events for the notable changes of a decision; observed is the result of Observe. It
+// compares with the recorded state, so each change is reported exactly once, in the command that
+// makes it.
+func Events(in Input, observed model.DeploymentObserved) []model.Event {
 	var events []model.Event
-	for _, left := range in.desired.left {
+	for _, left := range in.Desired.Left {
 		e := in.event(model.EventWarning, "Evicted", "leaves cluster %s: %s", left.Cluster, left.Message)
 		if left.Reason == model.AvoidDrain {
 			e.Type = model.EventNormal
@@ -48,47 +31,52 @@ func (in input) planEvents(d decision, moves []movement) []model.Event {
 		e.Cluster = left.Cluster
 		events = append(events, e)
 	}
-	events = append(events, in.placeEvents(d, moves)...)
-	events = append(events, in.fitEvents(d)...)
-	events = append(events, in.unitEvents(d)...)
-	events = append(events, in.objectEvents(d)...)
-	events = append(events, in.replicationEvents(d)...)
+	events = append(events, in.placeEvents(observed)...)
+	events = append(events, in.fitEvents(observed)...)
+	events = append(events, in.unitEvents()...)
+	events = append(events, in.objectEvents(observed)...)
+	events = append(events, in.replicationEvents(observed)...)
 	events = append(events, in.backupEvents()...)
-	events = append(events, in.rolloutEvents(d.observed.RolloutStatus, d.name)...)
+	events = append(events, in.rolloutEvents(observed.RolloutStatus, in.RevisionName)...)
 	// A unit that the rollout has not reached also runs, so Ready alone would report each wave.
 	runs := func(o model.DeploymentObserved) bool {
-		return isTrue(o.Conditions, ConditionReady) && o.Condition == model.DeploymentRunning
+		return isTrue(o.Conditions, model.ConditionReady) && o.Condition == model.DeploymentRunning
 	}
-	if runs(d.observed) && !runs(in.stored.deployment.DeploymentObserved) {
-		behind := d.observed.RolloutStatus.BehindClusters()
-		clusters := slices.DeleteFunc(in.desired.selected(), func(cluster string) bool { return slices.Contains(behind, cluster) })
+	if runs(observed) && !runs(in.Deployment.DeploymentObserved) {
+		behind := observed.RolloutStatus.BehindClusters()
+		clusters := slices.DeleteFunc(in.Desired.Selected(), func(cluster string) bool { return slices.Contains(behind, cluster) })
 		where := model.NameList(clusters)
-		if sites := d.observed.Status.Sites; sites != nil {
+		if sites := observed.Status.Sites; sites != nil {
 			where = sites.String()
 		}
 		events = append(events, in.event(model.EventNormal, "DeploymentRunning", "runs in %s", where))
 	}
-	if d.observed.SiteSelection != "" {
+	if observed.SiteSelection != "" {
 		return fewerEvents(events)
 	}
 	return events
 }
 
+// LastEvent returns the event that says that nothing is left of a deleted deployment.
+func LastEvent(in Input) model.Event {
+	return in.event(model.EventNormal, model.ReasonDeleted, "all units are gone")
+}
+
 // placeEvents returns events about where the deployment was placed or moved.
-func (in input) placeEvents(d decision, moves []movement) []model.Event {
+func (in Input) placeEvents(observed model.DeploymentObserved) []model.Event {
 	var events []model.Event
-	for _, m := range moves {
+	for _, m := range in.Moves {
 		reason, text := "Moved", "moves from cluster %s to %s"
-		if m.back {
+		if m.Back {
 			reason, text = "Failback", "goes back from cluster %s to %s"
 		}
-		e := in.event(model.EventNormal, reason, text, m.from, m.to)
-		e.Cluster = m.to
+		e := in.event(model.EventNormal, reason, text, m.From, m.To)
+		e.Cluster = m.To
 		events = append(events, e)
 	}
 	var came []string
-	for _, p := range d.observed.PlacedOn {
-		if !isPlaced(in.stored.deployment.PlacedOn, p.Cluster) && !moved(moves, p.Cluster) {
+	for _, p := range observed.PlacedOn {
+		if !plan.IsPlaced(in.Deployment.PlacedOn, p.Cluster) && !moved(in.Moves, p.Cluster) {
 			came = append(came, p.Cluster)
 		}
 	}
@@ -100,16 +88,16 @@ func (in input) placeEvents(d decision, moves []movement) []model.Event {
 
 // fitEvents returns an event if there is no eligible cluster to move to, or too few eligible
 // clusters.
-func (in input) fitEvents(d decision) []model.Event {
-	at := slices.IndexFunc(d.observed.Conditions, func(c model.Condition) bool { return c.Type == ConditionPlanned })
-	now := d.observed.Conditions[at]
+func (in Input) fitEvents(observed model.DeploymentObserved) []model.Event {
+	at := slices.IndexFunc(observed.Conditions, func(c model.Condition) bool { return c.Type == model.ConditionPlanned })
+	now := observed.Conditions[at]
 	var before model.Condition
-	if at := slices.IndexFunc(in.stored.deployment.Conditions, func(c model.Condition) bool { return c.Type == ConditionPlanned }); at >= 0 {
-		before = in.stored.deployment.Conditions[at]
+	if at := slices.IndexFunc(in.Deployment.Conditions, func(c model.Condition) bool { return c.Type == model.ConditionPlanned }); at >= 0 {
+		before = in.Deployment.Conditions[at]
 	}
 	news := now.Reason != before.Reason
 	switch now.Reason {
-	case ReasonStranded:
+	case model.ReasonStranded:
 		news = news || now.Message != before.Message // stranded in a different cluster
 	case plan.ReasonNoFit:
 	default:
@@ -122,10 +110,10 @@ func (in input) fitEvents(d decision) []model.Event {
 }
 
 // unitEvents returns events about individual units.
-func (in input) unitEvents(d decision) []model.Event {
+func (in Input) unitEvents() []model.Event {
 	var events []model.Event
-	for _, unit := range d.units {
-		old, exists := findUnit(in.stored.units, refOf(unit))
+	for _, unit := range in.Records {
+		old, exists := storage.FindUnit(in.Stored, storage.RefOf(unit))
 		if !exists {
 			continue
 		}
@@ -149,8 +137,8 @@ func (in input) unitEvents(d decision) []model.Event {
 
 // rolloutEvents returns events for the steps of a rollout. A deployment's first revision does not
 // count as a rollout unless something goes wrong. name is the revision's display name.
-func (in input) rolloutEvents(now *model.RolloutStatus, name string) []model.Event {
-	before := in.stored.deployment.RolloutStatus
+func (in Input) rolloutEvents(now *model.RolloutStatus, name string) []model.Event {
+	before := in.Deployment.RolloutStatus
 	if now == nil {
 		return nil
 	}
@@ -170,7 +158,7 @@ func (in input) rolloutEvents(now *model.RolloutStatus, name string) []model.Eve
 	switch {
 	case !newReason:
 	case now.Reason == model.RolloutAwaitingApproval:
-		add(model.EventNormal, string(now.Reason), "%s: %s; to approve it, run %s", name, now.Message, fmt.Sprintf("oprc-pm rollout resume %s --revision %d", shell.Quote(in.stored.deployment.Key), now.Revision))
+		add(model.EventNormal, string(now.Reason), "%s: %s; to approve it, run %s", name, now.Message, fmt.Sprintf("oprc-pm rollout resume %s --revision %d", shell.Quote(in.Deployment.Key), now.Revision))
 	case now.Reason == model.RolloutNoCanary, now.Reason == model.RolloutClustersLost, now.Reason == model.RolloutCheckUnreachable, now.Reason == model.RolloutClustersDiffer:
 		add(model.EventWarning, string(now.Reason), "%s: %s", name, now.Message)
 	case now.Reason == model.RolloutFailing && now.Phase == model.RolloutComplete:
@@ -194,7 +182,7 @@ func (in input) rolloutEvents(now *model.RolloutStatus, name string) []model.Eve
 	case model.RolloutComplete:
 		if before != nil && was != model.RolloutComplete && (now.Revision > 1 || was != model.RolloutProgressing) {
 			where := "everywhere"
-			if in.desired.plan.Everywhere() {
+			if in.Desired.Plan.Everywhere() {
 				where = fmt.Sprintf("in %d of %s", now.Updated, model.Counted(int(now.Total), "site"))
 			} else if behind := now.BehindClusters(); len(behind) > 0 {
 				where = "in all clusters that are online, but not yet in " + model.NameList(behind)
@@ -209,4 +197,28 @@ func isTrue(conditions []model.Condition, kind string) bool {
 	return slices.ContainsFunc(conditions, func(c model.Condition) bool {
 		return c.Type == kind && c.Status == model.ConditionTrue
 	})
+}
+
+// backupEvents returns an event when backups begin to fail, become overdue, or work again.
+func (in Input) backupEvents() []model.Event {
+	before := in.Deployment.BackedUp()
+	switch {
+	case len(in.BackedUp) == 0 || in.BackedUp[0].Reason == before.Reason:
+	case in.BackedUp[0].Status == model.ConditionFalse:
+		return []model.Event{in.event(model.EventWarning, in.BackedUp[0].Reason, "%s", in.BackedUp[0].Message)}
+	case in.BackedUp[0].Status == model.ConditionTrue && before.Status == model.ConditionFalse:
+		return []model.Event{in.event(model.EventNormal, "ObjectBackupRecovered", "backups are on time again")}
+	}
+	return nil
+}
+
+// Movement is a deployment's move from one cluster to another.
+type Movement struct {
+	From, To string
+	// Back means that this is a failback: From was the stand-in for To.
+	Back bool
+}
+
+func moved(moves []Movement, to string) bool {
+	return slices.ContainsFunc(moves, func(m Movement) bool { return m.To == to })
 }
