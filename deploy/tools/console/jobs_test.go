@@ -73,7 +73,7 @@ func TestTakingBack(t *testing.T) {
 	b.click("cart")
 	b.click("Roll back…")
 	b.see("Roll back cart to revision 1", "oaas-2", "− ", "container_image: broken:1", "oprc-pm rollout undo cart --to-revision=1")
-	b.see("changes to the functions in package example do not reach this deployment")
+	b.see("changes to the class and the functions in package example do not reach this deployment")
 	b.loadAxe()
 	for _, violation := range b.violations() {
 		t.Error(violation)
@@ -102,7 +102,7 @@ func TestTakingBack(t *testing.T) {
 
 	// Fault: nothing showed that the deployment no longer follows its package.
 	// Expected: its page and the list say so.
-	b.see("Pinned to revision 1: it was rolled back")
+	b.see("Pinned to revision 1: it was rolled back, and ignores changes to the class and the functions")
 	b.picture("pinned", "few", "light")
 	b.goTo("#/deployments")
 	b.see("Pinned to revision 1 by a rollback")

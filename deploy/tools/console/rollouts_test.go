@@ -3,7 +3,11 @@ package main
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
+
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // release applies a package whose deployment cart runs an image in both clusters, under a policy.
@@ -45,6 +49,15 @@ func TestApproving(t *testing.T) {
 	b.bothSchemes("approval-deployment")
 	b.click("Approve revision 3")
 	b.wait("the end of the rollout", `document.querySelector(".title").innerText.includes("Running")`)
+
+	// These clusters hold nothing, so the answer of the dry run gets a hold on its way.
+	eval[bool](b, `(real => !!(window.fetch = (url, init) => real(url, init).then(async r => !String(url).includes("dry_run") ? r :
+		new Response((await r.text()).replace('"changes":', '"held":["held in b: it has no plan"],"changes":'), r))))(fetch)`)
+	b.click("Edit")
+	b.click(editor)
+	b.paste("key: cart\npackage_name: shop\nclass_key: Cart\ntarget_envs: [oaas-1, oaas-2]\nreplicas: {min: 2}\nrollout: " + policy)
+	b.see("Held in b: it has no plan")
+	b.picture("held", "few", "light")
 }
 
 // TestFailingCheck: a check that fails needs attention from its first failure, and its cluster is
@@ -64,4 +77,61 @@ func TestFailingCheck(t *testing.T) {
 	b.wait("the failing cluster", `document.querySelector(".legend .is-failed + span")?.innerText.includes("oaas-1")`)
 	b.see("Unit failing")
 	b.bothSchemes("check-deployment")
+}
+
+// TestPinnedClass: the comparison of two revisions shows a changed class, and an edit after the rollback
+// keeps the class that it restored.
+func TestPinnedClass(t *testing.T) {
+	t.Parallel()
+	b, p := newTab(t), newProgram(t, "--as", "platform")
+	p.release("1", "{wave: 1}")
+	b.open(p.url + "/#/deployments/cart/history")
+	b.see("reached all its clusters")
+	p.send(http.MethodPost, p.url+"/api/v1/apply", "application/yaml", `name: shop
+classes: [{key: Cart, function_bindings: [{name: pong, function_key: cart}]}]
+functions: [{key: cart, provision_config: {container_image: "cart:1"}}]
+`)
+	b.click("Diff")
+	b.wait("the renamed method", `document.querySelector(".diff .good")?.innerText.includes("name: pong")`)
+	b.picture("class-diff", "few", "light")
+	b.click("Roll back…")
+	b.click("Roll back to revision 1")
+	b.see("Pinned to revision 1")
+	b.click("Edit")
+	b.see("Nothing changes")
+	text := eval[string](b, `document.querySelector("textarea").value.replace('wave: "1"', 'wave: "2"')`)
+	b.click(editor)
+	b.paste(text)
+	b.click("Apply 1 change")
+	p.until("the edit is stored, with the pinned class", func() error {
+		stored := p.send(http.MethodGet, p.url+"/api/v1/deployments/cart?view=yaml", "", "")
+		if stored != text || !strings.Contains(stored, "name: ping") {
+			return fmt.Errorf("got %s, want %s", stored, text)
+		}
+		return nil
+	})
+}
+
+// TestStoppedRollouts: the page takes its words and buttons from the members of the rollout's status.
+func TestStoppedRollouts(t *testing.T) {
+	t.Parallel()
+	b, p := newTab(t), newTeam(t)
+	b.open(p.url)
+	for _, c := range []struct {
+		key, want string
+		status    model.RolloutStatus
+	}{
+		{"restored", "Roll out the recorded version", model.RolloutStatus{Phase: model.RolloutPaused, Reason: model.RolloutClustersDiffer}},
+		{"returns", "A rollback to the good revision follows.", model.RolloutStatus{Phase: model.RolloutRolledBack, Return: true}},
+		{"first", "There is no good revision to go back to.", model.RolloutStatus{Phase: model.RolloutRolledBack}},
+	} {
+		p.deployIn(0, c.key, model.StateDegraded, p.healthy(2))
+		observed, _ := observedAs(model.StateDegraded, p.healthy(2))
+		c.status.Generation, c.status.Revision, c.status.Since = 1, 1, ago(0)
+		observed.RolloutStatus = &c.status
+		p.apply(storage.RecordUnitStatus{Deployment: c.key, Generation: 1, Observed: &observed}, nil)
+		b.goTo("#/deployments/" + c.key)
+		b.see(c.want)
+		b.picture("stopped-"+c.key, "few", "light")
+	}
 }

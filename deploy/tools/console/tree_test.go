@@ -66,7 +66,7 @@ func TestOneBrokenUnit(t *testing.T) {
 	b.click("cart")
 	reason()
 	b.asked("from the list to the reason", 1)
-	b.see("failing in 1 cluster", "No further wave starts", "After 10m without progress, the rollout stops.", "Unit in progress")
+	b.see("failing in 1 cluster", "Unit in progress")
 	b.see("revision 7 is done in 120 of 200 clusters", "and 116 more", "Next:", "Old revision:", "188 more clusters")
 	b.wait("where the problem is", `/^cluster \S+ Unit down the cluster itself is healthy$/.test(document.querySelector(".broken .broken > .row").innerText.trim().replace(/\s+/g, " "))`)
 	b.see("Not reported")

@@ -1,5 +1,5 @@
 import { Waits, deedText } from "./cells";
-import { Diff } from "./code";
+import { Patch } from "./code";
 import { deployments, clusters } from "./live";
 import { Mark, Said, capital, count, counted, lookOf, lookOfDeployment } from "./parts";
 import { clusterHref, deploymentHref, href } from "./route";
@@ -91,7 +91,7 @@ export function Changes({ applied, goTo }: { applied: Applied; goTo: (line: numb
             {t.diff && (
               <details open={changed.length <= fewChanges && !applied.stored && t.outcome === "updated"}>
                 <summary>{t.outcome === "created" ? "Whole document" : "Changes"}</summary>
-                <Difference text={t.diff} name={t.name} />
+                <Patch text={t.diff} label={"Changes to " + t.name} />
               </details>
             )}
           </li>
@@ -203,14 +203,4 @@ function Units({ plan }: { plan: AppliedPlan }) {
       <Waits plan={plan} />
     </>
   );
-}
-
-const mostLines = 400;
-
-function Difference({ text, name }: { text: string; name: string }) {
-  // Without the names of both sides, and without a gap before the first line.
-  const lines = text.split("\n").slice(2, -1).filter((line) => !/^@@ -[01],\d+ \+[01],/.test(line));
-  const shown = lines.slice(0, mostLines).map((line) => (line.startsWith("@@") ? "⋯" : line.replace(/^-/, "−").replace(/^(.)/, "$1 ")));
-  if (lines.length > mostLines) shown.push(counted(lines.length - mostLines, "more line"));
-  return <Diff label={"Changes to " + name} lines={shown} />;
 }

@@ -1,5 +1,5 @@
 import { clusters } from "./live";
-import { Said } from "./parts";
+import { Said, capital } from "./parts";
 
 /** A linked name; on narrow screens the reason stands below it. */
 export function Named({ name, href, why }: { name: string; href: string; why: string | undefined }) {
@@ -41,11 +41,15 @@ export function deedText({ cluster, action }: { cluster: string; action: string 
 }
 
 /** What a change waits for, and what can be done about it. */
-export function Waits({ plan }: { plan: { waits?: string; ways?: string[] } }) {
-  if (!plan.waits) return null;
+export function Waits({ plan }: { plan: { held?: string[]; waits?: string; ways?: string[] } }) {
   return (
     <>
-      <p class="note">Waiting: {plan.waits}</p>
+      {plan.held?.map((text) => (
+        <p class="note" key={text}>
+          {capital(text)}
+        </p>
+      ))}
+      {plan.waits && <p class="note">Waiting: {plan.waits}</p>}
       <Ways of={plan.ways} />
     </>
   );

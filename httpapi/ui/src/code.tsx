@@ -1,6 +1,6 @@
 import { send } from "./api";
 import type { shorten } from "./diff";
-import { Failure, Loading } from "./parts";
+import { Failure, Loading, counted } from "./parts";
 import { useRead } from "./read";
 
 /** A line of YAML: its indent with any dashes, a key with its colon, and the rest. */
@@ -52,7 +52,7 @@ export function Comparison({ lines, label }: { lines: ReturnType<typeof shorten>
 }
 
 /** The lines of a comparison. Each starts with its sign, so the colours only repeat it. */
-export function Diff({ lines, label }: { lines: string[]; label: string }) {
+function Diff({ lines, label }: { lines: string[]; label: string }) {
   return (
     <pre class="diff" tabIndex={0} role="region" aria-label={label}>
       {lines.map((line, i) => (
@@ -62,4 +62,15 @@ export function Diff({ lines, label }: { lines: string[]; label: string }) {
       ))}
     </pre>
   );
+}
+
+const mostLines = 400;
+
+/** A comparison that the server made, as a unified diff. */
+export function Patch({ text, label }: { text: string; label: string }) {
+  // Without the names of both sides, and without a gap before the first line.
+  const lines = text.split("\n").slice(2, -1).filter((line) => !/^@@ -[01],\d+ \+[01],/.test(line));
+  const shown = lines.slice(0, mostLines).map((line) => (line.startsWith("@@") ? "⋯" : line.replace(/^-/, "−").replace(/^(.)/, "$1 ")));
+  if (lines.length > mostLines) shown.push(counted(lines.length - mostLines, "more line"));
+  return <Diff label={label} lines={shown} />;
 }

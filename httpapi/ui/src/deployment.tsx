@@ -87,7 +87,12 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
       <Reasons summary={summary} units={units} />
       {(!!summary.sites?.held || document.conditions?.some((c) => c.reason === "ObjectsAtStake")) && <WaysOn name={name} version={version} />}
       {!!summary.pinned_to && (
-        <p class="note">Pinned to revision {summary.pinned_to}: it was rolled back, and ignores changes to the functions in its package until its own file is applied again.</p>
+        <p class="note">
+          Pinned to revision {summary.pinned_to}: it was rolled back, and ignores changes to {document.rollout?.pinned_class && "the class and "}the functions in its package until its own file is applied again.
+        </p>
+      )}
+      {document.rollout_status?.phase === "RolledBack" && (
+        <p class="note">{document.rollout_status.return ? "A rollback to the good revision follows." : "There is no good revision to go back to."}</p>
       )}
       {document.rollout?.paused && <p class="note">Paused: no more clusters are updated until you resume the rollout.</p>}
       <Tabs label={name} tabs={tabs} chosen={tab} hrefOf={(id) => deploymentHref(name, id)} />
@@ -118,14 +123,15 @@ function Actions({ name, document, leads }: { name: string; document: Deployment
   const [returning, setReturning] = useState(false);
   const paused = document.rollout?.paused ?? false;
   const failed = document.rollout_status?.phase === "Failed" || document.rollout_status?.reason === "ClustersLost";
+  const differs = document.rollout_status?.reason === "ClustersDiffer";
   const act = (action: string) => () => void run(() => change(deploymentPath(name), action, document));
   return (
     <div class="actions">
       <Lack kind="deployments" />
       <Edit kind="deployment" name={name} path={deploymentPath(name)} main={leads && !paused} />
-      {failed && !paused && (
+      {(failed || differs) && !paused && (
         <Act kind="deployments" busy={busy} onClick={act("resume")}>
-          Try again
+          {differs ? "Roll out the recorded version" : "Try again"}
         </Act>
       )}
       <Act kind="deployments" look={leads && paused ? "main" : undefined} busy={busy} onClick={act(paused ? "resume" : "pause")}>
@@ -226,7 +232,6 @@ function LastBackup({ document }: { document: Deployment }) {
 
 function Now({ document, units, version }: { document: Deployment; units: Unit[]; version: number }) {
   const known = useStore(clusters);
-  const target = document.rollout_status?.revision;
   const trouble = (name: string): string => {
     const status = known.find((c) => c.name === name)?.health.status;
     return !status || status === "Healthy" ? "" : status;
@@ -267,7 +272,7 @@ function Now({ document, units, version }: { document: Deployment; units: Unit[]
                 </>
               ),
             },
-            { title: "Revision", kind: "number wide", cell: (u: Unit) => (u.revision && target && u.revision !== target ? `${u.revision} → ${target}` : u.revision) },
+            { title: "Revision", kind: "number wide", cell: (u: Unit) => u.revision },
             { title: "Message", kind: "why", has: (u: Unit) => u.last_error || u.message, cell: (u: Unit) => <Why text={u.last_error || u.message || ""} /> },
             { title: "Next try", kind: "number wide", has: (u: Unit) => u.next_retry_at, cell: (u: Unit) => <Until at={u.next_retry_at} /> },
             { title: "Since", kind: "time", cell: (u: Unit) => <Ago at={u.last_transition_time} /> },

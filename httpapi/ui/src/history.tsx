@@ -1,22 +1,19 @@
 import { useState } from "preact/hooks";
 import { Act, Dialog, change, preview } from "./actions";
-import { deploymentPath, read } from "./api";
+import { deploymentPath, read, send } from "./api";
 import { Waits, deedText } from "./cells";
-import { Comparison, readYaml } from "./code";
-import { compare, shorten } from "./diff";
+import { Patch } from "./code";
 import { Ago, Empty, Failure, Loading, Mark, Moment, Sender, counted } from "./parts";
 import { useRead } from "./read";
 import { deploymentHref } from "./route";
 import type { Deployment, Plan, Revision } from "./types";
 
-const yamlOf = (name: string, revision: number): Promise<string> => readYaml(deploymentPath(name, "revisions", String(revision)));
-
 /** What differs between two revisions of a deployment. */
 function Difference({ name, from, to }: { name: string; from: number; to: number }) {
-  const { value, error, retry } = useRead(async () => shorten(compare(...(await Promise.all([yamlOf(name, from), yamlOf(name, to)])))), [name, from, to]);
-  if (!value) return error ? <Failure error={error} retry={retry} /> : <Loading />;
-  if (!value.some(Boolean)) return <p class="soft">The deployment is the same in both revisions; its package changed.</p>;
-  return <Comparison label={`From revision ${from} to ${to}`} lines={value} />;
+  const { value, error, retry } = useRead(async () => (await send(deploymentPath(name, "revisions", String(from), "diff") + "?to=" + to)).text(), [name, from, to]);
+  if (value === null) return error ? <Failure error={error} retry={retry} /> : <Loading />;
+  if (!value) return <p class="soft">The deployment is the same in both revisions; its package changed.</p>;
+  return <Patch label={`From revision ${from} to ${to}`} text={value} />;
 }
 
 /** Every revision that is kept, the newest first, with what it changed and the way back to it. */
@@ -115,7 +112,7 @@ export function RollBack({ name, document, revision, close }: { name: string; do
           {!value.waits && !value.message && (
             <p class="reason warn">
               <span>
-                After this, changes to the functions in package <strong>{document.package_name}</strong> do not reach this deployment until you apply the deployment's own file again.
+                After this, changes to the class and the functions in package <strong>{document.package_name}</strong> do not reach this deployment until you apply the deployment's own file again.
               </span>
             </p>
           )}

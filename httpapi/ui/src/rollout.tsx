@@ -1,9 +1,8 @@
 import { Act, Lack, useDoing } from "./actions";
-import { deploymentPath, read, send } from "./api";
+import { deploymentPath, send } from "./api";
 import { Failure, Said, count, counted } from "./parts";
-import { useRead } from "./read";
 import { clusterHref, deploymentHref } from "./route";
-import type { Deployment, Stage, ResourceRollout } from "./types";
+import type { Stage, ResourceRollout } from "./types";
 
 const stages: [Stage, string][] = [
   ["new", "New revision"],
@@ -29,9 +28,8 @@ export function Rollout({ name, named, rollout }: { name: string; named: boolean
   const canaries = new Set(steps.filter((s) => s.canary).map((s) => s.cluster));
   const waves = steps.reduce((most, s) => Math.max(most, s.wave ?? 0), 0);
   const groups = stages.map(([stage, word]) => ({ stage, word, clusters: steps.filter((s) => s.stage === stage).map((s) => s.cluster) })).filter((g) => g.clusters.length > 0);
-  const sizeOf = (stage: Stage): number => groups.find((g) => g.stage === stage)?.clusters.length ?? 0;
   // The phase stays Progressing until the deadline passes, so it alone would hide a failure.
-  const failing = phase === "Progressing" ? sizeOf("failed") : 0;
+  const failing = phase === "Progressing" ? steps.filter((s) => s.stage === "failed").length : 0;
   return (
     <section class="rollout card" aria-label={`Rollout of ${of || "revision " + revision}`}>
       <p>
@@ -45,7 +43,6 @@ export function Rollout({ name, named, rollout }: { name: string; named: boolean
           {waves > 1 && ` (${count(waves)} waves to come)`}
         </span>
       </p>
-      {failing > 0 && sizeOf("next") > 0 && <Outlook name={name} revision={revision} />}
       {asksForApproval(reason) && <Approve name={name} revision={revision} named={named} />}
       <div class="segments" aria-hidden="true">
         {steps.length <= mostSegments
@@ -91,22 +88,5 @@ export function Approve({ name, revision, named }: { name: string; revision: num
       </p>
       {error && <Failure error={error} />}
     </>
-  );
-}
-
-/** Says whether a failing revision will reach further clusters. Only the deployment's document has the policy. */
-function Outlook({ name, revision }: { name: string; revision: number }) {
-  const { value } = useRead(async () => (await read<Deployment>(deploymentPath(name))).body, [name, revision]);
-  if (!value) return null;
-  const { on_failure: action, progress_deadline: deadline = "10m", check } = value.rollout ?? {};
-  const returns = action === "rollback" || value.rollback_on_partial;
-  return action === "continue" && !returns ? (
-    <p class="warn">
-      Further waves may start despite the failure, because the deployment sets <code>on_failure: continue</code>. Pause the rollout to prevent that.
-    </p>
-  ) : (
-    <p>
-      No further wave starts while a cluster fails. After {deadline} without progress{check && ", or three failed checks in a row"}, the rollout {returns ? "is rolled back" : "stops"}.
-    </p>
   );
 }

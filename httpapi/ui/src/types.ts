@@ -58,9 +58,8 @@ export interface Deployment {
   functions?: { function_key: string; provision_config?: Scale | null }[] | null;
   status?: { object_places?: number; sites?: SiteCounts };
   odgm?: { partition_count?: number | null };
-  rollout?: { paused?: boolean; on_failure?: string; progress_deadline?: string; check?: { method: string } };
-  rollback_on_partial?: boolean;
-  rollout_status?: { phase: string; reason?: string; revision: number; updated: number; total: number; message?: string };
+  rollout?: { paused?: boolean; pinned_class?: object };
+  rollout_status?: { phase: string; reason?: string; return?: boolean; revision: number; updated: number; total: number; message?: string };
   placed_on?: { cluster: string; for?: string }[];
   avoided_clusters?: { cluster: string; reason: string; message?: string; since: string }[];
 }
@@ -152,6 +151,7 @@ export interface Session {
 /** Where a deployment belongs, and why; also what would become of it. */
 export interface Plan {
   revision?: number;
+  held?: string[];
   waits?: string;
   /** What can be done about a change that waits. */
   ways?: string[];
@@ -271,6 +271,8 @@ export interface AppliedPlan {
   ways?: string[];
   changes: { action: string; cluster: string; reason?: string; holds_objects?: boolean; under_way?: boolean }[];
   waves?: { clusters: string[]; canary?: boolean; offline?: boolean }[];
+  /** The clusters that are in no wave, each entry with its reason. */
+  held?: string[];
 }
 
 export interface AppliedThing {
