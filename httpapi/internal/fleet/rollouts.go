@@ -118,6 +118,11 @@ func LoseObjects(rq web.Request) error {
 			return model.Errorf(model.CodeConflict, "deployment %q cannot be planned: %v", d.Key, err)
 		}
 		made = plans.Keep(rq.Node, made, subject, in.Clusters)
+		// An update that was given up loses nothing more, but the way back may.
+		wasGivenUp := d.RolloutStatus != nil && d.RolloutStatus.Cause == model.CauseRollbackHindered
+		if good := plans.ReadRollout(rq.Node, subject, in, &made).GoodPlan; wasGivenUp && good != nil {
+			made = *good
+		}
 		if lost = len(made.Stakes) > 0; lost {
 			d.AllowLoss(made.Allowance(subject.Deployment.Generation))
 		}
