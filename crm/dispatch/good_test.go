@@ -113,3 +113,46 @@ func TestAnUnchangedCanaryProvesNothing(t *testing.T) {
 		}
 	})
 }
+
+// Fault: One site of a complete rollout is down, and the placement gets a further site.
+// Expected: The change is complete, and is not rolled back for a failure that it did not cause.
+func TestAFailingSiteFailsNoNewSelection(t *testing.T) {
+	withSites(t, persistent("img:1"), func(t *testing.T, w *world) {
+		d := atEdge("edge", failsAtFirstSite())
+		d.TargetEnvs = []string{"a", "b"}
+		w.put(d)
+		w.settlesAt("RUNNING Complete 2 of 2 sites")
+		w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:1", Waiting: "ImagePullBackOff"}}})
+		w.loseUnit("a")
+		w.pass(5 * time.Minute)
+		d.TargetEnvs = nil
+		w.put(d)
+		w.pass(20 * time.Minute)
+		if got := w.deployment(); got.RolloutStatus.Phase != model.RolloutComplete || got.PinnedTo() != 0 || got.Sites().Running != 2 {
+			t.Errorf("got %+v and %s, want a complete rollout that runs in b and c", got.RolloutStatus, got.Sites())
+		}
+	})
+}
+
+// Fault: A revision leaves two clusters unchanged, so their units keep an older number. Then a target is added,
+// which changes all units.
+// Expected: They wait for their waves, and don't catch up past the soak.
+func TestAnotherPlacementIsNoCatchUp(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, w *world) {
+		w.lead(1)
+		d := cart("a", "b", "c")
+		w.put(d)
+		w.pass(time.Minute)
+		d.EnvOverrides = map[string]model.EnvOverride{"a": {Config: map[string]string{"X": "y"}}}
+		w.put(d)
+		w.pass(time.Minute)
+		before := w.onlyUnitIn("b") + w.onlyUnitIn("c")
+		d.TargetEnvs, d.Rollout = append(d.TargetEnvs, "d"), &model.Rollout{Soak: length("1h"), MaxUnavailable: new(model.Share("2"))}
+		w.put(d)
+		w.pass(10 * time.Minute)
+		if got := w.onlyUnitIn("b") + w.onlyUnitIn("c"); got != before || len(w.unitsIn("d")) != 1 {
+			t.Errorf("got units %s during the first soak and %v in d, want still %s and one", got, w.unitsIn("d"), before)
+		}
+	}, withClusters("c", "d"))
+}

@@ -37,7 +37,9 @@ func (in input) roll(places []model.PlacedCluster) rolled {
 	for i := range s.Clusters {
 		if c := &s.Clusters[i]; c.Unit != nil {
 			ref := storage.RefOf(*c.Unit)
-			c.For, c.Heard, c.Check = in.insight.ran[ref], in.insight.heard[ref], in.insight.checks[ref]
+			if c.For, c.Heard = in.insight.ran[ref], in.insight.heard[ref]; c.Unit.Successor == "" {
+				c.Check = in.insight.checks[ref]
+			}
 			clock.Progressed = clock.Progressed || c.Has == rollout.HasUpdate && in.openedShard(*c.Unit)
 		}
 	}
@@ -70,29 +72,21 @@ func (r rolled) markWave(update *plan.Plan, units []model.UnitStatus) (checks []
 		there := plan.UnitsIn(units, c.Name)
 		for j := range there {
 			unit := &there[j]
-			if unit.Content() != planned.Content() || unit.ID != planned.ID {
-				continue
+			switch isUpdate := unit.ID == planned.ID && unit.Content() == planned.Content(); {
+			case isUpdate && step.Due == rollout.DueUpdate:
+				// A new leader has no results yet, and makes no calls if the rollout has stopped.
+				stillFails := unit.FailsCheck && !c.Check.Okay && c.State == rollout.Running
+				fails := step.Begins == 0 && (c.Check.Failures > 0 || stillFails)
+				unit.InWave, unit.FailsCheck = step.InWave, fails && step.InWave && r.Policy.Check != nil
+				if step.Checks {
+					checks = append(checks, *unit)
+				}
+			case !isUpdate && step.Due == rollout.DueGood:
+				unit.InWave, unit.FailsCheck = false, false
 			}
-			// A new leader has no results yet, and makes no calls if the rollout has stopped.
-			stillFails := unit.FailsCheck && !c.Check.Okay && c.State == rollout.Running
-			fails := step.Begins == 0 && (c.Check.Failures > 0 || stillFails)
-			unit.InWave, unit.FailsCheck = step.InWave, fails && step.InWave && r.Policy.Check != nil
-			if step.Checks {
-				checks = append(checks, *unit)
-			}
-		}
-		if step.Due == rollout.DueGood {
-			leaveWave(there)
 		}
 	}
 	return checks
-}
-
-// leaveWave removes the marks of an update from the units of a cluster that is due the good revision.
-func leaveWave(there []model.UnitStatus) {
-	for i := range there {
-		there[i].InWave, there[i].FailsCheck = false, false
-	}
 }
 
 // holds returns the objection that keeps each cluster from what it needs most, if there is one.

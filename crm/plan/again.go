@@ -32,6 +32,10 @@ func MakeAgain(in Input, r model.Revision, update *Plan, some func(names []strin
 	} else {
 		w.buildRecorded(class, &p)
 	}
+	sameCluster := func(a, b model.DeploymentUnit) bool { return a.TargetCluster == b.TargetCluster }
+	if update != nil && !slices.EqualFunc(p.Units, update.Units, sameCluster) {
+		return Plan{}, Errorf(ReasonNoFit, "a cluster has just been added or removed")
+	}
 	if err := checkSecrets(p.Units, d.Project); err != nil {
 		return Plan{}, err
 	}

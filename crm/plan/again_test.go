@@ -36,6 +36,18 @@ func TestMakeAgainGivesTheSameUnits(t *testing.T) {
 	}
 }
 
+// Fault: A cluster is removed between the two plans.
+// Expected: There is no second plan, so no caller meets a cluster that only one of them has.
+func TestMakeAgainNeedsTheSameClusters(t *testing.T) {
+	t.Parallel()
+	in := input(cart("a", "b"), named("a", "b")...)
+	update := mustMake(t, in)
+	good := model.Revision{Deployment: in.Deployment, Class: &update.ClassSpec}
+	if again, err := MakeAgain(in, good, &update, func([]string) []Cluster { return named("a") }); err == nil {
+		t.Errorf("got %d units, want an error", len(again.Units))
+	}
+}
+
 func TestAVolumeIsNotPlannedAgainInSeveralClusters(t *testing.T) {
 	t.Parallel()
 	in := input(cart("a", "b"), named("a", "b")...)

@@ -53,6 +53,10 @@ func (s *Subject) classify(c *Cluster, found *Situation) {
 		c.Has, c.InWave = HasGood, false
 	case old != nil:
 		c.Has, c.Revision = s.History.contentOf(old, found.Good), old.Revision
+		// Other places change a unit whatever its number, so only a cluster that was left behind is surely older.
+		if c.Has == HasOlder && !s.Deployment.Everywhere() && !slices.Contains(s.Deployment.RolloutStatus.BehindClusters(), c.Name) {
+			c.Has = HasOther
+		}
 	}
 }
 
@@ -67,11 +71,12 @@ func (s *Subject) has(c *Cluster, p *plan.Plan, hold Hold, revision uint64, isGo
 	record := recordOf(planned, there)
 	if record == nil {
 		// The old unit makes room first, and its record ends in the command that adds the new one.
-		makesRoom := func(u model.UnitStatus) bool { return u.Successor == planned.Content() }
-		if hold != (Hold{}) || !slices.ContainsFunc(plan.UnitsIn(s.Stored, c.Name), makesRoom) {
+		stored := plan.UnitsIn(s.Stored, c.Name)
+		at := slices.IndexFunc(stored, func(u model.UnitStatus) bool { return u.Successor == planned.Content() })
+		if at < 0 || hold != (Hold{}) {
 			return false
 		}
-		c.State, c.Revision = Starting, revision
+		c.Unit, c.State, c.Revision = &stored[at], Starting, revision
 		return true
 	}
 	if record.Phase == model.UnitDeleting && (!isGood || newestServing(there) != nil) {
@@ -121,9 +126,6 @@ func newestServing(there []model.UnitStatus) (newest *model.UnitStatus) {
 
 // wasAsked reports whether a cluster has been asked for a unit, even in vain.
 func wasAsked(u *model.UnitStatus) bool {
-	if u == nil {
-		return false
-	}
 	open := u.Runs != "" || u.Phase == model.UnitPending && u.CRMID == ""
 	return u.Attempts > 0 || !open
 }

@@ -35,8 +35,8 @@ type Cluster struct {
 	Check  Check
 	// UpdateHold and GoodHold are the objections of the two plans, such as objects at stake.
 	UpdateHold, GoodHold Hold
-	// Unit is the record that State describes, or nil. Heard is the cluster's last message about it.
-	// Only messages use them.
+	// Unit is the record that State describes, or that of the unit which makes room for it, or nil. Heard is
+	// the cluster's last message about it.
 	Unit  *model.UnitStatus
 	Heard string
 }

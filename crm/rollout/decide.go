@@ -191,15 +191,10 @@ func (r *round) fallbackOf(c *Cluster) Change {
 		return 0
 	case c.Has == HasRejected, r.Rollback, r.abandoned() && c.Revision > r.Good:
 		return Return
-	case c.Has == HasOlder, r.missedPlacement(c):
+	case c.Has == HasOlder, r.Passed && !r.open: // or the cluster has missed a change of its place
 		return CatchUp
 	}
 	return 0
-}
-
-// missedPlacement reports whether a cluster was offline while a change of placement passed without it.
-func (r *round) missedPlacement(c *Cluster) bool {
-	return r.wasComplete() && r.wasBehind[c.Name]
 }
 
 // sortForAdmission orders the clusters for their waves: canaries first, then those that answer, and then

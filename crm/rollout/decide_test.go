@@ -215,3 +215,31 @@ func TestRolloutDeadlineCountsFromProgress(t *testing.T) {
 		t.Errorf("got %s, want Failed: nothing got on for as long as the deadline", got)
 	}
 }
+
+// Fault: A site that never ran the class needs another unit, although the rollout is complete.
+// Expected: It gets the unit, a new site gets its own, and the rollout stays at rest.
+func TestAnUntriedSiteReopensNoRollout(t *testing.T) {
+	t.Parallel()
+	clusters := placesFrom("a:fresh b:stale? c:empty")
+	clusters[1].Untried, clusters[2].Untried = true, true
+	policy := NewPolicy(&model.Deployment{}, Update{Revision: 1, Good: 1, Passed: true}, Defaults{Deadline: time.Minute})
+	d := Decide(policy, &model.RolloutStatus{Phase: model.RolloutComplete, Revision: 1}, clusters, Clock{})
+	if got := begun(clusters, d); got != "b c" || d.Status.Phase != model.RolloutComplete || d.Again != 0 {
+		t.Errorf("got changes in %q, %s, and the next decision in %s; want b and c, Complete, and none", got, d.Status.Phase, d.Again)
+	}
+}
+
+// Fault: Three sites run a revision from before the good one, and the update waits for its approval.
+// Expected: The one that was offline catches up at once. The others take turns, and none does during a pause.
+func TestCatchUps(t *testing.T) {
+	t.Parallel()
+	for paused, want := range map[bool]string{false: "b d", true: ""} {
+		clusters := placesFrom("a:fresh b:stale c:stale d:stale")
+		clusters[0].Canary, clusters[1].Has, clusters[2].Has, clusters[3].Has = true, HasOlder, HasOlder, HasOlder
+		d := model.Deployment{Rollout: &model.Rollout{Wave: share("1"), Paused: paused}}
+		policy := NewPolicy(&d, Update{Revision: 3, Good: 2, Unapproved: true}, Defaults{Deadline: time.Minute})
+		if got := begun(clusters, Decide(policy, &model.RolloutStatus{Behind: &[]string{"d"}}, clusters, Clock{})); got != want {
+			t.Errorf("paused %t: got changes in %q, want %q", paused, got, want)
+		}
+	}
+}

@@ -82,7 +82,8 @@ func (r *round) needsResume() bool {
 
 // wasGivenUp reports whether an earlier decision gave the update up.
 func (r *round) wasGivenUp() bool {
-	return r.was(model.RolloutRolledBack) || r.was(model.RolloutFailed) && r.previous.Cause == model.CauseRollbackHindered
+	isHindered := r.previous.Cause == model.CauseRollbackHindered || r.RollsBack && r.Fallback == FallbackHindered // release 0.9 drops the cause
+	return r.was(model.RolloutRolledBack) || r.was(model.RolloutFailed) && isHindered
 }
 
 // givesUp reports whether the update is given up, by this decision or an earlier one.

@@ -18,18 +18,25 @@ func (r *round) wasFor(phase model.RolloutPhase, reason model.RolloutReason) boo
 	return r.was(phase) && r.previous.Reason == reason
 }
 
-// wasComplete reports whether the update has been rolled out. A new policy does not change that.
+// wasComplete reports whether the update has been rolled out. A new policy does not change that, and neither does
+// a hold that has left no cluster to change.
 func (r *round) wasComplete() bool {
-	return r.Passed && r.previous.Phase == model.RolloutComplete && r.previous.Revision == r.Revision
+	if !r.Passed || r.Rollback || r.previous.Revision != r.Revision {
+		return false
+	}
+	wasHeld := r.previous.Cause == model.CauseUnverified || r.previous.Cause == model.CauseObjects
+	return r.previous.Phase == model.RolloutComplete || wasHeld && !r.all.any((*Cluster).waits)
 }
 
 // isOpen reports whether the update is being rolled out. A complete rollout opens again if its units change
 // without a new revision, as they do when their places change.
 func (r *round) isOpen() bool {
 	reopens := func(c *Cluster) bool {
-		return c.Has == HasOther && !r.missedPlacement(c) || c.Unverified && c.online()
+		changes := c.Has == HasOther && !r.wasBehind[c.Name]
+		return !c.Untried && (changes || c.Unverified && c.online())
 	}
-	return !r.Unplanned && (!r.wasComplete() || r.Differs != "" || r.all.any(reopens))
+	isHeld := r.Differs != "" || r.HeldElsewhere
+	return !r.Unplanned && (!r.wasComplete() || isHeld || r.all.any(reopens))
 }
 
 // isActive reports whether the rollout goes on by itself.

@@ -99,9 +99,9 @@ func (s *Subject) describe(update *Update, found *Situation) {
 	d, good, status := s.Deployment, found.Good, s.Deployment.RolloutStatus
 	update.Unknown, update.HeldElsewhere = s.Plan.Missing(), s.Plan.HoldsElsewhere()
 	isGood := update.Good == update.Revision
-	update.Passed = isGood && (good.Generation == d.Generation || sameSpec(good.Deployment, Document(*d, s.Plan)))
-	returned := status != nil && status.Revision == update.Revision && status.Phase == model.RolloutComplete
-	update.Rollback = update.Rollback && update.Passed && !returned
+	// The unit of a site depends on no other site, so another selector has nothing to prove.
+	update.Passed = isGood && (d.Everywhere() || good.Generation == d.Generation || sameSpec(good.Deployment, Document(*d, s.Plan)))
+	update.Rollback = update.Rollback && update.Passed && !hasReturned(status, update.Revision)
 	// The first revision needs no approval, because it replaces nothing.
 	hasCanaries := len(d.Rollout.Canaries()) > 0 && update.Revision > 1
 	update.Unapproved = hasCanaries && !isGood && d.Rollout.Approved != found.Update.Approval()
@@ -112,6 +112,14 @@ func (s *Subject) describe(update *Update, found *Situation) {
 	default:
 		s.findFallback(update, found, isGood)
 	}
+}
+
+// hasReturned reports whether the rollback that made a revision has been complete. A restore does not reopen it.
+func hasReturned(status *model.RolloutStatus, revision uint64) bool {
+	if status == nil || status.Revision != revision || status.Return {
+		return false
+	}
+	return status.Phase == model.RolloutComplete || status.Cause == model.CauseUnverified
 }
 
 // findFallback finds out what a rollback would do. It writes no document that would mix the good revision's

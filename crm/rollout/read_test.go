@@ -85,8 +85,9 @@ func TestClustersAreClassifiedByContent(t *testing.T) {
 		planOf := func(id string) plan.Plan {
 			return plan.Plan{Template: "u", Units: []model.DeploymentUnit{{ID: id, TargetCluster: "a"}}}
 		}
+		d := model.Deployment{DeploymentObserved: model.DeploymentObserved{Revision: 6, RolloutStatus: &model.RolloutStatus{Behind: &[]string{"a"}}}}
 		got := Read(Subject{
-			Deployment: &model.Deployment{DeploymentObserved: model.DeploymentObserved{Revision: 6}}, History: historyOf("w+ x+ y x+>2 z u"),
+			Deployment: &d, History: historyOf("w+ x+ y x+>2 z u"),
 			Plan: new(planOf("update")), PlanGood: func(model.Revision) (plan.Plan, error) { return planOf("good"), nil },
 			Units: c.units, Stored: c.units, Site: func(string) Site { return Site{} },
 		}).Clusters[0]

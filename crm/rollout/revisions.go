@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/oprc/oprc-pm/crm/plan"
@@ -13,18 +14,18 @@ type History []model.Revision
 
 // Find returns a revision, or nil if it is not stored.
 func (h History) Find(number uint64) *model.Revision {
-	at := slices.IndexFunc(h, func(r model.Revision) bool { return r.Revision == number })
-	if at < 0 {
-		return nil
+	for i := range h {
+		if h[i].Revision == number {
+			return &h[i]
+		}
 	}
-	return &h[at]
+	return nil
 }
 
 // restores returns the number of the good revision that a rollback to r restored, or 0 if r is no such rollback.
 func (h History) restores(r *model.Revision) uint64 {
 	number := r.ReturnTarget()
-	target := h.Find(number)
-	if target != nil && target.GoodSince == nil || target == nil && r.GoodSince == nil {
+	if number == 0 || cmp.Or(h.Find(number), r).GoodSince == nil { // the target may no longer be stored
 		return 0
 	}
 	return number
@@ -43,10 +44,12 @@ func (h History) Good() *model.Revision {
 
 // Rejects reports whether a rollback has undone a revision: it lies between the rollback and its target.
 func (h History) Rejects(number uint64) bool {
-	return slices.ContainsFunc(h, func(r model.Revision) bool {
-		target := h.restores(&r)
-		return target != 0 && target < number && number < r.Revision
-	})
+	for i := range h {
+		if target := h.restores(&h[i]); target != 0 && target < number && number < h[i].Revision {
+			return true
+		}
+	}
+	return false
 }
 
 // contentOf classifies a unit that neither plan has. Numbers can't tell more, because a unit keeps its number

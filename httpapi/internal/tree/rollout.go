@@ -57,7 +57,7 @@ func stageOf(c *rollout.Cluster, status *model.RolloutStatus) model.RolloutStage
 		return model.StageEmpty
 	case c.Has != rollout.HasUpdate:
 		return model.StageOld
-	case unit == nil:
+	case unit.Successor != "":
 		return model.StageMoving
 	case unit.FailsCheck, unit.Phase != model.UnitRunning && isFailing(*unit, status):
 		return model.StageFailed
