@@ -56,7 +56,7 @@ func TestApproving(t *testing.T) {
 	b.click("Edit")
 	b.click(editor)
 	b.paste("key: cart\npackage_name: shop\nclass_key: Cart\ntarget_envs: [oaas-1, oaas-2]\nreplicas: {min: 2}\nrollout: " + policy)
-	b.see("Held in b: it has no plan")
+	b.see("Order: oaas-2 (canary); then your approval; then oaas-1.", "Held in b: it has no plan")
 	b.picture("held", "few", "light")
 }
 

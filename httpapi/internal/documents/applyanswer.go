@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/manifest"
@@ -35,11 +36,13 @@ type appliedPlan struct {
 	ID    string `json:"id"`
 	Would string `json:"would"`
 	// Reason and Message explain why there is no plan. Shortfall describes what is missing.
-	Reason    string        `json:"reason,omitzero"`
-	Message   string        `json:"message,omitzero"`
-	Shortfall string        `json:"shortfall,omitzero"`
-	Waits     string        `json:"waits,omitzero"`
-	Changes   []plan.Change `json:"changes"`
+	Reason    string         `json:"reason,omitzero"`
+	Message   string         `json:"message,omitzero"`
+	Shortfall string         `json:"shortfall,omitzero"`
+	Waits     string         `json:"waits,omitzero"`
+	Changes   []plan.Change  `json:"changes"`
+	Waves     []rollout.Wave `json:"waves,omitzero"`
+	Held      []string       `json:"held,omitzero"`
 }
 
 // foretell plans the predicted changes and builds the response.
@@ -132,7 +135,7 @@ func (a *application) unknownTargets(node *web.Node) []model.Problem {
 
 // shorten omits what the plan could not know about: clusters that the same manifest adds.
 func (a *application) shorten(p plans.Answer) appliedPlan {
-	short := appliedPlan{ID: p.ID, Would: p.Would, Waits: p.Waits, Changes: p.Changes}
+	short := appliedPlan{ID: p.ID, Would: p.Would, Waits: p.Waits, Changes: p.Changes, Waves: p.Waves, Held: p.Held}
 	if short.Changes == nil {
 		short.Changes = []plan.Change{}
 	}

@@ -40,7 +40,7 @@ func RolloutOf(status *model.RolloutStatus, s rollout.Situation) *model.Resource
 		switch {
 		case c.Link == rollout.Offline && slices.Contains(status.BehindClusters(), c.Name):
 			step.Stage = model.StageBehind
-		case step.Wave == 1 && decided.Wait.Cause != model.CauseStopped:
+		case step.Wave == 1 && decided.Wait.Cause != model.CauseStopped && status.Reason != model.RolloutClustersDiffer:
 			step.Stage = model.StageNext
 		}
 		shown.Steps = append(shown.Steps, step)
