@@ -428,7 +428,7 @@ func (p *player) elect() {
 	if p.stop != nil {
 		p.note("another leader")
 		p.stop()
-		if p.hasOldLeader && p.pinnedTo == 0 && !p.restored {
+		if p.hasOldLeader && p.pinnedTo == 0 {
 			p.leadAsRelease09()
 		}
 	}
@@ -478,6 +478,7 @@ func (p *player) backUp() {
 func (p *player) restore() {
 	p.watch(20 * time.Second) // the pods of the last release end
 	p.note("restore the backup")
+	p.hasOldLeader = false // the manual asks for that, since release 0.9 compares nothing
 	p.stop()
 	_, _, err := backup.Restore(p.t.Context(), p.store, bytes.NewReader(p.saved.Bytes()), backup.RestoreOptions{Force: true})
 	p.must(err)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -89,7 +90,8 @@ func newDrawnRecord() drawnRecord {
 // saysHeld reports whether the status names a gate that holds repairs and returns in a site.
 func saysHeld(d model.Deployment, site string) bool {
 	isHeld := func(s model.SiteTrouble) bool { return s.Cluster == site && s.State == model.SiteHeld }
-	return objectsAtStake(d) || needsFormerPackage(d) || d.Sites() != nil && slices.ContainsFunc(d.Sites().Worst, isHeld)
+	isNamed := regexp.MustCompile(`held in [a-d, ]*` + site + `[a-d, ]*: `).MatchString(cmp.Or(d.RolloutStatus, &model.RolloutStatus{}).Text())
+	return isNamed || objectsAtStake(d) || d.Sites() != nil && slices.ContainsFunc(d.Sites().Worst, isHeld)
 }
 
 func objectsAtStake(d model.Deployment) bool {
@@ -320,8 +322,11 @@ func (p *player) arrivalsIn(name string) (arrivals []drawnArrival) {
 		if replacing := before.recorded == "" && before.selected && began > lastBegan; now.recorded != before.recorded && !replacing {
 			began = i
 		}
+		if !now.selected {
+			lastBegan = began // a unit that ends with its place makes room for no other
+		}
 		if !now.selected && now.units == "" {
-			last, lastBegan = drawnVersion{}, began
+			last = drawnVersion{}
 		}
 		if now.units == "" || now.has == last {
 			continue
@@ -494,7 +499,8 @@ func (p *player) judgeDelays(name string) {
 	for i := 1; i < len(p.frames); i++ {
 		f, s := p.frames[i], p.frames[i].sites[name]
 		empty, rejected = empty+frameTime, rejected+frameTime
-		isFree := f.good != nil && !s.offline && !saysHeld(f.d, name)
+		lacksGood := s.units == "" || f.rejected[s.has]
+		isFree := f.good != nil && !s.offline && lacksGood && !saysHeld(f.d, name)
 		if !isFree || !s.selected || s.units != "" {
 			empty = 0
 		}
