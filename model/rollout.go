@@ -188,6 +188,9 @@ const (
 	CauseRollbackHindered RolloutCause = "RollbackHindered"
 )
 
+// isHeld reports whether a gate keeps some cluster from more than its turn. s may be nil.
+func (s *RolloutStatus) isHeld() bool { return s != nil && (s.Cause != "" || s.Waits != "") }
+
 // Text returns Message and Waits as one text.
 func (s *RolloutStatus) Text() string {
 	if s.Message == "" || s.Waits == "" {

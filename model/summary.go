@@ -164,6 +164,8 @@ func (d *Deployment) judgeSites(sites *SiteCounts) (state DeploymentState, why s
 		return StateDegraded, planned.Message, planned.since()
 	case sites.Failing+sites.Held > 0 && len(sites.Worst) > 0:
 		return StateDegraded, fmt.Sprintf("%s; %s: %s", sites, sites.Worst[0].Cluster, sites.Worst[0].Why), nil
+	case d.Condition != DeploymentRunning && d.RolloutStatus.isHeld():
+		return StateMoving, sites.String() + "; " + d.RolloutStatus.Text(), since
 	case d.Condition != DeploymentRunning:
 		return StateMoving, sites.String(), since
 	case sites.Offline > 0:

@@ -83,6 +83,9 @@ func changedSince(s storedState, revision model.Revision) string {
 
 // nameOf returns a revision's display name, including the change that led to it.
 func nameOf(revision model.Revision, pkg string) string {
+	if revision.IsReturn() {
+		return fmt.Sprintf("revision %d (%s)", revision.Revision, revision.Cause)
+	}
 	switch revision.Changed {
 	case model.RevisionDeployment:
 		return fmt.Sprintf("revision %d (the deployment changed)", revision.Revision)

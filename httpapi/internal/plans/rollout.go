@@ -41,7 +41,9 @@ func named(clusters []plan.Cluster, names []string) []plan.Cluster {
 // foresee adds to an answer the waves of its rollout, and the clusters that are in none.
 func (a *Answer) foresee(status *model.RolloutStatus, s rollout.Situation) {
 	if status != nil && status.Reason == model.RolloutClustersDiffer {
-		return // only the leader can tell whether the clusters run these files already
+		// Only the leader can compare these files with what the clusters run.
+		a.Held = []string{"paused since a restore or an import, unless these files match what its clusters run; then no unit changes"}
+		return
 	}
 	forecast := rollout.Preview(s.Policy, status, s.Clusters, rollout.Clock{Now: time.Now()})
 	if len(forecast.Waves) > 1 {

@@ -5,14 +5,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 )
 
 // functionsOf returns the functions that a unit runs, with the overrides for its cluster.
 func (d Deployment) functionsOf(unit model.UnitStatus, standsFor string, environments []string) []model.FunctionDeploymentSpec {
 	revision, stored := d.Revisions[unit.Revision]
-	if !stored {
-		// The unit's revision is no longer kept. Name the functions, but claim nothing about their images.
+	if !stored || unit.Content() == plan.UnknownContent {
+		// The unit's revision is no longer kept, or it runs something else. Name the functions, but claim nothing about their images.
 		var named []model.FunctionDeploymentSpec
 		for _, f := range d.Revisions[d.Document.Revision].Deployment.Functions {
 			named = append(named, model.FunctionDeploymentSpec{FunctionKey: f.FunctionKey})

@@ -427,10 +427,13 @@ func (r *rollout) news(key string) (news, text string) {
 // waveNews returns what a rollout waits for, if the rows of its units don't show that.
 func waveNews(d model.Deployment) string {
 	s := d.RolloutStatus
-	if s == nil || s.Phase != model.RolloutProgressing || s.Reason == model.RolloutChanging || s.Reason == "" {
+	switch {
+	case s == nil, s.Phase != model.RolloutProgressing:
 		return ""
+	case s.Cause == "" && (s.Reason == model.RolloutChanging || s.Reason == ""):
+		return cli.Cell(s.Waits)
 	}
-	return cli.Cell(s.Message)
+	return cli.Cell(s.Text())
 }
 
 // redraw prints t over the lines drawn before and returns how many there are now. The lines in
