@@ -5557,13 +5557,13 @@ components:
               description: 'Why the rollout is in its phase. While it progresses: `Changing`, `Soaking`, `Failing`, `CheckUnreachable`, `ClustersOffline` or `Waiting`. While it is paused: `Held`, `AwaitingApproval`, `NoCanary`, `ClustersLost` or `ClustersDiffer`. After a failure: `NotRunning`, `CheckFailed` or `ClustersOffline`. A complete rollout has `Failing` if a cluster that was behind cannot run the revision.'
             cause:
               type: string
-              description: 'What holds the rollout, if `reason` alone does not say so. With `Held`: `Paused`, `ObjectsAtStake`, `SecretsNeedAccess` or `GoodRevisionUnplanned`. With `Waiting`: `Unverified` or `SecretsNeedAccess`. With `Changing`: `MaxUnavailable`. After a failure: `RollbackHindered`, if the revision was given up but the good one cannot be written into the deployment. Later releases may add causes.'
+              description: 'What holds the rollout, if `reason` alone does not say so. With `Held`: `Paused`, `ObjectsAtStake`, `SecretsNeedAccess` or `GoodRevisionUnplanned`. With `Waiting`: `Unverified` or `SecretsNeedAccess`. With `Changing`: `MaxUnavailable`. After a failure: `NoGoodRevision`, if the revision was given up and there is none to return to, or `RollbackHindered`, if the revision was given up but the good one cannot be written into the deployment. Later releases may add causes.'
             unapproved:
               type: boolean
               description: 'True if the revision is not good without an approval, even if only its canaries are left.'
             return:
               type: boolean
-              description: 'True while a rollback to a good revision is not complete. It skips soak, canary and check. With the phase `RolledBack`, the rollback is about to begin; without this member there is no good revision to return to.'
+              description: 'True while a rollback to a good revision is not complete. It skips soak, canary and check. With the phase `RolledBack`, the rollback is about to begin.'
             behind:
               type: array
               description: 'The clusters that lack the revision because they are or were offline.'

@@ -184,9 +184,17 @@ const (
 	CauseWave RolloutCause = "Wave"
 	// CauseUnavailable: max_unavailable clusters have no running unit.
 	CauseUnavailable RolloutCause = "MaxUnavailable"
+	// CauseNoGoodRevision: the revision was given up, and there is none to return to.
+	CauseNoGoodRevision RolloutCause = "NoGoodRevision"
 	// CauseRollbackHindered: the revision was given up, but the good one can't be written into the deployment.
 	CauseRollbackHindered RolloutCause = "RollbackHindered"
 )
+
+// AboutToReturn reports whether the revision was given up, and the good one is about to be restored. It does not
+// rely on Return, which a leader of release 0.9 leaves out in this phase. s may be nil.
+func (s *RolloutStatus) AboutToReturn() bool {
+	return s != nil && s.Phase == RolloutRolledBack && s.Revision > 1 && s.Cause != CauseNoGoodRevision
+}
 
 // isHeld reports whether a gate keeps some cluster from more than its turn. s may be nil.
 func (s *RolloutStatus) isHeld() bool { return s != nil && (s.Cause != "" || s.Waits != "") }

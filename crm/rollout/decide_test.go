@@ -243,3 +243,15 @@ func TestCatchUps(t *testing.T) {
 		}
 	}
 }
+
+// Fault: An update is given up, with or without a good revision.
+// Expected: The status says whether a rollback follows.
+func TestAGivenUpRevisionSaysWhatFollows(t *testing.T) {
+	t.Parallel()
+	for fallback, follows := range map[Fallback]bool{FallbackRestore: true, FallbackNone: false, FallbackHindered: false} {
+		policy := NewPolicy(&model.Deployment{}, Update{Revision: 2, Fallback: fallback}, Defaults{Deadline: time.Minute, RollbackOnPartial: true})
+		if status := Decide(policy, nil, placesFrom("a:refused"), Clock{}).Status; status.AboutToReturn() != follows {
+			t.Errorf("fallback %d: got %+v, want that a rollback follows: %t", fallback, status, follows)
+		}
+	}
+}

@@ -21,11 +21,12 @@ type Hold struct {
 	Until Until
 }
 
-// Until says how a Hold ends, and so how the status shows it. No Hold has a deadline.
+// Until says how a Hold ends, and so how the status shows it.
 type Until uint8
 
 const (
-	// UntilFactsChange leaves the rollout Progressing. If nothing else is left, its reason is Waiting.
+	// UntilFactsChange leaves the rollout Progressing. If nothing else is left, its reason is Waiting, which
+	// has no deadline.
 	UntilFactsChange Until = iota
 	// UntilUserActs pauses the rollout with the reason Held, if nothing else is left.
 	UntilUserActs

@@ -102,6 +102,9 @@ func (r *round) givenUp() verdict {
 		v = verdict{phase: model.RolloutRolledBack, reason: r.failure.reason, message: r.Name + " was given up: " + r.failure.text}
 	}
 	if !r.abandoned() {
+		if r.Fallback != FallbackRestore {
+			v.cause = model.CauseNoGoodRevision
+		}
 		return v
 	}
 	if v.cause != model.CauseRollbackHindered {

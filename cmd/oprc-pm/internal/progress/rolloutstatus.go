@@ -120,7 +120,7 @@ func (p commands) followRollout(ctx context.Context, c *client.Client, key strin
 			return false, 0, err
 		}
 		if first == 0 {
-			if s := last.RolloutStatus; s != nil && s.Phase == model.RolloutRolledBack && s.Return {
+			if last.RolloutStatus.AboutToReturn() {
 				return false, meta.Index, nil // the rollback itself is the next write
 			}
 			first, given = last.Generation, last.Revision

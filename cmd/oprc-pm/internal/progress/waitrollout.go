@@ -52,7 +52,7 @@ func (r *rollout) givenUp(d model.Deployment) error {
 		return nil // that is the earlier rollout; the package's change is still to come
 	}
 	switch {
-	case s.Phase == model.RolloutRolledBack && s.Return:
+	case s.AboutToReturn():
 		return rolledBack(d.Key, s.Message)
 	case s.Phase == model.RolloutRolledBack:
 		return fmt.Errorf("deployment/%s: %s\n%s", d.Key, s.Message, show.RolloutNext(d))

@@ -66,7 +66,7 @@ func RolloutNext(d model.Deployment) string {
 		return fmt.Sprintf("rollout resume %s --revision %d approves it, rollout undo rejects it", d.Key, r.Revision)
 	case r.Reason == model.RolloutClustersOffline && r.Phase == model.RolloutFailed:
 		return "it goes on when a cluster returns; rollout.max_offline lets it finish without them"
-	case r.Phase == model.RolloutRolledBack && !r.Return:
+	case r.Phase == model.RolloutRolledBack && !r.AboutToReturn():
 		return "no revision has passed yet, so there is none to go back to; units that may hold objects stay until you apply another version"
 	case r.Cause == model.CauseRollbackHindered:
 		return "apply the former package, or a mended one"
