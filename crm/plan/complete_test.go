@@ -77,7 +77,7 @@ func TestAMethodWithoutAFunction(t *testing.T) {
 	first := mustMake(t, in)
 	contains(t, first.MethodsWarning(), "none of them serves add")
 	in.Before = &served
-	_ = fails(t, in, ReasonFunctionNotFound)
+	_, _ = fails(t, in, ReasonFunctionNotFound)
 
 	unserved := wholeRevision(in, first)
 	in.Before = &unserved
