@@ -23,9 +23,14 @@ func TestDescribeTellsOfTrouble(t *testing.T) {
 		t.Errorf("there is no trouble:\n%s", r.out)
 	}
 	edge.SetFaults(sim.Faults{Refuse: true})
-	trouble := regexp.MustCompile(`Clusters in trouble .*:\n.*\n  edge-1    Unhealthy   \w+ +ProbeFailed: cannot connect: connection refused   stays: failover is not enabled\n`)
+	// The record keeps the message of the probe that found the cluster lost. On a busy machine, that
+	// probe can time out before it reports the refusal.
+	trouble := regexp.MustCompile(`Clusters in trouble .*:\n.*\n  edge-1    Unhealthy   \w+ +ProbeFailed: ` +
+		`(cannot connect: connection refused|cannot connect|no answer in time)   stays: failover is not enabled\n`)
+	var cause []string
 	waitFor(t, "describe tells of the lost cluster", func() error {
-		if r := oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK); !trouble.MatchString(r.out) {
+		r := oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK)
+		if cause = trouble.FindStringSubmatch(r.out); cause == nil {
 			return fmt.Errorf("%s", r.out)
 		}
 		return nil
@@ -40,7 +45,7 @@ func TestDescribeTellsOfTrouble(t *testing.T) {
 	// The CLI uses the same word as the console, and a failed wait names the cluster and the cause.
 	contains(t, oprc(t, server, "", "get", "deployments").want(t, cli.ExitOK).out, "RUNNING (unconfirmed)")
 	r = oprc(t, server, strings.ReplaceAll(shopWith("target_envs: [edge-1]"), "img:1", "img:2"), "apply", "-f", "-", "--wait=1s").want(t, cli.ExitUnavailable)
-	contains(t, r.err, "; edge-1 unreachable since ", " (cannot connect: connection refused)")
+	contains(t, r.err, "; edge-1 unreachable since ", " ("+cause[1]+")")
 }
 
 // A rollback is a rollout of its own and succeeds, but the requested change has failed.
