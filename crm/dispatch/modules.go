@@ -54,8 +54,11 @@ func (t *unitCache) verdictAge(m model.UnitModules, now time.Time) time.Duration
 // data grid that works would end, and the next one would not answer.
 func (r *run) holdForModules(ctx context.Context, in *input) {
 	made, before := &in.desired.Plan, in.stored.revision
-	if r.deps.MissingModule == nil || len(made.Units) == 0 || before == nil || before.IsPlannedAs(made.Template, made.ClassSpec) ||
-		!slices.ContainsFunc(in.units, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning }) {
+	if r.deps.MissingModule == nil || len(made.Units) == 0 {
+		return
+	}
+	replacesRevision := before != nil && !before.IsPlannedAs(made.Template, made.ClassSpec)
+	if !replacesRevision || !slices.ContainsFunc(in.units, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning }) {
 		return
 	}
 	var urls []string

@@ -208,7 +208,8 @@ func wants(desired status.Desired, d model.DeploymentObserved) (another, soon bo
 	if desired.Deleting {
 		return false, false
 	}
-	soon = desired.Plan.Shortfall != "" || len(desired.Staying()) > 0 || desired.Awaits() || desired.PlanErr != nil && (desired.PlanErr.Reason == plan.ReasonNoFit || desired.PlanErr.Reason == model.ReasonModuleMissing)
+	transientError := desired.PlanErr != nil && (desired.PlanErr.Reason == plan.ReasonNoFit || desired.PlanErr.Reason == model.ReasonModuleMissing)
+	soon = desired.Plan.Shortfall != "" || len(desired.Staying()) > 0 || desired.Awaits() || transientError
 	another = soon || desired.PlanErr != nil || len(desired.Plan.UnknownEnvs) > 0 || len(desired.Avoided) > 0 || len(desired.Plan.Blocked) > 0
 	another = another || desired.Plan.Everywhere() || len(d.RolloutStatus.BehindClusters()) > 0 // a cluster without a unit wakes nobody else
 	for _, place := range d.PlacedOn {

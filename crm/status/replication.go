@@ -18,7 +18,8 @@ func (desired Desired) ExpectsCopies() bool {
 // InMemory reports whether a unit holds objects in the memory of a platform's data grid. Only units that
 // have run do, whether or not they are still wanted.
 func (desired *Desired) InMemory(unit model.UnitStatus, of plan.Capabilities) bool {
-	return of.Platform && unit.Volume == nil && (unit.Phase == model.UnitRunning || unit.Served) && plan.HoldsObjects(desired.Plan, unit, of)
+	hasRun := unit.Phase == model.UnitRunning || unit.Served
+	return of.Platform && unit.Volume == nil && hasRun && plan.HoldsObjects(desired.Plan, unit, of)
 }
 
 func (o observer) inMemory(unit model.UnitStatus) bool {
