@@ -93,3 +93,9 @@ func (l *Logins) Login(ctx context.Context, ask func(context.Context) (string, e
 	})
 	return answer.GetToken(), err
 }
+
+// LastRemoval searches etcd's history, and returns the revision that last removed a key.
+func (s *Store) LastRemoval(ctx context.Context, key string) (int64, error) {
+	removed, err := s.removalsSince(ctx, 1, s.followed.Load())
+	return removed[key].revision, err
+}

@@ -305,6 +305,34 @@ func TestLeaderChangesWhileItDeletes(t *testing.T) {
 	}
 }
 
+// TestHistoryIsSearchedToItsEnd: etcd's client passes an answer about progress to all watches of a stream. Such an
+// answer must not end a search that has not asked for it.
+func TestHistoryIsSearchedToItsEnd(t *testing.T) {
+	t.Parallel()
+	servers := testetcd.Start(t, 1)
+	client := servers.Client()
+	cfg := config(servers, "/searched")
+	node := onTrial(t, client, cfg)
+	remove(t, client, cfg.Prefix, "deployments/idle")
+	eventually(t, "idle is deleted", func() bool { return whatIs(t, node, "deployments/idle") == "gone" })
+	want, err := node.LastRemoval(t.Context(), "deployments/idle")
+	if err != nil || want == 0 {
+		t.Fatalf("the removal is at revision %d: %v", want, err)
+	}
+	var all sync.WaitGroup
+	for range 16 {
+		all.Go(func() {
+			for range 10 {
+				if got, err := node.LastRemoval(t.Context(), "deployments/idle"); err != nil || got != want {
+					t.Errorf("the removal is at revision %d, want %d: %v", got, want, err)
+					return
+				}
+			}
+		})
+	}
+	all.Wait()
+}
+
 // TestWrittenWhileItIsDecided: if a user writes a deployment that the legacy package manager just
 // removed, the deployment is kept.
 func TestWrittenWhileItIsDecided(t *testing.T) {

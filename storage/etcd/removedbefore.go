@@ -112,7 +112,11 @@ func (s *Store) removalsSince(ctx context.Context, from, to int64) (map[string]l
 func (s *Store) replay(ctx context.Context, key string, from, to int64, take func([]*clientv3.Event) error, opts ...clientv3.OpOption) error {
 	ctx, cancel := context.WithTimeout(requireLeader(ctx), s.cfg.RequestTimeout)
 	defer cancel()
-	watch := s.client.Watch(ctx, key, append(opts, clientv3.WithRev(from), clientv3.WithCreatedNotify())...)
+	// A progress response goes to all watches of a stream, also to one that began after the request and has yet
+	// to get its events. So each replay has its own stream.
+	watcher := clientv3.NewWatcher(s.client)
+	defer watcher.Close()
+	watch := watcher.Watch(ctx, key, append(opts, clientv3.WithRev(from), clientv3.WithCreatedNotify())...)
 	for {
 		select {
 		case resp, open := <-watch:
@@ -136,7 +140,7 @@ func (s *Store) replay(ctx context.Context, key string, from, to int64, take fun
 		}
 		// A progress response means that no events are left. etcd sends none while it is still
 		// replaying its history, and no other event may come, so ask again.
-		if err := s.client.RequestProgress(ctx); err != nil {
+		if err := watcher.RequestProgress(ctx); err != nil {
 			return err
 		}
 	}
