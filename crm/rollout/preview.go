@@ -61,16 +61,20 @@ func Preview(policy Policy, previous *model.RolloutStatus, clusters []Cluster, c
 func (r *round) carryOut() (wave Wave, changed bool) {
 	for _, i := range r.order {
 		c, step := r.all[i], r.steps[i]
-		isDone := step.Begins == 0 && c.State == Running && !c.InWave
-		if step.Due == DueNeither || c.offline() || isDone {
-			continue
-		}
-		if changed = true; step.Due == DueGood && !r.Passed && !c.Unchanged {
+		isUnderWay := step.Due != DueNeither && (step.Begins != 0 || c.State != Running || c.InWave)
+		goodDiffers := !r.Passed && !c.Unchanged
+		// A soak or a check outlasts the start of a unit, so the clusters that wait for the good revision get it first.
+		getsGood := isUnderWay && step.Due == DueGood || r.tests() && step.GoodWait.Cause == model.CauseWave
+		switch {
+		case c.offline():
+		case getsGood && goodDiffers:
 			c.succeed(HasGood)
-			continue
-		}
-		if c.succeed(HasUpdate); step.Begins != 0 {
-			wave.Clusters, wave.Canary = append(wave.Clusters, c.Name), wave.Canary || r.isCanary(c)
+			changed = true
+		case isUnderWay:
+			c.succeed(HasUpdate)
+			if changed = true; step.Begins != 0 {
+				wave.Clusters, wave.Canary = append(wave.Clusters, c.Name), wave.Canary || r.isCanary(c)
+			}
 		}
 	}
 	return wave, changed
