@@ -62,10 +62,11 @@ func (sc *scenario) closedGate(s *state, i, nth int) string {
 	case nth > spec.Wave.Of(len(s.sites), 1, 1):
 		return "its wave is full"
 	}
+	isLate := hasFailed || s.stalled >= deadlineTicks
 	for other, v := range s.sites {
 		counts := !v.drained && !v.offline && !v.untried
 		switch {
-		case !counts, continues && (v.state == Failing || hasFailed):
+		case !counts, continues && isLate && v.state != Running:
 		case s.has(other, s.newest) && !sc.hasProved(v, false):
 			return siteNames[other] + " has not passed"
 		case !v.serves && u.serves && !needsApproval && !s.holdsObjects(other):
