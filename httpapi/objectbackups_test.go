@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"net/http"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -101,4 +102,26 @@ func TestAScheduledBackupGivesUpItsSiteToAUser(t *testing.T) {
 	if err := <-first; model.CodeOf(err) != model.CodeThrottled {
 		t.Errorf("the backup that gave up: got %v, want throttled", err)
 	}
+}
+
+// Fault: A project is deleted and made anew, first by hand and then as an import does, and gets its deployment back.
+// Expected: By hand, latest warns of the earlier backup. With its created_at, the project reaches that backup.
+func TestAnImportedProjectFindsItsBackups(t *testing.T) {
+	t.Parallel()
+	w := newObjectOwners(t, nil, withBackups(t))
+	w.send(w.developer[ownWord], "POST", "backups", "", 200)
+	const path = "/api/v1/projects/" + ownWord
+	exported := w.do(w.admin, "PUT", path, "{}", 200)
+	anew := func(body string) (developer string) {
+		w.do(w.admin, "POST", "/api/v1/projects/"+foreignWord+"/packages", `{"packages":["`+ownWord+`-p"]}`, 200)
+		w.do(w.admin, "DELETE", path, "", 200)
+		w.do(w.admin, "PUT", path, body, 200)
+		w.do(w.admin, "POST", path+"/packages", `{"packages":["`+ownWord+`-p"]}`, 200)
+		return w.member(ownWord, model.RoleDeveloper)
+	}
+	developer := anew("{}")
+	w.send(developer, "GET", "backups", "", 200, "[]")
+	w.send(developer, "POST", "backups", "", 200)
+	hasAll(t, w.start(developer, "POST", "backups/latest/export", http.NoBody).Header.Get("Warning"), "latest passes over 1 backup")
+	w.send(anew(exported), "POST", "backups/latest/export", "", 200, `{"count":4}`)
 }

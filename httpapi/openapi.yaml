@@ -3358,7 +3358,8 @@ paths:
       description: >-
         Creates the project if it does not exist. Any limit that the request omits is removed. A later write that would grow the
         project beyond a limit is refused with 403, and the error names the limit. Existing resources are kept even if they
-        exceed a limit.
+        exceed a limit. A new project takes `created_at` from the request, if it has one. With the name, that time identifies the
+        project's backups of objects.
       parameters:
         - $ref: '#/components/parameters/projectName'
       requestBody:
@@ -5766,6 +5767,7 @@ components:
         size: {type: integer, description: 'The compressed size, in bytes.'}
         requested: {type: boolean, description: 'True if a user asked for the backup. Otherwise it was scheduled.'}
         pinned: {type: boolean, description: 'True if a later backup had less than half of its objects. Retention never removes it.'}
+        damaged: {type: boolean, description: 'True if each of its copies has an empty file, or was found to differ from its checksum. It does not count towards `keep`.'}
         files: {type: array, items: {type: string}, description: 'The location of its copy at each destination. Only operators and admins get it.'}
     Failover:
       type: object

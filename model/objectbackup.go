@@ -36,6 +36,8 @@ func (c *checker) backup(p *BackupPolicy) {
 	defer c.leave()
 	if p.Interval == "" {
 		c.reportAt("interval", "%s, such as 24h", requiredText)
+	} else if _, err := p.Interval.parse(); err != nil {
+		c.reportAt("interval", "must be a number of hours, such as 24h or 168h, got %s", echo(string(p.Interval)))
 	} else if length, ok := c.duration("interval", &p.Interval); ok && length < MinBackupInterval {
 		c.reportAt("interval", "must be at least 1h, got %s", p.Interval)
 	}
@@ -64,6 +66,8 @@ type ObjectBackup struct {
 	Requested bool `json:"requested,omitempty"`
 	// Pinned: a later backup had less than half of its objects, so retention never removes it.
 	Pinned bool `json:"pinned,omitempty"`
+	// Damaged: each of its copies has an empty file, or was found to differ from its checksum.
+	Damaged bool `json:"damaged,omitempty"`
 	// Files locates its copy at each destination. Only operators get it.
 	Files []string `json:"files,omitempty"`
 }
@@ -104,6 +108,9 @@ const (
 	ReasonNoBackupDestination = "NoBackupDestination"
 	// ReasonObjectBackupPinned: the backups are on time, but one has lost most objects, see ObjectBackup.Pinned.
 	ReasonObjectBackupPinned = "ObjectBackupPinned"
+	// These are only reasons of events: a copy differs from its checksum, or the last backup is gone.
+	ReasonObjectBackupDamaged  = "ObjectBackupDamaged"
+	ReasonObjectBackupVanished = "ObjectBackupVanished"
 )
 
 // BackedUp returns the deployment's ConditionBackedUp, or an empty condition.

@@ -53,9 +53,11 @@ func (u ProjectUsage) Minus(less ProjectUsage) ProjectUsage {
 
 // DescribedProject is a project as it appears in an export, with its limits and grants.
 type DescribedProject struct {
-	Name   string         `json:"name"`
-	Limits *ProjectLimits `json:"limits,omitempty"`
-	Grants []ProjectGrant `json:"grants,omitempty"`
+	Name string `json:"name"`
+	// CreatedAt and the name identify the project's backups of objects.
+	CreatedAt *time.Time     `json:"created_at,omitempty"`
+	Limits    *ProjectLimits `json:"limits,omitempty"`
+	Grants    []ProjectGrant `json:"grants,omitempty"`
 }
 
 // ProjectGrant is a grant within a DescribedProject, which implies its project.

@@ -102,6 +102,7 @@ func TestValidatePlacement(t *testing.T) {
 			"placement.affinity: must not have more than 100 items, got 101",
 		}},
 		{"toleration", func(d *model.Deployment) { d.Failover.Toleration = ptr(model.Duration("-1s")) }, []string{`failover.toleration: must be a duration such as 30s or 5m, got "-1s"`}},
+		{"backup_in_days", func(d *model.Deployment) { d.Backup = &model.BackupPolicy{Interval: "1d"} }, []string{`backup.interval: must be a number of hours, such as 24h or 168h, got "1d"`}},
 		{"backup_target", backups("oaas-2", "oaas-1"), []string{`failover.backups[1]: must not be one of target_envs, got "oaas-1"`}},
 		{"backup_twice", backups("b", "b"), []string{`failover.backups[1]: names "b" a second time`}},
 		{"backup_name", backups("a.b"), []string{`failover.backups[0]: may only hold letters, digits, '_' and '-', got "a.b"`}},

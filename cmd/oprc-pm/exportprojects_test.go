@@ -45,9 +45,9 @@ func TestExportsSayProjects(t *testing.T) {
 	t.Parallel()
 	first, second := withTeams(t), startOwned(t)
 	want := projectsExport(t, first)
-	contains(t, want, "projects:\n  - name: shop\n    limits:\n      packages: 5\n      bytes: 1\n", "group: corp:all\n", "principal: corp:bank\n",
+	contains(t, want, "projects:\n  - name: shop\n    created_at: ", "    limits:\n      packages: 5\n      bytes: 1\n", "group: corp:all\n", "principal: corp:bank\n",
 		"project: shop\nname: shop-p\n", "project: default\nname: free\n", "project: bank\n    key: bank-s\n")
-	for _, hidden := range []string{"corp:root", "sha256", "secret", "created_"} {
+	for _, hidden := range []string{"corp:root", "sha256", "secret", "created_by"} {
 		if strings.Contains(want, hidden) {
 			t.Errorf("the export has %s in it:\n%s", hidden, want)
 		}

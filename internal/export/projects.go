@@ -31,7 +31,9 @@ func (p projects) see(key string, value []byte) error {
 	}
 	if name, is := storage.ProjectOfRecord(record); is {
 		project, err := model.ParseProject(value)
-		p.of(name).Limits = project.Limits
+		if p.of(name).Limits = project.Limits; name != model.DefaultProject && !project.CreatedAt.IsZero() {
+			p.of(name).CreatedAt = &project.CreatedAt
+		}
 		return err
 	}
 	if !storage.IsGrantRecord(record) {

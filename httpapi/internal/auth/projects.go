@@ -60,7 +60,7 @@ func CreateProject(rq web.Request) error {
 	if err := rq.SmallBody(&wanted); err != nil {
 		return err
 	}
-	return storeProject(rq, wanted.Name, wanted.Limits, true)
+	return storeProject(rq, wanted.Name, wanted.Limits, time.Time{}, true)
 }
 
 // PutProject replaces a project's settings, or creates the project.
@@ -75,11 +75,12 @@ func PutProject(rq web.Request, name string) error {
 	if err := web.RequireName("name", cmp.Or(wanted.Name, name), name); err != nil {
 		return err
 	}
-	return storeProject(rq, name, wanted.Limits, false)
+	return storeProject(rq, name, wanted.Limits, wanted.CreatedAt, false)
 }
 
-// storeProject stores a project. With isNew, the project must not exist yet.
-func storeProject(rq web.Request, name string, limits *model.ProjectLimits, isNew bool) error {
+// storeProject stores a project. With isNew, the project must not exist yet. createdAt counts only for a new
+// project: an import sets it, so that the project finds its backups of objects.
+func storeProject(rq web.Request, name string, limits *model.ProjectLimits, createdAt time.Time, isNew bool) error {
 	if !model.ValidProject(name) {
 		return web.InvalidField("name", "name must be up to 63 lower-case letters, digits and dashes, a letter first, not %q", web.Printable([]byte(name)))
 	}
@@ -99,7 +100,7 @@ func storeProject(rq web.Request, name string, limits *model.ProjectLimits, isNe
 			return nil, err
 		}
 		if !there {
-			p = model.Project{Name: name, CreatedAt: time.Now().UTC(), CreatedBy: by.Principal}
+			p = model.Project{Name: name, CreatedAt: cmp.Or(createdAt, time.Now()).UTC(), CreatedBy: by.Principal}
 		}
 		p.Limits = limits
 		record, err := storage.NewProjectRecord(p)

@@ -26,6 +26,8 @@ type reachableBackups struct {
 	unlisted error
 	// owner is that of the deployment, if it exists and the caller has the right for it.
 	owner string
+	// namesakes counts the backups of the chosen cluster that an earlier project with the owner's name has made.
+	namesakes int
 }
 
 // ofCluster returns the backups that hold the objects of the chosen cluster.
@@ -33,8 +35,9 @@ func (r *reachableBackups) ofCluster() []objectbackups.Backup {
 	return slices.DeleteFunc(slices.Clone(r.all), func(b objectbackups.Backup) bool { return r.cluster != "" && b.Cluster != "" && b.Cluster != r.cluster })
 }
 
-// reachBackups lists the backups of the key in the path. If it succeeds, leave must be called.
-func (room *Room) reachBackups(ctx context.Context, rq web.Request, key string) (r reachableBackups, leave func(), err error) {
+// reachBackups lists the backups of the key in the path, for a caller who wants the one with an id, or the latest.
+// If it succeeds, leave must be called.
+func (room *Room) reachBackups(ctx context.Context, rq web.Request, key, id string) (r reachableBackups, leave func(), err error) {
 	r.key = key
 	if r.cluster, err = clusterChoice(rq); err != nil {
 		return r, nil, err
@@ -45,8 +48,12 @@ func (room *Room) reachBackups(ctx context.Context, rq web.Request, key string) 
 		rq.Node.Counters.Throttled.Inc()
 		return r, nil, model.Errorf(model.CodeThrottled, "this node is reading too many backups; try again")
 	}
-	r.all, r.unlisted = rq.Node.ObjectBackups.List(ctx, key)
-	switch err = r.narrow(rq); {
+	r.all, r.unlisted = rq.Node.ObjectBackups.List(ctx, key, r.cluster)
+	if err = r.narrow(rq); err == nil && r.cluster != "" && r.unlisted == nil && !r.answers(id) {
+		r.all, r.unlisted = rq.Node.ObjectBackups.List(ctx, key, "")
+		err = r.narrow(rq)
+	}
+	switch {
 	case err != nil, len(r.all) > 0:
 	case r.unlisted != nil:
 		err = r.unlisted
@@ -59,6 +66,14 @@ func (room *Room) reachBackups(ctx context.Context, rq web.Request, key string) 
 		leave()
 	}
 	return r, leave, err
+}
+
+// answers reports whether the backups of other clusters can't matter to a caller who wants the one with an id.
+func (r *reachableBackups) answers(id string) bool {
+	if id == model.LatestBackup {
+		return r.owner != "" || len(r.all) > 0
+	}
+	return slices.ContainsFunc(r.all, func(b objectbackups.Backup) bool { return b.ID == id })
 }
 
 // narrow drops the backups of other projects. Only an admin reaches those of a project that no longer exists.
@@ -92,16 +107,17 @@ func (r *reachableBackups) narrow(rq web.Request) error {
 		return (wanted == "" || wanted == project) && (c == nil || c.Rights.Has(access.State, access.Read) ||
 			owner == owners[project] && (c.Rights|c.Projects[project]).Has(rq.Route.Resource, rq.Route.Verb))
 	}
-	r.all = slices.DeleteFunc(r.all, func(b objectbackups.Backup) bool { return !may(b.Project, b.Owner) })
 	if may(project, owners[project]) {
 		r.owner = owners[project]
+		r.namesakes = len(slices.DeleteFunc(r.ofCluster(), func(b objectbackups.Backup) bool { return b.Project != project || b.Owner == r.owner }))
 	}
+	r.all = slices.DeleteFunc(r.all, func(b objectbackups.Backup) bool { return !may(b.Project, b.Owner) })
 	return nil
 }
 
 // ListBackups lists the backups of a deployment's objects.
 func (room *Room) ListBackups(rq web.Request, key string) error {
-	r, leave, err := room.reachBackups(rq.Node.Closing, rq, key)
+	r, leave, err := room.reachBackups(rq.Node.Closing, rq, key, model.LatestBackup)
 	if err != nil {
 		return err
 	}
@@ -120,7 +136,7 @@ func (room *Room) ListBackups(rq web.Request, key string) error {
 }
 
 // choose returns the backup with an id. That may be from any cluster, so that another site can take the objects.
-func (r *reachableBackups) choose(id string) (objectbackups.Backup, error) {
+func (r *reachableBackups) choose(rq web.Request, id string) (objectbackups.Backup, error) {
 	if at := slices.IndexFunc(r.all, func(b objectbackups.Backup) bool { return b.ID == id }); at >= 0 {
 		return r.all[at], nil
 	}
@@ -130,6 +146,12 @@ func (r *reachableBackups) choose(id string) (objectbackups.Backup, error) {
 		return objectbackups.Backup{}, r.unlisted
 	case id != model.LatestBackup || len(own) == 0:
 		return objectbackups.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup %.100q; oprc-pm objects backups %s lists them", id, shell.Quote(r.key))
+	}
+	if others := max(r.namesakes, len(r.ofCluster())-len(own)); others > 0 {
+		rq.Warn(fmt.Sprintf("latest passes over %s that another project, or an earlier one with this name, has made; an admin can name one by its id", model.Counted(others, "backup")))
+	}
+	if warning := objectbackups.PassedOver(own); warning != "" {
+		rq.Warn(warning)
 	}
 	return objectbackups.Latest(own)
 }
@@ -142,12 +164,12 @@ func (room *Room) ExportBackup(rq web.Request, key string) error {
 	}
 	ctx, cancel := untilShutdown(rq)
 	defer cancel(nil)
-	r, leave, err := room.reachBackups(ctx, rq, key)
+	r, leave, err := room.reachBackups(ctx, rq, key, id)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	b, err := r.choose(id)
+	b, err := r.choose(rq, id)
 	if err := cmp.Or(rq.CheckSpelling(), err); err != nil {
 		return err
 	}

@@ -21,6 +21,8 @@ type Destination interface {
 	// Walk returns all files, also those in subdirectories and those with PartialSuffix. Their names are relative
 	// paths.
 	Walk(ctx context.Context) ([]File, error)
+	// Folders returns the names of the subdirectories.
+	Folders(ctx context.Context) ([]string, error)
 	// Remove removes a file.
 	Remove(ctx context.Context, name string) error
 	// Folder returns a subdirectory. It shares the connections, and needs no Close.

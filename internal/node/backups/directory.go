@@ -150,6 +150,19 @@ func (d *directory) Walk(context.Context) (files []File, _ error) {
 	return files, nil
 }
 
+func (d *directory) Folders(context.Context) (names []string, _ error) {
+	entries, err := os.ReadDir(d.path)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil, fmt.Errorf("list folders: %w", err)
+	}
+	for _, entry := range entries {
+		if entry.IsDir() {
+			names = append(names, entry.Name())
+		}
+	}
+	return names, nil
+}
+
 func (d *directory) Remove(_ context.Context, name string) error {
 	return removeIfThere(filepath.Join(d.path, name))
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -75,6 +76,8 @@ type Manager struct {
 	progress progress
 	// verified holds the copies of modules that were read at the destinations. running guards it.
 	verified map[string]verifiedCopy
+	// lastSeen has the newest File that this node has made or listed, by the name of its destination.
+	lastSeen sync.Map
 }
 
 // New creates a manager. It does no I/O.
@@ -171,6 +174,14 @@ func (m *Manager) Run(ctx context.Context) ([]model.StoredBackup, error) {
 	if err := m.configured(); err != nil {
 		return nil, err
 	}
+	for _, d := range m.deps.Destinations {
+		if _, known := m.lastSeen.Load(d.String()); !known {
+			continue
+		}
+		if files, err := d.List(ctx); err == nil { // the backup will tell of a destination that fails
+			m.noticeLoss(ctx, d, files)
+		}
+	}
 	made, err := m.runAt(ctx, m.deps.Destinations, true)
 	if err != nil {
 		return nil, &model.Error{Code: model.CodeUnavailable, Message: err.Error(), Err: err}
@@ -202,6 +213,7 @@ func (m *Manager) runAt(ctx context.Context, destinations []Destination, thoroug
 		}
 		m.deps.Logger.Info("backup was made and read back", "destination", d.String(), "name", file.Name,
 			"index", file.Index, "size", file.Size, "dur", time.Since(started))
+		m.lastSeen.Store(d.String(), file)
 		made = append(made, stored(d, file))
 		if m.deps.Made != nil {
 			m.deps.Made(stored(d, file))

@@ -197,23 +197,48 @@ func (b *bucket) ListAll(ctx context.Context) ([]File, error) { return b.list(ct
 
 func (b *bucket) Walk(ctx context.Context) ([]File, error) { return b.list(ctx, "", true) }
 
+func (b *bucket) Folders(ctx context.Context) (names []string, _ error) {
+	err := b.each(ctx, "", false, func(name string, _ int64) {
+		if folder, is := strings.CutSuffix(name, "/"); is && folder != "" {
+			names = append(names, folder)
+		}
+	})
+	return names, err
+}
+
 // list returns the objects whose names start with begin.
-func (b *bucket) list(ctx context.Context, begin string, recursive bool) ([]File, error) {
+func (b *bucket) list(ctx context.Context, begin string, recursive bool) (files []File, _ error) {
+	err := b.each(ctx, begin, recursive, func(name string, size int64) {
+		if name != "" && !strings.HasSuffix(name, "/") {
+			files = append(files, anyFile(name, size))
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	return files, nil
+}
+
+// each visits the names that start with begin. The name of a folder ends in a slash.
+func (b *bucket) each(ctx context.Context, begin string, recursive bool, visit func(name string, size int64)) error {
 	prefix := b.cfg.Prefix
 	if prefix != "" {
 		prefix += "/"
 	}
-	var files []File
 	for object := range b.client.ListObjectsIter(ctx, b.cfg.Bucket, minio.ListObjectsOptions{Prefix: prefix + begin, Recursive: recursive}) {
 		if object.Err != nil {
-			return nil, fmt.Errorf("list backups: %w", object.Err)
+			return fmt.Errorf("list backups: %w", object.Err)
 		}
-		// A name that ends in a slash is a folder.
-		if name := strings.TrimPrefix(object.Key, prefix); name != "" && !strings.HasSuffix(name, "/") {
-			files = append(files, anyFile(name, object.Size))
-		}
+		visit(strings.TrimPrefix(object.Key, prefix), object.Size)
 	}
-	return files, ctx.Err()
+	return ctx.Err()
+}
+
+// IsArchived reports whether a read has failed because the file is in an archive, such as Glacier. It will fail
+// until a person has restored the file.
+func IsArchived(err error) bool {
+	refusal, is := errors.AsType[minio.ErrorResponse](err)
+	return is && refusal.Code == "InvalidObjectState"
 }
 
 func (b *bucket) Remove(ctx context.Context, name string) error {

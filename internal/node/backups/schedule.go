@@ -16,6 +16,7 @@ import (
 const (
 	ReasonFailed    = model.EventBackupFailed
 	ReasonRecovered = model.EventBackupRecovered
+	ReasonVanished  = "BackupVanished"
 	ReasonRestored  = "InitialRestore"
 	ReasonNoBackup  = "NothingToRestore"
 )
@@ -116,6 +117,7 @@ func (m *Manager) due(ctx context.Context, interval time.Duration) (due []Destin
 			err, known = errors.Join(err, fmt.Errorf("%s: %w", d, listed)), false
 			continue
 		}
+		m.noticeLoss(ctx, d, files)
 		var newest File
 		for _, f := range files {
 			if f.ClusterID == id && !f.CreatedAt.After(now.Add(clockSkew)) && (newest.Name == "" || newer(f, newest) < 0) {
@@ -127,7 +129,9 @@ func (m *Manager) due(ctx context.Context, interval time.Duration) (due []Destin
 		}
 		if newest.Name == "" {
 			known = false
-		} else if newest.CreatedAt.Before(oldest) {
+			continue
+		}
+		if m.lastSeen.Store(d.String(), newest); newest.CreatedAt.Before(oldest) {
 			oldest = newest.CreatedAt
 		}
 	}

@@ -273,5 +273,10 @@ func TestOnlyWalkFindsTheBackupsOfObjects(t *testing.T) {
 		if got, err := d.Folder("objects/cart").Walk(t.Context()); err != nil || !slices.Equal(got, []File{{Name: "default/edge/" + name, Size: 1}}) {
 			t.Errorf("got %v, %v, want the file of cart", got, err)
 		}
+		for folder, want := range map[string][]string{"objects": {"cart", "cart2"}, "objects/cart/default/edge": nil, "none": nil} {
+			if got, err := d.Folder(folder).Folders(t.Context()); err != nil || !slices.Equal(got, want) {
+				t.Errorf("%s has the folders %q, %v, want %q", folder, got, err, want)
+			}
+		}
 	})
 }

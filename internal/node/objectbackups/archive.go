@@ -2,10 +2,6 @@ package objectbackups
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"errors"
-	"io"
 	"log/slog"
 	"slices"
 	"strings"
@@ -41,15 +37,15 @@ func (a *Archive) Configured() error {
 	return nil
 }
 
-// List returns the backups of all deployments that have had a key, the newest first. If a destination fails, it
-// returns those at the others with the error.
-func (a *Archive) List(ctx context.Context, key string) (all []Backup, failed error) {
-	if key == "" || key == "." || key == ".." || strings.Contains(key, "/") {
-		return nil, nil // no deployment has such a key, and it would lead to another folder
+// List returns the backups of all deployments that have had a key, the newest first. With a cluster, it reads only
+// the folders that hold that cluster's objects. If a destination fails, it returns those at the others with the error.
+func (a *Archive) List(ctx context.Context, key, cluster string) (all []Backup, failed error) {
+	if !isFolderName(key) || cluster != "" && !isFolderName(cluster) {
+		return nil, nil
 	}
 	known := map[string]int{}
 	for _, d := range a.Destinations {
-		found, _, err := d.scan(ctx, key)
+		found, err := d.scanCluster(ctx, key, cluster)
 		if err != nil {
 			failed = d.failure(err)
 		}
@@ -58,6 +54,7 @@ func (a *Archive) List(ctx context.Context, key string) (all []Backup, failed er
 			if i, twice := known[b.folder+b.ID]; twice {
 				first := &all[i]
 				first.destinations, first.Files, first.Pinned = append(first.destinations, d), append(first.Files, b.Files...), first.Pinned || b.Pinned
+				first.Damaged, first.marked = first.Damaged && b.Damaged, first.marked || b.marked
 			} else {
 				known[b.folder+b.ID], all = len(all), append(all, b)
 			}
@@ -89,25 +86,15 @@ func Latest(list []Backup) (Backup, error) {
 	return newest, nil
 }
 
-// Check reads a whole backup, and returns a function that writes its export from an intact copy. So a damaged
-// backup is refused before its first object, and a restore needs no room on the node's disk.
-func (a *Archive) Check(ctx context.Context, b Backup) (export func(io.Writer) error, err error) {
-	for _, d := range b.destinations {
-		folder, sum := d.in(b.folder), make([]byte, hex.EncodedLen(sha256.Size))
-		err = read(ctx, folder, b.receiptName(), func(r io.Reader) error {
-			_, err := io.ReadFull(r, sum)
-			return err
-		})
-		if err == nil {
-			err = verify(ctx, folder, b.dataName(), string(sum))
-		}
-		if err == nil {
-			return func(w io.Writer) error { return unpack(ctx, folder, b.dataName(), w) }, nil
-		}
-		a.Logger.Warn("cannot read a backup of objects", "destination", folder.String(), "id", b.ID, "err", err)
-		if err = d.failure(err); errors.Is(err, errDiffers) {
-			err = model.Errorf(model.CodeConflict, "backup %s is damaged: its file at %s does not match its checksum; choose another backup", b.ID, d.Setting)
-		}
+// PassedOver returns a warning if the list has a backup that looks newer than the one that Latest returns, or "".
+func PassedOver(list []Backup) string {
+	if oldest := list[len(list)-1]; oldest.ahead && !list[0].ahead {
+		return "backup " + oldest.ID + " is dated in the future, so it does not count as the latest"
 	}
-	return nil, err
+	return ""
+}
+
+// isFolderName reports whether a name can't lead to another folder. The names of all deployments and clusters are such.
+func isFolderName(name string) bool {
+	return name != "" && name != "." && name != ".." && !strings.Contains(name, "/")
 }

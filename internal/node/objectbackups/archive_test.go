@@ -107,7 +107,7 @@ func TestTheLayoutOfFiles(t *testing.T) {
 			w.Errorf("got %+v, want %+v", got, want)
 		}
 		for _, key := range []string{"", ".", "..", "/", "x/../till", "til"} {
-			if got, _ := w.List(w.Context(), key); len(got) > 0 {
+			if got, _ := w.List(w.Context(), key, ""); len(got) > 0 {
 				w.Errorf("the key %q has %v", key, got)
 			}
 		}
@@ -144,7 +144,7 @@ func TestLatestRefusesAFallFromMemoryToAVolume(t *testing.T) {
 			_, err := w.request(site)
 			w.must(err)
 		}
-		all, _ := w.List(w.Context(), "till")
+		all, _ := w.List(w.Context(), "till", "")
 		if _, err := Latest(all); model.CodeOf(err) != model.CodeConflict {
 			w.Errorf("got %v, want a refusal", err)
 		}

@@ -21,6 +21,7 @@ import (
 //	ID.jsonl.gz                    the export, compressed
 //	ID.KIND-OBJECTS-LIFE.sha256    the receipt: a checksum as sha256sum writes it
 //	ID.pinned                      exists if retention must keep the backup
+//	ID.damaged                     exists if a read has found that the export differs from its checksum
 //
 // The receipt is written last, and a backup without one does not exist. Its name has all that a list shows, so
 // a list reads no file. LIFE tells deployments with the same key apart. Every later release must read this layout.
@@ -28,9 +29,10 @@ import (
 const (
 	rootFolder = "objects"
 	// sharedFolder stands for CLUSTER if the clusters share their objects. No cluster can have this name.
-	sharedFolder = "@all"
-	pinSuffix    = ".pinned"
-	idTime       = "20060102T150405Z"
+	sharedFolder  = "@all"
+	pinSuffix     = ".pinned"
+	damagedSuffix = ".damaged"
+	idTime        = "20060102T150405Z"
 
 	kindScheduled, kindRequested = "scheduled", "requested"
 )
@@ -55,6 +57,8 @@ type Backup struct {
 	Owner string
 	// life is lifeOf its deployment.
 	life string
+	// marked means that it has a file with damagedSuffix. ahead means that a clock was ahead when it was made.
+	marked, ahead bool
 	// folder is below rootFolder, at each of the destinations.
 	folder       string
 	destinations []Destination
@@ -83,8 +87,29 @@ func (d Destination) in(folder string) backups.Destination {
 	return d.Folder(path.Join(rootFolder, folder))
 }
 
+// scanCluster returns the backups of a key that hold the objects of a cluster, or all if cluster is "".
+func (d Destination) scanCluster(ctx context.Context, key, cluster string) (all []Backup, _ error) {
+	if cluster == "" {
+		all, _, err := d.scan(ctx, key)
+		return all, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	owners, err := d.in(key).Folders(ctx)
+	for _, owner := range owners {
+		for _, folder := range []string{cluster, sharedFolder} {
+			found, _, err := d.scan(ctx, path.Join(key, owner, folder))
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, found...)
+		}
+	}
+	return all, err
+}
+
 // scan returns the backups in a folder and below it, the oldest first. leftovers are the files that an
-// interrupted backup or removal has left there more than a day ago.
+// interrupted backup or removal has left there more than a day ago, unless they are pinned.
 func (d Destination) scan(ctx context.Context, folder string) (found []Backup, leftovers []string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
@@ -111,14 +136,16 @@ func (d Destination) scan(ctx context.Context, folder string) (found []Backup, l
 			if g.CreatedAt, err = time.Parse(idTime, m[5]); err != nil {
 				continue
 			}
-			groups[dir+id] = g
+			g.ahead, groups[dir+id] = time.Until(g.CreatedAt) > clockSkew, g
 		}
 		switch receipt := receiptPattern.FindStringSubmatch(suffix); {
 		case receipt != nil:
-			g.Requested, g.life = receipt[1] == kindRequested, receipt[3]
+			g.Requested, g.life, g.Damaged = receipt[1] == kindRequested, receipt[3], g.Damaged || f.Size == 0
 			g.Objects, _ = strconv.Atoi(receipt[2]) // the pattern admits only numbers
 		case suffix == backups.ExportSuffix:
-			g.hasData, g.Size = true, f.Size
+			g.hasData, g.Size, g.Damaged = true, f.Size, g.Damaged || f.Size == 0
+		case suffix == damagedSuffix:
+			g.Damaged, g.marked = true, true
 		case suffix == pinSuffix:
 			g.Pinned = true
 		case !strings.HasSuffix(suffix, backups.PartialSuffix):
@@ -129,7 +156,7 @@ func (d Destination) scan(ctx context.Context, folder string) (found []Backup, l
 	for _, g := range groups {
 		if g.hasData && g.life != "" {
 			found = append(found, g.Backup)
-		} else if time.Since(g.CreatedAt) > 24*time.Hour {
+		} else if !g.Pinned && time.Since(g.CreatedAt) > 24*time.Hour {
 			leftovers = append(leftovers, g.names...)
 		}
 	}
@@ -137,7 +164,17 @@ func (d Destination) scan(ctx context.Context, folder string) (found []Backup, l
 	return found, leftovers, nil
 }
 
-func oldestFirst(a, b Backup) int { return strings.Compare(a.ID, b.ID) }
+// oldestFirst is the order of status, lists, retention and restores. The true age of a backup that is dated in the
+// future is unknown, so it counts as older than all others.
+func oldestFirst(a, b Backup) int {
+	switch {
+	case a.ahead == b.ahead:
+		return strings.Compare(a.ID, b.ID)
+	case a.ahead:
+		return -1
+	}
+	return 1
+}
 
 // failure describes an error for the users of a deployment. It names only the innermost cause, because the others
 // have paths and addresses. Err has them all.

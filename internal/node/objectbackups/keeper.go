@@ -31,7 +31,7 @@ type keeper struct {
 	key   string
 	began time.Time
 	stop  context.CancelFunc
-	// changed announces a change of the deployment, and requested a backup that a user has made.
+	// changed announces a change of the deployment, and requested a backup that a user has made or found damaged.
 	changed, requested chan struct{}
 	// results gets one result from each of the running attempts.
 	results chan result
@@ -46,6 +46,8 @@ type keeper struct {
 	unlisted error
 	// quietUntil holds back a report that differs only in its figures.
 	quietUntil time.Time
+	// warnedAt is the time of the last event about a backup that is gone.
+	warnedAt time.Time
 	// report is written under Scheduler.mu.
 	report report
 }
@@ -88,12 +90,12 @@ func (k *keeper) run(ctx context.Context) {
 		case <-k.requested:
 			listAt = time.Time{}
 		case r := <-k.results:
-			k.finish(r)
+			k.finish(ctx, r)
 		case l := <-listings:
 			if lists = false; l.err != nil {
 				listAt = time.Now().Add(time.Minute)
 			}
-			k.learn(l)
+			k.learn(ctx, l)
 		}
 		if ctx.Err() != nil {
 			return
@@ -161,12 +163,15 @@ func (k *keeper) list(ctx context.Context) listing {
 	return l
 }
 
-func (k *keeper) learn(l listing) {
+func (k *keeper) learn(ctx context.Context, l listing) {
 	s := k.subject.Load()
+	if !k.listed {
+		k.compareWithRecord(ctx, l)
+	}
 	k.listed, k.unlisted, k.quietUntil = true, l.err, time.Time{}
 	for i, byFolder := range l.found {
 		for _, one := range k.series {
-			one.shelve(i, shelfOf(s, l.began, byFolder[s.folderOf(one.cluster)]))
+			k.shelve(ctx, one, i, shelfOf(s, l.began, byFolder[s.folderOf(one.cluster)]))
 		}
 	}
 }
@@ -229,12 +234,12 @@ func (k *keeper) attempt(ctx context.Context, cluster string) (shelves map[int]s
 	return shelves, cmp.Or(err, failed)
 }
 
-func (k *keeper) finish(r result) {
+func (k *keeper) finish(ctx context.Context, r result) {
 	one, pause := r.series, lookEvery
 	k.running--
 	one.running = false
 	for i, listed := range r.shelves {
-		one.shelve(i, listed)
+		k.shelve(ctx, one, i, listed)
 	}
 	switch {
 	case r.err == nil:

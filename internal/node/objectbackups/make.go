@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,7 +31,7 @@ func (a *Archive) Request(ctx context.Context, s *Subject, cluster string, expor
 	b, warning, err := a.backUp(ctx, s, cluster, true, a.Destinations, export)
 	if len(b.destinations) > 0 {
 		// The leader learns of the backup by this event.
-		a.tell(ctx, s, cluster, model.EventNormal, model.ReasonObjectsBackedUp, fmt.Sprintf("backup %s with %s was made on request", b.ID, model.Counted(b.Objects, "object")))
+		a.tell(ctx, s.Key, cluster, model.EventNormal, model.ReasonObjectsBackedUp, fmt.Sprintf("backup %s with %s was made on request", b.ID, model.Counted(b.Objects, "object")))
 		if err != nil {
 			err = model.Errorf(model.CodeUnavailable, "backup %s is only at %s; %s", b.ID, b.destinations[0].Setting, messageOf(err))
 		}
@@ -63,13 +64,13 @@ func (a *Archive) backUp(ctx context.Context, s *Subject, cluster string, reques
 		} else {
 			b.destinations = append(b.destinations, d)
 		}
-		if err := d.prune(ctx, b, s.Backup.Kept()); err != nil {
+		if err := a.prune(ctx, d, b, s.Backup); err != nil {
 			// Some stores allow no deletes, and expire files by their own rules.
 			a.Logger.Warn("old backups of objects were not removed", "destination", d.in(b.folder).String(), "err", err)
 		}
 	}
 	if warning != "" {
-		a.tell(ctx, s, cluster, model.EventWarning, model.ReasonObjectBackupPinned, warning)
+		a.tell(ctx, s.Key, cluster, model.EventWarning, model.ReasonObjectBackupPinned, warning)
 	}
 	return b, warning, failed
 }
@@ -114,7 +115,7 @@ func (a *Archive) store(ctx context.Context, d Destination, b Backup, file io.Re
 	if err == nil {
 		earlier, _, err = d.scan(ctx, b.folder)
 	}
-	for _, old := range toPin(earlier, b.Objects) {
+	for _, old := range toPin(slices.DeleteFunc(earlier, func(old Backup) bool { return old.Damaged }), b.Objects) {
 		if err = note(old.ID+pinSuffix, "Retention keeps this backup until you remove this file.\n"); err != nil {
 			break
 		}
@@ -132,11 +133,11 @@ func (a *Archive) store(ctx context.Context, d Destination, b Backup, file io.Re
 }
 
 // tell records an event about a deployment.
-func (a *Archive) tell(ctx context.Context, s *Subject, cluster string, kind model.EventType, reason, message string) {
+func (a *Archive) tell(ctx context.Context, key, cluster string, kind model.EventType, reason, message string) {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	event := model.Event{At: time.Now().UTC(), Type: kind, Kind: model.EventAboutDeployment, Name: s.Key, Cluster: cluster, Reason: reason, Message: message}
+	event := model.Event{At: time.Now().UTC(), Type: kind, Kind: model.EventAboutDeployment, Name: key, Cluster: cluster, Reason: reason, Message: message}
 	if _, err := a.Store.Apply(ctx, storage.Request{Command: storage.RecordEvents{Events: []model.Event{event}}}); err != nil {
-		a.Logger.Warn("event was not recorded", "deployment", s.Key, "reason", reason, "err", err)
+		a.Logger.Warn("event was not recorded", "deployment", key, "reason", reason, "err", err)
 	}
 }

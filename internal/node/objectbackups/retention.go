@@ -44,27 +44,36 @@ func pinWarning(b Backup, pinned []Backup) string {
 		b.ID, ofCluster(b.Cluster), model.Counted(b.Objects, "object"), strings.Join(names, " and "))
 }
 
-// prune keeps that many of the listed backups up to newest, and removes the older ones. It counts only those of the
-// same kind and deployment.
-func (d Destination) prune(ctx context.Context, newest Backup, keep int) error {
+// prune keeps as many intact backups up to newest as a policy says, and removes the older ones. It counts only those
+// of the same kind and deployment. Without a policy, it removes nothing.
+func (a *Archive) prune(ctx context.Context, d Destination, newest Backup, policy *model.BackupPolicy) error {
+	if policy == nil {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, stallTimeout)
 	defer cancel()
 	found, names, err := d.scan(ctx, newest.folder)
 	if err != nil {
 		return err
 	}
+	keep := policy.Kept()
 	for _, b := range slices.Backward(found) {
-		if b.Pinned || b.ID > newest.ID || b.Requested != newest.Requested || b.life != newest.life {
-			continue
-		}
-		if keep--; keep < 0 {
+		switch {
+		case b.Pinned || b.ID > newest.ID || b.Requested != newest.Requested || b.life != newest.life:
+		case keep == 0 && b.marked:
+			names = append(names, b.dataName(), b.receiptName(), b.ID+damagedSuffix)
+		case keep == 0:
 			names = append(names, b.dataName(), b.receiptName())
+		case !b.Damaged:
+			keep--
 		}
 	}
+	folder := d.in(newest.folder)
 	for _, name := range names {
-		if err := d.in(newest.folder).Remove(ctx, name); err != nil {
+		if err := folder.Remove(ctx, name); err != nil {
 			return err
 		}
+		a.Logger.Info("a file of an old backup of objects was removed", "destination", folder.String(), "name", name)
 	}
 	return nil
 }

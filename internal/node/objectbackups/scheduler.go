@@ -89,8 +89,12 @@ func (s *Scheduler) Lead(ctx context.Context) {
 	clear(s.keepers)
 }
 
-// requestedMark is in the stored event of Archive.Request.
-var requestedMark = []byte(`"reason":"` + model.ReasonObjectsBackedUp + `"`)
+// These are in the stored events of Archive.Request and Archive.Check.
+var requestedMark, damagedMark = []byte(`"reason":"` + model.ReasonObjectsBackedUp + `"`), []byte(`"reason":"` + model.ReasonObjectBackupDamaged + `"`)
+
+func changesFiles(event []byte) bool {
+	return bytes.Contains(event, requestedMark) || bytes.Contains(event, damagedMark)
+}
 
 // follow starts, wakes and stops the keepers as the deployments change. It decodes no deployment.
 func (s *Scheduler) follow(ctx context.Context, keepers *sync.WaitGroup) error {
@@ -123,7 +127,7 @@ func (s *Scheduler) follow(ctx context.Context, keepers *sync.WaitGroup) error {
 			var event model.Event
 			if c.Kind == storage.KindDeployment {
 				wanted[c.Key] = storage.AsksForBackups(c.Document)
-			} else if bytes.Contains(c.Document, requestedMark) && json.Unmarshal(c.Document, &event) == nil && s.keepers[event.Name] != nil {
+			} else if changesFiles(c.Document) && json.Unmarshal(c.Document, &event) == nil && s.keepers[event.Name] != nil {
 				wait.Wake(s.keepers[event.Name].requested)
 			}
 		}

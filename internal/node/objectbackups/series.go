@@ -39,11 +39,13 @@ type shelf struct {
 	notBefore time.Time
 	// pinned is the id of the newest pinned backup, or "".
 	pinned string
+	// found is the listing. It is dropped when the keeper has compared it with the previous shelf.
+	found []Backup
 }
 
 // shelfOf sums up backups that are sorted from old to new.
 func shelfOf(s *Subject, listed time.Time, found []Backup) shelf {
-	sum := shelf{listed: listed}
+	sum := shelf{listed: listed, found: found}
 	for _, b := range found {
 		if b.Pinned {
 			sum.pinned = b.ID
@@ -52,8 +54,10 @@ func shelfOf(s *Subject, listed time.Time, found []Backup) shelf {
 		case b.life != lifeOf(&s.Deployment):
 			// The deployment was applied again, perhaps for a restore. Until then, "latest" should not be empty.
 			sum.notBefore = s.CreatedAt.Add(model.MinBackupInterval)
-		case time.Until(b.CreatedAt) > clockSkew:
-			// A clock was ahead. No backup would be due until that time has come.
+		case b.ahead:
+			// No backup would be due until that time has come.
+		case b.Damaged:
+			sum.scheduled = time.Time{} // a new one is due, unless a later one is there
 		case b.Requested:
 			sum.newest = b.ObjectBackup
 		default:
@@ -61,13 +65,6 @@ func shelfOf(s *Subject, listed time.Time, found []Backup) shelf {
 		}
 	}
 	return sum
-}
-
-// shelve replaces a shelf, unless a later listing has done so.
-func (one *series) shelve(destination int, f shelf) {
-	if !f.listed.Before(one.shelves[destination].listed) {
-		one.shelves[destination] = f
-	}
 }
 
 func (s *Subject) interval() time.Duration { return s.Backup.Interval.Value() }

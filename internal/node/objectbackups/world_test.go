@@ -200,7 +200,7 @@ func (w *world) request(site string) (model.ObjectBackup, error) {
 }
 
 func (w *world) list(site string) []Backup {
-	all, _ := w.List(w.Context(), "till") // a test may have stopped one destination
+	all, _ := w.List(w.Context(), "till", "") // a test may have stopped one destination
 	return slices.DeleteFunc(all, func(b Backup) bool { return b.Cluster != site })
 }
 

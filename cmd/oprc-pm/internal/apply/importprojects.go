@@ -61,7 +61,7 @@ func (d *describedProjects) begin(ctx context.Context, wanted model.DescribedPro
 		status = "updated"
 	}
 	if wider := widerLimits(before, limitsOf(wanted.Limits)); !there || wider != before {
-		if err := d.put(ctx, wanted.Name, wider); err != nil {
+		if err := d.put(ctx, wanted, wider); err != nil {
 			return err
 		}
 	}
@@ -88,16 +88,20 @@ func (d *describedProjects) bound(ctx context.Context) error {
 		if d.limits[wanted.Name] == limits {
 			continue
 		}
-		if err := d.put(ctx, wanted.Name, limits); err != nil {
+		if err := d.put(ctx, wanted, limits); err != nil {
 			return fmt.Errorf("import project/%s: %w", wanted.Name, err)
 		}
 	}
 	return nil
 }
 
-func (d *describedProjects) put(ctx context.Context, name string, limits model.ProjectLimits) error {
-	d.limits[name] = limits
-	return d.p.Ask(ctx, http.MethodPut, client.Resource("projects", name), map[string]any{"limits": limits}, nil)
+func (d *describedProjects) put(ctx context.Context, project model.DescribedProject, limits model.ProjectLimits) error {
+	d.limits[project.Name] = limits
+	body := map[string]any{"limits": limits}
+	if project.CreatedAt != nil {
+		body["created_at"] = project.CreatedAt
+	}
+	return d.p.Ask(ctx, http.MethodPut, client.Resource("projects", project.Name), body, nil)
 }
 
 func limitsOf(limits *model.ProjectLimits) model.ProjectLimits {

@@ -22,15 +22,17 @@ import (
 )
 
 const backupsHelp = `List the backups of a deployment's objects, the newest first, also after the deployment
-was deleted. Each listed backup is whole, and was read back. With more than ten clusters,
-the table has only the newest and the pinned ones of each; --cluster shows the rest.
+was deleted. Each listed backup was read back when it was made; one that has been found
+damaged since is marked. With more than ten clusters, the table has only the newest and
+the pinned ones of each; --cluster shows the rest.
 
 To have backups made, give the deployment this field:
 
   backup: {interval: 24h, keep: 7}
 
 The nodes need a destination (backup.s3 or backup.directory). Backups made with --now
-rotate among themselves. If a backup has under half of the objects of an earlier one,
+rotate among themselves, and only if the deployment has that field.
+If a backup has under half of the objects of an earlier one,
 the earlier one is pinned: it stays until an admin removes the pin.
 
 A backup is no snapshot while writers run: each object is read at another time.`
@@ -150,6 +152,9 @@ func backupColumns(all []model.ObjectBackup) []show.Column[model.ObjectBackup] {
 			}
 			if b.Pinned {
 				kind += ", pinned"
+			}
+			if b.Damaged {
+				kind += ", DAMAGED"
 			}
 			return kind
 		}},

@@ -1,0 +1,64 @@
+package objectbackups
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Check reads a whole backup, and returns a function that writes its export from an intact copy. So a damaged
+// backup is refused before its first object, and a restore needs no room on the node's disk. It marks each copy
+// that it finds damaged.
+func (a *Archive) Check(ctx context.Context, b Backup) (export func(io.Writer) error, err error) {
+	for _, d := range b.destinations {
+		folder := d.in(b.folder)
+		if err = checkCopy(ctx, folder, b); err == nil {
+			if b.marked { // a person has mended it
+				_ = folder.Remove(ctx, b.ID+damagedSuffix) // the next check tries again
+			}
+			return func(w io.Writer) error { return unpack(ctx, folder, b.dataName(), w) }, nil
+		}
+		a.Logger.Warn("cannot read a backup of objects", "destination", folder.String(), "id", b.ID, "err", err)
+		switch {
+		case errors.Is(err, errDiffers):
+			err = model.Errorf(model.CodeConflict, "backup %s is damaged: its file at %s does not match its checksum; choose another backup", b.ID, d.Setting)
+			a.markDamaged(ctx, d, b)
+		case backups.IsArchived(err):
+			err = model.Errorf(model.CodeConflict, "backup %s is in an archive of %s, such as Glacier; an operator must restore its files there first", b.ID, d.Setting)
+		default:
+			err = d.failure(err)
+		}
+	}
+	return nil, err
+}
+
+// checkCopy returns errDiffers if the export or its receipt is damaged.
+func checkCopy(ctx context.Context, folder backups.Destination, b Backup) error {
+	var sum []byte
+	err := read(ctx, folder, b.receiptName(), func(r io.Reader) (err error) {
+		sum, err = io.ReadAll(io.LimitReader(r, int64(hex.EncodedLen(sha256.Size))))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return verify(ctx, folder, b.dataName(), string(sum))
+}
+
+// markDamaged marks one copy of a backup. Its event also makes the leader list the backups again.
+func (a *Archive) markDamaged(ctx context.Context, d Destination, b Backup) {
+	const text = "This backup did not match its checksum. The mark goes when an export or import finds it intact.\n"
+	if err := a.put(ctx, d, b.folder, b.ID+damagedSuffix, int64(len(text)), strings.NewReader(text)); err != nil {
+		a.Logger.Warn("cannot mark a damaged backup of objects", "destination", d.in(b.folder).String(), "id", b.ID, "err", err)
+	}
+	if key, _, _ := strings.Cut(b.folder, "/"); !b.marked {
+		a.tell(ctx, key, b.Cluster, model.EventWarning, model.ReasonObjectBackupDamaged, fmt.Sprintf("backup %s%s is damaged at %s", b.ID, ofCluster(b.Cluster), d.Setting))
+	}
+}

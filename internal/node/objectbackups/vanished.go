@@ -1,0 +1,65 @@
+package objectbackups
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// If a share is unmounted, the next backup goes to the disk below it, and succeeds. Only the absence of the last
+// one shows that.
+
+// shelve replaces a shelf of a series, unless a later listing has done so.
+func (k *keeper) shelve(ctx context.Context, one *series, destination int, f shelf) {
+	before := one.shelves[destination]
+	if f.listed.Before(before.listed) {
+		return
+	}
+	if last := before.newest; last.ID != "" && hasVanished(last, f.found, k.subject.Load().Backup.Kept()) {
+		k.warnOfLoss(ctx, one.cluster, fmt.Sprintf("the last backup%s, %s, is gone from %s", ofCluster(one.cluster), last.ID, k.deps.Archive.Destinations[destination].Setting))
+	}
+	f.found = nil
+	one.shelves[destination] = f
+}
+
+// hasVanished reports whether a backup is missing or empty, although retention has not removed it.
+func hasVanished(last model.ObjectBackup, found []Backup, keep int) bool {
+	for _, b := range found {
+		if b.ID == last.ID {
+			return b.Damaged && !b.marked // a mark has an event of its own
+		}
+		if b.ID > last.ID && b.Requested == last.Requested {
+			keep--
+		}
+	}
+	return keep > 0
+}
+
+// compareWithRecord warns if a leader's first listing lacks what an earlier leader has recorded.
+func (k *keeper) compareWithRecord(ctx context.Context, l listing) {
+	at := k.subject.Load().BackupStatus.At
+	if at.IsZero() || l.err != nil || len(l.found) == 0 {
+		return
+	}
+	for _, byFolder := range l.found {
+		for _, found := range byFolder {
+			if slices.ContainsFunc(found, func(b Backup) bool { return !b.CreatedAt.Before(at) }) {
+				return
+			}
+		}
+	}
+	k.warnOfLoss(ctx, "", "the last backup, of "+at.UTC().Format(time.RFC3339)+", is gone")
+}
+
+// warnOfLoss records one event, although a lost directory takes the backups of all sites with it.
+func (k *keeper) warnOfLoss(ctx context.Context, cluster, what string) {
+	if time.Since(k.warnedAt) < listEvery {
+		return
+	}
+	k.warnedAt = time.Now()
+	k.deps.Archive.Logger.Warn("a backup of objects is gone", "deployment", k.key, "what", what)
+	k.deps.Archive.tell(ctx, k.key, cluster, model.EventWarning, model.ReasonObjectBackupVanished, what+"; was a share unmounted, or were files removed?")
+}
