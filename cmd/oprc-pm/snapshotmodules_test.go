@@ -42,7 +42,11 @@ func TestBackupsHoldModules(t *testing.T) {
 	contains(t, piped.err, "names 2 modules and holds none")
 	name := strings.Fields(strings.Split(oprc(t, old, "", "cluster", "snapshot", "run").want(t, cli.ExitOK).out, "\n")[1])[0]
 
-	for _, file := range []string{saved, filepath.Join(scheduled, name)} {
+	link := filepath.Join(t.TempDir(), "latest")
+	if err := os.Symlink(saved, link); err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range []string{saved, link, filepath.Join(scheduled, name)} {
 		server := startServer(t, "memory")
 		r := oprc(t, server, "", "cluster", "snapshot", "restore", file).want(t, cli.ExitOK)
 		contains(t, r.err, foreign+" is not restored")

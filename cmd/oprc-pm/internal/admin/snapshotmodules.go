@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -17,8 +18,17 @@ import (
 )
 
 // moduleFoldersOf returns the folders that may hold the modules of a backup file. save writes the
-// first.
+// first. If the file is a link, those beside its target come first; release 0.9 saved beside the link.
 func moduleFoldersOf(file string) []string {
+	if info, err := os.Lstat(file); err == nil && info.Mode()&os.ModeSymlink != 0 {
+		if target, err := filepath.EvalSymlinks(file); err == nil {
+			return append(foldersBeside(target), foldersBeside(file)...)
+		}
+	}
+	return foldersBeside(file)
+}
+
+func foldersBeside(file string) []string {
 	folders := backups.ModuleFolders(filepath.Base(file))
 	for i := range folders {
 		folders[i] = namedfile.Beside(file, folders[i])
