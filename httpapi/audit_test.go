@@ -3,9 +3,11 @@ package httpapi_test
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -143,5 +145,26 @@ func TestAuditRefuses(t *testing.T) {
 	got := records()
 	if len(got) < 3 || got[1].Event != audit.Intent || got[1].Name != "shop" || got[2].Event != audit.Change {
 		t.Errorf("the first change was not noted before it was made: %+v", got)
+	}
+}
+
+func TestTheAuditOfAnApplyNamesEachDocument(t *testing.T) {
+	t.Parallel()
+	l, records := openAudit(t, func(*audit.Config) {})
+	a := start(t, options{deps: func(d *httpapi.Deps) { d.Audit = l }})
+	manifest, want := "clusters: [{name: east, base_url: 'http://127.0.0.1:1'}]\n", []string{"cluster/east"}
+	for i := range audit.MaxDocuments + 1 {
+		manifest += fmt.Sprintf("---\n{name: p%02[1]d, classes: [{key: C}], deployments: [{key: d%02[1]d, class_key: C}]}\n", i)
+		want = append(want, fmt.Sprintf("package/p%02d", i), fmt.Sprintf("deployment/d%02d", i))
+	}
+	a.must(a.do(call{"POST", "/api/v1/apply", manifest, []string{"Content-Type: application/yaml"}}), 200)
+	a.stop()
+	var got []string
+	for _, r := range records() {
+		got = append(got, r.Documents...)
+	}
+	slices.Sort(got)
+	if slices.Sort(want); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/valyala/fasthttp"
@@ -55,7 +56,14 @@ func Audit(rq web.Request, r *web.ServedRoute) {
 		// For a read, the index shows how recent the response is.
 		record.Index, _ = strconv.ParseUint(string(rq.Ctx.Response.Header.PeekBytes(web.HeaderIndex)), 10, 64)
 	}
-	rq.Node.Audit.Note(record)
+	stored, _ := rq.Ctx.UserValue(web.AuditedDocuments{}).([]string)
+	if len(stored) < 2 {
+		rq.Node.Audit.Note(record)
+		return
+	}
+	for record.Documents = range slices.Chunk(stored, audit.MaxDocuments) {
+		rq.Node.Audit.Note(record)
+	}
 }
 
 // ListAuditHashes returns the hashes that the control plane stores of the nodes' audit

@@ -44,6 +44,35 @@ func (rq Request) IsAbout(name string) {
 	}
 }
 
+// AuditedDocuments is the key under which a request keeps the values for audit.Record.Documents.
+type AuditedDocuments struct{}
+
+// noteStored remembers the documents that a command has stored, or may have.
+func (rq Request) noteStored(command storage.Command) {
+	if rq.Node.Audit != nil {
+		stored, _ := rq.Ctx.UserValue(AuditedDocuments{}).([]string)
+		rq.Ctx.SetUserValue(AuditedDocuments{}, appendStored(stored, command))
+	}
+}
+
+func appendStored(stored []string, command storage.Command) []string {
+	switch c := command.(type) {
+	case storage.PutPackage:
+		return append(stored, "package/"+c.Name)
+	case storage.PutDeployment, storage.TakeOver:
+		return append(stored, "deployment/"+NameOf(c))
+	case storage.PutCluster:
+		return append(stored, "cluster/"+c.Name)
+	case storage.UpdateRuntimeState:
+		return append(stored, "runtime-state/"+c.Key)
+	case storage.Together:
+		for _, part := range c.Commands {
+			stored = appendStored(stored, part)
+		}
+	}
+	return stored
+}
+
 // AuditedObjects is the key under which a request keeps how many objects it has sent or written.
 type AuditedObjects struct{}
 

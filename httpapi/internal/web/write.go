@@ -105,8 +105,12 @@ func (rq Request) Apply(cmd storage.Command, id string) (storage.Result, error) 
 		if _, ok := errors.AsType[*model.Error](err); !ok && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)) {
 			err = &model.Error{Code: model.CodeUnknownOutcome, Message: "the write was not confirmed in time; it may still happen", Err: err}
 		}
+		if model.CodeOf(err) == model.CodeUnknownOutcome {
+			rq.noteStored(cmd)
+		}
 		return res, err
 	}
+	rq.noteStored(cmd)
 	rq.countWrite(res)
 	return res, nil
 }

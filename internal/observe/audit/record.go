@@ -53,6 +53,9 @@ type Record struct {
 	// Route is the operation's name in the API description, and Name is the object's name.
 	Route string `json:"route,omitempty"`
 	Name  string `json:"name,omitempty"`
+	// Documents has KIND/NAME of each one that the request has stored, if there are several. A request with more
+	// than MaxDocuments has several records.
+	Documents []string `json:"documents,omitempty"`
 	// Status is the response status, and Index is the change's index in the control plane's log.
 	Status int    `json:"status,omitempty"`
 	Index  uint64 `json:"index,omitempty"`
@@ -75,6 +78,9 @@ const hashMember = `,"hash":"`
 
 // maxLineBytes exceeds the size of any record, because names and ids have limited lengths.
 const maxLineBytes = 64 << 10
+
+// MaxDocuments limits Record.Documents, so that a line stays within maxLineBytes.
+const MaxDocuments = 32
 
 // appendLine appends the line for a record that follows previous, and returns the new head.
 func appendLine(dst []byte, r Record, previous Head) ([]byte, Head, error) {
