@@ -26,6 +26,8 @@ type shardMap struct {
 	// cluster is the caller's choice, or "".
 	cluster string
 	toWrite bool
+	// resumes means that the request is a transfer that outlasts the end of a site's tunnel.
+	resumes bool
 	// units are those that may hold shards, one in each cluster.
 	units []model.UnitStatus
 	// grids have answered, and the preferred ones come first. silent is why another one has not.
@@ -91,6 +93,7 @@ func (room *Room) takeSites(node *web.Node, m *shardMap, holder *siteHolder) err
 			yield(refusal)
 		}
 		leave := m.leave
+		m.resumes = true
 		m.leave = func() {
 			room.busySites.CompareAndDelete(g.unit.Cluster, holder)
 			leave()
@@ -256,14 +259,42 @@ func (m *shardMap) copies(c model.GridCollection, cluster string) bool {
 
 // open opens a shard in one of its holders.
 func (m *shardMap) open(ctx context.Context, g *servingGrid, collection string, partition uint32) (objects.Shard, error) {
-	shard, err := m.kubernetes.OpenShard(ctx, g.RunningGrid, collection, partition)
+	var shard objects.Shard
+	err := m.outlast(ctx, func() (err error) {
+		shard, err = m.kubernetes.OpenShard(ctx, g.RunningGrid, collection, partition)
+		return err
+	})
 	if err != nil {
 		return nil, m.offerOther(g.failure(err), g)
+	}
+	if m.resumes {
+		shard = objects.Resuming(shard, func(ctx context.Context) (objects.Shard, error) { return m.reopen(ctx, g, collection, partition) })
 	}
 	if m.opened = append(m.opened, shard); !slices.Contains(m.used, g) {
 		m.used = append(m.used, g)
 	}
 	return boundedShard{shard, m.large}, nil
+}
+
+// reopen opens a shard again, in the same process of the data grid.
+func (m *shardMap) reopen(ctx context.Context, g *servingGrid, collection string, partition uint32) (objects.Shard, error) {
+	shard, err := m.kubernetes.OpenShard(ctx, g.RunningGrid, collection, partition)
+	if err != nil {
+		return nil, cmp.Or(m.confirmGrid(ctx, g), g.failure(err))
+	}
+	if err := m.confirmGrid(ctx, g); err != nil {
+		shard.Close()
+		return nil, err
+	}
+	return shard, nil
+}
+
+// outlast makes a call, and repeats it while the tunnel of a transfer is being renewed.
+func (m *shardMap) outlast(ctx context.Context, call func() error) error {
+	if m.resumes {
+		return objects.Outlast(ctx, call)
+	}
+	return call()
 }
 
 // openOne opens a shard in the preferred one of its holders.
@@ -278,14 +309,25 @@ func (m *shardMap) openOne(ctx context.Context, collection string, partition uin
 // confirm checks that the data grids that were used are still the ones that serve. A pod that was
 // replaced goes on answering for half a minute.
 func (m *shardMap) confirm(ctx context.Context) error {
+	return m.outlast(ctx, func() error { return m.confirmNow(ctx) })
+}
+
+func (m *shardMap) confirmNow(ctx context.Context) error {
 	for _, g := range m.used {
-		now, err := m.kubernetes.RunningGrid(ctx, g.unit)
-		if err == nil && now.Process != g.Process {
-			err = model.Errorf(model.CodeConflict, "the data grid has restarted meanwhile; try again")
+		if err := m.confirmGrid(ctx, g); err != nil {
+			return err
 		}
-		if err != nil {
-			return m.offerOther(g.failure(err), g)
-		}
+	}
+	return nil
+}
+
+func (m *shardMap) confirmGrid(ctx context.Context, g *servingGrid) error {
+	now, err := m.kubernetes.RunningGrid(ctx, g.unit)
+	if err == nil && now.Process != g.Process {
+		err = model.Errorf(model.CodeConflict, "the data grid has restarted meanwhile; try again")
+	}
+	if err != nil {
+		return m.offerOther(g.failure(err), g)
 	}
 	return nil
 }
@@ -293,7 +335,7 @@ func (m *shardMap) confirm(ctx context.Context) error {
 // cause returns the best explanation for an error of a shard, which knows only its connection.
 func (m *shardMap) cause(ctx context.Context, err error) error {
 	if code := model.CodeOf(err); ctx.Err() == nil && (code == model.CodeClusterUnavailable || code == model.CodeClusterTimeout) {
-		err = cmp.Or(m.confirm(ctx), err)
+		err = cmp.Or(m.confirmNow(ctx), err)
 	}
 	return cmp.Or(context.Cause(ctx), err)
 }
