@@ -6,13 +6,15 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/crm/tunnel"
@@ -52,11 +54,15 @@ type agent struct {
 	turn atomic.Int64
 }
 
-// Run keeps the site connected and serves its modules, until ctx ends. It fails only at the start. It closes
-// Kubernetes and Modules.
+// Run keeps the site connected and serves its modules, until ctx ends. It fails only at the start, and if it can't
+// serve the modules any more. It closes Kubernetes and Modules.
+//
+// Nobody can walk to an agent, so a panic must end the process, and Kubernetes then starts another. That is why no
+// deferred call here waits for a goroutine.
 func Run(ctx context.Context, cfg Config) error {
 	defer cfg.Modules.Close()
 	defer cfg.Kubernetes.Close()
+	parts, ctx := errgroup.WithContext(ctx)
 	a := &agent{Config: cfg, process: rand.Text()}
 	proxy, err := cfg.Kubernetes.Proxy(ctx)
 	if err != nil {
@@ -67,12 +73,23 @@ func Run(ctx context.Context, cfg Config) error {
 	}
 	a.trust = openTrust(cfg.Dir, cfg.Authorities, cfg.Logger)
 	server := &http.Server{Handler: a.cache, ReadHeaderTimeout: time.Minute, IdleTimeout: time.Minute}
-	var parts sync.WaitGroup
-	defer parts.Wait()
-	defer func() { _ = server.Close() }()
-	parts.Go(func() { _ = server.Serve(cfg.Modules) }) // it ends only by Close
-	parts.Go(func() { a.cache.run(ctx, cfg.Kubernetes.Survey) })
+	parts.Go(func() error {
+		if err := server.Serve(cfg.Modules); !errors.Is(err, http.ErrServerClosed) {
+			return fmt.Errorf("serve the modules: %w", err)
+		}
+		return nil
+	})
+	parts.Go(func() error {
+		a.cache.run(ctx, cfg.Kubernetes.Survey)
+		return nil
+	})
+	a.stayConnected(ctx, proxy)
+	_ = server.Close() // Serve reports what matters
+	return parts.Wait()
+}
 
+// stayConnected opens one tunnel after the other, until ctx ends.
+func (a *agent) stayConnected(ctx context.Context, proxy http.Handler) {
 	for pause := minPause; ctx.Err() == nil; pause = min(maxPause, pause*3/2) {
 		began := time.Now()
 		if conn, modulesURL, err := a.connect(ctx); err == nil {
@@ -90,7 +107,6 @@ func Run(ctx context.Context, cfg Config) error {
 		}
 		wait.For(ctx, wait.Jitter(pause, jitter)-time.Since(began))
 	}
-	return nil
 }
 
 func (a *agent) server() string { return a.Servers[a.turn.Load()%int64(len(a.Servers))] }
@@ -117,6 +133,7 @@ func (a *agent) connect(ctx context.Context) (_ net.Conn, modulesURL string, _ e
 		return nil, "", err
 	}
 	header := http.Header{"Authorization": {"Bearer " + a.Token}, tunnel.HelloHeader: {string(hello)}, "User-Agent": {"oprc-pm-agent/" + a.Version}}
-	conn, err := tunnel.Dial(ctx, a.trust.transport(), a.server(), tunnel.AgentProtocol, header)
+	server := a.server()
+	conn, err := tunnel.Dial(ctx, a.trust.transport(server), server, tunnel.AgentProtocol, header)
 	return conn, modulesURL, err
 }

@@ -13,6 +13,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -93,7 +94,7 @@ func TestTrust(t *testing.T) {
 	trust := openTrust(dir, []byte(first.PEM()), quiet)
 	connects := func(when string, want bool) {
 		t.Helper()
-		response, err := (&http.Client{Transport: trust.transport()}).Get(server)
+		response, err := (&http.Client{Transport: trust.transport(server)}).Get(server)
 		if trust.doubtTime(err); (err == nil && response.Body.Close() == nil) != want {
 			t.Errorf("%s: got %v, want a connection: %v", when, err, want)
 		}
@@ -167,4 +168,63 @@ func TestAwait(t *testing.T) {
 	if err := Await(t.Context(), server.URL, quiet); err != nil || len(statuses) > 0 {
 		t.Errorf("got %v, with %d answers left", err, len(statuses))
 	}
+}
+
+// runCache runs a cache in synthetic time. Its Deployments name one module.
+func runCache(t *testing.T, dir, named string, download downloader) *cache {
+	c, err := openCache(dir, download, quiet)
+	noError(t, err)
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() {
+		c.run(t.Context(), func(context.Context) (kube.Survey, error) { return kube.Survey{Modules: []string{named}}, nil })
+	})
+	return c
+}
+
+// Fault: a module's file is damaged while the agent is down, and again while it runs. No data grid asks for it.
+// Expected: the agent fetches it again at its start, and within a day.
+func TestTheCacheFindsDamageByItself(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		dir, id := t.TempDir(), modules.IDOf([]byte("module"))
+		damage := func() { noError(t, os.WriteFile(dir+"/modules/"+id+".wasm", []byte("rotten"), 0o600)) }
+		noError(t, os.Mkdir(dir+"/modules", 0o700))
+		damage()
+		c := runCache(t, dir, id, func(_ context.Context, _ string, part *os.File, _ func(int)) error {
+			_, err := part.WriteString("module")
+			return err
+		})
+		for _, patience := range []time.Duration{time.Second, 25 * time.Hour} {
+			if wait.For(t.Context(), patience); !c.folder.Has(id) {
+				t.Errorf("the module is still damaged after %v", patience)
+			}
+			damage()
+		}
+	})
+}
+
+// Fault: the disk is full of a download that nobody wants any more.
+// Expected: the wanted module arrives within minutes, and the named one stays.
+func TestAFullCacheDropsWhatNothingNeeds(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		dir, named, abandoned, wanted := t.TempDir(), modules.IDOf([]byte("named")), modules.IDOf([]byte("abandoned")), modules.IDOf([]byte("wanted"))
+		c := runCache(t, dir, named, func(_ context.Context, id string, part *os.File, _ func(int)) error {
+			if _, err := os.Stat(dir + "/modules/" + abandoned + partSuffix); err == nil {
+				return &os.PathError{Op: "write", Err: syscall.ENOSPC}
+			}
+			_, err := part.WriteString(map[string]string{named: "named", wanted: "wanted"}[id])
+			return err
+		})
+		synctest.Wait()
+		c.want(abandoned)
+		for range 5 {
+			wait.For(t.Context(), time.Minute)
+			c.want(wanted)
+		}
+		if !c.folder.Has(wanted) || !c.folder.Has(named) {
+			t.Errorf("the cache has the wanted module: %v, and the named one: %v", c.folder.Has(wanted), c.folder.Has(named))
+		}
+	})
 }

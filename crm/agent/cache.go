@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/kube"
@@ -27,6 +28,10 @@ const (
 	// keepUnused is how long a module stays after it was last named or asked for. A new module comes before its
 	// Deployment, and a rollback may need the old one.
 	keepUnused = time.Hour
+	// keepUnusedIfFull replaces keepUnused while the disk has no room for a module.
+	keepUnusedIfFull = 2 * surveyInterval
+	// verifyInterval is how often the named modules are hashed. A damaged one can be fetched only while online.
+	verifyInterval = 24 * time.Hour
 	// partSuffix ends the name of a file that holds the beginning of a module.
 	partSuffix = ".part"
 )
@@ -90,15 +95,23 @@ func (c *cache) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	http.ServeContent(w, r, "", time.Time{}, file)
 }
 
-// run fetches the missing modules, one at a time, and removes the unused ones.
+// run fetches the missing and the damaged modules, one at a time, and removes the unused ones.
 func (c *cache) run(ctx context.Context, survey func(context.Context) (kube.Survey, error)) {
-	for retry := time.Second; ctx.Err() == nil; {
+	var verified time.Time
+	for retry, keep := time.Second, keepUnused; ctx.Err() == nil; {
 		found, err := survey(ctx)
 		if err == nil {
-			c.keepOnly(found.Modules)
+			verify := time.Since(verified) > verifyInterval
+			if c.wantAll(found.Modules, verify); verify {
+				verified = time.Now()
+			}
+			c.keepOnly(found.Modules, keep)
 		}
-		pause := surveyInterval
-		if c.fetchMissing(ctx) && err == nil {
+		pause, failure := surveyInterval, c.fetchMissing(ctx)
+		if keep = keepUnused; errors.Is(failure, syscall.ENOSPC) || errors.Is(failure, syscall.EDQUOT) {
+			keep = keepUnusedIfFull
+		}
+		if failure == nil && err == nil {
 			retry = time.Second
 		} else {
 			pause, retry = retry, min(maxPause, 2*retry)
@@ -111,14 +124,18 @@ func (c *cache) run(ctx context.Context, survey func(context.Context) (kube.Surv
 	}
 }
 
-// keepOnly wants the named modules, and removes all files that were unused for keepUnused.
-func (c *cache) keepOnly(named []string) {
+// wantAll wants the modules that have no file. With verify, it also wants those whose file is damaged.
+func (c *cache) wantAll(ids []string, verify bool) {
 	sizes, _ := c.folder.Sizes() // after an error, each module is checked
-	for _, id := range named {
-		if _, there := sizes[id]; !there {
+	for _, id := range ids {
+		if _, there := sizes[id]; verify || !there {
 			c.want(id)
 		}
 	}
+}
+
+// keepOnly removes the files and the downloads that are not named, and were unused for longer than keep.
+func (c *cache) keepOnly(named []string, keep time.Duration) {
 	files, _ := os.ReadDir(c.dir) // the next survey tries again
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -129,29 +146,28 @@ func (c *cache) keepOnly(named []string) {
 		id, _, _ := strings.Cut(file.Name(), ".")
 		if at, known := c.used[id]; !known {
 			c.used[id] = time.Now()
-		} else if time.Since(at) > keepUnused {
+		} else if time.Since(at) > keep {
 			_ = os.Remove(filepath.Join(c.dir, file.Name()))
 		}
 	}
 	for id, at := range c.used {
-		if time.Since(at) > keepUnused {
+		if time.Since(at) > keep {
 			delete(c.used, id)
 			delete(c.missing, id)
 		}
 	}
 }
 
-// fetchMissing tries each missing module once, and reports whether all have arrived.
-func (c *cache) fetchMissing(ctx context.Context) (all bool) {
+// fetchMissing tries each missing module once, and returns the errors.
+func (c *cache) fetchMissing(ctx context.Context) (failures error) {
 	c.mu.Lock()
 	ids := slices.Collect(maps.Keys(c.missing))
 	c.mu.Unlock()
-	all = true
 	for _, id := range ids {
 		if err := c.fetch(ctx, id); err != nil {
 			c.logger.Warn("cannot fetch a module, will retry", "module", id, "err", err)
 			c.note(id, tunnel.Module{Failure: err.Error()})
-			all = false
+			failures = errors.Join(failures, err)
 			continue
 		}
 		c.logger.Info("fetched a module", "module", id)
@@ -159,7 +175,7 @@ func (c *cache) fetchMissing(ctx context.Context) (all bool) {
 		delete(c.missing, id)
 		c.mu.Unlock()
 	}
-	return all
+	return failures
 }
 
 func (c *cache) note(id string, state tunnel.Module) {

@@ -30,13 +30,14 @@ func (a *agent) download(ctx context.Context, id string, part *os.File, progress
 	if err != nil {
 		return err
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(a.server(), "/")+"/api/v1/artifacts/"+id, http.NoBody)
+	server := a.server()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(server, "/")+"/api/v1/artifacts/"+id, http.NoBody)
 	if err != nil {
 		return err
 	}
 	have = max(0, have-1) // a range must not be empty, even if the file is whole
 	request.Header.Set("Range", fmt.Sprintf("bytes=%d-", have))
-	response, err := a.trust.transport().RoundTrip(request) // it follows no redirect
+	response, err := a.trust.transport(server).RoundTrip(request) // it follows no redirect
 	if err != nil {
 		return err
 	}

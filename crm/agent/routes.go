@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"runtime/debug"
 	"sync"
 	"time"
 
@@ -46,7 +47,22 @@ func (a *agent) routes(kubernetes http.Handler, modulesURL string) http.Handler 
 		}
 		_ = json.NewEncoder(w).Encode(module) // the node asks again
 	})
-	return mux
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer a.logPanic(r)
+		mux.ServeHTTP(w, r)
+	})
+}
+
+// logPanic reports the panic of a request, which the tunnel's server would end in silence. It must be deferred.
+func (a *agent) logPanic(r *http.Request) {
+	cause := recover()
+	if cause == nil {
+		return
+	}
+	if cause != http.ErrAbortHandler { //nolint:errorlint // net/http compares it in the same way
+		a.Logger.Error("a request of the control plane has caused a panic", "path", r.URL.Path, "panic", cause, "stack", string(debug.Stack()))
+	}
+	panic(http.ErrAbortHandler)
 }
 
 func (a *agent) handleTrust(w http.ResponseWriter, r *http.Request) {

@@ -71,8 +71,8 @@ func (t *trust) doubtTime(failure error) {
 	}
 }
 
-// transport returns the settings for one connection to the control plane.
-func (t *trust) transport() *http.Transport {
+// transport returns the settings for one connection to a URL of the control plane.
+func (t *trust) transport(server string) *http.Transport {
 	t.mu.Lock()
 	learned := t.learned
 	t.mu.Unlock()
@@ -84,16 +84,18 @@ func (t *trust) transport() *http.Transport {
 	roots.AppendCertsFromPEM([]byte(learned.Authorities))
 	// A site without a battery boots with an old clock, and would take each certificate for not yet valid.
 	now := func() time.Time { return time.Now().Add(max(0, time.Until(learned.Time))) }
-	return &http.Transport{
-		Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, DisableKeepAlives: true, DisableCompression: true,
+	transport := &http.Transport{
+		DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, DisableKeepAlives: true, DisableCompression: true,
 		TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots, Time: now},
 	}
+	useProxy(transport, server, http.ProxyFromEnvironment)
+	return transport
 }
 
 // Try connects to a URL as an agent with these authorities would, but shows no token. It returns nil if a node
 // got the request for a WebSocket.
 func Try(ctx context.Context, server string, authorities []byte) error {
-	conn, err := tunnel.Dial(ctx, (&trust{given: authorities}).transport(), server, tunnel.AgentProtocol, nil)
+	conn, err := tunnel.Dial(ctx, (&trust{given: authorities}).transport(server), server, tunnel.AgentProtocol, nil)
 	if err == nil {
 		return errors.Join(errors.New("the server is not a node: it asks for no token"), conn.Close())
 	}

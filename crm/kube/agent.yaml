@@ -68,6 +68,7 @@ spec:
         - --modules-dir=/cache
         - --modules-addr=:8080
         ports: [{name: modules, containerPort: 8080}]
+        livenessProbe: {tcpSocket: {port: modules}, periodSeconds: 20, timeoutSeconds: 5, failureThreshold: 6} # it needs no uplink
         resources: {requests: {cpu: 10m, memory: 64Mi}, limits: {cpu: "1", memory: 256Mi}}
         securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
         volumeMounts:

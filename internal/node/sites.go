@@ -39,7 +39,7 @@ func certificatesIn(file *secretfile.File) string {
 		return ""
 	}
 	var all []byte
-	for block, rest := pem.Decode([]byte(content.Text())); block != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode(content.PEM()); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type == "CERTIFICATE" {
 			all = append(all, pem.EncodeToMemory(block)...)
 		}

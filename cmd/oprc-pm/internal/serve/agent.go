@@ -3,6 +3,7 @@ package serve
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"fmt"
 	"log/slog"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/agent"
 	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/node"
 )
 
@@ -84,7 +86,7 @@ func (p commands) agent(ctx context.Context, o agentOptions) (err error) {
 		return err
 	}
 	if o.caFile != "" {
-		if cfg.Authorities, err = os.ReadFile(o.caFile); err != nil {
+		if cfg.Authorities, err = readAuthorities(o.caFile, cfg.Logger); err != nil {
 			return cli.Usagef("--ca-file: %v", err)
 		}
 	}
@@ -95,4 +97,18 @@ func (p commands) agent(ctx context.Context, o agentOptions) (err error) {
 		return fmt.Errorf("--modules-addr: %w", err)
 	}
 	return agent.Run(ctx, cfg)
+}
+
+// readAuthorities returns the certificates of a file in PEM form. It only warns of a file without any, because the
+// authorities of the system, or those that the agent has learned, may suffice.
+func readAuthorities(path string, logger *slog.Logger) ([]byte, error) {
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	authorities := secretfile.PEM(content)
+	if secretfile.Text(content) != "" && !x509.NewCertPool().AppendCertsFromPEM(authorities) {
+		logger.Warn("--ca-file holds no certificate in PEM or DER form", "file", path)
+	}
+	return authorities, nil
 }
