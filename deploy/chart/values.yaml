@@ -83,6 +83,11 @@ backup:
   # made it first.
   restoreIfEmpty: false
 
+# The Service through which clients and the ingress reach the API.
+service:
+  # Traefik takes its settings for the backend from here (docs/sites.md).
+  annotations: {}
+
 ingress:
   enabled: false
   className: ""
@@ -94,9 +99,11 @@ ingress:
 # How the agents of sites reach the nodes (docs/sites.md). Without a host they use the ingress, if
 # that has a tlsSecret.
 agents:
-  # A DNS name of yours. The chart then publishes the API on port 443 of a LoadBalancer Service,
+  # A DNS name of yours. The chart then publishes the API through a LoadBalancer Service,
   # and adds the name to the API's certificate. Point the name at that Service.
   host: ""
+  # Its port. On k3s, Traefik holds 443.
+  port: 443
   # For that Service.
   annotations: {}
   # Name of a Secret whose ca.crt has the authorities that agents trust beside the public ones.

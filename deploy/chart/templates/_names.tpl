@@ -63,7 +63,7 @@ labels:
 {{- if dig "agents" "url" "" .Values.config -}}
 {{- .Values.config.agents.url -}}
 {{- else if (.Values.agents).host -}}
-https://{{ .Values.agents.host }}
+https://{{ .Values.agents.host }}{{ if ne (int (.Values.agents.port | default 443)) 443 }}:{{ .Values.agents.port }}{{ end }}
 {{- else if and .Values.ingress.enabled .Values.ingress.tlsSecret (not (contains "*" .Values.ingress.host)) -}}
 https://{{ .Values.ingress.host }}
 {{- end -}}

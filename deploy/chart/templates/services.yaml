@@ -51,6 +51,10 @@ apiVersion: v1
 kind: Service
 metadata:
   {{- include "oprc-pm.metadata" (list . "") | nindent 2 }}
+  {{- with (.Values.service).annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
   selector:
     {{- include "oprc-pm.nodes" . | nindent 4 }}
@@ -80,5 +84,5 @@ spec:
   selector:
     {{- include "oprc-pm.nodes" . | nindent 4 }}
   ports:
-    - {name: https, port: 443, targetPort: https}
+    - {name: https, port: {{ .Values.agents.port | default 443 }}, targetPort: https}
 {{- end }}

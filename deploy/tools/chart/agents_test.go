@@ -41,3 +41,23 @@ func TestAgentsReachTheAPI(t *testing.T) {
 		t.Errorf("an open API on a LoadBalancer: got %v", err)
 	}
 }
+
+// On k3s, Traefik holds port 443, and reads its settings for a backend from the Service.
+func TestTheValuesForK3s(t *testing.T) {
+	t.Parallel()
+	const transport = "traefik.ingress.kubernetes.io/service.serverstransport"
+	objects, err := render(filepath.Join(top, chartDir), parsed(t, "{agents: {host: pm.example.com, port: 8443}, service: {annotations: {"+transport+": ours}}}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := decoded(t, objects)
+	if env := only[*apps.StatefulSet](t, all, "oprc-pm").Spec.Template.Spec.Containers[0].Env; !slices.Contains(env, core.EnvVar{Name: "OPRC_AGENTS_URL", Value: "https://pm.example.com:8443"}) {
+		t.Errorf("the nodes get %+v", env)
+	}
+	if ports := only[*core.Service](t, all, "oprc-pm-agents").Spec.Ports; ports[0].Port != 8443 {
+		t.Errorf("the LoadBalancer has %+v", ports)
+	}
+	if got := only[*core.Service](t, all, "oprc-pm").Annotations; got[transport] != "ours" {
+		t.Errorf("the Service has the annotations %v", got)
+	}
+}
