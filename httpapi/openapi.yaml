@@ -837,6 +837,7 @@ paths:
         request is refused with 409, because a restart would lose them.
       parameters:
         - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/restartCluster'
       responses:
         '200':
           description: Kubernetes has accepted the restart. The new pod may not be running yet.
@@ -864,6 +865,7 @@ paths:
         The caller needs the developer role, and the control plane needs access to the Kubernetes API of each cluster.
       parameters:
         - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/restartCluster'
       responses:
         '200':
           description: The result for each cluster, which has either accepted the restart or failed.
@@ -886,6 +888,7 @@ paths:
         restart may report an earlier one as done. The caller needs the developer role.
       parameters:
         - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/restartCluster'
       responses:
         '200':
           description: The progress in each cluster.
@@ -3779,6 +3782,7 @@ components:
     callMethod: {name: method, in: path, required: true, schema: {type: string}, description: "The method to call, which is the name of a function binding of the class."}
     callObject: {name: object, in: query, schema: {type: string, pattern: '^[A-Za-z0-9._:-]{1,160}$'}, description: "The ID of the object to call, case-insensitive. The object does not have to exist yet. Omit it for a stateless method."}
     callCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster in which to call the method. Required if the deployment runs in more than one cluster."}
+    restartCluster: {name: cluster, in: query, schema: {type: string}, description: "Limits the restart to this cluster. A deployment that has a data grid at each of several sites needs it for a restart of the data grid."}
     callPartition: {name: partition, in: query, schema: {type: integer, minimum: 0, default: 0}, description: "The partition number, as in the path of a request to the platform's gateway."}
     objectCluster: {name: cluster, in: query, schema: {type: string}, description: "If this cluster holds a partition, use its copy and no other. Required if several clusters hold the same partition and do not replicate it to each other."}
     backupId: {name: id, in: path, required: true, schema: {type: string}, description: "The ID of a backup, or `latest`."}

@@ -25,7 +25,7 @@ var (
 	refusedParameters = []string{
 		"deleteDeployment cluster", "deleteDeployment env", "getProfile node", "getReport node", "wait", "consistency",
 		"invoke cluster", "invoke object", "getObject id", "getObject collection", "getObject cluster", "exportObjects cluster", "importObjects cluster",
-		"listObjectBackups cluster", "backUpObjects cluster", "exportObjectBackup cluster",
+		"restartDeployment cluster", "restartFunctions cluster", "getFunctionRestart cluster", "listObjectBackups cluster", "backUpObjects cluster", "exportObjectBackup cluster",
 		"importObjects overwrite",
 	}
 	// switchParameters are true when they are present, with or without "=".

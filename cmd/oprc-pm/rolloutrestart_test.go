@@ -59,6 +59,10 @@ func TestRestartFunctionsNamesTheClusterThatFails(t *testing.T) {
 	oprc(t, server, strings.Replace(callableShop, "Box, target_envs: [edge]", "Box, target_envs: [edge, oaas-1]", 1), "apply", "-f", "-", "--lose-objects", "--wait=1m").want(t, cli.ExitOK)
 	contains(t, oprc(t, server, "", "rollout", "restart", "box", "--functions", "--wait=1m").want(t, cli.ExitFailure).err,
 		"deployment/box in cluster edge: all pods are replaced", "not all functions were restarted: deployment/box in cluster oaas-1: there is no access")
+	if r := oprc(t, server, "", "rollout", "restart", "box", "--functions", "--cluster", "edge", "--wait=1m").want(t, cli.ExitOK); strings.Contains(r.err, "oaas-1") {
+		t.Errorf("with --cluster, the other cluster was asked too: %s", r.err)
+	}
+	contains(t, oprc(t, server, "", "rollout", "restart", "box", "--cluster", "none").want(t, cli.ExitConflict).err, "no unit in cluster none; it has units in edge")
 	c, err := client.New(client.Config{Servers: []string{server}})
 	if err != nil {
 		t.Fatal(err)

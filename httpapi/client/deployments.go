@@ -171,9 +171,18 @@ func (s Deployments) LoseObjects(ctx context.Context, key string, opts ...Option
 
 // Restart replaces the pod of a data grid on a volume. The call returns before the new pod runs.
 func (s Deployments) Restart(ctx context.Context, key string) (Result, error) {
-	k := write(http.MethodPost, 0, nil, core.Deployments, key, core.Restart)
+	return s.restart(ctx, key)
+}
+
+// RestartIn is Restart for the data grid in one cluster. A class at every site needs it.
+func (s Deployments) RestartIn(ctx context.Context, key, cluster string) (Result, error) {
+	return s.restart(ctx, key, InCluster(cluster))
+}
+
+func (s Deployments) restart(ctx context.Context, key string, opts ...Option) (Result, error) {
+	k := write(http.MethodPost, useCluster, nil, core.Deployments, key, core.Restart)
 	k.NotTwice = true
-	return s.c.change(ctx, k, nil)
+	return s.c.change(ctx, k, opts)
 }
 
 // Logs returns the logs of a deployment's pods. To follow them, call it again with the result's

@@ -99,8 +99,11 @@ var operations = map[string]calls{
 		return only(c.Deployments.Rollback(ctx, "x", 3, client.IfVersion(4)))
 	},
 		func(ctx context.Context, c pm) error { return only(c.Deployments.PlanRollback(ctx, "x", 3)) }},
-	"pauseDeployment":   {func(ctx context.Context, c pm) error { return only(c.Deployments.Pause(ctx, "x", client.IfVersion(4))) }},
-	"restartDeployment": {func(ctx context.Context, c pm) error { return only(c.Deployments.Restart(ctx, "x")) }},
+	"pauseDeployment": {func(ctx context.Context, c pm) error { return only(c.Deployments.Pause(ctx, "x", client.IfVersion(4))) }},
+	"restartDeployment": {
+		func(ctx context.Context, c pm) error { return only(c.Deployments.Restart(ctx, "x")) },
+		func(ctx context.Context, c pm) error { return only(c.Deployments.RestartIn(ctx, "x", "c")) },
+	},
 	"invoke": {func(ctx context.Context, c pm) error {
 		return only(c.Deployments.Invoke(ctx, "x", model.Call{Method: "m", Object: "o", Cluster: "a", Partition: 1, Payload: []byte("5")}))
 	}},
@@ -121,8 +124,14 @@ var operations = map[string]calls{
 	"importObjects": {func(ctx context.Context, c pm) error {
 		return only(c.Objects.Import(ctx, "x", []model.Object{{ID: "o"}}, client.InCluster("a"), client.Overwrite()))
 	}},
-	"restartFunctions":   {func(ctx context.Context, c pm) error { return only(c.Deployments.RestartFunctions(ctx, "x")) }},
-	"getFunctionRestart": {func(ctx context.Context, c pm) error { return only(c.Deployments.FunctionRestart(ctx, "x")) }},
+	"restartFunctions": {
+		func(ctx context.Context, c pm) error { return only(c.Deployments.RestartFunctions(ctx, "x")) },
+		func(ctx context.Context, c pm) error { return only(c.Deployments.RestartFunctionsIn(ctx, "x", "c")) },
+	},
+	"getFunctionRestart": {
+		func(ctx context.Context, c pm) error { return only(c.Deployments.FunctionRestart(ctx, "x")) },
+		func(ctx context.Context, c pm) error { return only(c.Deployments.FunctionRestartIn(ctx, "x", "c")) },
+	},
 	"getLogs": {func(ctx context.Context, c pm) error {
 		return only(c.Deployments.Logs(ctx, "x", model.LogQuery{Cluster: "a", DataGrid: true, Previous: true, Tail: 5, After: "c"}))
 	}},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 
 	core "github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
@@ -17,7 +18,16 @@ var ErrNotRestarted = errors.New("the functions were not restarted")
 // data grids alone. It returns before the new pods run. If some clusters fail, the others go on: the
 // error is [ErrNotRestarted], and the result has the state of each.
 func (s Deployments) RestartFunctions(ctx context.Context, key string) (model.FunctionRestart, error) {
-	restart, err := get[model.FunctionRestart](ctx, s.c, write(http.MethodPost, 0, nil, core.Deployments, key, core.RestartFunctions), nil)
+	return s.restartFunctions(ctx, key)
+}
+
+// RestartFunctionsIn is RestartFunctions for one cluster. A node of release 0.9 restarts them in all clusters.
+func (s Deployments) RestartFunctionsIn(ctx context.Context, key, cluster string) (model.FunctionRestart, error) {
+	return s.restartFunctions(ctx, key, InCluster(cluster))
+}
+
+func (s Deployments) restartFunctions(ctx context.Context, key string, opts ...Option) (model.FunctionRestart, error) {
+	restart, err := get[model.FunctionRestart](ctx, s.c, write(http.MethodPost, useCluster, nil, core.Deployments, key, core.RestartFunctions), opts)
 	for _, one := range restart.Clusters {
 		if one.State == model.RestartFailed {
 			err = errors.Join(err, fmt.Errorf("%w in cluster %s: %s", ErrNotRestarted, one.Cluster, one.Message))
@@ -29,4 +39,9 @@ func (s Deployments) RestartFunctions(ctx context.Context, key string) (model.Fu
 // FunctionRestart tells how far each cluster is with the last restart that it accepted.
 func (s Deployments) FunctionRestart(ctx context.Context, key string) (model.FunctionRestart, error) {
 	return get[model.FunctionRestart](ctx, s.c, read(nil, core.Deployments, key, core.RestartFunctions), nil)
+}
+
+// FunctionRestartIn is FunctionRestart for one cluster.
+func (s Deployments) FunctionRestartIn(ctx context.Context, key, cluster string) (model.FunctionRestart, error) {
+	return get[model.FunctionRestart](ctx, s.c, read(url.Values{"cluster": {cluster}}, core.Deployments, key, core.RestartFunctions), nil)
 }

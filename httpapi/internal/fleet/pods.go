@@ -1,11 +1,13 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/httpapi/internal/documents"
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
@@ -64,7 +66,7 @@ func Logs(rq web.Request) error {
 // Restart replaces the pod of a data grid on a volume. It responds once Kubernetes has
 // accepted the request.
 func Restart(rq web.Request) error {
-	d, units, err := rq.DeveloperDeployment()
+	d, units, cluster, err := restartedUnits(rq)
 	if err != nil {
 		return err
 	}
@@ -72,8 +74,8 @@ func Restart(rq web.Request) error {
 	switch {
 	case slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Volume == nil }):
 		return model.Errorf(model.CodeConflict, "deployment %q keeps its objects in memory, and a restart would lose them; to restart only its functions, run oprc-pm rollout restart %s --functions", d.Key, shell.Quote(d.Key))
-	case d.Sites() != nil && d.Sites().Total > 1:
-		return model.Errorf(model.CodeConflict, "deployment %q has a data grid at each site, and a restart would stop them all at once; delete the data grid's pod at one site with kubectl", d.Key)
+	case cluster == "" && d.Sites() != nil && d.Sites().Total > 1:
+		return model.Errorf(model.CodeConflict, "deployment %q has a data grid at each site, and a restart would stop them all at once; name one site with --cluster", d.Key)
 	case len(units) == 0:
 		return model.Errorf(model.CodeConflict, "deployment %q has no data grid", d.Key)
 	}
@@ -98,6 +100,22 @@ func Restart(rq web.Request) error {
 	return err
 }
 
+// restartedUnits returns the units of the request's deployment: all, or those in the cluster that it names.
+func restartedUnits(rq web.Request) (d model.Deployment, units []model.UnitStatus, cluster string, err error) {
+	cluster, err = rq.QueryName("cluster")
+	if err = cmp.Or(err, rq.RefuseEmpty("cluster")); err != nil {
+		return d, nil, "", err
+	}
+	if d, units, err = rq.DeveloperDeployment(); err != nil || cluster == "" {
+		return d, units, "", err
+	}
+	all := plan.ClustersOf(units)
+	if units = slices.DeleteFunc(units, func(u model.UnitStatus) bool { return u.Cluster != cluster }); len(units) == 0 {
+		err = model.Errorf(model.CodeConflict, "deployment %q has no unit in cluster %s; it has units in %s", d.Key, cluster, cmp.Or(model.NameList(all), "no cluster"))
+	}
+	return d, units, cluster, err
+}
+
 // RestartFunctions responds once each cluster has accepted the restart or failed. It is no
 // option of Restart, because an older node would ignore that and restart the data grid.
 func RestartFunctions(rq web.Request) error {
@@ -110,7 +128,7 @@ func FunctionsRestarted(rq web.Request) error {
 }
 
 func answerRestart(rq web.Request, ask func(web.Kubernetes, context.Context, []model.UnitStatus) (model.FunctionRestart, error)) error {
-	d, units, err := rq.DeveloperDeployment()
+	d, units, _, err := restartedUnits(rq)
 	if err != nil {
 		return err
 	}

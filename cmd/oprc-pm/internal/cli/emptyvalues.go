@@ -17,7 +17,7 @@ import (
 // which include their subcommands; nil stands for all commands that have the flag.
 var NeverEmpty = map[string][]string{
 	// These limit a deletion or a right.
-	"cluster":   {"agent", "delete", "invoke", "objects"},
+	"cluster":   {"agent", "delete", "invoke", "objects", "rollout restart"},
 	"peers":     nil,
 	"prune-tag": nil,
 	"project": {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,7 @@ import (
 
 func (p commands) rolloutRestartCommand() *cobra.Command {
 	var functions bool
+	var cluster string
 	var limit time.Duration
 	cmd := p.rolloutActionCommand(client.Restart)
 	cmd.Use, cmd.Short = "restart DEPLOYMENT...", "Restart functions, or data grids that are on volumes"
@@ -32,22 +34,33 @@ no old pod is left, and with 5 on timeout. Until then, keep the old password val
 Without --functions, replace the pod of a data grid that is on a volume. Use this to pick
 up the CRM's current image, after you enlarged a full disk, or when a shard failed to
 open. The objects are unavailable for a few seconds, and for up to minutes more while each
-shard compiles WebAssembly modules. A deployment with objects in memory is refused.`
+shard compiles WebAssembly modules. A deployment with objects in memory is refused.
+For a class at every site, name one site with --cluster.`
 	cmd.Example = `  # Rotate a password: change the Secret in each cluster, restart, then revoke the old one.
   kubectl -n oaas-1 create secret generic oaas.default.db --from-file=PASSWORD=new.txt --dry-run=client -o yaml | kubectl apply -f -
   oprc-pm rollout restart Record --functions --wait
 
-  oprc-pm rollout restart Record`
-	restartGrids := cmd.RunE
+  oprc-pm rollout restart Record
+  oprc-pm rollout restart till --cluster shop-1`
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case functions:
-			return p.WithClient(func(c *client.Client) error { return p.restartFunctions(cmd.Context(), c, args, limit) })
+			return p.WithClient(func(c *client.Client) error { return p.restartFunctions(cmd.Context(), c, args, cluster, limit) })
 		case limit != 0:
 			return cli.Usagef("--wait needs --functions; to follow the restart of a data grid, run oprc-pm get units")
 		}
-		return restartGrids(cmd, args)
+		return p.WithClient(func(c *client.Client) error {
+			for _, key := range args {
+				result, err := c.ActOnDeployment(cmd.Context(), key, client.Restart, client.WriteOptions{Cluster: cluster})
+				if err != nil {
+					return fmt.Errorf("restart deployment/%s: %w", key, err)
+				}
+				p.PrintWritten("deployment", key, result)
+			}
+			return nil
+		})
 	}
+	cmd.Flags().StringVar(&cluster, "cluster", "", "restart only in the cluster with this `NAME`")
 	cmd.Flags().BoolVar(&functions, "functions", false, "replace the pods of the functions, and leave the data grids alone")
 	cli.WaitFlag(cmd, &limit, "with --functions, wait up to this long until no old pod is left")
 	return cmd
@@ -62,6 +75,8 @@ func (r restartPlace) String() string { return "deployment/" + r.key + " in clus
 type functionRestart struct {
 	p commands
 	c *client.Client
+	// query names the cluster, if there is only one.
+	query url.Values
 	// refused holds the places that did not accept the restart. They would later look done, because
 	// their old pods run well.
 	refused map[restartPlace]bool
@@ -71,8 +86,14 @@ type functionRestart struct {
 	waiting map[string][]string
 }
 
-func (p commands) restartFunctions(ctx context.Context, c *client.Client, keys []string, limit time.Duration) (err error) {
+func (p commands) restartFunctions(ctx context.Context, c *client.Client, keys []string, cluster string, limit time.Duration) (err error) {
 	r := functionRestart{p: p, c: c, refused: map[restartPlace]bool{}, said: map[restartPlace]string{}, waiting: map[string][]string{}}
+	if cluster != "" {
+		r.query = url.Values{"cluster": {cluster}}
+		if err := r.requireOneCluster(ctx, keys); err != nil {
+			return err
+		}
+	}
 	var failures []string
 	for _, key := range keys {
 		failed, err := r.begin(ctx, key)
@@ -93,10 +114,24 @@ func (p commands) restartFunctions(ctx context.Context, c *client.Client, keys [
 	return errors.New("not all functions were restarted: " + strings.Join(failures, "; "))
 }
 
+// requireOneCluster refuses a node of release 0.9, which would ignore the cluster and restart the functions in all.
+func (r *functionRestart) requireOneCluster(ctx context.Context, keys []string) error {
+	for _, key := range keys {
+		restart, err := client.Get[model.FunctionRestart](ctx, r.c, client.Resource(client.Deployments, key, client.RestartFunctions), r.query)
+		if err != nil {
+			return fmt.Errorf("restart the functions of deployment/%s: %w", key, err)
+		}
+		if slices.ContainsFunc(restart.Clusters, func(one model.ClusterRestart) bool { return one.Cluster != r.query.Get("cluster") }) {
+			return model.Errorf(model.CodeFailedPrecondition, "--cluster needs release 0.10 on the node; nothing was restarted")
+		}
+	}
+	return nil
+}
+
 // begin asks for the restart, and returns why clusters did not accept it. The request may be sent
 // twice, because a second restart does no harm.
 func (r *functionRestart) begin(ctx context.Context, key string) (failures []string, _ error) {
-	restart, err := client.Answer[model.FunctionRestart](ctx, r.c, client.Request{Method: http.MethodPost, Path: client.Resource(client.Deployments, key, client.RestartFunctions)})
+	restart, err := client.Answer[model.FunctionRestart](ctx, r.c, client.Request{Method: http.MethodPost, Path: client.Resource(client.Deployments, key, client.RestartFunctions), Query: r.query})
 	if err != nil {
 		return nil, err
 	}
@@ -155,7 +190,7 @@ func (r *functionRestart) wait(ctx context.Context, keys []string, limit time.Du
 
 // look reads how far a deployment is. A cluster that can't tell now may be able to later.
 func (r *functionRestart) look(ctx context.Context, key string) error {
-	restart, err := client.Get[model.FunctionRestart](ctx, r.c, client.Resource(client.Deployments, key, client.RestartFunctions), nil)
+	restart, err := client.Get[model.FunctionRestart](ctx, r.c, client.Resource(client.Deployments, key, client.RestartFunctions), r.query)
 	if err != nil {
 		return err
 	}
