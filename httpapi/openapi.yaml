@@ -2005,6 +2005,7 @@ paths:
                   url: {type: string, description: "The setting `agents.url`, or else `server.public_url`."}
                   image: {type: string, description: "The setting `agents.image`."}
                   authorities: {type: string, description: "The certificates that the agent should trust, in PEM form."}
+                  ends_waiting_token: {type: boolean, description: "True if this join ends the token of an earlier one, with which no agent has connected."}
         default:
           $ref: '#/components/responses/Error'
     delete:
@@ -6646,6 +6647,14 @@ components:
             connected: {type: boolean}
             since: {type: string, format: date-time, description: "When the agent connected, or when the leader first missed it. Absent if no agent has ever connected."}
             version: {type: string, description: "The release of the agent that connected last."}
+            revoked: {type: boolean, description: "True if the agent's token was revoked, and no agent has connected with a new one."}
+            lacks_authorities: {type: boolean, description: "True if the agent has not confirmed that it has stored the present certificate authorities of the nodes."}
+        offline_start:
+          type: object
+          description: "Whether the classes of a site would start after a power cut without its uplink. They would if both members are absent. The object is absent if the cluster has no agent or no unit, or if the leader has not looked at its pods yet."
+          properties:
+            obstacles: {type: array, items: {$ref: '#/components/schemas/OfflineObstacle'}, description: "The first ten obstacles in the gateway, the router and the agent."}
+            units: {type: integer, description: "The number of units that have `needs_uplink`."}
         unwatched: {type: boolean, description: "True if the Role in the cluster's Kubernetes lacks the right to watch. The leader then polls each unit every 10 seconds."}
         access_unknown: {type: boolean, description: "True if the cluster's Kubernetes has not answered whether the node's credentials suffice. A new persistent class waits for that answer."}
         fence:

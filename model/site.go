@@ -39,6 +39,10 @@ type AgentStatus struct {
 	Since time.Time `json:"since,omitzero"`
 	// Version is the release of the agent that connected last.
 	Version string `json:"version,omitempty"`
+	// Revoked means that its token was revoked, and that no agent has connected with a new one.
+	Revoked bool `json:"revoked,omitempty"`
+	// LacksAuthorities means that it has not confirmed that it has stored the nodes' present certificate authorities.
+	LacksAuthorities bool `json:"lacks_authorities,omitempty"`
 }
 
 // JoinRequest asks for a token with which an agent can connect a cluster.
@@ -61,4 +65,6 @@ type JoinTicket struct {
 	URL         string `json:"url,omitempty"`
 	Image       string `json:"image,omitempty"`
 	Authorities string `json:"authorities,omitempty"`
+	// EndsWaitingToken means that the join ends the token of an earlier one, with which no agent has connected.
+	EndsWaitingToken bool `json:"ends_waiting_token,omitempty"`
 }

@@ -21,6 +21,10 @@ type Site struct {
 	NextToken string `json:"next_token,omitempty"`
 	// Replace admits the agent with NextToken from any namespace.
 	Replace bool `json:"replace,omitempty"`
+	// Replacements counts the agents that were admitted with Replace.
+	Replacements uint32 `json:"replacements,omitempty"`
+	// Authorities is a digest of the certificate authorities that the agent has confirmed to have stored.
+	Authorities string `json:"authorities,omitempty"`
 	// NamespaceUID identifies the namespace of the last agent, Process its process, and Version its release.
 	NamespaceUID string `json:"namespace_uid,omitempty"`
 	Process      string `json:"process,omitempty"`
@@ -47,6 +51,15 @@ func ReadSite(r Reader, cluster string) (site Site, _ error) {
 	}
 	site.stored = bytes.Clone(value)
 	return site, nil
+}
+
+// SiteNames returns the clusters that have a site's record. Some may have been deleted since.
+func SiteNames(r Reader) (names []string, _ error) {
+	err := ScanPrefix(r, []byte(SitePrefix), func(key, _ []byte) (bool, error) {
+		names = append(names, string(key[len(SitePrefix):]))
+		return true, nil
+	})
+	return names, err
 }
 
 // PutSite replaces the record of a registered cluster's site. It is rejected with failed_precondition unless

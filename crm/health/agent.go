@@ -8,8 +8,13 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// ReasonNoAgent: no agent has ever connected the site.
-const ReasonNoAgent = "NoAgent"
+// Reasons of a site's health.
+const (
+	// ReasonNoAgent: no agent has ever connected the site.
+	ReasonNoAgent = "NoAgent"
+	// ReasonAgentRevoked: the agent's token was revoked.
+	ReasonAgentRevoked = "AgentRevoked"
+)
 
 // addAgent completes the probe of a site with what the nodes know of its tunnel.
 func (m *Monitor) addAgent(ctx context.Context, cluster string, o *observation) {
@@ -20,6 +25,9 @@ func (m *Monitor) addAgent(ctx context.Context, cluster string, o *observation) 
 	case status.Since.IsZero():
 		o.outcome, o.reason = unusable, ReasonNoAgent
 		o.message = "no agent has connected yet; apply what oprc-pm clusters join prints, then read the agent's log"
+	case status.Revoked:
+		o.outcome, o.reason = unusable, ReasonAgentRevoked
+		o.message = "the agent's token was revoked; to admit an agent again, apply what oprc-pm clusters join prints"
 	default:
 		o.message = string(tunnel.ErrNoAgent)
 	}
@@ -27,18 +35,20 @@ func (m *Monitor) addAgent(ctx context.Context, cluster string, o *observation) 
 
 // takeAgent notes the status of the agent after a probe; a direct cluster has none.
 func (s *state) takeAgent(found *model.AgentStatus, wall time.Time) {
-	before := s.health.Agent
-	switch {
-	case found == nil || found.Connected || found.Since.IsZero():
-		s.health.Agent = found
-	case before == nil || before.Connected || before.Since.IsZero():
-		s.health.Agent = &model.AgentStatus{Since: wall, Version: found.Version}
+	if before := s.health.Agent; found != nil && !found.Connected && !found.Since.IsZero() {
+		away := *found
+		if away.Since = wall; before != nil && !before.Connected && !before.Since.IsZero() {
+			away.Since = before.Since
+		}
+		found = &away
 	}
+	s.health.Agent = found
 }
 
 func agentDiffers(a, b *model.AgentStatus) bool {
 	if a == nil || b == nil {
 		return a != b
 	}
-	return a.Connected != b.Connected || a.Version != b.Version || !a.Since.Equal(b.Since)
+	return a.Connected != b.Connected || a.Version != b.Version || !a.Since.Equal(b.Since) ||
+		a.Revoked != b.Revoked || a.LacksAuthorities != b.LacksAuthorities
 }

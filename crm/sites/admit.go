@@ -16,23 +16,32 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// EventRefused is the reason of the event about an agent that has a valid token, and is refused all the same.
-const EventRefused = "AgentRefused"
+// Reasons of events.
+const (
+	// EventRefused: an agent has a valid token, and is refused all the same.
+	EventRefused = "AgentRefused"
+	// EventConnected: an agent has connected for the first time since its start, or with a new token.
+	EventConnected = "AgentConnected"
+)
 
 // word matches the texts of a Hello that are stored.
 var word = regexp.MustCompile(`^[!-~]{1,100}$`)
 
 // Admission lets one agent open a tunnel.
-type Admission struct{ cluster, tunnel string }
+type Admission struct {
+	cluster, tunnel string
+	// authorities is the value of storage.Site.Authorities.
+	authorities string
+}
 
 // pacing keeps one site from filling the log of the store. An agent's own backoff stays below the first rate.
-type pacing struct{ connections, events *rate.Limiter }
+type pacing struct{ connections, refusals, starts *rate.Limiter }
 
 func (h *Hub) pacingOf(cluster string) *pacing {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.pacing[cluster] == nil {
-		h.pacing[cluster] = &pacing{rate.NewLimiter(rate.Every(5*time.Second), 20), rate.NewLimiter(rate.Every(time.Hour), 1)}
+		h.pacing[cluster] = &pacing{rate.NewLimiter(rate.Every(5*time.Second), 20), rate.NewLimiter(rate.Every(time.Hour), 1), rate.NewLimiter(rate.Every(time.Hour), 5)}
 	}
 	return h.pacing[cluster]
 }
@@ -46,6 +55,8 @@ type application struct {
 	fresh bool
 	// stranger means that the cluster has units, and that they run in another namespace than the agent.
 	stranger bool
+	// occupant is another site whose units run in the agent's namespace, or "".
+	occupant string
 }
 
 // Admit decides whether an agent may connect, and records that this node holds its tunnel. tokenHash is the
@@ -62,23 +73,29 @@ func (h *Hub) Admit(ctx context.Context, hello tunnel.Hello, tokenHash string) (
 		return Admission{}, model.Errorf(model.CodeInvalid, "header %s needs a version, a process, a namespace and its uid", tunnel.HelloHeader)
 	}
 	if why := h.objection(ctx, &a); why != "" {
-		h.recordRefusal(ctx, a.Cluster, why)
+		h.recordEvent(ctx, h.pacingOf(a.Cluster).refusals, model.Event{Type: model.EventWarning, Name: a.Cluster, Reason: EventRefused, Message: why})
 		return Admission{}, model.Errorf(model.CodeConflict, "%s", why)
 	}
 	if err := h.useAgent(ctx, a.cluster, a.Namespace); err != nil {
 		return Admission{}, err
 	}
 	site := a.site
+	if a.fresh && site.Replace {
+		site.Replacements++
+	}
 	if a.fresh {
 		site.Token, site.NextToken, site.Replace = tokenHash, "", false
 	}
 	site.NamespaceUID, site.Process, site.Version = a.NamespaceUID, a.Process, a.Version
 	site.Tunnel, site.ConnectedAt, site.Node, site.Epoch = rand.Text(), time.Now().UTC(), h.deps.Node, h.holding(a.Cluster).Epoch
-	put, err := storage.NewPutSite(a.Cluster, site)
-	if err == nil {
-		_, err = h.deps.Store.Apply(ctx, storage.Request{Command: put})
+	if err := h.store(ctx, a.Cluster, site); err != nil {
+		return Admission{}, err
 	}
-	return Admission{a.Cluster, site.Tunnel}, err
+	if a.fresh || a.Process != a.site.Process {
+		message := fmt.Sprintf("a new agent of release %s has connected from namespace %s", a.Version, a.Namespace)
+		h.recordEvent(ctx, h.pacingOf(a.Cluster).starts, model.Event{Type: model.EventNormal, Name: a.Cluster, Reason: EventConnected, Message: message})
+	}
+	return Admission{a.Cluster, site.Tunnel, site.Authorities}, nil
 }
 
 func (a *application) read(r storage.Reader, tokenHash string, runtimeName func(string) string) (err error) {
@@ -95,9 +112,19 @@ func (a *application) read(r storage.Reader, tokenHash string, runtimeName func(
 	if a.cluster, err = model.ParseCluster(document); err != nil || a.NamespaceUID == a.site.NamespaceUID {
 		return err
 	}
+	if a.occupant, err = a.findOccupant(r, runtimeName); err != nil {
+		return err
+	}
 	// The uid is unknown while a cluster is connected directly. One of its units then identifies the namespace.
-	return storage.UnitsOnCluster(r, a.Cluster, func(deployment, id string) (bool, error) {
-		document, err := r.Get(storage.UnitKey(deployment, a.Cluster, id))
+	has, here, err := a.findUnits(r, a.Cluster, runtimeName)
+	a.stranger = has && (a.site.NamespaceUID != "" || !here)
+	return err
+}
+
+// findUnits reports whether a cluster has deployed units, and whether one of them runs in the agent's namespace.
+func (a *application) findUnits(r storage.Reader, cluster string, runtimeName func(string) string) (has, here bool, _ error) {
+	err := storage.UnitsOnCluster(r, cluster, func(deployment, id string) (bool, error) {
+		document, err := r.Get(storage.UnitKey(deployment, cluster, id))
 		if err != nil {
 			return false, err
 		}
@@ -105,9 +132,34 @@ func (a *application) read(r storage.Reader, tokenHash string, runtimeName func(
 		if err != nil || unit.CRMID == "" {
 			return true, err
 		}
-		a.stranger = a.site.NamespaceUID != "" || !slices.Contains(a.Units, runtimeName(unit.CRMID))
-		return a.stranger, nil
+		has, here = true, slices.Contains(a.Units, runtimeName(unit.CRMID))
+		return !here, nil
 	})
+	return has, here, err
+}
+
+// findOccupant returns the value of occupant. Sites from one disk image share a uid, so the units decide.
+func (a *application) findOccupant(r storage.Reader, runtimeName func(string) string) (string, error) {
+	if len(a.Units) == 0 {
+		return "", nil
+	}
+	others, err := storage.SiteNames(r)
+	if err != nil {
+		return "", err
+	}
+	for _, other := range others {
+		site, err := storage.ReadSite(r, other)
+		if err != nil {
+			return "", err
+		}
+		if site.NamespaceUID != a.NamespaceUID {
+			continue
+		}
+		if _, here, err := a.findUnits(r, other, runtimeName); here || err != nil {
+			return other, err
+		}
+	}
+	return "", nil
 }
 
 // objection returns why an agent with a valid token must stay out, or "".
@@ -118,6 +170,8 @@ func (h *Hub) objection(ctx context.Context, a *application) string {
 	case a.stranger && (!a.fresh || !a.site.Replace):
 		return fmt.Sprintf("the agent runs in another namespace or Kubernetes than the units of cluster %[1]s; "+
 			"if that place replaces the old one, run oprc-pm clusters join %[1]s --replace", a.Cluster)
+	case a.occupant != "" && (!a.fresh || !a.site.Replace):
+		return fmt.Sprintf("the agent's namespace runs the units of cluster %[1]s; to connect that site, run oprc-pm clusters join %[1]s", a.occupant)
 	case !a.fresh && a.Process != a.site.Process && h.answers(ctx, a.Cluster):
 		return fmt.Sprintf("another agent is connected with the token of cluster %s; was a disk cloned, or were the manifests applied twice?", a.Cluster)
 	}
@@ -131,13 +185,14 @@ func (h *Hub) answers(ctx context.Context, cluster string) bool {
 	return tunnel.Site{Cluster: cluster, Through: h}.Ask(ctx, http.MethodGet, tunnel.PingPath, nil, nil) == nil
 }
 
-func (h *Hub) recordRefusal(ctx context.Context, cluster, why string) {
-	if !h.pacingOf(cluster).events.Allow() {
+// recordEvent completes and stores an event about the cluster in its Name, if the limiter allows that.
+func (h *Hub) recordEvent(ctx context.Context, limiter *rate.Limiter, event model.Event) {
+	if !limiter.Allow() {
 		return
 	}
-	event := model.Event{At: time.Now().UTC(), Type: model.EventWarning, Kind: model.EventAboutCluster, Name: cluster, Cluster: cluster, Reason: EventRefused, Message: why}
+	event.At, event.Kind, event.Cluster = time.Now().UTC(), model.EventAboutCluster, event.Name
 	if _, err := h.deps.Store.Apply(ctx, storage.Request{Command: storage.RecordEvents{Events: []model.Event{event}}}); err != nil {
-		h.deps.Logger.Warn("cannot record that an agent was refused", "cluster", cluster, "why", why, "err", err)
+		h.deps.Logger.Warn("cannot record an event about an agent", "cluster", event.Name, "message", event.Message, "err", err)
 	}
 }
 

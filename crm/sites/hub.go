@@ -22,8 +22,6 @@ const (
 	// current records within sweepTimeout. So a revoked token is out within 10 s even on a node that is cut off,
 	// and the agents of such a node look for another.
 	sweepInterval, sweepTimeout = time.Second, 7 * time.Second
-	// trustInterval is how often an agent is told the time.
-	trustInterval = time.Hour
 	// askTimeout limits a request that the agent answers by itself.
 	askTimeout = 5 * time.Second
 )
@@ -174,7 +172,7 @@ func (h *Hub) Hold(admitted Admission, conn net.Conn, key string) {
 	defer h.remove(admitted.cluster, t)
 	for {
 		select {
-		case <-time.After(h.sendTrust(ctx, tunnel.Site{Cluster: admitted.cluster, Through: client})):
+		case <-time.After(h.sendTrust(ctx, &admitted, client)):
 		case <-t.retrust:
 		case <-watched.Closed:
 			return
@@ -182,18 +180,6 @@ func (h *Hub) Hold(admitted Admission, conn net.Conn, key string) {
 			return
 		}
 	}
-}
-
-// sendTrust tells an agent the authorities and the time, and returns when to do so again.
-func (h *Hub) sendTrust(ctx context.Context, site tunnel.Site) time.Duration {
-	asking, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	err := site.Ask(asking, http.MethodPut, tunnel.TrustPath, tunnel.Trust{Authorities: h.Authorities(), Time: time.Now()}, nil)
-	if err != nil && ctx.Err() == nil {
-		h.deps.Logger.Warn("an agent has not stored the certificate authorities, will retry", "cluster", site.Cluster, "err", err)
-		return time.Minute
-	}
-	return trustInterval
 }
 
 func (h *Hub) add(cluster string, t *held) {
@@ -229,4 +215,13 @@ func (h *Hub) record(ctx context.Context, cluster string) (site storage.Site, er
 		return err
 	})
 	return site, err
+}
+
+// store replaces a site's record, which must come from storage.ReadSite.
+func (h *Hub) store(ctx context.Context, cluster string, site storage.Site) error {
+	put, err := storage.NewPutSite(cluster, site)
+	if err == nil {
+		_, err = h.deps.Store.Apply(ctx, storage.Request{Command: put})
+	}
+	return err
 }

@@ -42,6 +42,9 @@ func (h *Hub) Agent(ctx context.Context, cluster string, answered bool) (status 
 		return status, true
 	}
 	status = model.AgentStatus{Connected: answered, Since: site.ConnectedAt, Version: site.Version}
+	if present := digestOf(h.Authorities()); !site.ConnectedAt.IsZero() {
+		status.Revoked, status.LacksAuthorities = site.Token == "", present != "" && present != site.Authorities
+	}
 	if answered || site.Tunnel == "" {
 		h.forgetFailure(cluster)
 		return status, false

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/valyala/fasthttp"
 
@@ -35,7 +36,14 @@ func JoinCluster(rq web.Request, name string) error {
 	if rq.Node.Sites != nil {
 		ticket.Authorities = rq.Node.Sites.Authorities()
 	}
-	if !dryRun {
+	_, err = rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
+		site, err := storage.ReadSite(r, name)
+		if ticket.EndsWaitingToken = site.NextToken != ""; err != nil || c.ResourceVersion != 0 {
+			return err
+		}
+		return refuseSecondName(r, name)
+	})
+	if err == nil && !dryRun {
 		ticket.Token, err = issueToken(rq, c, asked.Replace)
 	}
 	rq.Ctx.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
@@ -77,6 +85,22 @@ func joinedCluster(rq web.Request, name string, asked model.JoinRequest) (c mode
 		c = site
 	}
 	return c, namespace, nil
+}
+
+// refuseSecondName refuses a new cluster if its name differs from a site's only in ways that the names of
+// Kubernetes can't express. Its manifests would replace that site's agent.
+func refuseSecondName(r storage.Reader, name string) error {
+	sites, err := storage.SiteNames(r)
+	dashes := strings.NewReplacer(".", "-", "_", "-")
+	for _, site := range sites {
+		if !strings.EqualFold(dashes.Replace(site), dashes.Replace(name)) {
+			continue
+		}
+		if document, err := r.Get(storage.ClusterKey(site)); document != nil || err != nil {
+			return cmp.Or[error](err, model.Errorf(model.CodeConflict, "the site %s exists, and the agent of %s would replace its agent: join %[1]s, or choose a name that differs more", site, name))
+		}
+	}
+	return err
 }
 
 func issueToken(rq web.Request, c model.Cluster, replace bool) (string, error) {

@@ -34,6 +34,7 @@ func OpenTunnel(rq web.Request) error {
 	if _, err := identity.IDOf(string(token)); err != nil || json.Unmarshal(header.Peek(tunnel.HelloHeader), &hello) != nil {
 		return model.Errorf(model.CodeUnauthenticated, "this needs the token of an agent, which oprc-pm clusters join issues")
 	}
+	rq.IsAbout(web.Printable([]byte(hello.Cluster)))
 	if err := rq.Node.Started(); err != nil {
 		return err
 	}

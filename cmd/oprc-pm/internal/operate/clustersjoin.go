@@ -61,7 +61,7 @@ replace the token or to upgrade the agent.`,
 	f.StringVar(&m.Image, "image", "", "`IMAGE` of oprc-pm (default: the nodes' setting agents.image)")
 	f.StringVar(&m.URL, "public-url", "", "`URL` at which the site reaches the control plane (default: the nodes' setting agents.url, else --server)")
 	f.BoolVar(&m.NoVolume, "no-volume", false, "keep the agent's cache in an emptyDir, for a site without storage")
-	f.BoolVar(&asked.Replace, "replace", false, "admit the agent although the cluster's units run in another namespace or Kubernetes")
+	f.BoolVar(&asked.Replace, "replace", false, "admit the agent although the cluster's units ran in another namespace or Kubernetes, and replace lost claims by empty ones")
 	f.BoolVar(&revoke, "revoke", false, "end the agent's token and its connection; the units keep running")
 	return cmd
 }
@@ -78,6 +78,9 @@ func (p commands) revokeAgent(ctx context.Context, c *client.Client, cluster str
 func (p commands) join(ctx context.Context, c *client.Client, asked model.JoinRequest, m kube.AgentManifests) error {
 	if _, err := agent.CRMAddr(m.CRMURL); err != nil {
 		return cli.Usagef("--crm-url: %v", err)
+	}
+	if problem := model.ImageProblem(m.Image); m.Image != "" && problem != "" {
+		return cli.Usagef("--image %s", problem)
 	}
 	defaults, err := c.JoinCluster(ctx, m.Cluster, asked, true)
 	if err != nil {
@@ -103,6 +106,9 @@ func (p commands) join(ctx context.Context, c *client.Client, asked model.JoinRe
 	}
 	if m.JoinTicket, err = c.JoinCluster(ctx, m.Cluster, asked, false); err != nil {
 		return fmt.Errorf("join cluster/%s: %w", m.Cluster, err)
+	}
+	if m.EndsWaitingToken {
+		p.Errorf("warning: no agent has used the token of the last join of cluster/%s, and that token has ended now; apply only these manifests\n", m.Cluster)
 	}
 	m.URL, m.Image = url, image
 	p.Errorf("cluster/%s waits for its agent; oprc-pm get clusters shows when it has connected\n", m.Cluster)

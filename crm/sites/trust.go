@@ -1,0 +1,66 @@
+package sites
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// An operator may replace the API's certificates only when all agents have stored the new authority. So the site's
+// record says which authorities its agent has confirmed.
+
+// trustInterval is how often an agent is told the time.
+const trustInterval = time.Hour
+
+// digestOf identifies a text of authorities. It is empty if there are none.
+func digestOf(authorities string) string {
+	if authorities == "" {
+		return ""
+	}
+	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(authorities)))
+}
+
+// sendTrust tells an agent the authorities and the time, and returns when to do so again.
+func (h *Hub) sendTrust(ctx context.Context, admitted *Admission, through http.RoundTripper) time.Duration {
+	asking, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	told := tunnel.Trust{Authorities: h.Authorities(), Time: time.Now()}
+	confirmed, again := digestOf(told.Authorities), trustInterval
+	if err := (tunnel.Site{Cluster: admitted.cluster, Through: through}).Ask(asking, http.MethodPut, tunnel.TrustPath, told, nil); err != nil {
+		if ctx.Err() != nil {
+			return again
+		}
+		h.deps.Logger.Warn("an agent has not stored the certificate authorities, will retry", "cluster", admitted.cluster, "err", err)
+		confirmed, again = "", time.Minute
+	}
+	if confirmed == admitted.authorities {
+		return again
+	}
+	if err := h.recordAuthorities(ctx, *admitted, confirmed); err != nil {
+		h.deps.Logger.Debug("cannot record an agent's certificate authorities, will retry", "cluster", admitted.cluster, "err", err)
+		return time.Minute
+	}
+	admitted.authorities = confirmed
+	return again
+}
+
+// recordAuthorities stores the digest in the site's record, unless that names another tunnel by now.
+func (h *Hub) recordAuthorities(ctx context.Context, admitted Admission, digest string) error {
+	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
+	defer cancel()
+	var site storage.Site
+	_, err := h.deps.Store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) (err error) {
+		site, err = storage.ReadSite(r, admitted.cluster)
+		return err
+	})
+	if err != nil || site.Tunnel != admitted.tunnel {
+		return err
+	}
+	site.Authorities = digest
+	return h.store(ctx, admitted.cluster, site)
+}
