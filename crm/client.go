@@ -56,6 +56,8 @@ type Kubernetes interface {
 	SyncUnit(ctx context.Context, from Origin, q unitphase.Question) (unitphase.Verdict, error)
 	// Watch reports changes of the units until ctx ends, the client is closed, or it may have missed one.
 	Watch(ctx context.Context, to kube.Watcher) error
+	// Inspect begins an inspection, which the caller must close. Health then reports the site's obstacles.
+	Inspect(ctx context.Context) (*kube.Inspection, error)
 	// CacheModules has a site's agent fetch the modules of a unit, and fails with ClassPending until it has them.
 	// It then returns the unit with the agent's URLs. Without an agent it does nothing.
 	CacheModules(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.DeploymentUnit, error)

@@ -35,6 +35,8 @@ type platformClient struct {
 	open      context.Context
 	close     context.CancelFunc
 	unwatched atomic.Bool
+	// offline is the result of the last inspection of a site, or nil.
+	offline atomic.Pointer[model.OfflineStart]
 }
 
 var (
@@ -60,7 +62,7 @@ func (c *platformClient) Health(ctx context.Context) (model.ClusterHealth, error
 	if err != nil {
 		return health, err
 	}
-	health.InPlace, health.Unwatched = true, c.unwatched.Load()
+	health.InPlace, health.Unwatched, health.OfflineStart = true, c.unwatched.Load(), c.offline.Load()
 	c.access.result(ctx, func(ctx context.Context) accessResult { return checkRights(ctx, c.cluster, c.namespace) }).addTo(&health)
 	return health, nil
 }

@@ -5365,7 +5365,7 @@ components:
             properties:
               type:
                 type: string
-                description: 'The name of the condition: `Planned`, `Dispatched`, `Ready`, `Progressing`, `Reachable`, `Persistent` for a persistent class, `BackedUp` with `backup`, or `Replicated` if data grids should copy objects to each other.'
+                description: 'The name of the condition: `Planned`, `Dispatched`, `Ready`, `Progressing`, `Reachable`, `Persistent` for a persistent class, `BackedUp` with `backup`, `GatewayReaches` while calls through a gateway fail, or `Replicated` if data grids should copy objects to each other.'
               status:
                 type: string
                 enum: ['True', 'False', Unknown]
@@ -6390,6 +6390,9 @@ components:
         volume:
           $ref: '#/components/schemas/UnitVolume'
         in_wave: {type: boolean, description: "True if the unit has changed, and its wave has yet to pass its soak and check."}
+        replacements: {type: integer, description: "How often the site had been joined with `replace` when the unit was last seen on its volume."}
+        gateway_failure: {type: string, description: "Why calls through the cluster's gateway do not reach the unit. It does not change the phase."}
+        needs_uplink: {type: array, items: {$ref: '#/components/schemas/OfflineObstacle'}, description: "At a site, the first ten containers of the unit that could not start offline."}
         fails_check: {type: boolean, description: "True if the last call of the rollout's check that reached the unit failed."}
         old_pods: {type: boolean, description: "True if the unit runs, but a stopping pod of its previous content may still answer calls."}
         successor: {type: string, description: "The content that the cluster gets when this unit is gone. Present only while the unit is being deleted to make room for another."}
@@ -6673,6 +6676,16 @@ components:
             capacity: {type: integer, description: "The maximum number of units."}
             cpu: {type: number, description: "The fraction of CPU in use, from 0 to 1."}
             memory: {type: number, description: "The fraction of memory in use, from 0 to 1."}
+    OfflineObstacle:
+      type: object
+      description: "A container that needs its site's uplink to start."
+      required: [reason, workload, container]
+      properties:
+        reason: {type: string, description: "`PlatformPullsImage`, `DataGridPullsImage`, `FunctionHasLatest`, `FunctionPullsImage` or `ContainerPullsImage` if the container has the pull policy `Always`. Otherwise `ModuleNotCached`, `ModuleNotFromAgent` or `AgentWithoutVolume`."}
+        workload: {type: string, description: "The label `app` of the container's pod. In a unit, it is the name of a Kubernetes Deployment."}
+        container: {type: string, description: "The name of the container."}
+        needs: {type: string, description: "The image or the module that the container needs."}
+        release: {type: string, description: "The Helm release that installed the gateway or the router."}
     RestoreOutcome:
       type: object
       properties:

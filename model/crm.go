@@ -39,6 +39,8 @@ type ClusterHealth struct {
 	Fence *ClusterFence `json:"fence,omitempty"`
 	// Agent is set for a cluster that is reached through an agent.
 	Agent *AgentStatus `json:"agent,omitempty"`
+	// OfflineStart is set for a site with units, once the leader has looked at its pods.
+	OfflineStart *OfflineStart `json:"offline_start,omitempty"`
 }
 
 // ClusterFence records the terms by which a CRM knows a control plane, so that the CRM can reject a

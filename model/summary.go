@@ -65,6 +65,9 @@ func (d *Deployment) Summary() DeploymentSummary {
 	if c := d.BackedUp(); BackupNeedsAttention(c.Reason) && (s.State == StateRunning || s.State == StateUnconfirmed) {
 		s.State, s.Why, s.Since = StateDegraded, strings.TrimSuffix(c.Message+"; "+s.Why, "; "), c.since()
 	}
+	if c := d.GatewayReaches(); c.Status == ConditionFalse && s.State != StateDown {
+		s.State, s.Why, s.Since = StateDegraded, strings.TrimSuffix(c.Message+"; "+s.Why, "; "), c.since()
+	}
 	return s
 }
 

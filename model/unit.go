@@ -145,6 +145,13 @@ type UnitStatus struct {
 	// Successor is the content that the cluster gets when this unit is gone. It is set only while a unit is
 	// being deleted to make room for another.
 	Successor string `json:"successor,omitempty"`
+	// Replacements is how often the site had been joined with --replace when the unit was last seen on its volume.
+	Replacements uint32 `json:"replacements,omitempty"`
+	// GatewayFailure says why calls through the cluster's gateway don't reach the unit. It changes no phase.
+	GatewayFailure string `json:"gateway_failure,omitempty"`
+	// NeedsUplink is set at a site if the unit would not start offline. It is a pointer so that UnitStatus stays
+	// comparable; see OfflineObstacles.
+	NeedsUplink *[]OfflineObstacle `json:"needs_uplink,omitempty"`
 	// Verification is set after a restore, and if the unit was found without a record.
 	Verification Verification `json:"verification,omitzero"`
 	// Adoption is set only on units that are still being taken over.

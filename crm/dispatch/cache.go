@@ -110,6 +110,7 @@ type unitCache struct {
 	// CRM may still act on the call until then.
 	uncertainUntil time.Time
 	hints          unitHints
+	inspection     unitInspection
 }
 
 // cacheOf returns the in-memory state of a deployment. The caller holds mu.
@@ -271,6 +272,10 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 		}
 		if !unit.InWave {
 			t.check = nil
+		}
+		t.inspection.recordedFailure, t.inspection.recordedObstacles = unit.GatewayFailure, unit.OfflineObstacles()
+		if unit.IsCutOff() {
+			phases[cutOff]++
 		}
 		caches[i] = t
 	}

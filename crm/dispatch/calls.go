@@ -39,6 +39,8 @@ type unitCall struct {
 	// claimUsed means that objects were written to the unit's claim, so an empty claim must not be
 	// created under its name.
 	claimUsed bool
+	// replacements is the value for model.UnitStatus.Replacements.
+	replacements uint32
 	// leavesClaim means that the unit is being deleted, and that a later one may go on with its claim.
 	leavesClaim bool
 	// modules means that a platform is to run modules for the unit. replaceGrid means that its data
@@ -121,10 +123,10 @@ func (r *run) due(ctx context.Context, in input, wanted map[storage.UnitRef]mode
 		next := unitCall{
 			key: d.Key, class: d.PackageName + "." + d.ClassKey, call: call, record: record, unit: unit, cache: t, from: r.origin(d, call, record, t.confirmed),
 			late: isLate(d, now), first: len(plan.UnitsIn(units, record.Cluster)) == 1, note: noteFor(d, record),
-			claimUsed: claimUsed(units, record),
-			modules:   unit.HasModules() && r.capabilitiesOf(record.Cluster).Platform, replaceGrid: call == callStatus && r.replacementDue(t, record, now),
+			modules: unit.HasModules() && r.capabilitiesOf(record.Cluster).Platform, replaceGrid: call == callStatus && r.replacementDue(t, record, now),
 			verdictIsOld: t.verdictAge(record.Modules, now) >= patientPolls*r.cfg.SettledPollInterval,
 		}
+		next.claimUsed, next.replacements = claimUse(units, record)
 		if next.replaceGrid && record.Copies {
 			next.peers = slices.DeleteFunc(slices.Clone(units), func(u model.UnitStatus) bool {
 				return u.Cluster == record.Cluster || u.Phase != model.UnitRunning || !in.open(u.Cluster)
@@ -198,12 +200,14 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 		return
 	}
 	c.replaceGrid = c.replaceGrid && (unitphase.LosesNothing(c.record) || r.isSpare(ctx, c))
+	r.heedReplacement(ctx, &c)
 	span := r.trace(&c)
 	// gofail: var callBefore struct{}
 	o := r.findRunning(ctx, cluster, c)
 	if o.err == nil && o.found == nil && o.seen == nil {
 		o = makeCall(ctx, cluster, c)
 	}
+	o.replacements = c.replacements
 	if o.err == nil && c.successors != nil {
 		var err error
 		if o.carried, o.copied, err = r.carry(ctx, c); err != nil {

@@ -4,9 +4,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/rollout"
-
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/rollout"
 )
 
 // Config tunes the reconcile loop.
@@ -30,6 +29,9 @@ type Config struct {
 	SettledPollInterval time.Duration
 	// WatchedPollInterval replaces it for a running unit whose Kubernetes is watched.
 	WatchedPollInterval time.Duration
+	// InspectDelay is the time from a change of a unit, the gateway or the router to the inspection of the
+	// units. With 0, nothing is inspected.
+	InspectDelay time.Duration
 	// BackoffMin and BackoffMax bound the time before a failed call is retried: it starts at
 	// BackoffMin and doubles, with jitter. After ten consecutive failures it grows further, up to
 	// BackoffLong.
@@ -76,6 +78,7 @@ func DefaultConfig() Config {
 		PollMax:              3 * time.Second,
 		SettledPollInterval:  30 * time.Second,
 		WatchedPollInterval:  6 * time.Hour,
+		InspectDelay:         15 * time.Second,
 		BackoffMin:           200 * time.Millisecond,
 		BackoffMax:           30 * time.Second,
 		BackoffLong:          5 * time.Minute,

@@ -74,6 +74,7 @@ func doubled(low, high time.Duration, times int) time.Duration {
 func (r *run) learn(t *unitCache, record model.UnitStatus, o *callResult) (wait time.Duration, news bool) {
 	now := time.Now()
 	t.busy = false
+	r.inspectAfterLook(t, record, o)
 	wait = r.watchedWait(t, record.Cluster, o, r.delay(t, record, o, now))
 	if t.phase != record.Phase || o.call == callChange && !t.began.of(record.LastTransitionTime) {
 		wait = 0 // the desired state changed during the call, so the old delay does not apply

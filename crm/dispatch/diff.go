@@ -297,7 +297,8 @@ func changes(before, after []model.UnitStatus) (put []model.UnitStatus, remove [
 
 func sameUnit(a, b model.UnitStatus) bool {
 	same := a.LastTransitionTime.Equal(b.LastTransitionTime) && sameTime(a.NextRetryAt, b.NextRetryAt) && reflect.DeepEqual(a.Volume, b.Volume)
-	a.Volume, b.Volume = nil, nil
+	same = same && slices.Equal(a.OfflineObstacles(), b.OfflineObstacles())
+	a.Volume, b.Volume, a.NeedsUplink, b.NeedsUplink = nil, nil, nil, nil
 	a.LastTransitionTime, b.LastTransitionTime = time.Time{}, time.Time{}
 	a.NextRetryAt, b.NextRetryAt = nil, nil
 	return same && a == b

@@ -113,6 +113,9 @@ type world struct {
 	now     func() time.Time
 	through func(Store) Store
 
+	// stopLeader is set by watched.
+	stopLeader func()
+
 	// loaded is the last result of situation.
 	loaded atomic.Pointer[storedState]
 
@@ -183,7 +186,7 @@ func newWorld(t *testing.T, options ...option) *world {
 	t.Cleanup(func() { _ = w.store.Close() })
 	d := &w.cfg
 	d.PollMin, d.PollMax, d.SettledPollInterval = 2*time.Millisecond, 20*time.Millisecond, 30*time.Millisecond
-	d.CopyPeriod, d.GridEnd = 0, 0
+	d.CopyPeriod, d.GridEnd, d.InspectDelay = 0, 0, 0
 	d.BackoffMin, d.BackoffMax, d.BackoffLong = 5*time.Millisecond, 50*time.Millisecond, 100*time.Millisecond
 	d.RefusedRetryInterval, d.UncertainPeriod, d.CoalesceDelay = 30*time.Millisecond, 20*time.Millisecond, time.Millisecond
 	configs := map[string]*sim.Config{"a": {Name: "a"}, "b": {Name: "b"}}

@@ -20,6 +20,8 @@ type clusterWatch struct {
 	start, stop func()
 	// live means that every change arrives as a hint.
 	live bool
+	// inspectNow wakes runInspections.
+	inspectNow chan struct{}
 	// units is keyed by kube.RuntimeName.
 	units map[string]*unitCache
 }
@@ -58,9 +60,14 @@ func (r *run) expectHints(ctx context.Context, c unitCall) {
 	w := r.watches[cluster]
 	if w == nil {
 		ctx, stop := context.WithCancel(ctx)
-		w = &clusterWatch{stop: stop, units: map[string]*unitCache{}}
+		w = &clusterWatch{stop: stop, inspectNow: make(chan struct{}, 1), units: map[string]*unitCache{}}
 		r.watches[cluster] = w
-		w.start = sync.OnceFunc(func() { r.wg.Go(func() { r.runClusterWatch(ctx, cluster, w) }) })
+		w.start = sync.OnceFunc(func() {
+			r.wg.Go(func() { r.runClusterWatch(ctx, cluster, w) })
+			if r.cfg.InspectDelay > 0 {
+				r.wg.Go(func() { r.runInspections(ctx, cluster, w) })
+			}
+		})
 	}
 	w.units[name] = c.cache
 	h.deployment, h.name, h.wanted, h.note = c.key, name, c.unit.ID != "", c.note
@@ -77,14 +84,19 @@ func (r *run) dropHints(cluster string, t *unitCache) {
 		w.stop()
 		delete(r.watches, cluster)
 	}
+	r.inspectAgain(w, t.hints.deployment) // the end of a data grid can cost the gateway its route to the successor
 }
 
 // runClusterWatch keeps a watch going until ctx ends. While none is live, the units are polled.
 func (r *run) runClusterWatch(ctx context.Context, cluster string, w *clusterWatch) {
 	to := kube.Watcher{
-		Began:       func() { r.setLive(cluster, w, true) },
-		Changed:     func(unit string) { r.unitChanged(cluster, w, unit) },
-		Interrupted: func() { r.deps.Suspect(cluster) },
+		Began:           func() { r.setLive(cluster, w, true) },
+		Changed:         func(unit string) { r.unitChanged(cluster, w, unit) },
+		PlatformChanged: func() { r.platformChanged(w) },
+		Interrupted: func() {
+			r.deps.Suspect(cluster)
+			r.platformChanged(w) // the agent may have got a new pod
+		},
 	}
 	for failures, pause := 0, time.Duration(0); wait.For(ctx, pause); {
 		kubernetes, began := r.kubernetesOf(cluster), time.Now()
@@ -109,11 +121,19 @@ func (r *run) setLive(cluster string, w *clusterWatch, live bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w.live = live
+	r.inspectAgain(w, "")
 	for _, t := range w.units {
 		if t.hints.covered = false; t.hints.resting {
 			r.lookWithin(t, rand.N(within))
 		}
 	}
+}
+
+// platformChanged takes a hint about the pods that all units of a cluster need.
+func (r *run) platformChanged(w *clusterWatch) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.inspectAgain(w, "")
 }
 
 // unitChanged takes a hint.

@@ -26,7 +26,7 @@ func watched(t *testing.T, fault sim.WatchFault, test func(t *testing.T, w *worl
 		w := newWorld(t, onPlatform(new(*sim.Platform), true), inRealSeconds)
 		w.sims["a"].SetFaults(sim.Faults{Watches: fault})
 		w.putPackage(twoRoutes("img:1"))
-		w.lead(1)
+		w.stopLeader = w.lead(1)
 		w.put(cart("a"))
 		w.running()
 		w.pass(time.Minute)
@@ -53,8 +53,8 @@ func (w *world) crashGrid(cluster string) {
 
 func TestAWatchedUnitIsLookedAtEverySixHours(t *testing.T) {
 	watched(t, "", func(t *testing.T, w *world, _ *sim.Server) {
-		if got := w.callsDuring("a", func() { w.pass(4 * time.Hour) }); len(got) != 1 || got["kube-watch"] != 2*4*12 {
-			t.Errorf("in four hours: got %v, want only that two watches resume every five minutes", got)
+		if got := w.callsDuring("a", func() { w.pass(4 * time.Hour) }); len(got) != 1 || got["kube-watch"] != 3*4*12 {
+			t.Errorf("in four hours: got %v, want only that three watches resume every five minutes", got)
 		}
 		if got := w.callsDuring("a", func() { w.pass(4 * time.Hour) }); got["kube-get"] != 1 {
 			t.Errorf("in four more hours: got %v, want one look", got)

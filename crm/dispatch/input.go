@@ -52,6 +52,7 @@ type input struct {
 func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdates) (input, error) {
 	now := r.now()
 	units := pending.apply(s, now)
+	r.addFindings(s.deployment.Key, units)
 	pending.placeFound(&s.deployment)
 	in := input{
 		stored: s, units: units, cfg: r.cfg, now: now, canPinClass: r.deps.CanPinClass,

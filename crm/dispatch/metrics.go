@@ -14,6 +14,9 @@ type dispatcherMetrics struct {
 	reconciles, errors, writes, rollbacks *metrics.Counter
 }
 
+// cutOff is no phase. It is the key under which run.phases also counts the units that the gateway does not reach.
+const cutOff model.UnitPhase = "cut off"
+
 func newDispatcherMetrics(set *metrics.Set, d *Dispatcher) *dispatcherMetrics {
 	set.GetOrCreateGauge("oprc_crm_queue_depth", d.depth)
 	for _, phase := range []model.UnitPhase{
@@ -21,6 +24,7 @@ func newDispatcherMetrics(set *metrics.Set, d *Dispatcher) *dispatcherMetrics {
 	} {
 		set.GetOrCreateGauge(fmt.Sprintf(`oprc_crm_units{phase=%q}`, string(phase)), func() float64 { return d.phases(phase) })
 	}
+	set.GetOrCreateGauge("oprc_crm_gateway_failing_units", func() float64 { return d.phases(cutOff) })
 	return &dispatcherMetrics{
 		reconciles: set.GetOrCreateCounter("oprc_crm_reconciles_total"),
 		errors:     set.GetOrCreateCounter("oprc_crm_reconcile_errors_total"),

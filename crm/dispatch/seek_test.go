@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -383,4 +384,8 @@ func TestFoundUnitIsForgottenWithItsDeployment(t *testing.T) {
 func (notedClient) Watch(ctx context.Context, _ kube.Watcher) error {
 	<-ctx.Done()
 	return ctx.Err()
+}
+
+func (notedClient) Inspect(context.Context) (*kube.Inspection, error) {
+	return nil, errors.ErrUnsupported
 }

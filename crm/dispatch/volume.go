@@ -13,10 +13,33 @@ import (
 // A new persistent deployment is planned on a volume. If the cluster turns out not to provide one
 // before any unit has served, the deployment is planned again and stays in memory permanently.
 
-// claimUsed reports whether any unit has served from the claim of a record.
-func claimUsed(units []model.UnitStatus, record model.UnitStatus) bool {
-	return record.Volume != nil && slices.ContainsFunc(plan.UnitsIn(units, record.Cluster), func(u model.UnitStatus) bool {
-		return plan.ServedOnVolume(u) && u.Volume.Claim == record.Volume.Claim
+// claimUse reports whether any unit has served from the claim of a record. It also returns how often the site had
+// been replaced when one last did.
+func claimUse(units []model.UnitStatus, record model.UnitStatus) (used bool, replacements uint32) {
+	if record.Volume == nil {
+		return false, 0
+	}
+	for _, u := range plan.UnitsIn(units, record.Cluster) {
+		if plan.ServedOnVolume(u) && u.Volume.Claim == record.Volume.Claim {
+			used, replacements = true, max(replacements, u.Replacements)
+		}
+	}
+	return used, replacements
+}
+
+// heedReplacement lets a call create a used claim again if the site has been joined with --replace since, which is
+// the user's word that the claim is gone.
+func (r *run) heedReplacement(ctx context.Context, c *unitCall) {
+	if c.record.Volume == nil {
+		return
+	}
+	// After an error, the claim is required as before.
+	_, _ = r.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) error {
+		site, err := storage.ReadSite(reader, c.record.Cluster)
+		if site.Replacements > c.replacements {
+			c.claimUsed, c.replacements = false, site.Replacements
+		}
+		return err
 	})
 }
 

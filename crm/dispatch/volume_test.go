@@ -3,6 +3,7 @@ package dispatch
 import (
 	"errors"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -291,6 +292,13 @@ func TestNoEmptyClaimReplacesALostOne(t *testing.T) {
 		w.must(w.sims["a"].DeleteObject("persistentvolumeclaims", unit.Volume.Claim))
 		w.must(w.sims["a"].DeleteObject("classruntimes", unit.ID))
 		w.unitSays("deploy: Kubernetes: claim " + unit.Volume.Claim)
+
+		// A join with --replace is the user's word that the claim is gone. It counts for one loss only.
+		w.apply(storage.PutSite{Cluster: "a", Document: []byte(`{"replacements":1}`)})
+		until(t, "the unit runs on a new claim", func() bool { return w.unitIn("a").Phase == model.UnitRunning })
+		w.must(w.sims["a"].DeleteObject("persistentvolumeclaims", unit.Volume.Claim))
+		w.must(w.sims["a"].DeleteObject("classruntimes", unit.ID))
+		w.unitSays("deploy: Kubernetes: claim " + unit.Volume.Claim)
 	})
 }
 
@@ -444,4 +452,29 @@ func TestVolumeBehindABrokenPortForward(t *testing.T) {
 		w.anotherGrid(func(u model.UnitStatus) { w.must(w.sims["a"].CrashGrid(u.ID)) })
 		w.unitSays("its data grid is not verified: cannot check whether the data grid writes to disk: the Kubernetes API")
 	})
+}
+
+// Fault: a data grid has the pull policy Always: as a default, like those of release 0.9, or because a user set it.
+// Expected: a new data grid has IfNotPresent. A restart replaces the default, and keeps the user's choice.
+func TestARestartMendsThePullPolicy(t *testing.T) {
+	t.Parallel()
+	// Our own manager stands for none, because the simulator fills in a default only once.
+	for manager, want := range map[string]string{"oprc-pm-pull": "IfNotPresent", "kubectl": "Always"} {
+		synctest.Test(t, func(t *testing.T) {
+			w, _ := onVolume(t, cart("a"))
+			name := w.unitIn("a").ID + "-odgm"
+			ask := func(method, query, body string) string {
+				request, answer := httptest.NewRequest(method, "/apis/apps/v1/namespaces/a/deployments/"+name+query, strings.NewReader(body)), httptest.NewRecorder()
+				request.Header.Set("Content-Type", "application/apply-patch+yaml")
+				w.sims["a"].ServeHTTP(answer, request)
+				return answer.Body.String()
+			}
+			contains(t, ask(http.MethodGet, "", ""), `"imagePullPolicy":"IfNotPresent"`)
+			contains(t, ask(http.MethodPatch, "?force=true&fieldManager="+manager, `{"apiVersion":"apps/v1","kind":"Deployment","metadata":{"name":"`+name+`"},
+				"spec":{"template":{"spec":{"containers":[{"name":"odgm","imagePullPolicy":"Always"}]}}}}`), `"imagePullPolicy":"Always"`)
+			w.anotherGrid(func(unit model.UnitStatus) { w.must(w.restart(unit)) })
+			w.hasAllObjects()
+			contains(t, ask(http.MethodGet, "", ""), `"imagePullPolicy":"`+want+`"`)
+		})
+	}
 }

@@ -42,6 +42,7 @@ func (m *Monitor) probeWithin(ctx context.Context, cluster model.Cluster, timeou
 	}
 	if m.deps.Agent != nil && model.IsSiteURL(cluster.BaseURL) && ctx.Err() == nil {
 		m.addAgent(ctx, cluster.Name, &o)
+		o.report.OfflineStart = m.offlineStart(cluster.Name, report.OfflineStart)
 	}
 	if ctx.Err() == nil {
 		m.metrics.probed(o)

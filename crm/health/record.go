@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -55,8 +56,9 @@ func (r *run) batch() *storage.RecordClusterHealth {
 	for _, event := range command.Events {
 		told[event.Name] = true
 	}
+	obstacles := 0 // each is about as long as the rest of a record
 	for name := range r.dirty {
-		if len(command.Clusters) == maxClusters {
+		if len(command.Clusters)+obstacles >= maxClusters {
 			break
 		}
 		delete(r.dirty, name)
@@ -64,6 +66,7 @@ func (r *run) batch() *storage.RecordClusterHealth {
 		// The status may be back at the recorded one, but Since has still changed.
 		if significant(state.recorded, state.health) || told[name] {
 			command.Clusters = append(command.Clusters, storage.NamedHealth{Name: name, Health: state.health})
+			obstacles += len(cmp.Or(state.health.OfflineStart, &model.OfflineStart{}).Obstacles)
 		}
 	}
 	if len(command.Clusters) == 0 && len(command.Events) == 0 {

@@ -100,7 +100,7 @@ func (s *state) takeFigures(report model.ClusterHealth) {
 	s.health.ClusterName, s.health.CRMVersion = report.ClusterName, report.CRMVersion
 	s.health.NodeCount, s.health.ReadyNodes, s.health.InPlace = report.NodeCount, report.ReadyNodes, report.InPlace
 	s.health.Availability, s.health.Load, s.health.AccessUnknown = report.Availability, report.Load, report.AccessUnknown
-	s.health.Unwatched = report.Unwatched
+	s.health.Unwatched, s.health.OfflineStart = report.Unwatched, report.OfflineStart
 }
 
 // How much a number must differ from the recorded one to be recorded again. This is a distance, not
@@ -120,7 +120,7 @@ func significant(recorded, now model.ClusterHealth) bool {
 		recorded.InPlace != now.InPlace || recorded.AccessUnknown != now.AccessUnknown || recorded.Unwatched != now.Unwatched ||
 		differ(recorded.Fence, now.Fence) || differ(recorded.NodeCount, now.NodeCount) || differ(recorded.ReadyNodes, now.ReadyNodes) ||
 		apart(recorded.Availability, now.Availability, availabilityStep) ||
-		loadDiffers(recorded.Load, now.Load) || agentDiffers(recorded.Agent, now.Agent)
+		loadDiffers(recorded.Load, now.Load) || agentDiffers(recorded.Agent, now.Agent) || offlineStartDiffers(recorded.OfflineStart, now.OfflineStart)
 }
 
 // saysWhatToDo reports whether the message for a reason names something that an operator must fix

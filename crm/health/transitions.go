@@ -40,6 +40,7 @@ func advance(cfg Config, s state, o observation, now, wall time.Time) (next stat
 		events = append(events, transition(before, s.health, s.name, !s.known, wall))
 		s.known = s.known || !s.health.LastSeen.IsZero()
 	}
+	events = append(events, offlineEvents(before.OfflineStart, s.health.OfflineStart, s.name, wall)...)
 	return s, significant(s.recorded, s.health), events
 }
 

@@ -189,7 +189,8 @@ func put(s *snapshot, kind storage.Kind, key string, document []byte, now time.T
 		if !ok {
 			return fmt.Errorf("unit key %q does not have three parts", key)
 		}
-		s.setUnit(UnitRef{Deployment: deployment, Cluster: cluster, Unit: id, CRMID: unit.CRMID, Phase: unit.Phase})
+		needsUplink := unit.NeedsUplink != nil && unit.Phase != model.UnitDeleting
+		s.setUnit(UnitRef{Deployment: deployment, Cluster: cluster, Unit: id, CRMID: unit.CRMID, Phase: unit.Phase, NeedsUplink: needsUplink})
 	}
 	return nil
 }

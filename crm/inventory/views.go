@@ -29,6 +29,8 @@ type UnitRef struct {
 	// CRMID is the CRM's id for the unit. It is empty until the CRM has answered.
 	CRMID string
 	Phase model.UnitPhase
+	// NeedsUplink means that the unit is still wanted, and would not start offline.
+	NeedsUplink bool
 }
 
 // ids returns the ids under which the unit can be found.

@@ -49,6 +49,11 @@ func (n *Namespace) Change(ctx context.Context, id string, functions []model.Fun
 		if err := n.soften(ctx, d, port(f)); err != nil {
 			return err
 		}
+		if d != nil && model.MeansLatest(d.Spec.Template.Spec.function().Image) && !model.MeansLatest(image(f)) {
+			if err := n.pullOnlyIfAbsent(ctx, d, d.Spec.Template.Spec.function()); err != nil {
+				return err
+			}
+		}
 	}
 	same := sameFunctions(u.runtime.Spec.Functions, wanted)
 	if same && (!awaitsCRM || u.runtime.Status.ObservedGeneration != u.runtime.Metadata.Generation) {

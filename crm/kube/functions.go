@@ -52,6 +52,14 @@ func module(f model.FunctionDeploymentSpec) string {
 	return *f.ProvisionConfig.WasmModuleURL
 }
 
+// image returns the image of a function, or "".
+func image(f model.FunctionDeploymentSpec) string {
+	if f.ProvisionConfig == nil || f.ProvisionConfig.ContainerImage == nil {
+		return ""
+	}
+	return *f.ProvisionConfig.ContainerImage
+}
+
 // defaultPort is the port of a function that names none.
 const defaultPort = 80
 

@@ -172,12 +172,7 @@ func (g *DataGrid) explain(err error) error {
 // gridPort returns the port on which a data grid answers queries about itself, which is its first
 // port.
 func (s *podSpec) gridPort() int64 {
-	for i := range s.Containers {
-		if ports := s.Containers[i].Ports; len(ports) > 0 {
-			return ports[0].ContainerPort
-		}
-	}
-	return defaultGridPort
+	return cmp.Or(s.firstPort(), defaultGridPort)
 }
 
 const defaultGridPort = 8080

@@ -3,6 +3,7 @@ package kube
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -13,10 +14,11 @@ import (
 const (
 	// classLabel holds the unit's class on all objects of its data grid.
 	classLabel = "oaas.io/class"
-	// gridContainer is the name that the CRM gives to the container of a data grid.
-	gridContainer = "odgm"
-	// placeholder is the image of a data grid that the CRM has not written yet.
-	placeholder = "oprc-pm/awaits-crm"
+	// These are the names that the CRM gives to the containers of a data grid and of a function.
+	gridContainer, functionContainer = "odgm", "function"
+	// placeholder is the image of a data grid that the CRM has not written yet. Its tag makes IfNotPresent the
+	// pull policy, unless the CRM sets one. Release 0.9 gave it no tag.
+	placeholder, placeholderTag = "oprc-pm/awaits-crm", ":1"
 	// waitsAnnotation is on the Deployment of a data grid that has never started.
 	waitsAnnotation = "oprc-pm/awaits-functions"
 	// patienceForFunctions is how long a data grid waits for functions that do not start. The wait
@@ -45,7 +47,7 @@ func (n *Namespace) Prepare(ctx context.Context, id, class string, volume *model
 func (n *Namespace) prepare(ctx context.Context, runtime, class string, volume *model.UnitVolume, functions []model.FunctionDeploymentSpec) error {
 	base := baseName(runtime)
 	labels := map[string]any{"app": gridName(base), classLabel: class, ownerLabel: runtime}
-	container := map[string]any{"name": gridContainer, "image": placeholder}
+	container := map[string]any{"name": gridContainer, "image": placeholder + placeholderTag}
 	pod := map[string]any{"terminationGracePeriodSeconds": int64(shortGrace), "containers": []any{container}}
 	spec := map[string]any{
 		"paused": true, "selector": map[string]any{"matchLabels": labels},
@@ -125,7 +127,8 @@ func (n *Namespace) Begin(ctx context.Context, s *State) error {
 // unwritten reports whether the CRM has yet to fill in a Deployment that was prepared for it.
 func (d *deployment) unwritten() bool {
 	containers := d.Spec.Template.Spec.Containers
-	return len(containers) > 0 && containers[0].Image == placeholder || d.pausedForSecrets() && d.Metadata.Labels[ownerLabel] == ""
+	hasPlaceholder := len(containers) > 0 && strings.TrimSuffix(containers[0].Image, placeholderTag) == placeholder
+	return hasPlaceholder || d.pausedForSecrets() && d.Metadata.Labels[ownerLabel] == ""
 }
 
 // waits reports whether a data grid was prepared and has not started.

@@ -130,7 +130,7 @@ func (d *deployment) settled() bool {
 // function returns the container that the CRM puts a function in.
 func (s *podSpec) function() *container {
 	for i := range s.Containers {
-		if s.Containers[i].Name == "function" {
+		if s.Containers[i].Name == functionContainer {
 			return &s.Containers[i]
 		}
 	}
@@ -138,6 +138,7 @@ func (s *podSpec) function() *container {
 }
 
 type podSpec struct {
+	InitContainers                []container      `json:"initContainers"`
 	Containers                    []container      `json:"containers"`
 	TerminationGracePeriodSeconds int64            `json:"terminationGracePeriodSeconds"`
 	NodeName                      string           `json:"nodeName"`
@@ -151,9 +152,10 @@ type podSpec struct {
 }
 
 type container struct {
-	Name  string `json:"name"`
-	Image string `json:"image"`
-	Env   []struct {
+	Name            string `json:"name"`
+	Image           string `json:"image"`
+	ImagePullPolicy string `json:"imagePullPolicy"`
+	Env             []struct {
 		Name  string `json:"name"`
 		Value string `json:"value"`
 	} `json:"env"`

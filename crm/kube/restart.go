@@ -43,6 +43,14 @@ func (n *Namespace) Restart(ctx context.Context, id string) error {
 	if err := n.markRestart(ctx, grid); err != nil {
 		return err
 	}
+	return n.replaceGridPod(ctx, grid)
+}
+
+// replaceGridPod resumes the Deployment of a data grid whose template has changed.
+func (n *Namespace) replaceGridPod(ctx context.Context, grid *deployment) error {
+	if err := n.pullOnlyIfAbsent(ctx, grid, grid.Spec.Template.Spec.grid()); err != nil {
+		return err
+	}
 	return n.apply(ctx, manager, grid, true, map[string]any{})
 }
 
@@ -59,7 +67,7 @@ func (n *Namespace) Renew(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	return n.apply(ctx, manager, u.grid(), true, map[string]any{})
+	return n.replaceGridPod(ctx, u.grid())
 }
 
 // restartable reads a unit and checks that its data grid can stop without losing objects.

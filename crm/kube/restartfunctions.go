@@ -37,6 +37,11 @@ func (n *Namespace) restartFunction(ctx context.Context, u *unit, i int) error {
 			return err
 		}
 	}
+	if c := d.Spec.Template.Spec.function(); !model.MeansLatest(c.Image) {
+		if err := n.pullOnlyIfAbsent(ctx, d, c); err != nil {
+			return err
+		}
+	}
 	return n.markRestart(ctx, d)
 }
 

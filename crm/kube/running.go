@@ -28,11 +28,16 @@ func (n *Namespace) RunningGrid(ctx context.Context, id string) (model.RunningGr
 	if err := json.Unmarshal(body, &found); err != nil {
 		return model.RunningGrid{}, invalid("Kubernetes returned an unreadable object: %v", err)
 	}
-	serving := gridOf(found.Items)
+	return runningGrid(found.Items)
+}
+
+// runningGrid is RunningGrid for the pods of a data grid.
+func runningGrid(all []pod) (model.RunningGrid, error) {
+	serving := gridOf(all)
 	if !serving.Ready {
 		return model.RunningGrid{}, model.GridNotReady("the data grid has no pod that is ready")
 	}
-	p := &found.Items[slices.IndexFunc(found.Items, func(p pod) bool { return boundedName(p.Metadata.Name) == serving.Pod })]
+	p := &all[slices.IndexFunc(all, func(p pod) bool { return boundedName(p.Metadata.Name) == serving.Pod })]
 	collections, err := p.Spec.collections()
 	return model.RunningGrid{
 		Pod: serving.Pod, Process: fmt.Sprintf("%s/%s/%d", serving.Pod, p.Metadata.UID, serving.Restarts), Port: p.Spec.gridPort(), Collections: collections,

@@ -63,6 +63,14 @@ func (b *boundedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// site returns the way to the namespace's agent, or nil if it has none.
+func (n *Namespace) site() *tunnel.Site {
+	if t, is := n.config.Transport.(*siteTransport); is {
+		return &t.site
+	}
+	return nil
+}
+
 // now returns the time to compare the cluster's timestamps with. A site may have booted with an old clock.
 func (n *Namespace) now() time.Time {
 	if t, is := n.config.Transport.(*siteTransport); is {

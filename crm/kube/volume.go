@@ -45,10 +45,12 @@ func mount(spec, pod, container, security map[string]any, claim string) {
 	container["env"] = []any{map[string]any{"name": releaseVariable, "value": "true"}}
 }
 
-// claim returns the claim that a pod mounts, or "".
-func (s *podSpec) claim() string {
+// claim returns the claim that a data grid's pod mounts, or "".
+func (s *podSpec) claim() string { return s.claimOf("data") }
+
+func (s *podSpec) claimOf(volume string) string {
 	for _, v := range s.Volumes {
-		if v.Name == "data" {
+		if v.Name == volume {
 			return v.Claim.Name
 		}
 	}

@@ -35,43 +35,52 @@ type Watcher struct {
 	Began func()
 	// Changed gets the RuntimeName of a unit when one of its pods or Deployments has changed.
 	Changed func(unit string)
+	// PlatformChanged is called when a pod of the gateway or the router has changed.
+	PlatformChanged func()
 	// Interrupted is called when the watch has lost its connection and could not resume at once.
 	Interrupted func()
 }
 
-// Watch follows the metadata of the units' pods and Deployments. It returns when ctx ends, or when it may
-// have missed a change. The error is never nil.
+// Watch follows the metadata of the units' pods and Deployments, and of the platform's pods. It returns when ctx
+// ends, or when it may have missed a change. The error is never nil.
 func (n *Namespace) Watch(ctx context.Context, to Watcher) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	var following sync.WaitGroup
 	var opened atomic.Int32
-	kinds := []resource{pods, deployments}
+	kinds := []*kindWatch{
+		{kind: pods, selector: ownerLabel, changed: to.Changed},
+		{kind: deployments, selector: ownerLabel, changed: to.Changed},
+		{kind: pods, selector: platformLabel + "=" + platformValue, changed: func(string) { to.PlatformChanged() }},
+	}
 	lists := make([]versioned, len(kinds))
-	for i, kind := range kinds {
-		request := n.reading(kind).Param("labelSelector", ownerLabel).Param("limit", "1").SetHeader("Accept", onlyMetadata+"List")
-		if _, err := n.read(ctx, "list", kind, request, &lists[i], &lists[i].Kind); err != nil {
+	for i, w := range kinds {
+		request := n.reading(w.kind).Param("labelSelector", w.selector).Param("limit", "1").SetHeader("Accept", onlyMetadata+"List")
+		if _, err := n.read(ctx, "list", w.kind, request, &lists[i], &lists[i].Kind); err != nil {
 			return err
 		}
 	}
-	for i, kind := range kinds {
-		w := &kindWatch{n: n, kind: kind, to: to, end: end, opened: sync.OnceFunc(func() {
+	for i, w := range kinds {
+		w.n, w.interrupted, w.end = n, to.Interrupted, end
+		w.opened = sync.OnceFunc(func() {
 			if int(opened.Add(1)) == len(kinds) {
 				to.Began()
 			}
-		})}
+		})
 		following.Go(func() { end(w.follow(ctx, lists[i].Metadata.ResourceVersion)) })
 	}
 	following.Wait()
 	return context.Cause(ctx)
 }
 
-// kindWatch is the watch of one kind of object.
+// kindWatch is the watch of the objects of one kind that match a selector.
 type kindWatch struct {
-	n      *Namespace
-	kind   resource
-	to     Watcher
-	opened func()
+	n        *Namespace
+	kind     resource
+	selector string
+	// changed gets the ownerLabel of an object.
+	changed             func(unit string)
+	opened, interrupted func()
 	// end ends the whole watch. The library would retry most failures for ever, and log them itself.
 	end      context.CancelCauseFunc
 	failures int
@@ -86,7 +95,7 @@ func (w *kindWatch) follow(ctx context.Context, version string) error {
 	}
 	for change := range changes.ResultChan() {
 		if object, is := change.Object.(*metav1.PartialObjectMetadata); is {
-			w.to.Changed(object.Labels[ownerLabel])
+			w.changed(object.Labels[ownerLabel])
 		}
 	}
 	return errWatchBroke
@@ -96,7 +105,7 @@ func (w *kindWatch) follow(ctx context.Context, version string) error {
 func (w *kindWatch) WatchWithContext(ctx context.Context, from metav1.ListOptions) (watch.Interface, error) {
 	call, cancel := context.WithTimeout(ctx, watchPeriod+callTimeout)
 	unanswered := time.AfterFunc(callTimeout, cancel)
-	body, err := w.n.about(w.n.raw.Get(), w.kind).SetHeader("Accept", onlyMetadata).Param("labelSelector", ownerLabel).
+	body, err := w.n.about(w.n.raw.Get(), w.kind).SetHeader("Accept", onlyMetadata).Param("labelSelector", w.selector).
 		Param("watch", "true").Param("allowWatchBookmarks", "true").Param("resourceVersion", from.ResourceVersion).
 		Param("timeoutSeconds", strconv.Itoa(int(watchPeriod.Seconds()))).MaxRetries(0).Stream(call)
 	unanswered.Stop()
@@ -112,7 +121,7 @@ func (w *kindWatch) WatchWithContext(ctx context.Context, from metav1.ListOption
 	case ctx.Err() != nil, !errors.Is(err, ErrTemporary), w.failures == watchAttempts:
 		w.end(err)
 	case w.failures == 1:
-		w.to.Interrupted()
+		w.interrupted()
 	}
 	return nil, io.EOF
 }

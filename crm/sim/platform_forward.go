@@ -38,8 +38,8 @@ type forward struct {
 	caller shown
 }
 
-// serveForward forwards the port of a pod. Only the gRPC port of a data grid is open; it answers
-// queries about objects, and calls.
+// serveForward forwards the port of a pod. Only the gateway's port and the gRPC port of a data grid are open;
+// the latter answers queries about objects, and calls.
 func serveForward(w http.ResponseWriter, r *http.Request) {
 	s, pod := simOf(r), r.PathValue("name")
 	x := newExchange(protocolKube, callKubeForward, "", r.Header.Get)
@@ -49,6 +49,9 @@ func serveForward(w http.ResponseWriter, r *http.Request) {
 	x.do = func(call *Call) (_ answer, err error) {
 		if r.PathValue("namespace") != s.cfg.Name {
 			return answer{}, &refusal{http.StatusForbidden, "Forbidden", "pods is forbidden: there are no rights in that namespace"}
+		}
+		if pod == platform.GatewayPod {
+			return answer{}, nil
 		}
 		grid, err = s.platform.Process(pod)
 		call.Unit = grid.Unit
@@ -77,6 +80,10 @@ func serveForward(w http.ResponseWriter, r *http.Request) {
 	defer conn.Close()
 	select {
 	case stream := <-ports:
+		if pod == platform.GatewayPod {
+			s.serveGateway(r.Context(), stream)
+			return
+		}
 		s.serveGrid(r.Context(), forward{pod, grid, x.shown}, stream)
 	case <-conn.CloseChan():
 	}

@@ -1,6 +1,9 @@
 package sim
 
 import (
+	"bufio"
+	"bytes"
+	"context"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -8,6 +11,8 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+
+	"k8s.io/streaming/pkg/httpstream"
 
 	"github.com/oprc/oprc-pm/crm/sim/platform"
 	"github.com/oprc/oprc-pm/model"
@@ -135,3 +140,41 @@ func gatewayDelete(w http.ResponseWriter, r *http.Request, shard platform.Shard)
 	}
 	return err
 }
+
+// serveGateway responds like the gateway until the stream closes or ctx is done.
+func (s *Sim) serveGateway(ctx context.Context, stream httpstream.Stream) {
+	defer context.AfterFunc(ctx, func() { _ = stream.Reset() })()
+	routes := http.NewServeMux()
+	addGateway(routes)
+	for requests := bufio.NewReader(stream); ; {
+		r, err := http.ReadRequest(requests)
+		if err != nil {
+			return
+		}
+		answer := &gatewayAnswer{response: http.Response{StatusCode: http.StatusOK, ProtoMajor: 1, ProtoMinor: 1, Header: http.Header{}}}
+		if s.platform.RouterRuns() {
+			routes.ServeHTTP(answer, r.WithContext(ctx))
+		} else {
+			answer.WriteHeader(http.StatusBadGateway)
+		}
+		answer.response.ContentLength, answer.response.Body = int64(answer.body.Len()), io.NopCloser(&answer.body)
+		if answer.response.Write(stream) != nil {
+			return
+		}
+	}
+}
+
+// gatewayAnswer collects a response. An http.Server can't serve a port-forward, because that has no deadlines.
+type gatewayAnswer struct {
+	response http.Response
+	body     bytes.Buffer
+}
+
+// Header implements http.ResponseWriter.
+func (a *gatewayAnswer) Header() http.Header { return a.response.Header }
+
+// WriteHeader implements http.ResponseWriter.
+func (a *gatewayAnswer) WriteHeader(status int) { a.response.StatusCode = status }
+
+// Write implements http.ResponseWriter.
+func (a *gatewayAnswer) Write(p []byte) (int, error) { return a.body.Write(p) }

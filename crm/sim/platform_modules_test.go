@@ -25,7 +25,7 @@ func startModule(t *testing.T, v *Server, advance func(time.Duration), module st
 		t.Fatal(err)
 	}
 	advance(2 * time.Second)
-	_, list := kube(t, v, "GET", "/api/v1/namespaces/edge/pods", "")
+	_, list := kube(t, v, "GET", "/api/v1/namespaces/edge/pods?labelSelector=oaas.io/owner", "")
 	pods := list["items"].([]any)
 	if len(pods) != 1 {
 		t.Fatalf("got %d pods, want only the data grid", len(pods))

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -33,7 +34,7 @@ func (f WatchFault) validate() error {
 	return fmt.Errorf("watches: %q is not forbidden, silent, cut, expired or late", string(f))
 }
 
-// serveWatch streams the changes of the metadata of all pods or all Deployments.
+// serveWatch streams the changes of the metadata of pods or Deployments.
 func serveWatch(w http.ResponseWriter, r *http.Request) {
 	s, kind := simOf(r), r.PathValue("kind")
 	x := newExchange(protocolKube, callKubeWatch, "", r.Header.Get)
@@ -61,8 +62,11 @@ func serveWatch(w http.ResponseWriter, r *http.Request) {
 		if now.Volumes != before.Volumes {
 			s.platform.TouchPods()
 		}
+		if !slices.Equal(now.Images, before.Images) {
+			s.platform.TouchServices()
+		}
 		before = now.Faults
-		events, next, more, err := s.platform.Changes(kind, version)
+		events, next, more, err := s.platform.Changes(kind, r.URL.Query().Get("labelSelector"), version)
 		switch {
 		case now.Watches == WatchSilent:
 			_ = control.Flush()

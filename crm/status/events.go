@@ -117,7 +117,7 @@ func (in Input) unitEvents() []model.Event {
 		if !exists {
 			continue
 		}
-		var reason, message string
+		kind, reason, message := model.EventWarning, "", ""
 		switch {
 		case plan.IsRefused(unit) && !plan.IsRefused(old):
 			reason, message = "UnitRefused", unit.LastError
@@ -125,10 +125,14 @@ func (in Input) unitEvents() []model.Event {
 			reason, message = "UnitLost", "the cluster no longer knows the unit, which is deployed again"
 		case old.Phase == model.UnitRunning && unit.Phase == model.UnitDown:
 			reason, message = "UnitDown", unit.Message
+		case unit.IsCutOff() && !old.IsCutOff():
+			reason, message = model.ReasonGatewayFailing, "calls through the gateway fail: "+unit.GatewayFailure
+		case unit.GatewayFailure == "" && old.IsCutOff():
+			kind, reason, message = model.EventNormal, "GatewayRecovered", "the gateway no longer fails"
 		default:
 			continue
 		}
-		e := in.event(model.EventWarning, reason, "%s", message)
+		e := in.event(kind, reason, "%s", message)
 		e.Cluster, e.Unit = unit.Cluster, unit.ID
 		events = append(events, e)
 	}

@@ -107,7 +107,7 @@ func begin(ctx context.Context, cancel context.CancelCauseFunc, state *State, cf
 	}
 	r := &rehearsal{cfg: cfg, store: &tap{Store: store, outside: ctx, cancel: cancel}, fleet: newFleet(cfg.ToRunning), settled: !state.wishes}
 	// The periodic resync catches lost events, and a rehearsal loses none.
-	r.cfg.Control.Dispatch.AssumeChecksPass = true
+	r.cfg.Control.Dispatch.AssumeChecksPass, r.cfg.Control.Dispatch.InspectDelay = true, 0
 	r.cfg.Control.Dispatch.ResyncInterval = max(r.cfg.Control.Dispatch.ResyncInterval, 10*cfg.Ahead)
 	r.report.At, r.report.Steps = state.at.UTC(), []Step{}
 	if !r.settled {

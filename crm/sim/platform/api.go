@@ -79,6 +79,9 @@ func (c *Cluster) list(k kind, selected string) (Result, error) {
 			items = append(items, c.show(k, name))
 		}
 	}
+	if k == pods {
+		items = append(items, c.listServices(s)...)
+	}
 	return Result{Body: tree{
 		"kind": k.name + "List", "apiVersion": k.version, "items": items,
 		"metadata": tree{"resourceVersion": strconv.FormatUint(c.platform.number, 10)},

@@ -2,6 +2,7 @@ package platform
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -52,7 +53,11 @@ func (c *Cluster) TouchPods() {
 
 // Changes returns the events of a watch of a kind's metadata after a version, and the version that they lead
 // to. more is closed when there may be further events.
-func (c *Cluster) Changes(plural string, after uint64) (events []any, version uint64, more <-chan struct{}, err error) {
+func (c *Cluster) Changes(plural, selected string, after uint64) (events []any, version uint64, more <-chan struct{}, err error) {
+	s, err := parseSelector(selected)
+	if err != nil {
+		return nil, 0, nil, err
+	}
 	c.platform.enter()
 	defer c.platform.mu.Unlock()
 	log := &c.changes
@@ -60,9 +65,9 @@ func (c *Cluster) Changes(plural string, after uint64) (events []any, version ui
 		return nil, 0, nil, &Refusal{http.StatusGone, "Expired", "too old resource version"}
 	}
 	for _, change := range log.entries {
-		if r := change.object; change.version > after && r.kind.plural == plural {
+		if r := change.object; change.version > after && r.kind.plural == plural && s.matches(r.labels()) {
 			event := "MODIFIED"
-			if c.find(r.kind, r.name) != r {
+			if c.find(r.kind, r.name) != r && !slices.Contains(c.services, r) {
 				event = "DELETED"
 			}
 			events = append(events, tree{"type": event, "object": tree{"kind": "PartialObjectMetadata", "apiVersion": "meta.k8s.io/v1", "metadata": tree{

@@ -36,6 +36,8 @@ type Cluster struct {
 	deployments map[string]*deployment
 	pods        map[string]*pod
 	claims      map[string]*claim
+	// services are the pods of the gateway and the router.
+	services []*resource
 	// owned holds the Deployments of each class, and callable the pods of each service.
 	owned    map[string]map[string]*deployment
 	callable map[string]map[string]*pod
@@ -62,7 +64,7 @@ func (p *Platform) Join(name string, images func(image string) Image, volumes fu
 	c := &Cluster{
 		platform: p, name: name, images: images, volumes: volumes, missing: missing, unlinked: unlinked, claims: map[string]*claim{}, rotations: map[string]int{},
 		runtimes: map[string]*classRuntime{}, deployments: map[string]*deployment{}, pods: map[string]*pod{}, blind: map[string]bool{},
-		owned: map[string]map[string]*deployment{}, callable: map[string]map[string]*pod{},
+		owned: map[string]map[string]*deployment{}, callable: map[string]map[string]*pod{}, services: newServices(),
 	}
 	p.clusters[name] = c
 	return c

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -59,6 +60,10 @@ func (c *Cluster) applyDeployment(name string, config tree, manager string, forc
 	d := c.deployments[name]
 	if d == nil {
 		body := clone(config).(tree)
+		containers, _ := at(body, "spec", "template", "spec", "containers").(tree)
+		for _, container := range containers {
+			defaultPullPolicy(container)
+		}
 		d = &deployment{sets: map[string]*replicaSet{}, pods: map[string]*pod{}}
 		d.resource = c.platform.newResource(deployments, name, body)
 		d.owners[manager] = clone(config).(tree)
@@ -80,6 +85,20 @@ func (c *Cluster) applyDeployment(name string, config tree, manager string, forc
 		index(c.owned, class, name, d)
 	}
 	return err
+}
+
+// defaultPullPolicy fills in a container's imagePullPolicy, as the API server does. No manager owns the value,
+// so it stays when the image changes.
+func defaultPullPolicy(container any) {
+	image := text(container, "image")
+	name, _, hasDigest := strings.Cut(image[strings.LastIndexByte(image, '/')+1:], "@")
+	policy := "IfNotPresent"
+	if strings.HasSuffix(name, ":latest") || !hasDigest && !strings.Contains(name, ":") {
+		policy = "Always"
+	}
+	if fields, is := container.(tree); is {
+		setDefault(fields, policy, "imagePullPolicy")
+	}
 }
 
 // read loads the body, unless the API server would reject it.

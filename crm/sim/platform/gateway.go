@@ -190,6 +190,14 @@ func (g Gateway) Restart() {
 	g.cluster.platform.enter()
 	defer g.cluster.platform.mu.Unlock()
 	clear(g.cluster.blind)
+	g.cluster.touch(g.cluster.services[0])
+}
+
+// LoseRoute makes the gateway unable to reach a class until it is restarted.
+func (g Gateway) LoseRoute(class string) {
+	g.cluster.platform.enter()
+	defer g.cluster.platform.mu.Unlock()
+	g.cluster.blind[class] = true
 }
 
 // Blind returns the classes that the gateway cannot reach until it is restarted.

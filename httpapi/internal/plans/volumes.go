@@ -74,7 +74,7 @@ func planWithWarnings(rq web.Request, in plan.Input, have []model.UnitStatus) (c
 	default:
 		warning = "objects are in memory: " + made.NoVolume
 	}
-	return checkedPlan{made, joinWarnings(warning, moduleWarning(rq.Node, made.Units), compilePause(made, have), rolloutWarning(in, made), made.MethodsWarning()), old}, err
+	return checkedPlan{made, joinWarnings(warning, moduleWarning(rq.Node, made.Units), imageWarning(rq.Node, made.Units), compilePause(made, have), rolloutWarning(in, made), made.MethodsWarning()), old}, err
 }
 
 func joinWarnings(warnings ...string) string {

@@ -61,6 +61,7 @@ var table = []Metric{
 	{"oprc_crm_circuit_opens_total", Counter, "", "Circuits that opened."},
 	{"oprc_crm_cluster_circuit", Gauge, "`cluster`", "0 closed, 1 half open, 2 open. Only on the leader."},
 	{"oprc_crm_cluster_status", Gauge, "`cluster`", "1 Healthy, 2 Degraded, 3 Unknown, 4 Unhealthy. Only on the leader."},
+	{"oprc_crm_gateway_failing_units", Gauge, "", "Units that calls through their cluster's gateway don't reach; 0 on followers."},
 	{"oprc_crm_health_records_total", Counter, "", "Health changes recorded; constant in a steady state."},
 	{"oprc_crm_probe_duration_seconds", Histogram, "", "Duration of CRM probes."},
 	{"oprc_crm_probe_lag_seconds", Histogram, "", "How late probes started. Large values mean too few workers."},

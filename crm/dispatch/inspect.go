@@ -1,0 +1,226 @@
+package dispatch
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// A unit can run although the gateway does not reach it, or although it would not start without its site's uplink.
+// An inspection finds that out, soon after each change that may matter. Its findings go into the unit's record, and
+// decide nothing.
+
+// These are multiples of Config.InspectDelay.
+const (
+	// failingDelays is how long probes must fail before that is recorded. A gateway needs a moment for a new route.
+	failingDelays = 3
+	// unwatchedDelays is the time between inspections while no watch reports changes. repeatDelays is the
+	// longest time between them while something is wrong.
+	unwatchedDelays, repeatDelays = 4, 40
+)
+
+// unitInspection is the in-memory state of the inspections of one unit. It is guarded by run.mu.
+type unitInspection struct {
+	// due is zero until the unit has run. asked is when a change last asked for an inspection.
+	due, asked time.Time
+	// process is that of the data grid at the last look. obstaclesDue means that the unit's own pods may have changed.
+	process      string
+	obstaclesDue bool
+	// failingSince is the first of the failed probes in a row, or zero.
+	failingSince time.Time
+	// gatewayFailure and obstacles are nil until this run has a verdict.
+	gatewayFailure *string
+	obstacles      *[]model.OfflineObstacle
+	// These are in the unit's record. A verdict that equals them needs no reconcile.
+	recordedFailure   string
+	recordedObstacles []model.OfflineObstacle
+}
+
+// inspectSoon brings the inspection of a unit forward. The delay lets the change settle. The caller holds mu.
+func (r *run) inspectSoon(w *clusterWatch, s *unitInspection) {
+	s.asked = time.Now()
+	if due := s.asked.Add(r.cfg.InspectDelay); s.due.IsZero() || due.Before(s.due) {
+		s.due = due
+		wait.Wake(w.inspectNow)
+	}
+}
+
+// inspectAfterLook asks for an inspection if a look has seen a unit begin to run, or a new data grid. The caller holds mu.
+func (r *run) inspectAfterLook(t *unitCache, record model.UnitStatus, o *callResult) {
+	w, s := r.watches[record.Cluster], &t.inspection
+	if w == nil || o.call != callStatus || o.err != nil {
+		return
+	}
+	begins := o.Phase == model.UnitRunning && (record.Phase != model.UnitRunning || o.Process != s.process)
+	isInherited := s.due.IsZero() && (o.Phase == model.UnitRunning || record.GatewayFailure != "")
+	if begins || isInherited {
+		s.process, s.obstaclesDue = o.Process, true
+		r.inspectSoon(w, s)
+	}
+}
+
+// inspectAgain asks for an inspection of a cluster's units that have run: those of one deployment, or all if key
+// is "". The caller holds mu.
+func (r *run) inspectAgain(w *clusterWatch, key string) {
+	for _, t := range w.units {
+		if !t.inspection.due.IsZero() && (key == "" || t.hints.deployment == key) {
+			r.inspectSoon(w, &t.inspection)
+		}
+	}
+}
+
+// inspected is a unit whose inspection is under way.
+type inspected struct {
+	cache         *unitCache
+	name          string
+	withObstacles bool
+}
+
+// runInspections inspects the units of a cluster when they are due, until ctx ends.
+func (r *run) runInspections(ctx context.Context, cluster string, w *clusterWatch) {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		select {
+		case <-timer.C:
+		case <-w.inspectNow:
+		case <-ctx.Done():
+			return
+		}
+		units, next := r.dueInspections(w)
+		if len(units) > 0 {
+			r.inspect(ctx, cluster, units)
+		}
+		timer.Reset(next)
+	}
+}
+
+// dueInspections returns the units to inspect now, or else the time until the next is due. Units that are almost
+// due go along, because they share the pods of the platform and the connection to the gateway.
+func (r *run) dueInspections(w *clusterWatch) (units []inspected, next time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now, period := time.Now(), wait.Jitter(r.cfg.WatchedPollInterval, 0.2)
+	if !w.live {
+		period = unwatchedDelays * r.cfg.InspectDelay
+	}
+	isPlanned := func(t *unitCache) bool { return !t.inspection.due.IsZero() && t.phase != model.UnitDeleting }
+	next = r.cfg.WatchedPollInterval
+	for _, t := range w.units {
+		if isPlanned(t) {
+			next = min(next, t.inspection.due.Sub(now))
+		}
+	}
+	if next > 0 {
+		return nil, next
+	}
+	for name, t := range w.units {
+		if s := &t.inspection; isPlanned(t) && s.due.Sub(now) < r.cfg.InspectDelay {
+			isRoutine := now.Sub(s.asked) > period/2 && s.failingSince.IsZero()
+			units = append(units, inspected{t, name, s.obstaclesDue || isRoutine})
+			s.due, s.obstaclesDue = now.Add(period), false
+		}
+	}
+	return units, 0
+}
+
+func (r *run) inspect(ctx context.Context, cluster string, units []inspected) {
+	var inspection *kube.Inspection
+	var err error
+	if kubernetes := r.kubernetesOf(cluster); kubernetes != nil {
+		if inspection, err = kubernetes.Inspect(ctx); err == nil {
+			defer inspection.Close()
+		}
+	}
+	for _, unit := range units {
+		var found *kube.Findings
+		if inspection != nil && err == nil {
+			var findings kube.Findings
+			if findings, err = inspection.Unit(ctx, unit.name, unit.withObstacles); err == nil {
+				found = &findings
+			}
+		}
+		r.learnFindings(unit, found)
+	}
+	if err != nil {
+		r.deps.Logger.Debug("an inspection has failed", "cluster", cluster, "err", err)
+	}
+}
+
+// learnFindings takes in the result of an inspection, which is nil if there is none.
+func (r *run) learnFindings(unit inspected, found *kube.Findings) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s, now := &unit.cache.inspection, time.Now()
+	switch {
+	case found == nil, found.Doubtful:
+		s.failingSince = time.Time{}
+	case found.GatewayFailure == "":
+		s.failingSince, s.gatewayFailure = time.Time{}, &found.GatewayFailure
+	case s.failingSince.IsZero():
+		s.failingSince = now
+	case now.Sub(s.failingSince) >= failingDelays*r.cfg.InspectDelay:
+		s.gatewayFailure = &found.GatewayFailure
+	}
+	if unit.withObstacles {
+		if found != nil {
+			s.obstacles = &found.Obstacles
+		}
+		// No pod changes when the agent has fetched a module.
+		s.obstaclesDue = s.obstaclesDue || found == nil || slices.ContainsFunc(found.Obstacles, isNotCached)
+	}
+	if s.obstaclesDue || found == nil || found.Doubtful || found.GatewayFailure != "" {
+		if due := now.Add(s.pause(now, r.cfg.InspectDelay)); due.Before(s.due) {
+			s.due = due
+		}
+	}
+	if s.hasNews() {
+		r.queue.add(unit.cache.hints.deployment)
+	}
+}
+
+// pause returns the time until an inspection is repeated. Unless a failure is about to be recorded, it doubles,
+// because a site may pay for its traffic.
+func (s *unitInspection) pause(now time.Time, delay time.Duration) time.Duration {
+	if now.Sub(s.failingSince) < failingDelays*delay {
+		return delay
+	}
+	return min(max(now.Sub(s.asked), delay), repeatDelays*delay)
+}
+
+func (s *unitInspection) hasNews() bool {
+	failureDiffers := s.gatewayFailure != nil && *s.gatewayFailure != s.recordedFailure
+	return failureDiffers || s.obstacles != nil && !slices.Equal(*s.obstacles, s.recordedObstacles)
+}
+
+func isNotCached(o model.OfflineObstacle) bool { return o.Reason == model.ReasonModuleNotCached }
+
+// addTo returns a record with this run's verdicts. Without them, those of an earlier leader stay.
+func (s *unitInspection) addTo(record model.UnitStatus) model.UnitStatus {
+	if s.gatewayFailure != nil {
+		record.GatewayFailure = *s.gatewayFailure
+	}
+	if s.obstacles != nil {
+		if record.NeedsUplink = s.obstacles; len(*s.obstacles) == 0 {
+			record.NeedsUplink = nil
+		}
+	}
+	return record
+}
+
+// addFindings adds the verdicts of inspections to the records of a deployment.
+func (r *run) addFindings(key string, units []model.UnitStatus) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	k := r.cacheOf(key)
+	for i := range units {
+		if t := k.units[storage.RefOf(units[i])]; t != nil {
+			units[i] = t.inspection.addTo(units[i])
+		}
+	}
+}

@@ -1,0 +1,61 @@
+package platform
+
+import "strings"
+
+// The gateway and the router are pods with the labels that the platform's chart gives them. They are ready unless
+// their image has a fault.
+
+// GatewayPod is the name of the gateway's pod in each cluster.
+const GatewayPod = "oprc-crm-gateway"
+
+const routerPod = "oprc-crm-router"
+
+func serviceImage(pod string) string {
+	return "ghcr.io/pawissanutt/oaas-rs/" + strings.TrimPrefix(pod, "oprc-crm-") + ":latest"
+}
+
+func newServices() (services []*resource) {
+	for _, name := range []string{GatewayPod, routerPod} {
+		app := strings.TrimPrefix(name, "oprc-crm-")
+		container := tree{"name": app, "image": serviceImage(name), "imagePullPolicy": "IfNotPresent", "ports": []any{tree{"containerPort": 8080}}}
+		services = append(services, &resource{kind: pods, name: name, uid: "uid-" + name, version: 1, body: tree{
+			"metadata": tree{"labels": tree{"app": app, "platform": "oaas"}},
+			"spec":     tree{"containers": tree{app: container}},
+		}})
+	}
+	return services
+}
+
+func (c *Cluster) serviceRuns(pod string) bool { return c.images(serviceImage(pod)).Waiting == "" }
+
+// listServices returns those of the two pods that match a selector.
+func (c *Cluster) listServices(s selector) (items []tree) {
+	for _, service := range c.services {
+		if !s.matches(service.labels()) {
+			continue
+		}
+		shown, ready := service.render(c.name), "False"
+		if c.serviceRuns(service.name) {
+			ready = "True"
+		}
+		shown["status"] = tree{"phase": "Running", "conditions": []tree{{"type": "Ready", "status": ready}}}
+		items = append(items, shown)
+	}
+	return items
+}
+
+// TouchServices tells the watches that the pods of the gateway and the router have changed.
+func (c *Cluster) TouchServices() {
+	c.platform.enter()
+	defer c.platform.mu.Unlock()
+	for _, service := range c.services {
+		c.touch(service)
+	}
+}
+
+// RouterRuns reports whether the gateway can reach any data grid.
+func (c *Cluster) RouterRuns() bool {
+	c.platform.enter()
+	defer c.platform.mu.Unlock()
+	return c.serviceRuns(routerPod)
+}
