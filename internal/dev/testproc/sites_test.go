@@ -65,7 +65,7 @@ func (s *sites) run(t *testing.T, want string, args ...string) string {
 func (s *sites) join(t *testing.T, cluster string, flags ...string) string {
 	t.Helper()
 	out := s.run(t, "kind: Deployment", append([]string{"clusters", "join", cluster, "--namespace", cluster, "--public-url", survivor(t, s.Cluster).URL("")}, flags...)...)
-	if strings.Contains(out, "warning") {
+	if strings.Count(out, "warning") > strings.Count(out, "that token has ended now") {
 		t.Errorf("join warns: %s", out)
 	}
 	return anyToken.FindString(out)
@@ -201,7 +201,8 @@ func (s *sites) live(t *testing.T) {
 
 	s.run(t, "", "clusters", "join", "edge", "--revoke")
 	awaitLog(t, agent, "revoked")
-	s.awaitHealth(t, func(h model.ClusterHealth) bool { return !h.Agent.Connected })
+	s.awaitHealth(t, func(h model.ClusterHealth) bool { return !h.Agent.Connected && h.Reason == "AgentRevoked" })
+	s.run(t, "revoked (", "get", "clusters")
 	agent.Stop(t, sitePatience)
 	agent = startAgent(t, s.edge, s.join(t, "edge"), modulesAddr, leader.URL(""))
 	waitFor(t, sitePatience, "a call through the new agent", func() error { return s.invoke(t, leader) })
@@ -277,6 +278,11 @@ func TestJoinRefusesMistakes(t *testing.T) {
 	} {
 		if code, out := oprcPM(t, strings.Fields("clusters join --server "+server+" "+flags)...); code == 0 || !strings.Contains(out, want) {
 			t.Errorf("%s: exit code %d, want %q in: %s", flags, code, want, out)
+		}
+	}
+	for _, image := range []string{"pm: 1", "pm:1\r"} {
+		if code, out := oprcPM(t, "clusters", "join", "edge", "--namespace=o", "--server", server, "--public-url", server, "--image", image); code == 0 || !strings.Contains(out, "--image must not hold") {
+			t.Errorf("the image %q: exit code %d: %s", image, code, out)
 		}
 	}
 	var clusters []model.ClusterInfo

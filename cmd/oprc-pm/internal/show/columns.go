@@ -87,6 +87,8 @@ func ConditionText(d model.Deployment) string {
 		return string(model.DeploymentPending)
 	case d.ObservedGeneration > 0 && d.ObservedGeneration < d.Generation:
 		return string(d.Condition) + " (old)"
+	case d.GatewayReaches().Status == model.ConditionFalse:
+		return string(d.Condition) + " (gateway fails)"
 	case d.Summary().State == model.StateUnconfirmed:
 		return string(d.Condition) + " (unconfirmed)"
 	case d.Condition == model.DeploymentRunning && model.BackupNeedsAttention(d.BackedUp().Reason):

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/sitetext"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -18,7 +19,8 @@ import (
 // the weight.
 type clusterRow struct {
 	model.ClusterInfo
-	Weight *uint32 `json:"weight"`
+	Weight     *uint32                 `json:"weight"`
+	Kubernetes model.ClusterKubernetes `json:"kubernetes"`
 }
 
 var clusterColumns = []Column[clusterRow]{
@@ -48,8 +50,11 @@ var clusterColumns = []Column[clusterRow]{
 		}
 		return cli.HumanDuration(now.Sub(c.Health.LastSeen)) + " ago"
 	}},
-	{agentTitle, true, func(c clusterRow, now time.Time) string { return agentText(c.Health.Agent, now) }},
+	{agentTitle, true, func(c clusterRow, now time.Time) string { return sitetext.Agent(c.Health.Agent, now) }},
 	{"REASON", false, func(c clusterRow, _ time.Time) string {
+		if c.Health.Reason == "" && c.Health.OfflineStart.NeedsUplink() {
+			return model.NeedsUplinkText(c.Name)
+		}
 		return strings.TrimSuffix(c.Health.Reason+": "+c.Health.Message, ": ")
 	}},
 	{"PROTOCOL", true, func(c clusterRow, _ time.Time) string { return string(c.Protocol) }},
@@ -64,18 +69,6 @@ var clusterColumns = []Column[clusterRow]{
 
 // agentTitle is the title of a column that is shown only if some cluster has an agent.
 const agentTitle = "AGENT"
-
-func agentText(a *model.AgentStatus, now time.Time) string {
-	switch {
-	case a == nil:
-		return ""
-	case a.Since.IsZero():
-		return "never connected"
-	case a.Connected:
-		return fmt.Sprintf("connected for %s (%s)", cli.Age(now, &a.Since), a.Version)
-	}
-	return fmt.Sprintf("away for %s (%s)", cli.Age(now, &a.Since), a.Version)
-}
 
 // clusterStatus also shows why a healthy cluster gets no units.
 func clusterStatus(c clusterRow) string {

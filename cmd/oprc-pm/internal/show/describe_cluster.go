@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/sitetext"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -22,7 +23,8 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 		availability = cli.ShareText(*h.Availability) + " (assumed: its CRM reports it, and nothing measures it)"
 	}
 	d.fields("Cluster", c.Name, "Status", clusterStatus(c), "Reason", h.Reason, "Message", h.Message,
-		"Since", d.when(h.Since), "Last seen", d.when(&h.LastSeen), "Circuit", h.Circuit, "Agent", agentText(h.Agent, d.now), "Polled", polledText(c.Name, h),
+		"Since", d.when(h.Since), "Last seen", d.when(&h.LastSeen), "Circuit", h.Circuit, "Agent", sitetext.Agent(h.Agent, d.now),
+		"Starts offline", sitetext.StartsOffline(h), "Polled", polledText(c.Name, h),
 		"Nodes ready", nodesText(h), "Availability", availability, "Load", loadText(h.Load),
 		"URL", c.BaseURL, "Protocol", string(c.Protocol), "Labels", labelsText(c.Labels),
 		"Environments", strings.Join(c.Environments, ", "), "Weight", weightText(c), "Capacity", capacity,
@@ -37,14 +39,9 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 		return err
 	}
 	d.section("Units", t)
-	uncached := cli.Table{Header: []string{"UNIT", "DEPLOYMENT"}}
-	for _, unit := range units {
-		if h.Agent != nil && unit.Modules.State != "" && !unit.Modules.Cached {
-			uncached.Rows = append(uncached.Rows, []string{unit.ID, unit.DeploymentKey})
-		}
-	}
-	if len(uncached.Rows) > 0 {
-		d.section("Units that can't start offline, because their modules don't come from the agent", uncached)
+	if obstacles, steps := sitetext.Obstacles(c.ClusterInfo, c.Kubernetes.Namespace, units); len(steps) > 0 {
+		d.section("Containers that could not start offline", obstacles)
+		d.p.Printf("\nSteps, while the site is online; point kubectl and helm at the site:\n  %s\n", strings.Join(steps, "\n  "))
 	}
 	if err := d.deploymentsSection(ctx, "Deployments that name it", url.Values{"target_env": {c.Name}}); err != nil {
 		return err

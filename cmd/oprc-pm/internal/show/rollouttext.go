@@ -110,13 +110,16 @@ func WaitsForAccess(d model.Deployment) bool {
 
 // UnitText returns a unit's last error, or else its message.
 func UnitText(u model.UnitStatus) string {
-	return cmp.Or(u.LastError, u.Message)
+	return cmp.Or(u.LastError, u.Message, u.GatewayFailure)
 }
 
 // UnitPhaseText returns a unit's phase, and says if the unit is failing although it is not down.
 func UnitPhaseText(u model.UnitStatus) string {
 	if u.Stuck || u.FailsCheck {
 		return cli.Cell(string(u.Phase)) + " (failing)"
+	}
+	if u.IsCutOff() {
+		return cli.Cell(string(u.Phase)) + " (gateway fails)"
 	}
 	return cli.Cell(string(u.Phase))
 }
