@@ -5,7 +5,7 @@ import { EventTable } from "./events";
 import { useFollowed } from "./follow";
 import { events } from "./live";
 import { unitsText } from "./map";
-import { Ago, Empty, Facts, Failure, Loading, Mark, Moment, lookOfUnit } from "./parts";
+import { Ago, Empty, Facts, Failure, Loading, Mark, Moment, lookOfUnit, messageOf } from "./parts";
 import { useRead } from "./read";
 import { deploymentHref, href } from "./route";
 import { useNow, useStore } from "./store";
@@ -21,7 +21,10 @@ export const labelsOf = (c: Cluster): string[] => Object.entries(c.labels ?? {})
 export const nodesText = ({ health: h }: Cluster): string => (h.node_count == null ? "" : `${h.ready_nodes ?? "?"} of ${h.node_count}`);
 
 /** Whether a cluster's agent is connected, or "" if it has none. */
-export const agentText = ({ health: { agent } }: Cluster): string => (!agent ? "" : agent.connected ? "connected" : agent.since ? "away" : "never connected");
+export const agentText = ({ health: { agent } }: Cluster): string => (!agent ? "" : agent.connected ? "connected" : agent.revoked ? "revoked" : agent.since ? "away" : "never connected");
+
+/** Whether some class of a site would not start after a power cut without its uplink. */
+export const needsUplink = ({ health: { offline_start: start } }: Cluster): boolean => !!(start?.obstacles?.length || start?.units);
 
 function loadText({ units, capacity, cpu, memory }: NonNullable<Cluster["health"]["load"]> = {}): string {
   const share = (name: string, n?: number) => n !== undefined && `${name} ${Math.round(100 * n)} %`;
@@ -44,6 +47,7 @@ export function ClusterFacts({ cluster: c }: { cluster: Cluster }) {
         ["Agent", agentText(c)],
         [h.agent?.connected ? "Connected" : "Went away", h.agent?.since && <Moment at={h.agent.since} />],
         ["Version of its agent", h.agent?.version, "long"],
+        ["Starts offline", h.offline_start && (needsUplink(c) ? <>no; for the steps, run <code>oprc-pm describe cluster {c.name}</code></> : "yes"), "long"],
         ["URL", !h.agent && c.base_url && <code class="whole">{c.base_url}</code>, "long"],
         ["Protocol", c.protocol],
         ["Version of its Class Runtime Manager (CRM)", h.crm_version, "long"],
@@ -81,8 +85,6 @@ export function ClusterEvents({ name }: { name: string }) {
     </>
   );
 }
-
-const messageOf = (u: Unit): string => u.last_error || u.message || "";
 
 const unitColumns = [
   { title: "State", kind: "state", cell: (u: Unit) => <Mark look={lookOfUnit(u)} /> },

@@ -11,7 +11,7 @@ import { Invoke } from "./invoke";
 import { clusters, watchDeployment } from "./live";
 import { Logs } from "./logs";
 import { Objects } from "./objects";
-import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title, Until, bytes, capital, counted, lookOf, lookOfDeployment, lookOfUnit, secretCommand } from "./parts";
+import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title, Until, bytes, capital, counted, lookOf, lookOfDeployment, lookOfUnit, messageOf, secretCommand } from "./parts";
 import { clusterHref, deploymentHref, href, packageHref, route } from "./route";
 import { useRead } from "./read";
 import { Removal } from "./remove";
@@ -267,13 +267,13 @@ function Now({ document, units, version }: { document: Deployment; units: Unit[]
                   </a>
                   {trouble(u.cluster) && <span class="warn"> {trouble(u.cluster)}</span>}
                   <span class="below">
-                    <Said text={u.last_error || u.message || ""} />
+                    <Said text={messageOf(u)} />
                   </span>
                 </>
               ),
             },
             { title: "Revision", kind: "number wide", cell: (u: Unit) => u.revision },
-            { title: "Message", kind: "why", has: (u: Unit) => u.last_error || u.message, cell: (u: Unit) => <Why text={u.last_error || u.message || ""} /> },
+            { title: "Message", kind: "why", has: messageOf, cell: (u: Unit) => <Why text={messageOf(u)} /> },
             { title: "Next try", kind: "number wide", has: (u: Unit) => u.next_retry_at, cell: (u: Unit) => <Until at={u.next_retry_at} /> },
             { title: "Since", kind: "time", cell: (u: Unit) => <Ago at={u.last_transition_time} /> },
           ]}

@@ -1,5 +1,6 @@
 import { ApiError } from "./api";
 import { Named, Why } from "./cells";
+import { needsUplink } from "./clusterdetails";
 import { Connect } from "./clusters";
 import { serversText } from "./controlplane";
 import { New } from "./draft";
@@ -62,6 +63,12 @@ function clusterNeeds(all: Cluster[]): Need[] {
     });
 }
 
+function offlineNeeds(all: Cluster[]): Need[] {
+  return all
+    .filter((c) => c.health.status === "Healthy" && needsUplink(c))
+    .map((c) => ({ id: "offline/" + c.name, kind: "Cluster", look: lookOf("Warning"), name: c.name, href: clusterHref(c.name), why: "not all of its classes would start after a power cut without the uplink" }));
+}
+
 /** Drains that can't end by themselves: all that is left there has nowhere to go. */
 function drainNeeds(all: Cluster[], deployments: Summary[]): Need[] {
   return all.filter((c) => c.draining && c.health.status === "Healthy").flatMap((c) => {
@@ -102,7 +109,7 @@ function Attention() {
   if (state === "loading" && byKey.size === 0) return <Loading />;
   const list = [...byKey.values()];
   const tally = tallyOf(list);
-  const kinds = [platformNeeds(plane, told), [...siteNeeds(list), ...clusterNeeds(all), ...drainNeeds(all, list)], deploymentNeeds(list, all)] as const;
+  const kinds = [platformNeeds(plane, told), [...siteNeeds(list), ...clusterNeeds(all), ...offlineNeeds(all), ...drainNeeds(all, list)], deploymentNeeds(list, all)] as const;
   const needs = kinds.flat();
   const shown = kinds.flatMap((some) => [...some].sort((a, b) => severity(a) - severity(b)).slice(0, mostNeeds)).sort((a, b) => severity(a) - severity(b));
   const figures = <Figures tally={tally} more={more} clusters={all} plane={plane} told={told} />;

@@ -82,6 +82,8 @@ export interface Unit {
   /** A pod can't start without help. */
   stuck?: boolean;
   fails_check?: boolean;
+  /** Why calls through the gateway don't reach it. */
+  gateway_failure?: string;
   next_retry_at?: string;
   last_transition_time: string;
 }
@@ -177,7 +179,9 @@ export interface Cluster {
     last_seen?: string;
     circuit?: string;
     /** since is absent if no agent has ever connected. */
-    agent?: { connected: boolean; since?: string; version?: string };
+    agent?: { connected: boolean; since?: string; version?: string; revoked?: boolean };
+    /** What a site needs its uplink for when it starts. It is absent if that is unknown. */
+    offline_start?: { obstacles?: unknown[]; units?: number };
     availability?: number | null;
     /** cpu and memory are the shares in use, from 0 to 1. */
     load?: { cpu?: number; memory?: number; units?: number; capacity?: number };
