@@ -48,14 +48,13 @@ func (a *agent) routes(kubernetes http.Handler, modulesURL string) http.Handler 
 		_ = json.NewEncoder(w).Encode(module) // the node asks again
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		defer a.logPanic(r)
+		defer func() { a.logPanic(r, recover()) }()
 		mux.ServeHTTP(w, r)
 	})
 }
 
-// logPanic reports the panic of a request, which the tunnel's server would end in silence. It must be deferred.
-func (a *agent) logPanic(r *http.Request) {
-	cause := recover()
+// logPanic reports the panic of a request, which the tunnel's server would end in silence.
+func (a *agent) logPanic(r *http.Request, cause any) {
 	if cause == nil {
 		return
 	}

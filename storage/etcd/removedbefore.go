@@ -115,7 +115,7 @@ func (s *Store) replay(ctx context.Context, key string, from, to int64, take fun
 	// A progress response goes to all watches of a stream, also to one that began after the request and has yet
 	// to get its events. So each replay has its own stream.
 	watcher := clientv3.NewWatcher(s.client)
-	defer watcher.Close()
+	defer func() { _ = watcher.Close() }() // it was only read
 	watch := watcher.Watch(ctx, key, append(opts, clientv3.WithRev(from), clientv3.WithCreatedNotify())...)
 	for {
 		select {
