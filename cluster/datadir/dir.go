@@ -26,6 +26,7 @@ import (
 //	node.json       the node's identity (written once), cluster id (added once), whether it left
 //	promise.json    the bootstrap promise given, while there is one
 //	peers.json      newest known addresses of the other servers
+//	last-backups.json  the last backup at each destination; package backups owns it
 //	heard.json      left by release 0.6; not read
 //	raft/           stable.db, the log (log.db or wal/), snapshots/; wal/spare reserves space
 //	                for the next segment, and earlier releases ignore it

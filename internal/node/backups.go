@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"log/slog"
+	"path/filepath"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -33,10 +34,14 @@ func newBackups(cfg config.Config, to []objectbackups.Destination, version, modu
 	for _, d := range to {
 		destinations = append(destinations, d.Destination)
 	}
+	last := ""
+	if cfg.Storage.Type != config.StorageMemory {
+		last = filepath.Join(cfg.Cluster.DataDir, "last-backups.json")
+	}
 	return backups.New(backups.Config{
 		Schedule:       backupSchedule(cfg),
-		RestoreIfEmpty: cfg.Backup.RestoreIfEmpty,
-		Node:           cfg.Cluster.NodeName, Release: version, Driver: string(cfg.Storage.Type), TempDir: b.tempDir, ModuleURL: moduleURL,
+		RestoreIfEmpty: cfg.Backup.RestoreIfEmpty, LastBackupsFile: last,
+		Node: cfg.Cluster.NodeName, Release: version, Driver: string(cfg.Storage.Type), TempDir: b.tempDir, ModuleURL: moduleURL,
 	}, backups.Deps{
 		Store: b.store, Modules: modules, Destinations: destinations, Logger: logger.With("component", "backup"), Metrics: set, Made: made,
 	})

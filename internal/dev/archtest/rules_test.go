@@ -101,7 +101,7 @@ var rooms = []room{
 	{path: "internal/auth/ownersocket", about: "the admin socket of a data directory"},
 	{path: "internal/observe/audit", about: "the audit log: files of hash-chained lines, and their check", mayImport: []string{"internal/config"}},
 	{path: "internal/observe/diagnosis", about: "a node's diagnostics: its last log lines, profiles, facts of the machine, and a report of all", mayImport: []string{"model", "internal/wait"}},
-	{path: "internal/node/backups", about: "scheduled backups: destinations, retention, the first restore", mayImport: []string{"internal/classes/modules", "internal/observe/telemetry", "model", "storage", "storage/backup", "internal/config", "internal/auth/secretfile", "internal/wait"}},
+	{path: "internal/node/backups", about: "scheduled backups: destinations, retention, the first restore", mayImport: []string{"internal/namedfile", "internal/classes/modules", "internal/observe/telemetry", "model", "storage", "storage/backup", "internal/config", "internal/auth/secretfile", "internal/wait"}},
 	{path: "internal/node/objectbackups", about: "backups of the objects of deployments: files, retention, the schedule", mayImport: []string{"internal/node/backups", "internal/wait", "model", "storage"}},
 	{path: "internal/node/webhooks", about: "posting events to the addresses of the settings: order, signatures, and where nothing may be sent", mayImport: []string{"internal/config", "internal/auth/secretfile", "internal/wait", "model", "storage"}},
 	{path: "cluster/internal/liblog", about: "the loggers of the Raft node's libraries, over `log/slog`"},

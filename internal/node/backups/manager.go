@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -30,6 +29,8 @@ type Config struct {
 	// Node, Release, Driver and ModuleURL are recorded in the backups. TempDir holds backups in transit.
 	Node, Release, Driver, ModuleURL string
 	TempDir                          func() (string, error)
+	// LastBackupsFile, unless it is empty, keeps the name of each destination's last backup across restarts.
+	LastBackupsFile string
 }
 
 // Schedule sets when backups are created and which ones are kept.
@@ -76,8 +77,7 @@ type Manager struct {
 	progress progress
 	// verified holds the copies of modules that were read at the destinations. running guards it.
 	verified map[string]verifiedCopy
-	// lastSeen has the newest File that this node has made or listed, by the name of its destination.
-	lastSeen sync.Map
+	last     lastBackups
 }
 
 // New creates a manager. It does no I/O.
@@ -91,7 +91,7 @@ func New(cfg Config, deps Deps) *Manager {
 	if cfg.TempDir == nil {
 		cfg.TempDir = func() (string, error) { return "", nil }
 	}
-	m := &Manager{cfg: cfg, deps: deps, running: make(chan struct{}, 1), verified: map[string]verifiedCopy{}}
+	m := &Manager{cfg: cfg, deps: deps, running: make(chan struct{}, 1), verified: map[string]verifiedCopy{}, last: lastBackups{path: cfg.LastBackupsFile}}
 	m.Reschedule(cfg.Schedule)
 	m.metrics = newManagerMetrics(deps.Metrics, func() time.Duration { return m.times.Load().Interval }, deps.Now)
 	return m
@@ -175,7 +175,7 @@ func (m *Manager) Run(ctx context.Context) ([]model.StoredBackup, error) {
 		return nil, err
 	}
 	for _, d := range m.deps.Destinations {
-		if _, known := m.lastSeen.Load(d.String()); !known {
+		if _, known := m.last.at(d); !known {
 			continue
 		}
 		if files, err := d.List(ctx); err == nil { // the backup will tell of a destination that fails
@@ -213,7 +213,7 @@ func (m *Manager) runAt(ctx context.Context, destinations []Destination, thoroug
 		}
 		m.deps.Logger.Info("backup was made and read back", "destination", d.String(), "name", file.Name,
 			"index", file.Index, "size", file.Size, "dur", time.Since(started))
-		m.lastSeen.Store(d.String(), file)
+		m.last.note(d, file.Name)
 		made = append(made, stored(d, file))
 		if m.deps.Made != nil {
 			m.deps.Made(stored(d, file))

@@ -131,7 +131,7 @@ func (m *Manager) due(ctx context.Context, interval time.Duration) (due []Destin
 			known = false
 			continue
 		}
-		if m.lastSeen.Store(d.String(), newest); newest.CreatedAt.Before(oldest) {
+		if m.last.note(d, newest.Name); newest.CreatedAt.Before(oldest) {
 			oldest = newest.CreatedAt
 		}
 	}

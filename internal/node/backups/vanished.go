@@ -2,23 +2,67 @@ package backups
 
 import (
 	"context"
+	"encoding/json"
+	"os"
 	"slices"
+	"sync"
 
+	"github.com/oprc/oprc-pm/internal/namedfile"
 	"github.com/oprc/oprc-pm/model"
 )
 
-// noticeLoss warns if the files of a destination lack the last backup that this node has seen there, and any later
-// one. If a share is unmounted, the next backup would otherwise go to the disk below it in silence.
+// If a share is unmounted, the next backup goes to the disk below it, and succeeds. Only the absence of the last
+// one shows that.
+
+// lastBackups has the name of the newest backup that this node has made or listed at each destination. It is also
+// in a file, because a share is most often missing after a reboot. Without the file, only a warning is lost.
+type lastBackups struct {
+	// path may be empty.
+	path string
+
+	// mu guards the file and names, which is nil until the file was read.
+	mu    sync.Mutex
+	names map[string]string
+}
+
+// at returns the last backup at a destination, if one is known.
+func (l *lastBackups) at(d Destination) (_ File, known bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.read()
+	return parseName(l.names[d.String()], 0)
+}
+
+// note sets the name of the last backup at a destination; "" forgets it.
+func (l *lastBackups) note(d Destination, name string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.read(); l.names[d.String()] == name {
+		return
+	}
+	l.names[d.String()] = name
+	if content, err := json.Marshal(l.names); err == nil && l.path != "" {
+		_ = namedfile.Write(l.path, 0o600, namedfile.Bytes(content))
+	}
+}
+
+func (l *lastBackups) read() {
+	if l.names != nil {
+		return
+	}
+	content, _ := os.ReadFile(l.path)
+	if json.Unmarshal(content, &l.names) != nil || l.names == nil {
+		l.names = map[string]string{}
+	}
+}
+
+// noticeLoss warns if the files of a destination lack its last backup, and any later one.
 func (m *Manager) noticeLoss(ctx context.Context, d Destination, files []File) {
-	seen, known := m.lastSeen.Load(d.String())
-	if !known {
+	last, known := m.last.at(d)
+	if !known || slices.ContainsFunc(files, func(f File) bool { return f.ClusterID == last.ClusterID && newer(f, last) <= 0 }) {
 		return
 	}
-	last := seen.(File)
-	if slices.ContainsFunc(files, func(f File) bool { return f.ClusterID == last.ClusterID && newer(f, last) <= 0 }) {
-		return
-	}
-	m.lastSeen.Delete(d.String())
+	m.last.note(d, "")
 	m.deps.Logger.Warn("the last backup is gone", "destination", d.String(), "name", last.Name)
 	m.record(ctx, 0, model.Event{Type: model.EventWarning, Reason: ReasonVanished,
 		Message: "the last backup, " + last.Name + ", is gone from " + d.String() + "; was a share unmounted, or were files removed?"})

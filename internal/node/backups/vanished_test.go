@@ -8,13 +8,13 @@ import (
 	"testing"
 )
 
-// Fault: the directory is unmounted between two backups.
+// Fault: the directory is unmounted between two backups, and the node restarts before each.
 // Expected: the second one is made, with one Warning.
 func TestAVanishedBackupIsReported(t *testing.T) {
 	t.Parallel()
-	dir, s := t.TempDir(), newStore(t, 1)
-	m := newManager(t, s, func(c *Config) { c.Count = 1 }, NewDirectory(dir))
+	dir, s, memory := t.TempDir(), newStore(t, 1), t.TempDir()+"/last"
 	for i, want := range [][]string{nil, nil, {ReasonVanished}, {ReasonVanished}} {
+		m := newManager(t, s, func(c *Config) { c.Count, c.LastBackupsFile = 1, memory }, NewDirectory(dir))
 		if _, err := m.Run(t.Context()); err != nil || !slices.Equal(reasons(t, s), want) {
 			t.Errorf("backup %d: got %v and the events %q, want %q", i+1, err, reasons(t, s), want)
 		}

@@ -76,10 +76,10 @@ func TestAMendedBackupLosesItsMark(t *testing.T) {
 	})
 }
 
-// Fault: the directory is unmounted while a leader runs, and again between two leaders.
+// Fault: one of two directories is unmounted while a leader runs, and again between two leaders.
 // Expected: each time there is one Warning, for all sites.
 func TestVanishedBackupsAreReported(t *testing.T) {
-	inWorld(t, 3, 1, func(w *world) {
+	inWorld(t, 3, 2, func(w *world) {
 		w.elect()
 		w.pass(5 * day)
 		w.elect()

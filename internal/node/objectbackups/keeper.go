@@ -46,6 +46,8 @@ type keeper struct {
 	unlisted error
 	// quietUntil holds back a report that differs only in its figures.
 	quietUntil time.Time
+	// expected has the indexes of the destinations that should have backups, until this leader has listed them.
+	expected map[int]bool
 	// warnedAt is the time of the last event about a backup that is gone.
 	warnedAt time.Time
 	// report is written under Scheduler.mu.
@@ -117,6 +119,12 @@ func (k *keeper) read(ctx context.Context) bool {
 		k.setReport(report{}) // an offline site can hold up a deletion, and the alert should end
 		return false
 	}
+	if k.expected == nil {
+		k.expected = map[int]bool{}
+		for i := range k.deps.Archive.Destinations {
+			k.expected[i] = !s.BackupStatus.At.IsZero()
+		}
+	}
 	deadline, known := time.Now().Add(s.grace()), map[string]*series{}
 	switch before := k.subject.Swap(&s); {
 	case before == nil && !s.BackupStatus.OverdueAt.IsZero():
@@ -165,11 +173,9 @@ func (k *keeper) list(ctx context.Context) listing {
 
 func (k *keeper) learn(ctx context.Context, l listing) {
 	s := k.subject.Load()
-	if !k.listed {
-		k.compareWithRecord(ctx, l)
-	}
 	k.listed, k.unlisted, k.quietUntil = true, l.err, time.Time{}
 	for i, byFolder := range l.found {
+		k.compareWithRecord(ctx, i, byFolder)
 		for _, one := range k.series {
 			k.shelve(ctx, one, i, shelfOf(s, l.began, byFolder[s.folderOf(one.cluster)]))
 		}

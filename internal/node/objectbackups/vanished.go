@@ -3,7 +3,6 @@ package objectbackups
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/oprc/oprc-pm/model"
@@ -38,20 +37,13 @@ func hasVanished(last model.ObjectBackup, found []Backup, keep int) bool {
 	return keep > 0
 }
 
-// compareWithRecord warns if a leader's first listing lacks what an earlier leader has recorded.
-func (k *keeper) compareWithRecord(ctx context.Context, l listing) {
-	at := k.subject.Load().BackupStatus.At
-	if at.IsZero() || l.err != nil || len(l.found) == 0 {
-		return
+// compareWithRecord warns if this leader's first listing of a destination is empty, although an earlier leader has
+// recorded a backup.
+func (k *keeper) compareWithRecord(ctx context.Context, destination int, found map[string][]Backup) {
+	if k.expected[destination] && len(found) == 0 {
+		k.warnOfLoss(ctx, "", "the deployment has had backups, but "+k.deps.Archive.Destinations[destination].Setting+" has none")
 	}
-	for _, byFolder := range l.found {
-		for _, found := range byFolder {
-			if slices.ContainsFunc(found, func(b Backup) bool { return !b.CreatedAt.Before(at) }) {
-				return
-			}
-		}
-	}
-	k.warnOfLoss(ctx, "", "the last backup, of "+at.UTC().Format(time.RFC3339)+", is gone")
+	delete(k.expected, destination)
 }
 
 // warnOfLoss records one event, although a lost directory takes the backups of all sites with it.
