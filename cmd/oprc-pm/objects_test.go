@@ -269,7 +269,7 @@ func TestImportNoticesARestart(t *testing.T) {
 			_, _ = io.WriteString(w, `{"collections":[{"name":"c","partitions":1}]}`)
 		} else if n := batches.Add(1); n == 1 {
 			w.WriteHeader(http.StatusServiceUnavailable)
-		} else if n == 2 {
+		} else if n <= 5 {
 			http.Error(w, `{"error":"cut","code":"`+string(model.CodeClusterUnavailable)+`"}`, http.StatusBadGateway)
 		} else {
 			_, _ = fmt.Fprintf(w, `{"written":%d,"data_grids":"%d"}`, bytes.Count(lines, []byte("\n")), n)

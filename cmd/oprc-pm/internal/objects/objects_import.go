@@ -24,7 +24,7 @@ const (
 	batchBytes = 1 << 20
 	// batchesAtOnce keeps the data grid busy while the next batch travels.
 	batchesAtOnce = 2
-	// batchAttempts limits how often a batch is tried at a data grid. Each pause is batchPause longer.
+	// batchAttempts limits how often a batch is tried at a data grid that times out. Each pause is batchPause longer.
 	batchAttempts = 4
 	batchPause    = 500 * time.Millisecond
 )
@@ -194,12 +194,15 @@ func (p commands) sendObjects(ctx context.Context, c *client.Client, im *objectI
 // its connection to the data grid.
 func (im *objectImport) send(ctx context.Context, c *client.Client, lines []byte) error {
 	for attempt := 1; ; attempt++ {
-		result, err := c.ImportObjects(ctx, im.key, im.cluster, lines, im.overwrite)
+		var result model.ImportResult
+		err := objects.Outlast(ctx, func() (err error) {
+			result, err = c.ImportObjects(ctx, im.key, im.cluster, lines, im.overwrite)
+			return err
+		})
 		if err == nil {
 			return im.tally.add(result)
 		}
-		code := model.CodeOf(err)
-		if code != model.CodeClusterUnavailable && code != model.CodeClusterTimeout || attempt == batchAttempts || !wait.For(ctx, time.Duration(attempt)*batchPause) {
+		if model.CodeOf(err) != model.CodeClusterTimeout || attempt == batchAttempts || !wait.For(ctx, time.Duration(attempt)*batchPause) {
 			return err
 		}
 	}
