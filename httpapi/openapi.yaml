@@ -6390,7 +6390,7 @@ components:
         volume:
           $ref: '#/components/schemas/UnitVolume'
         in_wave: {type: boolean, description: "True if the unit has changed, and its wave has yet to pass its soak and check."}
-        replacements: {type: integer, description: "How often the site had been joined with `replace` when the unit was last seen on its volume."}
+        site_replaced: {type: integer, description: "The time of the last join with `replace` after which the unit was seen on its volume, in milliseconds since 1970."}
         gateway_failure: {type: string, description: "Why calls through the cluster's gateway do not reach the unit. It does not change the phase."}
         needs_uplink: {type: array, items: {$ref: '#/components/schemas/OfflineObstacle'}, description: "At a site, the first ten containers of the unit that could not start offline."}
         fails_check: {type: boolean, description: "True if the last call of the rollout's check that reached the unit failed."}

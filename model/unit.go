@@ -145,8 +145,9 @@ type UnitStatus struct {
 	// Successor is the content that the cluster gets when this unit is gone. It is set only while a unit is
 	// being deleted to make room for another.
 	Successor string `json:"successor,omitempty"`
-	// Replacements is how often the site had been joined with --replace when the unit was last seen on its volume.
-	Replacements uint32 `json:"replacements,omitempty"`
+	// SiteReplaced is the time of the last join with --replace after which the unit was seen on its volume, in
+	// milliseconds since 1970.
+	SiteReplaced int64 `json:"site_replaced,omitempty"`
 	// GatewayFailure says why calls through the cluster's gateway don't reach the unit. It changes no phase.
 	GatewayFailure string `json:"gateway_failure,omitempty"`
 	// NeedsUplink is set at a site if the unit would not start offline. It is a pointer so that UnitStatus stays

@@ -21,8 +21,9 @@ type Site struct {
 	NextToken string `json:"next_token,omitempty"`
 	// Replace admits the agent with NextToken from any namespace.
 	Replace bool `json:"replace,omitempty"`
-	// Replacements counts the agents that were admitted with Replace.
-	Replacements uint32 `json:"replacements,omitempty"`
+	// Replaced is when an agent was last admitted with Replace, in milliseconds since 1970. A count would start
+	// over, because release 0.9 drops the member.
+	Replaced int64 `json:"replaced,omitempty"`
 	// Authorities is a digest of the certificate authorities that the agent has confirmed to have stored.
 	Authorities string `json:"authorities,omitempty"`
 	// NamespaceUID identifies the namespace of the last agent, Process its process, and Version its release.

@@ -39,8 +39,8 @@ type unitCall struct {
 	// claimUsed means that objects were written to the unit's claim, so an empty claim must not be
 	// created under its name.
 	claimUsed bool
-	// replacements is the value for model.UnitStatus.Replacements.
-	replacements uint32
+	// siteReplaced is the value for model.UnitStatus.SiteReplaced.
+	siteReplaced int64
 	// leavesClaim means that the unit is being deleted, and that a later one may go on with its claim.
 	leavesClaim bool
 	// modules means that a platform is to run modules for the unit. replaceGrid means that its data
@@ -126,7 +126,7 @@ func (r *run) due(ctx context.Context, in input, wanted map[storage.UnitRef]mode
 			modules: unit.HasModules() && r.capabilitiesOf(record.Cluster).Platform, replaceGrid: call == callStatus && r.replacementDue(t, record, now),
 			verdictIsOld: t.verdictAge(record.Modules, now) >= patientPolls*r.cfg.SettledPollInterval,
 		}
-		next.claimUsed, next.replacements = claimUse(units, record)
+		next.claimUsed, next.siteReplaced = claimUse(units, record)
 		if next.replaceGrid && record.Copies {
 			next.peers = slices.DeleteFunc(slices.Clone(units), func(u model.UnitStatus) bool {
 				return u.Cluster == record.Cluster || u.Phase != model.UnitRunning || !in.open(u.Cluster)
@@ -207,7 +207,7 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 	if o.err == nil && o.found == nil && o.seen == nil {
 		o = makeCall(ctx, cluster, c)
 	}
-	o.replacements = c.replacements
+	o.siteReplaced = c.siteReplaced
 	if o.err == nil && c.successors != nil {
 		var err error
 		if o.carried, o.copied, err = r.carry(ctx, c); err != nil {

@@ -22,6 +22,8 @@ type clusterWatch struct {
 	live bool
 	// inspectNow wakes runInspections.
 	inspectNow chan struct{}
+	// agent is the process of a site's agent after the last interruption.
+	agent string
 	// units is keyed by kube.RuntimeName.
 	units map[string]*unitCache
 }
@@ -95,7 +97,7 @@ func (r *run) runClusterWatch(ctx context.Context, cluster string, w *clusterWat
 		PlatformChanged: func() { r.platformChanged(w) },
 		Interrupted: func() {
 			r.deps.Suspect(cluster)
-			r.platformChanged(w) // the agent may have got a new pod
+			r.wg.Go(func() { r.inspectIfAgentIsNew(ctx, cluster, w) })
 		},
 	}
 	for failures, pause := 0, time.Duration(0); wait.For(ctx, pause); {
@@ -141,6 +143,9 @@ func (r *run) unitChanged(cluster string, w *clusterWatch, unit string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t := w.units[unit]
+	if t != nil && !t.inspection.due.IsZero() {
+		r.inspectSoon(w, &t.inspection)
+	}
 	if t == nil || t.hints.hinted {
 		return
 	}

@@ -28,11 +28,11 @@ const (
 type unitInspection struct {
 	// due is zero until the unit has run. asked is when a change last asked for an inspection.
 	due, asked time.Time
-	// process is that of the data grid at the last look. obstaclesDue means that the unit's own pods may have changed.
-	process      string
-	obstaclesDue bool
-	// failingSince is the first of the failed probes in a row, or zero.
+	// process is that of the data grid at the last look.
+	process string
+	// failingSince is the first of the failed probes in a row, or zero. isDoubtful means that those could not tell why.
 	failingSince time.Time
+	isDoubtful   bool
 	// gatewayFailure and obstacles are nil until this run has a verdict.
 	gatewayFailure *string
 	obstacles      *[]model.OfflineObstacle
@@ -59,7 +59,7 @@ func (r *run) inspectAfterLook(t *unitCache, record model.UnitStatus, o *callRes
 	begins := o.Phase == model.UnitRunning && (record.Phase != model.UnitRunning || o.Process != s.process)
 	isInherited := s.due.IsZero() && (o.Phase == model.UnitRunning || record.GatewayFailure != "")
 	if begins || isInherited {
-		s.process, s.obstaclesDue = o.Process, true
+		s.process = o.Process
 		r.inspectSoon(w, s)
 	}
 }
@@ -74,11 +74,19 @@ func (r *run) inspectAgain(w *clusterWatch, key string) {
 	}
 }
 
-// inspected is a unit whose inspection is under way.
-type inspected struct {
-	cache         *unitCache
-	name          string
-	withObstacles bool
+// inspectIfAgentIsNew follows an interruption of a watch. A load balancer may cause one every 30 seconds, but only
+// a new agent can have lost its modules.
+func (r *run) inspectIfAgentIsNew(ctx context.Context, cluster string, w *clusterWatch) {
+	if !wait.For(ctx, r.cfg.InspectDelay) {
+		return
+	}
+	site, err := r.readSite(ctx, cluster)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err == nil && site.Process != w.agent {
+		w.agent = site.Process
+		r.inspectAgain(w, "")
+	}
 }
 
 // runInspections inspects the units of a cluster when they are due, until ctx ends.
@@ -102,7 +110,7 @@ func (r *run) runInspections(ctx context.Context, cluster string, w *clusterWatc
 
 // dueInspections returns the units to inspect now, or else the time until the next is due. Units that are almost
 // due go along, because they share the pods of the platform and the connection to the gateway.
-func (r *run) dueInspections(w *clusterWatch) (units []inspected, next time.Duration) {
+func (r *run) dueInspections(w *clusterWatch) (units map[string]*unitCache, next time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now, period := time.Now(), wait.Jitter(r.cfg.WatchedPollInterval, 0.2)
@@ -119,17 +127,16 @@ func (r *run) dueInspections(w *clusterWatch) (units []inspected, next time.Dura
 	if next > 0 {
 		return nil, next
 	}
+	units = map[string]*unitCache{}
 	for name, t := range w.units {
-		if s := &t.inspection; isPlanned(t) && s.due.Sub(now) < r.cfg.InspectDelay {
-			isRoutine := now.Sub(s.asked) > period/2 && s.failingSince.IsZero()
-			units = append(units, inspected{t, name, s.obstaclesDue || isRoutine})
-			s.due, s.obstaclesDue = now.Add(period), false
+		if isPlanned(t) && t.inspection.due.Sub(now) < r.cfg.InspectDelay {
+			units[name], t.inspection.due = t, now.Add(period)
 		}
 	}
 	return units, 0
 }
 
-func (r *run) inspect(ctx context.Context, cluster string, units []inspected) {
+func (r *run) inspect(ctx context.Context, cluster string, units map[string]*unitCache) {
 	var inspection *kube.Inspection
 	var err error
 	if kubernetes := r.kubernetesOf(cluster); kubernetes != nil {
@@ -137,11 +144,11 @@ func (r *run) inspect(ctx context.Context, cluster string, units []inspected) {
 			defer inspection.Close()
 		}
 	}
-	for _, unit := range units {
+	for name, unit := range units {
 		var found *kube.Findings
 		if inspection != nil && err == nil {
 			var findings kube.Findings
-			if findings, err = inspection.Unit(ctx, unit.name, unit.withObstacles); err == nil {
+			if findings, err = inspection.Unit(ctx, name); err == nil {
 				found = &findings
 			}
 		}
@@ -153,34 +160,31 @@ func (r *run) inspect(ctx context.Context, cluster string, units []inspected) {
 }
 
 // learnFindings takes in the result of an inspection, which is nil if there is none.
-func (r *run) learnFindings(unit inspected, found *kube.Findings) {
+func (r *run) learnFindings(unit *unitCache, found *kube.Findings) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s, now := &unit.cache.inspection, time.Now()
+	s, now := &unit.inspection, time.Now()
 	switch {
-	case found == nil, found.Doubtful:
+	case found == nil:
 		s.failingSince = time.Time{}
-	case found.GatewayFailure == "":
+	case found.GatewayFailure == "" && !found.Doubtful:
 		s.failingSince, s.gatewayFailure = time.Time{}, &found.GatewayFailure
-	case s.failingSince.IsZero():
-		s.failingSince = now
+	case s.failingSince.IsZero() || s.isDoubtful != found.Doubtful:
+		s.failingSince, s.isDoubtful = now, found.Doubtful
 	case now.Sub(s.failingSince) >= failingDelays*r.cfg.InspectDelay:
-		s.gatewayFailure = &found.GatewayFailure
+		s.gatewayFailure = &found.GatewayFailure // a doubt that lasts ends a report
 	}
-	if unit.withObstacles {
-		if found != nil {
-			s.obstacles = &found.Obstacles
-		}
-		// No pod changes when the agent has fetched a module.
-		s.obstaclesDue = s.obstaclesDue || found == nil || slices.ContainsFunc(found.Obstacles, isNotCached)
+	if found != nil {
+		s.obstacles = &found.Obstacles
 	}
-	if s.obstaclesDue || found == nil || found.Doubtful || found.GatewayFailure != "" {
+	// No pod changes when the agent has fetched a module.
+	if found == nil || !s.failingSince.IsZero() || slices.ContainsFunc(found.Obstacles, isNotCached) {
 		if due := now.Add(s.pause(now, r.cfg.InspectDelay)); due.Before(s.due) {
 			s.due = due
 		}
 	}
 	if s.hasNews() {
-		r.queue.add(unit.cache.hints.deployment)
+		r.queue.add(unit.hints.deployment)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -97,6 +98,36 @@ func TestALostRouteIsFoundAtRestAndHoldsNothing(t *testing.T) {
 		w.pass(time.Minute)
 		if s := w.deployment().RolloutStatus; s.Revision != 2 || s.Phase != model.RolloutComplete {
 			t.Errorf("revision %d is %s", s.Revision, s.Phase)
+		}
+	})
+}
+
+// Fault: The gateway is down in a cluster that allows no port-forward, and returns.
+// Expected: The report ends, although no probe can confirm the route.
+func TestAReportEndsWithoutPortForwards(t *testing.T) {
+	watched(t, "", func(t *testing.T, w *world, a *sim.Server) {
+		a.SetFaults(crashing("gateway"))
+		if w.pass(2 * time.Minute); !w.unitIn("a").IsCutOff() {
+			t.Fatal("the gateway is not reported")
+		}
+		a.SetFaults(sim.Faults{Calls: []string{"kube-forward"}, ErrorRate: 1})
+		if w.pass(2 * time.Minute); w.unitIn("a").IsCutOff() {
+			t.Errorf("the unit still says: %s", w.unitIn("a").GatewayFailure)
+		}
+	})
+}
+
+// A restart of functions changes neither the phase of a unit nor its data grid, but it may mend a pull policy.
+func TestARestartOfFunctionsIsInspected(t *testing.T) {
+	watched(t, "", func(t *testing.T, w *world, _ *sim.Server) {
+		calls := w.callsDuring("a", func() {
+			client, _ := w.fleet.Client("a")
+			_, err := crm.Reach(client).Pods.RestartFunctions(t.Context(), w.unitIn("a").ID)
+			w.must(err)
+			w.pass(time.Minute)
+		})
+		if calls["kube-forward"] == 0 {
+			t.Errorf("got the calls %v, want a probe of the gateway", calls)
 		}
 	})
 }

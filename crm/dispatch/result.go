@@ -37,8 +37,8 @@ type callResult struct {
 	// lingers means that the cluster confirmed the unit's deletion, but we cannot see the unit
 	// stop.
 	lingers bool
-	// replacements is that of the unitCall.
-	replacements uint32
+	// siteReplaced is that of the unitCall.
+	siteReplaced int64
 	// content is what a unit was changed to.
 	content string
 	// doubt explains why it is unknown whether the successors have the objects of a leaving unit.
@@ -183,7 +183,7 @@ func applyCondition(record model.UnitStatus, o callResult, now time.Time) model.
 	if record.Volume != nil && o.Process != "" {
 		news = news || o.Process != record.GridPod      // the message says whether the new process is verified
 		record.Served, record.GridPod = true, o.Process // the data grid accepts writes, even if the functions are not running
-		record.Replacements = o.replacements
+		record.SiteReplaced = o.siteReplaced
 	}
 	// A restart is reported at once, although the modules may take minutes to load, or never do.
 	if o.Process != "" && (o.Phase == model.UnitRunning || record.GridPod != "" && o.Modules.GridPod == o.Process) {

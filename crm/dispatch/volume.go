@@ -13,18 +13,18 @@ import (
 // A new persistent deployment is planned on a volume. If the cluster turns out not to provide one
 // before any unit has served, the deployment is planned again and stays in memory permanently.
 
-// claimUse reports whether any unit has served from the claim of a record. It also returns how often the site had
-// been replaced when one last did.
-func claimUse(units []model.UnitStatus, record model.UnitStatus) (used bool, replacements uint32) {
+// claimUse reports whether any unit has served from the claim of a record. It also returns the latest
+// SiteReplaced of those units.
+func claimUse(units []model.UnitStatus, record model.UnitStatus) (used bool, replaced int64) {
 	if record.Volume == nil {
 		return false, 0
 	}
 	for _, u := range plan.UnitsIn(units, record.Cluster) {
 		if plan.ServedOnVolume(u) && u.Volume.Claim == record.Volume.Claim {
-			used, replacements = true, max(replacements, u.Replacements)
+			used, replaced = true, max(replaced, u.SiteReplaced)
 		}
 	}
-	return used, replacements
+	return used, replaced
 }
 
 // heedReplacement lets a call create a used claim again if the site has been joined with --replace since, which is
@@ -33,14 +33,18 @@ func (r *run) heedReplacement(ctx context.Context, c *unitCall) {
 	if c.record.Volume == nil {
 		return
 	}
-	// After an error, the claim is required as before.
-	_, _ = r.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) error {
-		site, err := storage.ReadSite(reader, c.record.Cluster)
-		if site.Replacements > c.replacements {
-			c.claimUsed, c.replacements = false, site.Replacements
-		}
+	if site, err := r.readSite(ctx, c.record.Cluster); err == nil && site.Replaced > c.siteReplaced {
+		c.claimUsed, c.siteReplaced = false, site.Replaced
+	}
+}
+
+// readSite returns the record of a cluster's site, or the zero value.
+func (r *run) readSite(ctx context.Context, cluster string) (site storage.Site, err error) {
+	_, err = r.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) error {
+		site, err = storage.ReadSite(reader, cluster)
 		return err
 	})
+	return site, err
 }
 
 // seeksClaim reports whether a new deployment asks all clusters for its claim: its class is

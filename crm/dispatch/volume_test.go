@@ -294,7 +294,7 @@ func TestNoEmptyClaimReplacesALostOne(t *testing.T) {
 		w.unitSays("deploy: Kubernetes: claim " + unit.Volume.Claim)
 
 		// A join with --replace is the user's word that the claim is gone. It counts for one loss only.
-		w.apply(storage.PutSite{Cluster: "a", Document: []byte(`{"replacements":1}`)})
+		w.apply(storage.PutSite{Cluster: "a", Document: []byte(`{"replaced":1}`)})
 		until(t, "the unit runs on a new claim", func() bool { return w.unitIn("a").Phase == model.UnitRunning })
 		w.must(w.sims["a"].DeleteObject("persistentvolumeclaims", unit.Volume.Claim))
 		w.must(w.sims["a"].DeleteObject("classruntimes", unit.ID))

@@ -51,17 +51,17 @@ func (n *Namespace) Inspect(ctx context.Context) (*Inspection, error) {
 	return in, err
 }
 
-// Unit inspects one unit. Its Obstacles are looked for only at a site, and only if withObstacles is set.
-func (in *Inspection) Unit(ctx context.Context, id string, withObstacles bool) (found Findings, err error) {
-	withObstacles = withObstacles && in.Offline != nil
+// Unit inspects one unit. Its Obstacles are looked for only at a site.
+func (in *Inspection) Unit(ctx context.Context, id string) (found Findings, err error) {
+	isSite := in.Offline != nil
 	var own []pod
-	if withObstacles || len(in.gateway.ready) > 0 {
+	if isSite || len(in.gateway.ready) > 0 {
 		if own, err = list[pod](ctx, in.n, pods, ownerLabel, runtimeName(id)); err != nil {
 			return Findings{}, err
 		}
 	}
 	found.GatewayFailure, found.Doubtful = in.probe(ctx, podsOf(own, gridName(baseName(runtimeName(id)))))
-	if withObstacles {
+	if isSite {
 		modules, err := in.n.missingModules(ctx, own)
 		if err != nil {
 			return Findings{}, err

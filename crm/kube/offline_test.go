@@ -42,7 +42,7 @@ func TestObstaclesToAnOfflineStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer inspection.Close()
-	found, err := inspection.Unit(t.Context(), "u", true)
+	found, err := inspection.Unit(t.Context(), "u")
 	want := []model.OfflineObstacle{
 		{Reason: model.ReasonAgentWithoutVolume, Workload: "agent", Container: "agent"},
 		{Reason: model.ReasonPlatformPullsImage, Workload: "gateway", Container: "gateway", Needs: "gateway:latest", Release: "crm"},

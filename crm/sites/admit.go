@@ -81,7 +81,7 @@ func (h *Hub) Admit(ctx context.Context, hello tunnel.Hello, tokenHash string) (
 	}
 	site := a.site
 	if a.fresh && site.Replace {
-		site.Replacements++
+		site.Replaced = time.Now().UnixMilli()
 	}
 	if a.fresh {
 		site.Token, site.NextToken, site.Replace = tokenHash, "", false

@@ -67,6 +67,9 @@ func offlineStep(cluster, namespace string, unit model.UnitStatus, o model.Offli
 		return fmt.Sprintf("helm upgrade %s OaaS-IoT/k8s/charts/oprc-crm -n %s --reuse-values --set %s", shell.Quote(o.Release), namespace, shell.Quote(o.Workload+".image.pullPolicy=IfNotPresent"))
 	case reason == model.ReasonDataGridPullsImage && unit.Volume != nil:
 		return fmt.Sprintf("oprc-pm rollout restart %s --cluster %s  # calls fail while its data grid restarts", key, cluster)
+	case reason == model.ReasonDataGridPullsImage && model.MeansLatest(o.Needs):
+		// The CRM may be the one that creates it again, and would give it the same default.
+		return "# set config.templates.odgmPullPolicy=IfNotPresent in the platform's chart. Then export the objects in memory of " + key + ", run " + replace + ", and import them"
 	case reason == model.ReasonDataGridPullsImage && unit.Stateful:
 		return fmt.Sprintf("# %s keeps its objects in memory: export them, run %s, and import them", key, replace)
 	case reason == model.ReasonDataGridPullsImage:

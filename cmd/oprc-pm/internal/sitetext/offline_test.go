@@ -15,7 +15,7 @@ func TestTheStepsForASite(t *testing.T) {
 	pulls := func(reason string, workloads ...string) *[]model.OfflineObstacle {
 		var all []model.OfflineObstacle
 		for _, workload := range workloads {
-			all = append(all, model.OfflineObstacle{Reason: reason, Workload: workload, Release: "crm"})
+			all = append(all, model.OfflineObstacle{Reason: reason, Workload: workload, Release: "crm", Needs: "image:1"})
 		}
 		return &all
 	}
@@ -26,6 +26,7 @@ func TestTheStepsForASite(t *testing.T) {
 		{DeploymentKey: "cart", Stateful: true, NeedsUplink: pulls(model.ReasonDataGridPullsImage, "c")},
 		{DeploymentKey: "echo", NeedsUplink: pulls(model.ReasonDataGridPullsImage, "e;\nreboot")},
 		{DeploymentKey: "scan", NeedsUplink: pulls(model.ReasonFunctionPullsImage, "s-0", "s-1")},
+		{DeploymentKey: "last", NeedsUplink: &[]model.OfflineObstacle{{Reason: model.ReasonDataGridPullsImage, Workload: "l", Needs: "odgm:latest"}}},
 		{DeploymentKey: "gone", Phase: model.UnitDeleting, NeedsUplink: pulls(model.ReasonDataGridPullsImage, "g")},
 	})
 	want := []string{
@@ -34,8 +35,9 @@ func TestTheStepsForASite(t *testing.T) {
 		"# cart keeps its objects in memory: export them, run kubectl -n oaas delete deployment c, and import them",
 		"kubectl -n oaas delete deployment 'e; reboot'  # it is created again, and calls fail meanwhile",
 		"oprc-pm rollout restart scan --cluster shop-1 --functions",
+		"# set config.templates.odgmPullPolicy=IfNotPresent in the platform's chart. Then export the objects in memory of last, run kubectl -n oaas delete deployment l, and import them",
 	}
-	if !slices.Equal(got, want) || len(table.Rows) != 6 {
-		t.Errorf("got %d rows and the steps %q, want 6 and %q", len(table.Rows), got, want)
+	if !slices.Equal(got, want) || len(table.Rows) != 7 {
+		t.Errorf("got %d rows and the steps %q, want 7 and %q", len(table.Rows), got, want)
 	}
 }
