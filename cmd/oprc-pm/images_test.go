@@ -2,6 +2,7 @@ package main
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -22,9 +23,10 @@ func TestPackageOfThePythonSDK(t *testing.T) {
 	equal(t, r.err, "")
 	oprc(t, server, "", "rollout", "status", "Greeter", "--wait=1m").want(t, cli.ExitOK)
 	contains(t, oprc(t, server, "", "get", "package", "hello", "-o", "yaml").want(t, cli.ExitOK).out, "container_image: ghcr.io/me/app:1\n")
+	progress := regexp.MustCompile(`(?m)^apply: \S+ later\n`) // a rehearsal prints this on a slow machine
 	for _, verb := range []string{"diff", "plan", "rehearse"} {
 		r := oprc(t, server, "", verb, "-f", file, "--strict", "--image", "ghcr.io/me/app:1").want(t, cli.ExitOK)
-		equal(t, verb+": "+r.err, verb+": ")
+		equal(t, verb+": "+progress.ReplaceAllString(r.err, ""), verb+": ")
 	}
 	oprc(t, server, "", "diff", "-f", file, "--image", "ghcr.io/me/app:2").want(t, cli.ExitFailure)
 }
