@@ -41,7 +41,9 @@ func TestRestartFunctions(t *testing.T) {
 		r := oprc(t, server, "", "rollout", "restart", "box", "--functions", "--wait=500ms").want(t, cli.ExitUnavailable)
 		return lacks(r.err, "old pods may still run: deployment/box in cluster edge: container crashed")
 	})
-	contains(t, run(cli.ExitUnavailable, "rollout status box --wait=2s"), "old pods still answer: container crashed")
+	waitFor(t, "the status tells why", func() error { // on a busy machine, a short wait can end before the first answer
+		return lacks(run(cli.ExitUnavailable, "rollout status box --wait=2s"), "old pods still answer: container crashed")
+	})
 	contains(t, run(cli.ExitOK, "invoke box put --object b"), `"calls":3`)
 	edge.SetFaults(sim.Faults{})
 	run(cli.ExitOK, "rollout restart box --functions --wait=1m")
