@@ -9,6 +9,9 @@ import (
 	"strings"
 	"sync"
 
+	fastjson "github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
 	"github.com/oprc/oprc-pm/crm/sim/platform"
 )
 
@@ -180,9 +183,16 @@ func answerKube(w http.ResponseWriter, r *http.Request, s *Sim, x *exchange) {
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = io.WriteString(w, `{"kind":<<<`) // the caller may have disconnected
 	default:
-		writeJSON(w, reply.status, reply.body)
+		// Encoding is a quarter of a large farm's work. encoding/json takes thrice as long, because it sorts members.
+		body, _ := fastjson.Marshal(reply.body, likeKubernetes) // it came from JSON
+		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("Content-Length", strconv.Itoa(len(body)))
+		w.WriteHeader(reply.status)
+		_, _ = w.Write(body) // the caller may have disconnected
 	}
 }
+
+var likeKubernetes = fastjson.JoinOptions(fastjson.FormatNilMapAsNull(true), fastjson.FormatNilSliceAsNull(true), jsontext.AllowInvalidUTF8(true))
 
 func (s *Sim) callKube(call *Call, namespace string, request platform.Request) (answer, error) {
 	if namespace != s.cfg.Name {

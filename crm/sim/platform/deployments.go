@@ -21,6 +21,17 @@ type deployment struct {
 	class string
 	// failure is why a pod could not be created.
 	failure string
+	// hash is the shortHash of the template in generation hashed.
+	hash   string
+	hashed uint64
+}
+
+// templateHash names the ReplicaSet of the current template. Every read of a Deployment needs it.
+func (d *deployment) templateHash() string {
+	if d.hashed != d.generation {
+		d.hash, d.hashed = shortHash(at(d.body, "spec", "template")), d.generation
+	}
+	return d.hash
 }
 
 // deploymentSpec is the part of a Deployment's spec that the simulator uses.
@@ -192,7 +203,7 @@ func (c *Cluster) roll(d *deployment) {
 // newest one, or nil.
 func (c *Cluster) currentSet(d *deployment) *replicaSet {
 	template := at(d.body, "spec", "template")
-	hash := shortHash(template)
+	hash := d.templateHash()
 	if set := d.sets[hash]; set != nil && !d.spec.Paused {
 		if set.revision < d.revision {
 			d.revision++

@@ -76,7 +76,8 @@ func TestLoadGivesWhatWasSaved(t *testing.T) {
 	if diff := cmp.Diff(next.Platform, l.Platform, cmp.Exporter(func(reflect.Type) bool { return true }), cmpopts.EquateEmpty(),
 		cmpopts.IgnoreFields(Platform{}, "cfg", "mu", "due", "scheduled", "rng"),
 		cmpopts.IgnoreFields(Cluster{}, "images", "volumes", "missing", "unlinked", "turn"),
-		cmpopts.IgnoreFields(pod{}, "loader"), // it has finished
+		cmpopts.IgnoreFields(pod{}, "loader"),                // it has finished
+		cmpopts.IgnoreFields(deployment{}, "hash", "hashed"), // computed on demand
 		cmpopts.IgnoreFields(share{}, "unsent"),
 		cmpopts.SortSlices(func(a, b route) bool { return a.binding < b.binding }),
 	); diff != "" {

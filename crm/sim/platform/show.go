@@ -82,7 +82,7 @@ func (c *Cluster) showRuntime(r *classRuntime, shown, metadata tree) {
 
 func (c *Cluster) deploymentStatus(d *deployment) tree {
 	list := podsOf(d)
-	current := d.sets[shortHash(at(d.body, "spec", "template"))]
+	current := d.sets[d.templateHash()]
 	updated, ready, available := 0, 0, c.countAvailable(list)
 	// A new pod is progress, so the deadline starts again when a rollback uses an old ReplicaSet.
 	var progressed time.Time
