@@ -62,7 +62,7 @@ func (n *Namespace) CheckVolume(ctx context.Context, unit *model.DeploymentUnit)
 	if err == nil && (c.bound() || c.hasSource()) && !c.Metadata.deleting() {
 		return model.BoundClaim{Name: unit.Volume.Claim, Namespace: n.Name(), CreatedAt: c.Metadata.CreationTimestamp, Size: c.Spec.Resources.Requests.Storage}, nil
 	}
-	if err := n.checkRelease(ctx); err != nil {
+	if _, err := n.hasDisks.get(ctx, func(ctx context.Context) (struct{}, error) { return struct{}{}, n.checkRelease(ctx) }); err != nil {
 		return none, err
 	}
 	if !errors.Is(err, ErrNotFound) {
@@ -127,6 +127,9 @@ func (n *Namespace) EnsureClaim(ctx context.Context, unit *model.DeploymentUnit)
 // GrowClaim expands a claim to the requested size, once it is bound. ErrInvalid means that the
 // claim cannot meet the request; a data grid can still use it.
 func (n *Namespace) GrowClaim(ctx context.Context, v *model.UnitVolume) error {
+	if v.Request == nil {
+		return nil
+	}
 	c, err := get[claim](ctx, n, claims, v.Claim)
 	switch {
 	case err != nil:

@@ -51,6 +51,11 @@ func (n *Namespace) DataGrid(ctx context.Context, id string) (*DataGrid, error) 
 	if err != nil {
 		return nil, err
 	}
+	return n.dataGridAmong(ctx, grids)
+}
+
+// dataGridAmong is DataGrid for a caller that has just listed the data grid's pods.
+func (n *Namespace) dataGridAmong(ctx context.Context, grids []pod) (*DataGrid, error) {
 	g := &DataGrid{}
 	name := gridOf(grids).Pod
 	for i := range grids {

@@ -51,6 +51,9 @@ type Namespace struct {
 	// config is for connections to pods, which are not requests.
 	config *rest.Config
 	links  links
+	// hasDisks is the success of checkRelease.
+	hasDisks    recent[struct{}]
+	isOpenShift recent[bool]
 }
 
 const (

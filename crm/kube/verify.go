@@ -42,7 +42,7 @@ func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolu
 	if slices.ContainsFunc(grids, func(p pod) bool { return p.Spec.claim() != v.Claim }) {
 		return invalid("the data grid runs without its volume; to recreate it, run kubectl -n %s delete deployment %s", n.name, gridName(base))
 	}
-	g, err := n.DataGrid(ctx, id)
+	g, err := n.dataGridAmong(ctx, grids)
 	if err != nil {
 		return err
 	}
