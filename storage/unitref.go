@@ -2,7 +2,8 @@ package storage
 
 import (
 	"cmp"
-	"slices"
+	"sort"
+	"strings"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -19,7 +20,13 @@ func CompareUnits(a, b model.UnitStatus) int {
 
 // FindUnit finds a record in a sorted slice.
 func FindUnit(records []model.UnitStatus, ref UnitRef) (model.UnitStatus, bool) {
-	i, found := slices.BinarySearchFunc(records, model.UnitStatus{Cluster: ref.Cluster, ID: ref.Unit}, CompareUnits)
+	// A search by index copies no records, which are large.
+	i, found := sort.Find(len(records), func(i int) int {
+		if order := strings.Compare(ref.Cluster, records[i].Cluster); order != 0 {
+			return order
+		}
+		return strings.Compare(ref.Unit, records[i].ID)
+	})
 	if !found {
 		return model.UnitStatus{}, false
 	}

@@ -3,7 +3,7 @@ package plan
 import (
 	"crypto/sha256"
 	"slices"
-	"strings"
+	"sort"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -16,7 +16,7 @@ func (p *Plan) Everywhere() bool { return p.Selection != "" }
 func (p *Plan) UnitIn(cluster string) *model.DeploymentUnit {
 	at := 0
 	if p.Everywhere() {
-		at, _ = slices.BinarySearchFunc(p.Units, cluster, func(u model.DeploymentUnit, name string) int { return strings.Compare(u.TargetCluster, name) })
+		at = sort.Search(len(p.Units), func(i int) bool { return p.Units[i].TargetCluster >= cluster })
 	} else {
 		at = slices.IndexFunc(p.Units, func(u model.DeploymentUnit) bool { return u.TargetCluster == cluster })
 	}

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/oprc/oprc-pm/model"
@@ -9,7 +10,7 @@ import (
 
 // UnitsIn returns the records of one cluster from a slice that is sorted by cluster.
 func UnitsIn(have []model.UnitStatus, cluster string) []model.UnitStatus {
-	start, found := slices.BinarySearchFunc(have, cluster, func(u model.UnitStatus, name string) int { return strings.Compare(u.Cluster, name) })
+	start, found := sort.Find(len(have), func(i int) int { return strings.Compare(cluster, have[i].Cluster) })
 	end := start
 	for found && end < len(have) && have[end].Cluster == cluster {
 		end++
