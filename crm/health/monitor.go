@@ -50,6 +50,8 @@ type Deps struct {
 	Metrics  *metrics.Set // may be nil
 	// Now is the clock for recorded times; nil means time.Now. Durations use a monotonic clock.
 	Now func() time.Time
+	// Lag is lag.Meter.Total. If it is nil, this node never lags.
+	Lag func() time.Duration
 }
 
 // Monitor watches clusters. Its methods may be called from many goroutines.
@@ -73,6 +75,9 @@ func NewMonitor(cfg Config, deps Deps) (*Monitor, error) {
 	deps.Metrics = cmp.Or(deps.Metrics, metrics.NewSet())
 	if deps.Now == nil {
 		deps.Now = time.Now
+	}
+	if deps.Lag == nil {
+		deps.Lag = func() time.Duration { return 0 }
 	}
 	if deps.Configured == nil {
 		deps.Configured = func(model.Cluster) bool { return true }

@@ -11,7 +11,7 @@ import (
 )
 
 // probe asks a CRM for its cluster's health. It returns soon after ctx ends, and at the latest
-// after the timeout.
+// after the timeout, unless this node lags.
 func (m *Monitor) probe(ctx context.Context, cluster model.Cluster) observation {
 	return m.probeWithin(ctx, cluster, m.cfg.Timeout)
 }
@@ -24,11 +24,8 @@ func (m *Monitor) probeWithin(ctx context.Context, cluster model.Cluster, timeou
 	if !known {
 		return observation{outcome: unusable, reason: ReasonNoClient, message: "there is no client for the cluster", absent: true}
 	}
-	begin := time.Now()
-	probeCtx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	report, err := client.Health(probeCtx)
-	o := observation{took: time.Since(begin)}
+	report, took, err := m.ask(ctx, client, timeout)
+	o := observation{took: took}
 	if err == nil {
 		o.report = sanitise(report, cluster.Name)
 		if cluster.Kubernetes == nil && crm.FoundKubernetes(client) != nil {
@@ -48,6 +45,26 @@ func (m *Monitor) probeWithin(ctx context.Context, cluster model.Cluster, timeou
 		m.metrics.probed(o)
 	}
 	return o
+}
+
+// ask gives a CRM the whole timeout for its report. Time in which this node lags does not count, because the
+// answer may have arrived unread. So an attempt that fails for a lag is repeated, each time with more patience.
+// took is the time of the successful attempt, or else of all, without the lag.
+func (m *Monitor) ask(ctx context.Context, client crm.Client, timeout time.Duration) (report model.ClusterHealth, took time.Duration, err error) {
+	for patience := timeout; ; patience *= 2 {
+		began, lagBefore := time.Now(), m.deps.Lag()
+		attempt, cancel := context.WithTimeout(ctx, patience)
+		report, err = client.Health(attempt)
+		cancel()
+		lagged := m.deps.Lag() - lagBefore
+		own := time.Since(began) - lagged
+		if err == nil {
+			return report, own, nil
+		}
+		if took += own; took >= timeout || lagged < timeout/10 || ctx.Err() != nil {
+			return report, min(took, timeout), err
+		}
+	}
 }
 
 // insist is like probe, but sends a second probe in parallel if the first is not answered soon. So
