@@ -5563,7 +5563,7 @@ components:
               description: 'Why the rollout is in its phase. While it progresses: `Changing`, `Soaking`, `Failing`, `CheckUnreachable`, `ClustersOffline` or `Waiting`. While it is paused: `Held`, `AwaitingApproval`, `NoCanary`, `ClustersLost` or `ClustersDiffer`. After a failure: `NotRunning`, `CheckFailed` or `ClustersOffline`. A complete rollout has `Failing` if a cluster that was behind cannot run the revision.'
             cause:
               type: string
-              description: 'What holds the rollout, if `reason` alone does not say so. With `Held`: `Paused`, `ObjectsAtStake`, `SecretsNeedAccess` or `GoodRevisionUnplanned`. With `Waiting`: `Unverified` or `SecretsNeedAccess`. With `Changing`: `MaxUnavailable`. After a failure: `NoGoodRevision`, if the revision was given up and there is none to return to, or `RollbackHindered`, if the revision was given up but the good one cannot be written into the deployment. Later releases may add causes.'
+              description: 'What holds the rollout, if `reason` alone does not say so. With `Held`: `Paused`, `ObjectsAtStake`, `SecretsNeedAccess` or `GoodRevisionUnplanned`. With `Waiting`: `Unverified` or `SecretsNeedAccess`. `Queued` means that the change has yet to begin in some clusters, because the leader is busy. With `Changing`: `MaxUnavailable`. After a failure: `NoGoodRevision`, if the revision was given up and there is none to return to, or `RollbackHindered`, if the revision was given up but the good one cannot be written into the deployment. Later releases may add causes.'
             unapproved:
               type: boolean
               description: 'True if the revision is not good without an approval, even if only its canaries are left.'
@@ -5642,6 +5642,7 @@ components:
         held: {type: integer, description: "Nothing changes there until a user acts."}
         changing: {type: integer, description: "A unit is starting, changing or being deleted."}
         waiting: {type: integer, description: "The rollout has not reached the site."}
+        queued: {type: integer, description: "The part of `changing` whose change has yet to begin, because the leader is busy."}
         worst:
           type: array
           description: 'The first ten sites that are failing, held, waiting without a unit, or offline, in that order.'

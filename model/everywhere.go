@@ -46,6 +46,8 @@ type SiteCounts struct {
 	Held     uint32 `json:"held,omitempty"`
 	Changing uint32 `json:"changing,omitempty"`
 	Waiting  uint32 `json:"waiting,omitempty"`
+	// Queued counts those of Changing that wait in the leader's queue for their first call.
+	Queued uint32 `json:"queued,omitempty"`
 	// Worst lists the first sites that are failing, held, waiting without a unit, or offline, in that order.
 	Worst []SiteTrouble `json:"worst,omitempty"`
 }
@@ -79,9 +81,16 @@ func (c *SiteCounts) Of(state SiteState) *uint32 {
 func (c *SiteCounts) String() string {
 	var others []string
 	for _, state := range []SiteState{SiteOffline, SiteFailing, SiteHeld, SiteChanging, SiteWaiting} {
-		if n := *c.Of(state); n > 0 {
+		n := *c.Of(state)
+		if state == SiteChanging {
+			n -= min(n, c.Queued)
+		}
+		if n > 0 {
 			others = append(others, fmt.Sprintf("%d %s", n, state))
 		}
+	}
+	if c.Queued > 0 {
+		others = append(others, fmt.Sprintf("%d queued", c.Queued))
 	}
 	return strings.TrimSuffix(fmt.Sprintf("%d of %s; %s", c.Running, Counted(int(c.Total), "site"), strings.Join(others, ", ")), "; ")
 }

@@ -184,6 +184,8 @@ const (
 	CauseWave RolloutCause = "Wave"
 	// CauseUnavailable: max_unavailable clusters have no running unit.
 	CauseUnavailable RolloutCause = "MaxUnavailable"
+	// CauseQueued: the change waits in the leader's queue.
+	CauseQueued RolloutCause = "Queued"
 	// CauseNoGoodRevision: the revision was given up, and there is none to return to.
 	CauseNoGoodRevision RolloutCause = "NoGoodRevision"
 	// CauseRollbackHindered: the revision was given up, but the good one can't be written into the deployment.

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 	"github.com/oprc/oprc-pm/crm/failover"
 	"github.com/oprc/oprc-pm/crm/health"
 	"github.com/oprc/oprc-pm/crm/inventory"
+	"github.com/oprc/oprc-pm/crm/lag"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/runtimes"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
@@ -69,7 +71,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Deps holds a Control's dependencies; all but Now and Tracer are required.
+// Deps holds a Control's dependencies; those that may be nil say so.
 type Deps struct {
 	Store Store
 	// Fleet is kept in sync with the clusters while Follow runs.
@@ -94,6 +96,8 @@ type Deps struct {
 	Tracer *tracing.Tracer
 	// Now is the clock for recorded times; nil means time.Now.
 	Now func() time.Time
+	// Lag is run while this node leads. If it is nil, the leader never lags.
+	Lag *lag.Meter
 }
 
 // Control connects the components of a leader run.
@@ -126,11 +130,13 @@ func New(cfg Config, deps Deps) (*Control, error) {
 	}
 	c := &Control{cfg: cfg, deps: deps, detected: newChangedClusters()}
 	c.identity.Store(&fenceIdentity{})
+	lagged := cmp.Or(deps.Lag, &lag.Meter{}).Total
+	deps.Metrics.GetOrCreateGauge("oprc_crm_leader_lag_seconds_total", func() float64 { return lagged().Seconds() })
 	var err error
 	if c.monitor, err = health.NewMonitor(cfg.Health, health.Deps{
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory,
 		Configured: c.configured, Admitted: c.admitted, Detected: c.detected.add, Standing: c.ownTerm, Agent: deps.Agent,
-		Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now,
+		Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Lag: lagged,
 	}); err != nil {
 		return nil, fmt.Errorf("create health monitor: %w", err)
 	}
@@ -138,7 +144,7 @@ func New(cfg Config, deps Deps) (*Control, error) {
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory, Gate: c.monitor,
 		Policy: cfg.Policy, Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, Heard: c.monitor.Heard,
 		Tracer: deps.Tracer, KnowVolumes: deps.KnowVolumes, MissingModule: deps.MissingModule, Suspect: c.monitor.Suspect, Backups: deps.Backups,
-		CanPinClass: deps.CanPinClass,
+		CanPinClass: deps.CanPinClass, Lag: lagged,
 	}); err != nil {
 		return nil, fmt.Errorf("create dispatcher: %w", err)
 	}
@@ -205,6 +211,9 @@ func (c *Control) Run(ctx context.Context, term uint64) {
 	c.syncFleet()
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	if c.deps.Lag != nil {
+		wg.Go(func() { c.deps.Lag.Run(ctx) })
+	}
 	// The dispatcher asks the monitor before its first call.
 	wg.Go(c.monitor.Begin(ctx, term))
 	for _, part := range []func(context.Context, uint64){c.runDetection, c.dispatcher.Run, c.failover.Run, c.drift.Run, c.runtimes.Run} {

@@ -20,7 +20,7 @@ import (
 type unreachable struct{}
 
 func (unreachable) Client(string) (crm.Client, bool) { return nil, false }
-func (unreachable) Concurrency(string) int           { return 1 }
+func (unreachable) Concurrency(string) int           { return 0 }
 
 // BenchmarkReconcileSettled looks at a deployment that runs as it should: what a resync costs for
 // each deployment. The size of the fleet should not matter.

@@ -48,7 +48,12 @@ func (f within) Client(name string) (crm.Client, bool) {
 	return handlerClient{name: name, handler: s.Sim}, true
 }
 
-func (within) Concurrency(string) int { return 4 }
+func (f within) Concurrency(name string) int {
+	if f.w.sims[name] == nil {
+		return 0
+	}
+	return 4
+}
 
 // handlerClient makes the dispatcher's calls of a CRM's handler.
 type handlerClient struct {

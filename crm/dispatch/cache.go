@@ -45,6 +45,11 @@ type deploymentCache struct {
 	// plan is cached while units are in transition: every result triggers a reconcile, but none
 	// requires a new plan.
 	plan *keptPlan
+	// changes holds the changes that are under way, by cluster.
+	changes map[string]*clusterChange
+	// longestDelay is the longest of their waits since the rollout's last progress. A unit that stops later inherits
+	// it, or the deadline would count the wait after all.
+	longestDelay time.Duration
 	// notBefore is the earliest time of the next reconcile, see run.pace.
 	notBefore time.Time
 }
@@ -56,6 +61,16 @@ type keptPlan struct {
 	avoided         []model.AvoidedCluster
 	epoch           uint64
 	plan            plan.Plan
+	made            time.Time
+}
+
+// keptForLooks is how long a plan for all sites is kept although its units have settled.
+const keptForLooks = time.Minute
+
+// servesLooks reports whether a plan is worth keeping until the next reconcile, which comes after the given time.
+// Planning for all sites costs more than a look, and the sites' looks are spread over many reconciles. k may be nil.
+func (k *keptPlan) servesLooks(next time.Duration) bool {
+	return k != nil && k.plan.Everywhere() && next > 0 && time.Since(k.made)+next < keptForLooks
 }
 
 // holds reports whether planning again would give the same plan.
@@ -69,6 +84,10 @@ type unitCache struct {
 	// busy means that a call is queued or in flight. There is at most one, so calls for a unit
 	// cannot overtake each other.
 	busy bool
+	// queued is that call while it waits for its turn.
+	queued *queuedCall
+	// ran is the content with which the unit was last seen to run.
+	ran string
 	// result is what the last call returned. No new call starts until it is recorded.
 	result *callResult
 	// phase is the record's phase when last seen, or empty if the record is gone; began is when the
@@ -146,7 +165,8 @@ func (r *run) forget(key string) {
 	if k, exists := r.deployments[key]; exists {
 		r.count(k, nil)
 		for ref, t := range k.units {
-			t.phase = "" // cancels queued calls, as in run.see
+			t.phase = "" // cancels a call that is about to start, as in run.see
+			r.withdraw(t)
 			r.dropHints(ref.Cluster, t)
 		}
 	}
@@ -243,7 +263,7 @@ func (p pendingUpdates) settle(desired status.Desired) {
 // see aligns a deployment's in-memory state with its records and returns the cache of each record.
 // loaded are the records from before this reconcile changed them. The caller holds mu.
 func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) []*unitCache {
-	k := r.cacheOf(key)
+	k, clock := r.cacheOf(key), r.clock()
 	caches := make([]*unitCache, len(units))
 	phases := map[model.UnitPhase]int{}
 	present := make(map[storage.UnitRef]bool, len(units))
@@ -263,12 +283,18 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 			t.enter(unit.Phase)
 		}
 		if !t.began.of(unit.LastTransitionTime) {
-			t.began = r.firstSeen(k, key, unit, now)
+			t.began = r.firstSeen(k, key, unit, clock)
 			t.heard, t.told, t.retold = "", now, 0
+			if c := k.changes[unit.Cluster]; c != nil {
+				c.beforePhase = c.delay(clock)
+			}
 			if unit.Runs != "" {
 				// A change does not wait for the unit's next poll.
 				t.due, t.failures, t.failed = time.Time{}, 0, ""
 			}
+		}
+		if unit.Phase == model.UnitRunning {
+			t.ran = unit.Content()
 		}
 		if !unit.InWave {
 			t.check = nil
@@ -281,14 +307,15 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 	}
 	r.count(k, phases)
 	for ref, t := range k.units {
-		switch {
-		case present[ref]:
-		case t.busy:
-			t.phase = "" // this cancels a queued call
-		default:
-			delete(k.units, ref)
-			r.dropHints(ref.Cluster, t)
+		if present[ref] {
+			continue
 		}
+		if r.withdraw(t); t.busy {
+			t.phase = "" // this cancels a call that is about to start
+			continue
+		}
+		delete(k.units, ref)
+		r.dropHints(ref.Cluster, t)
 	}
 	return caches
 }

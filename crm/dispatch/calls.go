@@ -51,68 +51,56 @@ type unitCall struct {
 	note crm.Note
 }
 
-// dispatch starts the calls that are due and returns the time until the next one. The intent of
-// each call must already be recorded.
-func (r *run) dispatch(ctx context.Context, in input, units []model.UnitStatus) (again time.Duration) {
-	wanted := map[storage.UnitRef]model.DeploymentUnit{}
-	for _, unit := range in.desired.DueUnits() {
-		wanted[storage.UnitRef{Cluster: unit.TargetCluster, Unit: unit.ID}] = unit
+// dispatch queues the calls that are due, and returns the time until the next one. The intent of each call must
+// already be recorded. A call that waits for its cluster becomes due when the cluster is back, see WakeCluster.
+func (r *run) dispatch(ctx context.Context, in *input, decided *decision) (again time.Duration) {
+	d, units, due := &in.stored.deployment, decided.units, in.desired.DueUnits()
+	wanted := make(map[storage.UnitRef]*model.DeploymentUnit, len(due))
+	for i := range due {
+		wanted[storage.UnitRef{Cluster: due[i].TargetCluster, Unit: due[i].ID}] = &due[i]
 	}
-	calls, again := r.due(ctx, in, wanted, units)
-	for _, c := range calls {
-		if c.successors != nil {
-			r.wg.Go(func() { r.compare(ctx, c) })
-			continue
-		}
-		if in.desired.Plan.Everywhere() || in.stored.deployment.SiteSelection != "" {
-			r.wg.Go(func() { r.performInTurn(ctx, c) })
-			continue
-		}
-		r.laneOf(laneKey{cluster: c.record.Cluster}).submit(ctx, c.call == callStatus, func(ctx context.Context) { r.perform(ctx, c) })
-	}
-	return again
-}
-
-// due selects the calls that may start, marks them as started, and computes when the next one is
-// due. A call that waits for its cluster becomes due when the cluster is back, see WakeCluster.
-func (r *run) due(ctx context.Context, in input, wanted map[storage.UnitRef]model.DeploymentUnit, units []model.UnitStatus) (calls []unitCall, again time.Duration) {
-	polled := map[string]bool{}
-	for _, unit := range units {
-		if _, asked := polled[unit.Cluster]; !asked {
-			polled[unit.Cluster] = r.isPolled(unit.Cluster) || r.capabilitiesOf(unit.Cluster).Seen()
-		}
+	known, polled := make([]bool, len(units)), make([]bool, len(units))
+	for i := range units {
+		known[i] = in.known(units[i].Cluster)
+		polled[i] = r.isPolled(units[i].Cluster) || in.clusters.capabilitiesOf(units[i].Cluster).Seen()
 	}
 	leaving, successors, late := in.leaving(units)
 	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	d := in.stored.deployment
-	busy := false
+	k, changing, busy := r.cacheOf(d.Key), map[string]bool{}, false
 	for i, t := range r.see(d.Key, in.stored.units, units, now) {
-		record := units[i]
-		unit, isWanted := wanted[storage.RefOf(record)]
-		if isWanted && unit.Content() != record.Content() {
-			unit, isWanted = model.DeploymentUnit{}, false // the rollout has not reached this unit
+		record := &units[i]
+		unit := wanted[storage.RefOf(*record)]
+		isWanted := unit != nil && unit.Content() == record.Content() // or the rollout has not reached this unit
+		call := nextCall(*record, isWanted, polled[i])
+		busy = busy || t.busy || call != "" && !settled(*record)
+		leaves := leaving[storage.RefOf(*record)] && (call == callStatus || call == callDelete && !t.aimed)
+		q := queuedCall{purpose: callPurpose{
+			call: call, content: record.Content(), generation: d.Generation, began: record.LastTransitionTime.UnixNano(), wanted: isWanted,
+			allowed: call != "" && known[i] && (onlyReads(call) || !in.doubts.holds(record.Cluster)),
+		}}
+		if call != "" && !isRoutine(call, record, leaves) {
+			q.change, changing[record.Cluster] = r.changeIn(k, record), true
 		}
-		call := nextCall(record, isWanted, polled[record.Cluster])
-		busy = busy || t.busy || call != "" && !settled(record)
-		if call == "" || t.busy || t.result != nil || !in.known(record.Cluster) {
+		q.priority = decided.priorityOf(record, t, q.change)
+		isOpen := r.mayCall(record.Cluster) // not in.open, or the cluster's return since then would wake nobody
+		if t.queued != nil && (t.queued.purpose != q.purpose || t.queued.priority > q.priority || !isOpen) {
+			r.withdraw(t)
+		}
+		if !q.purpose.allowed || t.busy || t.result != nil {
 			continue
 		}
-		if !onlyReads(call) && in.doubts.holds(record.Cluster) {
-			continue
-		}
-		if !in.open(record.Cluster) {
+		if !isOpen {
 			t.aimed = false // as after a call that failed
 			r.await(record.Cluster, d.Key)
 			continue
 		}
-		leaves := leaving[storage.RefOf(record)] && (call == callStatus || call == callDelete && !t.aimed)
 		if leaves && call == callDelete && len(successors) == 0 && late {
 			continue // deleted once the successors run again, which triggers a reconcile
 		}
 		leaves = leaves && len(successors) > 0
-		if h := &t.hints; h.resting && (record.Phase != model.UnitRunning || h.wanted != isWanted || !h.note.Equal(noteFor(d, record))) {
+		if h := &t.hints; h.resting && (record.Phase != model.UnitRunning || h.wanted != isWanted || !h.note.Equal(noteFor(*d, *record))) {
 			t.due = now // the change is ours, so no hint reports it
 		}
 		if wait := t.due.Sub(now); wait > 0 && (t.leaves || !leaves) {
@@ -120,37 +108,55 @@ func (r *run) due(ctx context.Context, in input, wanted map[storage.UnitRef]mode
 			continue
 		}
 		t.busy, t.leaves = true, leaves
-		next := unitCall{
-			key: d.Key, class: d.PackageName + "." + d.ClassKey, call: call, record: record, unit: unit, cache: t, from: r.origin(d, call, record, t.confirmed),
-			late: isLate(d, now), first: len(plan.UnitsIn(units, record.Cluster)) == 1, note: noteFor(d, record),
-			modules: unit.HasModules() && r.capabilitiesOf(record.Cluster).Platform, replaceGrid: call == callStatus && r.replacementDue(t, record, now),
-			verdictIsOld: t.verdictAge(record.Modules, now) >= patientPolls*r.cfg.SettledPollInterval,
+		if !isWanted {
+			unit = &model.DeploymentUnit{}
 		}
-		next.claimUsed, next.siteReplaced = claimUse(units, record)
-		if next.replaceGrid && record.Copies {
-			next.peers = slices.DeleteFunc(slices.Clone(units), func(u model.UnitStatus) bool {
-				return u.Cluster == record.Cluster || u.Phase != model.UnitRunning || !in.open(u.Cluster)
-			})
+		next := r.newCall(in, units, unitCall{call: call, record: *record, unit: *unit, cache: t}, now)
+		if t.hints.resting = false; r.capabilitiesOf(record.Cluster).Seen() {
+			r.expectHints(ctx, *next)
 		}
 		if leaves {
 			next.successors = successors
+			r.wg.Go(func() { r.compare(ctx, *next) })
+			continue
 		}
-		if call == callDelete && record.GridPod != "" {
-			next.replacement = in.desired.PlanIn(record.Cluster).UnitIn(record.Cluster)
-			next.leavesClaim = (next.replacement == nil || record.Untried) && d.SiteSelection != "" && plan.ServedOnVolume(record) && t.polls == 0
-		}
-		if call == callDeploy && r.capabilitiesOf(record.Cluster).Platform {
-			next.unit = in.desired.PlanIn(record.Cluster).AsDeployed(unit)
-		}
-		if t.hints.resting = false; r.capabilitiesOf(record.Cluster).Seen() {
-			r.expectHints(ctx, next)
-		}
-		calls = append(calls, next)
+		r.enqueue(ctx, next, new(q))
 	}
-	if !busy {
-		r.cacheOf(d.Key).plan = nil // settled: no reconcile is expected soon
+	for cluster, c := range k.changes {
+		if !changing[cluster] {
+			delete(k.changes, cluster)
+		} else if left := queuedAfter - c.delay(r.clock()); !c.begun && c.waiting > 0 && left > 0 {
+			again = sooner(again, left)
+		}
 	}
-	return calls, again
+	if !busy && !k.plan.servesLooks(again) {
+		k.plan = nil
+	}
+	return again
+}
+
+// newCall completes a call that has its name, record, unit and cache. units are all records. The caller holds mu.
+func (r *run) newCall(in *input, units []model.UnitStatus, c unitCall, now time.Time) *unitCall {
+	d, record, t := in.stored.deployment, c.record, c.cache
+	onPlatform := r.capabilitiesOf(record.Cluster).Platform
+	c.key, c.class, c.from = d.Key, d.PackageName+"."+d.ClassKey, r.origin(d, c.call, record, t.confirmed)
+	c.late, c.first, c.note = isLate(d, now), len(plan.UnitsIn(units, record.Cluster)) == 1, noteFor(d, record)
+	c.modules, c.replaceGrid = c.unit.HasModules() && onPlatform, c.call == callStatus && r.replacementDue(t, record, now)
+	c.verdictIsOld = t.verdictAge(record.Modules, now) >= patientPolls*r.cfg.SettledPollInterval
+	c.claimUsed, c.siteReplaced = claimUse(units, record)
+	if c.replaceGrid && record.Copies {
+		c.peers = slices.DeleteFunc(slices.Clone(units), func(u model.UnitStatus) bool {
+			return u.Cluster == record.Cluster || u.Phase != model.UnitRunning || !r.mayCall(u.Cluster)
+		})
+	}
+	if c.call == callDelete && record.GridPod != "" {
+		c.replacement = in.desired.PlanIn(record.Cluster).UnitIn(record.Cluster)
+		c.leavesClaim = (c.replacement == nil || record.Untried) && d.SiteSelection != "" && plan.ServedOnVolume(record) && t.polls == 0
+	}
+	if c.call == callDeploy && onPlatform {
+		c.unit = in.desired.PlanIn(record.Cluster).AsDeployed(c.unit)
+	}
+	return &c
 }
 
 // await remembers that a deployment has a pending call to a cluster that cannot be called now. This
@@ -188,7 +194,7 @@ func (r *run) origin(d model.Deployment, call string, record model.UnitStatus, c
 
 // perform makes a call and hands its result to the next reconcile.
 func (r *run) perform(ctx context.Context, c unitCall) {
-	began := time.Now()
+	began, lagExplains := time.Now(), r.watchLag()
 	client, known := r.deps.Fleet.Client(c.record.Cluster)
 	cluster := crm.Reach(client)
 	if !known || r.outdated(c) || !r.deps.Gate.Allow(c.record.Cluster) || c.from.Term != r.deps.Fence(c.record.Cluster, r.term) {
@@ -219,7 +225,9 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 		return // the run is over, and its state is dropped
 	}
 	// gofail: var callAfter struct{}
-	r.report(c, o)
+	if o.err == nil || !lagExplains() {
+		r.report(c, o)
+	}
 	r.deps.Heard(c.record.Cluster, began, c.from.Term, !onlyReads(c.call), o.err)
 	r.logFailure(ctx, c, o)
 	r.mu.Lock()

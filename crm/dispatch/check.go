@@ -48,7 +48,8 @@ func (r *run) callChecks(ctx context.Context, in input, d decision) (again time.
 	deployment := in.stored.deployment
 	for _, unit := range d.checks {
 		r.mu.Lock()
-		state := r.cacheOf(deployment.Key).units[storage.RefOf(unit)].checkOf(deployment.Generation, unit)
+		t := r.cacheOf(deployment.Key).units[storage.RefOf(unit)]
+		state := t.checkOf(deployment.Generation, unit)
 		wait := time.Until(state.due)
 		starts := !state.Busy && wait <= 0 && state.Failures < model.CheckFailures
 		if starts {
@@ -58,11 +59,20 @@ func (r *run) callChecks(ctx context.Context, in input, d decision) (again time.
 		}
 		r.mu.Unlock()
 		if starts {
-			// Checks have a lane of their own, so that a method that hangs delays no change.
-			r.laneOf(laneKey{cluster: unit.Cluster, checks: true}).submit(ctx, true, func(ctx context.Context) {
-				r.check(ctx, *deployment.Check(), unit, state)
+			p := begins // the repeated calls of a long soak must not keep other releases from beginning
+			if state.due.IsZero() {
+				p = finishes
+			}
+			r.turns.submit(&ticket{lane: laneKey{unit.Cluster, checkLane}, deployment: deployment.Key, priority: p, call: func() {
+				r.mu.Lock()
+				isCurrent := t.check == state && t.phase == model.UnitRunning // the call may have waited for minutes
+				state.Busy = isCurrent
+				r.mu.Unlock()
+				if isCurrent {
+					r.check(ctx, *deployment.Check(), unit, state)
+				}
 				r.queue.add(deployment.Key)
-			})
+			}})
 		}
 	}
 	return again
@@ -116,8 +126,11 @@ func (r *run) invoke(ctx context.Context, check model.RolloutCheck, unit model.U
 	}
 	calling, cancel := context.WithTimeout(ctx, r.cfg.CheckTimeout)
 	defer cancel()
+	lagExplains := r.watchLag()
 	result, err := pods.Invoke(calling, grid, collection.Name, call)
 	switch {
+	case err != nil && lagExplains():
+		return "", 0, errors.New("the leader is too busy to wait for the answer")
 	case model.CodeOf(err) == model.CodeUnknownOutcome && !errors.Is(err, model.ErrCallCut):
 		return "gave no answer", call.Partition, nil
 	case err != nil:

@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/rollout"
+	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
 // The times in records are only for display: the wall clock that wrote them may have been adjusted
-// since, or may belong to another node. Waits use this process's monotonic clock, and start when a
+// since, or may belong to another node. Waits use run.clock, which is monotonic, and start when a
 // leader run of this process first sees the recorded state. A recorded time only distinguishes one
 // state from the next. So a leader change can lengthen a wait but never shorten it, and needs no
 // write. A node that becomes leader again continues from what it saw before.
@@ -44,6 +45,9 @@ type insight struct {
 	// ran is how long each unit has been in its phase. It is set only if the deployment has a rollout
 	// section, or clusters are behind.
 	ran map[storage.UnitRef]time.Duration
+	// delays says how long the changes have waited for their turns, by cluster.
+	delays       map[string]status.Delay
+	longestDelay time.Duration
 	// checks holds the results of the rollout's check.
 	checks map[storage.UnitRef]rollout.Check
 	// heard holds the clusters' latest messages about units that are not running. It is set only
@@ -57,12 +61,13 @@ type insight struct {
 // insight collects the insight for a decision about a deployment. units are its records, updated
 // with the latest results.
 func (r *run) insight(d model.Deployment, units []model.UnitStatus) insight {
-	now := time.Now()
+	now := r.clock()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k := r.cacheOf(d.Key)
 	r.trackRollout(k, d.Key, d.RolloutStatus, now)
-	var known insight
+	known := insight{delays: k.delays(now)}
+	known.longestDelay = k.longestDelay
 	if k.replication != nil {
 		known.replicated, known.missing = k.replication.found, k.replication.missing
 	}
@@ -92,6 +97,10 @@ func (r *run) trackRollout(k *deploymentCache, key string, status *model.Rollout
 	case k.rollout.of(*status):
 		return
 	}
+	k.longestDelay = 0
+	for _, c := range k.changes {
+		c.beforeProgress = c.delay(now)
+	}
 	if before := r.remembered[key].rollout; before.of(*status) {
 		k.rollout = before
 		return
@@ -104,7 +113,7 @@ func (r *run) trackRollout(k *deploymentCache, key string, status *model.Rollout
 func (r *run) recorded(key string, d decision) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.trackRollout(r.cacheOf(key), key, d.observed.RolloutStatus, time.Now())
+	r.trackRollout(r.cacheOf(key), key, d.observed.RolloutStatus, r.clock())
 }
 
 // firstSeen returns when a unit was first seen in its recorded phase. The caller holds mu.

@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"errors"
+	"runtime"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
@@ -14,6 +15,8 @@ type Config struct {
 	// never wait for a CRM. They mostly wait for commits, so there are far more workers than
 	// processors.
 	Workers int
+	// Turns is the number of calls to clusters that have a turn at once, see turns.go.
+	Turns int
 	// ResyncInterval is how often every deployment is reconciled, even if nothing changed. The
 	// jitter is 10%.
 	ResyncInterval time.Duration
@@ -72,6 +75,7 @@ type Config struct {
 func DefaultConfig() Config {
 	return Config{
 		Workers:              32,
+		Turns:                16 * runtime.GOMAXPROCS(0),
 		ResyncInterval:       5 * time.Minute,
 		ReplanInterval:       time.Minute,
 		PollMin:              50 * time.Millisecond,
@@ -104,6 +108,7 @@ func (c Config) rolloutDefaults() rollout.Defaults {
 func (c Config) Validate() error {
 	var errs crm.Problems
 	errs.AddIf(c.Workers <= 0, "dispatcher workers must be positive")
+	errs.AddIf(c.Turns <= 0, "dispatcher turns must be positive")
 	errs.AddIf(c.ResyncInterval <= 0, "dispatcher resync interval must be positive")
 	errs.AddIf(c.ReplanInterval <= 0, "dispatcher replan interval must be positive")
 	errs.AddIf(c.PollMin <= 0, "dispatcher poll min must be positive")

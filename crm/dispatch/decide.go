@@ -151,7 +151,7 @@ func (in input) statusInput(records []model.UnitStatus, by model.ChangedBy) stat
 	return status.Input{
 		Deployment: *d, Desired: in.desired, Stored: in.stored.units, Units: in.units, Records: records,
 		Places: d.PlacedOn, Progress: d.RolloutStatus, Revision: d.Revision,
-		Known: in.known, Outage: in.outage, Site: in.site, Capabilities: in.capabilities,
+		Known: in.known, Outage: in.outage, Site: in.site, Capabilities: in.capabilities, Delays: in.insight.delays,
 		Replicated: in.insight.replicated, Missing: in.insight.missing, Backups: in.backups, BackedUp: in.backedUp,
 		ShardType: in.shardType, DefaultCluster: in.defaultCluster, RestoreIndex: in.stored.restore,
 		CalmPeriod: in.cfg.CalmPeriod, ProgressDeadline: in.cfg.ProgressDeadline,

@@ -28,7 +28,7 @@ type Store interface {
 // Fleet gives access to the clusters. It is the part of crm.Fleet that the dispatcher uses.
 type Fleet interface {
 	Client(name string) (crm.Client, bool)
-	// Concurrency is how many calls may be in flight to a cluster.
+	// Concurrency is how many calls may be in flight to a cluster, or 0 if it has no client.
 	Concurrency(name string) int
 }
 
@@ -79,6 +79,8 @@ type Deps struct {
 	Tracer *tracing.Tracer
 	// Now is the clock for recorded times. Waits use a monotonic clock.
 	Now func() time.Time
+	// Lag is lag.Meter.Total. If it is nil, the leader never lags.
+	Lag func() time.Duration
 	// Fence maps a leader's term to the term sent to a cluster's CRM. If it is nil, the term is
 	// sent unchanged.
 	Fence func(cluster string, term uint64) uint64
@@ -123,6 +125,9 @@ func New(cfg Config, deps Deps) (*Dispatcher, error) {
 	if deps.Now == nil {
 		deps.Now = time.Now
 	}
+	if deps.Lag == nil {
+		deps.Lag = func() time.Duration { return 0 }
+	}
 	if deps.Fence == nil {
 		deps.Fence = func(_ string, term uint64) uint64 { return term }
 	}
@@ -150,6 +155,7 @@ func (d *Dispatcher) Run(ctx context.Context, term uint64) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r := d.newRun(term)
+	r.turns = newTurns(ctx, d.cfg.Turns, d.deps.Fleet.Concurrency, d.deps.Lag, &r.wg)
 	log := d.deps.Logger.With("term", term)
 	if !r.catchUp(ctx) {
 		return
@@ -215,6 +221,13 @@ func (d *Dispatcher) phases(phase model.UnitPhase) float64 {
 func (d *Dispatcher) depth() float64 {
 	if r := d.running(); r != nil {
 		return float64(r.queue.depth())
+	}
+	return 0
+}
+
+func (d *Dispatcher) queued(p priority) float64 {
+	if r := d.running(); r != nil {
+		return float64(r.turns.count(p))
 	}
 	return 0
 }

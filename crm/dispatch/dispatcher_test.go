@@ -290,7 +290,7 @@ func TestOutdatedCallIsNotMade(t *testing.T) {
 		w.sims["a"].SetFaults(sim.Faults{Hang: true})
 		d := w.dispatcher(metrics.NewSet())
 		w.start(d, 1)
-		l := w.leader().running().laneOf(laneKey{cluster: "a"})
+		turns := w.leader().running().turns
 		w.put(cart("a"))
 		other := cart("a")
 		other.Key = "other"
@@ -301,9 +301,9 @@ func TestOutdatedCallIsNotMade(t *testing.T) {
 			}
 		}
 		until(t, "cart has the only slot", func() bool {
-			l.mu.Lock() // its call comes a moment after what is recorded
-			defer l.mu.Unlock()
-			return l.running == 1
+			turns.mu.Lock() // its call comes a moment after what is recorded
+			defer turns.mu.Unlock()
+			return turns.lanes[laneKey{cluster: "a"}] != nil
 		})
 		w.put(other)
 		until(t, "other waits", phase("other", model.UnitPending))

@@ -1,7 +1,6 @@
 package dispatch
 
 import (
-	"context"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
@@ -27,6 +26,9 @@ func (in input) markUntried(units []model.UnitStatus) {
 	}
 }
 
+// busyPause is the pause for each unit while calls wait for their turns. They then need the processors more.
+const busyPause = 4 * time.Millisecond
+
 // pace delays the next reconcile of a deployment that runs everywhere. A reconcile reads all of its records,
 // so the results of many sites must share one.
 func (r *run) pace(in input, d decision) {
@@ -36,6 +38,9 @@ func (r *run) pace(in input, d decision) {
 	pause := r.cfg.SitesInterval
 	if status.SameObserved(d.observed, in.stored.deployment.DeploymentObserved) {
 		pause = min(pause, pause*time.Duration(len(d.units))/1000)
+	}
+	if r.turns.count(begins)+r.turns.count(routine) > r.cfg.Turns {
+		pause = max(pause, busyPause*time.Duration(len(d.units)))
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -47,24 +52,4 @@ func (r *run) pauseLeft(key string) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return time.Until(r.cacheOf(key).notBefore)
-}
-
-// maxSiteTurns limits the calls that begin together. A thousand at once would starve the probes, and the sites
-// would look lost. A turn ends after siteTurn, so hung sites can't stop the others.
-const maxSiteTurns, siteTurn = 64, 5 * time.Second
-
-// performInTurn waits for a turn, and then queues a call in its lane.
-func (r *run) performInTurn(ctx context.Context, c unitCall) {
-	select {
-	case r.siteTurns <- struct{}{}:
-		defer func() { <-r.siteTurns }()
-	case <-ctx.Done():
-		return
-	}
-	turn, end := context.WithTimeout(ctx, siteTurn)
-	r.laneOf(laneKey{cluster: c.record.Cluster}).submit(ctx, c.call == callStatus, func(ctx context.Context) {
-		defer end()
-		r.perform(ctx, c)
-	})
-	<-turn.Done()
 }

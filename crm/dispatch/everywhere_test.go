@@ -357,8 +357,9 @@ func TestAClassWithoutObjectsRunsUntilASiteDoes(t *testing.T) {
 
 func TestSitesAreCalledInTurns(t *testing.T) {
 	t.Parallel()
+	const testTurns = 8
 	var more []string
-	for i := range maxSiteTurns {
+	for i := range testTurns {
 		more = append(more, fmt.Sprint("site-", i))
 	}
 	inBubble(t, func(t *testing.T, w *world) {
@@ -369,8 +370,8 @@ func TestSitesAreCalledInTurns(t *testing.T) {
 		d.Placement = &model.Placement{Everywhere: true}
 		w.put(d)
 		w.lead(1)
-		for _, want := range []int{maxSiteTurns, len(w.sims)} {
-			w.pass(siteTurn * 3 / 4)
+		for _, want := range []int{testTurns, len(w.sims)} {
+			w.pass(shortTurn * 3 / 4)
 			got := 0
 			for _, s := range w.sims {
 				got += len(s.Units())
@@ -379,5 +380,5 @@ func TestSitesAreCalledInTurns(t *testing.T) {
 				t.Errorf("got calls to %d sites that hang, want %d", got, want)
 			}
 		}
-	}, withClusters(more...))
+	}, withClusters(more...), withTurns(testTurns))
 }

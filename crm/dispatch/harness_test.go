@@ -113,6 +113,9 @@ type world struct {
 	now     func() time.Time
 	through func(Store) Store
 
+	// lag is the leaders' Deps.Lag.
+	lag func() time.Duration
+
 	// stopLeader is set by watched.
 	stopLeader func()
 
@@ -146,6 +149,8 @@ func withClusters(names ...string) option {
 func withConfig(change func(*Config)) option {
 	return func(w *world, _ map[string]*sim.Config) { change(&w.cfg) }
 }
+
+func withTurns(turns int) option { return withConfig(func(c *Config) { c.Turns = turns }) }
 
 func withConcurrency(name string, limit uint32) option {
 	return withSpec(name, func(c *model.Cluster) { c.MaxConcurrency = &limit })
@@ -389,7 +394,7 @@ func (w *world) start(d *Dispatcher, term uint64) (stop func()) {
 func (w *world) dispatcher(set *metrics.Set) *Dispatcher {
 	w.t.Helper()
 	deps := Deps{
-		Store: w.store, Fleet: w.fleet, Inventory: w.inventory, Gate: w.gate, Policy: w.policy, Logger: w.logger, Metrics: set, Now: w.now,
+		Store: w.store, Fleet: w.fleet, Inventory: w.inventory, Gate: w.gate, Policy: w.policy, Logger: w.logger, Metrics: set, Now: w.now, Lag: w.lag,
 	}
 	if w.direct {
 		deps.Fleet = within{w}

@@ -150,6 +150,9 @@ func (r *run) unitChanged(cluster string, w *clusterWatch, unit string) {
 		return
 	}
 	t.hints.hinted, t.hints.calm = true, 0
+	if t.queued != nil && t.queued.priority == routine {
+		r.queue.add(t.hints.deployment) // the look gets a higher priority
+	}
 	if !t.busy && t.failures == 0 && (t.phase == model.UnitRunning || t.phase == model.UnitDown || t.hints.resting) {
 		r.lookWithin(t, r.hintWait(cluster, &t.hints))
 	}

@@ -18,6 +18,8 @@ type input struct {
 	units   []model.UnitStatus
 	desired status.Desired
 	cfg     Config
+	// clusters is the source of the next four functions.
+	clusters clusterFacts
 	// known reports whether a cluster exists, and open whether it may be called. outage returns
 	// its outage, or nil if it is reachable.
 	known, open func(cluster string) bool
@@ -54,14 +56,14 @@ func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdat
 	units := pending.apply(s, now)
 	r.addFindings(s.deployment.Key, units)
 	pending.placeFound(&s.deployment)
+	clusters := clusterFacts{r: r, known: make(map[string]*clusterFact, len(units))}
 	in := input{
-		stored: s, units: units, cfg: r.cfg, now: now, canPinClass: r.deps.CanPinClass,
-		known: func(cluster string) bool {
-			_, exists := r.deps.Inventory.Cluster(cluster)
-			return exists
-		},
+		stored: s, units: units, cfg: r.cfg, now: now, canPinClass: r.deps.CanPinClass, clusters: clusters,
+		known:  func(cluster string) bool { return clusters.of(cluster).exists },
+		open:   func(cluster string) bool { return clusters.of(cluster).open },
+		outage: func(cluster string) *status.Outage { return clusters.of(cluster).outage },
+		site:   func(cluster string) rollout.Site { return clusters.of(cluster).site },
 	}
-	in.open, in.outage, in.site = r.mayCall, r.outageOf, r.siteOf
 	in.backups, in.backedUp = r.backupsOf(&s.deployment)
 	in.insight = r.insight(s.deployment, in.units)
 	if in.shardType = shardType(s.deployment); in.shardType != s.deployment.ShardType && s.format < storage.ContentFormat {

@@ -100,40 +100,47 @@ func (r *run) runInspections(ctx context.Context, cluster string, w *clusterWatc
 		case <-ctx.Done():
 			return
 		}
-		units, next := r.dueInspections(w)
-		if len(units) > 0 {
-			r.inspect(ctx, cluster, units)
+		next := r.nextInspection(w)
+		if next <= 0 {
+			r.inTurn(ctx, cluster, routine, func() { r.inspect(ctx, cluster, r.dueInspections(w)) })
 		}
 		timer.Reset(next)
 	}
 }
 
-// dueInspections returns the units to inspect now, or else the time until the next is due. Units that are almost
-// due go along, because they share the pods of the platform and the connection to the gateway.
-func (r *run) dueInspections(w *clusterWatch) (units map[string]*unitCache, next time.Duration) {
+func (t *unitCache) isInspected() bool {
+	return !t.inspection.due.IsZero() && t.phase != model.UnitDeleting
+}
+
+// nextInspection returns the time until an inspection in a cluster is due.
+func (r *run) nextInspection(w *clusterWatch) time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	next := r.cfg.WatchedPollInterval
+	for _, t := range w.units {
+		if t.isInspected() {
+			next = min(next, time.Until(t.inspection.due))
+		}
+	}
+	return next
+}
+
+// dueInspections returns the units to inspect now. Units that are almost due go along, because they share the
+// pods of the platform and the connection to the gateway.
+func (r *run) dueInspections(w *clusterWatch) map[string]*unitCache {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now, period := time.Now(), wait.Jitter(r.cfg.WatchedPollInterval, 0.2)
 	if !w.live {
 		period = unwatchedDelays * r.cfg.InspectDelay
 	}
-	isPlanned := func(t *unitCache) bool { return !t.inspection.due.IsZero() && t.phase != model.UnitDeleting }
-	next = r.cfg.WatchedPollInterval
-	for _, t := range w.units {
-		if isPlanned(t) {
-			next = min(next, t.inspection.due.Sub(now))
-		}
-	}
-	if next > 0 {
-		return nil, next
-	}
-	units = map[string]*unitCache{}
+	units := map[string]*unitCache{}
 	for name, t := range w.units {
-		if isPlanned(t) && t.inspection.due.Sub(now) < r.cfg.InspectDelay {
+		if t.isInspected() && t.inspection.due.Sub(now) < r.cfg.InspectDelay {
 			units[name], t.inspection.due = t, now.Add(period)
 		}
 	}
-	return units, 0
+	return units
 }
 
 func (r *run) inspect(ctx context.Context, cluster string, units map[string]*unitCache) {

@@ -24,6 +24,9 @@ func newDispatcherMetrics(set *metrics.Set, d *Dispatcher) *dispatcherMetrics {
 	} {
 		set.GetOrCreateGauge(fmt.Sprintf(`oprc_crm_units{phase=%q}`, string(phase)), func() float64 { return d.phases(phase) })
 	}
+	for p := range priorities {
+		set.GetOrCreateGauge(fmt.Sprintf(`oprc_crm_calls_queued{priority=%q}`, p), func() float64 { return d.queued(p) })
+	}
 	set.GetOrCreateGauge("oprc_crm_gateway_failing_units", func() float64 { return d.phases(cutOff) })
 	return &dispatcherMetrics{
 		reconciles: set.GetOrCreateCounter("oprc_crm_reconciles_total"),

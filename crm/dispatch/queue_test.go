@@ -186,51 +186,6 @@ func TestQueueUnderLoad(t *testing.T) {
 	wg.Wait()
 }
 
-func TestLaneBoundsAndKeepsOrderChangesFirst(t *testing.T) {
-	t.Parallel()
-	var wg sync.WaitGroup
-	l := &lane{limit: func() int { return 2 }, wg: &wg}
-	release := make(chan struct{})
-	var inFlight, most atomic.Int32
-	for range 2 {
-		l.submit(t.Context(), false, func(context.Context) {
-			most.Store(max(most.Load(), inFlight.Add(1)))
-			<-release
-			inFlight.Add(-1)
-		})
-	}
-	var mu sync.Mutex
-	var order []int
-	for i := range 50 {
-		// The checks are queued first, but still have to wait.
-		look := i < 25
-		position := (i + 25) % 50
-		l.submit(t.Context(), look, func(context.Context) {
-			mu.Lock()
-			defer mu.Unlock()
-			order = append(order, position)
-		})
-	}
-	until(t, "both slots are in use", func() bool { return inFlight.Load() == 2 })
-	mu.Lock()
-	if len(order) != 0 {
-		t.Errorf("got %d calls beyond the limit, want 0", len(order))
-	}
-	mu.Unlock()
-	release <- struct{}{} // one slot serves the rest, in order
-	until(t, "all calls were made", func() bool { mu.Lock(); defer mu.Unlock(); return len(order) == 50 })
-	close(release)
-	wg.Wait()
-	for i, got := range order {
-		if got != i {
-			t.Fatalf("position %d: got call %d, want %d", i, got, i)
-		}
-	}
-	if l.running != 0 {
-		t.Errorf("goroutines left: got %d, want 0", l.running)
-	}
-}
-
 func TestDoubled(t *testing.T) {
 	t.Parallel()
 	for times, want := range map[int]time.Duration{0: 1, 1: 2, 2: 4, 3: 8, 4: 10, 5: 10, 1000: 10} {

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/inventory"
@@ -9,37 +10,51 @@ import (
 	"github.com/oprc/oprc-pm/crm/status"
 )
 
-// outageOf returns the outage of a cluster, or nil if it is reachable.
-func (r *run) outageOf(cluster string) *status.Outage {
-	r.mu.Lock()
-	known := r.outages[cluster]
-	r.mu.Unlock()
-	if known != nil {
-		return known
-	}
-	if view, exists := r.deps.Inventory.Cluster(cluster); exists && !plan.Reachable(view.Health) {
-		return status.OutageOf(view.Health)
-	}
-	return nil
+// clusterFacts reads each cluster once for a reconcile, which asks about it many times. It belongs to one goroutine.
+type clusterFacts struct {
+	r     *run
+	known map[string]*clusterFact
 }
 
-// siteOf describes a cluster for a rollout.
-func (r *run) siteOf(cluster string) rollout.Site {
-	view, exists := r.deps.Inventory.Cluster(cluster)
-	site := rollout.Site{Lost: r.outageOf(cluster) != nil, Environments: view.Spec.Environments}
+// clusterFact is what a decision needs to know of a cluster. outage is nil if the cluster is reachable.
+type clusterFact struct {
+	exists, open bool
+	outage       *status.Outage
+	site         rollout.Site
+	capabilities plan.Capabilities
+}
+
+// of returns the facts of a cluster. The caller must not hold mu.
+func (c clusterFacts) of(cluster string) *clusterFact {
+	if f := c.known[cluster]; f != nil {
+		return f
+	}
+	f := &clusterFact{open: c.r.mayCall(cluster)}
+	c.r.mu.Lock()
+	f.outage = c.r.outages[cluster]
+	c.r.mu.Unlock()
+	view, exists := c.r.deps.Inventory.Cluster(cluster)
+	if f.exists = exists; exists {
+		f.capabilities = view.Capabilities()
+	}
 	switch {
 	case exists && !plan.Reachable(view.Health):
-		site.Link = rollout.Offline
-	case !r.mayCall(cluster):
-		site.Link = rollout.Faltering
+		f.site.Link, f.outage = rollout.Offline, cmp.Or(f.outage, status.OutageOf(view.Health))
+	case !f.open:
+		f.site.Link = rollout.Faltering
 	}
-	return site
+	f.site.Lost, f.site.Environments = f.outage != nil, view.Spec.Environments
+	c.known[cluster] = f
+	return f
+}
+
+func (c clusterFacts) capabilitiesOf(cluster string) plan.Capabilities {
+	return c.of(cluster).capabilities
 }
 
 // mayCall reports whether a cluster may be called now.
 func (r *run) mayCall(cluster string) bool {
-	_, callable := r.deps.Fleet.Client(cluster)
-	return callable && r.deps.Gate.Allow(cluster)
+	return r.deps.Fleet.Concurrency(cluster) > 0 && r.deps.Gate.Allow(cluster) // asking for the client would read its kubeconfig
 }
 
 // listen tracks whether a cluster is reachable, and reports whether its deployments need an update.

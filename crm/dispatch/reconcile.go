@@ -70,7 +70,7 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 		}
 		return 0, nil // the change itself triggers another reconcile
 	}
-	again = sooner(d.again, r.dispatch(ctx, in, d.units))
+	again = sooner(d.again, r.dispatch(ctx, &in, &d))
 	again = sooner(again, r.callChecks(ctx, in, d))
 	again = sooner(again, r.lookForCopies(ctx, in, d))
 	if in.needsFormat {
@@ -128,7 +128,7 @@ func (r *run) planner(ctx context.Context, s storedState, shardType, noVolume st
 			k := r.cacheOf(d.Key)
 			k.plan = &keptPlan{
 				generation: d.Generation, pkg: s.pkg.ResourceVersion,
-				placed: made.Placed, avoided: avoided, epoch: epoch, plan: made,
+				placed: made.Placed, avoided: avoided, epoch: epoch, plan: made, made: time.Now(),
 			}
 			r.mu.Unlock()
 		}

@@ -144,7 +144,7 @@ func TestCallsThatWaitForARemovedCluster(t *testing.T) {
 			d.Key, d.Placement = key, &model.Placement{Clusters: &one, Weights: map[string]uint32{"a": 1000}}
 			w.put(d)
 		}
-		for i := range (within{}).Concurrency("a") {
+		for i := range (within{w}).Concurrency("a") {
 			place(fmt.Sprintf("other-%d", i))
 		}
 		w.pass(time.Second)

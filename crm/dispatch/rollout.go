@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"slices"
+	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/rollout"
@@ -34,14 +35,29 @@ func (in input) roll(places []model.PlacedCluster) rolled {
 	s.Policy.Name = nameOf(s.Update, d.PackageName)
 	in.doubts.restrain(&s, d.Key)
 	clock := rollout.Clock{Now: in.now, Stalled: in.insight.stalled}
+	var delays []time.Duration
 	for i := range s.Clusters {
-		if c := &s.Clusters[i]; c.Unit != nil {
-			ref := storage.RefOf(*c.Unit)
-			if c.For, c.Heard = in.insight.ran[ref], in.insight.heard[ref]; c.Unit.Successor == "" {
-				c.Check = in.insight.checks[ref]
-			}
-			clock.Progressed = clock.Progressed || c.Has == rollout.HasUpdate && in.openedShard(*c.Unit)
+		c := &s.Clusters[i]
+		if c.Unit == nil {
+			continue
 		}
+		ref := storage.RefOf(*c.Unit)
+		if c.For, c.Heard = in.insight.ran[ref], in.insight.heard[ref]; c.Unit.Successor == "" {
+			c.Check = in.insight.checks[ref]
+		}
+		clock.Progressed = clock.Progressed || c.Has == rollout.HasUpdate && in.openedShard(*c.Unit)
+		if delay, isKnown := in.insight.delays[c.Name]; c.State != rollout.Running {
+			if !isKnown {
+				delay.SinceProgress = in.insight.longestDelay
+			}
+			c.For, c.Queued = max(0, c.For-delay.InPhase), delay.Queued
+			if c.Has == rollout.HasUpdate && c.Link != rollout.Offline {
+				delays = append(delays, delay.SinceProgress)
+			}
+		}
+	}
+	if len(delays) > 0 { // the deadline ends when some cluster has had all of it
+		clock.Stalled = max(0, clock.Stalled-slices.Min(delays))
 	}
 	return rolled{s, rollout.Decide(s.Policy, d.RolloutStatus, s.Clusters, clock)}
 }

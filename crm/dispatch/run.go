@@ -30,8 +30,8 @@ type run struct {
 	comparing chan struct{}
 	// looking has one slot for each look at the copies of a deployment.
 	looking chan struct{}
-	// siteTurns has one slot for each recent call of the deployments that run everywhere.
-	siteTurns chan struct{}
+	// turns starts the calls to clusters.
+	turns *turns
 	// notes knows where units without a record are.
 	notes *noteIndex
 	// wg counts every goroutine of the run, calls included.
@@ -41,7 +41,6 @@ type run struct {
 	mu          sync.Mutex
 	deployments map[string]*deploymentCache
 	phases      map[model.UnitPhase]int
-	lanes       map[laneKey]*lane
 	watches     map[string]*clusterWatch
 	// wanting are the deployments that would use another cluster if they could, or
 	// that could not be recorded.
@@ -69,10 +68,8 @@ func (d *Dispatcher) newRun(term uint64) *run {
 		clustersNow: make(chan struct{}, 1),
 		comparing:   make(chan struct{}, maxComparing),
 		looking:     make(chan struct{}, maxLooking),
-		siteTurns:   make(chan struct{}, maxSiteTurns),
 		deployments: map[string]*deploymentCache{},
 		phases:      map[model.UnitPhase]int{},
-		lanes:       map[laneKey]*lane{},
 		watches:     map[string]*clusterWatch{},
 		wanting:     map[string]bool{},
 		waiting:     map[string]map[string]bool{},

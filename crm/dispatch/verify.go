@@ -34,7 +34,7 @@ func (r *run) verify(ctx context.Context, in *input) error {
 	if !in.stored.wasRestored() && !slices.ContainsFunc(in.units, func(u model.UnitStatus) bool { return u.Verification.State != "" }) {
 		return nil
 	}
-	in.capabilities = r.capabilitiesOf
+	in.capabilities = in.clusters.capabilitiesOf
 	v := verifier{input: in, plans: []plan.Plan{in.desired.Plan}, digest: r.digestOf}
 	if in.stored.wasRestored() && v.isGuarded() {
 		older, err := r.planRevisions(ctx, in)

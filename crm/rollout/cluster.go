@@ -30,6 +30,8 @@ type Cluster struct {
 	Unverified bool
 	// Sent means that this rollout has asked the cluster for the update, even in vain.
 	Sent bool
+	// Queued means that its change has yet to begin, because the leader is busy with others.
+	Queued bool
 	// InWave means that the update has yet to pass its soak and check there.
 	InWave bool
 	Check  Check
@@ -117,6 +119,11 @@ func (c *Cluster) behind() bool { return c.offline() && (!c.runsUpdate() || c.In
 
 // lost reports whether the cluster went offline in the middle of its wave.
 func (c *Cluster) lost() bool { return c.behind() && c.Sent }
+
+func (c *Cluster) queued() bool { return c.Queued }
+
+// asked reports whether the leader's queue is not what keeps a cluster from running.
+func (c *Cluster) asked() bool { return !c.Queued }
 
 // held reports whether the update's plan keeps the update from the cluster.
 func (c *Cluster) held() bool { return c.Has != HasUpdate && c.UpdateHold.Cause != "" }

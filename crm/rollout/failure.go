@@ -48,6 +48,9 @@ func (r *round) findNewFailure() failure {
 	case len(refused) > 0:
 		f.reason, f.text = model.RolloutNotRunning, withReasons("refused by "+refused.String(), refused)
 	case len(missing) > 0 && f.left <= 0:
+		if awaited.any((*Cluster).asked) {
+			missing = append(awaited.where((*Cluster).asked).names(), r.Unknown...)
+		}
 		f.reason, f.text = reason, withReasons(fmt.Sprintf("not running within %s in %s", Span(r.Deadline), model.NameList(missing)), awaited)
 	}
 	return f

@@ -58,6 +58,8 @@ func (r *round) verdict() verdict {
 		return progressing(r.wave.reason, r.wave.trouble)
 	case len(r.wave.blockers) > 0 && !r.wave.blockers.any((*Cluster).online):
 		return progressing(model.RolloutClustersOffline, waitsFor(changing, nil)+": offline in the middle of the wave")
+	case changing.any((*Cluster).queued):
+		return verdict{model.RolloutProgressing, model.RolloutChanging, model.CauseQueued, queuedText(changing, r.Unknown)}
 	case len(changing) > 0:
 		return progressing(model.RolloutChanging, waitsFor(changing, r.Unknown))
 	case !r.wave.done:

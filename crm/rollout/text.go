@@ -23,6 +23,11 @@ func waitsFor(clusters fleet, unknown []string) string {
 	return strings.Join(parts, "; ")
 }
 
+func queuedText(changing fleet, unknown []string) string {
+	text := "queued for " + model.Counted(changing.count((*Cluster).queued), "cluster") + ", because the leader is busy"
+	return strings.TrimPrefix(waitsFor(changing.where((*Cluster).asked), unknown)+"; "+text, "; ")
+}
+
 func behindText(behind fleet) string {
 	if len(behind) == 0 {
 		return ""

@@ -25,6 +25,8 @@ type Input struct {
 	RevisionName string
 	// Holds says why clusters wait, by name.
 	Holds map[string]rollout.Hold
+	// Delays says how long the changes have waited in the leader's queue, by cluster.
+	Delays map[string]Delay
 	// Known reports whether a cluster exists. Outage returns its outage, or nil if it is reachable.
 	Known        func(cluster string) bool
 	Outage       func(cluster string) *Outage
@@ -45,4 +47,12 @@ type Input struct {
 	Now     time.Time
 	By      model.ChangedBy
 	TraceID string
+}
+
+// Delay is the time for which a change in one cluster has waited in the leader's queue.
+type Delay struct {
+	// InPhase counts from when its unit entered its phase, and SinceProgress from the rollout's last progress.
+	InPhase, SinceProgress time.Duration
+	// Queued means that the change still waits to begin.
+	Queued bool
 }

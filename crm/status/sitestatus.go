@@ -24,6 +24,9 @@ func (o observer) countSites(observed *model.DeploymentObserved) {
 		state, why := o.siteState(cluster)
 		counts.Total++
 		*counts.Of(state)++
+		if state == model.SiteChanging && o.Delays[cluster].Queued {
+			counts.Queued++
+		}
 		if why != "" {
 			counts.Worst = append(counts.Worst, model.SiteTrouble{Cluster: cluster, State: state, Why: why})
 		}
@@ -106,7 +109,7 @@ func (o observer) unitState(u model.UnitStatus, there []model.UnitStatus) (model
 		return model.SiteRunning, ""
 	case u.Reason == model.ReasonObjectsAtStake:
 		return model.SiteHeld, u.Message
-	case u.Failing(), plan.IsRefused(u), o.Now.Sub(u.LastTransitionTime) >= deadline:
+	case u.Failing(), plan.IsRefused(u), o.Now.Sub(u.LastTransitionTime)-o.Delays[u.Cluster].InPhase >= deadline:
 		return model.SiteFailing, cmp.Or(u.LastError, u.Message, "its unit does not run")
 	}
 	return model.SiteChanging, ""

@@ -18,6 +18,7 @@ import (
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/control"
 	"github.com/oprc/oprc-pm/crm/inventory"
+	"github.com/oprc/oprc-pm/crm/lag"
 	"github.com/oprc/oprc-pm/crm/relay"
 	"github.com/oprc/oprc-pm/crm/sites"
 	"github.com/oprc/oprc-pm/fsm"
@@ -192,7 +193,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	inv := inventory.New(s.backend.store, logger, set)
 	orchestrator, err := control.New(ControlConfig(s.cfg, crmCfg.LocalClusters()), control.Deps{
 		Store: countedStore{s.backend.store, s.trends}, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set, Tracer: s.tracer,
-		KnowVolumes: s.backend.knowVolumes, CanPinClass: s.backend.canPinClass, MissingModule: s.modules.Missing, Agent: hub.Agent,
+		KnowVolumes: s.backend.knowVolumes, CanPinClass: s.backend.canPinClass, MissingModule: s.modules.Missing, Agent: hub.Agent, Lag: &lag.Meter{},
 		Backups: func(d *model.Deployment) (model.BackupStatus, model.Condition) { return s.objectBackups.Report(d) },
 	})
 	if err != nil {

@@ -79,8 +79,11 @@ func (f *fleet) Client(name string) (crm.Client, bool) {
 func (f *fleet) Concurrency(name string) int {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	if at := f.specs[name].MaxConcurrency; at != nil {
-		return int(*at)
+	switch spec, known := f.specs[name]; {
+	case !known:
+		return 0
+	case spec.MaxConcurrency != nil:
+		return int(*spec.MaxConcurrency)
 	}
 	return crm.DefaultClusterConfig("", "").MaxConcurrency
 }

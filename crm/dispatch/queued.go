@@ -1,0 +1,173 @@
+package dispatch
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/status"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// This file gives each call for a unit its priority, and measures how long the calls wait. No deadline counts that time.
+
+// queuedAfter is how long a change must wait to begin before the status says so. Each new status is a write.
+const queuedAfter = 3 * time.Second
+
+// clusterChange is the state of a deployment's change in one cluster. It exists until the units there only need
+// routine looks, so it outlasts a unit that is replaced. It is guarded by run.mu, and its times are those of run.clock.
+type clusterChange struct {
+	// order is that of its tickets. begun means that one of its calls has had a turn.
+	order uint64
+	begun bool
+	// waiting counts its calls that wait for a turn, and since is when the first of them began to.
+	waiting int
+	since   time.Time
+	// waited adds up the earlier waits. beforeProgress is the result of delay at the rollout's last progress, and
+	// beforePhase that when a unit in the cluster last entered a phase.
+	waited, beforeProgress, beforePhase time.Duration
+}
+
+// delay returns how long the change has waited for turns.
+func (c *clusterChange) delay(now time.Time) time.Duration {
+	if c.waiting == 0 {
+		return c.waited
+	}
+	return c.waited + now.Sub(c.since)
+}
+
+// count adds n to the calls that wait. c may be nil.
+func (c *clusterChange) count(n int, now time.Time) {
+	if c != nil {
+		c.waited, c.since, c.waiting = c.delay(now), now, c.waiting+n
+	}
+}
+
+// delays returns the delays of a deployment's changes, by cluster, and updates longestDelay. The caller holds mu.
+func (k *deploymentCache) delays(now time.Time) map[string]status.Delay {
+	delays := make(map[string]status.Delay, len(k.changes))
+	for cluster, c := range k.changes {
+		total := c.delay(now)
+		k.longestDelay = max(k.longestDelay, total-c.beforeProgress)
+		delays[cluster] = status.Delay{InPhase: total - c.beforePhase, SinceProgress: total - c.beforeProgress, Queued: !c.begun && c.waiting > 0 && total >= queuedAfter}
+	}
+	return delays
+}
+
+// isRoutine reports whether a call only looks at a unit that runs, and that no change waits for.
+func isRoutine(call string, record *model.UnitStatus, leaves bool) bool {
+	return call == callStatus && record.Phase == model.UnitRunning && !record.OldPods && !leaves
+}
+
+// changeIn returns the change that the next call for a record belongs to. The caller holds mu.
+func (r *run) changeIn(k *deploymentCache, record *model.UnitStatus) *clusterChange {
+	c := k.changes[record.Cluster]
+	if c == nil {
+		if k.changes == nil {
+			k.changes = map[string]*clusterChange{}
+		}
+		c = &clusterChange{order: r.turns.nextOrder(), beforeProgress: -k.longestDelay}
+		k.changes[record.Cluster] = c
+	}
+	// An earlier leader may have begun it.
+	c.begun = c.begun || record.Phase == model.UnitDeploying && record.Runs == ""
+	return c
+}
+
+// mendsIn reports whether a change in a cluster is no release: the cluster gets a good revision, or takes over from another.
+func (d *decision) mendsIn(cluster string) bool {
+	s := d.observed.RolloutStatus
+	isGood := s != nil && (s.Phase == model.RolloutComplete || s.Phase == model.RolloutRolledBack || s.Return) || d.desired.OnGood[cluster]
+	takesOver := slices.ContainsFunc(d.observed.PlacedOn, func(p model.PlacedCluster) bool { return p.Cluster == cluster && p.Replaces != "" })
+	return !d.desired.Deleting && (isGood || takesOver)
+}
+
+// priorityOf returns the priority of the next call for a record. change is nil for a routine look.
+func (d *decision) priorityOf(record *model.UnitStatus, t *unitCache, change *clusterChange) priority {
+	switch {
+	case t.isAboutToEnd():
+		return mends
+	case change == nil && t.hints.hinted:
+		return finishes
+	case change == nil && !record.InWave:
+		return routine
+	case change == nil, t.failures > 0, t.polls > eagerPolls, record.Phase == model.UnitDown:
+		return begins
+	case d.mendsIn(record.Cluster), record.Phase != model.UnitDeleting && t.ran == record.Content():
+		return mends
+	case change.begun:
+		return finishes
+	}
+	return begins
+}
+
+// aimedWithin is how long the deletion of a leaving unit may wait, once its moment has come.
+const aimedWithin = time.Second
+
+// isAboutToEnd reports whether a moment was chosen for the deletion of a leaving unit, and the deletion has not started.
+func (t *unitCache) isAboutToEnd() bool {
+	return t.aimed && t.phase == model.UnitDeleting && t.polls == 0 && t.confirmed == 0
+}
+
+// queuedCall is the call of a unit that waits for its turn.
+type queuedCall struct {
+	ticket
+	purpose callPurpose
+	change  *clusterChange
+}
+
+// callPurpose holds what a call was made for. A call may wait for minutes, and is made anew if this changes meanwhile.
+type callPurpose struct {
+	call, content   string
+	generation      uint64
+	began           int64
+	wanted, allowed bool
+}
+
+// enqueue queues a call for its turn. The caller holds mu.
+func (r *run) enqueue(ctx context.Context, c *unitCall, q *queuedCall) {
+	q.lane, q.deployment, c.cache.queued = laneKey{cluster: c.record.Cluster}, c.key, q
+	if q.change != nil {
+		q.order = q.change.order
+	}
+	q.change.count(1, r.clock())
+	queuedAt := time.Now()
+	q.call = func() {
+		r.mu.Lock()
+		r.dequeued(c.cache)
+		if q.change != nil {
+			q.change.begun = true
+		}
+		isTooLate := c.cache.isAboutToEnd() && time.Since(queuedAt) > aimedWithin
+		c.cache.aimed = c.cache.aimed && !isTooLate // the objects are compared again
+		r.mu.Unlock()
+		if isTooLate {
+			r.release(*c)
+			return
+		}
+		r.perform(ctx, *c)
+	}
+	r.turns.submit(&q.ticket)
+}
+
+// withdraw cancels the queued call of a unit, unless it has started. The caller holds mu.
+func (r *run) withdraw(t *unitCache) {
+	if t.queued != nil && r.turns.withdraw(&t.queued.ticket) {
+		r.dequeued(t)
+		t.busy = false
+	}
+}
+
+func (r *run) dequeued(t *unitCache) {
+	t.queued.change.count(-1, r.clock())
+	t.queued = nil
+}
+
+// clock returns the time by which waits are measured. It stands still while the leader lags.
+func (d *Dispatcher) clock() time.Time { return time.Now().Add(-d.deps.Lag()) }
+
+// watchLag returns a function that reports whether the leader has since lagged enough to explain a failed call.
+func (d *Dispatcher) watchLag() (explains func() bool) {
+	began, before := time.Now(), d.deps.Lag()
+	return func() bool { return d.deps.Lag()-before >= max(time.Second, time.Since(began)/2) }
+}

@@ -1,0 +1,97 @@
+package dispatch
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// holdTurns keeps the leader from beginning calls, as other work would, until resume is called.
+func (w *world) holdTurns() (resume func()) {
+	s := w.leader().running().turns
+	add := func(n int) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.free += n
+		s.advance()
+	}
+	add(-w.cfg.Turns)
+	return func() { add(w.cfg.Turns) }
+}
+
+// Fault: A release waits in the leader's queue for longer than its deadline.
+// Expected: It says that it is queued, and does not fail. Afterwards a cluster has the whole deadline, and no more.
+func TestTheQueueCountsTowardNoDeadline(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, w *world) {
+		w.sims["b"].SetFaults(sim.Faults{Condition: "Deploying"})
+		w.lead(1)
+		resume := w.holdTurns()
+		d := cart()
+		d.Placement = &model.Placement{Everywhere: true}
+		w.put(d)
+		want := func(after time.Duration, want string) {
+			t.Helper()
+			w.pass(after)
+			d := w.deployment()
+			if got := fmt.Sprint(d.RolloutStatus.Phase, "/", d.RolloutStatus.Cause, ": ", d.Sites()); got != want {
+				t.Errorf("got %s (%s), want %s", got, d.RolloutStatus.Message, want)
+			}
+		}
+		want(5*time.Second, "Progressing/Queued: 0 of 2 sites; 2 queued")
+		want(time.Hour, "Progressing/Queued: 0 of 2 sites; 2 queued")
+		contains(t, w.deployment().RolloutStatus.Message, "queued for 2 clusters")
+		resume()
+		want(9*time.Minute, "Progressing/: 1 of 2 sites; 1 changing")
+		want(2*time.Minute, "Complete/: 1 of 2 sites; 1 failing")
+	})
+}
+
+// Fault: The leader gets no processor nine tenths of the time, and a unit never runs.
+// Expected: The deadline counts only the remaining tenth.
+func TestLagCountsTowardNoDeadline(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, w *world) {
+		began := time.Now()
+		w.lag = func() time.Duration { return time.Since(began) / 10 * 9 }
+		w.sims["a"].SetFaults(sim.Faults{Condition: "Deploying"})
+		w.lead(1)
+		w.put(cart("a"))
+		for _, want := range []model.RolloutPhase{model.RolloutProgressing, model.RolloutFailed} {
+			if w.pass(90 * time.Minute); w.deployment().RolloutStatus.Phase != want {
+				t.Errorf("after %v: got %+v, want %s", time.Since(began), w.deployment().RolloutStatus, want)
+			}
+		}
+	})
+}
+
+// Fault: A release is taken back while its calls wait in the queue.
+// Expected: The clusters never get it, and its deletion waits behind no release.
+func TestAQueuedReleaseIsWithdrawn(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, w *world) {
+		w.lead(1)
+		w.put(cart("a"))
+		w.running()
+		before, resume := fmt.Sprint(w.unitsIn("a")), w.holdTurns()
+		queued := func(image string) [priorities]int {
+			w.putPackage(shop(image))
+			w.pass(time.Minute)
+			s := w.leader().running().turns
+			return [priorities]int{mends: s.count(mends), begins: s.count(begins)}
+		}
+		if got := queued("img:2"); got != [priorities]int{begins: 1} {
+			t.Errorf("the release: got queued calls %v", got)
+		}
+		if got := queued("img:1"); got != [priorities]int{mends: 1} {
+			t.Errorf("the return: got queued calls %v", got)
+		}
+		resume()
+		if w.running(); fmt.Sprint(w.unitsIn("a")) != before {
+			t.Errorf("got units %v, want %v", w.unitsIn("a"), before)
+		}
+	})
+}
