@@ -159,6 +159,16 @@ groups:
           summary: The agent of cluster {{ $labels.cluster }} is not connected to {{ $labels.job }}.
           runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcagentaway
 
+      - alert: OprcLeaderBusy
+        expr: >-
+          max by (namespace, job) (rate(oprc_crm_leader_lag_seconds_total[2m])) > 0.3
+          or max by (namespace, job) (min_over_time(oprc_crm_calls_queued{priority!="routine"}[10m])) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: The leader of {{ $labels.job }} can't keep up, and changes wait for it.
+          runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcleaderbusy
+
       - alert: OprcFailoverBraked
         expr: max by (namespace, job) (oprc_failover_braked) == 1
         for: 1m

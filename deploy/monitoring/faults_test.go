@@ -44,6 +44,8 @@ oprc_http_request_duration_seconds_bucket{instance="a",route="putPackage",le="1.
 oprc_http_request_duration_seconds_bucket{instance="a",route="putPackage",le="2.5"} 0+6000x180
 oprc_http_request_duration_seconds_bucket{instance="a",route="putPackage",le="+Inf"} 0+6000x180
 oprc_crm_cluster_status{instance="a",cluster="edge"} 1x180
+oprc_crm_leader_lag_seconds_total{instance="a"} 0+1x180
+oprc_crm_calls_queued{instance="a",priority="begin"} 0x180
 oprc_failover_braked{instance="a"} 0x180
 oprc_backup_overdue{instance="a"} 0x180
 oprc_object_backups_overdue{instance="a"} 0x180
@@ -103,6 +105,9 @@ var faults = []struct {
 	{"a site is offline", []string{`oprc_crm_cluster_status{instance="a",cluster="edge"} 1x59 4x120`, `oprc_crm_agent_connected{instance="a",cluster="edge"} 1x59 0x120`}, []string{"OprcAgentAway"}},
 	{"an agent can't reach its CRM", []string{`oprc_crm_cluster_status{instance="a",cluster="edge"} 1x59 4x120`, `oprc_crm_agent_connected{instance="a",cluster="edge"} 1x180`}, []string{"OprcClusterUnhealthy"}},
 	{"a cluster is degraded", []string{`oprc_crm_cluster_status{instance="a",cluster="edge"} 1x59 2x120`}, nil},
+	{"the leader gets a tenth of a processor for five minutes", []string{`oprc_crm_leader_lag_seconds_total{instance="a"} 0x59 40+40x4 200x115`}, []string{"OprcLeaderBusy"}},
+	{"releases wait for the leader", []string{`oprc_crm_calls_queued{instance="a",priority="begin"} 0x59 900x120`}, []string{"OprcLeaderBusy"}},
+	{"a large release takes five minutes", []string{`oprc_crm_calls_queued{instance="a",priority="begin"} 0x59 900x4 0x115`}, nil},
 	{"most clusters look lost", []string{`oprc_failover_braked{instance="a"} 0x59 1x120`}, []string{"OprcFailoverBraked"}},
 	{"a node lacks a module", []string{`oprc_modules_missing{instance="b"} 0x59 1x120`}, []string{"OprcModulesMissing"}},
 	{"modules fill their room", []string{`oprc_modules_bytes{instance="b"} 700x59 850x120`}, []string{"OprcModuleRoomLow"}},
