@@ -71,7 +71,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Deps holds a Control's dependencies; those that may be nil say so.
+// Deps holds a Control's dependencies; Store, Fleet, Inventory, Logger and Metrics are required.
 type Deps struct {
 	Store Store
 	// Fleet is kept in sync with the clusters while Follow runs.

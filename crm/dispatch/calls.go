@@ -151,7 +151,8 @@ func (r *run) newCall(in *input, units []model.UnitStatus, c unitCall, now time.
 	}
 	if c.call == callDelete && record.GridPod != "" {
 		c.replacement = in.desired.PlanIn(record.Cluster).UnitIn(record.Cluster)
-		c.leavesClaim = (c.replacement == nil || record.Untried) && d.SiteSelection != "" && plan.ServedOnVolume(record) && t.polls == 0
+		leavesSite, isFirstCall := d.SiteSelection != "" && (c.replacement == nil || record.Untried), t.polls == 0
+		c.leavesClaim = leavesSite && isFirstCall && plan.ServedOnVolume(record)
 	}
 	if c.call == callDeploy && onPlatform {
 		c.unit = in.desired.PlanIn(record.Cluster).AsDeployed(c.unit)

@@ -45,7 +45,7 @@ type insight struct {
 	// ran is how long each unit has been in its phase. It is set only if the deployment has a rollout
 	// section, or clusters are behind.
 	ran map[storage.UnitRef]time.Duration
-	// delays says how long the changes have waited for their turns, by cluster.
+	// delays says how long the changes have waited for their turns, by cluster. longestDelay is that of deploymentCache.
 	delays       map[string]status.Delay
 	longestDelay time.Duration
 	// checks holds the results of the rollout's check.

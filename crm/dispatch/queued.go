@@ -77,9 +77,11 @@ func (r *run) changeIn(k *deploymentCache, record *model.UnitStatus) *clusterCha
 // mendsIn reports whether a change in a cluster is no release: the cluster gets a good revision, or takes over from another.
 func (d *decision) mendsIn(cluster string) bool {
 	s := d.observed.RolloutStatus
-	isGood := s != nil && (s.Phase == model.RolloutComplete || s.Phase == model.RolloutRolledBack || s.Return) || d.desired.OnGood[cluster]
+	isRolledOut := s != nil && s.Phase == model.RolloutComplete
+	isRollingBack := s != nil && (s.Phase == model.RolloutRolledBack || s.Return)
+	getsGoodRevision := isRolledOut || isRollingBack || d.desired.OnGood[cluster]
 	takesOver := slices.ContainsFunc(d.observed.PlacedOn, func(p model.PlacedCluster) bool { return p.Cluster == cluster && p.Replaces != "" })
-	return !d.desired.Deleting && (isGood || takesOver)
+	return !d.desired.Deleting && (getsGoodRevision || takesOver)
 }
 
 // priorityOf returns the priority of the next call for a record. change is nil for a routine look.

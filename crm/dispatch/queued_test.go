@@ -69,7 +69,7 @@ func TestLagCountsTowardNoDeadline(t *testing.T) {
 }
 
 // Fault: A release is taken back while its calls wait in the queue.
-// Expected: The clusters never get it, and its deletion waits behind no release.
+// Expected: Its call is withdrawn, its deletion waits behind no release, and the old unit stays.
 func TestAQueuedReleaseIsWithdrawn(t *testing.T) {
 	t.Parallel()
 	inBubble(t, func(t *testing.T, w *world) {

@@ -183,7 +183,7 @@ func answerKube(w http.ResponseWriter, r *http.Request, s *Sim, x *exchange) {
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = io.WriteString(w, `{"kind":<<<`) // the caller may have disconnected
 	default:
-		// Encoding is a quarter of a large farm's work. encoding/json takes thrice as long, because it sorts members.
+		// Encoding is much of a large farm's work, and encoding/json would also sort the members.
 		body, _ := fastjson.Marshal(reply.body, likeKubernetes) // it came from JSON
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("Content-Length", strconv.Itoa(len(body)))
