@@ -192,7 +192,9 @@ func answerKube(w http.ResponseWriter, r *http.Request, s *Sim, x *exchange) {
 	}
 }
 
-var likeKubernetes = fastjson.JoinOptions(fastjson.FormatNilMapAsNull(true), fastjson.FormatNilSliceAsNull(true), jsontext.AllowInvalidUTF8(true))
+// likeKubernetes gives equal objects equal bytes, as an API server does.
+var likeKubernetes = fastjson.JoinOptions(fastjson.Deterministic(true),
+	fastjson.FormatNilMapAsNull(true), fastjson.FormatNilSliceAsNull(true), jsontext.AllowInvalidUTF8(true))
 
 func (s *Sim) callKube(call *Call, namespace string, request platform.Request) (answer, error) {
 	if namespace != s.cfg.Name {
