@@ -96,7 +96,9 @@ func (c *Cluster) startGrid(p *pod) {
 		s.joined = !slices.ContainsFunc(platform.grids[one.Name], func(other *share) bool { return other.joined && s.meets(other) })
 		platform.grids[one.Name] = append(platform.grids[one.Name], s)
 		for _, each := range platform.grids[one.Name] {
-			platform.copyLater(each)
+			if each == s || each.meets(s) {
+				platform.copyLater(each)
+			}
 		}
 		p.grid = append(p.grid, s)
 	}
@@ -117,10 +119,14 @@ func ownAssignments(c collection, members []uint64, next *uint64) []model.ShardA
 	return list
 }
 
+func (s *share) copiesLike(other *share) bool {
+	return s.copies && other.copies && s.ShardType == other.ShardType
+}
+
 // pairs reports whether two data grids exchange the objects of a partition. A shard mistakes
 // messages that carry its own id for messages that it sent itself.
 func (s *share) pairs(other *share, partition uint32) bool {
-	if !s.copies || !other.copies || s.ShardType != other.ShardType {
+	if !s.copiesLike(other) {
 		return false
 	}
 	for _, id := range s.shards[partition] {
@@ -133,6 +139,9 @@ func (s *share) pairs(other *share, partition uint32) bool {
 
 // meets reports whether two data grids exchange the objects of any partition.
 func (s *share) meets(other *share) bool {
+	if !s.copiesLike(other) {
+		return false // at once, because a class may run at a thousand sites
+	}
 	for partition := range s.shards {
 		if s.pairs(other, partition) {
 			return true
