@@ -85,7 +85,7 @@ test-proc: ## only the tests that run the built program
 BENCHFLAGS ?=
 
 .PHONY: bench
-bench: build bench-etcd bin/bench-0.8 ## measure the targets for speed: half an hour, a table and bench/results/latest.html
+bench: build bench-etcd bin/bench-0.8 bin/bench-0.9 ## measure the targets for speed: an hour, a table and bench/results/latest.html
 	@$(BIN) bench suite --out bench/results/latest.json $(BENCHFLAGS)
 
 .PHONY: bench-smoke
@@ -100,9 +100,11 @@ bench-objects: ## time and memory of objects import and export, with 10,000 and 
 bench-etcd: ## build bin/bench-etcd, the etcd that is measured beside it
 	CGO_ENABLED=0 go build -trimpath -o bin/bench-etcd go.etcd.io/etcd/server/v3
 
-# Release 0.8, from the history of this repository.
-bin/bench-0.8:
-	@source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive c4be8891 | tar -x -C "$$source" && \
+# Earlier releases, from the history of this repository.
+bin/bench-0.8: RELEASE = c4be8891
+bin/bench-0.9: RELEASE = db0d66d8
+bin/bench-0.8 bin/bench-0.9:
+	@source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $(RELEASE) | tar -x -C "$$source" && \
 	  CGO_ENABLED=0 $(GO) -C "$$source" build -trimpath -o "$(CURDIR)/$@" ./cmd/oprc-pm
 
 # The image: for which processors, of which commit, and the time of everything in it.

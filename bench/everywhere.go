@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
-
-	"github.com/oprc/oprc-pm/model"
 )
 
 // everywhereOptions describes one persistent class at every site, in a fleet and in a tenth of it.
@@ -39,12 +37,6 @@ const (
 	everywhereMemory  = "leader peak memory"
 	everywhereOneMore = "calls to other clusters for one more site"
 )
-
-// everywherePackage takes the image's tag and the size of a wave.
-const everywherePackage = `{"name":"shops","classes":[{"key":"Till","state_spec":{"persistent":true},` +
-	`"function_bindings":[{"name":"add","function_key":"Till.add"}]}],` +
-	`"functions":[{"key":"Till.add","provision_config":{"container_image":"registry.example/till:%d"}}],` +
-	`"deployments":[{"key":"till","class_key":"Till","placement":{"everywhere":true},"rollout":{"wave":%q}}]}`
 
 // Validate implements Experiment.
 func (o everywhereOptions) Validate() error { return o.whole.Validate() }
@@ -100,10 +92,10 @@ func (o everywhereOptions) rollTwice(ctx context.Context, b *orchestration) (cos
 			return nil, err
 		}
 		cpu, err := b.cpuDuring(func() error {
-			if _, err := c.call(ctx, fasthttp.MethodPost, "/api/v1/apply", fmt.Appendf(nil, everywherePackage, revision, o.wave)); err != nil {
+			if err := b.applyShops(int(revision), fmt.Sprintf(`{"wave":%q}`, o.wave))(ctx); err != nil {
 				return err
 			}
-			if err := b.awaitSites(ctx, revision, b.options.Clusters); err != nil {
+			if err := b.awaitShops(ctx, revision, b.options.Clusters); err != nil {
 				return err
 			}
 			return pause(ctx, b.options.Settle) // the last looks and the runtime states belong to the change
@@ -130,16 +122,6 @@ func logBytes(ctx context.Context, c *connection) (float64, error) {
 	return sum, err
 }
 
-func (b *orchestration) awaitSites(ctx context.Context, revision uint64, sites int) error {
-	return b.until(ctx, "the class runs at every site", 250*time.Millisecond, func(c *connection) (bool, string, error) {
-		var d model.Deployment
-		if err := c.getJSON(ctx, deploymentsPath+"/till", &d); err != nil || d.Sites() == nil {
-			return false, "", err
-		}
-		return d.Revision == revision && d.Condition == model.DeploymentRunning && int(d.Sites().Running) == sites, d.Sites().String(), nil
-	})
-}
-
 // addSite registers the farm's last cluster, and returns the calls to the others until the class runs there.
 func (b *orchestration) addSite(ctx context.Context) (float64, error) {
 	c, last := newConnection(b.local.Addrs()[0], b.host.opTimeout()), b.options.Clusters
@@ -164,7 +146,7 @@ func (b *orchestration) addSite(ctx context.Context) (float64, error) {
 		_, err = c.call(ctx, fasthttp.MethodPost, clustersPath, b.farm.document(last))
 	}
 	if err == nil {
-		err = b.awaitSites(ctx, 2, last+1)
+		err = b.awaitShops(ctx, 2, last+1)
 	}
 	if err != nil {
 		return 0, err

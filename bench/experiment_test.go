@@ -57,6 +57,10 @@ var experiments = []struct {
 	{"agents", smokeAgents(), suiteAgents(), []string{agentsBack, agentMemory, agentInvoke}},
 	{"watched", smokeWatched(), suiteWatched(), []string{watchedRest, watchedConverge, watchedCrash}},
 	{"everywhere", smokeEverywhere(), suiteEverywhere(), []string{everywhereMemory, "Raft log for a rollout, large over small"}},
+	{"shops", smokeShops(true), suiteShops(true), []string{shopsTime, shopsCPU, shopsFirst, shopsMemory, shopsNew, shopsRollback}},
+	{"direct shops", smokeShops(false), suiteShops(false), []string{shopsTime, shopsKilled}},
+	{"cost of shops", smokeShopsCost(), suiteShopsCost(), []string{shopsCost}},
+	{"starved leader", smokeStarved(), suiteStarved(), []string{starvedFound}},
 	{"backups", smokeObjectBackups(), suiteObjectBackups(), []string{backupTime, backupMemory, backupDelay}},
 	{"package", smokePackage(), suitePackage(), []string{"CPU for apply, large"}},
 	{"restart", RestartOptions{Packages: 200, Bytes: 2048, Turns: 1, NoJoin: true, JoinLimit: 1}, DefaultRestartOptions(), []string{
@@ -95,7 +99,7 @@ func TestExperiments(t *testing.T) {
 					t.Errorf("%s: got %g, want more than 0", name, values[name])
 				}
 			}
-			for _, name := range []string{"writes that failed at every node after a stop of the leader", "watchers that lost changes", "writes through Raft"} {
+			for _, name := range []string{"writes that failed at every node after a stop of the leader", "watchers that lost changes", "writes through Raft", shopsFaults, starvedHarm} {
 				if values[name] != 0 {
 					t.Errorf("%s: got %g, want none", name, values[name])
 				}

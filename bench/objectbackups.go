@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -67,10 +66,10 @@ func (o objectBackupOptions) withSites(ctx context.Context, x *experiment, sites
 		c := newConnection(b.local.Addrs()[0], fleet.Limit)
 		defer c.close()
 		if err = b.registerClusters(ctx); err == nil {
-			_, err = c.call(ctx, fasthttp.MethodPost, "/api/v1/apply", fmt.Appendf(nil, everywherePackage, 1, "100%"))
+			err = b.applyShops(1, `{}`)(ctx)
 		}
 		if err == nil {
-			err = b.awaitSites(ctx, 1, sites)
+			err = b.awaitShops(ctx, 1, sites)
 		}
 		if err != nil {
 			return err
@@ -92,7 +91,7 @@ func (b *orchestration) fillSite(ctx context.Context, c *connection, site, count
 		for i := from; i < min(count, from+model.MaxObjectsPerRequest); i++ {
 			lines = fmt.Appendf(lines, `{"id":"o%07d","entries":{"a":"%x","b":"%0100d"}}`+"\n", i, sha512.Sum512([]byte(strconv.Itoa(i))), i)
 		}
-		_, err = c.call(ctx, fasthttp.MethodPost, deploymentsPath+"/till/import?cluster="+name, lines)
+		_, err = c.call(ctx, fasthttp.MethodPost, firstShopPath+"/import?cluster="+name, lines)
 	}
 	return err
 }
@@ -108,7 +107,7 @@ func (o objectBackupOptions) compareSizes(ctx context.Context, b *orchestration,
 			peak, err := peakMemory(ctx, b.local.Processes(), func() error {
 				defer c.close() // the node closes the connection after a backup
 				began := time.Now()
-				answer, err := c.call(ctx, fasthttp.MethodPost, deploymentsPath+"/till/backups?cluster="+name, nil)
+				answer, err := c.call(ctx, fasthttp.MethodPost, firstShopPath+"/backups?cluster="+name, nil)
 				if seconds[i] = append(seconds[i], time.Since(began).Seconds()); err == nil && !bytes.Contains(answer, fmt.Appendf(nil, `{"objects":%d,"backup":`, count)) {
 					err = wrongf("POST backups", "the backup lacks objects: %s", answer)
 				}
@@ -134,8 +133,8 @@ func (o objectBackupOptions) deployBeside(ctx context.Context, b *orchestration,
 		n, began := len(seconds[0])+len(seconds[1]), time.Now()
 		name, _ := b.farm.cluster(n % sites)
 		key := "new-" + strconv.Itoa(n)
-		file := strings.NewReplacer(`"shops"`, strconv.Quote(key), `"till"`, strconv.Quote(key), `"placement":{"everywhere":true}`, `"target_envs":["`+name+`"]`).Replace(everywherePackage)
-		if _, err := c.call(ctx, fasthttp.MethodPost, "/api/v1/apply", fmt.Appendf(nil, file, 1, "100%")); err != nil {
+		file := persistentPackage(key, []string{key}, 1, `"target_envs":["`+name+`"]`)
+		if _, err := c.call(ctx, fasthttp.MethodPost, "/api/v1/apply", file); err != nil {
 			return err
 		}
 		defer func() { *into = append(*into, time.Since(began).Seconds()) }()
@@ -149,14 +148,13 @@ func (o objectBackupOptions) deployBeside(ctx context.Context, b *orchestration,
 		err = deploy(&seconds[0])
 	}
 	if err == nil {
-		file := strings.Replace(everywherePackage, `"rollout"`, `"backup":{"interval":"24h"},"rollout"`, 1)
-		_, err = c.call(ctx, fasthttp.MethodPost, "/api/v1/apply", fmt.Appendf(nil, file, 1, "100%"))
+		err = b.post(ctx, applyPath, persistentPackage("shops", []string{shopClass(0)}, 1, `"placement":{"everywhere":true},"rollout":{},"backup":{"interval":"24h"}`))
 	}
 	began := time.Now()
 	if err == nil {
 		err = b.until(ctx, "all sites are backed up", time.Millisecond, func(*connection) (bool, string, error) {
 			var d model.Deployment
-			err := cmp.Or(deploy(&seconds[1]), c.getJSON(ctx, deploymentsPath+"/till", &d))
+			err := cmp.Or(deploy(&seconds[1]), c.getJSON(ctx, firstShopPath, &d))
 			return d.BackupStatus.Objects == sites*o.each, d.BackedUp().Message, err
 		})
 	}

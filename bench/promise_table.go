@@ -72,6 +72,7 @@ const (
 	boundRead  = `bound by the processors: docs/performance.md, "Where a read goes"`
 	boundHuge  = `bound by pages: each put reaches one of its own; docs/performance.md, "What bounds puts with many packages"`
 	boundWatch = `bound by two processors for servers, clients and watchers: docs/performance.md, "What bounds watching"`
+	boundUnit  = `bound by requests to Kubernetes: docs/performance.md, "Where a new unit goes"`
 	boundIdle  = `bound by heartbeats, each of which wakes threads: docs/performance.md, "How cost grows"`
 )
 
@@ -86,6 +87,15 @@ func fleetPromises() []promiseRow {
 	}
 	command := func(name string) promisePart {
 		return atMost(name, packagePromise, "× of 100", ofFigure("package", "CPU for "+name+ratio)).shownWith("%s", ofFigure("package", "CPU for "+name+", large"))
+	}
+	shops := func(experiment string, more ...promisePart) []promisePart {
+		return append([]promisePart{
+			atMost("time", 12, "× of 100", ofFigure(experiment, shopsTime)),
+			atMost("CPU", 12, "× of 100", ofFigure(experiment, shopsCPU)),
+			atMost("failed rollouts and Unhealthy clusters", 0, "times", ofFigure(experiment, shopsFaults)),
+			atMost("the first site runs", 0.1, "× all", ofFigure(experiment, shopsFirst)),
+			atMost("memory", 1024, "MiB", ofFigure(experiment, shopsMemory)),
+		}, more...)
 	}
 	return []promiseRow{
 		{"leader of 3 nodes, 1,000 clusters, 10,000 deployments", "640 MiB without page cache, no write at rest", []promisePart{
@@ -121,6 +131,19 @@ func fleetPromises() []promiseRow {
 			atMost("waves of 10 %, Raft log", 13, "× of 50", ofFigure("everywhere", everywhereCosts[3].Name+ratio)),
 			atMost("calls to others for one more site", 0, "calls", ofFigure("everywhere", everywhereOneMore)),
 			atMost("memory", 1024, "MiB", ofFigure("everywhere", everywhereMemory)),
+		}},
+		{"1 node, ten classes at 1,000 sites with agents", "12 × at 100 sites; a small change does not wait", shops("shops",
+			atMost("a new deployment meanwhile", 3, "× at rest", ofFigure("shops", shopsNew)),
+			atMost("a rollback meanwhile", 3, "× at rest", ofFigure("shops", shopsRollback)))},
+		{"the same, connected directly", "12 × at 100 sites; a new leader goes on", shops("direct shops",
+			atMost("with a killed leader", 1.25, "× without", ofFigure("direct shops", shopsKilled)))},
+		{"CPU for a new unit on a volume, 300 sites", "far less than release 0.9", []promisePart{
+			atMost("", 0.6, "× 0.9", ofFigure("cost of shops", shopsCost)).boundBy(boundUnit),
+		}},
+		{"a release by a leader with a tenth of a processor, 300 sites", "no site is blamed, and the alert fires", []promisePart{
+			atMost("rollbacks, moves and failures", 0, "times", ofFigure("starved leader", starvedHarm)),
+			atLeast("lag", 0.3, "s/s", ofFigure("starved leader", starvedLag)),
+			atMost("a dead site is found", 240, "s", ofFigure("starved leader", starvedFound)),
 		}},
 		{"1 node, backups of objects", "12 × the time and 1.5 × the memory for 10 × the objects; 1.5 × to RUNNING", []promisePart{
 			atMost("100,000 objects, time", 12, "× of 10,000", ofFigure("backups", backupTime)),

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -46,14 +45,7 @@ func (o watchedOptions) Validate() error { return o.whole.Validate() }
 func (o watchedOptions) describe() Run { return o.whole.describe("watched", o.turns) }
 
 func (o watchedOptions) measure(ctx context.Context, x *experiment) error {
-	programs := []string{x.host.Executable, x.host.Executable}
-	if o.baseline != "" {
-		programs[1] = filepath.Join(filepath.Dir(x.host.Executable), o.baseline)
-	}
-	if _, err := os.Stat(programs[1]); err != nil {
-		x.host.progress("there is no %s to compare with; make bench builds it", programs[1])
-		programs = programs[:1]
-	}
+	programs := x.withBaseline(o.baseline)
 	var rates, rests [2][]float64
 	var crashes []float64
 	for range o.turns {

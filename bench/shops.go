@@ -1,0 +1,154 @@
+package bench
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// The shops are a fleet in which every site runs the same persistent classes. OrchestrateOptions.Deployments is
+// the number of those classes.
+
+// shopsOptions describes the first release to the shops, and to a tenth of them.
+type shopsOptions struct {
+	whole OrchestrateOptions
+	// agents puts the sites behind agents. Small changes are then made during the release. Otherwise the
+	// release is repeated with a leader that is killed.
+	agents bool
+	// turns is how often each small change is made.
+	turns int
+}
+
+func suiteShops(agents bool) shopsOptions {
+	o := suitePlatform().whole
+	o.Clusters, o.Deployments, o.UnitsEach, o.Limit = 1000, 10, 1, 30*time.Minute
+	return shopsOptions{whole: o, agents: agents, turns: 5}
+}
+
+func smokeShops(agents bool) shopsOptions {
+	o := smokePlatform().whole
+	o.Clusters, o.Deployments, o.UnitsEach, o.Settle = 2, 2, 1, 0
+	return shopsOptions{whole: o, agents: agents, turns: 1}
+}
+
+// The figures that have a promise.
+const (
+	shopsTime     = "time until all run, large over small"
+	shopsCPU      = "leader CPU until all run, large over small"
+	shopsFaults   = "rollouts that failed, and clusters that became Unhealthy"
+	shopsFirst    = "time until the first site runs, over the whole time"
+	shopsMemory   = "leader peak memory"
+	shopsNew      = "a new deployment for one site, meanwhile over at rest"
+	shopsRollback = "a rollback at one site, meanwhile over at rest"
+	shopsKilled   = "time until all run, with a killed leader over without"
+	shopsCost     = "leader CPU for a new unit, over that of 0.9"
+)
+
+// Validate implements Experiment.
+func (o shopsOptions) Validate() error { return o.whole.Validate() }
+
+func (o shopsOptions) describe() Run {
+	if o.agents {
+		return o.whole.describe("shops", 1)
+	}
+	return o.whole.describe("direct shops", 1)
+}
+
+func (o shopsOptions) measure(ctx context.Context, x *experiment) error {
+	tenth := o.whole
+	tenth.Clusters = max(1, tenth.Clusters/10)
+	// A short release varies more, so it is measured before and after the long one.
+	before, err := x.releaseToShops(ctx, tenth, o.agents, nil)
+	if err != nil {
+		return err
+	}
+	var meanwhile func(*orchestration) (func() error, error)
+	if o.agents {
+		meanwhile = func(b *orchestration) (func() error, error) { return o.prepareSmallChanges(ctx, x, b) }
+	}
+	large, err := x.releaseToShops(ctx, o.whole, o.agents, meanwhile)
+	if err != nil {
+		return err
+	}
+	after, err := x.releaseToShops(ctx, tenth, o.agents, nil)
+	if err != nil {
+		return err
+	}
+	x.figure(against(shopsTime, large.seconds, (before.seconds+after.seconds)/2, "s"))
+	x.figure(against(shopsCPU, large.cpu, (before.cpu+after.cpu)/2, "s"))
+	x.figure(against(shopsFirst, large.firstSite, large.seconds, "s"))
+	x.figure(Figure{Name: shopsMemory, Value: large.peak, Unit: "MiB", Note: fmt.Sprintf("without mapped files; %.0f with a tenth of the sites", after.peak)})
+	x.figure(Figure{Name: shopsFaults, Value: before.faults + large.faults + after.faults, Unit: "times"})
+	if o.agents {
+		return nil
+	}
+	killed, err := x.releaseToShops(ctx, o.whole, false, func(b *orchestration) (func() error, error) {
+		return func() error {
+			if err := pause(ctx, time.Duration(large.seconds/2*float64(time.Second))); err != nil {
+				return err
+			}
+			return b.local.restart(ctx)
+		}, nil
+	})
+	if err == nil {
+		x.figure(against(shopsKilled, killed.seconds, large.seconds, "s"))
+		x.figure(Figure{Name: shopsFaults + ", with a killed leader", Value: killed.faults, Unit: "times"})
+	}
+	return err
+}
+
+// against returns the ratio of two measurements, with both in its note.
+func against(name string, value, baseline float64, unit string) Figure {
+	return Figure{Name: name, Value: over(value, baseline), Unit: "×", Note: fmt.Sprintf("%.1f against %.1f %s", value, baseline, unit)}
+}
+
+// prepareSmallChanges times two changes at the last site, and returns a function that times them again.
+func (o shopsOptions) prepareSmallChanges(ctx context.Context, x *experiment, b *orchestration) (func() error, error) {
+	site, _ := b.farm.cluster(o.whole.Clusters - 1)
+	timed := func(key string, revision uint64, path string, body []byte) (float64, error) {
+		began := time.Now()
+		if err := b.post(ctx, path, body); err != nil {
+			return 0, err
+		}
+		err := b.until(ctx, key+" runs", 50*time.Millisecond, func(c *connection) (bool, string, error) {
+			var d model.Deployment
+			err := c.getJSON(ctx, deploymentsPath+"/"+key, &d)
+			return d.Revision == revision && d.Condition == model.DeploymentRunning, string(d.Condition), err
+		})
+		return time.Since(began).Seconds(), err
+	}
+	deploy := func(key string, revision int) (float64, error) {
+		return timed(key, uint64(revision), applyPath, persistentPackage(key, []string{key}, revision, fmt.Sprintf(`"target_envs":[%q]`, site)))
+	}
+	var created, rolledBack []float64
+	turn := func(n int) error {
+		key := fmt.Sprintf("small-%d", n)
+		creation, err := deploy(key, 1)
+		if err == nil {
+			_, err = deploy(key, 2)
+		}
+		if err != nil {
+			return err
+		}
+		rollback, err := timed(key, 3, deploymentsPath+"/"+key+"/rollback", nil)
+		created, rolledBack = append(created, creation), append(rolledBack, rollback)
+		return err
+	}
+	for n := range o.turns {
+		if err := turn(n); err != nil {
+			return nil, err
+		}
+	}
+	return func() error {
+		for n := range o.turns {
+			if err := turn(o.turns + n); err != nil {
+				return err
+			}
+		}
+		x.figure(against(shopsNew, spreadOf(created[o.turns:]).Median, spreadOf(created[:o.turns]).Median, "s"))
+		x.figure(against(shopsRollback, spreadOf(rolledBack[o.turns:]).Median, spreadOf(rolledBack[:o.turns]).Median, "s"))
+		return nil
+	}, nil
+}
