@@ -172,6 +172,7 @@ func (p *grpcPool) prepare(state *secretfile.TLSState) (*grpcConn, error) {
 		grpc.WithDisableRetry(),
 		// To size its window, gRPC would follow each answer with a ping, which doubles the packets of a probe.
 		grpc.WithStaticStreamWindowSize(1<<20), grpc.WithStaticConnWindowSize(1<<20),
+		grpc.WithReadBufferSize(4<<10), // each cluster keeps one, and most answers are small
 		grpc.WithUserAgent(userAgent),
 		grpc.WithMaxHeaderListSize(maxHeaderBytes),
 		grpc.WithIdleTimeout(90*time.Second),

@@ -3,6 +3,7 @@ package kube
 import (
 	"context"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -88,5 +89,30 @@ func TestACloggedForwardCanBeClosed(t *testing.T) {
 	_ = conn.Close()
 	if _, err := conn.Read(make([]byte, 1)); err == nil {
 		t.Error("a read succeeded after Close")
+	}
+}
+
+type notedWrites struct {
+	net.Conn
+	writes []string
+}
+
+func (c *notedWrites) Write(p []byte) (int, error) {
+	c.writes = append(c.writes, string(p))
+	return len(p), nil
+}
+
+func TestAFrameIsWrittenAtOnce(t *testing.T) {
+	t.Parallel()
+	const stream, threeBytes, noBytes = "\x00\x00\x00\x01", "\x00\x00\x00\x03", "\x01\x00\x00\x00"
+	below := &notedWrites{}
+	conn := &wholeFrames{Conn: below}
+	for _, piece := range []string{stream, threeBytes, "ab", "c", stream, noBytes, ""} {
+		if n, err := conn.Write([]byte(piece)); n != len(piece) || err != nil {
+			t.Fatalf("got %d, %v for %q", n, err, piece)
+		}
+	}
+	if want := []string{stream + threeBytes + "abc", stream + noBytes}; !slices.Equal(below.writes, want) {
+		t.Errorf("got writes %q, want %q", below.writes, want)
 	}
 }

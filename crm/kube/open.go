@@ -100,6 +100,7 @@ func open(cfg Config, timeout time.Duration) (*Namespace, error) {
 		// Naming the proxy gives the cluster connections of its own. Without TLS all clusters would
 		// share the default transport, which keeps too few open.
 		config.Proxy = http.ProxyFromEnvironment
+		config.Wrap(closeIdleSoon)
 	}
 	if config.ExecProvider != nil {
 		config.Wrap(notePassing)
@@ -123,6 +124,14 @@ func open(cfg Config, timeout time.Duration) (*Namespace, error) {
 		name: name, client: dynamic.New(requests), requests: requests, raw: raw, config: config,
 		close: func() { utilnet.CloseIdleConnectionsFor(client.Transport) },
 	}, nil
+}
+
+// closeIdleSoon is for HTTP/1.1, where each concurrent request leaves a connection behind.
+func closeIdleSoon(through http.RoundTripper) http.RoundTripper {
+	if t, is := through.(*http.Transport); is {
+		t.IdleConnTimeout = 5 * time.Second
+	}
+	return through
 }
 
 // proxyOf returns the proxy that the library would use.

@@ -113,13 +113,15 @@ func (n *Namespace) Begin(ctx context.Context, s *State) error {
 		}
 		ready = ready && d != nil && d.settled() && d.Status.AvailableReplicas >= min(1, d.Spec.Replicas)
 	}
-	// While another unit serves from the volume, there is no hurry.
-	rivals, err := n.rivals(ctx, u)
-	if err != nil {
-		return err
-	}
-	if !ready && (len(rivals) > 0 || n.now().Sub(grid.Metadata.CreationTimestamp) < patienceForFunctions) {
-		return notYet("the unit's data grid begins when its functions are ready")
+	if !ready {
+		// While another unit serves from the volume, there is no hurry.
+		rivals, err := n.rivals(ctx, u)
+		if err != nil {
+			return err
+		}
+		if len(rivals) > 0 || n.now().Sub(grid.Metadata.CreationTimestamp) < patienceForFunctions {
+			return notYet("the unit's data grid begins when its functions are ready")
+		}
 	}
 	return n.apply(ctx, manager, grid, true, map[string]any{})
 }

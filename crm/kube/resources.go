@@ -238,15 +238,15 @@ var lenient = fastjson.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.
 var errNotKubernetes = errors.New("the answer is no object")
 
 // get reads one object.
-func get[T any](ctx context.Context, n *Namespace, r resource, name string) (object T, err error) {
-	var head struct {
-		Kind string `json:"kind"`
+func get[T any](ctx context.Context, n *Namespace, r resource, name string) (T, error) {
+	var found struct {
+		Kind   string `json:"kind"`
+		Object T      `json:",embed"`
 	}
-	body, err := n.read(ctx, "get", r, n.reading(r).Name(name), &head, &head.Kind)
-	if err == nil {
-		err = unreadable(fastjson.Unmarshal(body, &object, lenient))
+	if err := n.read(ctx, "get", r, n.reading(r).Name(name), &found, &found.Kind); err != nil {
+		return *new(T), err
 	}
-	return object, err
+	return found.Object, nil
 }
 
 // list reads the objects that carry a label. It leaves out pods that have ended.
@@ -268,7 +268,7 @@ func selected[T any](ctx context.Context, n *Namespace, r resource, selector str
 	if selector != "" {
 		request.Param("labelSelector", selector)
 	}
-	if _, err := n.read(ctx, "list", r, request, &found, &found.Kind); err != nil {
+	if err := n.read(ctx, "list", r, request, &found, &found.Kind); err != nil {
 		return nil, err
 	}
 	return found.Items, nil
@@ -288,10 +288,10 @@ func (n *Namespace) about(request *rest.Request, r resource) *rest.Request {
 
 // read sends a request and decodes its answer. kind points to the field of into that gets the kind.
 // An answer without one is not from Kubernetes, and must not count as an empty list.
-func (n *Namespace) read(ctx context.Context, verb string, r resource, request *rest.Request, into any, kind *string) ([]byte, error) {
+func (n *Namespace) read(ctx context.Context, verb string, r resource, request *rest.Request, into any, kind *string) error {
 	answer := request.Do(ctx)
 	if err := answer.Error(); err != nil {
-		return nil, n.failed(verb, r, err)
+		return n.failed(verb, r, err)
 	}
 	body, _ := answer.Raw()
 	err := fastjson.Unmarshal(body, into, lenient)
@@ -302,9 +302,9 @@ func (n *Namespace) read(ctx context.Context, verb string, r resource, request *
 		}
 	}
 	if *kind == "" || *kind == "Status" {
-		return nil, n.failed(verb, r, cmp.Or(answer.Into(&unstructured.Unstructured{}), errNotKubernetes))
+		return n.failed(verb, r, cmp.Or(answer.Into(&unstructured.Unstructured{}), errNotKubernetes))
 	}
-	return body, unreadable(err)
+	return unreadable(err)
 }
 
 func decode(from map[string]any, into any) error {

@@ -24,6 +24,8 @@ const (
 	maxSPDYData, maxSPDYReply                              = 256 << 10, 256
 )
 
+func spdyPayloadBytes(header []byte) int { return int(binary.BigEndian.Uint32(header[4:]) & 0xffffff) }
+
 // upgradeAtSite is upgrade through an agent. That runs beside the API server, and so needs no WebSocket.
 func (n *Namespace) upgradeAtSite(ctx context.Context, site tunnel.Site, url string) (streaming.Connection, error) {
 	through := &http.Transport{MaxResponseHeaderBytes: 16 << 10, DisableCompression: true}
@@ -35,14 +37,14 @@ func (n *Namespace) upgradeAtSite(ctx context.Context, site tunnel.Site, url str
 	if err != nil {
 		return nil, err
 	}
-	conn, err := spdy.NewClientConnection(checkSPDY(raw))
+	conn, err := spdy.NewClientConnection(&wholeFrames{Conn: checkSPDY(raw)})
 	return siteForward{conn, raw}, err
 }
 
 func checkSPDY(conn net.Conn) net.Conn {
 	replies := 0
 	return tunnel.CheckFrames(conn, spdyHeaderBytes, func(header []byte) (int, error) {
-		kind, size, allowed := binary.BigEndian.Uint16(header[2:]), int(binary.BigEndian.Uint32(header[4:])&0xffffff), false
+		kind, size, allowed := binary.BigEndian.Uint16(header[2:]), spdyPayloadBytes(header), false
 		switch {
 		case header[0]&0x80 == 0:
 			allowed = size <= maxSPDYData
@@ -68,6 +70,7 @@ type siteForward struct {
 }
 
 func (f siteForward) Close() error {
-	time.AfterFunc(goodbyeTimeout, func() { _ = f.raw.Close() })
+	raw := f.raw // the timer must not keep the connection's compressor, which has a megabyte
+	time.AfterFunc(goodbyeTimeout, func() { _ = raw.Close() })
 	return f.Connection.Close()
 }

@@ -50,7 +50,7 @@ func (n *Namespace) upgrade(ctx context.Context, url string) (streaming.Connecti
 	if err != nil {
 		return nil, err
 	}
-	return spdy.NewClientConnectionWithPings(conn, forwardPings)
+	return spdy.NewClientConnectionWithPings(&wholeFrames{Conn: conn}, forwardPings)
 }
 
 func (n *Namespace) openWebSocket(ctx context.Context, url string, like *http.Transport) (net.Conn, error) {
@@ -116,6 +116,25 @@ func (n *Namespace) askToSwitch(ctx context.Context, method, url string, header 
 		status = metav1.Status{Code: int32(response.StatusCode), Message: string(body)}
 	}
 	return nil, &apierrors.StatusError{ErrStatus: status}
+}
+
+// wholeFrames writes each frame of SPDY at once. The library writes it in up to eight pieces, and each would
+// be a packet. Writes must not be concurrent.
+type wholeFrames struct {
+	net.Conn
+	begun []byte
+}
+
+func (c *wholeFrames) Write(p []byte) (int, error) {
+	c.begun = append(c.begun, p...)
+	if len(c.begun) < spdyHeaderBytes || len(c.begun) < spdyHeaderBytes+spdyPayloadBytes(c.begun) {
+		return len(p), nil
+	}
+	_, err := c.Conn.Write(c.begun)
+	if c.begun = c.begun[:0]; err != nil {
+		return 0, err
+	}
+	return len(p), nil
 }
 
 // streamConn adapts a stream to net.Conn. It has no deadlines; gRPC and SPDY do not need them.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net/http"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -13,11 +12,9 @@ import (
 	fastjson "github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/watch"
-	watchtools "k8s.io/client-go/tools/watch"
+
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 const (
@@ -53,27 +50,29 @@ func (n *Namespace) Watch(ctx context.Context, to Watcher) error {
 		{kind: deployments, selector: ownerLabel, changed: to.Changed},
 		{kind: pods, selector: platformLabel + "=" + platformValue, changed: func(string) { to.PlatformChanged() }},
 	}
-	lists := make([]versioned, len(kinds))
-	for i, w := range kinds {
+	for _, w := range kinds {
+		var list versioned
 		request := n.reading(w.kind).Param("labelSelector", w.selector).Param("limit", "1").SetHeader("Accept", onlyMetadata+"List")
-		if _, err := n.read(ctx, "list", w.kind, request, &lists[i], &lists[i].Kind); err != nil {
+		if err := n.read(ctx, "list", w.kind, request, &list, &list.Kind); err != nil {
 			return err
 		}
+		w.version = list.Metadata.ResourceVersion
 	}
-	for i, w := range kinds {
-		w.n, w.interrupted, w.end = n, to.Interrupted, end
+	for _, w := range kinds {
+		w.n, w.interrupted = n, to.Interrupted
 		w.opened = sync.OnceFunc(func() {
 			if int(opened.Add(1)) == len(kinds) {
 				to.Began()
 			}
 		})
-		following.Go(func() { end(w.follow(ctx, lists[i].Metadata.ResourceVersion)) })
+		following.Go(func() { end(w.follow(ctx)) })
 	}
 	following.Wait()
 	return context.Cause(ctx)
 }
 
-// kindWatch is the watch of the objects of one kind that match a selector.
+// kindWatch is the watch of the objects of one kind that match a selector. client-go's RetryWatcher would take
+// two more goroutines, retry most failures for ever, and log them itself.
 type kindWatch struct {
 	n        *Namespace
 	kind     resource
@@ -81,75 +80,73 @@ type kindWatch struct {
 	// changed gets the ownerLabel of an object.
 	changed             func(unit string)
 	opened, interrupted func()
-	// end ends the whole watch. The library would retry most failures for ever, and log them itself.
-	end      context.CancelCauseFunc
+	// version is where the next request resumes. failures counts the requests in a row that did not open.
+	version  string
 	failures int
 }
 
 var errWatchBroke error = &Error{Kind: ErrTemporary, Message: "the Kubernetes API can't resume a watch"}
 
-func (w *kindWatch) follow(ctx context.Context, version string) error {
-	changes, err := watchtools.NewRetryWatcherWithContext(ctx, version, w)
-	if err != nil {
-		return unreadable(err)
+// follow sends one request after the other, at most one in a second. The error is never nil.
+func (w *kindWatch) follow(ctx context.Context) error {
+	if w.version == "" || w.version == "0" { // a watch from there may skip changes
+		return unreadable(errors.New("the list has no version"))
 	}
-	for change := range changes.ResultChan() {
-		if object, is := change.Object.(*metav1.PartialObjectMetadata); is {
-			w.changed(object.Labels[ownerLabel])
+	for {
+		next := time.Now().Add(time.Second)
+		if err := w.request(ctx); err != nil {
+			return err
+		}
+		if !wait.For(ctx, time.Until(next)) {
+			return ctx.Err()
 		}
 	}
-	return errWatchBroke
 }
 
-// WatchWithContext opens one request. With io.EOF, the library tries again in a second.
-func (w *kindWatch) WatchWithContext(ctx context.Context, from metav1.ListOptions) (watch.Interface, error) {
+// request reports the changes in one request. It returns nil if another one may follow.
+func (w *kindWatch) request(ctx context.Context) error {
 	call, cancel := context.WithTimeout(ctx, watchPeriod+callTimeout)
+	defer cancel()
 	unanswered := time.AfterFunc(callTimeout, cancel)
 	body, err := w.n.about(w.n.raw.Get(), w.kind).SetHeader("Accept", onlyMetadata).Param("labelSelector", w.selector).
-		Param("watch", "true").Param("allowWatchBookmarks", "true").Param("resourceVersion", from.ResourceVersion).
+		Param("watch", "true").Param("allowWatchBookmarks", "true").Param("resourceVersion", w.version).
 		Param("timeoutSeconds", strconv.Itoa(int(watchPeriod.Seconds()))).MaxRetries(0).Stream(call)
 	unanswered.Stop()
 	if err == nil {
+		defer body.Close()
 		w.failures = 0
 		w.opened()
-		stream := &eventStream{events: jsontext.NewDecoder(body, lenient), end: w.end, close: func() { cancel(); _ = body.Close() }}
-		return watch.NewStreamWatcher(stream, apierrors.NewClientErrorReporter(http.StatusInternalServerError, http.MethodGet, "")), nil
+		return w.read(jsontext.NewDecoder(body, lenient))
 	}
-	cancel()
 	w.failures++
 	switch err = w.n.failed("watch", w.kind, err); {
 	case ctx.Err() != nil, !errors.Is(err, ErrTemporary), w.failures == watchAttempts:
-		w.end(err)
+		return err
 	case w.failures == 1:
 		w.interrupted()
 	}
-	return nil, io.EOF
+	return nil
 }
 
-// eventStream is the watch.Decoder of one request.
-type eventStream struct {
-	events *jsontext.Decoder
-	end    context.CancelCauseFunc
-	close  func()
-}
-
-func (s *eventStream) Close() { s.close() }
-
-func (s *eventStream) Decode() (watch.EventType, runtime.Object, error) {
-	var event struct {
-		Type   watch.EventType `json:"type"`
-		Object versioned       `json:"object"`
-	}
-	err := fastjson.UnmarshalDecode(s.events, &event)
-	switch meta := event.Object.Metadata; {
-	case err == nil && event.Type != watch.Error && meta.ResourceVersion != "":
-		if event.Type != watch.Bookmark {
-			event.Type = watch.Modified
+// read reports events. It returns nil when the connection ends.
+func (w *kindWatch) read(events *jsontext.Decoder) error {
+	for {
+		var event struct {
+			Type   watch.EventType `json:"type"`
+			Object versioned       `json:"object"`
 		}
-		return event.Type, &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{ResourceVersion: meta.ResourceVersion, Labels: meta.Labels}}, nil
-	case errors.Is(err, io.ErrUnexpectedEOF): // the connection has ended
-	case err == nil, errors.Is(err, errTooLarge), errors.As(err, new(*jsontext.SyntacticError)), errors.As(err, new(*fastjson.SemanticError)):
-		s.end(errWatchBroke) // the next request would get the same answer
+		err := fastjson.UnmarshalDecode(events, &event)
+		switch meta := event.Object.Metadata; {
+		case err == nil && event.Type != watch.Error && meta.ResourceVersion != "":
+			if w.version = meta.ResourceVersion; event.Type != watch.Bookmark {
+				w.changed(meta.Labels[ownerLabel])
+			}
+		case errors.Is(err, io.ErrUnexpectedEOF):
+			return nil
+		case err == nil, errors.Is(err, errTooLarge), errors.As(err, new(*jsontext.SyntacticError)), errors.As(err, new(*fastjson.SemanticError)):
+			return errWatchBroke // the next request would get the same answer
+		default:
+			return nil
+		}
 	}
-	return "", nil, io.EOF
 }
