@@ -19,13 +19,16 @@ export const sitesText = (sites: SiteCounts): string => `${count(sites.running)}
 
 /** The number of sites in each state, and the worst ones with their reasons. */
 export function Sites({ of }: { of: SiteCounts }) {
-  const states = (Object.keys(siteLooks) as SiteState[]).filter((state) => of[state]);
+  // The server counts the queued sites among the changing ones.
+  const counts = { ...of, changing: (of.changing ?? 0) - (of.queued ?? 0) };
+  const looks = { ...siteLooks, queued: siteLooks.waiting };
+  const states = (Object.keys(looks) as (keyof typeof looks)[]).filter((state) => counts[state]);
   return (
     <>
       <h2>{counted(of.total, "site")}</h2>
       <p class="tools">
         {states.map((state) => (
-          <Mark key={state} look={{ ...siteLooks[state], word: `${count(of[state]!)} ${state}` }} />
+          <Mark key={state} look={{ ...looks[state], word: `${count(counts[state]!)} ${state}` }} />
         ))}
       </p>
       {of.worst && (

@@ -28,6 +28,7 @@ export type SiteState = "running" | "offline" | "failing" | "held" | "changing" 
 export interface SiteCounts extends Partial<Record<SiteState, number>> {
   total: number;
   running: number;
+  queued?: number;
   worst?: { cluster: string; state: SiteState; why: string }[];
 }
 
