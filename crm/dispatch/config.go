@@ -75,7 +75,7 @@ type Config struct {
 func DefaultConfig() Config {
 	return Config{
 		Workers:              32,
-		Turns:                16 * runtime.GOMAXPROCS(0),
+		Turns:                6 * runtime.GOMAXPROCS(0),
 		ResyncInterval:       5 * time.Minute,
 		ReplanInterval:       time.Minute,
 		PollMin:              50 * time.Millisecond,

@@ -40,6 +40,8 @@ type turns struct {
 	limit func(cluster string) int
 	lag   func() time.Duration
 	wg    *sync.WaitGroup
+	// all is the number of turns.
+	all int
 
 	// mu guards the fields below, and the tickets. It may be taken while run.mu is held.
 	mu      sync.Mutex
@@ -51,10 +53,22 @@ type turns struct {
 	queued [priorities]int
 	// issued is the last result of nextOrder.
 	issued uint64
+	// period is the current one of hasLagged.
+	period lagSample
+}
+
+// lagPeriod is the least length of a period of hasLagged.
+const lagPeriod = 2 * time.Second
+
+// lagSample is the beginning of a period. before is the leader's lag until then.
+type lagSample struct {
+	began      time.Time
+	before     time.Duration
+	followsLag bool
 }
 
 func newTurns(ctx context.Context, count int, limit func(string) int, lag func() time.Duration, wg *sync.WaitGroup) *turns {
-	return &turns{ctx: ctx, limit: limit, lag: lag, wg: wg, free: count, lanes: map[laneKey]*lane{}}
+	return &turns{ctx: ctx, limit: limit, lag: lag, wg: wg, all: count, free: count, lanes: map[laneKey]*lane{}}
 }
 
 // nextOrder returns a value of ticket.order that comes after all earlier ones.
@@ -157,7 +171,7 @@ func (s *turns) limitTurn() (end func()) {
 		defer s.mu.Unlock()
 		switch took, lagged := time.Since(began), s.lag()-lagAtFirst; {
 		case ended:
-		case lagged > took/10 && took-lagged < longTurn:
+		case (lagged > took/10 || s.hasLagged()) && took-lagged < longTurn:
 			timer.Reset(shortTurn)
 		default:
 			end()
@@ -166,11 +180,32 @@ func (s *turns) limitTurn() (end func()) {
 	return end
 }
 
+// hasLagged reports whether the leader lagged for a twentieth of the last period. Without this memory, each calm
+// moment would admit more calls, and all of them would take longer. The caller holds mu.
+func (s *turns) hasLagged() bool {
+	if took := time.Since(s.period.began); took >= lagPeriod {
+		lag := s.lag()
+		s.period = lagSample{began: time.Now(), before: lag, followsLag: lag-s.period.before > took/20}
+	}
+	return s.period.followsLag
+}
+
 // count returns how many tickets of a priority wait.
 func (s *turns) count(p priority) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.queued[p]
+}
+
+// isBehind reports whether all turns are taken, and even more calls wait.
+func (s *turns) isBehind() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	waiting := 0
+	for _, n := range s.queued {
+		waiting += n
+	}
+	return s.free == 0 && waiting > s.all
 }
 
 // inTurn reads from a cluster when it is that read's turn, and waits for the end. ctx may end before the run does.
