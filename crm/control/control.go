@@ -136,7 +136,7 @@ func New(cfg Config, deps Deps) (*Control, error) {
 	if c.monitor, err = health.NewMonitor(cfg.Health, health.Deps{
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory,
 		Configured: c.configured, Admitted: c.admitted, Detected: c.detected.add, Standing: c.ownTerm, Agent: deps.Agent,
-		Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Lag: lagged,
+		Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Lag: lagged, Busy: func() bool { return c.dispatcher.IsBehind() },
 	}); err != nil {
 		return nil, fmt.Errorf("create health monitor: %w", err)
 	}
@@ -152,7 +152,7 @@ func New(cfg Config, deps Deps) (*Control, error) {
 	cfg.Failover.Relook = max(cfg.Failover.Relook, cfg.Health.Relook())
 	cfg.Failover.SiteLag = cfg.Health.SiteLag()
 	if c.failover, err = failover.New(cfg.Failover, failover.Deps{
-		Store: deps.Store, Inventory: deps.Inventory, Mover: c.dispatcher,
+		Store: deps.Store, Inventory: deps.Inventory, Mover: c.dispatcher, ProbesRarely: c.monitor.ProbesRarely,
 		Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now,
 	}); err != nil {
 		return nil, fmt.Errorf("create failover controller: %w", err)

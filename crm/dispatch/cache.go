@@ -45,6 +45,9 @@ type deploymentCache struct {
 	// plan is cached while units are in transition: every result triggers a reconcile, but none
 	// requires a new plan.
 	plan *keptPlan
+	// loaded holds the records that were last read, if the deployment runs everywhere. Few change between two
+	// reconciles. It is dropped with the plan.
+	loaded []*storedUnit
 	// changes holds the changes that are under way, by cluster.
 	changes map[string]*clusterChange
 	// longestDelay is the longest of their waits since the rollout's last progress. A unit that stops later inherits

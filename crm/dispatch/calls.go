@@ -130,7 +130,7 @@ func (r *run) dispatch(ctx context.Context, in *input, decided *decision) (again
 		}
 	}
 	if !busy && !k.plan.servesLooks(again) {
-		k.plan = nil
+		k.plan, k.loaded = nil, nil
 	}
 	return again
 }

@@ -197,6 +197,12 @@ func (d *Dispatcher) end(r *run) {
 	d.current, d.remembered = nil, remembered
 }
 
+// IsBehind reports whether many calls wait for their turns.
+func (d *Dispatcher) IsBehind() bool {
+	r := d.running()
+	return r != nil && r.turns.isBehind()
+}
+
 // running returns the active run, or nil if there is none.
 func (d *Dispatcher) running() *run {
 	d.mu.Lock()

@@ -39,7 +39,7 @@ func (r *run) pace(in input, d decision) {
 	if status.SameObserved(d.observed, in.stored.deployment.DeploymentObserved) {
 		pause = min(pause, pause*time.Duration(len(d.units))/1000)
 	}
-	if r.turns.count(begins)+r.turns.count(routine) > r.cfg.Turns {
+	if r.turns.isBehind() {
 		pause = max(pause, busyPause*time.Duration(len(d.units)))
 	}
 	r.mu.Lock()

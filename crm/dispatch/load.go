@@ -28,13 +28,20 @@ type storedState struct {
 // rawState holds the undecoded parts of a storedState.
 type rawState struct {
 	deployment, revision []byte
-	units                [][]byte
+	units                []*storedUnit
+}
+
+// storedUnit is a unit's record with its encoding. record is nil until that is decoded, and then never changes.
+type storedUnit struct {
+	document string
+	record   *model.UnitStatus
 }
 
 // load reads everything that is recorded about a deployment in one view. As much as possible is
 // decoded after the view has ended.
 func (r *run) load(ctx context.Context, key string) (s storedState, exists bool, err error) {
 	var docs rawState
+	known := r.knownUnits(key)
 	s.index, err = r.view(ctx, func(reader storage.Reader) error {
 		docs = rawState{}
 		if s.format, err = storage.FormatOfContent(reader); err != nil {
@@ -55,7 +62,7 @@ func (r *run) load(ctx context.Context, key string) (s storedState, exists bool,
 		if s.pkg, err = storage.DecodePackageFor(reader, &s.deployment); err != nil {
 			return err
 		}
-		return docs.read(reader, s.deployment)
+		return docs.read(reader, s.deployment, known)
 	})
 	if err != nil {
 		return storedState{}, false, fmt.Errorf("load deployment %s: %w", key, err)
@@ -66,12 +73,33 @@ func (r *run) load(ctx context.Context, key string) (s storedState, exists bool,
 	if err := s.decode(docs); err != nil {
 		return storedState{}, false, fmt.Errorf("load deployment %s: %w", key, err)
 	}
+	if s.deployment.SiteSelection != "" {
+		r.mu.Lock()
+		r.cacheOf(key).loaded = docs.units
+		r.mu.Unlock()
+	}
 	return s, true, nil
 }
 
-func (docs *rawState) read(reader storage.Reader, d model.Deployment) error {
+// knownUnits returns deploymentCache.loaded, by document.
+func (r *run) knownUnits(key string) map[string]*storedUnit {
+	r.mu.Lock()
+	loaded := r.cacheOf(key).loaded
+	r.mu.Unlock()
+	known := make(map[string]*storedUnit, len(loaded))
+	for _, u := range loaded {
+		known[u.document] = u
+	}
+	return known
+}
+
+func (docs *rawState) read(reader storage.Reader, d model.Deployment, known map[string]*storedUnit) error {
 	err := storage.ScanPrefix(reader, storage.UnitsOf(d.Key), func(_, value []byte) (bool, error) {
-		docs.units = append(docs.units, bytes.Clone(value))
+		u := known[string(value)]
+		if u == nil {
+			u = &storedUnit{document: string(value)}
+		}
+		docs.units = append(docs.units, u)
 		return true, nil
 	})
 	if err != nil {
@@ -95,12 +123,16 @@ func (s *storedState) decode(docs rawState) error {
 		}
 		s.revision = &revision
 	}
-	for _, document := range docs.units {
-		unit, err := model.ParseUnit(document)
-		if err != nil {
-			return fmt.Errorf("decode unit: %w", err)
+	s.units = slices.Grow(s.units, len(docs.units))
+	for _, u := range docs.units {
+		if u.record == nil {
+			record, err := model.ParseUnit([]byte(u.document))
+			if err != nil {
+				return fmt.Errorf("decode unit: %w", err)
+			}
+			u.record = &record
 		}
-		s.units = append(s.units, unit)
+		s.units = append(s.units, *u.record)
 	}
 	slices.SortFunc(s.units, storage.CompareUnits)
 	return nil

@@ -95,3 +95,60 @@ func TestAQueuedReleaseIsWithdrawn(t *testing.T) {
 		}
 	})
 }
+
+// Fault: A site goes offline while a release to it waits in the queue, for longer than the deadline.
+// Expected: Nothing is rolled back. The site gets the release when it returns, and all keep their objects.
+func TestASiteGoesOfflineInTheQueue(t *testing.T) {
+	withFleet(t, persistent("img:1"), func(t *testing.T, w *world) {
+		w.lead(1)
+		w.runWithObjects(atEdge("edge", &model.Rollout{OnFailure: model.OnFailureRollback}))
+		resume := w.holdTurns()
+		w.putPackage(persistent("img:2"))
+		w.settlesAt("DEPLOYING Progressing 0 of 3 sites; 3 queued")
+		w.setOffline("c", true)
+		w.pass(time.Hour)
+		w.settlesAt("DEPLOYING Progressing 0 of 3 sites; 1 offline, 2 queued")
+		resume()
+		w.settlesAt("RUNNING Complete 2 of 3 sites; 1 offline")
+		w.setOffline("c", false)
+		w.settlesAt("RUNNING Complete 3 of 3 sites")
+		w.haveOwnObjects("img:2", "a", "b", "c")
+	})
+}
+
+// Fault: A release that fails its check waits in the queue for longer than the deadline, and the leader changes.
+// Expected: It is rolled back for its check, and all sites serve the good version.
+func TestABadReleaseInTheQueue(t *testing.T) {
+	withFleet(t, persistent("img:1"), func(t *testing.T, w *world) {
+		stop := w.lead(1)
+		w.runWithObjects(atEdge("edge", failsAtFirstSite()))
+		w.throwsIn("a")
+		w.holdTurns()
+		w.putPackage(persistent("img:bad"))
+		w.pass(time.Hour)
+		w.settlesAt("DEPLOYING Progressing 0 of 3 sites; 2 waiting, 1 queued")
+		stop()
+		w.lead(2)
+		w.settlesAt("RUNNING Complete 3 of 3 sites")
+		w.haveOwnObjects("img:1", "a", "b", "c")
+		if got := w.countEvents("RolledBack"); got != 1 {
+			t.Errorf("got %d rollbacks, want 1: %v", got, w.events("cart"))
+		}
+	})
+}
+
+// Fault: A user pauses a release whose only wave waits in the queue.
+// Expected: The wave goes on, as the manual says.
+func TestAPauseDoesNotHoldAQueuedWave(t *testing.T) {
+	withSites(t, persistent("img:1"), func(t *testing.T, w *world) {
+		w.runWithObjects(atEdge("edge", nil))
+		resume := w.holdTurns()
+		w.putPackage(persistent("img:2"))
+		w.settlesAt("DEPLOYING Progressing 0 of 3 sites; 3 queued")
+		w.put(atEdge("edge", &model.Rollout{Paused: true}))
+		w.pass(time.Minute)
+		resume()
+		w.pass(5 * time.Minute)
+		w.haveOwnObjects("img:2", "a", "b", "c")
+	})
+}

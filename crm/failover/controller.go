@@ -51,6 +51,8 @@ type Deps struct {
 	Metrics   *metrics.Set
 	// Now is the clock for recorded times; nil means time.Now. Durations use a monotonic clock.
 	Now func() time.Time
+	// ProbesRarely is health.Monitor.ProbesRarely. It may be nil.
+	ProbesRarely func() bool
 }
 
 // Controller runs on the leader. It watches clusters and deployments, makes decisions, and asks the
@@ -200,6 +202,7 @@ func (r *run) decideUntil(ctx context.Context) {
 // the next round, or zero to wait for the next change.
 func (r *run) decide(ctx context.Context) time.Time {
 	state, views := r.look()
+	state.RareProbes = r.deps.ProbesRarely != nil && r.deps.ProbesRarely()
 	d := r.cfg.Decide(state, time.Now())
 	// Record the events first, so that a user who sees a deployment move can find the reason.
 	events := r.tell(ctx, state, d, views)

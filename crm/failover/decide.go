@@ -22,7 +22,7 @@ func (c Config) Decide(in State, now time.Time) Decisions {
 		if cluster.Draining {
 			r.out.Drains[name] = Drain{}
 		}
-		if cluster.Site {
+		if cluster.Site || in.RareProbes {
 			r.cfg.Confirm = c.Confirm + c.SiteLag
 		}
 	}

@@ -333,6 +333,20 @@ func TestConfirm(t *testing.T) {
 	}
 }
 
+// TestRareProbesDelayAMove: a busy leader finds the clusters that were lost at the same moment as late as sites.
+func TestRareProbesDelayAMove(t *testing.T) {
+	t.Parallel()
+	cfg := config()
+	cfg.Confirm, cfg.SiteLag = 30*time.Second, 13*time.Second
+	got := cfg.Decide(State{
+		Clusters: four(map[string]Cluster{"a": dead(30 * time.Second)}), Placed: plenty, Begun: noon.Add(-time.Hour), RareProbes: true,
+		Deployments: []Deployment{{Key: "x", Failover: true, Toleration: new(time.Duration(0)), Placed: named("a")}},
+	}, noon)
+	if want := noon.Add(cfg.SiteLag); len(got.Evict) > 0 || !got.Next.Equal(want) {
+		t.Errorf("got evictions %v and the next look at %v, want none and %v", got.Evict, got.Next, want)
+	}
+}
+
 func TestReadmit(t *testing.T) {
 	t.Parallel()
 	tests := []struct {

@@ -16,8 +16,10 @@ type State struct {
 	// Placed is how many deployments have a place at all.
 	Placed int
 	// Begun is when this leader started to watch.
-	Begun  time.Time
-	Memory Memory
+	Begun time.Time
+	// RareProbes means that all clusters may have been probed only as often as sites.
+	RareProbes bool
+	Memory     Memory
 }
 
 // Cluster holds the fields of a cluster that decisions use.

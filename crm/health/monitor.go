@@ -52,6 +52,8 @@ type Deps struct {
 	Now func() time.Time
 	// Lag is lag.Meter.Total. If it is nil, this node never lags.
 	Lag func() time.Duration
+	// Busy reports whether other work waits for the processors. It must not block. May be nil.
+	Busy func() bool
 }
 
 // Monitor watches clusters. Its methods may be called from many goroutines.
@@ -61,6 +63,8 @@ type Monitor struct {
 	metrics *monitorMetrics
 	// running is the active run; nil on a node that is not the leader.
 	running atomic.Pointer[run]
+	// postponed is when Busy last put off a probe, or nil.
+	postponed atomic.Pointer[time.Time]
 }
 
 // NewMonitor creates a monitor. It does no I/O.
@@ -79,6 +83,9 @@ func NewMonitor(cfg Config, deps Deps) (*Monitor, error) {
 	if deps.Lag == nil {
 		deps.Lag = func() time.Duration { return 0 }
 	}
+	if deps.Busy == nil {
+		deps.Busy = func() bool { return false }
+	}
 	if deps.Configured == nil {
 		deps.Configured = func(model.Cluster) bool { return true }
 	}
@@ -89,6 +96,12 @@ func NewMonitor(cfg Config, deps Deps) (*Monitor, error) {
 		deps.Detected = func(string) {}
 	}
 	return &Monitor{cfg: cfg, deps: deps, metrics: newMetrics(deps.Metrics)}, nil
+}
+
+// ProbesRarely reports whether some clusters have lately been probed only as often as sites, because this node was busy.
+func (m *Monitor) ProbesRarely() bool {
+	at := m.postponed.Load()
+	return at != nil && time.Since(*at) < 2*(m.cfg.SiteLag()+m.cfg.Relook())
 }
 
 // now returns the current time in UTC, without a monotonic part.

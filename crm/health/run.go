@@ -241,12 +241,12 @@ func (r *run) beginDue(ctx context.Context, wg *sync.WaitGroup) time.Duration {
 			if o.outcome == answered {
 				r.inquire(ctx, e)
 			}
-			r.m.announce(r.probed(ctx, e, o, doubtful))
+			r.m.announce(r.probed(ctx, e, o, doubtful, r.m.deps.Busy()))
 		})
 	}
 }
 
-func (r *run) probed(ctx context.Context, e *entry, o observation, doubtful bool) (n news) {
+func (r *run) probed(ctx context.Context, e *entry, o observation, doubtful, busy bool) (n news) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.schedule.done(doubtful)
@@ -275,7 +275,12 @@ func (r *run) probed(ctx context.Context, e *entry, o observation, doubtful bool
 		n.admitted = e.callable()
 	}
 	pause := delay(r.m.cfg, &e.state)
-	if first {
+	switch {
+	case busy && e.state.isWell():
+		// Probing a thousand clusters would take a fifth of the processors.
+		pause = wait.Jitter(r.m.cfg.SiteInterval(), 0.1)
+		r.m.postponed.Store(new(time.Now()))
+	case first:
 		pause = secondDelay(r.m.cfg, &e.state)
 	}
 	after := max(pause-time.Since(e.begun), r.m.cfg.Interval/10)

@@ -168,7 +168,7 @@ func delay(cfg Config, s *state) time.Duration {
 	case agent != nil && !agent.Connected && s.circuit == model.CircuitOpen:
 		// Without a tunnel a probe costs the site nothing, and it finds the tunnel's return.
 		return wait.Jitter(min(cfg.Interval, openDelay(cfg, s.tries)), 0.1)
-	case agent != nil && agent.Connected && !s.suspect() && s.health.Status == model.ClusterHealthy && !s.health.AccessUnknown:
+	case agent != nil && agent.Connected && s.isWell():
 		return wait.Jitter(cfg.SiteInterval(), 0.1)
 	case s.circuit == model.CircuitOpen:
 		return wait.Jitter(openDelay(cfg, s.tries), 0.1)
@@ -176,6 +176,11 @@ func delay(cfg Config, s *state) time.Duration {
 		return wait.Jitter(cfg.retryAfter(), 0.1)
 	}
 	return wait.Jitter(cfg.Interval, 0.1)
+}
+
+// isWell reports whether no probe is needed soon to learn more.
+func (s *state) isWell() bool {
+	return !s.suspect() && s.health.Status == model.ClusterHealthy && !s.health.AccessUnknown
 }
 
 // batched moves a routine probe to a moment that it shares with others, because waking up costs an idle leader

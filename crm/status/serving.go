@@ -88,18 +88,21 @@ func (o observer) condition() model.DeploymentCondition {
 	case len(o.Desired.Plan.Missing()) > 0:
 		return model.DeploymentDown
 	}
-	places := map[string]model.PlacedCluster{}
+	replaced := map[string]string{}
 	for _, place := range o.Places {
-		places[place.Cluster] = place
+		if place.Replaces != "" {
+			replaced[place.Cluster] = place.Replaces
+		}
 	}
-	due := map[string]model.UnitStatus{}
-	for _, unit := range RecordsOf(o.Desired.DueUnits(), o.Records) {
-		due[unit.Cluster] = unit
+	units := o.Desired.DueUnits()
+	due := make(map[string]string, len(units))
+	for i := range units {
+		due[units[i].TargetCluster] = units[i].ID
 	}
 	worst, behind := model.DeploymentRunning, o.leftBehind()
 	for _, cluster := range o.Desired.Selected() {
-		unit, exists := due[cluster]
-		c := o.conditionIn(unit, exists, o.serves(cluster, places[cluster].Replaces))
+		unit, exists := storage.FindUnit(o.Records, storage.UnitRef{Cluster: cluster, Unit: due[cluster]})
+		c := o.conditionIn(unit, exists, o.serves(cluster, replaced[cluster]))
 		excused := slices.Contains(behind, cluster) && (c != model.DeploymentDown || o.Progress.Reason != model.RolloutFailing)
 		if severity(c) > severity(worst) && !excused {
 			worst = c
