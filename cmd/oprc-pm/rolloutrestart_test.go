@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
@@ -37,8 +38,10 @@ func TestRestartFunctions(t *testing.T) {
 
 	edge.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "box:1", Waiting: "CrashLoopBackOff"}}})
 	run(cli.ExitOK, "rollout restart box --functions")
+	patience := 250 * time.Millisecond
 	waitFor(t, "the wait tells why", func() error {
-		r := oprc(t, server, "", "rollout", "restart", "box", "--functions", "--wait=500ms").want(t, cli.ExitUnavailable)
+		patience *= 2 // each attempt makes a new pod, whose crash a busy machine sees late
+		r := oprc(t, server, "", "rollout", "restart", "box", "--functions", "--wait="+patience.String()).want(t, cli.ExitUnavailable)
 		return lacks(r.err, "old pods may still run: deployment/box in cluster edge: container crashed")
 	})
 	waitFor(t, "the status tells why", func() error { // on a busy machine, a short wait can end before the first answer
