@@ -57,8 +57,9 @@ type turns struct {
 	period lagSample
 }
 
-// lagPeriod is the least length of a period of hasLagged.
-const lagPeriod = 2 * time.Second
+// lagPeriod is the least length of a period of hasLagged. In the period after a lag, a turn lasts up to turnAfterLag.
+// That is short, because the call may hang.
+const lagPeriod, turnAfterLag = 2 * time.Second, 500 * time.Millisecond
 
 // lagSample is the beginning of a period. before is the leader's lag until then.
 type lagSample struct {
@@ -171,7 +172,7 @@ func (s *turns) limitTurn() (end func()) {
 		defer s.mu.Unlock()
 		switch took, lagged := time.Since(began), s.lag()-lagAtFirst; {
 		case ended:
-		case (lagged > took/10 || s.hasLagged()) && took-lagged < longTurn:
+		case lagged > took/10 && took-lagged < longTurn, s.hasLagged() && took < turnAfterLag:
 			timer.Reset(shortTurn)
 		default:
 			end()
@@ -197,15 +198,12 @@ func (s *turns) count(p priority) int {
 	return s.queued[p]
 }
 
-// isBehind reports whether all turns are taken, and even more calls wait.
+// isBehind reports whether all turns are taken, and several rounds of calls wait that are not urgent.
 func (s *turns) isBehind() bool {
+	const rounds = 3
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	waiting := 0
-	for _, n := range s.queued {
-		waiting += n
-	}
-	return s.free == 0 && waiting > s.all
+	return s.free == 0 && s.queued[begins]+s.queued[routine] > rounds*s.all
 }
 
 // inTurn reads from a cluster when it is that read's turn, and waits for the end. ctx may end before the run does.

@@ -86,3 +86,19 @@ func TestTurnsLastWhileTheLeaderLags(t *testing.T) {
 		}
 	})
 }
+
+// TestAHungCallAfterALag: a lag that is over keeps fewer calls in flight, but a hung cluster does not hold a turn for long.
+func TestAHungCallAfterALag(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var wg sync.WaitGroup
+		began, hung := time.Now(), make(chan struct{})
+		s := newTurns(t.Context(), 1, func(string) int { return 2 }, func() time.Duration { return time.Second }, &wg)
+		s.period.began = began.Add(-lagPeriod)
+		s.submit(&ticket{call: func() { <-hung }})
+		s.submit(&ticket{call: func() { close(hung) }})
+		if wg.Wait(); time.Since(began) != turnAfterLag {
+			t.Errorf("the next call began after %v, want %v", time.Since(began), turnAfterLag)
+		}
+	})
+}

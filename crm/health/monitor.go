@@ -52,7 +52,7 @@ type Deps struct {
 	Now func() time.Time
 	// Lag is lag.Meter.Total. If it is nil, this node never lags.
 	Lag func() time.Duration
-	// Busy reports whether other work waits for the processors. It must not block. May be nil.
+	// Busy reports whether many calls wait in the leader's queue. It must not block. May be nil.
 	Busy func() bool
 }
 
