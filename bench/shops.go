@@ -80,7 +80,8 @@ func (o shopsOptions) measure(ctx context.Context, x *experiment) error {
 	x.figure(against(shopsCPU, large.cpu, (before.cpu+after.cpu)/2, "s"))
 	x.figure(against(shopsFirst, large.firstSite, large.seconds, "s"))
 	x.figure(Figure{Name: shopsMemory, Value: large.peak, Unit: "MiB", Note: fmt.Sprintf("without mapped files; %.0f with a tenth of the sites", after.peak)})
-	x.figure(Figure{Name: shopsFaults, Value: before.faults + large.faults + after.faults, Unit: "times"})
+	faults := before.faults + large.faults + after.faults
+	defer func() { x.figure(Figure{Name: shopsFaults, Value: faults, Unit: "times"}) }()
 	if o.agents {
 		return nil
 	}
@@ -94,7 +95,7 @@ func (o shopsOptions) measure(ctx context.Context, x *experiment) error {
 	})
 	if err == nil {
 		x.figure(against(shopsKilled, killed.seconds, large.seconds, "s"))
-		x.figure(Figure{Name: shopsFaults + ", with a killed leader", Value: killed.faults, Unit: "times"})
+		faults += killed.faults
 	}
 	return err
 }

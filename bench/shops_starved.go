@@ -86,6 +86,9 @@ func (o starvedOptions) measure(ctx context.Context, x *experiment) error {
 	if err != nil {
 		return err
 	}
+	if found.Before(death) {
+		return wrongf("the last site", "it was Unhealthy while it answered")
+	}
 	x.figure(Figure{Name: starvedFound, Value: found.Sub(death).Seconds(), Unit: "s"})
 	if err := b.awaitShops(ctx, 2, o.whole.Clusters-1); err != nil {
 		return err
