@@ -78,6 +78,7 @@ func reconcileSettled(b *testing.B, d model.Deployment, clusters int) {
 		b.Fatal(err)
 	}
 	r := dispatcher.newRun(1)
+	r.turns = newTurns(ctx, r.cfg.Turns, r.deps.Fleet.Concurrency, r.deps.Lag, &r.wg)
 	if !r.catchUp(b.Context()) {
 		b.Fatal("the inventory did not catch up")
 	}
