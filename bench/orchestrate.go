@@ -278,13 +278,19 @@ func deploymentName(i int) string { return fmt.Sprintf("bench-%06d", i) }
 
 // running returns a check whether the deployments from next up to end run. It asks for each by its
 // key, and once: a filtered list would cost the node more than the work that is measured.
+//
+// The first read is linearizable, because a follower may not have applied the acknowledged creations
+// yet. After that read it has, and stale reads spare the leader.
 func running(ctx context.Context, key func(int) string, next, end int) func(c *connection) (bool, string, error) {
+	query := ""
 	return func(c *connection) (bool, string, error) {
 		for ; next < end; next++ {
 			var d struct {
 				Condition string `json:"condition"`
 			}
-			if err := c.getJSON(ctx, deploymentsPath+"/"+key(next)+"?consistency=stale", &d); err != nil || d.Condition != "RUNNING" {
+			err := c.getJSON(ctx, deploymentsPath+"/"+key(next)+query, &d)
+			query = "?consistency=stale"
+			if err != nil || d.Condition != "RUNNING" {
 				return false, key(next) + " is " + d.Condition, err
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -159,5 +160,28 @@ func TestUntilGivesUp(t *testing.T) {
 	err := b.until(t.Context(), "the sky", time.Millisecond, func(*connection) (bool, string, error) { return false, "half way", nil })
 	if got := errorText(err); !strings.Contains(got, "the sky") || !strings.Contains(got, "half way") {
 		t.Errorf("got %q, want what and how far", got)
+	}
+}
+
+// TestRunningAsksAFollowerThatLags: the follower has not applied the deployments when the first
+// read arrives. Only that read costs the leader something.
+func TestRunningAsksAFollowerThatLags(t *testing.T) {
+	t.Parallel()
+	const count = 3
+	var linearizable atomic.Int32
+	c := newConnection(serve(t, func(ctx *fasthttp.RequestCtx) {
+		if string(ctx.QueryArgs().Peek("consistency")) != "stale" {
+			linearizable.Add(1)
+		}
+		if linearizable.Load() == 0 {
+			ctx.SetStatusCode(fasthttp.StatusNotFound)
+			return
+		}
+		ctx.SetBodyString(`{"condition":"RUNNING"}`)
+	}), testTimeout)
+	defer c.close()
+	done, state, err := running(t.Context(), deploymentName, 0, count)(c)
+	if !done || err != nil || linearizable.Load() != 1 {
+		t.Errorf("got %t, %q, %v after %d linearizable reads, want all running after one", done, state, err, linearizable.Load())
 	}
 }
