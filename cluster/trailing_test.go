@@ -182,6 +182,10 @@ func (l *lagging) hold(t *testing.T, do func()) {
 	t.Helper()
 	half := l.link.holdAfter(l.documents * l.size / 2)
 	defer close(half.release)
+	// A node abandons a transfer that stands still while no heartbeat comes for two heartbeat timeouts.
+	// And if the snapshot is the first message after a restart, the next heartbeat waits behind it.
+	away := l.Config(l.away)
+	away.HeartbeatTimeout, away.ElectionTimeout = away.IOTimeout/2, away.IOTimeout/2
 	l.Restart(l.away)
 	select {
 	case <-half.held:
