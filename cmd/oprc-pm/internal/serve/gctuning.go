@@ -23,8 +23,6 @@ const (
 	// leastGarbage and mostGarbage limit that allocation, in percent of the live heap.
 	leastGarbage = 100
 	mostGarbage  = 400
-	// Beyond largeHeap, the allocation stays at that size, until it is down to largeGarbage percent.
-	largeHeap, largeGarbage = 256 << 20, 60
 	// memoryShare is the percentage of the cgroup's memory limit that the program uses. The rest is
 	// for kernel memory that counts against the limit, such as socket buffers.
 	memoryShare = 90
@@ -33,9 +31,6 @@ const (
 // garbagePercent returns how much may be allocated until the next collection, in percent of the
 // live heap.
 func garbagePercent(live, budget uint64) int {
-	if live > largeHeap {
-		return int(max(largeHeap*100/live, largeGarbage))
-	}
 	if live == 0 || live >= budget {
 		return leastGarbage
 	}
