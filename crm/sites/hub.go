@@ -3,6 +3,7 @@
 package sites
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"log/slog"
@@ -78,6 +79,8 @@ type held struct {
 	drop   context.CancelFunc
 	// retrust asks for the authorities to be sent again.
 	retrust chan struct{}
+	// record is the site's record as sweep last found it to name this tunnel. Only sweep uses it.
+	record []byte
 }
 
 // NewHub returns a hub without tunnels. It does no I/O.
@@ -123,12 +126,8 @@ func (h *Hub) sweep(ctx context.Context, tunnels map[string]*held) error {
 	for {
 		_, err := h.deps.Store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) error {
 			for cluster, t := range tunnels {
-				site, err := storage.ReadSite(r, cluster)
-				if err != nil {
+				if err := t.check(r, cluster); err != nil {
 					return err
-				}
-				if site.Tunnel != t.id {
-					t.drop()
 				}
 			}
 			return nil
@@ -137,6 +136,23 @@ func (h *Hub) sweep(ctx context.Context, tunnels map[string]*held) error {
 			return err
 		}
 	}
+}
+
+// check drops a tunnel that its site's record no longer names. Records seldom change, so it decodes only a new one.
+func (t *held) check(r storage.Reader, cluster string) error {
+	record, err := r.Get(storage.SiteKey(cluster))
+	if err != nil || record != nil && bytes.Equal(record, t.record) {
+		return err
+	}
+	site, err := storage.ReadSite(r, cluster)
+	switch {
+	case err != nil:
+	case site.Tunnel == t.id:
+		t.record = bytes.Clone(record)
+	default:
+		t.drop()
+	}
+	return err
 }
 
 func (h *Hub) dropAll() {
