@@ -44,8 +44,10 @@ type line [priorities]rank
 
 // rank holds the tickets of one priority.
 type rank struct {
-	// next lists the keys of tickets, in the order of their turns.
+	// next lists the keys of tickets, in the order of their turns. It begins with the fresh ones, which have not
+	// had a turn yet.
 	next    []string
+	fresh   int
 	tickets map[string][]*ticket
 	// served counts the turns in a row for which a lower priority has waited.
 	served int
@@ -55,7 +57,7 @@ func (l *line) push(t *ticket) {
 	r := &l[t.priority]
 	own := r.tickets[t.deployment]
 	if len(own) == 0 {
-		r.next = append(r.next, t.deployment)
+		r.next, r.fresh = slices.Insert(r.next, r.fresh, t.deployment), r.fresh+1
 	}
 	if r.tickets == nil {
 		r.tickets = map[string][]*ticket{}
@@ -87,6 +89,7 @@ func (r *rank) pop() *ticket {
 	key := r.next[0]
 	own := r.tickets[key]
 	t := own[0]
+	r.fresh = max(0, r.fresh-1)
 	if own[0], r.next = nil, r.next[1:]; len(own) > 1 {
 		r.tickets[key], r.next = own[1:], append(r.next, key)
 	} else {

@@ -30,6 +30,22 @@ func TestLineOrder(t *testing.T) {
 	}
 }
 
+func TestANewDeploymentGoesBeforeThoseThatHadATurn(t *testing.T) {
+	t.Parallel()
+	var l line
+	for _, deployment := range strings.Fields("a b a b") {
+		l.push(&ticket{deployment: deployment})
+	}
+	got := l.pop().deployment
+	l.push(&ticket{deployment: "c"})
+	for next := l.pop(); next != nil; next = l.pop() {
+		got += next.deployment
+	}
+	if got != "abcab" {
+		t.Errorf("got the turns %s, want abcab", got)
+	}
+}
+
 func TestNoPriorityStarves(t *testing.T) {
 	t.Parallel()
 	var l line
