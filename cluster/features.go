@@ -48,7 +48,7 @@ var releases = []release{
 	{name: "0.7", level: 15, maxKind: 34},
 	copiesModules,
 	{name: "0.9", level: 18, maxKind: 36, format: storage.SitesFormat},
-	{name: "0.10", level: 19, maxKind: 37, format: storage.PinnedClassFormat},
+	{name: "0.10", level: 19, maxKind: 38, format: storage.PinnedClassFormat},
 }
 
 // ownFeatures is the level of this program.

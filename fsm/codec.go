@@ -82,10 +82,11 @@ const (
 	kindCommitSitesRestore kind = 36
 	// kindCommitPinnedRestore is a CommitRestore of a backup with a pinned class.
 	kindCommitPinnedRestore kind = 37
+	kindPutObjectRestore    kind = 38
 )
 
 // MaxKind is the newest kind of command.
-const MaxKind = byte(kindCommitPinnedRestore)
+const MaxKind = byte(kindPutObjectRestore)
 
 // PeekKind returns the kind of an encoded proposal, even one that this program does not know, or 0
 // if there is none. For a wrapped proposal it returns the newer of the two kinds, because a release
@@ -239,6 +240,8 @@ func appendCommand(b []byte, command storage.Command) (k kind, key string, _ []b
 		return kindPutCluster, c.Name, appendCluster(b, c), nil
 	case storage.PutSite:
 		return kindPutSite, c.Cluster, appendText(appendText(b, c.Before), c.Document), nil
+	case storage.PutObjectRestore:
+		return kindPutObjectRestore, c.Deployment, appendEvents(appendText(appendText(appendText(b, c.Cluster), c.Before), c.Document), c.Events), nil
 	case storage.DeleteCluster:
 		b = binary.AppendUvarint(b, c.IfMatch)
 		return kindDeleteCluster, c.Name, appendBool(b, c.Force), nil
@@ -377,6 +380,8 @@ func PeekKey(encoded []byte) string {
 		return storage.DeploymentPrefix + key
 	case kindPutCluster, kindPutSite:
 		return storage.ClusterPrefix + key
+	case kindPutObjectRestore:
+		return storage.ObjectRestorePrefix + key
 	case kindRecordAuditHash:
 		return string(storage.AuditHashesOf(key))
 	default:
@@ -393,10 +398,10 @@ func (d *decoder) command(k kind, key string) storage.Command {
 	case kindMintClusterID:
 		return storage.MintClusterID{ClusterID: key}
 	case kindPutPackage, kindPutPackageForced:
-		c := storage.PutPackage{Name: key, Mode: d.mode(), IfMatch: d.uvarint(), Document: d.text()}
-		c.Tags, c.Dependencies, c.Classes = d.texts(), d.texts(), d.texts()
-		c.Force = k == kindPutPackageForced
-		return c
+		return storage.PutPackage{
+			Name: key, Mode: d.mode(), IfMatch: d.uvarint(), Document: d.text(),
+			Tags: d.texts(), Dependencies: d.texts(), Classes: d.texts(), Force: k == kindPutPackageForced,
+		}
 	case kindDeletePackage:
 		return storage.DeletePackage{Name: key, IfMatch: d.uvarint(), Cascade: d.bool()}
 	case kindPutDeployment, kindPutDeploymentKept:
@@ -425,6 +430,8 @@ func (d *decoder) command(k kind, key string) storage.Command {
 		return storage.PutCluster{Name: key, Mode: d.mode(), IfMatch: d.uvarint(), Document: d.text(), ManagedBy: model.ClusterManager(d.text())}
 	case kindPutSite:
 		return storage.PutSite{Cluster: key, Before: d.text(), Document: d.text()}
+	case kindPutObjectRestore:
+		return storage.PutObjectRestore{Deployment: key, Cluster: string(d.text()), Before: d.text(), Document: d.text(), Events: d.events()}
 	case kindDeleteCluster:
 		return storage.DeleteCluster{Name: key, IfMatch: d.uvarint(), Force: d.bool()}
 	case kindRecordClusterHealth:

@@ -93,6 +93,8 @@ func keyOf(c storage.Command) string {
 		return string(storage.DeploymentKey(c.Deployment.Key))
 	case storage.UpdateRuntimeState:
 		return string(storage.RuntimeStateKey(c.Key))
+	case storage.PutObjectRestore:
+		return storage.ObjectRestorePrefix + c.Deployment
 	case storage.PutSite:
 		return string(storage.ClusterKey(c.Cluster))
 	case storage.PutScript:

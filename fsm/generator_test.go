@@ -142,6 +142,9 @@ func (g *generator) command() storage.Command {
 		return g.takeOver()
 	default:
 		if g.IntN(3) == 0 {
+			if documents := []string{"", `{"id":"a"}`, `{"id":"b"}`}; g.index%4 == 2 {
+				return storage.PutObjectRestore{Deployment: "d0", Cluster: g.name("env", 2), Before: []byte(documents[g.IntN(3)]), Document: []byte(documents[g.index%3])}
+			}
 			if g.index%2 == 0 {
 				return storage.PutSite{Cluster: g.name("env", 4), Before: []byte([]string{"", "{}", `{"token":"a"}`}[g.IntN(3)]), Document: []byte(`{"token":"a"}`)}
 			}

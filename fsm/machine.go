@@ -186,6 +186,8 @@ func (a *applier) apply(p storage.Proposal) (storage.Result, error) {
 		return a.putCluster(p, c)
 	case storage.PutSite:
 		return a.putSite(c)
+	case storage.PutObjectRestore:
+		return a.putObjectRestore(c)
 	case storage.DeleteCluster:
 		return a.deleteCluster(p, c)
 	case storage.RaiseFormat:

@@ -80,7 +80,7 @@ func (a *applier) commitRestore(c storage.CommitRestore) (storage.Result, error)
 	if err := a.keepProjects(); err != nil {
 		return storage.Result{}, err
 	}
-	if err := a.keepSitesFormat(); err != nil {
+	if err := a.keepFormat(); err != nil {
 		return storage.Result{}, err
 	}
 	note, err := json.Marshal(storage.Restored{ID: c.ID, Index: a.index, FromCluster: header.ClusterID, FromIndex: header.Index})
@@ -144,8 +144,7 @@ func (a *applier) replaceState(c storage.CommitRestore, takesAccess bool) error 
 	stays := func(key []byte) bool {
 		return clustersOwn(key) || !takesAccess && bytes.HasPrefix(key, []byte(storage.AccessPrefix))
 	}
-	// The backup only adds records of sites. A present one is newer, and may say that a token is revoked.
-	old := &stateCursor{tx: a.tx, stays: func(key []byte) bool { return stays(key) || isSite(key) }}
+	old := &stateCursor{tx: a.tx, stays: func(key []byte) bool { return stays(key) || isKept(key) }}
 	_, err := backup.Read(backup.StagedFile(a.tx, c.ID, c.Parts), func(key, value []byte) error {
 		if stays(key) {
 			return nil
@@ -154,7 +153,7 @@ func (a *applier) replaceState(c storage.CommitRestore, takesAccess bool) error 
 			return err
 		}
 		present, err := a.tx.Get(key)
-		if err != nil || bytes.Equal(present, value) || present != nil && isSite(key) {
+		if err != nil || bytes.Equal(present, value) || present != nil && isKept(key) {
 			return err
 		}
 		return a.change(bytes.Clone(key), present, bytes.Clone(value))
@@ -163,6 +162,40 @@ func (a *applier) replaceState(c storage.CommitRestore, takesAccess bool) error 
 		return fmt.Errorf("restore: %w", err)
 	}
 	return old.until(nil, a.change)
+}
+
+// keptRecords are those that a backup only adds to, because a present one is newer. That of a site may say that a
+// token is revoked, and that of a restore of objects says what is left to clean up in its cluster.
+var keptRecords = []struct {
+	prefix string
+	format int
+}{{storage.SitePrefix, storage.SitesFormat}, {storage.ObjectRestorePrefix, storage.PinnedClassFormat}}
+
+func isKept(key []byte) bool {
+	for _, kind := range keptRecords {
+		if bytes.HasPrefix(key, []byte(kind.prefix)) {
+			return true
+		}
+	}
+	return false
+}
+
+// keepFormat raises the format after a restore, which may bring that of a backup without keptRecords.
+func (a *applier) keepFormat() error {
+	for _, kind := range keptRecords {
+		found := false
+		err := storage.ScanPrefix(a.tx, []byte(kind.prefix), func(_, _ []byte) (bool, error) {
+			found = true
+			return false, nil
+		})
+		if err == nil && found {
+			_, err = a.raiseFormatTo(kind.format)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // change makes one change of a restore and announces it.

@@ -38,19 +38,3 @@ func (a *applier) revokeSite(cluster string) error {
 	}
 	return a.tx.Put(storage.SiteKey(cluster), []byte("{}"))
 }
-
-func isSite(key []byte) bool { return bytes.HasPrefix(key, []byte(storage.SitePrefix)) }
-
-// keepSitesFormat raises the format after a restore, which keeps the records of sites but may bring the format
-// of a backup without any.
-func (a *applier) keepSitesFormat() error {
-	found := false
-	err := storage.ScanPrefix(a.tx, []byte(storage.SitePrefix), func(_, _ []byte) (bool, error) {
-		found = true
-		return false, nil
-	})
-	if err == nil && found {
-		_, err = a.raiseFormatTo(storage.SitesFormat)
-	}
-	return err
-}

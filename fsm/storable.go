@@ -101,6 +101,9 @@ func (c *storableCheck) ofPlatform(command storage.Command) {
 	case storage.PutSite:
 		c.name("cluster", command.Cluster)
 		c.document(command.Document)
+	case storage.PutObjectRestore:
+		c.name("deployment", command.Deployment)
+		c.name("cluster", command.Cluster)
 	case storage.RecordAuditHash:
 		c.name("node", command.Node)
 		c.term("hash", command.Hash)

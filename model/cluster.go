@@ -1,6 +1,9 @@
 package model
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Cluster describes a Kubernetes cluster to the control plane: the address of its CRM, how to
 // connect to it, and what the planner may use. Clusters come from the nodes' configuration or are
@@ -29,6 +32,9 @@ type Cluster struct {
 	// there is room elsewhere.
 	Cordoned bool `json:"cordoned,omitempty"`
 	Draining bool `json:"draining,omitempty"`
+	// Window is when the serving units of the cluster may change; see ParseWindow. A write that omits it keeps the
+	// stored one.
+	Window string `json:"window,omitempty"`
 
 	// Timeout applies to one call, RetryAttempts to a read, and MaxConcurrency to the calls in
 	// flight. If unset, the node's defaults apply.
@@ -87,6 +93,9 @@ func (c *Cluster) KeepDetected(stored Cluster) {
 		c.DetectKubernetes(nil)
 	}
 }
+
+// KeepWindow copies the window of the stored cluster into its replacement c, if c has none.
+func (c *Cluster) KeepWindow(stored Cluster) { c.Window = cmp.Or(c.Window, stored.Window) }
 
 // ClusterProtocol is the protocol used to call a CRM. If unset, it is ProtocolHTTP until the CRM is
 // found to speak gRPC.

@@ -94,6 +94,9 @@ type ClusterInfo struct {
 	Cordoned     bool              `json:"cordoned,omitempty"`
 	Draining     bool              `json:"draining,omitempty"`
 	ManagedBy    ClusterManager    `json:"managed_by,omitempty"`
+	// Window is that of the Cluster. NextWindow is its present or next period, by the clock of the node that answers.
+	Window     string      `json:"window,omitempty"`
+	NextWindow *WindowSpan `json:"next_window,omitempty"`
 	// Units is the number of units recorded in the cluster, and Capacity the maximum; nil means no
 	// limit.
 	Units    int     `json:"units"`

@@ -48,6 +48,8 @@ type SiteCounts struct {
 	Waiting  uint32 `json:"waiting,omitempty"`
 	// Queued counts those of Changing that wait in the leader's queue for their first call.
 	Queued uint32 `json:"queued,omitempty"`
+	// Serving counts the sites that answer, are not failing, and have a running unit of any revision.
+	Serving uint32 `json:"serving,omitempty"`
 	// Worst lists the first sites that are failing, held, waiting without a unit, or offline, in that order.
 	Worst []SiteTrouble `json:"worst,omitempty"`
 }
@@ -93,6 +95,28 @@ func (c *SiteCounts) String() string {
 		others = append(others, fmt.Sprintf("%d queued", c.Queued))
 	}
 	return strings.TrimSuffix(fmt.Sprintf("%d of %s; %s", c.Running, Counted(int(c.Total), "site"), strings.Join(others, ", ")), "; ")
+}
+
+// ServingText says whether the sites work, as in "27 serving (3 updated), 1 failing, 2 offline". String says how
+// far a rollout has come.
+func (c *SiteCounts) ServingText() string {
+	if c.Serving == 0 || c.Running == c.Total { // release 0.9 does not count Serving
+		return c.String()
+	}
+	text := fmt.Sprintf("%d serving", c.Serving)
+	if 0 < c.Running && c.Running < c.Serving {
+		text += fmt.Sprintf(" (%d updated)", c.Running)
+	}
+	starting := c.Total - min(c.Total, c.Serving+c.Failing+c.Offline)
+	for i, word := range []string{"failing", "offline", "not running yet"} {
+		if count := []uint32{c.Failing, c.Offline, starting}[i]; count > 0 {
+			text += fmt.Sprintf(", %d %s", count, word)
+		}
+	}
+	if c.Held > 0 {
+		text += fmt.Sprintf("; %d held", c.Held)
+	}
+	return text
 }
 
 // everywhere refuses the settings that choose among clusters, or join their data grids.

@@ -2,6 +2,8 @@ package model
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 )
 
@@ -9,8 +11,10 @@ import (
 type BackupPolicy struct {
 	// Interval is the time between two backups. It is required.
 	Interval Duration `json:"interval"`
-	// Keep is how many scheduled backups are kept, and how many requested ones.
+	// Keep is how many backups of each kind are kept: scheduled ones, requested ones, and those before a change.
 	Keep *uint32 `json:"keep,omitempty"`
+	// BeforeChange backs up each cluster just before a release or a catch-up changes it.
+	BeforeChange bool `json:"before_change,omitempty" since:"0.10"`
 }
 
 // Limits and defaults of a BackupPolicy.
@@ -49,6 +53,16 @@ func (c *checker) backup(p *BackupPolicy) {
 // LatestBackup stands for the id of the newest ObjectBackup.
 const LatestBackup = "latest"
 
+// BackupBefore returns the revision in a name such as before-7, which stands for the id of the newest ObjectBackup
+// with that Before. It returns 0 for any other name.
+func BackupBefore(name string) uint64 {
+	number, is := strings.CutPrefix(name, "before-")
+	if revision, err := strconv.ParseUint(number, 10, 64); is && err == nil {
+		return revision
+	}
+	return 0
+}
+
 // ObjectBackup is a backup of a deployment's objects that is whole, and was read back.
 type ObjectBackup struct {
 	// ID begins with the time, so ids sort from old to new.
@@ -62,14 +76,31 @@ type ObjectBackup struct {
 	Objects int    `json:"objects"`
 	// Size is that of the compressed file, in bytes.
 	Size int64 `json:"size"`
-	// Requested: a user asked for it. Otherwise it was scheduled.
+	// Requested: a user, a rollout or a restore asked for it. Otherwise it was scheduled.
 	Requested bool `json:"requested,omitempty"`
+	// Before is the revision that was about to change the cluster, see BackupPolicy.BeforeChange.
+	Before uint64 `json:"before,omitempty"`
+	// Replaced: it has the objects that a restore replaced. Retention never removes it, and it is never the latest.
+	Replaced bool `json:"replaced,omitempty"`
 	// Pinned: a later backup had less than half of its objects, so retention never removes it.
 	Pinned bool `json:"pinned,omitempty"`
 	// Damaged: each of its copies has an empty file, or was found to differ from its checksum.
 	Damaged bool `json:"damaged,omitempty"`
 	// Files locates its copy at each destination. Only operators get it.
 	Files []string `json:"files,omitempty"`
+}
+
+// Kind says why the backup was made. Each kind rotates by itself.
+func (b *ObjectBackup) Kind() string {
+	switch {
+	case b.Replaced:
+		return "replaced"
+	case b.Before != 0:
+		return "before"
+	case b.Requested:
+		return "requested"
+	}
+	return "scheduled"
 }
 
 // BackupProgress is a line of the answer to a request for an ObjectBackup. The last line has Backup or Error.

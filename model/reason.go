@@ -44,6 +44,8 @@ const (
 	ReasonRefused = "Refused"
 	// ReasonHandedOver: the unit's successor has taken over the volume.
 	ReasonHandedOver = "HandedOver"
+	// ReasonWindowClosed: the change of the unit was revoked, because the window of its cluster closed first.
+	ReasonWindowClosed = "WindowClosed"
 	// ReasonObjectsCarried: the unit is being deleted, because other data grids have all its objects.
 	ReasonObjectsCarried = "ObjectsCarried"
 )

@@ -84,11 +84,19 @@ type RolloutStatus struct {
 	Unapproved bool `json:"unapproved,omitempty"`
 	// Return: a rollback to a good revision has yet to complete. With the phase RolledBack, it is about to begin.
 	Return bool `json:"return,omitempty"`
-	// Behind lists the clusters that lack the revision because they are or were offline. Lost lists
+	// Behind lists the clusters that lack the revision because they are frozen, or are or were offline. Lost lists
 	// those that went offline in the middle of their wave. They are pointers so that RolloutStatus
 	// stays comparable; see BehindClusters and LostClusters.
 	Behind *[]string `json:"behind,omitempty"`
 	Lost   *[]string `json:"lost,omitempty"`
+	// Missed lists the clusters that lack the revision, and were offline in their window.
+	Missed *[]string `json:"missed,omitempty"`
+	// BackupFailed lists the clusters that lack the revision, because their backup before the change has failed.
+	BackupFailed *[]string `json:"backup_failed,omitempty"`
+	// Windows is set with CauseWindow.
+	Windows WindowWait `json:"windows,omitzero"`
+	// Proven: the revision has passed in enough clusters to become good if the next release replaces it.
+	Proven bool `json:"proven,omitempty"`
 	// Message is for people: what the rollout waits for or why it failed.
 	Message string `json:"message,omitempty"`
 	// Waits is for people too: the clusters that are held for a cause that Message does not name.
@@ -96,6 +104,15 @@ type RolloutStatus struct {
 	// Since is when the phase began or last made progress. The progress deadline counts from this
 	// time.
 	Since time.Time `json:"since"`
+}
+
+// WindowWait describes a rollout that can't go on until a window opens.
+type WindowWait struct {
+	// Clusters is the number of those that wait, and Opens is when the first of their windows opens.
+	Clusters uint32    `json:"clusters"`
+	Opens    time.Time `json:"opens"`
+	// Ends is when the rollout is expected to end if all goes well. It is zero if that depends on offline clusters.
+	Ends time.Time `json:"ends,omitzero"`
 }
 
 // RolloutPhase is the stage of a rollout.
@@ -180,6 +197,16 @@ const (
 	CauseStopped RolloutCause = "Stopped"
 	// CauseApproval: the revision needs an approval.
 	CauseApproval RolloutCause = "Approval"
+	// CauseWindow: the cluster's window is closed.
+	CauseWindow RolloutCause = "Window"
+	// CauseFrozen: the cluster's window is WindowNever.
+	CauseFrozen RolloutCause = "Frozen"
+	// CauseRestore: a restore of the cluster's objects runs.
+	CauseRestore RolloutCause = "Restore"
+	// CauseBackup: the cluster's objects are being backed up before the change.
+	CauseBackup RolloutCause = "Backup"
+	// CauseBackupFailed: that backup has failed, and will be repeated.
+	CauseBackupFailed RolloutCause = "BackupFailed"
 	// CauseWave: an earlier wave has yet to pass.
 	CauseWave RolloutCause = "Wave"
 	// CauseUnavailable: max_unavailable clusters have no running unit.
@@ -215,6 +242,22 @@ func (s *RolloutStatus) BehindClusters() []string {
 		return nil
 	}
 	return *s.Behind
+}
+
+// MissedClusters returns the clusters in Missed. s may be nil.
+func (s *RolloutStatus) MissedClusters() []string {
+	if s == nil || s.Missed == nil {
+		return nil
+	}
+	return *s.Missed
+}
+
+// BackupFailedClusters returns the clusters in BackupFailed. s may be nil.
+func (s *RolloutStatus) BackupFailedClusters() []string {
+	if s == nil || s.BackupFailed == nil {
+		return nil
+	}
+	return *s.BackupFailed
 }
 
 // LostClusters returns the clusters in Lost. s may be nil.
@@ -293,6 +336,8 @@ type Revision struct {
 	Cause string `json:"cause,omitempty"`
 	// Overrides means that a Deployment.Override began the revision. It is never rolled back by itself.
 	Overrides bool `json:"overrides,omitempty"`
+	// LiftsWindows means that an operator lets the revision change clusters outside their windows, until its rollout ends.
+	LiftsWindows bool `json:"lifts_windows,omitempty"`
 	// Changed is what changed in this revision: RevisionDeployment and so on. It is empty for a
 	// deployment's first revision, and if only the planning changed.
 	Changed string `json:"changed,omitempty"`

@@ -75,6 +75,16 @@ func (c *checker) labelKey(member, key string) bool {
 	return message == ""
 }
 
+// ValidateLabels returns an error if a cluster could not have these labels.
+func ValidateLabels(labels map[string]string) error {
+	var c checker
+	c.labels("labels", labels)
+	if problems := c.problems.result(); len(problems) > 0 {
+		return Invalid(problems)
+	}
+	return nil
+}
+
 // labels checks a map of labels.
 func (c *checker) labels(member string, labels map[string]string) {
 	if !c.size(member, len(labels), MaxLabels) {

@@ -52,6 +52,8 @@ type JoinRequest struct {
 	// Labels and Environments are added to those of the cluster.
 	Labels       map[string]string `json:"labels,omitempty"`
 	Environments []string          `json:"environments,omitempty"`
+	// Window replaces that of the cluster, unless it is empty.
+	Window string `json:"window,omitempty"`
 	// Replace admits an agent from another namespace than the one that runs the cluster's units.
 	Replace bool `json:"replace,omitzero"`
 }

@@ -177,9 +177,10 @@ func (d *Deployment) judgeSites(sites *SiteCounts) (state DeploymentState, why s
 	return StateRunning, "", since
 }
 
-// rolloutNeedsAttention reports whether the rollout is failing, or waits for a user's decision.
+// rolloutNeedsAttention reports whether the rollout is failing, waits for a user's decision, or has a cluster that missed
+// its window or its backup.
 func (d *Deployment) rolloutNeedsAttention() bool {
-	return d.RolloutStatus != nil && slices.Contains([]RolloutReason{
+	return len(d.RolloutStatus.MissedClusters())+len(d.RolloutStatus.BackupFailedClusters()) > 0 || d.RolloutStatus != nil && slices.Contains([]RolloutReason{
 		RolloutFailing, RolloutCheckUnreachable, RolloutCheckFailed, RolloutAwaitingApproval, RolloutNoCanary, RolloutClustersLost,
 		RolloutClustersDiffer,
 	}, d.RolloutStatus.Reason)

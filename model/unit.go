@@ -125,6 +125,8 @@ type UnitStatus struct {
 	Copies bool `json:"copies,omitempty"`
 	// Volume is where the data grid keeps its objects; nil means in memory.
 	Volume *UnitVolume `json:"volume,omitempty"`
+	// Claim is set if a restore has moved the data grid to another claim than that of Volume; see LiveClaim.
+	Claim string `json:"claim,omitempty"`
 	// Served: the unit has run at some point, so its data grid may hold objects.
 	Served bool `json:"served,omitempty"`
 	// GridPod identifies the data grid's process when the unit was last seen running. A different
@@ -145,6 +147,9 @@ type UnitStatus struct {
 	// Successor is the content that the cluster gets when this unit is gone. It is set only while a unit is
 	// being deleted to make room for another.
 	Successor string `json:"successor,omitempty"`
+	// OldRevision is set if a change was admitted in its cluster's window, and is revoked if that closes before the
+	// change has begun. It is the revision that serves until then.
+	OldRevision uint64 `json:"old_revision,omitempty"`
 	// SiteReplaced is the time of the last join with --replace after which the unit was seen on its volume, in
 	// milliseconds since 1970.
 	SiteReplaced int64 `json:"site_replaced,omitempty"`
@@ -163,6 +168,9 @@ type UnitStatus struct {
 func (u UnitStatus) Content() string {
 	return cmp.Or(u.StandsFor, u.ID)
 }
+
+// LiveClaim returns the claim on which the unit's data grid was last seen. The unit must have a volume.
+func (u UnitStatus) LiveClaim() string { return cmp.Or(u.Claim, u.Volume.Claim) }
 
 // Failing reports whether the unit can't run its desired content, although its cluster answers.
 func (u UnitStatus) Failing() bool { return u.Stuck || u.Phase == UnitDown }

@@ -60,6 +60,9 @@ func (c *checker) cluster(k *Cluster) {
 	c.eachOnce("environments", k.Environments, MaxEntries, environmentProblem)
 	c.between("weight", k.Weight, 0, MaxWeight)
 	c.between("capacity", k.Capacity, 1, MaxCapacity)
+	if _, err := ParseWindow(k.Window); err != nil {
+		c.reportAt("window", "%v", err)
+	}
 	c.positiveDuration("timeout", k.Timeout)
 	c.between("retry_attempts", k.RetryAttempts, 0, maxRetryAttempts)
 	c.between("max_concurrency", k.MaxConcurrency, 1, maxCallsInFlight)

@@ -3,6 +3,7 @@ package model
 import (
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -20,7 +21,8 @@ const VolumeMount = "/data"
 
 // UnitVolume describes where on disk the data grid of a unit keeps its objects.
 type UnitVolume struct {
-	// Claim is a PersistentVolumeClaim in the CRM's namespace. It outlives unit and deployment.
+	// Claim is a PersistentVolumeClaim in the CRM's namespace. It outlives unit and deployment. After a
+	// restore, the objects may be on its OtherClaim.
 	Claim string `json:"claim"`
 	// Path has a folder for each partition of each collection.
 	Path        string   `json:"path"`
@@ -28,6 +30,25 @@ type UnitVolume struct {
 	Partitions  uint32   `json:"partitions"`
 	// Request is the deployment's odgm.volume.
 	Request *VolumeSpec `json:"request,omitempty"`
+}
+
+// secondClaim ends the name of the claim that the first restore of objects creates. No planned name ends so.
+const secondClaim = "-b"
+
+// BaseClaim returns UnitVolume.Claim for the name of either of a volume's two claims.
+func BaseClaim(name string) string { return strings.TrimSuffix(name, secondClaim) }
+
+// OtherClaim returns the name of a volume's other claim. Restores of objects use the two in turn.
+func OtherClaim(name string) string {
+	if base := BaseClaim(name); base != name {
+		return base
+	}
+	return name + secondClaim
+}
+
+// DeleteClaimsCommand returns the arguments of kubectl that delete both claims of a volume.
+func DeleteClaimsCommand(name string) string {
+	return "delete pvc " + BaseClaim(name) + " " + BaseClaim(name) + secondClaim + " --ignore-not-found"
 }
 
 // Covers reports whether a data grid using v finds every object that a data grid using old has

@@ -30,6 +30,7 @@ const (
 	SitesFormat = 5
 	// PinnedClassFormat is the format of a state in which a rollback has pinned a class. A release that does
 	// not know it would run the pinned functions with the package's class, whose methods may lead nowhere.
+	// A restore of objects raises the state to it too, because such a release would serve the replaced claim.
 	PinnedClassFormat = 6
 )
 

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 
@@ -143,11 +144,23 @@ func ListUnits(r Reader, deployment string, visit func(ref UnitRef, record []byt
 
 // DecodeUnits returns the unit records of a deployment.
 func DecodeUnits(r Reader, deployment string) ([]model.UnitStatus, error) {
+	return decodeUnits(r, UnitsOf(deployment))
+}
+
+// DecodeUnitsIn returns the unit records of a deployment in one cluster.
+func DecodeUnitsIn(r Reader, deployment, cluster string) ([]model.UnitStatus, error) {
+	return decodeUnits(r, UnitKey(deployment, cluster, ""))
+}
+
+func decodeUnits(r Reader, prefix []byte) ([]model.UnitStatus, error) {
 	units := []model.UnitStatus{}
-	err := ListUnits(r, deployment, func(ref UnitRef, record []byte) (bool, error) {
+	err := ScanPrefix(r, prefix, func(key, record []byte) (bool, error) {
+		if bytes.Count(key[len(UnitPrefix):], []byte("/")) < 2 {
+			return false, fmt.Errorf("unit key %q has no cluster", key)
+		}
 		unit, err := model.ParseUnit(record)
 		if err != nil {
-			return false, fmt.Errorf("decode unit %s of %q in %q: %w", ref.Unit, deployment, ref.Cluster, err)
+			return false, fmt.Errorf("decode unit %q: %w", key, err)
 		}
 		units = append(units, unit)
 		return true, nil

@@ -20,8 +20,8 @@ func (k Kept) String() string {
 
 // KeepSwitches copies the switches that users have set in the store into the set: a pause, a
 // cordon, a drain. Files seldom contain these, and a user who applies a file again does not mean to
-// undo another user's hold. Only resume and uncordon do that. The detected facts about a cluster
-// are kept too, and so is an approval, which covers only its own revision. A file that keeps a rollback
+// undo another user's hold. Only resume and uncordon do that. The window and the detected facts of a
+// cluster are kept too, and so is an approval, which covers only its own revision. A file that keeps a rollback
 // keeps its pinned class.
 //
 // judge is called for each deployment with its current and desired state. If it returns an error,
@@ -44,6 +44,7 @@ func (s *Set) KeepSwitches(ctx context.Context, c Stored, judge func(present, wa
 		keep(present.Draining, &wanted.Draining, wanted.Name, "draining")
 		if err == nil {
 			wanted.KeepDetected(present)
+			wanted.KeepWindow(present)
 		}
 	}
 	for i := range s.Deployments {

@@ -148,6 +148,8 @@ func (s *Store) Understood(command storage.Command) error {
 		if bytes.Contains(c.Document, storage.PinnedClassMark) {
 			return s.readByAll(storage.PinnedClassFormat)
 		}
+	case storage.PutObjectRestore:
+		return s.readByAll(storage.PinnedClassFormat)
 	case storage.PutSite:
 		return s.readByAll(storage.SitesFormat)
 	case storage.DeleteAccess, storage.RecordAuditHash:

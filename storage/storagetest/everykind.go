@@ -57,6 +57,7 @@ func EveryKind(t testing.TB) []storage.Command {
 		putShop,
 		storage.PutCluster{Name: "east", Document: line(model.EncodeCluster(east)), ManagedBy: model.ManagedByAPI},
 		storage.PutSite{Cluster: "east", Document: []byte(`{"next_token":"a"}`)},
+		storage.PutObjectRestore{Deployment: "cart", Cluster: "east", Document: []byte(`{"id":"r"}`)},
 		storage.RecordClusterHealth{Clusters: []storage.NamedHealth{
 			{Name: "east", Health: model.ClusterHealth{ClusterName: "east", Status: "Healthy", LastSeen: at}},
 		}},

@@ -223,6 +223,13 @@ spec:
                         and `backup.s3`. A rollback keeps the present value. A change
                         restarts nothing.
                       properties:
+                        before_change:
+                          description: 'If true, each cluster is backed up just before
+                            a release or a catch-up changes it. A cluster whose backup
+                            fails is left behind until one succeeds. A unit that is
+                            down gets its change without one. Default: false. A change
+                            restarts nothing.'
+                          type: boolean
                         interval:
                           description: The time between two backups, such as `24h`,
                             and at least `1h`. The control plane chooses the time
@@ -231,9 +238,9 @@ spec:
                           x-kubernetes-preserve-unknown-fields: true
                         keep:
                           description: 'How many scheduled backups are kept for each
-                            cluster. As many backups of `objects backups --now` are
-                            kept beside them. Pinned backups do not count. Default:
-                            7. A change restarts nothing.'
+                            cluster. As many of `objects backups --now`, and as many
+                            before a change, are kept beside them. Pinned backups
+                            do not count. Default: 7. A change restarts nothing.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0

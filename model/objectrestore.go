@@ -1,0 +1,78 @@
+package model
+
+import "time"
+
+// ObjectRestore is a request to replace the objects on a deployment's volume in one cluster with those of a
+// backup, and how far the leader has come with it.
+type ObjectRestore struct {
+	// ID is empty in the answer to a dry run.
+	ID         string       `json:"id,omitempty"`
+	Deployment string       `json:"deployment"`
+	Cluster    string       `json:"cluster"`
+	Backup     ObjectBackup `json:"backup"`
+	RestoreClaims
+	Step RestoreStep `json:"step"`
+	// Message is for people: what the step does or waits for, or how the restore has ended.
+	Message string `json:"message,omitempty"`
+	// Objects counts those that are written, compared or saved so far, as Message says.
+	Objects int `json:"objects,omitempty"`
+	// Stuck means that the step has made no progress for a minute. The leader keeps trying.
+	Stuck bool `json:"stuck,omitempty"`
+	// SavedAs is the id of the backup that has the replaced objects. It is empty if they were not saved.
+	SavedAs     string    `json:"saved_as,omitempty"`
+	RequestedAt time.Time `json:"requested_at"`
+	SwitchedAt  time.Time `json:"switched_at,omitzero"`
+	EndedAt     time.Time `json:"ended_at,omitzero"`
+}
+
+// RestoreClaims names the claims of an ObjectRestore, as they were at its request.
+type RestoreClaims struct {
+	// Claim gets the objects of the backup.
+	Claim string `json:"claim"`
+	// Replaces is the claim that serves until the switch. It is empty if that is gone, or is being deleted.
+	Replaces string `json:"replaces,omitempty"`
+	// Deletes is set if Claim exists with objects that an earlier restore has replaced, and is deleted first.
+	Deletes *ReplacedClaim `json:"deletes,omitempty"`
+}
+
+// ReplacedClaim is a claim that a restore has replaced.
+type ReplacedClaim struct {
+	// SavedAs is the id of the backup that has its objects. If it is empty, they are yet to be saved.
+	SavedAs string `json:"saved_as,omitempty"`
+}
+
+// RestoreStep is the stage of an ObjectRestore.
+type RestoreStep string
+
+const (
+	// RestoreFilling writes the backup to the new claim, while the class serves. It can still be canceled.
+	RestoreFilling RestoreStep = "Filling"
+	// RestoreSwitching moves the data grid to the new claim.
+	RestoreSwitching RestoreStep = "Switching"
+	// RestoreSaving backs up the objects that were replaced.
+	RestoreSaving RestoreStep = "Saving"
+	// RestoreDone is the end after a switch.
+	RestoreDone RestoreStep = "Done"
+	// RestoreCanceling cleans up, after a user's request or a failure.
+	RestoreCanceling RestoreStep = "Canceling"
+	// RestoreCanceled is the end without a switch.
+	RestoreCanceled RestoreStep = "Canceled"
+)
+
+// HasEnded reports whether nothing follows the step.
+func (s RestoreStep) HasEnded() bool { return s == RestoreDone || s == RestoreCanceled }
+
+// HoldsReleases reports whether releases and catch-ups wait for the restore. A save that is stuck holds none,
+// because it can go on with the next unit.
+func (r *ObjectRestore) HoldsReleases() bool {
+	return r.Step == RestoreFilling || r.Step == RestoreSwitching || r.Step == RestoreSaving && !r.Stuck
+}
+
+// Reasons of the events about an ObjectRestore.
+const (
+	ReasonRestoreRequested = "ObjectRestoreRequested"
+	ReasonRestoreSwitched  = "ObjectRestoreSwitched"
+	ReasonRestoreStuck     = "ObjectRestoreStuck"
+	ReasonRestoreDone      = "ObjectRestoreDone"
+	ReasonRestoreCanceled  = "ObjectRestoreCanceled"
+)
