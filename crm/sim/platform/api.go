@@ -247,7 +247,7 @@ func edits(k kind, r Request, patch tree) (func(body tree, o owners) error, erro
 // createApplied creates an object that is applied but does not exist yet.
 func (c *Cluster) createApplied(k kind, name, manager string, config tree) error {
 	metadata := tree{}
-	for _, name := range []string{"labels", "annotations"} {
+	for _, name := range []string{"labels", "annotations", "ownerReferences"} {
 		if value := at(config, "metadata", name); value != nil {
 			metadata[name] = value
 		}

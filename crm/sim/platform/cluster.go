@@ -161,6 +161,6 @@ func (c *Cluster) Lose(id string) bool {
 	for _, d := range c.children(r) {
 		c.deleteDeployment(d, 0)
 	}
-	delete(c.runtimes, r.name)
+	c.removeRuntime(r)
 	return true
 }

@@ -93,6 +93,10 @@ func (c *Cluster) startGrid(p *pod) {
 		if one.ShardType == typeRaft {
 			platform.members[known] = true // a returning node can never rejoin
 		}
+		if p.set.spec.isIsolated() {
+			s.copies, p.grid = false, append(p.grid, s)
+			continue
+		}
 		s.joined = !slices.ContainsFunc(platform.grids[one.Name], func(other *share) bool { return other.joined && s.meets(other) })
 		platform.grids[one.Name] = append(platform.grids[one.Name], s)
 		for _, each := range platform.grids[one.Name] {

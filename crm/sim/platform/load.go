@@ -170,7 +170,9 @@ func (c *Cluster) loadShare(p *pod, one savedShare, objects stores) error {
 		}
 	}
 	p.grid = append(p.grid, s)
-	c.platform.grids[s.Name] = append(c.platform.grids[s.Name], s)
+	if !p.set.spec.isIsolated() {
+		c.platform.grids[s.Name] = append(c.platform.grids[s.Name], s)
+	}
 	held, err := objects.load(one.savedObjects, func(id string) uint32 {
 		if len(s.shards) > 0 && len(s.shards[0]) == 0 {
 			return s.partition(id)

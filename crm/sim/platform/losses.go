@@ -86,7 +86,8 @@ func (c *Cluster) endGrid(ending *pod) {
 		}
 		// If a cluster had two data grids and the stopped one was a peer, the gateway keeps
 		// querying it.
-		if !ending.early && ending.set.spec.env("OPRC_ZENOH_MODE") != "client" && slices.ContainsFunc(rest, func(other *share) bool { return other.cluster == c }) {
+		wasPeer := ending.set.spec.env("OPRC_ZENOH_MODE") != "client" && !ending.set.spec.isIsolated()
+		if !ending.early && wasPeer && slices.ContainsFunc(rest, func(other *share) bool { return other.cluster == c }) {
 			c.blind[s.Name] = true
 		}
 	}

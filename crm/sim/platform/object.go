@@ -139,8 +139,9 @@ func (p *Platform) write(s *share, at address, state object) error {
 	}
 	p.number++
 	state.last, state.fromDisk = p.number, false
+	p.store(s, at, state)
 	for _, other := range p.grids[s.Name] {
-		if other == s || s.ShardType == typeRaft && s.joined && other.joined && s.pairs(other, at.partition) && s.reaches(other) {
+		if other != s && s.ShardType == typeRaft && s.joined && other.joined && s.pairs(other, at.partition) && s.reaches(other) {
 			p.store(other, at, state)
 		}
 	}

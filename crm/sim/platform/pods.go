@@ -87,6 +87,11 @@ func (s *podSpec) env(name string) string {
 // isGrid reports whether the pod is a data grid rather than a function.
 func (s *podSpec) isGrid() bool { return s.Containers[0].Name == "odgm" }
 
+// isIsolated reports whether a data grid finds no router and no other data grid.
+func (s *podSpec) isIsolated() bool {
+	return s.env("OPRC_ZENOH_PEERS") == "" && s.env("OPRC_ZENOH_SCOUTING_MULTICAST_ENABLED") == "false"
+}
+
 func (p *pod) isReady(now time.Time) bool {
 	return !p.ended && !p.ready.IsZero() && !p.ready.After(now)
 }

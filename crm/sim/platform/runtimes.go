@@ -143,7 +143,15 @@ func (c *Cluster) deleteRuntime(r *classRuntime) {
 	}
 }
 
-// touch gives an object that has changed a new version.
+// removeRuntime removes a class. The garbage collector then deletes the Deployments that name it as their owner.
+func (c *Cluster) removeRuntime(r *classRuntime) {
+	delete(c.runtimes, r.name)
+	for _, name := range c.names(deployments) {
+		if d := c.deployments[name]; at(d.body, "metadata", "ownerReferences", r.uid) != nil {
+			c.deleteDeployment(d, -1)
+		}
+	}
+}
 
 // notice schedules a reconcile of a changed class.
 func (c *Cluster) notice(r *classRuntime) {
@@ -177,7 +185,7 @@ func (c *Cluster) reconcile(r *classRuntime) {
 		for _, d := range c.children(r) {
 			c.deleteDeployment(d, -1)
 		}
-		delete(c.runtimes, r.name)
+		c.removeRuntime(r)
 		return
 	}
 	again := func() { c.lookAt(r, p.again(p.cfg.Delays.Again)) }
