@@ -61,6 +61,8 @@ type Kubernetes interface {
 	// CacheModules has a site's agent fetch the modules of a unit, and fails with ClassPending until it has them.
 	// It then returns the unit with the agent's URLs. Without an agent it does nothing.
 	CacheModules(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.DeploymentUnit, error)
+	// IsUntouched reports whether a unit exists, and nothing has begun to stop its data grid.
+	IsUntouched(ctx context.Context, from Origin, id string) (bool, error)
 	// RequireClaim returns an error if the claim was deleted.
 	RequireClaim(ctx context.Context, from Origin, name string) error
 	// MarkClaim records the layout of a volume on its claim. CheckClaim fails with ClassPending unless a volume
@@ -102,6 +104,11 @@ type Pods interface {
 	// CheckVolume checks whether a unit can get its volume, without changing anything; see NoVolume
 	// for the error. It returns the claim if that is bound or has a source.
 	CheckVolume(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.BoundClaim, error)
+	// ClaimsForRestore returns the claims that a restore of a unit's objects would use.
+	ClaimsForRestore(ctx context.Context, id string) (model.RestoreClaims, error)
+	// Restoration returns the steps of a restore. They take none of the cluster's slots, and return the errors of
+	// package kube.
+	Restoration(target kube.RestoreTarget) *kube.Restoration
 }
 
 // Measurer is a Client whose CRM may report the metrics of its units separately from their records.

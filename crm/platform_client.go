@@ -99,7 +99,7 @@ func (c *platformClient) Deploy(ctx context.Context, from Origin, unit model.Dep
 		if unit.Volume != nil {
 			return c.prepareVolume(ctx, &unit)
 		}
-		if err := c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, nil, unit.Functions...); !errors.Is(err, kube.ErrForbidden) {
+		if err := c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, "", unit.Functions...); !errors.Is(err, kube.ErrForbidden) {
 			return err
 		}
 		return nil
@@ -116,7 +116,7 @@ func (c *platformClient) Change(ctx context.Context, from Origin, unit model.Dep
 	return c.inNamespace(ctx, CallChange, from, func(ctx context.Context) error {
 		var refusal, err error
 		if unit.Volume != nil {
-			refusal, err = c.fitClaim(ctx, &unit)
+			_, refusal, err = c.fitClaim(ctx, &unit)
 		}
 		if err == nil {
 			err = c.namespace.Change(ctx, unit.ID, functions)
@@ -163,6 +163,11 @@ func (c *platformClient) RunningFunctions(ctx context.Context, from Origin, id s
 		return "", err
 	}
 	return c.DigestFunctions(functions), nil
+}
+
+// IsUntouched implements Kubernetes.
+func (c *platformClient) IsUntouched(ctx context.Context, from Origin, id string) (bool, error) {
+	return askNamespace(ctx, c, CallStatus, from, id, c.namespace.IsUntouched)
 }
 
 // DigestFunctions implements Kubernetes.

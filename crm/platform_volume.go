@@ -36,22 +36,33 @@ func (c *platformClient) prepareVolume(ctx context.Context, unit *model.Deployme
 		return err
 	}
 	// VerifyGrid reports a claim that still differs, and the change that follows reports why.
-	if _, err := c.fitClaim(ctx, unit); err != nil {
+	claim, _, err := c.fitClaim(ctx, unit)
+	if err != nil {
 		return err
 	}
-	return c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, unit.Volume, unit.Functions...)
+	return c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, claim, unit.Functions...)
 }
 
-// fitClaim creates or expands the claim of a unit. refusal is why the claim cannot get the requested
-// size or storage class. That must not block the unit: it can use the claim as it is.
-func (c *platformClient) fitClaim(ctx context.Context, unit *model.DeploymentUnit) (refusal, err error) {
-	if err := c.namespace.EnsureClaim(ctx, unit); err != nil {
-		return nil, err
+// fitClaim creates or expands the live claim of a unit, and returns its name. refusal is why the claim cannot get
+// the requested size or storage class. That must not block the unit: it can use the claim as it is.
+func (c *platformClient) fitClaim(ctx context.Context, unit *model.DeploymentUnit) (name string, refusal, err error) {
+	if name, err = c.namespace.EnsureClaim(ctx, unit); err != nil {
+		return "", nil, err
 	}
 	if err = c.namespace.GrowClaim(ctx, unit.Volume); errors.Is(err, kube.ErrInvalid) {
-		return err, nil
+		return name, err, nil
 	}
-	return nil, err
+	return name, nil, err
+}
+
+// ClaimsForRestore implements Pods.
+func (c *platformClient) ClaimsForRestore(ctx context.Context, id string) (model.RestoreClaims, error) {
+	return askNamespace(ctx, c, CallStatus, Origin{}, id, c.namespace.ClaimsForRestore)
+}
+
+// Restoration implements Pods.
+func (c *platformClient) Restoration(target kube.RestoreTarget) *kube.Restoration {
+	return c.namespace.Restoration(target)
 }
 
 // RequireClaim implements Kubernetes.

@@ -90,6 +90,8 @@ type Deps struct {
 	MissingModule func(ctx context.Context, urls []string) error
 	// Backups is dispatch.Deps.Backups.
 	Backups func(d *model.Deployment) (model.BackupStatus, model.Condition)
+	// BackUpBefore is dispatch.Deps.BackUpBefore.
+	BackUpBefore func(ctx context.Context, deployment, cluster string, revision uint64) error
 	// Agent is health.Deps.Agent.
 	Agent func(ctx context.Context, cluster string, answered bool) (status model.AgentStatus, excused bool)
 	// Tracer creates spans for calls to CRMs. If it is nil, no spans are created.
@@ -144,7 +146,7 @@ func New(cfg Config, deps Deps) (*Control, error) {
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory, Gate: c.monitor,
 		Policy: cfg.Policy, Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, Heard: c.monitor.Heard,
 		Tracer: deps.Tracer, KnowVolumes: deps.KnowVolumes, MissingModule: deps.MissingModule, Suspect: c.monitor.Suspect, Backups: deps.Backups,
-		CanPinClass: deps.CanPinClass, Lag: lagged,
+		CanPinClass: deps.CanPinClass, BackUpBefore: deps.BackUpBefore, Lag: lagged,
 	}); err != nil {
 		return nil, fmt.Errorf("create dispatcher: %w", err)
 	}

@@ -53,6 +53,10 @@ type deploymentCache struct {
 	// longestDelay is the longest of their waits since the rollout's last progress. A unit that stops later inherits
 	// it, or the deadline would count the wait after all.
 	longestDelay time.Duration
+	// fetches holds the sites that fetch modules for their next window.
+	fetches map[string]*moduleFetch
+	// backups holds the clusters that are backed up before a change, or whose backup has failed.
+	backups map[string]*backupBefore
 	// notBefore is the earliest time of the next reconcile, see run.pace.
 	notBefore time.Time
 }
@@ -167,6 +171,9 @@ func (r *run) forget(key string) {
 	defer r.mu.Unlock()
 	if k, exists := r.deployments[key]; exists {
 		r.count(k, nil)
+		for _, b := range k.backups {
+			b.stop()
+		}
 		for ref, t := range k.units {
 			t.phase = "" // cancels a call that is about to start, as in run.see
 			r.withdraw(t)

@@ -32,6 +32,8 @@ type unitCall struct {
 	replacement *model.DeploymentUnit
 	// peers are the deployment's running units in other clusters. They are set only with replaceGrid.
 	peers []model.UnitStatus
+	// serving is the result of servingUnit.
+	serving string
 	// late means that the call comes long after the request that caused it.
 	late bool
 	// first means that the deployment has no other recorded unit in the cluster.
@@ -144,6 +146,7 @@ func (r *run) newCall(in *input, units []model.UnitStatus, c unitCall, now time.
 	c.modules, c.replaceGrid = c.unit.HasModules() && onPlatform, c.call == callStatus && r.replacementDue(t, record, now)
 	c.verdictIsOld = t.verdictAge(record.Modules, now) >= patientPolls*r.cfg.SettledPollInterval
 	c.claimUsed, c.siteReplaced = claimUse(units, record)
+	c.serving = servingUnit(in, units, record)
 	if c.replaceGrid && record.Copies {
 		c.peers = slices.DeleteFunc(slices.Clone(units), func(u model.UnitStatus) bool {
 			return u.Cluster == record.Cluster || u.Phase != model.UnitRunning || !r.mayCall(u.Cluster)
@@ -210,12 +213,15 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 	r.heedReplacement(ctx, &c)
 	span := r.trace(&c)
 	// gofail: var callBefore struct{}
-	o := r.findRunning(ctx, cluster, c)
-	if o.err == nil && o.found == nil && o.seen == nil {
+	o := r.revokeIfLate(ctx, cluster, c)
+	if o.err == nil && !o.revoked {
+		o = r.findRunning(ctx, cluster, c)
+	}
+	if o.err == nil && !o.revoked && o.found == nil && o.seen == nil {
 		o = makeCall(ctx, cluster, c)
 	}
 	o.siteReplaced = c.siteReplaced
-	if o.err == nil && c.successors != nil {
+	if o.err == nil && !o.revoked && c.successors != nil {
 		var err error
 		if o.carried, o.copied, err = r.carry(ctx, c); err != nil {
 			o.doubt = crm.Printable(err.Error())

@@ -23,6 +23,10 @@ type decision struct {
 	events   []model.Event
 	// checks are the units in which the rollout's check is to be called.
 	checks []model.UnitStatus
+	// fetches are the units whose modules should reach their sites before the windows open.
+	fetches []model.DeploymentUnit
+	// backups has the revisions before which clusters are to have a backup now.
+	backups map[string]uint64
 	// forget means that nothing is left of a deleted deployment.
 	forget bool
 	// returnTo is the document that replaces the deployment's in a rollback.
@@ -46,7 +50,7 @@ func decide(in input) decision {
 		places = old.PlacedOn // the previous file must find its volume again
 	}
 	in.desired = roll.assign(in.desired, places)
-	d := decision{desired: in.desired, again: roll.Again, revision: in.revisionToStore(roll)}
+	d := decision{desired: in.desired, again: sooner(roll.Again, roll.WindowChange), revision: in.revisionToStore(roll)}
 	step := in.step(roll, places)
 	if roll.Status.Phase == model.RolloutRolledBack {
 		step.hold, step.withdraw = step.hold || roll.Status.Return, !roll.Status.Return
@@ -55,6 +59,8 @@ func decide(in input) decision {
 		}
 	}
 	d.units = diff(step, in.units, in.now)
+	roll.markRevocable(in.units, d.units, in.now)
+	d.fetches, d.backups = roll.unitsToFetch(&in.desired.Plan), roll.backupsWanted()
 	d.checks = roll.markWave(&in.desired.Plan, d.units)
 	markLeaving(in.desired.Leaving(), d.units)
 	in.markUntried(d.units)
@@ -86,7 +92,9 @@ func (in input) decideWithoutPlan() decision {
 		roll = in.roll(old.PlacedOn)
 		in.desired = roll.assign(in.desired, nil)
 	}
-	d := decision{desired: in.desired, again: roll.Again, units: diff(in.step(roll, old.PlacedOn), in.units, in.now)}
+	d := decision{desired: in.desired, again: sooner(roll.Again, roll.WindowChange), units: diff(in.step(roll, old.PlacedOn), in.units, in.now)}
+	roll.markRevocable(in.units, d.units, in.now)
+	d.backups = roll.backupsWanted()
 	in.markUntried(d.units)
 	facts := in.statusInput(d.units, in.wantedBy(nil))
 	d.observed = status.Observe(facts)
@@ -97,7 +105,7 @@ func (in input) decideWithoutPlan() decision {
 // step returns the target of diff.
 func (in input) step(roll rolled, places []model.PlacedCluster) desiredStep {
 	s := desiredStep{
-		Desired: in.desired, start: map[string]bool{}, places: places, known: in.known, open: in.open, capabilities: in.capabilities,
+		Desired: in.desired, start: make(map[string]bool, len(roll.Steps)), places: places, known: in.known, open: in.open, capabilities: in.capabilities,
 		revision: roll.Policy.Revision, goodRevision: roll.Policy.Good, hold: in.doubts.holdsAll(),
 	}
 	for i, step := range roll.Steps {

@@ -136,6 +136,9 @@ func (t *unitCache) listen(record, next model.UnitStatus, o callResult, now time
 // delay returns the time until the next call, based on the result of the last one.
 func (r *run) delay(t *unitCache, record model.UnitStatus, o *callResult, now time.Time) time.Duration {
 	switch class := crm.ClassOf(o.err); {
+	case o.revoked:
+		t.failures, t.polls = 0, 0
+		return 0
 	case crm.Refused(o.err) && o.call == callChange:
 		// Only this call finds out whether the unit still serves.
 		t.failures++

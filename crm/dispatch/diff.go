@@ -40,7 +40,7 @@ type desiredStep struct {
 // that takes its place. Other old units are deleted at once. A unit whose deletion would lose
 // objects stays, see plan.Stake.
 func diff(s desiredStep, have []model.UnitStatus, now time.Time) []model.UnitStatus {
-	next := make([]model.UnitStatus, 0, len(have)+len(s.Plan.Units))
+	next := make([]model.UnitStatus, 0, max(len(have), len(s.Plan.Units)))
 	wanted, selected := s.wanted()
 	successors := map[string]string{}
 	for ref, unit := range wanted {
@@ -95,8 +95,8 @@ func (s desiredStep) capabilitiesOf(cluster string) plan.Capabilities {
 
 // wanted returns the due units, and their clusters.
 func (s desiredStep) wanted() (units map[storage.UnitRef]*model.DeploymentUnit, clusters map[string]bool) {
-	units, clusters = map[storage.UnitRef]*model.DeploymentUnit{}, map[string]bool{}
 	due := s.DueUnits()
+	units, clusters = make(map[storage.UnitRef]*model.DeploymentUnit, len(due)), make(map[string]bool, len(due))
 	for i := range due {
 		unit := &due[i]
 		units[storage.UnitRef{Cluster: unit.TargetCluster, Unit: unit.ID}] = unit
@@ -157,13 +157,13 @@ func (s desiredStep) move(record model.UnitStatus, wanted map[storage.UnitRef]*m
 // keptUnits returns the old unit to keep for now in each cluster: a running unit, or else the
 // oldest accepted one. It keeps at most one, or a series of failed updates would fill the cluster.
 func (s desiredStep) keptUnits(have []model.UnitStatus, wanted map[storage.UnitRef]*model.DeploymentUnit, selected map[string]bool) map[string]string {
-	runs := map[string]bool{}
+	runs := make(map[string]bool, len(selected))
 	for _, record := range have {
 		if wanted[storage.RefOf(record)] != nil && record.Phase == model.UnitRunning {
 			runs[record.Cluster] = true
 		}
 	}
-	needed := map[string]bool{}
+	needed := make(map[string]bool, len(selected))
 	for cluster := range selected {
 		needed[cluster] = !runs[cluster] && (!s.start[cluster] || !s.oneAtATime(have, cluster))
 	}
@@ -232,6 +232,9 @@ func enter(record model.UnitStatus, phase model.UnitPhase, message string, now t
 	}
 	record.Phase, record.LastError, record.LastTransitionTime = phase, "", now
 	record.Attempts, record.NextRetryAt, record.Stuck, record.OldPods = 0, nil, false, false
+	if phase != model.UnitDeploying && phase != model.UnitDown {
+		record.OldRevision = 0 // no change is on its way any more
+	}
 	return say(record, "", message)
 }
 

@@ -75,6 +75,9 @@ type Deps struct {
 	// Backups returns the state of a deployment's backups; an empty condition means unknown. It must not block.
 	// May be nil.
 	Backups func(d *model.Deployment) (model.BackupStatus, model.Condition)
+	// BackUpBefore backs up the objects of a cluster that is about to get a revision. Viewers see the text of its
+	// error. If it is nil, no change waits for a backup.
+	BackUpBefore func(ctx context.Context, deployment, cluster string, revision uint64) error
 	// Tracer creates spans for calls caused by traced requests. If it is nil, no spans are created.
 	Tracer *tracing.Tracer
 	// Now is the clock for recorded times. Waits use a monotonic clock.

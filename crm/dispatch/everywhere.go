@@ -27,7 +27,7 @@ func (in input) markUntried(units []model.UnitStatus) {
 }
 
 // busyPause is the pause for each unit while calls wait for their turns. They then need the processors more.
-const busyPause = 4 * time.Millisecond
+const busyPause = 5 * time.Millisecond
 
 // pace delays the next reconcile of a deployment that runs everywhere. A reconcile reads all of its records,
 // so the results of many sites must share one.

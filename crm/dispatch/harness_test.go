@@ -115,6 +115,8 @@ type world struct {
 
 	// lag is the leaders' Deps.Lag.
 	lag func() time.Duration
+	// backUpBefore is their Deps.BackUpBefore.
+	backUpBefore func(ctx context.Context, deployment, cluster string, revision uint64) error
 
 	// stopLeader is set by watched.
 	stopLeader func()
@@ -395,6 +397,7 @@ func (w *world) dispatcher(set *metrics.Set) *Dispatcher {
 	w.t.Helper()
 	deps := Deps{
 		Store: w.store, Fleet: w.fleet, Inventory: w.inventory, Gate: w.gate, Policy: w.policy, Logger: w.logger, Metrics: set, Now: w.now, Lag: w.lag,
+		BackUpBefore: w.backUpBefore,
 	}
 	if w.direct {
 		deps.Fleet = within{w}

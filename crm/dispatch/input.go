@@ -47,6 +47,9 @@ type input struct {
 	// backups and backedUp are the results of backupsOf.
 	backups  model.BackupStatus
 	backedUp []model.Condition
+	// backsUpFirst means that changes wait for backups, and backupsBefore has the state of those.
+	backsUpFirst  bool
+	backupsBefore map[string]rollout.Backup
 }
 
 // readInput collects the inputs of a decision. It commits nothing, and uses only the features that
@@ -56,7 +59,7 @@ func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdat
 	units := pending.apply(s, now)
 	r.addFindings(s.deployment.Key, units)
 	pending.placeFound(&s.deployment)
-	clusters := clusterFacts{r: r, known: make(map[string]*clusterFact, len(units))}
+	clusters := clusterFacts{r: r, known: make(map[string]*clusterFact, len(units)), windows: map[string]*model.Window{}}
 	in := input{
 		stored: s, units: units, cfg: r.cfg, now: now, canPinClass: r.deps.CanPinClass, clusters: clusters,
 		known:  func(cluster string) bool { return clusters.of(cluster).exists },
@@ -65,6 +68,9 @@ func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdat
 		site:   func(cluster string) rollout.Site { return clusters.of(cluster).site },
 	}
 	in.backups, in.backedUp = r.backupsOf(&s.deployment)
+	if policy := s.deployment.Backup; policy != nil && policy.BeforeChange && r.deps.BackUpBefore != nil {
+		in.backsUpFirst, in.backupsBefore = true, r.backupsBefore(s.deployment.Key)
+	}
 	in.insight = r.insight(s.deployment, in.units)
 	if in.shardType = shardType(s.deployment); in.shardType != s.deployment.ShardType && s.format < storage.ContentFormat {
 		in.shardType, in.needsFormat = "", true // permanent once recorded: it is not changed later

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -20,6 +21,8 @@ type storedState struct {
 	revision *model.Revision
 	// restore is the result of storage.RestoreToVerify.
 	restore uint64
+	// restoring has the clusters whose objects are being restored.
+	restoring map[string]rollout.Restoring
 	// index and format describe the state that this was read from.
 	index  uint64
 	format int
@@ -60,6 +63,9 @@ func (r *run) load(ctx context.Context, key string) (s storedState, exists bool,
 			return fmt.Errorf("decode deployment: %w", err)
 		}
 		if s.pkg, err = storage.DecodePackageFor(reader, &s.deployment); err != nil {
+			return err
+		}
+		if s.restoring, err = readRestores(reader, key); err != nil {
 			return err
 		}
 		return docs.read(reader, s.deployment, known)

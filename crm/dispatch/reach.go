@@ -8,12 +8,15 @@ import (
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/crm/status"
+	"github.com/oprc/oprc-pm/model"
 )
 
 // clusterFacts reads each cluster once for a reconcile, which asks about it many times. It belongs to one goroutine.
 type clusterFacts struct {
 	r     *run
 	known map[string]*clusterFact
+	// windows holds each window once, by its text.
+	windows map[string]*model.Window
 }
 
 // clusterFact is what a decision needs to know of a cluster. outage is nil if the cluster is reachable.
@@ -44,6 +47,12 @@ func (c clusterFacts) of(cluster string) *clusterFact {
 		f.site.Link = rollout.Faltering
 	}
 	f.site.Lost, f.site.Environments = f.outage != nil, view.Spec.Environments
+	if text := view.Spec.Window; text != "" {
+		if c.windows[text] == nil {
+			c.windows[text] = model.WindowOf(text)
+		}
+		f.site.Window = c.windows[text]
+	}
 	c.known[cluster] = f
 	return f
 }

@@ -50,6 +50,13 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 			return r.backoff(key), err
 		}
 	}
+	if proven := in.provenRevision(); proven != nil {
+		if err := r.record(ctx, storage.RecordUnitStatus{Deployment: key, Generation: s.deployment.Generation, Revision: proven}); err != nil {
+			return r.backoff(key), err
+		}
+		r.queue.add(key)
+		return 0, nil
+	}
 	d := decide(in)
 	in.desired = d.desired
 	// If recording fails, the results are kept for the next reconcile.
@@ -64,6 +71,7 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	r.recorded(key, d)
 	r.pace(in, d)
 	pending.settle(in.desired)
+	r.backUpFirst(ctx, key, d.observed.Revision, d.backups)
 	if d.returnTo != nil {
 		if err := r.returnTo(ctx, in.stored, *d.returnTo); err != nil {
 			return r.backoff(key), err
@@ -72,6 +80,7 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	}
 	again = sooner(d.again, r.dispatch(ctx, &in, &d))
 	again = sooner(again, r.callChecks(ctx, in, d))
+	again = sooner(again, r.fetchModules(ctx, key, d.fetches))
 	again = sooner(again, r.lookForCopies(ctx, in, d))
 	if in.needsFormat {
 		again = sooner(again, formatRetry)

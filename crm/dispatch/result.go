@@ -51,6 +51,9 @@ type callResult struct {
 	// this one, and the time of the retry.
 	attempt uint32
 	retryAt time.Time
+	// revoked means that no call was made, because the window of the change has closed. mayHaveArrived means that we
+	// can't see whether an earlier call for it has.
+	revoked, mayHaveArrived bool
 	// repeated means that the call failed like the previous one, so its error is already recorded.
 	repeated bool
 	// uncertain means that an earlier deploy call may still arrive, so a deletion is not final yet.
@@ -61,9 +64,15 @@ type callResult struct {
 // no longer exists and the record can be removed. If the desired state changed meanwhile and the
 // result no longer matches the record's phase, only the facts learned from the call are kept.
 func applyResult(record model.UnitStatus, o callResult, now time.Time) (next model.UnitStatus, gone bool) {
+	if o.revoked {
+		return revoke(record, o, now), false
+	}
 	next = record
 	if o.err == nil && o.call == callDeploy && o.found == nil && o.seen == nil {
 		next.CRMID = o.crmID
+	}
+	if o.err == nil && o.call == callDelete {
+		next.OldRevision = 0 // its data grid is stopping
 	}
 	switch {
 	case o.call != nextCall(record, true, true), o.call == callChange && o.content != record.Content():
@@ -82,7 +91,7 @@ func applyResult(record model.UnitStatus, o callResult, now time.Time) (next mod
 		next = enter(next, model.UnitDeploying, "", now)
 	case o.call == callChange:
 		next = enter(say(next, "", ""), model.UnitDeploying, "", now)
-		next.Runs = ""
+		next.Runs, next.OldRevision = "", 0
 	case o.call == callStatus:
 		next = applyCondition(next, o, now)
 		if o.Differs && next.Runs == "" {
@@ -183,7 +192,9 @@ func applyCondition(record model.UnitStatus, o callResult, now time.Time) model.
 	if record.Volume != nil && o.Process != "" {
 		news = news || o.Process != record.GridPod      // the message says whether the new process is verified
 		record.Served, record.GridPod = true, o.Process // the data grid accepts writes, even if the functions are not running
-		record.SiteReplaced = o.siteReplaced
+		if record.SiteReplaced, record.Claim = o.siteReplaced, ""; o.Claim == model.OtherClaim(record.Volume.Claim) {
+			record.Claim = o.Claim
+		}
 	}
 	// A restart is reported at once, although the modules may take minutes to load, or never do.
 	if o.Process != "" && (o.Phase == model.UnitRunning || record.GridPod != "" && o.Modules.GridPod == o.Process) {

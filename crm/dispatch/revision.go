@@ -102,6 +102,7 @@ func nameOf(revision model.Revision, pkg string) string {
 func (in input) revisionToStore(roll rolled) *model.Revision {
 	revision, d, p := roll.Update, &in.stored.deployment, &in.desired.Plan
 	hasPassed := roll.Status.Phase == model.RolloutComplete || roll.Policy.Rollback
+	revision.LiftsWindows = revision.LiftsWindows && !roll.EndsLift
 	switch {
 	case hasPassed && (revision.GoodSince == nil || revision.Generation != d.Generation):
 		revision.GoodSince, revision.Generation = cmp.Or(revision.GoodSince, &in.now), d.Generation
@@ -109,7 +110,7 @@ func (in input) revisionToStore(roll rolled) *model.Revision {
 		revision.PackageResourceVersion = in.stored.pkg.ResourceVersion
 	case revision.Class == nil && slices.ContainsFunc(roll.Clusters, func(c rollout.Cluster) bool { return c.Has == rollout.HasUpdate }):
 		revision.Class = &p.ClassSpec // release 0.9 stored none, and a recorded unit proves this one
-	case revision.Revision == d.Revision:
+	case revision.Revision == d.Revision && !roll.EndsLift:
 		return nil
 	}
 	return &revision

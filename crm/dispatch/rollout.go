@@ -32,13 +32,13 @@ func (in input) roll(places []model.PlacedCluster) rolled {
 	if subject.Plan != nil && s.Update.Revision != d.Revision {
 		s.Update = in.sign(s.Update)
 	}
-	s.Policy.Name = nameOf(s.Update, d.PackageName)
+	s.Policy.Name, s.Policy.BacksUpFirst = nameOf(s.Update, d.PackageName), in.backsUpFirst
 	in.doubts.restrain(&s, d.Key)
 	clock := rollout.Clock{Now: in.now, Stalled: in.insight.stalled}
 	var delays []time.Duration
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
-		if c.Unit == nil {
+		if c.Restoring, c.Backup = in.stored.restoring[c.Name], in.backupsBefore[c.Name]; c.Unit == nil {
 			continue
 		}
 		ref := storage.RefOf(*c.Unit)

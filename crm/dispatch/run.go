@@ -134,7 +134,7 @@ func (r *run) runWatch(ctx context.Context) {
 
 func (r *run) watch(ctx context.Context) error {
 	watcher, err := r.deps.Store.Watch(ctx, storage.WatchOptions{
-		Kinds: []storage.Kind{storage.KindDeployment, storage.KindPackage},
+		Kinds: []storage.Kind{storage.KindDeployment, storage.KindPackage, storage.KindRevision},
 	})
 	if err != nil {
 		return fmt.Errorf("watch deployments and packages: %w", err)
@@ -161,6 +161,10 @@ func (r *run) hint(ctx context.Context, events []storage.Event) error {
 		switch {
 		case event.Kind == storage.KindPackage:
 			packages[event.Key] = struct{}{}
+		case event.Kind == storage.KindRevision:
+			if revision, err := model.ParseRevision(event.Document); err == nil && revision.LiftsWindows { // the API writes no other
+				r.queue.add(revision.DeploymentKey)
+			}
 		case !r.ours(event):
 			r.queue.add(event.Key)
 		}

@@ -58,9 +58,9 @@ func (c *claim) class() string { return *cmp.Or(c.Spec.StorageClass, new("")) }
 // CheckVolume checks whether a unit can get its volume, without changing anything. It returns the claim
 // if that is bound or has a source. Errors: ErrNoVolume, ErrForbidden.
 func (n *Namespace) CheckVolume(ctx context.Context, unit *model.DeploymentUnit) (none model.BoundClaim, err error) {
-	c, err := get[claim](ctx, n, claims, unit.Volume.Claim)
+	c, err := n.findClaim(ctx, unit.Volume.Claim)
 	if err == nil && (c.bound() || c.hasSource()) && !c.Metadata.deleting() {
-		return model.BoundClaim{Name: unit.Volume.Claim, Namespace: n.Name(), CreatedAt: c.Metadata.CreationTimestamp, Size: c.Spec.Resources.Requests.Storage}, nil
+		return model.BoundClaim{Name: c.Metadata.Name, Namespace: n.Name(), CreatedAt: c.Metadata.CreationTimestamp, Size: c.Spec.Resources.Requests.Storage}, nil
 	}
 	if _, err := n.hasDisks.get(ctx, func(ctx context.Context) (struct{}, error) { return struct{}{}, n.checkRelease(ctx) }); err != nil {
 		return none, err
@@ -100,28 +100,24 @@ func (n *Namespace) checkRelease(ctx context.Context) error {
 
 const diskRelease = "the release of 27 March 2026"
 
-// EnsureClaim creates the claim of a unit. It replaces a claim only if this package created it for
-// another request and it is still empty.
-func (n *Namespace) EnsureClaim(ctx context.Context, unit *model.DeploymentUnit) error {
-	name, want := unit.Volume.Claim, cmp.Or(unit.Volume.Request, &model.VolumeSpec{})
-	c, err := get[claim](ctx, n, claims, name)
+// EnsureClaim creates the claim of a unit, and returns the name of the live one. It replaces a claim only if this
+// package created it for another request and it is still empty.
+func (n *Namespace) EnsureClaim(ctx context.Context, unit *model.DeploymentUnit) (string, error) {
+	c, err := n.findClaim(ctx, unit.Volume.Claim)
+	name, want := cmp.Or(c.Metadata.Name, unit.Volume.Claim), cmp.Or(unit.Volume.Request, &model.VolumeSpec{})
 	switch {
 	case errors.Is(err, ErrNotFound):
 		_, err = n.createClaim(ctx, unit)
 	case err != nil:
 	case c.Metadata.deleting():
-		return notYet("claim %s is being deleted", name)
+		err = notYet("claim %s is being deleted", name)
 	case len(c.Spec.AccessModes) != 1 || c.Spec.AccessModes[0] != onePod:
-		return invalid("claim %s must have the access mode %s", name, onePod)
+		err = invalid("claim %s must have the access mode %s", name, onePod)
 	case c.oursAndEmpty() && c.Metadata.Annotations[requestAnnotation] != requestText(want):
 		// The version in the precondition protects a claim that has been bound in the meantime.
-		only := &metav1.Preconditions{ResourceVersion: &c.Metadata.ResourceVersion}
-		if err := n.of(claims).Delete(ctx, name, metav1.DeleteOptions{Preconditions: only}); err != nil {
-			return n.failed("delete", claims, err)
-		}
-		return notYet("claim %s was never bound and is being recreated", name)
+		err = cmp.Or(n.deleteClaim(ctx, &c), notYet("claim %s was never bound and is being recreated", name))
 	}
-	return err
+	return name, err
 }
 
 // GrowClaim expands a claim to the requested size, once it is bound. ErrInvalid means that the
@@ -130,21 +126,21 @@ func (n *Namespace) GrowClaim(ctx context.Context, v *model.UnitVolume) error {
 	if v.Request == nil {
 		return nil
 	}
-	c, err := get[claim](ctx, n, claims, v.Claim)
+	c, err := n.findClaim(ctx, v.Claim)
 	switch {
 	case err != nil:
 		return err
 	case c.otherClass(v.Request):
-		return invalid("claim %s has storage class %q, and Kubernetes cannot change that; set odgm.volume.storage_class to it", v.Claim, c.class())
+		return invalid("claim %s has storage class %q, and Kubernetes cannot change that; set odgm.volume.storage_class to it", c.Metadata.Name, c.class())
 	case !c.bound() || !c.smaller(v.Request):
 		return nil
 	}
 	patch := fmt.Appendf(nil, `{"spec":{"resources":{"requests":{"storage":%q}}}}`, *v.Request.Size)
-	_, err = n.of(claims).Patch(ctx, v.Claim, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: manager})
+	_, err = n.of(claims).Patch(ctx, c.Metadata.Name, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: manager})
 	if err = n.failed("patch", claims, err); errors.Is(err, ErrInvalid) {
 		// persistentvolumeclaims "NAME" is forbidden: only dynamically provisioned pvc can be resized …
 		why := forbiddenCause(err.Error())
-		return invalid("claim %s cannot grow beyond %s: %s", v.Claim, c.Spec.Resources.Requests.Storage, cmp.Or(why, err.Error()))
+		return invalid("claim %s cannot grow beyond %s: %s", c.Metadata.Name, c.Spec.Resources.Requests.Storage, cmp.Or(why, err.Error()))
 	}
 	return err
 }
@@ -154,7 +150,7 @@ func (n *Namespace) ClaimDiffers(ctx context.Context, v *model.UnitVolume) (bool
 	if v.Request == nil {
 		return false, nil
 	}
-	c, err := get[claim](ctx, n, claims, v.Claim)
+	c, err := n.findClaim(ctx, v.Claim)
 	return err == nil && (c.otherClass(v.Request) || c.smaller(v.Request)), err
 }
 
@@ -197,10 +193,17 @@ func compareSizes(a, b model.Quantity) int {
 	return cmp.Compare(x, y)
 }
 
-// createClaim creates a claim without an owner, so that Kubernetes keeps it when the unit is
-// deleted.
-func (n *Namespace) createClaim(ctx context.Context, unit *model.DeploymentUnit, dryRun ...string) (c claim, err error) {
+// createClaim creates the first claim of a unit.
+func (n *Namespace) createClaim(ctx context.Context, unit *model.DeploymentUnit, dryRun ...string) (claim, error) {
 	want := cmp.Or(unit.Volume.Request, &model.VolumeSpec{})
+	return n.createNamedClaim(ctx, unit, unit.Volume.Claim, want, map[string]any{requestAnnotation: requestText(want)}, dryRun...)
+}
+
+// createNamedClaim creates a claim without an owner, so that Kubernetes keeps it when the unit is deleted.
+func (n *Namespace) createNamedClaim(ctx context.Context, unit *model.DeploymentUnit, name string, want *model.VolumeSpec, annotations map[string]any,
+	dryRun ...string,
+) (c claim, err error) {
+	annotations[deploymentAnnotation] = unit.DeploymentKey
 	spec := map[string]any{
 		"accessModes": []any{onePod},
 		"resources":   map[string]any{"requests": map[string]any{"storage": string(*cmp.Or(want.Size, new(defaultSize)))}},
@@ -211,13 +214,13 @@ func (n *Namespace) createClaim(ctx context.Context, unit *model.DeploymentUnit,
 	made, err := n.of(claims).Create(ctx, &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "v1", "kind": "PersistentVolumeClaim", "spec": spec,
 		"metadata": map[string]any{
-			"name":        unit.Volume.Claim,
+			"name":        name,
 			"labels":      map[string]any{classLabel: unit.PackageName + "." + unit.ClassKey, "app.kubernetes.io/managed-by": manager},
-			"annotations": map[string]any{deploymentAnnotation: unit.DeploymentKey, requestAnnotation: requestText(want)},
+			"annotations": annotations,
 		},
 	}}, metav1.CreateOptions{FieldManager: manager, DryRun: dryRun})
 	if apierrors.IsAlreadyExists(err) {
-		return c, notYet("claim %s is being created", unit.Volume.Claim)
+		return c, notYet("claim %s is being created", name)
 	}
 	if err != nil {
 		return c, n.failed("create", claims, err)
@@ -229,12 +232,12 @@ func (n *Namespace) createClaim(ctx context.Context, unit *model.DeploymentUnit,
 // liveClaim reads a claim before its data grid is stopped. Kubernetes keeps a deleted claim only
 // while a pod uses it, so stopping that pod would destroy the objects.
 func (n *Namespace) liveClaim(ctx context.Context, name string) (claim, error) {
-	c, err := get[claim](ctx, n, claims, name)
+	c, err := n.findClaim(ctx, name)
 	switch {
 	case errors.Is(err, ErrNotFound):
-		return c, invalid("claim %s was deleted: restore it, or create an empty claim of that name and import a backup (see docs/objects.md)", name)
+		return c, invalid("claim %s was deleted: restore it, or run oprc-pm objects restore (see A site whose disk is gone in docs/objects.md)", name)
 	case err == nil && c.Metadata.deleting():
-		return c, invalid("claim %s is being deleted and will be lost when its data grid stops: save the objects with oprc-pm objects export", name)
+		return c, invalid("claim %s is being deleted and will be lost when its data grid stops: save the objects with oprc-pm objects export", c.Metadata.Name)
 	}
 	return c, err
 }

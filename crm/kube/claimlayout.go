@@ -6,9 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
-
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -19,13 +16,15 @@ const layoutAnnotation = "oprc-pm/layout"
 // ErrOtherLayout matches the ErrNotYet of a claim with objects that a new unit would not open.
 var ErrOtherLayout = errors.New("the claim has another layout")
 
-// MarkClaim records the path, collections and partitions of a volume on its claim, if that exists.
+// MarkClaim records the path, collections and partitions of a volume on its live claim, if that exists.
 func (n *Namespace) MarkClaim(ctx context.Context, v model.UnitVolume) error {
 	v.Request = nil
 	layout, _ := json.Marshal(v) // strings and numbers always encode
-	patch, _ := json.Marshal(map[string]any{"metadata": map[string]any{"annotations": map[string]string{layoutAnnotation: string(layout)}}})
-	_, err := n.of(claims).Patch(ctx, v.Claim, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: manager})
-	if err = n.failed("patch", claims, err); errors.Is(err, ErrNotFound) {
+	c, err := n.findClaim(ctx, v.Claim)
+	if err == nil {
+		err = n.annotate(ctx, c.Metadata.Name, "", map[string]any{layoutAnnotation: string(layout)})
+	}
+	if hasNoLiveClaim(err) {
 		return nil
 	}
 	return err
@@ -33,8 +32,8 @@ func (n *Namespace) MarkClaim(ctx context.Context, v model.UnitVolume) error {
 
 // CheckClaim returns ErrOtherLayout unless a volume covers what MarkClaim has recorded.
 func (n *Namespace) CheckClaim(ctx context.Context, v model.UnitVolume) error {
-	c, err := get[claim](ctx, n, claims, v.Claim)
-	if err != nil && !errors.Is(err, ErrNotFound) && !LacksRight(err) { // the deploy call explains a missing right
+	c, err := n.findClaim(ctx, v.Claim)
+	if err != nil && !hasNoLiveClaim(err) && !LacksRight(err) { // the deploy call explains those
 		return err
 	}
 	var old model.UnitVolume

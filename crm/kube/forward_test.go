@@ -1,9 +1,10 @@
 package kube
 
 import (
+	"bytes"
 	"context"
+	"io"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -51,18 +52,19 @@ func TestForwardEndsWithItsCaller(t *testing.T) {
 	server.Wait()
 }
 
-// cloggable is a connection whose writes can block, like those to a peer that has stopped reading.
+// cloggable is a connection whose end can block, like that of one to a peer that has stopped reading.
 type cloggable struct {
 	net.Conn
 	clogged atomic.Bool
 	over    <-chan struct{}
 }
 
-func (c *cloggable) Write(p []byte) (int, error) {
+func (c *cloggable) Close() error {
+	err := c.Conn.Close()
 	if c.clogged.Load() {
-		<-c.over
+		<-c.over // as the goodbye of TLS does
 	}
-	return c.Conn.Write(p)
+	return err
 }
 
 // Fault: the API server stops reading while a large object fills the buffers of a port-forward.
@@ -77,12 +79,8 @@ func TestACloggedForwardCanBeClosed(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = server.Close() })
 	wire := &cloggable{Conn: near, over: t.Context().Done()}
-	client, err := spdy.NewClientConnection(wire)
-	if err != nil {
-		t.Fatal(err)
-	}
-	conn, err := openPort(client, 80)
-	if err != nil {
+	conn := newPodConn(wire)
+	if err := conn.open(80); err != nil {
 		t.Fatal(err)
 	}
 	wire.clogged.Store(true)
@@ -92,27 +90,53 @@ func TestACloggedForwardCanBeClosed(t *testing.T) {
 	}
 }
 
-type notedWrites struct {
-	net.Conn
-	writes []string
-}
-
-func (c *notedWrites) Write(p []byte) (int, error) {
-	c.writes = append(c.writes, string(p))
-	return len(p), nil
-}
-
-func TestAFrameIsWrittenAtOnce(t *testing.T) {
+// The library of Kubernetes is the server here, as it is in a kubelet.
+func TestAForwardCarriesDataAndPings(t *testing.T) {
 	t.Parallel()
-	const stream, threeBytes, noBytes = "\x00\x00\x00\x01", "\x00\x00\x00\x03", "\x01\x00\x00\x00"
-	below := &notedWrites{}
-	conn := &wholeFrames{Conn: below}
-	for _, piece := range []string{stream, threeBytes, "ab", "c", stream, noBytes, ""} {
-		if n, err := conn.Write([]byte(piece)); n != len(piece) || err != nil {
-			t.Fatalf("got %d, %v for %q", n, err, piece)
-		}
+	near, far := socketPair(t)
+	heard := make(chan string, 2)
+	server, err := spdy.NewServerConnectionWithPings(far, func(s httpstream.Stream, replied <-chan struct{}) error {
+		heard <- s.Headers().Get("streamType") + " " + s.Headers().Get("port") + " " + s.Headers().Get("requestID")
+		go func() {
+			<-replied
+			_, _ = io.Copy(s, s)
+		}()
+		return nil
+	}, time.Millisecond)
+	if err != nil {
+		t.Fatal(err)
 	}
-	if want := []string{stream + threeBytes + "abc", stream + noBytes}; !slices.Equal(below.writes, want) {
-		t.Errorf("got writes %q, want %q", below.writes, want)
+	defer server.Close()
+	conn := newPodConn(near)
+	defer conn.Close()
+	if err := conn.open(8080); err != nil {
+		t.Fatal(err)
 	}
+	if got := <-heard + ", " + <-heard; got != "error 8080 0, data 8080 0" {
+		t.Errorf("the server has the streams %s", got)
+	}
+	conn.keepAlive(time.Millisecond, 1)
+	sent := bytes.Repeat([]byte("0123456"), 1<<20)
+	go func() { _, _ = conn.Write(sent) }() // a failure shows in the echo
+	echo := make([]byte, len(sent))
+	if _, err := io.ReadFull(conn, echo); err != nil || !bytes.Equal(echo, sent) {
+		t.Errorf("the echo differs: %v", err)
+	}
+}
+
+// socketPair returns the two ends of a connection. Unlike a pipe, it lets both ends write at once.
+func socketPair(t *testing.T) (near, far net.Conn) {
+	t.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	if near, err = net.Dial("tcp", listener.Addr().String()); err == nil {
+		far, err = listener.Accept()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return near, far
 }

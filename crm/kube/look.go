@@ -64,6 +64,8 @@ type Grid struct {
 	Started  time.Time
 	Restarts int
 	Ready    bool
+	// Claim is the claim that the pod mounts, or "".
+	Claim string
 }
 
 // Process identifies the process of a data grid, or returns "" if none runs.
@@ -214,7 +216,7 @@ func gridOf(pods []pod) Grid {
 	if best == nil {
 		return Grid{}
 	}
-	g := Grid{Pod: boundedName(best.Metadata.Name), Ready: best.ready()}
+	g := Grid{Pod: boundedName(best.Metadata.Name), Ready: best.ready(), Claim: boundedName(best.Spec.claim())}
 	for _, c := range best.Status.ContainerStatuses {
 		g.Restarts += c.RestartCount
 		if c.State.Running != nil {

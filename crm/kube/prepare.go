@@ -35,16 +35,16 @@ const (
 //   - get a 30-second grace period, ignore the stop signal, and keep serving for that long.
 //
 // The Deployment itself has no labels, or the CRM would mistake it for its own and create nothing.
-// volume may be nil. functions matter only if their modules are cached.
-func (n *Namespace) Prepare(ctx context.Context, id, class string, volume *model.UnitVolume, functions ...model.FunctionDeploymentSpec) error {
+// claim is the live claim, or "" for objects in memory. functions matter only if their modules are cached.
+func (n *Namespace) Prepare(ctx context.Context, id, class, claim string, functions ...model.FunctionDeploymentSpec) error {
 	_, err := n.unit(ctx, id)
 	if !errors.Is(err, ErrNotFound) {
 		return err // leave an existing Deployment unchanged
 	}
-	return n.prepare(ctx, runtimeName(id), class, volume, functions)
+	return n.prepare(ctx, runtimeName(id), class, claim, functions)
 }
 
-func (n *Namespace) prepare(ctx context.Context, runtime, class string, volume *model.UnitVolume, functions []model.FunctionDeploymentSpec) error {
+func (n *Namespace) prepare(ctx context.Context, runtime, class, claim string, functions []model.FunctionDeploymentSpec) error {
 	base := baseName(runtime)
 	labels := map[string]any{"app": gridName(base), classLabel: class, ownerLabel: runtime}
 	container := map[string]any{"name": gridContainer, "image": placeholder + placeholderTag}
@@ -54,12 +54,12 @@ func (n *Namespace) prepare(ctx context.Context, runtime, class string, volume *
 		"template": map[string]any{"metadata": map[string]any{"labels": labels}, "spec": pod},
 	}
 	var security map[string]any
-	if volume != nil {
+	if claim != "" {
 		var err error
 		if security, err = n.volumeSecurity(ctx); err != nil {
 			return err
 		}
-		mount(spec, pod, container, security, volume.Claim)
+		mount(spec, pod, container, security, claim)
 	}
 	if err := n.make(ctx, manager, gridName(base), true, map[string]any{
 		"metadata": map[string]any{"name": gridName(base), "annotations": map[string]any{waitsAnnotation: "true"}},
@@ -74,10 +74,10 @@ func (n *Namespace) prepare(ctx context.Context, runtime, class string, volume *
 	owner := softManager
 	pod = map[string]any{"terminationGracePeriodSeconds": int64(shortGrace)}
 	spec = map[string]any{"template": map[string]any{"spec": pod}}
-	if volume != nil {
+	if claim != "" {
 		owner, container = volumeManager, map[string]any{"name": gridContainer}
 		pod["containers"] = []any{container}
-		mount(spec, pod, container, security, volume.Claim)
+		mount(spec, pod, container, security, claim)
 	}
 	return n.make(ctx, owner, gridName(base), true, map[string]any{"metadata": map[string]any{"name": gridName(base)}, "spec": spec})
 }

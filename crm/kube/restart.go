@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
 )
 
 const (
@@ -84,7 +85,7 @@ func (n *Namespace) restartable(ctx context.Context, id string) (*unit, error) {
 	if name == "" {
 		return nil, invalid("the data grid has no volume, so a restart would lose its objects")
 	}
-	_, err = n.liveClaim(ctx, name)
+	_, err = n.liveClaim(ctx, model.BaseClaim(name))
 	return u, err
 }
 

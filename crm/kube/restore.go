@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -58,7 +59,7 @@ func (n *Namespace) Restore(ctx context.Context, id string, functions []model.Fu
 	} else if err := n.awaitEnd(ctx, u); err != nil {
 		return err
 	} else if u.wantsGrid() && u.runtime.Spec.Class != "" {
-		if err := n.prepare(ctx, u.runtime.Metadata.Name, u.runtime.Spec.Class, volume, known); err != nil && (volume != nil || !errors.Is(err, ErrForbidden)) {
+		if err := n.prepareAgain(ctx, u, volume, known); err != nil {
 			return err
 		}
 	}
@@ -68,6 +69,22 @@ func (n *Namespace) Restore(ctx context.Context, id string, functions []model.Fu
 		return n.merge(ctx, name, map[string]any{"metadata": map[string]any{"annotations": asked}})
 	}
 	return n.merge(ctx, name, map[string]any{"spec": map[string]any{"addons": askAgain(u.runtime.Spec.Addons)}})
+}
+
+// prepareAgain prepares the data grid of a unit that has lost it. If the claim is gone too, its pod says so.
+func (n *Namespace) prepareAgain(ctx context.Context, u *unit, volume *model.UnitVolume, functions []model.FunctionDeploymentSpec) error {
+	name := ""
+	if volume != nil {
+		c, err := n.findClaim(ctx, volume.Claim)
+		if err != nil && !errors.Is(err, ErrNotFound) {
+			return err
+		}
+		name = cmp.Or(c.Metadata.Name, volume.Claim)
+	}
+	if err := n.prepare(ctx, u.runtime.Metadata.Name, u.runtime.Spec.Class, name, functions); volume != nil || !errors.Is(err, ErrForbidden) {
+		return err
+	}
+	return nil
 }
 
 // awaitEnd waits for the pod of a deleted data grid Deployment, which keeps serving for a while. If

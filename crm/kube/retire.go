@@ -63,6 +63,22 @@ func (n *Namespace) Retire(ctx context.Context, id string) (gone bool, err error
 	return false, err
 }
 
+// IsUntouched reports whether a unit exists, and neither Retire nor TakeVolume has begun to stop its data grid.
+func (n *Namespace) IsUntouched(ctx context.Context, id string) (bool, error) {
+	u, err := n.unit(ctx, id)
+	switch {
+	case errors.Is(err, ErrNotFound):
+		return false, nil
+	case err != nil, u.runtime.Metadata.deleting():
+		return false, err
+	case u.grid() == nil:
+		return true, nil
+	}
+	grids, err := n.gridPods(ctx, u.base)
+	isKept := func(p pod) bool { return !p.Metadata.deleting() && len(p.Metadata.OwnerReferences) > 0 }
+	return u.grid().Spec.Replicas > 0 && slices.ContainsFunc(grids, isKept), err
+}
+
 // release detaches pods from their ReplicaSets, and deletes the pods that no longer have one.
 func (n *Namespace) release(ctx context.Context, grids []pod) error {
 	orphan := metav1.DeletePropagationOrphan

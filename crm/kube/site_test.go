@@ -9,9 +9,6 @@ import (
 	"testing/iotest"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
-
 	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -72,10 +69,10 @@ func TestADataGridAwaitsCachedModules(t *testing.T) {
 }
 
 // Fault: a stolen site uses a port-forward to open streams, or to send large frames.
-// Expected: the SPDY library never sees such a frame, however the bytes are split.
+// Expected: the connection ends at such a frame, however the bytes are split.
 func TestFramesOfASitesPortForward(t *testing.T) {
 	t.Parallel()
-	const reply, data = "\x80\x03\x00\x02\x00\x00\x00\x05reply", "\x00\x00\x00\x01\x00\x00\x00\x04data"
+	const reply, data = "\x80\x03\x00\x02\x00\x00\x00\x05reply", "\x00\x00\x00\x03\x00\x00\x00\x04data"
 	for frames, allowed := range map[string]bool{
 		reply + reply + data + "\x80\x03\x00\x06\x00\x00\x00\x04ping": true,
 		reply + reply + reply:                     false,
@@ -85,42 +82,13 @@ func TestFramesOfASitesPortForward(t *testing.T) {
 		"\x00\x00\x00\x01\x00\xff\xff\xff":        false,
 	} {
 		for _, r := range []io.Reader{strings.NewReader(frames), iotest.OneByteReader(strings.NewReader(frames))} {
-			conn := checkSPDY(streamConn{struct {
+			conn := newPodConn(struct {
 				io.ReadCloser
 				io.Writer
-			}{io.NopCloser(r), io.Discard}})
-			if got, err := io.ReadAll(conn); (err == nil) != allowed || (string(got) == frames) != allowed {
+			}{io.NopCloser(r), io.Discard})
+			if got, err := io.ReadAll(conn); (err == nil) != allowed || allowed && string(got) != "data" {
 				t.Errorf("%q: got %q, %v", frames, got, err)
 			}
-		}
-	}
-}
-
-// Fault: a value of join looks like YAML, or a cluster's name is no name in Kubernetes.
-// Expected: each value arrives as its text, in a pod that meets the standard "restricted".
-func TestAgentManifests(t *testing.T) {
-	t.Parallel()
-	for noVolume, count := range map[bool]int{false: 7, true: 6} {
-		m := AgentManifests{Cluster: "Shop_" + strings.Repeat("x", 58), NoVolume: noVolume, JoinTicket: model.JoinTicket{Namespace: "123", Image: "a: b\n---\n#"}}
-		var text strings.Builder
-		err := m.Write(&text)
-		documents := strings.Split(text.String(), "\n---\n")
-		var d struct {
-			Metadata metadata `json:"metadata"`
-			Spec     struct {
-				Template corev1.PodTemplateSpec `json:"template"`
-			} `json:"spec"`
-		}
-		if err := errors.Join(err, utilyaml.Unmarshal([]byte(documents[len(documents)-1]), &d)); err != nil || len(documents) != count {
-			t.Fatalf("%v in:\n%s", err, &text)
-		}
-		pod := d.Spec.Template.Spec
-		if d.Metadata.Name != "oprc-pm-agent-shop-"+strings.Repeat("x", 44) || !strings.Contains(documents[0], `namespace: "123"`) || d.Metadata.Annotations[clusterAnnotation] != m.Cluster ||
-			pod.Containers[0].Image != m.Image || (pod.Volumes[1].EmptyDir != nil) != noVolume {
-			t.Errorf("got %+v", d)
-		}
-		if c := pod.Containers[0].SecurityContext; !*pod.SecurityContext.RunAsNonRoot || pod.SecurityContext.SeccompProfile == nil || *c.AllowPrivilegeEscalation || c.Capabilities.Drop[0] != "ALL" {
-			t.Errorf("got %+v", pod)
 		}
 	}
 }

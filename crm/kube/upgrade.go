@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/gorilla/websocket"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -25,18 +24,11 @@ import (
 // A port-forward begins as a request whose connection then carries SPDY. client-go's own upgrades ignore
 // the dialer of a rest.Config, and reduce a refusal to text.
 
-const (
-	forwardProtocol = "portforward.k8s.io"
-	// forwardPings is the time between pings, which keep proxies from closing an idle connection.
-	forwardPings = 10 * time.Second
-)
+const forwardProtocol = "portforward.k8s.io"
 
 // upgrade opens a port-forward through a WebSocket, as current API servers prefer. If the server or a proxy
 // in front of it has no WebSockets, it asks for SPDY itself.
-func (n *Namespace) upgrade(ctx context.Context, url string) (streaming.Connection, error) {
-	if t, is := n.config.Transport.(*siteTransport); is {
-		return n.upgradeAtSite(ctx, t.site, url)
-	}
+func (n *Namespace) upgrade(ctx context.Context, url string) (io.ReadWriteCloser, error) {
 	secured, err := rest.TLSConfigFor(n.config)
 	if err != nil {
 		return nil, fmt.Errorf("use the credentials for Kubernetes: %w", err)
@@ -45,19 +37,26 @@ func (n *Namespace) upgrade(ctx context.Context, url string) (streaming.Connecti
 	defer plain.CloseIdleConnections()
 	conn, err := n.openWebSocket(ctx, url, plain)
 	if errors.As(err, new(*apierrors.StatusError)) && !apierrors.IsForbidden(err) || streaming.IsHTTPSProxyError(err) {
-		conn, err = n.openSPDY(ctx, url, plain)
+		return n.openSPDY(ctx, url, plain)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return spdy.NewClientConnectionWithPings(&wholeFrames{Conn: conn}, forwardPings)
+	return conn, err
 }
 
-func (n *Namespace) openWebSocket(ctx context.Context, url string, like *http.Transport) (net.Conn, error) {
-	const protocol, frameSize = constants.WebsocketsSPDYTunnelingPrefix + forwardProtocol, 33 << 10
+// upgradeAtSite is upgrade through an agent. That runs beside the API server, and so needs no WebSocket.
+func (n *Namespace) upgradeAtSite(ctx context.Context, site tunnel.Site, url string) (io.ReadWriteCloser, error) {
+	through := &http.Transport{MaxResponseHeaderBytes: 16 << 10, DisableCompression: true}
+	through.DialContext = func(_ context.Context, network, addr string) (net.Conn, error) {
+		return site.DialUpgrade(ctx, network, addr) // the transport's own context has no deadline
+	}
+	defer through.CloseIdleConnections()
+	return n.openSPDY(ctx, url, through)
+}
+
+func (n *Namespace) openWebSocket(ctx context.Context, url string, like *http.Transport) (io.ReadWriteCloser, error) {
+	const protocol = constants.WebsocketsSPDYTunnelingPrefix + forwardProtocol
 	dialer := websocket.Dialer{
 		NetDialContext: like.DialContext, Proxy: like.Proxy, TLSClientConfig: like.TLSClientConfig,
-		Subprotocols: []string{protocol}, ReadBufferSize: frameSize, WriteBufferSize: frameSize,
+		Subprotocols: []string{protocol}, WriteBufferSize: spdyHeaderBytes + spdyChunk,
 	}
 	var conn *websocket.Conn
 	_, err := n.askToSwitch(ctx, http.MethodGet, url, http.Header{}, roundTripper(func(r *http.Request) (response *http.Response, err error) {
@@ -77,7 +76,7 @@ func (n *Namespace) openWebSocket(ctx context.Context, url string, like *http.Tr
 	return &tunnel.Socket{Conn: conn}, nil
 }
 
-func (n *Namespace) openSPDY(ctx context.Context, url string, through *http.Transport) (net.Conn, error) {
+func (n *Namespace) openSPDY(ctx context.Context, url string, through *http.Transport) (io.ReadWriteCloser, error) {
 	header := http.Header{"Connection": {"Upgrade"}, "Upgrade": {spdy.HeaderSpdy31}, streaming.HeaderProtocolVersion: {forwardProtocol}}
 	body, err := n.askToSwitch(ctx, http.MethodPost, url, header, through)
 	if err != nil {
@@ -87,7 +86,7 @@ func (n *Namespace) openSPDY(ctx context.Context, url string, through *http.Tran
 	if !switched {
 		return nil, errors.Join(errors.New("the answer names no protocol"), body.Close())
 	}
-	return streamConn{stream}, nil
+	return stream, nil
 }
 
 // askToSwitch sends a request with the credentials, and returns the body of an answer that switches the
@@ -117,36 +116,3 @@ func (n *Namespace) askToSwitch(ctx context.Context, method, url string, header 
 	}
 	return nil, &apierrors.StatusError{ErrStatus: status}
 }
-
-// wholeFrames writes each frame of SPDY at once. The library writes it in up to eight pieces, and each would
-// be a packet. Writes must not be concurrent.
-type wholeFrames struct {
-	net.Conn
-	begun []byte
-}
-
-func (c *wholeFrames) Write(p []byte) (int, error) {
-	c.begun = append(c.begun, p...)
-	if len(c.begun) < spdyHeaderBytes || len(c.begun) < spdyHeaderBytes+spdyPayloadBytes(c.begun) {
-		return len(p), nil
-	}
-	_, err := c.Conn.Write(c.begun)
-	if c.begun = c.begun[:0]; err != nil {
-		return 0, err
-	}
-	return len(p), nil
-}
-
-// streamConn adapts a stream to net.Conn. It has no deadlines; gRPC and SPDY do not need them.
-type streamConn struct{ io.ReadWriteCloser }
-
-type podAddr struct{}
-
-func (podAddr) Network() string { return "portforward" }
-func (podAddr) String() string  { return "pod" }
-
-func (streamConn) LocalAddr() net.Addr              { return podAddr{} }
-func (streamConn) RemoteAddr() net.Addr             { return podAddr{} }
-func (streamConn) SetDeadline(time.Time) error      { return nil }
-func (streamConn) SetReadDeadline(time.Time) error  { return nil }
-func (streamConn) SetWriteDeadline(time.Time) error { return nil }

@@ -31,7 +31,7 @@ const (
 // ErrUnchecked is the cause of VerifyGrid's error if no port-forward has reached the data grid for minutes.
 var ErrUnchecked = errors.New("unchecked")
 
-// VerifyGrid checks that a data grid has its volume, writes to disk and has opened all shards.
+// VerifyGrid checks that a data grid has its live claim, writes to disk and has opened all shards.
 // Kubernetes considers it ready without any of these. Errors: ErrNoVolume, ErrNotYet.
 func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolume) error {
 	base := baseName(runtimeName(id))
@@ -39,8 +39,15 @@ func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolu
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(grids, func(p pod) bool { return p.Spec.claim() != v.Claim }) {
+	if slices.ContainsFunc(grids, func(p pod) bool { return !p.Spec.isOn(v.Claim) }) {
 		return invalid("the data grid runs without its volume; to recreate it, run kubectl -n %s delete deployment %s", n.name, gridName(base))
+	}
+	c, err := n.findClaim(ctx, v.Claim)
+	if err == nil {
+		err = n.keepOnClaim(ctx, id, grids, c.Metadata.Name)
+	}
+	if err != nil && !errors.Is(err, ErrNotFound) && !LacksRight(err) {
+		return err
 	}
 	g, err := n.dataGridAmong(ctx, grids)
 	if err != nil {

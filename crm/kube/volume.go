@@ -71,7 +71,7 @@ func (n *Namespace) rivals(ctx context.Context, u *unit) ([]deployment, error) {
 	}
 	grids, err := list[deployment](ctx, n, deployments, classLabel, u.runtime.Spec.Class)
 	return slices.DeleteFunc(grids, func(d deployment) bool {
-		return d.Metadata.Name == own.Metadata.Name || d.Spec.Template.Spec.claim() != own.Spec.Template.Spec.claim() ||
+		return d.Metadata.Name == own.Metadata.Name || !d.Spec.Template.Spec.isOn(own.Spec.Template.Spec.claim()) ||
 			d.Spec.Replicas == 0 || d.waits()
 	}), err
 }
@@ -99,7 +99,7 @@ func (n *Namespace) TakeVolume(ctx context.Context, id string, v *model.UnitVolu
 	if err != nil {
 		return err
 	}
-	all = slices.DeleteFunc(all, func(p pod) bool { return p.Spec.claim() != v.Claim })
+	all = slices.DeleteFunc(all, func(p pod) bool { return !p.Spec.isOn(v.Claim) })
 	if at := slices.IndexFunc(all, func(p pod) bool { return p.onLostMachine() }); at >= 0 {
 		return invalid("%s", all[at].machineReason())
 	}
@@ -112,6 +112,10 @@ func (n *Namespace) TakeVolume(ctx context.Context, id string, v *model.UnitVolu
 	if err != nil {
 		return err
 	}
+	name := c.Metadata.Name
+	if err := n.keepOnClaim(ctx, id, own, name); err != nil {
+		return err
+	}
 	if err := n.endRivals(ctx, u, v); err != nil {
 		return err
 	}
@@ -120,16 +124,16 @@ func (n *Namespace) TakeVolume(ctx context.Context, id string, v *model.UnitVolu
 	case len(all) > 1, inUse && c.bound():
 		return notYet("its data grid starts when the previous one has released the volume")
 	case c.bound() && unbound:
-		return notYet("claim %s is bound, and its data grid waits for the scheduler to try again", v.Claim)
+		return notYet("claim %s is bound, and its data grid waits for the scheduler to try again", name)
 	case c.bound(), scheduled.Reason == "Unschedulable" && !volume:
 		return nil
 	case c.hasSource():
 		// A restore may take hours, and the class must not start empty in memory instead.
-		return notYet("claim %[1]s waits for the volume that it names as its source, see kubectl -n %[2]s describe pvc %[1]s", v.Claim, n.name)
+		return notYet("claim %[1]s waits for the volume that it names as its source, see kubectl -n %[2]s describe pvc %[1]s", name, n.name)
 	case min(n.now().Sub(own[at].Metadata.CreationTimestamp), n.now().Sub(c.Metadata.CreationTimestamp)) < patienceForVolume:
-		return notYet("claim %s waits for a volume of storage class %q", v.Claim, c.class())
+		return notYet("claim %s waits for a volume of storage class %q", name, c.class())
 	}
-	return noVolume("storage class %q gave no %s volume within %v, see kubectl -n %s describe pvc %s", c.class(), onePod, patienceForVolume, n.name, v.Claim)
+	return noVolume("storage class %q gave no %s volume within %v, see kubectl -n %s describe pvc %s", c.class(), onePod, patienceForVolume, n.name, name)
 }
 
 // endRivals stops the other data grids on a unit's claim. It relies on the notes on their

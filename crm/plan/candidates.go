@@ -182,6 +182,11 @@ func (w *work) judge(absent []string) {
 	w.spread = w.newSpread()
 }
 
+// FitsLabels reports whether a placement admits a cluster with these labels.
+func FitsLabels(p *model.Placement, labels map[string]string) bool {
+	return rejectLabels(p, labels) == fits
+}
+
 // rejectLabels checks a cluster's labels against a placement.
 func rejectLabels(p *model.Placement, labels map[string]string) rejection {
 	if p == nil {

@@ -125,7 +125,7 @@ func departure(p Plan, unit *model.DeploymentUnit, record model.UnitStatus) Chan
 	case p.TakesOver(&record):
 		change.Reason += ", which keeps its objects"
 	case record.Volume != nil:
-		change.Reason += "; objects stay behind on claim " + record.Volume.Claim
+		change.Reason += "; objects stay behind on claim " + record.LiveClaim()
 	default:
 		change.Reason += "; its data grid is deleted, with the objects that only it holds"
 	}

@@ -173,5 +173,5 @@ func (p *Plan) siteWays(lose string) (ways []string) {
 	if lose == "" {
 		lose = "oprc-pm rollout resume " + p.Deployment + " --lose-objects"
 	}
-	return append(ways, "save the objects of each site first: oprc-pm objects export "+p.Deployment+" --cluster "+p.Stakes[0].Cluster+" -f FILE", "lose the objects: "+lose)
+	return append(ways, "save the objects of each site first: oprc-pm objects export "+p.Deployment+" --all-clusters -f "+p.Deployment+"-objects", "lose the objects: "+lose)
 }

@@ -82,7 +82,7 @@ func Keep(p Plan, have []model.UnitStatus, capabilities func(cluster string) Cap
 			p.Leaving = append(p.Leaving, Stake{Cluster: record.Cluster, Unit: record.ID})
 		case p.Allows(*record), p.TakesOver(record), record.Volume != nil && p.leavesAlone(record.Cluster):
 		case record.Volume != nil:
-			p.Stakes = append(p.Stakes, Stake{Cluster: record.Cluster, Unit: record.ID, Claim: record.Volume.Claim, Why: p.whyNotTakenOver(record)})
+			p.Stakes = append(p.Stakes, Stake{Cluster: record.Cluster, Unit: record.ID, Claim: record.LiveClaim(), Why: p.whyNotTakenOver(record)})
 		default:
 			p.Stakes = append(p.Stakes, Stake{Cluster: record.Cluster, Unit: record.ID, Way: p.wayOn(record, capabilities)})
 		}
@@ -260,7 +260,7 @@ func (p Plan) VolumeStake() (Stake, bool) {
 	return p.Stakes[at], true
 }
 
-// Ways lists the user's options for a change that waits because of objects, one per line. If the
+// Ways lists the user's options for a change that waits because of objects. Numbered steps have lines of their own. If the
 // change is not stored yet, lose says how to allow the loss; otherwise it is empty. old is a claim
 // from an earlier stay in the cluster to which the change moves the deployment.
 func (p Plan) Ways(lose string, old model.BoundClaim) []string {
@@ -280,14 +280,17 @@ func (p Plan) Ways(lose string, old model.BoundClaim) []string {
 			ways = append(ways, "drop the change: "+drop)
 		}
 	}
-	// An import leaves the objects that it lacks, so those that were deleted since would return.
-	empty := ""
-	if old.Name != "" {
-		empty = fmt.Sprintf("delete the old claim in cluster %s with kubectl -n %s delete pvc %s, ", p.Units[0].TargetCluster, old.Namespace, old.Name)
+	steps := []string{"stop the writers", fmt.Sprintf("oprc-pm objects export %[1]s -f %[1]s.jsonl", p.Deployment)}
+	if old.Name != "" { // an import leaves the objects that it lacks, so those that were deleted since would return
+		steps = append(steps, fmt.Sprintf("delete the old claim in cluster %s: kubectl -n %s %s", p.Units[0].TargetCluster, old.Namespace, model.DeleteClaimsCommand(old.Name)))
 	}
 	// An import before the end of the rollout would write into the data grid that is about to go.
-	ways = append(ways, fmt.Sprintf("carry the objects over: stop the writers, run oprc-pm objects export %[1]s -f %[1]s.jsonl, %[2]smake the change as in the next line, "+
-		"wait for the rollout, then run oprc-pm objects import %[1]s -f %[1]s.jsonl", p.Deployment, empty), "lose the objects: "+lose)
+	steps = append(steps, lose, "oprc-pm rollout status "+p.Deployment+" --wait", fmt.Sprintf("oprc-pm objects import %[1]s -f %[1]s.jsonl", p.Deployment))
+	carry := "carry the objects over:"
+	for i, step := range steps {
+		carry += fmt.Sprintf("\n%d. %s", i+1, step)
+	}
+	ways = append(ways, carry, "lose the objects: "+lose)
 	if old.Name != "" {
 		ways = append(ways, "if you keep the old claim, the class continues with its old objects; after a failover it may hold their only copy, so take a snapshot of it before you delete it")
 	}

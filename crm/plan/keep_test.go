@@ -56,8 +56,11 @@ func TestWays(t *testing.T) {
 	t.Parallel()
 	unit := model.DeploymentUnit{ID: "new", ClassKey: "Cart", TargetCluster: "a"}
 	const drop = "drop the change: apply the previous file again"
-	const carry = "carry the objects over: stop the writers, run oprc-pm objects export cart -f cart.jsonl, make the change as in the next line, " +
-		"wait for the rollout, then run oprc-pm objects import cart -f cart.jsonl"
+	carryWith := func(change string) string {
+		return "carry the objects over:\n1. stop the writers\n2. oprc-pm objects export cart -f cart.jsonl\n3. " + change +
+			"\n4. oprc-pm rollout status cart --wait\n5. oprc-pm objects import cart -f cart.jsonl"
+	}
+	carry := carryWith("oprc-pm rollout resume cart --lose-objects")
 	const lose = "lose the objects: oprc-pm rollout resume cart --lose-objects"
 	for name, test := range map[string]struct {
 		of   Capabilities
@@ -84,7 +87,7 @@ func TestWays(t *testing.T) {
 			if got := kept.Ways("", model.BoundClaim{}); strings.Contains(strings.Join(got, "\n"), drop) {
 				t.Errorf("moved away by a drain: got %q, want nothing of files", got)
 			}
-			if got := kept.Ways("by apply", model.BoundClaim{}); slices.Contains(got, drop) || !slices.Equal(got[len(got)-2:], []string{carry, "lose the objects: by apply"}) {
+			if got := kept.Ways("by apply", model.BoundClaim{}); slices.Contains(got, drop) || !slices.Equal(got[len(got)-2:], []string{carryWith("by apply"), "lose the objects: by apply"}) {
 				t.Errorf("not stored: got %q, want nothing to drop, and the loss by apply", got)
 			}
 		})

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -52,6 +53,22 @@ func (r *Relay) Restart(ctx context.Context, unit model.UnitStatus) error {
 		return refusal(unit.Cluster, err)
 	}
 	return nil
+}
+
+// ClaimsForRestore returns the claims that a restore of a unit's objects would use.
+func (r *Relay) ClaimsForRestore(ctx context.Context, unit model.UnitStatus) (model.RestoreClaims, error) {
+	claims, err := askPods(ctx, r, unit.Cluster, func(ctx context.Context, c crm.Pods) (model.RestoreClaims, error) {
+		return c.ClaimsForRestore(ctx, unit.CRMID)
+	})
+	if err != nil {
+		return claims, refusal(unit.Cluster, err)
+	}
+	return claims, nil
+}
+
+// Restoration returns the steps of a restore in a cluster.
+func (r *Relay) Restoration(cluster string, target kube.RestoreTarget) (*kube.Restoration, error) {
+	return askGrid(r, cluster, func(c crm.Pods) (*kube.Restoration, error) { return c.Restoration(target), nil })
 }
 
 // CountPods counts the pods of a unit's functions, by function key.

@@ -21,7 +21,7 @@ func (s *Subject) clusters(found *Situation, noGood Hold) []Cluster {
 		name := selection.Units[i].TargetCluster
 		site, c := s.Site(name), &clusters[i]
 		*c = Cluster{
-			Name: name, Link: site.Link, Canary: found.Policy.IsCanary(name, site.Environments),
+			Name: name, Link: site.Link, Window: site.Window, Canary: found.Policy.IsCanary(name, site.Environments),
 			Untried: selection.Everywhere() && plan.IsUntried(s.Units, name) && plan.IsUntried(s.Stored, name), GoodHold: noGood,
 		}
 		s.classify(c, found)
@@ -33,7 +33,9 @@ func (s *Subject) clusters(found *Situation, noGood Hold) []Cluster {
 func (s *Subject) classify(c *Cluster, found *Situation) {
 	there := plan.UnitsIn(s.Units, c.Name)
 	for i := range there {
-		c.Serves = c.Serves || there[i].Phase == model.UnitRunning
+		wasRevoked := there[i].Phase == model.UnitDeploying && there[i].Reason == model.ReasonWindowClosed
+		c.Serves = c.Serves || there[i].Phase == model.UnitRunning || wasRevoked
+		c.Down = c.Down || there[i].Failing() && there[i].OldRevision == 0
 	}
 	old := newestServing(there)
 	if s.Plan != nil {
@@ -53,6 +55,7 @@ func (s *Subject) classify(c *Cluster, found *Situation) {
 		c.Has, c.InWave = HasGood, false
 	case old != nil:
 		c.Has, c.Revision = s.History.contentOf(old, found.Good), old.Revision
+		c.Older = c.Has == HasOlder
 		// Other places change a unit whatever its number, so only a cluster that was left behind is surely older.
 		if c.Has == HasOlder && !s.Deployment.Everywhere() && !slices.Contains(s.Deployment.RolloutStatus.BehindClusters(), c.Name) {
 			c.Has = HasOther
@@ -73,7 +76,8 @@ func (s *Subject) has(c *Cluster, p *plan.Plan, hold Hold, revision uint64, isGo
 		// The old unit makes room first, and its record ends in the command that adds the new one.
 		stored := plan.UnitsIn(s.Stored, c.Name)
 		at := slices.IndexFunc(stored, func(u model.UnitStatus) bool { return u.Successor == planned.Content() })
-		if at < 0 || hold != (Hold{}) {
+		isRevoked := func(u model.UnitStatus) bool { return u.ID == stored[at].ID && u.Phase != model.UnitDeleting }
+		if at < 0 || hold != (Hold{}) || slices.ContainsFunc(there, isRevoked) {
 			return false
 		}
 		c.Unit, c.State, c.Revision = &stored[at], Starting, revision
@@ -124,10 +128,11 @@ func newestServing(there []model.UnitStatus) (newest *model.UnitStatus) {
 	return newest
 }
 
-// wasAsked reports whether a cluster has been asked for a unit, even in vain.
+// wasAsked reports whether a cluster has been asked for a unit, even in vain. A change that can still be
+// revoked counts only once the cluster has accepted it, since a shop may be switched off at any time of the night.
 func wasAsked(u *model.UnitStatus) bool {
 	open := u.Runs != "" || u.Phase == model.UnitPending && u.CRMID == ""
-	return u.Attempts > 0 || !open
+	return u.Attempts > 0 && u.OldRevision == 0 || !open
 }
 
 // marksNoWaves reports whether release 0.8 left the rollout. It marked no units, so all that it has changed count

@@ -20,6 +20,17 @@ type Cluster struct {
 	Link     Link
 	// Serves means that some unit runs there, whatever its content.
 	Serves bool
+	// Down means that a unit there can't run without help.
+	Down bool
+	// Older means that it runs a revision from before the good one, if its record's number is right.
+	Older bool
+	// Window is nil if the cluster may always change. Decide sets shutter from it.
+	Window *model.Window
+	shutter
+	Restoring Restoring
+	// Decide sets unsaved from Backup: the cluster lacks the update, because its backup has failed.
+	Backup  Backup
+	unsaved bool
 	// Canary means that rollout.canary names the cluster.
 	Canary bool
 	// Untried means that the deployment runs everywhere, and has never run at this site.
@@ -108,14 +119,20 @@ func (c *Cluster) runsUpdate() bool { return c.Has == HasUpdate && c.State == Ru
 // changing reports whether the cluster answers, and its unit of the update does not run yet.
 func (c *Cluster) changing() bool { return c.online() && c.Has == HasUpdate && c.State != Running }
 
-// waits reports whether the cluster answers, and has yet to get the update.
-func (c *Cluster) waits() bool { return c.online() && c.Has != HasUpdate }
+// waits reports whether the cluster answers, and the rollout has yet to give it the update.
+func (c *Cluster) waits() bool { return c.online() && c.Has != HasUpdate && !c.skipped }
+
+// frozen reports whether the cluster lacks the update, and its window never opens.
+func (c *Cluster) frozen() bool { return c.closed && c.Window.IsFrozen() }
 
 // fails reports whether the cluster answers, and can't run the update.
 func (c *Cluster) fails() bool { return c.changing() && c.State != Starting }
 
-// behind reports whether the cluster is offline, and has not passed with the update.
-func (c *Cluster) behind() bool { return c.offline() && (!c.runsUpdate() || c.InWave) }
+// behind reports whether the cluster is skipped or offline, and has not passed with the update.
+func (c *Cluster) behind() bool { return c.skipped || c.offline() && (!c.runsUpdate() || c.InWave) }
+
+// hasTried reports whether the update has changed the cluster, and runs there.
+func (c *Cluster) hasTried() bool { return c.runsUpdate() && !c.behind() && !c.Unchanged }
 
 // lost reports whether the cluster went offline in the middle of its wave.
 func (c *Cluster) lost() bool { return c.behind() && c.Sent }

@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -15,6 +16,10 @@ type Decision struct {
 	Steps []Step
 	// Again is the time until the decision may change without an outside event; 0 means never.
 	Again time.Duration
+	// WindowChange is the same for the windows, which go by the wall clock.
+	WindowChange time.Duration
+	// EndsLift means that the rollout for which an operator has lifted the windows has just ended or failed.
+	EndsLift bool
 }
 
 // Step is the decision about one cluster.
@@ -27,6 +32,11 @@ type Step struct {
 	Wait, GoodWait Hold
 	// InWave is the new value of Cluster.InWave. Checks means that the check is to be called there.
 	InWave, Checks bool
+	// Revocable means that the change that begins must not interrupt the cluster's unit once its window has closed.
+	// FetchesModules means that the cluster should get the update's modules while it waits for its window.
+	Revocable, FetchesModules bool
+	// BacksUp is the revision before which the cluster is to have a backup now, or 0.
+	BacksUp uint64
 }
 
 // Hold returns the objection that matters most: a cluster that can't even get the good revision may have no unit.
@@ -79,10 +89,13 @@ type round struct {
 	open, completes bool
 	// needsApproval means that the update is not good without a user's approval.
 	needsApproval bool
-	absence       absence
-	wave          wave
-	failure       failure
-	pace          pace
+	// hasWindows means that some cluster has one. windows is set by windowVerdict.
+	hasWindows bool
+	windows    model.WindowWait
+	absence    absence
+	wave       wave
+	failure    failure
+	pace       pace
 
 	// steps are in the order of all, and order lists their indices in the order of admission.
 	steps []Step
@@ -97,8 +110,11 @@ func Decide(policy Policy, previous *model.RolloutStatus, clusters []Cluster, cl
 	status := r.status()
 	for i, c := range r.all {
 		r.steps[i].InWave, r.steps[i].Checks = r.staysInWave(c, r.steps[i]), r.callsCheck(c)
+		r.steps[i].Revocable, r.steps[i].FetchesModules = r.isRevocable(c, r.steps[i].Begins), r.fetchesModules(c, r.steps[i])
 	}
-	return Decision{Status: status, Steps: r.steps, Again: r.again(status)}
+	hasFailed := status.Phase == model.RolloutFailed && r.previous.Phase != model.RolloutFailed
+	endsLift := r.LiftsWindows && (hasFailed || status.Phase == model.RolloutComplete && r.rests())
+	return Decision{Status: status, Steps: r.steps, Again: r.again(status), WindowChange: r.windowChange(), EndsLift: endsLift}
 }
 
 func assess(policy Policy, previous *model.RolloutStatus, clusters []Cluster, clock Clock) *round {
@@ -115,6 +131,8 @@ func assess(policy Policy, previous *model.RolloutStatus, clusters []Cluster, cl
 			r.wasBehind[name] = true
 		}
 	}
+	r.readWindows()
+	r.readBackups()
 	r.open = r.isOpen()
 	r.findMembers()
 	if r.open {
@@ -131,6 +149,14 @@ func assess(policy Policy, previous *model.RolloutStatus, clusters []Cluster, cl
 // admit gives each cluster the update if the gates admit its release, and otherwise the good revision if it
 // needs that and the gates admit it.
 func (r *round) admit() {
+	if r.admitEach(); slices.Contains(r.pace.awaitsBackup[:], true) {
+		clear(r.steps) // now the gate knows that the wave is not ready
+		clear(r.pace.begun[:])
+		r.admitEach()
+	}
+}
+
+func (r *round) admitEach() {
 	for _, i := range r.sortForAdmission() {
 		c, step := r.all[i], &r.steps[i]
 		step.Due = dueSoFar(c)
@@ -139,12 +165,14 @@ func (r *round) admit() {
 				r.begin(step, DueUpdate, Release)
 				continue
 			}
+			r.askForBackup(c, step, Release, step.Wait)
 		}
 		change := r.fallbackOf(c)
-		if change == 0 {
+		if change == 0 || change == CatchUp && step.Wait == backupHold {
 			continue
 		}
-		switch hold := r.firstHold(c, change); {
+		hold := r.firstHold(c, change)
+		switch r.askForBackup(c, step, change, hold); {
 		case hold == Hold{}:
 			r.begin(step, DueGood, change)
 		case r.Passed && step.Wait == Hold{}:
@@ -189,6 +217,8 @@ func (r *round) fallbackOf(c *Cluster) Change {
 		return Repair
 	case c.Has == HasUpdate && (c.Unchanged || !r.abandoned()):
 		return 0
+	case c.Older && c.Window != nil: // a rollback is no reason to change it outside its window
+		return CatchUp
 	case c.Has == HasRejected, r.Rollback, r.abandoned() && c.Revision > r.Good:
 		return Return
 	case c.Has == HasOlder, r.Passed && !r.open: // or the cluster has missed a change of its place
@@ -199,14 +229,18 @@ func (r *round) fallbackOf(c *Cluster) Change {
 
 // sortForAdmission orders the clusters for their waves: canaries first, then those that answer, and then
 // those that serve. A return begins with the newest units, because those have the rejected revision.
+// With windows, a release begins with the oldest, or short nights would always reach the same clusters.
 func (r *round) sortForAdmission() []int {
 	r.order = make([]int, len(r.all))
 	for i := range r.order {
 		r.order[i] = i
 	}
-	rank := func(c *Cluster) (newest uint64) {
-		if r.Rollback {
+	rank := func(c *Cluster) (highestFirst uint64) {
+		switch {
+		case r.Rollback:
 			return c.Revision
+		case r.hasWindows && c.Serves:
+			return math.MaxUint64 - c.Revision
 		}
 		return 0
 	}

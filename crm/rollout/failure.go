@@ -57,15 +57,17 @@ func (r *round) findNewFailure() failure {
 }
 
 // awaited returns the clusters for which the deadline runs. The turn of an offline cluster comes when no
-// other cluster is left.
+// other cluster is left. A cluster with a window may be switched off at night, so it starts no deadline.
 func (r *round) awaited() fleet {
-	needsOffline := !r.absence.excused || len(r.absence.behind) == len(r.members)
+	isAway := func(c *Cluster) bool { return c.behind() && c.Window == nil }
+	away := r.members.count(isAway)
+	needsOffline := !r.Rollback && away > r.MaxOffline.AtMost(len(r.members)) || away == len(r.members)
 	offlineIsNext := needsOffline && r.wave.done && r.isLastWave()
 	return r.members.where(func(c *Cluster) bool {
 		if c.online() {
 			return c.changing() && c.State != Refused
 		}
-		return r.blocks(c) || c.behind() && offlineIsNext
+		return r.blocks(c) || isAway(c) && offlineIsNext
 	})
 }
 
@@ -108,7 +110,7 @@ func (r *round) abandoned() bool {
 }
 
 // goesOnIn reports whether a cluster may get the update, given the rollout's failures. A parallel rollout has
-// reached most clusters when it fails, so it goes on, but not to a new site.
+// reached most clusters when it fails, so it goes on, but not to a new site, or one with a window.
 func (r *round) goesOnIn(c *Cluster) bool {
 	switch {
 	case r.needsResume(), r.givesUp(), r.failure.reason == model.RolloutCheckFailed:
@@ -116,7 +118,7 @@ func (r *round) goesOnIn(c *Cluster) bool {
 	case r.failure.reason == "", r.continues():
 		return true
 	}
-	return r.parallel() && !c.Untried
+	return r.parallel() && !c.Untried && c.Window == nil
 }
 
 // hasFailed reports whether the phase is Failed. A rollout that continues fails only at its end.

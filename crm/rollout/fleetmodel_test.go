@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/oprc/oprc-pm/model"
@@ -43,6 +44,9 @@ type site struct {
 	state                          State
 	pending, serves, untried       bool
 	sent, inWave, okay, checkFails bool
+	// closed means that its window is. old is the revision that serves while a change can still be revoked, or 0.
+	closed bool
+	old    uint8
 	// aged means that the leader has seen the unit run for a soak.
 	aged bool
 	// soaked and checked are what has really happened to the unit. Only the rules read them.
@@ -51,12 +55,12 @@ type site struct {
 
 // recorded is a status without its texts and times.
 type recorded struct {
-	phase               model.RolloutPhase
-	reason              model.RolloutReason
-	cause               model.RolloutCause
-	revision, updated   uint8
-	behind, lost        [len(siteNames)]bool
-	unapproved, returns bool
+	phase                       model.RolloutPhase
+	reason                      model.RolloutReason
+	cause                       model.RolloutCause
+	revision, updated           uint8
+	behind, lost, missed        [len(siteNames)]bool
+	unapproved, returns, proven bool
 	// outdated means that the deployment has a newer generation.
 	outdated bool
 }
@@ -82,7 +86,16 @@ type scenario struct {
 	everywhere bool
 	// oldNode means that a rollback can't be written.
 	oldNode bool
+	// windows has a letter for each site: w if it has a window, and f if it is frozen.
+	windows string
 }
+
+// The time of the search stands still, so a window opens and closes by being replaced.
+var openWindow, closedWindow = model.WindowOf("00:00-24:00 UTC"), model.WindowOf("12:00-13:00 UTC")
+
+func (sc *scenario) hasWindow(i int) bool { return i < len(sc.windows) && sc.windows[i] == 'w' }
+
+func (sc *scenario) isFrozen(i int) bool { return i < len(sc.windows) && sc.windows[i] == 'f' }
 
 func firstState(disturbances uint8) state {
 	s := state{newest: 1, left: allowance{2, 1, 1, disturbances}, status: recorded{phase: model.RolloutComplete, revision: 1, updated: 3}}
@@ -120,7 +133,12 @@ func (s *state) add(r stored) {
 	s.revisions[s.newest], s.approved, s.allowed, s.asked = r, false, false, false
 }
 
-func (s *state) apply(q quality) { s.add(stored{image: s.newest + 1, quality: q}) }
+func (s *state) apply(q quality) {
+	if s.status.proven && s.status.revision == s.newest {
+		s.revisions[s.newest].passed = true
+	}
+	s.add(stored{image: s.newest + 1, quality: q})
+}
 
 func (s *state) rollBack(target uint8) {
 	for between := target + 1; between <= s.newest; between++ {
@@ -178,6 +196,14 @@ func (sc *scenario) cluster(s *state, i int) Cluster {
 	if u.offline {
 		c.Link = Offline
 	}
+	switch c.Down = u.state == Failing && u.old == 0; {
+	case sc.isFrozen(i):
+		c.Window = model.WindowOf(model.WindowNever)
+	case u.closed:
+		c.Window = closedWindow
+	case sc.hasWindow(i):
+		c.Window = openWindow
+	}
 	if u.aged {
 		c.For = tick
 	}
@@ -196,7 +222,7 @@ func (sc *scenario) cluster(s *state, i int) Cluster {
 	case s.revisions[u.revision].rejected:
 		c.Has = HasRejected
 	case u.revision < s.good():
-		c.Has = HasOlder
+		c.Has, c.Older = HasOlder, true
 	default:
 		c.Has = HasOther
 	}
@@ -215,7 +241,7 @@ func (r recorded) expand() *model.RolloutStatus {
 	}
 	status := &model.RolloutStatus{
 		Phase: r.phase, Reason: r.reason, Cause: r.cause, Generation: 2, Revision: uint64(r.revision), Updated: uint32(r.updated),
-		Behind: names(r.behind), Lost: names(r.lost), Unapproved: r.unapproved, Return: r.returns,
+		Behind: names(r.behind), Lost: names(r.lost), Missed: names(r.missed), Unapproved: r.unapproved, Return: r.returns,
 	}
 	if r.outdated {
 		status.Generation--
@@ -232,7 +258,8 @@ func record(status *model.RolloutStatus) recorded {
 	}
 	return recorded{
 		phase: status.Phase, reason: status.Reason, cause: status.Cause, revision: uint8(status.Revision), updated: uint8(status.Updated),
-		behind: set(status.BehindClusters()), lost: set(status.LostClusters()), unapproved: status.Unapproved, returns: status.Return,
+		behind: set(status.BehindClusters()), lost: set(status.LostClusters()), missed: set(status.MissedClusters()),
+		unapproved: status.Unapproved, returns: status.Return, proven: status.Proven,
 	}
 }
 
@@ -271,7 +298,11 @@ func (s *state) carryOut(o *outcome) {
 		i := o.at[at]
 		u := &s.sites[i]
 		if step.Begins != 0 {
-			*u = site{offline: u.offline, serves: u.serves, untried: u.untried, revision: s.newest, pending: true}
+			var old uint8
+			if step.Revocable && u.serves {
+				old = cmp.Or(u.old, u.revision)
+			}
+			*u = site{offline: u.offline, closed: u.closed, old: old, serves: u.serves, untried: u.untried, revision: s.newest, pending: true}
 			if step.Due == DueGood {
 				u.revision = s.good()
 			}
@@ -307,7 +338,11 @@ func (s *state) canStart(i int) bool {
 
 func (sc *scenario) start(s *state, i int) {
 	u := &s.sites[i]
-	if u.pending, u.state = false, Failing; s.revisions[u.revision].quality != bad || sc.rollout.Check != nil {
+	if u.old != 0 && u.closed {
+		*u = site{closed: true, revision: u.old, state: Running, serves: true}
+		return
+	}
+	if u.old, u.pending, u.state = 0, false, Failing; s.revisions[u.revision].quality != bad || sc.rollout.Check != nil {
 		u.state, u.serves, u.untried = Running, true, false
 	}
 }

@@ -10,7 +10,7 @@ import (
 type gate func(r *round, c *Cluster, change Change) Hold
 
 // gates are asked in this order, and the first objection is the one that users see.
-var gates = []gate{unverified, planned, offline, paused, stopped, approval, previousWave, maxUnavailable}
+var gates = []gate{unverified, planned, offline, paused, stopped, approval, restoring, backupFailed, window, catchUpFails, previousWave, maxUnavailable, backup}
 
 // Hold is the objection of a gate.
 type Hold struct {
@@ -68,7 +68,8 @@ func planned(_ *round, c *Cluster, change Change) Hold {
 // offline holds the changes of an offline cluster, because a recorded change would reach it on its return,
 // whatever was learned by then. The exception is a change that nothing else guards.
 func offline(r *round, c *Cluster, change Change) Hold {
-	unguarded := change == Repair || r.pace.allAtOnce && (c.Has == HasNone || r.Check == nil)
+	protectsUnit := c.Has != HasNone && (r.Check != nil || c.Window != nil || r.needsBackup(c, change))
+	unguarded := change == Repair || r.pace.allAtOnce && !protectsUnit
 	if c.online() || unguarded && r.MaxOffline == nil {
 		return Hold{}
 	}
@@ -122,7 +123,7 @@ func previousWave(r *round, c *Cluster, change Change) Hold {
 
 // maxUnavailable leaves a cluster that serves alone while too many others don't.
 func maxUnavailable(r *round, c *Cluster, change Change) Hold {
-	limited := change == Release && !r.pace.allAtOnce || r.catchesUpInWaves(c, change)
+	limited := change == Release && !r.pace.allAtOnce || change == CatchUp && !r.wasBehind[c.Name]
 	if !limited || !c.Serves || !r.tooManyDown() {
 		return Hold{}
 	}

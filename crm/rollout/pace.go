@@ -9,15 +9,19 @@ type pace struct {
 	// size is that of a wave. begun counts the changes that this decision has admitted so far, by kind.
 	size  int
 	begun [CatchUp + 1]int
+	// awaitsBackup means that some cluster of the next wave of that kind still lacks its backup.
+	awaitsBackup [CatchUp + 1]bool
 	// down counts the clusters without a running unit, and mostDown is the limit.
 	down, mostDown int
 	// left is how long the returns and catch-ups that are under way may still hold up the next ones.
 	left time.Duration
+	// catchUpFails means that some cluster failsInWindow.
+	catchUpFails bool
 }
 
 func (r *round) findPace() pace {
 	total := len(r.all)
-	p := pace{size: total, mostDown: total + 1, down: r.members.count(r.isDown)}
+	p := pace{size: total, mostDown: total + 1, down: r.members.count(r.isDown), catchUpFails: r.hasWindows && r.all.any(r.failsInWindow)}
 	if !r.parallel() {
 		p.size, p.mostDown = r.Wave.Of(total, 1, 1), r.MaxUnavailable.Of(total, 1, 1)
 		for _, c := range r.all.where(r.getsGood) {
@@ -38,7 +42,8 @@ func (r *round) protectsNothing() bool {
 // isDown reports whether a cluster counts against max_unavailable. It does not if a release could not mend
 // it, because it would then hold up all others for ever.
 func (r *round) isDown(c *Cluster) bool {
-	mendable := !c.held() && (c.Canary || !r.needsApproval)
+	isReached := !c.held() && !c.closed && c.Restoring == 0 && !c.unsaved
+	mendable := isReached && (c.Canary || !r.needsApproval)
 	return c.online() && !c.Serves && mendable
 }
 
@@ -53,7 +58,7 @@ func (r *round) getsGood(c *Cluster) bool {
 }
 
 // catchesUpInWaves reports whether a change is a catch-up that takes turns. A cluster that was offline catches
-// up at once, since it may soon be gone again.
+// up at once, since it may soon be gone again, unless it has a window.
 func (r *round) catchesUpInWaves(c *Cluster, change Change) bool {
-	return change == CatchUp && !r.wasBehind[c.Name]
+	return change == CatchUp && (!r.wasBehind[c.Name] || c.Window != nil)
 }

@@ -29,14 +29,14 @@ func (r *round) verdict() verdict {
 	failing := r.wave.blockers.where((*Cluster).fails)
 	unverified := r.all.where(func(c *Cluster) bool { return c.Unverified && c.online() })
 	forUser := r.firstWait(func(h Hold) bool { return h.Until == UntilUserActs })
-	forFacts := r.firstWait(Hold.IsNotable)
+	forFacts := r.firstWait(func(h Hold) bool { return h.IsNotable() && h.Cause != model.CauseBackupFailed })
 	tooManyDown := r.firstWait(func(h Hold) bool { return h.Cause == model.CauseUnavailable })
 	isQuiet := len(changing) == 0 && !r.members.any((*Cluster).changing)
 	switch {
 	case !r.open && forUser.Cause != "" && isQuiet:
 		return pausedFor(model.RolloutHeld, forUser.Cause, forUser.Text)
 	case !r.open && r.all.any(r.failsToCatchUp):
-		text := fmt.Sprintf("revision %d is failing in %s, which was offline during the rollout", r.Revision, r.all.where(r.failsToCatchUp))
+		text := fmt.Sprintf("revision %d is failing in %s, which was behind", r.Revision, r.all.where(r.failsToCatchUp))
 		return verdict{phase: model.RolloutComplete, reason: model.RolloutFailing, message: text}
 	case !r.open, r.completes:
 		return verdict{phase: model.RolloutComplete, message: behindText(r.behind())}
@@ -68,7 +68,7 @@ func (r *round) verdict() verdict {
 		return verdict{model.RolloutProgressing, model.RolloutWaiting, model.CauseUnverified, "waiting for the first look at the units in " + unverified.String()}
 	case tooManyDown.Cause != "":
 		return verdict{model.RolloutProgressing, model.RolloutChanging, tooManyDown.Cause, "held: " + tooManyDown.Text}
-	case r.needsApproval && !r.all.any(func(c *Cluster) bool { return c.Canary && c.waits() }):
+	case r.needsApproval && !r.all.any(isAwaitedCanary):
 		return r.askForApproval()
 	case forUser.Cause != "":
 		return pausedFor(model.RolloutHeld, forUser.Cause, forUser.Text)
@@ -76,12 +76,29 @@ func (r *round) verdict() verdict {
 		return pausedFor(model.RolloutHeld, objectsHold.Cause, objectsHold.Text)
 	case forFacts.Cause != "":
 		return verdict{model.RolloutProgressing, model.RolloutWaiting, forFacts.Cause, forFacts.String()}
+	}
+	return r.remainingVerdict()
+}
+
+// remainingVerdict continues the table, for a rollout whose remaining clusters can't change now.
+func (r *round) remainingVerdict() verdict {
+	if v, waits := r.windowVerdict(); waits {
+		return v
+	}
+	switch unsaved := r.firstWait(Hold.IsNotable); {
+	case unsaved.Cause != "":
+		return verdict{model.RolloutProgressing, model.RolloutWaiting, unsaved.Cause, unsaved.String()}
 	case len(r.absence.behind) > 0:
-		return progressing(model.RolloutClustersOffline, waitsFor(r.absence.behind, nil)+": offline")
+		return progressing(model.RolloutClustersOffline, waitsFor(r.absence.behind.where((*Cluster).offline), nil)+": offline")
 	case r.total() == 0:
 		return progressing(model.RolloutChanging, "waiting for a cluster that matches")
 	}
 	return progressing(model.RolloutChanging, waitsFor(r.members.where((*Cluster).waits), r.Unknown))
+}
+
+// isAwaitedCanary reports whether a canary answers, and has yet to get the update in its wave or its window.
+func isAwaitedCanary(c *Cluster) bool {
+	return c.Canary && c.online() && c.Has != HasUpdate && !c.frozen()
 }
 
 // firstWait returns the first hold of a kind that keeps the update from a member, and all members that have
@@ -135,6 +152,8 @@ func (r *round) askForApproval() verdict {
 		return pausedFor(model.RolloutAwaitingApproval, "", fmt.Sprintf("it has passed in %s, and does not run in %s%s", passed, absent, rest))
 	case len(passed) > 0:
 		return pausedFor(model.RolloutAwaitingApproval, "", "it has passed in "+passed.String()+rest)
+	case absent.any((*Cluster).frozen):
+		return pausedFor(model.RolloutNoCanary, "", "no canary can run the revision: it is frozen, offline or failing in "+absent.String()+rest)
 	case len(absent) > 0:
 		return pausedFor(model.RolloutNoCanary, "", "no canary can run the revision: it is offline or failing in "+absent.String()+rest)
 	case len(unchanged) > 0:
@@ -145,7 +164,7 @@ func (r *round) askForApproval() verdict {
 
 func (r *round) total() int { return len(r.all) + len(r.Unknown) }
 
-// behind returns the clusters that lack the update because they are or were offline.
+// behind returns the clusters that lack the update because they are skipped, or are or were offline.
 func (r *round) behind() fleet {
 	if r.open {
 		return r.absence.behind
@@ -159,9 +178,10 @@ func (r *round) status() model.RolloutStatus {
 	s := model.RolloutStatus{
 		Phase: v.phase, Reason: v.reason, Cause: v.cause, Message: v.message, Waits: r.waitsText(v.cause),
 		Generation: r.Generation, Revision: r.Revision, Total: uint32(r.total()),
-		Updated:    uint32(r.all.count((*Cluster).runsUpdate) - r.behind().count((*Cluster).runsUpdate)),
-		Behind:     listOf(r.behind().names()),
-		Unapproved: r.needsApproval, Since: r.Now,
+		Updated: uint32(r.all.count((*Cluster).runsUpdate) - r.behind().count((*Cluster).runsUpdate)),
+		Behind:  listOf(r.behind().names()),
+		Missed:  listOf(r.all.where(hasMissed).names()), BackupFailed: listOf(r.all.where(isUnsaved).names()), Windows: r.windows,
+		Unapproved: r.needsApproval, Proven: r.isProven(), Since: r.Now,
 	}
 	switch v.phase {
 	case model.RolloutComplete:

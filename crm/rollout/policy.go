@@ -14,6 +14,8 @@ type Policy struct {
 	Deadline time.Duration
 	// RollsBack means that a failure gives the update up.
 	RollsBack bool
+	// BacksUpFirst means that a cluster is backed up just before a release or a catch-up changes it.
+	BacksUpFirst bool
 	// Differs is a message if the clusters run something else than a restore or an import recorded. No
 	// cluster gets anything then.
 	Differs string
@@ -30,6 +32,8 @@ type Update struct {
 	Rollback bool
 	// Unapproved means that only canaries may get the update.
 	Unapproved bool
+	// LiftsWindows means that only frozen clusters wait for a window.
+	LiftsWindows bool
 	// Good is the number of the good revision, or 0 if there is none.
 	Good     uint64
 	Fallback Fallback
@@ -99,7 +103,7 @@ func (p *Policy) tests() bool { return p.Check != nil || p.Soak.Value() > 0 }
 
 // Clock is the time of a decision.
 type Clock struct {
-	// Now is the time to record. Waits are not measured with it, because wall clocks jump.
+	// Now is the time to record, and that of the windows. Other waits are not measured with it, because wall clocks jump.
 	Now time.Time
 	// Stalled is how long the previous status has been without progress.
 	Stalled time.Duration

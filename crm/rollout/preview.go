@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"slices"
+	"time"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -13,6 +14,10 @@ type Wave struct {
 	Canary bool `json:"canary,omitempty"`
 	// Offline: this last entry is no wave. Its clusters change after they return.
 	Offline bool `json:"offline,omitempty"`
+	// At is when the wave is expected to begin. It is set only if some cluster has a window.
+	At time.Time `json:"at,omitzero"`
+	// catchesUp means that the rollout is complete by then.
+	catchesUp bool
 }
 
 // Forecast is the rest of a rollout if nothing fails.
@@ -23,34 +28,48 @@ type Forecast struct {
 	Held []Held
 }
 
-// Preview repeats Decide as if each unit ran and passed, and as if a user resumed and approved.
+// Preview repeats Decide as if each unit ran and passed, and as if a user resumed and approved. Its
+// clock jumps to the next window when nothing else is left.
 func Preview(policy Policy, previous *model.RolloutStatus, clusters []Cluster, clock Clock) Forecast {
-	policy.Paused, clock.Stalled, clusters = false, 0, slices.Clone(clusters)
+	policy.Paused, policy.BacksUpFirst, clock.Stalled, clusters = false, false, 0, slices.Clone(clusters)
 	for i := range clusters {
-		clusters[i].Unverified = false
+		clusters[i].Unverified, clusters[i].Restoring = false, 0
 	}
 	if previous != nil && previous.Phase != model.RolloutComplete {
-		previous = &model.RolloutStatus{Revision: previous.Revision, Behind: previous.Behind, Unapproved: previous.Unapproved}
+		previous = &model.RolloutStatus{Revision: previous.Revision, Behind: previous.Behind, Missed: previous.Missed, Unapproved: previous.Unapproved}
 	}
 	var forecast Forecast
-	for {
+	// Another gate may hold a cluster in each of its windows.
+	const patience = 16 * 24 * time.Hour
+	for lastChange := clock.Now; ; {
 		r := assess(policy, previous, clusters, clock)
 		r.admit()
+		_, opening := r.nextOpening((*Cluster).online)
 		wave, changed := r.carryOut()
 		switch {
 		case len(wave.Clusters) > 0:
+			if r.hasWindows {
+				wave.At, wave.catchesUp = clock.Now.Truncate(time.Minute), !r.open
+			}
 			forecast.Waves = append(forecast.Waves, wave)
+			clock.Now = clock.Now.Add(r.waveTime())
+			lastChange = clock.Now
 		case changed:
+		case !r.completes && !opening.IsZero() && opening.Sub(lastChange) < patience:
+			clock.Now = opening
 		case r.needsApproval:
 			policy.Unapproved = false
 		case r.completes:
 			previous = new(r.status())
 			policy.pass(r.all)
 		default:
-			if away := r.all.where(func(c *Cluster) bool { return c.offline() && c.Has != HasUpdate && !c.held() }); len(away) > 0 {
+			if away := r.all.where(func(c *Cluster) bool { return c.offline() && c.Has != HasUpdate && !c.held() && !c.frozen() }); len(away) > 0 {
 				forecast.Waves = append(forecast.Waves, Wave{Clusters: away.names(), Offline: true})
 			}
-			forecast.Held = r.held("")
+			if frozen := r.all.where((*Cluster).frozen); len(frozen) > 0 {
+				forecast.Held = []Held{{frozenHold, frozen.names()}}
+			}
+			forecast.Held = append(forecast.Held, r.held("")...)
 			return forecast
 		}
 	}
@@ -68,6 +87,9 @@ func (r *round) carryOut() (wave Wave, changed bool) {
 		switch {
 		case c.offline():
 		case getsGood && goodDiffers:
+			if c.Has != HasGood {
+				c.Revision = r.Good // it decides the order of the waves
+			}
 			c.succeed(HasGood)
 			changed = true
 		case isUnderWay:
@@ -82,7 +104,7 @@ func (r *round) carryOut() (wave Wave, changed bool) {
 
 func (c *Cluster) succeed(with Content) {
 	c.Has, c.State, c.Check = with, Running, Check{}
-	c.Serves, c.Untried, c.InWave = true, false, false
+	c.Serves, c.Untried, c.InWave, c.Older = true, false, false, false
 }
 
 // pass makes the update the good revision.

@@ -82,24 +82,38 @@ func (r *round) findsApprovalNeeded() bool {
 	return r.Unapproved && (before || r.all.any(func(c *Cluster) bool { return !c.Canary && c.Has != HasUpdate }))
 }
 
-// hasPassed reports whether the update has all that it needs to be complete.
-func (r *round) hasPassed() bool {
-	lacks := func(c *Cluster) bool { return c.online() && (!c.runsUpdate() || c.Unverified) }
+// mayPass reports whether nothing but its clusters' progress keeps the update from passing.
+func (r *round) mayPass() bool {
 	switch {
 	case r.needsResume(), r.wasGivenUp(), r.Differs != "", r.needsApproval:
 		return false
 	case r.HeldElsewhere, !r.Passed && r.members.any((*Cluster).held):
 		return false
-	case len(r.Unknown) > 0, r.members.any(lacks), !r.absence.excused:
+	}
+	return len(r.Unknown) == 0
+}
+
+// hasPassed reports whether the update has all that it needs to be complete.
+func (r *round) hasPassed() bool {
+	lacks := func(c *Cluster) bool { return c.online() && (!c.runsUpdate() && !c.skipped || c.Unverified) }
+	if !r.mayPass() || r.members.any(lacks) || !r.absence.excused {
 		return false
 	}
-	ranSomewhere := len(r.absence.behind) < len(r.members) || len(r.members) == 0 && r.Passed
-	return ranSomewhere && r.wave.done
+	return !r.ranNowhere() && r.wave.done
+}
+
+// ranNowhere reports whether all clusters that could have tried the update are behind.
+func (r *round) ranNowhere() bool {
+	if r.Passed {
+		return len(r.absence.behind) == len(r.members) && r.members.any(func(c *Cluster) bool { return !c.skipped })
+	}
+	skipsAChange := r.members.any(func(c *Cluster) bool { return c.skipped && !c.Unchanged })
+	return len(r.absence.behind) == len(r.members) || skipsAChange && !r.members.any((*Cluster).hasTried)
 }
 
 // absence describes the offline clusters of an open rollout.
 type absence struct {
-	// behind are the offline clusters that have not passed with the update. excused means that the
+	// behind are the skipped and the offline clusters that have not passed with the update. excused means that the
 	// rollout need not wait for them.
 	behind  fleet
 	excused bool
@@ -111,7 +125,7 @@ type absence struct {
 
 func (r *round) findAbsence() absence {
 	a := absence{behind: r.members.where((*Cluster).behind)}
-	a.excused = r.Rollback || len(a.behind) <= r.MaxOffline.AtMost(len(r.members))
+	a.excused = r.Rollback || len(a.behind)-a.behind.count((*Cluster).frozen) <= r.MaxOffline.AtMost(len(r.members))
 	if r.previous.Revision == r.Revision {
 		a.lost = slices.Clone(r.previous.LostClusters())
 	}

@@ -33,6 +33,7 @@ type Site struct {
 	// Lost means that the cluster is offline, or has only just returned.
 	Lost         bool
 	Environments []string
+	Window       *model.Window
 }
 
 // Situation is the input of Decide and Preview, with the revisions and plans that it was read from.
@@ -98,6 +99,7 @@ func (s *Subject) findGood(found *Situation) (noPlan Hold) {
 func (s *Subject) describe(update *Update, found *Situation) {
 	d, good, status := s.Deployment, found.Good, s.Deployment.RolloutStatus
 	update.Unknown, update.HeldElsewhere = s.Plan.Missing(), s.Plan.HoldsElsewhere()
+	update.LiftsWindows = found.Update.LiftsWindows
 	isGood := update.Good == update.Revision
 	// The unit of a site depends on no other site, so another selector has nothing to prove.
 	update.Passed = isGood && (d.Everywhere() || good.Generation == d.Generation || sameSpec(good.Deployment, Document(*d, s.Plan)))

@@ -22,6 +22,10 @@ func (sc *scenario) judgeDecision(s *state, in input, d Decision) string {
 		isRejected := s.revisions[u.revision].rejected || d.Status.Cause == model.CauseRollbackHindered && u.revision > s.good()
 		switch {
 		case step.Begins == 0:
+		case (u.closed || sc.isFrozen(i)) && u.serves && u.state != Failing && (isRelease || !isRejected):
+			return "R9: " + name + " changes outside its window"
+		case sc.hasWindow(i) && u.serves && u.state != Failing && !isRejected && !step.Revocable:
+			return "R9: " + name + " would go on to change after its window has closed"
 		case s.paused && (isRelease || !isEmpty && !isRejected):
 			return "R5: " + name + " changes during a pause"
 		case step.Due == DueUpdate && s.holdsObjects(i):
@@ -35,8 +39,8 @@ func (sc *scenario) judgeDecision(s *state, in input, d Decision) string {
 			return "R2: " + name + " goes back, although it runs no rejected revision"
 		}
 	}
-	if d.Status.Phase == model.RolloutComplete && !s.update().passed {
-		return sc.judgePass(s)
+	if (d.Status.Phase == model.RolloutComplete || d.Status.Proven) && !s.update().passed {
+		return sc.judgePass(s, d.Status.Proven)
 	}
 	return ""
 }
@@ -69,7 +73,7 @@ func (sc *scenario) closedGate(s *state, i, nth int) string {
 		case !counts, continues && isLate && v.state != Running:
 		case s.has(other, s.newest) && !sc.hasProved(v, false):
 			return siteNames[other] + " has not passed"
-		case !v.serves && u.serves && !needsApproval && !s.holdsObjects(other):
+		case !v.serves && u.serves && !v.closed && !sc.isFrozen(other) && !needsApproval && !s.holdsObjects(other):
 			return siteNames[other] + " has no running unit"
 		}
 	}
@@ -96,8 +100,8 @@ func (sc *scenario) hasProved(u site, last bool) bool {
 	return u.state == Running && (u.soaked || !needsSoak)
 }
 
-// judgePass judges a revision that becomes good.
-func (sc *scenario) judgePass(s *state) string {
+// judgePass judges a revision that becomes good, or would if it were replaced.
+func (sc *scenario) judgePass(s *state, replaced bool) string {
 	if s.asked && !s.approved {
 		return "R6: the revision is good without its approval"
 	}
@@ -107,7 +111,8 @@ func (sc *scenario) judgePass(s *state) string {
 		case u.drained, u.untried:
 		case s.has(i, s.newest) && sc.hasProved(u, true):
 			proved++
-		case u.offline && !s.holdsObjects(i):
+		case sc.isFrozen(i) && !s.has(i, s.newest):
+		case (u.offline || u.closed && !s.has(i, s.newest) && (replaced || s.status.missed[i])) && !s.holdsObjects(i):
 			behind++
 		default:
 			return "R6: the revision is good, but has not passed in " + siteNames[i]
@@ -154,6 +159,11 @@ func (sc *scenario) goOn(s *state, o outcome) bool {
 	if *s == was && o.Again > 0 {
 		s.wait(o.Again)
 	}
+	for i := range s.sites {
+		if *s == was && !s.status.reason.NeedsApproval() && s.sites[i].closed {
+			s.sites[0].closed, s.sites[1].closed, s.sites[2].closed = false, false, false
+		}
+	}
 	switch status := s.status; {
 	case *s != was:
 		return true
@@ -193,8 +203,10 @@ func (sc *scenario) judgeEnd(s state, settles map[state]bool) string {
 		if sc.goOn(&s, o) {
 			continue
 		}
-		lacks := func(i int) bool { return !s.has(i, s.newest) || s.sites[i].state != Running }
-		if s.status.phase != model.RolloutComplete || slices.ContainsFunc(o.at, lacks) {
+		lacks := func(i int) bool {
+			return !s.has(i, s.newest) && !sc.isFrozen(i) || s.has(i, s.newest) && s.sites[i].state != Running
+		}
+		if s.status.phase != model.RolloutComplete && s.status.cause != model.CauseFrozen || slices.ContainsFunc(o.at, lacks) {
 			return fmt.Sprintf("R8: the fleet comes to rest at %+v: %s", s.sites, o.Status.Text())
 		}
 		return ""
@@ -204,6 +216,9 @@ func (sc *scenario) judgeEnd(s state, settles map[state]bool) string {
 
 // judgePreview compares the preview of a change that was just stored with its waves, if nothing fails.
 func (sc *scenario) judgePreview(s state) string {
+	if slices.ContainsFunc(s.sites[:], func(u site) bool { return u.old != 0 && u.closed }) {
+		return "" // a change is about to be revoked
+	}
 	s.paused = false
 	in := sc.read(&s)
 	var want, got []string
@@ -220,6 +235,9 @@ func (sc *scenario) judgePreview(s state) string {
 		if o.broken != "" || s.newest != update || s.status.phase == model.RolloutFailed || !sc.goOn(&s, o) {
 			break
 		}
+	}
+	if sc.windows != "" && s.status.phase == model.RolloutFailed {
+		want = want[:min(len(got), len(want))] // an offline cluster without a window has ended it before a window opened
 	}
 	if !slices.Equal(got, want) {
 		return fmt.Sprintf("R7: the waves are %v, but the preview had %v", got, want)

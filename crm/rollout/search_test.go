@@ -12,25 +12,30 @@ import (
 )
 
 // mostStates limits the search of one policy, by the number of disturbances. A change that needs more has
-// added an idea to the rollout, or a timestamp to the model.
+// added an idea to the rollout, or a timestamp to the model. Each window allows four times as many: it is open or
+// closed, and its change can be revoked or not.
 var mostStates = map[int]int{0: 5_000, 1: 75_000, 2: 500_000, 3: 2_000_000}
 
 var (
 	ping      = &model.RolloutCheck{Method: "ping"}
 	scenarios = map[string]scenario{
-		"all at once":          {},
-		"waves":                {rollout: model.Rollout{Wave: share("1")}},
-		"continue":             {rollout: model.Rollout{Wave: share("2"), OnFailure: model.OnFailureContinue}},
-		"check, roll back":     {rollout: model.Rollout{Wave: share("1"), Check: ping, OnFailure: model.OnFailureRollback}},
-		"soak, one offline":    {rollout: model.Rollout{Soak: length("1m"), MaxOffline: share("1"), OnFailure: model.OnFailureRollback}},
-		"canary":               {rollout: model.Rollout{Canary: &[]string{"a"}}},
-		"everywhere with all":  {rollout: model.Rollout{Canary: &[]string{"a"}, Soak: length("1m"), Check: ping, OnFailure: model.OnFailureRollback}, everywhere: true},
-		"beside a node of 0.9": {rollout: model.Rollout{Wave: share("1"), OnFailure: model.OnFailureRollback}, everywhere: true, oldNode: true},
+		"all at once":               {},
+		"waves":                     {rollout: model.Rollout{Wave: share("1")}},
+		"continue":                  {rollout: model.Rollout{Wave: share("2"), OnFailure: model.OnFailureContinue}},
+		"check, roll back":          {rollout: model.Rollout{Wave: share("1"), Check: ping, OnFailure: model.OnFailureRollback}},
+		"soak, one offline":         {rollout: model.Rollout{Soak: length("1m"), MaxOffline: share("1"), OnFailure: model.OnFailureRollback}},
+		"canary":                    {rollout: model.Rollout{Canary: &[]string{"a"}}},
+		"everywhere with all":       {rollout: model.Rollout{Canary: &[]string{"a"}, Soak: length("1m"), Check: ping, OnFailure: model.OnFailureRollback}, everywhere: true},
+		"windows":                   {windows: "-w-"},
+		"windows with all":          {rollout: model.Rollout{Wave: share("1"), Check: ping, OnFailure: model.OnFailureRollback}, everywhere: true, windows: "-w-"},
+		"two windows":               {rollout: model.Rollout{Wave: share("1"), Check: ping, OnFailure: model.OnFailureRollback}, everywhere: true, windows: "-ww"},
+		"a canary's window, frozen": {rollout: model.Rollout{Canary: &[]string{"a"}, OnFailure: model.OnFailureRollback}, windows: "w-f"},
+		"beside a node of 0.9":      {rollout: model.Rollout{Wave: share("1"), OnFailure: model.OnFailureRollback}, everywhere: true, oldNode: true},
 	}
 )
 
 // Fault: Two applies of good, bad or held versions, an undo, a pause and some disturbances meet in any order.
-// Expected: The rules R1 to R8 of DESIGN.md hold in every state of three clusters.
+// Expected: The rules R1 to R9 of DESIGN.md hold in every state of three clusters.
 //
 // The race detector would make the search ten times slower, so the gate and make faults run it a second time,
 // with OPRC_DISTURBANCES=2 and 3.
@@ -58,6 +63,9 @@ type visit struct {
 // search visits all states breadth first, so the history that it prints for a broken rule is a shortest one.
 func (sc *scenario) search(t *testing.T, disturbances int) (states int) {
 	t.Helper()
+	if strings.Count(sc.windows, "w") > 1 {
+		disturbances = max(0, disturbances-2) // a second window makes as many states as a disturbance does
+	}
 	first := firstState(uint8(disturbances))
 	visits, seen, settles := []visit{{state: first, from: -1}}, reached{}, map[state]bool{}
 	for at := 0; at < len(visits); at++ {
@@ -75,8 +83,8 @@ func (sc *scenario) search(t *testing.T, disturbances int) (states int) {
 				t.Fatalf("%s\nafter: %s; %s\nstate: %+v", broken, history(visits, at), event, next)
 			}
 		})
-		if len(visits) > mostStates[disturbances] {
-			t.Fatalf("there are more than %d states", mostStates[disturbances])
+		if most := mostStates[disturbances] << (2 * strings.Count(sc.windows, "w")); len(visits) > most {
+			t.Fatalf("there are more than %d states", most)
 		}
 	}
 	return len(visits)
@@ -136,6 +144,7 @@ func (sc *scenario) ownEvents(s state, try offer) {
 		busy = busy || s.canStart(i) || unchecked
 		try(s.canStart(i), "the unit in "+siteNames[i]+" starts", func(s *state) { sc.start(s, i) })
 		try(unchecked, "the check calls "+siteNames[i], func(s *state) { s.check(i) })
+		try(sc.hasWindow(i), "the window of "+siteNames[i]+" opens or closes", func(s *state) { s.sites[i].closed = !s.sites[i].closed })
 		try(s.sites[i].offline, siteNames[i]+" returns", func(s *state) { s.sites[i].offline = false })
 	}
 	try(!busy && o.Again > 0, "time passes", func(s *state) { s.wait(o.Again) })
@@ -163,7 +172,7 @@ func (sc *scenario) disturbances(s state, try offer) {
 		try(answers, name+" goes offline", func(s *state) { s.sites[i].offline = true })
 		try(answers && u.serves, name+" loses its unit", func(s *state) {
 			u := &s.sites[i]
-			u.state, u.pending, u.serves, u.okay, u.aged = Starting, true, false, false, false
+			u.state, u.pending, u.serves, u.okay, u.aged, u.old = Starting, true, false, false, false, 0
 		})
 		try(answers && selected > 1, name+" is drained", func(s *state) { s.sites[i] = site{drained: true} })
 		try(u.drained, name+" joins", func(s *state) { s.sites[i] = site{untried: sc.everywhere} })

@@ -28,9 +28,14 @@ func queuedText(changing fleet, unknown []string) string {
 	return strings.TrimPrefix(waitsFor(changing.where((*Cluster).asked), unknown)+"; "+text, "; ")
 }
 
+// behindText names the clusters that are behind, except those of waitsText.
 func behindText(behind fleet) string {
-	if len(behind) == 0 {
+	behind = behind.where(func(c *Cluster) bool { return !c.missed && !c.frozen() && !c.unsaved })
+	switch {
+	case len(behind) == 0:
 		return ""
+	case behind.any(func(c *Cluster) bool { return c.Window != nil }):
+		return "behind, and catching up once online in their window: " + behind.String()
 	}
 	return "behind, and catching up once online: " + behind.String()
 }
@@ -66,6 +71,9 @@ func (r *round) waitsText(said model.RolloutCause) string {
 	var texts []string
 	for _, held := range r.held(said) {
 		texts = append(texts, held.String())
+	}
+	if skipped := r.skippedText(); skipped != "" {
+		texts = append(texts, skipped)
 	}
 	return strings.Join(texts, "; ")
 }

@@ -68,7 +68,8 @@ func (r *round) blocks(c *Cluster) bool {
 // isLate reports whether the units that don't run yet have had their time.
 func (r *round) isLate() bool {
 	asked := r.was(model.RolloutPaused) && r.previous.Reason.NeedsApproval()
-	return asked || r.staysFailed() || r.stalled(model.RolloutChanging) >= r.Deadline
+	waitedAtGates := (r.hasWindows || r.BacksUpFirst) && r.wasFor(model.RolloutProgressing, model.RolloutWaiting)
+	return asked || waitedAtGates || r.staysFailed() || r.stalled(model.RolloutChanging) >= r.Deadline
 }
 
 // checkTrouble returns the worst result of the check in the current wave, or "" if all is well. The

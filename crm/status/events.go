@@ -1,8 +1,10 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/shell"
@@ -121,6 +123,8 @@ func (in Input) unitEvents() []model.Event {
 		switch {
 		case plan.IsRefused(unit) && !plan.IsRefused(old):
 			reason, message = "UnitRefused", unit.LastError
+		case unit.Reason == model.ReasonWindowClosed && old.OldRevision != 0:
+			reason, message = model.ReasonWindowClosed, strings.TrimSuffix(unit.Message+", so the old version serves until the next one; "+cmp.Or(old.LastError, old.Message), "; ")
 		case plan.CouldServe(old) && unit.Phase == model.UnitPending:
 			reason, message = "UnitLost", "the cluster no longer knows the unit, which is deployed again"
 		case old.Phase == model.UnitRunning && unit.Phase == model.UnitDown:

@@ -29,7 +29,7 @@ func (in Input) objectEvents(observed model.DeploymentObserved) []model.Event {
 		switch old, exists := storage.FindUnit(in.Stored, storage.RefOf(unit)); {
 		case !exists, unit.Reason == model.ReasonHandedOver:
 		case old.GridPod != "" && unit.GridPod != old.GridPod && unit.Volume != nil:
-			e := in.unitEvent(unit, "DataGridResumed", "the data grid of unit %s has restarted with the objects on claim %s", unit.ID, unit.Volume.Claim)
+			e := in.unitEvent(unit, "DataGridResumed", "the data grid of unit %s has restarted with the objects on claim %s", unit.ID, unit.LiveClaim())
 			e.Type = model.EventNormal
 			events = append(events, e)
 		case old.Phase != model.UnitDeleting && unit.Phase == model.UnitDeleting && unit.Reason == model.ReasonObjectsCarried:
@@ -50,11 +50,11 @@ func (in Input) objectEvents(observed model.DeploymentObserved) []model.Event {
 func (in Input) gridEnds(unit model.UnitStatus) model.Event {
 	switch {
 	case in.Desired.PlanIn(unit.Cluster).TakesOver(&unit):
-		e := in.unitEvent(unit, "ObjectsCarried", "unit %s ends: its successor has the objects on claim %s", unit.ID, unit.Volume.Claim)
+		e := in.unitEvent(unit, "ObjectsCarried", "unit %s ends: its successor has the objects on claim %s", unit.ID, unit.LiveClaim())
 		e.Type = model.EventNormal
 		return e
 	case unit.Volume != nil:
-		return in.unitEvent(unit, "DataGridEnds", "the data grid of unit %s ends (%s); objects stay behind on claim %s", unit.ID, unit.Message, unit.Volume.Claim)
+		return in.unitEvent(unit, "DataGridEnds", "the data grid of unit %s ends (%s); objects stay behind on claim %s", unit.ID, unit.Message, unit.LiveClaim())
 	}
 	return in.unitEvent(unit, "DataGridEnds", "the data grid of unit %s ends (%s), with the objects of %s that only it holds", unit.ID, unit.Message, in.Desired.Plan.Class)
 }

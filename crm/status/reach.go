@@ -17,7 +17,7 @@ func (o observer) reachable() model.Condition {
 	if o.Desired.Deleting || o.Desired.Unplanned || o.givenUp() {
 		units = o.Records
 	} else {
-		units = slices.Clone(units)
+		units = slices.Clip(units)
 		for _, cluster := range o.Progress.BehindClusters() { // an old unit serves there
 			if !slices.ContainsFunc(o.wanted, func(u model.UnitStatus) bool { return u.Cluster == cluster }) {
 				units = append(units, plan.UnitsIn(o.Records, cluster)...)

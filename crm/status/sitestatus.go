@@ -32,8 +32,11 @@ func (o observer) countSites(observed *model.DeploymentObserved) {
 		}
 		runs, broke := runsIn(o.Records, cluster), state == model.SiteFailing && !plan.IsUntried(o.Records, cluster)
 		serves = serves || runs
+		if runs && state != model.SiteOffline && state != model.SiteFailing {
+			counts.Serving++
+		}
 		down = down || broke && !runs && slices.ContainsFunc(plan.UnitsIn(o.Records, cluster), func(u model.UnitStatus) bool { return u.Phase == model.UnitDown })
-		if broke || state == model.SiteChanging || state == model.SiteWaiting {
+		if broke || state == model.SiteChanging || state == model.SiteWaiting && !isClosed(o.Holds[cluster]) {
 			worst = model.DeploymentDeploying
 		}
 	}
@@ -94,9 +97,17 @@ func (o observer) siteState(cluster string) (state model.SiteState, why string) 
 	// Only other units are there.
 	old := there[max(0, slices.IndexFunc(there, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning }))]
 	if state, why = o.unitState(old, nil); state == model.SiteRunning && !o.Desired.Unplanned {
-		state = model.SiteWaiting
+		if state = model.SiteWaiting; slices.Contains(o.Progress.MissedClusters(), cluster) || hold.Cause == model.CauseBackupFailed {
+			why = hold.Text
+		}
 	}
 	return state, why
+}
+
+// isClosed reports whether a hold is that of a window, or of a backup that has failed. A complete rollout does not wait
+// for such a site.
+func isClosed(hold rollout.Hold) bool {
+	return hold.Cause == model.CauseWindow || hold.Cause == model.CauseFrozen || hold.Cause == model.CauseBackupFailed
 }
 
 // unitState is siteState for a site that answers, by one of its units.

@@ -274,9 +274,11 @@ func (o observer) lastError() string {
 			return unknownMessage(o.Desired.Plan.UnknownEnvs)
 		}
 	}
-	for _, unit := range slices.Concat(o.wanted, o.Records) {
-		if unit.LastError != "" && !(o.Desired.Plan.Everywhere() && o.isOffline(unit.Cluster)) {
-			return unit.Cluster + ": " + unit.LastError
+	for _, units := range [...][]model.UnitStatus{o.wanted, o.Records} {
+		for i := range units {
+			if u := &units[i]; u.LastError != "" && !(o.Desired.Plan.Everywhere() && o.isOffline(u.Cluster)) {
+				return u.Cluster + ": " + u.LastError
+			}
 		}
 	}
 	if !o.Desired.Deleting && !o.Desired.Unplanned && (o.givenUp() || o.Progress.Phase == model.RolloutFailed) {

@@ -7,11 +7,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// volume returns the claim that holds or will hold the deployment's objects, and its cluster.
+// volume returns the claim that holds or will hold the deployment's objects, and its cluster. It is the live one
+// if the deployment has only one cluster.
 func (o observer) volume() (claim, cluster string) {
 	for _, unit := range o.Records {
 		if plan.ServedOnVolume(unit) && unit.Phase != model.UnitDeleting {
-			return unit.Volume.Claim, unit.Cluster
+			if o.Desired.Plan.Everywhere() {
+				return unit.Volume.Claim, unit.Cluster
+			}
+			return unit.LiveClaim(), unit.Cluster
 		}
 	}
 	if v := o.Desired.Plan.Volume(); v != nil {
@@ -46,5 +50,5 @@ func (o observer) persistence() (string, []model.Condition) {
 	default:
 		c = verdict(kind, model.ConditionFalse, model.ReasonNoVolume, "objects are in memory: %s", why)
 	}
-	return claim, []model.Condition{c}
+	return model.BaseClaim(claim), []model.Condition{c}
 }

@@ -21,6 +21,8 @@ type Verdict struct {
 	// Process identifies the process of the data grid, if it has passed its checks. ShardType is that of
 	// the unit's ClassRuntime.
 	Process, ShardType string
+	// Claim is the claim of that process, or "".
+	Claim string
 	// NoVolume is why the cluster provides no volume, or "".
 	NoVolume string
 	// Modules is the verdict on the modules. The zero value leaves the recorded one as it is. Replaced means
@@ -43,7 +45,7 @@ func Decide(f Facts) Verdict {
 		}
 	}
 	if p := &f.Pods; !f.handedOver() && f.VolumeObstacle == nil && (f.GridObstacle == nil || f.gridUnchecked()) {
-		v.Process, v.ShardType, v.OldPods = f.Process(), p.ShardType, p.OldPods
+		v.Process, v.Claim, v.ShardType, v.OldPods = f.Process(), p.Grid.Claim, p.ShardType, p.OldPods
 		v.Differs = p.Differs || f.ClaimDiffers && f.isWanted()
 		v.Stuck = v.Phase == model.UnitDeploying && p.Message != "" && (p.Held || !p.Missing && !(p.Protected && p.Ready && f.current()))
 	}

@@ -1,0 +1,220 @@
+package kube
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// A restore reads and writes a claim that is set aside through an isolated data grid: a copy of the unit's, which
+// only a port-forward reaches. It has none of the labels by which Services, the CRM and this package find data grids.
+
+// isolatedLabel holds the name of the volume on the Deployment of an isolated data grid, and on its pod.
+const isolatedLabel = "oprc-pm/isolated"
+
+// volume returns the name by which plans know both claims.
+func (r *Restoration) volume() string { return model.BaseClaim(r.Claim) }
+
+func (r *Restoration) isolatedName() string { return r.volume() + "-isolated" }
+
+// Open starts the isolated data grid on a claim that is set aside, and returns it once it has opened all shards.
+func (r *Restoration) Open(ctx context.Context, claim string) (none model.RunningGrid, _ error) {
+	pair, err := r.n.claimsOf(ctx, claim)
+	if err != nil {
+		return none, err
+	}
+	c := pair.named(claim)
+	if c == nil || c.Metadata.deleting() || pair.aside(c) == "" {
+		return none, notYet("claim %s is gone, or is no longer set aside", claim)
+	}
+	d, err := get[deployment](ctx, r.n, deployments, r.isolatedName())
+	switch {
+	case errors.Is(err, ErrNotFound):
+		return none, cmp.Or(r.startIsolated(ctx, claim), errIsolatedStarts)
+	case err != nil:
+		return none, err
+	case d.Metadata.deleting() || d.Spec.Template.Spec.claim() != claim:
+		return none, cmp.Or(r.stopIsolated(ctx), errIsolatedStarts)
+	}
+	own, err := list[pod](ctx, r.n, pods, isolatedLabel, r.volume())
+	if err != nil {
+		return none, err
+	}
+	own = slices.DeleteFunc(own, func(p pod) bool { return p.Spec.claim() != claim })
+	if !anyReady(own) {
+		return none, isolatedTrouble(&d, own, c)
+	}
+	grid, err := runningGrid(own)
+	if err != nil {
+		return none, err
+	}
+	return grid, r.awaitShards(ctx, own, grid)
+}
+
+var errIsolatedStarts = notYet("the isolated data grid is starting")
+
+// isolatedTrouble explains why an isolated data grid has no ready pod.
+func isolatedTrouble(d *deployment, own []pod, c *claim) error {
+	isUnscheduled := func(p pod) bool {
+		_, _, isVolume := scheduling(find(p.Status.Conditions, "PodScheduled").Message)
+		return isVolume
+	}
+	if !c.bound() && slices.ContainsFunc(own, isUnscheduled) {
+		return notYet("claim %s waits for a volume of %s and storage class %q; the site needs room for a second claim",
+			c.Metadata.Name, c.Spec.Resources.Requests.Storage, c.class())
+	}
+	if trouble := explain(d, own); trouble.Message != "" {
+		return notYet("the isolated data grid does not start: %s", shorten(oneLine(trouble.Message)))
+	}
+	return errIsolatedStarts
+}
+
+// awaitShards returns ErrNotYet until a data grid has opened all its shards on a disk.
+func (r *Restoration) awaitShards(ctx context.Context, own []pod, grid model.RunningGrid) error {
+	g, err := r.n.dataGridAmong(ctx, own)
+	if err != nil {
+		return err
+	}
+	defer g.Close()
+	var shards []Shard
+	for _, c := range grid.Collections {
+		for _, partition := range c.Held {
+			shards = append(shards, Shard{c.Name, partition})
+		}
+	}
+	open, err := g.countOpen(ctx, shards)
+	if err == nil && open < len(shards) {
+		return notYet("the isolated data grid has opened %d of %d shards", open, len(shards))
+	}
+	return err
+}
+
+// startIsolated creates the Deployment of the isolated data grid. Kubernetes deletes it with the unit.
+func (r *Restoration) startIsolated(ctx context.Context, claim string) error {
+	u, err := r.n.changeable(ctx, r.Unit.ID)
+	if err != nil {
+		return err
+	}
+	if grid := u.grid(); grid == nil || grid.unwritten() {
+		return notYet("the unit has no data grid now")
+	}
+	pattern, err := get[struct {
+		Spec struct {
+			Template struct {
+				Spec map[string]any `json:"spec"`
+			} `json:"template"`
+		} `json:"spec"`
+	}](ctx, r.n, deployments, gridName(u.base))
+	if err != nil {
+		return err
+	}
+	pod, labels := pattern.Spec.Template.Spec, map[string]any{isolatedLabel: r.volume()}
+	if err := isolate(pod, claim); err != nil {
+		return err
+	}
+	owner := map[string]any{"apiVersion": classRuntimes.Group + "/" + classRuntimes.Version, "kind": "ClassRuntime", "name": u.runtime.Metadata.Name, "uid": u.runtime.Metadata.UID}
+	return r.n.make(ctx, manager, r.isolatedName(), true, map[string]any{
+		"metadata": map[string]any{"name": r.isolatedName(), "labels": labels, "ownerReferences": []any{owner}},
+		"spec": map[string]any{
+			"strategy": map[string]any{"type": "Recreate"}, "selector": map[string]any{"matchLabels": labels},
+			"template": map[string]any{"metadata": map[string]any{"labels": labels}, "spec": pod},
+		},
+	})
+}
+
+// isolate turns the spec of a data grid's pod into that of an isolated one on a claim.
+func isolate(pod map[string]any, claim string) error {
+	container, volume := itemNamed(pod["containers"], gridContainer), itemNamed(pod["volumes"], "data")
+	if container == nil || volume == nil {
+		return invalid("the data grid runs without its volume")
+	}
+	// It finds no router and no other data grid, so no gateway asks it.
+	env := []any{
+		map[string]any{"name": "OPRC_ZENOH_MODE", "value": "peer"},
+		map[string]any{"name": "OPRC_ZENOH_SCOUTING_MULTICAST_ENABLED", "value": "false"},
+	}
+	inherited, _ := container["env"].([]any)
+	for _, item := range inherited {
+		variable, _ := item.(map[string]any)
+		if name, _ := variable["name"].(string); !strings.HasPrefix(name, "OPRC_ZENOH_") {
+			env = append(env, variable)
+		}
+	}
+	if collections := itemNamed(env, "ODGM_COLLECTION"); collections != nil {
+		text, _ := collections["value"].(string)
+		var err error
+		if collections["value"], err = withoutMethods(text); err != nil {
+			return err
+		}
+	}
+	container["env"], container["imagePullPolicy"] = env, "IfNotPresent"
+	delete(container, "envFrom")
+	delete(pod, "initContainers")
+	volume["persistentVolumeClaim"] = map[string]any{"claimName": claim}
+	pod["containers"], pod["terminationGracePeriodSeconds"] = []any{container}, int64(shortGrace)
+	return nil
+}
+
+// withoutMethods removes the routes from the value of ODGM_COLLECTION. A data grid then compiles no module, and
+// calls no function.
+func withoutMethods(text string) (string, error) {
+	var collections []map[string]json.RawMessage // the ids of shards don't fit into a float
+	if err := json.Unmarshal([]byte(text), &collections); err != nil {
+		return "", invalid("the variable ODGM_COLLECTION of the data grid cannot be read: %v", err)
+	}
+	for _, collection := range collections {
+		delete(collection, "invocations")
+	}
+	encoded, err := json.Marshal(collections)
+	return string(encoded), err
+}
+
+// itemNamed returns the object with a name in a decoded list, or nil.
+func itemNamed(list any, name string) map[string]any {
+	items, _ := list.([]any)
+	for _, item := range items {
+		if object, _ := item.(map[string]any); object["name"] == name {
+			return object
+		}
+	}
+	return nil
+}
+
+// Restart deletes the pod of the isolated data grid that Open has returned.
+func (r *Restoration) Restart(ctx context.Context, grid model.RunningGrid) error {
+	err := r.n.failed("delete", pods, r.n.of(pods).Delete(ctx, grid.Pod, metav1.DeleteOptions{}))
+	if errors.Is(err, ErrNotFound) {
+		return nil
+	}
+	return err
+}
+
+// Close removes the isolated data grid, and returns ErrNotYet until its pod has released the claim.
+func (r *Restoration) Close(ctx context.Context) error {
+	if err := r.stopIsolated(ctx); err != nil {
+		return err
+	}
+	own, err := list[pod](ctx, r.n, pods, isolatedLabel, r.volume())
+	switch {
+	case err != nil, len(own) == 0:
+		return err
+	case onLostMachines(own):
+		return lostMachine(own)
+	}
+	return notYet("the isolated data grid is stopping")
+}
+
+func (r *Restoration) stopIsolated(ctx context.Context) error {
+	err := r.n.failed("delete", deployments, r.n.of(deployments).Delete(ctx, r.isolatedName(), metav1.DeleteOptions{}))
+	if errors.Is(err, ErrNotFound) {
+		return nil
+	}
+	return err
+}

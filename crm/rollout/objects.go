@@ -1,0 +1,101 @@
+package rollout
+
+import "github.com/oprc/oprc-pm/model"
+
+// This file has the gates for the objects of a cluster: a restore that runs, and the backup before a change.
+
+// Restoring says which changes of a cluster wait for a restore of its objects.
+type Restoring uint8
+
+const (
+	// HoldsReleases means releases and catch-ups. A return cancels the restore.
+	HoldsReleases Restoring = iota + 1
+	// HoldsReturns means returns too. During the switch, a new unit could start on one claim while the old unit
+	// serves from the other.
+	HoldsReturns
+)
+
+// Backup is the state of a cluster's backup before a change.
+type Backup struct {
+	// Before is the revision for which the backup was just made, or 0.
+	Before uint64
+	// Failures counts the attempts that have failed in a row, and Failure is why the last one did.
+	Failures int
+	Failure  string
+}
+
+// hopelessBackups is how many attempts take longer than the restart of a data grid.
+const hopelessBackups = 5
+
+var backupHold = Hold{model.CauseBackup, "its objects are being backed up first", UntilFactsChange}
+
+// restoring holds the changes of a cluster whose objects are being restored.
+func restoring(_ *round, c *Cluster, change Change) Hold {
+	if c.Restoring == 0 || change == Repair || change == Return && c.Restoring != HoldsReturns {
+		return Hold{}
+	}
+	return Hold{model.CauseRestore, "its objects are being restored", UntilFactsChange}
+}
+
+// coming returns the revision that a change gives to a cluster.
+func (r *round) coming(change Change) uint64 {
+	if change == Release {
+		return r.Revision
+	}
+	return r.Good
+}
+
+// needsBackup reports whether a change waits for a backup. A unit that is down needs none, or no fix could reach
+// it. Nor does a cluster that has had the revision, because that may have spoilt its objects already.
+func (r *round) needsBackup(c *Cluster, change Change) bool {
+	isDown := !c.Serves && (c.Down || c.Backup.Failures >= hopelessBackups)
+	isAsked := r.BacksUpFirst && !r.LiftsWindows && (change == Release || change == CatchUp)
+	return isAsked && c.Has != HasNone && !isDown && c.Revision < r.coming(change)
+}
+
+// readBackups leaves the clusters behind whose backup has failed.
+func (r *round) readBackups() {
+	for _, c := range r.all {
+		c.unsaved = c.Backup.Failure != "" && c.Has != HasUpdate && r.needsBackup(c, Release)
+		c.skipped = c.skipped || c.unsaved
+	}
+}
+
+func isUnsaved(c *Cluster) bool { return c.unsaved }
+
+// backupFailed holds a cluster until another attempt succeeds. It comes before the waves, so that the cluster takes
+// no place in one.
+func backupFailed(r *round, c *Cluster, change Change) Hold {
+	if !c.unsaved || !r.needsBackup(c, change) {
+		return Hold{}
+	}
+	return Hold{model.CauseBackupFailed, "its backup before the change failed, and will be repeated: " + c.Backup.Failure, UntilFactsChange}
+}
+
+// backup is the last gate, so that a cluster is backed up just before it changes. A wave waits for the backups of
+// all its clusters, or the first one would be a wave by itself.
+func backup(r *round, c *Cluster, change Change) Hold {
+	waitsForOthers := r.pace.awaitsBackup[change] && r.goesInWaves(c, change)
+	if !r.needsBackup(c, change) || c.Backup.Before == r.coming(change) && !waitsForOthers {
+		return Hold{}
+	}
+	return backupHold
+}
+
+// goesInWaves reports whether a release or a catch-up begins together with others, or not at all.
+func (r *round) goesInWaves(c *Cluster, change Change) bool {
+	return !r.parallel() && (change == Release && !r.pace.allAtOnce || r.catchesUpInWaves(c, change))
+}
+
+// askForBackup notes in a step that its change, which has a hold, wants a backup now.
+func (r *round) askForBackup(c *Cluster, step *Step, change Change, hold Hold) {
+	switch {
+	case step.BacksUp != 0:
+	case hold == backupHold:
+		step.BacksUp = r.coming(change)
+		r.pace.begun[change]++ // it keeps its place in the wave
+		r.pace.awaitsBackup[change] = r.pace.awaitsBackup[change] || c.Backup.Before != step.BacksUp && r.goesInWaves(c, change)
+	case hold.Cause == model.CauseBackupFailed && !c.closed:
+		step.BacksUp = r.coming(change)
+	}
+}
