@@ -47,3 +47,35 @@ func (c *Client) BackUpObjects(ctx context.Context, key, cluster string, count *
 	}
 	return last, nil
 }
+
+// RestoreObjects asks the leader to restore a backup in a cluster, which may be "". With dryRun, it only returns what
+// would be done. It may be repeated, because the answer to a repeated request is the restore that runs.
+func (c *Client) RestoreObjects(ctx context.Context, key, cluster, backup string, dryRun bool) (restore model.ObjectRestore, warnings []string, _ error) {
+	query := given(url.Values{"cluster": {cluster}, "backup": {backup}})
+	if dryRun {
+		query.Set("dry_run", "true")
+	}
+	response, err := c.Do(ctx, Request{Method: http.MethodPost, Path: Resource(Deployments, key, "restores"), Query: query, onlyReads: dryRun})
+	if err != nil {
+		return restore, nil, err
+	}
+	return restore, MetaOf(response.Header).Warnings, response.Decode(&restore)
+}
+
+// CancelObjectRestore cancels the restore in a cluster, which may be "".
+func (c *Client) CancelObjectRestore(ctx context.Context, key, cluster string) (restore model.ObjectRestore, _ error) {
+	response, err := c.Do(ctx, Request{Method: http.MethodPost, Path: Resource(Deployments, key, "restores", "cancel"), Query: given(url.Values{"cluster": {cluster}})})
+	if err != nil {
+		return restore, err
+	}
+	return restore, response.Decode(&restore)
+}
+
+// ObjectRestores returns the newest restore of a deployment in each cluster, or in one.
+func (c *Client) ObjectRestores(ctx context.Context, key, cluster string) (list []model.ObjectRestore, _ error) {
+	response, err := c.Do(ctx, Request{Method: http.MethodGet, Path: Resource(Deployments, key, "restores"), Query: given(url.Values{"cluster": {cluster}})})
+	if err != nil {
+		return nil, err
+	}
+	return list, response.Decode(&list)
+}

@@ -116,6 +116,8 @@ const (
 	Resume = "resume"
 	// LoseObjects allows the currently planned change to delete data grids with their objects.
 	LoseObjects = "lose-objects"
+	// LiftWindows lets the present rollout change clusters outside their windows.
+	LiftWindows = "lift-windows"
 )
 
 // ActOnDeployment applies one of these actions to a deployment.

@@ -9,7 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/crm/control"
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/relay"
 	"github.com/oprc/oprc-pm/internal/node/objectbackups"
+	"github.com/oprc/oprc-pm/internal/node/objectrestores"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -30,14 +32,27 @@ func (s *Service) newArchive(destinations []objectbackups.Destination) *objectba
 func (s *Service) newScheduler(archive *objectbackups.Archive, inv *inventory.Inventory, orchestrator *control.Control, set *metrics.Set) *objectbackups.Scheduler {
 	return objectbackups.NewScheduler(objectbackups.Deps{
 		Archive: archive, Export: s.api.ExportScheduled, Changed: orchestrator.Wake, Metrics: set,
-		Offline: func(name string) bool {
-			view, exists := inv.Cluster(name)
-			return !exists || !plan.Reachable(view.Health)
-		},
-		Made: func(key string, b model.ObjectBackup) {
-			if s.audit != nil {
-				s.audit.Note(audit.Record{Event: audit.Backup, Principal: "node", Name: key + "/" + b.ID, Objects: &b.Objects})
-			}
-		},
+		Offline: offlineIn(inv), Made: s.noteObjectBackup,
 	})
+}
+
+// newRestorer connects the restores of objects with the clusters, the API's exports and the dispatcher.
+func (s *Service) newRestorer(archive *objectbackups.Archive, inv *inventory.Inventory, orchestrator *control.Control, clusters *relay.Relay) *objectrestores.Restorer {
+	return &objectrestores.Restorer{
+		Archive: archive, Clusters: clusters, Offline: offlineIn(inv), ReserveSite: s.api.ReserveSite, Changed: orchestrator.Wake, Made: s.noteObjectBackup,
+	}
+}
+
+func offlineIn(inv *inventory.Inventory) func(cluster string) bool {
+	return func(name string) bool {
+		view, exists := inv.Cluster(name)
+		return !exists || !plan.Reachable(view.Health)
+	}
+}
+
+// noteObjectBackup records a backup that the leader has made by itself.
+func (s *Service) noteObjectBackup(key string, b model.ObjectBackup) {
+	if s.audit != nil {
+		s.audit.Note(audit.Record{Event: audit.Backup, Principal: "node", Name: key + "/" + b.ID, Objects: &b.Objects})
+	}
 }

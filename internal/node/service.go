@@ -28,6 +28,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/node/backups"
 	"github.com/oprc/oprc-pm/internal/node/objectbackups"
+	"github.com/oprc/oprc-pm/internal/node/objectrestores"
 	"github.com/oprc/oprc-pm/internal/node/webhooks"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
@@ -71,6 +72,7 @@ type Service struct {
 	hub           *sites.Hub
 	backups       *backups.Manager
 	objectBackups *objectbackups.Scheduler
+	restorer      *objectrestores.Restorer
 	webhooks      *webhooks.Manager
 	trends        *trend.Recorder
 	api           *httpapi.Server
@@ -195,6 +197,9 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 		Store: countedStore{s.backend.store, s.trends}, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set, Tracer: s.tracer,
 		KnowVolumes: s.backend.knowVolumes, CanPinClass: s.backend.canPinClass, MissingModule: s.modules.Missing, Agent: hub.Agent, Lag: &lag.Meter{},
 		Backups: func(d *model.Deployment) (model.BackupStatus, model.Condition) { return s.objectBackups.Report(d) },
+		BackUpBefore: func(ctx context.Context, key, cluster string, revision uint64) error {
+			return s.objectBackups.BackUpBefore(ctx, key, cluster, revision)
+		},
 	})
 	if err != nil {
 		return fmt.Errorf("make orchestration: %w", err)
@@ -223,7 +228,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 		WriteMetrics: s.writeMetrics, Inspect: s.inspect, Rehearse: s.rehearse, Trends: s.trends,
 		Version: s.deps.Build.Version, NodeName: s.cfg.Cluster.NodeName, Audit: s.audit, Tracer: s.tracer, Issuers: believed,
 	})
-	s.objectBackups = s.newScheduler(archive, inv, orchestrator, set)
+	s.objectBackups, s.restorer = s.newScheduler(archive, inv, orchestrator, set), s.newRestorer(archive, inv, orchestrator, asking)
 	s.probes.attach(s.api)
 
 	owner, err := listenOwner(s.cfg, s.logger)
@@ -338,6 +343,7 @@ func (s *Service) lead(orchestrator *control.Control) func(ctx context.Context, 
 		defer parts.Wait()
 		parts.Go(func() { s.backups.Lead(ctx, term) })
 		parts.Go(func() { s.objectBackups.Lead(ctx) })
+		parts.Go(func() { s.restorer.Lead(ctx, term) })
 		parts.Go(func() { s.keepGrants(ctx, term) })
 		parts.Go(func() { s.webhooks.Lead(ctx, term) })
 		orchestrator.Run(ctx, term)

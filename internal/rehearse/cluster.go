@@ -307,6 +307,9 @@ func (*cluster) Watch(ctx context.Context, _ kube.Watcher) error {
 	return ctx.Err()
 }
 
+// IsUntouched implements crm.Kubernetes. No call stops a rehearsal's data grid before its unit is deleted.
+func (*cluster) IsUntouched(context.Context, crm.Origin, string) (bool, error) { return true, nil }
+
 // CacheModules implements crm.Kubernetes.
 func (*cluster) CacheModules(_ context.Context, _ crm.Origin, unit model.DeploymentUnit) (model.DeploymentUnit, error) {
 	return unit, nil

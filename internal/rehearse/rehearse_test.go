@@ -323,3 +323,25 @@ func TestObjectsOnAVolume(t *testing.T) {
 		t.Errorf("outcome: -want +got\n%s\n%+v", diff, report)
 	}
 }
+
+// The wait for a window does not count toward Ahead, and a frozen cluster is not waited for.
+func TestRunFollowsWindows(t *testing.T) {
+	t.Parallel()
+	opens := time.Now().UTC().Add(5 * time.Hour)
+	windows := []string{opens.Format("15:04-") + opens.Add(time.Hour).Format("15:04 UTC"), model.WindowNever}
+	state, err := FromDocuments(t.Context(), Documents{
+		Clusters: clusters(2, func(i int, c *model.Cluster) { c.Window = windows[i] }), Packages: []model.Package{shop("img:1")},
+		Deployments: []model.Deployment{deployment("a", "Page", targets("edge-0", "edge-1"))},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	report, err := Run(t.Context(), state, DefaultConfig(), Plan{Apply: Documents{Packages: []model.Package{shop("img:2")}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	step := report.Steps[0]
+	if hours := step.Seconds / 3600; hours < 4.8 || hours > 5.1 || !step.Rested || report.Harm || len(step.Units) != 1 || step.Units[0].Cluster != "edge-0" {
+		t.Errorf("got %+v, want a change of edge-0 after five hours", report)
+	}
+}

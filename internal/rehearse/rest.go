@@ -14,12 +14,14 @@ const (
 	quiet = 90 * time.Second
 	// lookEvery is the interval between checks for whether the fleet has settled.
 	lookEvery = 15 * time.Second
+	// windowPatience is how long one step may wait for windows in all.
+	windowPatience = 31 * 24 * time.Hour
 )
 
 // rest waits until the fleet settles or Config.Ahead has passed. It reports whether the fleet
-// settled.
+// settled. A wait for windows does not count, unless it takes longer than windowPatience.
 func (r *rehearsal) rest(ctx context.Context, name string, began time.Time) (finished bool, err error) {
-	for time.Since(began) < r.cfg.Ahead {
+	for closed := time.Duration(0); time.Since(began)-closed < r.cfg.Ahead; {
 		if r.cfg.Tell != nil {
 			r.cfg.Tell(name, time.Since(began))
 		}
@@ -37,8 +39,31 @@ func (r *rehearsal) rest(ctx context.Context, name string, began time.Time) (fin
 		if !r.underWay(now) {
 			return true, nil
 		}
+		if left := time.Until(nextWindow(now)); left > 0 && closed < windowPatience {
+			left = min(left, time.Hour) // to tell the progress
+			if closed += left + lookEvery; !wait.For(ctx, left) {
+				return false, context.Cause(ctx)
+			}
+		}
 	}
 	return false, nil
+}
+
+// nextWindow returns when the first window opens, if all rollouts wait for one. Otherwise it returns the zero time.
+func nextWindow(now picture) (first time.Time) {
+	for _, d := range now.deployments {
+		if !rolls(d) {
+			continue
+		}
+		opens := d.RolloutStatus.Windows.Opens
+		if opens.IsZero() {
+			return opens
+		}
+		if first.IsZero() || opens.Before(first) {
+			first = opens
+		}
+	}
+	return first
 }
 
 // underWay reports whether more changes will happen without user action.
@@ -60,7 +85,8 @@ func (r *rehearsal) underWay(now picture) bool {
 // rolls reports whether a rollout is progressing, or will fail at its progress deadline.
 func rolls(d *model.Deployment) bool {
 	c := conditionOf(d, model.ConditionProgressing)
-	return c.Status == model.ConditionTrue && d.RolloutStatus != nil && d.RolloutStatus.Phase == model.RolloutProgressing
+	s := d.RolloutStatus
+	return c.Status == model.ConditionTrue && s != nil && s.Phase == model.RolloutProgressing && s.Cause != model.CauseFrozen
 }
 
 // willLeave reports whether a deployment will leave a lost cluster once its toleration expires.

@@ -29,7 +29,7 @@ type State struct {
 
 // unneeded lists the key prefixes that no rehearsal reads: answered requests, access control, and
 // script sources.
-var unneeded = []string{storage.RequestPrefix, storage.RestorePrefix, storage.AccessPrefix, storage.ScriptPrefix, storage.SitePrefix}
+var unneeded = []string{storage.RequestPrefix, storage.RestorePrefix, storage.AccessPrefix, storage.ScriptPrefix, storage.SitePrefix, storage.ObjectRestorePrefix}
 
 // ReadBackup verifies a backup and extracts its state.
 func ReadBackup(source io.Reader) (*State, error) {

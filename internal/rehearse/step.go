@@ -166,7 +166,7 @@ func (c comparison) lostWithClusters(key string) []LostObjects {
 		}
 		reason := "only cluster " + u.Cluster + " holds them"
 		if u.Volume != nil {
-			reason += ", on claim " + u.Volume.Claim + ": they return with the cluster"
+			reason += ", on claim " + u.LiveClaim() + ": they return with the cluster"
 		}
 		lost = append(lost, LostObjects{Deployment: key, Cluster: u.Cluster, Unit: u.ID, Reason: reason})
 	}

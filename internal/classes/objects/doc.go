@@ -2,7 +2,7 @@
 //
 // It has three parts:
 //   - [List], [Exporter] and [Import] run on a node, and reach a data grid through a [Shard].
-//     [Resuming] makes one outlast its connection.
+//     [Resuming] makes one outlast its connection. A restore uses a whole [Grid].
 //   - [Writer], [Reader], [CheckFile] and [CheckExport] handle files (file_*.go). The form of one
 //     line belongs to [model.Object].
 //   - [Gateway] copies through the platform's gateway, from the command line (gateway*.go).

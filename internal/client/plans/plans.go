@@ -4,6 +4,8 @@ package plans
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/url"
 
@@ -86,6 +88,26 @@ func OfPackage(ctx context.Context, c *client.Client, p model.Package, deploymen
 	return dryRun[Package](ctx, c, client.Resource(client.Packages, p.Name), query, body)
 }
 
+// Rollback is the plan of a rollback.
+type Rollback struct {
+	Plan
+	// Revision is the one that the deployment would return to.
+	Revision uint64 `json:"revision"`
+}
+
+// OfRollback returns what a rollback to a revision would do; 0 means the last good one.
+func OfRollback(ctx context.Context, c *client.Client, key string, revision uint64) (none Rollback, _ error) {
+	body, err := json.Marshal(model.Rollback{Revision: revision})
+	if err != nil {
+		return none, fmt.Errorf("encode request: %w", err)
+	}
+	// Release 0.2 ignores dry_run. No document has this version, so there the request fails.
+	return client.Answer[Rollback](ctx, c, client.Request{
+		Method: http.MethodPost, Path: client.Resource(client.Deployments, key, "rollback"), Query: url.Values{"dry_run": {"true"}}, Body: body,
+		Header: http.Header{"If-Match": {noVersion}},
+	})
+}
+
 // dryRun sends a PUT that stores nothing.
 func dryRun[T any](ctx context.Context, c *client.Client, path string, query url.Values, body []byte) (T, error) {
 	query.Set("dry_run", "true")
@@ -96,3 +118,6 @@ func dryRun[T any](ctx context.Context, c *client.Client, path string, query url
 func Get(ctx context.Context, c *client.Client, key string) (Plan, error) {
 	return client.Get[Plan](ctx, c, client.Resource(client.Deployments, key, "plan"), nil)
 }
+
+// Wave is an entry of Plan.Waves.
+type Wave = rollout.Wave

@@ -1,6 +1,7 @@
 package objectbackups
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -64,9 +65,33 @@ func (a *Archive) List(ctx context.Context, key, cluster string) (all []Backup, 
 	return all, failed
 }
 
+// Find returns a backup that List has returned before, by its folder and its id.
+func (a *Archive) Find(ctx context.Context, key, folder string, like model.ObjectBackup) (Backup, error) {
+	all, err := a.List(ctx, key, like.Cluster)
+	if at := slices.IndexFunc(all, func(b Backup) bool { return b.folder == folder && b.ID == like.ID }); at >= 0 {
+		return all[at], nil
+	}
+	return Backup{}, cmp.Or(err, error(model.Errorf(model.CodeNotFound, "backup %s is gone, or the leader has other destinations than the node that listed it", like.ID)))
+}
+
 // Latest returns the newest backup, or an error if a user could mean another one. list must not be empty, and
 // must be in the order of List.
 func Latest(list []Backup) (Backup, error) {
+	newest, err := Newest(list)
+	if err != nil {
+		return Backup{}, err
+	}
+	// A class that went from memory to a volume has left a folder. Nothing rotates there, so it has no pins.
+	if at := slices.IndexFunc(list[1:], func(b Backup) bool { return b.Pinned || b.folder != newest.folder && b.Objects > 2*newest.Objects }); at >= 0 {
+		pinned := list[1+at]
+		return Backup{}, model.Errorf(model.CodeConflict, "most objects vanished after backup %s, which has %s. The latest backup, %s, has %d. Name one of them by its id",
+			pinned.ID, model.Counted(pinned.Objects, "object"), newest.ID, newest.Objects).Because(model.ReasonObjectBackupPinned)
+	}
+	return newest, nil
+}
+
+// Newest is Latest without regard to pins.
+func Newest(list []Backup) (Backup, error) {
 	newest := list[0]
 	for _, b := range list {
 		switch {
@@ -76,12 +101,6 @@ func Latest(list []Backup) (Backup, error) {
 			return Backup{}, model.Errorf(model.CodeInvalid, "clusters %s and %s each have their own backups: choose one with --cluster (the query parameter cluster)",
 				newest.Cluster, b.Cluster).Because(model.ReasonChooseCluster)
 		}
-	}
-	// A class that went from memory to a volume has left a folder. Nothing rotates there, so it has no pins.
-	if at := slices.IndexFunc(list[1:], func(b Backup) bool { return b.Pinned || b.folder != newest.folder && b.Objects > 2*newest.Objects }); at >= 0 {
-		pinned := list[1+at]
-		return Backup{}, model.Errorf(model.CodeConflict, "most objects vanished after backup %s, which has %s. The latest backup, %s, has %d. Name one of them by its id",
-			pinned.ID, model.Counted(pinned.Objects, "object"), newest.ID, newest.Objects).Because(model.ReasonObjectBackupPinned)
 	}
 	return newest, nil
 }

@@ -58,7 +58,7 @@ func TestADamagedCopyIsPassedOver(t *testing.T) {
 		export, err := w.Check(w.Context(), b)
 		w.must(err)
 		var got strings.Builder
-		if w.must(export(&got)); got.String() != strings.Repeat("s0\n", 100) {
+		if w.must(export(w.Context(), &got)); got.String() != strings.Repeat("s0\n", 100) {
 			w.Errorf("got %q", got.String())
 		}
 		w.must(os.WriteFile(b.Files[1], make([]byte, b.Size), 0o600))

@@ -16,14 +16,14 @@ import (
 // Check reads a whole backup, and returns a function that writes its export from an intact copy. So a damaged
 // backup is refused before its first object, and a restore needs no room on the node's disk. It marks each copy
 // that it finds damaged.
-func (a *Archive) Check(ctx context.Context, b Backup) (export func(io.Writer) error, err error) {
+func (a *Archive) Check(ctx context.Context, b Backup) (export func(context.Context, io.Writer) error, err error) {
 	for _, d := range b.destinations {
 		folder := d.in(b.folder)
 		if err = checkCopy(ctx, folder, b); err == nil {
 			if b.marked { // a person has mended it
 				_ = folder.Remove(ctx, b.ID+damagedSuffix) // the next check tries again
 			}
-			return func(w io.Writer) error { return unpack(ctx, folder, b.dataName(), w) }, nil
+			return func(ctx context.Context, w io.Writer) error { return unpack(ctx, folder, b.dataName(), w) }, nil
 		}
 		a.Logger.Warn("cannot read a backup of objects", "destination", folder.String(), "id", b.ID, "err", err)
 		switch {

@@ -21,18 +21,22 @@ import (
 //	ID.jsonl.gz                    the export, compressed
 //	ID.KIND-OBJECTS-LIFE.sha256    the receipt: a checksum as sha256sum writes it
 //	ID.pinned                      exists if retention must keep the backup
+//	ID.before-REVISION             exists if it was made just before that revision changed the cluster
+//	ID.replaced                    exists if it has the objects that a restore replaced
 //	ID.damaged                     exists if a read has found that the export differs from its checksum
 //
 // The receipt is written last, and a backup without one does not exist. Its name has all that a list shows, so
 // a list reads no file. LIFE tells deployments with the same key apart. Every later release must read this layout.
+// A new mark is a further file, because release 0.9 removes a backup whose receipt has a name that it does not know.
 // No release looks for the control plane's own backups in subfolders.
 const (
 	rootFolder = "objects"
 	// sharedFolder stands for CLUSTER if the clusters share their objects. No cluster can have this name.
-	sharedFolder  = "@all"
-	pinSuffix     = ".pinned"
-	damagedSuffix = ".damaged"
-	idTime        = "20060102T150405Z"
+	sharedFolder   = "@all"
+	pinSuffix      = ".pinned"
+	damagedSuffix  = ".damaged"
+	replacedSuffix = ".replaced"
+	idTime         = "20060102T150405Z"
 
 	kindScheduled, kindRequested = "scheduled", "requested"
 )
@@ -62,6 +66,20 @@ type Backup struct {
 	// folder is below rootFolder, at each of the destinations.
 	folder       string
 	destinations []Destination
+}
+
+// Folder returns the place of the backup's files at each destination. It identifies the backup, together with its ID.
+func (b *Backup) Folder() string { return b.folder }
+
+// kindName returns the name of the file that marks the kind of a backup, or "" if the receipt says it all.
+func (b *Backup) kindName() string {
+	switch {
+	case b.Replaced:
+		return b.ID + replacedSuffix
+	case b.Before != 0:
+		return fmt.Sprintf("%s.before-%d", b.ID, b.Before)
+	}
+	return ""
 }
 
 func (b *Backup) dataName() string { return b.ID + backups.ExportSuffix }
@@ -148,6 +166,10 @@ func (d Destination) scan(ctx context.Context, folder string) (found []Backup, l
 			g.Damaged, g.marked = true, true
 		case suffix == pinSuffix:
 			g.Pinned = true
+		case suffix == replacedSuffix:
+			g.Replaced = true
+		case model.BackupBefore(suffix[1:]) != 0:
+			g.Before = model.BackupBefore(suffix[1:])
 		case !strings.HasSuffix(suffix, backups.PartialSuffix):
 			continue // a person has put it there
 		}

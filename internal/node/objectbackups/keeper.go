@@ -32,7 +32,8 @@ type keeper struct {
 	began time.Time
 	stop  context.CancelFunc
 	// changed announces a change of the deployment, and requested a backup that a user has made or found damaged.
-	changed, requested chan struct{}
+	// madeBefore announces a backup before a change.
+	changed, requested, madeBefore chan struct{}
 	// results gets one result from each of the running attempts.
 	results chan result
 	running int
@@ -91,6 +92,11 @@ func (k *keeper) run(ctx context.Context) {
 			stale = true
 		case <-k.requested:
 			listAt = time.Time{}
+		case <-k.madeBefore:
+			// A release makes one for each site, so many share one listing.
+			if soon := time.Now().Add(lookEvery); soon.Before(listAt) {
+				listAt = soon
+			}
 		case r := <-k.results:
 			k.finish(ctx, r)
 		case l := <-listings:
@@ -229,7 +235,7 @@ func (k *keeper) attempt(ctx context.Context, cluster string) (shelves map[int]s
 	if len(due) == 0 {
 		return shelves, failed
 	}
-	b, _, err := archive.backUp(ctx, s, cluster, false, due, func(ctx context.Context, w io.Writer) (int, error) { return k.deps.Export(ctx, s, cluster, w) })
+	b, _, err := archive.backUp(ctx, s, model.ObjectBackup{Cluster: cluster}, due, func(ctx context.Context, w io.Writer) (int, error) { return k.deps.Export(ctx, s, cluster, w) })
 	for _, d := range b.destinations {
 		list(slices.Index(archive.Destinations, d))
 	}

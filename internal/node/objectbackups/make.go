@@ -28,23 +28,37 @@ const storeTimeout = 10 * time.Second
 
 // Request backs up one of the subject's Clusters now, to all destinations. The warning tells of pinned backups.
 func (a *Archive) Request(ctx context.Context, s *Subject, cluster string, export Export) (_ model.ObjectBackup, warning string, _ error) {
-	b, warning, err := a.backUp(ctx, s, cluster, true, a.Destinations, export)
+	b, warning, err := a.backUp(ctx, s, model.ObjectBackup{Cluster: cluster, Requested: true}, a.Destinations, export)
 	if len(b.destinations) > 0 {
 		// The leader learns of the backup by this event.
 		a.tell(ctx, s.Key, cluster, model.EventNormal, model.ReasonObjectsBackedUp, fmt.Sprintf("backup %s with %s was made on request", b.ID, model.Counted(b.Objects, "object")))
 		if err != nil {
-			err = model.Errorf(model.CodeUnavailable, "backup %s is only at %s; %s", b.ID, b.destinations[0].Setting, messageOf(err))
+			err = model.Errorf(model.CodeUnavailable, "backup %s is only at %s; %s", b.ID, b.destinations[0].Setting, MessageOf(err))
 		}
 	}
 	return b.ObjectBackup, warning, err
 }
 
-// backUp exports once, and stores the export at each destination. A failure at one does not affect the others.
-func (a *Archive) backUp(ctx context.Context, s *Subject, cluster string, requested bool, to []Destination, export Export) (b Backup, warning string, failed error) {
+// SaveReplaced backs up the objects that a restore has replaced, for the project that had them. One destination is enough.
+func (a *Archive) SaveReplaced(ctx context.Context, restore *storage.ObjectRestore, export Export) (model.ObjectBackup, error) {
+	if err := a.Configured(); err != nil {
+		return model.ObjectBackup{}, err
+	}
+	s := &Subject{Owner: restore.Owner}
+	s.Key, s.Project, s.CreatedAt = restore.Deployment, restore.Project, &restore.Created
+	b, _, err := a.backUp(ctx, s, model.ObjectBackup{Cluster: restore.Cluster, Requested: true, Replaced: true}, a.Destinations, export)
+	if len(b.destinations) > 0 {
+		err = nil
+	}
+	return b.ObjectBackup, err
+}
+
+// backUp exports once, and stores the export at each destination. A failure at one does not affect the others. like
+// has the cluster and the kind of the backup.
+func (a *Archive) backUp(ctx context.Context, s *Subject, like model.ObjectBackup, to []Destination, export Export) (b Backup, warning string, failed error) {
 	now := time.Now()
-	b = Backup{Owner: s.Owner, life: lifeOf(&s.Deployment), folder: s.folderOf(cluster), ObjectBackup: model.ObjectBackup{
-		ID: newID(now), CreatedAt: now.UTC().Truncate(time.Second), Project: cmp.Or(s.Project, model.DefaultProject), Cluster: cluster, Requested: requested,
-	}}
+	b = Backup{Owner: s.Owner, life: lifeOf(&s.Deployment), folder: s.folderOf(like.Cluster), ObjectBackup: like}
+	b.ID, b.CreatedAt, b.Project = newID(now), now.UTC().Truncate(time.Second), cmp.Or(s.Project, model.DefaultProject)
 	file, sum, err := a.spool(ctx, &b, export)
 	if err != nil {
 		return b, "", err
@@ -70,7 +84,7 @@ func (a *Archive) backUp(ctx context.Context, s *Subject, cluster string, reques
 		}
 	}
 	if warning != "" {
-		a.tell(ctx, s.Key, cluster, model.EventWarning, model.ReasonObjectBackupPinned, warning)
+		a.tell(ctx, s.Key, b.Cluster, model.EventWarning, model.ReasonObjectBackupPinned, warning)
 	}
 	return b, warning, failed
 }
@@ -101,8 +115,8 @@ func (a *Archive) spool(ctx context.Context, b *Backup, export Export) (_ *os.Fi
 	return file, hex.EncodeToString(hash.Sum(nil)), nil
 }
 
-// store uploads a backup, reads it back, and writes its receipt. The pins precede the receipt, so that no
-// crash leaves a fall without them.
+// store uploads a backup, reads it back, and writes its receipt. The pins and marks precede the receipt, so that no
+// crash leaves a backup without them.
 func (a *Archive) store(ctx context.Context, d Destination, b Backup, file io.ReaderAt, sum string) (pinned []Backup, _ error) {
 	if err := a.put(ctx, d, b.folder, b.dataName(), b.Size, io.NewSectionReader(file, 0, b.Size)); err != nil {
 		return nil, err
@@ -112,14 +126,17 @@ func (a *Archive) store(ctx context.Context, d Destination, b Backup, file io.Re
 	}
 	var earlier []Backup
 	err := verify(ctx, d.in(b.folder), b.dataName(), sum)
-	if err == nil {
+	if err == nil && !b.Replaced {
 		earlier, _, err = d.scan(ctx, b.folder)
 	}
-	for _, old := range toPin(slices.DeleteFunc(earlier, func(old Backup) bool { return old.Damaged }), b.Objects) {
+	for _, old := range toPin(slices.DeleteFunc(earlier, func(old Backup) bool { return old.Damaged || old.Replaced }), b.Objects) {
 		if err = note(old.ID+pinSuffix, "Retention keeps this backup until you remove this file.\n"); err != nil {
 			break
 		}
 		pinned = append(pinned, old)
+	}
+	if err == nil && b.kindName() != "" {
+		err = note(b.kindName(), "The name of this file says why the backup was made.\n")
 	}
 	if err == nil {
 		err = note(b.receiptName(), sum+"  "+b.dataName()+"\n")

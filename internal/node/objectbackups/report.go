@@ -117,7 +117,7 @@ func (k *keeper) explain(all []*series, what string) string {
 	if cause := cmp.Or(first.failure, k.unlisted); k.offline(first) {
 		why = "the cluster is offline"
 	} else if cause != nil {
-		why = strings.TrimPrefix(messageOf(cause), "cluster "+first.cluster+": ")
+		why = withoutCluster(MessageOf(cause), first.cluster)
 	}
 	more := ""
 	if len(all) > 1 {
@@ -126,8 +126,13 @@ func (k *keeper) explain(all []*series, what string) string {
 	return fmt.Sprintf("the backup%s%s %s: %s", ofCluster(first.cluster), more, what, why)
 }
 
-// messageOf describes a failure for viewers, who may see neither the ids of objects nor the insides of a node.
-func messageOf(err error) string {
+// withoutCluster shortens a message for a text that names the cluster already.
+func withoutCluster(message, cluster string) string {
+	return strings.TrimPrefix(message, "cluster "+cluster+": ")
+}
+
+// MessageOf describes a failure for viewers, who may see neither the ids of objects nor the insides of a node.
+func MessageOf(err error) string {
 	known, is := errors.AsType[*model.Error](err)
 	switch code := model.CodeOf(err); {
 	case code == model.CodeClusterFailed, code == model.CodeTooLarge:

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // toPin returns the backups to pin if the next one has this many objects. kept are in one folder, the oldest first.
@@ -45,7 +46,7 @@ func pinWarning(b Backup, pinned []Backup) string {
 }
 
 // prune keeps as many intact backups up to newest as a policy says, and removes the older ones. It counts only those
-// of the same kind and deployment. Without a policy, it removes nothing.
+// of the same kind and deployment. Without a policy, it removes nothing. It spares a backup that is being restored.
 func (a *Archive) prune(ctx context.Context, d Destination, newest Backup, policy *model.BackupPolicy) error {
 	if policy == nil {
 		return nil
@@ -56,14 +57,17 @@ func (a *Archive) prune(ctx context.Context, d Destination, newest Backup, polic
 	if err != nil {
 		return err
 	}
+	restored, err := a.beingRestored(ctx, newest)
+	if err != nil {
+		return err
+	}
 	keep := policy.Kept()
 	for _, b := range slices.Backward(found) {
 		switch {
-		case b.Pinned || b.ID > newest.ID || b.Requested != newest.Requested || b.life != newest.life:
-		case keep == 0 && b.marked:
-			names = append(names, b.dataName(), b.receiptName(), b.ID+damagedSuffix)
+		case b.Pinned || b.ID > newest.ID || b.Kind() != newest.Kind() || b.life != newest.life:
+		case keep == 0 && slices.Contains(restored, b.ID):
 		case keep == 0:
-			names = append(names, b.dataName(), b.receiptName())
+			names = append(names, b.fileNames()...)
 		case !b.Damaged:
 			keep--
 		}
@@ -76,4 +80,30 @@ func (a *Archive) prune(ctx context.Context, d Destination, newest Backup, polic
 		a.Logger.Info("a file of an old backup of objects was removed", "destination", folder.String(), "name", name)
 	}
 	return nil
+}
+
+// fileNames returns the files of a backup that is not pinned. The export comes first, so that a crash leaves no backup
+// without its marks.
+func (b *Backup) fileNames() []string {
+	names := []string{b.dataName(), b.receiptName()}
+	if b.marked {
+		names = append(names, b.ID+damagedSuffix)
+	}
+	if name := b.kindName(); name != "" {
+		names = append(names, name)
+	}
+	return names
+}
+
+// beingRestored returns the ids of the backups that restores of a backup's deployment are using.
+func (a *Archive) beingRestored(ctx context.Context, b Backup) (ids []string, _ error) {
+	key, _, _ := strings.Cut(b.folder, "/")
+	_, err := a.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
+		records, err := storage.ObjectRestores(r, key, false)
+		for _, record := range records {
+			ids = append(ids, record.Backup.ID)
+		}
+		return err
+	})
+	return ids, err
 }

@@ -25,7 +25,7 @@ type Deps struct {
 	Export func(ctx context.Context, s *Subject, cluster string, w io.Writer) (int, error)
 	// Offline reports whether a cluster is known not to answer.
 	Offline func(cluster string) bool
-	// Changed is told of a deployment whose Report has changed. Made is told of each scheduled backup.
+	// Changed is told of a deployment whose Report has changed. Made is told of each backup.
 	Changed func(key string)
 	Made    func(key string, b model.ObjectBackup)
 	Metrics *metrics.Set
@@ -34,9 +34,11 @@ type Deps struct {
 // Scheduler makes the backups that deployments ask for, while its node leads.
 type Scheduler struct {
 	deps Deps
-	// backingUp and listing have an element for each one that runs. Waiters are served in order.
-	backingUp, listing chan struct{}
-	succeeded, failed  *metrics.Counter
+	// These have an element for each backup or listing that runs. Waiters are served in order.
+	backingUp, beforeChange, listing chan struct{}
+	// sharedBefore has the keys of the deployments whose shared objects are being backed up before a change.
+	sharedBefore      sync.Map
+	succeeded, failed *metrics.Counter
 	// mu guards keepers and their reports.
 	mu      sync.Mutex
 	keepers map[string]*keeper
@@ -46,7 +48,8 @@ type Scheduler struct {
 func NewScheduler(deps Deps) *Scheduler {
 	s := &Scheduler{
 		deps: deps, backingUp: make(chan struct{}, atOnce), listing: make(chan struct{}, atOnce), keepers: map[string]*keeper{},
-		succeeded: deps.Metrics.NewCounter(metricRuns + `{result="ok"}`), failed: deps.Metrics.NewCounter(metricRuns + `{result="failed"}`),
+		beforeChange: make(chan struct{}, beforeChangeAtOnce),
+		succeeded:    deps.Metrics.NewCounter(metricRuns + `{result="ok"}`), failed: deps.Metrics.NewCounter(metricRuns + `{result="failed"}`),
 	}
 	deps.Metrics.NewGauge(metricOverdue, s.overdue)
 	return s
@@ -141,7 +144,10 @@ func (s *Scheduler) update(ctx context.Context, keepers *sync.WaitGroup, key str
 	switch k := s.keepers[key]; {
 	case k == nil && want:
 		ctx, stop := context.WithCancel(ctx)
-		k = &keeper{Scheduler: s, key: key, began: time.Now(), stop: stop, changed: make(chan struct{}, 1), requested: make(chan struct{}, 1), results: make(chan result, atOnce)}
+		k = &keeper{
+			Scheduler: s, key: key, began: time.Now(), stop: stop, results: make(chan result, atOnce),
+			changed: make(chan struct{}, 1), requested: make(chan struct{}, 1), madeBefore: make(chan struct{}, 1),
+		}
 		s.keepers[key] = k
 		keepers.Go(func() { k.run(ctx) })
 	case k == nil:

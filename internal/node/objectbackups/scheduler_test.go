@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -217,5 +218,29 @@ func TestAFailureEndsAlsoIfNoBackupIsDue(t *testing.T) {
 		w.pass(10 * time.Minute)
 		w.says(model.ReasonObjectsBackedUp, "")
 		w.holds("s0", "100")
+	})
+}
+
+// After a failed release, an operator reads "Last backup" to learn whether the objects can be brought back.
+func TestTheStatusCountsABackupBeforeAChange(t *testing.T) {
+	inWorld(t, 8, 1, func(w *world) {
+		w.elect()
+		w.pass(10 * time.Minute)
+		writes := w.writes
+		var release sync.WaitGroup
+		for _, site := range w.sites {
+			w.set(func() { w.objects[site] = 1000 })
+			release.Go(func() {
+				if err := w.scheduler.BackUpBefore(w.Context(), "till", site, 2); err != nil {
+					w.Error(err)
+				}
+			})
+			w.pass(time.Second)
+		}
+		release.Wait()
+		w.pass(2 * lookEvery)
+		if got := w.subject().BackupStatus.Objects; got != 8000 || w.writes-writes > 2 {
+			w.Errorf("got %d objects after %d writes, want 8000 after at most 2", got, w.writes-writes)
+		}
 	})
 }

@@ -30,7 +30,7 @@ func hasVanished(last model.ObjectBackup, found []Backup, keep int) bool {
 		if b.ID == last.ID {
 			return b.Damaged && !b.marked // a mark has an event of its own
 		}
-		if b.ID > last.ID && b.Requested == last.Requested {
+		if b.ID > last.ID && b.Kind() == last.Kind() {
 			keep--
 		}
 	}

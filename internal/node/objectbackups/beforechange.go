@@ -1,0 +1,100 @@
+package objectbackups
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+const (
+	// beforeChangeAtOnce is how many backups before a change run at a time. They have turns of their own, because
+	// rollouts wait for them.
+	beforeChangeAtOnce = 8
+	// busyPause is the time until such a backup asks again for a site that carries another transfer.
+	busyPause = 2 * time.Second
+)
+
+// BackUpBefore backs up a cluster that is about to get a revision. It returns once a destination has the backup, or
+// at once if the cluster has no objects. The text of its error is fit for viewers.
+func (s *Scheduler) BackUpBefore(ctx context.Context, key, cluster string, revision uint64) error {
+	for began := time.Now(); ; {
+		var err error
+		inTurn(ctx, s.beforeChange, func() { err = s.tryBefore(ctx, key, cluster, revision, began) })
+		switch {
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case err == nil:
+			return nil
+		case model.CodeOf(err) != model.CodeThrottled:
+			s.failed.Inc()
+			s.deps.Archive.Logger.Warn("backup of objects before a change failed, will retry", "deployment", key, "cluster", cluster, "err", err)
+			return errors.New(withoutCluster(MessageOf(err), cluster))
+		}
+		wait.For(ctx, busyPause)
+	}
+}
+
+func (s *Scheduler) tryBefore(ctx context.Context, key, cluster string, revision uint64, asked time.Time) error {
+	var subject Subject
+	archive := s.deps.Archive
+	if _, err := archive.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
+		subject, err = readSubject(r, key)
+		return err
+	}); err != nil {
+		return err
+	}
+	if clusters := subject.Clusters(); slices.Contains(clusters, "") {
+		cluster = ""
+	} else if !slices.Contains(clusters, cluster) {
+		return nil
+	}
+	if err := archive.Configured(); err != nil {
+		return err
+	}
+	if cluster == "" {
+		// All clusters ask for the same objects, and the first change may have spoilt them.
+		if _, busy := s.sharedBefore.LoadOrStore(key, true); busy {
+			return model.Errorf(model.CodeThrottled, "another cluster is backing up the same objects")
+		}
+		defer s.sharedBefore.Delete(key)
+		hasRevision := slices.ContainsFunc(subject.Units, func(u model.UnitStatus) bool { return u.Revision >= revision })
+		if hasRevision || archive.hasBefore(ctx, &subject, revision, asked) {
+			return nil
+		}
+	}
+	export := func(ctx context.Context, w io.Writer) (int, error) { return s.deps.Export(ctx, &subject, cluster, w) }
+	b, _, err := archive.backUp(ctx, &subject, model.ObjectBackup{Cluster: cluster, Requested: true, Before: revision}, archive.Destinations, export)
+	if len(b.destinations) == 0 {
+		return err
+	}
+	s.succeeded.Inc()
+	s.deps.Made(key, b.ObjectBackup)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if k := s.keepers[key]; k != nil {
+		wait.Wake(k.madeBefore)
+	}
+	return nil
+}
+
+// hasBefore reports whether shared objects have a backup before a revision that is as good as one made at a time.
+func (a *Archive) hasBefore(ctx context.Context, s *Subject, revision uint64, at time.Time) bool {
+	return slices.ContainsFunc(a.Destinations, func(d Destination) bool {
+		found, _, _ := d.scan(ctx, s.folderOf("")) // the backup that follows reports a failure
+		return slices.ContainsFunc(found, func(b Backup) bool {
+			return b.IsBefore(&s.Deployment, revision) && !b.Damaged && at.Sub(b.CreatedAt) < clockSkew
+		})
+	})
+}
+
+// IsBefore reports whether a backup was made just before a revision of a deployment, and not of an earlier one with
+// the same key.
+func (b *Backup) IsBefore(d *model.Deployment, revision uint64) bool {
+	return b.Before == revision && b.life == lifeOf(d)
+}

@@ -1,0 +1,158 @@
+package objectrestores
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+
+	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/internal/classes/objects"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// mostFills is how often the objects are written before a difference ends the restore. A power cut explains one.
+const mostFills = 3
+
+// filling is how far this leader has come with the first step. A new leader begins again, and finds most objects
+// written.
+type filling struct {
+	// export reads the backup, once that was found intact.
+	export func(context.Context, io.Writer) error
+	// writtenBy is the process of the data grid that has taken all objects, and digest is theirs.
+	writtenBy string
+	digest    objects.Digest
+	// isCompared means that a later process has returned the same objects.
+	isCompared bool
+	spoilt     int
+}
+
+var errRestarting error = &kube.Error{Kind: kube.ErrNotYet, Message: "the isolated data grid restarts, so that its files are on the disk"}
+
+// fill writes the backup to the new claim, compares it, and records the switch.
+func (w *worker) fill(ctx context.Context, f *facts, site *kube.Restoration) error {
+	if !w.filling.isCompared {
+		err := w.fillClaim(ctx, f, site)
+		if errors.Is(err, objects.ErrNotWritten) {
+			w.filling.writtenBy = ""
+			w.filling.spoilt++
+		}
+		if refusal, isFinal := errors.AsType[finalError](err); isFinal || w.filling.spoilt >= mostFills {
+			w.Archive.Logger.Warn("restore of objects is canceled", "deployment", w.key, "cluster", w.cluster, "err", err, "cause", errors.Unwrap(err))
+			if isFinal {
+				err = refusal.error
+			}
+			return w.record(ctx, f, model.RestoreCanceling, w.explain(err))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	// The live data grid would have to wait for the claim.
+	if err := site.Close(ctx); err != nil {
+		return err
+	}
+	return w.record(ctx, f, model.RestoreSwitching, "")
+}
+
+// finalError is an error that no further attempt can mend.
+type finalError struct{ error }
+
+func (w *worker) fillClaim(ctx context.Context, f *facts, site *kube.Restoration) error {
+	if err := w.checkBackup(ctx, f); err != nil {
+		return err
+	}
+	if err := w.clearName(ctx, f, site); err != nil {
+		return err
+	}
+	if err := site.CreateClaim(ctx); err != nil {
+		return err
+	}
+	grid, err := site.Open(ctx, f.Claim)
+	if err != nil {
+		return err
+	}
+	if w.filling.writtenBy == "" {
+		if err := w.transfer(ctx, grid, "writing the objects to claim "+f.Claim, func(g objects.Grid) error { return w.write(ctx, g) }); err != nil {
+			return err
+		}
+		w.filling.writtenBy = grid.Process
+	}
+	if grid.Process == w.filling.writtenBy {
+		// The platform syncs its files only when it opens them.
+		if err := site.Restart(ctx, grid); err != nil {
+			return err
+		}
+		return errRestarting
+	}
+	return w.transfer(ctx, grid, "comparing the objects with the backup", func(g objects.Grid) error { return w.compare(ctx, g) })
+}
+
+// checkBackup reads the whole backup once, before anything changes in the cluster.
+func (w *worker) checkBackup(ctx context.Context, f *facts) error {
+	if w.filling.export != nil {
+		return nil
+	}
+	if err := w.takeTurn(ctx); err != nil {
+		return err
+	}
+	b, err := w.Archive.Find(ctx, w.key, f.Folder, f.Backup)
+	if err == nil {
+		w.filling.export, err = w.Archive.Check(ctx, b)
+	}
+	if code := model.CodeOf(err); code == model.CodeNotFound || code == model.CodeConflict {
+		return finalError{err}
+	}
+	return err
+}
+
+// unsavedError is why the objects on a claim that is in the way can't be saved.
+type unsavedError struct {
+	error
+	advice string
+}
+
+func (e unsavedError) Unwrap() error { return e.error }
+
+// clearName saves the objects on a claim that is about to be deleted, if the restore that replaced them could not.
+// Only a person may give them up.
+func (w *worker) clearName(ctx context.Context, f *facts, site *kube.Restoration) error {
+	old, err := site.Replaced(ctx, f.Claim)
+	if err != nil || old == nil || old.SavedAs != "" {
+		w.saved = ""
+		return err
+	}
+	if err := w.save(ctx, f, site, f.Claim); err != nil {
+		return unsavedError{err, fmt.Sprintf("no backup has the objects on claim %[1]s; to go on without them, run kubectl -n %[2]s delete pvc %[1]s", f.Claim, site.Namespace())}
+	}
+	w.saved = ""
+	return nil
+}
+
+func (w *worker) write(ctx context.Context, g objects.Grid) (err error) {
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	export, pipe := io.Pipe()
+	defer func() { _ = export.Close() }() // it ends the reading
+	reading.Go(func() { pipe.CloseWithError(w.filling.export(ctx, pipe)) })
+	if w.filling.digest, err = g.Fill(ctx, export, w.progress.add); model.CodeOf(err) == model.CodeInvalid {
+		return finalError{err}
+	}
+	return err
+}
+
+func (w *worker) compare(ctx context.Context, g objects.Grid) error {
+	var found objects.Digest
+	if err := g.Export(ctx, func(o model.Object) error {
+		found.Add(o)
+		w.progress.add(1)
+		return nil
+	}); err != nil {
+		return err
+	}
+	if w.filling.isCompared = found == w.filling.digest; !w.filling.isCompared {
+		return &model.Error{Code: model.CodeConflict, Message: "the objects on the new claim differ from the backup after a restart", Err: objects.ErrNotWritten}
+	}
+	return nil
+}

@@ -1,0 +1,93 @@
+// Package records makes and changes the record of a restore of objects. The API and the leader share it. It is
+// apart from package objectrestores, so that the API does not link the client of Kubernetes.
+package records
+
+import (
+	"cmp"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/internal/node/objectbackups"
+	"github.com/oprc/oprc-pm/internal/shell"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// UnitToRestore returns the unit whose objects a restore would replace, given the records of one cluster. A change
+// that the cluster has refused is no obstacle, because a lost claim causes just that.
+func UnitToRestore(there []model.UnitStatus) (unit model.UnitStatus, _ error) {
+	if len(there) == 0 {
+		return unit, model.Errorf(model.CodeConflict, "the deployment has no unit there")
+	}
+	key, cluster := there[0].DeploymentKey, there[0].Cluster
+	refusal := there[0].LastError
+	there = slices.DeleteFunc(slices.Clone(there), func(u model.UnitStatus) bool { return u.CRMID == "" && plan.IsRefused(u) })
+	isSettled := func(u model.UnitStatus) bool {
+		return plan.CouldServe(u) && (u.Runs == "" || plan.IsRefused(u)) && u.Verification.State != model.Unverified
+	}
+	switch {
+	case len(there) == 0:
+		return unit, model.Errorf(model.CodeConflict, "a restore needs a unit, and cluster %s refuses it: %s", cluster, refusal)
+	case slices.ContainsFunc(there, func(u model.UnitStatus) bool { return u.Volume == nil }):
+		return unit, model.Errorf(model.CodeConflict, "deployment %q keeps its objects in memory, and a restore needs a volume; see Objects in memory in docs/objects.md", key)
+	case len(there) != 1 || !isSettled(there[0]) || !there[0].Served:
+		return unit, model.Errorf(model.CodeConflict, "the unit in cluster %s is changing, or has not run yet; to wait for it, run oprc-pm rollout status %s --wait",
+			cluster, shell.Quote(key))
+	}
+	return there[0], nil
+}
+
+// New returns the record of a restore that is yet to be requested. r must show all projects.
+func New(r storage.Reader, d *model.Deployment, unit model.UnitStatus, b objectbackups.Backup, claims model.RestoreClaims) (record storage.ObjectRestore, err error) {
+	record = storage.ObjectRestore{
+		ObjectRestore: model.ObjectRestore{
+			Deployment: d.Key, Cluster: unit.Cluster, Backup: b.ObjectBackup, RestoreClaims: claims, Step: model.RestoreFilling, RequestedAt: time.Now().UTC(),
+		},
+		Folder: b.Folder(), Created: *d.CreatedAt, Project: cmp.Or(d.Project, model.DefaultProject), Unit: unit.CRMID, Content: unit.Content(), Volume: *unit.Volume,
+	}
+	record.Backup.Files = nil // only operators may see them
+	if model.BaseClaim(claims.Claim) != unit.Volume.Claim {
+		return record, model.Errorf(model.CodeConflict, "the data grid in cluster %s runs without its volume; see oprc-pm describe deployment %s", unit.Cluster, shell.Quote(d.Key))
+	}
+	restored, _, err := storage.ReadRestored(r)
+	if record.Restored = restored.ID; err == nil {
+		record.Owner, err = objectbackups.OwnerOf(r, d.Project)
+	}
+	return record, err
+}
+
+// Request gives a new record its id, and returns the command that stores it in place of the last one.
+func Request(last storage.ObjectRestore, next *storage.ObjectRestore, requestID string) (storage.PutObjectRestore, error) {
+	next.ID = strings.ToLower(rand.Text()[:12])
+	event := EventOf(next, model.EventNormal, model.ReasonRestoreRequested, fmt.Sprintf("backup %s with %s is to replace the objects", next.Backup.ID, model.Counted(next.Backup.Objects, "object")))
+	event.RequestID = requestID
+	return last.Replace(*next, event)
+}
+
+// Cancel changes a record so that its restore ends, and returns the command that stores it. After the switch, it
+// only gives up a save that is stuck.
+func Cancel(record *storage.ObjectRestore) (storage.PutObjectRestore, error) {
+	if isStuckSaving := record.Step == model.RestoreSaving && record.Stuck; record.Step != model.RestoreFilling && !isStuckSaving {
+		return storage.PutObjectRestore{}, model.Errorf(model.CodeConflict,
+			"it is too late to cancel the restore in cluster %s; when it is done, restore the backup of the replaced objects", record.Cluster)
+	}
+	Enter(record, model.RestoreCanceling, "a user asked for that")
+	return record.Replace(*record)
+}
+
+// Enter moves a record to a step.
+func Enter(record *storage.ObjectRestore, step model.RestoreStep, message string) {
+	record.Step, record.Message, record.Objects, record.Stuck = step, message, 0, false
+	if step.HasEnded() {
+		record.EndedAt = time.Now().UTC()
+	}
+}
+
+// EventOf returns an event about a restore.
+func EventOf(record *storage.ObjectRestore, kind model.EventType, reason, message string) model.Event {
+	return model.Event{At: time.Now().UTC(), Type: kind, Kind: model.EventAboutDeployment, Name: record.Deployment, Cluster: record.Cluster, Reason: reason, Message: message}
+}
