@@ -1132,6 +1132,84 @@ paths:
           $ref: '#/components/responses/E409'
         default:
           $ref: '#/components/responses/Error'
+  /api/v1/deployments/{key}/restores:
+    get:
+      operationId: listObjectRestores
+      tags: [deployments]
+      summary: "List the restores of a deployment's objects"
+      description: Lists the newest restore in each cluster, also if it has ended.
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/restoreCluster'
+      responses:
+        '200':
+          description: "The restores, sorted by cluster."
+          content:
+            application/json:
+              schema:
+                type: array
+                items: {$ref: '#/components/schemas/ObjectRestore'}
+        '400':
+          $ref: '#/components/responses/E400'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
+    post:
+      operationId: restoreObjects
+      tags: [deployments]
+      summary: "Replace the objects on a volume with those of a backup"
+      description: >-
+        Stores the request and answers. The leader then fills a second claim while the class serves, moves the data grid there, and
+        backs up the replaced objects. If that backup is being restored already, the answer is that restore. The status is 409 if the
+        objects are in memory, the unit is changing, or another restore in the cluster has not ended. The cluster must be online.
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/restoreCluster'
+        - $ref: '#/components/parameters/restoredBackup'
+        - $ref: '#/components/parameters/dryRun'
+        - $ref: '#/components/parameters/idempotencyKey'
+      responses:
+        '200':
+          description: "The restore. After a dry run it has no `id`, unless it runs already."
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ObjectRestore'}
+        '400':
+          $ref: '#/components/responses/E400'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
+  /api/v1/deployments/{key}/restores/cancel:
+    post:
+      operationId: cancelObjectRestore
+      tags: [deployments]
+      summary: "Cancel a restore"
+      description: >-
+        Before the switch, the leader removes the new claim, and no object changes. After it the status is 409, unless the step `Saving`
+        is stuck: the restore then ends as `Done`, and the replaced objects stay only on their claim.
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/restoreCluster'
+      responses:
+        '200':
+          description: "The restore, with the step `Canceling` or `Canceled`."
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ObjectRestore'}
+        '400':
+          $ref: '#/components/responses/E400'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
   /api/v1/deployments/{key}/import:
     post:
       operationId: importObjects
@@ -1196,6 +1274,37 @@ paths:
           $ref: '#/components/responses/E404'
         '409':
           $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
+  /api/v1/deployments/{key}/lift-windows:
+    post:
+      operationId: liftWindows
+      tags: [deployments]
+      summary: "Let a rollout change clusters outside their windows"
+      description: >-
+        Lets the present revision change clusters outside their windows, until its rollout ends. Frozen clusters stay as they
+        are. It approves nothing, and lifts no pause. The answer is 503 until the leader has begun the rollout of the last change.
+      parameters:
+        - $ref: '#/components/parameters/key'
+      responses:
+        '200':
+          description: The `status` is `lifted`, or `unchanged` if no cluster is left to change, or the windows were lifted before.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Outcome'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        '412':
+          $ref: '#/components/responses/E412'
+        '503':
+          $ref: '#/components/responses/E503'
+        '504':
+          $ref: '#/components/responses/E504'
+        '507':
+          $ref: '#/components/responses/E507'
         default:
           $ref: '#/components/responses/Error'
   /api/v1/deployments/{key}/lose-objects:
@@ -1778,7 +1887,7 @@ paths:
       operationId: putCluster
       tags: [clusters]
       summary: "Add or replace a cluster"
-      description: If the cluster is managed by the nodes' configuration, only `cordoned` and `draining` can be changed.
+      description: If the cluster is managed by the nodes' configuration, only `cordoned`, `draining` and `window` can be changed.
       parameters:
         - $ref: '#/components/parameters/name'
         - $ref: '#/components/parameters/strict'
@@ -1990,6 +2099,7 @@ paths:
                 namespace: {type: string, description: "The namespace of the CRM. It is required unless the registered cluster has one."}
                 labels: {type: object, additionalProperties: {type: string}, description: "Labels to add to the cluster."}
                 environments: {type: array, items: {type: string}, description: "Environments to add to the cluster."}
+                window: {type: string, description: "The cluster's new `window`. If it is absent, the present one stays."}
                 replace: {type: boolean, description: "Admits the agent although the cluster's units run in another namespace or Kubernetes."}
       responses:
         '200':
@@ -3786,7 +3896,9 @@ components:
     restartCluster: {name: cluster, in: query, schema: {type: string}, description: "Limits the restart to this cluster. A deployment that has a data grid at each of several sites needs it for a restart of the data grid."}
     callPartition: {name: partition, in: query, schema: {type: integer, minimum: 0, default: 0}, description: "The partition number, as in the path of a request to the platform's gateway."}
     objectCluster: {name: cluster, in: query, schema: {type: string}, description: "If this cluster holds a partition, use its copy and no other. Required if several clusters hold the same partition and do not replicate it to each other."}
-    backupId: {name: id, in: path, required: true, schema: {type: string}, description: "The ID of a backup, or `latest`."}
+    backupId: {name: id, in: path, required: true, schema: {type: string}, description: "The ID of a backup, `latest`, or a name such as `before-7` for the backup that was made just before that revision."}
+    restoreCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster whose objects are restored. A deployment that runs everywhere needs it for a change."}
+    restoredBackup: {name: backup, in: query, required: true, schema: {type: string}, description: "The ID of a backup, `latest`, or a name such as `before-7`."}
     backupCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster whose backups are meant, if each cluster has its own objects."}
     objectId: {name: id, in: query, required: true, schema: {type: string, pattern: '^[A-Za-z0-9._:-]{1,160}$'}, description: "The ID of the object, case-insensitive."}
     objectCollection: {name: collection, in: query, schema: {type: string}, description: "The collection that holds the object. Defaults to the deployment's first collection."}
@@ -4453,7 +4565,7 @@ components:
       required: [id, status, message]
       properties:
         id: {type: string, description: "The name or key of the resource."}
-        status: {type: string, description: "What the request did: `created`, `updated`, `unchanged`, `cordoned`, `uncordoned`, `draining`, `paused`, `resumed`, `approved` or `rolled_back`. A request with `wait` reports the result of waiting instead: `running`, `down`, `failed`, `replaced`, `deploying` or `deleted`."}
+        status: {type: string, description: "What the request did: `created`, `updated`, `unchanged`, `cordoned`, `uncordoned`, `draining`, `paused`, `resumed`, `approved`, `lifted` or `rolled_back`. A request with `wait` reports the result of waiting instead: `running`, `down`, `failed`, `replaced`, `deploying` or `deleted`."}
         message: {type: string}
         generation: {type: integer}
         condition: {type: string}
@@ -5563,7 +5675,7 @@ components:
               description: 'Why the rollout is in its phase. While it progresses: `Changing`, `Soaking`, `Failing`, `CheckUnreachable`, `ClustersOffline` or `Waiting`. While it is paused: `Held`, `AwaitingApproval`, `NoCanary`, `ClustersLost` or `ClustersDiffer`. After a failure: `NotRunning`, `CheckFailed` or `ClustersOffline`. A complete rollout has `Failing` if a cluster that was behind cannot run the revision.'
             cause:
               type: string
-              description: 'What holds the rollout, if `reason` alone does not say so. With `Held`: `Paused`, `ObjectsAtStake`, `SecretsNeedAccess` or `GoodRevisionUnplanned`. With `Waiting`: `Unverified` or `SecretsNeedAccess`. `Queued` means that the change has yet to begin in some clusters, because the leader is busy. With `Changing`: `MaxUnavailable`. After a failure: `NoGoodRevision`, if the revision was given up and there is none to return to, or `RollbackHindered`, if the revision was given up but the good one cannot be written into the deployment. Later releases may add causes.'
+              description: 'What holds the rollout, if `reason` alone does not say so. With `Held`: `Paused`, `ObjectsAtStake`, `SecretsNeedAccess` or `GoodRevisionUnplanned`. With `Waiting`: `Unverified`, `SecretsNeedAccess`, `Restore`, `Backup`, `BackupFailed`, `Window`, `Frozen` if all clusters are frozen, or `Offline` for clusters that have a window. `Queued` means that the change has yet to begin in some clusters, because the leader is busy. With `Changing`: `MaxUnavailable`. After a failure: `NoGoodRevision`, if the revision was given up and there is none to return to, or `RollbackHindered`, if the revision was given up but the good one cannot be written into the deployment. Later releases may add causes.'
             unapproved:
               type: boolean
               description: 'True if the revision is not good without an approval, even if only its canaries are left.'
@@ -5572,8 +5684,27 @@ components:
               description: 'True while a rollback to a good revision is not complete. It skips soak, canary and check. With the phase `RolledBack`, the rollback is about to begin.'
             behind:
               type: array
-              description: 'The clusters that lack the revision because they are or were offline.'
+              description: 'The clusters that lack the revision because they are frozen, or are or were offline.'
               items: {type: string}
+            backup_failed:
+              type: array
+              description: 'The clusters that lack the revision, because their backup before the change has failed.'
+              items: {type: string}
+            missed:
+              type: array
+              description: 'The clusters that lack the revision, and were offline in their window.'
+              items: {type: string}
+            windows:
+              type: object
+              description: 'Present with the cause `Window`: the rollout cannot go on until a window opens.'
+              required: [clusters, opens]
+              properties:
+                clusters: {type: integer, description: "The number of clusters that wait."}
+                opens: {type: string, format: date-time, description: "When the first of their windows opens."}
+                ends: {type: string, format: date-time, description: "When the rollout is expected to end if all goes well. Absent if that depends on offline clusters."}
+            proven:
+              type: boolean
+              description: 'True if the revision waits for windows, and has passed in enough clusters to become good if the next release replaces it.'
             lost:
               type: array
               description: 'The clusters that went offline in the middle of their wave. The second one pauses the rollout.'
@@ -5642,6 +5773,7 @@ components:
         held: {type: integer, description: "Nothing changes there until a user acts."}
         changing: {type: integer, description: "A unit is starting, changing or being deleted."}
         waiting: {type: integer, description: "The rollout has not reached the site."}
+        serving: {type: integer, description: "The sites that answer, are not failing, and have a running unit of any revision. Each of them also counts under one state."}
         queued: {type: integer, description: "The part of `changing` whose change has yet to begin, because the leader is busy."}
         worst:
           type: array
@@ -5758,8 +5890,12 @@ components:
           type: integer
           minimum: 1
           maximum: 60
-          description: 'How many scheduled backups are kept for each cluster. As many backups of `objects backups --now` are kept beside them. Pinned backups do not count.'
+          description: 'How many scheduled backups are kept for each cluster. As many of `objects backups --now`, and as many before a change, are kept beside them. Pinned backups do not count.'
           x-default: '7'
+        before_change:
+          type: boolean
+          description: 'If true, each cluster is backed up just before a release or a catch-up changes it. A cluster whose backup fails is left behind until one succeeds. A unit that is down gets its change without one.'
+          x-default: 'false'
     ObjectBackup:
       type: object
       description: 'A backup of a deployment''s objects that is whole, and was read back.'
@@ -5771,10 +5907,37 @@ components:
         cluster: {type: string, description: 'The cluster that held the objects. It is absent if the clusters share their objects.'}
         objects: {type: integer, description: 'The number of objects.'}
         size: {type: integer, description: 'The compressed size, in bytes.'}
-        requested: {type: boolean, description: 'True if a user asked for the backup. Otherwise it was scheduled.'}
+        requested: {type: boolean, description: 'True if a user, a rollout or a restore asked for the backup. Otherwise it was scheduled.'}
+        before: {type: integer, description: 'The revision that was about to change the cluster, if `backup.before_change` made the backup.'}
+        replaced: {type: boolean, description: 'True if it has the objects that a restore replaced. Retention never removes it, and `latest` passes over it.'}
         pinned: {type: boolean, description: 'True if a later backup had less than half of its objects. Retention never removes it.'}
         damaged: {type: boolean, description: 'True if each of its copies has an empty file, or was found to differ from its checksum. It does not count towards `keep`.'}
         files: {type: array, items: {type: string}, description: 'The location of its copy at each destination. Only operators and admins get it.'}
+    ObjectRestore:
+      type: object
+      description: 'A request to replace the objects on a volume with those of a backup, and how far the leader has come with it.'
+      required: [deployment, cluster, backup, claim, step, requested_at]
+      properties:
+        id: {type: string, description: 'The id of the restore. It is absent after a dry run.'}
+        deployment: {type: string, description: 'The key of the deployment.'}
+        cluster: {type: string, description: 'The cluster whose objects are replaced.'}
+        backup:
+          $ref: '#/components/schemas/ObjectBackup'
+        claim: {type: string, description: 'The claim that gets the objects of the backup.'}
+        replaces: {type: string, description: 'The claim that serves until the switch. It is absent if that claim was gone at the request.'}
+        deletes:
+          type: object
+          description: 'Present if `claim` has objects that an earlier restore replaced, and is deleted first. Without `saved_as`, they are backed up before that.'
+          properties:
+            saved_as: {type: string, description: 'The id of the backup that has those objects.'}
+        step: {type: string, enum: [Filling, Switching, Saving, Done, Canceling, Canceled], description: 'The stage of the restore. A restore that fails before its switch is canceled too.'}
+        message: {type: string, description: 'What the step does or waits for, or how the restore has ended.'}
+        objects: {type: integer, description: 'The number of objects that are written, compared or saved so far, as `message` says.'}
+        stuck: {type: boolean, description: 'True if the step has made no progress for a minute. The leader keeps trying.'}
+        saved_as: {type: string, description: 'The id of the backup that has the replaced objects. Restoring it undoes this restore.'}
+        requested_at: {type: string, format: date-time, description: 'When the restore was requested.'}
+        switched_at: {type: string, format: date-time, description: 'When the data grid was told to move to the new claim.'}
+        ended_at: {type: string, format: date-time, description: 'When the restore reached `Done` or `Canceled`.'}
     Failover:
       type: object
       description: 'What happens when one of the deployment''s clusters is lost. By default, the deployment waits for the cluster to return. If a cluster is already lost, a change here can start a move at once.'
@@ -5877,6 +6040,7 @@ components:
       properties:
         clusters: {type: array, items: {type: string}}
         canary: {type: boolean, description: "True if the clusters are canaries. The waves without this mark then wait for an approval."}
+        at: {type: string, format: date-time, description: "When the wave is expected to begin. Present only if some cluster has a window."}
         offline: {type: boolean, description: "True if this last entry is no wave: its clusters are offline, and change after they return."}
     Rollback:
       type: object
@@ -5898,6 +6062,7 @@ components:
         template: {type: string, description: "A digest of what the revision's units have in common. It does not cover the class's `state_spec`."}
         created_at: {type: string, format: date-time}
         good_since: {type: string, format: date-time, description: "When the revision first ran in all its clusters. Absent if it never did."}
+        lifts_windows: {type: boolean, description: "True while the revision changes clusters outside their windows, by `rollout resume --now`."}
         overrides: {type: boolean, description: "True if a resume began the revision while the clusters differed from the documents. Its failure is not rolled back."}
         cause: {type: string, description: "A note that a rollback created the revision, or that the revision equals an earlier one."}
         changed: {type: string, description: "What changed in this revision: `deployment`, `package`, or `deployment and package`. Absent for the first revision, and for one that arose only because the control plane planned the deployment again."}
@@ -6396,6 +6561,8 @@ components:
         needs_uplink: {type: array, items: {$ref: '#/components/schemas/OfflineObstacle'}, description: "At a site, the first ten containers of the unit that could not start offline."}
         fails_check: {type: boolean, description: "True if the last call of the rollout's check that reached the unit failed."}
         old_pods: {type: boolean, description: "True if the unit runs, but a stopping pod of its previous content may still answer calls."}
+        claim: {type: string, description: "Present if a restore has moved the data grid to another claim than `volume.claim`: the name of that claim."}
+        old_revision: {type: integer, description: "Present if the unit's change is taken back when the window of its cluster closes before it has begun: the revision that serves until then."}
         successor: {type: string, description: "The content that the cluster gets when this unit is gone. Present only while the unit is being deleted to make room for another."}
         untried: {type: boolean, description: "True if the deployment runs everywhere, and has not run at this site since the site matched. Such a site fails no rollout that another site runs."}
         verification:
@@ -6416,7 +6583,7 @@ components:
             The unit fails otherwise: `Refused`, `NoVolume`, `VolumeUnusable`, `ModuleFailed`.
             It waits: `WaitingForCluster`, `AwaitingAccess`, `AwaitingFunctions`, `AwaitingVolume`, `AwaitingDataGrid`,
             `LoadingModules`, `Recreating`, `Protecting`, `ObjectsAtStake`.
-            It is no longer wanted: `HandedOver`, `AwaitingCopies`, `ObjectsCarried`.
+            It is no longer wanted: `HandedOver`, `AwaitingCopies`, `ObjectsCarried`. Its change was taken back: `WindowClosed`.
             No check has shown that its data grid writes to disk, or has loaded its modules: `NotVerified`.
         part: {type: string, description: "The part whose pod can't start: `function` or `data grid`. Absent if `message` is about something else."}
         function: {type: string, description: "The key of that function."}
@@ -6467,6 +6634,13 @@ components:
           description: "Additional names by which deployments can target the cluster."
           items: {type: string}
         weight: {type: integer, description: "The cluster's relative share of the load. A cluster of weight 200 gets twice as many units as one of weight 100. With 0, it gets only deployments that target it by name."}
+        window: {type: string, description: "When the serving units of the cluster may change."}
+        next_window:
+          type: object
+          description: "The present or the next period in which the window is open. Absent if the cluster has no window, or is frozen."
+          properties:
+            opens: {type: string, format: date-time, description: "Absent if the window is open."}
+            closes: {type: string, format: date-time, description: "Absent if the window never closes."}
         cordoned: {type: boolean, description: "True if nothing new is placed in the cluster."}
         draining: {type: boolean, description: "True if the cluster's units are being moved to other clusters."}
         managed_by: {type: string, enum: [config, api], description: "Whether the cluster comes from the nodes' configuration or was added through the API."}
@@ -6546,6 +6720,11 @@ components:
           type: boolean
           description: 'If true, the cluster gets no new deployments, and those that it has move away, unless they fit nowhere else or would lose objects. `oprc-pm drain` sets this field and `oprc-pm uncordon` clears it. `oprc-pm apply` never ends a drain, even if the file says `false`.'
           x-change: placement
+        window:
+          type: string
+          description: 'When the serving units of the cluster may change, such as `Mon-Fri 01:00-05:00 Europe/Oslo`. The days are optional, and the zone is not. `never` freezes the cluster. A write that omits the field keeps the stored window, and `always` ends it. It is refused while a node runs release 0.9.'
+          x-default: 'always'
+          x-change: nothing
         timeout:
           type: string
           description: 'How long one call to the CRM can take. Write a duration above zero such as `30s`, or a number of seconds.'

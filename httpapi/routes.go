@@ -84,6 +84,8 @@ func fleetRoutes() []route {
 		{post, "/api/v1/deployments/{key}/rollback", "rollbackDeployment", fleet.RollbackDeployment, access.Deployments, access.Write, access.One, web.ForTenants | web.TakesDryRun},
 		{post, "/api/v1/deployments/{key}/pause", "pauseDeployment", fleet.PauseDeployment, access.Deployments, access.Write, access.One, web.ForTenants},
 		{post, "/api/v1/deployments/{key}/resume", "resumeDeployment", fleet.ResumeDeployment, access.Deployments, access.Write, access.One, web.ForTenants},
+		// The windows belong to the clusters, so this needs the right to change those.
+		{post, "/api/v1/deployments/{key}/lift-windows", "liftWindows", by("key", fleet.LiftWindows), access.Clusters, access.Write, access.One, 0},
 		{post, "/api/v1/deployments/{key}/lose-objects", "loseObjects", fleet.LoseObjects, access.Deployments, access.Write, access.One, web.ForTenants},
 		{post, "/api/v1/deployments/{key}/restart", "restartDeployment", fleet.Restart, access.Deployments, access.Write, access.One, web.ForTenants},
 		{post, "/api/v1/deployments/{key}/restart-functions", "restartFunctions", fleet.RestartFunctions, access.Deployments, access.Write, access.One, web.ForTenants | web.Relayed},
@@ -139,6 +141,9 @@ func (s *Server) classRoutes() []route {
 		{get, "/api/v1/deployments/{key}/backups", "listObjectBackups", web.Understood(by("key", s.classes.ListBackups)), access.Deployments, access.Read, access.One, web.ForTenants | web.Relayed | web.AuditBackup},
 		{post, "/api/v1/deployments/{key}/backups", "backUpObjects", s.classes.BackUp, access.Objects, access.Write, access.One, web.ForTenants | web.Relayed | web.AuditBackup},
 		{post, "/api/v1/deployments/{key}/backups/{id}/export", "exportObjectBackup", by("key", s.classes.ExportBackup), access.Objects, access.Write, access.One, web.ForTenants | web.Relayed | web.AuditBackup},
+		{get, "/api/v1/deployments/{key}/restores", "listObjectRestores", web.Understood(by("key", classes.ListRestores)), access.Deployments, access.Read, access.One, web.ForTenants},
+		{post, "/api/v1/deployments/{key}/restores", "restoreObjects", s.classes.Restore, access.Objects, access.Write, access.One, web.ForTenants | web.Relayed | web.AuditBackup | web.TakesDryRun},
+		{post, "/api/v1/deployments/{key}/restores/cancel", "cancelObjectRestore", classes.CancelRestore, access.Objects, access.Write, access.One, web.ForTenants | web.AuditBackup},
 
 		{post, "/api/v1/cluster/prune-modules", "pruneModules", classes.PruneModules, access.Nodes, access.Write, access.Everywhere, 0},
 

@@ -242,3 +242,8 @@ func (s *Server) Reconfigure(cfg Config) {
 func (s *Server) ExportScheduled(ctx context.Context, subject *objectbackups.Subject, cluster string, w io.Writer) (int, error) {
 	return s.classes.ExportScheduled(ctx, s.node, subject, cluster, w)
 }
+
+// ReserveSite keeps exports and imports off the link of a site, until release is called.
+func (s *Server) ReserveSite(cluster string) (release func(), _ error) {
+	return s.classes.ReserveSite(s.node, cluster)
+}

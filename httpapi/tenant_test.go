@@ -3,23 +3,19 @@ package httpapi
 import (
 	"bufio"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/httpapi/internal/classes"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/auth/access"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/dev/testetcd"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
-	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
 // tenants has two teams on one platform. Each team's objects are named and described with a word
@@ -40,17 +36,7 @@ func overStores(t *testing.T, test func(t *testing.T, w *tenants)) {
 		t.Parallel()
 		test(t, newTenants(t))
 	})
-	t.Run("etcd", func(t *testing.T) {
-		t.Parallel()
-		cfg := etcd.DefaultConfig()
-		cfg.Endpoints = testetcd.Start(t, 1).Endpoints()
-		store, err := etcd.Open(t.Context(), cfg, etcd.Deps{Machine: fsm.NewMachine(), Logger: slog.New(slog.DiscardHandler)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = store.Close() })
-		test(t, newTenants(t, func(d *Deps) { d.Store = store }))
-	})
+	overEtcd(t, test)
 }
 
 func newTenants(t testing.TB, with ...func(*Deps)) *tenants {

@@ -164,6 +164,12 @@ func (s Deployments) Approve(ctx context.Context, key string, revision uint64, o
 	return s.c.change(ctx, write(http.MethodPost, useWrite, body, core.Deployments, key, core.Resume), opts)
 }
 
+// LiftWindows lets the present rollout change clusters outside their windows, except frozen ones. It needs the
+// role operator.
+func (s Deployments) LiftWindows(ctx context.Context, key string, opts ...Option) (Result, error) {
+	return s.act(ctx, key, core.LiftWindows, opts)
+}
+
 // LoseObjects allows the currently planned change to delete data grids and the objects in them.
 func (s Deployments) LoseObjects(ctx context.Context, key string, opts ...Option) (Result, error) {
 	return s.act(ctx, key, core.LoseObjects, opts)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"net/url"
 	"sync/atomic"
 
 	core "github.com/oprc/oprc-pm/internal/client"
@@ -43,4 +44,23 @@ func (s Objects) ExportBackup(ctx context.Context, key, id string, w io.Writer, 
 		return 0, &Error{Code: model.CodeInvalid, Message: "the id of the backup is empty"}
 	}
 	return s.export(ctx, key, id, w, opts)
+}
+
+// Restore has the leader replace the objects on a deployment's volume with those of a backup. id may be
+// model.LatestBackup, or a name such as before-7. It returns once the request is stored; Restores tells the rest.
+// It takes [InCluster].
+func (s Objects) Restore(ctx context.Context, key, id string, opts ...Option) (model.ObjectRestore, error) {
+	k := write(http.MethodPost, useCluster, nil, core.Deployments, key, "restores")
+	k.Query = url.Values{"backup": {id}}
+	return get[model.ObjectRestore](ctx, s.c, k, opts)
+}
+
+// Restores lists the newest restore in each cluster. A viewer may call it. It takes [InCluster].
+func (s Objects) Restores(ctx context.Context, key string, opts ...Option) ([]model.ObjectRestore, error) {
+	return get[[]model.ObjectRestore](ctx, s.c, write(http.MethodGet, useCluster, nil, core.Deployments, key, "restores"), opts)
+}
+
+// CancelRestore cancels a restore that has yet to switch. It takes [InCluster].
+func (s Objects) CancelRestore(ctx context.Context, key string, opts ...Option) (model.ObjectRestore, error) {
+	return get[model.ObjectRestore](ctx, s.c, write(http.MethodPost, useCluster, nil, core.Deployments, key, "restores", "cancel"), opts)
 }

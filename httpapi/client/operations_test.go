@@ -118,6 +118,15 @@ var operations = map[string]calls{
 	}},
 	"listObjectBackups": {func(ctx context.Context, c pm) error { return only(c.Objects.Backups(ctx, "x", client.InCluster("a"))) }},
 	"backUpObjects":     {func(ctx context.Context, c pm) error { return only(c.Objects.BackUp(ctx, "x", client.InCluster("a"))) }},
+	"listObjectRestores": {func(ctx context.Context, c pm) error {
+		return only(c.Objects.Restores(ctx, "x", client.InCluster("a")))
+	}},
+	"restoreObjects": {func(ctx context.Context, c pm) error {
+		return only(c.Objects.Restore(ctx, "x", "latest", client.InCluster("a")))
+	}},
+	"cancelObjectRestore": {func(ctx context.Context, c pm) error {
+		return only(c.Objects.CancelRestore(ctx, "x", client.InCluster("a")))
+	}},
 	"exportObjectBackup": {func(ctx context.Context, c pm) error {
 		return only(c.Objects.ExportBackup(ctx, "x", "x", io.Discard, client.InCluster("a")))
 	}},
@@ -141,6 +150,7 @@ var operations = map[string]calls{
 	"loseObjects": {func(ctx context.Context, c pm) error {
 		return only(c.Deployments.LoseObjects(ctx, "x", client.IfVersion(4)))
 	}},
+	"liftWindows":          {func(ctx context.Context, c pm) error { return only(c.Deployments.LiftWindows(ctx, "x")) }},
 	"listDeploymentEvents": {func(ctx context.Context, c pm) error { return drain(c.Deployments.Events(ctx, "x", event, fresh...)) }},
 	"getDeploymentTree": {func(ctx context.Context, c pm) error {
 		return only(c.Deployments.Tree(ctx, "x", append(fresh, client.WithReplicas())...))
@@ -291,9 +301,10 @@ var sameAs = map[string]string{
 
 // unsaid are parameters that nobody needs here, and why.
 var unsaid = map[string]string{
-	"joinCluster dry_run": "only the command line needs the defaults before the token",
-	"getObject as_text":   "model.Object keeps the bytes of numbers",
-	"offset":              "lists are read page after page", "cursor": "likewise", "limit": "likewise",
+	"joinCluster dry_run":    "only the command line needs the defaults before the token",
+	"restoreObjects dry_run": "only the command line and the console ask a person first",
+	"getObject as_text":      "model.Object keeps the bytes of numbers",
+	"offset":                 "lists are read page after page", "cursor": "likewise", "limit": "likewise",
 	"target_cluster": "is target_env", "env": "is cluster",
 	"strict":        "the documents have no unknown fields",
 	"If-None-Match": "answers are not cached", "Last-Event-ID": "is since",

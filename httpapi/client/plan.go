@@ -3,6 +3,7 @@ package client
 import (
 	"net/http"
 	"net/url"
+	"time"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -75,6 +76,8 @@ type Wave struct {
 	Canary bool `json:"canary"`
 	// Offline is true if this last entry is no wave. Its clusters change after they return.
 	Offline bool `json:"offline"`
+	// At is when the wave is expected to begin. It is set only if some cluster has a window.
+	At time.Time `json:"at,omitzero"`
 }
 
 // PlanRequirements is what a plan has to fulfill.

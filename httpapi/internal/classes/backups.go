@@ -1,6 +1,7 @@
 package classes
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -26,6 +27,8 @@ type reachableBackups struct {
 	unlisted error
 	// owner is that of the deployment, if it exists and the caller has the right for it.
 	owner string
+	// deployment is nil if it does not exist, or if the caller has no right for it.
+	deployment *model.Deployment
 	// namesakes counts the backups of the chosen cluster that an earlier project with the owner's name has made.
 	namesakes int
 }
@@ -70,7 +73,7 @@ func (room *Room) reachBackups(ctx context.Context, rq web.Request, key, id stri
 
 // answers reports whether the backups of other clusters can't matter to a caller who wants the one with an id.
 func (r *reachableBackups) answers(id string) bool {
-	if id == model.LatestBackup {
+	if id == model.LatestBackup || model.BackupBefore(id) != 0 {
 		return r.owner != "" || len(r.all) > 0
 	}
 	return slices.ContainsFunc(r.all, func(b objectbackups.Backup) bool { return b.ID == id })
@@ -80,6 +83,7 @@ func (r *reachableBackups) answers(id string) bool {
 func (r *reachableBackups) narrow(rq web.Request) error {
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
 	defer ctx.Release()
+	var d model.Deployment
 	owners, project := map[string]string{}, ""
 	for _, b := range r.all {
 		owners[b.Project] = ""
@@ -90,6 +94,7 @@ func (r *reachableBackups) narrow(rq web.Request) error {
 		if document != nil {
 			project = cmp.Or(storage.ProjectOf(document), model.DefaultProject)
 			owners[project] = ""
+			d, err = model.ParseDeployment(bytes.Clone(document))
 		}
 		for name := range owners {
 			if err == nil {
@@ -108,7 +113,9 @@ func (r *reachableBackups) narrow(rq web.Request) error {
 			owner == owners[project] && (c.Rights|c.Projects[project]).Has(rq.Route.Resource, rq.Route.Verb))
 	}
 	if may(project, owners[project]) {
-		r.owner = owners[project]
+		if r.owner = owners[project]; d.Key != "" {
+			r.deployment = &d
+		}
 		r.namesakes = len(slices.DeleteFunc(r.ofCluster(), func(b objectbackups.Backup) bool { return b.Project != project || b.Owner == r.owner }))
 	}
 	r.all = slices.DeleteFunc(r.all, func(b objectbackups.Backup) bool { return !may(b.Project, b.Owner) })
@@ -141,15 +148,28 @@ func (r *reachableBackups) choose(rq web.Request, id string) (objectbackups.Back
 		return r.all[at], nil
 	}
 	own := slices.DeleteFunc(r.ofCluster(), func(b objectbackups.Backup) bool { return r.owner != "" && b.Owner != r.owner })
-	switch {
+	switch revision := model.BackupBefore(id); {
 	case r.unlisted != nil:
 		return objectbackups.Backup{}, r.unlisted
-	case id != model.LatestBackup || len(own) == 0:
-		return objectbackups.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup %.100q; oprc-pm objects backups %s lists them", id, shell.Quote(r.key))
+	case revision != 0 && r.deployment != nil:
+		if own = slices.DeleteFunc(own, func(b objectbackups.Backup) bool { return !b.IsBefore(r.deployment, revision) }); len(own) > 0 {
+			return objectbackups.Newest(own)
+		}
+	case id == model.LatestBackup && slices.ContainsFunc(own, func(b objectbackups.Backup) bool { return !b.Replaced }):
+		return r.latest(rq, own)
 	}
+	return objectbackups.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup %.100q; oprc-pm objects backups %s lists them", id, shell.Quote(r.key))
+}
+
+// latest returns the latest of the deployment's own backups, and warns of those that a user might expect instead.
+func (r *reachableBackups) latest(rq web.Request, own []objectbackups.Backup) (objectbackups.Backup, error) {
 	if others := max(r.namesakes, len(r.ofCluster())-len(own)); others > 0 {
 		rq.Warn(fmt.Sprintf("latest passes over %s that another project, or an earlier one with this name, has made; an admin can name one by its id", model.Counted(others, "backup")))
 	}
+	if own[0].Replaced {
+		rq.Warn("latest passes over backup " + own[0].ID + ", which has the objects that a restore replaced; to undo that restore, name it by its id")
+	}
+	own = slices.DeleteFunc(own, func(b objectbackups.Backup) bool { return b.Replaced })
 	if warning := objectbackups.PassedOver(own); warning != "" {
 		rq.Warn(warning)
 	}
@@ -183,7 +203,7 @@ func (room *Room) ExportBackup(rq web.Request, key string) error {
 	}
 	rq.CountObjects(b.Objects)
 	body, allowed, owner := startExport(rq, &largeTurn{}, cancel), rq.Standing(), &model.Deployment{Key: key, Meta: model.Meta{Project: b.Project}}
-	err = export(guardedWriter{body, func() error { return rq.StillDeveloper(ctx, &allowed, owner) }})
+	err = export(ctx, guardedWriter{body, func() error { return rq.StillDeveloper(ctx, &allowed, owner) }})
 	body.finish(err == nil)
 	return err
 }

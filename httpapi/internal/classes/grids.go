@@ -92,7 +92,7 @@ type servingGrid struct {
 // collection is used, plans.CheckCollections must accept it.
 func (room *Room) reachGrid(ctx context.Context, rq web.Request, cluster string) (g servingGrid, err error) {
 	var units []model.UnitStatus
-	if g.deployment, units, err = rq.DeveloperDeployment(); err != nil {
+	if g.deployment, units, err = rq.DeveloperDeploymentIn(cluster); err != nil {
 		return g, err
 	}
 	if err = requireSite(&g.deployment, cluster); err != nil {
@@ -105,7 +105,7 @@ func (room *Room) reachGrid(ctx context.Context, rq web.Request, cluster string)
 		// The dispatcher would replace this data grid without asking, with all that was written to it.
 		return g, g.explain(model.GridNotReady("the deployment does not run in cluster %s yet", g.unit.Cluster))
 	}
-	if g.leave, err = room.callSlots.take(cmp.Or(g.deployment.Project, model.DefaultProject), g.deployment.Key); err != nil {
+	if g.leave, err = room.callSlots.take(cmp.Or(g.deployment.Project, model.DefaultProject), slotOf(&g.deployment, cluster)); err != nil {
 		rq.Node.Counters.Throttled.Inc()
 		return g, err
 	}
@@ -114,6 +114,15 @@ func (room *Room) reachGrid(ctx context.Context, rq web.Request, cluster string)
 		return g, g.explain(err)
 	}
 	return g, nil
+}
+
+// slotOf returns the name under which a call is counted. Each site counts by itself, so that sites that hang keep no
+// call from the others.
+func slotOf(d *model.Deployment, cluster string) string {
+	if d.SiteSelection != "" {
+		return d.Key + " in " + cluster
+	}
+	return d.Key
 }
 
 // hasRun reports whether a unit runs or has run, so that its data grid may hold objects.

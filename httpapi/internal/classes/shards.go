@@ -81,25 +81,46 @@ type siteHolder struct{ yield context.CancelCauseFunc }
 // takeSites reserves the sites of an export or import. A second one would fill a slow link, and starve the probes.
 func (room *Room) takeSites(node *web.Node, m *shardMap, holder *siteHolder) error {
 	for _, g := range m.grids {
-		if spec, _ := node.Clusters.Spec(g.unit.Cluster); !model.IsSiteURL(spec.BaseURL) {
+		if !isSite(node, g.unit.Cluster) {
 			continue
 		}
-		if other, busy := room.busySites.LoadOrStore(g.unit.Cluster, holder); busy {
-			refusal := model.Errorf(model.CodeThrottled, "the agent of cluster %s carries another export or import; try again", g.unit.Cluster)
-			yield := other.(*siteHolder).yield
-			if holder.yield != nil || yield == nil || !room.busySites.CompareAndSwap(g.unit.Cluster, other, holder) {
-				return refusal
-			}
-			yield(refusal)
+		release, err := room.takeSite(g.unit.Cluster, holder)
+		if err != nil {
+			return err
 		}
 		leave := m.leave
 		m.resumes = true
 		m.leave = func() {
-			room.busySites.CompareAndDelete(g.unit.Cluster, holder)
+			release()
 			leave()
 		}
 	}
 	return nil
+}
+
+func isSite(node *web.Node, cluster string) bool {
+	spec, _ := node.Clusters.Spec(cluster)
+	return model.IsSiteURL(spec.BaseURL)
+}
+
+func (room *Room) takeSite(cluster string, holder *siteHolder) (release func(), _ error) {
+	if other, busy := room.busySites.LoadOrStore(cluster, holder); busy {
+		refusal := model.Errorf(model.CodeThrottled, "the agent of cluster %s carries another export or import; try again", cluster)
+		yield := other.(*siteHolder).yield
+		if holder.yield != nil || yield == nil || !room.busySites.CompareAndSwap(cluster, other, holder) {
+			return nil, refusal
+		}
+		yield(refusal)
+	}
+	return func() { room.busySites.CompareAndDelete(cluster, holder) }, nil
+}
+
+// ReserveSite is takeSites for a transfer of a restore, which counts as a request.
+func (room *Room) ReserveSite(node *web.Node, cluster string) (release func(), _ error) {
+	if !isSite(node, cluster) {
+		return func() {}, nil
+	}
+	return room.takeSite(cluster, &siteHolder{})
 }
 
 // holdingUnits returns the unit that serves in each cluster. First comes the chosen one, then those

@@ -165,6 +165,7 @@ func predictCluster(c model.Cluster, r storage.Reader) (predictedObject, string,
 		return one, "", err
 	}
 	c.ManagedBy = model.ManagedByAPI
+	c.KeepWindow(present)
 	if present.ManagedBy == model.ManagedByConfig {
 		if err := OnlySwitched(present, &c); err != nil {
 			return one, "", err
@@ -388,12 +389,12 @@ func (c change) refused(err error) error {
 	return &refused
 }
 
-// OnlySwitched refuses any change to a cluster from the configuration, except cordoning and
-// draining.
+// OnlySwitched refuses any change to a cluster from the configuration, except cordoning,
+// draining and its window.
 func OnlySwitched(present model.Cluster, c *model.Cluster) error {
 	// Omitting these fields from the document is not a change.
 	c.ManagedBy, c.Detected = model.ManagedByConfig, present.Detected
-	present.Cordoned, present.Draining = c.Cordoned, c.Draining
+	present.Cordoned, present.Draining, present.Window = c.Cordoned, c.Draining, c.Window
 	before, err := model.EncodeCluster(present)
 	if err != nil {
 		return fmt.Errorf("encode cluster: %w", err)
@@ -404,7 +405,7 @@ func OnlySwitched(present model.Cluster, c *model.Cluster) error {
 	}
 	if !bytes.Equal(before, after) {
 		return model.Errorf(model.CodeConflict,
-			"%s is managed by the configuration of the nodes; only cordoned and draining can be changed here", model.About("cluster", c.Name))
+			"%s is managed by the configuration of the nodes; only cordoned, draining and window can be changed here", model.About("cluster", c.Name))
 	}
 	return nil
 }

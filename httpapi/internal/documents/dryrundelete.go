@@ -117,8 +117,8 @@ func (p *deletionPlan) addUnits(r storage.Reader, deployment string) error {
 		if !slices.Contains(p.Clusters, unit.Cluster) {
 			p.Clusters = append(p.Clusters, unit.Cluster)
 		}
-		if unit.Volume != nil && len(p.Claims) < maxNamedDeletions && !slices.Contains(p.Claims, unit.Volume.Claim) {
-			p.Claims = append(p.Claims, unit.Volume.Claim)
+		if unit.Volume != nil && len(p.Claims) < maxNamedDeletions && !slices.Contains(p.Claims, unit.LiveClaim()) {
+			p.Claims = append(p.Claims, unit.LiveClaim())
 		}
 	}
 	return err

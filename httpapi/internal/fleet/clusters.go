@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/go-json-experiment/json"
 	jsonv1 "github.com/go-json-experiment/json/v1"
@@ -26,6 +27,13 @@ func ListClusters(rq web.Request) error {
 	clusters, err := visibleClusters(rq)
 	if err != nil {
 		return err
+	}
+	spans := map[string]*model.WindowSpan{}
+	for i, c := range clusters {
+		if _, known := spans[c.Window]; !known {
+			spans[c.Window] = model.WindowOf(c.Window).Span(time.Now())
+		}
+		clusters[i].NextWindow = spans[c.Window]
 	}
 	return answerHealth(rq, clusters)
 }

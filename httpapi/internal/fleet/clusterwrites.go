@@ -76,7 +76,7 @@ func storeCluster(rq web.Request, inPath string, mode storage.PutMode) error {
 	return answerCluster(rq, c.Name, web.CreatedOr200(res.Outcome), web.OutcomeWord(res.Outcome), res)
 }
 
-// followStored copies the manager and the detected facts from the stored cluster to c, its
+// followStored copies the manager, the window and the detected facts from the stored cluster to c, its
 // replacement. A cluster from the configuration cannot be replaced, only cordoned and drained. In
 // that case followStored returns the version that it read, which must still be current at the
 // write.
@@ -86,6 +86,7 @@ func followStored(rq web.Request, c *model.Cluster, ifMatch uint64) (uint64, err
 		return ifMatch, err
 	}
 	c.KeepDetected(present)
+	c.KeepWindow(present)
 	if present.ManagedBy != model.ManagedByConfig {
 		return ifMatch, nil
 	}

@@ -69,7 +69,7 @@ func joinedCluster(rq web.Request, name string, asked model.JoinRequest) (c mode
 	labels := map[string]string{}
 	maps.Copy(labels, c.Labels)
 	maps.Copy(labels, asked.Labels)
-	c.Name, c.Labels = name, labels
+	c.Name, c.Labels, c.Window = name, labels, cmp.Or(asked.Window, c.Window)
 	for _, environment := range asked.Environments[:min(len(asked.Environments), model.MaxEntries+1)] {
 		if !slices.Contains(c.Environments, environment) {
 			c.Environments = append(c.Environments, environment)

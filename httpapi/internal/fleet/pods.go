@@ -75,7 +75,7 @@ func Restart(rq web.Request) error {
 	case slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Volume == nil }):
 		return model.Errorf(model.CodeConflict, "deployment %q keeps its objects in memory, and a restart would lose them; to restart only its functions, run oprc-pm rollout restart %s --functions", d.Key, shell.Quote(d.Key))
 	case cluster == "" && d.Sites() != nil && d.Sites().Total > 1:
-		return model.Errorf(model.CodeConflict, "deployment %q has a data grid at each site, and a restart would stop them all at once; name one site with --cluster", d.Key)
+		return model.Errorf(model.CodeConflict, "deployment %q has a data grid at each site, and a restart would stop them all at once; name one site with --cluster, or restart one after the other with --all-clusters", d.Key)
 	case len(units) == 0:
 		return model.Errorf(model.CodeConflict, "deployment %q has no data grid", d.Key)
 	}

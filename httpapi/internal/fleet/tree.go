@@ -144,7 +144,7 @@ func rolloutOf(node *web.Node, b branch) *model.ResourceRollout {
 	}
 	subject.Have = plan.Adopt(made, subject.Have)
 	made = plans.Keep(node, made, subject, in.Clusters)
-	return tree.RolloutOf(subject.Deployment.RolloutStatus, plans.ReadRollout(node, subject, in, &made))
+	return tree.RolloutOf(subject.Deployment.RolloutStatus, plans.ReadRollout(node, subject, in, &made), time.Now())
 }
 
 // summariesOf returns the summaries of a package's deployments.

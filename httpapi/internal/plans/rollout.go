@@ -13,6 +13,7 @@ import (
 // ReadRollout returns the rollout of a subject as the dispatcher reads it, but without what only the leader knows:
 // the results of checks, and how long it has waited. made is the plan of in, after Keep.
 func ReadRollout(node *web.Node, s Subject, in plan.Input, made *plan.Plan) rollout.Situation {
+	windows := map[string]*model.Window{}
 	return rollout.Read(rollout.Subject{
 		Deployment: &s.Deployment, Package: &s.pkg, History: s.history, Plan: made, Places: made.Placed, Units: s.Have, Stored: s.Have,
 		Defaults: rollout.Defaults{Deadline: time.Hour}, // no time passes in a preview
@@ -22,10 +23,14 @@ func ReadRollout(node *web.Node, s Subject, in plan.Input, made *plan.Plan) roll
 		},
 		Site: func(cluster string) rollout.Site {
 			info, exists := node.Clusters.Cluster(cluster)
-			if !exists || !plan.Reachable(info.Health) {
-				return rollout.Site{Link: rollout.Offline, Lost: true, Environments: info.Environments}
+			if windows[info.Window] == nil {
+				windows[info.Window] = model.WindowOf(info.Window)
 			}
-			return rollout.Site{Environments: info.Environments}
+			site := rollout.Site{Environments: info.Environments, Window: windows[info.Window]}
+			if !exists || !plan.Reachable(info.Health) {
+				site.Link, site.Lost = rollout.Offline, true
+			}
+			return site
 		},
 	})
 }
@@ -46,7 +51,7 @@ func (a *Answer) foresee(status *model.RolloutStatus, s rollout.Situation) {
 		return
 	}
 	forecast := rollout.Preview(s.Policy, status, s.Clusters, rollout.Clock{Now: time.Now()})
-	if len(forecast.Waves) > 1 {
+	if waves := forecast.Waves; len(waves) > 1 || len(waves) == 1 && time.Until(waves[0].At) > 0 {
 		a.Waves = forecast.Waves
 	}
 	for _, held := range forecast.Held {

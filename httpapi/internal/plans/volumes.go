@@ -61,9 +61,9 @@ func planWithWarnings(rq web.Request, in plan.Input, have []model.UnitStatus) (c
 		case claim.Name == "":
 		case served && arrives:
 			old = claim
-			warning = fmt.Sprintf("cluster %s still has claim %s of this class, created %s, so the class would continue there with its old objects", cluster, v.Claim, created)
+			warning = fmt.Sprintf("cluster %s still has claim %s of this class, created %s, so the class would continue there with its old objects", cluster, claim.Name, created)
 		case !served && d.CreatedAt != nil && d.CreatedAt.Sub(claim.CreatedAt) > clockSlack:
-			warning = fmt.Sprintf("it continues with the objects that an earlier deployment %s of %s left on claim %s, created %s", d.Key, made.Class, v.Claim, created)
+			warning = fmt.Sprintf("it continues with the objects that an earlier deployment %s of %s left on claim %s, created %s", d.Key, made.Class, claim.Name, created)
 		}
 		warning = joinWarnings(warning, sizeWarning(claim, v.Request))
 	}

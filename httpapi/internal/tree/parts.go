@@ -47,7 +47,7 @@ func (d Deployment) partsOf(unit model.UnitStatus, node model.ResourceNode, func
 	}
 	parts = append(parts, model.ResourceNode{Kind: model.ResourceDataGrid})
 	if unit.Volume != nil {
-		parts = append(parts, model.ResourceNode{Kind: model.ResourceVolume, Name: unit.Volume.Claim, Detail: "outlives the unit and the deployment"})
+		parts = append(parts, model.ResourceNode{Kind: model.ResourceVolume, Name: unit.LiveClaim(), Detail: "outlives the unit and the deployment"})
 	}
 	switch {
 	case node.State == running, node.State == degraded && unit.FailsCheck && unit.Phase == model.UnitRunning:

@@ -3,6 +3,7 @@ package tree
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/model"
@@ -21,12 +22,12 @@ var stageOrder = []model.RolloutStage{
 
 // RolloutOf shows the recorded status of a deployment that RollsOut, cluster by cluster. The result is nil if no
 // cluster is selected.
-func RolloutOf(status *model.RolloutStatus, s rollout.Situation) *model.ResourceRollout {
+func RolloutOf(status *model.RolloutStatus, s rollout.Situation, now time.Time) *model.ResourceRollout {
 	if len(s.Clusters) == 0 {
 		return nil
 	}
-	turns := map[string]int{}
-	for i, wave := range rollout.Preview(s.Policy, status, s.Clusters, rollout.Clock{}).Waves {
+	turns, clock := map[string]int{}, rollout.Clock{Now: now}
+	for i, wave := range rollout.Preview(s.Policy, status, s.Clusters, clock).Waves {
 		for _, cluster := range wave.Clusters {
 			if !wave.Offline {
 				turns[cluster] = i + 1
@@ -34,7 +35,7 @@ func RolloutOf(status *model.RolloutStatus, s rollout.Situation) *model.Resource
 		}
 	}
 	shown := &model.ResourceRollout{Revision: status.Revision, Phase: status.Phase, Reason: status.Reason, Message: status.Text()}
-	for i, decided := range rollout.Decide(s.Policy, status, s.Clusters, rollout.Clock{}).Steps {
+	for i, decided := range rollout.Decide(s.Policy, status, s.Clusters, clock).Steps {
 		c := &s.Clusters[i]
 		step := model.RolloutStep{Cluster: c.Name, Stage: stageOf(c, status), Wave: turns[c.Name], Canary: c.Canary}
 		switch {

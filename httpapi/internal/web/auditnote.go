@@ -113,6 +113,8 @@ func NameOf(command storage.Command) string {
 		return c.Name
 	case storage.PutSite:
 		return c.Cluster
+	case storage.PutObjectRestore:
+		return c.Deployment + "/" + c.Cluster
 	case storage.DeleteCluster:
 		return c.Name
 	case storage.UpdateRuntimeState:

@@ -61,6 +61,8 @@ type Kubernetes interface {
 	CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, claim model.BoundClaim)
 	// Restart replaces the pod of a data grid on a volume.
 	Restart(ctx context.Context, unit model.UnitStatus) error
+	// ClaimsForRestore returns the claims that a restore of a unit's objects would use.
+	ClaimsForRestore(ctx context.Context, unit model.UnitStatus) (model.RestoreClaims, error)
 	// RestartFunctions has the pods of functions replaced. FunctionsRestarted tells how far that is.
 	RestartFunctions(ctx context.Context, units []model.UnitStatus) (model.FunctionRestart, error)
 	FunctionsRestarted(ctx context.Context, units []model.UnitStatus) (model.FunctionRestart, error)

@@ -73,9 +73,20 @@ func (rq Request) Inspect(node string, question diagnosis.Question) ([]byte, err
 
 // DeploymentAndUnits reads a deployment that must exist, and its units.
 func (rq Request) DeploymentAndUnits(key string) (d model.Deployment, units []model.UnitStatus, err error) {
+	return rq.deploymentAndUnits(key, "")
+}
+
+func (rq Request) deploymentAndUnits(key, cluster string) (d model.Deployment, units []model.UnitStatus, err error) {
 	var found bool
 	_, err = rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
-		if d, found, err = ReadDeployment(r, key); err == nil && found {
+		units = nil
+		if d, found, err = ReadDeployment(r, key); err != nil || !found {
+			return err
+		}
+		if cluster != "" {
+			units, err = storage.DecodeUnitsIn(r, key, cluster)
+		}
+		if err == nil && len(units) == 0 {
 			units, err = storage.DecodeUnits(r, key)
 		}
 		return err
@@ -90,11 +101,17 @@ func (rq Request) DeploymentAndUnits(key string) (d model.Deployment, units []mo
 // in its project. Other writes have their project checked at commit, but these requests commit
 // nothing.
 func (rq Request) DeveloperDeployment() (d model.Deployment, units []model.UnitStatus, err error) {
+	return rq.DeveloperDeploymentIn("")
+}
+
+// DeveloperDeploymentIn is like DeveloperDeployment, but returns only the units in a cluster if that has any. So a
+// request for each of many sites does not read the units of all.
+func (rq Request) DeveloperDeploymentIn(cluster string) (d model.Deployment, units []model.UnitStatus, err error) {
 	key, err := rq.PathParam("key")
 	if err != nil {
 		return d, nil, err
 	}
-	if d, units, err = rq.DeploymentAndUnits(key); err != nil {
+	if d, units, err = rq.deploymentAndUnits(key, cluster); err != nil {
 		return d, nil, err
 	}
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)

@@ -2,6 +2,7 @@ package web
 
 import (
 	"bytes"
+	"encoding/json"
 	"reflect"
 	"slices"
 	"strings"
@@ -67,6 +68,8 @@ func (n *Node) checkNewFields(cmd storage.Command) error {
 				return err
 			}
 		}
+	case storage.PutCluster:
+		return n.checkWindow(c.Document)
 	case storage.PutPackage:
 		document = c.Document
 	case storage.PutDeployment:
@@ -86,6 +89,18 @@ func (n *Node) checkNewFields(cmd storage.Command) error {
 		if err := n.KnowFields(f.since); err != nil {
 			return model.Errorf(model.CodeOf(err), "%s: %v", f.name, err)
 		}
+	}
+	return nil
+}
+
+// checkWindow refuses a cluster with a window while some node would ignore that.
+func (n *Node) checkWindow(document []byte) error {
+	var c model.Cluster
+	if err := json.Unmarshal(slices.Concat([]byte("{"), document, []byte("}")), &c); err != nil || c.Window == "" || n.KnowFields == nil {
+		return err
+	}
+	if err := n.KnowFields("0.10"); err != nil {
+		return model.Errorf(model.CodeOf(err), "window: %v", err)
 	}
 	return nil
 }

@@ -1,0 +1,196 @@
+package classes
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/node/objectbackups"
+	"github.com/oprc/oprc-pm/internal/node/objectrestores/records"
+	"github.com/oprc/oprc-pm/internal/shell"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// This file requests, lists and cancels restores of objects. The leader carries them out, see package objectrestores.
+
+// Restore chooses a backup with the caller's rights, and stores the request to restore it. If that restore runs
+// already, it is the answer.
+func (room *Room) Restore(rq web.Request) error {
+	cluster, err := clusterChoice(rq)
+	id, _, badID := rq.Query("backup")
+	dryRun, _, badSwitch := rq.QueryBool("dry_run")
+	key, _, badKey := rq.WriteOptions()
+	if err := cmp.Or(err, badID, badKey, rq.RefuseEmpty("dry_run"), badSwitch, rq.CheckSpelling()); err != nil {
+		return err
+	}
+	if strings.TrimSpace(id) == "" {
+		return web.InvalidField("backup", "must be the id of a backup, latest, or a name such as before-7")
+	}
+	d, units, err := rq.DeveloperDeploymentIn(cluster)
+	if err != nil {
+		return err
+	}
+	serving, err := servingUnit(d.Key, units, cluster)
+	if err := cmp.Or(requireSite(&d, cluster), err); err != nil {
+		return err
+	}
+	b, err := room.backupToRestore(rq, d.Key, id)
+	if err != nil {
+		return err
+	}
+	var last storage.ObjectRestore
+	if err := viewAll(rq, func(r storage.Reader) (err error) {
+		last, err = storage.ReadObjectRestore(r, d.Key, serving.Cluster)
+		return err
+	}); err != nil {
+		return err
+	}
+	switch isSame := last.Backup.ID == b.ID && last.Created.Equal(*d.CreatedAt); {
+	case isSame && key != "" && key == last.RequestKey:
+		return rq.AnswerValue(last.ObjectRestore) // a second restore would replace what callers have written since
+	case last.ID == "" || last.Step.HasEnded():
+	case isSame && last.Step != model.RestoreCanceling:
+		return rq.AnswerValue(last.ObjectRestore)
+	default:
+		return model.Errorf(model.CodeConflict, "another restore in cluster %[1]s has not ended; to follow it, run oprc-pm objects restore %[2]s --cluster %[1]s", last.Cluster, shell.Quote(d.Key))
+	}
+	next, err := planRestore(rq, &d, plan.UnitsIn(units, serving.Cluster), b)
+	if err != nil || dryRun {
+		return rq.AnswerResult(next.ObjectRestore, err)
+	}
+	next.RequestKey = key
+	command, err := records.Request(last, &next, rq.ID())
+	if err == nil {
+		_, err = rq.Apply(command, "")
+	}
+	rq.IsAbout(d.Key + "/" + next.Cluster + "/" + b.ID)
+	rq.CountObjects(b.Objects)
+	return rq.AnswerResult(next.ObjectRestore, err)
+}
+
+// backupToRestore returns the backup that a caller means by an id or a name.
+func (room *Room) backupToRestore(rq web.Request, key, id string) (objectbackups.Backup, error) {
+	r, leave, err := room.reachBackups(rq.Node.Closing, rq, key, id)
+	if err != nil {
+		return objectbackups.Backup{}, err
+	}
+	defer leave()
+	b, err := r.choose(rq, id)
+	if err == nil && b.Damaged {
+		err = model.Errorf(model.CodeConflict, "backup %s is damaged; choose another one", b.ID)
+	}
+	return b, err
+}
+
+// planRestore asks the cluster for its claims, and returns the record of a new restore. there are the cluster's units.
+func planRestore(rq web.Request, d *model.Deployment, there []model.UnitStatus, b objectbackups.Backup) (record storage.ObjectRestore, _ error) {
+	unit, err := records.UnitToRestore(there)
+	if err != nil {
+		return record, err
+	}
+	if rq.Node.Understood != nil {
+		if err := rq.Node.Understood(storage.PutObjectRestore{Deployment: d.Key, Cluster: unit.Cluster}); err != nil {
+			return record, err
+		}
+	}
+	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	claims, err := rq.Node.Kubernetes.ClaimsForRestore(ctx, unit)
+	if err != nil {
+		return record, err
+	}
+	if b.Cluster != "" && b.Cluster != unit.Cluster {
+		rq.Warn("backup " + b.ID + " has the objects of cluster " + b.Cluster + ", not those of " + unit.Cluster)
+	}
+	err = viewAll(rq, func(r storage.Reader) (err error) {
+		record, err = records.New(r, d, unit, b, claims)
+		return err
+	})
+	return record, err
+}
+
+// viewAll reads what the request's own view would hide from a tenant. The caller's right must be checked before.
+func viewAll(rq web.Request, read func(storage.Reader) error) error {
+	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	_, err := rq.Node.Store.View(ctx, storage.ReadOptions{}, read)
+	return err
+}
+
+// restoresOf returns the records of a deployment in the cluster that the request names, or in all.
+func restoresOf(rq web.Request, d *model.Deployment) (found []storage.ObjectRestore, _ error) {
+	cluster, err := clusterChoice(rq)
+	if err != nil {
+		return nil, err
+	}
+	err = viewAll(rq, func(r storage.Reader) (err error) {
+		found, err = storage.ObjectRestores(r, d.Key, true)
+		return err
+	})
+	return slices.DeleteFunc(found, func(record storage.ObjectRestore) bool {
+		return !record.Created.Equal(*d.CreatedAt) || cluster != "" && record.Cluster != cluster
+	}), err
+}
+
+// ListRestores lists the newest restore of a deployment in each cluster.
+func ListRestores(rq web.Request, key string) error {
+	var d model.Deployment
+	if _, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
+		d, err = web.ExistingDeployment(r, key)
+		return err
+	}); err != nil {
+		return err
+	}
+	found, err := restoresOf(rq, &d)
+	list := make([]model.ObjectRestore, len(found))
+	for i := range found {
+		list[i] = found[i].ObjectRestore
+	}
+	return rq.AnswerResult(list, err)
+}
+
+// cancelTries is how often a cancellation is tried. The leader records its progress in the same record.
+const cancelTries = 5
+
+// CancelRestore cancels a restore that has yet to switch.
+func CancelRestore(rq web.Request) error {
+	cluster, err := clusterChoice(rq)
+	if err := cmp.Or(err, rq.CheckSpelling()); err != nil {
+		return err
+	}
+	d, _, err := rq.DeveloperDeployment()
+	if err != nil {
+		return err
+	}
+	for tries := 1; ; tries++ {
+		record, err := restoreToCancel(rq, &d, cluster)
+		if err != nil || record.Step == model.RestoreCanceling || record.Step == model.RestoreCanceled {
+			return rq.AnswerResult(record.ObjectRestore, err)
+		}
+		command, err := records.Cancel(&record)
+		if err != nil {
+			return err
+		}
+		if _, err = rq.Apply(command, ""); model.CodeOf(err) != model.CodeConflict || tries == cancelTries {
+			return rq.AnswerResult(record.ObjectRestore, err)
+		}
+	}
+}
+
+// restoreToCancel returns the only restore that a request can mean.
+func restoreToCancel(rq web.Request, d *model.Deployment, cluster string) (none storage.ObjectRestore, _ error) {
+	if err := requireSite(d, cluster); err != nil {
+		return none, err
+	}
+	found, err := restoresOf(rq, d)
+	switch {
+	case err != nil:
+		return none, err
+	case len(found) == 0:
+		return none, model.Errorf(model.CodeNotFound, "there is no restore to cancel")
+	}
+	return slices.MaxFunc(found, func(a, b storage.ObjectRestore) int { return a.RequestedAt.Compare(b.RequestedAt) }), nil
+}

@@ -1,0 +1,80 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+func (*objectGrids) ClaimsForRestore(_ context.Context, u model.UnitStatus) (model.RestoreClaims, error) {
+	return model.RestoreClaims{Claim: model.OtherClaim(u.Volume.Claim), Replaces: u.Volume.Claim}, nil
+}
+
+// withVolume puts the deployment's unit on a volume, and returns the query that restores a new backup of it.
+func (w *objectOwners) withVolume() (restore string) {
+	w.Helper()
+	unit := model.UnitStatus{
+		ID: ownWord + "-u", CRMID: "u", DeploymentKey: ownWord + "-d", Cluster: "east", Phase: model.UnitRunning, Revision: 1, Served: true, Volume: &model.UnitVolume{Claim: "c"},
+	}
+	if _, err := w.store.Apply(w.Context(), storage.Request{Command: storage.RecordUnitStatus{Deployment: unit.DeploymentKey, Generation: 1, Put: []model.UnitStatus{unit}}}); err != nil {
+		w.Fatal(err)
+	}
+	w.send(w.developer[ownWord], "POST", "backups", "", 200)
+	var list []model.ObjectBackup
+	if err := json.Unmarshal([]byte(w.send(w.admin, "GET", "backups", "", 200)), &list); err != nil {
+		w.Fatal(err)
+	}
+	return "restores?backup=" + list[0].ID
+}
+
+// Fault: A deployment with a backup moves to another project. Then its first project is deleted, and another team
+// gets that project's name, and the deployment.
+// Expected: No developer restores the backup, by its id or as the latest. Only an admin can.
+func TestARestoreNeedsTheRightToItsBackup(t *testing.T) {
+	t.Parallel()
+	w := newObjectOwners(t, nil, withBackups(t))
+	restore, foreign := w.withVolume(), w.developer[foreignWord]
+	move := func(project string) {
+		w.do(w.admin, "POST", "/api/v1/projects/"+project+"/packages", `{"packages":["`+ownWord+`-p"]}`, 200)
+	}
+	refused := func(who string) {
+		t.Helper()
+		for _, query := range []string{restore, restore + "&dry_run=true", "restores?backup=latest", "restores?backup=before-1"} {
+			w.send(who, "POST", query, "", 404)
+		}
+		w.send(w.admin, "GET", "restores", "", 200, "[]")
+	}
+	w.send(w.developer[ownWord], "POST", restore+"&dry_run=true", "", 200, `"replaces":"c"`)
+	w.send(w.viewer[ownWord], "POST", restore, "", 403)
+	refused(foreign)
+	move(foreignWord)
+	refused(foreign)
+	refused(w.developer[ownWord])
+	w.do(w.admin, "DELETE", "/api/v1/projects/"+ownWord, "", 200)
+	w.do(w.admin, "POST", "/api/v1/projects", `{"name":"`+ownWord+`"}`, 200)
+	move(ownWord)
+	refused(w.member(ownWord, model.RoleDeveloper))
+	w.send(w.admin, "POST", restore, "", 200, `"step":"Filling"`)
+}
+
+func TestRestoresAreListedCanceledAndAudited(t *testing.T) {
+	t.Parallel()
+	w := newObjectOwners(t, nil, withBackups(t))
+	other, restore, own := w.withVolume(), w.withVolume(), w.developer[ownWord]
+	w.send(own, "POST", "restores?backup=", "", 400)
+	first := w.send(own, "POST", restore, "", 200, `"step":"Filling"`)
+	w.send(own, "POST", restore, "", 200, first)
+	w.send(own, "POST", other, "", 409, "has not ended")
+	if listed := w.send(w.viewer[ownWord], "GET", "restores", "", 200, `"step":"Filling"`); strings.Contains(listed, `"files"`) || strings.Contains(listed, `"folder"`) {
+		t.Errorf("a viewer sees where the backup is: %s", listed)
+	}
+	w.send(w.developer[foreignWord], "GET", "restores", "", 404)
+	w.send(w.developer[foreignWord], "POST", "restores/cancel", "", 404)
+	w.send(w.viewer[ownWord], "POST", "restores/cancel", "", 403)
+	w.send(own, "POST", "restores/cancel", "", 200, `"step":"Canceling"`)
+	hasAll(t, w.audited(), `restoreObjects","name":"`+ownWord+"-d/east/"+strings.TrimPrefix(restore, "restores?backup="), `cancelObjectRestore","name":"`+ownWord+`-d/east"`)
+}
