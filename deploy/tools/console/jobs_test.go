@@ -40,7 +40,7 @@ func TestJobs(t *testing.T) {
 
 	b.click("cart")
 	b.see("Down", missingImage, "Conditions", "oaas-2")
-	b.wait("open conditions", `document.querySelector(".conditions").open`)
+	b.wait("the reason at the top, and no repetition in open conditions", `document.querySelector(".reason").innerText.includes(`+quoted(missingImage)+`) && !document.querySelector(".conditions").open`)
 	b.asked("why does this not run?", 1)
 
 	b.goTo("#/")

@@ -22,7 +22,7 @@ deployments: [{key: cart, class_key: Cart, target_envs: [oaas-1, oaas-2], rollou
 }
 
 // TestApproving: the overview and the deployment's page ask for the approval of a canary, without
-// calling it a fault, and one click gives it.
+// calling it a fault, and show what it will change.
 func TestApproving(t *testing.T) {
 	t.Parallel()
 	const policy = "{canary: [oaas-2]}"
@@ -37,17 +37,25 @@ func TestApproving(t *testing.T) {
 	b.see("1 item needs attention", "Needs approval", "it has passed in oaas-2", "1 waiting for approval")
 	b.accessible("overview")
 	b.bothSchemes("approval-overview")
-	b.click("Approve revision 2 of cart")
+	b.click("Approve revision 2 of cart…")
+	b.see("The other clusters run revision 1", "container_image: cart:2")
+	b.click("Approve")
 	b.see("2 running")
-	b.asked("approve from the overview", 1)
+	b.asked("approve from the overview", 2)
 
 	p.release("3", policy)
 	b.goTo("#/deployments/cart")
 	b.see("Rollout of revision 3: needs approval", "oaas-2 (canary)")
 	b.wait("the same word in the tree", `document.querySelector(".tree .row").innerText.includes("Needs approval")`)
 	b.accessible("deployment")
-	b.bothSchemes("approval-deployment")
-	b.click("Approve revision 3")
+	if count := strings.Count(b.text(), "has passed in oaas-2"); count != 1 {
+		t.Errorf("the page says %d times that the canary has passed", count)
+	}
+	b.sound("approval-deployment")
+	b.click("Approve revision 3…")
+	b.see("container_image: cart:3")
+	b.sound("approval-dialog")
+	b.click("Approve")
 	b.wait("the end of the rollout", `document.querySelector(".title").innerText.includes("Running")`)
 
 	// These clusters hold nothing, so the answer of the dry run gets a hold on its way.
@@ -76,7 +84,13 @@ func TestFailingCheck(t *testing.T) {
 	b.click("cart")
 	b.wait("the failing cluster", `document.querySelector(".legend .is-failed + span")?.innerText.includes("oaas-1")`)
 	b.see("Unit failing")
-	b.bothSchemes("check-deployment")
+	b.wait("the way back is the main button", `document.querySelector(".actions .main")?.innerText === "Roll back…"`)
+	b.sound("check-deployment")
+	b.goTo("#/clusters/oaas-2")
+	b.wait("the revision that runs there", `[...document.querySelectorAll("table[aria-label=Deployments] tr")].some(r => r.innerText.includes("cart") && r.querySelector("td.number").innerText === "1")`)
+	b.goTo("#/")
+	b.see("Backups of the control plane")
+	b.sound("check-overview")
 }
 
 // TestPinnedClass: the comparison of two revisions shows a changed class, and an edit after the rollback

@@ -1,11 +1,12 @@
+import { useEffect } from "preact/hooks";
 import { read } from "./api";
 import { Named, Why } from "./cells";
 import { asYaml } from "./code";
 import { EventTable } from "./events";
 import { useFollowed } from "./follow";
-import { events } from "./live";
+import { events, readClustersSoon } from "./live";
 import { unitsText } from "./map";
-import { Ago, Empty, Facts, Failure, Loading, Mark, Moment, lookOfUnit, messageOf } from "./parts";
+import { Ago, Empty, Facts, Failure, Loading, Mark, Moment, Until, lookOfUnit, messageOf } from "./parts";
 import { useRead } from "./read";
 import { deploymentHref, href } from "./route";
 import { useNow, useStore } from "./store";
@@ -22,6 +23,27 @@ export const nodesText = ({ health: h }: Cluster): string => (h.node_count == nu
 
 /** Whether a cluster's agent is connected, or "" if it has none. */
 export const agentText = ({ health: { agent } }: Cluster): string => (!agent ? "" : agent.connected ? "connected" : agent.revoked ? "revoked" : agent.since ? "away" : "never connected");
+
+export const hasWindow = (c: Cluster): boolean => !!c.window && c.window.trim().toLowerCase() !== "always";
+
+/** A cluster's window, and when it next opens or closes. */
+export function Window({ of: c }: { of: Cluster }) {
+  const now = useNow(10);
+  const { opens, closes } = c.next_window ?? {};
+  const isOver = closes !== undefined && Date.parse(closes) <= now;
+  useEffect(() => void (isOver && readClustersSoon()), [isOver, now]); // no change announces the next period
+  if (!hasWindow(c)) return null;
+  if (!c.next_window) return <>never (frozen)</>;
+  const isOpen = !opens || Date.parse(opens) <= now;
+  return (
+    <>
+      {c.window}{" "}
+      <span class="soft">
+        {!isOpen ? <>(opens <Until at={opens} />)</> : closes ? <>(open, closes <Until at={closes} />)</> : "(open)"}
+      </span>
+    </>
+  );
+}
 
 /** Whether some class of a site would not start after a power cut without its uplink. */
 export const needsUplink = ({ health: { offline_start: start } }: Cluster): boolean => !!(start?.obstacles?.length || start?.units);
@@ -47,6 +69,7 @@ export function ClusterFacts({ cluster: c }: { cluster: Cluster }) {
         ["Agent", agentText(c)],
         [h.agent?.connected ? "Connected" : "Went away", h.agent?.since && <Moment at={h.agent.since} />],
         ["Version of its agent", h.agent?.version, "long"],
+        ["Window", hasWindow(c) && <Window of={c} />, "long"],
         ["Starts offline", h.offline_start && (needsUplink(c) ? <>no; for the steps, run <code>oprc-pm describe cluster {c.name}</code></> : "yes"), "long"],
         ["URL", !h.agent && c.base_url && <code class="whole">{c.base_url}</code>, "long"],
         ["Protocol", c.protocol],

@@ -1,10 +1,11 @@
 import { useState } from "preact/hooks";
 import { Act, Dialog, Lack, preview, useDoing } from "./actions";
 import { type ApiError, deploymentPath, read, send } from "./api";
-import { ClusterEvents, ClusterFacts, ClusterUnits, agentText, clusterPath, labelsOf, nodesText, readClusterYaml } from "./clusterdetails";
+import { ClusterEvents, ClusterFacts, ClusterUnits, Window, agentText, clusterPath, hasWindow, labelsOf, nodesText, readClusterYaml } from "./clusterdetails";
 import { YamlTab } from "./code";
 import { DeploymentTable } from "./deployments";
 import { Edit, edit } from "./draft";
+import { LabelDialog } from "./labels";
 import { clusters, connection, deployments, session } from "./live";
 import { Named, Names, Why } from "./cells";
 import { FleetMap, GroupBy, byHealth, clusterWhy, unitsText } from "./map";
@@ -12,7 +13,7 @@ import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title
 import { useRead } from "./read";
 import { Removal } from "./remove";
 import { clusterHref, deploymentHref, filterHref, href, replace, route } from "./route";
-import { useStore } from "./store";
+import { useNow, useStore } from "./store";
 import { Table } from "./table";
 import type { Cluster, DrainPlan, Unit } from "./types";
 
@@ -111,6 +112,7 @@ const clusterColumns = [
   { title: "Capacity", kind: "number wide extra", has: capacityText, cell: capacityText },
   { title: "Nodes", kind: "number wide", has: nodesText, cell: nodesText },
   { title: "Agent", kind: "class wide", has: agentText, cell: agentText },
+  { title: "Window", kind: "why", has: hasWindow, cell: (c: Cluster) => <Window of={c} /> },
   { title: "Why", kind: "why", has: clusterWhy, cell: (c: Cluster) => <Why text={clusterWhy(c)} /> },
   { title: "Labels", kind: "class wide", has: (c: Cluster) => labelsOf(c).length, cell: (c: Cluster) => <Names of={labelsOf(c)} /> },
   { title: "Since", kind: "time", cell: (c: Cluster) => <Ago at={c.health.since} /> },
@@ -125,15 +127,20 @@ const tabs = [
   ["yaml", "YAML"],
 ] as const;
 
+/** The revision that serves among the units of a cluster, or else the one that is coming. */
+function revisionIn(units: Unit[], key: string): number {
+  const own = units.filter((u) => u.deployment_key === key);
+  return (own.find((u) => u.phase === "RUNNING") ?? own[0])?.revision ?? 0;
+}
+
 export function ClusterPage({ name, tab }: { name: string; tab: string }) {
   const user = useStore(session);
   const all = useStore(clusters);
   const { state } = useStore(connection);
   const { worst } = useStore(deployments);
   const cluster = all.find((c) => c.name === name);
-  // A deployment that runs everywhere lists no clusters, so its units tell.
-  const everywhere = worst.some((d) => d.sites);
-  const units = useRead(async () => (everywhere ? (await read<Unit[]>(clusterPath(name) + "/units")).body : []), [name, everywhere, cluster?.units]).value;
+  // A deployment that runs everywhere lists no clusters, so its units tell. They also have the revision that runs here.
+  const units = useRead(async () => (await read<Unit[]>(clusterPath(name) + "/units")).body, [name, cluster?.units, useNow(10)]).value;
   if (!cluster) return state === "loading" ? <Loading /> : <Missing text={`There is no cluster ${name}`} list="clusters" />;
   const here = worst.filter((d) => (d.sites ? units?.some((u) => u.deployment_key === d.key) : d.clusters.includes(name)));
   const why = clusterWhy(cluster);
@@ -162,7 +169,7 @@ export function ClusterPage({ name, tab }: { name: string; tab: string }) {
               Nothing is placed here. To change that, name this cluster in a deployment's <code>target_envs</code>.
             </Empty>
           ) : (
-            <DeploymentTable rows={here.slice(0, mostHere)} />
+            <DeploymentTable rows={here.slice(0, mostHere).map((d) => ({ ...d, revision: revisionIn(units ?? [], d.key) }))} />
           )}
           {here.length > mostHere && (
             <p class="more">
@@ -189,6 +196,7 @@ export function ClusterPage({ name, tab }: { name: string; tab: string }) {
 function ClusterActions({ cluster }: { cluster: Cluster }) {
   const { busy, error, run } = useDoing();
   const [draining, setDraining] = useState(false);
+  const [labeling, setLabeling] = useState(false);
   const path = clusterPath(cluster.name);
   const held = cluster.cordoned || cluster.draining;
   const drainInstead = (click: MouseEvent): void => {
@@ -224,6 +232,11 @@ function ClusterActions({ cluster }: { cluster: Cluster }) {
   return (
     <div class="actions">
       <Lack kind="clusters" />
+      {cluster.managed_by !== "config" && (
+        <Act kind="clusters" onClick={() => setLabeling(true)}>
+          Labels…
+        </Act>
+      )}
       <Act kind="clusters" look={held ? "main" : undefined} busy={busy} onClick={() => void run(() => act(path, held ? "uncordon" : "cordon"))}>
         {cluster.draining ? "Stop draining" : held ? "Uncordon" : "Cordon"}
       </Act>
@@ -234,6 +247,7 @@ function ClusterActions({ cluster }: { cluster: Cluster }) {
       )}
       <Removal kind="clusters" name={cluster.name} path={path} command={"oprc-pm delete cluster " + cluster.name} next={href(["clusters"])} inUse={inUse} />
       {error && <Failure error={error} />}
+      {labeling && <LabelDialog cluster={cluster} close={() => setLabeling(false)} />}
       {draining && <Drain name={cluster.name} path={path} close={() => setDraining(false)} />}
     </div>
   );

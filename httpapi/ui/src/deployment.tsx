@@ -11,10 +11,12 @@ import { Invoke } from "./invoke";
 import { clusters, watchDeployment } from "./live";
 import { Logs } from "./logs";
 import { Objects } from "./objects";
-import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title, Until, bytes, capital, counted, lookOf, lookOfDeployment, lookOfUnit, messageOf, secretCommand } from "./parts";
+import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title, Until, bytes, capital, counted, isSaid, lookOf, lookOfDeployment, lookOfUnit, messageOf, secretCommand } from "./parts";
 import { clusterHref, deploymentHref, href, packageHref, route } from "./route";
 import { useRead } from "./read";
 import { Removal } from "./remove";
+import { ObjectBackups, RunningRestores } from "./restores";
+import { asksForApproval } from "./rollout";
 import { Sites } from "./sites";
 import { useStore } from "./store";
 import { summaryOf } from "./summary";
@@ -44,6 +46,7 @@ const tabs = [
   ["events", "Events"],
   ["logs", "Logs"],
   ["objects", "Objects"],
+  ["backups", "Backups"],
   ["invoke", "Invoke"],
   ["yaml", "YAML"],
 ] as const;
@@ -96,12 +99,13 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
       )}
       {document.rollout?.paused && <p class="note">Paused: no more clusters are updated until you resume the rollout.</p>}
       <Tabs label={name} tabs={tabs} chosen={tab} hrefOf={(id) => deploymentHref(name, id)} />
-      {tab === "" && <Now document={document} units={units} version={version} />}
+      {tab === "" && <Now document={document} said={summary.why ?? ""} units={units} version={version} />}
       {tab === "placement" && <Placement name={name} document={document} version={version} />}
       {tab === "history" && <Revisions name={name} document={document} />}
       {tab === "events" && <DeploymentEvents name={name} version={version} />}
       {tab === "logs" && <Logs name={name} clusters={homes} />}
       {tab === "objects" && <Objects document={document} clusters={homes} />}
+      {tab === "backups" && <ObjectBackups document={document} clusters={homes} />}
       {tab === "invoke" && <Invoke document={document} clusters={homes} />}
       {tab === "yaml" && !document.functions?.length && (
         <p class="soft">
@@ -123,12 +127,14 @@ function Actions({ name, document, leads }: { name: string; document: Deployment
   const [returning, setReturning] = useState(false);
   const paused = document.rollout?.paused ?? false;
   const failed = document.rollout_status?.phase === "Failed" || document.rollout_status?.reason === "ClustersLost";
+  const canReturn = (document.rollout_status?.revision ?? 0) > 1;
+  const offersReturn = failed && canReturn && !paused;
   const differs = document.rollout_status?.reason === "ClustersDiffer";
   const act = (action: string) => () => void run(() => change(deploymentPath(name), action, document));
   return (
     <div class="actions">
       <Lack kind="deployments" />
-      <Edit kind="deployment" name={name} path={deploymentPath(name)} main={leads && !paused} />
+      <Edit kind="deployment" name={name} path={deploymentPath(name)} main={leads && !paused && !offersReturn && !asksForApproval(document.rollout_status?.reason)} />
       {(failed || differs) && !paused && (
         <Act kind="deployments" busy={busy} onClick={act("resume")}>
           {differs ? "Roll out the recorded version" : "Try again"}
@@ -137,8 +143,8 @@ function Actions({ name, document, leads }: { name: string; document: Deployment
       <Act kind="deployments" look={leads && paused ? "main" : undefined} busy={busy} onClick={act(paused ? "resume" : "pause")}>
         {paused ? "Resume rollout" : "Pause rollout"}
       </Act>
-      {(document.rollout_status?.revision ?? 0) > 1 && (
-        <Act kind="deployments" onClick={() => setReturning(true)}>
+      {canReturn && (
+        <Act kind="deployments" look={leads && offersReturn ? "main" : undefined} onClick={() => setReturning(true)}>
           Roll back…
         </Act>
       )}
@@ -196,8 +202,8 @@ const sentence = (text: string): string => (/[.!?]$/.test(text) || secretCommand
 function ObjectPlaces({ document }: { document: Deployment }) {
   const persistent = document.conditions?.find((c) => c.type === "Persistent");
   const places = document.status?.object_places;
-  if (document.status?.sites) return <p class="soft">Each site has its own objects, {document.volume_claim ? `on claim ${document.volume_claim}` : "in memory"}.</p>;
-  if (persistent?.status === "True") return <p class="soft">Objects are on claim {document.volume_claim}, which outlives the pods and the deployment.</p>;
+  if (document.status?.sites) return <p class="soft">Each site has its own objects, {document.volume_claim ? `on claim ${document.volume_claim} or, after a restore, ${document.volume_claim}-b` : "in memory"}.</p>;
+  if (persistent?.status === "True") return <p class="soft">{capital(persistent.message ?? "")}. The claim outlives the pods and the deployment.</p>;
   if (persistent?.status === "False") return <p class="note">The class is persistent, but {persistent.message}</p>;
   if (!places) return null;
   const verified = places === 1 || document.conditions?.some((c) => c.type === "Replicated" && c.status === "True");
@@ -230,7 +236,7 @@ function LastBackup({ document }: { document: Deployment }) {
   );
 }
 
-function Now({ document, units, version }: { document: Deployment; units: Unit[]; version: number }) {
+function Now({ document, said, units, version }: { document: Deployment; said: string; units: Unit[]; version: number }) {
   const known = useStore(clusters);
   const trouble = (name: string): string => {
     const status = known.find((c) => c.name === name)?.health.status;
@@ -239,9 +245,10 @@ function Now({ document, units, version }: { document: Deployment; units: Unit[]
   const sites = document.status?.sites;
   return (
     <>
+      <RunningRestores document={document} />
       <LastBackup document={document} />
       {sites && <Sites of={sites} />}
-      <Resources path={deploymentPath(document.key)} versions={[version, known]} />
+      <Resources path={deploymentPath(document.key)} versions={[version, known]} said={said} />
       <DeploymentFacts document={document} units={units} />
       <h2>{sites ? "Objects" : "Units"}</h2>
       <ObjectPlaces document={document} />
@@ -279,16 +286,16 @@ function Now({ document, units, version }: { document: Deployment; units: Unit[]
           ]}
         />
       )}
-      <Conditions of={document.conditions ?? []} />
+      <Conditions of={document.conditions ?? []} said={said} />
     </>
   );
 }
 
-/** The conditions are folded while all of them are true. */
-function Conditions({ of }: { of: Condition[] }) {
+/** The conditions are folded while all of them are true, or while the top of the page explains the state. */
+function Conditions({ of, said }: { of: Condition[]; said: string }) {
   const well = of.length > 0 && of.every((c) => c.status === "True");
   return (
-    <details class="conditions" open={!well}>
+    <details class="conditions" open={!well && !of.some((c) => isSaid(c.message, said))}>
       <summary>
         <h2>Conditions</h2> {well && "All are true"}
       </summary>

@@ -9,7 +9,7 @@ import { deploymentHref } from "./route";
 import type { Deployment, Plan, Revision } from "./types";
 
 /** What differs between two revisions of a deployment. */
-function Difference({ name, from, to }: { name: string; from: number; to: number }) {
+export function Difference({ name, from, to }: { name: string; from: number; to: number }) {
   const { value, error, retry } = useRead(async () => (await send(deploymentPath(name, "revisions", String(from), "diff") + "?to=" + to)).text(), [name, from, to]);
   if (value === null) return error ? <Failure error={error} retry={retry} /> : <Loading />;
   if (!value) return <p class="soft">The deployment is the same in both revisions; its package changed.</p>;

@@ -307,7 +307,7 @@ function drawEvents(): void {
 let clustersTimer = 0;
 
 /** Clusters change together, so they are read together. */
-function readClustersSoon(): void {
+export function readClustersSoon(): void {
   if (clustersTimer) return;
   const pause = Math.max(1000, 5 * clusters.value.length); // a thousand are half a megabyte
   clustersTimer = window.setTimeout(async () => {

@@ -166,7 +166,7 @@ function Attention() {
 function headline(needs: number, deployments: number, told: Platform | null): string {
   if (needs > 0) return `${counted(needs, "item")} ${needs === 1 ? "needs" : "need"} attention`;
   if (deployments === 0) return "Nothing is deployed yet";
-  return lacksBackups(told) ? "All is well, but no backups are scheduled" : "All is well";
+  return lacksBackups(told) ? "All is well, but the control plane has no scheduled backups" : "All is well";
 }
 
 function News() {
@@ -287,9 +287,10 @@ function Figures({ tally, more, clusters, plane, told }: { tally: Tally; more: b
             </dd>
           </div>
           <div class="card">
-            <Topic name="Backups" look={told?.backup.last_error ? unwell : told?.backup.newest_at ? well : lacksBackups(told) ? unwell : neutral} />
+            <Topic name="Backups of the control plane" look={told?.backup.last_error ? unwell : told?.backup.newest_at ? well : lacksBackups(told) ? unwell : neutral} />
             <dd>
               <a href={href(["control-plane"])}>{backupText(told)}</a>
+              <span class="soft aside">Each deployment has a tab for the backups of its objects.</span>
             </dd>
           </div>
         </>

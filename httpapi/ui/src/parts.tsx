@@ -286,3 +286,6 @@ export function bytes(n: number): string {
   for (; n >= 1000 && i < units.length - 1; i++) n /= 1000;
   return `${i > 0 && n < 10 ? n.toFixed(1) : Math.round(n)} ${units[i]}`;
 }
+
+/** Whether a text that the page shows already holds a message. */
+export const isSaid = (message: string | undefined, said: string): boolean => !!message && said.includes(message);

@@ -1,8 +1,11 @@
-import { Act, Lack, useDoing } from "./actions";
-import { deploymentPath, send } from "./api";
-import { Failure, Said, count, counted } from "./parts";
+import { useState } from "preact/hooks";
+import { Act, Dialog, Lack } from "./actions";
+import { deploymentPath, read, send } from "./api";
+import { Difference } from "./history";
+import { Failure, Loading, Said, count, counted, isSaid } from "./parts";
+import { useRead } from "./read";
 import { clusterHref, deploymentHref } from "./route";
-import type { Stage, ResourceRollout } from "./types";
+import type { ResourceRollout, Revision, Stage } from "./types";
 
 const stages: [Stage, string][] = [
   ["new", "New revision"],
@@ -21,10 +24,11 @@ export const asksForApproval = (reason: string | undefined): boolean => reason =
 const mostSegments = 40;
 const mostNames = 4;
 
-/** A rollout as a row of segments, one for each cluster. It names the deployment, unless the page does. */
-export function Rollout({ name, named, rollout }: { name: string; named: boolean; rollout: ResourceRollout }) {
+/** A rollout as a row of segments, one for each cluster. It names the deployment, unless the page does. said is the page's own text. */
+export function Rollout({ name, named, rollout, said }: { name: string; named: boolean; rollout: ResourceRollout; said: string }) {
   const of = named ? name : "";
-  const { revision, phase, reason, message, steps } = rollout;
+  const { revision, phase, reason, steps } = rollout;
+  const message = isSaid(rollout.message, said) ? "" : rollout.message;
   const canaries = new Set(steps.filter((s) => s.canary).map((s) => s.cluster));
   const waves = steps.reduce((most, s) => Math.max(most, s.wave ?? 0), 0);
   const groups = stages.map(([stage, word]) => ({ stage, word, clusters: steps.filter((s) => s.stage === stage).map((s) => s.cluster) })).filter((g) => g.clusters.length > 0);
@@ -71,22 +75,46 @@ export function Rollout({ name, named, rollout }: { name: string; named: boolean
   );
 }
 
-/** Approves the revision that is shown. The server refuses if another one has replaced it. */
+/** Opens the dialog that approves a revision. */
 export function Approve({ name, revision, named }: { name: string; revision: number; named: boolean }) {
-  const { busy, error, run } = useDoing();
+  // The dialog keeps the revision that it has shown, and the server refuses if another one has replaced it.
+  const [shown, setShown] = useState(0);
+  return (
+    <>
+      <p class="approve">
+        <Act kind="deployments" look="main" onClick={() => setShown(revision)}>
+          Approve revision {revision}
+          {named && ` of ${name}`}…
+        </Act>{" "}
+        <Lack kind="deployments" what="approve it" />
+      </p>
+      {shown > 0 && <Approval name={name} revision={shown} close={() => setShown(0)} />}
+    </>
+  );
+}
+
+/** Shows how a revision differs from the one that the other clusters run. */
+function Approval({ name, revision, close }: { name: string; revision: number; close: () => void }) {
+  const { value, error, retry } = useRead(async () => (await read<Revision[]>(deploymentPath(name, "revisions"))).body.filter((r) => r.revision < revision).reverse(), [name, revision]);
+  const good = value?.find((r) => r.good_since) ?? value?.[0];
   const approve = async (): Promise<void> => {
     await send(deploymentPath(name, "resume"), { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify({ revision }) });
   };
   return (
-    <>
-      <p class="approve">
-        <Act kind="deployments" look="main" busy={busy} onClick={() => void run(approve)}>
-          Approve revision {revision}
-          {named && ` of ${name}`}
-        </Act>{" "}
-        <Lack kind="deployments" what="approve it" />
-      </p>
-      {error && <Failure error={error} />}
-    </>
+    <Dialog
+      title={`Approve revision ${revision} of ${name}`}
+      command={`oprc-pm rollout resume ${name} --revision ${revision}`}
+      close={close}
+      ready={value !== null}
+      act={{ name: "Approve", kind: "deployments", run: approve }}
+    >
+      {error ? <Failure error={error} retry={retry} /> : !value && <Loading />}
+      {good && (
+        <>
+          <p>The other clusters run revision {good.revision}. They then get these changes:</p>
+          <Difference name={name} from={good.revision} to={revision} />
+        </>
+      )}
+    </Dialog>
   );
 }

@@ -15,7 +15,8 @@ export const siteLooks: Record<SiteState, Look> = {
   running: stateLooks.running,
 };
 
-export const sitesText = (sites: SiteCounts): string => `${count(sites.running)} of ${counted(sites.total, "site")}`;
+/** How many sites serve, whichever revision they run. */
+export const sitesText = (sites: SiteCounts): string => `${count(sites.serving ?? sites.running)} of ${counted(sites.total, "site")}`;
 
 /** The number of sites in each state, and the worst ones with their reasons. */
 export function Sites({ of }: { of: SiteCounts }) {
@@ -25,7 +26,7 @@ export function Sites({ of }: { of: SiteCounts }) {
   const states = (Object.keys(looks) as (keyof typeof looks)[]).filter((state) => counts[state]);
   return (
     <>
-      <h2>{counted(of.total, "site")}</h2>
+      <h2>{sitesText(of)} serving</h2>
       <p class="tools">
         {states.map((state) => (
           <Mark key={state} look={{ ...looks[state], word: `${count(counts[state]!)} ${state}` }} />

@@ -1,6 +1,6 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useFollowed } from "./follow";
-import { Ago, Failure, Loading, Mark, Said, awaiting, capital, failing, lookOf, stateLooks } from "./parts";
+import { Ago, Failure, Loading, Mark, Said, awaiting, capital, failing, lookOf, stateLooks, isSaid } from "./parts";
 import type { Look } from "./parts";
 import { useCalm } from "./read";
 import { Rollout, asksForApproval } from "./rollout";
@@ -9,8 +9,8 @@ import { useNow } from "./store";
 import { type Item, arrange, firstBroken, inSight, repeats, rolloutsIn, withReplicas } from "./treeitems";
 import type { State, ResourceNode } from "./types";
 
-/** What runs for a package or deployment. It is read again when one of versions changes. */
-export function Resources({ path, versions }: { path: string; versions: unknown[] }) {
+/** What runs for a package or deployment. It is read again when one of versions changes. It does not repeat the text in said. */
+export function Resources({ path, versions, said = "" }: { path: string; versions: unknown[]; said?: string }) {
   const { value, error, retry } = useFollowed<ResourceNode>(path + "/tree", versions);
   // A node of an earlier release has no trees. The tables below say nearly as much.
   const failure = error && error.status !== 404 && <Failure error={error} retry={retry} />;
@@ -19,9 +19,9 @@ export function Resources({ path, versions }: { path: string; versions: unknown[
     <>
       {failure}
       {rolloutsIn(value).map((d) => (
-        <Rollout key={d.name} name={d.name!} named={d !== value} rollout={d.rollout!} />
+        <Rollout key={d.name} name={d.name!} named={d !== value} rollout={d.rollout!} said={said} />
       ))}
-      {value.kind === "deployment" ? <CountedTree root={value} path={path} /> : <Tree root={value} />}
+      {value.kind === "deployment" ? <CountedTree root={isSaid(value.why, said) ? { ...value, why: "" } : value} path={path} /> : <Tree root={value} />}
     </>
   );
 }

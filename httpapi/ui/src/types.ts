@@ -25,10 +25,17 @@ export interface Summary {
 export type SiteState = "running" | "offline" | "failing" | "held" | "changing" | "waiting";
 
 /** The state of a deployment that runs everywhere. */
+export interface Placement {
+  selector?: Record<string, string>;
+  requirements?: { key: string; operator: "In" | "NotIn" | "Exists" | "DoesNotExist"; values?: string[] }[];
+}
+
 export interface SiteCounts extends Partial<Record<SiteState, number>> {
   total: number;
   running: number;
   queued?: number;
+  /** The sites that answer, are not failing, and run any revision. Release 0.9 does not count them. */
+  serving?: number;
   worst?: { cluster: string; state: SiteState; why: string }[];
 }
 
@@ -51,6 +58,7 @@ export interface Deployment {
   deletion_requested_at?: string;
   conditions?: Condition[];
   volume_claim?: string;
+  placement?: Placement;
   backup?: { interval: string; keep?: number };
   backup_status?: { at?: string; objects: number; size: number; clusters: number; missing?: number };
   nfr_requirements?: { min_throughput_rps?: number | null };
@@ -194,6 +202,9 @@ export interface Cluster {
   managed_by?: string;
   resource_version?: number;
   labels?: Record<string, string>;
+  /** next_window is absent if the cluster is frozen, and lacks opens while the window is open. */
+  window?: string;
+  next_window?: { opens?: string; closes?: string };
   cordoned?: boolean;
   draining?: boolean;
   units: number;
@@ -440,4 +451,32 @@ export interface Change {
   kind: string;
   key: string;
   document: unknown;
+}
+
+export interface ObjectBackup {
+  id: string;
+  created_at: string;
+  objects: number;
+  size: number;
+  requested?: boolean;
+  /** The revision that was about to change the cluster. */
+  before?: number;
+  replaced?: boolean;
+  pinned?: boolean;
+  damaged?: boolean;
+}
+
+export interface ObjectRestore {
+  deployment: string;
+  cluster: string;
+  backup: ObjectBackup;
+  claim: string;
+  replaces?: string;
+  deletes?: { saved_as?: string };
+  step: "Filling" | "Switching" | "Saving" | "Done" | "Canceling" | "Canceled";
+  message?: string;
+  objects?: number;
+  stuck?: boolean;
+  saved_as?: string;
+  requested_at: string;
 }

@@ -1,0 +1,164 @@
+import { useEffect, useState } from "preact/hooks";
+import { Act, Dialog, Lack, preview, useDoing } from "./actions";
+import { deploymentPath, read, send } from "./api";
+import { quote } from "./invoke";
+import { Ago, Empty, Failure, type Look, Loading, Mark, Moment, Said, bytes, capital, count, counted } from "./parts";
+import { useRead } from "./read";
+import { href, route, search } from "./route";
+import { useStore } from "./store";
+import { Table } from "./table";
+import type { Deployment, ObjectBackup, ObjectRestore } from "./types";
+
+const hasEnded = (r: ObjectRestore): boolean => r.step === "Done" || r.step === "Canceled";
+
+/** The restores of a deployment. No watch announces them, so they are read again and again: often while one runs. */
+function useRestores(document: Deployment): { restores: ObjectRestore[]; again: () => void } {
+  const { value, error, retry } = useRead(async () => (document.volume_claim ? (await read<ObjectRestore[]>(deploymentPath(document.key, "restores"))).body : []), [document.key, document.volume_claim]);
+  const restores = value ?? [];
+  useEffect(() => {
+    if (!document.volume_claim) return;
+    const timer = setTimeout(retry, restores.every(hasEnded) ? 10_000 : 1000);
+    return () => clearTimeout(timer);
+  }, [value, error]);
+  return { restores, again: retry };
+}
+
+function lookOfRestore(r: ObjectRestore): Look {
+  if (r.stuck) return { word: "Stuck", sign: "warning", tone: "warn" };
+  if (r.step === "Done") return { word: "Done", sign: "check", tone: "good" };
+  return r.step === "Canceled" ? { word: "Canceled", sign: "cross", tone: "calm" } : { word: r.step, sign: "moving", tone: "busy" };
+}
+
+function RestoreList({ restores, changed }: { restores: ObjectRestore[]; changed: () => void }) {
+  const { busy, error, run } = useDoing();
+  const cancel = (r: ObjectRestore) => () => void run(async () => void (await send(deploymentPath(r.deployment, "restores", "cancel") + search({ cluster: r.cluster }), { method: "POST" }))).then(changed);
+  return (
+    <section aria-label="Restores">
+      {restores.map((r) => (
+        <p class={r.stuck ? "note progress" : "progress"} key={r.cluster}>
+          <Mark look={lookOfRestore(r)} />
+          <span>
+            Restore of backup {r.backup.id} in <strong>{r.cluster}</strong>, requested <Ago at={r.requested_at} /> ago.{" "}
+            {r.message && <Said text={capital(r.message) + (r.objects ? ` (${count(r.objects)}${r.step === "Filling" ? " of " + count(r.backup.objects) : ""}).` : ".")} />}
+          </span>
+          {r.step === "Filling" && (
+            <Act kind="deployments" busy={busy} about={"in " + r.cluster} onClick={cancel(r)}>
+              Cancel restore
+            </Act>
+          )}
+        </p>
+      ))}
+      {error && <Failure error={error} />}
+    </section>
+  );
+}
+
+/** The restores that run or are stuck. */
+export function RunningRestores({ document }: { document: Deployment }) {
+  const { restores, again } = useRestores(document);
+  const running = restores.filter((r) => !hasEnded(r));
+  return running.length > 0 ? <RestoreList restores={running} changed={again} /> : null;
+}
+
+const kindOf = (b: ObjectBackup): string => (b.replaced ? "replaced" : b.before ? `before-${b.before}` : b.requested ? "requested" : "scheduled") + (b.pinned ? ", pinned" : "") + (b.damaged ? ", damaged" : "");
+
+/** The backups of a deployment's objects in one of its clusters, and the way to restore one. */
+export function ObjectBackups({ document, clusters }: { document: Deployment; clusters: string[] }) {
+  const { key } = document;
+  const cluster = useStore(route).query.get("cluster") ?? clusters[0] ?? "";
+  const { restores, again } = useRestores(document);
+  const here = restores.filter((r) => r.cluster === cluster);
+  const { value, error, retry } = useRead(async () => ({ cluster, list: (await read<ObjectBackup[]>(deploymentPath(key, "backups") + search({ cluster }))).body }), [key, cluster, here[0]?.saved_as]);
+  const backups = value?.cluster === cluster ? value.list : null;
+  const [chosen, setChosen] = useState<ObjectBackup | null>(null);
+  const restore = (b: ObjectBackup) => (
+    <Act kind="deployments" busy={b.damaged === true} about={b.id} onClick={() => setChosen(b)}>
+      Restore…
+    </Act>
+  );
+  return (
+    <>
+      {clusters.length > 1 && (
+        <div class="tools">
+          <select aria-label="Cluster" value={cluster} onChange={(e) => (location.hash = href(["deployments", key, "backups"], { cluster: e.currentTarget.value }))}>
+            {[...new Set([...clusters, cluster])].map((c) => (
+              <option key={c}>{c}</option>
+            ))}
+          </select>
+        </div>
+      )}
+      {here.length > 0 && <RestoreList restores={here} changed={again} />}
+      {error && (error.status === 412 ? <Empty>{capital(error.message)}.</Empty> : <Failure error={error} retry={retry} />)}
+      {!backups && !error && <Loading />}
+      {backups?.length === 0 && (
+        <Empty>
+          There is no backup of the objects yet. To make one, run <code>oprc-pm objects backups {quote(key)}{cluster && " --cluster " + quote(cluster)} --now</code>
+        </Empty>
+      )}
+      {!!backups?.length && (
+        <>
+          <Table
+            label="Backups of objects"
+            wraps
+            keyOf={(b) => b.id}
+            rows={backups}
+            columns={[
+              {
+                title: "Made",
+                kind: "name",
+                cell: (b: ObjectBackup) => (
+                  <>
+                    <Moment at={b.created_at} />
+                    <span class="below plain">
+                      {kindOf(b)}, {counted(b.objects, "object")}
+                    </span>
+                  </>
+                ),
+              },
+              { title: "Kind", kind: "class wide", cell: kindOf },
+              { title: "Objects", kind: "number wide", cell: (b: ObjectBackup) => count(b.objects) },
+              { title: "Size", kind: "number wide", cell: (b: ObjectBackup) => bytes(b.size) },
+              { title: "Id", kind: "why", cell: (b: ObjectBackup) => b.id },
+              { title: "Action", kind: "state", has: () => document.volume_claim, cell: restore },
+            ]}
+          />
+          <p class="more soft">
+            {document.volume_claim ? <Lack kind="deployments" what="restore a backup" /> : <>The objects are in memory. To write a backup to them, run <code>oprc-pm objects import {quote(key)} --from-backup ID</code></>}
+          </p>
+        </>
+      )}
+      {chosen && <RestoreDialog name={key} cluster={cluster} backup={chosen} close={() => (setChosen(null), again())} />}
+    </>
+  );
+}
+
+function RestoreDialog({ name, cluster, backup, close }: { name: string; cluster: string; backup: ObjectBackup; close: () => void }) {
+  const path = deploymentPath(name, "restores") + search({ cluster, backup: backup.id });
+  const { value, error, retry } = useRead(() => preview<ObjectRestore>("POST", path), [path]);
+  return (
+    <Dialog
+      title={`Restore the objects of ${name} in ${cluster}`}
+      command={`oprc-pm objects restore ${name} --cluster ${cluster} --from-backup ${backup.id}`}
+      close={close}
+      ready={value !== null}
+      act={{ name: "Replace the objects", kind: "deployments", destroys: true, run: async () => void (await send(path, { method: "POST" })) }}
+    >
+      {error && (error.status === 409 ? <p class="note">{capital(error.message)}</p> : <Failure error={error} retry={retry} />)}
+      {!value && !error && <Loading />}
+      {value && (
+        <ul>
+          <li>
+            All objects are replaced by the {counted(backup.objects, "object")} of a backup that was made <Ago at={backup.created_at} /> ago.
+          </li>
+          <li>{value.replaces ? `Calls fail for some seconds. The present objects go into a backup, and stay on claim ${value.replaces}.` : "The present claim is gone or is being deleted, so its objects can't be saved."}</li>
+          {value.deletes && (
+            <li>
+              Claim {value.claim}, which an earlier restore replaced, is deleted.{" "}
+              {value.deletes.saved_as ? `Its objects are in backup ${value.deletes.saved_as}.` : "It is backed up first."}
+            </li>
+          )}
+        </ul>
+      )}
+    </Dialog>
+  );
+}
