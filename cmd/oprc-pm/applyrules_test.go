@@ -128,7 +128,7 @@ func TestUndoGoesBackFurther(t *testing.T) {
 		}
 		oprc(t, server, strings.Replace(shopWith(where), "img:1", image, 1), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	}
-	for _, revision := range []string{"3", "2"} {
+	for _, revision := range []string{"3\n  img:4 → img:3", "2\n  img:3 → img:2"} {
 		r := oprc(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, cli.ExitOK)
 		equal(t, r.out, "deployment/D is being rolled back to revision "+revision+"\n")
 	}

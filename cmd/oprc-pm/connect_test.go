@@ -69,8 +69,7 @@ func TestWaysOfAChangeThatWaits(t *testing.T) {
 	before := unit()
 
 	const drop = "drop the change: apply the previous file again\n"
-	const carry = "carry the objects over: stop the writers, run oprc-pm objects export D -f D.jsonl, make the change as in the next line, " +
-		"wait for the rollout, then run oprc-pm objects import D -f D.jsonl\n"
+	const carry = "2. oprc-pm objects export D -f D.jsonl\n     3. oprc-pm apply -f FILE --lose-objects\n     4. oprc-pm rollout status D --wait\n"
 	const byApply, byResume = "lose the objects: oprc-pm apply -f FILE --lose-objects\n", "lose the objects: oprc-pm rollout resume D --lose-objects\n"
 	changed := strings.Replace(former, "name: f,", "name: g,", 1)
 	contains(t, oprc(t, server, changed, "plan", "-f", "-").want(t, cli.ExitFailure).out, carry, byApply)
@@ -79,14 +78,20 @@ func TestWaysOfAChangeThatWaits(t *testing.T) {
 		"lose the objects: make the change, then oprc-pm rollout resume D --lose-objects\n")
 	contains(t, oprc(t, server, changed, "apply", "-f", "-").want(t, cli.ExitOK).err, drop, byResume)
 	waitFor(t, "describe names the ways on", func() error {
-		if r := oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK); !strings.Contains(r.out, "Next:          "+drop+"               "+carry+"               "+byResume) {
+		if r := oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK); !strings.Contains(r.out, "Next:          "+drop+"               carry the objects over:\n") || !strings.Contains(r.out, "import D -f D.jsonl\n               "+byResume) {
 			return errors.New(r.out)
 		}
 		return nil
 	})
 	r := oprc(t, server, "", "rollout", "resume", "D").want(t, cli.ExitOK)
 	equal(t, r.out, "deployment/D unchanged\n")
-	equal(t, r.err, "warning: deployment/D waits: it would lose the objects of shop.C in edge\n  "+drop+"  "+carry+"  "+byResume)
+	equal(t, r.err, "warning: deployment/D waits: it would lose the objects of shop.C in edge\n  "+drop+`  carry the objects over:
+     1. stop the writers
+     2. oprc-pm objects export D -f D.jsonl
+     3. oprc-pm rollout resume D --lose-objects
+     4. oprc-pm rollout status D --wait
+     5. oprc-pm objects import D -f D.jsonl
+  `+byResume)
 
 	oprc(t, server, former, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	equal(t, unit(), before)

@@ -29,7 +29,7 @@ var harmlessWhenEmpty = map[string][]string{
 	},
 	"the command does not depend on the project": {
 		"access init --project", "audit --project", "cluster --project", "clusters --project", "cordon --project", "uncordon --project",
-		"drain --project", "create cluster --project", "debug --project", "login --project", "logout --project", "project --project",
+		"drain --project", "label --project", "create cluster --project", "debug --project", "login --project", "logout --project", "project --project",
 		"token revoke --project", "token rotate --project", "webhook --project",
 	},
 	"the command refuses it by itself": {

@@ -104,7 +104,7 @@ func TestDeleteDryRun(t *testing.T) {
 // Expected: One line says how it is done, and only for that word at that place.
 func TestCommandsOfKubectl(t *testing.T) {
 	t.Parallel()
-	for _, word := range []string{"scale", "edit", "label", "status", "wait", "validate", "top"} {
+	for _, word := range []string{"scale", "edit", "status", "wait", "validate", "top"} {
 		got := oprc(t, "", "", word, "deployment", "D", "--all").want(t, cli.ExitUsage).err
 		_, hint, _ := strings.Cut(got, `for "oprc-pm": `)
 		if !strings.Contains(hint, "oprc-pm ") || strings.Count(got, "\n") != 1 {

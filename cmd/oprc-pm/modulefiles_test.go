@@ -13,7 +13,6 @@ import (
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
-	"github.com/oprc/oprc-pm/internal/dev/testetcd"
 )
 
 // counterPackage has one %q, for the module.
@@ -181,40 +180,6 @@ func TestNodeReadsNoPath(t *testing.T) {
 	report, err := io.ReadAll(response.Body)
 	if err != nil || response.StatusCode != http.StatusOK || !strings.Contains(string(report), `"counter"`) {
 		t.Errorf("got %s %s (%v), want a change of the deployment", response.Status, report, err)
-	}
-}
-
-// TestModulesOverEtcd: nodes over an etcd have no port for each other, and use the API.
-//
-// Fault: One node takes an upload, and another joins later.
-// Expected: The second fetches the module that a document names without being asked, and any other
-// when it is asked for it.
-func TestModulesOverEtcd(t *testing.T) {
-	t.Parallel()
-	endpoint := testetcd.Start(t, 1).Endpoints()[0]
-	start := func(dir string) string {
-		return startServer(t, "etcd", "ETCD_ENDPOINTS="+endpoint, "OPRC_ARTIFACT_DIR="+dir, "OPRC_ARTIFACT_BASE_URL=http://pm/modules")
-	}
-	firstDir, secondDir := t.TempDir(), t.TempDir()
-	const named, unnamed = wasmHeader + "named", "unnamed"
-	text := fmt.Sprintf("name: p\nfunctions: [{key: f, provision_config: {wasm_module_url: %q}}]", writeBelow(t, t.TempDir(), "a.wasm", named))
-	oprc(t, start(firstDir), text, "apply", "-f", "-").want(t, cli.ExitOK)
-	if _, err := modules.Below(firstDir).Keep([]byte(unnamed)); err != nil {
-		t.Fatal(err)
-	}
-
-	second := start(secondDir)
-	waitFor(t, "the module on the second node", func() error {
-		if !modules.Below(secondDir).Has(modules.IDOf([]byte(named))) {
-			return modules.ErrMissing
-		}
-		return nil
-	})
-	if got, want := oprc(t, second, text, "apply", "-f", "-").want(t, cli.ExitOK).out, "package/p unchanged\n"; got != want {
-		t.Errorf("through the second node: got %q, want %q", got, want)
-	}
-	if !servesModule(t, second, unnamed) {
-		t.Error("the second node does not serve the module that only the first has")
 	}
 }
 

@@ -74,7 +74,7 @@ func TestRolloutStatusTellsWhatWasTakenBack(t *testing.T) {
 	contains(t, r.out, "deployment/D Complete: revision 3 (return to revision 1) runs in 1 of 1 clusters\n")
 	contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK).out, "Complete: revision 3 (return to revision 1) runs")
 	history := oprc(t, server, "", "rollout", "history", "D").want(t, cli.ExitOK).out
-	if !regexp.MustCompile(`REVISION +GENERATION +AGE +GOOD SINCE +CHANGED +CAUSE\n.* -\n.* package +functions.provision_config.container_image\nD .* deployment +return to revision 1\n`).MatchString(history) {
+	if !regexp.MustCompile(`REVISION +GENERATION +AGE +GOOD SINCE +CHANGED +RESULT +CAUSE\n.* complete +img:1\n.* package +rolled back +img:1 → img:bad\nD .* deployment +complete +return to revision 1: img:bad → img:1\n`).MatchString(history) {
 		t.Errorf("history does not tell what changed:\n%s", history)
 	}
 	// A person who applies an old document again takes nothing back.
@@ -91,14 +91,14 @@ func TestWaitEndsWhenPaused(t *testing.T) {
 	oprc(t, server, "", "rollout", "pause", "D").want(t, cli.ExitOK)
 	waitFor(t, "a complete rollout says that the next will wait", func() error {
 		r := oprc(t, server, "", "rollout", "status", "D").want(t, cli.ExitOK)
-		if strings.Contains(r.out, "Complete: revision 1 runs in 1 of 1 clusters; paused: changes wait for rollout resume\n") {
+		if strings.Contains(r.out, "It is paused. To let changes through: oprc-pm rollout resume D\n") {
 			return nil
 		}
 		return fmt.Errorf("%s", r.out)
 	})
 	changed := strings.Replace(shopWith("target_envs: [oaas-1]"), "img:1", "img:2", 1)
 	r := oprc(t, server, changed, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitFailure)
-	contains(t, r.err, "error: the rollout of deployment/D is paused: ", "; oprc-pm rollout resume D continues it\n")
+	contains(t, r.err, "error: the rollout of deployment/D is paused: ", "\n  To go on: oprc-pm rollout resume D\n")
 }
 
 // A rollout that failed tells which unit does not run, why, and what can be done.
@@ -113,7 +113,7 @@ func TestRolloutStatusOfAFailure(t *testing.T) {
 	contains(t, r.err, "edge-1: no such image")
 	waitFor(t, "the rollout has failed", func() error {
 		r := oprc(t, server, "", "rollout", "status", "D").want(t, cli.ExitOK)
-		if regexp.MustCompile(`Failed: revision 1 .*; rollout resume tries it again, rollout undo rolls it back\n  c-\w+ in edge-1 is DOWN: no such image\n`).MatchString(r.out) {
+		if regexp.MustCompile(`Failed: revision 1 .*\n  To try it again: oprc-pm rollout resume D\n  c-\w+ in edge-1 is DOWN: no such image\n`).MatchString(r.out) {
 			return nil
 		}
 		return fmt.Errorf("%s", r.out)

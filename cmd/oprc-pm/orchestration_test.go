@@ -223,8 +223,8 @@ func TestRolloutVerbs(t *testing.T) {
 		t.Errorf("revisions: %v\n%s", err, r.out)
 	}
 	r = oprc(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, cli.ExitOK)
-	equal(t, r.out, "deployment/D is being rolled back to revision 1\n")
-	const stays = "until its own file is applied again.\n"
+	equal(t, r.out, "deployment/D is being rolled back to revision 1\n  img:8 → img:7\n")
+	const stays = "until you apply a file that has this deployment."
 	contains(t, r.err, stays)
 	r = oprc(t, server, "", "rollout", "undo", "D", "--to-revision=3").want(t, cli.ExitOK)
 	equal(t, r.out, "deployment/D unchanged: it is at revision 3\n")
@@ -384,7 +384,7 @@ func TestWaitTellsAFailedRollout(t *testing.T) {
 	r := oprc(t, server, text("img:bad", "pause"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitFailure)
 	contains(t, r.err, "error: the rollout of deployment/D has failed: ")
 	oprc(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, cli.ExitFailure)
-	contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK).out, "DEPLOYING", "no such image", "Next:          rollout resume tries it again, rollout undo rolls it back\n")
+	contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK).out, "DEPLOYING", "no such image", "Next:          To go back: oprc-pm rollout undo D\n", "To try it again: oprc-pm rollout resume D\n")
 
 	// Resume comes first: once its only unit runs, the rollout completes by itself.
 	equal(t, oprc(t, server, "", "rollout", "resume", "D").want(t, cli.ExitOK).out, "deployment/D resumed\n")

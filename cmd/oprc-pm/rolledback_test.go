@@ -25,9 +25,11 @@ func TestPackageOfWhatWasRolledBack(t *testing.T) {
 	oprc(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, cli.ExitOK)
 	oprc(t, server, "", "rollout", "undo", "D").want(t, cli.ExitOK)
 	const want = "warning: deployment/D: was rolled back to revision 2, and keeps that revision's class and functions until its own file is applied again\n"
-	for _, verb := range []string{"plan", "diff"} {
+	const ends = "warning: deployment/D: was rolled back to revision 2, and apply would end that. " +
+		"If the files or the package still have the bad version, it is released again\n"
+	for verb, withDeployment := range map[string]string{"plan": "", "diff": ends} {
 		equal(t, oprc(t, server, pkg("img:4"), verb, "-f", "-").want(t, cli.ExitFailure).err, want)
-		equal(t, oprc(t, server, pkg("img:4")+deployment, verb, "-f", "-").want(t, cli.ExitFailure).err, "")
+		equal(t, oprc(t, server, pkg("img:4")+deployment, verb, "-f", "-").want(t, cli.ExitFailure).err, withDeployment)
 	}
 	contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK).out, "it was rolled back to revision 2, and keeps")
 	equal(t, oprc(t, server, pkg("img:4"), "apply", "-f", "-").want(t, cli.ExitOK).err, want)

@@ -81,7 +81,7 @@ func TestWayBackNamesTheOldClaim(t *testing.T) {
 		return nil
 	})
 	contains(t, s.run(cli.ExitOK, persistentShop, "apply -f -"), "cluster edge still has claim d-")
-	contains(t, s.until("describe deployment D", "ObjectsAtStake"), "-f D.jsonl, delete the old claim in cluster edge with kubectl -n edge delete pvc d-", "after a failover")
+	contains(t, s.until("describe deployment D", "ObjectsAtStake"), "3. delete the old claim in cluster edge: kubectl -n edge delete pvc d-", "after a failover")
 	contains(t, s.run(cli.ExitOK, "", "get deployment D"), "far (waits: edge)")
 }
 

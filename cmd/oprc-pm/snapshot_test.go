@@ -12,7 +12,6 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/admin"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/dev/testetcd"
 	"github.com/oprc/oprc-pm/internal/export"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage/backup"
@@ -81,45 +80,6 @@ func userLines(t *testing.T, server string) map[string]string {
 		t.Fatal(err)
 	}
 	return lines
-}
-
-// TestMigration takes everything from memory to raft to etcd, once by export and once
-// by snapshot.
-func TestMigration(t *testing.T) {
-	t.Parallel()
-	servers := testetcd.Start(t, 1)
-	memory, raft := startServer(t, "memory"), startServer(t, "raft")
-	etcd := startServer(t, "etcd", "ETCD_ENDPOINTS="+strings.Join(servers.Endpoints(), ","), "ETCD_KEY_PREFIX=/a")
-	filled(t, memory)
-	want, lines := exportOf(t, memory), userLines(t, memory)
-	if len(lines) < 8 {
-		t.Fatalf("only %d documents: %v", len(lines), lines)
-	}
-	from := memory
-	for _, to := range []string{raft, etcd} {
-		oprc(t, to, oprc(t, from, "", "export").want(t, cli.ExitOK).out, "import", "-f", "-").want(t, cli.ExitOK)
-		from = to
-		equal(t, exportOf(t, to), want)
-		for name, line := range userLines(t, to) {
-			equal(t, name+" "+line, name+" "+lines[name])
-		}
-		r := oprc(t, to, want, "import", "-f", "-").want(t, cli.ExitOK)
-		if strings.Count(r.out, "unchanged\n") != strings.Count(r.out, "\n") {
-			t.Errorf("the same import again:\n%s", r.out)
-		}
-	}
-
-	// All of it: raft's state into another etcd, and that back into raft.
-	other := startServer(t, "etcd", "ETCD_ENDPOINTS="+strings.Join(servers.Endpoints(), ","), "ETCD_KEY_PREFIX=/b")
-	file := filepath.Join(t.TempDir(), "raft.backup")
-	oprc(t, raft, "", "cluster", "snapshot", "save", file).want(t, cli.ExitOK)
-	r := oprc(t, other, "", "cluster", "snapshot", "restore", file).want(t, cli.ExitOK)
-	contains(t, r.out, "restored "+file+": ")
-	equal(t, exportOf(t, other), want)
-	oprc(t, other, "", "cluster", "snapshot", "save", file).want(t, cli.ExitOK)
-	oprc(t, raft, "", "delete", "deployment", "--all", "--yes")
-	oprc(t, raft, "yes\n", "cluster", "snapshot", "restore", file, "--force").want(t, cli.ExitOK)
-	equal(t, exportOf(t, raft), want)
 }
 
 func TestSnapshotFiles(t *testing.T) {

@@ -36,9 +36,9 @@ Record   example   Record   RUNNING     oaas-1,oaas-2   0s    -
 example   1.0       1         1           -      0s
 `)
 	r = oprc(t, server, "", "get", "units").want(t, cli.ExitOK)
-	equal(t, settled(r.out), `DEPLOYMENT   CLUSTER   UNIT                      PHASE     SINCE   MESSAGE
-Record       oaas-1    record-xxxxxxxxxxxxxxxx   RUNNING   0s      -
-Record       oaas-2    record-xxxxxxxxxxxxxxxx   RUNNING   0s      -
+	equal(t, settled(r.out), `DEPLOYMENT   CLUSTER   UNIT                      PHASE     SINCE   RUNS                             MESSAGE
+Record       oaas-1    record-xxxxxxxxxxxxxxxx   RUNNING   0s      echo-fn:dev-alpha (revision 1)   -
+Record       oaas-2    record-xxxxxxxxxxxxxxxx   RUNNING   0s      echo-fn:dev-alpha (revision 1)   -
 `)
 	r = oprc(t, server, "", "get", "classes").want(t, cli.ExitOK)
 	equal(t, r.out, `KEY              FUNCTIONS   CONSISTENCY

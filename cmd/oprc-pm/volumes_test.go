@@ -54,7 +54,7 @@ func TestPersistentClass(t *testing.T) {
 	followLogs(t, server, edge)
 
 	contains(t, run(cli.ExitOK, "", "rollout restart D"), "deployment/D restarted")
-	contains(t, run(cli.ExitOK, "", "delete deployment D --wait=1m"), "objects stay on claim d-", "kubectl delete pvc d-")
+	contains(t, run(cli.ExitOK, "", "delete deployment D --wait=1m"), "objects stay on their claim", "kubectl delete pvc d-")
 	contains(t, run(cli.ExitOK, persistentShop, "apply -f - --wait=1m"), "continues with the objects that an earlier deployment D of shop.C left")
 	if _, err := edge.Gateway().Get("shop.C", "o"); err != nil {
 		t.Error(err)

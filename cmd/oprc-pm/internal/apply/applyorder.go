@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/model"
@@ -123,7 +124,7 @@ func (a *application) applyDeployment(ctx context.Context, d model.Deployment) (
 	}
 	a.p.PrintWritten("deployment", d.Key, shown)
 	if len(planned.Waves) > 0 {
-		a.p.Errorf("deployment/%s changes in waves: %s\n", d.Key, wavesText(planned.Waves))
+		a.p.Errorf("deployment/%s changes in waves: %s\n", d.Key, progress.WavesText(planned.Waves))
 	}
 	for _, held := range planned.Held {
 		a.p.Errorf("deployment/%s is %s\n", d.Key, cli.Cell(held))

@@ -115,9 +115,27 @@ func (d *difference) compare(ctx context.Context, part Manifests) error {
 		}
 	}
 	for _, dep := range part.Deployments {
-		if err := compareWith(ctx, d, storage.KindDeployment, client.Resource(client.Deployments, dep.Key), dep.Key, dep, model.ParseDeployment, model.EncodeDeployment); err != nil {
+		if err := d.compareDeployment(ctx, dep); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// compareDeployment also warns if a file ends a rollback. The package may still have the bad version, and then
+// no line of the difference shows that version.
+func (d *difference) compareDeployment(ctx context.Context, wanted model.Deployment) error {
+	var present model.Deployment
+	parse := func(raw []byte) (_ model.Deployment, err error) {
+		present, err = model.ParseDeployment(raw)
+		return present, err
+	}
+	if err := compareWith(ctx, d, storage.KindDeployment, client.Resource(client.Deployments, wanted.Key), wanted.Key, wanted, parse, model.EncodeDeployment); err != nil {
+		return err
+	}
+	if present.PinnedTo() != 0 && wanted.PinnedTo() == 0 {
+		d.p.Warn("deployment/"+wanted.Key, fmt.Sprintf("was rolled back to revision %d, and apply would end that. "+
+			"If the files or the package still have the bad version, it is released again", present.PinnedTo()))
 	}
 	return nil
 }

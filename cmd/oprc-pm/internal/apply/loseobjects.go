@@ -20,7 +20,7 @@ func (p commands) warnOfStakes(d plans.Plan) {
 	if d.Waits != "" {
 		_, _ = fmt.Fprintf(p.Err, "warning: deployment/%s waits: %s\n", d.ID, cli.Cell(d.Waits))
 		for _, way := range d.Ways {
-			_, _ = fmt.Fprintf(p.Err, "  %s\n", cli.Cell(way))
+			_, _ = fmt.Fprintf(p.Err, "  %s\n", indented(way))
 		}
 	}
 }
@@ -39,7 +39,7 @@ func (p commands) warnOfAllStakes(ctx context.Context, c *client.Client, set Man
 	for _, d := range found.Deployments {
 		p.warnOfStakes(d)
 		if len(d.Waves) > 0 {
-			p.Errorf("deployment/%s would change in waves: %s\n", d.ID, wavesText(d.Waves))
+			p.Errorf("deployment/%s would change in waves: %s\n", d.ID, progress.WavesText(d.Waves))
 		}
 		for _, held := range d.Held {
 			p.Errorf("deployment/%s would be %s\n", d.ID, cli.Cell(held))

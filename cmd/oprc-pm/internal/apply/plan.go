@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/crm/plan"
-	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/internal/manifest"
@@ -235,10 +235,13 @@ func (p commands) printPlanProblems(d plans.Plan) {
 	if d.Waits != "" {
 		p.Printf("  waits: %s\n", cli.Cell(d.Waits))
 		for _, way := range d.Ways {
-			p.Printf("    %s\n", cli.Cell(way))
+			p.Printf("    %s\n", indented(way))
 		}
 	}
 }
+
+// indented returns an option of a plan, with its numbered steps below it.
+func indented(way string) string { return strings.ReplaceAll(cli.Message(way), "\n", "\n     ") }
 
 func (p commands) printRequirements(d plans.Plan) {
 	r := d.Requirements
@@ -249,8 +252,10 @@ func (p commands) printRequirements(d plans.Plan) {
 	if r.Quorum {
 		needs = "a majority of the clusters up"
 	}
-	p.Printf("  assumed availability %s of %s wanted (%s), %d of %d clusters\n",
-		cli.ShareText(r.AchievedAvailability), cli.ShareText(r.Availability), needs, len(d.Units), r.Clusters)
+	if r.Availability > 0 { // a deployment that runs everywhere asks for none
+		p.Printf("  assumed availability %s of %s wanted (%s), %d of %d clusters\n",
+			cli.ShareText(r.AchievedAvailability), cli.ShareText(r.Availability), needs, len(d.Units), r.Clusters)
+	}
 	if r.MinScale > 0 {
 		p.Printf("  at least %s of each function in each cluster\n", model.Counted(int(r.MinScale), "replica"))
 	}
@@ -269,34 +274,11 @@ func (p commands) printChanges(d plans.Plan) {
 	}
 	p.PrintIndented(t)
 	if len(d.Waves) > 0 {
-		p.Printf("  waves: %s\n", wavesText(d.Waves))
+		p.Printf("  waves: %s\n", progress.WavesText(d.Waves))
 	}
 	for _, held := range d.Held {
 		p.Printf("  %s\n", cli.Cell(held))
 	}
-}
-
-// wavesText lists waves in their order.
-func wavesText(waves []rollout.Wave) string {
-	const enough = 10
-	var parts []string
-	for i, wave := range waves {
-		names := cli.Cell(model.NameList(wave.Clusters))
-		switch {
-		case wave.Offline:
-			parts = append(parts, "when online: "+names)
-		case i < enough && wave.Canary:
-			parts = append(parts, fmt.Sprintf("%d. %s (canary)", i+1, names))
-		case i < enough:
-			parts = append(parts, fmt.Sprintf("%d. %s", i+1, names))
-		case i == len(waves)-1 || waves[i+1].Offline:
-			parts = append(parts, model.Counted(i+1-enough, "further wave"))
-		}
-		if i < enough && wave.Canary && i+1 < len(waves) && !waves[i+1].Canary {
-			parts = append(parts, "an approval")
-		}
-	}
-	return strings.Join(parts, "; ")
 }
 
 // maxVerdicts is how many unselected clusters are shown, except with -o wide.

@@ -19,7 +19,6 @@ var foreignCommands = map[string]string{
 	"oprc-pm undo":             "use oprc-pm rollout undo NAME",
 	"oprc-pm scale":            "set provision_config.min_scale of the function in its file, and run oprc-pm apply -f FILE",
 	"oprc-pm edit":             "save it with oprc-pm get KIND NAME -o yaml > FILE, change that, and run oprc-pm apply -f FILE",
-	"oprc-pm label":            "save the cluster with oprc-pm get cluster NAME -o yaml > FILE, change its labels, and run oprc-pm apply -f FILE",
 	"oprc-pm status":           "use oprc-pm get deployments, oprc-pm rollout status NAME, or oprc-pm cluster health for the control plane",
 	"oprc-pm wait":             "use oprc-pm rollout status NAME --wait, or add --wait to apply, delete or drain",
 	"oprc-pm validate":         "use oprc-pm apply -f FILE --strict --dry-run=client",

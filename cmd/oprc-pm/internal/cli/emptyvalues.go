@@ -17,7 +17,8 @@ import (
 // which include their subcommands; nil stands for all commands that have the flag.
 var NeverEmpty = map[string][]string{
 	// These limit a deletion or a right.
-	"cluster":   {"agent", "delete", "invoke", "objects", "rollout restart"},
+	"cluster":   {"agent", "clusters", "delete", "invoke", "objects", "rollout restart"},
+	"selector":  {"clusters", "invoke", "label", "objects", "rollout restart"},
 	"peers":     nil,
 	"prune-tag": nil,
 	"project": {
@@ -28,7 +29,7 @@ var NeverEmpty = map[string][]string{
 
 	// These turn a protection on.
 	"auth-mode": nil, "basic-file": nil, "ca-file": nil, "client-ca": nil, "compare": nil, "config": nil, "https-addr": nil,
-	"listen": nil, "max-bytes": nil, "max-deployments": nil, "max-packages": nil, "tls-cert": nil, "tls-key": nil,
+	"listen": nil, "max-bytes": nil, "max-deployments": nil, "max-packages": nil, "tls-cert": nil, "tls-key": nil, "window": nil,
 
 	// These select the target.
 	"artifacts": nil, "data-dir": nil, "filename": nil, "from": nil, "from-backup": nil, "from-export": nil, "grants-file": nil,

@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -69,3 +71,31 @@ func (p *Env) Printf(format string, args ...any) {
 
 // Errorf prints a hint, a note or progress to standard error.
 func (p *Env) Errorf(format string, args ...any) { _, _ = fmt.Fprintf(p.Err, format, args...) }
+
+// Sharing returns an Env for one of several goroutines, which print whole lines in turns. It has no terminal, so
+// nothing is redrawn.
+func (p *Env) Sharing(turn *sync.Mutex) *Env {
+	inTurn := func(w io.Writer) io.Writer {
+		return WriterFunc(func(b []byte) (int, error) {
+			turn.Lock()
+			defer turn.Unlock()
+			return w.Write(b)
+		})
+	}
+	shared := *p
+	shared.Out, shared.Err, shared.Warned = inTurn(p.Out), inTurn(p.Err), warnings{}
+	return &shared
+}
+
+// Confirm asks the user to type yes. Otherwise it returns a usage error that begins with refusal.
+func (p *Env) Confirm(refusal string) error {
+	p.Errorf("Type yes to continue: ")
+	var answer string
+	if _, err := fmt.Fscanln(p.In, &answer); err != nil || answer != "yes" {
+		if errors.Is(err, io.EOF) {
+			p.Errorf("\n") // no line was typed
+		}
+		return Usagef("%s; a script can confirm with --yes", refusal)
+	}
+	return nil
+}

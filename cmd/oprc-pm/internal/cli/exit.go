@@ -80,7 +80,11 @@ func (p *Env) Finish(ctx context.Context, err error) int {
 		return ExitOK
 	}
 	code := ExitCode(ctx, err)
-	if !errors.Is(err, ErrSilent) && code != ExitInterrupted {
+	switch {
+	case errors.Is(err, ErrSilent), code == ExitInterrupted:
+	case code == ExitApproval: // all is well, so it is not called an error
+		p.Errorf("%s\n", Message(strings.ReplaceAll(err.Error(), "\n", "\n  ")))
+	default:
 		_, _ = fmt.Fprint(p.Err, Message(ErrorText(err)))
 	}
 	return code

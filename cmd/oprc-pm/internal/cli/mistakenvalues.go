@@ -12,7 +12,7 @@ import (
 
 // onlyOnce lists the flags whose second value would silently drop the first one, with their commands. For
 // other flags the last value wins, because wrappers rely on that.
-var onlyOnce = map[string][]string{"cluster": {"delete"}, "data": {"invoke"}}
+var onlyOnce = map[string][]string{"cluster": {"clusters window", "delete", "objects restore"}, "data": {"invoke"}}
 
 // ReadAsDecimal makes the number flags of a command read 010 as ten. The library reads it as octal.
 func ReadAsDecimal(cmd *cobra.Command) {

@@ -61,6 +61,13 @@ func (p *Env) PrintReport(format string, v any, asText func()) error {
 	return nil
 }
 
+// PrintText calls asText unless format is JSON or YAML.
+func (p *Env) PrintText(format string, asText func()) {
+	if format != OutputJSON && format != OutputYAML {
+		asText()
+	}
+}
+
 // IndentedJSON formats v as indented JSON; prefix begins every line but the first. It escapes all
 // characters that a terminal could interpret, although JSON requires that for only some.
 func IndentedJSON(v any, prefix string) ([]byte, error) {

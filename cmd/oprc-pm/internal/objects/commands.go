@@ -1,5 +1,5 @@
-// Package objects holds the commands that reach a running class: invoke, logs and objects. It may use cli
-// and show.
+// Package objects holds the commands that reach a running class: invoke, logs and objects. It may use cli,
+// many, sitetext and show.
 package objects
 
 import (

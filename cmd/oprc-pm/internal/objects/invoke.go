@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/many"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
@@ -24,6 +25,7 @@ const failureColumns = 16000
 func (p commands) invokeCommand() *cobra.Command {
 	var call model.Call
 	var data string
+	var choice many.Choice
 	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "invoke DEPLOYMENT METHOD",
 		Short: "Call a method of a class, and print its answer",
@@ -42,10 +44,20 @@ says that the method may have run. The payload may have 1 MiB, and the method
 has 30 s in addition to --timeout. Send regular traffic to the gateway.
 
 You need the developer role in the deployment's project, and the control plane
-needs access to Kubernetes (see clusters access).`,
+needs access to Kubernetes (see clusters access).
+
+With many clusters, the command prints one line of JSON for each, as its answer arrives:
+
+  {"cluster":"shop-1","status":"OKAY","answer":{"total":42}}
+  {"cluster":"shop-2","status":"OFFLINE"}
+
+A payload that is not JSON is in "text" or "base64". A failure has its message in "error".
+
+` + many.Help,
 		Example: `  oprc-pm invoke counter increment --object c1 --data 5
   oprc-pm invoke thumbnails resize --data @photo.jpg > small.jpg
-  echo '{"item": "tea"}' | oprc-pm invoke cart add --object ann --data @- --cluster edge`,
+  echo '{"item": "tea"}' | oprc-pm invoke cart add --object ann --data @- --cluster edge
+  oprc-pm invoke till total --all-clusters`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(2)),
 		ValidArgsFunction: show.CompleteFirst(p.Env, 1, client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -58,12 +70,18 @@ needs access to Kubernetes (see clusters access).`,
 			if call.Payload, err = p.readPayload(data); err != nil {
 				return cli.Usagef("--data: %v", err)
 			}
-			return p.WithClient(func(c *client.Client) error { return p.invoke(cmd.Context(), c, args[0], call) })
+			return p.WithClient(func(c *client.Client) error {
+				if call.Cluster = choice.Cluster; choice.IsMany() {
+					return p.invokeMany(cmd.Context(), c, args[0], call, &choice)
+				}
+				return p.invoke(cmd.Context(), c, args[0], call)
+			})
 		},
 	})
 	cmd.Flags().StringVar(&call.Object, "object", "", "`ID` of the object; a stateless method takes none")
 	cmd.Flags().StringVar(&data, "data", "", "the payload: `TEXT`, @FILE, or @- for standard input; without one, a WebAssembly module gets null")
-	cmd.Flags().StringVar(&call.Cluster, "cluster", "", "`NAME` of the cluster, if the deployment runs in several")
+	cmd.Flags().StringVar(&choice.Cluster, "cluster", "", "`NAME` of the cluster, if the deployment runs in several")
+	choice.Flags(cmd)
 	cmd.Flags().Uint32Var(&call.Partition, "partition", 0, "`NUMBER` of the partition that holds the object (default 0)")
 	return cmd
 }
@@ -97,12 +115,16 @@ func (p commands) readPayload(data string) ([]byte, error) {
 	return payload, nil
 }
 
-func (p commands) invoke(ctx context.Context, c *client.Client, key string, call model.Call) error {
-	var result model.CallResult
+func callMethod(ctx context.Context, c *client.Client, key string, call model.Call) (model.CallResult, error) {
 	response, err := c.Do(ctx, client.InvokeRequest(key, call))
-	if err == nil {
-		result, err = response.CallResult()
+	if err != nil {
+		return model.CallResult{}, err
 	}
+	return response.CallResult()
+}
+
+func (p commands) invoke(ctx context.Context, c *client.Client, key string, call model.Call) error {
+	result, err := callMethod(ctx, c, key, call)
 	if err != nil {
 		return fmt.Errorf("invoke %s of deployment/%s: %w", call.Method, key, err)
 	}

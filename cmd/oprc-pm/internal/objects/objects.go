@@ -3,6 +3,7 @@ package objects
 import (
 	"context"
 	"net/http"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -14,8 +15,8 @@ import (
 func (p commands) objectsCommand() *cobra.Command {
 	cmd := cli.Group(&cobra.Command{
 		Use:   "objects",
-		Short: "Show, back up and move the objects of a deployment",
-		Long: `Show, back up and move the objects of a deployment. You need the developer role in its
+		Short: "Show, back up, restore and move the objects of a deployment",
+		Long: `Show, back up, restore and move the objects of a deployment. You need the developer role in its
 project, and the control plane needs access to Kubernetes (see clusters access).
 
 To move a class from memory to a volume, under the same name:
@@ -28,9 +29,10 @@ To move a class from memory to a volume, under the same name:
   oprc-pm objects get cart ann
   oprc-pm objects export cart -f cart.jsonl
   oprc-pm objects import cart -f cart.jsonl
-  oprc-pm objects backups cart`,
+  oprc-pm objects backups cart
+  oprc-pm objects restore cart --from-backup latest`,
 	})
-	cmd.AddCommand(p.objectsListCommand(), p.objectsGetCommand(), p.objectsExportCommand(), p.objectsImportCommand(), p.objectsBackupsCommand(), p.objectsCopyCommand())
+	cmd.AddCommand(p.objectsListCommand(), p.objectsGetCommand(), p.objectsExportCommand(), p.objectsImportCommand(), p.objectsBackupsCommand(), p.objectsRestoreCommand(), p.objectsCopyCommand())
 	return cmd
 }
 
@@ -39,6 +41,12 @@ func (p commands) objectsFlags(cluster *string, cmd *cobra.Command) *cobra.Comma
 	cmd.ValidArgsFunction = show.CompleteFirst(p.Env, 1, client.Deployments)
 	cmd.Flags().StringVar(cluster, "cluster", "", "`NAME` of the cluster, if the deployment runs in several")
 	cli.FlagCompletion(cmd, "cluster", show.CompleteNames(p.Env, client.Clusters))
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		if strings.Contains(*cluster, ",") && cmd.Flags().Lookup("all-clusters") == nil {
+			return cli.Usagef("this command takes one cluster; export, backups and restore take many")
+		}
+		return nil
+	}
 	return p.ClientFlags(cmd)
 }
 

@@ -3,7 +3,6 @@ package objects
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -16,7 +15,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/many"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/sitetext"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -28,44 +29,58 @@ the pinned ones of each; --cluster shows the rest.
 
 To have backups made, give the deployment this field:
 
-  backup: {interval: 24h, keep: 7}
+  backup: {interval: 24h, keep: 7, before_change: true}
 
+With before_change, each cluster is also backed up just before a release changes it.
 The nodes need a destination (backup.s3 or backup.directory). Backups made with --now
 rotate among themselves, and only if the deployment has that field.
 If a backup has under half of the objects of an earlier one,
 the earlier one is pinned: it stays until an admin removes the pin.
 
-A backup is no snapshot while writers run: each object is read at another time.`
+A backup is no snapshot while writers run: each object is read at another time.
+
+` + many.Help
 
 // listedClusters is the number of clusters up to which a table has all backups.
 const listedClusters = 10
 
 func (p commands) objectsBackupsCommand() *cobra.Command {
-	var cluster, output string
+	var output string
 	var now bool
-	cmd := p.objectsFlags(&cluster, &cobra.Command{
+	var choice many.Choice
+	cmd := p.objectsFlags(&choice.Cluster, &cobra.Command{
 		Use:   "backups DEPLOYMENT [--now]",
 		Short: "List the backups of a deployment's objects, or make one",
 		Long:  backupsHelp,
 		Example: `  oprc-pm objects backups cart
   oprc-pm objects backups till --cluster shop-1 --now
-  oprc-pm objects import cart --from-backup latest`,
+  oprc-pm objects backups till -l region=north --now
+  oprc-pm objects restore till --cluster shop-1 --from-backup latest`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.WithClient(func(c *client.Client) error {
-				if now {
-					return p.backUp(cmd.Context(), c, args[0], cluster, output)
+				switch {
+				case !now:
+					return p.listBackups(cmd.Context(), c, args[0], output, &choice)
+				case choice.IsMany():
+					return p.backUpMany(cmd.Context(), c, args[0], output, &choice)
 				}
-				return p.listBackups(cmd.Context(), c, args[0], cluster, output)
+				made, report, err := p.makeBackup(cmd.Context(), c, args[0], choice.Cluster)
+				if err != nil {
+					return err
+				}
+				return p.PrintReport(output, made, func() { p.Printf("deployment/%s: %s\n", args[0], report) })
 			})
 		},
 	})
 	cmd.Flags().BoolVar(&now, "now", false, "make a backup, and wait until it was read back")
+	choice.Flags(cmd)
 	p.OutputFlag(cmd, &output)
 	return cmd
 }
 
-func (p commands) backUp(ctx context.Context, c *client.Client, key, cluster, output string) error {
+// makeBackup makes a backup, and returns it with a sentence about it.
+func (p commands) makeBackup(ctx context.Context, c *client.Client, key, cluster string) (_ model.ObjectBackup, report string, _ error) {
 	var count atomic.Int64
 	var made model.BackupProgress
 	begun := p.Now()
@@ -78,21 +93,37 @@ func (p commands) backUp(ctx context.Context, c *client.Client, key, cluster, ou
 		p.Warn("deployment/"+key, made.Warning)
 	}
 	if err != nil {
-		return fmt.Errorf("back up the objects of deployment/%s: %w", key, err)
+		return model.ObjectBackup{}, "", fmt.Errorf("back up the objects of deployment/%s: %w", key, err)
 	}
-	return p.PrintReport(output, made.Backup, func() {
-		p.Printf("deployment/%s: backup %s has %s, and was read back (%s in %s)\n", key, cli.Cell(made.Backup.ID), model.Counted(made.Backup.Objects, "object"),
-			show.SizeText(made.Backup.Size), p.Now().Sub(begun).Round(10*time.Millisecond))
-	})
+	b := *made.Backup
+	return b, fmt.Sprintf("backup %s has %s, and was read back (%s in %s)", cli.Cell(b.ID), model.Counted(b.Objects, "object"),
+		sitetext.SizeText(b.Size), p.Now().Sub(begun).Round(10*time.Millisecond)), nil
 }
 
-func (p commands) listBackups(ctx context.Context, c *client.Client, key, cluster, output string) error {
+// chosenBackups lists the backups of the chosen clusters.
+func chosenBackups(ctx context.Context, c *client.Client, key string, choice *many.Choice) (backups []model.ObjectBackup, warnings []string, _ error) {
+	if !choice.IsMany() {
+		return c.ObjectBackups(ctx, key, choice.Cluster)
+	}
+	clusters, err := choice.Clusters(ctx, c)
+	if err != nil {
+		return nil, nil, err
+	}
+	isChosen := map[string]bool{"": true} // a backup without a cluster has the objects of all
+	for _, cluster := range clusters {
+		isChosen[cluster.Name] = true
+	}
+	backups, warnings, err = c.ObjectBackups(ctx, key, "")
+	return slices.DeleteFunc(backups, func(b model.ObjectBackup) bool { return !isChosen[b.Cluster] }), warnings, err
+}
+
+func (p commands) listBackups(ctx context.Context, c *client.Client, key, output string, choice *many.Choice) error {
 	// This call also finds a server that answers.
 	d, err := c.GetDeployment(ctx, key)
 	var backups []model.ObjectBackup
 	var warnings []string
 	if err == nil || client.NotFound(err) {
-		backups, warnings, err = c.ObjectBackups(ctx, key, cluster)
+		backups, warnings, err = chosenBackups(ctx, c, key, choice)
 	}
 	if err != nil {
 		return fmt.Errorf("list the backups of deployment/%s: %w", key, err)
@@ -100,17 +131,9 @@ func (p commands) listBackups(ctx context.Context, c *client.Client, key, cluste
 	if output != cli.OutputJSON && output != cli.OutputYAML {
 		backups = fewerBackups(backups)
 	}
-	raws := make([]json.RawMessage, len(backups))
-	for i, b := range backups {
-		if raws[i], err = json.Marshal(b); err != nil {
-			return fmt.Errorf("encode output: %w", err)
-		}
-	}
-	list := &show.Listing{Env: p.Env, Kind: &show.Kind{Name: "backups", Tabulate: show.Tabulate(backupColumns(backups))}, Output: output}
-	if err := list.Add(raws); err != nil {
+	if err := show.PrintRows(p.Env, &show.Kind{Name: "backups", Tabulate: show.Tabulate(backupColumns(backups))}, backups, output); err != nil {
 		return err
 	}
-	list.End()
 	if state := d.BackedUp(); state.Type != "" && state.Reason != model.ReasonObjectsBackedUp {
 		warnings = append(warnings, state.Message)
 	} else if d.Key != "" && d.Backup == nil {
@@ -144,12 +167,9 @@ func backupColumns(all []model.ObjectBackup) []show.Column[model.ObjectBackup] {
 		{Title: "CLUSTER", Value: func(b backup, _ time.Time) string { return cmp.Or(b.Cluster, "(all)") }},
 		{Title: "AGE", Value: func(b backup, now time.Time) string { return cli.Age(now, &b.CreatedAt) }},
 		{Title: "OBJECTS", Value: func(b backup, _ time.Time) string { return strconv.Itoa(b.Objects) }},
-		{Title: "SIZE", Value: func(b backup, _ time.Time) string { return show.SizeText(b.Size) }},
+		{Title: "SIZE", Value: func(b backup, _ time.Time) string { return sitetext.SizeText(b.Size) }},
 		{Title: "KIND", Value: func(b backup, _ time.Time) string {
-			kind := "scheduled"
-			if b.Requested {
-				kind = "requested"
-			}
+			kind := sitetext.BackupKind(b)
 			if b.Pinned {
 				kind += ", pinned"
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/many"
 	"github.com/oprc/oprc-pm/internal/classes/objects"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/namedfile"
@@ -21,8 +22,9 @@ import (
 
 func (p commands) objectsExportCommand() *cobra.Command {
 	var file string
+	var choice many.Choice
 	export := &objectExport{}
-	cmd := p.objectsFlags(&export.cluster, &cobra.Command{
+	cmd := p.objectsFlags(&choice.Cluster, &cobra.Command{
 		Use:   "export DEPLOYMENT [-f FILE]",
 		Short: "Write all objects of a deployment to a file",
 		Long: `Write all objects of a deployment as JSON Lines, one object a line. The first line names
@@ -36,18 +38,29 @@ private to you. Prefer -f to >, which empties the file first.
 An export is no snapshot while writers run: each object is read at another time, and a
 new one may be missing. Stop the writers before you move or delete the deployment.
 
-An export may take any time, but fails if the node is silent for 10 minutes.`,
+An export may take any time, but fails if the node is silent for 10 minutes.
+
+With many clusters, -f names a directory, which gets a file CLUSTER.jsonl for each.
+
+` + many.Help,
 		Example: `  oprc-pm objects export cart -f cart.jsonl
   oprc-pm objects export cart --from-backup latest -f yesterday.jsonl
+  oprc-pm objects export till --all-clusters -f tills/
   oprc-pm objects export cart | jq 'select(.entries.total > 100)'`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			export.key = args[0]
-			return p.WithClient(func(c *client.Client) error { return p.exportObjects(cmd.Context(), c, export, file) })
+			export.key, export.cluster = args[0], choice.Cluster
+			return p.WithClient(func(c *client.Client) error {
+				if choice.IsMany() {
+					return p.exportMany(cmd.Context(), c, export, file, &choice)
+				}
+				return p.exportObjects(cmd.Context(), c, export, file)
+			})
 		},
 	})
 	cmd.Flags().StringVarP(&file, "filename", "f", "-", "`FILE` to write, or - for standard output")
 	cmd.Flags().StringVar(&export.backup, "from-backup", "", "write the objects in the backup with this `ID`, or latest (see objects backups)")
+	choice.Flags(cmd)
 	return cmd
 }
 

@@ -40,7 +40,7 @@ fail, imports the rest, and exits with 1.
 
 --from-backup takes a backup in place of a file; objects backups lists them. An import
 does not turn the time back: newer objects stay, and a data grid never takes a deleted id
-again. For an exact restore, import into a new claim (see docs/objects.md).
+again. For that, use objects restore.
 
 A line is one object, and needs only the id:
   {"id": "c1", "entries": {"count": 5, "name": "Ann"}}

@@ -37,11 +37,12 @@ has connected. No pod of a class restarts. Run the command again, with the same 
 replace the token or to upgrade the agent.`,
 		Example: `  oprc-pm clusters join edge-1 --namespace oaas | kubectl --context edge-1 apply -f -
   oprc-pm clusters join edge-2 --namespace oaas --label tier=edge --public-url https://pm.example.com > edge-2.yaml
+  oprc-pm clusters join shop-1 --namespace oaas --window "Mon-Fri 01:00-05:00 Europe/Oslo" > shop-1.yaml
   oprc-pm clusters join edge-1 --revoke`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: show.CompleteNames(p.Env, client.Clusters),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if revoke && slices.ContainsFunc([]string{"namespace", "label", "environment", "crm-url", "image", "public-url", "no-volume", "replace"}, cmd.Flags().Changed) {
+			if revoke && slices.ContainsFunc([]string{"namespace", "label", "environment", "window", "crm-url", "image", "public-url", "no-volume", "replace"}, cmd.Flags().Changed) {
 				return cli.Usagef("--revoke prints no manifests, and takes none of their flags")
 			}
 			m.Cluster = args[0]
@@ -57,6 +58,7 @@ replace the token or to upgrade the agent.`,
 	f.StringVar(&asked.Namespace, "namespace", "", "`NAMESPACE` of the CRM, where the agent runs too (default: that of the registered cluster)")
 	f.StringToStringVar(&asked.Labels, "label", nil, "`KEY=VALUE` for selectors and spreading; may be repeated")
 	f.StringSliceVar(&asked.Environments, "environment", nil, "additional name that deployments can use to target the cluster; may be repeated")
+	f.StringVar(&asked.Window, "window", "", "`WINDOW` in which running classes may change, such as \""+model.WindowExample+"\", or always, or never (default: the present one)")
 	f.StringVar(&m.CRMURL, "crm-url", agent.DefaultCRMURL, "`URL` of the CRM, as a pod in its namespace reaches it")
 	f.StringVar(&m.Image, "image", "", "`IMAGE` of oprc-pm (default: the nodes' setting agents.image)")
 	f.StringVar(&m.URL, "public-url", "", "`URL` at which the site reaches the control plane (default: the nodes' setting agents.url, else --server)")
@@ -81,6 +83,9 @@ func (p commands) join(ctx context.Context, c *client.Client, asked model.JoinRe
 	}
 	if problem := model.ImageProblem(m.Image); m.Image != "" && problem != "" {
 		return cli.Usagef("--image %s", problem)
+	}
+	if _, err := model.ParseWindow(asked.Window); err != nil {
+		return cli.Usagef("--window %v", err)
 	}
 	defaults, err := c.JoinCluster(ctx, m.Cluster, asked, true)
 	if err != nil {

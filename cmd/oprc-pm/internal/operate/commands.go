@@ -1,5 +1,5 @@
-// Package operate holds the commands that act on clusters and rollouts: create, clusters, rollout,
-// cordon, uncordon, drain and rehearse. It may use cli, show, progress and apply.
+// Package operate holds the commands that act on clusters and rollouts: create, clusters, label, rollout,
+// cordon, uncordon, drain and rehearse. It may use cli, many, revisiontext, show, progress and apply.
 package operate
 
 import (
@@ -15,5 +15,5 @@ type commands struct{ *cli.Env }
 func Commands(env *cli.Env) []*cobra.Command {
 	p := commands{env}
 
-	return []*cobra.Command{p.createCommand(), p.clustersCommand(), p.rolloutCommand(), p.cordonCommand(), p.uncordonCommand(), p.drainCommand(), p.rehearseCommand()}
+	return []*cobra.Command{p.createCommand(), p.clustersCommand(), p.labelCommand(), p.rolloutCommand(), p.cordonCommand(), p.uncordonCommand(), p.drainCommand(), p.rehearseCommand()}
 }

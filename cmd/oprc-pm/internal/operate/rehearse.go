@@ -72,7 +72,7 @@ is stuck.`,
 	flags.StringVar(&o.fromExport, "from-export", "", "start from the export in `FILE`")
 	flags.StringVar(&o.config, "config", "", "`FILE` with the settings of the nodes")
 	flags.DurationVar(&o.unitStart, "unit-start", defaults.ToRunning, "how long a unit takes to come up")
-	flags.DurationVar(&o.lookAhead, "look-ahead", defaults.Ahead, "maximum simulated time for each step")
+	flags.DurationVar(&o.lookAhead, "look-ahead", defaults.Ahead, "maximum simulated time for each step, not counting waits for windows")
 	cli.UncheckedOutputFlag(cmd, &o.output)
 	for _, name := range []string{"drain", "lose"} {
 		cli.FlagCompletion(cmd, name, show.CompleteNames(p.Env, client.Clusters))

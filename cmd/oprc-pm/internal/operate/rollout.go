@@ -3,7 +3,6 @@ package operate
 import (
 	"context"
 	"fmt"
-	"net/url"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -28,8 +27,9 @@ func (p commands) rolloutCommand() *cobra.Command {
 }
 
 func (p commands) rolloutActionCommand(action string) *cobra.Command {
-	var lose bool
+	var lose, now bool
 	var revision uint64
+	var wait time.Duration
 	cmd := &cobra.Command{
 		Use:   "pause DEPLOYMENT...",
 		Short: "Pause rollouts",
@@ -45,7 +45,11 @@ the deployment changes again. Use resume to continue.`,
 
 If a rollout has passed in its canaries and waits for an approval, resume gives it. With
 --revision it approves that revision or nothing, so a newer one can't slip through. A
-resume that lifts a pause, retries or has --lose-objects approves nothing.
+resume that lifts a pause, retries or has --lose-objects or --now approves nothing.
+
+--now is for an emergency: until this rollout ends, clusters change outside their windows.
+Frozen clusters don't. Waves, checks and approvals stay, but backup.before_change makes no
+backups. It needs the role operator.
 
 If a restore or an import has paused a deployment with ClustersDiffer, resume rolls its
 documents out as a new revision, with canaries and waves. That replaces what runs.
@@ -55,72 +59,112 @@ deployment shows which ones. --lose-objects allows the loss, but only for the ch
 is planned now, not for later changes. To keep the objects, run objects export before, and
 objects import when the rollout is complete.`,
 			Example: `  oprc-pm rollout resume Record
-  oprc-pm rollout resume Record --revision 4
+  oprc-pm rollout resume Record --revision 4 --wait
+  oprc-pm rollout resume Record --now
   oprc-pm rollout resume Record --lose-objects`,
 		}
 		cmd.Flags().Uint64Var(&revision, "revision", 0, "approve only the revision with this `NUMBER`")
+		cmd.Flags().BoolVar(&now, "now", false, "change the clusters outside their windows, until this rollout ends")
 		apply.LoseObjectsFlag(cmd, &lose)
+		cli.WaitFlag(cmd, &wait, "wait up to this long until the rollout is complete")
 	}
 	cmd.Args = cli.UsageArgs(cobra.MinimumNArgs(1))
 	cmd.ValidArgsFunction = show.CompleteNames(p.Env, client.Deployments)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if cmd.Flags().Changed("revision") && (revision == 0 || lose || len(args) > 1) {
-			return cli.Usagef("--revision needs a number from 1 and one deployment, and excludes --lose-objects")
+		asked := rolloutAction{action, revision, lose, now}
+		if cmd.Flags().Changed("revision") && (revision == 0 || !asked.mayApprove() || len(args) > 1) {
+			return cli.Usagef("--revision needs a number from 1 and one deployment, and excludes --lose-objects and --now")
 		}
-		return p.WithClient(func(c *client.Client) (err error) {
+		return p.WithClient(func(c *client.Client) error {
+			var applied []progress.Applied
 			for _, key := range args {
-				if action == client.Resume && !lose {
-					if approved, err := p.approve(cmd.Context(), c, key, revision); err != nil {
-						return err
-					} else if approved {
-						continue
-					}
-				}
-				allowed := false
-				if lose {
-					if allowed, err = p.loseObjects(cmd.Context(), c, key); err != nil {
-						return err
-					}
-				}
-				result, err := c.ActOnDeployment(cmd.Context(), key, action, client.WriteOptions{})
+				result, err := p.actOnRollout(cmd.Context(), c, key, asked)
 				if err != nil {
-					return fmt.Errorf("%s deployment/%s: %w", action, key, err)
-				}
-				if !allowed || result.Status != "unchanged" { // the permission alone has released the change
-					p.PrintWritten("deployment", key, result)
-				}
-				if action != client.Resume {
-					continue
-				}
-				// resume alone does not release a change that would lose objects.
-				if err := apply.TellStakes(cmd.Context(), p.Env, c, []progress.Applied{{Key: key, Changed: true}}, false); err != nil {
 					return err
 				}
+				applied = append(applied, progress.Applied{Key: key, Index: result.Index, Generation: result.Generation})
 			}
-			return nil
+			if wait == 0 {
+				return nil
+			}
+			return progress.WaitRunning(cmd.Context(), p.Env, c, applied, wait)
 		})
 	}
 	return p.ClientFlags(cmd)
 }
 
-// approve approves a revision, and reports whether it was asked to. If revision is 0, it takes the one
-// that waits for an approval, if any.
-func (p commands) approve(ctx context.Context, c *client.Client, key string, revision uint64) (asked bool, _ error) {
+// rolloutAction is a pause, or a resume with its flags.
+type rolloutAction struct {
+	name      string
+	revision  uint64
+	lose, now bool
+}
+
+func (a rolloutAction) mayApprove() bool { return a.name == client.Resume && !a.lose && !a.now }
+
+func (p commands) actOnRollout(ctx context.Context, c *client.Client, key string, a rolloutAction) (result client.WriteResult, err error) {
+	if a.mayApprove() {
+		if result, err = p.approve(ctx, c, key, a.revision); err != nil || result.Status != "" {
+			return result, err
+		}
+	}
+	allowed := false
+	if a.lose {
+		if allowed, err = p.loseObjects(ctx, c, key); err != nil {
+			return result, err
+		}
+	}
+	if a.now {
+		if err := p.liftWindows(ctx, c, key); err != nil {
+			return result, err
+		}
+	}
+	if result, err = c.ActOnDeployment(ctx, key, a.name, client.WriteOptions{}); err != nil {
+		return result, fmt.Errorf("%s deployment/%s: %w", a.name, key, err)
+	}
+	if !allowed && !a.now || result.Status != "unchanged" { // the permission alone has released the change
+		p.PrintWritten("deployment", key, result)
+	}
+	if a.name != client.Resume {
+		return result, nil
+	}
+	// resume alone does not release a change that would lose objects.
+	return result, apply.TellStakes(ctx, p.Env, c, []progress.Applied{{Key: key, Changed: true}}, false)
+}
+
+// approve approves a revision. If revision is 0, it takes the one that waits for an approval. If there is none, the
+// result has no status.
+func (p commands) approve(ctx context.Context, c *client.Client, key string, revision uint64) (none client.WriteResult, _ error) {
 	if revision == 0 {
 		d, err := c.GetDeployment(ctx, key)
 		if err != nil {
-			return false, fmt.Errorf("resume deployment/%s: %w", key, err)
+			return none, fmt.Errorf("resume deployment/%s: %w", key, err)
 		}
 		if !d.AwaitsApproval() {
-			return false, nil
+			return none, nil
 		}
 		revision = d.RolloutStatus.Revision
 	}
-	if _, err := c.Approve(ctx, key, revision, client.WriteOptions{}); err != nil {
-		return true, fmt.Errorf("approve deployment/%s: %w", key, err)
+	result, err := c.Approve(ctx, key, revision, client.WriteOptions{})
+	if err != nil {
+		return none, fmt.Errorf("approve deployment/%s: %w", key, err)
 	}
 	p.Printf("deployment/%s revision %d approved\n", key, revision)
-	return true, nil
+	return result, nil
+}
+
+// liftWindows lets the present rollout of a deployment change clusters outside their windows.
+func (p commands) liftWindows(ctx context.Context, c *client.Client, key string) error {
+	result, err := c.ActOnDeployment(ctx, key, client.LiftWindows, client.WriteOptions{})
+	switch {
+	case err != nil:
+		return fmt.Errorf("lift the windows of deployment/%s: %w", key, err)
+	case result.Status == "unchanged":
+		p.Printf("deployment/%s revision %d waits for no window\n", key, result.Revision)
+	default:
+		p.Printf("deployment/%s revision %d changes clusters outside their windows, until its rollout ends\n", key, result.Revision)
+	}
+	return nil
 }
 
 // loseObjects allows the currently planned change of a deployment to lose objects. It prints a
@@ -134,72 +178,4 @@ func (p commands) loseObjects(ctx context.Context, c *client.Client, key string)
 		p.Printf("deployment/%s may lose objects by this change\n", key)
 	}
 	return allowed, nil
-}
-
-func (p commands) rolloutHistoryCommand() *cobra.Command {
-	var output string
-	cmd := p.ClientFlags(&cobra.Command{
-		Use:   "history DEPLOYMENT",
-		Short: "List the revisions of a deployment",
-		Long: `List the stored revisions: the newest ones, and always the last one that ran everywhere.
-undo rolls back to one of them.
-
-CAUSE names the fields that differ from the revision before.`,
-		Example: `  oprc-pm rollout history Record
-  oprc-pm rollout history Record -o yaml`,
-		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
-		ValidArgsFunction: show.CompleteNames(p.Env, client.Deployments),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return show.PrintList(cmd.Context(), p.Env, client.Revisions, url.Values{"deployment": {args[0]}}, output)
-		},
-	})
-	p.OutputFlag(cmd, &output)
-	return cmd
-}
-
-func (p commands) rolloutUndoCommand() *cobra.Command {
-	var revision uint64
-	var wait time.Duration
-	cmd := p.ClientFlags(&cobra.Command{
-		Use:   "undo DEPLOYMENT",
-		Short: "Roll back to an earlier revision",
-		Long: `Roll a deployment back to an earlier revision. The default is the newest revision that ran
-everywhere and differs from the current one, so each further undo goes back one more.
-undo skips revisions that an earlier rollback rejected, and those that name deleted
-clusters; pick one of those with --to-revision.
-
-The rollback lifts a pause, and keeps the size of the waves. If the revision has run
-everywhere before, it skips soak, canary and check, and waits for no offline cluster.
-The deployment keeps the class and the functions of that revision, even if its package
-differs, until you apply the deployment's own file again.`,
-		Example: `  oprc-pm rollout undo Record
-  oprc-pm rollout undo Record --to-revision=3 --wait`,
-		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
-		ValidArgsFunction: show.CompleteNames(p.Env, client.Deployments),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return p.WithClient(func(c *client.Client) error { return p.rolloutUndo(cmd.Context(), c, args[0], revision, wait) })
-		},
-	})
-	cmd.Flags().Uint64Var(&revision, "to-revision", 0, "`NUMBER` of the revision (0: the last good one)")
-	cli.WaitFlag(cmd, &wait, "wait up to this long until all clusters that are online run that revision")
-	return cmd
-}
-
-func (p commands) rolloutUndo(ctx context.Context, c *client.Client, key string, revision uint64, wait time.Duration) error {
-	result, err := c.Rollback(ctx, key, revision, client.WriteOptions{})
-	if err != nil {
-		return fmt.Errorf("undo deployment/%s: %w", key, err)
-	}
-	text := "deployment/" + key + " is being rolled back to revision " + cli.UintText(result.Revision)
-	if result.Status == "unchanged" {
-		text = "deployment/" + key + " unchanged: it is at revision " + cli.UintText(result.Revision)
-	}
-	p.Printf("%s\n", text)
-	if result.Status != "unchanged" {
-		p.Errorf("It keeps the class and the functions of that revision, whatever its package says, until its own file is applied again.\n")
-	}
-	if wait == 0 {
-		return nil
-	}
-	return progress.WaitRunning(ctx, p.Env, c, []progress.Applied{{Key: key, Index: result.Index, Generation: result.Generation}}, wait)
 }

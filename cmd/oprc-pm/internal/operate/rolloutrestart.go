@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/many"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/wait"
@@ -21,7 +22,7 @@ import (
 
 func (p commands) rolloutRestartCommand() *cobra.Command {
 	var functions bool
-	var cluster string
+	var choice many.Choice
 	var limit time.Duration
 	cmd := p.rolloutActionCommand(client.Restart)
 	cmd.Use, cmd.Short = "restart DEPLOYMENT...", "Restart functions, or data grids that are on volumes"
@@ -35,15 +36,29 @@ Without --functions, replace the pod of a data grid that is on a volume. Use thi
 up the CRM's current image, after you enlarged a full disk, or when a shard failed to
 open. The objects are unavailable for a few seconds, and for up to minutes more while each
 shard compiles WebAssembly modules. A deployment with objects in memory is refused.
-For a class at every site, name one site with --cluster.`
+For a class at every site, name the sites.
+
+With many clusters, the command restarts one after the other. It waits until each one runs
+again, for five minutes or the time of --wait, and stops at the first that fails. A
+cluster that takes longer has failed, so the exit code is then 1.
+
+` + many.Help
 	cmd.Example = `  # Rotate a password: change the Secret in each cluster, restart, then revoke the old one.
   kubectl -n oaas-1 create secret generic oaas.default.db --from-file=PASSWORD=new.txt --dry-run=client -o yaml | kubectl apply -f -
   oprc-pm rollout restart Record --functions --wait
 
   oprc-pm rollout restart Record
-  oprc-pm rollout restart till --cluster shop-1`
+  oprc-pm rollout restart till --cluster shop-1
+  oprc-pm rollout restart till -l region=north`
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		cluster := choice.Cluster
 		switch {
+		case choice.IsMany() && len(args) > 1:
+			return cli.Usagef("with many clusters, name one deployment")
+		case choice.IsMany():
+			return p.WithClient(func(c *client.Client) error {
+				return p.restartMany(cmd.Context(), c, args[0], functions, limit, &choice)
+			})
 		case functions:
 			return p.WithClient(func(c *client.Client) error { return p.restartFunctions(cmd.Context(), c, args, cluster, limit) })
 		case limit != 0:
@@ -60,7 +75,8 @@ For a class at every site, name one site with --cluster.`
 			return nil
 		})
 	}
-	cmd.Flags().StringVar(&cluster, "cluster", "", "restart only in the cluster with this `NAME`")
+	choice.Flags(cmd)
+	cmd.Flags().StringVar(&choice.Cluster, "cluster", "", "restart only in the cluster with this `NAME`")
 	cmd.Flags().BoolVar(&functions, "functions", false, "replace the pods of the functions, and leave the data grids alone")
 	cli.WaitFlag(cmd, &limit, "with --functions, wait up to this long until no old pod is left")
 	return cmd

@@ -33,7 +33,7 @@ func RolloutStatusCommand(env *cli.Env) *cobra.Command {
 With --wait the command follows the rollout to its end. It exits with 0 when the rollout
 is complete, and no pod from before a rollout restart --functions is left. It exits with 1
 if the rollout failed, was rolled back or is paused, with 6 if it waits for an approval,
-and with 5 on timeout.`,
+and with 5 on timeout, or as soon as the rollout waits for a window that opens later.`,
 		Example: `  oprc-pm rollout status Record
   oprc-pm rollout status Record --wait=10m`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
@@ -57,6 +57,7 @@ func (p commands) rolloutStatus(ctx context.Context, c *client.Client, key strin
 			return err
 		}
 		p.Printf("deployment/%s %s\n", key, rolloutLine(d, revision.Cause))
+		p.printWaves(ctx, c, d)
 		p.printDoubts(d)
 		for _, line := range restarting(ctx, c, d) {
 			p.Printf("  %s\n", line)
@@ -66,13 +67,29 @@ func (p commands) rolloutStatus(ctx context.Context, c *client.Client, key strin
 	return p.followRollout(ctx, c, key, wait)
 }
 
-// rolloutLine formats the state of a rollout, with the user's next step.
+// rolloutLine formats the state of a rollout, with the user's next steps below it.
 func rolloutLine(d model.Deployment, cause string) string {
-	line := show.RolloutText(d, cause)
-	if next := show.RolloutNext(d); next != "" {
-		line += "; " + next
+	return strings.Join(append([]string{show.RolloutText(d, cause)}, afterword(d)...), "\n  ")
+}
+
+// afterword returns the lines that follow the news of a rollout that has stopped: what serves, and the next steps.
+func afterword(d model.Deployment) []string {
+	lines := show.RolloutNext(d)
+	if sites := d.Sites(); sites != nil && len(lines) > 0 {
+		lines = slices.Insert(lines, 0, "Sites: "+sites.ServingText())
 	}
-	return line
+	return lines
+}
+
+// printWaves prints the waves that are still to come, if windows give them times.
+func (p commands) printWaves(ctx context.Context, c *client.Client, d model.Deployment) {
+	if s := d.RolloutStatus; s == nil || s.Phase == model.RolloutComplete && s.Behind == nil || s.Phase == model.RolloutFailed {
+		return
+	}
+	planned, err := plans.Get(ctx, c, d.Key)
+	if err == nil && len(planned.Waves) > 0 && !planned.Waves[0].At.IsZero() { // the status is worth showing without them
+		p.Printf("  waves: %s\n", WavesText(planned.Waves))
+	}
 }
 
 // printDoubts prints what the rollout state does not show: that the deployment runs with less than
@@ -145,6 +162,9 @@ func (p commands) followRollout(ctx context.Context, c *client.Client, key strin
 				return false, 0, err
 			}
 			p.Printf("%s", secrets.news())
+		}
+		if ends, _ := ctx.Deadline(); restsUntil(last, ends) {
+			return false, meta.Index, giveUpOnWindows(ctx, c, last)
 		}
 		return show.RolloutOver(last), meta.Index, nil
 	}, func(change client.Change) bool {

@@ -39,10 +39,11 @@ func WaitRunning(ctx context.Context, env *cli.Env, c *client.Client, applied []
 	defer cancel(nil)
 	timer := time.AfterFunc(wait, func() { cancel(ErrWaitOver) })
 	defer timer.Stop()
-	r := &rollout{p: p, c: c, applied: map[string]Applied{}}
+	r := &rollout{p: p, c: c, applied: map[string]Applied{}, ends: time.Now().Add(wait)}
 	r.opened = func() {
 		if wait == cli.DefaultWait { // a few shards may compile for longer than that
 			timer.Reset(wait)
+			r.ends = time.Now().Add(wait)
 		}
 	}
 	r.reset()
@@ -55,6 +56,9 @@ func WaitRunning(ctx context.Context, env *cli.Env, c *client.Client, applied []
 	err := r.run(ctx)
 	if err != nil && errors.Is(context.Cause(ctx), ErrWaitOver) {
 		err = cli.Timeoutf("after %v not everything runs: %s", wait, strings.Join(r.waiting(), "; "))
+	}
+	if paused, is := errors.AsType[*pausedError](err); is {
+		r.nameCanaries(ctx, paused)
 	}
 	if err == nil {
 		r.warn()
@@ -77,6 +81,8 @@ type rollout struct {
 	behind map[string]bool
 	// opened is called when a data grid that compiles has opened another shard.
 	opened func()
+	// ends is when the time to wait is up.
+	ends time.Time
 
 	deployments map[string]model.Deployment
 	// units by deployment, then by cluster and id.
@@ -172,6 +178,9 @@ func (r *rollout) follow(ctx context.Context) error {
 			} else if final {
 				return nil
 			}
+		}
+		if err := r.resting(ctx); err != nil {
+			return err
 		}
 		change, err := stream.Next()
 		if err != nil {
@@ -430,10 +439,12 @@ func waveNews(d model.Deployment) string {
 	switch {
 	case s == nil, s.Phase != model.RolloutProgressing:
 		return ""
-	case s.Cause == "" && (s.Reason == model.RolloutChanging || s.Reason == ""):
+	case s.Cause != "", s.Reason != model.RolloutChanging && s.Reason != "":
+		return cli.Cell(s.Text())
+	case s.Waits != "":
 		return cli.Cell(s.Waits)
 	}
-	return cli.Cell(s.Text())
+	return ""
 }
 
 // redraw prints t over the lines drawn before and returns how many there are now. The lines in

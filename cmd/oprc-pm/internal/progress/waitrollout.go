@@ -1,34 +1,59 @@
 package progress
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/revisiontext"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/client/plans"
+	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
 )
 
 // pausedError means that a rollout waits for a user.
-type pausedError struct{ deployment model.Deployment }
+type pausedError struct {
+	deployment model.Deployment
+	// passed says which canaries have passed with which images, if the rollout waits for an approval.
+	passed string
+}
 
 func (e *pausedError) Error() string {
 	d := e.deployment
-	next := "oprc-pm rollout resume " + d.Key + " continues it"
-	if d.ClustersDiffer() || show.WaitsForObjects(d) || show.WaitsForAccess(d) {
-		next = show.RolloutNext(d)
+	return withAfterword(d, cmp.Or(e.passed, "the rollout of deployment/"+d.Key+" is paused: "+d.RolloutStatus.Text()))
+}
+
+func withAfterword(d model.Deployment, text string) string {
+	return strings.Join(append([]string{text}, afterword(d)...), "\n")
+}
+
+// nameCanaries completes the error of a rollout that waits for an approval.
+func (r *rollout) nameCanaries(ctx context.Context, paused *pausedError) {
+	d := paused.deployment
+	var canaries []string
+	for _, u := range r.sorted(d.Key) {
+		if u.Revision == d.RolloutStatus.Revision && u.Phase == model.UnitRunning {
+			canaries = append(canaries, u.Cluster)
+		}
 	}
-	if d.AwaitsApproval() {
-		next = "oprc-pm " + show.RolloutNext(d)
+	revision, _ := show.CurrentRevision(ctx, r.c, d) // only the images are lost
+	if d.RolloutStatus.Reason != model.RolloutAwaitingApproval || len(canaries) == 0 {
+		return
 	}
-	return fmt.Sprintf("the rollout of deployment/%s is paused: %s; %s", d.Key, d.RolloutStatus.Text(), next)
+	what := fmt.Sprint("revision ", d.RolloutStatus.Revision)
+	if images := revisiontext.Images(revision, canaries[0]); images != "" {
+		what = images + " (" + what + ")"
+	}
+	paused.passed = fmt.Sprintf("deployment/%s: %s has passed in %s. The other clusters wait for your approval.", d.Key, what, model.NameList(slices.Compact(canaries)))
 }
 
 // exitCode returns the exit code of a wait that ends at a rollout that is not complete.
@@ -46,7 +71,7 @@ func (r *rollout) givenUp(d model.Deployment) error {
 		return nil
 	}
 	if s.Phase == model.RolloutPaused {
-		return cli.ExitWith(exitCode(d), &pausedError{d})
+		return cli.ExitWith(exitCode(d), &pausedError{deployment: d})
 	}
 	if before := r.before[d.Key]; r.applied[d.Key].Repackaged && s.Revision == before.Revision && s.Since.Equal(before.Since) {
 		return nil // that is the earlier rollout; the package's change is still to come
@@ -55,9 +80,9 @@ func (r *rollout) givenUp(d model.Deployment) error {
 	case s.AboutToReturn():
 		return rolledBack(d.Key, s.Message)
 	case s.Phase == model.RolloutRolledBack:
-		return fmt.Errorf("deployment/%s: %s\n%s", d.Key, s.Message, show.RolloutNext(d))
+		return errors.New(withAfterword(d, "deployment/"+d.Key+": "+s.Message))
 	case s.Phase == model.RolloutFailed:
-		return fmt.Errorf("the rollout of deployment/%s has failed: %s", d.Key, s.Text())
+		return errors.New(withAfterword(d, "the rollout of deployment/"+d.Key+" has failed: "+s.Text()))
 	}
 	return nil
 }
@@ -79,7 +104,7 @@ func (r *rollout) final(ctx context.Context) (bool, error) {
 
 // rolledBack returns the error of a change that was given up. The bad version may still answer.
 func rolledBack(key, cause string) error {
-	return fmt.Errorf("deployment/%s is being rolled back: %s\noprc-pm rollout status %s --wait follows the rollback", key, cause, key)
+	return fmt.Errorf("deployment/%s is being rolled back: %s\nTo follow the rollback: oprc-pm rollout status %s --wait", key, cause, shell.Quote(key))
 }
 
 // causeOfRollback returns why the leader made a rollback, if it was the leader that made it.

@@ -287,8 +287,8 @@ func endText(d model.Deployment, along bool) (text string) {
 		text = "  deployment/" + d.Key + " goes with it\n"
 	}
 	if d.VolumeClaim != "" {
-		return text + fmt.Sprintf("  its objects stay on claim %[1]s: apply it again to keep using them\n"+
-			"  to delete them, in the CRM's namespace: kubectl delete pvc %[1]s\n", d.VolumeClaim)
+		return text + fmt.Sprintf("  its objects stay on their claim: apply it again to keep using them\n"+
+			"  to delete them, in the CRM's namespace: kubectl %s\n", model.DeleteClaimsCommand(d.VolumeClaim))
 	}
 	if sites := d.Sites(); sites != nil {
 		return text + fmt.Sprintf("  this deletes its units at %s, with the objects held there\n", model.Counted(int(sites.Total), "site"))

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/revisiontext"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/sitetext"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -54,7 +56,7 @@ var deploymentColumns = []Column[model.Deployment]{
 		}
 		return "revision " + cli.UintText(d.PinnedTo())
 	}},
-	{"LAST BACKUP", true, lastBackup},
+	{"LAST BACKUP", true, sitetext.LastBackup},
 }
 
 // objectPlaces reports that objects are on a volume, or how many data grids hold them in memory.
@@ -87,6 +89,8 @@ func ConditionText(d model.Deployment) string {
 		return string(model.DeploymentPending)
 	case d.ObservedGeneration > 0 && d.ObservedGeneration < d.Generation:
 		return string(d.Condition) + " (old)"
+	case d.Condition == model.DeploymentDeploying && stoppedText(d.RolloutStatus) != "":
+		return string(d.Condition) + " (" + stoppedText(d.RolloutStatus) + ")"
 	case d.GatewayReaches().Status == model.ConditionFalse:
 		return string(d.Condition) + " (gateway fails)"
 	case d.Summary().State == model.StateUnconfirmed:
@@ -99,10 +103,24 @@ func ConditionText(d model.Deployment) string {
 	return string(d.Condition)
 }
 
+// stoppedText says why a rollout does not move, or returns "".
+func stoppedText(s *model.RolloutStatus) string {
+	switch {
+	case s == nil:
+	case s.Phase == model.RolloutFailed, s.Phase == model.RolloutRolledBack:
+		return "rollout failed"
+	case s.Phase == model.RolloutPaused:
+		return revisiontext.State(s)
+	case s.Cause == model.CauseWindow:
+		return "waits for windows"
+	}
+	return ""
+}
+
 // environmentsText lists the clusters of a deployment, and marks those of a change that is held.
 func environmentsText(d model.Deployment) string {
 	if sites := d.Sites(); sites != nil {
-		return sites.String()
+		return sites.ServingText()
 	}
 	if d.Status == nil || len(d.Status.HeldIn) == 0 {
 		return strings.Join(environmentsOf(d), ",")

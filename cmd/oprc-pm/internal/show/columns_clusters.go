@@ -51,6 +51,7 @@ var clusterColumns = []Column[clusterRow]{
 		return cli.HumanDuration(now.Sub(c.Health.LastSeen)) + " ago"
 	}},
 	{agentTitle, true, func(c clusterRow, now time.Time) string { return sitetext.Agent(c.Health.Agent, now) }},
+	{windowTitle, true, func(c clusterRow, now time.Time) string { return sitetext.Window(c.Window, now) }},
 	{"REASON", false, func(c clusterRow, _ time.Time) string {
 		if c.Health.Reason == "" && c.Health.OfflineStart.NeedsUplink() {
 			return model.NeedsUplinkText(c.Name)
@@ -67,8 +68,8 @@ var clusterColumns = []Column[clusterRow]{
 	{"CALLS ITSELF", true, func(c clusterRow, _ time.Time) string { return c.Health.ClusterName }},
 }
 
-// agentTitle is the title of a column that is shown only if some cluster has an agent.
-const agentTitle = "AGENT"
+// The columns with these titles are shown only if some cluster has an agent, or a window.
+const agentTitle, windowTitle = "AGENT", "WINDOW"
 
 // clusterStatus also shows why a healthy cluster gets no units.
 func clusterStatus(c clusterRow) string {

@@ -9,22 +9,27 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/revisiontext"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
-var unitColumns = []Column[model.UnitStatus]{
-	{"DEPLOYMENT", false, func(u model.UnitStatus, _ time.Time) string { return u.DeploymentKey }},
-	{"CLUSTER", false, func(u model.UnitStatus, _ time.Time) string { return u.Cluster }},
-	{"UNIT", false, func(u model.UnitStatus, _ time.Time) string { return u.ID }},
-	{"PHASE", false, func(u model.UnitStatus, _ time.Time) string { return UnitPhaseText(u) }},
-	{"SINCE", false, func(u model.UnitStatus, now time.Time) string { return cli.Age(now, &u.LastTransitionTime) }},
-	{"MESSAGE", false, func(u model.UnitStatus, _ time.Time) string { return UnitText(u) }},
-	{"GENERATION", true, func(u model.UnitStatus, _ time.Time) string { return cli.UintText(u.Generation) }},
-	{"REVISION", true, func(u model.UnitStatus, _ time.Time) string { return unitRevision(u) }},
-	{"ATTEMPTS", true, func(u model.UnitStatus, _ time.Time) string { return cli.UintText(uint64(u.Attempts)) }},
-	{"NEXT RETRY", true, func(u model.UnitStatus, now time.Time) string { return until(now, u.NextRetryAt) }},
-	{"CRM ID", true, func(u model.UnitStatus, _ time.Time) string { return u.CRMID }},
+// The columns with these titles need further documents, so a watch lacks them.
+const versionTitle, resultTitle = "RUNS", "RESULT"
+
+var unitColumns = []Column[revisiontext.UnitRow]{
+	{"DEPLOYMENT", false, func(u revisiontext.UnitRow, _ time.Time) string { return u.DeploymentKey }},
+	{"CLUSTER", false, func(u revisiontext.UnitRow, _ time.Time) string { return u.Cluster }},
+	{"UNIT", false, func(u revisiontext.UnitRow, _ time.Time) string { return u.ID }},
+	{"PHASE", false, func(u revisiontext.UnitRow, _ time.Time) string { return phaseText(u.UnitStatus, u.Marks) }},
+	{"SINCE", false, func(u revisiontext.UnitRow, now time.Time) string { return cli.Age(now, &u.LastTransitionTime) }},
+	{versionTitle, false, func(u revisiontext.UnitRow, _ time.Time) string { return u.Version }},
+	{"MESSAGE", false, func(u revisiontext.UnitRow, _ time.Time) string { return UnitText(u.UnitStatus) }},
+	{"GENERATION", true, func(u revisiontext.UnitRow, _ time.Time) string { return cli.UintText(u.Generation) }},
+	{"REVISION", true, func(u revisiontext.UnitRow, _ time.Time) string { return unitRevision(u.UnitStatus) }},
+	{"ATTEMPTS", true, func(u revisiontext.UnitRow, _ time.Time) string { return cli.UintText(uint64(u.Attempts)) }},
+	{"NEXT RETRY", true, func(u revisiontext.UnitRow, now time.Time) string { return until(now, u.NextRetryAt) }},
+	{"CRM ID", true, func(u revisiontext.UnitRow, _ time.Time) string { return u.CRMID }},
 }
 
 // unitDetailColumns are the columns of describe, which omits the deployment and shows full details.
@@ -64,17 +69,18 @@ func until(now time.Time, t *time.Time) string {
 	return "now"
 }
 
-var revisionColumns = []Column[model.Revision]{
-	{"DEPLOYMENT", false, func(r model.Revision, _ time.Time) string { return r.DeploymentKey }},
-	{"REVISION", false, func(r model.Revision, _ time.Time) string { return cli.UintText(r.Revision) }},
-	{"GENERATION", false, func(r model.Revision, _ time.Time) string { return cli.UintText(r.Generation) }},
-	{"AGE", false, func(r model.Revision, now time.Time) string { return cli.Age(now, &r.CreatedAt) }},
-	{"GOOD SINCE", false, func(r model.Revision, now time.Time) string { return cli.Age(now, r.GoodSince) }},
-	{"CHANGED", false, func(r model.Revision, _ time.Time) string { return r.Changed }},
-	{"CAUSE", false, func(r model.Revision, _ time.Time) string { return r.Cause }},
-	{"TEMPLATE", true, func(r model.Revision, _ time.Time) string { return r.Template }},
-	{"PACKAGE VERSION", true, func(r model.Revision, _ time.Time) string { return cli.UintText(r.PackageResourceVersion) }},
-	{senderTitle, true, func(r model.Revision, _ time.Time) string { return senderName(r.ChangedBy) }},
+var revisionColumns = []Column[revisiontext.Row]{
+	{"DEPLOYMENT", false, func(r revisiontext.Row, _ time.Time) string { return r.DeploymentKey }},
+	{"REVISION", false, func(r revisiontext.Row, _ time.Time) string { return cli.UintText(r.Revision.Revision) }},
+	{"GENERATION", false, func(r revisiontext.Row, _ time.Time) string { return cli.UintText(r.Generation) }},
+	{"AGE", false, func(r revisiontext.Row, now time.Time) string { return cli.Age(now, &r.CreatedAt) }},
+	{"GOOD SINCE", false, func(r revisiontext.Row, now time.Time) string { return cli.Age(now, r.GoodSince) }},
+	{"CHANGED", false, func(r revisiontext.Row, _ time.Time) string { return r.Changed }},
+	{resultTitle, false, func(r revisiontext.Row, _ time.Time) string { return r.Result }},
+	{"CAUSE", false, func(r revisiontext.Row, _ time.Time) string { return r.Cause }},
+	{"TEMPLATE", true, func(r revisiontext.Row, _ time.Time) string { return r.Template }},
+	{"PACKAGE VERSION", true, func(r revisiontext.Row, _ time.Time) string { return cli.UintText(r.PackageResourceVersion) }},
+	{senderTitle, true, func(r revisiontext.Row, _ time.Time) string { return senderName(r.ChangedBy) }},
 }
 
 var eventColumns = []Column[model.Event]{

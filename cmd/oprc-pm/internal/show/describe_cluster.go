@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/revisiontext"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/sitetext"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
@@ -24,7 +25,7 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 	}
 	d.fields("Cluster", c.Name, "Status", clusterStatus(c), "Reason", h.Reason, "Message", h.Message,
 		"Since", d.when(h.Since), "Last seen", d.when(&h.LastSeen), "Circuit", h.Circuit, "Agent", sitetext.Agent(h.Agent, d.now),
-		"Starts offline", sitetext.StartsOffline(h), "Polled", polledText(c.Name, h),
+		"Window", sitetext.Window(c.Window, d.now), "Starts offline", sitetext.StartsOffline(h), "Polled", polledText(c.Name, h),
 		"Nodes ready", nodesText(h), "Availability", availability, "Load", loadText(h.Load),
 		"URL", c.BaseURL, "Protocol", string(c.Protocol), "Labels", labelsText(c.Labels),
 		"Environments", strings.Join(c.Environments, ", "), "Weight", weightText(c), "Capacity", capacity,
@@ -34,7 +35,7 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 	if err != nil && !client.NotFound(err) {
 		return err
 	}
-	t, err := tableOf(units, unitColumns, d.now)
+	t, err := tableOf(revisiontext.RowsIn(ctx, d.c, c.ClusterInfo, units), unitColumns, d.now)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/sitetext"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/internal/manifest"
@@ -36,7 +37,16 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 	if code := model.CodeOf(err); err != nil && code != model.CodeInvalid && code != model.CodeNotFound { // release 0.7 has no such view
 		return err
 	}
-	d.deploymentFields(dep, revision.Cause, planned, methods)
+	var restores []model.ObjectRestore
+	if dep.VolumeClaim != "" {
+		if restores, err = d.c.ObjectRestores(ctx, dep.Key, ""); err != nil && !client.NotFound(err) { // release 0.9 has no such route
+			return err
+		}
+	}
+	d.deploymentFields(withLiveClaim(dep, units), revision.Cause, planned, methods)
+	if t := sitetext.Restores(restores, d.now); len(t.Rows) > 0 {
+		d.section("Restores", t)
+	}
 	if dep.Sites() != nil {
 		d.sitesSection(dep)
 	} else if err := d.troubleSection(ctx, dep, units); err != nil {
@@ -69,6 +79,14 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 		d.p.Printf("  %s", line)
 	}
 	return nil
+}
+
+// withLiveClaim returns a deployment in one cluster with the claim that its unit uses, which a restore may have changed.
+func withLiveClaim(d model.Deployment, units []model.UnitStatus) model.Deployment {
+	if at := slices.IndexFunc(units, func(u model.UnitStatus) bool { return u.Claim != "" }); at >= 0 && d.Sites() == nil {
+		d.VolumeClaim = units[at].Claim
+	}
+	return d
 }
 
 // healthy reports whether a deployment runs as requested. describe then leaves out what only repeats that, so that
@@ -136,13 +154,13 @@ func (d *description) deploymentFields(dep model.Deployment, cause string, plann
 	if dep.RolloutStatus != nil {
 		rollout = RolloutText(dep, cause) + ", since " + d.when(&dep.RolloutStatus.Since)
 	}
-	next := ways
+	next := strings.Split(strings.Join(ways, "\n"), "\n")
 	if !WaitsForObjects(dep) && dep.Sites() == nil || len(ways) == 0 {
-		next = []string{RolloutNext(dep)}
+		next = append(RolloutNext(dep), "") // an empty field is left out
 	}
 	places := placesText(dep.PlacedOn)
 	if sites := dep.Sites(); sites != nil {
-		places = sites.String()
+		places = sites.ServingText()
 	}
 	fields := []string{"Deployment", dep.Key, "Package", dep.PackageName, "Class", dep.ClassKey,
 		"Condition", ConditionText(dep), "Why", dep.Summary().Why, "Environments", targets, "Placed in", places,
@@ -156,7 +174,7 @@ func (d *description) deploymentFields(dep model.Deployment, cause string, plann
 		objects = objects[:min(2, len(objects))] // it needs no advice on saving objects
 	}
 	fields = append(fields, objects...)
-	fields = append(fields, "Last backup", lastBackup(dep, d.now))
+	fields = append(fields, "Last backup", sitetext.LastBackup(dep, d.now))
 	if warning != dep.Persistent().Message { // the conditions follow
 		fields = append(fields, "Warning", warning)
 	}
@@ -322,7 +340,7 @@ func objectsFields(d model.Deployment) []string {
 	save := "to save them: oprc-pm objects export " + d.Key + " -f FILE"
 	switch {
 	case d.Sites() != nil && d.VolumeClaim != "":
-		return []string{"Objects", "each site has its own, on claim " + d.VolumeClaim, "", save + " --cluster SITE"}
+		return []string{"Objects", "each site has its own, on claim " + d.VolumeClaim + " or, after a restore, " + model.OtherClaim(d.VolumeClaim), "", save + " --cluster SITE"}
 	case d.Sites() != nil && d.Status.ObjectPlaces > 0:
 		return []string{"Objects", "each site has its own, in memory; they end with the pod of its data grid", "", save + " --cluster SITE"}
 	case d.VolumeClaim != "":

@@ -15,7 +15,9 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/revisiontext"
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // getOptions are the flags of get.
@@ -140,6 +142,7 @@ func (p commands) getGroup(ctx context.Context, c *client.Client, g targetGroup,
 	list := &Listing{Env: p.Env, Kind: g.kind, Output: o.output, single: alone && len(g.names) == 1, titled: o.noHeaders}
 	g.withPackage = g.kind.Collection == client.Functions && o.output == cli.OutputWide
 	first, count := true, 0
+	facts := revisiontext.NewUnitFacts(c, pick(query, "consistency"))
 	more, err = eachFound(ctx, c, g, query, o.limit, func(part client.List) error {
 		if first {
 			p.warnFailed(part.Failed)
@@ -148,6 +151,11 @@ func (p commands) getGroup(ctx context.Context, c *client.Client, g targetGroup,
 		first, count = false, count+len(part.Items)
 		if o.path != nil {
 			return o.path.add(part.Items)
+		}
+		if isTable := o.output == cli.OutputTable || o.output == cli.OutputWide; isTable && g.kind.event == storage.KindUnit {
+			if err := facts.AddTo(ctx, part.Items); err != nil {
+				return err
+			}
 		}
 		return list.Add(part.Items)
 	})

@@ -258,7 +258,11 @@ func Tabulate[T any](columns []Column[T]) func([]json.RawMessage, bool, time.Tim
 		t := cli.Table{Rows: make([][]string, len(raws))}
 		for _, c := range columns {
 			known := func(v T) bool { return c.Value(v, now) != "" }
-			if optional := c.Title == agentTitle || !wide && c.Title == senderTitle; optional && !slices.ContainsFunc(documents, known) || !optional && !wide && c.Wide {
+			isShown := wide || !c.Wide
+			if isOptional(c.Title, wide) {
+				isShown = slices.ContainsFunc(documents, known)
+			}
+			if !isShown {
 				continue
 			}
 			t.Header = append(t.Header, c.Title)
@@ -268,4 +272,9 @@ func Tabulate[T any](columns []Column[T]) func([]json.RawMessage, bool, time.Tim
 		}
 		return t, nil
 	}
+}
+
+// isOptional reports whether a column is shown only if some row has a value in it.
+func isOptional(title string, wide bool) bool {
+	return slices.Contains([]string{agentTitle, windowTitle, versionTitle, resultTitle}, title) || !wide && title == senderTitle
 }

@@ -46,11 +46,6 @@ func PrintList(ctx context.Context, env *cli.Env, kindName string, query url.Val
 		if err != nil {
 			return err
 		}
-		if kindName == client.Revisions && output != cli.OutputJSON && output != cli.OutputYAML {
-			if err := nameChangedFields(found.Items); err != nil {
-				return err
-			}
-		}
 		list := &Listing{Env: p.Env, Kind: k, Output: output}
 		if err := list.Add(found.Items); err != nil {
 			return err
@@ -58,6 +53,22 @@ func PrintList(ctx context.Context, env *cli.Env, kindName string, query url.Val
 		list.End()
 		return nil
 	})
+}
+
+// PrintRows prints rows that a command has made itself, in the table of a kind or as JSON or YAML.
+func PrintRows[T any](env *cli.Env, kind *Kind, rows []T, output string) (err error) {
+	raws := make([]json.RawMessage, len(rows))
+	for i := range rows {
+		if raws[i], err = json.Marshal(rows[i]); err != nil {
+			return fmt.Errorf("encode output: %w", err)
+		}
+	}
+	list := &Listing{Env: env, Kind: kind, Output: output}
+	if err := list.Add(raws); err != nil {
+		return err
+	}
+	list.End()
+	return nil
 }
 
 // Add prints some more documents.

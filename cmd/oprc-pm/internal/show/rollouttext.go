@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -50,34 +52,40 @@ func RolloutText(d model.Deployment, cause string) string {
 	return text
 }
 
-// RolloutNext returns the user's next step for a rollout that can't proceed by itself.
-func RolloutNext(d model.Deployment) string {
-	r := d.RolloutStatus
+// RolloutNext returns the user's next steps for a rollout that can't proceed by itself. A step has at most one
+// command, at its end.
+func RolloutNext(d model.Deployment) []string {
+	r, key := d.RolloutStatus, shell.Quote(d.Key)
+	resume, undo := "oprc-pm rollout resume "+key, "oprc-pm rollout undo "+key
 	switch {
 	case r == nil || d.DeletionRequestedAt != nil || d.ObservedGeneration < d.Generation:
-		return ""
+		return nil
 	case d.ClustersDiffer():
-		return "rollout resume replaces what runs there"
+		return []string{"To replace what runs there: " + resume}
 	case WaitsForObjects(d):
-		return "describe deployment " + d.Key + " shows your options"
+		return []string{"To see your options: oprc-pm describe deployment " + key}
 	case WaitsForAccess(d):
-		return "it then continues by itself"
+		return []string{"It then continues by itself."}
 	case d.AwaitsApproval():
-		return fmt.Sprintf("rollout resume %s --revision %d approves it, rollout undo rejects it", d.Key, r.Revision)
+		return []string{fmt.Sprintf("To go on: %s --revision %d", resume, r.Revision), "To reject it: " + undo}
 	case r.Reason == model.RolloutClustersOffline && r.Phase == model.RolloutFailed:
-		return "it goes on when a cluster returns; rollout.max_offline lets it finish without them"
+		return []string{"It goes on when a cluster returns. To finish without the offline ones, raise rollout.max_offline."}
 	case r.Phase == model.RolloutRolledBack && !r.AboutToReturn():
-		return "no revision has passed yet, so there is none to go back to; units that may hold objects stay until you apply another version"
+		return []string{"No revision has passed yet, so there is none to go back to. Units that may hold objects stay until you apply another version."}
 	case r.Cause == model.CauseRollbackHindered:
-		return "apply the former package, or a mended one"
+		return []string{"Apply the former package, or a mended one."}
+	case r.Phase == model.RolloutFailed && r.Revision == 1:
+		return []string{"To try it again: " + resume}
 	case r.Phase == model.RolloutFailed:
-		return "rollout resume tries it again, rollout undo rolls it back"
+		return []string{"To go back: " + undo, "To try it again: " + resume}
 	case r.Phase == model.RolloutPaused:
-		return "rollout resume continues it"
+		return []string{"To go on: " + resume}
+	case r.Cause == model.CauseFrozen:
+		return []string{"It goes on when a cluster gets another window than never."}
 	case d.Rollout != nil && d.Rollout.Paused:
-		return "paused: changes wait for rollout resume"
+		return []string{"It is paused. To let changes through: " + resume}
 	}
-	return ""
+	return nil
 }
 
 // RolloutOver reports whether nothing more will happen by itself.
@@ -114,12 +122,17 @@ func UnitText(u model.UnitStatus) string {
 }
 
 // UnitPhaseText returns a unit's phase, and says if the unit is failing although it is not down.
-func UnitPhaseText(u model.UnitStatus) string {
+func UnitPhaseText(u model.UnitStatus) string { return phaseText(u, nil) }
+
+// phaseText is UnitPhaseText with further marks.
+func phaseText(u model.UnitStatus, marks []string) string {
 	if u.Stuck || u.FailsCheck {
-		return cli.Cell(string(u.Phase)) + " (failing)"
+		marks = append(marks, "failing")
+	} else if u.IsCutOff() {
+		marks = append(marks, "gateway fails")
 	}
-	if u.IsCutOff() {
-		return cli.Cell(string(u.Phase)) + " (gateway fails)"
+	if len(marks) == 0 {
+		return cli.Cell(string(u.Phase))
 	}
-	return cli.Cell(string(u.Phase))
+	return cli.Cell(string(u.Phase)) + " (" + strings.Join(marks, ", ") + ")"
 }

@@ -1,4 +1,4 @@
-package show
+package sitetext
 
 import (
 	"fmt"
@@ -13,8 +13,8 @@ import (
 // SizeText formats a number of bytes.
 func SizeText(size int64) string { return humanize.IBytes(uint64(max(size, 0))) }
 
-// lastBackup returns the age, the count and the size of a deployment's last backup, or "" if it asks for none.
-func lastBackup(d model.Deployment, now time.Time) string {
+// LastBackup returns the age, the count and the size of a deployment's last backup, or "" if it asks for none.
+func LastBackup(d model.Deployment, now time.Time) string {
 	s, text := d.BackupStatus, "none"
 	switch {
 	case d.Backup == nil:

@@ -1,0 +1,127 @@
+// Package many lets a command act on many clusters. A Choice holds the flags that name them, and a Group runs the
+// work, and reports the clusters that were offline or have failed. It may use cli.
+package many
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Help is the paragraph that ends the help of each command with a Choice.
+const Help = `Name many clusters with --cluster A,B,C, with -l SELECTOR, or with --all-clusters. The command
+names those that are offline or have failed. It exits with 0 only if all have succeeded, and
+with 5 if the only others were offline.`
+
+// Choice is the user's choice of clusters.
+type Choice struct {
+	// Cluster is the value of --cluster: a name, or names with commas between them.
+	Cluster   string
+	selectors []string
+	all       bool
+}
+
+// Flags declares --selector and --all-clusters.
+func (c *Choice) Flags(cmd *cobra.Command) {
+	cmd.Flags().StringArrayVarP(&c.selectors, "selector", "l", nil, "the clusters whose labels fit a `SELECTOR`, such as region=north,tier!=test; if it is repeated, all must fit")
+	cmd.Flags().BoolVar(&c.all, "all-clusters", false, "all clusters")
+}
+
+// IsMany reports whether the user has used one of the ways to name many clusters, even if only one fits.
+func (c *Choice) IsMany() bool {
+	return c.all || len(c.selectors) > 0 || strings.Contains(c.Cluster, ",")
+}
+
+func (c *Choice) names() (names []string) {
+	for name := range strings.SplitSeq(c.Cluster, ",") {
+		names = append(names, strings.TrimPrefix(strings.TrimSpace(name), "cluster/"))
+	}
+	return names
+}
+
+// filter returns the test for a chosen cluster.
+func (c *Choice) filter() (func(model.ClusterInfo) bool, error) {
+	ways := slices.DeleteFunc([]bool{c.all, len(c.selectors) > 0, c.Cluster != ""}, func(isUsed bool) bool { return !isUsed })
+	names := c.names()
+	switch {
+	case len(ways) != 1:
+		return nil, cli.Usagef("name the clusters in exactly one way: by their names, with -l SELECTOR, or with --all-clusters")
+	case c.Cluster != "" && slices.Contains(names, ""):
+		return nil, cli.Usagef("--cluster has an empty name (is a variable not set?)")
+	case c.Cluster != "":
+		return func(cluster model.ClusterInfo) bool { return slices.Contains(names, cluster.Name) }, nil
+	}
+	selector, err := labels.Parse(strings.Join(c.selectors, ","))
+	if err != nil {
+		return nil, cli.Usagef("--selector: %v", err)
+	}
+	requirements, _ := selector.Requirements()
+	for _, r := range requirements {
+		if r.Values().Has("") { // tier!= would fit all clusters
+			return nil, cli.Usagef("--selector has no value for %s (is a variable not set?)", r.Key())
+		}
+	}
+	return func(cluster model.ClusterInfo) bool { return selector.Matches(labels.Set(cluster.Labels)) }, nil
+}
+
+// Clusters returns the chosen clusters. An unknown name is an error, and so is an empty result.
+func (c *Choice) Clusters(ctx context.Context, server *client.Client) ([]model.ClusterInfo, error) {
+	isChosen, err := c.filter()
+	if err != nil {
+		return nil, err
+	}
+	clusters, err := server.ListClusters(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list the clusters: %w", err)
+	}
+	clusters = slices.DeleteFunc(clusters, func(cluster model.ClusterInfo) bool { return !isChosen(cluster) })
+	for _, name := range c.names() {
+		if name != "" && !slices.ContainsFunc(clusters, func(cluster model.ClusterInfo) bool { return cluster.Name == name }) {
+			return nil, model.Errorf(model.CodeNotFound, "cluster %q does not exist", name)
+		}
+	}
+	if len(clusters) == 0 {
+		return nil, model.Errorf(model.CodeNotFound, "no cluster fits; oprc-pm get clusters -o wide shows their labels")
+	}
+	return clusters, nil
+}
+
+// Of returns the chosen clusters in which a deployment has a unit. A cluster that was named must have one.
+func (c *Choice) Of(ctx context.Context, env *cli.Env, server *client.Client, key string) (*Group, error) {
+	clusters, err := c.Clusters(ctx, server)
+	if err != nil {
+		return nil, err
+	}
+	units, err := server.ListUnits(ctx, key)
+	if err != nil {
+		return nil, fmt.Errorf("list the units of deployment/%s: %w", key, err)
+	}
+	hasUnit := map[string]bool{}
+	for _, u := range units {
+		hasUnit[u.Cluster] = hasUnit[u.Cluster] || u.Phase != model.UnitDeleting
+	}
+	g := &Group{env: env, key: key}
+	for _, cluster := range clusters {
+		switch {
+		case !hasUnit[cluster.Name] && c.Cluster != "":
+			return nil, model.Errorf(model.CodeNotFound, "deployment/%s has no unit in cluster %s", key, cluster.Name)
+		case !hasUnit[cluster.Name]:
+		case cluster.Health.Status == model.ClusterUnhealthy:
+			g.Offline = append(g.Offline, cluster.Name)
+		default:
+			g.Clusters = append(g.Clusters, cluster.Name)
+		}
+	}
+	if len(g.Clusters)+len(g.Offline) == 0 {
+		return nil, model.Errorf(model.CodeNotFound, "deployment/%s has no unit in any of these clusters", key)
+	}
+	return g, nil
+}

@@ -1,0 +1,255 @@
+package objects
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/many"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/sitetext"
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/shell"
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+)
+
+const restoreHelp = `Replace all objects of a class on a volume, in one cluster, with those of a backup. Name
+the backup by its ID, as latest, or as before-7 for the one made just before revision 7.
+The command shows what it will replace, and asks. The leader then takes three steps:
+
+  1. Filling    It writes the backup to a second claim, and compares it. The class serves on.
+  2. Switching  The data grid moves to that claim. Calls fail for some seconds, as at a restart.
+  3. Saving     It backs up the replaced objects, with all writes up to the switch.
+
+To undo a restore, restore the backup of step 3. Until the switch, --cancel ends a restore.
+After the switch, it only gives up a step 3 that is stuck; the replaced claim then stays.
+
+The restore goes on if you leave with Ctrl-C, if the leader changes, or once an offline site
+returns. Without --from-backup, the command follows the last restore again. A restore ignores
+windows, and releases at that cluster wait for it. The cluster needs room for a second claim.
+
+With many clusters, the command asks once, and each cluster gets its own backup of that name.
+
+` + many.Help
+
+const (
+	// restorePoll is the time between two looks at a restore.
+	restorePoll = 500 * time.Millisecond
+	// servePatience is how long the data grid may take to start on the new claim. It may have to compile modules.
+	servePatience = 10 * time.Minute
+)
+
+// objectRestore is what the user asks of objects restore.
+type objectRestore struct {
+	key, cluster, backup, output string
+	yes, cancel                  bool
+}
+
+func (p commands) objectsRestoreCommand() *cobra.Command {
+	var o objectRestore
+	var choice many.Choice
+	cmd := p.objectsFlags(&choice.Cluster, &cobra.Command{
+		Use:   "restore DEPLOYMENT [--from-backup ID | --cancel]",
+		Short: "Replace the objects on a volume with those of a backup",
+		Long:  restoreHelp,
+		Example: `  oprc-pm rollout undo till --wait
+  oprc-pm objects restore till --cluster shop-1 --from-backup before-7
+  oprc-pm objects restore till --cluster shop-1,shop-2 --from-backup before-7 --yes
+  oprc-pm objects restore till --cluster shop-1            # follow it again
+  oprc-pm objects restore till --cluster shop-1 --cancel`,
+		Args: cli.UsageArgs(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if o.key = args[0]; o.cancel && o.backup != "" {
+				return cli.Usagef("use either --from-backup or --cancel")
+			}
+			return p.WithClient(func(c *client.Client) error {
+				if o.cluster = choice.Cluster; choice.IsMany() {
+					return p.restoreMany(cmd.Context(), c, o, &choice)
+				}
+				if err := p.restoreObjects(cmd.Context(), c, o); err != nil {
+					return fmt.Errorf("restore the objects of deployment/%s: %w", o.key, err)
+				}
+				return nil
+			})
+		},
+	})
+	cmd.Flags().StringVar(&o.backup, "from-backup", "", "restore the backup with this `ID`, or latest, or before-REVISION")
+	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&o.cancel, "cancel", false, "cancel the restore, unless it has switched")
+	choice.Flags(cmd)
+	p.OutputFlag(cmd, &o.output)
+	return cmd
+}
+
+func (p commands) restoreObjects(ctx context.Context, c *client.Client, o objectRestore) (err error) {
+	var r model.ObjectRestore
+	switch {
+	case o.cancel:
+		r, err = c.CancelObjectRestore(ctx, o.key, o.cluster)
+	case o.backup != "":
+		r, err = p.requestRestore(ctx, c, o)
+	default:
+		r, err = lastRestore(ctx, c, o)
+	}
+	if err != nil {
+		return err
+	}
+	switch r, err = p.awaitRestore(ctx, c, r, o.cancel); {
+	case ctx.Err() != nil:
+		p.Errorf("The restore goes on. To follow it again: %s\n", restoreCommand(r))
+		return ctx.Err()
+	case err != nil:
+		return err
+	}
+	return p.PrintReport(o.output, r, func() { p.printRestored(r) })
+}
+
+// awaitRestore follows a restore until the class serves its objects. A cancellation is an error unless it is wanted.
+func (p commands) awaitRestore(ctx context.Context, c *client.Client, r model.ObjectRestore, wantsCancel bool) (model.ObjectRestore, error) {
+	isFresh := !r.Step.HasEnded()
+	r, err := p.followRestore(ctx, c, r)
+	switch {
+	case err != nil:
+	case r.Step == model.RestoreDone && isFresh:
+		err = p.awaitNewClaim(ctx, c, r)
+	case r.Step == model.RestoreCanceled && !wantsCancel:
+		err = fmt.Errorf("the restore in %s was canceled, and no object has changed: %s", cli.Cell(r.Cluster), cli.Cell(r.Message))
+	}
+	return r, err
+}
+
+func restoreCommand(r model.ObjectRestore) string {
+	return "oprc-pm objects restore " + shell.Quote(r.Deployment) + " --cluster " + cli.Cell(r.Cluster)
+}
+
+// requestRestore shows what a restore would do, asks, and requests it. It asks nothing if that restore runs already.
+func (p commands) requestRestore(ctx context.Context, c *client.Client, o objectRestore) (model.ObjectRestore, error) {
+	r, warnings, err := c.RestoreObjects(ctx, o.key, o.cluster, o.backup, true)
+	if err != nil || r.ID != "" {
+		return r, err
+	}
+	for _, text := range warnings {
+		p.Warn("deployment/"+o.key, text)
+	}
+	p.Errorf("%s", restorePreview(r, p.Now()))
+	if !o.yes {
+		if err := p.Confirm("nothing was restored"); err != nil {
+			return r, err
+		}
+	}
+	// The id names the backup that was shown, even if a newer one is the latest by now.
+	r, _, err = c.RestoreObjects(ctx, o.key, r.Cluster, r.Backup.ID, false)
+	return r, err
+}
+
+func restorePreview(r model.ObjectRestore, now time.Time) string {
+	var text strings.Builder
+	b, claim := r.Backup, cli.Cell(r.Claim)
+	fmt.Fprintf(&text, "This replaces all objects of deployment/%s in %s with backup %s\n(%s, %s, made %s ago).\n",
+		r.Deployment, cli.Cell(r.Cluster), cli.Cell(b.ID), sitetext.BackupKind(b), model.Counted(b.Objects, "object"), cli.Age(now, &b.CreatedAt))
+	if r.Replaces == "" {
+		text.WriteString("  The present claim is gone or is being deleted, so its objects can't be saved.\n")
+	} else {
+		fmt.Fprintf(&text, "  Calls fail for some seconds. The present objects go into a backup, and stay on claim %s.\n", cli.Cell(r.Replaces))
+	}
+	switch old := r.Deletes; {
+	case old == nil:
+	case old.SavedAs != "":
+		fmt.Fprintf(&text, "  It deletes claim %s, which an earlier restore replaced. Its objects are in backup %s.\n", claim, cli.Cell(old.SavedAs))
+	default:
+		fmt.Fprintf(&text, "  It backs up claim %s, which an earlier restore replaced, and then deletes it.\n", claim)
+	}
+	return text.String()
+}
+
+// lastRestore returns the restore that the user wants to follow.
+func lastRestore(ctx context.Context, c *client.Client, o objectRestore) (none model.ObjectRestore, _ error) {
+	all, err := c.ObjectRestores(ctx, o.key, o.cluster)
+	switch {
+	case err != nil:
+		return none, err
+	case len(all) == 0:
+		return none, cli.Usagef("there is no restore to follow; name a backup with --from-backup (oprc-pm objects backups %s lists them)", shell.Quote(o.key))
+	case len(all) > 1:
+		return none, cli.Usagef("%d clusters have a restore: choose one with --cluster", len(all))
+	}
+	return all[0], nil
+}
+
+// followRestore returns a restore once it has ended. It prints a line for each step, and for each obstacle.
+func (p commands) followRestore(ctx context.Context, c *client.Client, r model.ObjectRestore) (model.ObjectRestore, error) {
+	var latest atomic.Pointer[model.ObjectRestore]
+	end, said := func() {}, ""
+	defer func() { end() }()
+	for !r.Step.HasEnded() {
+		latest.Store(new(r))
+		if line := stepLine(r); line != said {
+			end()
+			p.Errorf("%s: %s\n", cli.Cell(r.Cluster), cli.Cell(line))
+			said, end = line, p.showProgress(func() string { return "  " + cli.Cell(sitetext.RestoreState(*latest.Load())) })
+		}
+		wait.For(ctx, restorePoll)
+		all, err := c.ObjectRestores(ctx, r.Deployment, r.Cluster)
+		switch {
+		case ctx.Err() != nil:
+			return r, ctx.Err()
+		case err != nil && cli.ExitCode(ctx, err) == cli.ExitUnavailable: // the next leader goes on
+		case err != nil:
+			return r, err
+		case len(all) == 0 || all[0].ID != r.ID:
+			return r, errors.New("the restore is no longer recorded; oprc-pm get events says how it has ended")
+		default:
+			r = all[0]
+		}
+	}
+	return r, nil
+}
+
+func stepLine(r model.ObjectRestore) string {
+	line := cmp.Or(map[model.RestoreStep]string{
+		model.RestoreFilling:   "step 1 of 3: filling claim " + r.Claim + ", while the class serves",
+		model.RestoreSwitching: "step 2 of 3: switching to the new claim",
+		model.RestoreSaving:    "step 3 of 3: switched; saving the replaced objects",
+		model.RestoreCanceling: "canceling",
+	}[r.Step], string(r.Step))
+	if r.Stuck && r.Step != model.RestoreCanceling {
+		return "stuck, and still trying: " + r.Message
+	}
+	return line
+}
+
+// awaitNewClaim waits until the class runs on the claim of a restore that is done.
+func (p commands) awaitNewClaim(ctx context.Context, c *client.Client, r model.ObjectRestore) error {
+	defer p.showProgress(func() string { return "waiting for the data grid on the new claim" })()
+	for begun := time.Now(); ; wait.For(ctx, restorePoll) {
+		units, err := c.ListUnits(ctx, r.Deployment)
+		units = slices.DeleteFunc(units, func(u model.UnitStatus) bool { return u.Cluster != r.Cluster || u.Volume == nil })
+		serves := func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning && u.LiveClaim() == r.Claim }
+		switch {
+		case err != nil, len(units) == 0, slices.ContainsFunc(units, serves):
+			return err
+		case time.Since(begun) > servePatience:
+			return fmt.Errorf("the objects are restored, but the class does not run yet; see oprc-pm describe deployment %s", shell.Quote(r.Deployment))
+		}
+	}
+}
+
+func (p commands) printRestored(r model.ObjectRestore) {
+	if r.Step == model.RestoreCanceled {
+		p.Printf("deployment/%s: the restore in %s is canceled, and no object has changed\n", r.Deployment, cli.Cell(r.Cluster))
+		return
+	}
+	p.Printf("deployment/%s: %s has the %s of backup %s (restored in %s)\n  %s\n", r.Deployment, cli.Cell(r.Cluster), model.Counted(r.Backup.Objects, "object"),
+		cli.Cell(r.Backup.ID), cli.HumanDuration(r.EndedAt.Sub(r.RequestedAt)), cli.Cell(r.Message))
+	if r.SavedAs != "" {
+		p.Printf("  to undo this: %s --from-backup %s\n", restoreCommand(r), cli.Cell(r.SavedAs))
+	}
+}
