@@ -136,7 +136,7 @@ func raise(ctx context.Context, dir, program string, s shape) (c *cluster, err e
 		if err != nil {
 			return c, err
 		}
-		text += secure
+		text += secure + fmt.Sprintf("backup: {directory: %q}\n", filepath.Join(dir, "backups"))
 	}
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		return c, err

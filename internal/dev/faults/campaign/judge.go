@@ -66,6 +66,9 @@ func (l *load) judge(ctx context.Context, number int) error {
 			until(ctx, convergeLimit, "watchers have seen all", func() error { return w.reached(marker) }),
 			w.judge(writes))
 	}
+	if l.restorer != nil {
+		err = errors.Join(err, l.restorer.fault)
+	}
 	for _, s := range c.sites {
 		err = errors.Join(err, s.judge(ctx, c))
 	}

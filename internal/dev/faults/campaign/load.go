@@ -32,6 +32,8 @@ type load struct {
 	writers     []*writer
 	deployments []*deployer
 	watchers    []*watcher
+	// restorer is nil without sites.
+	restorer *restorer
 	// operations counts the operations that ended with a known outcome.
 	operations atomic.Int64
 	running    sync.WaitGroup
@@ -71,6 +73,10 @@ func startLoad(ctx context.Context, c *cluster, seed uint64) (*load, error) {
 	}
 	for i, s := range c.sites {
 		l.running.Go(func() { s.deploy(ctx, l, 300+i, random(300+i)) })
+	}
+	if len(c.sites) > 0 {
+		l.restorer = &restorer{load: l, site: c.sites[len(c.sites)-1], random: random(400)}
+		l.running.Go(func() { l.restorer.run(ctx) })
 	}
 	return l, nil
 }

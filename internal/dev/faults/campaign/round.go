@@ -46,6 +46,8 @@ type Result struct {
 	// Operations counts the client operations that were checked, and Calms the full checks.
 	Operations int64
 	Calms      int
+	// Restores counts the restores of objects that were checked.
+	Restores int64
 }
 
 // Add adds the result of another round.
@@ -55,6 +57,7 @@ func (r *Result) Add(other Result) {
 	}
 	r.Operations += other.Operations
 	r.Calms += other.Calms
+	r.Restores += other.Restores
 }
 
 func (r Result) String() string {
@@ -62,7 +65,8 @@ func (r Result) String() string {
 	for _, count := range r.Struck {
 		faults += count
 	}
-	return fmt.Sprintf("%d faults of %d kinds, %d operations checked, all as it should be %d times", faults, len(r.Struck), r.Operations, r.Calms)
+	return fmt.Sprintf("%d faults of %d kinds, %d operations and %d restores of objects checked, all as it should be %d times",
+		faults, len(r.Struck), r.Operations, r.Restores, r.Calms)
 }
 
 // leastOperations is the minimum average number of operations per second for a round to be
@@ -127,6 +131,9 @@ func Run(ctx context.Context, o Options) (result Result, err error) {
 		}
 	}
 	r.result.Operations = r.load.operations.Load()
+	if r.load.restorer != nil {
+		r.result.Restores = r.load.restorer.done.Load()
+	}
 	if least := int64(time.Since(begun).Seconds() * leastOperations); r.result.Operations < least {
 		return r.result, fmt.Errorf("%w: %d operations, want at least %d", ErrInvalid, r.result.Operations, least)
 	}

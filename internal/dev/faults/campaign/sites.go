@@ -101,8 +101,7 @@ func (s *site) deploy(ctx context.Context, l *load, id int, random *rand.Rand) {
 	_, s.fault = l.insist(ctx, random, http.MethodPut, "/api/v1/packages/counter", s.name, strings.Replace(packageOf("counter", "1"), `"stateless":true`, `"stateless":false`, 1))
 	first := s == l.cluster.sites[0]
 	if first && s.fault == nil {
-		_, s.fault = l.insist(ctx, random, http.MethodPut, "/api/v1/packages/till", everywhereKey,
-			strings.NewReplacer(`"stateless":true`, `"stateless":false`, `"key":"A",`, `"key":"A","state_spec":{"persistent":true},`).Replace(packageOf("till", "1")))
+		_, s.fault = l.insist(ctx, random, http.MethodPut, "/api/v1/packages/till", everywhereKey, persistentPackage("till"))
 	}
 	l.open.RUnlock()
 	for ctx.Err() == nil && s.fault == nil {
@@ -118,6 +117,11 @@ func (s *site) deploy(ctx context.Context, l *load, id int, random *rand.Rand) {
 		l.open.RUnlock()
 		wait.For(ctx, time.Duration(500+random.IntN(3000))*time.Millisecond)
 	}
+}
+
+// persistentPackage is packageOf with objects on a volume.
+func persistentPackage(name string) string {
+	return strings.NewReplacer(`"stateless":true`, `"stateless":false`, `"key":"A",`, `"key":"A","state_spec":{"persistent":true},`).Replace(packageOf(name, "1"))
 }
 
 // judge checks that the newest image answers through every server, and that an object has kept its count.
