@@ -48,14 +48,15 @@ cluster: build ## three nodes and two simulated clusters on loopback, until ^C
 	@deploy/local/cluster.sh $(BIN)
 
 # Compiled as `make build` compiles, so that what both need is compiled once. With -json each package
-# is reported as soon as it has run.
+# is reported as soon as it has run. The tag quick leaves out the tests that need an etcd server or the
+# types of Kubernetes, which take long to compile.
 PLAIN = -trimpath -vet=off -p 4
 
 .PHONY: test
 test: ## the tests, without the slow ones that .ci/slow-tests names: a few minutes
 ifeq ($(GOTESTFLAGS),)
 	$(info Compiling and running the tests; a line follows for each package. The first run compiles for some minutes.)
-	@CGO_ENABLED=0 $(call go_test,quick) $(PLAIN) -json $(QUICK) | CGO_ENABLED=0 $(GO) run -trimpath ./internal/dev/citool tests
+	@CGO_ENABLED=0 $(call go_test,quick) $(PLAIN) -tags quick -json $(QUICK) | CGO_ENABLED=0 $(GO) run -trimpath ./internal/dev/citool tests
 else
 	@CGO_ENABLED=0 $(GO) test -exec 'env -u GOGC' $(PLAIN) $(GOTESTFLAGS) ./...
 endif
@@ -218,6 +219,7 @@ DISTURBANCES ?= 3
 .PHONY: faults
 faults: ## search all cases of a small fleet, then run control planes under random faults (Linux)
 	@OPRC_DISTURBANCES=$(DISTURBANCES) go test -vet=off -timeout 1h -v -run '^TestAllCasesOfASmallFleet$$' ./crm/rollout
+	@OPRC_TEST_FULL_SCALE=1 go test -vet=off -v -run '^TestAMonthOfReleases$$' ./crm/dispatch
 	@go run ./internal/dev/faults $(FAULTSFLAGS)
 
 .PHONY: fuzz

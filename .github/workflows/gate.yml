@@ -36,4 +36,11 @@ jobs:
           fetch-depth: 0 # the version comes from the tags
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/cache@v4
+        with:
+          path: |
+            /go/pkg/mod
+            ~/.cache/go-build
+            .cache/bin
+          key: go-${{ strategy.job-index }}-${{ hashFiles('**/go.sum', '.ci/lint') }}
       - run: .ci/run ${{ matrix.steps }}

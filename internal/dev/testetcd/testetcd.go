@@ -1,3 +1,5 @@
+//go:build !quick
+
 // Package testetcd runs real etcd servers inside the test binary: a single one, or a cluster whose
 // members can be stopped and started individually. Their data is in the test's temporary directory.
 // They do not sync their disks unless asked to, because no test here checks etcd's own guarantees.

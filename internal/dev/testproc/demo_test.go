@@ -30,7 +30,7 @@ deployments:
     class_key: Till
     placement: {everywhere: true}
     rollout: {wave: 1, check: {method: ping}, on_failure: rollback}
-    backup: {interval: 24h, keep: 7}
+    backup: {interval: 24h, before_change: true}
 `
 
 // TestDemo plays the README's terminal session with the shipped program and twelve simulated sites.
@@ -68,11 +68,12 @@ func TestDemo(t *testing.T) {
 		shows string
 	}{
 		{"tail -3 till.yml", "", "placement|rollout|backup"},
-		{"oprc-pm apply -f till.yml --wait", "a class goes to every site", "RUNNING: 12 of 12 sites"},
+		{"oprc-pm apply -f till.yml --wait", "the service goes to every site", "RUNNING: 12 of 12 sites"},
 		{"oprc-pm objects import till --cluster shop-1 -f sales.jsonl", "", "3 objects written"},
 		{"oprc-pm apply -f till.yml --image till:throws --wait", "a bad version is caught at the first site", "^error: .*rolled back.*check failed in shop-1:"},
 		{"oprc-pm rollout status till --wait", "", "Complete.*12 of 12"},
-		{"oprc-pm objects backups till --cluster shop-1 --now", "and no object is lost", "has 3 objects, and was read back"},
+		{"oprc-pm objects restore till --cluster shop-1 --from-backup before-2 --yes", "its data goes back too", "shop-1 has the 3 objects"},
+		{"oprc-pm get deployments", "", "KEY|RUNNING +12 of 12 sites"},
 	} {
 		said, shows := n.typeLine(step.command), regexp.MustCompile(step.shows)
 		lines := slices.DeleteFunc(strings.Split(said, "\n"), func(line string) bool { return !shows.MatchString(line) })

@@ -79,6 +79,9 @@ func (n *newcomer) typeLine(line string) string {
 	if fails { // the pages say so
 		want = "exit 1"
 	}
+	if strings.HasSuffix(line, "till:2 --wait") { // the tutorial's shop waits for its window
+		want = "exit 5"
+	}
 	said, err := n.shell.run(n.t.Context(), line+"\necho \"exit $?\"")
 	said, ended := strings.CutSuffix(said, want)
 	if err != nil || !ended {
@@ -125,31 +128,72 @@ func TestReadme(t *testing.T) {
 	n.sees(printed, map[string]string{"invoke": "runs no code", "logs": `invoked "echo"`, "delete": "deleted"})
 }
 
-// TestTutorial saves the files, types the commands and compares the output of the tutorial, up to its
-// three nodes. Then it stops make run, with ^C and with kill -9.
-//
-// Expected: each next run has the same pods and objects, and records no event.
-func TestTutorial(t *testing.T) {
-	t.Parallel()
-	n, printed := makeRun(t), map[string]string{}
-	tutorial, _, _ := strings.Cut(readTop(t, "docs/tutorial.md"), "## Three nodes")
+// follow saves the files of a page, types its commands, and compares their output. It returns that output by command.
+func (n *newcomer) follow(page string) map[string]string {
+	printed := map[string]string{}
 	output := "" // of the last block of commands
-	for _, block := range regexp.MustCompile("(?s)(?:Save this as `([^`]+)`:\n\n)?```(\\w*)\n(.*?)\n```").FindAllStringSubmatch(tutorial, -1) {
+	for _, block := range regexp.MustCompile("(?s)(?:Save this as `([^`]+)`:\n\n)?```(\\w*)\n(.*?)\n```").FindAllStringSubmatch(page, -1) {
 		switch file, language, text := block[1], block[2], block[3]; {
 		case file != "":
 			if err := os.WriteFile(filepath.Join(n.dir, file), []byte(text+"\n"), 0o600); err != nil {
-				t.Fatal(err)
+				n.t.Fatal(err)
 			}
 		case language == "text":
 			n.seesExcerpt(output, text)
 		default:
 			output = ""
 			for line := range strings.SplitSeq(text, "\n") {
+				if command, isJob := strings.CutSuffix(line, " &"); isJob {
+					n.startJob(strings.Fields(command)[1:])
+					continue
+				}
 				said := n.typeLine(line)
 				printed[strings.TrimPrefix(line, "bin/oprc-pm ")], output = said, output+said+"\n"
 			}
 		}
 	}
+	return printed
+}
+
+// startJob starts the program in the background. It takes its time over a simulator, as a person does.
+func (n *newcomer) startJob(args []string) {
+	kubeconfig := ""
+	for i, arg := range args {
+		if strings.HasPrefix(arg, "data/") {
+			args[i] = filepath.Join(n.dir, arg)
+		}
+		if strings.HasSuffix(arg, ".kubeconfig") {
+			kubeconfig = args[i]
+		}
+	}
+	Start(n.t, args[0], n.dir, args...)
+	waitFor(n.t, time.Minute, "the kubeconfig is written", func() error { _, err := os.Stat(kubeconfig); return err })
+}
+
+// TestTutorialsShop follows the part with a real agent, on free ports and with a window that is days away.
+func TestTutorialsShop(t *testing.T) {
+	t.Parallel()
+	n, ports := makeRun(t), NewAddrs(t)
+	_, page, _ := strings.Cut(readTop(t, "docs/tutorial.md"), "## Run a shop")
+	page, _, _ = strings.Cut(page, "## Three nodes")
+	printed := n.follow(strings.NewReplacer(
+		"127.0.0.1:8080", n.node.Addrs.HTTP, "127.0.0.1:9001", ports.HTTP, "127.0.0.1:9002", ports.Cluster, "127.0.0.1:9003", ports.Gossip,
+		`"Sun `, `"`+time.Now().AddDate(0, 0, 3).Format("Mon "),
+	).Replace(page))
+	if got := printed["objects export till --cluster shop-1"]; !strings.Contains(got, "monday") || strings.Contains(got, "garbage") {
+		t.Errorf("after the restore, the shop has %s", got)
+	}
+}
+
+// TestTutorial saves the files, types the commands and compares the output of the tutorial, up to its
+// shop. Then it stops make run, with ^C and with kill -9.
+//
+// Expected: each next run has the same pods and objects, and records no event.
+func TestTutorial(t *testing.T) {
+	t.Parallel()
+	n := makeRun(t)
+	tutorial, _, _ := strings.Cut(readTop(t, "docs/tutorial.md"), "## Run a shop")
+	printed := n.follow(tutorial)
 	const call = "invoke disk plus --object c1 --data 5"
 	if got := printed["describe deployment Record"]; strings.Count(got, "\n") > 24 || strings.Contains(got, "null") || strings.Contains(got, "export") {
 		t.Errorf("describe of the healthy example needs more than one screen, has a null, or has advice on objects:\n%s", got)
