@@ -178,12 +178,15 @@ func TestLeaverIsRemovedByTheNextLeader(t *testing.T) {
 // repeated.
 func TestRemoveGoneNode(t *testing.T) {
 	t.Parallel()
-	c := testcluster.New(t, 3)
+	// Otherwise the autopilot may give the vote to the new node, and remove the vanished one first.
+	c := testcluster.New(t, 3, calm, autopilot(func(a *cluster.AutopilotConfig) {
+		a.ServerStabilizationTime, a.DeadServerThreshold = time.Hour, 2*time.Hour
+	}))
 	gone := others(c, c.Leader(t))[0]
 	c.Stop(gone)
 	late := c.Add(3)
 	c.Start(late)
-	c.WaitVoters(t, 3)
+	wantServers(t, c, 4)
 	for _, asked := range []int{late, others(c, late)[0], late} {
 		if err := c.Node(asked).Remove(ctxFor(t, time.Minute), c.Config(gone).NodeName, false); err != nil {
 			t.Errorf("remove it at node %d: %v", asked, err)
