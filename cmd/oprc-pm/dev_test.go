@@ -33,11 +33,17 @@ func tell(t *testing.T, s *serve.Simulators, cluster, faults string) {
 }
 
 // TestStoppedClusterShows: in a development node, a simulated cluster that is
-// stopped shows as unhealthy within ten seconds, and as healthy again once it is
-// started.
+// stopped shows as unhealthy, and as healthy again once it is started.
+//
+// A node does not count the time in which it gets no processor, so a clock can't test the limit of
+// ten seconds. TestDeadClusterIsUnhealthyWithinTenSeconds in crm/health does that for the defaults.
 func TestStoppedClusterShows(t *testing.T) {
 	t.Parallel()
-	s, sims := startNodeWith(t, func(*config.Config) {})
+	s, sims := startNodeWith(t, func(c *config.Config) {
+		if got, limit := c.CRM.HealthCheckInterval, config.DefaultConfig().CRM.HealthCheckInterval; got > limit {
+			t.Errorf("a development node probes every %v, want at most the default of %v", got, limit)
+		}
+	})
 	url := "http://" + s.Addresses().HTTPAddr
 	shows := func(status string) func() bool {
 		return func() bool {
@@ -51,7 +57,7 @@ func TestStoppedClusterShows(t *testing.T) {
 	}
 	within(t, patience, "oaas-2 is healthy", shows("Healthy"))
 	tell(t, sims, "oaas-2", `{"refuse":true}`)
-	within(t, 10*time.Second, "oaas-2 is unhealthy", shows("Unhealthy"))
+	within(t, patience, "oaas-2 is unhealthy", shows("Unhealthy"))
 	tell(t, sims, "oaas-2", `{}`)
 	within(t, patience, "oaas-2 is healthy again", shows("Healthy"))
 	out := oprc(t, url, "", "get", "events").out

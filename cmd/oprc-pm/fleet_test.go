@@ -180,8 +180,8 @@ func TestOutputSaysWhatServes(t *testing.T) {
 func TestClustersThatShareObjectsGetOneBackup(t *testing.T) {
 	t.Parallel()
 	dev := inBackground(t, nil, "dev", "--as", "platform", "--example", "--data-dir", t.TempDir(), "--http-addr", "127.0.0.1:0")
-	waitForText(t, &dev.out, "The node is up")
-	s := &shops{T: t, server: regexp.MustCompile(`--server (\S+)`).FindStringSubmatch(dev.out.String())[1]}
+	waitForText(t, &dev.out, "The node is up", "/metrics\n")
+	s := &shops{T: t, server: regexp.MustCompile(`metrics +(\S+)/metrics`).FindStringSubmatch(dev.out.String())[1]}
 	if said := s.run(cli.ExitOK, "objects backups Record --now --all-clusters"); strings.Count(said, "was read back") != 1 {
 		t.Errorf("want one backup: %s", said)
 	}
