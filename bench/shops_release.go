@@ -135,7 +135,8 @@ func (b *orchestration) awaitShops(ctx context.Context, revision uint64, sites i
 	return nil
 }
 
-// countEvents returns the number of recorded events with one of the reasons.
+// countEvents returns the number of recorded events with one of the reasons. It prints the first few of each
+// reason, because the node is gone when the report is read.
 func (b *orchestration) countEvents(ctx context.Context, reasons ...string) (count float64, _ error) {
 	for _, reason := range reasons {
 		var events []model.Event
@@ -143,6 +144,9 @@ func (b *orchestration) countEvents(ctx context.Context, reasons ...string) (cou
 			return 0, err
 		}
 		count += float64(len(events))
+		for _, e := range events[:min(len(events), 5)] {
+			b.host.progress("%s %s %s/%s: %s", e.At.Format(time.TimeOnly), e.Reason, e.Kind, e.Name, e.Message)
+		}
 	}
 	return count, nil
 }
