@@ -195,12 +195,9 @@ func (q *queue) depth() int {
 
 // runTimer queues keys as they become due, until ctx ends.
 func (q *queue) runTimer(ctx context.Context) {
-	timer := time.NewTimer(time.Hour)
-	defer timer.Stop()
 	for {
-		timer.Reset(q.releaseDue(time.Now()))
 		select {
-		case <-timer.C:
+		case <-time.After(q.releaseDue(time.Now())): // a new timer, for the reason in health's runScheduler
 		case <-q.wake:
 		case <-ctx.Done():
 			return

@@ -203,16 +203,14 @@ func (r *run) forgetAll() {
 
 // runScheduler starts probes when they are due, until ctx ends. wg counts them.
 func (r *run) runScheduler(ctx context.Context, wg *sync.WaitGroup) {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
 	for ctx.Err() == nil {
-		wait := r.beginDue(ctx, wg)
-		timer.Stop()
-		if wait >= 0 {
-			timer.Reset(wait)
+		// A timer that was reset makes the runtime go through all of its timers, and each cluster has some.
+		var due <-chan time.Time
+		if wait := r.beginDue(ctx, wg); wait >= 0 {
+			due = time.After(wait)
 		}
 		select {
-		case <-timer.C:
+		case <-due:
 		case <-r.wake:
 		case <-ctx.Done():
 		}
