@@ -169,6 +169,7 @@ func (n *Namespace) dialLink(ctx context.Context, grid model.RunningGrid) (*link
 	conn, err := grpc.NewClient("passthrough:///"+grid.Pod, grpc.WithTransportCredentials(insecure.NewCredentials()),
 		// An export may reach a link late, and gRPC would close the connection after 30 idle minutes.
 		grpc.WithIdleTimeout(0),
+		grpc.WithReadBufferSize(0), // the port-forward has a buffer
 		grpc.WithStaticConnWindowSize(linkWindow), grpc.WithStaticStreamWindowSize(streamWindow),
 		// Without a copy of the request, gRPC cannot send it again.
 		grpc.WithDisableRetry(), grpc.WithDefaultCallOptions(grpc.ForceCodec(bytesCodec{}), grpc.MaxRetryRPCBufferSize(0)),

@@ -283,7 +283,9 @@ func (n *Namespace) about(request *rest.Request, r resource) *rest.Request {
 	if r.Group == "" {
 		root = "/api"
 	}
-	return request.AbsPath(root, r.Group, r.Version).Namespace(n.name).Resource(r.Resource).SetHeader("Accept", runtime.ContentTypeJSON)
+	// The library copies each request that has no User-Agent.
+	request.SetHeader("Accept", runtime.ContentTypeJSON).SetHeader("User-Agent", n.config.UserAgent)
+	return request.AbsPath(root, r.Group, r.Version).Namespace(n.name).Resource(r.Resource)
 }
 
 // read sends a request and decodes its answer. kind points to the field of into that gets the kind.
