@@ -57,8 +57,9 @@ type deploymentCache struct {
 	fetches map[string]*moduleFetch
 	// backups holds the clusters that are backed up before a change, or whose backup has failed.
 	backups map[string]*backupBefore
-	// notBefore is the earliest time of the next reconcile, see run.pace.
+	// notBefore is the earliest time of the next reconcile, and pause the delay that led to it; see run.pace.
 	notBefore time.Time
+	pause     time.Duration
 }
 
 // keptPlan is a cached plan with its inputs.

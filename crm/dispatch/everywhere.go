@@ -26,7 +26,7 @@ func (in input) markUntried(units []model.UnitStatus) {
 	}
 }
 
-// busyPause is the pause for each unit while calls wait for their turns. They then need the processors more.
+// busyPause is the longest pause for each unit while calls wait for their turns. They then need the processors more.
 const busyPause = 5 * time.Millisecond
 
 // pace delays the next reconcile of a deployment that runs everywhere. A reconcile reads all of its records,
@@ -39,12 +39,14 @@ func (r *run) pace(in input, d decision) {
 	if status.SameObserved(d.observed, in.stored.deployment.DeploymentObserved) {
 		pause = min(pause, pause*time.Duration(len(d.units))/1000)
 	}
-	if r.turns.isBehind() {
-		pause = max(pause, busyPause*time.Duration(len(d.units)))
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.cacheOf(in.stored.deployment.Key).notBefore = time.Now().Add(pause)
+	k := r.cacheOf(in.stored.deployment.Key)
+	if r.turns.isBehind() {
+		// It grows slowly, because the first sites need several reconciles until they run.
+		pause = max(pause, min(k.pause+k.pause/3, busyPause*time.Duration(len(d.units))))
+	}
+	k.pause, k.notBefore = pause, time.Now().Add(pause)
 }
 
 // pauseLeft returns the rest of the delay of pace.

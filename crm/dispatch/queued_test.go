@@ -152,3 +152,38 @@ func TestAPauseDoesNotHoldAQueuedWave(t *testing.T) {
 		w.haveOwnObjects("img:2", "a", "b", "c")
 	})
 }
+
+// Fault: A release to 1,000 sites fills the leader's queue.
+// Expected: The first five reconciles, which the first site needs, take seconds. Later ones are rare while the queue lasts.
+func TestThePauseOfAFleetGrowsSlowly(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, w *world) {
+		w.lead(1)
+		resume := w.holdTurns()
+		d := cart()
+		d.Placement = &model.Placement{Everywhere: true}
+		w.put(d)
+		w.pass(time.Second)
+		r := w.leader().running()
+		fleet := decision{observed: model.DeploymentObserved{SiteSelection: "all"}, units: make([]model.UnitStatus, 1000)}
+		pauses := func(count int) (sum time.Duration) {
+			for range count {
+				r.pace(input{stored: storedState{deployment: model.Deployment{Key: "fleet"}}}, fleet)
+				sum += r.pauseLeft("fleet")
+			}
+			return sum
+		}
+		if got := pauses(4); got > 7*time.Second {
+			t.Errorf("got %v for the first four pauses, want at most 7s", got)
+		}
+		pauses(4)
+		if got := pauses(2); got != 10*time.Second {
+			t.Errorf("got %v for two later pauses, want 10s", got)
+		}
+		resume()
+		w.pass(time.Minute)
+		if got := pauses(1); got != time.Second {
+			t.Errorf("got a pause of %v without a queue, want 1s", got)
+		}
+	}, withClusters("c", "d"), withTurns(1), withConfig(func(c *Config) { c.SitesInterval = time.Second }))
+}
