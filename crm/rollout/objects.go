@@ -49,8 +49,8 @@ func (r *round) coming(change Change) uint64 {
 // it. Nor does a cluster that has had the revision, because that may have spoilt its objects already.
 func (r *round) needsBackup(c *Cluster, change Change) bool {
 	isDown := !c.Serves && (c.Down || c.Backup.Failures >= hopelessBackups)
-	isAsked := r.BacksUpFirst && !r.LiftsWindows && (change == Release || change == CatchUp)
-	return isAsked && c.Has != HasNone && !isDown && c.Revision < r.coming(change)
+	isAsked := r.BacksUpFirst && !r.LiftsWindows
+	return isAsked && c.isUpdatedBy(change) && !isDown && c.Revision < r.coming(change)
 }
 
 // readBackups leaves the clusters behind whose backup has failed.

@@ -45,7 +45,8 @@ func (r *round) readWindows() {
 		}
 		isOpen, frozen := c.Window.IsOpen(r.Now), c.Window.IsFrozen()
 		c.changes, c.closed = changes[c.Window], !isOpen
-		c.missed = !frozen && (isOpen && c.offline() || !isOpen && wasMissed[c.Name])
+		missesThisOne, missedTheLast := isOpen && c.offline(), !isOpen && wasMissed[c.Name]
+		c.missed = !frozen && (missesThisOne || missedTheLast)
 		c.skipped = c.closed && (frozen || c.missed || r.Rollback)
 	}
 }
@@ -87,26 +88,37 @@ func catchUpFails(r *round, c *Cluster, change Change) Hold {
 
 // failsInWindow reports whether a cluster with a window can't run the good revision, which it has been given.
 func (r *round) failsInWindow(c *Cluster) bool {
-	getsGood := c.Has == HasGood && c.Revision == r.Good && c.online() && c.State != Running && c.State != Starting
-	return c.Window != nil && !c.Untried && (getsGood || !r.open && r.failsToCatchUp(c))
+	hasGood := c.Has == HasGood && c.Revision == r.Good
+	isFailing := c.online() && c.State != Running && c.State != Starting
+	catchUpFails := !r.open && r.failsToCatchUp(c)
+	failsWithGood := hasGood && isFailing || catchUpFails
+	return c.Window != nil && !c.Untried && failsWithGood
 }
 
 // isRevocable reports whether a change was admitted only because a window is open.
 func (r *round) isRevocable(c *Cluster, change Change) bool {
-	return c.Window != nil && (change == Release || change == CatchUp) && c.Has != HasNone && r.hasToWait(c)
+	return c.Window != nil && c.isUpdatedBy(change) && r.hasToWait(c)
+}
+
+// isUpdatedBy reports whether a change brings a newer revision to a cluster that already has a unit.
+func (c *Cluster) isUpdatedBy(change Change) bool {
+	return (change == Release || change == CatchUp) && c.Has != HasNone
 }
 
 // fetchesModules reports whether a cluster should get the update's modules before its turn in a window.
 func (r *round) fetchesModules(c *Cluster, step Step) bool {
 	isLater := !c.changes.IsZero() && step.Begins == 0
-	return isLater && c.online() && !c.held() && !r.Unplanned && (r.isActive() || !r.open)
+	updateWillCome := !r.Unplanned && (r.isActive() || !r.open)
+	return isLater && c.online() && !c.held() && updateWillCome
 }
 
 // awaitsWindow reports whether the next change of a cluster waits only for its window. An offline cluster may be
 // back by then.
 func (r *round) awaitsWindow(c *Cluster, step Step) bool {
 	cause := step.Wait.Cause
-	return c.closed && !c.changes.IsZero() && (cause == model.CauseWindow || cause == model.CauseOffline && !r.needsApproval)
+	willOpen := c.closed && !c.changes.IsZero()
+	isOnlyOffline := cause == model.CauseOffline && !r.needsApproval
+	return willOpen && (cause == model.CauseWindow || isOnlyOffline)
 }
 
 // nextOpening returns the clusters that wait only for their windows, and when the first of those opens.
