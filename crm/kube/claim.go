@@ -10,7 +10,6 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/oprc/oprc-pm/model"
@@ -211,22 +210,18 @@ func (n *Namespace) createNamedClaim(ctx context.Context, unit *model.Deployment
 	if want.StorageClass != nil {
 		spec["storageClassName"] = *want.StorageClass
 	}
-	made, err := n.of(claims).Create(ctx, &unstructured.Unstructured{Object: map[string]any{
+	c, err = create[claim](ctx, n, claims, map[string]any{
 		"apiVersion": "v1", "kind": "PersistentVolumeClaim", "spec": spec,
 		"metadata": map[string]any{
 			"name":        name,
 			"labels":      map[string]any{classLabel: unit.PackageName + "." + unit.ClassKey, "app.kubernetes.io/managed-by": manager},
 			"annotations": annotations,
 		},
-	}}, metav1.CreateOptions{FieldManager: manager, DryRun: dryRun})
+	}, dryRun...)
 	if apierrors.IsAlreadyExists(err) {
 		return c, notYet("claim %s is being created", name)
 	}
-	if err != nil {
-		return c, n.failed("create", claims, err)
-	}
-	err = decode(made.Object, &c)
-	return c, err
+	return c, n.failed("create", claims, err)
 }
 
 // liveClaim reads a claim before its data grid is stopped. Kubernetes keeps a deleted claim only

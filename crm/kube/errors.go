@@ -70,6 +70,13 @@ func noVolume(format string, args ...any) error {
 	return &Error{Kind: ErrNoVolume, Message: fmt.Sprintf(format, args...)}
 }
 
+// unreadableError is the failure to decode an answer of Kubernetes.
+type unreadableError struct{ error }
+
+func unreadable(err error) error {
+	return &Error{Kind: ErrInvalid, Message: "Kubernetes returned an unreadable object: " + err.Error(), Err: err}
+}
+
 // LacksRight reports whether Kubernetes accepted the credentials but their Role lacks a permission.
 func LacksRight(err error) bool { return errors.Is(err, ErrForbidden) && apierrors.IsForbidden(err) }
 
@@ -81,6 +88,9 @@ func (n *Namespace) failed(verb string, resource resource, err error) error {
 	}
 	if plugin, is := errors.AsType[*pluginError](err); is {
 		return &Error{Kind: ErrTemporary, Message: plugin.Error(), Err: err}
+	}
+	if decoding, is := errors.AsType[unreadableError](err); is {
+		return unreadable(decoding.error)
 	}
 	var status apierrors.APIStatus
 	if !errors.As(err, &status) {
