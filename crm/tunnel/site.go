@@ -39,9 +39,10 @@ func (s Site) RoundTrip(r *http.Request) (*http.Response, error) {
 	if s.Through == nil {
 		return nil, ErrNoAgent
 	}
-	r = r.Clone(r.Context())
-	r.URL.Scheme, r.URL.Host, r.Host = "http", s.Cluster, s.Cluster
-	return s.Through.RoundTrip(r)
+	request, address := *r, *r.URL // Clone would also copy the header, which no transport changes
+	address.Scheme, address.Host = "http", s.Cluster
+	request.URL, request.Host = &address, s.Cluster
+	return s.Through.RoundTrip(&request)
 }
 
 // Ask sends a request with a JSON body, and decodes the answer. in and out may be nil.
