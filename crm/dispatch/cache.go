@@ -57,9 +57,11 @@ type deploymentCache struct {
 	fetches map[string]*moduleFetch
 	// backups holds the clusters that are backed up before a change, or whose backup has failed.
 	backups map[string]*backupBefore
-	// notBefore is the earliest time of the next reconcile, and pause the delay that led to it; see run.pace.
-	notBefore time.Time
-	pause     time.Duration
+	// The next reconcile waits until pauseEnds, see run.pace. If a user has edited the deployment meanwhile, it
+	// waits only until notBefore.
+	notBefore, pauseEnds time.Time
+	pause                time.Duration
+	edited               bool
 }
 
 // keptPlan is a cached plan with its inputs.

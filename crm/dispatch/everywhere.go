@@ -27,7 +27,7 @@ func (in input) markUntried(units []model.UnitStatus) {
 }
 
 // busyPause is the longest pause for each unit while calls wait for their turns. They then need the processors more.
-const busyPause = 5 * time.Millisecond
+const busyPause = 10 * time.Millisecond
 
 // pace delays the next reconcile of a deployment that runs everywhere. A reconcile reads all of its records,
 // so the results of many sites must share one.
@@ -42,16 +42,35 @@ func (r *run) pace(in input, d decision) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k := r.cacheOf(in.stored.deployment.Key)
+	now := time.Now()
+	k.notBefore = now.Add(pause)
 	if r.turns.isBehind() {
 		// It grows slowly, because the first sites need several reconciles until they run.
 		pause = max(pause, min(k.pause+k.pause/3, busyPause*time.Duration(len(d.units))))
 	}
-	k.pause, k.notBefore = pause, time.Now().Add(pause)
+	k.pause, k.pauseEnds = pause, now.Add(pause)
 }
 
-// pauseLeft returns the rest of the delay of pace.
+// pauseLeft returns the rest of the delay of pace. If there is none, the caller must load the deployment.
 func (r *run) pauseLeft(key string) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return time.Until(r.cacheOf(key).notBefore)
+	k := r.cacheOf(key)
+	if !k.edited {
+		return time.Until(k.pauseEnds)
+	}
+	left := time.Until(k.notBefore)
+	k.edited, k.pause = left > 0, 0 // the change has first sites of its own
+	return left
+}
+
+// addEdited queues a deployment that a user has changed. The change does not wait for busyPause, because it may
+// stop a bad release.
+func (r *run) addEdited(key string) {
+	r.mu.Lock()
+	if k, known := r.deployments[key]; known {
+		k.edited = true
+	}
+	r.mu.Unlock()
+	r.queue.add(key)
 }

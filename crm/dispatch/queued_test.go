@@ -176,14 +176,50 @@ func TestThePauseOfAFleetGrowsSlowly(t *testing.T) {
 		if got := pauses(4); got > 7*time.Second {
 			t.Errorf("got %v for the first four pauses, want at most 7s", got)
 		}
-		pauses(4)
-		if got := pauses(2); got != 10*time.Second {
-			t.Errorf("got %v for two later pauses, want 10s", got)
+		pauses(6)
+		if got := pauses(2); got != 20*time.Second {
+			t.Errorf("got %v for two later pauses, want 20s", got)
 		}
 		resume()
 		w.pass(time.Minute)
 		if got := pauses(1); got != time.Second {
 			t.Errorf("got a pause of %v without a queue, want 1s", got)
+		}
+	}, withClusters("c", "d"), withTurns(1), withConfig(func(c *Config) { c.SitesInterval = time.Second }))
+}
+
+// Fault: A release to 1,000 sites fills the leader's queue, and a user changes the deployment or its package.
+// Expected: The leader acts on the change within a second, although other news waits for the end of the long pause.
+func TestAUsersChangeEndsThePauseOfAFleet(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, w *world) {
+		w.lead(1)
+		defer w.holdTurns()()
+		d := cart()
+		d.Placement = &model.Placement{Everywhere: true}
+		w.put(d)
+		r := w.leader().running()
+		fleet := decision{observed: model.DeploymentObserved{SiteSelection: "all"}, units: make([]model.UnitStatus, 1000)}
+		for _, c := range []struct {
+			name   string
+			change func()
+			wanted bool
+		}{
+			{"other news", func() { w.leader().Wake(d.Key) }, false},
+			{"the deployment", func() { d.Rollout = &model.Rollout{OnFailure: model.OnFailureRollback}; w.put(d) }, true},
+			{"other news after a change", func() { w.leader().Wake(d.Key) }, false},
+			{"the package", func() { w.putPackage(shop("img:2")) }, true},
+		} {
+			w.pass(20 * time.Second)
+			for range 10 {
+				r.pace(input{stored: storedState{deployment: d}}, fleet)
+			}
+			before := r.metrics.reconciles.Get()
+			c.change()
+			w.pass(time.Second + time.Millisecond)
+			if got := r.metrics.reconciles.Get() > before; got != c.wanted {
+				t.Errorf("%s: got a reconcile within a second: %v, want %v", c.name, got, c.wanted)
+			}
 		}
 	}, withClusters("c", "d"), withTurns(1), withConfig(func(c *Config) { c.SitesInterval = time.Second }))
 }

@@ -163,10 +163,14 @@ func (r *run) hint(ctx context.Context, events []storage.Event) error {
 			packages[event.Key] = struct{}{}
 		case event.Kind == storage.KindRevision:
 			if revision, err := model.ParseRevision(event.Document); err == nil && revision.LiftsWindows { // the API writes no other
-				r.queue.add(revision.DeploymentKey)
+				r.addEdited(revision.DeploymentKey)
 			}
-		case !r.ours(event):
-			r.queue.add(event.Key)
+		default:
+			if known, ours := r.recognize(event); !known {
+				r.addEdited(event.Key)
+			} else if !ours {
+				r.queue.add(event.Key)
+			}
 		}
 	}
 	if len(packages) == 0 {
@@ -190,26 +194,27 @@ func (r *run) hint(ctx context.Context, events []storage.Event) error {
 	}
 	slices.Sort(keys)
 	for _, key := range keys {
-		r.queue.add(key)
+		r.addEdited(key)
 	}
 	return nil
 }
 
-// ours reports whether this run made a change itself or has already acted on it. In both cases its
-// last command was accepted with this generation, so it had seen the full desired state by then.
-// One index may hold several changes, so the generation is compared as well.
-func (r *run) ours(event storage.Event) bool {
+// recognize reports whether this run knows the generation in an event: its last command was accepted with this
+// generation, so it had seen the full desired state by then. ours means that it also made the change itself, or has
+// already acted on it. The index alone can't tell, because one index may hold several changes.
+func (r *run) recognize(event storage.Event) (known, ours bool) {
 	if event.Type != storage.EventPut {
-		return false
+		return false, false
 	}
 	stamp, err := storage.ReadStamp(event.Document)
 	if err != nil {
-		return false // the reconcile decodes the whole document and reports the error
+		return false, false // the reconcile decodes the whole document and reports the error
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	k, known := r.deployments[event.Key]
-	return known && event.Index <= k.written && stamp.Generation == k.generation
+	k := r.deployments[event.Key]
+	known = k != nil && stamp.Generation == k.generation
+	return known, known && event.Index <= k.written
 }
 
 // list returns the names under a term of an index.

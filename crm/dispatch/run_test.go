@@ -17,21 +17,21 @@ func TestOwnChangesAreNoNews(t *testing.T) {
 		return storage.BuildDocument(storage.Stamp{ResourceVersion: 5, Generation: generation}, nil, []byte(`"key":"cart"}`))
 	}
 	for i, c := range []struct {
-		event storage.Event
-		want  bool
+		event       storage.Event
+		known, ours bool
 	}{
-		{storage.Event{Type: storage.EventPut, Key: "cart", Index: 5, Document: document(2)}, true},
-		{storage.Event{Type: storage.EventPut, Key: "cart", Index: 4, Document: document(2)}, true},
-		{storage.Event{Type: storage.EventPut, Key: "cart", Index: 5, Document: document(3)}, false},
-		{storage.Event{Type: storage.EventPut, Key: "cart", Index: 6, Document: document(2)}, false},
-		{storage.Event{Type: storage.EventPut, Key: "other", Index: 5, Document: document(2)}, false},
-		{storage.Event{Type: storage.EventDelete, Key: "cart", Index: 5}, false},
-		{storage.Event{Type: storage.EventPut, Key: "cart", Index: 5, Document: []byte("?")}, false},
+		{storage.Event{Type: storage.EventPut, Key: "cart", Index: 5, Document: document(2)}, true, true},
+		{storage.Event{Type: storage.EventPut, Key: "cart", Index: 4, Document: document(2)}, true, true},
+		{storage.Event{Type: storage.EventPut, Key: "cart", Index: 5, Document: document(3)}, false, false},
+		{storage.Event{Type: storage.EventPut, Key: "cart", Index: 6, Document: document(2)}, true, false},
+		{storage.Event{Type: storage.EventPut, Key: "other", Index: 5, Document: document(2)}, false, false},
+		{storage.Event{Type: storage.EventDelete, Key: "cart", Index: 5}, false, false},
+		{storage.Event{Type: storage.EventPut, Key: "cart", Index: 5, Document: []byte("?")}, false, false},
 	} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			t.Parallel()
-			if got := r.ours(c.event); got != c.want {
-				t.Errorf("%+v: got %v, want %v", c.event, got, c.want)
+			if known, ours := r.recognize(c.event); known != c.known || ours != c.ours {
+				t.Errorf("%+v: got %v and %v, want %v and %v", c.event, known, ours, c.known, c.ours)
 			}
 		})
 	}
