@@ -57,8 +57,8 @@ type deploymentCache struct {
 	fetches map[string]*moduleFetch
 	// backups holds the clusters that are backed up before a change, or whose backup has failed.
 	backups map[string]*backupBefore
-	// The next reconcile waits until pauseEnds, see run.pace. If a user has edited the deployment meanwhile, it
-	// waits only until notBefore.
+	// The next reconcile waits until notBefore. If the leader is busy, it may wait until pauseEnds, unless a user
+	// has edited the deployment meanwhile. See run.pace.
 	notBefore, pauseEnds time.Time
 	pause                time.Duration
 	edited               bool

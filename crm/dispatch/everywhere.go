@@ -51,17 +51,21 @@ func (r *run) pace(in input, d decision) {
 	k.pause, k.pauseEnds = pause, now.Add(pause)
 }
 
-// pauseLeft returns the rest of the delay of pace. If there is none, the caller must load the deployment.
+// pauseLeft returns how long a reconcile must wait before it asks again. If it need not wait, it must go ahead.
 func (r *run) pauseLeft(key string) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k := r.cacheOf(key)
-	if !k.edited {
-		return time.Until(k.pauseEnds)
+	switch left := time.Until(k.notBefore); {
+	case left > 0:
+		return left
+	case k.edited:
+		k.edited, k.pause = false, 0 // the change has first sites of its own
+		return 0
+	case len(k.changes) > 0 && r.turns.hasOnlyRoutine():
+		return 0 // or the last units of a release would wait, while routine looks take all turns
 	}
-	left := time.Until(k.notBefore)
-	k.edited, k.pause = left > 0, 0 // the change has first sites of its own
-	return left
+	return min(time.Until(k.pauseEnds), r.cfg.SitesInterval)
 }
 
 // addEdited queues a deployment that a user has changed. The change does not wait for busyPause, because it may

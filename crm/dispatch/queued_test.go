@@ -169,7 +169,11 @@ func TestThePauseOfAFleetGrowsSlowly(t *testing.T) {
 		pauses := func(count int) (sum time.Duration) {
 			for range count {
 				r.pace(input{stored: storedState{deployment: model.Deployment{Key: "fleet"}}}, fleet)
-				sum += r.pauseLeft("fleet")
+				began := time.Now()
+				for left := r.pauseLeft("fleet"); left > 0; left = r.pauseLeft("fleet") {
+					w.pass(left)
+				}
+				sum += time.Since(began)
 			}
 			return sum
 		}
@@ -222,4 +226,40 @@ func TestAUsersChangeEndsThePauseOfAFleet(t *testing.T) {
 			}
 		}
 	}, withClusters("c", "d"), withTurns(1), withConfig(func(c *Config) { c.SitesInterval = time.Second }))
+}
+
+// Fault: The last calls of a release to 1,000 sites wait only for their own cluster, and many routine looks wait.
+// Expected: The long pause ends within a second, so that the release does not wait for those looks.
+func TestRoutineLooksDelayNoEndOfARelease(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, w *world) {
+		w.lead(1)
+		resume := w.holdTurns()
+		r := w.leader().running()
+		hung := make(chan struct{})
+		defer close(hung)
+		for range 100 { // most of them are parked, once their cluster hangs
+			r.turns.submit(&ticket{lane: laneKey{cluster: "a"}, priority: finishes, call: func() { <-hung }})
+		}
+		for i := range 1000 {
+			r.turns.submit(&ticket{lane: laneKey{cluster: fmt.Sprint(i)}, priority: routine, call: func() { <-hung }})
+		}
+		r.mu.Lock()
+		r.cacheOf("releasing").changes = map[string]*clusterChange{"a": {}}
+		r.mu.Unlock()
+		fleet := decision{observed: model.DeploymentObserved{SiteSelection: "all"}, units: make([]model.UnitStatus, 1000)}
+		for range 10 {
+			r.pace(input{stored: storedState{deployment: model.Deployment{Key: "releasing"}}}, fleet)
+			r.pace(input{stored: storedState{deployment: model.Deployment{Key: "resting"}}}, fleet)
+		}
+		w.pass(2 * time.Second)
+		if got := r.pauseLeft("releasing"); got != time.Second {
+			t.Errorf("got a wait of %v while a call of a release waits, want 1s", got)
+		}
+		resume()
+		w.pass(5 * time.Second)
+		if releasing, resting := r.pauseLeft("releasing"), r.pauseLeft("resting"); releasing > 0 || resting <= 0 {
+			t.Errorf("got waits of %v with a release and %v without, want only the second", releasing, resting)
+		}
+	}, withTurns(1), withConfig(func(c *Config) { c.SitesInterval = time.Second }))
 }

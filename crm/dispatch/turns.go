@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 )
@@ -204,6 +205,13 @@ func (s *turns) isBehind() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.free == 0 && s.queued[begins]+s.queued[routine] > rounds*s.all
+}
+
+// hasOnlyRoutine reports whether no call but a routine look can take the next turn. A parked call can't.
+func (s *turns) hasOnlyRoutine() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !slices.ContainsFunc(s.waiting[:routine], func(r rank) bool { return len(r.next) > 0 })
 }
 
 // inTurn reads from a cluster when it is that read's turn, and waits for the end. ctx may end before the run does.
