@@ -167,7 +167,7 @@ func New(cfg Config, deps Deps) (*Control, error) {
 	if c.drift, err = drift.New(cfg.Drift, drift.Deps{
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory, Sink: findings{c.dispatcher},
 		Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, Heard: c.monitor.Heard,
-		Listed: c.runtimes.Heard,
+		Listed: c.runtimes.Heard, Busy: c.dispatcher.IsBehind,
 	}); err != nil {
 		return nil, fmt.Errorf("create drift controller: %w", err)
 	}

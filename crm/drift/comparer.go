@@ -66,6 +66,8 @@ func (l *comparer) run(ctx context.Context) {
 	// A new leader's first checks are spread evenly.
 	timer := time.NewTimer(time.Duration(rand.Float64() * float64(l.cfg.Interval)))
 	defer timer.Stop()
+	// spare is how many checks a busy leader may still leave out. It then lists the cluster as rarely as a site.
+	spare := 0
 	for {
 		select {
 		case <-ctx.Done():
@@ -73,15 +75,21 @@ func (l *comparer) run(ctx context.Context) {
 		case <-l.soon:
 			// Many clusters recover together when a network does.
 			timer.Reset(time.Duration(rand.Float64() * float64(min(l.cfg.ConfirmDelay, l.cfg.Interval))))
+			spare = 0
 			continue
 		case <-timer.C:
 		}
+		view, _ := l.deps.Inventory.Cluster(l.name)
 		delay := l.cfg.Interval
-		if view, _ := l.deps.Inventory.Cluster(l.name); model.IsSiteURL(view.Spec.BaseURL) {
-			delay *= siteFactor
-		}
-		if l.look(ctx) {
-			delay = min(delay, l.cfg.ConfirmDelay)
+		switch {
+		case spare > 0 && view.Capabilities().Seen() && l.deps.Busy():
+			spare--
+		case l.look(ctx):
+			delay, spare = min(delay, l.cfg.ConfirmDelay), 0
+		case model.IsSiteURL(view.Spec.BaseURL):
+			delay, spare = delay*siteFactor, 0
+		default:
+			spare = siteFactor - 1
 		}
 		timer.Reset(wait.Jitter(delay, 0.2))
 	}

@@ -77,6 +77,8 @@ type Deps struct {
 	Heard func(cluster string, began time.Time, shown uint64, changes bool, err error)
 	// Listed receives the full list of records of a cluster's CRM. It must not block. May be nil.
 	Listed func(cluster string, records []model.DeploymentRecord)
+	// Busy reports whether many calls wait in the leader's queue. It must not block. May be nil.
+	Busy func() bool
 }
 
 // withCallbacks replaces nil callbacks with defaults.
@@ -89,6 +91,9 @@ func (d Deps) withCallbacks() Deps {
 	}
 	if d.Listed == nil {
 		d.Listed = func(string, []model.DeploymentRecord) {}
+	}
+	if d.Busy == nil {
+		d.Busy = func() bool { return false }
 	}
 	return d
 }

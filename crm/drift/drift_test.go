@@ -500,3 +500,32 @@ func TestConfigIsChecked(t *testing.T) {
 		t.Errorf("defaults: %v", err)
 	}
 }
+
+// Fault: The leader's queue stays long.
+// Expected: A cluster whose pods the dispatcher sees gets its first listing, and then one in ten. Others get all.
+func TestABusyLeaderListsRarely(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	seen := model.ClusterHealth{ClusterName: "a", Status: model.ClusterHealthy, Circuit: model.CircuitClosed, InPlace: true}
+	w.apply(storage.RecordClusterHealth{Clusters: []storage.NamedHealth{{Name: "a", Health: seen}}})
+	for cluster, want := range map[string][]uint64{"a": slices.Concat(slices.Repeat([]uint64{1}, 9), slices.Repeat([]uint64{2}, 9)), "b": nil} {
+		ctx, stop := context.WithCancel(t.Context())
+		l := w.comparer(cluster, 1)
+		var leftOutAfter []uint64
+		l.deps.Busy = func() bool {
+			if ctx.Err() == nil {
+				leftOutAfter = append(leftOutAfter, l.figures.ok.Get())
+			}
+			return true
+		}
+		l.deps.Listed = func(string, []model.DeploymentRecord) {
+			if l.figures.ok.Get() == 3 {
+				stop()
+			}
+		}
+		l.run(ctx)
+		if stop(); !slices.Equal(leftOutAfter, want) {
+			t.Errorf("cluster %s: got checks left out after the listings %v, want %v", cluster, leftOutAfter, want)
+		}
+	}
+}
