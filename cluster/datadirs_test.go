@@ -27,7 +27,7 @@ import (
 // of each (NAME.json), and backups (NAME.backup). These files never change; `make datadir NAME=…`
 // creates new ones with this program. A directory with running units also has the NAME.yml that was
 // applied; testproc.TestUnitsStayAcrossReleases gives it its clusters back. c4be8891-rollouts has
-// rollouts that were under way. The folder db0d66d8-running has data directories together with the
+// rollouts that were under way. Each folder NAME-running has data directories together with the
 // state of their clusters; its script describes them.
 const (
 	dataDirs      = "testdata/datadirs"

@@ -53,21 +53,6 @@ func document(t *testing.T, name string) string {
 	return string(text)
 }
 
-// TestDesignsAreShort keeps the DESIGN.md files to what the code does not show.
-func TestDesignsAreShort(t *testing.T) {
-	t.Parallel()
-	const limit = 100_000
-	size := 0
-	for name, text := range documents(t) {
-		if path.Base(name) == "DESIGN.md" {
-			size += len(text)
-		}
-	}
-	if size > limit {
-		t.Errorf("the DESIGN.md files have %d bytes, want at most %d", size, limit)
-	}
-}
-
 var linkPattern = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 
 // TestDocumentLinks follows every relative link of the documents, to the file

@@ -17,8 +17,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// running is a control plane of release 0.9 that the present program has opened, with its simulated
-// clusters. The script db0d66d8-running/record describes the archives.
+// running is a control plane of an earlier release that the present program has opened, with its simulated
+// clusters. The script beside each archive describes it.
 type running struct {
 	*Cluster
 	archive string // the folder that the archive was unpacked into
@@ -34,7 +34,7 @@ type running struct {
 func unpackRunning(t *testing.T, name string, clusters ...string) *running {
 	t.Helper()
 	r := &running{archive: dataDir(t), lastCall: map[string]uint64{}, seenPods: map[string]bool{}}
-	file := filepath.Join(runningDataDirs, "db0d66d8-running", name+".tar.gz")
+	file := filepath.Join(runningDataDirs, name+".tar.gz")
 	if out, err := exec.CommandContext(t.Context(), "tar", "-xzf", file, "-C", r.archive).CombinedOutput(); err != nil {
 		t.Fatalf("unpack %s: %v\n%s", file, err, out)
 	}
@@ -249,7 +249,7 @@ var recordedImages = map[string]string{
 // openRollouts opens rollouts.tar.gz while the cluster away is still offline.
 func openRollouts(t *testing.T) *running {
 	t.Helper()
-	r := unpackRunning(t, "rollouts", "a", "b", "c", "away")
+	r := unpackRunning(t, "db0d66d8-running/rollouts", "a", "b", "c", "away")
 	r.offline = r.sims[3]
 	noError(t, r.offline.SetFaults(`{"refuse": true}`))
 	r.start(t, SimsConfig(r.sims, "health_check_interval: 200ms", "drift: {interval: 200ms}"))
@@ -327,11 +327,10 @@ func TestRolloutsOf09AreFinished(t *testing.T) {
 	r.wantRecordedObjects(t)
 }
 
-// TestSitesOf09 opens the state in which release 0.9 ran a class at two sites. The agents connect with
-// their old tokens, no unit changes, and the backups of objects can be listed and imported.
-func TestSitesOf09(t *testing.T) {
-	t.Parallel()
-	r := unpackRunning(t, "sites", "shop-1", "shop-2")
+// openSites opens an archive of sites, and connects their agents with the recorded tokens.
+func openSites(t *testing.T, archive string, sites ...string) *running {
+	t.Helper()
+	r := unpackRunning(t, archive, sites...)
 	r.start(t, fmt.Sprintf("crm: {health_check_interval: 200ms}\nbackup: {directory: %q}\n", r.path("backups")))
 	for _, s := range r.sims {
 		dir, token := dataDir(t), strings.TrimSpace(r.read(t, "tokens", s.Name))
@@ -339,6 +338,14 @@ func TestSitesOf09(t *testing.T) {
 			"--crm-url", s.BaseURL(), "--kubeconfig", s.Kubeconfig, "--modules-dir", dir, "--modules-addr", NewAddrs(t).HTTP)
 	}
 	r.settle(t, "start", r.sims...)
+	return r
+}
+
+// TestSitesOf09 opens the state in which release 0.9 ran a class at two sites. The agents connect with
+// their old tokens, no unit changes, and the backups of objects can be listed and imported.
+func TestSitesOf09(t *testing.T) {
+	t.Parallel()
+	r := openSites(t, "db0d66d8-running/sites", "shop-1", "shop-2")
 	r.wantImages(t, map[string]string{"till": "1 1"})
 	r.wantChanged(t, "after the start")
 
@@ -364,4 +371,32 @@ func TestSitesOf09(t *testing.T) {
 			s.wantObject(t, "till", id, id+" of "+s.Name)
 		}
 	}
+}
+
+// TestSitesOf010 opens a state of format 6. No unit changes, and the pinned class, the rejected revision, the
+// windows and the finished restore still have their effects.
+func TestSitesOf010(t *testing.T) {
+	t.Parallel()
+	r := openSites(t, "b50fa9a6-running/sites", "shop-1", "shop-2", "shop-3")
+	r.wantImages(t, map[string]string{"pinned": "1 1 1", "rejected": "1 1 1", "restored": "2 2 2", "behind": "2 2 1"})
+	r.wantChanged(t, "after the start")
+	r.wantRecordedObjects(t)
+	for command, want := range map[string]string{
+		"get deployment pinned -o json":             `"pinned_class"`,
+		"rollout history rejected":                  "rolled back",
+		"get clusters shop-2":                       "Mon-Fri 01:00-05:00 Europe/Oslo",
+		"objects restore restored --cluster shop-1": "the replaced objects are in backup 20261231T190731Z-0a4f9037",
+		"objects export restored --cluster shop-1 --from-backup 20261231T190731Z-0a4f9037": `"o2"`,
+	} {
+		if got := r.run(t, strings.Fields(command)...); !strings.Contains(got, want) {
+			t.Errorf("%s lacks %s:\n%s", command, want, got)
+		}
+	}
+	if got := r.run(t, "objects", "export", "restored", "--cluster", "shop-1"); strings.Contains(got, `"o2"`) {
+		t.Errorf("shop-1 serves the claim that its restore has replaced:\n%s", got)
+	}
+
+	r.run(t, "clusters", "window", "always", "--cluster", "shop-3")
+	r.wantImages(t, map[string]string{"behind": "2 2 2"})
+	r.wantChanged(t, "after the end of the freeze", "shop-3 behind")
 }
