@@ -1,6 +1,9 @@
 package kube
 
 import (
+	"errors"
+	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -63,5 +66,27 @@ func TestFinishDeletesAnEndedPod(t *testing.T) {
 	}
 	if diff := cmp.Diff(s.written(), []string{"DELETE pods/u-odgm-0"}); diff != "" {
 		t.Errorf("writes (-got +want):\n%s", diff)
+	}
+}
+
+// Fault: A site keeps so many evicted pods that a list of all exceeds the limit of an answer.
+// Expected: Each request for pods has the API server filter them, or asks for one page.
+func TestEvictedPodsFillNoAnswer(t *testing.T) {
+	t.Parallel()
+	n := siteThatAnswers(t, func(r *http.Request) string {
+		query := r.URL.Query()
+		if strings.HasSuffix(r.URL.Path, "/pods") && query.Get("fieldSelector") != livePods && !query.Has("limit") {
+			return `{"kind":"PodList","items":[` + strings.Repeat("{},", maxSiteValues) + `{}]}`
+		}
+		return `{"kind":"Any"}`
+	})
+	_, look := n.Look(t.Context(), "u", nil)
+	_, running := n.RunningGrid(t.Context(), "u")
+	_, logs := n.LogSources(t.Context(), "u", true)
+	_, finish := n.Finish(t.Context(), "u")
+	for call, err := range map[string]error{"Look": look, "RunningGrid": running, "LogSources": logs, "Finish": finish} {
+		if errors.Is(err, errTooLarge) {
+			t.Errorf("%s: %v", call, err)
+		}
 	}
 }

@@ -28,7 +28,7 @@ func (n *Namespace) Finish(ctx context.Context, id string) (gone bool, err error
 		return false, err
 	}
 	// This includes pods that have ended: if Retire has detached one, nobody else deletes it.
-	grids, err := selected[pod](ctx, n, pods, "app="+gridName(u.base))
+	grids, err := n.pageOfPods(ctx, "app="+gridName(u.base), "")
 	if err != nil {
 		return false, err
 	}
@@ -40,7 +40,7 @@ func (n *Namespace) Finish(ctx context.Context, id string) (gone bool, err error
 			return false, err
 		}
 	}
-	if err := n.endLingering(ctx, grids); err != nil {
+	if err := n.endLingering(ctx, grids); err != nil || len(grids) == podsPerPage {
 		return false, err
 	}
 	left, err := list[pod](ctx, n, pods, ownerLabel, runtimeName(id))

@@ -33,12 +33,21 @@ func (n *Namespace) LogSources(ctx context.Context, id string, dataGrid bool) ([
 	if err != nil {
 		return nil, err
 	}
-	// The log of a pod that has ended may say why.
-	all, err := selected[pod](ctx, n, pods, ownerLabel+"="+u.runtime.Metadata.Name)
-	for i := 0; err == nil && i < len(u.services); i++ {
-		var more []pod
-		more, err = selected[pod](ctx, n, pods, "serving.knative.dev/service="+u.services[i].Metadata.Name)
-		all = append(all, more...)
+	selectors := []string{ownerLabel + "=" + u.runtime.Metadata.Name}
+	for i := range u.services {
+		selectors = append(selectors, "serving.knative.dev/service="+u.services[i].Metadata.Name)
+	}
+	var all []pod
+	for _, selector := range selectors {
+		live, err := selected[pod](ctx, n, pods, selector)
+		if err != nil {
+			return nil, err
+		}
+		ended, err := n.pageOfPods(ctx, selector, endedPods) // the log of such a pod may say why it ended
+		if err != nil {
+			return nil, err
+		}
+		all = slices.Concat(all, live, ended)
 	}
 	var sources []LogSource
 	for i := range all {
@@ -54,7 +63,7 @@ func (n *Namespace) LogSources(ctx context.Context, id string, dataGrid bool) ([
 		sources = append(sources, LogSource{Pod: p.Metadata.Name, Container: container, Troubled: restarted || !p.ready()})
 	}
 	slices.SortFunc(sources, func(a, b LogSource) int { return cmp.Compare(a.Pod, b.Pod) })
-	return slices.CompactFunc(sources, func(a, b LogSource) bool { return a.Pod == b.Pod }), err
+	return slices.CompactFunc(sources, func(a, b LogSource) bool { return a.Pod == b.Pod }), nil
 }
 
 // LogRequest selects the newest Tail lines of a container that are later than After.

@@ -58,24 +58,45 @@ func get[T any](ctx context.Context, n *Namespace, r resource, name string) (T, 
 	return found.Object, nil
 }
 
+// Kubernetes keeps up to 12,500 pods that have ended, as after evictions. They would not fit into an answer, so the
+// API server filters them with these field selectors.
+const (
+	livePods  = "status.phase!=Failed,status.phase!=Succeeded"
+	endedPods = "status.phase!=Pending,status.phase!=Running,status.phase!=Unknown"
+	// podsPerPage limits a list that includes such pods.
+	podsPerPage = 50
+)
+
 // list reads the objects that carry a label. It leaves out pods that have ended.
 func list[T any](ctx context.Context, n *Namespace, r resource, label, value string) ([]T, error) {
-	objects, err := selected[T](ctx, n, r, label+"="+value)
-	return slices.DeleteFunc(objects, func(object T) bool {
+	return selected[T](ctx, n, r, label+"="+value)
+}
+
+// selected is list for any selector of labels, which may be empty.
+func selected[T any](ctx context.Context, n *Namespace, r resource, selector string) ([]T, error) {
+	request := n.reading(r)
+	if r == pods {
+		request.Param("fieldSelector", livePods)
+	}
+	objects, err := items[T](ctx, n, r, request, selector)
+	return slices.DeleteFunc(objects, func(object T) bool { // a proxy may ignore the selector
 		p, isPod := any(&object).(*pod)
 		return isPod && p.ended()
 	}), err
 }
 
-// selected reads the objects with the labels that a selector names.
-func selected[T any](ctx context.Context, n *Namespace, r resource, selector string) ([]T, error) {
+// pageOfPods reads at most podsPerPage pods. Either selector may be empty.
+func (n *Namespace) pageOfPods(ctx context.Context, labels, fields string) ([]pod, error) {
+	return items[pod](ctx, n, pods, n.reading(pods).Param("fieldSelector", fields).Param("limit", strconv.Itoa(podsPerPage)), labels)
+}
+
+func items[T any](ctx context.Context, n *Namespace, r resource, request *rest.Request, labels string) ([]T, error) {
 	var found struct {
 		Kind  string `json:"kind"`
 		Items []T    `json:"items"`
 	}
-	request := n.reading(r)
-	if selector != "" {
-		request.Param("labelSelector", selector)
+	if labels != "" {
+		request.Param("labelSelector", labels)
 	}
 	if err := n.read(ctx, "list", r, request, &found, &found.Kind); err != nil {
 		return nil, err

@@ -17,7 +17,7 @@ import (
 func (n *Namespace) RunningGrid(ctx context.Context, id string) (model.RunningGrid, error) {
 	// Users must not use up the rate of requests that the dispatcher needs. The API limits them.
 	answer := n.raw.Get().AbsPath("/api/v1/namespaces", n.name, "pods").
-		Param("labelSelector", "app="+gridName(baseName(runtimeName(id)))).Throttle(nil).Do(ctx)
+		Param("labelSelector", "app="+gridName(baseName(runtimeName(id)))).Param("fieldSelector", livePods).Throttle(nil).Do(ctx)
 	if err := answer.Error(); err != nil {
 		return model.RunningGrid{}, n.failed("list", pods, err)
 	}
