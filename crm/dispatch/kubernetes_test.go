@@ -178,12 +178,13 @@ func TestRestoredClaimIsFoundAndGrows(t *testing.T) {
 func TestSlowRestoreIsWaitedFor(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, onPlatform(new(*sim.Platform), true), impatient)
+		w := newWorld(t, onPlatform(new(*sim.Platform), true), rarePolls)
 		w.sims["a"].SetFaults(sim.Faults{Volumes: "never-binds"})
 		w.restoreClaim("a")
 		w.putPackage(persistent("img:1"))
 		w.lead(1)
 		w.put(cart("a"))
+		w.pass(pastPatience)
 		until(t, "the wait is told", func() bool {
 			client, _ := w.fleet.Client("a")
 			unit := w.unitIn("a")

@@ -31,13 +31,11 @@ func persistent(image string, bindings ...string) model.Package {
 	return p
 }
 
-// impatient makes all resources of the platform an hour old, so that every patience has run out.
-func impatient(_ *world, sims map[string]*sim.Config) {
-	p := sim.NewPlatform(sim.PlatformConfig{Second: 10 * time.Millisecond, Now: func() time.Time { return time.Now().Add(-time.Hour) }})
-	for _, cfg := range sims {
-		cfg.Platform = p
-	}
-}
+// pastPatience is longer than a new data grid waits for its functions, its volume or a port-forward.
+const pastPatience = 130 * time.Second
+
+// rarePolls makes such a wait cheap.
+var rarePolls = withConfig(func(c *Config) { c.PollMax, c.SettledPollInterval = time.Second, time.Second })
 
 const volumeObjects = 30
 
@@ -318,11 +316,12 @@ func TestAppliedAgainItFindsTheClusterOfItsClaim(t *testing.T) {
 func TestObjectsBehindABrokenFunctionAreAtStake(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, onPlatform(new(*sim.Platform), true), impatient)
+		w := newWorld(t, onPlatform(new(*sim.Platform), true), rarePolls)
 		w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:1", Waiting: "CrashLoopBackOff"}}})
 		w.putPackage(persistent("img:1"))
 		w.lead(1)
 		w.put(cart("a"))
+		w.pass(pastPatience)
 		until(t, "its data grid serves", func() bool { return w.unitIn("a").Served })
 		w.put(cart("b"))
 		contains(t, w.atStake(), "a volume does not move")
@@ -360,7 +359,7 @@ func TestPersistentClassRunsInMemoryWithoutAVolume(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				options, d := []option{onPlatform(new(*sim.Platform), !test.noAccess)}, cart("a")
 				if test.fault == "never-binds" {
-					options = append(options, impatient)
+					options = append(options, rarePolls)
 				}
 				if test.ab {
 					d = cart("a", "b")
@@ -376,6 +375,9 @@ func TestPersistentClassRunsInMemoryWithoutAVolume(t *testing.T) {
 				}
 				stop := w.start(first, 1)
 				w.put(d)
+				if test.fault == "never-binds" {
+					w.pass(pastPatience)
+				}
 				w.running()
 				w.fill("a", 2)
 				before := w.unitIn("a")
@@ -396,13 +398,32 @@ func TestPersistentClassRunsInMemoryWithoutAVolume(t *testing.T) {
 	}
 }
 
+// Fault: A claim needs a minute to be bound, and the cluster's timestamps say that it has waited for an hour.
+// Expected: The class gets its volume.
+func TestAWrongClockCostsNoVolume(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		late := sim.NewPlatform(sim.PlatformConfig{Second: 10 * time.Millisecond, Now: func() time.Time { return time.Now().Add(-time.Hour) }})
+		w := newWorld(t, onPlatform(new(*sim.Platform), true), rarePolls, withSim("a", func(c *sim.Config) { c.Platform = late }))
+		w.sims["a"].SetFaults(sim.Faults{Volumes: "never-binds"})
+		w.putPackage(persistent("img:1"))
+		w.lead(1)
+		w.put(cart("a"))
+		w.pass(time.Minute)
+		w.sims["a"].SetFaults(sim.Faults{})
+		w.fill("a", volumeObjects)
+		w.hasAllObjects()
+	})
+}
+
 func TestClaimThatWasNeverBoundIsMadeAnew(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, onPlatform(new(*sim.Platform), true), impatient)
+		w := newWorld(t, onPlatform(new(*sim.Platform), true), rarePolls)
 		w.putPackage(persistent("img:1"))
 		w.lead(1)
 		w.put(withGrid(model.ODGMDataSpec{Volume: &model.VolumeSpec{StorageClass: new("misspelt")}}, "a"))
+		w.pass(pastPatience)
 		w.unitSays(`storage class "misspelt" gave no`)
 		w.put(withGrid(model.ODGMDataSpec{Volume: &model.VolumeSpec{}}, "a"))
 		w.fill("a", volumeObjects)
@@ -435,12 +456,13 @@ func TestVolumeBehindABrokenPortForward(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		broken := sim.Faults{Calls: []string{"kube-forward"}, Status: http.StatusServiceUnavailable}
-		w := newWorld(t, onPlatform(new(*sim.Platform), true), impatient)
+		w := newWorld(t, onPlatform(new(*sim.Platform), true), rarePolls)
 		w.healthy("a", "b")
 		w.sims["a"].SetFaults(broken)
 		w.putPackage(persistent("img:1"))
 		w.lead(1)
 		w.put(cart("a"))
+		w.pass(pastPatience)
 		w.unitSays("cannot check whether the data grid writes to disk")
 		if unit := w.unitIn("a"); unit.Phase != model.UnitDown || unit.Served {
 			t.Errorf("got %+v, want a unit that is down", unit)
@@ -449,7 +471,10 @@ func TestVolumeBehindABrokenPortForward(t *testing.T) {
 		w.running()
 
 		w.sims["a"].SetFaults(broken)
-		w.anotherGrid(func(u model.UnitStatus) { w.must(w.sims["a"].CrashGrid(u.ID)) })
+		w.anotherGrid(func(u model.UnitStatus) {
+			w.must(w.sims["a"].CrashGrid(u.ID))
+			w.pass(pastPatience)
+		})
 		w.unitSays("its data grid is not verified: cannot check whether the data grid writes to disk: the Kubernetes API")
 	})
 }

@@ -105,9 +105,8 @@ func TestLongLoadingNamesTimeAndURL(t *testing.T) {
 		"spec":{"containers":[{"name":"`+gridContainer+`","env":[{"name":"ODGM_COLLECTION","value":"[{\"invocations\":{\"fn_routes\":{\"a\":{\"wasm_module_url\":\"http://m/x\"}}}}]"}]}]}}`), &p); err != nil {
 		t.Fatal(err)
 	}
-	began := time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC)
-	for after, want := range map[time.Duration]string{-time.Hour: "", 59 * time.Second: "", 7 * time.Minute: " after more than 4 minutes, from http://m/x"} {
-		if got := loadingText(&p, began.Add(after)); got != want {
+	for after, want := range map[time.Duration]string{59 * time.Second: "", 7 * time.Minute: " after more than 4 minutes, from http://m/x"} {
+		if got := loadingText(&p, after); got != want {
 			t.Errorf("after %v: got %q, want %q", after, got, want)
 		}
 	}

@@ -46,15 +46,16 @@ func (n *Namespace) VerifyModules(ctx context.Context, q ModuleQuestion) (r Modu
 	if !named {
 		return ModuleReport{UnitModules: Unverified("the data grid's variables name no shards")}, nil
 	}
+	loading := n.waits.lasted("modules " + q.Process)
 	open, err := n.openShards(ctx, q.Unit, held)
 	switch {
 	case errors.Is(err, ErrNotYet):
-		return r, notYet("its data grid downloads or compiles modules, and does not answer yet%s", loadingText(p, n.now()))
+		return r, notYet("its data grid downloads or compiles modules, and does not answer yet%s", loadingText(p, loading))
 	case err != nil:
 		return undecided(err), nil
 	case open < len(held):
 		r.State, r.Shards = model.ModulesCompiling, uint32(open)
-		r.Message = fmt.Sprintf("its data grid downloads or compiles modules: %d of %d shards are open%s", open, len(held), loadingText(p, n.now()))
+		r.Message = fmt.Sprintf("its data grid downloads or compiles modules: %d of %d shards are open%s", open, len(held), loadingText(p, loading))
 		return r, nil
 	}
 	failure, err := n.moduleFailure(ctx, p, len(held), q.Bindings)
@@ -85,10 +86,9 @@ func (n *Namespace) VerifyModules(ctx context.Context, q ModuleQuestion) (r Modu
 
 // loadingText says since when a data grid loads which modules, once that has taken a minute. The log
 // can't tell a silent server from a slow machine. The time doubles, so that the text rarely changes.
-func loadingText(p *pod, now time.Time) string {
-	started := gridOf([]pod{*p}).Started
-	minutes := uint64(max(0, now.Sub(started)) / time.Minute)
-	if minutes == 0 || started.IsZero() {
+func loadingText(p *pod, loading time.Duration) string {
+	minutes := uint64(loading / time.Minute)
+	if minutes == 0 {
 		return ""
 	}
 	var settings []collectionSettings

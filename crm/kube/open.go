@@ -54,6 +54,7 @@ type Namespace struct {
 	// hasDisks is the success of checkRelease.
 	hasDisks    recent[struct{}]
 	isOpenShift recent[bool]
+	waits       waits
 }
 
 const (

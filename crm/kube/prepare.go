@@ -119,7 +119,7 @@ func (n *Namespace) Begin(ctx context.Context, s *State) error {
 		if err != nil {
 			return err
 		}
-		if len(rivals) > 0 || n.now().Sub(grid.Metadata.CreationTimestamp) < patienceForFunctions {
+		if len(rivals) > 0 || n.waits.lasted("functions "+grid.Metadata.UID) < patienceForFunctions {
 			return notYet("the unit's data grid begins when its functions are ready")
 		}
 	}

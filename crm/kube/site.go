@@ -71,10 +71,10 @@ func (n *Namespace) site() *tunnel.Site {
 	return nil
 }
 
-// now returns the time to compare the cluster's timestamps with. A site may have booted with an old clock.
-func (n *Namespace) now() time.Time {
+// clockAhead returns how far the clock of a site was ahead of ours in its last answer.
+func (n *Namespace) clockAhead() time.Duration {
 	if t, is := n.config.Transport.(*siteTransport); is {
-		return time.Now().Add(time.Duration(t.ahead.Load()))
+		return time.Duration(t.ahead.Load())
 	}
-	return time.Now()
+	return 0
 }

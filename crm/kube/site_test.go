@@ -35,7 +35,7 @@ func TestAnswersOfASiteAreBounded(t *testing.T) {
 		if _, err := n.Notes(t.Context(), ""); !errors.Is(err, errTooLarge) {
 			t.Errorf("%.9q…: got %v", items, err)
 		}
-		if behind := time.Since(n.now()).Round(time.Hour); behind != 24*time.Hour {
+		if behind := -n.clockAhead().Round(time.Hour); behind != 24*time.Hour {
 			t.Errorf("the site's clock is taken to be %v behind, want a day", behind)
 		}
 	}

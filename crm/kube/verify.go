@@ -55,7 +55,7 @@ func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolu
 	}
 	defer g.Close()
 	switch writes, err := g.writesToDisk(ctx); {
-	case err != nil && n.now().Sub(gridOf(grids).Started) > patienceForVolume && g.refused() != nil:
+	case err != nil && g.refused() != nil && n.waits.lasted("port-forward "+gridOf(grids).Process()) > patienceForVolume:
 		return &Error{Kind: ErrInvalid, Message: "cannot check whether the data grid writes to disk: " + err.Error(), Err: ErrUnchecked}
 	case err != nil && g.refused() != nil:
 		return notYet("its data grid can't be checked yet: %v", err)

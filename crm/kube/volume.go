@@ -130,7 +130,7 @@ func (n *Namespace) TakeVolume(ctx context.Context, id string, v *model.UnitVolu
 	case c.hasSource():
 		// A restore may take hours, and the class must not start empty in memory instead.
 		return notYet("claim %[1]s waits for the volume that it names as its source, see kubectl -n %[2]s describe pvc %[1]s", name, n.name)
-	case min(n.now().Sub(own[at].Metadata.CreationTimestamp), n.now().Sub(c.Metadata.CreationTimestamp)) < patienceForVolume:
+	case n.waits.lasted("volume "+own[at].Metadata.UID+c.Metadata.UID) < patienceForVolume:
 		return notYet("claim %s waits for a volume of storage class %q", name, c.class())
 	}
 	return noVolume("storage class %q gave no %s volume within %v, see kubectl -n %s describe pvc %s", c.class(), onePod, patienceForVolume, n.name, name)
