@@ -6861,7 +6861,7 @@ components:
       description: "A container that needs its site's uplink to start."
       required: [reason, workload, container]
       properties:
-        reason: {type: string, description: "`PlatformPullsImage`, `DataGridPullsImage`, `FunctionHasLatest`, `FunctionPullsImage` or `ContainerPullsImage` if the container has the pull policy `Always`. Otherwise `ModuleNotCached`, `ModuleNotFromAgent` or `AgentWithoutVolume`."}
+        reason: {type: string, description: "`PlatformPullsImage`, `DataGridPullsImage`, `FunctionHasLatest`, `FunctionPullsImage` or `ContainerPullsImage` if the container has the pull policy `Always`. Otherwise `ImagePullFailed`, `ModuleNotCached`, `ModuleNotFromAgent` or `AgentWithoutVolume`."}
         workload: {type: string, description: "The label `app` of the container's pod. In a unit, it is the name of a Kubernetes Deployment."}
         container: {type: string, description: "The name of the container."}
         needs: {type: string, description: "The image or the module that the container needs."}

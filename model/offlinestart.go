@@ -32,7 +32,7 @@ type OfflineObstacle struct {
 	Release string `json:"release,omitempty"`
 }
 
-// The reasons of an OfflineObstacle.
+// The reasons of an OfflineObstacle. An init container may also have ReasonImagePullFailed.
 const (
 	// These containers have the imagePullPolicy Always: the gateway or the router, a data grid, a function
 	// whose image has the tag latest or none, any other function, and any other container.

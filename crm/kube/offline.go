@@ -20,10 +20,13 @@ const (
 	releaseLabel = "app.kubernetes.io/instance"
 )
 
-// pulledImages returns the containers that ask their registry at each start.
+// pulledImages returns the containers that ask their registry at each start, or whose image the machine has lost.
 func pulledImages(all []pod) (found []model.OfflineObstacle) {
 	for i := range all {
 		p := &all[i]
+		if name, t := p.initTrouble(); t.Reason == model.ReasonImagePullFailed && !p.Metadata.deleting() {
+			found = append(found, obstacleIn(p, &container{Name: name}, t.Reason, p.image(name)))
+		}
 		for _, c := range slices.Concat(p.Spec.InitContainers, p.Spec.Containers) {
 			if c.ImagePullPolicy != pullAlways || p.Metadata.deleting() {
 				continue

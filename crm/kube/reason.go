@@ -98,6 +98,9 @@ func (p *pod) trouble() Trouble {
 	if p.onLostMachine() {
 		return troubled(model.ReasonMachineLost, p.machineReason())
 	}
+	if name, t := p.initTrouble(); t.Reason != "" {
+		return troubled(t.Reason, "init container "+name+": "+t.Message)
+	}
 	for i := range p.Status.ContainerStatuses {
 		if t := p.Status.ContainerStatuses[i].trouble(p.image(p.Status.ContainerStatuses[i].Name)); t.Reason != "" {
 			return t
@@ -106,14 +109,21 @@ func (p *pod) trouble() Trouble {
 	return Trouble{}
 }
 
-func (p *pod) image(name string) string {
-	for i := range p.Spec.Containers {
-		if p.Spec.Containers[i].Name == name {
-			return p.Spec.Containers[i].Image
+// initTrouble returns the init container that keeps a pod from starting, and why. An init container runs again after
+// each power cut, so only its present state counts.
+func (p *pod) initTrouble() (name string, _ Trouble) {
+	for _, c := range p.Status.InitContainerStatuses {
+		if c.State.Waiting == nil || c.State.Waiting.Reason != "CrashLoopBackOff" {
+			c.LastState, c.RestartCount = containerState{}, 0
+		}
+		if t := c.trouble(p.image(c.Name)); t.Reason != "" {
+			return c.Name, t
 		}
 	}
-	return ""
+	return "", Trouble{}
 }
+
+func (p *pod) image(name string) string { return cmp.Or(p.Spec.named(name), &container{}).Image }
 
 // trouble returns why a container is not running. After a crash it is shown as terminated, then as
 // waiting, then as running until the next crash.

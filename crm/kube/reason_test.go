@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 )
@@ -56,5 +57,31 @@ func TestReasonIsShort(t *testing.T) {
 	s.blame(Trouble{Message: strings.Repeat("ä\n", maxReason)}, "f", true)
 	if want := "f: " + strings.Repeat("ä ", 64) + "ä…"; s.Message != want {
 		t.Errorf("reason is %q, want %q", s.Message, want)
+	}
+}
+
+// Fault: An init container can't start, or it runs again after a power cut.
+// Expected: Only a failure is the pod's trouble, and a missing image also keeps the site from starting offline.
+func TestInitContainersAreJudged(t *testing.T) {
+	t.Parallel()
+	const cut = `,"restartCount":3,"lastState":{"terminated":{"exitCode":255}}`
+	for state, want := range map[string]string{
+		`{"waiting":{"reason":"ImagePullBackOff","message":"pm:0: not found"}}`: "init container wait: image pm:0 cannot be pulled: not found",
+		`{"waiting":{"reason":"CrashLoopBackOff"}}` + cut:                       "init container wait: container crashed with exit code 255 (3 times)",
+		`{"waiting":{"reason":"PodInitializing"}}` + cut:                        "",
+		`{"running":{}}` + cut:                "",
+		`{"terminated":{"exitCode":0}}` + cut: "",
+	} {
+		var p pod
+		if err := json.Unmarshal([]byte(`{"spec":{"initContainers":[{"name":"wait","image":"pm:0"}]},
+			"status":{"initContainerStatuses":[{"name":"wait","state":`+state+`}]}}`), &p); err != nil {
+			t.Fatal(err)
+		}
+		if got := p.trouble().Message; got != want {
+			t.Errorf("%s: got %q, want %q", state, got, want)
+		}
+		if got := pulledImages([]pod{p}); (len(got) == 1) != strings.Contains(want, "pulled") {
+			t.Errorf("%s: got the obstacles %+v", state, got)
+		}
 	}
 }

@@ -121,6 +121,18 @@ func (s *podSpec) function() *container {
 	return &container{}
 }
 
+// named returns a container or an init container, or nil.
+func (s *podSpec) named(name string) *container {
+	for _, list := range [][]container{s.Containers, s.InitContainers} {
+		for i := range list {
+			if list[i].Name == name {
+				return &list[i]
+			}
+		}
+	}
+	return nil
+}
+
 type podSpec struct {
 	InitContainers                []container      `json:"initContainers"`
 	Containers                    []container      `json:"containers"`
@@ -168,9 +180,10 @@ type pod struct {
 	Metadata metadata `json:"metadata"`
 	Spec     podSpec  `json:"spec"`
 	Status   struct {
-		Phase             string            `json:"phase"`
-		Conditions        []condition       `json:"conditions"`
-		ContainerStatuses []containerStatus `json:"containerStatuses"`
+		Phase                 string            `json:"phase"`
+		Conditions            []condition       `json:"conditions"`
+		ContainerStatuses     []containerStatus `json:"containerStatuses"`
+		InitContainerStatuses []containerStatus `json:"initContainerStatuses"`
 	} `json:"status"`
 }
 

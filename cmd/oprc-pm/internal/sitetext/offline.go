@@ -78,6 +78,8 @@ func offlineStep(cluster, namespace string, unit model.UnitStatus, o model.Offli
 		return fmt.Sprintf("oprc-pm rollout restart %s --cluster %s --functions", key, cluster)
 	case reason == model.ReasonFunctionHasLatest:
 		return fmt.Sprintf("# in the package of %s, replace the image %s by one with a fixed tag", key, o.Needs)
+	case reason == model.ReasonImagePullFailed:
+		return fmt.Sprintf("# the machine lacks the image %s, and can't pull it; put it back into its registry", o.Needs)
 	case reason == model.ReasonModuleNotCached:
 		return "# the agent is fetching the module; if that does not end, read the agent's log"
 	case reason == model.ReasonModuleNotFromAgent:
