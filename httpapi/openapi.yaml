@@ -6580,7 +6580,7 @@ components:
             The code of `message`, for programs. Absent if the message has none. A later release may add codes.
             A pod can't start: `SecretMissing`, `PullSecretSuspected`, `ImagePullFailed`, `PodsRefused`, `Unschedulable`,
             `ScaledToZero`, `MachineLost`, `OutOfMemory`, `ContainerFails`, `NeverReady`, `Terminating`.
-            The unit fails otherwise: `Refused`, `NoVolume`, `VolumeUnusable`, `ModuleFailed`.
+            The unit fails otherwise: `Refused`, `NoVolume`, `VolumeUnusable`, `ShardDamaged`, `ModuleFailed`.
             It waits: `WaitingForCluster`, `AwaitingAccess`, `AwaitingFunctions`, `AwaitingVolume`, `AwaitingDataGrid`,
             `LoadingModules`, `Recreating`, `Protecting`, `ObjectsAtStake`.
             It is no longer wanted: `HandedOver`, `AwaitingCopies`, `ObjectsCarried`. Its change was taken back: `WindowClosed`.

@@ -36,6 +36,8 @@ const (
 	ReasonAwaitingDataGrid  = "AwaitingDataGrid"
 	// ReasonVolumeUnusable: the cluster has volumes, but the data grid can't use this one.
 	ReasonVolumeUnusable = "VolumeUnusable"
+	// ReasonShardDamaged: the data grid refuses the files of a shard, so only a restore helps.
+	ReasonShardDamaged   = "ShardDamaged"
 	ReasonLoadingModules = "LoadingModules"
 	ReasonModuleFailed   = "ModuleFailed"
 	// ReasonNotVerified: no check has shown that the data grid writes to disk, or has loaded its modules.

@@ -172,5 +172,11 @@ func (u UnitStatus) Content() string {
 // LiveClaim returns the claim on which the unit's data grid was last seen. The unit must have a volume.
 func (u UnitStatus) LiveClaim() string { return cmp.Or(u.Claim, u.Volume.Claim) }
 
+// RestoreCommand returns the command that gives the unit the objects of its last backup. Keys and the names of
+// clusters need no quotes.
+func (u UnitStatus) RestoreCommand() string {
+	return "oprc-pm objects restore " + u.DeploymentKey + " --cluster " + u.Cluster + " --from-backup " + LatestBackup
+}
+
 // Failing reports whether the unit can't run its desired content, although its cluster answers.
 func (u UnitStatus) Failing() bool { return u.Stuck || u.Phase == UnitDown }

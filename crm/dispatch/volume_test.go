@@ -294,6 +294,9 @@ func TestNoEmptyClaimReplacesALostOne(t *testing.T) {
 		// A join with --replace is the user's word that the claim is gone. It counts for one loss only.
 		w.apply(storage.PutSite{Cluster: "a", Document: []byte(`{"replaced":1}`)})
 		until(t, "the unit runs on a new claim", func() bool { return w.unitIn("a").Phase == model.UnitRunning })
+		if events := w.events("cart"); w.countEvents("DataGridStartedEmpty") != 1 || slices.Contains(events, "DataGridResumed") {
+			t.Errorf("got the events %v, want one that says that the data grid is empty", events)
+		}
 		w.must(w.sims["a"].DeleteObject("persistentvolumeclaims", unit.Volume.Claim))
 		w.must(w.sims["a"].DeleteObject("classruntimes", unit.ID))
 		w.unitSays("deploy: Kubernetes: claim " + unit.Volume.Claim)
@@ -325,6 +328,25 @@ func TestObjectsBehindABrokenFunctionAreAtStake(t *testing.T) {
 		until(t, "its data grid serves", func() bool { return w.unitIn("a").Served })
 		w.put(cart("b"))
 		contains(t, w.atStake(), "a volume does not move")
+	})
+}
+
+// Fault: A data grid starts on a torn journal, and lives on without its shard.
+// Expected: The unit is down, and names the cause and the restore. Its pod stays.
+func TestADamagedShardIsDown(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := onVolume(t, cart("a"))
+		w.sims["a"].SetFaults(sim.Faults{Volumes: "torn-journal"})
+		calls := w.callsDuring("a", func() {
+			w.crashGrid("a")
+			w.unitSays("damaged: JournalRecovery(ChecksumMismatch)")
+		})
+		unit := w.unitIn("a")
+		contains(t, unit.Message, "oprc-pm objects restore cart --cluster a --from-backup latest")
+		if unit.Phase != model.UnitDown || unit.Reason != model.ReasonShardDamaged || calls["kube-delete"] != 0 {
+			t.Errorf("got %+v after the calls %v", unit, calls)
+		}
 	})
 }
 

@@ -2,6 +2,7 @@ package kube
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 )
 
@@ -45,3 +46,19 @@ func scheduling(message string) (inUse, unbound, volume bool) {
 
 // lacksObject reports whether a data grid's Get found no object. An absent shard has the same code.
 func lacksObject(message string) bool { return message == "object not found" }
+
+// shardFailure returns the cause in a line of a data grid's log that gives up on a shard, or "". The data grid prints
+// the shard's settings first, in braces.
+func shardFailure(line string) string {
+	_, rest, _ := strings.Cut(line, "Failed to sync shard")
+	if at := strings.LastIndex(rest, "}: "); at >= 0 {
+		return rest[at+len("}: "):]
+	}
+	return strings.TrimSpace(rest)
+}
+
+// blamesLock reports whether such a cause is that another process has the files.
+func blamesLock(cause string) bool { return strings.Contains(cause, "Locked") }
+
+// damage matches the errors with which fjall refuses its files.
+var damage = regexp.MustCompile(`JournalRecovery\(\w+\)|ChecksumMismatch|Unrecoverable|Decompress|Invalid(Trailer|Header|Tag)`)

@@ -165,8 +165,3 @@ func showsWarnings(filter string) (shows bool) {
 	}
 	return shows
 }
-
-// saysLocked reports whether a line of a data grid's log says that another process has its files.
-func saysLocked(l model.LogLine) bool {
-	return strings.Contains(l.Text, "Failed to sync shard") && strings.Contains(l.Text, "Locked")
-}

@@ -31,6 +31,9 @@ const (
 // ErrUnchecked is the cause of VerifyGrid's error if no port-forward has reached the data grid for minutes.
 var ErrUnchecked = errors.New("unchecked")
 
+// ErrDamaged is the cause of VerifyGrid's error if the data grid refuses the files of a shard.
+var ErrDamaged = errors.New("damaged")
+
 // VerifyGrid checks that a data grid has its live claim, writes to disk and has opened all shards.
 // Kubernetes considers it ready without any of these. Errors: ErrNoVolume, ErrNotYet.
 func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolume) error {
@@ -72,7 +75,7 @@ func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolu
 	}
 	open, err := g.countOpen(ctx, shards)
 	if err == nil && open < len(shards) {
-		if err := n.replaceIfLocked(ctx, grids, v.Claim); err != nil {
+		if err := n.judgeClosedShards(ctx, grids, v.Claim); err != nil {
 			return err
 		}
 		return notYet("its data grid has opened %d of %d shards; if this persists, see oprc-pm logs --data-grid, then run oprc-pm rollout restart", open, len(shards))
@@ -130,17 +133,26 @@ func probeRequest(of Shard) []byte {
 	return protowire.AppendString(protowire.AppendTag(request, 6, protowire.BytesType), "probe")
 }
 
-// replaceIfLocked deletes a pod that found its files locked. After kubectl delete --force, the next
-// pod starts while the old process is still alive, and it never retries. Only the log distinguishes
-// this from a shard that is slow to open.
-func (n *Namespace) replaceIfLocked(ctx context.Context, grids []pod, claim string) error {
+// judgeClosedShards returns an error if a data grid has given up on a shard. It never retries, and only the log
+// distinguishes this from a shard that is slow to open. A pod that found its files locked is deleted: after kubectl
+// delete --force, the next pod starts while the old process is still alive.
+func (n *Namespace) judgeClosedShards(ctx context.Context, grids []pod, claim string) error {
 	if len(grids) != 1 {
 		return nil
 	}
 	// Without the log, the unit's message tells the user what to do.
 	lines, _, _ := n.Log(ctx, LogRequest{LogSource: LogSource{Pod: grids[0].Metadata.Name, Container: gridContainer}, Tail: model.DefaultLogLines})
-	if !slices.ContainsFunc(lines, saysLocked) {
+	var cause string
+	for _, line := range lines {
+		cause = cmp.Or(cause, shardFailure(line.Text))
+	}
+	switch {
+	case cause == "":
 		return nil
+	case damage.MatchString(cause):
+		return &Error{Kind: ErrInvalid, Message: "the files of a shard are damaged: " + shorten(damage.FindString(cause)), Err: ErrDamaged}
+	case !blamesLock(cause):
+		return invalid("a shard did not open; remove the cause, then run oprc-pm rollout restart: %s", shorten(oneLine(cause)))
 	}
 	if _, err := n.liveClaim(ctx, claim); err != nil {
 		return err

@@ -28,8 +28,11 @@ func (in Input) objectEvents(observed model.DeploymentObserved) []model.Event {
 		}
 		switch old, exists := storage.FindUnit(in.Stored, storage.RefOf(unit)); {
 		case !exists, unit.Reason == model.ReasonHandedOver:
+		case (unit.GridPod != old.GridPod || old.Phase != model.UnitRunning) && in.isFirstAfterReplacement(unit):
+			events = append(events, in.unitEvent(unit, "DataGridStartedEmpty",
+				"the site was replaced, so the data grid of unit %s has started empty; to bring back its last backup, run %s", unit.ID, unit.RestoreCommand()))
 		case old.GridPod != "" && unit.GridPod != old.GridPod && unit.Volume != nil:
-			e := in.unitEvent(unit, "DataGridResumed", "the data grid of unit %s has restarted with the objects on claim %s", unit.ID, unit.LiveClaim())
+			e := in.unitEvent(unit, "DataGridResumed", "the data grid of unit %s has restarted on claim %s", unit.ID, unit.LiveClaim())
 			e.Type = model.EventNormal
 			events = append(events, e)
 		case old.Phase != model.UnitDeleting && unit.Phase == model.UnitDeleting && unit.Reason == model.ReasonObjectsCarried:
@@ -46,11 +49,19 @@ func (in Input) objectEvents(observed model.DeploymentObserved) []model.Event {
 	return events
 }
 
+// isFirstAfterReplacement reports whether the deployment had served from a volume in the unit's cluster, but not since
+// the join with --replace that the unit has now seen.
+func (in Input) isFirstAfterReplacement(unit model.UnitStatus) bool {
+	there := plan.UnitsIn(in.Stored, unit.Cluster)
+	return slices.ContainsFunc(there, plan.ServedOnVolume) &&
+		!slices.ContainsFunc(there, func(old model.UnitStatus) bool { return old.SiteReplaced >= unit.SiteReplaced })
+}
+
 // gridEnds returns the event that says what happens to the objects of a deleted unit.
 func (in Input) gridEnds(unit model.UnitStatus) model.Event {
 	switch {
 	case in.Desired.PlanIn(unit.Cluster).TakesOver(&unit):
-		e := in.unitEvent(unit, "ObjectsCarried", "unit %s ends: its successor has the objects on claim %s", unit.ID, unit.LiveClaim())
+		e := in.unitEvent(unit, "ObjectsCarried", "unit %s ends: its successor goes on with claim %s", unit.ID, unit.LiveClaim())
 		e.Type = model.EventNormal
 		return e
 	case unit.Volume != nil:

@@ -61,7 +61,7 @@ func (f *Facts) phase(modules model.UnitModules, aboutProcess bool) (model.UnitP
 	case f.handedOver():
 		return deploying, frozen(model.ReasonHandedOver)
 	case f.gridFails():
-		return down, volumeTrouble(f.GridObstacle)
+		return down, f.volumeTrouble(f.GridObstacle)
 	case modules.State == model.ModulesFailed:
 		failed := kube.Trouble{Reason: model.ReasonModuleFailed, Message: modules.Message, Whole: true}
 		// The unit stays down until its next process has a verdict, or its alarm would end with every retry.
@@ -70,7 +70,7 @@ func (f *Facts) phase(modules model.UnitModules, aboutProcess bool) (model.UnitP
 		}
 		return down, failed
 	case isFinal(f.VolumeObstacle):
-		return down, volumeTrouble(f.VolumeObstacle)
+		return down, f.volumeTrouble(f.VolumeObstacle)
 	case f.podsFail() && !isPassing(f.GridObstacle):
 		return down, p.Trouble
 	case f.reported() == down:
@@ -117,13 +117,16 @@ func frozen(reason string) kube.Trouble {
 }
 
 // volumeTrouble describes an obstacle that does not pass by itself.
-func volumeTrouble(obstacle *kube.Error) kube.Trouble {
+func (f *Facts) volumeTrouble(obstacle *kube.Error) kube.Trouble {
 	t := kube.Trouble{Reason: model.ReasonVolumeUnusable, Message: obstacle.Message}
 	switch {
 	case errors.Is(obstacle, kube.ErrNoVolume):
 		t.Reason = model.ReasonNoVolume
 	case errors.Is(obstacle, kube.ErrUnchecked):
 		t.Reason = model.ReasonNotVerified
+	case errors.Is(obstacle, kube.ErrDamaged):
+		t.Reason, t.Whole = model.ReasonShardDamaged, true
+		t.Message += ". A restart does not help. A restore keeps the damaged claim, which holds the writes since the backup: " + f.Record.RestoreCommand()
 	}
 	return t
 }

@@ -51,6 +51,7 @@ var rows = []struct {
 	{"Another unit's data grid has taken the volume.", "DEPLOYING", "HandedOver", []change{func(f *Facts) { f.VolumeTaken, f.Pods.Grid.Ready = true, false }}},
 	{"The data grid does not write to disk.", "DOWN", "NoVolume", []change{func(f *Facts) { f.GridObstacle = obstacle(kube.ErrNoVolume) }}},
 	{"No port-forward reaches the first data grid on a volume.", "DOWN", "NotVerified", []change{unchecked}},
+	{"The data grid refuses the files of a shard.", "DOWN", "ShardDamaged", []change{func(f *Facts) { f.GridObstacle = &kube.Error{Kind: kube.ErrInvalid, Err: kube.ErrDamaged} }}},
 	{"A module failed to load, and no later process has a verdict.", "DOWN", "ModuleFailed", []change{modulesAre(model.ModulesFailed)}},
 	{"The claim is deleted, or its machine is lost.", "DOWN", "VolumeUnusable", []change{func(f *Facts) { f.VolumeObstacle = obstacle(kube.ErrInvalid) }}},
 	{"Some part has no ready pod, and Kubernetes says why.", "DOWN", "ContainerFails", []change{crashes, func(f *Facts) { f.Pods.Ready = false }}},

@@ -26,11 +26,13 @@ const (
 	NoGrowth VolumeFault = "no-growth"
 	// OpenShift refuses pods that name their own fsGroup.
 	OpenShift VolumeFault = "openshift"
+	// TornJournal damages the files of each shard that a data grid opens again.
+	TornJournal VolumeFault = "torn-journal"
 )
 
 // Validate refuses an unknown fault.
 func (f VolumeFault) Validate() error {
-	if known := []VolumeFault{OldRelease, OldDataGrid, OldRole, NoDefaultClass, NeverBinds, LostMachine, NoGrowth, OpenShift}; f != "" && !slices.Contains(known, f) {
+	if known := []VolumeFault{OldRelease, OldDataGrid, OldRole, NoDefaultClass, NeverBinds, LostMachine, NoGrowth, OpenShift, TornJournal}; f != "" && !slices.Contains(known, f) {
 		return fmt.Errorf("volumes must be one of %v", known)
 	}
 	return nil

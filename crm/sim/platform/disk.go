@@ -25,6 +25,11 @@ func (c *Cluster) openDisk(s *share) {
 	for partition, ids := range s.shards {
 		name := fmt.Sprintf("%s/%d", path, ids[0])
 		f := cmp.Or(p.claim.folders[name], &folder{collection: s.Name})
+		if c.volumes() == TornJournal && len(f.objects) > 0 {
+			delete(s.shards, partition)
+			c.log(p, "ERROR Failed to sync shard ShardMetadata { id: %d }: JournalRecovery(ChecksumMismatch)", ids[0])
+			continue
+		}
 		if f.locked {
 			delete(s.shards, partition)
 			c.log(p, "ERROR Failed to sync shard %s: Locked", name)
