@@ -5326,12 +5326,18 @@ components:
       properties:
         size:
           type: string
-          description: 'The minimum size of the volume, such as `20Gi`, and at least `1Mi`. A volume never shrinks, and it grows only if its storage class allows that. If the volume cannot grow, the rollout fails, but the deployment keeps running. If the disk was full, raise the size and then run `oprc-pm rollout restart`.'
+          description: 'The minimum size of the volume, such as `20Gi`, and at least `1Mi`. A volume never shrinks, and it grows only if its storage class allows that. If the volume cannot grow, the rollout fails, but the deployment keeps running. Some storage classes, such as `local-path`, ignore the size.'
           x-default: '`10Gi`'
         storage_class:
           type: string
           description: 'The Kubernetes storage class of the volume, as `kubectl get storageclasses` lists it. It must support the access mode `ReadWriteOncePod`. An existing volume cannot change its storage class. If you name another one, the objects stay available, but each rollout fails until you correct the name.'
           x-default: 'the cluster''s default storage class'
+        sync:
+          type: string
+          enum: [always, periodic]
+          description: 'When the writes reach the disk, at a site with an agent. With `always`, each write does before it is acknowledged, so a power cut loses none. `periodic` syncs once a second, which is faster on a slow disk. It has no effect in a directly connected cluster.'
+          x-default: '`always`'
+          x-change: grid
     UnitVolume:
       type: object
       description: 'The place on disk where a unit''s data grid keeps its objects.'
@@ -5477,7 +5483,7 @@ components:
             properties:
               type:
                 type: string
-                description: 'The name of the condition: `Planned`, `Dispatched`, `Ready`, `Progressing`, `Reachable`, `Persistent` for a persistent class, `BackedUp` with `backup`, `GatewayReaches` while calls through a gateway fail, or `Replicated` if data grids should copy objects to each other.'
+                description: 'The name of the condition: `Planned`, `Dispatched`, `Ready`, `Progressing`, `Reachable`, `Persistent` for a persistent class, `BackedUp` with `backup`, `GatewayReaches` while calls through a gateway fail, `VolumeHasRoom` while a volume is or was full, or `Replicated` if data grids should copy objects to each other.'
               status:
                 type: string
                 enum: ['True', 'False', Unknown]
@@ -6557,6 +6563,15 @@ components:
           $ref: '#/components/schemas/UnitVolume'
         in_wave: {type: boolean, description: "True if the unit has changed, and its wave has yet to pass its soak and check."}
         site_replaced: {type: integer, description: "The time of the last join with `replace` after which the unit was seen on its volume, in milliseconds since 1970."}
+        disk:
+          type: object
+          description: "What the guard of the unit's volume has reported. Absent if the unit has no guard; a power cut then loses the writes of up to 35 seconds. It does not change the phase."
+          properties:
+            sync: {type: string, enum: [always, periodic], description: "A power cut loses no acknowledged write with `always`, and those of about a second with `periodic`. Absent if nothing is known to sync the writes."}
+            reason: {type: string, description: "Why `sync` is less than the deployment asks for: `NotMarked`, `OtherFileSystem`, `SyncFails`, `GuardSilent` or `GuardDropped`."}
+            message: {type: string, description: "The cause of `SyncFails` or `GuardDropped`."}
+            full: {type: string, enum: [now, earlier], description: "`now` means that the volume is full, and writes fail. `earlier` means that the data grid has run on after room returned, so its next start may delete the writes since then."}
+            backup: {type: string, description: "The id of the backup that the leader has made because `full` is `earlier`."}
         gateway_failure: {type: string, description: "Why calls through the cluster's gateway do not reach the unit. It does not change the phase."}
         needs_uplink: {type: array, items: {$ref: '#/components/schemas/OfflineObstacle'}, description: "At a site, the first ten containers of the unit that could not start offline."}
         fails_check: {type: boolean, description: "True if the last call of the rollout's check that reached the unit failed."}

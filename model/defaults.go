@@ -56,6 +56,9 @@ func (d *Deployment) SetDefaults() {
 		dropEmpty(&d.Functions[i].Secrets)
 		dropEmpty(&d.Functions[i].PullSecrets)
 	}
+	if d.ODGM != nil && d.ODGM.Volume != nil && d.ODGM.Volume.Sync == SyncAlways {
+		d.ODGM.Volume.Sync = ""
+	}
 	if class := d.PinnedClass(); class != nil {
 		class.setDefaults()
 	} else if d.Rollout != nil && d.Rollout.ReturnTo == 0 {

@@ -10,6 +10,7 @@ var (
 	failureActions    = []string{string(OnFailurePause), string(OnFailureRollback), string(OnFailureContinue)}
 	clusterProtocols  = []string{string(ProtocolHTTP), string(ProtocolGRPC)}
 	clusterAuthTypes  = []string{string(ClusterAuthNone), string(ClusterAuthBearer), string(ClusterAuthBasic), string(ClusterAuthCertificate)}
+	volumeSyncs       = []string{string(SyncAlways), string(SyncPeriodic)}
 )
 
 func (AccessModifier) allowed() []string       { return accessModifiers }
@@ -20,6 +21,7 @@ func (RolloutStrategy) allowed() []string      { return rolloutStrategies }
 func (RolloutFailureAction) allowed() []string { return failureActions }
 func (ClusterProtocol) allowed() []string      { return clusterProtocols }
 func (ClusterAuthType) allowed() []string      { return clusterAuthTypes }
+func (VolumeSync) allowed() []string           { return volumeSyncs }
 
 // The platform's configurations write Bearer, None, HTTP.
 

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,6 +15,8 @@ type VolumeSpec struct {
 	Size *Quantity `json:"size,omitempty"`
 	// StorageClass is the claim's storage class. If unset, the cluster's default is used.
 	StorageClass *string `json:"storage_class,omitempty"`
+	// Sync is empty for SyncAlways: a stored default would change the ids of units.
+	Sync VolumeSync `json:"sync,omitempty" since:"0.11"`
 }
 
 // VolumeMount is the path at which a data grid mounts its volume.
@@ -30,6 +33,14 @@ type UnitVolume struct {
 	Partitions  uint32   `json:"partitions"`
 	// Request is the deployment's odgm.volume.
 	Request *VolumeSpec `json:"request,omitempty"`
+}
+
+// Sync returns the mode that the deployment asks for. v may be nil.
+func (v *UnitVolume) Sync() VolumeSync {
+	if v == nil || v.Request == nil {
+		return SyncAlways
+	}
+	return cmp.Or(v.Request.Sync, SyncAlways)
 }
 
 // secondClaim ends the name of the claim that the first restore of objects creates. No planned name ends so.
@@ -92,6 +103,7 @@ func (c *checker) volume(d *Deployment) {
 	if milli, ok := c.quantity("size", v.Size); ok && milli < 1000<<20 {
 		c.reportAt("size", "must be 1Mi or more, such as 10Gi, got %s", *v.Size)
 	}
+	c.oneOf("sync", string(cmp.Or(v.Sync, SyncAlways)), volumeSyncs)
 	if v.StorageClass != nil && !storageClassName.MatchString(*v.StorageClass) {
 		c.reportAt("storage_class", "must be a name from kubectl get storageclasses, got %s", echo(*v.StorageClass))
 	}

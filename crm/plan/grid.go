@@ -25,13 +25,15 @@ func GridOf(unit model.DeploymentUnit) string {
 		Fuel        *uint64 `json:",omitempty"`
 	}
 	content := struct {
-		Class, Template string
-		Grid            *model.UnitODGM
-		Rows            map[string][]int `json:",omitempty"`
-		Nodes           []uint64
-		Functions       []function
-		Telemetry       *model.TelemetryConfig
+		Class, Template   string
+		Grid              *model.UnitODGM
+		Rows              map[string][]int `json:",omitempty"`
+		Nodes             []uint64
+		Functions         []function
+		Telemetry         *model.TelemetryConfig
+		SyncsPeriodically bool `json:",omitempty"`
 	}{Class: unit.PackageName + "." + unit.ClassKey, Template: unit.SelectedTemplate, Telemetry: unit.Telemetry}
+	content.SyncsPeriodically = unit.Volume.Sync() == model.SyncPeriodic // the guard reads that only at its start
 	if unit.ODGM != nil {
 		grid := *unit.ODGM
 		if Copies(&unit) {

@@ -62,6 +62,8 @@ type Node struct {
 	Modules bool `json:"modules,omitempty"`
 	// Rollouts is true if the node knows the fields tagged since:"0.9". The store fills it in.
 	Rollouts bool `json:"rollouts,omitempty"`
+	// Guards is true if the node knows the fields tagged since:"0.11". The store fills it in.
+	Guards bool `json:"guards,omitempty"`
 	// PeerKey is the public key with which the node identifies itself to other nodes.
 	PeerKey string `json:"peer_key,omitempty"`
 }

@@ -820,9 +820,9 @@ spec:
                           and at least `1Mi`. A volume never shrinks, and it grows
                           only if its storage class allows that. If the volume cannot
                           grow, the rollout fails, but the deployment keeps running.
-                          If the disk was full, raise the size and then run `oprc-pm
-                          rollout restart`. Default: `10Gi`. A change restarts nothing.
-                          Write a string or a number.'
+                          Some storage classes, such as `local-path`, ignore the size.
+                          Default: `10Gi`. A change restarts nothing. Write a string
+                          or a number.'
                         x-kubernetes-preserve-unknown-fields: true
                       storage_class:
                         description: 'The Kubernetes storage class of the volume,
@@ -832,6 +832,17 @@ spec:
                           stay available, but each rollout fails until you correct
                           the name. Default: the cluster''s default storage class.
                           A change restarts nothing.'
+                        type: string
+                      sync:
+                        description: 'When the writes reach the disk, at a site with
+                          an agent. With `always`, each write does before it is acknowledged,
+                          so a power cut loses none. `periodic` syncs once a second,
+                          which is faster on a slow disk. It has no effect in a directly
+                          connected cluster. Default: `always`. A change ends the
+                          data grid.'
+                        enum:
+                        - always
+                        - periodic
                         type: string
                     type: object
                   zenoh_mode:

@@ -43,6 +43,8 @@ func newFieldsOf(t reflect.Type, found []newField) []newField {
 					mark += `{"interval":`
 				case reflect.TypeFor[*model.Class]():
 					mark += `{"key":`
+				case reflect.TypeFor[model.VolumeSync]():
+					mark += `"` + string(model.SyncPeriodic) + `"}`
 				case reflect.TypeFor[bool]():
 					mark += `true`
 				}
