@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -25,6 +26,9 @@ const (
 	ErrNoCRM   NotSentError = "the agent can't reach the CRM; its log says why"
 	ErrBusy    NotSentError = "too many requests to the site are open"
 )
+
+// ErrUnknownPath is the answer of an agent that is older than a request.
+var ErrUnknownPath = errors.New("the agent answers with status 404")
 
 // Site makes a node's requests to one agent.
 type Site struct {
@@ -59,6 +63,8 @@ func (s Site) Ask(ctx context.Context, method, path string, in, out any) error {
 	}
 	defer response.Body.Close()
 	switch {
+	case response.StatusCode == http.StatusNotFound:
+		return ErrUnknownPath
 	case response.StatusCode >= http.StatusMultipleChoices:
 		return fmt.Errorf("the agent answers with status %d", response.StatusCode)
 	case out == nil:

@@ -48,20 +48,7 @@ honours HTTPS_PROXY.`,
 	f.StringVar(&o.kubeconfig, "kubeconfig", "", "kubeconfig `FILE` whose context names the CRM's namespace (default: the pod's service account)")
 	f.StringVar(&o.dir, "modules-dir", "oprc-pm-agent", "`DIR` for the modules, and for the CA certificates that the agent learns")
 	f.StringVar(&o.addr, "modules-addr", "127.0.0.1:8090", "`HOST:PORT` that serves the modules; outside a pod, data grids get this address")
-	cmd.AddCommand(&cobra.Command{
-		Use:     "await URL...",
-		Short:   "Wait until an agent serves these modules; data grids run this before they start",
-		Example: `  oprc-pm agent await http://oprc-pm-agent-edge-1.oaas.svc/oprc-pm/modules/ID`,
-		Args:    cli.UsageArgs(cobra.MinimumNArgs(1)),
-		RunE: func(cmd *cobra.Command, urls []string) error {
-			for _, url := range urls {
-				if err := agent.Await(cmd.Context(), url, p.textLogger()); err != nil {
-					return err
-				}
-			}
-			return nil
-		},
-	})
+	cmd.AddCommand(p.awaitCommand(), p.guardCommand())
 	return cmd
 }
 

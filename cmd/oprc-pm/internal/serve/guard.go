@@ -1,0 +1,74 @@
+package serve
+
+import (
+	"context"
+	"fmt"
+	"runtime/debug"
+
+	"github.com/spf13/cobra"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/crm/agent"
+	"github.com/oprc/oprc-pm/crm/guard"
+	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// The control plane puts these commands into the pods of data grids, see crm/kube/guard.go.
+
+// guardGCPercent keeps the heap of a guard small, because a site has one guard for each class.
+const guardGCPercent = 25
+
+func (p commands) awaitCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:     "await URL...",
+		Short:   "Wait until an agent serves these modules; data grids run this before they start",
+		Example: `  oprc-pm agent await http://oprc-pm-agent-edge-1.oaas.svc/oprc-pm/modules/ID`,
+		Args:    cli.UsageArgs(cobra.MinimumNArgs(1)),
+		RunE:    func(cmd *cobra.Command, urls []string) error { return p.awaitModules(cmd.Context(), urls) },
+	}
+}
+
+func (p commands) awaitModules(ctx context.Context, urls []string) error {
+	for _, url := range urls {
+		if err := agent.Await(ctx, url, p.textLogger()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p commands) guardCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "guard prepare|watch always|periodic DIR [URL...]",
+		Short: "Protect the writes on a volume; the pods of data grids run this",
+		Long: `The control plane puts this command into the pod of each data grid on a volume at a site.
+You never need to run it.
+
+prepare marks the files in DIR as synchronous, or clears the marks for periodic. It then
+waits for the router in OPRC_ZENOH_PEERS, and for the modules at the URLs.
+
+watch syncs unmarked journals every second, and restarts the data grid when its full
+volume has room again.`,
+		Example: `  oprc-pm agent guard prepare always /data
+  oprc-pm agent guard watch always /data`,
+		Args: cli.UsageArgs(cobra.MinimumNArgs(3)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			cfg := guard.Config{Sync: model.VolumeSync(args[1]), Dir: args[2], Logger: p.textLogger()}
+			switch {
+			case cfg.Sync != model.SyncAlways && cfg.Sync != model.SyncPeriodic:
+				return cli.Usagef("the second argument must be always or periodic, got %q", args[1])
+			case cfg.Dir == "":
+				return cli.Usagef("DIR must not be empty")
+			case args[0] == "prepare":
+				guard.Prepare(cmd.Context(), cfg, p.Getenv("OPRC_ZENOH_PEERS"))
+				return p.awaitModules(cmd.Context(), args[3:])
+			case args[0] == "watch":
+				debug.SetGCPercent(guardGCPercent)
+				guard.Run(cmd.Context(), cfg, fmt.Sprint("127.0.0.1:", tunnel.GuardPort))
+				return nil
+			}
+			return cli.Usagef("the first argument must be prepare or watch, got %q", args[0])
+		},
+	}
+}

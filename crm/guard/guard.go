@@ -1,0 +1,97 @@
+// Package guard runs in the pod of a data grid on a volume, and protects the writes that the data grid has
+// acknowledged. Prepare is its init container, and Run is its side container. DESIGN.md has the reasons.
+//
+// A guard must never cost availability, so it logs its errors and goes on. It needs no capability, no uplink and no
+// access to Kubernetes.
+package guard
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+)
+
+const (
+	// syncInterval is the time between two looks at the journals, and roomInterval between two at the free space.
+	syncInterval, roomInterval = time.Second, 500 * time.Millisecond
+	// askTimeout is how long a caller may take to ask and to read the report.
+	askTimeout = 10 * time.Second
+)
+
+// Config holds the settings of a guard. All are required.
+type Config struct {
+	// Dir is where the guard and the data grid both mount the volume.
+	Dir    string
+	Sync   model.VolumeSync
+	Logger *slog.Logger
+}
+
+// Run watches the volume, and reports on addr, until ctx ends.
+func Run(ctx context.Context, cfg Config, addr string) {
+	var disk atomic.Pointer[model.UnitDisk]
+	var full atomic.Pointer[model.Fullness]
+	var loops sync.WaitGroup
+	// A slow sync must not delay the look at the free space, so each has a loop of its own.
+	every := func(interval time.Duration, look func()) {
+		look()
+		loops.Go(func() {
+			for began := time.Now(); wait.For(ctx, interval-time.Since(began)); look() {
+				began = time.Now()
+			}
+		})
+	}
+	room := newRoomWatch(cfg)
+	every(roomInterval, func() { full.Store(new(room.look())) })
+	every(syncInterval, func() {
+		now := syncJournals(cfg)
+		if before := disk.Swap(&now); before == nil || *before != now {
+			cfg.Logger.Info("checked how the writes reach the disk", "sync", now.Sync, "reason", now.Reason, "message", now.Message)
+		}
+	})
+	report := func() tunnel.GuardReport {
+		r := tunnel.GuardReport{Disk: *disk.Load(), Held: heldBytes(cfg.Dir)}
+		r.Disk.Full = *full.Load()
+		r.Space, _ = SpaceOf(cfg.Dir) // zero means unknown
+		return r
+	}
+	for ctx.Err() == nil {
+		if err := serve(ctx, addr, report); ctx.Err() == nil {
+			cfg.Logger.Warn("cannot report, will retry", "err", err)
+			wait.For(ctx, time.Minute)
+		}
+	}
+	loops.Wait()
+}
+
+// serve answers callers until it fails, or ctx ends.
+func serve(ctx context.Context, addr string, report func() tunnel.GuardReport) error {
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", addr)
+	if err != nil {
+		return err
+	}
+	var answering sync.WaitGroup
+	defer answering.Wait()
+	defer listener.Close()
+	defer context.AfterFunc(ctx, func() { _ = listener.Close() })()
+	for {
+		conn, err := listener.Accept()
+		if err != nil {
+			return err
+		}
+		answering.Go(func() {
+			defer conn.Close()
+			conn.SetDeadline(time.Now().Add(askTimeout))
+			if _, err := conn.Read(make([]byte, 1)); err == nil {
+				_ = json.NewEncoder(conn).Encode(report()) // the caller asks again
+			}
+		})
+	}
+}

@@ -1,0 +1,75 @@
+package guard
+
+import (
+	"cmp"
+	"context"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// routerPatience limits the wait for the router, because the data grid may reach it in a way that we don't know.
+const routerPatience = 2 * time.Minute
+
+// Prepare runs before the data grid starts. It marks the volume's folders and files as synchronous, or clears the marks
+// for model.SyncPeriodic. It then waits for a router among peers, which is the data grid's OPRC_ZENOH_PEERS.
+func Prepare(ctx context.Context, cfg Config, peers string) {
+	if err := markAll(cfg.Dir, cfg.Sync == model.SyncAlways); err != nil {
+		cfg.Logger.Warn("cannot mark all files; the guard syncs unmarked journals every second", "err", err)
+	}
+	if err := awaitRouter(ctx, peers, (&net.Dialer{Timeout: 2 * time.Second}).DialContext); err != nil {
+		cfg.Logger.Warn("no router answers; the data grid starts anyway", "err", err)
+	}
+}
+
+// markAll tries each folder and file, and returns the first error. New files inherit the mark from their folder.
+func markAll(dir string, synchronous bool) (first error) {
+	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error { // it returns no error
+		if err == nil && (entry.IsDir() || entry.Type().IsRegular()) {
+			err = withFile(path, func(f *os.File) error { return mark(f, synchronous) })
+		}
+		first = cmp.Or(first, err)
+		return nil
+	})
+	return first
+}
+
+// withFile opens a file or a folder for reading, which is enough to mark it and to sync it.
+func withFile(path string, use func(*os.File) error) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(use(f), f.Close())
+}
+
+// awaitRouter waits until one of the peers takes a connection. A data grid that starts before its router exits, and
+// the backoff of Kubernetes then adds minutes.
+func awaitRouter(ctx context.Context, peers string, dial func(ctx context.Context, network, addr string) (net.Conn, error)) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, routerPatience)
+	defer cancel()
+	for {
+		for peer := range strings.SplitSeq(peers, ",") {
+			addr, isTCP := strings.CutPrefix(strings.TrimSpace(peer), "tcp/")
+			if !isTCP {
+				continue
+			}
+			if at := strings.IndexAny(addr, "?#"); at >= 0 { // the options of Zenoh follow
+				addr = addr[:at]
+			}
+			var conn net.Conn
+			if conn, err = dial(ctx, "tcp", addr); err == nil {
+				return conn.Close()
+			}
+		}
+		if err == nil || !wait.For(ctx, time.Second) {
+			return err
+		}
+	}
+}
