@@ -16,6 +16,14 @@ func (c *platformClient) SyncUnit(ctx context.Context, from Origin, q unitphase.
 	f := unitphase.Facts{Question: q}
 	err := c.inNamespace(ctx, CallStatus, from, func(ctx context.Context) error { return c.observe(ctx, &f) })
 	busy := f.Pods.Knative
+	if grid := f.Pods.Grid; err == nil && grid.Guard.Runs {
+		// A silent guard is no failure of the unit or of its cluster. The next poll asks it again.
+		if report, err := c.namespace.AskGuard(ctx, grid.Pod); err == nil {
+			f.Guard = &report.Disk
+		} else {
+			busy = true
+		}
+	}
 	for step := range unitphase.Steps {
 		call := CallChange
 		if step == unitphase.VerifyGrid || step == unitphase.VerifyModules {
@@ -52,10 +60,12 @@ func (c *platformClient) take(ctx context.Context, step unitphase.Step, f *unitp
 		err = n.SyncSecrets(ctx, f.ID, f.Wanted.Functions)
 	case unitphase.Renew:
 		f.VolumeObstacle, err = asObstacle(cmp.Or(n.Renew(ctx, f.ID), errRenewing))
+	case unitphase.FallBack:
+		f.VolumeObstacle, err = asObstacle(n.FallBack(ctx, &f.Pods, f.Volume()))
 	case unitphase.TakeVolume:
 		f.VolumeObstacle, err = asObstacle(n.TakeVolume(ctx, f.ID, f.Volume()))
 	case unitphase.Begin:
-		err = n.Begin(ctx, &f.Pods)
+		err = n.Begin(ctx, &f.Pods, f.Volume())
 	case unitphase.Restore:
 		err = n.Restore(ctx, f.ID, f.Wanted.Functions, f.Volume())
 	case unitphase.Protect:

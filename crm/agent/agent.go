@@ -92,10 +92,10 @@ func Run(ctx context.Context, cfg Config) error {
 func (a *agent) stayConnected(ctx context.Context, proxy http.Handler) {
 	for pause := minPause; ctx.Err() == nil; pause = min(maxPause, pause*3/2) {
 		began := time.Now()
-		if conn, modulesURL, err := a.connect(ctx); err == nil {
+		if conn, at, err := a.connect(ctx); err == nil {
 			a.Logger.Info("connected to the control plane", "server", a.server(), "cluster", a.Cluster)
 			wait.Wake(a.cache.wake)
-			tunnel.Serve(ctx, conn, a.routes(proxy, modulesURL))
+			tunnel.Serve(ctx, conn, a.routes(proxy, at))
 			a.Logger.Info("the connection to the control plane has ended", "dur", time.Since(began))
 			if a.turn.Add(1); time.Since(began) > steady {
 				began, pause = time.Now(), minPause
@@ -111,29 +111,38 @@ func (a *agent) stayConnected(ctx context.Context, proxy http.Handler) {
 
 func (a *agent) server() string { return a.Servers[a.turn.Load()%int64(len(a.Servers))] }
 
-// connect opens a tunnel. It also returns the URL at which data grids reach this agent.
-func (a *agent) connect(ctx context.Context) (_ net.Conn, modulesURL string, _ error) {
+// place says where an agent runs.
+type place struct {
+	// modulesURL is where data grids reach the agent.
+	modulesURL string
+	// name is that of its Deployment and its claim. Outside a pod, name and image are empty.
+	name  string
+	image tunnel.GuardImage
+}
+
+// connect opens a tunnel.
+func (a *agent) connect(ctx context.Context) (_ net.Conn, at place, _ error) {
 	namespace := a.Kubernetes.Name()
 	found, err := a.Kubernetes.Survey(ctx)
 	switch {
 	case err != nil:
-		return nil, "", fmt.Errorf("read namespace %s: %w", namespace, err)
+		return nil, at, fmt.Errorf("read namespace %s: %w", namespace, err)
 	case found.Agent == "":
-		modulesURL = "http://" + a.Modules.Addr().String()
+		at.modulesURL = "http://" + a.Modules.Addr().String()
 	case found.Holder == a.Cluster:
-		modulesURL = "http://" + found.Agent + "." + namespace + ".svc"
+		at = place{"http://" + found.Agent + "." + namespace + ".svc", found.Agent, found.Image}
 	default:
-		return nil, "", fmt.Errorf("namespace %s belongs to the agent of cluster %s (Deployment %s): was kubectl's --context wrong?", namespace, found.Holder, found.Agent)
+		return nil, at, fmt.Errorf("namespace %s belongs to the agent of cluster %s (Deployment %s): was kubectl's --context wrong?", namespace, found.Holder, found.Agent)
 	}
 	hello, err := json.Marshal(tunnel.Hello{
 		Cluster: a.Cluster, Version: a.Version, Process: a.process, Namespace: namespace, NamespaceUID: found.UID,
 		Units: found.Runtimes[:min(len(found.Runtimes), tunnel.MaxHelloUnits)],
 	})
 	if err != nil {
-		return nil, "", err
+		return nil, at, err
 	}
 	header := http.Header{"Authorization": {"Bearer " + a.Token}, tunnel.HelloHeader: {string(hello)}, "User-Agent": {"oprc-pm-agent/" + a.Version}}
 	server := a.server()
 	conn, err := tunnel.Dial(ctx, a.trust.transport(server), server, tunnel.AgentProtocol, header)
-	return conn, modulesURL, err
+	return conn, at, err
 }

@@ -66,7 +66,7 @@ func TestKubernetesSeesOnlyTheAgent(t *testing.T) {
 	noError(t, err)
 	request, answer := httptest.NewRequest(http.MethodGet, "/kubernetes/api/v1", nil), httptest.NewRecorder()
 	request.Header = http.Header{"Authorization": {"Bearer theirs"}, "Impersonate-User": {"admin"}, "Impersonate-Extra-Scopes": {"all"}}
-	new(agent).routes(proxy, "").ServeHTTP(answer, request)
+	new(agent).routes(proxy, place{}).ServeHTTP(answer, request)
 	if got, want := answer.Body.String(), "/api/v1[Bearer own] [] []"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

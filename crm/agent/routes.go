@@ -21,12 +21,15 @@ const (
 )
 
 // routes returns all that the control plane can do at the site. No request names an address.
-func (a *agent) routes(kubernetes http.Handler, modulesURL string) http.Handler {
+func (a *agent) routes(kubernetes http.Handler, at place) http.Handler {
 	kubernetes = http.StripPrefix(tunnel.KubernetesPath, kubernetes)
 	mux := http.NewServeMux()
 	mux.Handle(tunnel.KubernetesPath+"/", kubernetes)
 	mux.HandleFunc("GET "+tunnel.PingPath, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
 	mux.HandleFunc("PUT "+tunnel.TrustPath, a.handleTrust)
+	mux.HandleFunc("GET "+tunnel.GuardPath, func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(at.image) // the node asks again
+	})
 	mux.HandleFunc("POST "+tunnel.CRMStream, a.handleCRM)
 	mux.HandleFunc("POST "+tunnel.UpgradeStream, func(w http.ResponseWriter, r *http.Request) {
 		near, far := net.Pipe()
@@ -43,7 +46,7 @@ func (a *agent) routes(kubernetes http.Handler, modulesURL string) http.Handler 
 		}
 		module, whole := a.cache.want(id)
 		if whole {
-			module.URL = modulesURL + tunnel.CachePath + id
+			module.URL = at.modulesURL + tunnel.CachePath + id
 		}
 		_ = json.NewEncoder(w).Encode(module) // the node asks again
 	})

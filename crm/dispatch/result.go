@@ -182,6 +182,9 @@ func applyCondition(record model.UnitStatus, o callResult, now time.Time) model.
 	if o.Modules != (model.UnitModules{}) {
 		record.Modules = o.Modules
 	}
+	if o.Disk != nil {
+		record.Disk = *o.Disk
+	}
 	// A new verdict replaces the message at once, but a running unit keeps one that has another source.
 	news := record.Modules != before.Modules && (o.Phase != model.UnitRunning || before.Message == "" || before.Message == before.Modules.Message)
 	record.Modules.NeverRan = record.Modules.NeverRan && o.Phase != model.UnitRunning

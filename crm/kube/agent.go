@@ -14,6 +14,8 @@ import (
 
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/client-go/rest"
+
+	"github.com/oprc/oprc-pm/crm/tunnel"
 )
 
 // This file has what an agent does in its own Kubernetes.
@@ -32,6 +34,8 @@ type Survey struct {
 	// Holder is the cluster of the oldest agent's Deployment, and Agent is that Deployment's name. Both are empty
 	// if there is none.
 	Holder, Agent string
+	// Image is that of the Deployment.
+	Image tunnel.GuardImage
 	// Runtimes are the ClassRuntimes that have a Deployment, and Modules the ids of the cached modules that those
 	// name.
 	Runtimes, Modules []string
@@ -53,6 +57,7 @@ func (n *Namespace) Survey(ctx context.Context) (s Survey, _ error) {
 	s.UID = own.Metadata.UID
 	if agent := oldestAgent(all); agent != nil {
 		s.Holder, s.Agent = agent.Metadata.Annotations[clusterAnnotation], agent.Metadata.Name
+		s.Image = agent.agentImage()
 	}
 	for i := range all {
 		if runtime := all[i].Metadata.Labels[ownerLabel]; runtime != "" && !slices.Contains(s.Runtimes, runtime) {
@@ -75,6 +80,10 @@ func oldestAgent(all []deployment) (oldest *deployment) {
 		}
 	}
 	return oldest
+}
+
+func (d *deployment) agentImage() tunnel.GuardImage {
+	return tunnel.GuardImage{Image: d.Spec.Template.Spec.Containers[0].Image, PullSecrets: d.Spec.Template.Spec.ImagePullSecrets}
 }
 
 // RuntimeName returns the name of a unit in Survey.Runtimes.

@@ -62,3 +62,6 @@ func blamesLock(cause string) bool { return strings.Contains(cause, "Locked") }
 
 // damage matches the errors with which fjall refuses its files.
 var damage = regexp.MustCompile(`JournalRecovery\(\w+\)|ChecksumMismatch|Unrecoverable|Decompress|Invalid(Trailer|Header|Tag)`)
+
+// blamesFullDisk reports whether a container can't be created because its machine's disk is full.
+func blamesFullDisk(message string) bool { return strings.Contains(message, "no space left on device") }

@@ -33,6 +33,8 @@ type State struct {
 	OldPods bool
 	// Outdated: its data grid is on a volume and should run a different image; see Renew.
 	Outdated bool
+	// GuardFails says why its data grid can't start, if our containers may be the cause; see FallBack.
+	GuardFails, missingImage string
 	// Modules: its data grid runs WebAssembly modules; see VerifyModules.
 	// Cached: it gets all of them from an agent.
 	Modules, Cached bool
@@ -66,6 +68,7 @@ type Grid struct {
 	Ready    bool
 	// Claim is the claim that the pod mounts, or "".
 	Claim string
+	Guard GuardState
 }
 
 // Process identifies the process of a data grid, or returns "" if none runs.
@@ -164,6 +167,7 @@ func (u *unit) lookAtGrid(s *State, own []pod) {
 	}
 	s.Protected = s.Protected && grid.Spec.Paused
 	s.Missing = s.Missing || (grid.mayWaitForEver() || grid.Spec.Replicas == 0) && len(own) == 0
+	s.GuardFails, s.missingImage = guardTrouble(grid, own)
 	s.blame(explain(grid, own), "", true)
 }
 
@@ -216,12 +220,10 @@ func gridOf(pods []pod) Grid {
 	if best == nil {
 		return Grid{}
 	}
-	g := Grid{Pod: boundedName(best.Metadata.Name), Ready: best.ready(), Claim: boundedName(best.Spec.claim())}
-	for _, c := range best.Status.ContainerStatuses {
-		g.Restarts += c.RestartCount
-		if c.State.Running != nil {
-			g.Started = c.State.Running.StartedAt
-		}
+	c := best.statusOf(gridContainer)
+	g := Grid{Pod: boundedName(best.Metadata.Name), Ready: best.ready(), Claim: boundedName(best.Spec.claim()), Restarts: c.RestartCount, Guard: best.guardState()}
+	if c.State.Running != nil {
+		g.Started = c.State.Running.StartedAt
 	}
 	return g
 }

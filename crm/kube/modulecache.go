@@ -12,8 +12,11 @@ import (
 
 // At a site, a new unit gets its modules from the agent's cache. Plans keep the control plane's URLs.
 
-// waitManager owns the container with which a data grid waits for its modules.
-const waitManager = "oprc-pm-modules"
+const (
+	// containersManager owns our containers in the pod of a data grid: the guard's, or else awaitContainer.
+	containersManager = "oprc-pm-modules"
+	awaitContainer    = "await-modules"
+)
 
 // cachedModule matches the end of a URL in an agent's cache, and captures the module's id.
 var cachedModule = regexp.MustCompile(tunnel.CachePath + `([0-9a-f]{64})`)
@@ -39,12 +42,11 @@ func (u *unit) asWritten(functions []model.FunctionDeploymentSpec) []model.Funct
 
 // awaitCache gives a prepared data grid an init container that waits for its cached modules. After a power cut,
 // the data grid would otherwise start before DNS or the agent, and never try again. The container has the
-// agent's image, which the site has already. It requests no resources: that would rank the pod above the CRM's,
-// which then gets no processor while the data grid compiles.
+// agent's image, which the site has already. A guard takes its place.
 func (n *Namespace) awaitCache(ctx context.Context, grid string, functions []model.FunctionDeploymentSpec) error {
-	var urls []any
+	var urls []string
 	for _, f := range functions {
-		if cachedModule.MatchString(module(f)) && !slices.Contains(urls, any(module(f))) {
+		if cachedModule.MatchString(module(f)) && !slices.Contains(urls, module(f)) {
 			urls = append(urls, module(f))
 		}
 	}
@@ -55,16 +57,36 @@ func (n *Namespace) awaitCache(ctx context.Context, grid string, functions []mod
 	if err != nil || oldestAgent(agents) == nil { // an agent outside a pod has no image
 		return err
 	}
-	agent := oldestAgent(agents).Spec.Template.Spec
-	pod := map[string]any{"initContainers": []any{map[string]any{
-		"name": "await-modules", "image": agent.Containers[0].Image, "imagePullPolicy": "IfNotPresent", "command": []any{"oprc-pm", "agent", "await"}, "args": urls,
-		"securityContext": map[string]any{
-			"runAsNonRoot": true, "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true,
-			"capabilities": map[string]any{"drop": []any{"ALL"}}, "seccompProfile": map[string]any{"type": "RuntimeDefault"},
-		},
-	}}}
-	if len(agent.ImagePullSecrets) > 0 {
-		pod["imagePullSecrets"] = agent.ImagePullSecrets
+	pod := awaitingPod(oldestAgent(agents).agentImage(), urls)
+	return n.make(ctx, containersManager, grid, true, map[string]any{"metadata": map[string]any{"name": grid}, "spec": map[string]any{"template": map[string]any{"spec": pod}}})
+}
+
+// awaitingPod returns the fields of a pod's spec that make it wait for modules.
+func awaitingPod(agent tunnel.GuardImage, urls []string) map[string]any {
+	return podWithInit(agent, ourContainer(awaitContainer, agent.Image, nil, "await", urls))
+}
+
+func podWithInit(agent tunnel.GuardImage, container map[string]any) map[string]any {
+	pod := map[string]any{"initContainers": []any{container}}
+	if len(agent.PullSecrets) > 0 {
+		pod["imagePullSecrets"] = agent.PullSecrets
 	}
-	return n.make(ctx, waitManager, grid, true, map[string]any{"metadata": map[string]any{"name": grid}, "spec": map[string]any{"template": map[string]any{"spec": pod}}})
+	return pod
+}
+
+// ourContainer returns a container that runs a subcommand of agent. user is nil for that of the image. It requests no
+// resources: that would rank the pod above the CRM's, which then gets no processor while the data grid compiles.
+func ourContainer(name, image string, user *int64, command string, args []string) map[string]any {
+	security := map[string]any{
+		"allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true,
+		"capabilities": map[string]any{"drop": []any{"ALL"}}, "seccompProfile": map[string]any{"type": "RuntimeDefault"},
+	}
+	if user != nil {
+		security["runAsUser"] = *user
+	} else {
+		security["runAsNonRoot"] = true
+	}
+	return map[string]any{
+		"name": name, "image": image, "imagePullPolicy": "IfNotPresent", "command": []any{"oprc-pm", "agent", command}, "args": args, "securityContext": security,
+	}
 }

@@ -92,8 +92,8 @@ func (n *Namespace) make(ctx context.Context, manager, name string, force bool, 
 }
 
 // Begin starts the data grid of a prepared unit once its functions are ready. Until then it returns
-// ErrNotYet.
-func (n *Namespace) Begin(ctx context.Context, s *State) error {
+// ErrNotYet. v is nil for objects in memory.
+func (n *Namespace) Begin(ctx context.Context, s *State, v *model.UnitVolume) error {
 	u := s.seen
 	if u == nil {
 		return errBeingDeleted
@@ -122,6 +122,10 @@ func (n *Namespace) Begin(ctx context.Context, s *State) error {
 		if len(rivals) > 0 || n.waits.lasted("functions "+grid.Metadata.UID) < patienceForFunctions {
 			return notYet("the unit's data grid begins when its functions are ready")
 		}
+	}
+	// Only now has the CRM written the variables that the guard needs.
+	if err := n.addGuard(ctx, grid, v); err != nil {
+		return err
 	}
 	return n.apply(ctx, manager, grid, true, map[string]any{})
 }

@@ -101,8 +101,8 @@ func (p *pod) trouble() Trouble {
 	if name, t := p.initTrouble(); t.Reason != "" {
 		return troubled(t.Reason, "init container "+name+": "+t.Message)
 	}
-	for i := range p.Status.ContainerStatuses {
-		if t := p.Status.ContainerStatuses[i].trouble(p.image(p.Status.ContainerStatuses[i].Name)); t.Reason != "" {
+	for _, c := range p.Status.ContainerStatuses {
+		if t := c.trouble(p.image(c.Name)); t.Reason != "" && c.Name != guardContainer {
 			return t
 		}
 	}

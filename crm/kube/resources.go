@@ -139,12 +139,17 @@ type podSpec struct {
 	TerminationGracePeriodSeconds int64            `json:"terminationGracePeriodSeconds"`
 	NodeName                      string           `json:"nodeName"`
 	ImagePullSecrets              []map[string]any `json:"imagePullSecrets"`
+	SecurityContext               securityContext  `json:"securityContext"`
 	Volumes                       []struct {
 		Name  string `json:"name"`
 		Claim struct {
 			Name string `json:"claimName"`
 		} `json:"persistentVolumeClaim"`
 	} `json:"volumes"`
+}
+
+type securityContext struct {
+	RunAsUser *int64 `json:"runAsUser"`
 }
 
 type container struct {
@@ -163,8 +168,9 @@ type container struct {
 		Requests map[string]string `json:"requests"`
 		Limits   map[string]string `json:"limits"`
 	} `json:"resources"`
-	ReadinessProbe *probe `json:"readinessProbe"`
-	Lifecycle      struct {
+	SecurityContext securityContext `json:"securityContext"`
+	ReadinessProbe  *probe          `json:"readinessProbe"`
+	Lifecycle       struct {
 		PreStop map[string]any `json:"preStop"`
 	} `json:"lifecycle"`
 }
@@ -191,12 +197,26 @@ type pod struct {
 // pod and creates another one.
 func (p *pod) ended() bool { return p.Status.Phase == "Failed" || p.Status.Phase == "Succeeded" }
 
+// ready is the word of Kubernetes, except that a data grid serves without its guard.
 func (p *pod) ready() bool {
-	return !p.Metadata.deleting() && find(p.Status.Conditions, "Ready").Status == "True"
+	guard := p.statusOf(guardContainer)
+	lacksOnlyGuard := guard.Name != "" && !guard.Ready && p.statusOf(gridContainer).Ready
+	return !p.Metadata.deleting() && (find(p.Status.Conditions, "Ready").Status == "True" || lacksOnlyGuard)
+}
+
+// statusOf returns the status of a container, or the zero value.
+func (p *pod) statusOf(name string) containerStatus {
+	for _, c := range p.Status.ContainerStatuses {
+		if c.Name == name {
+			return c
+		}
+	}
+	return containerStatus{}
 }
 
 type containerStatus struct {
 	Name         string         `json:"name"`
+	Ready        bool           `json:"ready"`
 	RestartCount int            `json:"restartCount"`
 	State        containerState `json:"state"`
 	LastState    containerState `json:"lastState"`

@@ -52,6 +52,9 @@ func (n *Namespace) replaceGridPod(ctx context.Context, grid *deployment) error 
 	if err := n.pullOnlyIfAbsent(ctx, grid, grid.Spec.Template.Spec.grid()); err != nil {
 		return err
 	}
+	if err := n.addGuard(ctx, grid, noteOf(grid.Metadata).Volume); err != nil {
+		return err
+	}
 	return n.apply(ctx, manager, grid, true, map[string]any{})
 }
 

@@ -26,20 +26,24 @@ const (
 
 // volumeSecurity returns the security context with which a data grid may write to its volume.
 // OpenShift refuses a group outside the project's range, and sets one itself if the pod names none.
-// Every account may read which API groups exist.
 func (n *Namespace) volumeSecurity(ctx context.Context) (map[string]any, error) {
-	isOpenShift, err := n.isOpenShift.get(ctx, func(ctx context.Context) (bool, error) {
+	isOpenShift, err := n.runsOpenShift(ctx)
+	security := map[string]any{"fsGroupChangePolicy": "OnRootMismatch"}
+	if !isOpenShift {
+		security["fsGroup"] = int64(gridGroup)
+	}
+	return security, err
+}
+
+// runsOpenShift asks which API groups exist, which every account may read.
+func (n *Namespace) runsOpenShift(ctx context.Context) (bool, error) {
+	return n.isOpenShift.get(ctx, func(ctx context.Context) (bool, error) {
 		err := n.raw.Get().AbsPath("/apis/security.openshift.io").Timeout(callTimeout).Do(ctx).Error()
 		if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
 			return false, nil
 		}
 		return err == nil, n.failed("get", deployments, err)
 	})
-	security := map[string]any{"fsGroupChangePolicy": "OnRootMismatch"}
-	if !isOpenShift {
-		security["fsGroup"] = int64(gridGroup)
-	}
-	return security, err
 }
 
 // mount adds a claim to the spec of a data grid's Deployment.

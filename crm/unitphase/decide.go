@@ -23,6 +23,8 @@ type Verdict struct {
 	Process, ShardType string
 	// Claim is the claim of that process, or "".
 	Claim string
+	// Disk is nil if the facts say nothing about the volume.
+	Disk *model.UnitDisk
 	// NoVolume is why the cluster provides no volume, or "".
 	NoVolume string
 	// Modules is the verdict on the modules. The zero value leaves the recorded one as it is. Replaced means
@@ -38,6 +40,9 @@ func Decide(f Facts) Verdict {
 	modules, aboutProcess := f.moduleVerdict()
 	v := Verdict{Modules: modules, Replaced: f.Needs(ReplaceGrid)}
 	v.Phase, v.Trouble = f.phase(modules, aboutProcess)
+	if f.Report == nil && f.Record.Volume != nil {
+		v.Disk = new(f.disk())
+	}
 	v.Echo = f.Report != nil && strings.EqualFold(v.Message, f.Report.Condition)
 	for _, obstacle := range []*kube.Error{f.VolumeObstacle, f.GridObstacle} {
 		if obstacle != nil && errors.Is(obstacle, kube.ErrNoVolume) {

@@ -49,6 +49,8 @@ type Facts struct {
 	Pods     kube.State
 	// VolumeTaken means that the unit is no longer wanted, and that another unit's data grid uses its claim.
 	VolumeTaken bool
+	// Guard is the report of the data grid's guard, or nil if none has answered.
+	Guard *model.UnitDisk
 
 	// The rest are the results of steps. VolumeObstacle is why the data grid is not on its volume, and
 	// GridObstacle why it did not pass VerifyGrid.
@@ -67,6 +69,7 @@ type Step int
 const (
 	SyncSecrets Step = iota
 	Renew
+	FallBack
 	TakeVolume
 	Begin
 	Restore
@@ -91,8 +94,10 @@ func (f *Facts) Needs(step Step) bool {
 		return p.SecretsDue
 	case Renew:
 		return mounts && p.Outdated
+	case FallBack:
+		return mounts && !p.Outdated && p.GuardFails != ""
 	case TakeVolume:
-		return mounts && !p.Outdated && !p.Grid.Ready
+		return mounts && free && !p.Outdated && !p.Grid.Ready
 	case Begin:
 		return p.Held
 	case Restore:

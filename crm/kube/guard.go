@@ -1,0 +1,182 @@
+package kube
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// At a site, a data grid on a volume gets the two containers of package guard whenever we replace its pod anyway. If the
+// pod can't start with them, it gets less, because the class must serve.
+
+const (
+	prepareContainer, guardContainer = "prepare-volume", "volume-guard"
+	// guardLabel is on a pod with a guard. droppedAnnotation on a pod says why it has none.
+	guardLabel, droppedAnnotation = "oprc-pm/guard", "oprc-pm/guard-dropped"
+	peersVariable                 = "OPRC_ZENOH_PEERS"
+	// patienceForGuard outlasts the moment in which a status still describes the previous template.
+	patienceForGuard = 5 * time.Second
+)
+
+// guardLevel says which of our containers the pod of a data grid has. The best level comes first.
+type guardLevel int
+
+const (
+	// guardAsOwner runs as the data grid's user, who alone may mark its files and restart it.
+	guardAsOwner guardLevel = iota
+	// guardAsUsual runs as the user of our image, or as the one that the cluster assigns.
+	guardAsUsual
+	// onlyAwait has no guard, but waits for its modules. onlyGrid has none of our containers.
+	onlyAwait
+	onlyGrid
+)
+
+func (s *podSpec) guardLevel() guardLevel {
+	switch guard := s.named(guardContainer); {
+	case guard != nil && guard.SecurityContext.RunAsUser != nil:
+		return guardAsOwner
+	case guard != nil:
+		return guardAsUsual
+	case s.named(awaitContainer) != nil:
+		return onlyAwait
+	}
+	return onlyGrid
+}
+
+// guardChoice describes our containers in one pod.
+type guardChoice struct {
+	tunnel.GuardImage
+	level guardLevel
+	sync  model.VolumeSync
+	// cause is why the level above has failed.
+	cause string
+}
+
+// bestGuard returns the best choice for a volume, which may be nil. Its image is empty if the cluster can have no guard.
+func (n *Namespace) bestGuard(ctx context.Context, v *model.UnitVolume) (guardChoice, error) {
+	choice := guardChoice{sync: v.Sync()}
+	if err := n.askAgent(ctx, tunnel.GuardPath, &choice.GuardImage); err != nil || choice.Image == "" {
+		return choice, err
+	}
+	isOpenShift, err := n.runsOpenShift(ctx)
+	if isOpenShift { // it assigns one user to all containers, and refuses any other
+		choice.level = guardAsUsual
+	}
+	return choice, err
+}
+
+// askAgent leaves the answer empty if the cluster has no agent, or one that does not know the path.
+func (n *Namespace) askAgent(ctx context.Context, path string, answer any) error {
+	if n.site() == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	if err := n.site().Ask(ctx, http.MethodGet, path, nil, answer); err != nil && !errors.Is(err, tunnel.ErrUnknownPath) {
+		return &Error{Kind: ErrTemporary, Message: "the site's agent has not answered", Err: err}
+	}
+	return nil
+}
+
+// addGuard gives a data grid on a volume the best guard. Call it only if its pod is about to be replaced.
+func (n *Namespace) addGuard(ctx context.Context, grid *deployment, v *model.UnitVolume) error {
+	if grid.Spec.Template.Spec.claim() == "" {
+		return nil
+	}
+	choice, err := n.bestGuard(ctx, v)
+	if err != nil || choice.Image == "" {
+		return err
+	}
+	return n.applyGuard(ctx, grid, choice)
+}
+
+// applyGuard changes the template of a data grid. If a policy refuses that, it tries the lower levels.
+func (n *Namespace) applyGuard(ctx context.Context, grid *deployment, choice guardChoice) error {
+	for ; ; choice.level++ {
+		err := n.apply(ctx, containersManager, grid, true, map[string]any{"template": choice.template(&grid.Spec.Template.Spec)})
+		if !errors.Is(err, ErrInvalid) || choice.level == onlyGrid {
+			return err
+		}
+		choice.cause = err.Error()
+	}
+}
+
+// template returns our fields of the template of a data grid's pod.
+func (c guardChoice) template(grid *podSpec) map[string]any {
+	modules := slices.DeleteFunc((&pod{Spec: *grid}).moduleURLs(), func(url string) bool { return !cachedModule.MatchString(url) })
+	if c.level >= onlyAwait {
+		template := map[string]any{"metadata": map[string]any{"annotations": map[string]any{droppedAnnotation: shorten(oneLine(c.cause))}}}
+		if c.level == onlyAwait && len(modules) > 0 {
+			template["spec"] = awaitingPod(c.GuardImage, modules)
+		}
+		return template
+	}
+	var user *int64
+	if c.level == guardAsOwner { // the platform's image runs as root
+		user = cmp.Or(grid.grid().SecurityContext.RunAsUser, grid.SecurityContext.RunAsUser, new(int64(0)))
+	}
+	container := func(name, verb, variable, value string, urls ...string) map[string]any {
+		fields := ourContainer(name, c.Image, user, "guard", append([]string{verb, string(c.sync), model.VolumeMount}, urls...))
+		fields["volumeMounts"] = []any{map[string]any{"name": "data", "mountPath": model.VolumeMount}}
+		fields["env"] = []any{map[string]any{"name": variable, "value": value}}
+		return fields
+	}
+	peers, _ := grid.grid().variable(peersVariable)
+	spec := podWithInit(c.GuardImage, container(prepareContainer, "prepare", peersVariable, peers, modules...))
+	// The data grid is named so that it stays first. Go keeps memory for each processor that it may use.
+	spec["containers"] = []any{map[string]any{"name": gridContainer}, container(guardContainer, "watch", "GOMAXPROCS", "1")}
+	spec["shareProcessNamespace"] = true
+	return map[string]any{"metadata": map[string]any{"labels": map[string]any{guardLabel: "true"}}, "spec": spec}
+}
+
+// guardTrouble returns why a data grid has no running pod, if our containers may be the cause. It also returns the
+// image that is missing, if any.
+func guardTrouble(grid *deployment, own []pod) (cause, image string) {
+	level := grid.Spec.Template.Spec.guardLevel()
+	if t := explain(grid, nil); t.Reason == model.ReasonPodsRefused && len(own) == 0 && level < onlyAwait {
+		return t.Message, ""
+	}
+	for i := range own {
+		switch name, t := own[i].initTrouble(); {
+		case level == onlyGrid, own[i].Metadata.deleting(), name != prepareContainer && name != awaitContainer:
+		case t.Reason == model.ReasonImagePullFailed:
+			return t.Message, own[i].image(name)
+		case level < onlyAwait && !blamesFullDisk(t.Message): // the data grid would not start there either
+			return t.Message, ""
+		}
+	}
+	return "", ""
+}
+
+// FallBack replaces the pod of a data grid whose State has GuardFails by one that asks for less. It returns ErrNotYet
+// meanwhile, and nil if there is nothing else to try.
+func (n *Namespace) FallBack(ctx context.Context, s *State, v *model.UnitVolume) error {
+	grid := s.seen.grid()
+	choice, err := n.bestGuard(ctx, v)
+	level := grid.Spec.Template.Spec.guardLevel()
+	if err != nil || choice.Image == "" && level == onlyAwait {
+		return err
+	}
+	waiting := notYet("its data grid can't start with our containers, and gets another pod: %s", shorten(oneLine(s.GuardFails)))
+	if n.waits.lasted(fmt.Sprint("guard ", grid.Metadata.UID, grid.Metadata.Generation)) < patienceForGuard {
+		return waiting
+	}
+	switch choice.cause = s.GuardFails; {
+	case choice.Image == "", s.missingImage == choice.Image:
+		choice.level = onlyGrid
+	case s.missingImage == "":
+		choice.level = level + 1
+	default: // the image was that of an earlier agent
+	}
+	if err := n.applyGuard(ctx, grid, choice); err != nil {
+		return err
+	}
+	return cmp.Or(n.apply(ctx, manager, grid, true, map[string]any{}), waiting)
+}

@@ -1,0 +1,58 @@
+package kube
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"slices"
+
+	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// maxGuardReport limits the answer of a guard.
+const maxGuardReport = 8 << 10
+
+// GuardState is what the pod of a data grid shows of its guard.
+type GuardState struct {
+	// Exists means that the pod has a guard, and Runs that its container runs.
+	Exists, Runs bool
+	// Dropped is why the pod has none, if it could not start with one.
+	Dropped string
+}
+
+func (p *pod) guardState() GuardState {
+	return GuardState{
+		Exists: p.Spec.named(guardContainer) != nil, Runs: p.statusOf(guardContainer).State.Running != nil,
+		Dropped: shorten(oneLine(p.Metadata.Annotations[droppedAnnotation])),
+	}
+}
+
+// AskGuard returns the report of the guard in a pod. Its texts are bounded, because a site may lie.
+func (n *Namespace) AskGuard(ctx context.Context, pod string) (r tunnel.GuardReport, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	conn, err := n.dialPod(ctx, pod, tunnel.GuardPort)
+	if err != nil {
+		return r, err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	if _, err = conn.Write([]byte{'\n'}); err == nil {
+		err = json.NewDecoder(io.LimitReader(conn, maxGuardReport)).Decode(&r)
+	}
+	d := r.Disk
+	r.Disk = model.UnitDisk{
+		Sync: oneOf(d.Sync, model.SyncAlways, model.SyncPeriodic), Full: oneOf(d.Full, model.FullNow, model.FullEarlier),
+		Reason: shorten(oneLine(d.Reason)), Message: shorten(oneLine(d.Message)),
+	}
+	return r, n.failed("create", forwards, err)
+}
+
+// oneOf returns a value if it is known, and otherwise the zero value.
+func oneOf[T comparable](value T, known ...T) (none T) {
+	if slices.Contains(known, value) {
+		return value
+	}
+	return none
+}

@@ -1,0 +1,28 @@
+package unitphase
+
+import "github.com/oprc/oprc-pm/model"
+
+// disk returns what to record about the unit's volume. A full volume concerns only the process that has seen it.
+func (f *Facts) disk() model.UnitDisk {
+	grid, recorded := &f.Pods.Grid, f.Record.Disk
+	if grid.Process() != f.Record.GridPod {
+		recorded.Full, recorded.Backup = "", ""
+	}
+	switch {
+	case grid.Process() == "":
+		return recorded
+	case f.Guard != nil:
+		reported := *f.Guard
+		if reported.Full != "" {
+			reported.Backup = recorded.Backup
+		}
+		return reported
+	case grid.Guard.Dropped != "":
+		return model.UnitDisk{Reason: model.ReasonGuardDropped, Message: grid.Guard.Dropped}
+	case !grid.Guard.Exists:
+		return model.UnitDisk{}
+	case recorded.Sync == model.SyncAlways && grid.Process() == f.Record.GridPod:
+		return recorded // the marks work without the guard
+	}
+	return model.UnitDisk{Reason: model.ReasonGuardSilent, Full: recorded.Full, Backup: recorded.Backup}
+}
