@@ -1,4 +1,14 @@
 # The agent that connects cluster {{.Cluster}} to oprc-pm. The Secret holds its token: keep this text out of git.
+{{- if not .NoPriority}}
+# GKE admits the agent's priority only in a namespace with such a quota.
+apiVersion: v1
+kind: ResourceQuota
+metadata: {{.Meta}}
+spec:
+  hard: {pods: "1000"}
+  scopeSelector: {matchExpressions: [{scopeName: PriorityClass, operator: In, values: [system-cluster-critical]}]}
+---
+{{- end}}
 apiVersion: v1
 kind: ServiceAccount
 metadata: {{.Meta}}
@@ -53,6 +63,11 @@ spec:
     spec:
       serviceAccountName: {{.Name}}
       enableServiceLinks: false
+{{- if not .NoPriority}}
+      # The kubelet does not evict the agent, so the site can still be seen when its disk fills.
+      priorityClassName: system-cluster-critical
+      tolerations: [{key: node.kubernetes.io/disk-pressure, operator: Exists, effect: NoSchedule}]
+{{- end}}
       securityContext: {runAsNonRoot: true, fsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
       containers:
       - name: agent

@@ -20,6 +20,8 @@ type AgentManifests struct {
 	Cluster, CRMURL string
 	// NoVolume keeps the cache in an emptyDir.
 	NoVolume bool
+	// NoPriority lets the kubelet evict the agent like any pod.
+	NoPriority bool
 }
 
 // AgentName returns the name of all objects of a cluster's agent.

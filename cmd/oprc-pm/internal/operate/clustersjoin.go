@@ -42,7 +42,7 @@ replace the token or to upgrade the agent.`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: show.CompleteNames(p.Env, client.Clusters),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if revoke && slices.ContainsFunc([]string{"namespace", "label", "environment", "window", "crm-url", "image", "public-url", "no-volume", "replace"}, cmd.Flags().Changed) {
+			if revoke && slices.ContainsFunc([]string{"namespace", "label", "environment", "window", "crm-url", "image", "public-url", "no-volume", "no-priority", "replace"}, cmd.Flags().Changed) {
 				return cli.Usagef("--revoke prints no manifests, and takes none of their flags")
 			}
 			m.Cluster = args[0]
@@ -63,6 +63,7 @@ replace the token or to upgrade the agent.`,
 	f.StringVar(&m.Image, "image", "", "`IMAGE` of oprc-pm (default: the nodes' setting agents.image)")
 	f.StringVar(&m.URL, "public-url", "", "`URL` at which the site reaches the control plane (default: the nodes' setting agents.url, else --server)")
 	f.BoolVar(&m.NoVolume, "no-volume", false, "keep the agent's cache in an emptyDir, for a site without storage")
+	f.BoolVar(&m.NoPriority, "no-priority", false, "omit the priority system-cluster-critical and its ResourceQuota; the kubelet then evicts the agent when the disk fills")
 	f.BoolVar(&asked.Replace, "replace", false, "admit the agent although the cluster's units ran in another namespace or Kubernetes, and replace lost claims by empty ones")
 	f.BoolVar(&revoke, "revoke", false, "end the agent's token and its connection; the units keep running")
 	return cmd
