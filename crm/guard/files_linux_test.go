@@ -1,0 +1,128 @@
+package guard
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"net"
+	"os"
+	"os/exec"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// TestMarksOnRealFiles uses the file system of the temporary folder. On ext4 and XFS the guard must say what the flags
+// are. On any other it must promise no more than a periodic sync.
+func TestMarksOnRealFiles(t *testing.T) {
+	t.Parallel()
+	dir, outside := t.TempDir(), write(t, t.TempDir()+"/file", "")
+	always, periodic := configFor(dir, model.SyncAlways), configFor(dir, model.SyncPeriodic)
+	system, err := fileSystemOf(dir)
+	must(t, err)
+	marked, unmarked := model.UnitDisk{Sync: model.SyncAlways}, model.UnitDisk{Sync: model.SyncPeriodic, Reason: model.ReasonNotMarked}
+	if !system.honoursMarks {
+		unmarked.Reason = model.ReasonOtherFileSystem
+		marked = unmarked
+	}
+	expect := func(when string, cfg Config, want model.UnitDisk) {
+		t.Helper()
+		if got := syncJournals(cfg); got != want {
+			t.Errorf("%s: got %+v, want %+v", when, got, want)
+		}
+	}
+	expect("a new volume", always, unmarked)
+	journal := write(t, dir+"/odgm/1/0.jnl", "sale")
+	must(t, errors.Join(os.Symlink(outside, dir+"/link"), syscall.Mkfifo(dir+"/pipe.jnl", 0o600)))
+	Prepare(t.Context(), always, "")
+	write(t, dir+"/odgm/1/1.jnl", "")
+	write(t, dir+"/odgm/2/0.jnl", "")
+	expect("with an old journal, a new one and a new shard", always, marked)
+	if withFile(outside, requireMark) == nil {
+		t.Error("a file outside the volume was marked")
+	}
+	for _, path := range []string{journal, dir + "/odgm/2"} {
+		_ = withFile(path, func(f *os.File) error { return mark(f, false) }) // another file system may refuse
+		expect("without the mark on "+path, always, unmarked)
+		Prepare(t.Context(), always, "")
+	}
+	Prepare(t.Context(), periodic, "")
+	expect("periodic", periodic, model.UnitDisk{Sync: model.SyncPeriodic})
+	if withFile(journal, requireMark) == nil {
+		t.Error("periodic has left the mark")
+	}
+	if got := syncJournals(configFor(dir+"/gone", model.SyncAlways)); got.Sync != "" || got.Reason != model.ReasonSyncFails {
+		t.Errorf("a folder that can't be read: got %+v", got)
+	}
+}
+
+func TestAGuardReports(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	write(t, dir+"/odgm/1/0.jnl", string(make([]byte, 1<<16)))
+	free, err := net.Listen("tcp", "127.0.84.1:0") // no other test takes ports of this address
+	must(t, err)
+	must(t, free.Close())
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	defer stop()
+	running.Go(func() { Run(ctx, configFor(dir, model.SyncPeriodic), free.Addr().String()) })
+	conn, err := net.Dial("tcp", free.Addr().String())
+	for err != nil && wait.For(ctx, 10*time.Millisecond) {
+		conn, err = net.Dial("tcp", free.Addr().String())
+	}
+	must(t, err)
+	defer conn.Close()
+	var got tunnel.GuardReport
+	_, err = conn.Write([]byte{0})
+	must(t, errors.Join(err, json.NewDecoder(conn).Decode(&got)))
+	if got.Disk != (model.UnitDisk{Sync: model.SyncPeriodic}) || got.Space.Free == 0 || got.Held == 0 {
+		t.Errorf("got %+v", got)
+	}
+}
+
+var smallDisk = flag.String("small-disk", "", "the folder on which TestARealDiskFillsUp mounts a disk, in its child process")
+
+// Fault: Another program fills a real file system, and later gives the room back.
+// Expected: The guard ends a real process only then, and leaves no file behind.
+func TestARealDiskFillsUp(t *testing.T) {
+	t.Parallel()
+	dir := *smallDisk
+	if dir == "" { // a mount needs namespaces of its own
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-small-disk="+t.TempDir())
+		child.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS}
+		if attr := child.SysProcAttr; os.Getuid() != 0 {
+			attr.Cloneflags = syscall.CLONE_NEWUSER
+			attr.UidMappings, attr.GidMappings = []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}}, []syscall.SysProcIDMap{{HostID: os.Getgid(), Size: 1}}
+		}
+		if out, err := child.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		return
+	}
+	must(t, syscall.Mount("none", dir, "tmpfs", 0, "size=1m"))
+	grid := exec.CommandContext(t.Context(), "sleep", "60")
+	must(t, grid.Start())
+	w := newRoomWatch(configFor(dir, model.SyncAlways))
+	w.memory, w.find = t.TempDir()+"/memory", func() process { return process{PID: grid.Process.Pid} }
+	low := w.look()
+	if err := os.WriteFile(dir+"/filler", make([]byte, 2<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
+		t.Fatalf("fill the disk: got %v", err)
+	}
+	Prepare(t.Context(), w.Config, "")
+	if full := w.look(); low != "" || full != model.FullNow || len(w.restarts) > 0 {
+		t.Errorf("got %q on a low disk, %q on a full one, and %d restarts", low, full, len(w.restarts))
+	}
+	must(t, os.Remove(dir+"/filler"))
+	state, end := w.look(), grid.Wait()
+	if left, _ := os.ReadDir(dir); state != "" || end == nil || len(left) > 0 {
+		t.Errorf("with room: got %q and the files %v, and the process ended with %v", state, left, end)
+	}
+}
