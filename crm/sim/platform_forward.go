@@ -2,10 +2,12 @@ package sim
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"net"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -18,6 +20,7 @@ import (
 	"k8s.io/streaming/pkg/httpstream/spdy"
 
 	"github.com/oprc/oprc-pm/crm/sim/platform"
+	"github.com/oprc/oprc-pm/crm/tunnel"
 )
 
 // forwardProtocol is the port-forward protocol that client-go uses.
@@ -38,8 +41,8 @@ type forward struct {
 	caller shown
 }
 
-// serveForward forwards the port of a pod. Only the gateway's port and the gRPC port of a data grid are open;
-// the latter answers queries about objects, and calls.
+// serveForward forwards the port of a pod. Only those of the gateway, of a guard and of a data grid are open;
+// the last one answers queries about objects, and calls.
 func serveForward(w http.ResponseWriter, r *http.Request) {
 	s, pod := simOf(r), r.PathValue("name")
 	x := newExchange(protocolKube, callKubeForward, "", r.Header.Get)
@@ -84,8 +87,22 @@ func serveForward(w http.ResponseWriter, r *http.Request) {
 			s.serveGateway(r.Context(), stream)
 			return
 		}
+		if stream.Headers().Get("port") == strconv.Itoa(tunnel.GuardPort) {
+			serveGuard(grid, stream)
+			return
+		}
 		s.serveGrid(r.Context(), forward{pod, grid, x.shown}, stream)
 	case <-conn.CloseChan():
+	}
+}
+
+// serveGuard responds like the guard of a volume, and returns when the caller has closed the stream.
+func serveGuard(grid platform.Process, stream httpstream.Stream) {
+	if _, err := stream.Read(make([]byte, 1)); err != nil {
+		return
+	}
+	if disk, space, err := grid.Guard(); err == nil && json.NewEncoder(stream).Encode(tunnel.GuardReport{Disk: disk, Space: space}) == nil {
+		_, _ = io.Copy(io.Discard, stream) // only its end matters
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/oprc/oprc-pm/crm/sim/platform"
 )
 
 // WatchFault is a fault of the watches of a platform's Kubernetes.
@@ -59,7 +61,7 @@ func serveWatch(w http.ResponseWriter, r *http.Request) {
 	_, _ = control.SetWriteDeadline(time.Time{}), control.SetReadDeadline(time.Time{}) // otherwise the caller resumes sooner
 	for before := s.faults.get(); ctx.Err() == nil; {
 		now := s.faults.watch()
-		if now.Volumes != before.Volumes {
+		if now.Volumes != before.Volumes && now.Volumes != platform.DiskFull && now.Volumes != platform.DiskWasFull { // Kubernetes does not notice those
 			s.platform.TouchPods()
 		}
 		if !slices.Equal(now.Images, before.Images) {

@@ -69,6 +69,7 @@ type podSpec struct {
 			PreStop struct{ Sleep struct{ Seconds int } }
 		}
 	}
+	InitContainers                []initContainer
 	ImagePullSecrets              []struct{ Name string }
 	SecurityContext               struct{ FSGroup *int64 }
 	TerminationGracePeriodSeconds *int
@@ -109,6 +110,9 @@ func (c *Cluster) startPod(set *replicaSet) {
 	if group := set.spec.SecurityContext.FSGroup; group != nil && c.volumes() == OpenShift {
 		image.Waiting, image.Message = failedCreate, fmt.Sprintf("unable to validate against any security context constraint: %d is not an allowed group", *group)
 	}
+	if c.refusesInit(&set.spec) {
+		image.Waiting, image.Message = failedCreate, "a policy refuses the init container"
+	}
 	if image.Waiting == failedCreate {
 		owner.failure = image.Message
 		platform.at(platform.again(platform.cfg.Delays.Again), func() {
@@ -146,6 +150,9 @@ func (c *Cluster) startContainer(p *pod) {
 	}
 	c.log(p, "simulated container of %s starts", p.image)
 	image = c.withSecrets(image, &p.set.spec)
+	if c.initFails(&p.set.spec) {
+		image.Waiting, image.Message = initializing, ""
+	}
 	if image.Waiting != "" {
 		p.waiting, p.message = image.Waiting, image.Message
 		if p.waiting == crashLoop {

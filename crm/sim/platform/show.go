@@ -191,6 +191,7 @@ func (c *Cluster) showPod(p *pod, shown, metadata tree) {
 			"restartCount": p.restarts, "state": state, "lastState": last,
 		}},
 	}
+	c.showGuard(p, shown["status"].(tree), state)
 	if p.claim != nil {
 		setDefault(shown, "machine-1", "spec", "nodeName")
 		if running && c.volumes() == LostMachine {

@@ -1,0 +1,68 @@
+package platform
+
+import (
+	"slices"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// The simulator runs only the first container of a pod. A second one is the guard of a volume, which runs whenever the
+// first one does. An init container can only keep the pod from starting.
+
+// initContainer is the part of an init container that the simulator uses.
+type initContainer struct {
+	Name, Image     string
+	Args            []string
+	SecurityContext struct{ RunAsUser *int64 }
+}
+
+// initializing is the waiting reason of a container whose init container has not ended.
+const initializing = "PodInitializing"
+
+func (i initContainer) isRoot() bool {
+	return i.SecurityContext.RunAsUser != nil && *i.SecurityContext.RunAsUser == 0
+}
+
+// refusesInit reports whether a policy refuses a pod for its init container.
+func (c *Cluster) refusesInit(s *podSpec) bool {
+	return slices.ContainsFunc(s.InitContainers, func(i initContainer) bool { return c.volumes() == NoInit || c.volumes() == NoRoot && i.isRoot() })
+}
+
+// initFails reports whether the image of a pod's init container has a fault.
+func (c *Cluster) initFails(s *podSpec) bool {
+	return len(s.InitContainers) > 0 && c.images(s.InitContainers[0].Image).Waiting != ""
+}
+
+// showGuard adds the other containers to the status of a pod. state is that of the first one.
+func (c *Cluster) showGuard(p *pod, status, state tree) {
+	for _, side := range p.set.spec.Containers[1:] {
+		status["containerStatuses"] = append(status["containerStatuses"].([]tree), tree{"name": side.Name, "ready": !p.started.IsZero(), "state": state})
+	}
+	if p.waiting == initializing {
+		first := p.set.spec.InitContainers[0]
+		image := c.images(first.Image)
+		status["initContainerStatuses"] = []tree{{"name": first.Name, "state": tree{"waiting": tree{"reason": image.Waiting, "message": image.Message}}}}
+	}
+}
+
+// Guard returns what the guard beside the process reports. All volumes share a disk of 100 GiB.
+func (g Process) Guard() (disk model.UnitDisk, space model.DiskSpace, err error) {
+	err = g.do(func() error {
+		disk.Sync, space = model.SyncPeriodic, model.DiskSpace{Used: 10 << 30, Free: 90 << 30}
+		switch inits := g.pod.set.spec.InitContainers; {
+		case len(inits) == 0 || slices.Contains(inits[0].Args, string(model.SyncPeriodic)):
+		case inits[0].isRoot():
+			disk.Sync = model.SyncAlways
+		default:
+			disk.Reason = model.ReasonNotMarked
+		}
+		switch g.cluster.volumes() {
+		case DiskFull:
+			disk.Full, space = model.FullNow, model.DiskSpace{Used: 100 << 30}
+		case DiskWasFull:
+			disk.Full = model.FullEarlier
+		}
+		return nil
+	})
+	return disk, space, err
+}
