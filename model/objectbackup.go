@@ -82,6 +82,8 @@ type ObjectBackup struct {
 	Before uint64 `json:"before,omitempty"`
 	// Replaced: it has the objects that a restore replaced. Retention never removes it, and it is never the latest.
 	Replaced bool `json:"replaced,omitempty"`
+	// Rescued: the leader made it because the volume had been full, see FullEarlier. Retention never removes it.
+	Rescued bool `json:"rescued,omitempty"`
 	// Pinned: a later backup had less than half of its objects, so retention never removes it.
 	Pinned bool `json:"pinned,omitempty"`
 	// Damaged: each of its copies has an empty file, or was found to differ from its checksum.
@@ -95,6 +97,8 @@ func (b *ObjectBackup) Kind() string {
 	switch {
 	case b.Replaced:
 		return "replaced"
+	case b.Rescued:
+		return "rescued"
 	case b.Before != 0:
 		return "before"
 	case b.Requested:

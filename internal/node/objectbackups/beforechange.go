@@ -9,7 +9,6 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
-	"github.com/oprc/oprc-pm/storage"
 )
 
 const (
@@ -41,12 +40,9 @@ func (s *Scheduler) BackUpBefore(ctx context.Context, key, cluster string, revis
 }
 
 func (s *Scheduler) tryBefore(ctx context.Context, key, cluster string, revision uint64, asked time.Time) error {
-	var subject Subject
 	archive := s.deps.Archive
-	if _, err := archive.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
-		subject, err = readSubject(r, key)
-		return err
-	}); err != nil {
+	subject, err := archive.subject(ctx, key)
+	if err != nil {
 		return err
 	}
 	if clusters := subject.Clusters(); slices.Contains(clusters, "") {
@@ -68,19 +64,27 @@ func (s *Scheduler) tryBefore(ctx context.Context, key, cluster string, revision
 			return nil
 		}
 	}
-	export := func(ctx context.Context, w io.Writer) (int, error) { return s.deps.Export(ctx, &subject, cluster, w) }
-	b, _, err := archive.backUp(ctx, &subject, model.ObjectBackup{Cluster: cluster, Requested: true, Before: revision}, archive.Destinations, export)
+	_, err = s.backUpNow(ctx, &subject, model.ObjectBackup{Cluster: cluster, Requested: true, Before: revision})
+	return err
+}
+
+// backUpNow makes a backup outside the schedule, and returns its id. One destination is enough.
+func (s *Scheduler) backUpNow(ctx context.Context, subject *Subject, like model.ObjectBackup) (string, error) {
+	export := func(ctx context.Context, w io.Writer) (int, error) {
+		return s.deps.Export(ctx, subject, like.Cluster, w)
+	}
+	b, _, err := s.deps.Archive.backUp(ctx, subject, like, s.deps.Archive.Destinations, export)
 	if len(b.destinations) == 0 {
-		return err
+		return "", err
 	}
 	s.succeeded.Inc()
-	s.deps.Made(key, b.ObjectBackup)
+	s.deps.Made(subject.Key, b.ObjectBackup)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if k := s.keepers[key]; k != nil {
+	if k := s.keepers[subject.Key]; k != nil {
 		wait.Wake(k.madeBefore)
 	}
-	return nil
+	return b.ID, nil
 }
 
 // hasBefore reports whether shared objects have a backup before a revision that is as good as one made at a time.

@@ -23,6 +23,7 @@ import (
 //	ID.pinned                      exists if retention must keep the backup
 //	ID.before-REVISION             exists if it was made just before that revision changed the cluster
 //	ID.replaced                    exists if it has the objects that a restore replaced
+//	ID.rescued                     exists if it was made because the volume had been full
 //	ID.damaged                     exists if a read has found that the export differs from its checksum
 //
 // The receipt is written last, and a backup without one does not exist. Its name has all that a list shows, so
@@ -36,6 +37,7 @@ const (
 	pinSuffix      = ".pinned"
 	damagedSuffix  = ".damaged"
 	replacedSuffix = ".replaced"
+	rescuedSuffix  = ".rescued"
 	idTime         = "20060102T150405Z"
 
 	kindScheduled, kindRequested = "scheduled", "requested"
@@ -76,6 +78,8 @@ func (b *Backup) kindName() string {
 	switch {
 	case b.Replaced:
 		return b.ID + replacedSuffix
+	case b.Rescued:
+		return b.ID + rescuedSuffix
 	case b.Before != 0:
 		return fmt.Sprintf("%s.before-%d", b.ID, b.Before)
 	}
@@ -168,6 +172,8 @@ func (d Destination) scan(ctx context.Context, folder string) (found []Backup, l
 			g.Pinned = true
 		case suffix == replacedSuffix:
 			g.Replaced = true
+		case suffix == rescuedSuffix:
+			g.Rescued = true
 		case model.BackupBefore(suffix[1:]) != 0:
 			g.Before = model.BackupBefore(suffix[1:])
 		case !strings.HasSuffix(suffix, backups.PartialSuffix):

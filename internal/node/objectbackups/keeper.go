@@ -11,7 +11,6 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
-	"github.com/oprc/oprc-pm/storage"
 )
 
 const (
@@ -113,11 +112,7 @@ func (k *keeper) run(ctx context.Context) {
 
 // read reads the deployment, and reports whether it still wants backups.
 func (k *keeper) read(ctx context.Context) bool {
-	var s Subject
-	_, err := k.deps.Archive.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
-		s, err = readSubject(r, k.key)
-		return err
-	})
+	s, err := k.deps.Archive.subject(ctx, k.key)
 	if err != nil {
 		return false
 	}

@@ -64,7 +64,8 @@ func (a *Archive) prune(ctx context.Context, d Destination, newest Backup, polic
 	keep := policy.Kept()
 	for _, b := range slices.Backward(found) {
 		switch {
-		case b.Pinned || b.ID > newest.ID || b.Kind() != newest.Kind() || b.life != newest.life:
+		case b.Pinned, b.Rescued:
+		case b.ID > newest.ID || b.Kind() != newest.Kind() || b.life != newest.life:
 		case keep == 0 && slices.Contains(restored, b.ID):
 		case keep == 0:
 			names = append(names, b.fileNames()...)

@@ -244,3 +244,24 @@ func TestTheStatusCountsABackupBeforeAChange(t *testing.T) {
 		}
 	})
 }
+
+func TestKeepSparesRescuedBackups(t *testing.T) {
+	inWorld(t, 1, 1, func(w *world) {
+		w.elect()
+		const rescues = 5
+		for range rescues {
+			_, err := w.scheduler.Rescue(w.Context(), "till", "s0")
+			w.must(err)
+			w.pass(day)
+			_, err = w.request("s0")
+			w.must(err)
+		}
+		kinds := map[string]int{}
+		for _, b := range w.list("s0") {
+			kinds[b.Kind()]++
+		}
+		if kinds["rescued"] != rescues || kinds["requested"] >= rescues {
+			w.Errorf("got %v, want all rescued backups, and fewer requested ones", kinds)
+		}
+	})
+}

@@ -3,6 +3,7 @@ package objectbackups
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"path"
 	"slices"
 	"strconv"
@@ -30,6 +31,15 @@ func OwnerOf(r storage.Reader, project string) (string, error) {
 		return "", err
 	}
 	return project + "@" + p.CreatedAt.UTC().Format("20060102T150405.000000Z"), nil
+}
+
+// subject is readSubject on this node's copy of the state.
+func (a *Archive) subject(ctx context.Context, key string) (s Subject, err error) {
+	_, err = a.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
+		s, err = readSubject(r, key)
+		return err
+	})
+	return s, err
 }
 
 // readSubject reads a deployment. Its key is empty if it does not exist.
