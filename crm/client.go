@@ -58,6 +58,8 @@ type Kubernetes interface {
 	Watch(ctx context.Context, to kube.Watcher) error
 	// Inspect begins an inspection, which the caller must close. Health then reports the site's obstacles.
 	Inspect(ctx context.Context) (*kube.Inspection, error)
+	// Vitals asks the agent of a site for its figures. It needs no CRM.
+	Vitals(ctx context.Context) (kube.Vitals, error)
 	// CacheModules has a site's agent fetch the modules of a unit, and fails with ClassPending until it has them.
 	// It then returns the unit with the agent's URLs. Without an agent it does nothing.
 	CacheModules(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.DeploymentUnit, error)

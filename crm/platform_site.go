@@ -30,6 +30,12 @@ func (c ClusterConfig) site() *tunnel.Site {
 	return &tunnel.Site{Cluster: c.Name, Through: c.Sites.Tunnels}
 }
 
+// Vitals implements Kubernetes. It takes none of the cluster's slots.
+func (c *platformClient) Vitals(ctx context.Context) (kube.Vitals, error) {
+	vitals, err := c.namespace.AskVitals(ctx)
+	return vitals, c.explain("vitals", err)
+}
+
 // CacheModules implements Kubernetes.
 func (c *platformClient) CacheModules(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.DeploymentUnit, error) {
 	if c.site == nil || c.sites == nil || !unit.HasModules() {

@@ -5916,6 +5916,7 @@ components:
         requested: {type: boolean, description: 'True if a user, a rollout or a restore asked for the backup. Otherwise it was scheduled.'}
         before: {type: integer, description: 'The revision that was about to change the cluster, if `backup.before_change` made the backup.'}
         replaced: {type: boolean, description: 'True if it has the objects that a restore replaced. Retention never removes it, and `latest` passes over it.'}
+        rescued: {type: boolean, description: "True if the leader made the backup because the volume had been full. Retention never removes it."}
         pinned: {type: boolean, description: 'True if a later backup had less than half of its objects. Retention never removes it.'}
         damaged: {type: boolean, description: 'True if each of its copies has an empty file, or was found to differ from its checksum. It does not count towards `keep`.'}
         files: {type: array, items: {type: string}, description: 'The location of its copy at each destination. Only operators and admins get it.'}
@@ -6853,6 +6854,26 @@ components:
           properties:
             obstacles: {type: array, items: {$ref: '#/components/schemas/OfflineObstacle'}, description: "The first ten obstacles in the gateway, the router and the agent."}
             units: {type: integer, description: "The number of units that have `needs_uplink`."}
+        vitals:
+          type: object
+          description: "The figures of a site, for which the leader asks its agent once a minute. A change of the figures alone causes no event in a watch."
+          required: [at, clock_ahead_seconds]
+          properties:
+            at: {type: string, format: date-time, description: "When the leader got the figures."}
+            disk:
+              type: object
+              description: "The fullest disk among the volumes of the agent and of the guarded units. Absent if the agent is older than 0.11, or runs outside a pod."
+              required: [used_bytes, free_bytes]
+              properties:
+                used_bytes: {type: integer}
+                free_bytes: {type: integer, description: "The free bytes, without the reserve for root."}
+                claim: {type: string, description: "A claim on that disk."}
+                shared: {type: boolean, description: "True if the claim is only a folder on a machine's disk, so that its size has no effect."}
+            clock_ahead_seconds: {type: integer, description: "How far the site's clock is ahead of the leader's. It is negative if the clock is behind."}
+            disk_low: {type: boolean, description: "True from 80 % of the disk, until it is back at 75 %."}
+            clock_wrong: {type: boolean, description: "True if the clock is more than five minutes off, until it is within four."}
+            evicted_for: {type: string, description: "`disk` or `memory` while the lack of that keeps evicted pods from starting again."}
+            attention: {type: string, description: "What needs attention, and what to do. Absent if all is well."}
         unwatched: {type: boolean, description: "True if the Role in the cluster's Kubernetes lacks the right to watch. The leader then polls each unit every 10 seconds."}
         access_unknown: {type: boolean, description: "True if the cluster's Kubernetes has not answered whether the node's credentials suffice. A new persistent class waits for that answer."}
         fence:

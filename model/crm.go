@@ -41,6 +41,8 @@ type ClusterHealth struct {
 	Agent *AgentStatus `json:"agent,omitempty"`
 	// OfflineStart is set for a site with units, once the leader has looked at its pods.
 	OfflineStart *OfflineStart `json:"offline_start,omitempty"`
+	// Vitals is set for a site, once the leader has asked its agent.
+	Vitals *SiteVitals `json:"vitals,omitempty"`
 }
 
 // ClusterFence records the terms by which a CRM knows a control plane, so that the CRM can reject a

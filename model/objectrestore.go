@@ -33,7 +33,12 @@ type RestoreClaims struct {
 	Replaces string `json:"replaces,omitempty"`
 	// Deletes is set if Claim exists with objects that an earlier restore has replaced, and is deleted first.
 	Deletes *ReplacedClaim `json:"deletes,omitempty"`
+	// Room is set if both claims are known to share a disk. It is neither stored nor sent.
+	Room *RestoreRoom `json:"-"`
 }
+
+// RestoreRoom has the bytes that a restore may use on a disk, and those that the present objects take there.
+type RestoreRoom struct{ Spare, Held int64 }
 
 // ReplacedClaim is a claim that a restore has replaced.
 type ReplacedClaim struct {

@@ -65,8 +65,10 @@ func (d *Deployment) Summary() DeploymentSummary {
 	if c := d.BackedUp(); BackupNeedsAttention(c.Reason) && (s.State == StateRunning || s.State == StateUnconfirmed) {
 		s.State, s.Why, s.Since = StateDegraded, strings.TrimSuffix(c.Message+"; "+s.Why, "; "), c.since()
 	}
-	if c := d.GatewayReaches(); c.Status == ConditionFalse && s.State != StateDown {
-		s.State, s.Why, s.Since = StateDegraded, strings.TrimSuffix(c.Message+"; "+s.Why, "; "), c.since()
+	for _, c := range []Condition{d.GatewayReaches(), d.VolumeHasRoom()} {
+		if c.Status == ConditionFalse && s.State != StateDown {
+			s.State, s.Why, s.Since = StateDegraded, strings.TrimSuffix(c.Message+"; "+s.Why, "; "), c.since()
+		}
 	}
 	return s
 }
@@ -130,6 +132,8 @@ func (d *Deployment) judge() (state DeploymentState, why string, since *time.Tim
 		return StateDegraded, cmp.Or(progressing.Message, lastError), &d.RolloutStatus.Since
 	case replicated.Status == ConditionFalse:
 		return StateDegraded, replicated.Message, replicated.since()
+	case d.IsEvicted():
+		return StateDegraded, reachable.Message, reachable.since()
 	case reachable.Status == ConditionFalse:
 		why := reachable.Message
 		if behind := d.RolloutStatus.BehindClusters(); len(behind) > 0 {
@@ -165,6 +169,8 @@ func (d *Deployment) judgeSites(sites *SiteCounts) (state DeploymentState, why s
 		return StateDegraded, progressing.Message, progressing.since()
 	case unmet(planned) != "":
 		return StateDegraded, planned.Message, planned.since()
+	case d.VolumeHasRoom().Status == ConditionFalse: // Summary adds the cause
+		return StateDegraded, sites.String(), nil
 	case sites.Failing+sites.Held > 0 && len(sites.Worst) > 0:
 		return StateDegraded, fmt.Sprintf("%s; %s: %s", sites, sites.Worst[0].Cluster, sites.Worst[0].Why), nil
 	case d.Condition != DeploymentRunning && d.RolloutStatus.isHeld():

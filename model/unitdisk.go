@@ -90,11 +90,8 @@ type DiskSpace struct {
 	Free int64 `json:"free_bytes"`
 }
 
-// Share returns the used share, from 0 to 1.
-func (s DiskSpace) Share() float64 {
-	used, free := float64(max(s.Used, 0)), float64(max(s.Free, 0))
-	return used / max(used+free, 1)
-}
-
 // Percent returns the used share, rounded up as df does.
-func (s DiskSpace) Percent() int { return int(math.Ceil(100*s.Share() - 1e-9)) }
+func (s DiskSpace) Percent() int {
+	used, free := float64(max(s.Used, 0)), float64(max(s.Free, 0))
+	return int(math.Ceil(100 * used / max(used+free, 1)))
+}

@@ -10,8 +10,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/guard"
 	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
+	"github.com/oprc/oprc-pm/model"
 )
 
 const (
@@ -29,6 +31,9 @@ func (a *agent) routes(kubernetes http.Handler, at place) http.Handler {
 	mux.HandleFunc("PUT "+tunnel.TrustPath, a.handleTrust)
 	mux.HandleFunc("GET "+tunnel.GuardPath, func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(at.image) // the node asks again
+	})
+	mux.HandleFunc("GET "+tunnel.VitalsPath, func(w http.ResponseWriter, r *http.Request) {
+		_ = json.NewEncoder(w).Encode(a.vitals(r.Context(), at)) // the node asks again
 	})
 	mux.HandleFunc("POST "+tunnel.CRMStream, a.handleCRM)
 	mux.HandleFunc("POST "+tunnel.UpgradeStream, func(w http.ResponseWriter, r *http.Request) {
@@ -54,6 +59,18 @@ func (a *agent) routes(kubernetes http.Handler, at place) http.Handler {
 		defer func() { a.logPanic(r, recover()) }()
 		mux.ServeHTTP(w, r)
 	})
+}
+
+// vitals gathers the figures of the site. An agent outside a pod has no guards, and its disk is not the site's.
+func (a *agent) vitals(ctx context.Context, at place) tunnel.Vitals {
+	if at.name == "" {
+		return tunnel.Vitals{}
+	}
+	var own *model.SiteDisk
+	if space, err := guard.SpaceOf(a.Dir); err == nil {
+		own = &model.SiteDisk{DiskSpace: space, Claim: at.name}
+	}
+	return a.Kubernetes.GatherVitals(ctx, own)
 }
 
 // logPanic reports the panic of a request, which the tunnel's server would end in silence.

@@ -42,7 +42,9 @@ func (s *state) takeAgent(found *model.AgentStatus, wall time.Time) {
 		}
 		found = &away
 	}
-	s.health.Agent = found
+	if s.health.Agent = found; found == nil {
+		s.health.Vitals = nil
+	}
 }
 
 func agentDiffers(a, b *model.AgentStatus) bool {

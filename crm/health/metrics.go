@@ -57,6 +57,7 @@ func agentName(cluster string) string {
 func (m *monitorMetrics) show(cluster string, s *state) {
 	m.set.GetOrCreateGauge(statusName(cluster), nil).Set(float64(severity[s.health.Status]))
 	m.set.GetOrCreateGauge(circuitName(cluster), nil).Set(circuitLevel[s.circuit])
+	m.showVitals(cluster, s.health.Vitals)
 	switch agent := s.health.Agent; {
 	case agent == nil:
 		m.set.UnregisterMetric(agentName(cluster))
@@ -67,8 +68,24 @@ func (m *monitorMetrics) show(cluster string, s *state) {
 	}
 }
 
+// showVitals publishes the figures of a site, and removes those that are unknown. v may be nil.
+func (m *monitorMetrics) showVitals(cluster string, v *model.SiteVitals) {
+	disk, clock := fmt.Sprintf(`oprc_crm_site_disk_used_ratio{cluster=%q}`, cluster), fmt.Sprintf(`oprc_crm_site_clock_ahead_seconds{cluster=%q}`, cluster)
+	if v == nil {
+		m.set.UnregisterMetric(clock)
+	} else {
+		m.set.GetOrCreateGauge(clock, nil).Set(float64(v.ClockAhead))
+	}
+	if v == nil || v.Disk == nil {
+		m.set.UnregisterMetric(disk)
+	} else {
+		m.set.GetOrCreateGauge(disk, nil).Set(float64(v.Disk.Percent()) / 100)
+	}
+}
+
 // hide removes the metrics that show published.
 func (m *monitorMetrics) hide(cluster string) {
+	m.showVitals(cluster, nil)
 	m.set.UnregisterMetric(statusName(cluster))
 	m.set.UnregisterMetric(circuitName(cluster))
 	m.set.UnregisterMetric(agentName(cluster))

@@ -41,6 +41,8 @@ type Deps struct {
 	// Detected is called when a probe detects a setting that belongs in the cluster's document: the
 	// CRM speaks gRPC, or its Kubernetes is accessible. It must not block. May be nil.
 	Detected func(cluster string)
+	// VolumesChanged is called when the report of some guard at a site has changed. It must not block. May be nil.
+	VolumesChanged func(cluster string)
 	// Agent is sites.Hub.Agent. If it is nil, sites are probed like other clusters.
 	Agent func(ctx context.Context, cluster string, answered bool) (status model.AgentStatus, excused bool)
 	// Standing returns how CRMs identify this control plane: its name, and its term before each
@@ -65,6 +67,8 @@ type Monitor struct {
 	running atomic.Pointer[run]
 	// postponed is when Busy last put off a probe, or nil.
 	postponed atomic.Pointer[time.Time]
+	// learned is the argument of LearnVitals, or nil.
+	learned atomic.Pointer[map[string]*model.SiteVitals]
 }
 
 // NewMonitor creates a monitor. It does no I/O.
@@ -91,6 +95,9 @@ func NewMonitor(cfg Config, deps Deps) (*Monitor, error) {
 	}
 	if deps.Admitted == nil {
 		deps.Admitted = func(string) {}
+	}
+	if deps.VolumesChanged == nil {
+		deps.VolumesChanged = func(string) {}
 	}
 	if deps.Detected == nil {
 		deps.Detected = func(string) {}

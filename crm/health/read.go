@@ -123,16 +123,19 @@ func (r *run) refreshed(cluster string, o observation) (live model.ClusterHealth
 	return e.state.health, n, true
 }
 
-// View returns a recorded health for readers, with the time of the last contact added. The leader
+// View returns a recorded health for readers, with the newest vitals and the time of the last contact. The leader
 // knows that time after its first probe; in the short time before, it marks the health as stale.
 // Other nodes infer it: a cluster that is recorded as answering did answer the leader's last probe,
 // and they heard from the leader lastContact ago. A negative lastContact means never.
 func (m *Monitor) View(cluster string, recorded model.ClusterHealth, lastContact time.Duration) model.ClusterHealth {
 	seen := recorded.LastSeen
+	if learned := m.learned.Load(); learned != nil && recorded.Agent != nil {
+		recorded.Vitals = newerVitals(recorded.Vitals, (*learned)[cluster])
+	}
 	if r := m.running.Load(); r != nil {
-		live, asked, watched := r.lastSeen(cluster)
+		live, asked, watched := r.liveHealth(cluster)
 		if watched {
-			seen, recorded.Stale = live, !asked
+			seen, recorded.Stale, recorded.Vitals = live.LastSeen, !asked, newerVitals(recorded.Vitals, live.Vitals)
 		}
 	} else if answering(recorded) && lastContact >= 0 {
 		interval := m.cfg.Interval
@@ -147,16 +150,16 @@ func (m *Monitor) View(cluster string, recorded model.ClusterHealth, lastContact
 	return recorded
 }
 
-// lastSeen returns when a cluster last answered, and whether it was probed in this run. watched is
+// liveHealth returns a cluster's health in memory, and whether it was probed in this run. watched is
 // false if the run does not know the cluster.
-func (r *run) lastSeen(cluster string) (at time.Time, asked, watched bool) {
+func (r *run) liveHealth(cluster string) (health model.ClusterHealth, asked, watched bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	e := r.entries[cluster]
 	if e == nil {
-		return time.Time{}, false, false
+		return health, false, false
 	}
-	return e.state.health.LastSeen, !e.untouched, true
+	return e.state.health, !e.untouched, true
 }
 
 // answering reports whether a recorded health means that probes are answered. For a flapping

@@ -120,7 +120,8 @@ func significant(recorded, now model.ClusterHealth) bool {
 		recorded.InPlace != now.InPlace || recorded.AccessUnknown != now.AccessUnknown || recorded.Unwatched != now.Unwatched ||
 		differ(recorded.Fence, now.Fence) || differ(recorded.NodeCount, now.NodeCount) || differ(recorded.ReadyNodes, now.ReadyNodes) ||
 		apart(recorded.Availability, now.Availability, availabilityStep) ||
-		loadDiffers(recorded.Load, now.Load) || agentDiffers(recorded.Agent, now.Agent) || offlineStartDiffers(recorded.OfflineStart, now.OfflineStart)
+		loadDiffers(recorded.Load, now.Load) || agentDiffers(recorded.Agent, now.Agent) || offlineStartDiffers(recorded.OfflineStart, now.OfflineStart) ||
+		len(vitalEvents(recorded.Vitals, now.Vitals, "")) > 0
 }
 
 // saysWhatToDo reports whether the message for a reason names something that an operator must fix

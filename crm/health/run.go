@@ -240,6 +240,9 @@ func (r *run) beginDue(ctx context.Context, wg *sync.WaitGroup) time.Duration {
 				r.inquire(ctx, e)
 			}
 			r.m.announce(r.probed(ctx, e, o, doubtful, r.m.deps.Busy()))
+			if o.agent != nil && o.agent.Connected {
+				r.askVitals(ctx, e, spec.Name)
+			}
 		})
 	}
 }

@@ -34,6 +34,9 @@ type entry struct {
 	// started.
 	absent int
 	begun  time.Time
+	// vitalsAsked is when a site was last asked for its vitals, and guards is the digest in the last answer.
+	vitalsAsked time.Time
+	guards      uint64
 }
 
 // queue holds entries by when they are due.

@@ -42,6 +42,11 @@ type claim struct {
 			} `json:"requests"`
 		} `json:"resources"`
 	} `json:"spec"`
+	Status struct {
+		Capacity struct {
+			Storage model.Quantity `json:"storage"`
+		} `json:"capacity"`
+	} `json:"status"`
 }
 
 func (c *claim) bound() bool { return c.Spec.VolumeName != "" }

@@ -65,3 +65,26 @@ var damage = regexp.MustCompile(`JournalRecovery\(\w+\)|ChecksumMismatch|Unrecov
 
 // blamesFullDisk reports whether a container can't be created because its machine's disk is full.
 func blamesFullDisk(message string) bool { return strings.Contains(message, "no space left on device") }
+
+// blamesPressure reports whether the scheduler may keep a pod off a machine that evicts pods. Newer releases no longer
+// name the taint.
+func blamesPressure(message string) bool {
+	return strings.Contains(message, "-pressure") || strings.Contains(message, "untolerated taint(s)")
+}
+
+// These match what the scheduler and the kubelet say about a machine that evicts pods.
+var (
+	diskPressure   = regexp.MustCompile(`disk-pressure|DiskPressure|low on resource: (ephemeral-storage|inodes)`)
+	memoryPressure = regexp.MustCompile(`memory-pressure|MemoryPressure|low on resource: memory`)
+)
+
+// pressureIn returns a value of model.SiteVitals.EvictedFor.
+func pressureIn(message string) string {
+	switch {
+	case diskPressure.MatchString(message):
+		return "disk"
+	case memoryPressure.MatchString(message):
+		return "memory"
+	}
+	return ""
+}

@@ -90,7 +90,7 @@ func (in *Inspection) probe(ctx context.Context, grids []pod) (failure string, d
 			return fmt.Sprintf("no pod of the router is ready; see kubectl -n %s describe statefulset,pod -l app=router", in.n.name), false
 		}
 		return fmt.Sprintf("the gateway has no route to the data grid; run kubectl -n %s delete pod -l app=gateway,platform=oaas, "+
-			"and if that does not help, the same with app=router", in.n.name), false
+			"and if that does not help, the same with app=router; if it happens again, set odgm.zenoh_mode: client", in.n.name), false
 	}
 	return "", false
 }

@@ -188,6 +188,7 @@ type pod struct {
 	Status   struct {
 		Phase                 string            `json:"phase"`
 		Conditions            []condition       `json:"conditions"`
+		Message               string            `json:"message"`
 		ContainerStatuses     []containerStatus `json:"containerStatuses"`
 		InitContainerStatuses []containerStatus `json:"initContainerStatuses"`
 	} `json:"status"`

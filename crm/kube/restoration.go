@@ -64,7 +64,7 @@ func (n *Namespace) ClaimsForRestore(ctx context.Context, id string) (none model
 		_, err := pair.live()
 		return none, cmp.Or(err, notYet("its data grid is moving to claim %s", found.Claim))
 	}
-	found.Deletes = pair.replaced(found.Claim)
+	found.Deletes, found.Room = pair.replaced(found.Claim), n.sharedRoom(ctx, id)
 	return found, nil
 }
 

@@ -23,3 +23,16 @@ type GuardReport struct {
 	Space model.DiskSpace `json:"space"`
 	Held  int64           `json:"held"`
 }
+
+// VitalsPath answers a GET with Vitals, in less than 1 KB. An agent of release 0.10 or earlier answers 404.
+const VitalsPath = "/vitals"
+
+// Vitals is what an agent has gathered at its site.
+type Vitals struct {
+	// Disk and EvictedFor are those of model.SiteVitals. Partial means that some guard has not answered.
+	Disk       *model.SiteDisk `json:"disk,omitempty"`
+	EvictedFor string          `json:"evicted_for,omitempty"`
+	Partial    bool            `json:"partial,omitempty"`
+	// Guards is a digest of the Disk in all reports, or 0 without guards. So its size does not grow with the units.
+	Guards uint64 `json:"guards,omitempty"`
+}

@@ -301,6 +301,11 @@ func (*cluster) CheckClaim(context.Context, crm.Origin, model.UnitVolume) error 
 // Inspect is never called, because a rehearsal has no gateways and sets no InspectDelay.
 func (*cluster) Inspect(context.Context) (*kube.Inspection, error) { return nil, errors.ErrUnsupported }
 
+// Vitals is never called, because a rehearsal has no agents.
+func (*cluster) Vitals(context.Context) (kube.Vitals, error) {
+	return kube.Vitals{}, errors.ErrUnsupported
+}
+
 // Watch never begins, so the units are polled.
 func (*cluster) Watch(ctx context.Context, _ kube.Watcher) error {
 	<-ctx.Done()

@@ -1,0 +1,161 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+)
+
+const (
+	// vitalsIntervals makes every fourth probe of a healthy site ask for its vitals: once a minute, by default.
+	vitalsIntervals = 18
+	// A figure needs attention from the first limit, until it is back at the second. So a figure that hovers causes
+	// no writes. The kubelet evicts pods at 85 to 95 %.
+	diskLowFrom, diskLowUntil       = 80, 75
+	clockWrongFrom, clockWrongUntil = 5 * time.Minute, 4 * time.Minute
+)
+
+// vitalAlarm is one way in which the vitals of a site need attention.
+type vitalAlarm struct {
+	// text is empty if all is well.
+	text func(*model.SiteVitals) string
+	// begins and ends are the reasons of its events, and relief is the message of the second.
+	begins, ends, relief string
+}
+
+var vitalAlarms = []vitalAlarm{
+	{(*model.SiteVitals).EvictionText, model.ReasonPodsEvicted, "EvictionEnded", "the evicted pods can start again"},
+	{diskAdvice, "DiskLow", "DiskHasRoom", "no disk is known to be almost full any more"},
+	{clockAdvice, "ClockWrong", "ClockRight", "its clock is right again"},
+}
+
+func diskAdvice(v *model.SiteVitals) string {
+	switch {
+	case !v.DiskLow:
+		return ""
+	case v.Disk.Shared:
+		return fmt.Sprintf("the machine's disk is %d %% full: free some space on it; a larger claim does not help with this storage class", v.Disk.Percent())
+	}
+	return fmt.Sprintf("the disk of claim %[1]s is %[2]d %% full: raise its size at the site, with kubectl edit pvc %[1]s", v.Disk.Claim, v.Disk.Percent())
+}
+
+func clockAdvice(v *model.SiteVitals) string {
+	if !v.ClockWrong {
+		return ""
+	}
+	return "its clock is " + v.ClockText() + ": check the machine's time service"
+}
+
+// judgeVitals returns the vitals that follow from an answer. before may be nil.
+func judgeVitals(before *model.SiteVitals, found kube.Vitals, at time.Time) *model.SiteVitals {
+	before = cmp.Or(before, &model.SiteVitals{})
+	v := &model.SiteVitals{At: at, ClockAhead: int64(found.ClockAhead / time.Second), EvictedFor: printable(found.EvictedFor, maxVersion)}
+	if found.Disk != nil {
+		v.Disk = &model.SiteDisk{DiskSpace: found.Disk.DiskSpace, Claim: printable(found.Disk.Claim, maxName), Shared: found.Disk.Shared}
+		v.DiskLow = v.Disk.Percent() >= diskLowFrom || before.DiskLow && v.Disk.Percent() > diskLowUntil
+	}
+	if before.DiskLow && !v.DiskLow && found.Partial && !sameDisk(before.Disk, v.Disk) {
+		v.Disk, v.DiskLow = before.Disk, true // the guard of the full disk may be the silent one
+	}
+	off := found.ClockAhead.Abs()
+	v.ClockWrong = off > clockWrongFrom || before.ClockWrong && off > clockWrongUntil
+	var texts []string
+	for _, alarm := range vitalAlarms {
+		if text := alarm.text(v); text != "" {
+			texts = append(texts, text)
+		}
+	}
+	v.Attention = strings.Join(texts, "; ")
+	return v
+}
+
+func sameDisk(a, b *model.SiteDisk) bool { return a != nil && b != nil && a.Claim == b.Claim }
+
+// vitalEvents returns an event for each alarm that has begun or ended. Either vitals may be nil.
+func vitalEvents(before, now *model.SiteVitals, name string) (events []model.Event) {
+	before, now = cmp.Or(before, &model.SiteVitals{}), cmp.Or(now, &model.SiteVitals{})
+	for _, alarm := range vitalAlarms {
+		text := alarm.text(now)
+		if (text == "") == (alarm.text(before) == "") {
+			continue
+		}
+		event := model.Event{At: now.At, Kind: model.EventAboutCluster, Name: name, Cluster: name, Type: model.EventWarning, Reason: alarm.begins, Message: text}
+		if text == "" {
+			event.Type, event.Reason, event.Message = model.EventNormal, alarm.ends, alarm.relief
+		}
+		events = append(events, event)
+	}
+	return events
+}
+
+// askVitals follows a probe that has found a site's agent connected, whether or not the CRM has answered.
+func (r *run) askVitals(ctx context.Context, e *entry, cluster string) {
+	r.mu.Lock()
+	isDue := time.Since(e.vitalsAsked) >= vitalsIntervals*r.m.cfg.Interval
+	if isDue {
+		e.vitalsAsked = time.Now()
+	}
+	r.mu.Unlock()
+	if !isDue {
+		return
+	}
+	client, _ := r.m.deps.Fleet.Client(cluster)
+	if kubernetes := crm.Reach(client).Kubernetes; kubernetes != nil {
+		// After a failure, the age of the former figures tells.
+		if found, err := kubernetes.Vitals(ctx); err == nil && r.takeVitals(e, found) {
+			r.m.deps.VolumesChanged(cluster)
+		}
+	}
+}
+
+// takeVitals reports whether the report of some guard has changed.
+func (r *run) takeVitals(e *entry, found kube.Vitals) (guardsChanged bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := &e.state
+	if r.entries[s.name] != e || s.health.Agent == nil {
+		return false
+	}
+	before := s.health.Vitals
+	s.health.Vitals = judgeVitals(before, found, r.m.now())
+	if events := vitalEvents(before, s.health.Vitals, s.name); len(events) > 0 {
+		r.events, r.dirty[s.name] = append(r.events, events...), true
+		wait.Wake(r.record)
+	}
+	r.m.metrics.showVitals(s.name, s.health.Vitals)
+	guardsChanged, e.guards = e.guards != found.Guards, found.Guards
+	return guardsChanged
+}
+
+// Vitals returns those of all sites while this node leads. The caller must not change them.
+func (m *Monitor) Vitals() map[string]*model.SiteVitals {
+	all := map[string]*model.SiteVitals{}
+	if r := m.running.Load(); r != nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		for name, e := range r.entries {
+			if e.state.health.Vitals != nil {
+				all[name] = e.state.health.Vitals
+			}
+		}
+	}
+	return all
+}
+
+// LearnVitals gives View the leader's Vitals, on a node that does not lead.
+func (m *Monitor) LearnVitals(all map[string]*model.SiteVitals) { m.learned.Store(&all) }
+
+// newerVitals returns the newer of two, either of which may be nil.
+func newerVitals(a, b *model.SiteVitals) *model.SiteVitals {
+	if a == nil || b != nil && b.At.After(a.At) {
+		return b
+	}
+	return a
+}

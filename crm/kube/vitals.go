@@ -1,0 +1,114 @@
+package kube
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/model"
+)
+
+const (
+	// gatherTimeout lets the agent answer before the node gives up. guardsAtOnce limits its port-forwards.
+	gatherTimeout, guardsAtOnce = 10 * time.Second, 8
+	// localPath is the storage class of k3s. It neither enforces nor expands the size of a claim.
+	localPath = "local-path"
+)
+
+// Vitals is what a node learns of a site's machines.
+type Vitals struct {
+	tunnel.Vitals
+	ClockAhead time.Duration
+}
+
+// AskVitals asks the agent of a site. An old agent leaves all but the clock empty.
+func (n *Namespace) AskVitals(ctx context.Context) (v Vitals, _ error) {
+	if err := n.askAgent(ctx, tunnel.VitalsPath, &v.Vitals); err != nil {
+		return v, err
+	}
+	// Any answer has a date, even a refusal, and this one is the shortest.
+	n.raw.Get().AbsPath("/livez/ping").MaxRetries(0).Timeout(callTimeout).Do(ctx)
+	v.ClockAhead = n.clockAhead()
+	return v, nil
+}
+
+// GatherVitals is what the agent answers. own is its own disk, or nil. It returns what it can find out, because a full
+// disk can stop Kubernetes too.
+func (n *Namespace) GatherVitals(ctx context.Context, own *model.SiteDisk) tunnel.Vitals {
+	ctx, cancel := context.WithTimeout(ctx, gatherTimeout)
+	defer cancel()
+	guarded, err := selected[pod](ctx, n, pods, guardLabel)
+	v := tunnel.Vitals{Disk: own, Partial: err != nil, EvictedFor: n.evictedFor(ctx)}
+	for i, report := range n.askGuards(ctx, guarded) {
+		if report == nil {
+			v.Partial = true
+			continue
+		}
+		digest := fnv.New64a()
+		_, _ = fmt.Fprint(digest, guarded[i].Metadata.UID, report.Disk) // a hash never fails
+		if v.Guards += digest.Sum64(); v.Disk == nil || report.Space.Percent() > v.Disk.Percent() {
+			v.Disk = &model.SiteDisk{DiskSpace: report.Space, Claim: guarded[i].Spec.claim()}
+		}
+	}
+	if v.Disk != nil {
+		c, err := get[claim](ctx, n, claims, v.Disk.Claim)
+		if v.Disk.Shared = err != nil || c.isFolderOn(v.Disk.DiskSpace); errors.Is(err, ErrNotFound) {
+			v.Disk.Claim = ""
+		}
+	}
+	return v
+}
+
+// askGuards returns a report for each pod, or nil if its guard does not answer.
+func (n *Namespace) askGuards(ctx context.Context, guarded []pod) []*tunnel.GuardReport {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	reports := make([]*tunnel.GuardReport, len(guarded))
+	var asking errgroup.Group
+	asking.SetLimit(guardsAtOnce)
+	for i := range guarded {
+		if guarded[i].guardState().Runs {
+			asking.Go(func() error {
+				report, err := n.AskGuard(ctx, guarded[i].Metadata.Name)
+				if err == nil {
+					reports[i] = &report
+				}
+				return err
+			})
+		}
+	}
+	_ = asking.Wait() // the missing report tells
+	return reports
+}
+
+// isFolderOn reports whether a claim is only a folder on a file system. Such provisioners have many names, but a file
+// system of the claim's own would have about the claim's size.
+func (c *claim) isFolderOn(space model.DiskSpace) bool {
+	milli, err := model.ParseQuantity(cmp.Or(c.Status.Capacity.Storage, c.Spec.Resources.Requests.Storage))
+	share := float64(space.Used+space.Free) / (float64(milli) / 1000)
+	return c.class() == localPath || err == nil && (share < 0.8 || share > 1.1)
+}
+
+// evictedFor returns what a machine lacks, while that keeps evicted pods from starting again. The agent may not read
+// Nodes, and Kubernetes keeps evicted pods long after the pressure has ended. So some pod must also wait for a taint.
+func (n *Namespace) evictedFor(ctx context.Context) string {
+	pending, _ := n.pageOfPods(ctx, "", "status.phase=Pending") // then none is found
+	if !slices.ContainsFunc(pending, func(p pod) bool { return blamesPressure(find(p.Status.Conditions, "PodScheduled").Message) }) {
+		return ""
+	}
+	ended, _ := n.pageOfPods(ctx, "", endedPods)
+	slices.SortFunc(ended, func(a, b pod) int { return b.Metadata.CreationTimestamp.Compare(a.Metadata.CreationTimestamp) })
+	for _, p := range slices.Concat(pending, ended) {
+		if lack := pressureIn(find(p.Status.Conditions, "PodScheduled").Message + find(p.Status.Conditions, "DisruptionTarget").Message + p.Status.Message); lack != "" {
+			return lack
+		}
+	}
+	return ""
+}
