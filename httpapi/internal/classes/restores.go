@@ -2,6 +2,7 @@ package classes
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -101,6 +102,11 @@ func planRestore(rq web.Request, d *model.Deployment, there []model.UnitStatus, 
 	claims, err := rq.Node.Kubernetes.ClaimsForRestore(ctx, unit)
 	if err != nil {
 		return record, err
+	}
+	// The backup is compressed, so the present objects are mostly the better estimate.
+	if room := claims.Room; room != nil && room.Spare < max(room.Held, b.Size) {
+		rq.Warn(fmt.Sprintf("both claims share a disk that has %d MiB to spare, and the objects may need %d MiB; the restore is canceled before it fills that disk",
+			max(room.Spare, 0)>>20, max(room.Held, b.Size)>>20+1))
 	}
 	if b.Cluster != "" && b.Cluster != unit.Cluster {
 		rq.Warn("backup " + b.ID + " has the objects of cluster " + b.Cluster + ", not those of " + unit.Cluster)

@@ -1,11 +1,15 @@
 package objectrestores
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"sync"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/wait"
 
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/classes/objects"
@@ -74,7 +78,7 @@ func (w *worker) fillClaim(ctx context.Context, f *facts, site *kube.Restoration
 		return err
 	}
 	if w.filling.writtenBy == "" {
-		if err := w.transfer(ctx, grid, "writing the objects to claim "+f.Claim, func(g objects.Grid) error { return w.write(ctx, g) }); err != nil {
+		if err := w.transfer(ctx, grid, "writing the objects to claim "+f.Claim, func(g objects.Grid) error { return w.writeWithinRoom(ctx, site, g) }); err != nil {
 			return err
 		}
 		w.filling.writtenBy = grid.Process
@@ -128,6 +132,29 @@ func (w *worker) clearName(ctx context.Context, f *facts, site *kube.Restoration
 	}
 	w.saved = ""
 	return nil
+}
+
+// roomInterval is how often the free space is checked while objects are written.
+const roomInterval = 3 * time.Second
+
+// writeWithinRoom stops before the disk is full, because the classes that serve may write to it too.
+func (w *worker) writeWithinRoom(ctx context.Context, site *kube.Restoration, g objects.Grid) error {
+	lack := site.CheckRoom(ctx)
+	if lack != nil {
+		return lack
+	}
+	ctx, stop := context.WithCancel(ctx)
+	var checking sync.WaitGroup
+	checking.Go(func() {
+		for lack == nil && wait.For(ctx, roomInterval) {
+			lack = site.CheckRoom(ctx)
+		}
+		stop()
+	})
+	err := w.write(ctx, g)
+	stop()
+	checking.Wait()
+	return cmp.Or(lack, err)
 }
 
 func (w *worker) write(ctx context.Context, g objects.Grid) (err error) {
