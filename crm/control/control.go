@@ -92,6 +92,8 @@ type Deps struct {
 	Backups func(d *model.Deployment) (model.BackupStatus, model.Condition)
 	// BackUpBefore is dispatch.Deps.BackUpBefore.
 	BackUpBefore func(ctx context.Context, deployment, cluster string, revision uint64) error
+	// Rescue is dispatch.Deps.Rescue.
+	Rescue func(ctx context.Context, deployment, cluster string) (string, error)
 	// Agent is health.Deps.Agent.
 	Agent func(ctx context.Context, cluster string, answered bool) (status model.AgentStatus, excused bool)
 	// Tracer creates spans for calls to CRMs. If it is nil, no spans are created.
@@ -139,6 +141,7 @@ func New(cfg Config, deps Deps) (*Control, error) {
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory,
 		Configured: c.configured, Admitted: c.admitted, Detected: c.detected.add, Standing: c.ownTerm, Agent: deps.Agent,
 		Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Lag: lagged, Busy: func() bool { return c.dispatcher.IsBehind() },
+		VolumesChanged: func(cluster string) { c.dispatcher.VolumesChanged(cluster) },
 	}); err != nil {
 		return nil, fmt.Errorf("create health monitor: %w", err)
 	}
@@ -146,7 +149,7 @@ func New(cfg Config, deps Deps) (*Control, error) {
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory, Gate: c.monitor,
 		Policy: cfg.Policy, Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, Heard: c.monitor.Heard,
 		Tracer: deps.Tracer, KnowVolumes: deps.KnowVolumes, MissingModule: deps.MissingModule, Suspect: c.monitor.Suspect, Backups: deps.Backups,
-		CanPinClass: deps.CanPinClass, BackUpBefore: deps.BackUpBefore, Lag: lagged,
+		CanPinClass: deps.CanPinClass, BackUpBefore: deps.BackUpBefore, Rescue: deps.Rescue, Lag: lagged,
 	}); err != nil {
 		return nil, fmt.Errorf("create dispatcher: %w", err)
 	}

@@ -57,6 +57,8 @@ type deploymentCache struct {
 	fetches map[string]*moduleFetch
 	// backups holds the clusters that are backed up before a change, or whose backup has failed.
 	backups map[string]*backupBefore
+	// rescues holds the backups after a full volume, by cluster.
+	rescues map[string]*rescue
 	// The next reconcile waits until notBefore. If the leader is busy, it may wait until pauseEnds, unless a user
 	// has edited the deployment meanwhile. See run.pace.
 	notBefore, pauseEnds time.Time
@@ -174,6 +176,9 @@ func (r *run) forget(key string) {
 	defer r.mu.Unlock()
 	if k, exists := r.deployments[key]; exists {
 		r.count(k, nil)
+		for _, one := range k.rescues {
+			one.stop()
+		}
 		for _, b := range k.backups {
 			b.stop()
 		}
@@ -315,6 +320,9 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 		t.inspection.recordedFailure, t.inspection.recordedObstacles = unit.GatewayFailure, unit.OfflineObstacles()
 		if unit.IsCutOff() {
 			phases[cutOff]++
+		}
+		if unit.Fullness() != "" {
+			phases[outOfRoom]++
 		}
 		caches[i] = t
 	}

@@ -78,6 +78,8 @@ type Deps struct {
 	// BackUpBefore backs up the objects of a cluster that is about to get a revision. Viewers see the text of its
 	// error. If it is nil, no change waits for a backup.
 	BackUpBefore func(ctx context.Context, deployment, cluster string, revision uint64) error
+	// Rescue backs up a cluster whose volume was full, and returns the id of the backup. It may be nil.
+	Rescue func(ctx context.Context, deployment, cluster string) (string, error)
 	// Tracer creates spans for calls caused by traced requests. If it is nil, no spans are created.
 	Tracer *tracing.Tracer
 	// Now is the clock for recorded times. Waits use a monotonic clock.

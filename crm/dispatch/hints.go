@@ -143,10 +143,18 @@ func (r *run) unitChanged(cluster string, w *clusterWatch, unit string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t := w.units[unit]
-	if t != nil && !t.inspection.due.IsZero() {
+	if t == nil {
+		return
+	}
+	if !t.inspection.due.IsZero() {
 		r.inspectSoon(w, &t.inspection)
 	}
-	if t == nil || t.hints.hinted {
+	r.takeHint(cluster, t)
+}
+
+// takeHint has a unit looked at soon. The caller holds mu.
+func (r *run) takeHint(cluster string, t *unitCache) {
+	if t.hints.hinted {
 		return
 	}
 	t.hints.hinted, t.hints.calm = true, 0

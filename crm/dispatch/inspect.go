@@ -224,7 +224,7 @@ func (s *unitInspection) addTo(record model.UnitStatus) model.UnitStatus {
 	return record
 }
 
-// addFindings adds the verdicts of inspections to the records of a deployment.
+// addFindings adds the verdicts of inspections, and the results of rescues, to the records of a deployment.
 func (r *run) addFindings(key string, units []model.UnitStatus) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -233,5 +233,6 @@ func (r *run) addFindings(key string, units []model.UnitStatus) {
 		if t := k.units[storage.RefOf(units[i])]; t != nil {
 			units[i] = t.inspection.addTo(units[i])
 		}
+		k.rescues[units[i].Cluster].addTo(&units[i])
 	}
 }

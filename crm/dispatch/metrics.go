@@ -14,8 +14,9 @@ type dispatcherMetrics struct {
 	reconciles, errors, writes, rollbacks *metrics.Counter
 }
 
-// cutOff is no phase. It is the key under which run.phases also counts the units that the gateway does not reach.
-const cutOff model.UnitPhase = "cut off"
+// These are no phases. Under these keys, run.phases also counts the units that the gateway does not reach, and those
+// whose volume is or was full.
+const cutOff, outOfRoom model.UnitPhase = "cut off", "out of room"
 
 func newDispatcherMetrics(set *metrics.Set, d *Dispatcher) *dispatcherMetrics {
 	set.GetOrCreateGauge("oprc_crm_queue_depth", d.depth)
@@ -28,6 +29,7 @@ func newDispatcherMetrics(set *metrics.Set, d *Dispatcher) *dispatcherMetrics {
 		set.GetOrCreateGauge(fmt.Sprintf(`oprc_crm_calls_queued{priority=%q}`, p), func() float64 { return d.queued(p) })
 	}
 	set.GetOrCreateGauge("oprc_crm_gateway_failing_units", func() float64 { return d.phases(cutOff) })
+	set.GetOrCreateGauge("oprc_crm_full_volumes", func() float64 { return d.phases(outOfRoom) })
 	return &dispatcherMetrics{
 		reconciles: set.GetOrCreateCounter("oprc_crm_reconciles_total"),
 		errors:     set.GetOrCreateCounter("oprc_crm_reconcile_errors_total"),

@@ -43,6 +43,7 @@ func (c clusterFacts) of(cluster string) *clusterFact {
 	switch {
 	case exists && !plan.Reachable(view.Health):
 		f.site.Link, f.outage = rollout.Offline, cmp.Or(f.outage, status.OutageOf(view.Health))
+		f.site.Eviction = view.Health.Eviction()
 	case !f.open:
 		f.site.Link = rollout.Faltering
 	}

@@ -72,6 +72,7 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	r.pace(in, d)
 	pending.settle(in.desired)
 	r.backUpFirst(ctx, key, d.observed.Revision, d.backups)
+	r.rescueObjects(ctx, key, d.units)
 	if d.returnTo != nil {
 		if err := r.returnTo(ctx, in.stored, *d.returnTo); err != nil {
 			return r.backoff(key), err

@@ -56,12 +56,16 @@ func usable(h model.ClusterHealth) bool {
 	return h.Status != model.ClusterUnhealthy && h.Circuit != model.CircuitOpen
 }
 
+func reachDiffers(a, b model.ClusterHealth) bool {
+	return plan.Reachable(a) != plan.Reachable(b) || a.Eviction() != b.Eviction()
+}
+
 // clusterChanged receives a change to a cluster. It is called by the inventory and does not block.
 func (r *run) clusterChanged(c inventory.Change) {
 	news := newsOf(c)
 	r.mu.Lock()
 	// A cluster that wavers changes no condition, but a rollout must know whether it is offline.
-	news.reach = r.listen(c) || c.Before != nil && c.After != nil && plan.Reachable(c.Before.Health) != plan.Reachable(c.After.Health)
+	news.reach = r.listen(c) || c.Before != nil && c.After != nil && reachDiffers(c.Before.Health, c.After.Health)
 	if c.Before == nil || c.After == nil || news.document || c.Before.Health.Status != c.After.Health.Status {
 		r.epoch++
 	}

@@ -36,6 +36,9 @@ func (s *Subject) classify(c *Cluster, found *Situation) {
 		wasRevoked := there[i].Phase == model.UnitDeploying && there[i].Reason == model.ReasonWindowClosed
 		c.Serves = c.Serves || there[i].Phase == model.UnitRunning || wasRevoked
 		c.Down = c.Down || there[i].Failing() && there[i].OldRevision == 0
+		if full := there[i].Fullness(); full != "" {
+			c.Full, c.Link = full, Offline
+		}
 	}
 	old := newestServing(there)
 	if s.Plan != nil {

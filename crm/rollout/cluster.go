@@ -18,6 +18,8 @@ type Cluster struct {
 	// Revision is the number in the record of its newest unit.
 	Revision uint64
 	Link     Link
+	// Full is the Fullness of its volume. A cluster that has one counts as Offline.
+	Full model.Fullness
 	// Serves means that some unit runs there, whatever its content.
 	Serves bool
 	// Down means that a unit there can't run without help.

@@ -65,13 +65,19 @@ func planned(_ *round, c *Cluster, change Change) Hold {
 	return c.GoodHold
 }
 
+const fullText = "its volume is or was full, so it counts as offline"
+
 // offline holds the changes of an offline cluster, because a recorded change would reach it on its return,
-// whatever was learned by then. The exception is a change that nothing else guards.
+// whatever was learned by then. The exception is a change that nothing else guards. A volume that was full
+// allows no exception: the change would arrive at once, and may restart the data grid.
 func offline(r *round, c *Cluster, change Change) Hold {
 	protectsUnit := c.Has != HasNone && (r.Check != nil || c.Window != nil || r.needsBackup(c, change))
 	unguarded := change == Repair || r.pace.allAtOnce && !protectsUnit
-	if c.online() || unguarded && r.MaxOffline == nil {
+	switch {
+	case c.online(), unguarded && r.MaxOffline == nil && c.Full != model.FullEarlier:
 		return Hold{}
+	case c.Full != "":
+		return Hold{model.CauseOffline, fullText, UntilItsTurn}
 	}
 	return Hold{model.CauseOffline, "it is offline", UntilItsTurn}
 }

@@ -57,7 +57,7 @@ func (r *round) verdict() verdict {
 	case r.wave.trouble != "":
 		return progressing(r.wave.reason, r.wave.trouble)
 	case len(r.wave.blockers) > 0 && !r.wave.blockers.any((*Cluster).online):
-		return progressing(model.RolloutClustersOffline, waitsFor(changing, nil)+": offline in the middle of the wave")
+		return progressing(model.RolloutClustersOffline, waitsForOffline(changing, " in the middle of the wave"))
 	case changing.any((*Cluster).queued):
 		return verdict{model.RolloutProgressing, model.RolloutChanging, model.CauseQueued, queuedText(changing, r.Unknown)}
 	case len(changing) > 0:
@@ -89,7 +89,7 @@ func (r *round) remainingVerdict() verdict {
 	case unsaved.Cause != "":
 		return verdict{model.RolloutProgressing, model.RolloutWaiting, unsaved.Cause, unsaved.String()}
 	case len(r.absence.behind) > 0:
-		return progressing(model.RolloutClustersOffline, waitsFor(r.absence.behind.where((*Cluster).offline), nil)+": offline")
+		return progressing(model.RolloutClustersOffline, waitsForOffline(r.absence.behind.where((*Cluster).offline), ""))
 	case r.total() == 0:
 		return progressing(model.RolloutChanging, "waiting for a cluster that matches")
 	}

@@ -29,7 +29,9 @@ type Subject struct {
 
 // Site describes a cluster, whatever it runs.
 type Site struct {
-	Link Link
+	// Eviction says why a site is Offline although its agent answers, or is "".
+	Eviction string
+	Link     Link
 	// Lost means that the cluster is offline, or has only just returned.
 	Lost         bool
 	Environments []string

@@ -125,6 +125,15 @@ func withReasons(text string, clusters fleet) string {
 	return text + ": " + strings.Join(texts, "; ")
 }
 
+// waitsForOffline is waitsFor for clusters that count as offline. when follows that word.
+func waitsForOffline(clusters fleet, when string) string {
+	text := waitsFor(clusters, nil) + ": offline" + when
+	if full := clusters.where(func(c *Cluster) bool { return c.Full != "" }); len(full) > 0 {
+		text += " (a volume that is or was full counts as that: " + full.String() + ")"
+	}
+	return text
+}
+
 // why returns why the update's unit is not running, if known, and whether the text comes from the cluster.
 func (c *Cluster) why() (text string, quoted bool) {
 	var unit model.UnitStatus
@@ -134,6 +143,8 @@ func (c *Cluster) why() (text string, quoted bool) {
 	switch {
 	case unit.LastError != "":
 		return unit.LastError, false
+	case c.Full != "":
+		return fullText, false
 	case c.offline():
 		return "the cluster is offline", false
 	case unit.Phase == model.UnitRunning:

@@ -158,7 +158,7 @@ func (r *round) windowVerdict() (verdict, bool) {
 		r.windows = r.windowWait(len(waiting), first)
 		v.cause, v.message = model.CauseWindow, windowText(waiting, first, r.windows.Ends)
 	case len(mayReturn) > 0:
-		v.cause, v.message = model.CauseOffline, waitsFor(mayReturn, nil)+": offline"
+		v.cause, v.message = model.CauseOffline, waitsForOffline(mayReturn, "")
 	case r.members.any(func(c *Cluster) bool { return holds[c] && c.frozen() }):
 		v.cause, v.message = model.CauseFrozen, "all clusters that it would change are frozen"
 	}

@@ -36,6 +36,7 @@ func Events(in Input, observed model.DeploymentObserved) []model.Event {
 	events = append(events, in.placeEvents(observed)...)
 	events = append(events, in.fitEvents(observed)...)
 	events = append(events, in.unitEvents()...)
+	events = append(events, in.diskEvents()...)
 	events = append(events, in.objectEvents(observed)...)
 	events = append(events, in.replicationEvents(observed)...)
 	events = append(events, in.backupEvents()...)

@@ -25,7 +25,7 @@ func (o observer) reachable() model.Condition {
 		}
 	}
 	var silent, unheard []string
-	accepted, confirmed := 0, 0
+	accepted, confirmed, reason := 0, 0, "ClusterUnreachable"
 	for _, unit := range units {
 		text, answers := o.hears(unit.Cluster)
 		if unit.CRMID == "" {
@@ -36,6 +36,9 @@ func (o observer) reachable() model.Condition {
 			continue
 		}
 		accepted++
+		if o.Site(unit.Cluster).Eviction != "" {
+			reason = model.ReasonPodsEvicted
+		}
 		switch {
 		case answers:
 			confirmed++
@@ -50,7 +53,7 @@ func (o observer) reachable() model.Condition {
 	default:
 		return verdict(model.ConditionReachable, model.ConditionTrue, "Reachable", "all clusters that run units are reachable")
 	}
-	return verdict(model.ConditionReachable, model.ConditionFalse, "ClusterUnreachable",
+	return verdict(model.ConditionReachable, model.ConditionFalse, reason,
 		"%d of %d units confirmed; %s", confirmed, accepted, model.NameList(silent))
 }
 
@@ -63,6 +66,8 @@ func (o observer) hears(cluster string) (text string, answers bool) {
 		return cluster + " is not registered", false
 	case silent == nil:
 		return "", true
+	case o.Site(cluster).Eviction != "":
+		return "in " + cluster + ", " + o.Site(cluster).Eviction, false
 	}
 	return cluster + " " + silent.text(o.CalmPeriod), false
 }

@@ -22,6 +22,10 @@ func (o observer) countSites(observed *model.DeploymentObserved) {
 	var serves, down bool
 	for _, cluster := range slices.Compact(clusters) {
 		state, why := o.siteState(cluster)
+		broke := state == model.SiteFailing && !plan.IsUntried(o.Records, cluster)
+		if trouble := o.diskTrouble(cluster); trouble != "" && !o.Desired.Deleting {
+			state, why, broke = model.SiteFailing, trouble, false
+		}
 		counts.Total++
 		*counts.Of(state)++
 		if state == model.SiteChanging && o.Delays[cluster].Queued {
@@ -30,7 +34,7 @@ func (o observer) countSites(observed *model.DeploymentObserved) {
 		if why != "" {
 			counts.Worst = append(counts.Worst, model.SiteTrouble{Cluster: cluster, State: state, Why: why})
 		}
-		runs, broke := runsIn(o.Records, cluster), state == model.SiteFailing && !plan.IsUntried(o.Records, cluster)
+		runs := runsIn(o.Records, cluster)
 		serves = serves || runs
 		if runs && state != model.SiteOffline && state != model.SiteFailing {
 			counts.Serving++

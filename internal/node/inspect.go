@@ -73,6 +73,8 @@ func (s *Service) answer(ctx context.Context, question diagnosis.Question) ([]by
 		return s.pruneModules(ctx, question.DryRun)
 	case diagnosis.AboutTrends:
 		return json.Marshal(s.trends.Minutes())
+	case diagnosis.AboutVitals:
+		return json.Marshal(s.monitor.Vitals())
 	case diagnosis.AboutReport:
 		return diagnosis.Report(ctx, s.live.Load().Masker(), s.reportParts(question.For))
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/oprc/oprc-pm/cluster"
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/control"
+	"github.com/oprc/oprc-pm/crm/health"
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/lag"
 	"github.com/oprc/oprc-pm/crm/relay"
@@ -70,6 +71,7 @@ type Service struct {
 	backend       *backend
 	fleet         *crm.Fleet
 	hub           *sites.Hub
+	monitor       *health.Monitor
 	backups       *backups.Manager
 	objectBackups *objectbackups.Scheduler
 	restorer      *objectrestores.Restorer
@@ -197,6 +199,9 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 		Store: countedStore{s.backend.store, s.trends}, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set, Tracer: s.tracer,
 		KnowVolumes: s.backend.knowVolumes, CanPinClass: s.backend.canPinClass, MissingModule: s.modules.Missing, Agent: hub.Agent, Lag: &lag.Meter{},
 		Backups: func(d *model.Deployment) (model.BackupStatus, model.Condition) { return s.objectBackups.Report(d) },
+		Rescue: func(ctx context.Context, key, cluster string) (string, error) {
+			return s.objectBackups.Rescue(ctx, key, cluster)
+		},
 		BackUpBefore: func(ctx context.Context, key, cluster string, revision uint64) error {
 			return s.objectBackups.BackUpBefore(ctx, key, cluster, revision)
 		},
@@ -229,6 +234,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 		Version: s.deps.Build.Version, NodeName: s.cfg.Cluster.NodeName, Audit: s.audit, Tracer: s.tracer, Issuers: believed,
 	})
 	s.objectBackups, s.restorer = s.newScheduler(archive, inv, orchestrator, set), s.newRestorer(archive, inv, orchestrator, asking)
+	s.monitor = orchestrator.Monitor()
 	s.probes.attach(s.api)
 
 	owner, err := listenOwner(s.cfg, s.logger)
@@ -325,6 +331,7 @@ func (s *Service) startOrchestration(work context.Context, inv *inventory.Invent
 	s.working.Go(func() { s.modules.Run(work, s.backend.store) })
 	s.working.Go(func() { s.watchModules(work) })
 	s.working.Go(func() { s.sampleTrends(work, inv) })
+	s.working.Go(func() { s.followVitals(work, inv) })
 	s.working.Go(func() {
 		if err := s.backend.store.Lead(work, s.lead(orchestrator)); err != nil && work.Err() == nil {
 			s.Fail(fmt.Errorf("stand for leadership: %w", err))

@@ -119,6 +119,8 @@ func unitNode(unit model.UnitStatus, reachable bool, rollout *model.RolloutStatu
 		node.State, node.Why, node.Since = unconfirmed, "it was running when its cluster last answered", nil
 	case unit.FailsCheck:
 		node.State, node.Why = degraded, "it fails the rollout's check"
+	case unit.Fullness() != "":
+		node.State, node.Why = degraded, unit.FullnessText()
 	case unit.IsCutOff():
 		node.State, node.Why = degraded, "calls through the gateway fail: "+unit.GatewayFailure
 	case isFailing(unit, rollout):

@@ -20,6 +20,8 @@ const (
 	AboutPruning = "prune-modules"
 	// AboutTrends is the node's figures of the last hour.
 	AboutTrends = "trends"
+	// AboutVitals is the figures of all sites, which only the leader has.
+	AboutVitals = "vitals"
 )
 
 // Question is a request for information about a node. Nodes forward it to each other.

@@ -1,0 +1,63 @@
+package status
+
+import (
+	"slices"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+var fullReasons = map[model.Fullness]string{model.FullNow: model.ReasonVolumeFull, model.FullEarlier: model.ReasonVolumeWasFull}
+
+// volumeHasRoom returns the condition VolumeHasRoom, which a deployment has only while it is False.
+func (o observer) volumeHasRoom() []model.Condition {
+	var full []model.UnitStatus
+	for i := range o.Records {
+		if o.Records[i].Fullness() != "" {
+			full = append(full, o.Records[i])
+		}
+	}
+	if len(full) == 0 {
+		return nil
+	}
+	worst := full[max(0, slices.IndexFunc(full, func(u model.UnitStatus) bool { return u.Disk.Full == model.FullEarlier }))]
+	others := ""
+	if len(full) > 1 {
+		others = "volumes have run out of room in " + model.NameList(plan.ClustersOf(full)) + "; "
+	}
+	return []model.Condition{verdict(model.ConditionVolumeHasRoom, model.ConditionFalse, fullReasons[worst.Disk.Full],
+		"%sin %s, %s", others, worst.Cluster, worst.FullnessText())}
+}
+
+// diskTrouble returns how a lack of room keeps a site from serving, or "". No revision is to blame for that.
+func (o observer) diskTrouble(cluster string) string {
+	if o.isOffline(cluster) {
+		return o.Site(cluster).Eviction
+	}
+	for _, unit := range plan.UnitsIn(o.Records, cluster) {
+		if text := unit.FullnessText(); text != "" {
+			return text
+		}
+	}
+	return ""
+}
+
+// diskEvents returns events about volumes that fill up, and about guards that were dropped.
+func (in Input) diskEvents() (events []model.Event) {
+	for _, unit := range in.Records {
+		switch old, _ := storage.FindUnit(in.Stored, storage.RefOf(unit)); {
+		case unit.Disk == old.Disk, unit.Phase == model.UnitDeleting:
+		case unit.Disk.Full != old.Disk.Full && unit.Disk.Full != "":
+			events = append(events, in.unitEvent(unit, fullReasons[unit.Disk.Full], "%s", unit.FullnessText()))
+		case unit.Disk.Full == "" && old.Disk.Full == model.FullEarlier:
+			events = append(events, in.unitEvent(unit, "RestartedAfterFullVolume",
+				"the data grid has ended, and may lack the writes since its volume was full; import your export, or a backup from oprc-pm objects backups %s --cluster %s",
+				unit.DeploymentKey, unit.Cluster))
+		case unit.Disk.Reason == model.ReasonGuardDropped:
+			events = append(events, in.unitEvent(unit, model.ReasonGuardDropped,
+				"the data grid runs without its guard, so a power cut loses the writes of up to 35 s: %s", unit.Disk.Message))
+		}
+	}
+	return events
+}

@@ -1,0 +1,35 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/inventory"
+	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// vitalsInterval is how often a follower copies the figures of the sites.
+const vitalsInterval = 15 * time.Second
+
+// followVitals lets a follower show the figures of sites, which the state does not hold. If it can't ask the leader,
+// as over etcd, it shows those that were stored with the last change of a site's health.
+func (s *Service) followVitals(ctx context.Context, inv *inventory.Inventory) {
+	isSite := func(c model.ClusterInfo) bool { return c.Health.Agent != nil }
+	for wait.For(ctx, vitalsInterval) {
+		status := s.backend.store.Status()
+		if status.LeaderID == "" || status.LeaderID == status.NodeID || !slices.ContainsFunc(inv.Infos(), isSite) {
+			continue
+		}
+		asking, cancel := context.WithTimeout(ctx, vitalsInterval)
+		answer, err := s.inspect(asking, status.LeaderID, diagnosis.Question{About: diagnosis.AboutVitals})
+		cancel()
+		var all map[string]*model.SiteVitals
+		if err == nil && json.Unmarshal(answer, &all) == nil {
+			s.monitor.LearnVitals(all)
+		}
+	}
+}
