@@ -21,7 +21,7 @@ import (
 )
 
 func (p commands) rolloutRestartCommand() *cobra.Command {
-	var functions bool
+	var functions, yes bool
 	var choice many.Choice
 	var limit time.Duration
 	cmd := p.rolloutActionCommand(client.Restart)
@@ -33,10 +33,11 @@ others go on, and the command names it and exits with 1. With --wait it exits wi
 no old pod is left, and with 5 on timeout. Until then, keep the old password valid.
 
 Without --functions, replace the pod of a data grid that is on a volume. Use this to pick
-up the CRM's current image, after you enlarged a full disk, or when a shard failed to
-open. The objects are unavailable for a few seconds, and for up to minutes more while each
+up the CRM's current image, to give the volume a guard, or when a shard failed to open.
+The objects are unavailable for a few seconds, and for up to minutes more while each
 shard compiles WebAssembly modules. A deployment with objects in memory is refused.
-For a class at every site, name the sites.
+For a class at every site, name the sites. If a volume is known to have been full, the
+command asks first, because the restart may delete the writes since then.
 
 With many clusters, the command restarts one after the other. It waits until each one runs
 again, for five minutes or the time of --wait, and stops at the first that fails. A
@@ -57,15 +58,24 @@ cluster that takes longer has failed, so the exit code is then 1.
 			return cli.Usagef("with many clusters, name one deployment")
 		case choice.IsMany():
 			return p.WithClient(func(c *client.Client) error {
-				return p.restartMany(cmd.Context(), c, args[0], functions, limit, &choice)
+				return p.restartMany(cmd.Context(), c, args[0], functions, yes, limit, &choice)
 			})
 		case functions:
 			return p.WithClient(func(c *client.Client) error { return p.restartFunctions(cmd.Context(), c, args, cluster, limit) })
-		case limit != 0:
-			return cli.Usagef("--wait needs --functions; to follow the restart of a data grid, run oprc-pm get units")
+		case limit != 0 && cluster == "":
+			return cli.Usagef("--wait needs --functions or --cluster")
 		}
 		return p.WithClient(func(c *client.Client) error {
 			for _, key := range args {
+				if err := p.confirmRestart(cmd.Context(), c, key, yes, func(name string) bool { return cluster == "" || name == cluster }); err != nil {
+					return err
+				}
+				if limit != 0 {
+					if err := p.restartGrid(cmd.Context(), c, restartPlace{key, cluster}, limit); err != nil {
+						return err
+					}
+					continue
+				}
 				result, err := c.ActOnDeployment(cmd.Context(), key, client.Restart, client.WriteOptions{Cluster: cluster})
 				if err != nil {
 					return fmt.Errorf("restart deployment/%s: %w", key, err)
@@ -78,7 +88,8 @@ cluster that takes longer has failed, so the exit code is then 1.
 	choice.Flags(cmd)
 	cmd.Flags().StringVar(&choice.Cluster, "cluster", "", "restart only in the cluster with this `NAME`")
 	cmd.Flags().BoolVar(&functions, "functions", false, "replace the pods of the functions, and leave the data grids alone")
-	cli.WaitFlag(cmd, &limit, "with --functions, wait up to this long until no old pod is left")
+	cli.WaitFlag(cmd, &limit, "with --functions or --cluster, wait up to this long until the new pods run")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask if a volume has been full")
 	return cmd
 }
 

@@ -21,9 +21,12 @@ import (
 const restartPoll = 500 * time.Millisecond
 
 // restartMany restarts a deployment in one cluster after the other. limit is the time that each cluster may take.
-func (p commands) restartMany(ctx context.Context, c *client.Client, key string, functions bool, limit time.Duration, choice *many.Choice) error {
+func (p commands) restartMany(ctx context.Context, c *client.Client, key string, functions, yes bool, limit time.Duration, choice *many.Choice) error {
 	g, err := choice.Of(ctx, p.Env, c, key)
 	if err != nil {
+		return err
+	}
+	if err := p.confirmRestart(ctx, c, key, yes || functions, func(name string) bool { return slices.Contains(g.Clusters, name) }); err != nil {
 		return err
 	}
 	limit = cmp.Or(limit, cli.DefaultWait)

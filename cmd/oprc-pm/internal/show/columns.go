@@ -91,6 +91,12 @@ func ConditionText(d model.Deployment) string {
 		return string(d.Condition) + " (old)"
 	case d.Condition == model.DeploymentDeploying && stoppedText(d.RolloutStatus) != "":
 		return string(d.Condition) + " (" + stoppedText(d.RolloutStatus) + ")"
+	case d.IsEvicted():
+		return string(d.Condition) + " (evicted)"
+	case d.VolumeHasRoom().Reason == model.ReasonVolumeFull:
+		return string(d.Condition) + " (volume full)"
+	case d.VolumeHasRoom().Reason == model.ReasonVolumeWasFull:
+		return string(d.Condition) + " (volume was full)"
 	case d.GatewayReaches().Status == model.ConditionFalse:
 		return string(d.Condition) + " (gateway fails)"
 	case d.Summary().State == model.StateUnconfirmed:

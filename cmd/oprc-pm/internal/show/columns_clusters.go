@@ -52,12 +52,7 @@ var clusterColumns = []Column[clusterRow]{
 	}},
 	{agentTitle, true, func(c clusterRow, now time.Time) string { return sitetext.Agent(c.Health.Agent, now) }},
 	{windowTitle, true, func(c clusterRow, now time.Time) string { return sitetext.Window(c.Window, now) }},
-	{"REASON", false, func(c clusterRow, _ time.Time) string {
-		if c.Health.Reason == "" && c.Health.OfflineStart.NeedsUplink() {
-			return model.NeedsUplinkText(c.Name)
-		}
-		return strings.TrimSuffix(c.Health.Reason+": "+c.Health.Message, ": ")
-	}},
+	{"REASON", false, func(c clusterRow, _ time.Time) string { return clusterReason(c) }},
 	{"PROTOCOL", true, func(c clusterRow, _ time.Time) string { return string(c.Protocol) }},
 	{"URL", true, func(c clusterRow, _ time.Time) string { return c.BaseURL }},
 	{"LABELS", true, func(c clusterRow, _ time.Time) string { return labelsText(c.Labels) }},
@@ -66,10 +61,27 @@ var clusterColumns = []Column[clusterRow]{
 	{"MANAGED BY", true, func(c clusterRow, _ time.Time) string { return string(c.ManagedBy) }},
 	{"CRM VERSION", true, func(c clusterRow, _ time.Time) string { return cli.Optional(c.Health.CRMVersion) }},
 	{"CALLS ITSELF", true, func(c clusterRow, _ time.Time) string { return c.Health.ClusterName }},
+	{"DISK", true, func(c clusterRow, now time.Time) string { return sitetext.Disk(c.Health, now) }},
+	{"CLOCK", true, func(c clusterRow, _ time.Time) string { return sitetext.Clock(c.Health) }},
 }
 
 // The columns with these titles are shown only if some cluster has an agent, or a window.
 const agentTitle, windowTitle = "AGENT", "WINDOW"
+
+// clusterReason says why a cluster needs attention.
+func clusterReason(c clusterRow) string {
+	h := c.Health
+	reason := strings.TrimSuffix(h.Reason+": "+h.Message, ": ")
+	switch attention := sitetext.Attention(h); {
+	case h.Eviction() != "": // that is why its CRM does not answer
+		return attention
+	case attention != "":
+		return strings.TrimPrefix(reason+"; "+attention, "; ")
+	case h.Reason == "" && h.OfflineStart.NeedsUplink():
+		return model.NeedsUplinkText(c.Name)
+	}
+	return reason
+}
 
 // clusterStatus also shows why a healthy cluster gets no units.
 func clusterStatus(c clusterRow) string {
@@ -115,7 +127,7 @@ func labelsText(labels map[string]string) string {
 }
 
 // essence returns a document without the fields that change constantly: when a cluster was last
-// seen, and by which node.
+// seen, by which node, and the figures of a site.
 func essence(raw json.RawMessage) string {
 	var c struct {
 		Health map[string]json.RawMessage `json:"health"`
@@ -126,6 +138,9 @@ func essence(raw json.RawMessage) string {
 	}
 	delete(c.Health, "last_seen")
 	delete(c.Health, "stale")
+	var vitals model.SiteVitals
+	_ = json.Unmarshal(c.Health["vitals"], &vitals) // most clusters have none
+	c.Health["vitals"], _ = json.Marshal(vitals.Attention)
 	health, err := json.Marshal(c.Health)
 	if err != nil {
 		return string(raw)

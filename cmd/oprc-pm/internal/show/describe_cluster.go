@@ -23,9 +23,10 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 	if h.Availability != nil {
 		availability = cli.ShareText(*h.Availability) + " (assumed: its CRM reports it, and nothing measures it)"
 	}
-	d.fields("Cluster", c.Name, "Status", clusterStatus(c), "Reason", h.Reason, "Message", h.Message,
+	d.fields("Cluster", c.Name, "Status", clusterStatus(c), "Reason", h.Reason, "Message", h.Message, "Attention", sitetext.Attention(h),
 		"Since", d.when(h.Since), "Last seen", d.when(&h.LastSeen), "Circuit", h.Circuit, "Agent", sitetext.Agent(h.Agent, d.now),
 		"Window", sitetext.Window(c.Window, d.now), "Starts offline", sitetext.StartsOffline(h), "Polled", polledText(c.Name, h),
+		"Fullest disk", sitetext.Disk(h, d.now), "Clock", sitetext.Clock(h),
 		"Nodes ready", nodesText(h), "Availability", availability, "Load", loadText(h.Load),
 		"URL", c.BaseURL, "Protocol", string(c.Protocol), "Labels", labelsText(c.Labels),
 		"Environments", strings.Join(c.Environments, ", "), "Weight", weightText(c), "Capacity", capacity,
@@ -40,6 +41,11 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 		return err
 	}
 	d.section("Units", t)
+	if volumes, steps := sitetext.Volumes(c.ClusterInfo, units); len(volumes.Rows) > 0 {
+		if d.section("Volumes", volumes); len(steps) > 0 {
+			d.p.Printf("\nSteps that protect the writes:\n  %s\n", strings.Join(steps, "\n  "))
+		}
+	}
 	if obstacles, steps := sitetext.Obstacles(c.ClusterInfo, c.Kubernetes.Namespace, units); len(steps) > 0 {
 		d.section("Containers that could not start offline", obstacles)
 		d.p.Printf("\nSteps, while the site is online; point kubectl and helm at the site:\n  %s\n", strings.Join(steps, "\n  "))

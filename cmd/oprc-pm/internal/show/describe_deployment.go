@@ -43,10 +43,11 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 			return err
 		}
 	}
-	d.deploymentFields(withLiveClaim(dep, units), revision.Cause, planned, methods)
+	d.deploymentFields(withLiveClaim(dep, units), units, revision.Cause, planned, methods)
 	if t := sitetext.Restores(restores, d.now); len(t.Rows) > 0 {
 		d.section("Restores", t)
 	}
+	d.damageSection(ctx, units)
 	if dep.Sites() != nil {
 		d.sitesSection(dep)
 	} else if err := d.troubleSection(ctx, dep, units); err != nil {
@@ -131,7 +132,7 @@ func (d *description) unitSections(ctx context.Context, dep model.Deployment, un
 }
 
 // deploymentFields prints the settings and state of a deployment.
-func (d *description) deploymentFields(dep model.Deployment, cause string, planned plans.Plan, methods []model.Method) {
+func (d *description) deploymentFields(dep model.Deployment, units []model.UnitStatus, cause string, planned plans.Plan, methods []model.Method) {
 	ways, warning := planned.Ways, planned.Warning
 	lastError, availability := "", ""
 	if dep.Status != nil {
@@ -174,7 +175,7 @@ func (d *description) deploymentFields(dep model.Deployment, cause string, plann
 		objects = objects[:min(2, len(objects))] // it needs no advice on saving objects
 	}
 	fields = append(fields, objects...)
-	fields = append(fields, "Last backup", sitetext.LastBackup(dep, d.now))
+	fields = append(fields, "A power cut", sitetext.PowerCut(units), "Last backup", sitetext.LastBackup(dep, d.now))
 	if warning != dep.Persistent().Message { // the conditions follow
 		fields = append(fields, "Warning", warning)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
@@ -31,7 +30,7 @@ func (d *description) troubleSection(ctx context.Context, dep model.Deployment, 
 	t := cli.Table{Header: []string{"CLUSTER", "STATUS", "SINCE", "REASON", "WHAT FOLLOWS"}}
 	for _, c := range clusters {
 		if status := OrUnknown(c.Health.Status); at[c.Name] && status != model.ClusterHealthy {
-			reason := strings.TrimSuffix(c.Health.Reason+": "+c.Health.Message, ": ")
+			reason := clusterReason(clusterRow{ClusterInfo: c})
 			t.Rows = append(t.Rows, []string{cli.Cell(c.Name), cli.Cell(status), cli.Cell(cli.Age(d.now, c.Health.Since)), cli.Cell(reason),
 				consequence(dep, units, c.Name, status)})
 		}
@@ -67,5 +66,29 @@ func (d *description) sitesSection(dep model.Deployment) {
 	}
 	if len(t.Rows) > 0 {
 		d.section("Worst sites (oprc-pm get units --deployment "+dep.Key+" lists all units)", t)
+	}
+}
+
+// damageSection says how old the backups are that would replace damaged shards.
+func (d *description) damageSection(ctx context.Context, units []model.UnitStatus) {
+	ctx, cancel := context.WithTimeout(ctx, AskingFor)
+	defer cancel()
+	t := cli.Table{Header: []string{"CLUSTER", "LAST BACKUP", "TO RESTORE IT"}}
+	for _, u := range units {
+		if u.Reason != model.ReasonShardDamaged || len(t.Rows) == maxAsked {
+			continue
+		}
+		backups, _, err := d.c.ObjectBackups(ctx, u.DeploymentKey, u.Cluster)
+		backups = slices.DeleteFunc(backups, func(b model.ObjectBackup) bool { return b.Replaced || b.Damaged })
+		age, command := "none", ""
+		if err != nil {
+			age = "unknown: " + err.Error()
+		} else if len(backups) > 0 { // the newest comes first
+			age, command = cli.Age(d.now, &backups[0].CreatedAt)+" ago", u.RestoreCommand()
+		}
+		t.Rows = append(t.Rows, []string{cli.Cell(u.Cluster), cli.Cell(age), cli.Cell(command)})
+	}
+	if len(t.Rows) > 0 {
+		d.section("Damaged volumes", t)
 	}
 }
