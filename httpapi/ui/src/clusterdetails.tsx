@@ -2,6 +2,7 @@ import { useEffect } from "preact/hooks";
 import { read } from "./api";
 import { Named, Why } from "./cells";
 import { asYaml } from "./code";
+import { Disk, clockText } from "./disks";
 import { EventTable } from "./events";
 import { useFollowed } from "./follow";
 import { events, readClustersSoon } from "./live";
@@ -63,6 +64,7 @@ export function ClusterFacts({ cluster: c }: { cluster: Cluster }) {
   // The page hears only of changes of health, so it must ask for the time of the latest probe.
   const latest = useFollowed<Cluster["health"]>(clusterPath(c.name) + "/health", [h.status, useNow(10)]);
   const seen = latest.value ?? (latest.error && h);
+  const vitals = (latest.value ?? h).vitals;
   return (
     <Facts
       of={[
@@ -71,6 +73,8 @@ export function ClusterFacts({ cluster: c }: { cluster: Cluster }) {
         ["Version of its agent", h.agent?.version, "long"],
         ["Window", hasWindow(c) && <Window of={c} />, "long"],
         ["Starts offline", h.offline_start && (needsUplink(c) ? <>no; for the steps, run <code>oprc-pm describe cluster {c.name}</code></> : "yes"), "long"],
+        ["Fullest disk", h.agent && <Disk vitals={vitals} />, "long"],
+        ["Clock", vitals && clockText(vitals)],
         ["URL", !h.agent && c.base_url && <code class="whole">{c.base_url}</code>, "long"],
         ["Protocol", c.protocol],
         ["Version of its Class Runtime Manager (CRM)", h.crm_version, "long"],

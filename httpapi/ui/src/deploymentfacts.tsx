@@ -1,4 +1,5 @@
 import { read } from "./api";
+import { powerCut } from "./disks";
 import { readMethods } from "./invoke";
 import { Facts, count } from "./parts";
 import { useRead } from "./read";
@@ -41,6 +42,7 @@ export function DeploymentFacts({ document, units }: { document: Deployment; uni
         ["Revision", document.rollout_status?.revision || ""],
         ["Units running", document.status?.sites ? "" : `${count(running)} of ${count(units.length)}`],
         ["Replicas wanted, per function and cluster", replicas, "long"],
+        ["A power cut loses", powerCut(units), "long"],
         [
           first?.gateway_url ? "URL to call" : "Path to call at the gateway",
           first && (

@@ -1,5 +1,6 @@
 import { Component } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { troubleOf } from "./disks";
 import { Sign, count, counted, lookOf } from "./parts";
 import { clusterHref } from "./route";
 import type { Cluster } from "./types";
@@ -18,11 +19,10 @@ export const byHealth = (a: Cluster, b: Cluster): number => rank(a) - rank(b) ||
 const rank = (c: Cluster): number => (isWell(c) && !c.cordoned ? 3 : c.health.status === "Healthy" ? 2 : lookOf(c.health.status).tone === "bad" ? 0 : 1);
 const isWell = (c: Cluster): boolean => c.health.status === "Healthy" && !c.draining;
 
-/** Says whether a cluster is cordoned or draining, and why it is unhealthy. */
+/** Says whether a cluster is cordoned or draining, and why it needs attention. */
 export function clusterWhy(c: Cluster): string {
   const wish = c.draining ? "being drained" : c.cordoned ? "accepts no new units" : "";
-  const told = c.health.status === "Healthy" ? "" : c.health.message || c.health.reason || "";
-  return [wish, told].filter(Boolean).join("; ");
+  return [wish, troubleOf(c)].filter(Boolean).join("; ");
 }
 
 /** Avoids "6 of 60", which means ready of wanted everywhere else. */

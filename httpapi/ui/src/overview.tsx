@@ -1,6 +1,7 @@
 import { ApiError } from "./api";
 import { Named, Why } from "./cells";
 import { needsUplink } from "./clusterdetails";
+import { troubleOf } from "./disks";
 import { Connect } from "./clusters";
 import { serversText } from "./controlplane";
 import { New } from "./draft";
@@ -56,11 +57,18 @@ function clusterNeeds(all: Cluster[]): Need[] {
   return all
     .filter((c) => c.health.status !== "Healthy" && !(c.health.status === "Unknown" && !c.health.since))
     .map((c) => {
-      const told = c.health.message || c.health.reason || "does not answer";
+      const told = troubleOf(c) || "does not answer";
       const silent = c.health.status === "Unhealthy" && c.units > 0;
       const units = silent ? `; it had ${counted(c.units, "unit")} when it last answered` : "";
       return { id: "c/" + c.name, kind: "Cluster", look: lookOf(c.health.status), name: c.name, href: clusterHref(c.name), why: told + units, since: c.health.since };
     });
+}
+
+/** Healthy sites with a disk that fills up, or a wrong clock. */
+function vitalNeeds(all: Cluster[]): Need[] {
+  return all
+    .filter((c) => c.health.status === "Healthy" && troubleOf(c))
+    .map((c) => ({ id: "vitals/" + c.name, kind: "Cluster", look: lookOf("Warning"), name: c.name, href: clusterHref(c.name), why: troubleOf(c) }));
 }
 
 function offlineNeeds(all: Cluster[]): Need[] {
@@ -109,7 +117,7 @@ function Attention() {
   if (state === "loading" && byKey.size === 0) return <Loading />;
   const list = [...byKey.values()];
   const tally = tallyOf(list);
-  const kinds = [platformNeeds(plane, told), [...siteNeeds(list), ...clusterNeeds(all), ...offlineNeeds(all), ...drainNeeds(all, list)], deploymentNeeds(list, all)] as const;
+  const kinds = [platformNeeds(plane, told), [...siteNeeds(list), ...clusterNeeds(all), ...vitalNeeds(all), ...offlineNeeds(all), ...drainNeeds(all, list)], deploymentNeeds(list, all)] as const;
   const needs = kinds.flat();
   const shown = kinds.flatMap((some) => [...some].sort((a, b) => severity(a) - severity(b)).slice(0, mostNeeds)).sort((a, b) => severity(a) - severity(b));
   const figures = <Figures tally={tally} more={more} clusters={all} plane={plane} told={told} />;

@@ -60,7 +60,7 @@ export function RunningRestores({ document }: { document: Deployment }) {
   return running.length > 0 ? <RestoreList restores={running} changed={again} /> : null;
 }
 
-const kindOf = (b: ObjectBackup): string => (b.replaced ? "replaced" : b.before ? `before-${b.before}` : b.requested ? "requested" : "scheduled") + (b.pinned ? ", pinned" : "") + (b.damaged ? ", damaged" : "");
+const kindOf = (b: ObjectBackup): string => (b.replaced ? "replaced" : b.rescued ? "rescued" : b.before ? `before-${b.before}` : b.requested ? "requested" : "scheduled") + (b.pinned ? ", pinned" : "") + (b.damaged ? ", damaged" : "");
 
 /** The backups of a deployment's objects in one of its clusters, and the way to restore one. */
 export function ObjectBackups({ document, clusters }: { document: Deployment; clusters: string[] }) {
@@ -134,7 +134,8 @@ export function ObjectBackups({ document, clusters }: { document: Deployment; cl
 
 function RestoreDialog({ name, cluster, backup, close }: { name: string; cluster: string; backup: ObjectBackup; close: () => void }) {
   const path = deploymentPath(name, "restores") + search({ cluster, backup: backup.id });
-  const { value, error, retry } = useRead(() => preview<ObjectRestore>("POST", path), [path]);
+  const [warnings, warn] = useState<string[]>([]);
+  const { value, error, retry } = useRead(() => preview<ObjectRestore>("POST", path, undefined, warn), [path]);
   return (
     <Dialog
       title={`Restore the objects of ${name} in ${cluster}`}
@@ -145,6 +146,7 @@ function RestoreDialog({ name, cluster, backup, close }: { name: string; cluster
     >
       {error && (error.status === 409 ? <p class="note">{capital(error.message)}</p> : <Failure error={error} retry={retry} />)}
       {!value && !error && <Loading />}
+      {warnings.map((text) => <p class="note" key={text}>{capital(text)}.</p>)}
       {value && (
         <ul>
           <li>

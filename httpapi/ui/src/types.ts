@@ -93,8 +93,21 @@ export interface Unit {
   fails_check?: boolean;
   /** Why calls through the gateway don't reach it. */
   gateway_failure?: string;
+  volume?: { request?: { sync?: string } };
+  served?: boolean;
+  /** What the guard of its volume has reported. */
+  disk?: { sync?: string; full?: "now" | "earlier" };
   next_retry_at?: string;
   last_transition_time: string;
+}
+
+/** The figures of a site. */
+export interface Vitals {
+  at: string;
+  disk?: { used_bytes: number; free_bytes: number };
+  clock_ahead_seconds: number;
+  evicted_for?: string;
+  attention?: string;
 }
 
 /** What a listing says about an object. */
@@ -191,6 +204,7 @@ export interface Cluster {
     agent?: { connected: boolean; since?: string; version?: string; revoked?: boolean };
     /** What a site needs its uplink for when it starts. It is absent if that is unknown. */
     offline_start?: { obstacles?: unknown[]; units?: number };
+    vitals?: Vitals;
     availability?: number | null;
     /** cpu and memory are the shares in use, from 0 to 1. */
     load?: { cpu?: number; memory?: number; units?: number; capacity?: number };
@@ -462,6 +476,7 @@ export interface ObjectBackup {
   /** The revision that was about to change the cluster. */
   before?: number;
   replaced?: boolean;
+  rescued?: boolean;
   pinned?: boolean;
   damaged?: boolean;
 }
