@@ -51,7 +51,9 @@ deployments:
   - key: newsletter.Subscriber
     class_key: Subscriber
     target_envs: [oaas-2]
+    odgm: {zenoh_mode: client}
   - key: mail.Outbox
     package_name: mail
     class_key: Outbox
     target_envs: [oaas-2]
+    odgm: {zenoh_mode: client}

@@ -79,9 +79,11 @@ deployments:
       min_throughput_rps: 100
     odgm:
       partition_count: 4
+      zenoh_mode: client             # the gateway can miss a data grid in the mode peer
   - key: shop.Catalogue
     class_key: Catalogue
     target_envs: [oaas-1]
+    odgm: {zenoh_mode: client}
     # Functions may be run differently here than the package says.
     functions:
       - function_key: Catalogue.find
