@@ -70,27 +70,24 @@ func areMarked(dir string, journals []string) bool {
 	return len(journals) > 0 || withFile(dir, requireMark) == nil
 }
 
-// journalStamp returns a number that changes with each write to a journal.
-func journalStamp(dir string) (stamp int64) {
+// journalBytes returns the room that the journals take. A record tears where the next block was refused, so any write
+// after it takes more room. The time of the last change would also count the writes that failed.
+func journalBytes(dir string) (held int64) {
 	journals, _ := findJournals(dir) // syncJournals reports the error
 	for _, journal := range journals {
-		if info, err := os.Stat(journal); err == nil {
-			stamp += info.ModTime().UnixNano() + allocated(info)
-		}
+		held += heldBytes(journal)
 	}
-	return stamp
+	return held
 }
 
-// heldBytes returns the room that the files below a folder take.
+// heldBytes returns the room that a file takes, or those below a folder. A new journal is sparse, so its size would
+// say too much.
 func heldBytes(dir string) (held int64) {
 	_ = filepath.Walk(dir, func(_ string, info fs.FileInfo, _ error) error { // it returns no error
 		if info != nil {
-			held += allocated(info)
+			held += info.Sys().(*syscall.Stat_t).Blocks * 512
 		}
 		return nil
 	})
 	return held
 }
-
-// allocated returns the room that a file takes. A new journal is sparse, so its size would say too much.
-func allocated(info fs.FileInfo) int64 { return info.Sys().(*syscall.Stat_t).Blocks * 512 }

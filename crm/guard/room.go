@@ -25,10 +25,10 @@ const (
 // incident is a process of the data grid that has seen its volume full.
 type incident struct {
 	Process process
-	// Stamp is the journalStamp when the volume was last full. Missed means that the journals have taken writes
+	// Journals is the journalBytes when the volume was last full. Missed means that the journals have taken writes
 	// since then, which a restart may delete.
-	Stamp  int64
-	Missed bool
+	Journals int64
+	Missed   bool
 }
 
 // roomWatch restarts a data grid when its full volume has room again. One goroutine uses it.
@@ -72,16 +72,16 @@ func (w *roomWatch) look() model.Fullness {
 		return ""
 	case w.incident.Missed:
 		return model.FullEarlier
+	case w.incident.Process == grid && !isFresh && journalBytes(w.Dir) != w.incident.Journals:
+		w.Logger.Warn("the data grid has taken writes since its volume was full, and a restart may delete them")
+		w.remember(incident{Process: grid, Missed: true})
+		return model.FullEarlier
 	case low && w.isFull(grid):
-		w.remember(incident{Process: grid, Stamp: journalStamp(w.Dir)})
+		w.remember(incident{Process: grid, Journals: journalBytes(w.Dir)})
 		w.fullAt = time.Now()
 		return model.FullNow
 	case w.incident == incident{}:
 		return ""
-	case !isFresh && journalStamp(w.Dir) != w.incident.Stamp:
-		w.Logger.Warn("the data grid has taken writes since its volume was full, and a restart may delete them")
-		w.remember(incident{Process: grid, Missed: true})
-		return model.FullEarlier
 	case w.restart(grid):
 		w.remember(incident{})
 		return ""

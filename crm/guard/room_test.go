@@ -49,6 +49,8 @@ func TestWhenADataGridRestarts(t *testing.T) {
 		"full stall write room full room":       {0, model.FullEarlier},
 		"full stall write room crash room":      {0, ""},
 		"full crash room":                       {0, ""},
+		"full new-guard write full room":        {0, model.FullEarlier},
+		"full new-guard full write room":        {1, ""},
 		"full new-guard room":                   {1, ""},
 		"full new-guard write room":             {0, model.FullEarlier},
 		"full stall write room new-guard later": {0, model.FullEarlier},
