@@ -115,3 +115,17 @@ func TestAnEvictedSiteIsNotOffline(t *testing.T) {
 		})
 	}
 }
+
+// Fault: A release that needs a new data grid begins before the leader has heard of the full volume.
+// Expected: The running data grid stays.
+func TestASuccessorAsksTheGuardFirst(t *testing.T) {
+	withSites(t, persistent("img:1"), func(t *testing.T, w *world) {
+		w.put(cart("a"))
+		w.pass(time.Minute)
+		w.addGuard("a")
+		w.sims["a"].SetFaults(sim.Faults{Volumes: "disk-was-full"})
+		w.putPackage(persistent("img:1", "more"))
+		w.pass(3 * time.Minute)
+		w.unitSays("the running data grid stays")
+	})
+}

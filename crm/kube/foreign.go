@@ -63,8 +63,9 @@ func blamesLock(cause string) bool { return strings.Contains(cause, "Locked") }
 // damage matches the errors with which fjall refuses its files.
 var damage = regexp.MustCompile(`JournalRecovery\(\w+\)|ChecksumMismatch|Unrecoverable|Decompress|Invalid(Trailer|Header|Tag)`)
 
-// blamesFullDisk reports whether a container can't be created because its machine's disk is full.
-func blamesFullDisk(message string) bool { return strings.Contains(message, "no space left on device") }
+// stopsAnyPod reports whether a pod fails for a cause that has nothing to do with its containers: a full disk, a webhook
+// that is down, or a quota of pods.
+var stopsAnyPod = regexp.MustCompile(`no space left on device|failed calling webhook|requested: (count/)?pods=`).MatchString
 
 // blamesPressure reports whether the scheduler may keep a pod off a machine that evicts pods. Newer releases no longer
 // name the taint.

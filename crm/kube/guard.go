@@ -102,6 +102,7 @@ func (n *Namespace) applyGuard(ctx context.Context, grid *deployment, choice gua
 	for ; ; choice.level++ {
 		err := n.apply(ctx, containersManager, grid, true, map[string]any{"template": choice.template(&grid.Spec.Template.Spec)})
 		if !errors.Is(err, ErrInvalid) || choice.level == onlyGrid {
+			grid.Metadata.ResourceVersion = "" // its status changes before the caller can resume it
 			return err
 		}
 		choice.cause = err.Error()
@@ -136,47 +137,48 @@ func (c guardChoice) template(grid *podSpec) map[string]any {
 	return map[string]any{"metadata": map[string]any{"labels": map[string]any{guardLabel: "true"}}, "spec": spec}
 }
 
-// guardTrouble returns why a data grid has no running pod, if our containers may be the cause. It also returns the
-// image that is missing, if any.
-func guardTrouble(grid *deployment, own []pod) (cause, image string) {
-	level := grid.Spec.Template.Spec.guardLevel()
-	if t := explain(grid, nil); t.Reason == model.ReasonPodsRefused && len(own) == 0 && level < onlyAwait {
-		return t.Message, ""
+// guardTrouble returns why a data grid has no running pod, if our containers may be the cause.
+func guardTrouble(grid *deployment, own []pod) Trouble {
+	isGuarded := grid.Spec.Template.Spec.guardLevel() < onlyAwait
+	if t := explain(grid, nil); t.Reason == model.ReasonPodsRefused && len(own) == 0 && isGuarded && !stopsAnyPod(t.Message) {
+		return t
 	}
 	for i := range own {
 		switch name, t := own[i].initTrouble(); {
-		case level == onlyGrid, own[i].Metadata.deleting(), name != prepareContainer && name != awaitContainer:
-		case t.Reason == model.ReasonImagePullFailed:
-			return t.Message, own[i].image(name)
-		case level < onlyAwait && !blamesFullDisk(t.Message): // the data grid would not start there either
-			return t.Message, ""
+		case own[i].Metadata.deleting(), stopsAnyPod(t.Message):
+		case name == prepareContainer, name == awaitContainer && t.Reason == model.ReasonImagePullFailed:
+			return t
 		}
 	}
-	return "", ""
+	return Trouble{}
 }
 
 // FallBack replaces the pod of a data grid whose State has GuardFails by one that asks for less. It returns ErrNotYet
 // meanwhile, and nil if there is nothing else to try.
 func (n *Namespace) FallBack(ctx context.Context, s *State, v *model.UnitVolume) error {
 	grid := s.seen.grid()
+	template := pod{Spec: grid.Spec.Template.Spec}
 	choice, err := n.bestGuard(ctx, v)
-	level := grid.Spec.Template.Spec.guardLevel()
-	if err != nil || choice.Image == "" && level == onlyAwait {
+	if err != nil || choice.Image == "" && template.Spec.guardLevel() >= onlyAwait {
 		return err
 	}
-	waiting := notYet("its data grid can't start with our containers, and gets another pod: %s", shorten(oneLine(s.GuardFails)))
+	waiting := notYet("its data grid can't start with our containers, and gets another pod: %s", shorten(oneLine(s.GuardFails.Message)))
 	if n.waits.lasted(fmt.Sprint("guard ", grid.Metadata.UID, grid.Metadata.Generation)) < patienceForGuard {
 		return waiting
 	}
-	switch choice.cause = s.GuardFails; {
-	case choice.Image == "", s.missingImage == choice.Image:
-		choice.level = onlyGrid
-	case s.missingImage == "":
-		choice.level = level + 1
-	default: // the image was that of an earlier agent
-	}
-	if err := n.applyGuard(ctx, grid, choice); err != nil {
-		return err
+	// An interrupted attempt may have changed the template already. Then that one is tried first.
+	if grid.Status.UpdatedReplicas >= grid.Status.Replicas {
+		lacksImage := s.GuardFails.Reason == model.ReasonImagePullFailed
+		switch choice.cause = s.GuardFails.Message; {
+		case choice.Image == "", lacksImage && choice.Image == cmp.Or(template.image(prepareContainer), template.image(awaitContainer)):
+			choice.level = onlyGrid
+		case !lacksImage:
+			choice.level = min(template.Spec.guardLevel()+1, onlyGrid)
+		default: // the image was that of an earlier agent
+		}
+		if err := n.applyGuard(ctx, grid, choice); err != nil {
+			return err
+		}
 	}
 	return cmp.Or(n.apply(ctx, manager, grid, true, map[string]any{}), waiting)
 }

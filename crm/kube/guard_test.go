@@ -2,10 +2,14 @@ package kube
 
 import (
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/model"
@@ -110,6 +114,47 @@ func TestWhichClaimsAreOnlyFolders(t *testing.T) {
 		c := decoded[claim](t, `{"spec":{"storageClassName":"`+test.class+`"},"status":{"capacity":{"storage":"10Gi"}}}`)
 		if got := c.isFolderOn(model.DiskSpace{Free: test.mib << 20}); got != test.want {
 			t.Errorf("%+v: got %v", test, got)
+		}
+	}
+}
+
+// Fault: The link broke after a fallback had changed the template, and before it resumed the Deployment.
+// Expected: The next attempt resumes it, and changes nothing else.
+func TestAnInterruptedFallbackGoesOn(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var managers []string
+		n := siteThatAnswers(t, func(r *http.Request) string {
+			if r.Method == http.MethodPatch {
+				managers = append(managers, r.URL.Query().Get("fieldManager"))
+			}
+			return `{"kind":"Any","image":"pm:1"}`
+		})
+		grid := decoded[deployment](t, `{"metadata":{"name":"u-odgm"},"spec":{"paused":true,"replicas":1},"status":{"replicas":1}}`)
+		stuck := decoded[pod](t, `{"status":{"initContainerStatuses":[{"name":"prepare-volume","state":{"waiting":{"reason":"ErrImagePull"}}}]}}`)
+		s := State{GuardFails: guardTrouble(&grid, []pod{stuck}), seen: &unit{base: "u", deployments: []deployment{grid}}}
+		for range 2 {
+			if err := n.FallBack(t.Context(), &s, nil); !errors.Is(err, ErrNotYet) {
+				t.Fatal(err)
+			}
+			<-time.After(patienceForGuard)
+		}
+		if s.GuardFails.Reason == "" || !slices.Equal(managers, []string{manager}) {
+			t.Errorf("got %+v, and patches by %v", s.GuardFails, managers)
+		}
+	})
+}
+
+func TestOnlyARefusalOfOurContainersDropsTheGuard(t *testing.T) {
+	t.Parallel()
+	for message, want := range map[string]bool{
+		"violates PodSecurity": true, "exceeded quota: q, requested: limits.cpu=2": true,
+		"exceeded quota: q, requested: pods=1": false, "Internal error occurred: failed calling webhook": false,
+	} {
+		grid := decoded[deployment](t, `{"spec":{"template":{"spec":{"containers":[{"name":"volume-guard"}]}}},
+			"status":{"conditions":[{"type":"ReplicaFailure","status":"True","message":"`+message+`"}]}}`)
+		if got := guardTrouble(&grid, nil); (got.Reason != "") != want {
+			t.Errorf("%s: got %+v", message, got)
 		}
 	}
 }

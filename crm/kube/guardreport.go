@@ -49,6 +49,21 @@ func (n *Namespace) AskGuard(ctx context.Context, pod string) (r tunnel.GuardRep
 	return r, n.failed("create", forwards, err)
 }
 
+// spareIfFull returns ErrNotYet if one of the pods has a data grid that we must not stop unasked. A successor could not
+// start on a full volume, and would cut the journal of one that was full. The unit's record may be too old to tell.
+func (n *Namespace) spareIfFull(ctx context.Context, grids []pod) error {
+	for i := range grids {
+		if !grids[i].guardState().Runs || grids[i].Metadata.deleting() {
+			continue
+		}
+		// A silent guard must not hold up a release.
+		if report, err := n.AskGuard(ctx, grids[i].Metadata.Name); err == nil && report.Disk.Full != "" {
+			return notYet("the running data grid stays, because its volume is or was full")
+		}
+	}
+	return nil
+}
+
 // oneOf returns a value if it is known, and otherwise the zero value.
 func oneOf[T comparable](value T, known ...T) (none T) {
 	if slices.Contains(known, value) {

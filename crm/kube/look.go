@@ -34,7 +34,7 @@ type State struct {
 	// Outdated: its data grid is on a volume and should run a different image; see Renew.
 	Outdated bool
 	// GuardFails says why its data grid can't start, if our containers may be the cause; see FallBack.
-	GuardFails, missingImage string
+	GuardFails Trouble
 	// Modules: its data grid runs WebAssembly modules; see VerifyModules.
 	// Cached: it gets all of them from an agent.
 	Modules, Cached bool
@@ -167,7 +167,7 @@ func (u *unit) lookAtGrid(s *State, own []pod) {
 	}
 	s.Protected = s.Protected && grid.Spec.Paused
 	s.Missing = s.Missing || (grid.mayWaitForEver() || grid.Spec.Replicas == 0) && len(own) == 0
-	s.GuardFails, s.missingImage = guardTrouble(grid, own)
+	s.GuardFails = guardTrouble(grid, own)
 	s.blame(explain(grid, own), "", true)
 }
 

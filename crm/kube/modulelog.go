@@ -34,18 +34,24 @@ type loadFailure struct {
 // moduleFailure reads the log of a data grid whose shards are open. It reads from the start, because
 // each failed call adds a line. ErrInvalid means that the log can't tell.
 func (n *Namespace) moduleFailure(ctx context.Context, p *pod, shards int, bindings []string) (none loadFailure, _ error) {
-	body, err := n.raw.Get().AbsPath("/api/v1/namespaces", n.name, "pods", p.Metadata.Name, "log").Param("container", gridContainer).
-		Param("timestamps", "true").Param("limitBytes", strconv.Itoa(maxLogBytes)).Stream(ctx)
+	lines, whole, err := n.startOfLog(ctx, p, maxLogBytes)
 	if err != nil {
-		return none, n.failed("get", podLogs, err)
+		return none, err
+	}
+	return failureInLog(lines, whole, logFilter(p.Spec.grid()), shards, bindings)
+}
+
+// startOfLog returns the first lines of a data grid's log, up to a limit of bytes. whole means that no more follow.
+func (n *Namespace) startOfLog(ctx context.Context, p *pod, limit int64) (lines []model.LogLine, whole bool, _ error) {
+	body, err := n.raw.Get().AbsPath("/api/v1/namespaces", n.name, "pods", p.Metadata.Name, "log").Param("container", gridContainer).
+		Param("timestamps", "true").Param("limitBytes", strconv.FormatInt(limit, 10)).Stream(ctx)
+	if err != nil {
+		return nil, false, n.failed("get", podLogs, err)
 	}
 	defer body.Close()
-	start := &io.LimitedReader{R: body, N: maxLogBytes}
-	lines, _, err := readLog(start, LogRequest{Tail: math.MaxInt})
-	if err != nil {
-		return none, n.failed("get", podLogs, err)
-	}
-	return failureInLog(lines, start.N > 0, logFilter(p.Spec.grid()), shards, bindings)
+	start := &io.LimitedReader{R: body, N: limit}
+	lines, _, err = readLog(start, LogRequest{Tail: math.MaxInt})
+	return lines, start.N > 0, n.failed("get", podLogs, err)
 }
 
 // failureInLog is moduleFailure for the first lines of a log. whole means that no more follow. Each shard

@@ -26,6 +26,8 @@ const (
 	valueMethod = "/oprc.DataService/GetValue"
 	// patienceForCount is how long a data grid may take to list its shards, on a fast network.
 	patienceForCount = 2 * time.Second
+	// openingLogBytes is how much of a log tells how the shards opened. Each poll of a closed shard reads it.
+	openingLogBytes = 64 << 10
 )
 
 // ErrUnchecked is the cause of VerifyGrid's error if no port-forward has reached the data grid for minutes.
@@ -141,7 +143,7 @@ func (n *Namespace) judgeClosedShards(ctx context.Context, grids []pod, claim st
 		return nil
 	}
 	// Without the log, the unit's message tells the user what to do.
-	lines, _, _ := n.Log(ctx, LogRequest{LogSource: LogSource{Pod: grids[0].Metadata.Name, Container: gridContainer}, Tail: model.DefaultLogLines})
+	lines, _, _ := n.startOfLog(ctx, &grids[0], openingLogBytes)
 	var cause string
 	for _, line := range lines {
 		cause = cmp.Or(cause, shardFailure(line.Text))

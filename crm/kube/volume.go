@@ -120,6 +120,9 @@ func (n *Namespace) TakeVolume(ctx context.Context, id string, v *model.UnitVolu
 	if err := n.keepOnClaim(ctx, id, own, name); err != nil {
 		return err
 	}
+	if err := n.spareIfFull(ctx, all); err != nil {
+		return err
+	}
 	if err := n.endRivals(ctx, u, v); err != nil {
 		return err
 	}

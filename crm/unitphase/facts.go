@@ -93,9 +93,9 @@ func (f *Facts) Needs(step Step) bool {
 	case SyncSecrets:
 		return p.SecretsDue
 	case Renew:
-		return mounts && p.Outdated
+		return mounts && p.Outdated && f.disk().Full == ""
 	case FallBack:
-		return mounts && !p.Outdated && p.GuardFails != ""
+		return mounts && !p.Outdated && p.GuardFails.Reason != ""
 	case TakeVolume:
 		return mounts && free && !p.Outdated && !p.Grid.Ready
 	case Begin:
