@@ -838,6 +838,10 @@ paths:
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/restartCluster'
+        - name: force
+          in: query
+          description: "Restarts the data grid although it has run on after its volume was full. That may delete the writes since then, so the request is otherwise refused with 409."
+          schema: {type: boolean}
       responses:
         '200':
           description: Kubernetes has accepted the restart. The new pod may not be running yet.

@@ -103,6 +103,9 @@ func planRestore(rq web.Request, d *model.Deployment, there []model.UnitStatus, 
 	if err != nil {
 		return record, err
 	}
+	if unit.Fullness() != "" {
+		rq.Warn("the volume has been full, so the backup of the replaced objects may lack the writes since then; to keep those, first run oprc-pm objects export")
+	}
 	// The backup is compressed, so the present objects are mostly the better estimate.
 	if room := claims.Room; room != nil && room.Spare < max(room.Held, b.Size) {
 		rq.Warn(fmt.Sprintf("both claims share a disk that has %d MiB to spare, and the objects may need %d MiB; the restore is canceled before it fills that disk",

@@ -79,6 +79,15 @@ func Restart(rq web.Request) error {
 	case len(units) == 0:
 		return model.Errorf(model.CodeConflict, "deployment %q has no data grid", d.Key)
 	}
+	force, _, err := rq.QueryBool("force")
+	if err != nil {
+		return err
+	}
+	if at := slices.IndexFunc(units, func(u model.UnitStatus) bool { return u.Fullness() == model.FullEarlier }); at >= 0 {
+		if units = units[at : at+1]; !force { // a successor would only wait for this unit
+			return model.Errorf(model.CodeConflict, "%s; force=true restarts it anyway", units[0].FullnessText())
+		}
+	}
 	var revision model.Revision
 	if _, err := rq.Look(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
 		revision, _, err = storage.DecodeRevision(r, d.Key, d.Revision)

@@ -71,7 +71,7 @@ func TestAUnitGetsItsGuard(t *testing.T) {
 	s.run(t, "Upgrade an agent", "describe", "cluster", "edge")
 	unable.Stop(t, sitePatience)
 	s.startAgentInPod(t, token)
-	s.run(t, "Steps that protect the writes:\n  oprc-pm rollout restart D --cluster edge", "describe", "cluster", "edge")
+	s.run(t, "oprc-pm rollout restart D --cluster edge", "describe", "cluster", "edge")
 	if now := s.unit(t); now.GridPod != before.GridPod {
 		t.Errorf("the new agent has restarted the data grid: %+v", now)
 	}
@@ -150,6 +150,10 @@ func TestAFullVolume(t *testing.T) {
 	s.run(t, "rescued", "objects", "backups", "D")
 	for _, where := range []string{"", "--cluster edge", "--all-clusters"} {
 		fails("rollout restart D "+where, "oprc-pm objects export D --cluster edge", "was not restarted")
+	}
+	response, body, err := s.Do(t.Context(), s.Nodes[0], http.MethodPost, "/api/v1/deployments/D/restart", nil, "")
+	if err != nil || response.StatusCode != http.StatusConflict {
+		t.Errorf("a restart through the API: got %s, %v, want a refusal", body, err)
 	}
 	s.run(t, "has restarted", "rollout", "restart", "D", "--cluster", "edge", "--yes", "--wait")
 

@@ -67,16 +67,17 @@ cluster that takes longer has failed, so the exit code is then 1.
 		}
 		return p.WithClient(func(c *client.Client) error {
 			for _, key := range args {
-				if err := p.confirmRestart(cmd.Context(), c, key, yes, func(name string) bool { return cluster == "" || name == cluster }); err != nil {
+				forced, err := p.confirmRestart(cmd.Context(), c, key, yes, func(name string) bool { return cluster == "" || name == cluster })
+				if err != nil {
 					return err
 				}
 				if limit != 0 {
-					if err := p.restartGrid(cmd.Context(), c, restartPlace{key, cluster}, limit); err != nil {
+					if err := p.restartGrid(cmd.Context(), c, restartPlace{key, cluster}, len(forced) > 0, limit); err != nil {
 						return err
 					}
 					continue
 				}
-				result, err := c.ActOnDeployment(cmd.Context(), key, client.Restart, client.WriteOptions{Cluster: cluster})
+				result, err := c.ActOnDeployment(cmd.Context(), key, client.Restart, client.WriteOptions{Cluster: cluster, Force: len(forced) > 0})
 				if err != nil {
 					return fmt.Errorf("restart deployment/%s: %w", key, err)
 				}

@@ -10,28 +10,27 @@ import (
 )
 
 // confirmRestart asks before the restart of a data grid whose volume has been full. It also asks if the volume is
-// recorded as still full, because that record may be a minute old.
-func (p commands) confirmRestart(ctx context.Context, c *client.Client, key string, yes bool, isChosen func(cluster string) bool) error {
-	if yes {
-		return nil
-	}
+// recorded as still full, because that record may be a minute old. It returns the clusters in which the user has
+// accepted the risk.
+func (p commands) confirmRestart(ctx context.Context, c *client.Client, key string, yes bool, isChosen func(cluster string) bool) (forced []string, _ error) {
 	units, err := c.ListUnits(ctx, key)
 	if err != nil {
-		return fmt.Errorf("restart deployment/%s: %w", key, err)
+		return nil, fmt.Errorf("restart deployment/%s: %w", key, err)
 	}
-	asks := false
 	for _, u := range units {
 		if u.Fullness() == "" || !isChosen(u.Cluster) {
 			continue
 		}
-		asks = true
+		if forced = append(forced, u.Cluster); yes {
+			continue
+		}
 		p.Errorf("The volume of %s has been full. A restart may delete all writes since then.\nTo keep them:\n", restartPlace{key, u.Cluster})
 		for _, step := range sitetext.RescueSteps(u) {
 			p.Errorf("  %s\n", cli.Cell(step))
 		}
 	}
-	if !asks {
-		return nil
+	if yes || len(forced) == 0 {
+		return forced, nil
 	}
-	return p.Confirm("deployment/" + key + " was not restarted")
+	return forced, p.Confirm("deployment/" + key + " was not restarted")
 }

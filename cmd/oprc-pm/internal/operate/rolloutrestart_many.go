@@ -26,7 +26,8 @@ func (p commands) restartMany(ctx context.Context, c *client.Client, key string,
 	if err != nil {
 		return err
 	}
-	if err := p.confirmRestart(ctx, c, key, yes || functions, func(name string) bool { return slices.Contains(g.Clusters, name) }); err != nil {
+	forced, err := p.confirmRestart(ctx, c, key, yes || functions, func(name string) bool { return slices.Contains(g.Clusters, name) })
+	if err != nil {
 		return err
 	}
 	limit = cmp.Or(limit, cli.DefaultWait)
@@ -34,16 +35,16 @@ func (p commands) restartMany(ctx context.Context, c *client.Client, key string,
 		if functions {
 			return commands{env}.restartFunctions(ctx, c, []string{key}, cluster, limit)
 		}
-		return commands{env}.restartGrid(ctx, c, restartPlace{key, cluster}, limit)
+		return commands{env}.restartGrid(ctx, c, restartPlace{key, cluster}, slices.Contains(forced, cluster), limit)
 	})
 	return g.Result(ctx)
 }
 
 // restartGrid restarts a data grid, and waits until the leader has seen its next process run.
-func (p commands) restartGrid(ctx context.Context, c *client.Client, place restartPlace, limit time.Duration) error {
+func (p commands) restartGrid(ctx context.Context, c *client.Client, place restartPlace, force bool, limit time.Duration) error {
 	before, err := unitsAt(ctx, c, place)
 	if err == nil {
-		_, err = c.ActOnDeployment(ctx, place.key, client.Restart, client.WriteOptions{Cluster: place.cluster})
+		_, err = c.ActOnDeployment(ctx, place.key, client.Restart, client.WriteOptions{Cluster: place.cluster, Force: force})
 	}
 	if err != nil {
 		return fmt.Errorf("restart deployment/%s: %w", place.key, err)

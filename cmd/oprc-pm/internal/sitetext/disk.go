@@ -81,6 +81,9 @@ func Volumes(c model.ClusterInfo, units []model.UnitStatus) (t cli.Table, steps 
 	t.Header = []string{"DEPLOYMENT", "CLAIM", "A POWER CUT LOSES", "WHY"}
 	for _, u := range onVolumes(units) {
 		why, own := volumeAdvice(c.Health, u)
+		if u.Disk.Sync == "" {
+			own = slices.Insert(own, 0, "# if a disk has been full since its data grid started, a restart may delete writes; see docs/disks.md")
+		}
 		t.Rows = append(t.Rows, []string{cli.Cell(u.DeploymentKey), cli.Cell(u.LiveClaim()), loss(u), cli.Cell(why)})
 		for _, step := range own {
 			if step = cli.Cell(step); !slices.Contains(steps, step) {
@@ -96,8 +99,10 @@ func volumeAdvice(h model.ClusterHealth, u model.UnitStatus) (why string, steps 
 	switch d := u.Disk; {
 	case d.Full == model.FullEarlier:
 		return "its data grid has run on after a full volume", RescueSteps(u)
+	case d.Full == model.FullNow && d.Reason != "" && d.Reason != model.ReasonOtherFileSystem:
+		return "its volume is full, and its guard may be unable to restart it", RescueSteps(u)
 	case d.Full == model.FullNow:
-		return "its volume is full, so writes fail", []string{"# make room on the disk; the data grids then restart by themselves"}
+		return "its volume is full, so writes fail", []string{"# make room on the disk, and run this command again: it prints more steps if a guard could not restart its data grid"}
 	case d.Sync == model.SyncAlways:
 		return "", nil
 	case d.Reason == model.ReasonNotMarked:
@@ -114,21 +119,23 @@ func volumeAdvice(h model.ClusterHealth, u model.UnitStatus) (why string, steps 
 		return "only an agent can give it a guard", []string{"# run oprc-pm clusters join " + u.Cluster + ", and apply the output", restart}
 	case h.Vitals == nil || h.Vitals.Disk == nil:
 		return "it has no guard", []string{"# unless the agent runs release 0.11 or later in a pod, upgrade it; see Upgrade an agent in docs/sites.md", restart}
+	case h.Vitals.DiskLow:
+		return "it has no guard, and its volume may have been full", RescueSteps(u)
 	}
 	return "it has no guard", []string{restart}
 }
 
-// RescueSteps returns the lines for a shell that restart a data grid after a full volume, and lose nothing.
+// RescueSteps returns the lines for a shell that restart a data grid after a full volume, and keep its objects.
 func RescueSteps(u model.UnitStatus) []string {
-	saved := "no backup has its objects yet"
+	saved := ""
 	if u.Disk.Backup != "" {
-		saved = "backup " + u.Disk.Backup + " has its objects, but not the writes after that backup"
+		saved = "; backup " + u.Disk.Backup + " has its objects, but not the writes after that backup"
 	}
 	which, file := u.DeploymentKey+" --cluster "+u.Cluster, u.DeploymentKey+"-"+u.Cluster+".jsonl"
 	return []string{
-		"# make room on the disk, and stop the applications that write to " + u.DeploymentKey + "; " + saved,
+		"# stop the applications that write to " + u.DeploymentKey + ", and make room on the disk" + saved,
 		"oprc-pm objects export " + which + " -f " + file + " &&",
 		"oprc-pm rollout restart " + which + " --yes --wait &&",
-		"oprc-pm objects import " + which + " -f " + file + " --overwrite",
+		"oprc-pm objects import " + which + " -f " + file + " --overwrite  # objects that were deleted lately may be back",
 	}
 }
