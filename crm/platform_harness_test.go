@@ -12,12 +12,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/crm/unitphase"
+	"github.com/oprc/oprc-pm/internal/dev/testnet"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -29,6 +31,9 @@ type site struct {
 	t        *testing.T
 	platform *sim.Platform
 	cfg      Config
+	// leader makes all calls. If it is nil, each call has a new leader.
+	leader *Fleet
+	pause  time.Duration
 
 	// clock guards now.
 	clock sync.Mutex
@@ -60,21 +65,33 @@ func withBothCRMs(t *testing.T, test func(t *testing.T, s *site)) {
 	}
 }
 
-// newSite returns a site whose CRM sees a change after look. Its clock is ahead of the real one, so
-// a data grid waits for its functions for ever.
+// newSite returns a site whose CRM sees a change after look. Each call has a new leader, so a data grid waits for
+// its functions for ever.
 func newSite(t *testing.T, look time.Duration) *site {
-	return newSiteAt(t, look, time.Now().Add(24*time.Hour))
+	return newSiteOn(t, look, nil, func(h http.Handler) string { return newHTTPServer(t, nil, h) })
 }
 
-func newSiteAt(t *testing.T, look time.Duration, now time.Time) *site {
+// withOneLeader runs a test in synthetic time. One leader makes all calls, and its clock advances by pause before each.
+func withOneLeader(t *testing.T, look, pause time.Duration, test func(s *site)) {
+	synctest.Test(t, func(t *testing.T) {
+		network := &testnet.Network{}
+		s := newSiteOn(t, look, network, func(h http.Handler) string { return network.Serve(t, h) })
+		s.cfg.Defaults.Dialer = network
+		s.leader, s.pause = s.newLeader(), pause
+		defer s.leader.Close()
+		test(s)
+	})
+}
+
+func newSiteOn(t *testing.T, look time.Duration, network sim.Network, serve func(http.Handler) string) *site {
 	t.Helper()
-	s := &site{t: t, now: now, cfg: DefaultConfig()}
+	s := &site{t: t, now: time.Now().Add(24 * time.Hour), cfg: DefaultConfig()}
 	s.platform = sim.NewPlatform(sim.PlatformConfig{Now: s.time, Delays: sim.PlatformDelays{Look: look}})
-	s.Server = sim.StartFor(t, sim.Config{Name: "edge", Now: s.time, Platform: s.platform})
+	s.Server = sim.StartFor(t, sim.Config{Name: "edge", Now: s.time, Platform: s.platform, Network: network})
 	s.cfg.SecretsDir = t.TempDir()
 	dir := filepath.Join(s.cfg.SecretsDir, "edge")
 	s.must(os.Mkdir(dir, 0o700))
-	s.must(sim.WriteKubeconfig(filepath.Join(dir, "kubeconfig"), s.KubeAccess(newHTTPServer(t, nil, http.HandlerFunc(s.serveKubernetes)))))
+	s.must(sim.WriteKubeconfig(filepath.Join(dir, "kubeconfig"), s.KubeAccess(serve(http.HandlerFunc(s.serveKubernetes)))))
 	return s
 }
 
@@ -174,13 +191,23 @@ func (s *site) written() []string {
 	return writes
 }
 
-// call makes one call with a new client, as a leader does that has just been elected.
-func (s *site) call(do func(ctx context.Context, c *platformClient) error) error {
+func (s *site) newLeader() *Fleet {
 	s.t.Helper()
 	fleet, err := NewFleet(s.cfg, metrics.NewSet(), discard)
 	s.must(err)
-	defer fleet.Close()
 	s.must(fleet.Sync([]model.Cluster{{Name: "edge", BaseURL: s.GRPCURL(), Protocol: model.ProtocolGRPC, Kubernetes: &model.ClusterKubernetes{}}}))
+	return fleet
+}
+
+// call makes one call. By default it uses a new client, as a leader does that has just been elected.
+func (s *site) call(do func(ctx context.Context, c *platformClient) error) error {
+	s.t.Helper()
+	time.Sleep(s.pause) // zero outside synthetic time
+	fleet := s.leader
+	if fleet == nil {
+		fleet = s.newLeader()
+		defer fleet.Close()
+	}
 	client, _ := fleet.Client("edge")
 	return do(s.t.Context(), client.(*platformClient))
 }

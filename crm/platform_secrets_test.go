@@ -230,19 +230,21 @@ func TestMissingSecretOfARunningUnit(t *testing.T) {
 // Expected: No pod answers, the unit names the Secret, and runs once that exists.
 func TestMissingSecretOfANewUnit(t *testing.T) {
 	t.Parallel()
-	for age, gridRuns := range map[time.Duration]bool{-24 * time.Hour: false, time.Hour: true} {
-		s, unit := newSiteAt(t, quickCRM, time.Now().Add(-age)), cartUnit(v1DB)
-		s.withoutSecrets("oaas.shop.db")
-		s.must(s.deploy(unit))
-		s.lacks(unit, "", "oaas.shop.db")
-		if err := s.Gateway().Put("shop.Cart", "o1", nil); (err == nil) != gridRuns {
-			t.Errorf("store an object: got %v, want that the data grid runs: %t", err, gridRuns)
-		}
-		s.wantResults("f0: failed")
-		s.withoutSecrets()
-		s.runs(unit)
-		s.wantOnly(true, v1DB)
-		s.wantSets("u", v1DB)
+	for pause, gridRuns := range map[time.Duration]bool{0: false, time.Minute: true} {
+		withOneLeader(t, quickCRM, pause, func(s *site) {
+			unit := cartUnit(v1DB)
+			s.withoutSecrets("oaas.shop.db")
+			s.must(s.deploy(unit))
+			s.lacks(unit, "", "oaas.shop.db")
+			if err := s.Gateway().Put("shop.Cart", "o1", nil); (err == nil) != gridRuns {
+				t.Errorf("store an object: got %v, want that the data grid runs: %t", err, gridRuns)
+			}
+			s.wantResults("f0: failed")
+			s.withoutSecrets()
+			s.runs(unit)
+			s.wantOnly(true, v1DB)
+			s.wantSets("u", v1DB)
+		})
 	}
 }
 
@@ -330,16 +332,17 @@ func TestSecretsAfterDeploymentsWereDeleted(t *testing.T) {
 		for _, deleted := range [][]string{{"u"}, {"u", "u-odgm"}} {
 			t.Run(fmt.Sprint(name, deleted), func(t *testing.T) {
 				t.Parallel()
-				s := newSiteAt(t, slowCRM, time.Now().Add(-time.Hour))
-				last := happen(s, func() {
-					s.withoutSecrets("oaas.shop.db")
-					s.deleteDeployments(deleted...)
+				withOneLeader(t, slowCRM, time.Minute, func(s *site) {
+					last := happen(s, func() {
+						s.withoutSecrets("oaas.shop.db")
+						s.deleteDeployments(deleted...)
+					})
+					s.lacks(cartUnit(last), "", "oaas.shop.db")
+					s.wantOnly(true, v1DB, v1API)
+					s.withoutSecrets()
+					s.runs(cartUnit(last))
+					s.wantNow(last)
 				})
-				s.lacks(cartUnit(last), "", "oaas.shop.db")
-				s.wantOnly(true, v1DB, v1API)
-				s.withoutSecrets()
-				s.runs(cartUnit(last))
-				s.wantNow(last)
 			})
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -48,7 +49,7 @@ func TestReachable(t *testing.T) {
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			q := Input{Desired: c.desired, Records: c.units, Known: func(cluster string) bool { return cluster != c.missing }}
+			q := Input{Desired: c.desired, Records: c.units, Site: healthySite, Known: func(cluster string) bool { return cluster != c.missing }}
 			q.Outage = func(cluster string) *Outage {
 				if h, special := c.health[cluster]; special && !plan.Reachable(h) {
 					return OutageOf(h)
@@ -70,3 +71,5 @@ func TestReachable(t *testing.T) {
 		})
 	}
 }
+
+func healthySite(string) rollout.Site { return rollout.Site{} }

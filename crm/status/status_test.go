@@ -102,6 +102,7 @@ func TestObserve(t *testing.T) {
 				c.rollout = phase(model.RolloutProgressing, "")
 			}
 			q := Input{
+				Site:       healthySite,
 				Deployment: d, Desired: c.desired, Records: c.units, Progress: c.rollout, Revision: 2,
 				Now: before, Known: func(string) bool { return true }, Outage: none,
 			}
