@@ -838,10 +838,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/restartCluster'
-        - name: force
-          in: query
-          description: "Restarts the data grid although it has run on after its volume was full. That may delete the writes since then, so the request is otherwise refused with 409."
-          schema: {type: boolean}
+        - $ref: '#/components/parameters/restartForce'
       responses:
         '200':
           description: Kubernetes has accepted the restart. The new pod may not be running yet.
@@ -3898,6 +3895,7 @@ components:
     callObject: {name: object, in: query, schema: {type: string, pattern: '^[A-Za-z0-9._:-]{1,160}$'}, description: "The ID of the object to call, case-insensitive. The object does not have to exist yet. Omit it for a stateless method."}
     callCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster in which to call the method. Required if the deployment runs in more than one cluster."}
     restartCluster: {name: cluster, in: query, schema: {type: string}, description: "Limits the restart to this cluster. A deployment that has a data grid at each of several sites needs it for a restart of the data grid."}
+    restartForce: {name: force, in: query, schema: {type: boolean}, description: "Restarts the data grid although it has run on after its volume was full. That may delete the writes since then, so the request is otherwise refused with 409."}
     callPartition: {name: partition, in: query, schema: {type: integer, minimum: 0, default: 0}, description: "The partition number, as in the path of a request to the platform's gateway."}
     objectCluster: {name: cluster, in: query, schema: {type: string}, description: "If this cluster holds a partition, use its copy and no other. Required if several clusters hold the same partition and do not replicate it to each other."}
     backupId: {name: id, in: path, required: true, schema: {type: string}, description: "The ID of a backup, `latest`, or a name such as `before-7` for the backup that was made just before that revision."}

@@ -185,8 +185,14 @@ func (s Deployments) RestartIn(ctx context.Context, key, cluster string) (Result
 	return s.restart(ctx, key, InCluster(cluster))
 }
 
+// ForceRestartIn is RestartIn for a data grid that has run on after its volume was full. The restart may delete the
+// writes since then.
+func (s Deployments) ForceRestartIn(ctx context.Context, key, cluster string) (Result, error) {
+	return s.restart(ctx, key, InCluster(cluster), Force())
+}
+
 func (s Deployments) restart(ctx context.Context, key string, opts ...Option) (Result, error) {
-	k := write(http.MethodPost, useCluster, nil, core.Deployments, key, core.Restart)
+	k := write(http.MethodPost, useCluster|useForce, nil, core.Deployments, key, core.Restart)
 	k.NotTwice = true
 	return s.c.change(ctx, k, opts)
 }

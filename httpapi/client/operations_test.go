@@ -103,6 +103,7 @@ var operations = map[string]calls{
 	"restartDeployment": {
 		func(ctx context.Context, c pm) error { return only(c.Deployments.Restart(ctx, "x")) },
 		func(ctx context.Context, c pm) error { return only(c.Deployments.RestartIn(ctx, "x", "c")) },
+		func(ctx context.Context, c pm) error { return only(c.Deployments.ForceRestartIn(ctx, "x", "c")) },
 	},
 	"invoke": {func(ctx context.Context, c pm) error {
 		return only(c.Deployments.Invoke(ctx, "x", model.Call{Method: "m", Object: "o", Cluster: "a", Partition: 1, Payload: []byte("5")}))

@@ -175,7 +175,7 @@ func (d *description) deploymentFields(dep model.Deployment, units []model.UnitS
 		objects = objects[:min(2, len(objects))] // it needs no advice on saving objects
 	}
 	fields = append(fields, objects...)
-	fields = append(fields, "A power cut", sitetext.PowerCut(units), "Last backup", sitetext.LastBackup(dep, d.now))
+	fields = append(fields, "Power cut", sitetext.PowerCut(units), "Last backup", sitetext.LastBackup(dep, d.now))
 	if warning != dep.Persistent().Message { // the conditions follow
 		fields = append(fields, "Warning", warning)
 	}
