@@ -159,6 +159,38 @@ groups:
           summary: The agent of cluster {{ $labels.cluster }} is not connected to {{ $labels.job }}.
           runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcagentaway
 
+      - alert: OprcSiteDiskLow
+        expr: max by (namespace, job, cluster) (max_over_time(oprc_crm_site_disk_used_ratio[10m])) >= 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A disk of cluster {{ $labels.cluster }} is at least 80 % full.
+          runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcsitedisklow
+
+      - alert: OprcVolumeFull
+        expr: max by (namespace, job) (oprc_crm_full_volumes) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Volumes of {{ $labels.job }} are or were full, so writes fail or may be lost.
+          runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcvolumefull
+
+      - alert: OprcSiteClockWrong
+        expr: max by (namespace, job, cluster) (abs(oprc_crm_site_clock_ahead_seconds)) > 300
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The clock of cluster {{ $labels.cluster }} is more than five minutes off.
+          runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcsiteclockwrong
+
+      - alert: OprcUnitsDown
+        expr: max by (namespace, job) (oprc_crm_units{phase="DOWN"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Units of {{ $labels.job }} stay down.
+          runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcunitsdown
+
       - alert: OprcLeaderBusy
         expr: >-
           max by (namespace, job) (rate(oprc_crm_leader_lag_seconds_total[2m])) > 0.3
