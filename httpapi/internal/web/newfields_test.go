@@ -59,7 +59,7 @@ func TestNewFieldsWaitForEveryNode(t *testing.T) {
 
 // Fault: beside a node of 0.7 a document with secrets was stored, and that node would have run the
 // function without them.
-// Expected: only the fields of 0.8 are refused, wherever they stand, and no key of the same name.
+// Expected: only the fields of later releases are refused, wherever they stand, and no key of the same name.
 func TestSecretsWaitForNodesOfRelease07(t *testing.T) {
 	t.Parallel()
 	node := &Node{Deps: Deps{KnowFields: func(since string) error {
@@ -77,6 +77,7 @@ func TestSecretsWaitForNodesOfRelease07(t *testing.T) {
 		`functions: [{function_key: f, secrets: [], pull_secrets: null}]`:         "<nil>",
 		`functions: [{function_key: f, config: {secrets: '["db"]'}}]`:             "<nil>",
 		`env_overrides: {secrets: {config: {pull_secrets: db}}}`:                  "<nil>",
+		`odgm: {volume: {sync: periodic, size: 1Gi}}`:                             "sync: n3 needs 0.11",
 		`odgm: {env_node_ids: {secrets: [1]}, options: {a: b}, zenoh_mode: peer}`: "<nil>",
 	} {
 		d, _, err := model.DecodeDeployment([]byte("{key: d, package_name: p, class_key: C, "+text+"}"), model.YAML)
