@@ -120,7 +120,7 @@ func unitNode(unit model.UnitStatus, reachable bool, rollout *model.RolloutStatu
 	case unit.FailsCheck:
 		node.State, node.Why = degraded, "it fails the rollout's check"
 	case unit.Fullness() != "":
-		node.State, node.Why = degraded, unit.FullnessText()
+		node.State, node.Why, node.Since = degraded, unit.FullnessText(), nil
 	case unit.IsCutOff():
 		node.State, node.Why = degraded, "calls through the gateway fail: "+unit.GatewayFailure
 	case isFailing(unit, rollout):

@@ -83,7 +83,7 @@ func culprit(unit model.UnitStatus, why string, functions []model.FunctionDeploy
 			return i, strings.TrimPrefix(why, f.FunctionKey+": ")
 		}
 	}
-	if unit.Volume != nil && quotes(unit.Volume.Claim) {
+	if unit.Volume != nil && (unit.Fullness() != "" || quotes(unit.Volume.Claim)) {
 		return grid + 1, why
 	}
 	return -1, ""

@@ -100,6 +100,7 @@ func TestCulprit(t *testing.T) {
 		{model.UnitStatus{Phase: model.UnitDown}, one, "quota exceeded", -1},
 		{model.UnitStatus{Phase: model.UnitDown}, two, `image "add:10" not found`, 1},
 		{volume, one, "claim cart-data is not bound", 2},
+		{model.UnitStatus{Phase: model.UnitRunning, Volume: volume.Volume, Disk: model.UnitDisk{Full: model.FullNow}}, one, "any words", 2},
 		{volume, one, "its successor has taken over the volume", -1},
 		{platform, one, "", -1},
 	} {
