@@ -202,7 +202,7 @@ func (s *site) newLeader() *Fleet {
 // call makes one call. By default it uses a new client, as a leader does that has just been elected.
 func (s *site) call(do func(ctx context.Context, c *platformClient) error) error {
 	s.t.Helper()
-	time.Sleep(s.pause) // zero outside synthetic time
+	<-time.After(s.pause) // zero outside synthetic time
 	fleet := s.leader
 	if fleet == nil {
 		fleet = s.newLeader()
