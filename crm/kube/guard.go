@@ -166,6 +166,9 @@ func (n *Namespace) FallBack(ctx context.Context, s *State, v *model.UnitVolume)
 	if n.waits.lasted(fmt.Sprint("guard ", grid.Metadata.UID, grid.Metadata.Generation)) < patienceForGuard {
 		return waiting
 	}
+	if err := n.deleteEndedPods(ctx, grid); err != nil {
+		return err
+	}
 	// An interrupted attempt may have changed the template already. Then that one is tried first.
 	if grid.Status.UpdatedReplicas >= grid.Status.Replicas {
 		lacksImage := s.GuardFails.Reason == model.ReasonImagePullFailed

@@ -2,6 +2,8 @@ package kube
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/wait"
@@ -49,6 +51,9 @@ func (n *Namespace) Restart(ctx context.Context, id string) error {
 
 // replaceGridPod resumes the Deployment of a data grid whose template has changed.
 func (n *Namespace) replaceGridPod(ctx context.Context, grid *deployment) error {
+	if err := n.deleteEndedPods(ctx, grid); err != nil {
+		return err
+	}
 	if err := n.pullOnlyIfAbsent(ctx, grid, grid.Spec.Template.Spec.grid()); err != nil {
 		return err
 	}
@@ -56,6 +61,27 @@ func (n *Namespace) replaceGridPod(ctx context.Context, grid *deployment) error 
 		return err
 	}
 	return n.apply(ctx, manager, grid, true, map[string]any{})
+}
+
+// deleteEndedPods deletes the pods of a data grid that an eviction or a shutdown has left, before its pod is
+// replaced. With the strategy Recreate, Kubernetes looks at a Deployment again when its last pod is gone, and it counts
+// those pods too. So it would stop the data grid, and start no new one for minutes.
+func (n *Namespace) deleteEndedPods(ctx context.Context, grid *deployment) error {
+	for deleted := podsPerPage; deleted == podsPerPage; {
+		left, err := n.pageOfPods(ctx, "app="+grid.Metadata.Name, endedPods)
+		if err != nil {
+			return err
+		}
+		deleted = 0
+		for _, p := range slices.DeleteFunc(left, func(p pod) bool { return !p.ended() || p.Metadata.deleting() }) {
+			if err := n.end(ctx, p.Metadata); err == nil {
+				deleted++
+			} else if !errors.Is(err, ErrNotFound) {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // markRestart changes the template of a Deployment, so that its pods are replaced.
