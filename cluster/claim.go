@@ -120,6 +120,9 @@ func (n *Node) runGreetings(ctx context.Context) {
 			if greeted[id] != m.ClusterAddr && ctx.Err() == nil && n.greet(m.ClusterAddr) {
 				greeted[id] = m.ClusterAddr
 			}
+			if n.book.lookup(id) != m.ClusterAddr {
+				n.mux.findAt(id, m.ClusterAddr)
+			}
 		}
 		select {
 		case addr := <-n.gossip.doubles:

@@ -23,3 +23,6 @@ func (n *Node) NoteNamesakes(a, b string) {
 func (n *Node) AddUnknown(id string) error {
 	return n.change(configChange{what: "add non-voter", id: id, addr: "127.0.0.1:1"}).Error()
 }
+
+// CalledFrom does what a connection of server id does that names addr as its address.
+func (n *Node) CalledFrom(id, addr string) { n.book.learn(id, addr) }

@@ -117,6 +117,15 @@ func (m *mux) lives(id, start, addr string) bool {
 	return err == nil && a.serverID == id && a.start == start
 }
 
+// findAt makes addr the address of server id, if its current start answers there. A copy of the server may have
+// called from another address for so short a time that gossip saw no change, and followers rarely call each other.
+func (m *mux) findAt(id, addr string) {
+	a, err := m.ask(protocolWho, id, addr, claimDial, takenPatience)
+	if err == nil && a.serverID == id && m.meet(id, a.start, addr) == nil {
+		m.book.learn(id, addr)
+	}
+}
+
 // ask sends a preamble to the peer at addr, and returns the answer.
 func (m *mux) ask(proto protocol, id, addr string, dialing, answering time.Duration) (answer, error) {
 	ctx, cancel := context.WithTimeout(m.ctx, dialing)

@@ -113,6 +113,28 @@ func TestOriginalIsRefusedWhileItsCopyRuns(t *testing.T) {
 	c.WaitVoters(t, 3)
 }
 
+// Fault: A copy of a follower calls the other follower, and is gone before gossip has noticed it.
+// Expected: That follower finds the original again.
+func TestAddressOfAShortLivedCopyIsForgotten(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t, 3, calm)
+	leader := c.Leader(t)
+	original, other := c.Node((leader+1)%3), c.Node((leader+2)%3)
+	allAnswer := func() error {
+		members, err := other.Members(t.Context())
+		for _, m := range members {
+			if !m.Alive {
+				return errors.New(m.Error)
+			}
+		}
+		return err
+	}
+	for range 5 { // at first, news in gossip may mend the address by chance
+		other.CalledFrom(original.Status().NodeID, "127.0.0.1:1")
+		testcluster.Wait(t, "all members answer", allAnswer)
+	}
+}
+
 // Both copies are started at once: at most one of them runs.
 func TestTwoCopiesStartAtOnce(t *testing.T) {
 	t.Parallel()
