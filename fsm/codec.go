@@ -83,10 +83,12 @@ const (
 	// kindCommitPinnedRestore is a CommitRestore of a backup with a pinned class.
 	kindCommitPinnedRestore kind = 37
 	kindPutObjectRestore    kind = 38
+	// kindRecordDrops is a kindRecordCreated that names revisions to drop.
+	kindRecordDrops kind = 39
 )
 
 // MaxKind is the newest kind of command.
-const MaxKind = byte(kindPutObjectRestore)
+const MaxKind = byte(kindRecordDrops)
 
 // PeekKind returns the kind of an encoded proposal, even one that this program does not know, or 0
 // if there is none. For a wrapped proposal it returns the newer of the two kinds, because a release
@@ -103,8 +105,8 @@ func PeekKind(encoded []byte) byte {
 
 // Earlier converts an encoded proposal to a form for releases that do not know its kind, or returns
 // nil if there is no such form. The older form loses something: it omits the sender or the request,
-// takes over a deployment that should stay with its package, or applies a record about a deleted
-// deployment to its successor.
+// takes over a deployment that should stay with its package, applies a record about a deleted
+// deployment to its successor, or keeps revisions that are not needed.
 func Earlier(encoded []byte) []byte {
 	if from, inner := unwrap(encoded); len(inner) < len(encoded) {
 		if from.Projects != "" {
@@ -123,6 +125,8 @@ func Earlier(encoded []byte) []byte {
 	case kindRecordCreated:
 		earlier[1] = byte(kindRecordDeployment)
 		earlier = earlier[:max(2, len(earlier)-createdSize)]
+	case kindRecordDrops:
+		return withoutDrops(encoded)
 	default:
 		return nil
 	}
@@ -376,7 +380,7 @@ func PeekKey(encoded []byte) string {
 		return storage.RuntimeStatePrefix + key
 	case kindPutScript:
 		return storage.ScriptPrefix + key
-	case kindPutDeployment, kindPutDeploymentKept, kindDeleteDeployment, kindRecordUnitStatus, kindRecordDeployment, kindRecordCreated, kindTakeOver:
+	case kindPutDeployment, kindPutDeploymentKept, kindDeleteDeployment, kindRecordUnitStatus, kindRecordDeployment, kindRecordCreated, kindRecordDrops, kindTakeOver:
 		return storage.DeploymentPrefix + key
 	case kindPutCluster, kindPutSite:
 		return storage.ClusterPrefix + key
@@ -420,6 +424,8 @@ func (d *decoder) command(k kind, key string) storage.Command {
 		return d.recordExtension(d.record(key))
 	case kindRecordCreated:
 		return d.recordCreated(d.recordExtension(d.record(key)))
+	case kindRecordDrops:
+		return d.recordDrops(d.recordExtension(d.record(key)))
 	case kindTakeOver:
 		return d.takeOver(key)
 	case kindUpdateRuntimeState:

@@ -20,6 +20,8 @@ const createdSize = 8
 func appendAnyRecord(b []byte, c storage.EncodedRecord) (kind, []byte) {
 	b = appendRecord(b, c)
 	switch {
+	case len(c.DropRevisions) > 0:
+		return kindRecordDrops, appendDrops(appendRecordExtension(b, c), c)
 	case !c.Created.IsZero():
 		return kindRecordCreated, binary.BigEndian.AppendUint64(appendRecordExtension(b, c), uint64(c.Created.UnixNano()))
 	case !extended(c):
@@ -88,4 +90,42 @@ func (d *decoder) recordExtension(c storage.EncodedRecord) storage.EncodedRecord
 func (d *decoder) recordCreated(c storage.EncodedRecord) storage.EncodedRecord {
 	c.Created = time.Unix(0, int64(d.uint64())).UTC()
 	return c
+}
+
+// appendDrops appends the additional fields of kindRecordDrops.
+func appendDrops(b []byte, c storage.EncodedRecord) []byte {
+	if b = appendBool(b, !c.Created.IsZero()); !c.Created.IsZero() {
+		b = binary.BigEndian.AppendUint64(b, uint64(c.Created.UnixNano()))
+	}
+	b = binary.AppendUvarint(b, uint64(len(c.DropRevisions)))
+	for _, number := range c.DropRevisions {
+		b = binary.AppendUvarint(b, number)
+	}
+	return b
+}
+
+func (d *decoder) recordDrops(c storage.EncodedRecord) storage.EncodedRecord {
+	if d.bool() {
+		c = d.recordCreated(c)
+	}
+	for n := d.count(1); n > 0 && d.err == nil; n-- {
+		c.DropRevisions = append(c.DropRevisions, d.uvarint())
+	}
+	if len(c.DropRevisions) == 0 { // such a record is always written as an earlier kind
+		d.fail(errMalformed)
+	}
+	return c
+}
+
+// withoutDrops is Earlier for kindRecordDrops.
+func withoutDrops(encoded []byte) []byte {
+	p, err := DecodeProposal(encoded)
+	c, isRecord := p.Command.(storage.EncodedRecord)
+	if err != nil || !isRecord {
+		return nil
+	}
+	c.DropRevisions = nil
+	p.Command = c
+	earlier, _ := EncodeProposal(p) // nil means that there is no earlier form
+	return earlier
 }

@@ -143,6 +143,7 @@ func goldenProposals() map[string]storage.Proposal {
 		}),
 		"record_deployment": propose(goldenRecord(at)),
 		"record_created":    propose(goldenRecordCreated(at)),
+		"record_drops":      propose(goldenRecordDrops(at)),
 		"take_over": propose(storage.TakeOver{
 			Deployment: storage.PutDeployment{
 				Key: "shop-eu", Document: []byte(`"key":"shop-eu"`), Package: "shop", Class: "cart", Environments: []string{"east", "west"},
@@ -189,6 +190,12 @@ func goldenProposals() map[string]storage.Proposal {
 			ID: "restore-1", Parts: 301, Sha256: [32]byte{0: 1, 31: 2}, Force: true, MinIndex: 1000,
 		}),
 	}
+}
+
+func goldenRecordDrops(at time.Time) storage.RecordUnitStatus {
+	c := goldenRecordCreated(at)
+	c.DropRevisions = []uint64{3, 300}
+	return c
 }
 
 func goldenRecordCreated(at time.Time) storage.RecordUnitStatus {

@@ -26,6 +26,15 @@ func (a *applier) writeRevisions(c storage.EncodedRecord) (changed bool, err err
 			}
 		}
 	}
+	for _, number := range c.DropRevisions {
+		present, err := a.tx.Get(storage.RevisionKey(c.Deployment, number))
+		if present != nil {
+			changed, err = true, a.removeRevision(c.Deployment, number)
+		}
+		if err != nil {
+			return false, err
+		}
+	}
 	if c.KeepRevisionsFrom == 0 {
 		return changed, nil
 	}

@@ -111,8 +111,8 @@ func TestTogether(t *testing.T) {
 }
 
 // For earlier releases, a put that keeps the owner becomes a plain put, and a record with its
-// deployment's creation time becomes a plain record. No other command has an earlier form, except a
-// wrapper (TestEarlierReleasesAreToldNoRequest).
+// deployment's creation time becomes a plain record. A record names no revisions to drop. No other
+// command has an earlier form, except a wrapper (TestEarlierReleasesAreToldNoRequest).
 func TestEarlierForm(t *testing.T) {
 	t.Parallel()
 	for name, p := range goldenProposals() {
@@ -122,7 +122,7 @@ func TestEarlierForm(t *testing.T) {
 			t.Fatal(err)
 		}
 		earlier := Earlier(encoded)
-		if name != "put_deployment_kept" && name != "record_created" {
+		if name != "put_deployment_kept" && name != "record_created" && name != "record_drops" {
 			if earlier != nil {
 				t.Errorf("%s has an earlier form", name)
 			}
@@ -131,6 +131,12 @@ func TestEarlierForm(t *testing.T) {
 		got, err := DecodeProposal(earlier)
 		if err != nil {
 			t.Fatal(err)
+		}
+		if name == "record_drops" {
+			if diff := cmp.Diff(decoded(t, goldenProposals()["record_created"]).Command, got.Command); diff != "" {
+				t.Errorf("earlier form of a record with drops (-want +got):\n%s", diff)
+			}
+			continue
 		}
 		if name == "record_created" {
 			want := decoded(t, goldenProposals()["record_deployment"]).Command

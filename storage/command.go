@@ -116,6 +116,8 @@ type RecordUnitStatus struct {
 	// KeepRevisionsFrom are dropped.
 	Revision          *model.Revision
 	KeepRevisionsFrom uint64
+	// DropRevisions names further revisions to drop. It has no effect while a node of release 0.10 is a member.
+	DropRevisions []uint64
 	// Events are stored with the change; the store assigns their sequence.
 	Events []model.Event
 }

@@ -45,6 +45,7 @@ type EncodedRecord struct {
 	// Revision is nil when there is none.
 	Revision          *EncodedRevision
 	KeepRevisionsFrom uint64
+	DropRevisions     []uint64
 	Events            []EncodedEvent
 }
 
@@ -96,6 +97,7 @@ func (EncodedEvents) command()        {}
 func encodeRecord(c RecordUnitStatus) (EncodedRecord, error) {
 	encoded := EncodedRecord{
 		Deployment: c.Deployment, Generation: c.Generation, Created: c.Created, Remove: c.Remove, Forget: c.Forget, KeepRevisionsFrom: c.KeepRevisionsFrom,
+		DropRevisions: c.DropRevisions,
 	}
 	for _, unit := range c.Put {
 		document, err := json.Marshal(unit)

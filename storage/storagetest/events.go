@@ -158,6 +158,10 @@ func testRevisions(e *env) {
 		e.accept(e.revise(d, number, false, max(1, number-2)))
 	}
 	same(e, "revisions", []uint64{1, last - 2, last - 1, last}, e.revisions(d.key))
+	drop := storage.RecordUnitStatus{Deployment: d.key, Generation: 1, DropRevisions: []uint64{2, last - 1}}
+	e.outcome(storage.Updated, drop)
+	e.outcome(storage.Unchanged, drop)
+	same(e, "revisions after one was named", []uint64{1, last - 2, last}, e.revisions(d.key))
 	e.accept(e.revise(d, last, true, last))
 	same(e, "revisions after the newest was good", []uint64{last}, e.revisions(d.key))
 	e.view(func(r storage.Reader) error {
