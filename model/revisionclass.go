@@ -99,6 +99,11 @@ func (r Revision) IsPlannedAs(template string, class Class) bool {
 	return r.Template == template && (r.Class == nil || r.Class.keepsStateLike(class))
 }
 
+// HasContentOf reports whether two revisions give the same units for the same places.
+func (r Revision) HasContentOf(other *Revision) bool {
+	return r.Template == other.Template && (other.Class == nil || r.IsPlannedAs(other.Template, *other.Class))
+}
+
 // Runs reports whether the revision has this class, with its bindings in any order. It is false for a
 // revision of release 0.9, whose class is unknown.
 func (r Revision) Runs(class Class) bool {

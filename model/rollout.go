@@ -331,6 +331,11 @@ type Revision struct {
 	CreatedAt time.Time `json:"created_at"`
 	// GoodSince is when the revision first ran in all its clusters, or nil if it never did.
 	GoodSince *time.Time `json:"good_since,omitempty"`
+	// Provisional means that the revision became good only by being replaced, while it waited for windows. It stays
+	// set if an urgent fix takes GoodSince back.
+	Provisional bool `json:"provisional,omitempty"`
+	// Rejected is set if the revision ran somewhere, and was undone or failed its check. Release 0.10 recorded none.
+	Rejected *Rejection `json:"rejected,omitempty"`
 	// Cause notes that a rollback created the revision (see IsReturn), or names the earlier
 	// revision that it equals.
 	Cause string `json:"cause,omitempty"`
@@ -352,6 +357,16 @@ type Revision struct {
 	Bindings []string `json:"bindings,omitempty"`
 	// Class is the class as it was planned, see Class.Planned. Release 0.9 stored none.
 	Class *Class `json:"class,omitempty"`
+}
+
+// Rejection says when and why a revision was rejected.
+type Rejection struct {
+	At time.Time `json:"at"`
+	// Cause is the failure of the rollout, if it had one. Cluster is one in which it failed, if that is known.
+	Cause   string `json:"cause,omitempty"`
+	Cluster string `json:"cluster,omitempty"`
+	// ChangedBy is the user who undid the revision, if one did.
+	ChangedBy
 }
 
 // Values of Revision.Changed.

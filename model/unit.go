@@ -138,7 +138,9 @@ type UnitStatus struct {
 	Modules UnitModules `json:"modules,omitzero"`
 	// InWave: the unit has changed, and its wave has yet to pass its soak and check.
 	InWave bool `json:"in_wave,omitempty"`
-	// FailsCheck: the unit is in the wave, and the last call of the check that reached it failed.
+	// Unchecked: the unit has caught up with the good revision, and has yet to pass the check of that revision.
+	Unchecked bool `json:"unchecked,omitempty"`
+	// FailsCheck: the unit is in the wave or unchecked, and the last call of the check that reached it failed.
 	FailsCheck bool `json:"fails_check,omitempty"`
 	// OldPods: the unit runs, but a stopping pod of its previous content may still answer calls.
 	OldPods bool `json:"old_pods,omitempty"`
