@@ -83,8 +83,8 @@ type Deps struct {
 	// KnowVolumes returns an error that names a node that would plan without volumes, or nil if
 	// there is none.
 	KnowVolumes func() error
-	// CanPinClass is dispatch.Deps.CanPinClass.
-	CanPinClass func() error
+	// KnowFields is dispatch.Deps.KnowFields.
+	KnowFields func(since string) error
 	// MissingModule returns an error if one of the URLs leads to a module of this control plane that no node
 	// has. It may be nil.
 	MissingModule func(ctx context.Context, urls []string) error
@@ -149,7 +149,7 @@ func New(cfg Config, deps Deps) (*Control, error) {
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory, Gate: c.monitor,
 		Policy: cfg.Policy, Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, Heard: c.monitor.Heard,
 		Tracer: deps.Tracer, KnowVolumes: deps.KnowVolumes, MissingModule: deps.MissingModule, Suspect: c.monitor.Suspect, Backups: deps.Backups,
-		CanPinClass: deps.CanPinClass, BackUpBefore: deps.BackUpBefore, Rescue: deps.Rescue, Lag: lagged,
+		KnowFields: deps.KnowFields, BackUpBefore: deps.BackUpBefore, Rescue: deps.Rescue, Lag: lagged,
 	}); err != nil {
 		return nil, fmt.Errorf("create dispatcher: %w", err)
 	}

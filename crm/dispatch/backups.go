@@ -72,7 +72,9 @@ func (r *run) backUpFirst(ctx context.Context, key string, revision uint64, want
 			r.queue.add(key)
 		}
 		if b.wanted != wanted[cluster] || b.during != revision {
-			b.stop()
+			if b.stop(); b.wanted == beforeLeaving {
+				b.Backup = rollout.Backup{}
+			}
 			b.wanted, b.Before = 0, 0
 		}
 		if b.during != revision && b.Failure != "" {
@@ -100,6 +102,10 @@ func (r *run) backUpFirst(ctx context.Context, key string, revision uint64, want
 
 // backUp makes attempts until one succeeds, or ctx ends.
 func (r *run) backUp(ctx context.Context, key, cluster string, revision uint64, b *backupBefore) {
+	if revision == beforeLeaving {
+		r.backUpLeaving(ctx, key, cluster, b)
+		return
+	}
 	for pause := firstBackupPause; ; pause = min(2*pause, longestBackupPause) {
 		err := r.deps.BackUpBefore(ctx, key, cluster, revision)
 		r.mu.Lock()

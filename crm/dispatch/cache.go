@@ -57,6 +57,8 @@ type deploymentCache struct {
 	fetches map[string]*moduleFetch
 	// backups holds the clusters that are backed up before a change, or whose backup has failed.
 	backups map[string]*backupBefore
+	// lastCheck is set while a release waits to replace a proven revision.
+	lastCheck *lastCheck
 	// rescues holds the backups after a full volume, by cluster.
 	rescues map[string]*rescue
 	// The next reconcile waits until notBefore. If the leader is busy, it may wait until pauseEnds, unless a user
@@ -314,7 +316,7 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 		if unit.Phase == model.UnitRunning {
 			t.ran = unit.Content()
 		}
-		if !unit.InWave {
+		if !unit.InWave && !unit.Unchecked {
 			t.check = nil
 		}
 		t.inspection.recordedFailure, t.inspection.recordedObstacles = unit.GatewayFailure, unit.OfflineObstacles()

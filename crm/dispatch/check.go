@@ -18,6 +18,15 @@ import (
 
 // The results of a check are only in the leader's memory. A new leader has none, so it calls again.
 
+// checkCall is a check that is to be called in a unit.
+type checkCall struct {
+	unit  model.UnitStatus
+	check model.RolloutCheck
+}
+
+// hopelessCheckIntervals is the pause after a catch-up has failed its check, which may go on for days.
+const hopelessCheckIntervals = 6
+
 // unitCheck is the in-memory state of the check of one unit. It is guarded by run.mu.
 type unitCheck struct {
 	rollout.Check
@@ -46,12 +55,13 @@ func (t *unitCache) checkOf(generation uint64, unit model.UnitStatus) *unitCheck
 // callChecks starts the calls of the check that are due, and returns the time until the next one.
 func (r *run) callChecks(ctx context.Context, in input, d decision) (again time.Duration) {
 	deployment := in.stored.deployment
-	for _, unit := range d.checks {
+	for _, call := range d.checks {
+		unit := call.unit
 		r.mu.Lock()
 		t := r.cacheOf(deployment.Key).units[storage.RefOf(unit)]
 		state := t.checkOf(deployment.Generation, unit)
 		wait := time.Until(state.due)
-		starts := !state.Busy && wait <= 0 && state.Failures < model.CheckFailures
+		starts := !state.Busy && wait <= 0 && (state.Failures < model.CheckFailures || unit.Unchecked)
 		if starts {
 			state.Busy = true
 		} else if !state.Busy {
@@ -69,7 +79,7 @@ func (r *run) callChecks(ctx context.Context, in input, d decision) (again time.
 				state.Busy = isCurrent
 				r.mu.Unlock()
 				if isCurrent {
-					r.check(ctx, *deployment.Check(), unit, state)
+					r.check(ctx, call.check, unit, state)
 				}
 				r.queue.add(deployment.Key)
 			}})
@@ -81,6 +91,9 @@ func (r *run) callChecks(ctx context.Context, in input, d decision) (again time.
 // check makes one call, and adds its result to state.
 func (r *run) check(ctx context.Context, check model.RolloutCheck, unit model.UnitStatus, state *unitCheck) {
 	next := time.Now().Add(r.cfg.CheckInterval)
+	if unit.Unchecked && unit.FailsCheck {
+		next = time.Now().Add(hopelessCheckIntervals * r.cfg.CheckInterval)
+	}
 	outcome, partition, err := r.invoke(ctx, check, unit)
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -20,9 +20,10 @@ type decision struct {
 	observed model.DeploymentObserved
 	// revision is the revision to write, if not nil.
 	revision *model.Revision
-	events   []model.Event
-	// checks are the units in which the rollout's check is to be called.
-	checks []model.UnitStatus
+	// amended are earlier revisions to write before it.
+	amended []model.Revision
+	events  []model.Event
+	checks  []checkCall
 	// fetches are the units whose modules should reach their sites before the windows open.
 	fetches []model.DeploymentUnit
 	// backups has the revisions before which clusters are to have a backup now.
@@ -50,7 +51,7 @@ func decide(in input) decision {
 		places = old.PlacedOn // the previous file must find its volume again
 	}
 	in.desired = roll.assign(in.desired, places)
-	d := decision{desired: in.desired, again: sooner(roll.Again, roll.WindowChange), revision: in.revisionToStore(roll)}
+	d := decision{desired: in.desired, again: sooner(roll.Again, roll.WindowChange), revision: in.revisionToStore(roll), amended: roll.Amended}
 	step := in.step(roll, places)
 	if roll.Status.Phase == model.RolloutRolledBack {
 		step.hold, step.withdraw = step.hold || roll.Status.Return, !roll.Status.Return
@@ -61,14 +62,15 @@ func decide(in input) decision {
 	d.units = diff(step, in.units, in.now)
 	roll.markRevocable(in.units, d.units, in.now)
 	d.fetches, d.backups = roll.unitsToFetch(&in.desired.Plan), roll.backupsWanted()
-	d.checks = roll.markWave(&in.desired.Plan, d.units)
+	d.checks = roll.markChecks(in.desired, d.units)
+	unsaved := in.saveLeaving(&d)
 	markLeaving(in.desired.Leaving(), d.units)
 	in.markUntried(d.units)
 	facts := in.statusInput(d.units, in.wantedBy(&roll.Update))
 	facts.Places, facts.Moves, facts.Progress, facts.Holds = places, moves, &roll.Status, roll.holds()
 	facts.Revision, facts.RevisionName = roll.Update.Revision, roll.Policy.Name
 	d.observed = status.Observe(facts)
-	d.events = status.Events(facts, d.observed)
+	d.events = append(status.Events(facts, d.observed), unsaved...)
 	return d
 }
 
@@ -94,7 +96,7 @@ func (in input) decideWithoutPlan() decision {
 	}
 	d := decision{desired: in.desired, again: sooner(roll.Again, roll.WindowChange), units: diff(in.step(roll, old.PlacedOn), in.units, in.now)}
 	roll.markRevocable(in.units, d.units, in.now)
-	d.backups = roll.backupsWanted()
+	d.backups, d.checks = roll.backupsWanted(), roll.markChecks(in.desired, d.units)
 	in.markUntried(d.units)
 	facts := in.statusInput(d.units, in.wantedBy(nil))
 	d.observed = status.Observe(facts)
@@ -127,9 +129,7 @@ func (in input) command(d decision) *storage.RecordUnitStatus {
 	if d.forget {
 		return &c
 	}
-	if d.revision != nil && d.revision.Revision > keptRevisions {
-		c.KeepRevisionsFrom = d.revision.Revision - keptRevisions + 1
-	}
+	c.KeepRevisionsFrom, c.DropRevisions = in.revisionsToDrop(d)
 	if !status.SameObserved(d.observed, in.stored.deployment.DeploymentObserved) {
 		c.Observed = &d.observed
 	}
@@ -164,5 +164,12 @@ func (in input) statusInput(records []model.UnitStatus, by model.ChangedBy) stat
 		ShardType: in.shardType, DefaultCluster: in.defaultCluster, RestoreIndex: in.stored.restore,
 		CalmPeriod: in.cfg.CalmPeriod, ProgressDeadline: in.cfg.ProgressDeadline,
 		Now: in.now, By: by, TraceID: tracing.IDOf(d.MadeBy().TraceParent),
+	}
+}
+
+// warning returns an event about the deployment in one cluster.
+func (in input) warning(reason, cluster, message string) model.Event {
+	return model.Event{
+		At: in.now, Type: model.EventWarning, Kind: model.EventAboutDeployment, Name: in.stored.deployment.Key, Cluster: cluster, Reason: reason, Message: message,
 	}
 }

@@ -67,8 +67,8 @@ type Deps struct {
 	// KnowVolumes returns an error that names a node that would plan without volumes, or nil if
 	// there is none.
 	KnowVolumes func() error
-	// CanPinClass returns an error that names a node that would plan without a pinned class. It may be nil.
-	CanPinClass func() error
+	// KnowFields returns an error that names a node that is older than a release. It may be nil.
+	KnowFields func(since string) error
 	// MissingModule returns an error if one of the URLs leads to a module of this control plane that no node
 	// has. It may be nil.
 	MissingModule func(ctx context.Context, urls []string) error

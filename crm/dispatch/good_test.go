@@ -38,7 +38,7 @@ func TestRollbackBesideANodeOf09(t *testing.T) {
 		t.Run(want, func(t *testing.T) {
 			withFleet(t, persistent("img:1"), func(t *testing.T, w *world) {
 				leader := w.dispatcher(metrics.NewSet())
-				leader.deps.CanPinClass = func() error { return errors.New("n2 runs 0.9") }
+				leader.deps.KnowFields = func(string) error { return errors.New("n2 runs 0.9") }
 				w.start(leader, 1)
 				w.runWithObjects(atEdge("edge", failsAtFirstSite()))
 				untouched := w.unitIn("b")

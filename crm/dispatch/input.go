@@ -31,8 +31,8 @@ type input struct {
 	planAgain func(revision model.Revision, update *plan.Plan) (plan.Plan, error)
 	// capabilities returns how a cluster's CRM handles units.
 	capabilities func(cluster string) plan.Capabilities
-	// canPinClass is Deps.CanPinClass.
-	canPinClass func() error
+	// knowFields is Deps.KnowFields.
+	knowFields func(since string) error
 	// doubts says what the verification of the units forbids.
 	doubts doubts
 	// shardType is the shard type of the data grids if the deployment does not set one.
@@ -61,7 +61,7 @@ func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdat
 	pending.placeFound(&s.deployment)
 	clusters := clusterFacts{r: r, known: make(map[string]*clusterFact, len(units)), windows: map[string]*model.Window{}}
 	in := input{
-		stored: s, units: units, cfg: r.cfg, now: now, canPinClass: r.deps.CanPinClass, clusters: clusters,
+		stored: s, units: units, cfg: r.cfg, now: now, knowFields: r.deps.KnowFields, clusters: clusters,
 		known:  func(cluster string) bool { return clusters.of(cluster).exists },
 		open:   func(cluster string) bool { return clusters.of(cluster).open },
 		outage: func(cluster string) *status.Outage { return clusters.of(cluster).outage },

@@ -58,6 +58,11 @@ func (c clusterFacts) of(cluster string) *clusterFact {
 	return f
 }
 
+func (c clusterFacts) specOf(cluster string) model.Cluster {
+	view, _ := c.r.deps.Inventory.Cluster(cluster)
+	return view.Spec
+}
+
 func (c clusterFacts) capabilitiesOf(cluster string) plan.Capabilities {
 	return c.of(cluster).capabilities
 }

@@ -50,11 +50,10 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 			return r.backoff(key), err
 		}
 	}
-	if proven := in.provenRevision(); proven != nil {
-		if err := r.record(ctx, storage.RecordUnitStatus{Deployment: key, Generation: s.deployment.Generation, Revision: proven}); err != nil {
-			return r.backoff(key), err
-		}
-		r.queue.add(key)
+	switch waits, err := r.judgeReplaced(ctx, in); {
+	case err != nil:
+		return r.backoff(key), err
+	case waits:
 		return 0, nil
 	}
 	d := decide(in)
@@ -155,6 +154,11 @@ func (d decision) recordsReturn(in input) bool {
 
 // carryOut records a decision.
 func (r *run) carryOut(ctx context.Context, in input, d decision) error {
+	for i := range d.amended {
+		if err := r.recordRevision(ctx, in, &d.amended[i]); err != nil {
+			return err
+		}
+	}
 	command := in.command(d)
 	if command == nil {
 		return nil
@@ -168,6 +172,14 @@ func (r *run) carryOut(ctx context.Context, in input, d decision) error {
 		r.deps.Logger.Info("deployment event", "deployment", event.Name, "reason", event.Reason, "message", event.Message, "cluster", event.Cluster, "request_id", event.RequestID)
 	}
 	return nil
+}
+
+// recordRevision commits a change to a stored revision.
+func (r *run) recordRevision(ctx context.Context, in input, revision *model.Revision, events ...model.Event) error {
+	d := &in.stored.deployment
+	return r.record(ctx, storage.RecordUnitStatus{
+		Deployment: d.Key, Generation: d.Generation, Created: *cmp.Or(d.CreatedAt, &time.Time{}), Revision: revision, Events: events,
+	})
 }
 
 // maxRecords limits the unit records per command. A log entry has a size limit, and a deployment

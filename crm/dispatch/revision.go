@@ -9,10 +9,6 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// keptRevisions is how many revisions of a deployment are kept, besides the last
-// good one.
-const keptRevisions = 10
-
 // sign gives a new revision its time, its author and its cause.
 func (in input) sign(revision model.Revision) model.Revision {
 	s := in.stored
@@ -103,8 +99,10 @@ func (in input) revisionToStore(roll rolled) *model.Revision {
 	revision, d, p := roll.Update, &in.stored.deployment, &in.desired.Plan
 	hasPassed := roll.Status.Phase == model.RolloutComplete || roll.Policy.Rollback
 	revision.LiftsWindows = revision.LiftsWindows && !roll.EndsLift
+	isGood := revision.GoodSince != nil && revision.Rejected == nil && !revision.Provisional
 	switch {
-	case hasPassed && (revision.GoodSince == nil || revision.Generation != d.Generation):
+	case hasPassed && (!isGood || revision.Generation != d.Generation):
+		revision.Provisional, revision.Rejected = false, nil
 		revision.GoodSince, revision.Generation = cmp.Or(revision.GoodSince, &in.now), d.Generation
 		revision.Deployment, revision.Bindings, revision.Class = rollout.Document(*d, p), p.Bindings, &p.ClassSpec
 		revision.PackageResourceVersion = in.stored.pkg.ResourceVersion
@@ -114,4 +112,39 @@ func (in input) revisionToStore(roll rolled) *model.Revision {
 		return nil
 	}
 	return &revision
+}
+
+// signRejections gives their time and cause to the rejections that a new revision brings.
+func (in input) signRejections(rejected []model.Revision, by model.Revision) {
+	why := model.Rejection{At: in.now}
+	s := cmp.Or(in.stored.deployment.RolloutStatus, &model.RolloutStatus{})
+	if s.Phase == model.RolloutRolledBack || s.Phase == model.RolloutFailed {
+		why.Cause = s.Message
+		fails := func(u model.UnitStatus) bool { return u.Revision == s.Revision && (u.FailsCheck || u.Failing()) }
+		if at := slices.IndexFunc(in.stored.units, fails); at >= 0 {
+			why.Cluster = in.stored.units[at].Cluster
+		}
+	}
+	if by.IsReturn() && s.Phase != model.RolloutRolledBack {
+		why.ChangedBy = by.ChangedBy
+	}
+	for i := range rejected {
+		rejected[i].Rejected = &why
+	}
+}
+
+// revisionsToDrop returns the two fields of storage.RecordUnitStatus. Only a new revision makes room for itself.
+func (in input) revisionsToDrop(d decision) (keepFrom uint64, named []uint64) {
+	if d.revision == nil || d.revision.Revision == in.stored.deployment.Revision {
+		return 0, nil
+	}
+	history := append(slices.Clone(in.history), *d.revision)
+	for _, r := range d.amended {
+		*history.Find(r.Revision) = r
+	}
+	named = history.Unused(slices.Concat(in.stored.units, d.units), in.stored.deployment.PinnedTo())
+	for i := 0; len(named) > 0 && named[0] == history[i].Revision; i++ { // all releases can drop the oldest ones
+		keepFrom, named = named[0]+1, named[1:]
+	}
+	return keepFrom, named
 }

@@ -546,3 +546,6 @@ func TestPackageChangeRollsInWaves(t *testing.T) {
 		w.settledIn("a", "b")
 	})
 }
+
+// keptRevisions is how many of the newest revisions are always kept.
+const keptRevisions = 10

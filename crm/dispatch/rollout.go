@@ -22,7 +22,7 @@ func (in input) roll(places []model.PlacedCluster) rolled {
 	d := &in.stored.deployment
 	subject := rollout.Subject{
 		Deployment: d, Package: in.stored.pkg, History: in.history, Places: places, Units: in.units, Stored: in.stored.units,
-		Site: in.site, Defaults: in.cfg.rolloutDefaults(), CanPinClass: in.canPinClass,
+		Site: in.site, Defaults: in.cfg.rolloutDefaults(), KnowFields: in.knowFields, Cluster: in.clusters.specOf,
 	}
 	if !in.desired.Unplanned {
 		subject.Plan = &in.desired.Plan
@@ -31,6 +31,7 @@ func (in input) roll(places []model.PlacedCluster) rolled {
 	s := rollout.Read(subject)
 	if subject.Plan != nil && s.Update.Revision != d.Revision {
 		s.Update = in.sign(s.Update)
+		in.signRejections(s.Amended, s.Update)
 	}
 	s.Policy.Name, s.Policy.BacksUpFirst = nameOf(s.Update, d.PackageName), in.backsUpFirst
 	in.doubts.restrain(&s, d.Key)
@@ -80,25 +81,26 @@ func (r rolled) assign(desired status.Desired, places []model.PlacedCluster) sta
 	return desired
 }
 
-// markWave records in the sorted units which of them belong to the current wave, and returns those in which
-// the check is to be called.
-func (r rolled) markWave(update *plan.Plan, units []model.UnitStatus) (checks []model.UnitStatus) {
+// markChecks records in the sorted units how far their soak and check have come, and returns the calls of the check.
+func (r rolled) markChecks(desired status.Desired, units []model.UnitStatus) (checks []checkCall) {
 	for i, step := range r.Steps {
-		c, planned := &r.Clusters[i], &update.Units[i]
-		there := plan.UnitsIn(units, c.Name)
+		name := r.Clusters[i].Name
+		there, due := plan.UnitsIn(units, name), desired.PlanIn(name).UnitIn(name)
 		for j := range there {
 			unit := &there[j]
-			switch isUpdate := unit.ID == planned.ID && unit.Content() == planned.Content(); {
-			case isUpdate && step.Due == rollout.DueUpdate:
-				// A new leader has no results yet, and makes no calls if the rollout has stopped.
-				stillFails := unit.FailsCheck && !c.Check.Okay && c.State == rollout.Running
-				fails := step.Begins == 0 && (c.Check.Failures > 0 || stillFails)
-				unit.InWave, unit.FailsCheck = step.InWave, fails && step.InWave && r.Policy.Check != nil
-				if step.Checks {
-					checks = append(checks, *unit)
-				}
-			case !isUpdate && step.Due == rollout.DueGood:
+			isDue := due != nil && unit.ID == due.ID && unit.Content() == due.Content() && step.Due != rollout.DueNeither
+			switch {
+			case isDue:
+				unit.InWave, unit.FailsCheck = step.InWave, step.FailsCheck
+			case step.Due == rollout.DueGood, unit.Unchecked:
 				unit.InWave, unit.FailsCheck = false, false
+			}
+			unit.Unchecked = step.Unchecked // a unit that makes room passes the mark on to its successor
+			if check := r.Policy.Check; isDue && step.Checks {
+				if step.Unchecked {
+					check = r.Policy.GoodCheck
+				}
+				checks = append(checks, checkCall{*unit, *check})
 			}
 		}
 	}

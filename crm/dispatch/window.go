@@ -172,24 +172,3 @@ func (r rolled) unitsToFetch(update *plan.Plan) (units []model.DeploymentUnit) {
 	}
 	return units
 }
-
-// provenRevision returns the newest revision as a good one, if it is proven and a release is about to replace it.
-// Otherwise it returns nil. A user who applies an earlier version again has not released anything.
-func (in input) provenRevision() *model.Revision {
-	d, newest, p := &in.stored.deployment, in.stored.revision, &in.desired.Plan
-	isProven := d.RolloutStatus != nil && d.RolloutStatus.Proven && d.RolloutStatus.Revision == d.Revision
-	if !isProven || newest == nil || newest.GoodSince != nil {
-		return nil
-	}
-	isRelease := !in.desired.Deleting && !in.desired.Unplanned && d.PinnedTo() == 0
-	isKnown := func(r model.Revision) bool { return r.IsPlannedAs(p.Template, p.ClassSpec) }
-	if !isRelease || slices.ContainsFunc(in.history, isKnown) || in.doubts.holdsAll() {
-		return nil
-	}
-	if changedSince(in.stored, model.Revision{PackageResourceVersion: in.stored.pkg.ResourceVersion}) == "" {
-		return nil // only the planning has changed
-	}
-	good := *newest
-	good.GoodSince, good.LiftsWindows = &in.now, false
-	return &good
-}

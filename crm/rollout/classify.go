@@ -41,6 +41,9 @@ func (s *Subject) classify(c *Cluster, found *Situation) {
 		}
 	}
 	old := newestServing(there)
+	if old != nil && isBroken(old) {
+		c.Broken, c.Down, c.Link = c.online(), false, Offline
+	}
 	if s.Plan != nil {
 		c.UpdateHold = s.holdOf(s.Plan, c.Name, there, false)
 	}
@@ -54,6 +57,12 @@ func (s *Subject) classify(c *Cluster, found *Situation) {
 		c.Has, c.Unchanged = HasUpdate, c.Unchanged && c.Revision != update
 		c.InWave = c.InWave || c.Revision == update && found.Policy.tests() && s.marksNoWaves()
 		c.Sent = wasAsked(c.Unit) && (c.InWave || c.Revision == update)
+		if old != nil && isBroken(old) && !c.InWave && !found.Policy.Passed {
+			c.Sent = false // no wave waits for it
+			if found.Policy.tests() {
+				c.State = Running // it has passed, and an offline cluster keeps its last state too
+			}
+		}
 	case !isOvertaken(found.GoodPlan, c.Name, there) && s.has(c, found.GoodPlan, c.GoodHold, found.Policy.Good, true):
 		c.Has, c.InWave = HasGood, false
 	case old != nil:
@@ -64,6 +73,14 @@ func (s *Subject) classify(c *Cluster, found *Situation) {
 			c.Has = HasOther
 		}
 	}
+}
+
+// isBroken reports whether a unit is down for a reason that no release causes or mends.
+func isBroken(u *model.UnitStatus) bool {
+	lacksMachine := u.Reason == model.ReasonUnschedulable && u.Part == model.ResourceDataGrid
+	lacksVolume := u.Reason == model.ReasonVolumeUnusable || u.Reason == model.ReasonShardDamaged
+	hasLostOne := u.Served && (lacksMachine || lacksVolume) // a new unit may ask for too much
+	return u.Failing() && (hasLostOne || u.Reason == model.ReasonMachineLost)
 }
 
 // has reports whether a cluster has the unit of a plan, or is getting it, and describes that unit in c. A unit
@@ -83,13 +100,13 @@ func (s *Subject) has(c *Cluster, p *plan.Plan, hold Hold, revision uint64, isGo
 		if at < 0 || hold != (Hold{}) || slices.ContainsFunc(there, isRevoked) {
 			return false
 		}
-		c.Unit, c.State, c.Revision = &stored[at], Starting, revision
+		c.Unit, c.State, c.Revision, c.Unchecked = &stored[at], Starting, revision, stored[at].Unchecked
 		return true
 	}
 	if record.Phase == model.UnitDeleting && (!isGood || newestServing(there) != nil) {
 		return false
 	}
-	c.Unit, c.Revision, c.InWave = record, record.Revision, record.InWave
+	c.Unit, c.Revision, c.InWave, c.Unchecked = record, record.Revision, record.InWave, record.Unchecked
 	switch {
 	case plan.IsRefused(*record):
 		c.State = Refused

@@ -20,9 +20,11 @@ type Cluster struct {
 	Link     Link
 	// Full is the Fullness of its volume. A cluster that has one counts as Offline.
 	Full model.Fullness
+	// Broken means that the cluster answers, but that the machine or the volume of its unit is down. It counts as Offline.
+	Broken bool
 	// Serves means that some unit runs there, whatever its content.
 	Serves bool
-	// Down means that a unit there can't run without help.
+	// Down means that a unit there can't run without help, and that a release may be that help.
 	Down bool
 	// Older means that it runs a revision from before the good one, if its record's number is right.
 	Older bool
@@ -47,7 +49,9 @@ type Cluster struct {
 	Queued bool
 	// InWave means that the update has yet to pass its soak and check there.
 	InWave bool
-	Check  Check
+	// Unchecked means that its unit came by a catch-up, and has yet to pass the check.
+	Unchecked bool
+	Check     Check
 	// UpdateHold and GoodHold are the objections of the two plans, such as objects at stake.
 	UpdateHold, GoodHold Hold
 	// Unit is the record that State describes, or that of the unit which makes room for it, or nil. Heard is

@@ -30,8 +30,10 @@ type Step struct {
 	// Wait is why the cluster does not get the update. GoodWait is why it does not get the good revision
 	// meanwhile, although it should.
 	Wait, GoodWait Hold
-	// InWave is the new value of Cluster.InWave. Checks means that the check is to be called there.
-	InWave, Checks bool
+	// InWave, Unchecked and FailsCheck are the new marks of the cluster's unit.
+	InWave, Unchecked, FailsCheck bool
+	// Checks means that the check is to be called there. With Unchecked, it is that of the good revision.
+	Checks bool
 	// Revocable means that the change that begins must not interrupt the cluster's unit once its window has closed.
 	// FetchesModules means that the cluster should get the update's modules while it waits for its window.
 	Revocable, FetchesModules bool
@@ -106,10 +108,15 @@ type round struct {
 // status, or nil.
 func Decide(policy Policy, previous *model.RolloutStatus, clusters []Cluster, clock Clock) Decision {
 	r := assess(policy, previous, clusters, clock)
-	r.admit()
+	if r.admit(); r.reopensWave() {
+		r = assess(policy, previous, clusters, clock)
+		r.admit()
+	}
 	status := r.status()
 	for i, c := range r.all {
 		r.steps[i].InWave, r.steps[i].Checks = r.staysInWave(c, r.steps[i]), r.callsCheck(c)
+		r.steps[i].FailsCheck = r.failsInWave(c, r.steps[i])
+		r.checkCatchUp(c, &r.steps[i])
 		r.steps[i].Revocable, r.steps[i].FetchesModules = r.isRevocable(c, r.steps[i].Begins), r.fetchesModules(c, r.steps[i])
 	}
 	hasFailed := status.Phase == model.RolloutFailed && r.previous.Phase != model.RolloutFailed
@@ -168,7 +175,7 @@ func (r *round) admitEach() {
 			r.askForBackup(c, step, Release, step.Wait)
 		}
 		change := r.fallbackOf(c)
-		if change == 0 || change == CatchUp && step.Wait == backupHold {
+		if change == 0 || change == CatchUp && !r.catchesUp(c, step.Wait) {
 			continue
 		}
 		hold := r.firstHold(c, change)

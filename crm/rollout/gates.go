@@ -76,6 +76,10 @@ func offline(r *round, c *Cluster, change Change) Hold {
 	switch {
 	case c.online(), unguarded && r.MaxOffline == nil && c.Full != model.FullEarlier:
 		return Hold{}
+	case c.Broken && c.Full == "" && (change == Return || change == Repair):
+		return Hold{} // the rejected revision must not be the one that starts after the repair
+	case c.Broken:
+		return Hold{model.CauseOffline, "its machine or its volume is down, so it counts as offline", UntilItsTurn}
 	case c.Full != "":
 		return Hold{model.CauseOffline, fullText, UntilItsTurn}
 	}
@@ -118,6 +122,8 @@ func previousWave(r *round, c *Cluster, change Change) Hold {
 	case change == Release && !r.pace.allAtOnce:
 		// A wave would not wait for an optional site, so the site runs the good revision first.
 		waits = !r.wave.passed || r.optional[c] || r.pace.begun[Release] >= r.pace.size
+	case change == Release:
+		waits = r.pace.awaitsCheck && c.Has != HasNone // its window opened later, or it was offline
 	case change == Return, r.catchesUpInWaves(c, change):
 		waits = !r.parallel() && (r.pace.left > 0 || r.pace.begun[Return]+r.pace.begun[CatchUp] >= r.pace.size)
 	}

@@ -49,8 +49,14 @@ func (r *round) coming(change Change) uint64 {
 // it. Nor does a cluster that has had the revision, because that may have spoilt its objects already.
 func (r *round) needsBackup(c *Cluster, change Change) bool {
 	isDown := !c.Serves && (c.Down || c.Backup.Failures >= hopelessBackups)
-	isAsked := r.BacksUpFirst && !r.LiftsWindows
-	return isAsked && c.isUpdatedBy(change) && !isDown && c.Revision < r.coming(change)
+	isUrgent := r.LiftsWindows && r.coming(change) == r.Revision
+	switch {
+	case !r.BacksUpFirst, isUrgent, isDown:
+		return false
+	case change == Return: // it gets one attempt, because a rejected revision must not stay
+		return c.online() && c.Revision < r.GoodOrigin && c.Backup.Failures == 0
+	}
+	return c.isUpdatedBy(change) && c.Revision < r.coming(change)
 }
 
 // readBackups leaves the clusters behind whose backup has failed.

@@ -15,20 +15,29 @@ type pace struct {
 	down, mostDown int
 	// left is how long the returns and catch-ups that are under way may still hold up the next ones.
 	left time.Duration
-	// catchUpFails means that some cluster failsInWindow.
-	catchUpFails bool
+	// awaitsCheck means that the check has yet to succeed in some cluster that runs the update.
+	awaitsCheck bool
+	// catchUpFails means that some cluster failsInWindow, and catchUpFailsCheck that some cluster failsGoodCheck.
+	catchUpFails, catchUpFailsCheck bool
 }
 
 func (r *round) findPace() pace {
 	total := len(r.all)
-	p := pace{size: total, mostDown: total + 1, down: r.members.count(r.isDown), catchUpFails: r.hasWindows && r.all.any(r.failsInWindow)}
+	p := pace{size: total, mostDown: total + 1, down: r.members.count(r.isDown)}
+	p.catchUpFails, p.catchUpFailsCheck = r.hasWindows && r.all.any(r.failsInWindow), r.all.any(r.failsGoodCheck)
 	if !r.parallel() {
 		p.size, p.mostDown = r.Wave.Of(total, 1, 1), r.MaxUnavailable.Of(total, 1, 1)
 		for _, c := range r.all.where(r.getsGood) {
 			p.left = max(p.left, r.Deadline-c.For)
 		}
 	}
-	p.allAtOnce = !r.needsApproval && (r.parallel() || r.protectsNothing())
+	hasPassed := func(c *Cluster) bool { return c.hasTried() && (!c.InWave || r.wave.passed) }
+	needsFirst := r.OneFirst && r.Revision > 1 && !r.members.any(hasPassed)
+	if needsFirst {
+		p.size = 1
+	}
+	p.awaitsCheck = r.Check != nil && r.members.any(func(c *Cluster) bool { return isTested(c) && !c.Check.Okay })
+	p.allAtOnce = !r.needsApproval && (r.parallel() && !needsFirst || r.protectsNothing())
 	return p
 }
 
@@ -54,7 +63,8 @@ func (r *round) tooManyDown() bool { return r.pace.down >= r.pace.mostDown }
 func (r *round) getsGood(c *Cluster) bool {
 	hasGood := c.Has == HasGood || c.Has == HasUpdate && r.Passed
 	starts := c.online() && c.State == Starting && !c.Untried
-	return hasGood && starts && c.Revision == r.Good
+	isChecked := r.checksCatchUp(c) && c.Check.Unreached == "" && !r.failsGoodCheck(c)
+	return hasGood && (starts || isChecked) && c.Revision == r.Good
 }
 
 // catchesUpInWaves reports whether a change is a catch-up that takes turns. A cluster that was offline catches

@@ -16,6 +16,8 @@ type Policy struct {
 	RollsBack bool
 	// BacksUpFirst means that a cluster is backed up just before a release or a catch-up changes it.
 	BacksUpFirst bool
+	// OneFirst means that one site must pass before all others change together.
+	OneFirst bool
 	// Differs is a message if the clusters run something else than a restore or an import recorded. No
 	// cluster gets anything then.
 	Differs string
@@ -32,11 +34,15 @@ type Update struct {
 	Rollback bool
 	// Unapproved means that only canaries may get the update.
 	Unapproved bool
-	// LiftsWindows means that only frozen clusters wait for a window.
+	// LiftsWindows means that only frozen clusters wait for a window to get the update.
 	LiftsWindows bool
-	// Good is the number of the good revision, or 0 if there is none.
-	Good     uint64
-	Fallback Fallback
+	// Good is the number of the good revision, or 0 if there is none. GoodOrigin is the number under which its
+	// content was released, which is lower after a rollback.
+	Good, GoodOrigin uint64
+	// GoodIsProvisional means that it became good only by being replaced. GoodCheck is the check of a catch-up, or nil.
+	GoodIsProvisional bool
+	GoodCheck         *model.RolloutCheck
+	Fallback          Fallback
 	// Hindrance explains FallbackHindered.
 	Hindrance string
 	// Unknown lists the targets that have no place.
@@ -78,6 +84,8 @@ func NewPolicy(d *model.Deployment, update Update, defaults Defaults) Policy {
 	if d.RollbackOnPartial != nil {
 		whole = *d.RollbackOnPartial
 	}
+	namesNoOrder := p.Strategy == "" && p.Way() == model.RolloutParallel && len(p.Canaries()) == 0
+	p.OneFirst = d.Everywhere() && p.Check != nil && namesNoOrder && !update.Passed
 	p.Strategy, p.Deadline = p.Way(), p.ProgressDeadline.Or(defaults.Deadline)
 	p.RollsBack = !update.Rollback && (whole || p.OnFailure == model.OnFailureRollback)
 	if d.Everywhere() && p.MaxOffline == nil {

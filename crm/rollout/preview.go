@@ -33,7 +33,7 @@ type Forecast struct {
 func Preview(policy Policy, previous *model.RolloutStatus, clusters []Cluster, clock Clock) Forecast {
 	policy.Paused, policy.BacksUpFirst, clock.Stalled, clusters = false, false, 0, slices.Clone(clusters)
 	for i := range clusters {
-		clusters[i].Unverified, clusters[i].Restoring = false, 0
+		clusters[i].Unverified, clusters[i].Unchecked, clusters[i].Restoring = false, false, 0
 	}
 	if previous != nil && previous.Phase != model.RolloutComplete {
 		previous = &model.RolloutStatus{Revision: previous.Revision, Behind: previous.Behind, Missed: previous.Missed, Unapproved: previous.Unapproved}

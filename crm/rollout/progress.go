@@ -107,7 +107,7 @@ func (r *round) ranNowhere() bool {
 	if r.Passed {
 		return len(r.absence.behind) == len(r.members) && r.members.any(func(c *Cluster) bool { return !c.skipped })
 	}
-	skipsAChange := r.members.any(func(c *Cluster) bool { return c.skipped && !c.Unchanged })
+	skipsAChange := r.members.any(func(c *Cluster) bool { return c.behind() && !c.Unchanged })
 	return len(r.absence.behind) == len(r.members) || skipsAChange && !r.members.any((*Cluster).hasTried)
 }
 
@@ -139,18 +139,4 @@ func (r *round) findAbsence() absence {
 		}
 	}
 	return a
-}
-
-// stillBehind reports whether a complete rollout has left a cluster behind that has not caught up yet.
-func (r *round) stillBehind(c *Cluster) bool {
-	return r.wasBehind[c.Name] && (c.offline() || !c.runsUpdate())
-}
-
-// isCatchingUp reports whether a cluster that was behind has its unit, which does not run yet.
-func (r *round) isCatchingUp(c *Cluster) bool { return r.wasBehind[c.Name] && c.changing() }
-
-// failsToCatchUp reports whether such a unit fails, or is overdue. That is only reported: a site that returns
-// after a week must not roll back a fleet.
-func (r *round) failsToCatchUp(c *Cluster) bool {
-	return r.isCatchingUp(c) && (c.fails() || c.For >= r.Deadline)
 }

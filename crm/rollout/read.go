@@ -23,8 +23,14 @@ type Subject struct {
 	Units, Stored []model.UnitStatus
 	Site          func(cluster string) Site
 	Defaults      Defaults
-	// CanPinClass returns an error that names a node that would plan without a pinned class. It may be nil.
-	CanPinClass func() error
+	// KnowFields returns an error that names a node that is older than a release. It may be nil.
+	KnowFields func(since string) error
+	// Cluster is as in AtTodaysSites. Only Restored needs it, so it may be nil.
+	Cluster func(name string) model.Cluster
+}
+
+func (s *Subject) allNodesRun(release string) bool {
+	return s.KnowFields == nil || s.KnowFields(release) == nil
 }
 
 // Site describes a cluster, whatever it runs.
@@ -44,6 +50,8 @@ type Situation struct {
 	Clusters []Cluster
 	// Update is the newest revision. If its number is not the deployment's yet, it is still to be stored.
 	Update model.Revision
+	// Amended are the earlier revisions whose standing the update changes. They are still to be stored.
+	Amended []model.Revision
 	// Good is the good revision, or nil. GoodPlan is its plan, or nil if it has none on these places. It is
 	// the Subject's Plan if the update is the good revision.
 	Good     *model.Revision
@@ -62,10 +70,12 @@ func Read(s Subject) Situation {
 		if update.Revision = found.Update.Revision; update.Revision != d.Revision {
 			s.History = append(slices.Clip(s.History), found.Update)
 		}
+		found.Amended = s.amend(&found.Update)
 	}
 	noGood := s.findGood(&found)
 	if found.Good != nil {
-		update.Good = found.Good.Revision
+		update.Good, update.GoodOrigin = found.Good.Revision, s.History.originOf(found.Good)
+		update.GoodIsProvisional, update.GoodCheck = found.Good.Provisional, CheckOf(found.Good, d)
 	}
 	if s.Plan != nil {
 		s.describe(&update, &found)
@@ -73,6 +83,16 @@ func Read(s Subject) Situation {
 	found.Policy = NewPolicy(d, update, s.Defaults)
 	found.Clusters = s.clusters(&found, noGood)
 	return found
+}
+
+// CheckOf returns the check for the units of a revision, or nil. The document's method may be newer than the class of
+// that revision. But a user who removes the check ends all calls.
+func CheckOf(r *model.Revision, d *model.Deployment) *model.RolloutCheck {
+	check := r.Deployment.Check()
+	if d.Check() == nil || check == nil || !slices.Contains(r.Bindings, check.Method) {
+		return nil
+	}
+	return check
 }
 
 // findGood sets Good and GoodPlan. If the good revision has no plan, it returns why.
@@ -138,12 +158,15 @@ func (s *Subject) findFallback(update *Update, found *Situation, isGood bool) {
 	var hindrance string
 	if good.Class == nil {
 		hindrance = fmt.Sprintf("revision %d can't be restored", good.Revision)
-	} else if s.CanPinClass != nil && s.CanPinClass() != nil {
+	} else if !s.allNodesRun("0.10") {
 		hindrance = fmt.Sprintf("the clusters return to revision %d, but the deployment can keep its class only when all nodes run release 0.10", good.Revision)
 	}
 	if hindrance != "" && !sameClass {
 		update.Fallback, update.Hindrance = FallbackHindered, hindrance
 		return
+	}
+	if now.Everywhere() && !s.Plan.DropsSites && s.Cluster != nil && s.allNodesRun("0.11") {
+		good = new(s.History.AtTodaysSites(*good, &now, s.Cluster))
 	}
 	update.Fallback, found.Restored = FallbackRestore, new(good.Restore(&now, hindrance == ""))
 }

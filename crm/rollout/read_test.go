@@ -10,12 +10,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// historyOf parses revisions such as "x+ y y+>1": a template, + if it has passed, and the target of a rollback.
+// historyOf parses revisions such as "x+ y y+>1": a template, + if it has passed, ! if it is marked as
+// rejected, ~ if it is provisional, and the target of a rollback.
 func historyOf(text string) (h History) {
 	for field := range strings.FieldsSeq(text) {
 		r := model.Revision{Revision: uint64(len(h) + 1), Template: field[:1], Class: &model.Class{}}
 		if strings.Contains(field, "+") {
 			r.GoodSince = &before
+		}
+		if r.Provisional = strings.Contains(field, "~"); strings.Contains(field, "!") {
+			r.Rejected = &model.Rejection{}
 		}
 		if _, target, returns := strings.Cut(field, ">"); returns {
 			r.Cause = model.ReturnCause(uint64(target[0] - '0'))
@@ -31,13 +35,19 @@ func TestGoodAndRejectedRevisions(t *testing.T) {
 		good     uint64
 		rejected []uint64
 	}{
-		"x y":               {},
-		"x+ y":              {good: 1},
-		"x+ y z x+>1":       {4, []uint64{2, 3}},
-		"x+ y+ x>1 z":       {3, []uint64{2}}, // release 0.9 marked a rollback only at its end
-		"x+ y z y>2":        {good: 1},
-		"x+ y z y+>2":       {good: 4},
-		"x+ y+ x+>1 y+>2 z": {4, []uint64{2, 3}},
+		"x y":                  {},
+		"x+ y":                 {good: 1},
+		"x+ y z x+>1":          {4, []uint64{2, 3}},
+		"x+ y+ x>1 z":          {3, []uint64{2}}, // release 0.9 marked a rollback only at its end
+		"x+ y z y>2":           {good: 1},
+		"x+ y z y+>2":          {good: 4},
+		"x+ y+ x+>1 y+>2 z":    {4, []uint64{3}}, // release 0.10 returned to rejected revisions
+		"x+ y+ x+>1 y+>2 x+>3": {5, []uint64{2, 4}},
+		"x+ y+! z+":            {3, []uint64{2}}, // the rollback is no longer stored
+		"x+ y z+ y! z+>3":      {5, []uint64{2, 4}},
+		"x+ y! x+>1 y":         {3, []uint64{2, 4}},
+		"x+ y! x+>1 y+":        {good: 4},
+		"x+ y+ x y+>2":         {4, []uint64{3}}, // the revert never ran
 	} {
 		h := historyOf(text)
 		var rejected []uint64

@@ -2,55 +2,13 @@ package rollout
 
 import (
 	"bytes"
-	"cmp"
-	"slices"
+	"reflect"
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 )
 
-// History holds the stored revisions of a deployment, the oldest first.
-type History []model.Revision
-
-// Find returns a revision, or nil if it is not stored.
-func (h History) Find(number uint64) *model.Revision {
-	for i := range h {
-		if h[i].Revision == number {
-			return &h[i]
-		}
-	}
-	return nil
-}
-
-// restores returns the number of the good revision that a rollback to r restored, or 0 if r is no such rollback.
-func (h History) restores(r *model.Revision) uint64 {
-	number := r.ReturnTarget()
-	if number == 0 || cmp.Or(h.Find(number), r).GoodSince == nil { // the target may no longer be stored
-		return 0
-	}
-	return number
-}
-
-// Good returns the newest revision that has passed, or nil. A rollback to such a revision is good from its start,
-// so the result is never a rejected revision.
-func (h History) Good() *model.Revision {
-	for i := range slices.Backward(h) {
-		if h[i].GoodSince != nil || h.restores(&h[i]) != 0 {
-			return &h[i]
-		}
-	}
-	return nil
-}
-
-// Rejects reports whether a rollback has undone a revision: it lies between the rollback and its target.
-func (h History) Rejects(number uint64) bool {
-	for i := range h {
-		if target := h.restores(&h[i]); target != 0 && target < number && number < h[i].Revision {
-			return true
-		}
-	}
-	return false
-}
+// This file compares the documents and the units of a deployment with its revisions.
 
 // contentOf classifies a unit that neither plan has. Numbers can't tell more, because a unit keeps its number
 // through the revisions that leave it unchanged.
@@ -69,31 +27,50 @@ func (h History) contentOf(record *model.UnitStatus, good *model.Revision) Conte
 // updateOf returns the revision that a plan belongs to: the newest one, or a new one without its author and
 // time. asksReturn means that the document is a rollback to a good revision.
 func (h History) updateOf(d *model.Deployment, p *plan.Plan) (update model.Revision, asksReturn bool) {
-	newest, target := h.Find(d.Revision), h.Find(d.PinnedTo())
+	newest := h.Find(d.Revision)
 	isNew := newest == nil || d.IsOverridden() || !newest.IsPlannedAs(p.Template, p.ClassSpec)
-	if isNew {
-		update = model.Revision{
-			Revision: d.Revision + 1, DeploymentKey: d.Key, Generation: d.Generation,
-			Template: p.Template, Deployment: Document(*d, p), Bindings: p.Bindings, Class: &p.ClassSpec,
-		}
-	} else {
-		update = *newest
+	asksReturn = h.asksReturn(d, p, isNew)
+	if asksReturn && !isNew && d.PinnedTo() != newest.Revision && d.PinnedTo() != newest.ReturnTarget() {
+		// A file was reverted before the undo. That has rejected nothing, so the undo needs a revision of its own.
+		isNew = d.RolloutStatus == nil || d.RolloutStatus.Generation != d.Generation
+	}
+	if !isNew {
+		return *newest, asksReturn
+	}
+	update = model.Revision{
+		Revision: d.Revision + 1, DeploymentKey: d.Key, Generation: d.Generation,
+		Template: p.Template, Deployment: Document(*d, p), Bindings: p.Bindings, Class: &p.ClassSpec,
 	}
 	if d.IsOverridden() {
 		update.Overrides, update.Cause = true, "resumed over differing clusters"
-		return update, false // the clusters run something else, so even a good revision must pass again
-	}
-	// The mark return_to alone proves nothing: it stays if a user edits the document, or the package changes.
-	pinned := len(d.Functions) > 0 || d.PinnedClass() != nil
-	if target == nil || target.GoodSince == nil || !pinned {
-		return update, false
-	}
-	// Release 0.9 rolled back to the functions alone, and its rollbacks go on as they began.
-	sameUnits := target.IsPlannedAs(p.Template, p.ClassSpec) || update.ReturnTarget() == target.Revision
-	if asksReturn = sameUnits && sameSpec(target.Deployment, Document(*d, p)); asksReturn && isNew {
-		update.Cause = model.ReturnCause(target.Revision)
+	} else if asksReturn {
+		update.Cause = model.ReturnCause(d.PinnedTo())
 	}
 	return update, asksReturn
+}
+
+// asksReturn reports whether a document is a rollback to a good revision. isNew means that the newest revision has
+// other content. The mark return_to alone proves nothing: it stays if a user edits the document, or the package changes.
+func (h History) asksReturn(d *model.Deployment, p *plan.Plan, isNew bool) bool {
+	target, pinned := h.Find(d.PinnedTo()), len(d.Functions) > 0 || d.PinnedClass() != nil
+	if target == nil || target.GoodSince == nil || !pinned || d.IsOverridden() { // after an override, even a good revision must pass again
+		return false
+	}
+	now, newest := Document(*d, p), &h[len(h)-1]
+	restored := withSitesOf(target.Deployment, &now, func(name string) bool {
+		return reflect.DeepEqual(now.EnvOverrides[name], newest.Deployment.EnvOverrides[name]) // else the user has edited it
+	})
+	switch {
+	case !sameSpec(restored, now):
+		return false
+	case !isNew && newest.ReturnTarget() == target.Revision:
+		return true // the rollbacks of earlier releases go on as they began
+	case h.Rejects(target.Revision), !isNew && h[:len(h)-1].Rejects(target.Revision):
+		return false // it is an ordinary release, also after it has passed
+	case len(restored.EnvOverrides) != len(target.Deployment.EnvOverrides):
+		return target.Runs(p.ClassSpec) // the template covers the overrides
+	}
+	return target.IsPlannedAs(p.Template, p.ClassSpec)
 }
 
 // Document returns a deployment as a revision stores it: with all that its plan took from the package, and

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -131,6 +132,9 @@ func waitsForOffline(clusters fleet, when string) string {
 	if full := clusters.where(func(c *Cluster) bool { return c.Full != "" }); len(full) > 0 {
 		text += " (a volume that is or was full counts as that: " + full.String() + ")"
 	}
+	if broken := clusters.where(func(c *Cluster) bool { return c.Broken }); len(broken) > 0 {
+		text += " (a machine or a volume that is down counts as that: " + broken.String() + ")"
+	}
 	return text
 }
 
@@ -145,6 +149,8 @@ func (c *Cluster) why() (text string, quoted bool) {
 		return unit.LastError, false
 	case c.Full != "":
 		return fullText, false
+	case c.Broken:
+		return cmp.Or(unit.Message, "its machine or its volume is down"), false
 	case c.offline():
 		return "the cluster is offline", false
 	case unit.Phase == model.UnitRunning:

@@ -89,8 +89,7 @@ func (r *round) checkTrouble() (reason model.RolloutReason, text string) {
 	method, failed := r.Check.Method, worst.Check
 	switch {
 	case failed.Failures >= model.CheckFailures:
-		return model.RolloutCheckFailed, fmt.Sprintf("the check failed in %s: method %s %s, %d times in a row; the call was %s",
-			worst.Name, method, failed.Outcome, model.CheckFailures, failed.Command)
+		return model.RolloutCheckFailed, failed.FailureText(worst.Name, method)
 	case failed.Failures > 0 && failed.Unreached == "":
 		return model.RolloutFailing, fmt.Sprintf("the check is failing in %s: method %s %s (%d of %d failures)", worst.Name, method, failed.Outcome, failed.Failures, model.CheckFailures)
 	case failed.Failures > 0:
@@ -100,6 +99,11 @@ func (r *round) checkTrouble() (reason model.RolloutReason, text string) {
 	}
 	return model.RolloutCheckUnreachable, fmt.Sprintf("the check can't call method %s in %s: %s; the rollout waits until a call succeeds, or rollout.check is removed",
 		method, unreached.Name, unreached.Check.Unreached)
+}
+
+// FailureText describes a check that has failed for good.
+func (c Check) FailureText(cluster, method string) string {
+	return fmt.Sprintf("the check failed in %s: method %s %s, %d times in a row; the call was %s", cluster, method, c.Outcome, model.CheckFailures, c.Command)
 }
 
 // callsCheck reports whether the check is to be called in a cluster. It is repeated throughout the soak.
@@ -119,4 +123,40 @@ func (r *round) staysInWave(c *Cluster, step Step) bool {
 		return c.InWave || c.online() // a unit that stops must pass again
 	}
 	return c.InWave && (c.offline() || !r.wave.passed || r.needsResume())
+}
+
+// failsInWave reports whether the last call of the check failed in a cluster of the wave. A new leader has no results
+// yet, and makes no calls if the rollout has stopped.
+func (r *round) failsInWave(c *Cluster, step Step) bool {
+	stillFails := c.Unit != nil && c.Unit.FailsCheck && !c.Check.Okay && c.State == Running
+	isChecked := r.Check != nil && step.InWave && step.Begins == 0
+	return isChecked && (c.Check.Failures > 0 || stillFails)
+}
+
+// MostRechecks is how many of the clusters that have passed are checked again, before a revision is trusted further.
+const MostRechecks = 10
+
+// reopensWave puts some clusters that have passed back into the wave, if the rollout is about to go on after a long
+// wait. It reports whether it did. Their units have run for their soak, so only the check is repeated.
+func (r *round) reopensWave() bool {
+	if r.Check == nil || r.Passed || !r.hasWaitedLong() {
+		return false
+	}
+	goesOn := r.completes
+	for i, step := range r.steps {
+		goesOn = goesOn || !r.optional[r.all[i]] && (step.Begins == Release || step.Wait == backupHold)
+	}
+	passed := r.members.where(func(c *Cluster) bool { return goesOn && c.hasTried() && c.online() && !c.InWave })
+	for _, c := range passed[:min(len(passed), MostRechecks)] {
+		c.InWave, c.Check = true, Check{}
+	}
+	return len(passed) > 0
+}
+
+// hasWaitedLong reports whether the last decision left the rollout to wait for a window, or for a person who has now answered.
+func (r *round) hasWaitedLong() bool {
+	was := &r.previous
+	forWindow := was.Cause == model.CauseWindow || was.Cause == model.CauseFrozen || was.Cause == model.CauseOffline
+	forPerson := was.Phase == model.RolloutPaused || was.Phase == model.RolloutFailed
+	return was.Revision == r.Revision && (forWindow || forPerson && was.Generation != r.Generation)
 }

@@ -78,23 +78,6 @@ func window(_ *round, c *Cluster, change Change) Hold {
 	return Hold{model.CauseWindow, "it waits for its window", UntilItsTurn}
 }
 
-// catchUpFails stops the catch-ups in windows while one of them fails, because nobody is awake to do so.
-func catchUpFails(r *round, c *Cluster, change Change) Hold {
-	if change != CatchUp || c.Window == nil || !r.pace.catchUpFails {
-		return Hold{}
-	}
-	return Hold{model.CauseStopped, "the catch-up of another cluster is failing", UntilFactsChange}
-}
-
-// failsInWindow reports whether a cluster with a window can't run the good revision, which it has been given.
-func (r *round) failsInWindow(c *Cluster) bool {
-	hasGood := c.Has == HasGood && c.Revision == r.Good
-	isFailing := c.online() && c.State != Running && c.State != Starting
-	catchUpFails := !r.open && r.failsToCatchUp(c)
-	failsWithGood := hasGood && isFailing || catchUpFails
-	return c.Window != nil && !c.Untried && failsWithGood
-}
-
 // isRevocable reports whether a change was admitted only because a window is open.
 func (r *round) isRevocable(c *Cluster, change Change) bool {
 	return c.Window != nil && c.isUpdatedBy(change) && r.hasToWait(c)
@@ -211,7 +194,8 @@ func hasMissed(c *Cluster) bool { return c.missed }
 // isProven reports whether an update that waits for windows has passed wherever it ran, and in enough clusters. It
 // becomes good if the next release replaces it. Otherwise one weekly window would keep all daily releases from that.
 func (r *round) isProven() bool {
-	if !r.open || r.Passed || !r.members.any(func(c *Cluster) bool { return c.closed && c.waits() }) || !r.mayPass() {
+	mayBecomeGood := r.open && !r.Passed && !r.Paused && r.mayPass()
+	if !mayBecomeGood || !r.members.any(func(c *Cluster) bool { return c.closed && c.waits() }) {
 		return false
 	}
 	lacking := r.members.count(func(c *Cluster) bool { return !c.frozen() && (c.behind() || c.waits()) })

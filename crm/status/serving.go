@@ -104,6 +104,9 @@ func (o observer) condition() model.DeploymentCondition {
 		unit, exists := storage.FindUnit(o.Records, storage.UnitRef{Cluster: cluster, Unit: due[cluster]})
 		c := o.conditionIn(unit, exists, o.serves(cluster, replaced[cluster]))
 		excused := slices.Contains(behind, cluster) && (c != model.DeploymentDown || o.Progress.Reason != model.RolloutFailing)
+		if isDownIn(o.Records, cluster) && slices.Contains(o.Progress.BehindClusters(), cluster) && !o.isOffline(cluster) {
+			c, excused = model.DeploymentDown, false // the rollout goes on without it, but a person must know
+		}
 		if severity(c) > severity(worst) && !excused {
 			worst = c
 		}
@@ -139,6 +142,10 @@ func (o observer) serves(cluster, replaced string) bool {
 
 func runsIn(records []model.UnitStatus, cluster string) bool {
 	return slices.ContainsFunc(plan.UnitsIn(records, cluster), func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning })
+}
+
+func isDownIn(records []model.UnitStatus, cluster string) bool {
+	return !runsIn(records, cluster) && slices.ContainsFunc(plan.UnitsIn(records, cluster), func(u model.UnitStatus) bool { return u.Phase == model.UnitDown })
 }
 
 // unplannedCondition returns the status while there is no plan. Nothing changes then, so it

@@ -53,14 +53,6 @@ type backend struct {
 	clusterAddr, gossipAddr string
 }
 
-// canPinClass returns an error that names a node that would plan without a pinned class.
-func (b *backend) canPinClass() error {
-	if b.knowFields == nil {
-		return nil
-	}
-	return b.knowFields("0.10")
-}
-
 // knowVolumes returns an error that names a node that would plan without volumes.
 func (b *backend) knowVolumes() error {
 	if b.knowFields == nil {

@@ -197,7 +197,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	inv := inventory.New(s.backend.store, logger, set)
 	orchestrator, err := control.New(ControlConfig(s.cfg, crmCfg.LocalClusters()), control.Deps{
 		Store: countedStore{s.backend.store, s.trends}, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set, Tracer: s.tracer,
-		KnowVolumes: s.backend.knowVolumes, CanPinClass: s.backend.canPinClass, MissingModule: s.modules.Missing, Agent: hub.Agent, Lag: &lag.Meter{},
+		KnowVolumes: s.backend.knowVolumes, KnowFields: s.backend.knowFields, MissingModule: s.modules.Missing, Agent: hub.Agent, Lag: &lag.Meter{},
 		Backups: func(d *model.Deployment) (model.BackupStatus, model.Condition) { return s.objectBackups.Report(d) },
 		Rescue: func(ctx context.Context, key, cluster string) (string, error) {
 			return s.objectBackups.Rescue(ctx, key, cluster)

@@ -1,0 +1,133 @@
+package rollout
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// History holds the stored revisions of a deployment, the oldest first. Their numbers may have gaps.
+type History []model.Revision
+
+// Find returns a revision, or nil if it is not stored.
+func (h History) Find(number uint64) *model.Revision {
+	for i := range h {
+		if h[i].Revision == number {
+			return &h[i]
+		}
+	}
+	return nil
+}
+
+// restores returns the number of the good revision that a rollback to r restored, or 0 if r is no such rollback.
+func (h History) restores(r *model.Revision) uint64 {
+	number := r.ReturnTarget()
+	if number == 0 || cmp.Or(h.Find(number), r).GoodSince == nil { // the target may no longer be stored
+		return 0
+	}
+	return number
+}
+
+// originOf follows rollbacks to the number of the revision that was released.
+func (h History) originOf(r *model.Revision) (number uint64) {
+	for number = r.Revision; r != nil && h.restores(r) != 0; r = h.Find(number) {
+		number = r.ReturnTarget()
+	}
+	return number
+}
+
+// hasPassed reports whether a revision became good, and has no rejection of its own. A rollback to such a revision
+// is good from its start.
+func (h History) hasPassed(r *model.Revision) bool {
+	return r.Rejected == nil && (r.GoodSince != nil || h.restores(r) != 0)
+}
+
+// Good returns the newest revision that has passed, or nil. It is never a rejected one.
+func (h History) Good() *model.Revision {
+	for i := range slices.Backward(h) {
+		if h.hasPassed(&h[i]) {
+			return &h[i]
+		}
+	}
+	return nil
+}
+
+// Rejects reports whether the content of a revision was undone or failed its check, and has not passed since.
+func (h History) Rejects(number uint64) bool {
+	_, rejected := h.lastWordOn(number)
+	return rejected
+}
+
+// lastWordOn returns the newest revision that says whether the content of another one is rejected, or 0. A rollback
+// speaks for the numbers between its target and itself, because release 0.10 marked none of them.
+func (h History) lastWordOn(number uint64) (witness uint64, rejected bool) {
+	own := h.Find(number)
+	undoneAfter := ^uint64(0) // the oldest target of the rollbacks so far
+	for i := range slices.Backward(h) {
+		r, target := &h[i], h.restores(&h[i])
+		isSame := own != nil && r.HasContentOf(own)
+		switch {
+		case isSame && r.Rejected != nil:
+			return r.Revision, true
+		case isSame && h.hasPassed(r) && r.Revision <= undoneAfter:
+			return r.Revision, false
+		case target == 0:
+		case target < number && number < r.Revision:
+			return r.Revision, true
+		default:
+			undoneAfter = min(undoneAfter, target)
+		}
+	}
+	return 0, false
+}
+
+// The newest revisions are kept to be read, and the good contents to be returned to.
+const keptNewest, keptGood = 10, 5
+
+// Unused returns the revisions that may be dropped, the oldest first. pinned is the target of return_to, or 0.
+func (h History) Unused(units []model.UnitStatus, pinned uint64) (numbers []uint64) {
+	kept := map[uint64]bool{0: true}
+	var keep func(number uint64)
+	// A drop must not change what the other revisions mean.
+	keep = func(number uint64) {
+		if kept[number] {
+			return
+		}
+		kept[number] = true
+		r := h.Find(number)
+		if witness, rejected := h.lastWordOn(number); r == nil || r.Rejected == nil || !rejected {
+			keep(witness)
+		}
+		if r != nil && (r.GoodSince == nil || h.restores(r) == 0) {
+			keep(r.ReturnTarget())
+		}
+	}
+	keep(pinned)
+	for i := range units {
+		keep(units[i].Revision)
+		keep(units[i].OldRevision)
+	}
+	var good []*model.Revision
+	for i := range slices.Backward(h) {
+		r := &h[i]
+		if len(good) < keptGood && h.IsWayBack(r) && !slices.ContainsFunc(good, r.HasContentOf) {
+			good = append(good, r)
+			keep(r.Revision)
+		}
+		if i >= len(h)-keptNewest {
+			keep(r.Revision)
+		}
+	}
+	for i := range h {
+		if !kept[h[i].Revision] {
+			numbers = append(numbers, h[i].Revision)
+		}
+	}
+	return numbers
+}
+
+// IsWayBack reports whether a rollback to a revision is a return. Any other rollback is an ordinary release.
+func (h History) IsWayBack(r *model.Revision) bool {
+	return r.GoodSince != nil && !h.Rejects(r.Revision)
+}
