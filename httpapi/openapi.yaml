@@ -6071,6 +6071,17 @@ components:
         template: {type: string, description: "A digest of what the revision's units have in common. It does not cover the class's `state_spec`."}
         created_at: {type: string, format: date-time}
         good_since: {type: string, format: date-time, description: "When the revision first ran in all its clusters. Absent if it never did."}
+        provisional: {type: boolean, description: "True if the revision became good only by being replaced, while it waited for windows. No cluster catches up with it."}
+        rejected:
+          type: object
+          description: "Set if the revision ran somewhere, and was undone or failed its check. Release 0.10 did not record this."
+          required: [at]
+          properties:
+            at: {type: string, format: date-time}
+            cause: {type: string, description: "The failure of the rollout, if it had one."}
+            cluster: {type: string, description: "A cluster in which the rollout failed. Absent if unknown."}
+            by: {type: string, description: "The principal that undid the revision. Absent if unknown, or if nobody did."}
+            by_name: {type: string, description: "The display name of that principal at the time."}
         lifts_windows: {type: boolean, description: "True while the revision changes clusters outside their windows, by `rollout resume --now`."}
         overrides: {type: boolean, description: "True if a resume began the revision while the clusters differed from the documents. Its failure is not rolled back."}
         cause: {type: string, description: "A note that a rollback created the revision, or that the revision equals an earlier one."}
@@ -6102,6 +6113,8 @@ components:
         id: {type: string, description: "The key of the deployment."}
         would: {type: string, enum: [create, update, roll, nothing], description: "What the request would do to the deployment. `roll` means that its document stays the same, but its units change."}
         revision: {type: integer, description: "The revision that a rollback would restore."}
+        restores: {type: object, description: "The document that a rollback would restore. Set only if it differs from that of the revision, because it keeps the sites of today."}
+        notice: {type: string, description: "Why a rollback would do less than its user may expect."}
         reason: {type: string, description: "A machine-readable reason why the deployment cannot be planned. Absent if there is a plan."}
         message: {type: string, description: "A human-readable explanation of `reason`."}
         units:
@@ -6577,6 +6590,7 @@ components:
             backup: {type: string, description: "The id of the backup that the leader has made because `full` is `earlier`."}
         gateway_failure: {type: string, description: "Why calls through the cluster's gateway do not reach the unit. It does not change the phase."}
         needs_uplink: {type: array, items: {$ref: '#/components/schemas/OfflineObstacle'}, description: "At a site, the first ten containers of the unit that could not start offline."}
+        unchecked: {type: boolean, description: "True if the unit has caught up with the good revision, and has yet to pass its check."}
         fails_check: {type: boolean, description: "True if the last call of the rollout's check that reached the unit failed."}
         old_pods: {type: boolean, description: "True if the unit runs, but a stopping pod of its previous content may still answer calls."}
         claim: {type: string, description: "Present if a restore has moved the data grid to another claim than `volume.claim`: the name of that claim."}

@@ -35,6 +35,10 @@ type Plan struct {
 	Would string `json:"would"`
 	// Revision is the revision that a rollback would restore.
 	Revision uint64 `json:"revision"`
+	// Restores is the document of a rollback that keeps the sites of today. Notice says why a rollback does less than
+	// its user may expect.
+	Restores *model.Deployment `json:"restores,omitempty"`
+	Notice   string            `json:"notice,omitempty"`
 	// Reason and Message explain why there is no plan.
 	Reason       string                 `json:"reason"`
 	Message      string                 `json:"message"`

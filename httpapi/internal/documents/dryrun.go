@@ -66,7 +66,7 @@ func wouldWord(o storage.Outcome) string {
 
 // DryRunReturn responds with the predicted result of a rollback. change determines the target
 // revision.
-func DryRunReturn(rq web.Request, change deploymentChange, to *model.Revision) error {
+func DryRunReturn(rq web.Request, change deploymentChange, to *plans.Return) error {
 	name, err := rq.PathParam("key")
 	if err != nil {
 		return err
@@ -88,7 +88,7 @@ func DryRunReturn(rq web.Request, change deploymentChange, to *model.Revision) e
 	if err != nil {
 		return err
 	}
-	answer.Revision = to.Revision
+	answer.Return = *to
 	return rq.AnswerLarge(&answer)
 }
 

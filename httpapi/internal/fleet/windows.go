@@ -17,10 +17,8 @@ func LiftWindows(rq web.Request, key string) error {
 	if rq.Node.PlanInput == nil {
 		return plans.ErrNoPlans()
 	}
-	if rq.Node.KnowFields != nil {
-		if err := rq.Node.KnowFields("0.10"); err != nil {
-			return err
-		}
+	if err := olderNode(rq.Node, "0.10"); err != nil {
+		return err
 	}
 	var subject plans.Subject
 	if _, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {

@@ -19,8 +19,7 @@ type Answer struct {
 	// Would is what the write would do to the document: create, update, nothing;
 	// or roll, when only its units change.
 	Would string `json:"would"`
-	// Revision is the revision that a rollback would restore.
-	Revision uint64 `json:"revision,omitempty"`
+	Return
 	// Reason and Message explain why there is no plan.
 	Reason  string `json:"reason,omitempty"`
 	Message string `json:"message,omitempty"`
@@ -150,4 +149,14 @@ func (a Answer) Short() DeploymentPlan {
 		ID: a.ID, Would: a.Would, Reason: a.Reason, Message: a.Message, Shortfall: a.Shortfall, Waits: a.Waits, Ways: a.Ways, Waves: a.Waves, Held: a.Held,
 		Changes: slices.DeleteFunc(slices.Clone(a.Changes), func(c plan.Change) bool { return !Changes(c) }),
 	}
+}
+
+// Return describes a rollback.
+type Return struct {
+	// Revision is the revision that it restores. Restores is set if the document differs from that revision's, because it
+	// keeps the sites of today.
+	Revision uint64            `json:"revision,omitempty"`
+	Restores *model.Deployment `json:"restores,omitempty"`
+	// Notice says why it does less than its user may expect.
+	Notice string `json:"notice,omitempty"`
 }

@@ -93,6 +93,10 @@ type Rollback struct {
 	Plan
 	// Revision is the one that the deployment would return to.
 	Revision uint64 `json:"revision"`
+	// Restores is the document of a rollback that keeps the sites of today. Notice says why a rollback does less than
+	// its user may expect.
+	Restores *model.Deployment `json:"restores,omitempty"`
+	Notice   string            `json:"notice,omitempty"`
 }
 
 // OfRollback returns what a rollback to a revision would do; 0 means the last good one.

@@ -25,8 +25,8 @@ func (p commands) rolloutHistoryCommand() *cobra.Command {
 	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "history DEPLOYMENT",
 		Short: "List the revisions of a deployment",
-		Long: `List the stored revisions: the newest ones, and always the last one that ran everywhere.
-undo rolls back to one of them.
+		Long: `List the stored revisions: the newest ten, the last five good ones, and each one that a
+cluster still runs. undo rolls back to one of them.
 
 RESULT says how the rollout has ended. CAUSE names the images and the other fields that differ
 from the revision before.`,
@@ -72,13 +72,15 @@ func (p commands) rolloutUndoCommand() *cobra.Command {
 	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "undo DEPLOYMENT",
 		Short: "Roll back to an earlier revision",
-		Long: `Roll a deployment back to an earlier revision. The default is the newest revision that ran
-everywhere and differs from the current one, so each further undo goes back one more.
-undo skips revisions that an earlier rollback rejected, and those that name deleted
-clusters; pick one of those with --to-revision.
+		Long: `Roll a deployment back to an earlier revision. While a rollout is open, the default is the
+good revision, or the one that you have reverted your file to. Otherwise it is the newest
+good revision that differs from the current one, so each further undo goes back one more.
+undo skips rejected revisions, and those that name deleted clusters; pick one of those
+with --to-revision.
 
-The rollback lifts a pause, and keeps the size of the waves. If the revision has run
-everywhere before, it skips soak, canary and check, and waits for no offline cluster.
+The rollback lifts a pause, and keeps the size of the waves. If the revision is good, it
+skips windows, soak, canary and check, and waits for no offline cluster. A rejected
+revision goes out as an ordinary release. A class that runs everywhere keeps its sites.
 The deployment keeps the class and the functions of that revision, even if its package
 differs, until you apply the deployment's own file again.
 
@@ -120,16 +122,24 @@ func (p commands) previewUndo(ctx context.Context, c *client.Client, key string,
 	if planned.Waits != "" {
 		p.Warn("deployment/"+key, "the rollback would wait: "+planned.Waits)
 	}
-	return p.printRollback(revisions, planned.Revision)
+	if planned.Notice != "" {
+		p.Warn("deployment/"+key, planned.Notice)
+	}
+	return p.printRollback(revisions, planned.Revision, planned.Restores)
 }
 
-// printRollback prints the changes from the newest revision to another one.
-func (p commands) printRollback(revisions []model.Revision, to uint64) error {
+// printRollback prints the changes from the newest revision to another one. restored is the document of the rollback,
+// or nil if that is the revision's own.
+func (p commands) printRollback(revisions []model.Revision, to uint64, restored *model.Deployment) error {
 	at := slices.IndexFunc(revisions, func(r model.Revision) bool { return r.Revision == to })
 	if at < 0 {
 		return nil
 	}
-	lines, err := revisiontext.OfRollback(revisions[len(revisions)-1], revisions[at])
+	target := revisions[at]
+	if d := &target.Deployment; restored != nil {
+		d.Placement, d.TargetEnvs, d.AvailableEnvs, d.EnvOverrides = restored.Placement, restored.TargetEnvs, restored.AvailableEnvs, restored.EnvOverrides
+	}
+	lines, err := revisiontext.OfRollback(revisions[len(revisions)-1], target)
 	for _, line := range lines {
 		p.Printf("  %s\n", cli.Cell(line))
 	}
@@ -148,10 +158,17 @@ func (p commands) rolloutUndo(ctx context.Context, c *client.Client, key string,
 	}
 	p.Printf("%s\n", text)
 	if result.Status != "unchanged" {
-		if err := p.printRollback(revisions, result.Revision); err != nil {
+		stored, err := c.GetDeployment(ctx, key)
+		if err == nil {
+			err = p.printRollback(revisions, result.Revision, &stored)
+		}
+		if err != nil {
 			p.Warn("deployment/"+key, err.Error())
 		}
 		p.Errorf("It keeps the class and the functions of that revision until you apply a file that has this deployment. Put the good version into your files first.\n")
+	}
+	for _, warning := range result.Warnings {
+		p.Warn("deployment/"+key, warning)
 	}
 	if wait == 0 {
 		return nil

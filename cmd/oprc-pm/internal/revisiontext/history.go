@@ -18,7 +18,7 @@ type Row struct {
 func History(revisions []model.Revision, status *model.RolloutStatus) ([]Row, error) {
 	rows := make([]Row, len(revisions))
 	for i, r := range revisions {
-		isRolledBack := i+1 < len(revisions) && revisions[i+1].IsReturn()
+		isRolledBack := i+1 < len(revisions) && revisions[i+1].IsReturn() && revisions[i+1].Revision == r.Revision+1
 		rows[i] = Row{r, resultOf(r, status, isRolledBack)}
 		if i == 0 || revisions[i-1].Revision+1 != r.Revision {
 			rows[i].Cause = cmp.Or(r.Cause, Images(r))
@@ -39,6 +39,10 @@ func resultOf(r model.Revision, status *model.RolloutStatus, isRolledBack bool) 
 		return "rolled back"
 	case status != nil && status.Revision == r.Revision:
 		return State(status)
+	case r.Rejected != nil:
+		return "rejected"
+	case r.GoodSince != nil && r.Provisional:
+		return "passed, and replaced"
 	case r.GoodSince != nil:
 		return "complete"
 	}

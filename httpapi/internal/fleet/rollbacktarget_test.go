@@ -54,3 +54,24 @@ func TestRollbackSkipsRejectedRevisions(t *testing.T) {
 		t.Errorf("after a return to a revision that never passed: got revision %d, %v, want 3", to.Revision, err)
 	}
 }
+
+// Fault: An undo comes while revision 4 has run nowhere.
+// Expected: It goes to the revision that the file was reverted to. Otherwise it goes to the good one, and names the next.
+func TestRollbackOfAnOpenUpdate(t *testing.T) {
+	passed := new(time.Now())
+	for template, want := range map[string]uint64{"a": 1, "c": 3, "d": 3} {
+		revisions := []model.Revision{
+			{Revision: 1, Template: "a", GoodSince: passed},
+			{Revision: 2, Template: "b", GoodSince: passed},
+			{Revision: 3, Template: "c", GoodSince: passed},
+			{Revision: 4, Template: template},
+		}
+		var d model.Deployment
+		d.Revision = 4
+		to, err := returnTo(d, revisions, 0, func([]string) ([]string, error) { return nil, nil })
+		warning := rollbackWarning(revisions, to, []model.UnitStatus{{Revision: 3}})
+		if err != nil || to.Revision != want || strings.HasSuffix(warning, "--to-revision 2") != (want == 3) {
+			t.Errorf("with content %s: got revision %d, %v, and the warning %q; want %d", template, to.Revision, err, warning, want)
+		}
+	}
+}
