@@ -5917,6 +5917,7 @@ components:
         size: {type: integer, description: 'The compressed size, in bytes.'}
         requested: {type: boolean, description: 'True if a user, a rollout or a restore asked for the backup. Otherwise it was scheduled.'}
         before: {type: integer, description: 'The revision that was about to change the cluster, if `backup.before_change` made the backup.'}
+        left: {type: boolean, description: 'True if the deployment was about to leave the cluster, as in a drain. If it returns with a newer revision, that becomes `before`.'}
         replaced: {type: boolean, description: 'True if it has the objects that a restore replaced. Retention never removes it, and `latest` passes over it.'}
         rescued: {type: boolean, description: "True if the leader made the backup because the volume had been full. Retention never removes it."}
         pinned: {type: boolean, description: 'True if a later backup had less than half of its objects. Retention never removes it.'}

@@ -80,6 +80,8 @@ type ObjectBackup struct {
 	Requested bool `json:"requested,omitempty"`
 	// Before is the revision that was about to change the cluster, see BackupPolicy.BeforeChange.
 	Before uint64 `json:"before,omitempty"`
+	// Left: the deployment was about to leave the cluster. If it returns with a newer revision, that becomes Before.
+	Left bool `json:"left,omitempty"`
 	// Replaced: it has the objects that a restore replaced. Retention never removes it, and it is never the latest.
 	Replaced bool `json:"replaced,omitempty"`
 	// Rescued: the leader made it because the volume had been full, see FullEarlier. Retention never removes it.
@@ -101,6 +103,8 @@ func (b *ObjectBackup) Kind() string {
 		return "rescued"
 	case b.Before != 0:
 		return "before"
+	case b.Left:
+		return "left"
 	case b.Requested:
 		return "requested"
 	}

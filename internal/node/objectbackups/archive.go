@@ -56,6 +56,9 @@ func (a *Archive) List(ctx context.Context, key, cluster string) (all []Backup, 
 				first := &all[i]
 				first.destinations, first.Files, first.Pinned = append(first.destinations, d), append(first.Files, b.Files...), first.Pinned || b.Pinned
 				first.Damaged, first.marked = first.Damaged && b.Damaged, first.marked || b.marked
+				if first.awaitsReturn() { // that destination may have missed the return
+					first.Before, first.returnedTo = b.Before, b.returnedTo
+				}
 			} else {
 				known[b.folder+b.ID], all = len(all), append(all, b)
 			}

@@ -19,8 +19,9 @@ const (
 	busyPause = 2 * time.Second
 )
 
-// BackUpBefore backs up a cluster that is about to get a revision. It returns once a destination has the backup, or
-// at once if the cluster has no objects. The text of its error is fit for viewers.
+// BackUpBefore backs up a cluster that is about to get a revision, or with revision 0 one that the deployment is about
+// to leave. It returns once a destination has the backup, or at once if the cluster has no objects. Shared objects
+// need no backup when a cluster leaves. The text of its error is fit for viewers.
 func (s *Scheduler) BackUpBefore(ctx context.Context, key, cluster string, revision uint64) error {
 	for began := time.Now(); ; {
 		var err error
@@ -64,7 +65,7 @@ func (s *Scheduler) tryBefore(ctx context.Context, key, cluster string, revision
 			return nil
 		}
 	}
-	_, err = s.backUpNow(ctx, &subject, model.ObjectBackup{Cluster: cluster, Requested: true, Before: revision})
+	_, err = s.backUpNow(ctx, &subject, model.ObjectBackup{Cluster: cluster, Requested: true, Before: revision, Left: revision == 0})
 	return err
 }
 
@@ -81,7 +82,11 @@ func (s *Scheduler) backUpNow(ctx context.Context, subject *Subject, like model.
 	s.deps.Made(subject.Key, b.ObjectBackup)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if k := s.keepers[subject.Key]; k != nil {
+	switch k := s.keepers[subject.Key]; {
+	case k == nil:
+	case b.Left:
+		wait.Wake(k.requested) // the keeper must know the backup when the site returns
+	default:
 		wait.Wake(k.madeBefore)
 	}
 	return b.ID, nil
@@ -92,7 +97,7 @@ func (a *Archive) hasBefore(ctx context.Context, s *Subject, revision uint64, at
 	return slices.ContainsFunc(a.Destinations, func(d Destination) bool {
 		found, _, _ := d.scan(ctx, s.folderOf("")) // the backup that follows reports a failure
 		return slices.ContainsFunc(found, func(b Backup) bool {
-			return b.IsBefore(&s.Deployment, revision) && !b.Damaged && at.Sub(b.CreatedAt) < clockSkew
+			return s.precedes(&b, revision) && !b.Damaged && at.Sub(b.CreatedAt) < clockSkew
 		})
 	})
 }
@@ -101,4 +106,15 @@ func (a *Archive) hasBefore(ctx context.Context, s *Subject, revision uint64, at
 // the same key.
 func (b *Backup) IsBefore(d *model.Deployment, revision uint64) bool {
 	return b.Before == revision && b.life == lifeOf(d)
+}
+
+// Predates reports whether a backup is older than a revision, which may be nil. It then belongs to another revision
+// with that number, because a restored state uses numbers again.
+func (b *Backup) Predates(r *model.Revision) bool {
+	return r != nil && max(b.CreatedAt.Unix(), b.returnedTo) < r.CreatedAt.Unix()
+}
+
+// precedes reports whether a backup was made just before the subject's revision with a number.
+func (s *Subject) precedes(b *Backup, revision uint64) bool {
+	return b.IsBefore(&s.Deployment, revision) && !b.Predates(s.history.Find(revision))
 }

@@ -6,7 +6,8 @@
 // and the control plane. The state holds only a summary, which the dispatcher writes with the deployment's status.
 //
 // What it promises: a backup is listed only after it was read back. An old backup is removed only after a newer
-// one of the same deployment and cluster is listed at the same destination, and never if it is pinned.
+// one of the same deployment and cluster is listed at the same destination, and never if it is pinned, or is the
+// first before one of the last rejected contents (retention.go).
 //
 // No goroutine outlives the call that started it.
 package objectbackups

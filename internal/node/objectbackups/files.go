@@ -22,6 +22,9 @@ import (
 //	ID.KIND-OBJECTS-LIFE.sha256    the receipt: a checksum as sha256sum writes it
 //	ID.pinned                      exists if retention must keep the backup
 //	ID.before-REVISION             exists if it was made just before that revision changed the cluster
+//	ID.left-REVISION               exists if it was made just before a unit of that revision left the cluster
+//	ID.returned-REVISION-CREATED   exists if the cluster then returned with that newer revision
+//	ID.rejected-CONTENT            exists if the revision that followed was rejected; CONTENT is its template
 //	ID.replaced                    exists if it has the objects that a restore replaced
 //	ID.rescued                     exists if it was made because the volume had been full
 //	ID.damaged                     exists if a read has found that the export differs from its checksum
@@ -38,6 +41,9 @@ const (
 	damagedSuffix  = ".damaged"
 	replacedSuffix = ".replaced"
 	rescuedSuffix  = ".rescued"
+	leftSuffix     = ".left-%d"
+	returnedSuffix = ".returned-%d-%d"
+	rejectedSuffix = ".rejected-"
 	idTime         = "20060102T150405Z"
 
 	kindScheduled, kindRequested = "scheduled", "requested"
@@ -65,6 +71,14 @@ type Backup struct {
 	life string
 	// marked means that it has a file with damagedSuffix. ahead means that a clock was ahead when it was made.
 	marked, ahead bool
+	// leftWith is the revision that left the cluster. returnedTo is the Unix time at which the revision of its return
+	// was created.
+	leftWith   uint64
+	returnedTo int64
+	// rejected is the content of the revision Before, if that was rejected.
+	rejected string
+	// marks has the names of the files that Archive.mark has written.
+	marks []string
 	// folder is below rootFolder, at each of the destinations.
 	folder       string
 	destinations []Destination
@@ -80,6 +94,8 @@ func (b *Backup) kindName() string {
 		return b.ID + replacedSuffix
 	case b.Rescued:
 		return b.ID + rescuedSuffix
+	case b.Left:
+		return b.ID + fmt.Sprintf(leftSuffix, b.leftWith)
 	case b.Before != 0:
 		return fmt.Sprintf("%s.before-%d", b.ID, b.Before)
 	}
@@ -166,17 +182,7 @@ func (d Destination) scan(ctx context.Context, folder string) (found []Backup, l
 			g.Objects, _ = strconv.Atoi(receipt[2]) // the pattern admits only numbers
 		case suffix == backups.ExportSuffix:
 			g.hasData, g.Size, g.Damaged = true, f.Size, g.Damaged || f.Size == 0
-		case suffix == damagedSuffix:
-			g.Damaged, g.marked = true, true
-		case suffix == pinSuffix:
-			g.Pinned = true
-		case suffix == replacedSuffix:
-			g.Replaced = true
-		case suffix == rescuedSuffix:
-			g.Rescued = true
-		case model.BackupBefore(suffix[1:]) != 0:
-			g.Before = model.BackupBefore(suffix[1:])
-		case !strings.HasSuffix(suffix, backups.PartialSuffix):
+		case !strings.HasSuffix(suffix, backups.PartialSuffix) && !g.readMark(suffix):
 			continue // a person has put it there
 		}
 		g.names = append(g.names, f.Name)
@@ -190,6 +196,37 @@ func (d Destination) scan(ctx context.Context, folder string) (found []Backup, l
 	}
 	slices.SortFunc(found, oldestFirst)
 	return found, leftovers, nil
+}
+
+// readMark notes what the name of a further file says about the backup, and reports whether it is a mark.
+func (b *Backup) readMark(suffix string) bool {
+	scans := func(format string, numbers ...any) bool {
+		_, err := fmt.Sscanf(suffix, format+"\n", numbers...) // the newline refuses a longer name
+		return err == nil
+	}
+	var revision uint64
+	var created int64
+	switch {
+	case suffix == damagedSuffix:
+		b.Damaged, b.marked = true, true
+	case suffix == pinSuffix:
+		b.Pinned = true
+	case suffix == replacedSuffix:
+		b.Replaced = true
+	case suffix == rescuedSuffix:
+		b.Rescued = true
+	case model.BackupBefore(suffix[1:]) != 0:
+		b.Before = model.BackupBefore(suffix[1:])
+	case strings.HasPrefix(suffix, rejectedSuffix):
+		b.rejected, b.marks = suffix[len(rejectedSuffix):], append(b.marks, b.ID+suffix)
+	case scans(leftSuffix, &revision):
+		b.Left, b.leftWith = true, revision
+	case scans(returnedSuffix, &revision, &created):
+		b.Before, b.returnedTo, b.marks = revision, created, append(b.marks, b.ID+suffix)
+	default:
+		return false
+	}
+	return true
 }
 
 // oldestFirst is the order of status, lists, retention and restores. The true age of a backup that is dated in the

@@ -44,6 +44,7 @@ type keeper struct {
 	// listed: a listing has ended. unlisted is why the last one failed, or nil.
 	listed   bool
 	unlisted error
+	marking  marking
 	// quietUntil holds back a report that differs only in its figures.
 	quietUntil time.Time
 	// expected has the indexes of the destinations that should have backups, until this leader has listed them.
@@ -75,7 +76,7 @@ func (k *keeper) run(ctx context.Context) {
 			stale = !k.read(ctx)
 		}
 		if !stale {
-			if listDue {
+			if listDue || !lists && k.marking.isBehind(k.subject.Load()) {
 				lists, listAt = true, time.Now().Add(wait.Jitter(listEvery, 0.1))
 				work.Go(func() { inTurn(ctx, k.listing, func() { listings <- k.list(ctx) }) })
 			}
@@ -151,12 +152,15 @@ func (k *keeper) read(ctx context.Context) bool {
 type listing struct {
 	began time.Time
 	// found has the backups by the index of each destination that has answered, and by folder.
-	found map[int]map[string][]Backup
-	err   error
+	found   map[int]map[string][]Backup
+	marking marking
+	err     error
 }
 
+// list also marks the backups that it finds.
 func (k *keeper) list(ctx context.Context) listing {
-	l, folder := listing{began: time.Now(), found: map[int]map[string][]Backup{}}, k.subject.Load().folder()
+	s := k.subject.Load()
+	l, folder := listing{began: time.Now(), found: map[int]map[string][]Backup{}, marking: marking{rejected: s.rejected}}, s.folder()
 	for i, d := range k.deps.Archive.Destinations {
 		found, _, err := d.scan(ctx, folder)
 		if err != nil {
@@ -168,13 +172,23 @@ func (k *keeper) list(ctx context.Context) listing {
 		for _, b := range found {
 			l.found[i][b.folder] = append(l.found[i][b.folder], b)
 		}
+		for folder, own := range l.found[i] {
+			if err := k.deps.Archive.mark(ctx, d, s, own); err != nil {
+				k.deps.Archive.Logger.Warn("cannot mark a backup of objects, will retry", "destination", d.in(folder).String(), "err", err)
+				l.err = d.failure(err)
+				break
+			}
+			if last := own[len(own)-1]; last.awaitsReturn() {
+				l.marking.away = append(l.marking.away, last)
+			}
+		}
 	}
 	return l
 }
 
 func (k *keeper) learn(ctx context.Context, l listing) {
 	s := k.subject.Load()
-	k.listed, k.unlisted, k.quietUntil = true, l.err, time.Time{}
+	k.listed, k.unlisted, k.marking, k.quietUntil = true, l.err, l.marking, time.Time{}
 	for i, byFolder := range l.found {
 		k.compareWithRecord(ctx, i, byFolder)
 		for _, one := range k.series {

@@ -59,6 +59,9 @@ func (a *Archive) backUp(ctx context.Context, s *Subject, like model.ObjectBacku
 	now := time.Now()
 	b = Backup{Owner: s.Owner, life: lifeOf(&s.Deployment), folder: s.folderOf(like.Cluster), ObjectBackup: like}
 	b.ID, b.CreatedAt, b.Project = newID(now), now.UTC().Truncate(time.Second), cmp.Or(s.Project, model.DefaultProject)
+	if b.Left {
+		b.leftWith = s.servedIn(b.Cluster)
+	}
 	file, sum, err := a.spool(ctx, &b, export)
 	if err != nil {
 		return b, "", err
@@ -78,7 +81,7 @@ func (a *Archive) backUp(ctx context.Context, s *Subject, like model.ObjectBacku
 		} else {
 			b.destinations = append(b.destinations, d)
 		}
-		if err := a.prune(ctx, d, b, s.Backup); err != nil {
+		if err := a.prune(ctx, d, s, b); err != nil {
 			// Some stores allow no deletes, and expire files by their own rules.
 			a.Logger.Warn("old backups of objects were not removed", "destination", d.in(b.folder).String(), "err", err)
 		}

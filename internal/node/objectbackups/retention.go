@@ -45,10 +45,29 @@ func pinWarning(b Backup, pinned []Backup) string {
 		b.ID, ofCluster(b.Cluster), model.Counted(b.Objects, "object"), strings.Join(names, " and "))
 }
 
-// prune keeps as many intact backups up to newest as a policy says, and removes the older ones. It counts only those
-// of the same kind and deployment. Without a policy, it removes nothing. It spares a backup that is being restored.
-func (a *Archive) prune(ctx context.Context, d Destination, newest Backup, policy *model.BackupPolicy) error {
-	if policy == nil {
+// rejectionsKept is for how many rejected contents a folder keeps a backup, whatever the policy says.
+const rejectionsKept = 3
+
+// beforeRejections returns the backup before the first release of each of the last rejected contents. The backups
+// before its later releases may have spoilt objects. found is sorted from old to new.
+func beforeRejections(found []Backup, life string) map[string]Backup {
+	first := map[string]Backup{}
+	for _, b := range slices.Backward(found) {
+		switch later, known := first[b.rejected]; {
+		case b.rejected == "" || b.Damaged || b.life != life:
+		case b.Before == later.Before: // the release was put off, so the later backup has more writes
+		case known || len(first) < rejectionsKept:
+			first[b.rejected] = b
+		}
+	}
+	return first
+}
+
+// prune keeps as many intact backups up to newest as the policy says, and removes the older ones. It counts only those
+// of the same kind and deployment. Without a policy, it removes nothing. It spares a backup that is being restored,
+// and those of beforeRejections.
+func (a *Archive) prune(ctx context.Context, d Destination, s *Subject, newest Backup) error {
+	if s.Backup == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, stallTimeout)
@@ -61,10 +80,12 @@ func (a *Archive) prune(ctx context.Context, d Destination, newest Backup, polic
 	if err != nil {
 		return err
 	}
-	keep := policy.Kept()
+	earlier, _ := slices.BinarySearchFunc(found, newest, oldestFirst)
+	_ = a.mark(ctx, d, s, found[:earlier]) // a full disk must be pruned, and the keeper tries again
+	keep, clean := s.Backup.Kept(), beforeRejections(found, newest.life)
 	for _, b := range slices.Backward(found) {
 		switch {
-		case b.Pinned, b.Rescued:
+		case b.Pinned, b.Rescued, clean[b.rejected].ID == b.ID:
 		case b.ID > newest.ID || b.Kind() != newest.Kind() || b.life != newest.life:
 		case keep == 0 && slices.Contains(restored, b.ID):
 		case keep == 0:
@@ -86,7 +107,7 @@ func (a *Archive) prune(ctx context.Context, d Destination, newest Backup, polic
 // fileNames returns the files of a backup that is not pinned. The export comes first, so that a crash leaves no backup
 // without its marks.
 func (b *Backup) fileNames() []string {
-	names := []string{b.dataName(), b.receiptName()}
+	names := append([]string{b.dataName(), b.receiptName()}, b.marks...)
 	if b.marked {
 		names = append(names, b.ID+damagedSuffix)
 	}

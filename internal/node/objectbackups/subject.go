@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -18,6 +19,10 @@ type Subject struct {
 	Units []model.UnitStatus
 	// Owner identifies its project, see OwnerOf.
 	Owner string
+
+	// Only the leader reads the rest. rejected has the numbers of the rejected revisions in history.
+	history  rollout.History
+	rejected []uint64
 }
 
 // OwnerOf returns the name and the creation time of a project, or "" if it does not exist. So a project that
@@ -53,6 +58,14 @@ func readSubject(r storage.Reader, key string) (s Subject, _ error) {
 	}
 	if s.Units, err = storage.DecodeUnits(r, key); err != nil {
 		return s, err
+	}
+	if s.history, err = storage.DecodeRevisions(r, key); err != nil {
+		return s, err
+	}
+	for i := range s.history {
+		if number := s.history[i].Revision; s.history.Rejects(number) {
+			s.rejected = append(s.rejected, number)
+		}
 	}
 	s.Owner, err = OwnerOf(r, s.Project)
 	return s, err

@@ -189,7 +189,7 @@ func (w *world) record(key string) {
 	status, c := w.scheduler.Report(&s.Deployment)
 	if status != s.BackupStatus || c != s.BackedUp() {
 		w.set(func() { w.writes, w.reasons = w.writes+1, slices.Compact(append(w.reasons, c.Reason)) })
-		w.apply(storage.RecordUnitStatus{Deployment: key, Generation: s.Generation, Observed: &model.DeploymentObserved{BackupStatus: status, Conditions: []model.Condition{c}}})
+		w.apply(storage.RecordUnitStatus{Deployment: key, Generation: s.Generation, Observed: &model.DeploymentObserved{Revision: s.Revision, BackupStatus: status, Conditions: []model.Condition{c}}})
 	}
 }
 
