@@ -184,6 +184,13 @@ func (r *Restoration) Switch(ctx context.Context, objection string) error {
 	return r.n.moveGrid(ctx, u, r.Claim)
 }
 
+// HasSwitched reports whether the claim that this restore has filled is the live one.
+func (r *Restoration) HasSwitched(ctx context.Context) (bool, error) {
+	pair, err := r.n.claimsOf(ctx, r.Claim)
+	c := pair.named(r.Claim)
+	return r.isOwn(c) && pair.aside(c) == "", err
+}
+
 // Discard removes the isolated data grid, and the claim that this restore has not switched to.
 func (r *Restoration) Discard(ctx context.Context) error {
 	if err := r.stopIsolated(ctx); err != nil {

@@ -118,7 +118,10 @@ func (w *worker) record(ctx context.Context, began *facts, step model.RestoreSte
 	var events []model.Event
 	switch step {
 	case model.RestoreSaving:
-		next.SwitchedAt = time.Now().UTC()
+		if next.SwitchedAt = time.Now().UTC(); f.presentRestored != f.Restored {
+			// The switch may be long ago, and the backups since then must stay the latest.
+			next.SwitchedAt = f.RequestedAt
+		}
 		events = append(events, records.EventOf(&next, model.EventNormal, model.ReasonRestoreSwitched, "the data grid moves to claim "+f.Claim+", which has the objects of backup "+f.Backup.ID))
 	case model.RestoreDone:
 		kind := model.EventNormal

@@ -147,6 +147,31 @@ func TestARestoreLosesItsRight(t *testing.T) {
 	}
 }
 
+// Fault: New nodes get a state that was saved while a restore was filling. That restore has ended since.
+// Expected: It is reported as done, with the backup of the replaced objects, and later writes stay.
+func TestAnOldRecordLearnsOfItsSwitch(t *testing.T) {
+	inWorld(t, func(w *world) {
+		old := w.stall().ObjectRestore
+		w.sim.SetFaults(sim.Faults{})
+		done := w.restored()
+		w.set("later")
+		w.depose()
+		wait.For(w.Context(), time.Hour)
+		old.Restored = "another state"
+		command, err := done.Replace(old)
+		w.must(err)
+		w.apply(command)
+		w.elect()
+		if got := w.until("it has ended", func(f facts) bool { return f.Step.HasEnded() }); got.Step != model.RestoreDone || got.SavedAs != done.SavedAs {
+			w.Errorf("got %s with the backup %q, want Done with %q", got.Step, got.SavedAs, done.SavedAs)
+		}
+		if got := w.facts().SwitchedAt; got.After(done.EndedAt) {
+			w.Errorf("the switch is dated %v, after the end at %v", got, done.EndedAt)
+		}
+		w.serves("later")
+	})
+}
+
 // Fault: The backup is damaged, is gone, or has a partition that the data grid lacks.
 // Expected: The restore is canceled with the reason, and leaves no trace.
 func TestABackupThatCannotBeRestored(t *testing.T) {

@@ -148,14 +148,26 @@ func (w *worker) take(ctx context.Context, f *facts) error {
 	case model.RestoreSaving:
 		return w.finish(ctx, f, site)
 	default:
-		if err := site.Discard(ctx); err != nil {
-			return err
-		}
-		if !f.SwitchedAt.IsZero() {
-			return w.record(ctx, f, model.RestoreDone, notSaved(f, f.Message))
-		}
-		return w.record(ctx, f, model.RestoreCanceled, f.Message)
+		return w.cancel(ctx, f, site)
 	}
+}
+
+// cancel cleans up, and records the end. A record from a backup of the state may not know of its switch, so the
+// cluster has the last word.
+func (w *worker) cancel(ctx context.Context, f *facts, site *kube.Restoration) error {
+	if err := site.Discard(ctx); err != nil {
+		return err
+	}
+	if !f.SwitchedAt.IsZero() {
+		return w.record(ctx, f, model.RestoreDone, notSaved(f, f.Message))
+	}
+	switch hasSwitched, err := site.HasSwitched(ctx); {
+	case err != nil:
+		return err
+	case hasSwitched:
+		return w.record(ctx, f, model.RestoreSwitching, "")
+	}
+	return w.record(ctx, f, model.RestoreCanceled, f.Message)
 }
 
 // takeTurn waits until this worker may move objects. It keeps the turn between its transfers, so that a restore
