@@ -85,7 +85,7 @@ func Latest(list []Backup) (Backup, error) {
 		return Backup{}, err
 	}
 	// A class that went from memory to a volume has left a folder. Nothing rotates there, so it has no pins.
-	if at := slices.IndexFunc(list[1:], func(b Backup) bool { return b.Pinned || b.folder != newest.folder && b.Objects > 2*newest.Objects }); at >= 0 {
+	if at := slices.IndexFunc(list[1:], func(b Backup) bool { return (b.Pinned || b.folder != newest.folder) && b.Objects > 2*newest.Objects }); at >= 0 {
 		pinned := list[1+at]
 		return Backup{}, model.Errorf(model.CodeConflict, "most objects vanished after backup %s, which has %s. The latest backup, %s, has %d. Name one of them by its id",
 			pinned.ID, model.Counted(pinned.Objects, "object"), newest.ID, newest.Objects).Because(model.ReasonObjectBackupPinned)
