@@ -3,8 +3,10 @@ package httpapi
 import (
 	"context"
 	"encoding/json"
+	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -77,4 +79,70 @@ func TestRestoresAreListedCanceledAndAudited(t *testing.T) {
 	w.send(w.viewer[ownWord], "POST", "restores/cancel", "", 403)
 	w.send(own, "POST", "restores/cancel", "", 200, `"step":"Canceling"`)
 	hasAll(t, w.audited(), `restoreObjects","name":"`+ownWord+"-d/east/"+strings.TrimPrefix(restore, "restores?backup="), `cancelObjectRestore","name":"`+ownWord+`-d/east"`)
+}
+
+// endRestore ends the restore in east, as the leader does.
+func (w *objectOwners) endRestore(step model.RestoreStep) {
+	w.Helper()
+	var command storage.PutObjectRestore
+	_, err := w.store.View(w.Context(), storage.ReadOptions{}, func(r storage.Reader) error {
+		record, err := storage.ReadObjectRestore(r, ownWord+"-d", "east")
+		if record.Step = step; step == model.RestoreDone {
+			record.SwitchedAt = time.Now().Add(time.Millisecond) // ids tell no shorter time
+		}
+		if err == nil {
+			command, err = record.Replace(record)
+		}
+		return err
+	})
+	if err == nil {
+		_, err = w.store.Apply(w.Context(), storage.Request{Command: command})
+	}
+	if err != nil {
+		w.Fatal(err)
+	}
+}
+
+// Fault: The newest backup has spoilt objects, and a user restores an older one. A further restore is canceled.
+// Expected: The restored backup is the latest, until there is a new one.
+func TestLatestAfterARestore(t *testing.T) {
+	t.Parallel()
+	w := newObjectOwners(t, nil, withBackups(t))
+	const latest = "restores?backup=latest&dry_run=true"
+	good, spoilt := w.withVolume(), w.withVolume()
+	id := strings.TrimPrefix(good, "restores?backup=")
+	w.send(w.admin, "POST", good, "", 200)
+	w.endRestore(model.RestoreDone)
+	w.send(w.admin, "POST", latest, "", 200, `"id":"`+id)
+	w.send(w.admin, "POST", spoilt, "", 200)
+	w.endRestore(model.RestoreCanceled)
+	w.send(w.admin, "POST", latest+"&cluster=east", "", 200, `"id":"`+id, `"previous":{"backup":"`+id)
+	for tries := 0; strings.Contains(w.send(w.admin, "POST", latest, "", 200), `"id":"`+id); tries++ {
+		if w.withVolume(); tries == 20 {
+			t.Fatal("no new backup becomes the latest")
+		}
+	}
+}
+
+// Fault: A restored state has forgotten revision 3, and then gives that number to another release.
+// Expected: before-3 finds the old backup only until then.
+func TestABackupBeforeAForgottenRevision(t *testing.T) {
+	t.Parallel()
+	w := newObjectOwners(t, nil, withBackups(t))
+	w.withVolume()
+	var list []model.ObjectBackup
+	if err := json.Unmarshal([]byte(w.send(w.admin, "GET", "backups", "", 200)), &list); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(strings.TrimSuffix(list[0].Files[0], "jsonl.gz")+"before-3", nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	w.send(w.admin, "POST", "backups/before-3/export", "", 200)
+	for later, status := range map[time.Duration]int{time.Millisecond: 200, time.Second: 404} {
+		revision := &model.Revision{Revision: 3, DeploymentKey: ownWord + "-d", CreatedAt: list[0].CreatedAt.Add(later)}
+		if _, err := w.store.Apply(t.Context(), storage.Request{Command: storage.RecordUnitStatus{Deployment: ownWord + "-d", Generation: 1, Revision: revision}}); err != nil {
+			t.Fatal(err)
+		}
+		w.send(w.admin, "POST", "backups/before-3/export", "", status)
+	}
 }

@@ -1114,7 +1114,7 @@ paths:
       summary: "Export the objects in a backup"
       description: >-
         The node checks the whole backup first, and refuses a damaged one with 409. It also refuses `latest` with 409 and the
-        reason `ObjectBackupPinned` while an earlier backup is pinned.
+        reason `ObjectBackupPinned` while it has under half as many objects as a pinned backup.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/backupCluster'
@@ -3898,7 +3898,7 @@ components:
     restartForce: {name: force, in: query, schema: {type: boolean}, description: "Restarts the data grid although it has run on after its volume was full. That may delete the writes since then, so the request is otherwise refused with 409."}
     callPartition: {name: partition, in: query, schema: {type: integer, minimum: 0, default: 0}, description: "The partition number, as in the path of a request to the platform's gateway."}
     objectCluster: {name: cluster, in: query, schema: {type: string}, description: "If this cluster holds a partition, use its copy and no other. Required if several clusters hold the same partition and do not replicate it to each other."}
-    backupId: {name: id, in: path, required: true, schema: {type: string}, description: "The ID of a backup, `latest`, or a name such as `before-7` for the backup that was made just before that revision."}
+    backupId: {name: id, in: path, required: true, schema: {type: string}, description: "The ID of a backup, `latest`, or a name such as `before-7` for the backup that was made just before that revision. After a restore, `latest` is the restored backup until the cluster has a newer one."}
     restoreCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster whose objects are restored. A deployment that runs everywhere needs it for a change."}
     restoredBackup: {name: backup, in: query, required: true, schema: {type: string}, description: "The ID of a backup, `latest`, or a name such as `before-7`."}
     backupCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster whose backups are meant, if each cluster has its own objects."}
@@ -5898,11 +5898,11 @@ components:
           type: integer
           minimum: 1
           maximum: 60
-          description: 'How many scheduled backups are kept for each cluster. As many of `objects backups --now`, and as many before a change, are kept beside them. Pinned backups do not count.'
+          description: 'How many scheduled backups are kept for each cluster. As many of `objects backups --now`, and as many before a change, are kept beside them. Pinned backups do not count, nor do those before the last three rejected versions.'
           x-default: '7'
         before_change:
           type: boolean
-          description: 'If true, each cluster is backed up just before a release or a catch-up changes it. A cluster whose backup fails is left behind until one succeeds. A unit that is down gets its change without one.'
+          description: 'If true, each cluster is backed up just before a release or a catch-up changes it. A cluster whose backup fails is left behind until one succeeds. A unit that is down gets its change without one. A backup is also tried before the deployment leaves a cluster.'
           x-default: 'false'
     ObjectBackup:
       type: object
@@ -5948,6 +5948,13 @@ components:
         requested_at: {type: string, format: date-time, description: 'When the restore was requested.'}
         switched_at: {type: string, format: date-time, description: 'When the data grid was told to move to the new claim.'}
         ended_at: {type: string, format: date-time, description: 'When the restore reached `Done` or `Canceled`.'}
+        previous:
+          type: object
+          description: 'The last earlier restore that has switched in this cluster. If it had the same backup, this restore only takes back the writes since then.'
+          required: [backup, at]
+          properties:
+            backup: {type: string, description: 'The id of its backup.'}
+            at: {type: string, format: date-time, description: 'When it switched.'}
     Failover:
       type: object
       description: 'What happens when one of the deployment''s clusters is lost. By default, the deployment waits for the cluster to return. If a cluster is already lost, a change here can start a move at once.'
@@ -6164,6 +6171,7 @@ components:
           items:
             $ref: '#/components/schemas/Wave'
         held: {type: array, items: {type: string}, description: "The clusters that are in no wave for a reason that `waits` does not give, each entry with its reason."}
+        undone: {type: integer, description: "The revision, rolled back or rejected, whose content the change would release again. Absent if there is none."}
         waits: {type: string, description: "Why the change is on hold: the objects that it would lose, or the clusters in which secrets cannot be set. Absent if it is not on hold."}
         objects: {type: string, description: "A description of where the deployment's objects will be stored."}
         warning: {type: string, description: "A warning about the volume of a persistent class."}

@@ -23,6 +23,23 @@ type ObjectRestore struct {
 	RequestedAt time.Time `json:"requested_at"`
 	SwitchedAt  time.Time `json:"switched_at,omitzero"`
 	EndedAt     time.Time `json:"ended_at,omitzero"`
+	// Previous is the last earlier restore that has switched in the cluster, or the zero value.
+	Previous RestoreSwitch `json:"previous,omitzero"`
+}
+
+// RestoreSwitch says when a cluster got the objects of a backup.
+type RestoreSwitch struct {
+	// Backup is the id of that backup.
+	Backup string    `json:"backup"`
+	At     time.Time `json:"at"`
+}
+
+// LastSwitch returns the switch of this restore, or Previous if it has not switched.
+func (r *ObjectRestore) LastSwitch() RestoreSwitch {
+	if r.SwitchedAt.IsZero() {
+		return r.Previous
+	}
+	return RestoreSwitch{Backup: r.Backup.ID, At: r.SwitchedAt}
 }
 
 // RestoreClaims names the claims of an ObjectRestore, as they were at its request.

@@ -63,7 +63,8 @@ func TestAReleaseIsTakenBackWithItsObjects(t *testing.T) {
 	if err := json.Unmarshal([]byte(run(cli.ExitOK, "", "objects restore cart -o json")), &done); err != nil {
 		t.Fatal(err)
 	}
-	contains(t, run(cli.ExitOK, "", "objects export cart --from-backup latest"), "latest passes over backup "+done.SavedAs, good)
+	contains(t, run(cli.ExitOK, "", "objects export cart --from-backup latest"), good)
+	contains(t, run(cli.ExitUsage, "", "objects restore cart --all-clusters --from-backup before-2"), "has this backup already", "takes back the writes")
 	contains(t, run(cli.ExitOK, "", "get units -o json"), `"claim": "`+done.Claim+`"`)
 	contains(t, run(cli.ExitOK, "", "delete deployment cart --wait=1m"), "delete pvc "+done.Replaces+" "+done.Claim)
 

@@ -227,8 +227,9 @@ spec:
                           description: 'If true, each cluster is backed up just before
                             a release or a catch-up changes it. A cluster whose backup
                             fails is left behind until one succeeds. A unit that is
-                            down gets its change without one. Default: false. A change
-                            restarts nothing.'
+                            down gets its change without one. A backup is also tried
+                            before the deployment leaves a cluster. Default: false.
+                            A change restarts nothing.'
                           type: boolean
                         interval:
                           description: The time between two backups, such as `24h`,
@@ -240,7 +241,8 @@ spec:
                           description: 'How many scheduled backups are kept for each
                             cluster. As many of `objects backups --now`, and as many
                             before a change, are kept beside them. Pinned backups
-                            do not count. Default: 7. A change restarts nothing.'
+                            do not count, nor do those before the last three rejected
+                            versions. Default: 7. A change restarts nothing.'
                           format: int64
                           maximum: 4294967295
                           minimum: 0

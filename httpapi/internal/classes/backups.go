@@ -31,6 +31,10 @@ type reachableBackups struct {
 	deployment *model.Deployment
 	// namesakes counts the backups of the chosen cluster that an earlier project with the owner's name has made.
 	namesakes int
+	// revision is the stored one that the caller means by before-N, or nil.
+	revision *model.Revision
+	// restore is the last one in the cluster whose latest backup the caller wants, or the zero value.
+	restore model.RestoreSwitch
 }
 
 // ofCluster returns the backups that hold the objects of the chosen cluster.
@@ -52,9 +56,9 @@ func (room *Room) reachBackups(ctx context.Context, rq web.Request, key, id stri
 		return r, nil, model.Errorf(model.CodeThrottled, "this node is reading too many backups; try again")
 	}
 	r.all, r.unlisted = rq.Node.ObjectBackups.List(ctx, key, r.cluster)
-	if err = r.narrow(rq); err == nil && r.cluster != "" && r.unlisted == nil && !r.answers(id) {
+	if err = r.narrow(rq, id); err == nil && r.cluster != "" && r.unlisted == nil && !r.answers(id) {
 		r.all, r.unlisted = rq.Node.ObjectBackups.List(ctx, key, "")
-		err = r.narrow(rq)
+		err = r.narrow(rq, id)
 	}
 	switch {
 	case err != nil, len(r.all) > 0:
@@ -73,6 +77,9 @@ func (room *Room) reachBackups(ctx context.Context, rq web.Request, key, id stri
 
 // answers reports whether the backups of other clusters can't matter to a caller who wants the one with an id.
 func (r *reachableBackups) answers(id string) bool {
+	if id == model.LatestBackup && r.isRestoredLatest() {
+		id = r.restore.Backup
+	}
 	if id == model.LatestBackup || model.BackupBefore(id) != 0 {
 		return r.owner != "" || len(r.all) > 0
 	}
@@ -80,7 +87,7 @@ func (r *reachableBackups) answers(id string) bool {
 }
 
 // narrow drops the backups of other projects. Only an admin reaches those of a project that no longer exists.
-func (r *reachableBackups) narrow(rq web.Request) error {
+func (r *reachableBackups) narrow(rq web.Request, id string) error {
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
 	defer ctx.Release()
 	var d model.Deployment
@@ -119,7 +126,46 @@ func (r *reachableBackups) narrow(rq web.Request) error {
 		r.namesakes = len(slices.DeleteFunc(r.ofCluster(), func(b objectbackups.Backup) bool { return b.Project != project || b.Owner == r.owner }))
 	}
 	r.all = slices.DeleteFunc(r.all, func(b objectbackups.Backup) bool { return !may(b.Project, b.Owner) })
-	return nil
+	if r.deployment == nil {
+		return nil
+	}
+	return viewAll(rq, func(view storage.Reader) error { return r.readMeaning(view, id) })
+}
+
+// readMeaning reads what the state says about a name that stands for an id.
+func (r *reachableBackups) readMeaning(view storage.Reader, name string) error {
+	if number := model.BackupBefore(name); number != 0 {
+		revision, found, err := storage.DecodeRevision(view, r.key, number)
+		if found {
+			r.revision = &revision
+		}
+		return err
+	}
+	cluster := r.cluster
+	if own := r.own(); cluster == "" && len(own) > 0 {
+		newest, _ := objectbackups.Newest(own) // latest reports if the caller must choose a cluster
+		cluster = newest.Cluster
+	}
+	record, err := storage.ReadObjectRestore(view, r.key, cluster)
+	if record.Created.Equal(*r.deployment.CreatedAt) && record.Owner == r.owner {
+		r.restore = record.LastSwitch()
+	}
+	return err
+}
+
+// own returns the backups of the chosen cluster that the deployment's project has made.
+func (r *reachableBackups) own() []objectbackups.Backup {
+	return slices.DeleteFunc(r.ofCluster(), func(b objectbackups.Backup) bool { return r.owner != "" && b.Owner != r.owner })
+}
+
+// isRestoredLatest reports whether the cluster has had no backup since its last restore.
+func (r *reachableBackups) isRestoredLatest() bool {
+	for _, b := range r.own() {
+		if !b.Replaced {
+			return objectbackups.Supersedes(r.restore, b.ID)
+		}
+	}
+	return objectbackups.Supersedes(r.restore, "")
 }
 
 // ListBackups lists the backups of a deployment's objects.
@@ -147,14 +193,22 @@ func (r *reachableBackups) choose(rq web.Request, id string) (objectbackups.Back
 	if at := slices.IndexFunc(r.all, func(b objectbackups.Backup) bool { return b.ID == id }); at >= 0 {
 		return r.all[at], nil
 	}
-	own := slices.DeleteFunc(r.ofCluster(), func(b objectbackups.Backup) bool { return r.owner != "" && b.Owner != r.owner })
+	own := r.own()
 	switch revision := model.BackupBefore(id); {
 	case r.unlisted != nil:
 		return objectbackups.Backup{}, r.unlisted
 	case revision != 0 && r.deployment != nil:
-		if own = slices.DeleteFunc(own, func(b objectbackups.Backup) bool { return !b.IsBefore(r.deployment, revision) }); len(own) > 0 {
+		if own = slices.DeleteFunc(own, func(b objectbackups.Backup) bool {
+			return !b.IsBefore(r.deployment, revision) || b.Predates(r.revision)
+		}); len(own) > 0 {
+			if r.revision == nil {
+				rq.Warn(fmt.Sprintf("revision %d is no longer stored, so %s matches only by its number; check the age of the backup", revision, id))
+			}
 			return objectbackups.Newest(own)
 		}
+	case id == model.LatestBackup && r.isRestoredLatest():
+		rq.Warn("latest is backup " + r.restore.Backup + ", because it was restored, and the cluster has had no backup since")
+		return r.choose(rq, r.restore.Backup)
 	case id == model.LatestBackup && slices.ContainsFunc(own, func(b objectbackups.Backup) bool { return !b.Replaced }):
 		return r.latest(rq, own)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
@@ -49,8 +50,9 @@ func (room *Room) Restore(rq web.Request) error {
 	}); err != nil {
 		return err
 	}
-	switch isSame := last.Backup.ID == b.ID && last.Created.Equal(*d.CreatedAt); {
-	case isSame && key != "" && key == last.RequestKey:
+	isOwn := last.Created.Equal(*d.CreatedAt)
+	switch isSame := isOwn && last.Backup.ID == b.ID; {
+	case key != "" && key == last.RequestKey && (isSame || isOwn && id == model.LatestBackup): // a new latest follows each restore
 		return rq.AnswerValue(last.ObjectRestore) // a second restore would replace what callers have written since
 	case last.ID == "" || last.Step.HasEnded():
 	case isSame && last.Step != model.RestoreCanceling:
@@ -59,6 +61,12 @@ func (room *Room) Restore(rq web.Request) error {
 		return model.Errorf(model.CodeConflict, "another restore in cluster %[1]s has not ended; to follow it, run oprc-pm objects restore %[2]s --cluster %[1]s", last.Cluster, shell.Quote(d.Key))
 	}
 	next, err := planRestore(rq, &d, plan.UnitsIn(units, serving.Cluster), b)
+	if isOwn {
+		next.Previous = last.LastSwitch()
+	}
+	if next.Previous.Backup == b.ID {
+		rq.Warn("cluster " + last.Cluster + " got this backup already, at " + next.Previous.At.Format(time.RFC3339) + "; another restore takes back the writes since then")
+	}
 	if err != nil || dryRun {
 		return rq.AnswerResult(next.ObjectRestore, err)
 	}

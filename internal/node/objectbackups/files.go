@@ -57,9 +57,20 @@ var (
 // listTimeout limits the listing of a folder.
 const listTimeout = 2 * time.Minute
 
-// newID returns the id of a backup that begins at a time. The milliseconds keep ids in order.
+// newID returns the id of a backup that begins at a time.
 func newID(at time.Time) string {
-	return fmt.Sprintf("%s-%03x%05x", at.UTC().Format(idTime), at.Nanosecond()/1e6, rand.N(1<<20)) //nolint:gosec // no secret
+	return fmt.Sprintf("%s%05x", idPrefix(at), rand.N(1<<20)) //nolint:gosec // no secret
+}
+
+// idPrefix is the time in an id. The milliseconds keep ids in order.
+func idPrefix(at time.Time) string {
+	return fmt.Sprintf("%s-%03x", at.UTC().Format(idTime), at.Nanosecond()/1e6)
+}
+
+// Supersedes reports whether a restore has switched after a cluster's backup began, so that the backup has objects
+// which were discarded. id is "" if the cluster has no backup.
+func Supersedes(restore model.RestoreSwitch, id string) bool {
+	return !restore.At.IsZero() && id < idPrefix(restore.At)
 }
 
 // Backup is a backup with the places of its files.

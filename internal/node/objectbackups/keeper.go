@@ -30,7 +30,7 @@ type keeper struct {
 	key   string
 	began time.Time
 	stop  context.CancelFunc
-	// changed announces a change of the deployment, and requested a backup that a user has made or found damaged.
+	// changed announces a change of the deployment, and requested asks for a listing at once.
 	// madeBefore announces a backup before a change.
 	changed, requested, madeBefore chan struct{}
 	// results gets one result from each of the running attempts.
@@ -236,15 +236,21 @@ func (k *keeper) attempt(ctx context.Context, cluster string) (shelves map[int]s
 		return true
 	}
 	var due []Destination
+	// The backup after a restore removes none, because the user may want to try an older one next.
+	pruning := *s
+	pruning.Backup = nil
 	for i, d := range archive.Destinations {
 		if list(i) && shelves[i].due(s, cluster) {
 			due = append(due, d)
+			if shelves[i].lacksPeriod(s, cluster) {
+				pruning.Backup = s.Backup
+			}
 		}
 	}
 	if len(due) == 0 {
 		return shelves, failed
 	}
-	b, _, err := archive.backUp(ctx, s, model.ObjectBackup{Cluster: cluster}, due, func(ctx context.Context, w io.Writer) (int, error) { return k.deps.Export(ctx, s, cluster, w) })
+	b, _, err := archive.backUp(ctx, &pruning, model.ObjectBackup{Cluster: cluster}, due, func(ctx context.Context, w io.Writer) (int, error) { return k.deps.Export(ctx, s, cluster, w) })
 	for _, d := range b.destinations {
 		list(slices.Index(archive.Destinations, d))
 	}

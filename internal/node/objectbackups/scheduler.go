@@ -92,11 +92,13 @@ func (s *Scheduler) Lead(ctx context.Context) {
 	clear(s.keepers)
 }
 
-// These are in the stored events of Archive.Request and Archive.Check.
-var requestedMark, damagedMark = []byte(`"reason":"` + model.ReasonObjectsBackedUp + `"`), []byte(`"reason":"` + model.ReasonObjectBackupDamaged + `"`)
+// These are in the stored events of Archive.Request, of Archive.Check, and of the end of a restore.
+var requestedMark, damagedMark, restoredMark = reasonMark(model.ReasonObjectsBackedUp), reasonMark(model.ReasonObjectBackupDamaged), reasonMark(model.ReasonRestoreDone)
+
+func reasonMark(reason string) []byte { return []byte(`"reason":"` + reason + `"`) }
 
 func changesFiles(event []byte) bool {
-	return bytes.Contains(event, requestedMark) || bytes.Contains(event, damagedMark)
+	return bytes.Contains(event, requestedMark) || bytes.Contains(event, damagedMark) || bytes.Contains(event, restoredMark)
 }
 
 // follow starts, wakes and stops the keepers as the deployments change. It decodes no deployment.

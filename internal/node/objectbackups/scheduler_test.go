@@ -76,6 +76,9 @@ func TestAMonthOfBackups(t *testing.T) {
 		w.set(func() { w.objects["s2"] = 120 })
 		days(7)
 		w.holds("s2", "120 120 120 100p")
+		if b, err := Latest(w.list("s2")); err != nil || b.Objects != 120 {
+			w.Errorf("latest, after the objects have grown back: got %d objects and %v", b.Objects, err)
+		}
 		w.must(os.Remove(w.files("s2/*.pinned")[0]))
 		days(2)
 		w.holds("s2", "120 120 120")
@@ -263,5 +266,26 @@ func TestKeepSparesRescuedBackups(t *testing.T) {
 		if kinds["rescued"] != rescues || kinds["requested"] >= rescues {
 			w.Errorf("got %v, want all rescued backups, and fewer requested ones", kinds)
 		}
+	})
+}
+
+func TestARestoreMakesOneBackupDue(t *testing.T) {
+	inWorld(t, 1, 1, func(w *world) {
+		w.elect()
+		w.pass(3 * day)
+		w.set(func() { w.objects["s0"] = 90 })
+		done := storage.ObjectRestore{Created: *w.subject().CreatedAt, ObjectRestore: model.ObjectRestore{
+			ID: "r", Deployment: "till", Cluster: "s0", Step: model.RestoreDone, SwitchedAt: time.Now(), EndedAt: time.Now(),
+		}}
+		command, err := done.Replace(done, model.Event{At: time.Now(), Type: model.EventNormal, Kind: model.EventAboutDeployment, Name: "till", Reason: model.ReasonRestoreDone})
+		w.must(err)
+		w.apply(command)
+		for range 2 {
+			w.pass(time.Minute + time.Second)
+			w.holds("s0", "90 100 100 100")
+			w.elect()
+		}
+		w.pass(day)
+		w.holds("s0", "90 90 100")
 	})
 }

@@ -74,9 +74,15 @@ func (s *Subject) interval() time.Duration { return s.Backup.Interval.Value() }
 // grace is how late a backup may be before it is overdue.
 func (s *Subject) grace() time.Duration { return s.interval() / 2 }
 
-// due reports whether the shelf lacks a scheduled backup from the cluster's current period. The periods of each
-// cluster begin at another time, which spreads the backups. They depend on neither the leader nor past outages.
 func (f shelf) due(s *Subject, cluster string) bool {
+	// If the switch is dated in the future, no backup could follow it yet.
+	restore := s.restored[cluster]
+	return f.lacksPeriod(s, cluster) || Supersedes(restore, f.newest.ID) && !time.Now().Before(restore.At)
+}
+
+// lacksPeriod reports whether the shelf lacks a scheduled backup from the cluster's current period. The periods of each
+// cluster begin at another time, which spreads the backups. They depend on neither the leader nor past outages.
+func (f shelf) lacksPeriod(s *Subject, cluster string) bool {
 	hash := sha256.Sum256([]byte(s.Key + "/" + cluster))
 	period := func(t time.Time) int64 {
 		return (t.Unix() + int64(binary.BigEndian.Uint32(hash[:]))) / int64(s.interval()/time.Second)

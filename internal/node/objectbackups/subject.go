@@ -23,6 +23,8 @@ type Subject struct {
 	// Only the leader reads the rest. rejected has the numbers of the rejected revisions in history.
 	history  rollout.History
 	rejected []uint64
+	// restored has the last restore of each cluster that serves the restored objects.
+	restored map[string]model.RestoreSwitch
 }
 
 // OwnerOf returns the name and the creation time of a project, or "" if it does not exist. So a project that
@@ -67,8 +69,28 @@ func readSubject(r storage.Reader, key string) (s Subject, _ error) {
 			s.rejected = append(s.rejected, number)
 		}
 	}
+	if s.restored, err = s.readRestored(r); err != nil {
+		return s, err
+	}
 	s.Owner, err = OwnerOf(r, s.Project)
 	return s, err
+}
+
+// readRestored leaves out a cluster whose restore still uses its link, or whose data grid has yet to start.
+func (s *Subject) readRestored(r storage.Reader) (map[string]model.RestoreSwitch, error) {
+	records, err := storage.ObjectRestores(r, s.Key, true)
+	restored := map[string]model.RestoreSwitch{}
+	for _, record := range records {
+		if record.Created.Equal(*s.CreatedAt) && !record.HoldsReleases() {
+			restored[record.Cluster] = record.LastSwitch()
+		}
+	}
+	for _, u := range s.Units {
+		if u.Served && u.Phase != model.UnitRunning {
+			delete(restored, u.Cluster)
+		}
+	}
+	return restored, err
 }
 
 // lifeOf differs between deployments that have had the same key.

@@ -31,7 +31,8 @@ To have backups made, give the deployment this field:
 
   backup: {interval: 24h, keep: 7, before_change: true}
 
-With before_change, each cluster is also backed up just before a release changes it.
+With before_change, each cluster is also backed up just before a release changes it,
+and before the deployment leaves it.
 The nodes need a destination (backup.s3 or backup.directory). Backups made with --now
 rotate among themselves, and only if the deployment has that field.
 If a backup has under half of the objects of an earlier one,

@@ -201,7 +201,12 @@ func (p commands) previewRestores(key string, previews []model.ObjectRestore, of
 		case r.Deletes != nil:
 			note = "deletes claim " + r.Claim + ", which an earlier restore replaced"
 		}
-		t.Rows = append(t.Rows, []string{cli.Cell(r.Cluster), cli.Cell(b.ID), sitetext.BackupKind(b), cli.Age(p.Now(), &b.CreatedAt), strconv.Itoa(b.Objects), cli.Cell(note)})
+		if last := r.Previous; last.Backup == b.ID {
+			note = "has this backup already, restored " + cli.Age(p.Now(), &last.At) + " ago; " + note
+		} else if last.Backup != "" { // a repeated latest names the backup that followed the restore
+			note = "last restored " + cli.Age(p.Now(), &last.At) + " ago; " + note
+		}
+		t.Rows = append(t.Rows, []string{cli.Cell(r.Cluster), cli.Cell(b.ID), sitetext.BackupKind(b), cli.Age(p.Now(), &b.CreatedAt), strconv.Itoa(b.Objects), cli.Cell(strings.TrimSuffix(note, "; "))})
 	}
 	p.Errorf("This replaces all objects of deployment/%s in %s:\n", key, model.Counted(len(previews), "cluster"))
 	t.Write(p.Err)
