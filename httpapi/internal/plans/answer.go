@@ -41,6 +41,8 @@ type Answer struct {
 	Stranded []string `json:"stranded"`
 	Stays    string   `json:"stays,omitempty"`
 	Template string   `json:"template"`
+	// Undone is the revision, rolled back or rejected, whose content the change would release again.
+	Undone uint64 `json:"undone,omitzero"`
 	// Waits describes the objects that would be lost, and the clusters where secrets can't be set.
 	// Ways lists the user's options for the objects.
 	Waits string   `json:"waits,omitempty"`
@@ -96,6 +98,7 @@ func Make(rq web.Request, s Subject, explain bool) (Answer, error) {
 	answer.Units, answer.PlacedOn, answer.Requirements = made.Units, made.Placed, made.Requirements
 	answer.Verdicts, answer.Shortfall, answer.UnknownEnvs = made.Verdicts, made.Shortfall, made.UnknownEnvs
 	answer.Stranded, answer.Stays, answer.Template = made.Stranded, made.Stays, made.Template
+	answer.Undone = s.undone(&made)
 	if err := judgeDrains(rq.Node, s, in.Clusters, &answer); err != nil {
 		return answer, err
 	}

@@ -35,6 +35,22 @@ func ReadRollout(node *web.Node, s Subject, in plan.Input, made *plan.Plan) roll
 	})
 }
 
+// undone returns the revision whose content a plan would release again, if that is rejected or the present rollback
+// has taken it back. Otherwise it returns 0.
+func (s *Subject) undone(made *plan.Plan) uint64 {
+	for _, r := range slices.Backward(s.history) {
+		if s.Before == nil || !r.IsPlannedAs(made.Template, made.ClassSpec) {
+			continue
+		}
+		isTakenBack := s.Before.IsReturn() && r.Revision > s.Before.ReturnTarget()
+		if r.Revision != s.Before.Revision && (isTakenBack || s.history.Rejects(r.Revision)) {
+			return r.Revision
+		}
+		break
+	}
+	return 0
+}
+
 // named returns the clusters that have one of the names. Both lists are sorted.
 func named(clusters []plan.Cluster, names []string) []plan.Cluster {
 	return slices.DeleteFunc(slices.Clone(clusters), func(c plan.Cluster) bool {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/rollout"
@@ -39,6 +40,8 @@ type Plan struct {
 	Stranded    []string `json:"stranded,omitempty"`
 	Stays       string   `json:"stays,omitempty"`
 	Template    string   `json:"template,omitempty"`
+	// Undone is the revision, rolled back or rejected, whose content the change would release again.
+	Undone uint64 `json:"undone,omitempty"`
 	// Waits is set if the change is on hold, and says which objects it would lose.
 	Waits string `json:"waits,omitempty"`
 	// Ways are the user's options for a change that is on hold.
@@ -86,6 +89,22 @@ func OfPackage(ctx context.Context, c *client.Client, p model.Package, deploymen
 		query.Set("force", "true")
 	}
 	return dryRun[Package](ctx, c, client.Resource(client.Packages, p.Name), query, body)
+}
+
+// Undone returns Plan.Undone for d. If its package is among packages, that replaces the stored one.
+func Undone(ctx context.Context, c *client.Client, d model.Deployment, packages []model.Package) (uint64, error) {
+	at := slices.IndexFunc(packages, func(p model.Package) bool { return p.Name == d.PackageName })
+	if at < 0 {
+		planned, err := OfDeployment(ctx, c, d)
+		return planned.Undone, err
+	}
+	pkg := packages[at]
+	pkg.Dependencies = nil // they may not be stored yet, and change no unit
+	planned, err := OfPackage(ctx, c, pkg, []model.Deployment{d}, true)
+	if len(planned.Plans) == 0 {
+		return 0, err
+	}
+	return planned.Plans[0].Undone, err
 }
 
 // Rollback is the plan of a rollback.

@@ -39,7 +39,8 @@ Two things are refused unless you use --force: a package that drops a deployed c
 (with --force its deployments keep running unchanged), and a value that no cluster can
 run, unless that value is already stored. To move a deployment to another package, use
 --take-over or put both packages in the files. apply does not undo a pause, a cordon or
-a drain: use resume or uncordon.
+a drain: use resume or uncordon. It does end a rollback. If the files still have the version
+that was rolled back, it warns; with --strict it refuses them, and stores nothing.
 
 A wasm_module_url without a scheme, such as ./dist/counter.wasm, is the path of a
 WebAssembly module: relative to the file, or to the working directory for standard input.
@@ -119,6 +120,9 @@ func (p commands) apply(ctx context.Context, o applyOptions) error {
 		}
 		set.switches = newSwitches(set.Set)
 		if err := KeepSwitches(ctx, p.Env, c, &set); err != nil {
+			return err
+		}
+		if err := p.tellUndone(ctx, c, set, o.Strict); err != nil {
 			return err
 		}
 		surplus, err := p.surplusOf(ctx, c, set, o.prune, o.dryRun == "server")

@@ -57,12 +57,17 @@ func (n noting) GetDeployment(ctx context.Context, key string) (model.Deployment
 }
 
 // KeepSwitches copies pauses, cordons and drains from the server into a set, and reports them. It
-// also refuses deployments that belong to other packages.
+// also refuses deployments that belong to other packages, and notes those whose rollback would end.
 func KeepSwitches(ctx context.Context, env *cli.Env, c manifest.Stored, set *Manifests) error {
 	if set.switches != nil {
 		c = noting{c, set.switches.versions}
 	}
-	kept, err := set.KeepSwitches(ctx, c, func(present, wanted model.Deployment) error { return checkOwner(ctx, c, present, wanted, *set) })
+	kept, err := set.KeepSwitches(ctx, c, func(present, wanted model.Deployment) error {
+		if present.PinnedTo() != 0 && wanted.PinnedTo() == 0 {
+			set.unpinned = append(set.unpinned, wanted)
+		}
+		return checkOwner(ctx, c, present, wanted, *set)
+	})
 	for _, k := range kept {
 		line := fmt.Sprintf("%s/%s %s\n", k.Kind, k.Name, k)
 		if set.switches != nil {

@@ -38,6 +38,8 @@ type Manifests struct {
 	stored map[string]client.WriteResult
 	// switches are the pauses, cordons and drains to keep; nil means that they are not kept.
 	switches *switches
+	// unpinned are the deployments in the files whose stored documents are rollbacks.
+	unpinned []model.Deployment
 }
 
 // projectOf returns the project that a document is stored in, or "" if the set does not name one.

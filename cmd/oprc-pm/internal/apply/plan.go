@@ -89,6 +89,9 @@ func (p commands) plan(ctx context.Context, names []string, o planOptions) error
 		if err := KeepSwitches(ctx, p.Env, c, &set); err != nil {
 			return err
 		}
+		if err := p.tellUndone(ctx, c, set, o.Strict); err != nil {
+			return err
+		}
 		if len(set.Deployments) > 0 {
 			WarnOfTargets(p.Env, set, serverTargets(ctx, c))
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -26,6 +27,28 @@ func (p commands) tellRolledBack(ctx context.Context, c *client.Client, pkg stri
 		}
 	}
 	return nil
+}
+
+// tellUndone warns if the files end a rollback and still have the version that it took back. With strict it refuses
+// them, because a pipeline applies all files whenever one of them changes. It follows KeepSwitches.
+func (p commands) tellUndone(ctx context.Context, c *client.Client, set Manifests, strict bool) error {
+	defer p.EndWarnings()
+	var problems []model.Problem
+	for _, d := range set.unpinned {
+		switch revision, err := plans.Undone(ctx, c, d, set.Packages); {
+		case err != nil && strict:
+			return fmt.Errorf("plan deployment/%s: %w", d.Key, err)
+		case err != nil:
+			p.Warn("deployment/"+d.Key, "was rolled back, and these files may release the bad version again: "+err.Error())
+		case revision != 0:
+			text := fmt.Sprintf("revision %d was rolled back, and these files release its version again", revision)
+			if strict {
+				text += "; revert or fix that version, or apply without --strict"
+			}
+			problems = append(problems, model.Problem{Path: "deployment/" + d.Key, Message: text, Mistake: true})
+		}
+	}
+	return p.tellMistakes(problems, strict)
 }
 
 // hasDeployment reports whether the files contain a deployment.

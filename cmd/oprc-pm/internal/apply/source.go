@@ -25,7 +25,7 @@ type Source struct {
 // SourceFlags declares -f, --strict and --image.
 func SourceFlags(cmd *cobra.Command, s *Source) {
 	cli.FileFlag(cmd, &s.Files)
-	cmd.Flags().BoolVar(&s.Strict, "strict", false, "refuse unknown fields, unknown functions, functions without an image or a module, and the loss of a checked method")
+	cmd.Flags().BoolVar(&s.Strict, "strict", false, "refuse unknown fields, unknown functions, functions without an image or a module, the loss of a checked method, and a version that was rolled back")
 	cmd.Flags().StringArrayVar(&s.images, "image", nil, "`[FUNCTION=]IMAGE` for one function of the files, or for all that run in a container; may be repeated")
 }
 
