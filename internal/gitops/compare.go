@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -122,6 +123,10 @@ func (r *resource) compare(ctx context.Context, set *manifest.Set) ([]found, err
 			alike.AllowLoss(present.Rollout.LoseObjects)
 		}
 		f, err := judge(r, "deployment", wanted.Key, alike, present, present.Meta, returned, model.EncodeDeployment, err)
+		if err == nil && f.write && returned != 0 {
+			f.returned, err = r.keepsRollback(ctx, &present, *wanted, set.Packages)
+			f.write = !f.returned
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -132,6 +137,16 @@ func (r *resource) compare(ctx context.Context, set *manifest.Set) ([]found, err
 		all = append(all, f)
 	}
 	return all, nil
+}
+
+// keepsRollback reports whether a changed resource still has the content that a rollback took back, as after a
+// commit to another class of the package.
+func (r *resource) keepsRollback(ctx context.Context, present *model.Deployment, wanted model.Deployment, packages []model.Package) (bool, error) {
+	if present.ObservedGeneration < present.Generation {
+		return true, nil // the rollback may have no revision yet; the next status brings another comparison
+	}
+	undone, err := plans.Undone(ctx, r.api, wanted, packages)
+	return undone != 0, err
 }
 
 // judge decides what to do with a document. missing is the error from reading it.

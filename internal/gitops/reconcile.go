@@ -57,7 +57,8 @@ func (r *resource) keep(ctx context.Context) (time.Duration, error) {
 	synced, ready := isTrue(reasonSynced, shortened(r.item.kind, r.spec)), isTrue(reasonSynced, "")
 	for _, f := range documents {
 		if f.returned {
-			synced = isFalse(reasonRolledBack, fmt.Sprintf("%s was rolled back to revision %d, and stays there until this resource changes", f.id(), f.deployment.Rollout.ReturnTo))
+			r.c.note(r.item, true) // another resource may bring the fixed package later
+			synced = isFalse(reasonRolledBack, fmt.Sprintf("%s was rolled back to revision %d, and stays there until this resource changes to another version of it", f.id(), f.deployment.Rollout.ReturnTo))
 		}
 		if ready.status == "True" {
 			ready = f.ready
@@ -108,7 +109,7 @@ func writtenAfter(r *resource, documents []found, wrote map[string]Written) []Wr
 		switch {
 		case f.write && written:
 			all = append(all, now)
-		case last != nil && !written && (f.write || last.From == r.object.GetGeneration()):
+		case last != nil && !written && (f.write || f.returned || last.From == r.object.GetGeneration()):
 			kept := *last
 			if !f.write && kept.Generation == f.generation {
 				kept.Created = f.created // earlier releases did not record it

@@ -89,7 +89,7 @@ var rooms = []room{
 	{path: "bench", about: "the load harness and its reports; sees only what a client or an agent sees", mayImport: []string{"crm/agent", "crm/kube", "internal/client", "model", "internal/wait", "internal/namedfile"}},
 	{path: "internal/client", about: "the HTTP client of the API, shared by the command line and the load harness", mayImport: []string{"model", "storage", "internal/auth/ownersocket", "internal/wait"}},
 	{path: "internal/client/plans", about: "the calls for plans, apart from the client because their answers hold the planner's types", mayImport: []string{"crm/rollout", "crm/plan", "internal/client", "model"}},
-	{path: "internal/gitops", about: "the documents as resources of Kubernetes: what is applied there is kept here", mayImport: []string{"crm/kube", "internal/client", "internal/manifest", "internal/wait", "model", "storage"}},
+	{path: "internal/gitops", about: "the documents as resources of Kubernetes: what is applied there is kept here", mayImport: []string{"crm/kube", "internal/client", "internal/client/plans", "internal/manifest", "internal/wait", "model", "storage"}},
 	{path: "internal/export", about: "the file that an export is, and documents in any number", mayImport: []string{"model", "storage", "storage/backup"}},
 	{path: "internal/classes/objects", about: "exports, imports and copies the objects of data grids", mayImport: []string{"model", "internal/wait"}, testsMayImport: []string{"crm/kube", "crm/sim", "crm/crmpb"}},
 	{path: "internal/manifest", about: "the documents of a file as one set, and how they differ from the stored ones", mayImport: []string{"internal/export", "model"}},
