@@ -71,6 +71,8 @@ type Plan struct {
 	Waits string `json:"waits"`
 	// Ways lists the user's options for a change that waits.
 	Ways []string `json:"ways"`
+	// Undone is the revision, rolled back or rejected, whose content the change would release again, or 0.
+	Undone uint64 `json:"undone,omitempty"`
 }
 
 // Wave is a set of clusters that change together.
