@@ -54,7 +54,9 @@ func (r *run) backupsBefore(key string) map[string]rollout.Backup {
 	}
 	states := make(map[string]rollout.Backup, len(known))
 	for cluster, b := range known {
-		states[cluster] = b.Backup
+		state := b.Backup
+		state.Begun = b.wanted != 0
+		states[cluster] = state
 	}
 	return states
 }

@@ -61,6 +61,7 @@ func decide(in input) decision {
 	}
 	d.units = diff(step, in.units, in.now)
 	roll.markRevocable(in.units, d.units, in.now)
+	roll.renumber(d.units)
 	d.fetches, d.backups = roll.unitsToFetch(&in.desired.Plan), roll.backupsWanted()
 	d.checks = roll.markChecks(in.desired, d.units)
 	unsaved := in.saveLeaving(&d)

@@ -48,7 +48,8 @@ func (r *run) judgeReplaced(ctx context.Context, in input) (waits bool, _ error)
 	if result.pending > 0 {
 		return true, nil
 	}
-	if result.revision == 0 || result.doubtful && result.failure == nil {
+	isRejected := result.failure != nil && in.history.MayReject(in.stored.revision)
+	if result.revision == 0 || result.doubtful && !isRejected {
 		return false, nil
 	}
 	judged := *in.stored.revision

@@ -106,6 +106,10 @@ func (in input) revisionToStore(roll rolled) *model.Revision {
 		revision.GoodSince, revision.Generation = cmp.Or(revision.GoodSince, &in.now), d.Generation
 		revision.Deployment, revision.Bindings, revision.Class = rollout.Document(*d, p), p.Bindings, &p.ClassSpec
 		revision.PackageResourceVersion = in.stored.pkg.ResourceVersion
+	case roll.Status.Reason == model.RolloutCheckFailed && revision.Rejected == nil && in.history.MayReject(&revision):
+		revision.Rejected = in.rejection(&roll.Status)
+	case revision.Rejected != nil && roll.PassesSoFar:
+		revision.Rejected = nil // a resume has disproved the failure
 	case revision.Class == nil && slices.ContainsFunc(roll.Clusters, func(c rollout.Cluster) bool { return c.Has == rollout.HasUpdate }):
 		revision.Class = &p.ClassSpec // release 0.9 stored none, and a recorded unit proves this one
 	case revision.Revision == d.Revision && !roll.EndsLift:
@@ -114,23 +118,27 @@ func (in input) revisionToStore(roll rolled) *model.Revision {
 	return &revision
 }
 
-// signRejections gives their time and cause to the rejections that a new revision brings.
-func (in input) signRejections(rejected []model.Revision, by model.Revision) {
-	why := model.Rejection{At: in.now}
+// signRejections gives their time and their cause or author to the rejections that a rollback brings.
+func (in input) signRejections(rejected []model.Revision, by model.ChangedBy) {
 	s := cmp.Or(in.stored.deployment.RolloutStatus, &model.RolloutStatus{})
+	for i := range rejected {
+		if rejected[i].Rejected = in.rejection(s); s.Phase != model.RolloutRolledBack {
+			rejected[i].Rejected.ChangedBy = by
+		}
+	}
+}
+
+// rejection returns one of now, with the failure that a status has.
+func (in input) rejection(s *model.RolloutStatus) *model.Rejection {
+	why := &model.Rejection{At: in.now}
 	if s.Phase == model.RolloutRolledBack || s.Phase == model.RolloutFailed {
 		why.Cause = s.Message
 		fails := func(u model.UnitStatus) bool { return u.Revision == s.Revision && (u.FailsCheck || u.Failing()) }
-		if at := slices.IndexFunc(in.stored.units, fails); at >= 0 {
-			why.Cluster = in.stored.units[at].Cluster
+		if at := slices.IndexFunc(in.units, fails); at >= 0 {
+			why.Cluster = in.units[at].Cluster
 		}
 	}
-	if by.IsReturn() && s.Phase != model.RolloutRolledBack {
-		why.ChangedBy = by.ChangedBy
-	}
-	for i := range rejected {
-		rejected[i].Rejected = &why
-	}
+	return why
 }
 
 // revisionsToDrop returns the two fields of storage.RecordUnitStatus. Only a new revision makes room for itself.

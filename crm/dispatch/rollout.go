@@ -31,7 +31,7 @@ func (in input) roll(places []model.PlacedCluster) rolled {
 	s := rollout.Read(subject)
 	if subject.Plan != nil && s.Update.Revision != d.Revision {
 		s.Update = in.sign(s.Update)
-		in.signRejections(s.Amended, s.Update)
+		in.signRejections(s.Amended, s.Update.ChangedBy)
 	}
 	s.Policy.Name, s.Policy.BacksUpFirst = nameOf(s.Update, d.PackageName), in.backsUpFirst
 	in.doubts.restrain(&s, d.Key)
@@ -105,6 +105,23 @@ func (r rolled) markChecks(desired status.Desired, units []model.UnitStatus) (ch
 		}
 	}
 	return checks
+}
+
+// renumber gives the good revision's number to the sorted units that would otherwise count as rejected, as soon as
+// another revision is good.
+func (r rolled) renumber(units []model.UnitStatus) {
+	for i := range r.Clusters {
+		c := &r.Clusters[i]
+		if !c.Misnumbered {
+			continue
+		}
+		there := plan.UnitsIn(units, c.Name)
+		for j := range there {
+			if there[j].Content() == c.Unit.Content() {
+				there[j].Revision = r.Policy.Good
+			}
+		}
+	}
 }
 
 // holds returns the objection that keeps each cluster from what it needs most, if there is one.

@@ -235,3 +235,49 @@ func TestAUnitIsBackedUpBeforeItLeaves(t *testing.T) {
 		}
 	})
 }
+
+// Fault: After an undo, a user adds an override to the stored document, and then edits its policy.
+// Expected: The override is a release, so it waits for the window.
+func TestAnEditAfterAnUndoIsNoReturn(t *testing.T) {
+	afterTwoWindows(t, func(_ *testing.T, w *world) {
+		w.undoTo(1)
+		d := w.deployment()
+		d.EnvOverrides = map[string]model.EnvOverride{"a": {ProvisionConfig: &model.ProvisionConfig{ContainerImage: new("img:5")}}}
+		for _, wave := range []model.Share{"1", "2"} {
+			d.Rollout.Wave = &wave
+			w.put(d)
+			w.pass(5 * time.Minute)
+		}
+		w.serve("1 1 1")
+	})
+}
+
+// Fault: A version fails its check only at b, and an override mends that. Then a is frozen, and a release follows.
+// Expected: The failure rejects the revision, but a keeps its unit, which the mended revision has too.
+func TestAMendedVersionIsNotRejected(t *testing.T) {
+	withSites(t, persistent("img:1"), func(t *testing.T, w *world) {
+		d := atEdge("edge", failsAtFirstSite())
+		d.Rollout.OnFailure = model.OnFailurePause
+		w.runWithObjects(d)
+		w.throwsIn("b")
+		if w.release("img:bad"); w.revisions()[1].Rejected == nil {
+			t.Error("the failed check has not rejected the revision")
+		}
+		d.EnvOverrides = map[string]model.EnvOverride{"b": {ProvisionConfig: &model.ProvisionConfig{ContainerImage: new("img:3")}}}
+		w.put(d)
+		w.settlesAt("RUNNING Complete 3 of 3 sites")
+		w.setWindow("a", model.WindowNever)
+		w.release("img:4")
+		w.serve("bad 3 4")
+	})
+}
+
+// Fault: All sites change together, and each is checked while the backup of the next one runs.
+// Expected: No backup begins again.
+func TestACheckCancelsNoBackup(t *testing.T) {
+	withBackupsFirst(t, &model.Rollout{Strategy: model.RolloutParallel, Check: failsAtFirstSite().Check}, func(_ *testing.T, w *world, _ *backupLog) {
+		w.release("img:2")
+		w.pass(time.Hour)
+		w.serve("2 2 2")
+	})
+}

@@ -1,7 +1,6 @@
 package rollout
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/oprc/oprc-pm/model"
@@ -24,22 +23,27 @@ func (s *Subject) amend(update *model.Revision) (amended []model.Revision) {
 	return amended
 }
 
-// rejectedBy returns the revisions that a new one rejects: those that it undoes, or the one that it replaces after a
-// failed check. A revision that never ran says nothing about its content.
+// rejectedBy returns the revisions that a new one undoes. A revision that never ran says nothing about its content.
 func (s *Subject) rejectedBy(update *model.Revision) (rejected []model.Revision) {
-	status, good, target := s.Deployment.RolloutStatus, s.History.Good(), s.History.restores(update)
+	target := s.History.Find(s.History.restores(update))
+	if target == nil {
+		return nil
+	}
 	for _, r := range s.History {
-		if good == nil || r.Rejected != nil || r.HasContentOf(good) || r.HasContentOf(cmp.Or(s.History.Find(target), good)) {
-			continue
-		}
+		isUndone := r.Revision > target.Revision && !r.HasContentOf(update) && !r.HasContentOf(target)
 		ran := r.GoodSince != nil || r.Provisional || slices.ContainsFunc(s.Stored, func(u model.UnitStatus) bool { return u.Revision == r.Revision })
-		failed := status != nil && status.Revision == r.Revision && status.Reason == model.RolloutCheckFailed
-		if isUndone := target != 0 && r.Revision > target; failed || isUndone && ran {
+		if isUndone && ran && r.Rejected == nil {
 			r.Rejected = &model.Rejection{}
 			rejected = append(rejected, r)
 		}
 	}
 	return rejected
+}
+
+// MayReject reports whether a failed check rejects a revision. It does not if there is nothing else to return to.
+func (h History) MayReject(r *model.Revision) bool {
+	good := h.Good()
+	return good != nil && !r.HasContentOf(good)
 }
 
 // doubtedByAFix returns the revision that is no longer good, because its successor is urgent. A failure of the fix

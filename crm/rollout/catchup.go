@@ -7,11 +7,8 @@ import "github.com/oprc/oprc-pm/model"
 // catchesUp reports whether a cluster gets the good revision while its release has a hold. If the update is urgent or
 // about to come, it may be the fix for the good revision.
 func (r *round) catchesUp(c *Cluster, release Hold) bool {
-	if r.Passed {
-		return release != backupHold
-	}
-	isNext := release == backupHold || release.Cause == model.CauseWave && !r.optional[c]
-	return !isNext && !r.LiftsWindows && !r.GoodIsProvisional
+	isNext := release.Cause == model.CauseWave && !r.optional[c]
+	return r.Passed || !isNext && !r.LiftsWindows && !r.GoodIsProvisional
 }
 
 // isUnchecked reports whether a cluster has the good revision by a catch-up, and has yet to pass its check.

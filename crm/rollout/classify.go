@@ -25,6 +25,8 @@ func (s *Subject) clusters(found *Situation, noGood Hold) []Cluster {
 			Untried: selection.Everywhere() && plan.IsUntried(s.Units, name) && plan.IsUntried(s.Stored, name), GoodHold: noGood,
 		}
 		s.classify(c, found)
+		hasGood := c.Has == HasGood || c.Has == HasUpdate && c.Unchanged
+		c.Misnumbered = hasGood && s.History.Rejects(c.Revision)
 	}
 	return clusters
 }
@@ -35,7 +37,7 @@ func (s *Subject) classify(c *Cluster, found *Situation) {
 	for i := range there {
 		wasRevoked := there[i].Phase == model.UnitDeploying && there[i].Reason == model.ReasonWindowClosed
 		c.Serves = c.Serves || there[i].Phase == model.UnitRunning || wasRevoked
-		c.Down = c.Down || there[i].Failing() && there[i].OldRevision == 0
+		c.Down = c.Down || needsFix(&there[i], found.Policy.Good)
 		if full := there[i].Fullness(); full != "" {
 			c.Full, c.Link = full, Offline
 		}
@@ -73,6 +75,13 @@ func (s *Subject) classify(c *Cluster, found *Situation) {
 			c.Has = HasOther
 		}
 	}
+}
+
+// needsFix reports whether a unit fails for what it runs. If a site has no room for a revision that has passed, a
+// release by day would fail there too.
+func needsFix(u *model.UnitStatus, good uint64) bool {
+	lacksRoom := u.Reason == model.ReasonUnschedulable || u.Reason == model.ReasonPodsRefused || u.Reason == model.ReasonScaledToZero
+	return u.Failing() && u.OldRevision == 0 && (!lacksRoom || u.Revision > good)
 }
 
 // isBroken reports whether a unit is down for a reason that no release causes or mends.

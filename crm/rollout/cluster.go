@@ -17,7 +17,9 @@ type Cluster struct {
 	For   time.Duration
 	// Revision is the number in the record of its newest unit.
 	Revision uint64
-	Link     Link
+	// Misnumbered means that this number is that of a rejected revision, although the good one gives the same unit.
+	Misnumbered bool
+	Link        Link
 	// Full is the Fullness of its volume. A cluster that has one counts as Offline.
 	Full model.Fullness
 	// Broken means that the cluster answers, but that the machine or the volume of its unit is down. It counts as Offline.

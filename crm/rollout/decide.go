@@ -20,6 +20,8 @@ type Decision struct {
 	WindowChange time.Duration
 	// EndsLift means that the rollout for which an operator has lifted the windows has just ended or failed.
 	EndsLift bool
+	// PassesSoFar means that the update runs somewhere, and has passed wherever it runs.
+	PassesSoFar bool
 }
 
 // Step is the decision about one cluster.
@@ -121,7 +123,8 @@ func Decide(policy Policy, previous *model.RolloutStatus, clusters []Cluster, cl
 	}
 	hasFailed := status.Phase == model.RolloutFailed && r.previous.Phase != model.RolloutFailed
 	endsLift := r.LiftsWindows && (hasFailed || status.Phase == model.RolloutComplete && r.rests())
-	return Decision{Status: status, Steps: r.steps, Again: r.again(status), WindowChange: r.windowChange(), EndsLift: endsLift}
+	passes := r.isActive() && r.wave.passed && r.failure.reason == "" && r.members.any((*Cluster).hasTried)
+	return Decision{Status: status, Steps: r.steps, Again: r.again(status), WindowChange: r.windowChange(), EndsLift: endsLift, PassesSoFar: passes}
 }
 
 func assess(policy Policy, previous *model.RolloutStatus, clusters []Cluster, clock Clock) *round {
@@ -175,7 +178,7 @@ func (r *round) admitEach() {
 			r.askForBackup(c, step, Release, step.Wait)
 		}
 		change := r.fallbackOf(c)
-		if change == 0 || change == CatchUp && !r.catchesUp(c, step.Wait) {
+		if change == 0 || step.Wait == backupHold || change == CatchUp && !r.catchesUp(c, step.Wait) {
 			continue
 		}
 		hold := r.firstHold(c, change)

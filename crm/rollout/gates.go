@@ -123,7 +123,8 @@ func previousWave(r *round, c *Cluster, change Change) Hold {
 		// A wave would not wait for an optional site, so the site runs the good revision first.
 		waits = !r.wave.passed || r.optional[c] || r.pace.begun[Release] >= r.pace.size
 	case change == Release:
-		waits = r.pace.awaitsCheck && c.Has != HasNone // its window opened later, or it was offline
+		// Its window has opened later, or it was offline. A hold would cancel a backup that has begun.
+		waits = r.pace.awaitsCheck && c.Has != HasNone && !c.Backup.Begun
 	case change == Return, r.catchesUpInWaves(c, change):
 		waits = !r.parallel() && (r.pace.left > 0 || r.pace.begun[Return]+r.pace.begun[CatchUp] >= r.pace.size)
 	}

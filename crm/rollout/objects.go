@@ -17,6 +17,8 @@ const (
 
 // Backup is the state of a cluster's backup before a change.
 type Backup struct {
+	// Begun means that an attempt runs, or has ended and is still wanted.
+	Begun bool
 	// Before is the revision for which the backup was just made, or 0.
 	Before uint64
 	// Failures counts the attempts that have failed in a row, and Failure is why the last one did.

@@ -168,5 +168,5 @@ func (s *Subject) findFallback(update *Update, found *Situation, isGood bool) {
 	if now.Everywhere() && !s.Plan.DropsSites && s.Cluster != nil && s.allNodesRun("0.11") {
 		good = new(s.History.AtTodaysSites(*good, &now, s.Cluster))
 	}
-	update.Fallback, found.Restored = FallbackRestore, new(good.Restore(&now, hindrance == ""))
+	update.Fallback, found.Restored = FallbackRestore, new(s.History.Restore(*good, &now, hindrance == ""))
 }

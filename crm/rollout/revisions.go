@@ -2,7 +2,6 @@ package rollout
 
 import (
 	"bytes"
-	"reflect"
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
@@ -57,9 +56,7 @@ func (h History) asksReturn(d *model.Deployment, p *plan.Plan, isNew bool) bool 
 		return false
 	}
 	now, newest := Document(*d, p), &h[len(h)-1]
-	restored := withSitesOf(target.Deployment, &now, func(name string) bool {
-		return reflect.DeepEqual(now.EnvOverrides[name], newest.Deployment.EnvOverrides[name]) // else the user has edited it
-	})
+	restored := withSitesOf(target.Deployment, &now, func(string) bool { return true })
 	switch {
 	case !sameSpec(restored, now):
 		return false
@@ -68,7 +65,7 @@ func (h History) asksReturn(d *model.Deployment, p *plan.Plan, isNew bool) bool 
 	case h.Rejects(target.Revision), !isNew && h[:len(h)-1].Rejects(target.Revision):
 		return false // it is an ordinary release, also after it has passed
 	case len(restored.EnvOverrides) != len(target.Deployment.EnvOverrides):
-		return target.Runs(p.ClassSpec) // the template covers the overrides
+		return target.Runs(p.ClassSpec) && d.Rollout.Approved == approvalOfOverrides(d) // the template covers the overrides
 	}
 	return target.IsPlannedAs(p.Template, p.ClassSpec)
 }

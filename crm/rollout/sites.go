@@ -1,6 +1,8 @@
 package rollout
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -33,6 +35,21 @@ func (h History) AtTodaysSites(target model.Revision, now *model.Deployment, clu
 		target.Deployment = moved
 	}
 	return target
+}
+
+// Restore is Revision.Restore for a result of AtTodaysSites. If that has kept overrides, the document says which.
+// Otherwise an override that a user adds to it later would count as part of the rollback, and skip all gates.
+func (h History) Restore(target model.Revision, d *model.Deployment, pin bool) model.Deployment {
+	back := target.Restore(d, pin)
+	if len(back.EnvOverrides) != len(h.Find(target.Revision).Deployment.EnvOverrides) {
+		back.ChangeRollout(func(r *model.Rollout) { r.Approved = approvalOfOverrides(&back) })
+	}
+	return back
+}
+
+func approvalOfOverrides(d *model.Deployment) string {
+	document, _ := model.EncodeDeployment(model.Deployment{EnvOverrides: d.EnvOverrides}) // they come from stored documents
+	return fmt.Sprintf("%d@%.8x", d.PinnedTo(), sha256.Sum256(document))
 }
 
 // withSitesOf returns an old document with the placement and targets of another, and with its overrides for the

@@ -151,7 +151,7 @@ func restore(d *model.Deployment, to model.Revision, h rollout.History, pkg *mod
 		return model.Errorf(model.CodeFailedPrecondition, "the class has changed since revision %d, so apply the former package, or finish the upgrade: %s",
 			to.Revision, web.AsModelError(cannotPin).Message)
 	}
-	*d = to.Restore(d, cannotPin == nil)
+	*d = h.Restore(to, d, cannotPin == nil)
 	return nil
 }
 
