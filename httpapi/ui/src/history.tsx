@@ -35,12 +35,13 @@ export function Revisions({ name, document }: { name: string; document: Deployme
               <div class="revision">
                 <strong>Revision {r.revision}</strong>
                 {r.revision === present && <Mark look={{ word: "Current", sign: "info", tone: "busy" }} />}
+                {r.rejected && <Mark look={{ word: "Rejected", sign: "cross", tone: "warn" }} />}
                 <Moment at={r.created_at} />
                 <Sender of={r} />
                 <span class="what">
                   {whatChanged(r)}
                   <span class="soft">
-                    {r.good_since ? (
+                    {r.good_since && !r.provisional ? (
                       <>
                         {" "}
                         reached all its clusters <Ago at={r.good_since} /> ago
@@ -109,6 +110,8 @@ export function RollBack({ name, document, revision, close }: { name: string; do
       {value && (
         <>
           <Consequences plan={value} />
+          {value.notice && <p class="note">{value.notice}</p>}
+          {value.restores && <p class="note">The deployment keeps today's sites, and the overrides of those that were added since.</p>}
           {!value.waits && !value.message && (
             <p class="reason warn">
               <span>

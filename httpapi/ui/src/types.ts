@@ -155,6 +155,8 @@ export interface Revision extends ChangedBy {
   revision: number;
   created_at: string;
   good_since?: string;
+  provisional?: boolean;
+  rejected?: { at: string };
   cause?: string;
   changed?: string;
   request_id?: string;
@@ -174,6 +176,8 @@ export interface Session {
 
 /** Where a deployment belongs, and why; also what would become of it. */
 export interface Plan {
+  notice?: string;
+  restores?: Deployment;
   revision?: number;
   held?: string[];
   waits?: string;
@@ -477,6 +481,7 @@ export interface ObjectBackup {
   before?: number;
   replaced?: boolean;
   rescued?: boolean;
+  left?: boolean;
   pinned?: boolean;
   damaged?: boolean;
 }
