@@ -695,7 +695,9 @@ paths:
       summary: "Roll back a deployment"
       description: >-
         Returns the deployment to an earlier revision. If the request names no revision, the target is the newest earlier
-        revision that ran in all its clusters and differs from the current one, unless an earlier rollback rejected it.
+        revision that ran in all its clusters and differs from the current one, unless it is rejected. While a rollout is open,
+        the target is the good revision that it repeats, or else the newest good one. A rollback to a rejected revision is an
+        ordinary release. A deployment with `placement.everywhere` keeps its sites.
         A rollback to the revision that is already running leaves that revision in place. A rollback also resumes a paused rollout.
         It pins the revision's class and functions. If the class has changed, the answer is 412 while a node of release 0.9 is a
         member, and 409 for a revision that has no `class`; apply the former package then.
@@ -5986,7 +5988,7 @@ components:
           type: string
           enum: [parallel, waves]
           description: 'With `parallel`, all clusters change at once, and `wave`, `max_unavailable` and `soak` are ignored. With `waves`, a few clusters change at a time, and the next wave starts when their units run.'
-          x-default: '`waves` if `wave`, `max_unavailable` or `soak` is set, otherwise `parallel`'
+          x-default: '`waves` if `wave`, `max_unavailable` or `soak` is set, otherwise `parallel`; with `placement.everywhere` and a `check` but no `canary`, one site then goes first'
         wave:
           type: string
           description: 'How many clusters change together in one wave. Write a number such as `2`, or a percentage of the deployment''s clusters such as `25%`, which is rounded up.'
@@ -6045,7 +6047,7 @@ components:
           description: 'Your permission for one waiting change to replace data grids and lose their objects. The flag `--lose-objects` of `oprc-pm rollout resume` and `oprc-pm apply` writes this value, so do not write it yourself. It identifies exactly that change, and the next such change waits again.'
         approved:
           type: string
-          description: 'The last revision that you approved beyond its canaries, or resumed after `ClustersDiffer`. `oprc-pm rollout resume` writes this value, so do not write it yourself. The next revision waits again.'
+          description: 'The last revision that you approved beyond its canaries, or resumed after `ClustersDiffer`. `oprc-pm rollout resume` and some rollbacks write this value, so do not write it yourself. The next revision waits again.'
     Approval:
       type: object
       properties:

@@ -1115,8 +1115,8 @@ spec:
                   approved:
                     description: The last revision that you approved beyond its canaries,
                       or resumed after `ClustersDiffer`. `oprc-pm rollout resume`
-                      writes this value, so do not write it yourself. The next revision
-                      waits again. A change restarts nothing.
+                      and some rollbacks write this value, so do not write it yourself.
+                      The next revision waits again. A change restarts nothing.
                     type: string
                   canary:
                     description: The clusters or environments that change first. After
@@ -1361,7 +1361,9 @@ spec:
                       `wave`, `max_unavailable` and `soak` are ignored. With `waves`,
                       a few clusters change at a time, and the next wave starts when
                       their units run. Default: `waves` if `wave`, `max_unavailable`
-                      or `soak` is set, otherwise `parallel`. A change restarts nothing.'
+                      or `soak` is set, otherwise `parallel`; with `placement.everywhere`
+                      and a `check` but no `canary`, one site then goes first. A change
+                      restarts nothing.'
                     enum:
                     - parallel
                     - waves
