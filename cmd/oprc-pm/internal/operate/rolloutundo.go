@@ -135,11 +135,14 @@ func (p commands) printRollback(revisions []model.Revision, to uint64, restored 
 	if at < 0 {
 		return nil
 	}
-	target := revisions[at]
+	target, from := revisions[at], len(revisions)-1
+	if from > at+1 && revisions[from].HasContentOf(&target) {
+		from-- // the file was reverted, but the clusters may still run the revision before that
+	}
 	if d := &target.Deployment; restored != nil {
 		d.Placement, d.TargetEnvs, d.AvailableEnvs, d.EnvOverrides = restored.Placement, restored.TargetEnvs, restored.AvailableEnvs, restored.EnvOverrides
 	}
-	lines, err := revisiontext.OfRollback(revisions[len(revisions)-1], target)
+	lines, err := revisiontext.OfRollback(revisions[from], target)
 	for _, line := range lines {
 		p.Printf("  %s\n", cli.Cell(line))
 	}
