@@ -94,7 +94,8 @@ func (d *decoder) recordCreated(c storage.EncodedRecord) storage.EncodedRecord {
 
 // appendDrops appends the additional fields of kindRecordDrops.
 func appendDrops(b []byte, c storage.EncodedRecord) []byte {
-	if b = appendBool(b, !c.Created.IsZero()); !c.Created.IsZero() {
+	b = appendBool(b, !c.Created.IsZero())
+	if !c.Created.IsZero() {
 		b = binary.BigEndian.AppendUint64(b, uint64(c.Created.UnixNano()))
 	}
 	b = binary.AppendUvarint(b, uint64(len(c.DropRevisions)))

@@ -87,7 +87,8 @@ func (w *objectOwners) endRestore(step model.RestoreStep) {
 	var command storage.PutObjectRestore
 	_, err := w.store.View(w.Context(), storage.ReadOptions{}, func(r storage.Reader) error {
 		record, err := storage.ReadObjectRestore(r, ownWord+"-d", "east")
-		if record.Step = step; step == model.RestoreDone {
+		record.Step = step
+		if step == model.RestoreDone {
 			record.SwitchedAt = time.Now().Add(time.Millisecond) // ids tell no shorter time
 		}
 		if err == nil {
@@ -118,7 +119,8 @@ func TestLatestAfterARestore(t *testing.T) {
 	w.endRestore(model.RestoreCanceled)
 	w.send(w.admin, "POST", latest+"&cluster=east", "", 200, `"id":"`+id, `"previous":{"backup":"`+id)
 	for tries := 0; strings.Contains(w.send(w.admin, "POST", latest, "", 200), `"id":"`+id); tries++ {
-		if w.withVolume(); tries == 20 {
+		w.withVolume()
+		if tries == 20 {
 			t.Fatal("no new backup becomes the latest")
 		}
 	}

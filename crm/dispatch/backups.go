@@ -74,7 +74,8 @@ func (r *run) backUpFirst(ctx context.Context, key string, revision uint64, want
 			r.queue.add(key)
 		}
 		if b.wanted != wanted[cluster] || b.during != revision {
-			if b.stop(); b.wanted == beforeLeaving {
+			b.stop()
+			if b.wanted == beforeLeaving {
 				b.Backup = rollout.Backup{}
 			}
 			b.wanted, b.Before = 0, 0

@@ -56,7 +56,8 @@ func (r *run) backUpLeaving(ctx context.Context, key, cluster string, b *backupB
 	defer cancel()
 	result := rollout.Backup{Before: beforeLeaving}
 	if err := r.deps.BackUpBefore(attempt, key, cluster, 0); err != nil {
-		if result.Failure = err.Error(); attempt.Err() != nil {
+		result.Failure = err.Error()
+		if attempt.Err() != nil {
 			result.Failure = "it took longer than " + rollout.Span(leavingPatience)
 		}
 	}

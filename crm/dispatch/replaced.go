@@ -54,7 +54,8 @@ func (r *run) judgeReplaced(ctx context.Context, in input) (waits bool, _ error)
 	}
 	judged := *in.stored.revision
 	var events []model.Event
-	if judged.LiftsWindows, judged.Rejected = false, result.failure; result.failure == nil {
+	judged.LiftsWindows, judged.Rejected = false, result.failure
+	if result.failure == nil {
 		judged.GoodSince, judged.Provisional = &in.now, true
 	} else {
 		events = append(events, in.warning("RevisionRejected", result.failure.Cluster, fmt.Sprintf("revision %d is rejected: %s", judged.Revision, result.failure.Cause)))

@@ -122,7 +122,8 @@ func (in input) revisionToStore(roll rolled) *model.Revision {
 func (in input) signRejections(rejected []model.Revision, by model.ChangedBy) {
 	s := cmp.Or(in.stored.deployment.RolloutStatus, &model.RolloutStatus{})
 	for i := range rejected {
-		if rejected[i].Rejected = in.rejection(s); s.Phase != model.RolloutRolledBack {
+		rejected[i].Rejected = in.rejection(s)
+		if s.Phase != model.RolloutRolledBack {
 			rejected[i].Rejected.ChangedBy = by
 		}
 	}

@@ -108,7 +108,8 @@ func TestAVersionIsCheckedAgainAfterAWait(t *testing.T) {
 				w.throwsIn("b")
 				goOn(w)
 				w.pass(5 * time.Minute)
-				if w.serve("1 1 1"); w.unitIn("c").Revision != 1 {
+				w.serve("1 1 1")
+				if w.unitIn("c").Revision != 1 {
 					t.Errorf("c has changed: %+v", w.unitIn("c"))
 				}
 			})
@@ -142,7 +143,8 @@ func TestADeadMachineRollsNothingBack(t *testing.T) {
 			afterTwoWindows(t, func(t *testing.T, w *world) {
 				w.sims[dead].SetFaults(sim.Faults{Volumes: platform.LostMachine})
 				w.pass(time.Hour)
-				if w.serve("bad"); w.unitIn("c").Revision != 1 || new(w.deployment()).Sites().Failing != 1 {
+				w.serve("bad")
+				if w.unitIn("c").Revision != 1 || new(w.deployment()).Sites().Failing != 1 {
 					t.Errorf("got %s, and in c %+v", new(w.deployment()).Sites(), w.unitIn("c"))
 				}
 			})
@@ -187,7 +189,8 @@ func TestOneSiteGoesFirst(t *testing.T) {
 		w.put(d)
 		got := w.settlesAt("RUNNING Complete 4 of 4 sites")
 		all := w.revisions()
-		if w.serve("1 1 1"); w.unitIn("b").Revision != 1 || len(got.EnvOverrides) != 1 || !all[len(all)-1].IsReturn() {
+		w.serve("1 1 1")
+		if w.unitIn("b").Revision != 1 || len(got.EnvOverrides) != 1 || !all[len(all)-1].IsReturn() {
 			t.Errorf("got the overrides %v by %q, and in b %+v", got.EnvOverrides, all[len(all)-1].Cause, w.unitIn("b"))
 		}
 	})
@@ -226,11 +229,13 @@ func TestAUnitIsBackedUpBeforeItLeaves(t *testing.T) {
 		d.Backup = &model.BackupPolicy{Interval: "24h", BeforeChange: true}
 		w.runWithObjects(d)
 		w.label("closed", "a", "b")
-		if w.pass(leavingPatience - time.Minute); len(w.unitsIn("a")) != 0 {
+		w.pass(leavingPatience - time.Minute)
+		if len(w.unitsIn("a")) != 0 {
 			t.Errorf("a still has %v", w.unitsIn("a"))
 		}
 		w.haveOwnObjects("img:1", "b")
-		if w.settlesAt("RUNNING Complete 1 of 1 site"); len(w.unitsIn("b")) != 0 || w.countEvents("LeftWithoutBackup") != 1 {
+		w.settlesAt("RUNNING Complete 1 of 1 site")
+		if len(w.unitsIn("b")) != 0 || w.countEvents("LeftWithoutBackup") != 1 {
 			t.Errorf("b has %v, and the events are %v", w.unitsIn("b"), w.events("cart"))
 		}
 	})
@@ -260,7 +265,8 @@ func TestAMendedVersionIsNotRejected(t *testing.T) {
 		d.Rollout.OnFailure = model.OnFailurePause
 		w.runWithObjects(d)
 		w.throwsIn("b")
-		if w.release("img:bad"); w.revisions()[1].Rejected == nil {
+		w.release("img:bad")
+		if w.revisions()[1].Rejected == nil {
 			t.Error("the failed check has not rejected the revision")
 		}
 		d.EnvOverrides = map[string]model.EnvOverride{"b": {ProvisionConfig: &model.ProvisionConfig{ContainerImage: new("img:3")}}}

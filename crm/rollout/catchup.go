@@ -31,7 +31,10 @@ func (r *round) failsGoodCheck(c *Cluster) bool {
 func (r *round) checkCatchUp(c *Cluster, step *Step) {
 	if step.Begins != 0 || step.InWave {
 		step.Unchecked = step.Begins == CatchUp && r.GoodCheck != nil
-	} else if step.Unchecked = r.isUnchecked(c); r.checksCatchUp(c) {
+		return
+	}
+	step.Unchecked = r.isUnchecked(c)
+	if r.checksCatchUp(c) {
 		step.Checks, step.FailsCheck = true, r.failsGoodCheck(c)
 	}
 }

@@ -110,7 +110,8 @@ type round struct {
 // status, or nil.
 func Decide(policy Policy, previous *model.RolloutStatus, clusters []Cluster, clock Clock) Decision {
 	r := assess(policy, previous, clusters, clock)
-	if r.admit(); r.reopensWave() {
+	r.admit()
+	if r.reopensWave() {
 		r = assess(policy, previous, clusters, clock)
 		r.admit()
 	}

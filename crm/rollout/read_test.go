@@ -18,7 +18,8 @@ func historyOf(text string) (h History) {
 		if strings.Contains(field, "+") {
 			r.GoodSince = &before
 		}
-		if r.Provisional = strings.Contains(field, "~"); strings.Contains(field, "!") {
+		r.Provisional = strings.Contains(field, "~")
+		if strings.Contains(field, "!") {
 			r.Rejected = &model.Rejection{}
 		}
 		if _, target, returns := strings.Cut(field, ">"); returns {

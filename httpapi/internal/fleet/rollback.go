@@ -78,7 +78,8 @@ func rollBack(rq web.Request, r storage.Reader, d *model.Deployment, wanted uint
 	if err != nil {
 		return answer, err
 	}
-	if answer.Revision = to.Revision; isAt(*d, to) {
+	answer.Revision = to.Revision
+	if isAt(*d, to) {
 		setPaused(d, false)
 		return answer, nil
 	}

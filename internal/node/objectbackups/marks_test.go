@@ -74,7 +74,8 @@ func TestABackupBeforeRejectedContentStays(t *testing.T) {
 		for range 4 {
 			w.release("fine")
 		}
-		if w.answersBefore(14, 16, 18, 21, 22, 23); len(w.files("s0/*.rejected-*")) != 3 {
+		w.answersBefore(14, 16, 18, 21, 22, 23)
+		if len(w.files("s0/*.rejected-*")) != 3 {
 			w.Errorf("got the files %v, want three marks", w.files("s0/*"))
 		}
 	})
@@ -91,7 +92,8 @@ func TestARejectionOutlastsItsRevision(t *testing.T) {
 		w.revise("good", model.ReturnCause(1))
 		w.depose()
 		r := model.Revision{Revision: 20, DeploymentKey: "till"}
-		if w.change(storage.RecordUnitStatus{Revision: &r, KeepRevisionsFrom: 20}); w.subject().history.Find(2) != nil {
+		w.change(storage.RecordUnitStatus{Revision: &r, KeepRevisionsFrom: 20})
+		if w.subject().history.Find(2) != nil {
 			w.Fatal("the revision is still stored")
 		}
 		w.elect()

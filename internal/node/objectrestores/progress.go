@@ -118,7 +118,8 @@ func (w *worker) record(ctx context.Context, began *facts, step model.RestoreSte
 	var events []model.Event
 	switch step {
 	case model.RestoreSaving:
-		if next.SwitchedAt = time.Now().UTC(); f.presentRestored != f.Restored {
+		next.SwitchedAt = time.Now().UTC()
+		if f.presentRestored != f.Restored {
 			// The switch may be long ago, and the backups since then must stay the latest.
 			next.SwitchedAt = f.RequestedAt
 		}
