@@ -6123,7 +6123,7 @@ components:
         id: {type: string, description: "The key of the deployment."}
         would: {type: string, enum: [create, update, roll, nothing], description: "What the request would do to the deployment. `roll` means that its document stays the same, but its units change."}
         revision: {type: integer, description: "The revision that a rollback would restore."}
-        restores: {type: object, description: "The document that a rollback would restore. Set only if it differs from that of the revision, because it keeps the sites of today."}
+        restores: {allOf: [{$ref: '#/components/schemas/Deployment'}], description: "The document that a rollback would restore. Set only if it differs from that of the revision, because it keeps the sites of today."}
         notice: {type: string, description: "Why a rollback would do less than its user may expect."}
         reason: {type: string, description: "A machine-readable reason why the deployment cannot be planned. Absent if there is a plan."}
         message: {type: string, description: "A human-readable explanation of `reason`."}
