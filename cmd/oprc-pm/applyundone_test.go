@@ -61,3 +61,26 @@ func TestGitopsKeepsTheRollbackOfAnotherClass(t *testing.T) {
 		t.Errorf("after its fix, stock stays at revision %d", d.PinnedTo())
 	}
 }
+
+// Fault: A site is added, with a setting of its own, after a bad version has been released.
+// Expected: An undo returns there too, and keeps the site and its setting.
+func TestUndoKeepsASiteThatWasAdded(t *testing.T) {
+	t.Parallel()
+	server := startNode(t)
+	run := func(file, line string) string {
+		t.Helper()
+		return oprc(t, server, file, strings.Fields(line)...).want(t, cli.ExitOK).out
+	}
+	const first, both = "[oaas-1]", "[oaas-1, oaas-2], env_overrides: {oaas-2: {config: {printer: left}}}"
+	for i, targets := range []string{first, first, both} {
+		run(strings.Replace(tillAndStock(min(i+1, 2), 1), first, targets+", placement: {everywhere: true}", 1), "apply -f - --wait=1m")
+	}
+	for _, flag := range []string{"--dry-run", "--wait=1m"} {
+		said := run("", "rollout undo till --to-revision=1 "+flag)
+		if !strings.Contains(said, "till:2 → till:1") || strings.Contains(said, "target_envs") || strings.Contains(said, "printer") {
+			t.Errorf("with %s: got %q, want only the change of the image", flag, said)
+		}
+	}
+	contains(t, run("", "rollout status till"), "(return to revision 1) runs in 2 of 2")
+	contains(t, run("", "get deployment till -o json"), "printer")
+}
