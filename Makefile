@@ -215,11 +215,17 @@ FAULTSFLAGS ?=
 
 # How many outages, lost units, drains and changes of leader the search of a small fleet combines.
 DISTURBANCES ?= 3
+# How many days a chain of shops is played, and with which seeds. Each 0 draws a new one.
+CHAIN_DAYS ?= 365
+CHAIN_SEEDS ?= 0 0
 
 .PHONY: faults
-faults: ## search all cases of a small fleet, then run control planes under random faults (Linux)
+faults: ## search all cases of a small fleet, play years of a chain, then run control planes under random faults (Linux)
 	@OPRC_DISTURBANCES=$(DISTURBANCES) go test -vet=off -timeout 1h -v -run '^TestAllCasesOfASmallFleet$$' ./crm/rollout
 	@OPRC_TEST_FULL_SCALE=1 go test -vet=off -v -run '^TestAMonthOfReleases$$' ./crm/dispatch
+	@for seed in $(CHAIN_SEEDS); do \
+		GOGC=800 OPRC_CHAIN_DAYS=$(CHAIN_DAYS) OPRC_CHAIN_SEED=$$seed go test -vet=off -count=1 -cpu 1 -timeout 1h -v ./internal/dev/chain || exit; \
+	done
 	@go run ./internal/dev/faults $(FAULTSFLAGS)
 
 .PHONY: fuzz

@@ -124,6 +124,7 @@ var rooms = []room{
 	{path: "internal/dev/testissuer", about: "an OpenID provider for tests, which can be cut off and change its keys"},
 	{path: "internal/dev/testotlp", about: "a collector of traces, for tests"},
 	{path: "internal/dev/testproc", about: "the shipped binary as child processes, for tests", mayImport: []string{"internal/client", "model", "storage"}, testsMayImport: []string{"crm/sim", "crm/tunnel", "internal/wait"}},
+	{path: "internal/dev/chain", about: "the test that plays a year of releases to a chain of shops", testsMayImport: []string{"crm", "crm/control", "crm/inventory", "crm/plan", "crm/relay", "crm/sim", "httpapi", "httpapi/client", "internal/node/backups", "internal/node/objectbackups"}},
 	{path: "internal/dev/faults", about: "`make faults`: the command that runs control planes under random faults", mayImport: []string{"internal/dev/faults/campaign", "internal/dev/faults/fabric", "internal/dev/faults/instrument"}},
 	{path: "internal/dev/faults/campaign", about: "the rounds: which faults strike, what clients do meanwhile, and what must hold", mayImport: []string{"internal/dev/faults/clock", "internal/dev/faults/disk", "internal/dev/faults/fabric", "internal/auth/pki", "internal/client", "internal/wait", "model", "storage", "storage/storagetest"}},
 	{path: "internal/dev/faults/fabric", about: "hosts on one machine, and the network between them that fails on demand"},
