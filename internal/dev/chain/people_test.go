@@ -105,7 +105,11 @@ func (p people) rollBack(revision uint64, want *version) {
 func (p people) hurry() {
 	p.notef("RESUME --now")
 	p.done(p.api.Deployments.LiftWindows(p.Context(), p.key))
-	if v := p.good(); v.standing == replaced {
+	switch v := p.good(); {
+	case v.standing != replaced:
+	case v.wasRejected: // only that status had ended its rejection
+		v.reject()
+	default:
 		v.standing = unproven
 	}
 	p.hurried, p.wantedAt = true, time.Now()
