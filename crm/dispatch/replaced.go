@@ -17,10 +17,9 @@ import (
 // lastCheck is that repetition. It is guarded by run.mu.
 type lastCheck struct {
 	revision uint64
-	// pending counts the clusters that have yet to answer. doubtful means that some call has not succeeded.
-	pending  int
-	doubtful bool
-	failure  *model.Rejection
+	// pending counts the clusters that have yet to answer. One that no call reaches says nothing about the revision.
+	pending int
+	failure *model.Rejection
 }
 
 // replacesProven reports whether the newest revision is proven, and a release is about to replace it. A user who
@@ -48,8 +47,7 @@ func (r *run) judgeReplaced(ctx context.Context, in input) (waits bool, _ error)
 	if result.pending > 0 {
 		return true, nil
 	}
-	isRejected := result.failure != nil && in.history.MayReject(in.stored.revision)
-	if result.revision == 0 || result.doubtful && !isRejected {
+	if result.revision == 0 || result.failure != nil && !in.history.MayReject(in.stored.revision) {
 		return false, nil
 	}
 	judged := *in.stored.revision
@@ -111,7 +109,7 @@ func (r *run) checkToTheEnd(ctx context.Context, call checkCall, result *lastChe
 		r.check(ctx, call.check, call.unit, state)
 	}
 	r.mu.Lock()
-	result.pending, result.doubtful = result.pending-1, result.doubtful || !state.Okay
+	result.pending--
 	if cluster := call.unit.Cluster; state.Failures >= model.CheckFailures {
 		result.failure = &model.Rejection{At: r.now(), Cluster: cluster, Cause: state.FailureText(cluster, call.check.Method)}
 	}

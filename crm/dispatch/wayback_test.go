@@ -287,3 +287,15 @@ func TestACheckCancelsNoBackup(t *testing.T) {
 		w.serve("2 2 2")
 	})
 }
+
+// Fault: A site that has passed goes offline just before the next release, and the leader has not noticed yet.
+// Expected: The replaced revision becomes good all the same.
+func TestAnUnreachedSiteCastsNoDoubt(t *testing.T) {
+	afterTwoWindows(t, func(t *testing.T, w *world) {
+		w.sims["b"].SetFaults(sim.Faults{Refuse: true})
+		w.release("img:3")
+		if r := w.revisions()[1]; r.GoodSince == nil || r.Rejected != nil {
+			t.Errorf("the replaced revision is %+v, want it good", r)
+		}
+	})
+}
