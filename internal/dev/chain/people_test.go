@@ -138,7 +138,7 @@ func (p people) awaitRollout() {
 
 // night lets the windows open and close, and ends when work begins.
 func (p people) night() {
-	p.maybeElect(untilHour([]time.Duration{earlyHour, lateHour}[p.random.IntN(2)]))
+	p.maybeElect(untilHour([]int{earlyHour, lateHour}[p.random.IntN(2)]))
 	p.pass(time.Hour)
 	p.pass(untilHour(8))
 	p.judgeRetention()

@@ -143,8 +143,8 @@ func (w *world) pass(d time.Duration) {
 }
 
 // untilHour returns the time until the clock next shows that hour in UTC.
-func untilHour(hour time.Duration) time.Duration {
-	return (time.Until(time.Now().Truncate(day).Add(hour*time.Hour)) + day) % day
+func untilHour(hour int) time.Duration {
+	return (time.Until(time.Now().Truncate(day).Add(time.Duration(hour)*time.Hour)) + day) % day
 }
 
 // after does something once, while the stories go on.
