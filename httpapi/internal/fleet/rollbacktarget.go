@@ -46,8 +46,10 @@ func returnTo(d model.Deployment, revisions rollout.History, wanted uint64, gone
 func defaultTarget(d *model.Deployment, h rollout.History) (target *model.Revision, present model.Revision) {
 	newest, pin := *cmp.Or(h.Find(d.Revision), &model.Revision{}), h.Find(d.PinnedTo())
 	isRead := newest.Generation == d.Generation || d.RolloutStatus != nil && d.RolloutStatus.Generation == d.Generation
-	switch isOpen := newest.GoodSince == nil; {
-	case pin != nil && (!isRead || !isOpen && (newest.IsReturn() || pin.Revision == newest.Revision)):
+	isOpen := newest.GoodSince == nil
+	hasReturned := !isOpen && (newest.IsReturn() || d.PinnedTo() == newest.Revision)
+	switch {
+	case pin != nil && (hasReturned || !isRead):
 		return wayBackFrom(h, *pin), *pin // each further undo goes back one more
 	case isOpen: // if the file was reverted, its content is what the user wants
 		return cmp.Or(newestWayBack(h, newest.HasContentOf), newestWayBack(h, nil)), newest
