@@ -7,7 +7,7 @@ import "github.com/oprc/oprc-pm/model"
 // catchesUp reports whether a cluster gets the good revision while its release has a hold. If the update is urgent or
 // about to come, it may be the fix for the good revision.
 func (r *round) catchesUp(c *Cluster, release Hold) bool {
-	isNext := release.Cause == model.CauseWave && !r.optional[c]
+	isNext := (release.Cause == model.CauseWave || release.Cause == model.CauseUnavailable) && !r.optional[c]
 	return r.Passed || !isNext && !r.LiftsWindows && !r.GoodIsProvisional
 }
 
