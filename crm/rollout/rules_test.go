@@ -227,7 +227,8 @@ func (sc *scenario) judgePreview(s state) string {
 			want = append(want, strings.Join(slices.Sorted(slices.Values(wave.Clusters)), "+"))
 		}
 	}
-	for update := s.newest; ; {
+	update := s.newest
+	for {
 		o := sc.reconcile(&s)
 		if len(o.updated) > 0 && s.newest == update {
 			got = append(got, strings.Join(o.updated, "+"))
@@ -236,11 +237,22 @@ func (sc *scenario) judgePreview(s state) string {
 			break
 		}
 	}
-	if sc.windows != "" && s.status.phase == model.RolloutFailed {
-		want = want[:min(len(got), len(want))] // an offline cluster without a window has ended it before a window opened
+	hasFailed := s.status.phase == model.RolloutFailed || s.revisions[update].rejected
+	if hasFailed && sc.mayFailBeforeAWindow(&s) {
+		want = want[:min(len(got), len(want))]
 	}
 	if !slices.Equal(got, want) {
 		return fmt.Sprintf("R7: the waves are %v, but the preview had %v", got, want)
 	}
 	return ""
+}
+
+// mayFailBeforeAWindow reports whether the deadline runs for an offline cluster while another waits for its window.
+func (sc *scenario) mayFailBeforeAWindow(s *state) bool {
+	for i, u := range s.sites {
+		if u.offline && !sc.hasWindow(i) {
+			return sc.windows != ""
+		}
+	}
+	return false
 }
