@@ -207,8 +207,6 @@ func (r *run) count(k *deploymentCache, phases map[model.UnitPhase]int) {
 
 // pendingUpdates holds new information about a deployment that is not yet recorded.
 type pendingUpdates struct {
-	r       *run
-	cache   *deploymentCache
 	results map[storage.UnitRef]callResult
 	reports map[storage.UnitRef]callResult
 	asked   map[string]*request
@@ -222,7 +220,7 @@ func (r *run) takePending(key string) pendingUpdates {
 	defer r.mu.Unlock()
 	k := r.cacheOf(key)
 	p := pendingUpdates{
-		r: r, cache: k, results: map[storage.UnitRef]callResult{},
+		results: map[storage.UnitRef]callResult{},
 		reports: map[storage.UnitRef]callResult{}, asked: map[string]*request{}, stuck: k.stuck, claimIn: k.claimIn,
 	}
 	for ref, t := range k.units {
@@ -256,10 +254,10 @@ func (p pendingUpdates) apply(s storedState, now time.Time) []model.UnitStatus {
 
 // settle drops the information that was used. Reports and requests may have been replaced
 // meanwhile. Results cannot have been, because no call starts while one is pending.
-func (p pendingUpdates) settle(desired status.Desired) {
-	p.r.mu.Lock()
-	defer p.r.mu.Unlock()
-	k := p.cache
+func (r *run) settle(key string, p pendingUpdates, desired status.Desired) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	k := r.cacheOf(key)
 	k.failures = 0
 	for ref := range p.results {
 		k.units[ref].result = nil

@@ -64,7 +64,7 @@ func (r *run) dispatch(ctx context.Context, in *input, decided *decision) (again
 	known, polled := make([]bool, len(units)), make([]bool, len(units))
 	for i := range units {
 		known[i] = in.known(units[i].Cluster)
-		polled[i] = r.isPolled(units[i].Cluster) || in.clusters.capabilitiesOf(units[i].Cluster).Seen()
+		polled[i] = r.isPolled(units[i].Cluster) || in.allCapabilities(units[i].Cluster).Seen()
 	}
 	leaving, successors, late := in.leaving(units)
 	now := time.Now()
@@ -85,7 +85,7 @@ func (r *run) dispatch(ctx context.Context, in *input, decided *decision) (again
 		if call != "" && !isRoutine(call, record, leaves) {
 			q.change, changing[record.Cluster] = r.changeIn(k, record), true
 		}
-		q.priority = decided.priorityOf(record, t, q.change)
+		q.priority = priorityOf(decided, record, t, q.change)
 		isOpen := r.mayCall(record.Cluster) // not in.open, or the cluster's return since then would wake nobody
 		if t.queued != nil && (t.queued.purpose != q.purpose || t.queued.priority > q.priority || !isOpen) {
 			r.withdraw(t)

@@ -73,7 +73,7 @@ func (r *run) callChecks(ctx context.Context, in input, d decision) (again time.
 			if state.due.IsZero() {
 				p = finishes
 			}
-			r.turns.submit(&ticket{lane: laneKey{unit.Cluster, checkLane}, deployment: deployment.Key, priority: p, call: func() {
+			r.turns.submit(&ticket{lane: laneKey{cluster: unit.Cluster, kind: checkLane}, deployment: deployment.Key, priority: p, call: func() {
 				r.mu.Lock()
 				isCurrent := t.check == state && t.phase == model.UnitRunning // the call may have waited for minutes
 				state.Busy = isCurrent

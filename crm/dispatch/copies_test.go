@@ -60,7 +60,7 @@ func (g *heldGrid) copyTo(other *heldGrid) {
 	maps.Copy(other.objects, objects)
 }
 
-var heldShard = kube.Shard{Collection: cartClass}
+var heldShard = kube.Shard{Collection: "shop.Cart"}
 
 func (g *heldGrid) Close() {}
 

@@ -163,7 +163,7 @@ func (in input) statusInput(records []model.UnitStatus, by model.ChangedBy) stat
 		Known: in.known, Outage: in.outage, Site: in.site, Capabilities: in.capabilities, Delays: in.insight.delays,
 		Replicated: in.insight.replicated, Missing: in.insight.missing, Backups: in.backups, BackedUp: in.backedUp,
 		ShardType: in.shardType, DefaultCluster: in.defaultCluster, RestoreIndex: in.stored.restore,
-		CalmPeriod: in.cfg.CalmPeriod, ProgressDeadline: in.cfg.ProgressDeadline,
+		CalmPeriod: in.calmPeriod, ProgressDeadline: in.defaults.Deadline,
 		Now: in.now, By: by, TraceID: tracing.IDOf(d.MadeBy().TraceParent),
 	}
 }

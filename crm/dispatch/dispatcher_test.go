@@ -301,9 +301,8 @@ func TestOutdatedCallIsNotMade(t *testing.T) {
 			}
 		}
 		until(t, "cart has the only slot", func() bool {
-			turns.mu.Lock() // its call comes a moment after what is recorded
-			defer turns.mu.Unlock()
-			return turns.lanes[laneKey{cluster: "a"}] != nil
+			synctest.Wait() // its call comes a moment after what is recorded
+			return phase("cart", model.UnitPending)() && turns.count(begins) == 0
 		})
 		w.put(other)
 		until(t, "other waits", phase("other", model.UnitPending))

@@ -52,7 +52,6 @@ func (r *run) raiseFormat(ctx context.Context) (bool, error) {
 // matchUnits matches the plan of an input with its units, using only the features that the state's
 // format allows.
 func (r *run) matchUnits(in *input) {
-	in.capabilities = in.clusters.capabilitiesOf
 	kept := plan.Keep(in.desired.Plan, in.units, in.capabilities)
 	if in.stored.format < storage.ContentFormat && (kept.Renames() || len(kept.Leaving) > 0) {
 		in.capabilities, in.needsFormat = r.limitedCapabilities, true

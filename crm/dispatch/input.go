@@ -17,9 +17,11 @@ type input struct {
 	// units are stored.units, updated with the latest results.
 	units   []model.UnitStatus
 	desired status.Desired
-	cfg     Config
-	// clusters is the source of the next four functions.
-	clusters clusterFacts
+	// defaults and calmPeriod come from the dispatcher's configuration.
+	defaults   rollout.Defaults
+	calmPeriod time.Duration
+	// cluster returns the document of a cluster.
+	cluster func(name string) model.Cluster
 	// known reports whether a cluster exists, and open whether it may be called. outage returns
 	// its outage, or nil if it is reachable.
 	known, open func(cluster string) bool
@@ -29,8 +31,9 @@ type input struct {
 	history rollout.History
 	// planAgain plans a revision for the places of update, and matches it with units. update may be nil.
 	planAgain func(revision model.Revision, update *plan.Plan) (plan.Plan, error)
-	// capabilities returns how a cluster's CRM handles units.
-	capabilities func(cluster string) plan.Capabilities
+	// capabilities returns how a cluster's CRM handles units, as far as the state's format allows. allCapabilities
+	// has no such limit.
+	capabilities, allCapabilities func(cluster string) plan.Capabilities
 	// knowFields is Deps.KnowFields.
 	knowFields func(since string) error
 	// doubts says what the verification of the units forbids.
@@ -61,7 +64,8 @@ func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdat
 	pending.placeFound(&s.deployment)
 	clusters := clusterFacts{r: r, known: make(map[string]*clusterFact, len(units)), windows: map[string]*model.Window{}}
 	in := input{
-		stored: s, units: units, cfg: r.cfg, now: now, knowFields: r.deps.KnowFields, clusters: clusters,
+		stored: s, units: units, defaults: r.cfg.rolloutDefaults(), calmPeriod: r.cfg.CalmPeriod, now: now, knowFields: r.deps.KnowFields,
+		cluster: clusters.specOf, capabilities: clusters.capabilitiesOf, allCapabilities: clusters.capabilitiesOf,
 		known:  func(cluster string) bool { return clusters.of(cluster).exists },
 		open:   func(cluster string) bool { return clusters.of(cluster).open },
 		outage: func(cluster string) *status.Outage { return clusters.of(cluster).outage },

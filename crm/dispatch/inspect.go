@@ -102,7 +102,7 @@ func (r *run) runInspections(ctx context.Context, cluster string, w *clusterWatc
 		}
 		next := r.nextInspection(w)
 		if next <= 0 {
-			r.inTurn(ctx, cluster, routine, func() { r.inspect(ctx, cluster, r.dueInspections(w)) })
+			r.turns.inTurn(ctx, cluster, routine, func() { r.inspect(ctx, cluster, r.dueInspections(w)) })
 		}
 		timer.Reset(next)
 	}

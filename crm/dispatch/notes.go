@@ -136,7 +136,7 @@ func (r *run) runLister(ctx context.Context, cluster string, again chan struct{}
 	for failures, first, wanted := 0, true, true; wanted; first = false {
 		var retry <-chan time.Time
 		var err error
-		r.inTurn(ctx, cluster, finishes, func() {
+		r.turns.inTurn(ctx, cluster, finishes, func() {
 			began := time.Now()
 			err = r.listNotes(ctx, cluster)
 			r.notes.setRefusing(cluster, again, err != nil && time.Since(began) < quickFailure)

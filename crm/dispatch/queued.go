@@ -85,7 +85,7 @@ func (d *decision) mendsIn(cluster string) bool {
 }
 
 // priorityOf returns the priority of the next call for a record. change is nil for a routine look.
-func (d *decision) priorityOf(record *model.UnitStatus, t *unitCache, change *clusterChange) priority {
+func priorityOf(d *decision, record *model.UnitStatus, t *unitCache, change *clusterChange) priority {
 	switch {
 	case t.isAboutToEnd():
 		return mends

@@ -12,14 +12,8 @@ import (
 // holdTurns keeps the leader from beginning calls, as other work would, until resume is called.
 func (w *world) holdTurns() (resume func()) {
 	s := w.leader().running().turns
-	add := func(n int) {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.free += n
-		s.advance()
-	}
-	add(-w.cfg.Turns)
-	return func() { add(w.cfg.Turns) }
+	s.AddFree(-w.cfg.Turns)
+	return func() { s.AddFree(w.cfg.Turns) }
 }
 
 // Fault: A release waits in the leader's queue for longer than its deadline.

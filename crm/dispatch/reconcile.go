@@ -69,7 +69,7 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	}
 	r.recorded(key, d)
 	r.pace(in, d)
-	pending.settle(in.desired)
+	r.settle(key, pending, in.desired)
 	r.backUpFirst(ctx, key, d.observed.Revision, d.backups)
 	r.rescueObjects(ctx, key, d.units)
 	if d.returnTo != nil {

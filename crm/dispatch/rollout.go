@@ -22,7 +22,7 @@ func (in input) roll(places []model.PlacedCluster) rolled {
 	d := &in.stored.deployment
 	subject := rollout.Subject{
 		Deployment: d, Package: in.stored.pkg, History: in.history, Places: places, Units: in.units, Stored: in.stored.units,
-		Site: in.site, Defaults: in.cfg.rolloutDefaults(), KnowFields: in.knowFields, Cluster: in.clusters.specOf,
+		Site: in.site, Defaults: in.defaults, KnowFields: in.knowFields, Cluster: in.cluster,
 	}
 	if !in.desired.Unplanned {
 		subject.Plan = &in.desired.Plan

@@ -73,6 +73,14 @@ func newTurns(ctx context.Context, count int, limit func(string) int, lag func()
 	return &turns{ctx: ctx, limit: limit, lag: lag, wg: wg, all: count, free: count, lanes: map[laneKey]*lane{}}
 }
 
+// AddFree changes the number of free turns. A test takes them all away, as other work would.
+func (s *turns) AddFree(n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.free += n
+	s.advance()
+}
+
 // nextOrder returns a value of ticket.order that comes after all earlier ones.
 func (s *turns) nextOrder() uint64 {
 	s.mu.Lock()
@@ -215,14 +223,14 @@ func (s *turns) hasOnlyRoutine() bool {
 }
 
 // inTurn reads from a cluster when it is that read's turn, and waits for the end. ctx may end before the run does.
-func (r *run) inTurn(ctx context.Context, cluster string, p priority, read func()) {
+func (s *turns) inTurn(ctx context.Context, cluster string, p priority, read func()) {
 	done := make(chan struct{})
 	t := &ticket{lane: laneKey{cluster, readLane}, priority: p, call: func() { defer close(done); read() }}
-	r.turns.submit(t)
+	s.submit(t)
 	select {
 	case <-done:
 	case <-ctx.Done():
-		if !r.turns.withdraw(t) {
+		if !s.withdraw(t) {
 			<-done
 		}
 	}

@@ -24,7 +24,7 @@ type verifier struct {
 	*input
 	// plans are those of the update and, after a restore, of the stored revisions.
 	plans []plan.Plan
-	// digest is run.digestOf.
+	// digest returns a digest of a unit's functions as they would be in a cluster, or "" if we can't look there.
 	digest func(cluster string, unit *model.DeploymentUnit) string
 }
 
@@ -34,18 +34,22 @@ func (r *run) verify(ctx context.Context, in *input) error {
 	if !in.stored.wasRestored() && !slices.ContainsFunc(in.units, func(u model.UnitStatus) bool { return u.Verification.State != "" }) {
 		return nil
 	}
-	in.capabilities = in.clusters.capabilitiesOf
-	v := verifier{input: in, plans: []plan.Plan{in.desired.Plan}, digest: r.digestOf}
-	if in.stored.wasRestored() && v.isGuarded() {
-		older, err := r.planRevisions(ctx, in)
-		if err != nil {
+	var older []plan.Plan
+	if in.stored.wasRestored() && in.isGuarded() {
+		var err error
+		if older, err = r.planRevisions(ctx, in); err != nil {
 			return err
 		}
-		v.plans = append(v.plans, older...)
 	}
-	in.units = v.advance()
-	in.doubts = doubtsOf(in)
+	in.verify(older, r.digestOf)
 	return nil
+}
+
+// verify advances the verification of the records, and sets the doubts. older are the plans of the stored revisions,
+// which only a restore needs.
+func (in *input) verify(older []plan.Plan, digest func(cluster string, unit *model.DeploymentUnit) string) {
+	in.units = verifier{input: in, plans: append([]plan.Plan{in.desired.Plan}, older...), digest: digest}.advance()
+	in.doubts = doubtsOf(in)
 }
 
 // planRevisions returns the plans of those stored revisions that have one.
@@ -115,12 +119,12 @@ func (v verifier) hasPassed() bool {
 }
 
 // isGuarded reports whether the deployment has a policy or objects to protect. Without a plan, we can't tell.
-func (v verifier) isGuarded() bool {
-	d := v.stored.deployment
+func (in *input) isGuarded() bool {
+	d := in.stored.deployment
 	d.MarkReturn(0)
 	d.ChangeRollout(func(r *model.Rollout) { r.LoseObjects, r.Approved = "", "" })
-	hasObjects := v.desired.Plan.Stateful || slices.ContainsFunc(v.units, func(u model.UnitStatus) bool { return u.Stateful })
-	return !v.desired.Deleting && (d.Rollout != nil || hasObjects || v.desired.Unplanned)
+	hasObjects := in.desired.Plan.Stateful || slices.ContainsFunc(in.units, func(u model.UnitStatus) bool { return u.Stateful })
+	return !in.desired.Deleting && (d.Rollout != nil || hasObjects || in.desired.Unplanned)
 }
 
 // recordedFunctions returns the digest of the functions that a record stands for, or "" if they are unknown. It is

@@ -143,7 +143,7 @@ func (r *run) fetchModules(ctx context.Context, key string, units []model.Deploy
 		}
 		if k.fetches[unit.TargetCluster] = f; !f.busy && time.Until(f.due) <= 0 {
 			f.busy, f.due = true, time.Now().Add(fetchInterval)
-			r.turns.submit(&ticket{lane: laneKey{unit.TargetCluster, readLane}, deployment: key, priority: routine, call: func() { r.fetch(ctx, unit, f) }})
+			r.turns.submit(&ticket{lane: laneKey{cluster: unit.TargetCluster, kind: readLane}, deployment: key, priority: routine, call: func() { r.fetch(ctx, unit, f) }})
 		}
 		again = sooner(again, max(time.Until(f.due), fetchRetry))
 	}
