@@ -21,7 +21,7 @@ type Report struct {
 // Wake queues a deployment for reconciling.
 func (d *Dispatcher) Wake(deployment string) {
 	if r := d.running(); r != nil {
-		r.queue.add(deployment)
+		r.queue.Add(deployment)
 	}
 }
 
@@ -95,7 +95,7 @@ func (r *run) observe(deployment string, unit storage.UnitRef, o callResult) {
 	}
 	k.reports[unit] = o
 	r.mu.Unlock()
-	r.queue.add(deployment)
+	r.queue.Add(deployment)
 }
 
 // PollUnits sets whether the running units of a cluster must be polled one by one, because the
@@ -135,5 +135,5 @@ func (r *run) ask(deployment, cluster string, wanted *request) {
 	}
 	k.asked[cluster] = wanted
 	r.mu.Unlock()
-	r.queue.add(deployment)
+	r.queue.Add(deployment)
 }

@@ -71,7 +71,7 @@ func (r *run) backUpFirst(ctx context.Context, key string, revision uint64, want
 		isSlow := b.wanted != 0 && b.Backup == rollout.Backup{} && time.Since(b.began) > r.cfg.ProgressDeadline
 		if isSlow && wanted[cluster] == 0 && !r.windowOf(cluster).IsOpen(r.now()) {
 			b.Failures, b.Failure = 1, "the window closed before it had ended"
-			r.queue.add(key)
+			r.queue.Add(key)
 		}
 		if b.wanted != wanted[cluster] || b.during != revision {
 			b.stop()
@@ -81,7 +81,7 @@ func (r *run) backUpFirst(ctx context.Context, key string, revision uint64, want
 			b.wanted, b.Before = 0, 0
 		}
 		if b.during != revision && b.Failure != "" {
-			r.queue.add(key) // the decision has left the cluster behind
+			r.queue.Add(key) // the decision has left the cluster behind
 		}
 		if b.during != revision || b.wanted == 0 && b.Failure == "" {
 			delete(k.backups, cluster)
@@ -120,7 +120,7 @@ func (r *run) backUp(ctx context.Context, key, cluster string, revision uint64, 
 			b.Backup = rollout.Backup{Before: revision}
 		}
 		r.mu.Unlock()
-		if r.queue.add(key); err == nil || !wait.For(ctx, pause) {
+		if r.queue.Add(key); err == nil || !wait.For(ctx, pause) {
 			return
 		}
 	}

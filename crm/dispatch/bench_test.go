@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/fsm"
@@ -78,7 +79,7 @@ func reconcileSettled(b *testing.B, d model.Deployment, clusters int) {
 		b.Fatal(err)
 	}
 	r := dispatcher.newRun(1)
-	r.turns = newTurns(ctx, r.cfg.Turns, r.deps.Fleet.Concurrency, r.deps.Lag, &r.wg)
+	r.turns = queue.NewTurns(ctx, r.cfg.Turns, r.deps.Fleet.Concurrency, r.deps.Lag, &r.wg)
 	if !r.catchUp(b.Context()) {
 		b.Fatal("the inventory did not catch up")
 	}

@@ -85,9 +85,9 @@ func (r *run) dispatch(ctx context.Context, in *input, decided *decision) (again
 		if call != "" && !isRoutine(call, record, leaves) {
 			q.change, changing[record.Cluster] = r.changeIn(k, record), true
 		}
-		q.priority = priorityOf(decided, record, t, q.change)
+		q.Priority = priorityOf(decided, record, t, q.change)
 		isOpen := r.mayCall(record.Cluster) // not in.open, or the cluster's return since then would wake nobody
-		if t.queued != nil && (t.queued.purpose != q.purpose || t.queued.priority > q.priority || !isOpen) {
+		if t.queued != nil && (t.queued.purpose != q.purpose || t.queued.Priority > q.Priority || !isOpen) {
 			r.withdraw(t)
 		}
 		if !q.purpose.allowed || t.busy || t.result != nil {
@@ -244,7 +244,7 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 		wait = r.cfg.CoalesceDelay
 	}
 	r.mu.Unlock()
-	r.queue.addAfter(c.key, wait)
+	r.queue.AddAfter(c.key, wait)
 }
 
 // outdated reports whether the desired state changed while a call was queued, which can take long
@@ -261,7 +261,7 @@ func (r *run) release(c unitCall) {
 	r.mu.Lock()
 	c.cache.busy, c.cache.due = false, time.Time{}
 	r.mu.Unlock()
-	r.queue.add(c.key)
+	r.queue.Add(c.key)
 }
 
 // report passes the result of a call to the circuit breaker.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
@@ -69,11 +70,11 @@ func (r *run) callChecks(ctx context.Context, in input, d decision) (again time.
 		}
 		r.mu.Unlock()
 		if starts {
-			p := begins // the repeated calls of a long soak must not keep other releases from beginning
+			p := queue.Begins // the repeated calls of a long soak must not keep other releases from beginning
 			if state.due.IsZero() {
-				p = finishes
+				p = queue.Finishes
 			}
-			r.turns.submit(&ticket{lane: laneKey{cluster: unit.Cluster, kind: checkLane}, deployment: deployment.Key, priority: p, call: func() {
+			r.turns.Submit(&queue.Ticket{Lane: queue.LaneKey{Cluster: unit.Cluster, Kind: queue.CheckLane}, Key: deployment.Key, Priority: p, Call: func() {
 				r.mu.Lock()
 				isCurrent := t.check == state && t.phase == model.UnitRunning // the call may have waited for minutes
 				state.Busy = isCurrent
@@ -81,7 +82,7 @@ func (r *run) callChecks(ctx context.Context, in input, d decision) (again time.
 				if isCurrent {
 					r.check(ctx, call.check, unit, state)
 				}
-				r.queue.add(deployment.Key)
+				r.queue.Add(deployment.Key)
 			}})
 		}
 	}

@@ -70,3 +70,12 @@ func TestDelaysGrow(t *testing.T) {
 		within("poll", r.pollWait(polls), want)
 	}
 }
+
+func TestDoubled(t *testing.T) {
+	t.Parallel()
+	for times, want := range map[int]time.Duration{0: 1, 1: 2, 2: 4, 3: 8, 4: 10, 5: 10, 1000: 10} {
+		if got := doubled(1, 10, times); got != want {
+			t.Errorf("doubled %d times: got %d, want %d", times, got, want)
+		}
+	}
+}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -107,38 +106,5 @@ func TestDrainedClusterIsOnlyCordonedUntilItIsAvoided(t *testing.T) {
 		if got[i].Cordoned != want.Cordoned || got[i].Draining != want.Draining {
 			t.Errorf("%s: got cordoned %v, draining %v; want %v, %v", want.Name, got[i].Cordoned, got[i].Draining, want.Cordoned, want.Draining)
 		}
-	}
-}
-
-func TestNewsOfClusters(t *testing.T) {
-	t.Parallel()
-	view := func(version uint64, status, circuit string) *inventory.ClusterView {
-		v := &inventory.ClusterView{Health: model.ClusterHealth{Status: status, Circuit: circuit}}
-		v.Spec.ResourceVersion = version
-		return v
-	}
-	healthy, dead := view(1, model.ClusterHealthy, model.CircuitClosed), view(1, model.ClusterUnhealthy, model.CircuitOpen)
-	cases := map[string]struct {
-		before, after *inventory.ClusterView
-		want          clusterNews
-	}{
-		"came":      {nil, healthy, clusterNews{came: true, returned: true}},
-		"went":      {healthy, nil, clusterNews{went: true}},
-		"lost":      {healthy, dead, clusterNews{}},
-		"recovered": {dead, healthy, clusterNews{returned: true}},
-		"probed": {&inventory.ClusterView{Health: model.ClusterHealth{Status: model.ClusterUnknown, Reason: inventory.ReasonNotProbed}},
-			view(0, model.ClusterDegraded, model.CircuitClosed), clusterNews{probed: true}},
-		"closed":    {view(1, model.ClusterDegraded, model.CircuitOpen), view(1, model.ClusterDegraded, model.CircuitClosed), clusterNews{returned: true}},
-		"half open": {view(1, model.ClusterUnhealthy, model.CircuitOpen), view(1, model.ClusterUnhealthy, model.CircuitHalfOpen), clusterNews{}},
-		"changed":   {healthy, view(2, model.ClusterHealthy, model.CircuitClosed), clusterNews{document: true}},
-		"its load":  {healthy, healthy, clusterNews{}},
-	}
-	for name, c := range cases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			if got := newsOf(inventory.Change{Cluster: "a", Before: c.before, After: c.after}); got != c.want {
-				t.Errorf("got %+v, want %+v", got, c.want)
-			}
-		})
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
@@ -160,7 +161,7 @@ func (d *Dispatcher) Run(ctx context.Context, term uint64) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r := d.newRun(term)
-	r.turns = newTurns(ctx, d.cfg.Turns, d.deps.Fleet.Concurrency, d.deps.Lag, &r.wg)
+	r.turns = queue.NewTurns(ctx, d.cfg.Turns, d.deps.Fleet.Concurrency, d.deps.Lag, &r.wg)
 	log := d.deps.Logger.With("term", term)
 	if !r.catchUp(ctx) {
 		return
@@ -172,9 +173,9 @@ func (d *Dispatcher) Run(ctx context.Context, term uint64) {
 	unsubscribe := d.deps.Inventory.Subscribe(r.clusterChanged)
 	defer unsubscribe()
 	r.followNotes(ctx)
-	stop := context.AfterFunc(ctx, r.queue.close)
+	stop := context.AfterFunc(ctx, r.queue.Close)
 	defer stop()
-	r.wg.Go(func() { r.queue.runTimer(ctx) })
+	r.wg.Go(func() { r.queue.RunTimer(ctx) })
 	r.wg.Go(func() { r.runWatch(ctx) })
 	r.wg.Go(func() { r.runResync(ctx) })
 	r.wg.Go(func() { r.runClusters(ctx) })
@@ -182,7 +183,7 @@ func (d *Dispatcher) Run(ctx context.Context, term uint64) {
 		r.wg.Go(func() { r.runWorker(ctx) })
 	}
 	<-ctx.Done()
-	r.queue.close()
+	r.queue.Close()
 	r.wg.Wait()
 	log.Info("dispatcher stopped")
 }
@@ -205,7 +206,7 @@ func (d *Dispatcher) end(r *run) {
 // IsBehind reports whether many calls wait for their turns.
 func (d *Dispatcher) IsBehind() bool {
 	r := d.running()
-	return r != nil && r.turns.isBehind()
+	return r != nil && r.turns.IsBehind()
 }
 
 // running returns the active run, or nil if there is none.
@@ -231,14 +232,14 @@ func (d *Dispatcher) phases(phase model.UnitPhase) float64 {
 
 func (d *Dispatcher) depth() float64 {
 	if r := d.running(); r != nil {
-		return float64(r.queue.depth())
+		return float64(r.queue.Depth())
 	}
 	return 0
 }
 
-func (d *Dispatcher) queued(p priority) float64 {
+func (d *Dispatcher) queued(p queue.Priority) float64 {
 	if r := d.running(); r != nil {
-		return float64(r.turns.count(p))
+		return float64(r.turns.Count(p))
 	}
 	return 0
 }

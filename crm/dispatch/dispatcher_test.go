@@ -9,6 +9,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/model"
@@ -302,7 +303,7 @@ func TestOutdatedCallIsNotMade(t *testing.T) {
 		}
 		until(t, "cart has the only slot", func() bool {
 			synctest.Wait() // its call comes a moment after what is recorded
-			return phase("cart", model.UnitPending)() && turns.count(begins) == 0
+			return phase("cart", model.UnitPending)() && turns.Count(queue.Begins) == 0
 		})
 		w.put(other)
 		until(t, "other waits", phase("other", model.UnitPending))
@@ -630,7 +631,7 @@ func TestSteadyStateWritesAndCallsNothing(t *testing.T) {
 					return false
 				}
 			}
-			return r.queue.depth() == 0
+			return r.queue.Depth() == 0
 		}
 		until(t, "nothing is on its way", settled)
 		before, calls := w.store.Status().AppliedIndex, w.allCalls()

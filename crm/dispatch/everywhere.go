@@ -44,7 +44,7 @@ func (r *run) pace(in input, d decision) {
 	k := r.cacheOf(in.stored.deployment.Key)
 	now := time.Now()
 	k.notBefore = now.Add(pause)
-	if r.turns.isBehind() {
+	if r.turns.IsBehind() {
 		// It grows slowly, because the first sites need several reconciles until they run.
 		pause = max(pause, min(k.pause+k.pause/3, busyPause*time.Duration(len(d.units))))
 	}
@@ -62,7 +62,7 @@ func (r *run) pauseLeft(key string) time.Duration {
 	case k.edited:
 		k.edited, k.pause = false, 0 // the change has first sites of its own
 		return 0
-	case len(k.changes) > 0 && r.turns.hasOnlyRoutine():
+	case len(k.changes) > 0 && r.turns.HasOnlyRoutine():
 		return 0 // or the last units of a release would wait, while routine looks take all turns
 	}
 	return min(time.Until(k.pauseEnds), r.cfg.SitesInterval)
@@ -76,5 +76,5 @@ func (r *run) addEdited(key string) {
 		k.edited = true
 	}
 	r.mu.Unlock()
-	r.queue.add(key)
+	r.queue.Add(key)
 }

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/model"
@@ -371,7 +372,7 @@ func TestSitesAreCalledInTurns(t *testing.T) {
 		w.put(d)
 		w.lead(1)
 		for _, want := range []int{testTurns, len(w.sims)} {
-			w.pass(shortTurn * 3 / 4)
+			w.pass(queue.ShortTurn * 3 / 4)
 			got := 0
 			for _, s := range w.sims {
 				got += len(s.Units())

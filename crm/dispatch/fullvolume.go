@@ -72,7 +72,7 @@ func (r *run) runRescue(ctx context.Context, key, cluster string, one *rescue) {
 			r.mu.Lock()
 			one.backup = id
 			r.mu.Unlock()
-			r.queue.add(key)
+			r.queue.Add(key)
 			return
 		}
 		wait.For(ctx, pause)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
@@ -158,8 +159,8 @@ func (r *run) takeHint(cluster string, t *unitCache) {
 		return
 	}
 	t.hints.hinted, t.hints.calm = true, 0
-	if t.queued != nil && t.queued.priority == routine {
-		r.queue.add(t.hints.deployment) // the look gets a higher priority
+	if t.queued != nil && t.queued.Priority == queue.Routine {
+		r.queue.Add(t.hints.deployment) // the look gets a higher priority
 	}
 	if !t.busy && t.failures == 0 && (t.phase == model.UnitRunning || t.phase == model.UnitDown || t.hints.resting) {
 		r.lookWithin(t, r.hintWait(cluster, &t.hints))
@@ -171,7 +172,7 @@ func (r *run) lookWithin(t *unitCache, delay time.Duration) {
 	t.hints.resting = false
 	if due := time.Now().Add(delay); due.Before(t.due) {
 		t.due = due
-		r.queue.addAfter(t.hints.deployment, delay)
+		r.queue.AddAfter(t.hints.deployment, delay)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
@@ -102,7 +103,7 @@ func (r *run) runInspections(ctx context.Context, cluster string, w *clusterWatc
 		}
 		next := r.nextInspection(w)
 		if next <= 0 {
-			r.turns.inTurn(ctx, cluster, routine, func() { r.inspect(ctx, cluster, r.dueInspections(w)) })
+			r.turns.Read(ctx, cluster, queue.Routine, func() { r.inspect(ctx, cluster, r.dueInspections(w)) })
 		}
 		timer.Reset(next)
 	}
@@ -191,7 +192,7 @@ func (r *run) learnFindings(unit *unitCache, found *kube.Findings) {
 		}
 	}
 	if s.hasNews() {
-		r.queue.add(unit.hints.deployment)
+		r.queue.Add(unit.hints.deployment)
 	}
 }
 

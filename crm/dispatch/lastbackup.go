@@ -66,5 +66,5 @@ func (r *run) backUpLeaving(ctx context.Context, key, cluster string, b *backupB
 		b.Backup = result
 	}
 	r.mu.Unlock()
-	r.queue.add(key)
+	r.queue.Add(key)
 }

@@ -110,7 +110,7 @@ func (r *run) aim(ctx context.Context, c unitCall) {
 		}
 	}
 	r.mu.Unlock()
-	r.queue.addAfter(c.key, max(0, wait))
+	r.queue.AddAfter(c.key, max(0, wait))
 }
 
 // carriedStill returns when a unit's successors were seen to receive its objects. It returns an error

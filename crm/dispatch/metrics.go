@@ -5,6 +5,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -25,7 +26,7 @@ func newDispatcherMetrics(set *metrics.Set, d *Dispatcher) *dispatcherMetrics {
 	} {
 		set.GetOrCreateGauge(fmt.Sprintf(`oprc_crm_units{phase=%q}`, string(phase)), func() float64 { return d.phases(phase) })
 	}
-	for p := range priorities {
+	for p := range queue.Priorities {
 		set.GetOrCreateGauge(fmt.Sprintf(`oprc_crm_calls_queued{priority=%q}`, p), func() float64 { return d.queued(p) })
 	}
 	set.GetOrCreateGauge("oprc_crm_gateway_failing_units", func() float64 { return d.phases(cutOff) })

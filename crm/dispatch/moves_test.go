@@ -434,7 +434,7 @@ func TestNextLeaderKeepsTheBackoff(t *testing.T) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			k := r.deployments["cart"]
-			return k != nil && len(k.units) == 1 && r.queue.depth() == 0
+			return k != nil && len(k.units) == 1 && r.queue.Depth() == 0
 		})
 		if got := w.calls("a", "deploy"); got != calls {
 			t.Errorf("deploy calls: got %d, want still %d", got, calls)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
@@ -136,7 +137,7 @@ func (r *run) runLister(ctx context.Context, cluster string, again chan struct{}
 	for failures, first, wanted := 0, true, true; wanted; first = false {
 		var retry <-chan time.Time
 		var err error
-		r.turns.inTurn(ctx, cluster, finishes, func() {
+		r.turns.Read(ctx, cluster, queue.Finishes, func() {
 			began := time.Now()
 			err = r.listNotes(ctx, cluster)
 			r.notes.setRefusing(cluster, again, err != nil && time.Since(began) < quickFailure)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -66,7 +67,7 @@ func (r *run) changeIn(k *deploymentCache, record *model.UnitStatus) *clusterCha
 		if k.changes == nil {
 			k.changes = map[string]*clusterChange{}
 		}
-		c = &clusterChange{order: r.turns.nextOrder(), beforeProgress: -k.longestDelay}
+		c = &clusterChange{order: r.turns.NextOrder(), beforeProgress: -k.longestDelay}
 		k.changes[record.Cluster] = c
 	}
 	// An earlier leader may have begun it.
@@ -85,22 +86,22 @@ func (d *decision) mendsIn(cluster string) bool {
 }
 
 // priorityOf returns the priority of the next call for a record. change is nil for a routine look.
-func priorityOf(d *decision, record *model.UnitStatus, t *unitCache, change *clusterChange) priority {
+func priorityOf(d *decision, record *model.UnitStatus, t *unitCache, change *clusterChange) queue.Priority {
 	switch {
 	case t.isAboutToEnd():
-		return mends
+		return queue.Mends
 	case change == nil && t.hints.hinted:
-		return finishes
+		return queue.Finishes
 	case change == nil && !record.InWave:
-		return routine
+		return queue.Routine
 	case change == nil, t.failures > 0, t.polls > eagerPolls, record.Phase == model.UnitDown:
-		return begins
+		return queue.Begins
 	case d.mendsIn(record.Cluster), record.Phase != model.UnitDeleting && t.ran == record.Content():
-		return mends
+		return queue.Mends
 	case change.begun:
-		return finishes
+		return queue.Finishes
 	}
-	return begins
+	return queue.Begins
 }
 
 // aimedWithin is how long the deletion of a leaving unit may wait, once its moment has come.
@@ -113,7 +114,7 @@ func (t *unitCache) isAboutToEnd() bool {
 
 // queuedCall is the call of a unit that waits for its turn.
 type queuedCall struct {
-	ticket
+	queue.Ticket
 	purpose callPurpose
 	change  *clusterChange
 }
@@ -128,13 +129,13 @@ type callPurpose struct {
 
 // enqueue queues a call for its turn. The caller holds mu.
 func (r *run) enqueue(ctx context.Context, c *unitCall, q *queuedCall) {
-	q.lane, q.deployment, c.cache.queued = laneKey{cluster: c.record.Cluster}, c.key, q
+	q.Lane, q.Key, c.cache.queued = queue.LaneKey{Cluster: c.record.Cluster}, c.key, q
 	if q.change != nil {
-		q.order = q.change.order
+		q.Order = q.change.order
 	}
 	q.change.count(1, r.clock())
 	queuedAt := time.Now()
-	q.call = func() {
+	q.Call = func() {
 		r.mu.Lock()
 		r.dequeued(c.cache)
 		if q.change != nil {
@@ -149,12 +150,12 @@ func (r *run) enqueue(ctx context.Context, c *unitCall, q *queuedCall) {
 		}
 		r.perform(ctx, *c)
 	}
-	r.turns.submit(&q.ticket)
+	r.turns.Submit(&q.Ticket)
 }
 
 // withdraw cancels the queued call of a unit, unless it has started. The caller holds mu.
 func (r *run) withdraw(t *unitCache) {
-	if t.queued != nil && r.turns.withdraw(&t.queued.ticket) {
+	if t.queued != nil && r.turns.Withdraw(&t.queued.Ticket) {
 		r.dequeued(t)
 		t.busy = false
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -71,16 +72,16 @@ func TestAQueuedReleaseIsWithdrawn(t *testing.T) {
 		w.put(cart("a"))
 		w.running()
 		before, resume := fmt.Sprint(w.unitsIn("a")), w.holdTurns()
-		queued := func(image string) [priorities]int {
+		queued := func(image string) [queue.Priorities]int {
 			w.putPackage(shop(image))
 			w.pass(time.Minute)
 			s := w.leader().running().turns
-			return [priorities]int{mends: s.count(mends), begins: s.count(begins)}
+			return [queue.Priorities]int{queue.Mends: s.Count(queue.Mends), queue.Begins: s.Count(queue.Begins)}
 		}
-		if got := queued("img:2"); got != [priorities]int{begins: 1} {
+		if got := queued("img:2"); got != [queue.Priorities]int{queue.Begins: 1} {
 			t.Errorf("the release: got queued calls %v", got)
 		}
-		if got := queued("img:1"); got != [priorities]int{mends: 1} {
+		if got := queued("img:1"); got != [queue.Priorities]int{queue.Mends: 1} {
 			t.Errorf("the return: got queued calls %v", got)
 		}
 		resume()
@@ -233,10 +234,10 @@ func TestRoutineLooksDelayNoEndOfARelease(t *testing.T) {
 		hung := make(chan struct{})
 		defer close(hung)
 		for range 100 { // most of them are parked, once their cluster hangs
-			r.turns.submit(&ticket{lane: laneKey{cluster: "a"}, priority: finishes, call: func() { <-hung }})
+			r.turns.Submit(&queue.Ticket{Lane: queue.LaneKey{Cluster: "a"}, Priority: queue.Finishes, Call: func() { <-hung }})
 		}
 		for i := range 1000 {
-			r.turns.submit(&ticket{lane: laneKey{cluster: fmt.Sprint(i)}, priority: routine, call: func() { <-hung }})
+			r.turns.Submit(&queue.Ticket{Lane: queue.LaneKey{Cluster: fmt.Sprint(i)}, Priority: queue.Routine, Call: func() { <-hung }})
 		}
 		r.mu.Lock()
 		r.cacheOf("releasing").changes = map[string]*clusterChange{"a": {}}

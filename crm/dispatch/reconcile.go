@@ -86,7 +86,7 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 		again = sooner(again, formatRetry)
 	}
 	if d.recordsReturn(in) {
-		r.queue.add(key) // the rollback itself is the next step
+		r.queue.Add(key) // the rollback itself is the next step
 	}
 	return sooner(again, r.note(key, in.desired, d)), nil
 }

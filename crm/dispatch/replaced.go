@@ -61,7 +61,7 @@ func (r *run) judgeReplaced(ctx context.Context, in input) (waits bool, _ error)
 	if err := r.recordRevision(ctx, in, &judged, events...); err != nil {
 		return false, err
 	}
-	r.queue.add(judged.DeploymentKey)
+	r.queue.Add(judged.DeploymentKey)
 	return true, nil
 }
 
@@ -114,5 +114,5 @@ func (r *run) checkToTheEnd(ctx context.Context, call checkCall, result *lastChe
 		result.failure = &model.Rejection{At: r.now(), Cluster: cluster, Cause: state.FailureText(cluster, call.check.Method)}
 	}
 	r.mu.Unlock()
-	r.queue.add(call.unit.DeploymentKey)
+	r.queue.Add(call.unit.DeploymentKey)
 }

@@ -103,7 +103,7 @@ func (r *run) lookForCopies(ctx context.Context, in input, d decision) (again ti
 		})
 		<-r.looking
 		r.learnCopies(state, look.verdict, seen)
-		r.queue.add(key)
+		r.queue.Add(key)
 	})
 	return 0
 }

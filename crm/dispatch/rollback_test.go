@@ -347,7 +347,7 @@ func TestFirstGenerationIsGivenUp(t *testing.T) {
 		until(t, "the new leader has looked", func() bool {
 			r.mu.Lock()
 			defer r.mu.Unlock()
-			return r.deployments["cart"] != nil && r.queue.depth() == 0
+			return r.deployments["cart"] != nil && r.queue.Depth() == 0
 		})
 		if got := w.allCalls(); got != calls || !empty() {
 			t.Errorf("calls: got %d, want still %d, and no units", got, calls)

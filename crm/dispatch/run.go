@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
@@ -18,7 +19,7 @@ import (
 type run struct {
 	*Dispatcher
 	term  uint64
-	queue *queue
+	queue *queue.Keys
 	// resyncNow requests a reconcile of all deployments.
 	resyncNow chan struct{}
 	// clustersNow tells runClusters that clusters changed.
@@ -31,7 +32,7 @@ type run struct {
 	// looking has one slot for each look at the copies of a deployment.
 	looking chan struct{}
 	// turns starts the calls to clusters.
-	turns *turns
+	turns *queue.Turns
 	// notes knows where units without a record are.
 	notes *noteIndex
 	// wg counts every goroutine of the run, calls included.
@@ -63,7 +64,7 @@ func (d *Dispatcher) newRun(term uint64) *run {
 	return &run{
 		Dispatcher:  d,
 		term:        term,
-		queue:       newQueue(),
+		queue:       queue.NewKeys(),
 		resyncNow:   make(chan struct{}, 1),
 		clustersNow: make(chan struct{}, 1),
 		comparing:   make(chan struct{}, maxComparing),
@@ -102,7 +103,7 @@ func (r *run) catchUp(ctx context.Context) bool {
 // runWorker reconciles one deployment after the other.
 func (r *run) runWorker(ctx context.Context) {
 	for {
-		key, ok := r.queue.next()
+		key, ok := r.queue.Next()
 		if !ok {
 			return
 		}
@@ -110,9 +111,9 @@ func (r *run) runWorker(ctx context.Context) {
 		if err != nil && ctx.Err() == nil {
 			r.logReconcileFailure(ctx, key, again, err)
 		}
-		r.queue.done(key)
+		r.queue.Done(key)
 		if again > 0 {
-			r.queue.addAfter(key, again)
+			r.queue.AddAfter(key, again)
 		}
 	}
 }
@@ -169,7 +170,7 @@ func (r *run) hint(ctx context.Context, events []storage.Event) error {
 			if known, ours := r.recognize(event); !known {
 				r.addEdited(event.Key)
 			} else if !ours {
-				r.queue.add(event.Key)
+				r.queue.Add(event.Key)
 			}
 		}
 	}
@@ -273,7 +274,7 @@ func (r *run) resync(ctx context.Context) error {
 			return fmt.Errorf("list deployments: %w", err)
 		}
 		for _, key := range keys {
-			r.queue.addPassing(key)
+			r.queue.AddRoutine(key)
 		}
 		if len(keys) < resyncPage {
 			return nil

@@ -41,7 +41,7 @@ func (r *run) seek(ctx context.Context, s storedState) bool {
 	waitCtx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
 	defer cancel()
 	if r.deps.Inventory.WaitFor(waitCtx, s.index) != nil {
-		r.queue.addAfter(d.Key, r.backoff(d.Key))
+		r.queue.AddAfter(d.Key, r.backoff(d.Key))
 		return true
 	}
 	clusters, listed := r.notes.clustersOf(&d)
@@ -82,7 +82,7 @@ func (r *run) search(ctx context.Context, s storedState, k *deploymentCache) {
 	r.mu.Lock()
 	k.sought = sought
 	r.mu.Unlock()
-	r.queue.add(s.deployment.Key)
+	r.queue.Add(s.deployment.Key)
 }
 
 // searchIn reports the units of a deployment that exist in a cluster now: one that was listed may

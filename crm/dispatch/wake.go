@@ -117,7 +117,7 @@ func (r *run) runClusters(ctx context.Context) {
 // wakeThere queues all deployments with units in a cluster.
 func (r *run) wakeThere(cluster string) {
 	for _, deployment := range r.deps.Inventory.DeploymentsOn(cluster) {
-		r.queue.addPassing(deployment)
+		r.queue.AddRoutine(deployment)
 	}
 }
 
@@ -138,7 +138,7 @@ func (r *run) wakeFormer(cluster string) {
 	r.mu.Unlock()
 	slices.Sort(former)
 	for _, deployment := range former {
-		r.queue.addPassing(deployment)
+		r.queue.AddRoutine(deployment)
 	}
 }
 
@@ -161,7 +161,7 @@ func (r *run) wakeFor(ctx context.Context, cluster string, news clusterNews) {
 		r.requestResync()
 	}
 	for _, deployment := range targeting {
-		r.queue.addPassing(deployment)
+		r.queue.AddRoutine(deployment)
 	}
 }
 
@@ -190,7 +190,7 @@ func (r *run) clusterReturned(cluster string) {
 	}
 	r.mu.Unlock()
 	for _, deployment := range concerned {
-		r.queue.add(deployment)
+		r.queue.Add(deployment)
 	}
 }
 
@@ -202,7 +202,7 @@ func (r *run) wakeWanting() {
 	r.mu.Unlock()
 	slices.Sort(wanting)
 	for _, deployment := range wanting {
-		r.queue.addPassing(deployment)
+		r.queue.AddRoutine(deployment)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/model"
@@ -143,7 +144,7 @@ func (r *run) fetchModules(ctx context.Context, key string, units []model.Deploy
 		}
 		if k.fetches[unit.TargetCluster] = f; !f.busy && time.Until(f.due) <= 0 {
 			f.busy, f.due = true, time.Now().Add(fetchInterval)
-			r.turns.submit(&ticket{lane: laneKey{cluster: unit.TargetCluster, kind: readLane}, deployment: key, priority: routine, call: func() { r.fetch(ctx, unit, f) }})
+			r.turns.Submit(&queue.Ticket{Lane: queue.LaneKey{Cluster: unit.TargetCluster, Kind: queue.ReadLane}, Key: key, Priority: queue.Routine, Call: func() { r.fetch(ctx, unit, f) }})
 		}
 		again = sooner(again, max(time.Until(f.due), fetchRetry))
 	}
@@ -159,7 +160,7 @@ func (r *run) fetch(ctx context.Context, unit model.DeploymentUnit, f *moduleFet
 	defer r.mu.Unlock()
 	if f.busy = false; err != nil && crm.ClassOf(err) != crm.ClassPending {
 		f.due = time.Now().Add(fetchRetry)
-		r.queue.addAfter(unit.DeploymentKey, fetchRetry)
+		r.queue.AddAfter(unit.DeploymentKey, fetchRetry)
 	}
 }
 

@@ -1,4 +1,4 @@
-package dispatch
+package queue
 
 import (
 	"context"
@@ -6,25 +6,24 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/VictoriaMetrics/metrics"
 )
 
 // startQueue runs a queue's timer until the test ends.
-func startQueue(t *testing.T) *queue {
+func startQueue(t *testing.T) *Keys {
 	t.Helper()
-	q := newQueue()
+	q := NewKeys()
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
-	wg.Go(func() { q.runTimer(ctx) })
-	t.Cleanup(func() { cancel(); q.close(); wg.Wait() })
+	wg.Go(func() { q.RunTimer(ctx) })
+	t.Cleanup(func() { cancel(); q.Close(); wg.Wait() })
 	return q
 }
 
-func wantNext(t *testing.T, q *queue, want string) {
+func wantNext(t *testing.T, q *Keys, want string) {
 	t.Helper()
-	if got, ok := q.next(); !ok || got != want {
+	if got, ok := q.Next(); !ok || got != want {
 		t.Fatalf("next: got %q, %v, want %q", got, ok, want)
 	}
 }
@@ -33,12 +32,12 @@ func TestQueueDeduplicates(t *testing.T) {
 	t.Parallel()
 	q := startQueue(t)
 	for range 3 {
-		q.add("x")
-		q.add("y")
+		q.Add("x")
+		q.Add("y")
 	}
 	wantNext(t, q, "x")
 	wantNext(t, q, "y")
-	if got := q.depth(); got != 0 {
+	if got := q.Depth(); got != 0 {
 		t.Errorf("depth: got %d, want 0", got)
 	}
 }
@@ -46,19 +45,19 @@ func TestQueueDeduplicates(t *testing.T) {
 func TestQueueServesOneKeyOnceAtATime(t *testing.T) {
 	t.Parallel()
 	q := startQueue(t)
-	q.add("x")
+	q.Add("x")
 	wantNext(t, q, "x")
-	q.add("x") // while it is worked on
-	q.addPassing("x")
-	q.add("y")
+	q.Add("x") // while it is worked on
+	q.AddRoutine("x")
+	q.Add("y")
 	wantNext(t, q, "y")
-	if got := q.depth(); got != 0 {
+	if got := q.Depth(); got != 0 {
 		t.Errorf("depth: got %d, want 0: x is being worked on", got)
 	}
-	q.done("x")
+	q.Done("x")
 	wantNext(t, q, "x")
-	q.done("x")
-	if got := q.depth(); got != 0 {
+	q.Done("x")
+	if got := q.Depth(); got != 0 {
 		t.Errorf("depth: got %d, want 0", got)
 	}
 }
@@ -67,15 +66,15 @@ func TestQueuePrefersWhatHappened(t *testing.T) {
 	t.Parallel()
 	q := startQueue(t)
 	for _, key := range []string{"p1", "p2", "p3"} {
-		q.addPassing(key)
+		q.AddRoutine(key)
 	}
-	q.add("u1")
-	q.add("p3") // something happened to it now
-	q.addPassing("u1")
+	q.Add("u1")
+	q.Add("p3") // something happened to it now
+	q.AddRoutine("u1")
 	for _, want := range []string{"u1", "p3", "p1", "p2"} {
 		wantNext(t, q, want)
 	}
-	if got := q.depth(); got != 0 {
+	if got := q.Depth(); got != 0 {
 		t.Errorf("depth: got %d, want 0", got)
 	}
 }
@@ -84,28 +83,28 @@ func TestQueueDelays(t *testing.T) {
 	t.Parallel()
 	q := startQueue(t)
 	begin := time.Now()
-	q.addAfter("late", time.Hour)
-	q.addAfter("b", 40*time.Millisecond)
-	q.addAfter("a", 20*time.Millisecond)
-	q.addAfter("b", time.Hour) // the shorter one counts
+	q.AddAfter("late", time.Hour)
+	q.AddAfter("b", 40*time.Millisecond)
+	q.AddAfter("a", 20*time.Millisecond)
+	q.AddAfter("b", time.Hour) // the shorter one counts
 	wantNext(t, q, "a")
 	if took := time.Since(begin); took < 20*time.Millisecond {
 		t.Errorf("a: came after %v, want at least 20ms", took)
 	}
 	wantNext(t, q, "b")
-	q.addAfter("late", time.Millisecond) // shortens
+	q.AddAfter("late", time.Millisecond) // shortens
 	wantNext(t, q, "late")
-	q.addAfter("now", 0)
+	q.AddAfter("now", 0)
 	wantNext(t, q, "now")
 }
 
 func TestQueueHandingOutEndsDelay(t *testing.T) {
 	t.Parallel()
 	q := startQueue(t)
-	q.addAfter("x", time.Hour)
-	q.add("x")
+	q.AddAfter("x", time.Hour)
+	q.Add("x")
 	wantNext(t, q, "x")
-	q.done("x")
+	q.Done("x")
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.delays) != 0 || len(q.delayed) != 0 {
@@ -119,21 +118,25 @@ func TestQueueCloseEndsWorkers(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 4 {
 		wg.Go(func() {
-			for _, ok := q.next(); ok; _, ok = q.next() {
+			for _, ok := q.Next(); ok; _, ok = q.Next() {
 			}
 		})
 	}
-	q.close()
+	q.Close()
 	wg.Wait()
-	q.add("x")
-	q.addAfter("y", time.Nanosecond)
-	if _, ok := q.next(); ok {
+	q.Add("x")
+	q.AddAfter("y", time.Nanosecond)
+	if _, ok := q.Next(); ok {
 		t.Error("next after close: got a key, want none")
 	}
 }
 
 func TestQueueUnderLoad(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, queueUnderLoad)
+}
+
+func queueUnderLoad(t *testing.T) {
 	q := startQueue(t)
 	const keys, rounds = 20, 200
 	var active [keys]atomic.Int32
@@ -143,7 +146,7 @@ func TestQueueUnderLoad(t *testing.T) {
 	for range 4 {
 		wg.Go(func() {
 			for {
-				key, ok := q.next()
+				key, ok := q.Next()
 				if !ok {
 					return
 				}
@@ -157,7 +160,7 @@ func TestQueueUnderLoad(t *testing.T) {
 				seen.Store(key, true)
 				handled.Add(1)
 				active[i].Add(-1)
-				q.done(key)
+				q.Done(key)
 			}
 		})
 	}
@@ -165,55 +168,23 @@ func TestQueueUnderLoad(t *testing.T) {
 		key := fmt.Sprintf("k%d", i%keys)
 		switch i % 3 {
 		case 0:
-			q.add(key)
+			q.Add(key)
 		case 1:
-			q.addPassing(key)
+			q.AddRoutine(key)
 		default:
-			q.addAfter(key, time.Duration(i%5)*time.Millisecond)
+			q.AddAfter(key, time.Duration(i%5)*time.Millisecond)
 		}
 	}
-	until(t, "all keys were handed out and the queue is empty", func() bool {
-		q.mu.Lock()
-		defer q.mu.Unlock()
-		return len(q.queued)+len(q.active)+len(q.delays)+len(q.again) == 0
-	})
+	<-time.After(time.Second)
+	synctest.Wait()
+	if left := len(q.queued) + len(q.active) + len(q.delays) + len(q.again); left > 0 {
+		t.Errorf("got %d keys that were not handed out", left)
+	}
 	count := 0
 	seen.Range(func(any, any) bool { count++; return true })
 	if count != keys {
 		t.Errorf("got %d keys, want %d", count, keys)
 	}
-	q.close()
+	q.Close()
 	wg.Wait()
-}
-
-func TestDoubled(t *testing.T) {
-	t.Parallel()
-	for times, want := range map[int]time.Duration{0: 1, 1: 2, 2: 4, 3: 8, 4: 10, 5: 10, 1000: 10} {
-		if got := doubled(1, 10, times); got != want {
-			t.Errorf("doubled %d times: got %d, want %d", times, got, want)
-		}
-	}
-}
-
-// late is an inventory that does not know yet where the newest units are.
-type late struct{ Inventory }
-
-func (late) DeploymentsOn(string) []string { return nil }
-
-// TestClusterReturnsBeforeItsUnitIsKnown: a cluster may be called again right after a unit was
-// recorded there.
-func TestClusterReturnsBeforeItsUnitIsKnown(t *testing.T) {
-	t.Parallel()
-	inBubble(t, func(t *testing.T, w *world) {
-		w.gate.set("a", true)
-		d := w.dispatcher(metrics.NewSet())
-		d.deps.Inventory = late{d.deps.Inventory}
-		w.start(d, 1)
-		w.put(cart("a"))
-		w.pass(time.Second)
-		w.gate.set("a", false)
-		d.WakeCluster("a")
-		w.pass(10 * time.Second)
-		w.oneOfEach("a")
-	})
 }

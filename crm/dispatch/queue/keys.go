@@ -1,4 +1,4 @@
-package dispatch
+package queue
 
 import (
 	"container/heap"
@@ -9,16 +9,16 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// queue hands out keys to workers. Only one worker has a key at a time. If a key is added while a
+// Keys hands out keys to workers. Only one worker has a key at a time. If a key is added while a
 // worker has it, it is handed out again afterward. Keys can be added with a delay; all delays share
 // one timer.
 //
-// Urgent keys, which had a change, go before routine ("passing") keys, so a full resync does not
+// Urgent keys, which had a change, go before routine keys, so a full resync does not
 // delay a user's change. Routine keys still get a fixed share, so they do not starve.
 //
 // client-go's workqueue does not fit: its Add takes no priority, it cannot cancel a delay, and a
 // leader run could not wait for its timer goroutine.
-type queue struct {
+type Keys struct {
 	// wake tells the timer goroutine that an earlier delay was added.
 	wake chan struct{}
 
@@ -26,11 +26,11 @@ type queue struct {
 	mu      sync.Mutex
 	ready   sync.Cond
 	urgent  []string
-	passing []string
-	// queued holds the keys in urgent (true) or passing (false). A key that is promoted to urgent
-	// is in both lists, and its entry in passing is skipped.
+	routine []string
+	// queued holds the keys in urgent (true) or routine (false). A key that is promoted to urgent
+	// is in both lists, and its entry in routine is skipped.
 	queued map[string]bool
-	// pops counts the keys handed out, see passingShare.
+	// pops counts the keys handed out, see routineShare.
 	pops   int
 	active map[string]bool
 	// again holds the active keys to queue again when they are done, with their urgency.
@@ -40,8 +40,8 @@ type queue struct {
 	closed  bool
 }
 
-func newQueue() *queue {
-	q := &queue{
+func NewKeys() *Keys {
+	q := &Keys{
 		wake:    make(chan struct{}, 1),
 		queued:  map[string]bool{},
 		active:  map[string]bool{},
@@ -52,21 +52,21 @@ func newQueue() *queue {
 	return q
 }
 
-// add queues a key as urgent.
-func (q *queue) add(key string) {
+// Add queues a key as urgent.
+func (q *Keys) Add(key string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.push(key, true)
 }
 
-// addPassing queues a key with low priority.
-func (q *queue) addPassing(key string) {
+// AddRoutine queues a key with low priority.
+func (q *Keys) AddRoutine(key string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.push(key, false)
 }
 
-func (q *queue) push(key string, urgent bool) {
+func (q *Keys) push(key string, urgent bool) {
 	if q.closed {
 		return
 	}
@@ -82,16 +82,16 @@ func (q *queue) push(key string, urgent bool) {
 	if urgent {
 		q.urgent = append(q.urgent, key)
 	} else {
-		q.passing = append(q.passing, key)
+		q.routine = append(q.routine, key)
 	}
 	q.ready.Signal()
 }
 
-// addAfter queues a key after a delay. If a key has several delays, the shortest applies. Handing
+// AddAfter queues a key after a delay. If a key has several delays, the shortest applies. Handing
 // out the key cancels them.
-func (q *queue) addAfter(key string, after time.Duration) {
+func (q *Keys) AddAfter(key string, after time.Duration) {
 	if after <= 0 {
-		q.add(key)
+		q.Add(key)
 		return
 	}
 	due := time.Now().Add(after)
@@ -115,9 +115,9 @@ func (q *queue) addAfter(key string, after time.Duration) {
 	}
 }
 
-// next blocks until there is a key to work on, and reports false when the queue
+// Next blocks until there is a key to work on, and reports false when the queue
 // is closed. The caller must call done with the key.
-func (q *queue) next() (key string, ok bool) {
+func (q *Keys) Next() (key string, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for {
@@ -136,13 +136,13 @@ func (q *queue) next() (key string, ok bool) {
 	}
 }
 
-// passingShare reserves one in this many keys handed out for low-priority keys.
-const passingShare = 10
+// routineShare reserves one in this many keys handed out for low-priority keys.
+const routineShare = 10
 
-func (q *queue) pop() (string, bool) {
+func (q *Keys) pop() (string, bool) {
 	q.pops++
-	if q.pops%passingShare == 0 {
-		if key, ok := q.popPassing(); ok {
+	if q.pops%routineShare == 0 {
+		if key, ok := q.popRoutine(); ok {
 			return key, true
 		}
 	}
@@ -152,13 +152,13 @@ func (q *queue) pop() (string, bool) {
 		delete(q.queued, key)
 		return key, true
 	}
-	return q.popPassing()
+	return q.popRoutine()
 }
 
-func (q *queue) popPassing() (string, bool) {
-	for len(q.passing) > 0 {
-		key := q.passing[0]
-		q.passing = q.passing[1:]
+func (q *Keys) popRoutine() (string, bool) {
+	for len(q.routine) > 0 {
+		key := q.routine[0]
+		q.routine = q.routine[1:]
 		if urgent, isQueued := q.queued[key]; isQueued && !urgent {
 			delete(q.queued, key)
 			return key, true
@@ -167,8 +167,8 @@ func (q *queue) popPassing() (string, bool) {
 	return "", false
 }
 
-// done marks the work on a key as finished.
-func (q *queue) done(key string) {
+// Done marks the work on a key as finished.
+func (q *Keys) Done(key string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	delete(q.active, key)
@@ -178,23 +178,23 @@ func (q *queue) done(key string) {
 	}
 }
 
-// close shuts down the queue: next returns false to every worker.
-func (q *queue) close() {
+// Close shuts down the queue: next returns false to every worker.
+func (q *Keys) Close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.closed = true
 	q.ready.Broadcast()
 }
 
-// depth is the number of keys that wait for a worker.
-func (q *queue) depth() int {
+// Depth is the number of keys that wait for a worker.
+func (q *Keys) Depth() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return len(q.queued)
 }
 
-// runTimer queues keys as they become due, until ctx ends.
-func (q *queue) runTimer(ctx context.Context) {
+// RunTimer queues keys as they become due, until ctx ends.
+func (q *Keys) RunTimer(ctx context.Context) {
 	for {
 		select {
 		case <-time.After(q.releaseDue(time.Now())): // a new timer, for the reason in health's runScheduler
@@ -206,7 +206,7 @@ func (q *queue) runTimer(ctx context.Context) {
 }
 
 // releaseDue queues the keys that are due at now and returns the time until the next one.
-func (q *queue) releaseDue(now time.Time) time.Duration {
+func (q *Keys) releaseDue(now time.Time) time.Duration {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for len(q.delays) > 0 {

@@ -1,4 +1,4 @@
-package dispatch
+package queue
 
 import (
 	"slices"
@@ -12,13 +12,13 @@ import (
 func TestLineOrder(t *testing.T) {
 	t.Parallel()
 	var l line
-	names := map[*ticket]string{}
-	for _, queued := range []ticket{
-		{priority: routine, deployment: "look", order: 1},
-		{priority: begins, deployment: "large", order: 3}, {priority: begins, deployment: "large", order: 2}, {priority: begins, deployment: "small", order: 9},
-		{priority: finishes, deployment: "begun", order: 5}, {priority: mends, deployment: "return", order: 7},
+	names := map[*Ticket]string{}
+	for _, queued := range []Ticket{
+		{Priority: Routine, Key: "look", Order: 1},
+		{Priority: Begins, Key: "large", Order: 3}, {Priority: Begins, Key: "large", Order: 2}, {Priority: Begins, Key: "small", Order: 9},
+		{Priority: Finishes, Key: "begun", Order: 5}, {Priority: Mends, Key: "return", Order: 7},
 	} {
-		names[&queued] = queued.deployment + string(rune('0'+queued.order))
+		names[&queued] = queued.Key + string(rune('0'+queued.Order))
 		l.push(&queued)
 	}
 	var got []string
@@ -34,12 +34,12 @@ func TestANewDeploymentGoesBeforeThoseThatHadATurn(t *testing.T) {
 	t.Parallel()
 	var l line
 	for _, deployment := range strings.Fields("a b a b") {
-		l.push(&ticket{deployment: deployment})
+		l.push(&Ticket{Key: deployment})
 	}
-	got := l.pop().deployment
-	l.push(&ticket{deployment: "c"})
+	got := l.pop().Key
+	l.push(&Ticket{Key: "c"})
 	for next := l.pop(); next != nil; next = l.pop() {
-		got += next.deployment
+		got += next.Key
 	}
 	if got != "abcab" {
 		t.Errorf("got the turns %s, want abcab", got)
@@ -50,15 +50,15 @@ func TestNoPriorityStarves(t *testing.T) {
 	t.Parallel()
 	var l line
 	for range 1000 {
-		for p := range priorities {
-			l.push(&ticket{priority: p})
+		for p := range Priorities {
+			l.push(&Ticket{Priority: p})
 		}
 	}
-	var got [priorities]int
+	var got [Priorities]int
 	for range lowerShare * lowerShare * lowerShare {
-		got[l.pop().priority]++
+		got[l.pop().Priority]++
 	}
-	if want := [priorities]int{448, 56, 7, 1}; got != want {
+	if want := [Priorities]int{448, 56, 7, 1}; got != want {
 		t.Errorf("got turns %v, want %v", got, want)
 	}
 }
@@ -68,21 +68,21 @@ func TestFullLane(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var wg sync.WaitGroup
-		s := newTurns(t.Context(), 4, func(string) int { return 1 }, func() time.Duration { return 0 }, &wg)
-		var got []priority
+		s := NewTurns(t.Context(), 4, func(string) int { return 1 }, func() time.Duration { return 0 }, &wg)
+		var got []Priority
 		hung := make(chan struct{})
-		s.submit(&ticket{call: func() { <-hung }})
-		var last *ticket
-		for _, p := range []priority{routine, begins, finishes, mends} {
-			last = &ticket{priority: p, call: func() { got = append(got, p) }}
-			s.submit(last)
+		s.Submit(&Ticket{Call: func() { <-hung }})
+		var last *Ticket
+		for _, p := range []Priority{Routine, Begins, Finishes, Mends} {
+			last = &Ticket{Priority: p, Call: func() { got = append(got, p) }}
+			s.Submit(last)
 		}
-		if synctest.Wait(); len(got) > 0 || !s.withdraw(last) {
+		if synctest.Wait(); len(got) > 0 || !s.Withdraw(last) {
 			t.Errorf("got calls %v beyond the limit", got)
 		}
 		close(hung)
 		wg.Wait()
-		if want := []priority{finishes, begins, routine}; !slices.Equal(got, want) || len(s.lanes) > 0 || s.queued != [priorities]int{} || s.free != 4 {
+		if want := []Priority{Finishes, Begins, Routine}; !slices.Equal(got, want) || len(s.lanes) > 0 || s.queued != [Priorities]int{} || s.free != 4 {
 			t.Errorf("got calls %v, want %v; left are lanes %v, tickets %v and %d free turns", got, want, s.lanes, s.queued, s.free)
 		}
 	})
@@ -94,9 +94,9 @@ func TestTurnsLastWhileTheLeaderLags(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var wg sync.WaitGroup
 		began, hung := time.Now(), make(chan struct{})
-		s := newTurns(t.Context(), 1, func(string) int { return 2 }, func() time.Duration { return time.Since(began) / 2 }, &wg)
-		s.submit(&ticket{call: func() { <-hung }})
-		s.submit(&ticket{call: func() { close(hung) }})
+		s := NewTurns(t.Context(), 1, func(string) int { return 2 }, func() time.Duration { return time.Since(began) / 2 }, &wg)
+		s.Submit(&Ticket{Call: func() { <-hung }})
+		s.Submit(&Ticket{Call: func() { close(hung) }})
 		if wg.Wait(); time.Since(began) != 2*longTurn {
 			t.Errorf("the next call began after %v, want %v", time.Since(began), 2*longTurn)
 		}
@@ -109,10 +109,10 @@ func TestAHungCallAfterALag(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var wg sync.WaitGroup
 		began, hung := time.Now(), make(chan struct{})
-		s := newTurns(t.Context(), 1, func(string) int { return 2 }, func() time.Duration { return time.Second }, &wg)
+		s := NewTurns(t.Context(), 1, func(string) int { return 2 }, func() time.Duration { return time.Second }, &wg)
 		s.period.began = began.Add(-lagPeriod)
-		s.submit(&ticket{call: func() { <-hung }})
-		s.submit(&ticket{call: func() { close(hung) }})
+		s.Submit(&Ticket{Call: func() { <-hung }})
+		s.Submit(&Ticket{Call: func() { close(hung) }})
 		if wg.Wait(); time.Since(began) != turnAfterLag {
 			t.Errorf("the next call began after %v, want %v", time.Since(began), turnAfterLag)
 		}

@@ -1,4 +1,4 @@
-package dispatch
+package queue
 
 import (
 	"context"
@@ -8,22 +8,22 @@ import (
 )
 
 // All calls to clusters take turns, so that the leader begins no more than it can carry on. A turn ends after
-// shortTurn, even if its call goes on: a far or hung cluster takes no processor time. But while the leader lags,
+// ShortTurn, even if its call goes on: a far or hung cluster takes no processor time. But while the leader lags,
 // the call may be slow for that reason, and its turn lasts up to longTurn.
-const shortTurn, longTurn = 100 * time.Millisecond, 5 * time.Second
+const ShortTurn, longTurn = 100 * time.Millisecond, 5 * time.Second
 
-// laneKey names a lane. Checks and reads have lanes of their own, so that a method that hangs delays no change.
-type laneKey struct {
-	cluster string
-	kind    laneKind
+// LaneKey names a lane. Checks and reads have lanes of their own, so that a method that hangs delays no change.
+type LaneKey struct {
+	Cluster string
+	Kind    LaneKind
 }
 
-type laneKind uint8
+type LaneKind uint8
 
 const (
-	unitLane laneKind = iota
-	checkLane
-	readLane
+	UnitLane LaneKind = iota
+	CheckLane
+	ReadLane
 )
 
 // lane limits the calls in flight to one cluster, so that a hung cluster delays no other.
@@ -33,25 +33,25 @@ type lane struct {
 	parked line
 }
 
-// turns starts the calls of a leader run, in the order of their priority. Each call has a goroutine, which wg counts.
-type turns struct {
+// Turns starts the calls of a leader run, in the order of their priority. Each call has a goroutine, which wg counts.
+type Turns struct {
 	// ctx is that of the run. Once it has ended, no more calls start.
 	ctx context.Context
-	// limit returns how many calls may be in flight in a lane of a cluster. lag is Deps.Lag.
+	// limit returns how many calls may be in flight in a lane of a cluster. lag is lag.Meter.Total.
 	limit func(cluster string) int
 	lag   func() time.Duration
 	wg    *sync.WaitGroup
 	// all is the number of turns.
 	all int
 
-	// mu guards the fields below, and the tickets. It may be taken while run.mu is held.
+	// mu guards the fields below, and the tickets.
 	mu      sync.Mutex
 	free    int
 	waiting line
 	// lanes has only those with a call in flight or parked.
-	lanes map[laneKey]*lane
+	lanes map[LaneKey]*lane
 	// queued counts the tickets that wait, here or in a lane.
-	queued [priorities]int
+	queued [Priorities]int
 	// issued is the last result of nextOrder.
 	issued uint64
 	// period is the current one of hasLagged.
@@ -69,66 +69,66 @@ type lagSample struct {
 	followsLag bool
 }
 
-func newTurns(ctx context.Context, count int, limit func(string) int, lag func() time.Duration, wg *sync.WaitGroup) *turns {
-	return &turns{ctx: ctx, limit: limit, lag: lag, wg: wg, all: count, free: count, lanes: map[laneKey]*lane{}}
+func NewTurns(ctx context.Context, count int, limit func(string) int, lag func() time.Duration, wg *sync.WaitGroup) *Turns {
+	return &Turns{ctx: ctx, limit: limit, lag: lag, wg: wg, all: count, free: count, lanes: map[LaneKey]*lane{}}
 }
 
 // AddFree changes the number of free turns. A test takes them all away, as other work would.
-func (s *turns) AddFree(n int) {
+func (s *Turns) AddFree(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.free += n
 	s.advance()
 }
 
-// nextOrder returns a value of ticket.order that comes after all earlier ones.
-func (s *turns) nextOrder() uint64 {
+// NextOrder returns a value of ticket.order that comes after all earlier ones.
+func (s *Turns) NextOrder() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.issued++
 	return s.issued
 }
 
-// submit queues a ticket. It never blocks.
-func (s *turns) submit(t *ticket) {
-	if t.order == 0 {
-		t.order = s.nextOrder()
+// Submit queues a ticket. It never blocks.
+func (s *Turns) Submit(t *Ticket) {
+	if t.Order == 0 {
+		t.Order = s.NextOrder()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.queued[t.priority]++
+	s.queued[t.Priority]++
 	s.waiting.push(t)
 	s.advance()
 }
 
-// withdraw cancels a ticket. It returns false if the call has already started.
-func (s *turns) withdraw(t *ticket) bool {
+// Withdraw cancels a ticket. It returns false if the call has already started.
+func (s *Turns) Withdraw(t *Ticket) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if t.call == nil {
+	if t.Call == nil {
 		return false
 	}
-	t.call = nil // the ticket stays in its line, which drops it when its turn comes
-	s.queued[t.priority]--
+	t.Call = nil // the ticket stays in its line, which drops it when its turn comes
+	s.queued[t.Priority]--
 	return true
 }
 
 // advance hands out the free turns. The caller holds mu.
-func (s *turns) advance() {
+func (s *Turns) advance() {
 	for s.free > 0 && s.ctx.Err() == nil {
 		t := s.waiting.pop()
 		if t == nil {
 			return
 		}
-		l := s.lanes[t.lane]
+		l := s.lanes[t.Lane]
 		if l == nil {
 			l = &lane{}
-			s.lanes[t.lane] = l
+			s.lanes[t.Lane] = l
 		}
 		switch {
-		case t.call == nil:
-			s.unpark(t.lane) // the lane may have kept its place for this ticket
-		case l.running >= max(1, s.limit(t.lane.cluster)):
+		case t.Call == nil:
+			s.unpark(t.Lane) // the lane may have kept its place for this ticket
+		case l.running >= max(1, s.limit(t.Lane.Cluster)):
 			l.parked.push(t)
 		default:
 			s.start(t, l)
@@ -137,7 +137,7 @@ func (s *turns) advance() {
 }
 
 // unpark lets the next ticket of a lane wait for a turn again. The caller holds mu.
-func (s *turns) unpark(key laneKey) {
+func (s *Turns) unpark(key LaneKey) {
 	l := s.lanes[key]
 	if t := l.parked.pop(); t != nil {
 		s.waiting.push(t)
@@ -147,10 +147,10 @@ func (s *turns) unpark(key laneKey) {
 }
 
 // start makes a call. The caller holds mu.
-func (s *turns) start(t *ticket, l *lane) {
-	call := t.call
-	t.call = nil
-	s.queued[t.priority]--
+func (s *Turns) start(t *Ticket, l *lane) {
+	call := t.Call
+	t.Call = nil
+	s.queued[t.Priority]--
 	s.free--
 	l.running++
 	end := s.limitTurn()
@@ -159,13 +159,13 @@ func (s *turns) start(t *ticket, l *lane) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		l.running--
-		s.unpark(t.lane)
+		s.unpark(t.Lane)
 		end()
 	})
 }
 
 // limitTurn ends a turn when its time is up, or when end is called. The callers of both hold mu.
-func (s *turns) limitTurn() (end func()) {
+func (s *Turns) limitTurn() (end func()) {
 	var timer *time.Timer
 	began, lagAtFirst, ended := time.Now(), s.lag(), false
 	end = func() {
@@ -176,13 +176,13 @@ func (s *turns) limitTurn() (end func()) {
 		}
 		s.advance()
 	}
-	timer = time.AfterFunc(shortTurn, func() {
+	timer = time.AfterFunc(ShortTurn, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		switch took, lagged := time.Since(began), s.lag()-lagAtFirst; {
 		case ended:
 		case lagged > took/10 && took-lagged < longTurn, s.hasLagged() && took < turnAfterLag:
-			timer.Reset(shortTurn)
+			timer.Reset(ShortTurn)
 		default:
 			end()
 		}
@@ -192,7 +192,7 @@ func (s *turns) limitTurn() (end func()) {
 
 // hasLagged reports whether the leader lagged for a twentieth of the last period. Without this memory, each calm
 // moment would admit more calls, and all of them would take longer. The caller holds mu.
-func (s *turns) hasLagged() bool {
+func (s *Turns) hasLagged() bool {
 	if took := time.Since(s.period.began); took >= lagPeriod {
 		lag := s.lag()
 		s.period = lagSample{began: time.Now(), before: lag, followsLag: lag-s.period.before > took/20}
@@ -200,37 +200,37 @@ func (s *turns) hasLagged() bool {
 	return s.period.followsLag
 }
 
-// count returns how many tickets of a priority wait.
-func (s *turns) count(p priority) int {
+// Count returns how many tickets of a priority wait.
+func (s *Turns) Count(p Priority) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.queued[p]
 }
 
-// isBehind reports whether all turns are taken, and several rounds of calls wait that are not urgent.
-func (s *turns) isBehind() bool {
+// IsBehind reports whether all turns are taken, and several rounds of calls wait that are not urgent.
+func (s *Turns) IsBehind() bool {
 	const rounds = 3
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.free == 0 && s.queued[begins]+s.queued[routine] > rounds*s.all
+	return s.free == 0 && s.queued[Begins]+s.queued[Routine] > rounds*s.all
 }
 
-// hasOnlyRoutine reports whether no call but a routine look can take the next turn. A parked call can't.
-func (s *turns) hasOnlyRoutine() bool {
+// HasOnlyRoutine reports whether no call but a routine look can take the next turn. A parked call can't.
+func (s *Turns) HasOnlyRoutine() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !slices.ContainsFunc(s.waiting[:routine], func(r rank) bool { return len(r.next) > 0 })
+	return !slices.ContainsFunc(s.waiting[:Routine], func(r rank) bool { return len(r.next) > 0 })
 }
 
-// inTurn reads from a cluster when it is that read's turn, and waits for the end. ctx may end before the run does.
-func (s *turns) inTurn(ctx context.Context, cluster string, p priority, read func()) {
+// Read reads from a cluster when it is that read's turn, and waits for the end. ctx may end before the run does.
+func (s *Turns) Read(ctx context.Context, cluster string, p Priority, read func()) {
 	done := make(chan struct{})
-	t := &ticket{lane: laneKey{cluster, readLane}, priority: p, call: func() { defer close(done); read() }}
-	s.submit(t)
+	t := &Ticket{Lane: LaneKey{cluster, ReadLane}, Priority: p, Call: func() { defer close(done); read() }}
+	s.Submit(t)
 	select {
 	case <-done:
 	case <-ctx.Done():
-		if !s.withdraw(t) {
+		if !s.Withdraw(t) {
 			<-done
 		}
 	}

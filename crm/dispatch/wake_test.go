@@ -1,0 +1,67 @@
+package dispatch
+
+import (
+	"testing"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"github.com/oprc/oprc-pm/crm/inventory"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// late is an inventory that does not know yet where the newest units are.
+type late struct{ Inventory }
+
+func (late) DeploymentsOn(string) []string { return nil }
+
+// TestClusterReturnsBeforeItsUnitIsKnown: a cluster may be called again right after a unit was
+// recorded there.
+func TestClusterReturnsBeforeItsUnitIsKnown(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, w *world) {
+		w.gate.set("a", true)
+		d := w.dispatcher(metrics.NewSet())
+		d.deps.Inventory = late{d.deps.Inventory}
+		w.start(d, 1)
+		w.put(cart("a"))
+		w.pass(time.Second)
+		w.gate.set("a", false)
+		d.WakeCluster("a")
+		w.pass(10 * time.Second)
+		w.oneOfEach("a")
+	})
+}
+
+func TestNewsOfClusters(t *testing.T) {
+	t.Parallel()
+	view := func(version uint64, status, circuit string) *inventory.ClusterView {
+		v := &inventory.ClusterView{Health: model.ClusterHealth{Status: status, Circuit: circuit}}
+		v.Spec.ResourceVersion = version
+		return v
+	}
+	healthy, dead := view(1, model.ClusterHealthy, model.CircuitClosed), view(1, model.ClusterUnhealthy, model.CircuitOpen)
+	cases := map[string]struct {
+		before, after *inventory.ClusterView
+		want          clusterNews
+	}{
+		"came":      {nil, healthy, clusterNews{came: true, returned: true}},
+		"went":      {healthy, nil, clusterNews{went: true}},
+		"lost":      {healthy, dead, clusterNews{}},
+		"recovered": {dead, healthy, clusterNews{returned: true}},
+		"probed": {&inventory.ClusterView{Health: model.ClusterHealth{Status: model.ClusterUnknown, Reason: inventory.ReasonNotProbed}},
+			view(0, model.ClusterDegraded, model.CircuitClosed), clusterNews{probed: true}},
+		"closed":    {view(1, model.ClusterDegraded, model.CircuitOpen), view(1, model.ClusterDegraded, model.CircuitClosed), clusterNews{returned: true}},
+		"half open": {view(1, model.ClusterUnhealthy, model.CircuitOpen), view(1, model.ClusterUnhealthy, model.CircuitHalfOpen), clusterNews{}},
+		"changed":   {healthy, view(2, model.ClusterHealthy, model.CircuitClosed), clusterNews{document: true}},
+		"its load":  {healthy, healthy, clusterNews{}},
+	}
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if got := newsOf(inventory.Change{Cluster: "a", Before: c.before, After: c.after}); got != c.want {
+				t.Errorf("got %+v, want %+v", got, c.want)
+			}
+		})
+	}
+}
