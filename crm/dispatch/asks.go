@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -49,7 +50,7 @@ func (d *Dispatcher) ListNotes(cluster string) {
 // dropped: the caller must ask again.
 func (d *Dispatcher) Evict(deployment, cluster, reason, message string) {
 	if r := d.running(); r != nil {
-		r.ask(deployment, cluster, &request{reason: reason, message: message})
+		r.ask(deployment, cluster, &decision.Eviction{Reason: reason, Message: message})
 	}
 }
 
@@ -71,9 +72,9 @@ func (d *Dispatcher) Observe(cluster string, report Report) {
 	if !report.Lost && r.capabilitiesOf(cluster).Seen() {
 		return // the unit's pods are checked directly, which is more accurate
 	}
-	o := reported(cluster, unitphase.Facts{Report: &unitphase.Report{Condition: report.Condition, Message: report.Message}})
+	o := decision.ReportedResult(cluster, unitphase.Facts{Report: &unitphase.Report{Condition: report.Condition, Message: report.Message}})
 	if report.Lost {
-		o.err = missing(cluster, "is not among the cluster's records")
+		o.Err = decision.LostError(cluster, "is not among the cluster's records")
 	}
 	r.observe(report.Deployment, storage.UnitRef{Cluster: cluster, Unit: report.Unit}, o)
 }
@@ -82,16 +83,16 @@ func (d *Dispatcher) Observe(cluster string, report Report) {
 // plane.
 func (d *Dispatcher) TakeOver(cluster string, note crm.Note) {
 	if r := d.running(); r != nil {
-		r.observe(note.Deployment, storage.UnitRef{Cluster: cluster, Unit: note.Unit}, callResult{found: &note})
+		r.observe(note.Deployment, storage.UnitRef{Cluster: cluster, Unit: note.Unit}, decision.Result{Found: &note})
 	}
 }
 
 // observe saves an outside observation of a unit for the next reconcile of its deployment.
-func (r *run) observe(deployment string, unit storage.UnitRef, o callResult) {
+func (r *run) observe(deployment string, unit storage.UnitRef, o decision.Result) {
 	r.mu.Lock()
 	k := r.cacheOf(deployment)
 	if k.reports == nil {
-		k.reports = map[storage.UnitRef]callResult{}
+		k.reports = map[storage.UnitRef]decision.Result{}
 	}
 	k.reports[unit] = o
 	r.mu.Unlock()
@@ -123,17 +124,14 @@ func (d *Dispatcher) isPolled(cluster string) bool {
 	return d.polled[cluster]
 }
 
-// request asks a deployment to leave a cluster.
-type request struct{ reason, message string }
-
 // ask saves a request for the next reconcile of a deployment. A nil request readmits the cluster.
-func (r *run) ask(deployment, cluster string, wanted *request) {
+func (r *run) ask(deployment, cluster string, wanted *decision.Eviction) {
 	r.mu.Lock()
 	k := r.cacheOf(deployment)
-	if k.asked == nil {
-		k.asked = map[string]*request{}
+	if k.evictions == nil {
+		k.evictions = map[string]*decision.Eviction{}
 	}
-	k.asked[cluster] = wanted
+	k.evictions[cluster] = wanted
 	r.mu.Unlock()
 	r.queue.Add(deployment)
 }

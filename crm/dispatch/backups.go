@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
@@ -75,7 +76,7 @@ func (r *run) backUpFirst(ctx context.Context, key string, revision uint64, want
 		}
 		if b.wanted != wanted[cluster] || b.during != revision {
 			b.stop()
-			if b.wanted == beforeLeaving {
+			if b.wanted == decision.BeforeLeaving {
 				b.Backup = rollout.Backup{}
 			}
 			b.wanted, b.Before = 0, 0
@@ -105,7 +106,7 @@ func (r *run) backUpFirst(ctx context.Context, key string, revision uint64, want
 
 // backUp makes attempts until one succeeds, or ctx ends.
 func (r *run) backUp(ctx context.Context, key, cluster string, revision uint64, b *backupBefore) {
-	if revision == beforeLeaving {
+	if revision == decision.BeforeLeaving {
 		r.backUpLeaving(ctx, key, cluster, b)
 		return
 	}
@@ -126,20 +127,6 @@ func (r *run) backUp(ctx context.Context, key, cluster string, revision uint64, 
 	}
 }
 
-// backupsWanted returns the revisions before which clusters are to have a backup now.
-func (r rolled) backupsWanted() (wanted map[string]uint64) {
-	for i, step := range r.Steps {
-		if step.BacksUp == 0 {
-			continue
-		}
-		if wanted == nil {
-			wanted = map[string]uint64{}
-		}
-		wanted[r.Clusters[i].Name] = step.BacksUp
-	}
-	return wanted
-}
-
 // readRestores returns which changes wait for a restore of a deployment's objects, by cluster.
 func readRestores(reader storage.Reader, key string) (holds map[string]rollout.Restoring, _ error) {
 	records, err := storage.ObjectRestores(reader, key, false)
@@ -154,4 +141,27 @@ func readRestores(reader storage.Reader, key string) (holds map[string]rollout.R
 		}
 	}
 	return holds, err
+}
+
+// leavingPatience limits the only attempt at a backup before a unit leaves, because a person may be waiting to switch
+// the machine off.
+const leavingPatience = 5 * time.Minute
+
+// backUpLeaving makes the attempt. Its result has Before even if it has failed.
+func (r *run) backUpLeaving(ctx context.Context, key, cluster string, b *backupBefore) {
+	attempt, cancel := context.WithTimeout(ctx, leavingPatience)
+	defer cancel()
+	result := rollout.Backup{Before: decision.BeforeLeaving}
+	if err := r.deps.BackUpBefore(attempt, key, cluster, 0); err != nil {
+		result.Failure = err.Error()
+		if attempt.Err() != nil {
+			result.Failure = "it took longer than " + rollout.Span(leavingPatience)
+		}
+	}
+	r.mu.Lock()
+	if ctx.Err() == nil {
+		b.Backup = result
+	}
+	r.mu.Unlock()
+	r.queue.Add(key)
 }

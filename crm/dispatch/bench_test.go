@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/plan"
@@ -92,13 +93,13 @@ func reconcileSettled(b *testing.B, d model.Deployment, clusters int) {
 	// What the clusters would say.
 	r.mu.Lock()
 	for ref, t := range r.deployments["cart"].units {
-		t.result = &callResult{call: callDeploy, crmID: ref.Unit}
+		t.result = &decision.Result{Call: decision.CallDeploy, CRMID: ref.Unit}
 	}
 	r.mu.Unlock()
 	look()
 	r.mu.Lock()
 	for _, t := range r.deployments["cart"].units {
-		t.result = &callResult{call: callStatus, Verdict: said("Running", "")}
+		t.result = &decision.Result{Call: decision.CallStatus, Verdict: said("Running", "")}
 	}
 	r.mu.Unlock()
 	look()

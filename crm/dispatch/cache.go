@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/model"
@@ -25,9 +26,9 @@ type deploymentCache struct {
 	rollout seenRollout
 	looked  bool
 	// reports holds outside observations of units until they are recorded.
-	reports map[storage.UnitRef]callResult
-	// asked holds the requests to leave clusters. A nil entry readmits the cluster.
-	asked map[string]*request
+	reports map[storage.UnitRef]decision.Result
+	// evictions holds the requests to leave clusters. A nil entry readmits the cluster.
+	evictions map[string]*decision.Eviction
 	// stuck lists clusters that the deployment could not leave because no other cluster was
 	// eligible.
 	stuck []string
@@ -88,9 +89,9 @@ func (k *keptPlan) servesLooks(next time.Duration) bool {
 }
 
 // holds reports whether planning again would give the same plan.
-func (k *keptPlan) holds(s storedState, avoided []model.AvoidedCluster, epoch uint64) bool {
-	return k != nil && k.epoch == epoch && k.generation == s.deployment.Generation && k.pkg == s.pkg.ResourceVersion &&
-		plan.SamePlaces(k.placed, s.deployment.PlacedOn) && slices.EqualFunc(k.avoided, avoided, status.SameAvoided)
+func (k *keptPlan) holds(s decision.Stored, avoided []model.AvoidedCluster, epoch uint64) bool {
+	return k != nil && k.epoch == epoch && k.generation == s.Deployment.Generation && k.pkg == s.Package.ResourceVersion &&
+		plan.SamePlaces(k.placed, s.Deployment.PlacedOn) && slices.EqualFunc(k.avoided, avoided, status.SameAvoided)
 }
 
 // unitCache is the in-memory state of one unit.
@@ -103,7 +104,7 @@ type unitCache struct {
 	// ran is the content with which the unit was last seen to run.
 	ran string
 	// result is what the last call returned. No new call starts until it is recorded.
-	result *callResult
+	result *decision.Result
 	// phase is the record's phase when last seen, or empty if the record is gone; began is when the
 	// phase started. No call is made before due.
 	phase model.UnitPhase
@@ -205,74 +206,46 @@ func (r *run) count(k *deploymentCache, phases map[model.UnitPhase]int) {
 	k.phases = phases
 }
 
-// pendingUpdates holds new information about a deployment that is not yet recorded.
-type pendingUpdates struct {
-	results map[storage.UnitRef]callResult
-	reports map[storage.UnitRef]callResult
-	asked   map[string]*request
-	stuck   []string
-	claimIn string
-}
-
 // takePending copies the information that is not yet recorded; settle drops it once it is.
-func (r *run) takePending(key string) pendingUpdates {
+func (r *run) takePending(key string) decision.Pending {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k := r.cacheOf(key)
-	p := pendingUpdates{
-		results: map[storage.UnitRef]callResult{},
-		reports: map[storage.UnitRef]callResult{}, asked: map[string]*request{}, stuck: k.stuck, claimIn: k.claimIn,
+	p := decision.Pending{
+		Results: map[storage.UnitRef]decision.Result{},
+		Reports: map[storage.UnitRef]decision.Result{}, Evictions: map[string]*decision.Eviction{}, Stuck: k.stuck, ClaimIn: k.claimIn,
 	}
 	for ref, t := range k.units {
 		if t.result != nil {
-			p.results[ref] = *t.result
+			p.Results[ref] = *t.result
 		}
 	}
-	maps.Copy(p.reports, k.reports)
-	maps.Copy(p.asked, k.asked)
+	maps.Copy(p.Reports, k.reports)
+	maps.Copy(p.Evictions, k.evictions)
 	return p
-}
-
-// apply updates the records with the pending updates. A call's own result is fresher than an
-// outside observation.
-func (p pendingUpdates) apply(s storedState, now time.Time) []model.UnitStatus {
-	moved := make([]model.UnitStatus, 0, len(s.units))
-	for _, unit := range s.units {
-		ref, gone := storage.RefOf(unit), false
-		if o, seen := p.reports[ref]; seen && o.found == nil {
-			unit, gone = applyResult(unit, o, now)
-		}
-		if o, learnt := p.results[ref]; learnt {
-			unit, gone = applyResult(unit, o, now)
-		}
-		if !gone {
-			moved = append(moved, unit)
-		}
-	}
-	return p.addFound(s.deployment, moved, now)
 }
 
 // settle drops the information that was used. Reports and requests may have been replaced
 // meanwhile. Results cannot have been, because no call starts while one is pending.
-func (r *run) settle(key string, p pendingUpdates, desired status.Desired) {
+func (r *run) settle(key string, p decision.Pending, desired status.Desired) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k := r.cacheOf(key)
 	k.failures = 0
-	for ref := range p.results {
+	for ref := range p.Results {
 		k.units[ref].result = nil
 	}
-	for ref, o := range p.reports {
+	for ref, o := range p.Reports {
 		if k.reports[ref] == o {
 			delete(k.reports, ref)
 		}
-		if t, exists := k.units[ref]; exists && !t.busy && o.err != nil {
+		if t, exists := k.units[ref]; exists && !t.busy && o.Err != nil {
 			t.due = time.Time{} // a lost unit is handled without delay
 		}
 	}
-	for cluster, wanted := range p.asked {
-		if k.asked[cluster] == wanted {
-			delete(k.asked, cluster)
+	for cluster, wanted := range p.Evictions {
+		if k.evictions[cluster] == wanted {
+			delete(k.evictions, cluster)
 		}
 	}
 	k.stuck = desired.Stuck
@@ -352,11 +325,11 @@ func (r *run) inherit(t *unitCache, was, unit model.UnitStatus, now time.Time) {
 		}
 		t.due = now.Add(min(unit.NextRetryAt.Sub(r.now()), latest))
 	}
-	if settled(unit) && !unit.OldPods && unit.Verification.State != model.Unverified {
+	if decision.IsSettled(unit) && !unit.OldPods && unit.Verification.State != model.Unverified {
 		// A new leader must not poll all units at once.
 		t.due = now.Add(rand.N(r.cfg.SettledPollInterval))
 	}
-	if !settled(was) {
+	if !decision.IsSettled(was) {
 		// The last call of that run may have been a deploy that can still arrive. This includes a
 		// unit that was accepted, then marked for deletion, and then wanted again.
 		t.uncertainUntil = now.Add(r.cfg.UncertainPeriod)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
@@ -32,7 +33,7 @@ type unitCall struct {
 	replacement *model.DeploymentUnit
 	// peers are the deployment's running units in other clusters. They are set only with replaceGrid.
 	peers []model.UnitStatus
-	// serving is the result of servingUnit.
+	// serving is the result of ServingUnit.
 	serving string
 	// late means that the call comes long after the request that caused it.
 	late bool
@@ -55,32 +56,32 @@ type unitCall struct {
 
 // dispatch queues the calls that are due, and returns the time until the next one. The intent of each call must
 // already be recorded. A call that waits for its cluster becomes due when the cluster is back, see WakeCluster.
-func (r *run) dispatch(ctx context.Context, in *input, decided *decision) (again time.Duration) {
-	d, units, due := &in.stored.deployment, decided.units, in.desired.DueUnits()
+func (r *run) dispatch(ctx context.Context, in *decision.Input, decided *decision.Decision) (again time.Duration) {
+	d, units, due := &in.Stored.Deployment, decided.Units, in.Desired.DueUnits()
 	wanted := make(map[storage.UnitRef]*model.DeploymentUnit, len(due))
 	for i := range due {
 		wanted[storage.UnitRef{Cluster: due[i].TargetCluster, Unit: due[i].ID}] = &due[i]
 	}
 	known, polled := make([]bool, len(units)), make([]bool, len(units))
 	for i := range units {
-		known[i] = in.known(units[i].Cluster)
-		polled[i] = r.isPolled(units[i].Cluster) || in.allCapabilities(units[i].Cluster).Seen()
+		known[i] = in.Known(units[i].Cluster)
+		polled[i] = r.isPolled(units[i].Cluster) || in.AllCapabilities(units[i].Cluster).Seen()
 	}
-	leaving, successors, late := in.leaving(units)
+	leaving, successors, late := in.Leaving(units)
 	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k, changing, busy := r.cacheOf(d.Key), map[string]bool{}, false
-	for i, t := range r.see(d.Key, in.stored.units, units, now) {
+	for i, t := range r.see(d.Key, in.Stored.Units, units, now) {
 		record := &units[i]
 		unit := wanted[storage.RefOf(*record)]
 		isWanted := unit != nil && unit.Content() == record.Content() // or the rollout has not reached this unit
-		call := nextCall(*record, isWanted, polled[i])
-		busy = busy || t.busy || call != "" && !settled(*record)
-		leaves := leaving[storage.RefOf(*record)] && (call == callStatus || call == callDelete && !t.aimed)
+		call := decision.NextCall(*record, isWanted, polled[i])
+		busy = busy || t.busy || call != "" && !decision.IsSettled(*record)
+		leaves := leaving[storage.RefOf(*record)] && (call == decision.CallStatus || call == decision.CallDelete && !t.aimed)
 		q := queuedCall{purpose: callPurpose{
 			call: call, content: record.Content(), generation: d.Generation, began: record.LastTransitionTime.UnixNano(), wanted: isWanted,
-			allowed: call != "" && known[i] && (onlyReads(call) || !in.doubts.holds(record.Cluster)),
+			allowed: call != "" && known[i] && (decision.OnlyReads(call) || !in.Doubts.Holds(record.Cluster)),
 		}}
 		if call != "" && !isRoutine(call, record, leaves) {
 			q.change, changing[record.Cluster] = r.changeIn(k, record), true
@@ -98,7 +99,7 @@ func (r *run) dispatch(ctx context.Context, in *input, decided *decision) (again
 			r.await(record.Cluster, d.Key)
 			continue
 		}
-		if leaves && call == callDelete && len(successors) == 0 && late {
+		if leaves && call == decision.CallDelete && len(successors) == 0 && late {
 			continue // deleted once the successors run again, which triggers a reconcile
 		}
 		leaves = leaves && len(successors) > 0
@@ -106,7 +107,7 @@ func (r *run) dispatch(ctx context.Context, in *input, decided *decision) (again
 			t.due = now // the change is ours, so no hint reports it
 		}
 		if wait := t.due.Sub(now); wait > 0 && (t.leaves || !leaves) {
-			again = sooner(again, wait)
+			again = decision.Sooner(again, wait)
 			continue
 		}
 		t.busy, t.leaves = true, leaves
@@ -128,7 +129,7 @@ func (r *run) dispatch(ctx context.Context, in *input, decided *decision) (again
 		if !changing[cluster] {
 			delete(k.changes, cluster)
 		} else if left := queuedAfter - c.delay(r.clock()); !c.begun && c.waiting > 0 && left > 0 {
-			again = sooner(again, left)
+			again = decision.Sooner(again, left)
 		}
 	}
 	if !busy && !k.plan.servesLooks(again) {
@@ -138,27 +139,27 @@ func (r *run) dispatch(ctx context.Context, in *input, decided *decision) (again
 }
 
 // newCall completes a call that has its name, record, unit and cache. units are all records. The caller holds mu.
-func (r *run) newCall(in *input, units []model.UnitStatus, c unitCall, now time.Time) *unitCall {
-	d, record, t := in.stored.deployment, c.record, c.cache
+func (r *run) newCall(in *decision.Input, units []model.UnitStatus, c unitCall, now time.Time) *unitCall {
+	d, record, t := in.Stored.Deployment, c.record, c.cache
 	onPlatform := r.capabilitiesOf(record.Cluster).Platform
 	c.key, c.class, c.from = d.Key, d.PackageName+"."+d.ClassKey, r.origin(d, c.call, record, t.confirmed)
 	c.late, c.first, c.note = isLate(d, now), len(plan.UnitsIn(units, record.Cluster)) == 1, noteFor(d, record)
-	c.modules, c.replaceGrid = c.unit.HasModules() && onPlatform, c.call == callStatus && r.replacementDue(t, record, now)
+	c.modules, c.replaceGrid = c.unit.HasModules() && onPlatform, c.call == decision.CallStatus && r.replacementDue(t, record, now)
 	c.verdictIsOld = t.verdictAge(record.Modules, now) >= patientPolls*r.cfg.SettledPollInterval
 	c.claimUsed, c.siteReplaced = claimUse(units, record)
-	c.serving = servingUnit(in, units, record)
+	c.serving = decision.ServingUnit(in, units, record)
 	if c.replaceGrid && record.Copies {
 		c.peers = slices.DeleteFunc(slices.Clone(units), func(u model.UnitStatus) bool {
 			return u.Cluster == record.Cluster || u.Phase != model.UnitRunning || !r.mayCall(u.Cluster)
 		})
 	}
-	if c.call == callDelete && record.GridPod != "" {
-		c.replacement = in.desired.PlanIn(record.Cluster).UnitIn(record.Cluster)
+	if c.call == decision.CallDelete && record.GridPod != "" {
+		c.replacement = in.Desired.PlanIn(record.Cluster).UnitIn(record.Cluster)
 		leavesSite, isFirstCall := d.SiteSelection != "" && (c.replacement == nil || record.Untried), t.polls == 0
 		c.leavesClaim = leavesSite && isFirstCall && plan.ServedOnVolume(record)
 	}
-	if c.call == callDeploy && onPlatform {
-		c.unit = in.desired.PlanIn(record.Cluster).AsDeployed(c.unit)
+	if c.call == decision.CallDeploy && onPlatform {
+		c.unit = in.Desired.PlanIn(record.Cluster).AsDeployed(c.unit)
 	}
 	return &c
 }
@@ -187,10 +188,10 @@ func (r *run) origin(d model.Deployment, call string, record model.UnitStatus, c
 	if by := d.MadeBy(); by.ID != "" {
 		from.CorrelationID, from.TraceParent = by.ID, by.TraceParent
 	}
-	if !onlyReads(call) {
+	if !decision.OnlyReads(call) {
 		from.IdempotencyKey = fmt.Sprintf("%s-%s-%x", record.ID, call, record.LastTransitionTime.UnixNano())
 	}
-	if call == callDelete && confirmed > 0 {
+	if call == decision.CallDelete && confirmed > 0 {
 		from.IdempotencyKey += fmt.Sprintf("-%d-%d", r.term, confirmed)
 	}
 	return from
@@ -205,7 +206,7 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 		r.release(c)
 		return
 	}
-	if c.call == callDelete && c.successors != nil {
+	if c.call == decision.CallDelete && c.successors != nil {
 		r.aim(ctx, c)
 		return
 	}
@@ -214,28 +215,28 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 	span := r.trace(&c)
 	// gofail: var callBefore struct{}
 	o := r.revokeIfLate(ctx, cluster, c)
-	if o.err == nil && !o.revoked {
+	if o.Err == nil && !o.Revoked {
 		o = r.findRunning(ctx, cluster, c)
 	}
-	if o.err == nil && !o.revoked && o.found == nil && o.seen == nil {
+	if o.Err == nil && !o.Revoked && o.Found == nil && o.Seen == nil {
 		o = makeCall(ctx, cluster, c)
 	}
-	o.siteReplaced = c.siteReplaced
-	if o.err == nil && !o.revoked && c.successors != nil {
+	o.SiteReplaced = c.siteReplaced
+	if o.Err == nil && !o.Revoked && c.successors != nil {
 		var err error
-		if o.carried, o.copied, err = r.carry(ctx, c); err != nil {
-			o.doubt = crm.Printable(err.Error())
+		if o.Carried, o.Copied, err = r.carry(ctx, c); err != nil {
+			o.Doubt = crm.Printable(err.Error())
 		}
 	}
-	span.End(o.err)
+	span.End(o.Err)
 	if ctx.Err() != nil {
 		return // the run is over, and its state is dropped
 	}
 	// gofail: var callAfter struct{}
-	if o.err == nil || !lagExplains() {
+	if o.Err == nil || !lagExplains() {
 		r.report(c, o)
 	}
-	r.deps.Heard(c.record.Cluster, began, c.from.Term, !onlyReads(c.call), o.err)
+	r.deps.Heard(c.record.Cluster, began, c.from.Term, !decision.OnlyReads(c.call), o.Err)
 	r.logFailure(ctx, c, o)
 	r.mu.Lock()
 	wait, news := r.learn(c.cache, c.record, &o)
@@ -265,8 +266,8 @@ func (r *run) release(c unitCall) {
 }
 
 // report passes the result of a call to the circuit breaker.
-func (r *run) report(c unitCall, o callResult) {
-	if says, err := aboutCluster(o.err); says {
+func (r *run) report(c unitCall, o decision.Result) {
+	if says, err := aboutCluster(o.Err); says {
 		r.deps.Gate.Report(c.record.Cluster, err)
 	}
 }
@@ -289,61 +290,61 @@ func aboutCluster(err error) (says bool, failure error) {
 }
 
 // logFailure logs a failed call, at a higher level if an operator may have to act.
-func (r *run) logFailure(ctx context.Context, c unitCall, o callResult) {
+func (r *run) logFailure(ctx context.Context, c unitCall, o decision.Result) {
 	level := slog.LevelDebug
-	switch crm.ClassOf(o.err) {
+	switch crm.ClassOf(o.Err) {
 	case crm.ClassOK:
 		return
 	case crm.ClassTerminal, crm.ClassNotSupported, crm.ClassFenced:
 		level = slog.LevelWarn
 	}
-	r.deps.Logger.Log(ctx, level, "call to crm failed", "deployment", c.key, "unit", c.record.ID, "correlation_id", c.from.CorrelationID, "err", o.err)
+	r.deps.Logger.Log(ctx, level, "call to crm failed", "deployment", c.key, "unit", c.record.ID, "correlation_id", c.from.CorrelationID, "err", o.Err)
 }
 
 // makeCall makes one call for a unit.
-func makeCall(ctx context.Context, cluster crm.Cluster, c unitCall) callResult {
-	o := callResult{call: c.call, content: c.record.Content()}
+func makeCall(ctx context.Context, cluster crm.Cluster, c unitCall) decision.Result {
+	o := decision.Result{Call: c.call, Content: c.record.Content()}
 	id := cmp.Or(c.record.CRMID, c.record.ID) // the unit was never accepted, or the response was lost
-	switch sends := c.call == callDeploy || c.call == callChange; {
+	switch sends := c.call == decision.CallDeploy || c.call == decision.CallChange; {
 	case sends && cluster.Kubernetes == nil && (c.unit.HasSecrets() || c.unit.Volume != nil):
-		o.err = crm.NoAccess(c.record.Cluster, c.call) // the CRM would run the unit without them
+		o.Err = crm.NoAccess(c.record.Cluster, c.call) // the CRM would run the unit without them
 	case sends && cluster.Kubernetes != nil && c.claimUsed:
-		o.err = cluster.Kubernetes.RequireClaim(ctx, c.from, c.record.Volume.Claim)
-	case c.call == callDeploy && c.record.Untried && c.unit.Volume != nil:
-		o.err = cluster.Kubernetes.CheckClaim(ctx, c.from, *c.unit.Volume)
+		o.Err = cluster.Kubernetes.RequireClaim(ctx, c.from, c.record.Volume.Claim)
+	case c.call == decision.CallDeploy && c.record.Untried && c.unit.Volume != nil:
+		o.Err = cluster.Kubernetes.CheckClaim(ctx, c.from, *c.unit.Volume)
 	case cluster.Kubernetes != nil && c.leavesClaim:
-		o.err = cluster.Kubernetes.MarkClaim(ctx, c.from, *c.record.Volume)
+		o.Err = cluster.Kubernetes.MarkClaim(ctx, c.from, *c.record.Volume)
 	case cluster.Kubernetes != nil && c.replacement != nil && c.replacement.HasModules():
-		_, o.err = cluster.Kubernetes.CacheModules(ctx, c.from, *c.replacement) // the old data grid serves during the download
+		_, o.Err = cluster.Kubernetes.CacheModules(ctx, c.from, *c.replacement) // the old data grid serves during the download
 	}
-	if o.err != nil {
+	if o.Err != nil {
 		return o
 	}
 	switch c.call {
-	case callDeploy:
+	case decision.CallDeploy:
 		var response model.CRMResponse
-		response, o.err = cluster.CRM.Deploy(ctx, c.from, c.unit)
-		o.crmID, o.NoVolume = cmp.Or(response.ID, c.unit.ID), crm.NoVolume(o.err)
-	case callChange:
+		response, o.Err = cluster.CRM.Deploy(ctx, c.from, c.unit)
+		o.CRMID, o.NoVolume = cmp.Or(response.ID, c.unit.ID), crm.NoVolume(o.Err)
+	case decision.CallChange:
 		unit := c.unit
 		unit.ID = id
-		if o.err = cluster.CRM.Change(ctx, c.from, unit); crm.Refused(o.err) {
+		if o.Err = cluster.CRM.Change(ctx, c.from, unit); crm.Refused(o.Err) {
 			// No status call is due while the change is open, so check here whether the unit is down.
 			c.note = crm.Note{} // it describes the refused content
 			o.Phase = askPhase(ctx, cluster, c, id).Phase
 		}
-	case callStatus:
+	case decision.CallStatus:
 		return askPhase(ctx, cluster, c, id)
-	case callLook:
+	case decision.CallLook:
 		return look(ctx, cluster, c)
-	case callDelete:
-		o.err = cluster.CRM.Delete(ctx, c.from, id)
+	case decision.CallDelete:
+		o.Err = cluster.CRM.Delete(ctx, c.from, id)
 	}
 	return o
 }
 
 // askPhase finds out the phase of a unit: from its pods if possible, and otherwise from the CRM.
-func askPhase(ctx context.Context, cluster crm.Cluster, c unitCall, id string) callResult {
+func askPhase(ctx context.Context, cluster crm.Cluster, c unitCall, id string) decision.Result {
 	q := unitphase.Question{
 		ID: id, Record: c.record, Wanted: c.unit, Note: c.note,
 		ExpectsModules: c.modules, ReplaceGrid: c.replaceGrid, VerdictIsOld: c.verdictIsOld,
@@ -353,12 +354,12 @@ func askPhase(ctx context.Context, cluster crm.Cluster, c unitCall, id string) c
 		if c.record.GridPod != "" {
 			v.ShardType = "" // it counts only when the unit is first seen
 		}
-		return statusResult(v, err)
+		return decision.StatusResult(v, err)
 	}
 	status, err := cluster.CRM.Status(ctx, c.from, id)
 	if err != nil {
-		return statusResult(unitphase.Verdict{}, err)
+		return decision.StatusResult(unitphase.Verdict{}, err)
 	}
 	report := unitphase.Report{Condition: status.Status, Message: crm.Printable(*cmp.Or(status.Message, new("")))}
-	return reported(c.record.Cluster, unitphase.Facts{Question: q, Report: &report, NoAccess: cluster.Kubernetes == nil})
+	return decision.ReportedResult(c.record.Cluster, unitphase.Facts{Question: q, Report: &report, NoAccess: cluster.Kubernetes == nil})
 }

@@ -10,20 +10,13 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
-
-// The results of a check are only in the leader's memory. A new leader has none, so it calls again.
-
-// checkCall is a check that is to be called in a unit.
-type checkCall struct {
-	unit  model.UnitStatus
-	check model.RolloutCheck
-}
 
 // hopelessCheckIntervals is the pause after a catch-up has failed its check, which may go on for days.
 const hopelessCheckIntervals = 6
@@ -54,10 +47,10 @@ func (t *unitCache) checkOf(generation uint64, unit model.UnitStatus) *unitCheck
 }
 
 // callChecks starts the calls of the check that are due, and returns the time until the next one.
-func (r *run) callChecks(ctx context.Context, in input, d decision) (again time.Duration) {
-	deployment := in.stored.deployment
-	for _, call := range d.checks {
-		unit := call.unit
+func (r *run) callChecks(ctx context.Context, in decision.Input, d decision.Decision) (again time.Duration) {
+	deployment := in.Stored.Deployment
+	for _, call := range d.Checks {
+		unit := call.Unit
 		r.mu.Lock()
 		t := r.cacheOf(deployment.Key).units[storage.RefOf(unit)]
 		state := t.checkOf(deployment.Generation, unit)
@@ -66,7 +59,7 @@ func (r *run) callChecks(ctx context.Context, in input, d decision) (again time.
 		if starts {
 			state.Busy = true
 		} else if !state.Busy {
-			again = sooner(again, max(wait, 0))
+			again = decision.Sooner(again, max(wait, 0))
 		}
 		r.mu.Unlock()
 		if starts {
@@ -80,7 +73,7 @@ func (r *run) callChecks(ctx context.Context, in input, d decision) (again time.
 				state.Busy = isCurrent
 				r.mu.Unlock()
 				if isCurrent {
-					r.check(ctx, call.check, unit, state)
+					r.check(ctx, call.Check, unit, state)
 				}
 				r.queue.Add(deployment.Key)
 			}})

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/rollout"
-	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -38,50 +38,30 @@ func (s seenRollout) of(status model.RolloutStatus) bool {
 	return s.generation == status.Generation && s.revision == status.Revision && s.seenState.of(status.Since)
 }
 
-// insight is what a run knows about a deployment in addition to the records. Decisions use it.
-type insight struct {
-	// stalled is how long the rollout has made no progress.
-	stalled time.Duration
-	// ran is how long each unit has been in its phase. It is set only if the deployment has a rollout
-	// section, or clusters are behind.
-	ran map[storage.UnitRef]time.Duration
-	// delays says how long the changes have waited for their turns, by cluster. longestDelay is that of deploymentCache.
-	delays       map[string]status.Delay
-	longestDelay time.Duration
-	// checks holds the results of the rollout's check.
-	checks map[storage.UnitRef]rollout.Check
-	// heard holds the clusters' latest messages about units that are not running. It is set only
-	// during a rollout.
-	heard map[storage.UnitRef]string
-	// replicated and missing are found and missing of the deployment's replication.
-	replicated model.ConditionStatus
-	missing    string
-}
-
 // insight collects the insight for a decision about a deployment. units are its records, updated
 // with the latest results.
-func (r *run) insight(d model.Deployment, units []model.UnitStatus) insight {
+func (r *run) insight(d model.Deployment, units []model.UnitStatus) decision.Insight {
 	now := r.clock()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k := r.cacheOf(d.Key)
 	r.trackRollout(k, d.Key, d.RolloutStatus, now)
-	known := insight{delays: k.delays(now)}
-	known.longestDelay = k.longestDelay
+	known := decision.Insight{Delays: k.delays(now)}
+	known.LongestDelay = k.longestDelay
 	if k.replication != nil {
-		known.replicated, known.missing = k.replication.found, k.replication.missing
+		known.Replicated, known.Missing = k.replication.found, k.replication.missing
 	}
 	if !k.rollout.seen.IsZero() {
-		known.stalled, known.heard = now.Sub(k.rollout.seen), k.heard()
+		known.Stalled, known.Messages = now.Sub(k.rollout.seen), k.heard()
 	}
 	if d.Rollout == nil && d.RolloutStatus.BehindClusters() == nil {
 		return known
 	}
-	known.ran, known.checks = map[storage.UnitRef]time.Duration{}, map[storage.UnitRef]rollout.Check{}
+	known.InPhase, known.Checks = map[storage.UnitRef]time.Duration{}, map[storage.UnitRef]rollout.Check{}
 	for _, unit := range units {
-		known.ran[storage.RefOf(unit)] = now.Sub(r.firstSeen(k, d.Key, unit, now).seen)
+		known.InPhase[storage.RefOf(unit)] = now.Sub(r.firstSeen(k, d.Key, unit, now).seen)
 		if t, exists := k.units[storage.RefOf(unit)]; exists && t.check != nil {
-			known.checks[storage.RefOf(unit)] = t.checkOf(d.Generation, unit).Check
+			known.Checks[storage.RefOf(unit)] = t.checkOf(d.Generation, unit).Check
 		}
 	}
 	return known
@@ -110,10 +90,10 @@ func (r *run) trackRollout(k *deploymentCache, key string, status *model.Rollout
 
 // recorded is called after a decision was recorded. The waits that the decision starts are measured
 // from now.
-func (r *run) recorded(key string, d decision) {
+func (r *run) recorded(key string, d decision.Decision) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.trackRollout(r.cacheOf(key), key, d.observed.RolloutStatus, r.clock())
+	r.trackRollout(r.cacheOf(key), key, d.Observed.RolloutStatus, r.clock())
 }
 
 // firstSeen returns when a unit was first seen in its recorded phase. The caller holds mu.

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -43,7 +44,7 @@ func TestConfig(t *testing.T) {
 func TestOldUnitIsRepairedQuickly(t *testing.T) {
 	t.Parallel()
 	r := (&Dispatcher{cfg: DefaultConfig()}).newRun(1)
-	result := &callResult{call: callStatus, Verdict: said(string(model.UnitDeploying), "")}
+	result := &decision.Result{Call: decision.CallStatus, Verdict: said(string(model.UnitDeploying), "")}
 	if got := r.delayAfterSuccess(&unitCache{polls: 1000}, model.UnitStatus{Phase: model.UnitRunning}, result, time.Now()); got > time.Second {
 		t.Errorf("got %v until the next call, want less than a second", got)
 	}

@@ -144,9 +144,9 @@ func crashScenarios() map[string]crashScenario {
 	}
 	settled := func(w *world) bool {
 		s, exists := w.situation("cart")
-		d := s.deployment
+		d := s.Deployment
 		return exists && d.ObservedGeneration == d.Generation && d.Condition == model.DeploymentRunning &&
-			d.RolloutStatus.Phase == model.RolloutComplete && len(s.units) == len(d.Status.SelectedEnvs)
+			d.RolloutStatus.Phase == model.RolloutComplete && len(s.Units) == len(d.Status.SelectedEnvs)
 	}
 	return map[string]crashScenario{
 		"create": {
@@ -207,8 +207,8 @@ func crashScenarios() map[string]crashScenario {
 			},
 			done: func(w *world) bool {
 				s, exists := w.situation("cart")
-				return exists && s.deployment.RolloutStatus != nil && s.deployment.RolloutStatus.Phase == model.RolloutRolledBack &&
-					len(s.units) == 0 && s.deployment.Status.ReplicationFactor == 0
+				return exists && s.Deployment.RolloutStatus != nil && s.Deployment.RolloutStatus.Phase == model.RolloutRolledBack &&
+					len(s.Units) == 0 && s.Deployment.Status.ReplicationFactor == 0
 			},
 		},
 	}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/copies"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -71,39 +73,39 @@ func doubled(low, high time.Duration, times int) time.Duration {
 
 // learn processes the result of a call for a record and returns the time until the next call is
 // due. news reports whether the result must be recorded. The caller holds mu.
-func (r *run) learn(t *unitCache, record model.UnitStatus, o *callResult) (wait time.Duration, news bool) {
+func (r *run) learn(t *unitCache, record model.UnitStatus, o *decision.Result) (wait time.Duration, news bool) {
 	now := time.Now()
 	t.busy = false
 	r.inspectAfterLook(t, record, o)
 	wait = r.watchedWait(t, record.Cluster, o, r.delay(t, record, o, now))
-	if t.phase != record.Phase || o.call == callChange && !t.began.of(record.LastTransitionTime) {
+	if t.phase != record.Phase || o.Call == decision.CallChange && !t.began.of(record.LastTransitionTime) {
 		wait = 0 // the desired state changed during the call, so the old delay does not apply
 	}
 	t.due = now.Add(wait)
-	if o.err != nil {
+	if o.Err != nil {
 		// Unless the deletion has started, the chosen moment has passed, and the successors may have
 		// lost objects since.
-		t.aimed = t.aimed && crm.ClassOf(o.err) == crm.ClassPending
-		o.attempt, o.retryAt = record.Attempts+1, r.now().Add(wait)
+		t.aimed = t.aimed && crm.ClassOf(o.Err) == crm.ClassPending
+		o.Attempt, o.RetryAt = record.Attempts+1, r.now().Add(wait)
 		failed := failureKind(o)
-		o.repeated, t.failed = failed == t.failed, failed
+		o.Repeated, t.failed = failed == t.failed, failed
 	} else {
 		t.failed = ""
 	}
-	if !o.copied.IsZero() {
-		t.copied = o.copied
+	if !o.Copied.IsZero() {
+		t.copied = o.Copied
 	}
-	if o.carried && !t.copied.IsZero() {
-		t.ends, t.aimed = endAfterCopy(t.copied, now, r.cfg.CopyPeriod), true
+	if o.Carried && !t.copied.IsZero() {
+		t.ends, t.aimed = copies.EndAfterCopy(t.copied, now, r.cfg.CopyPeriod), true
 	}
 	if o.Differs {
 		o.Differs = t.corrected != record.Content() // only once: the CRM may just represent the same content differently
 		t.corrected = record.Content()
 	}
-	o.retell = now.Sub(t.told) >= doubled(textMin, textMax, t.retold) || o.Whole && o.Reason != model.ReasonModuleFailed && t.retold < promptRemedies
-	next, gone := applyResult(record, *o, r.now())
+	o.ReplacesMessage = now.Sub(t.told) >= doubled(textMin, textMax, t.retold) || o.Whole && o.Reason != model.ReasonModuleFailed && t.retold < promptRemedies
+	next, gone := decision.ApplyResult(record, *o, r.now())
 	t.listen(record, next, *o, now)
-	return wait, gone || o.NoVolume != "" || !sameUnit(record, next)
+	return wait, gone || o.NoVolume != "" || !decision.SameUnit(record, next)
 }
 
 // textMin and textMax bound the delay before a cluster's new message about a stuck unit is
@@ -117,10 +119,10 @@ const (
 const promptRemedies = 5
 
 // listen tracks a cluster's message about a unit, and when it was recorded.
-func (t *unitCache) listen(record, next model.UnitStatus, o callResult, now time.Time) {
-	if o.call == callStatus && o.err == nil {
+func (t *unitCache) listen(record, next model.UnitStatus, o decision.Result, now time.Time) {
+	if o.Call == decision.CallStatus && o.Err == nil {
 		t.heard = ""
-		if says(o) {
+		if decision.HasMessage(o) {
 			t.heard = o.Message
 		}
 	}
@@ -134,16 +136,16 @@ func (t *unitCache) listen(record, next model.UnitStatus, o callResult, now time
 }
 
 // delay returns the time until the next call, based on the result of the last one.
-func (r *run) delay(t *unitCache, record model.UnitStatus, o *callResult, now time.Time) time.Duration {
-	switch class := crm.ClassOf(o.err); {
-	case o.revoked:
+func (r *run) delay(t *unitCache, record model.UnitStatus, o *decision.Result, now time.Time) time.Duration {
+	switch class := crm.ClassOf(o.Err); {
+	case o.Revoked:
 		t.failures, t.polls = 0, 0
 		return 0
-	case crm.Refused(o.err) && o.call == callChange:
+	case crm.Refused(o.Err) && o.Call == decision.CallChange:
 		// Only this call finds out whether the unit still serves.
 		t.failures++
 		return wait.Jitter(min(r.cfg.RefusedRetryInterval, r.cfg.SettledPollInterval), 0.1)
-	case crm.Refused(o.err):
+	case crm.Refused(o.Err):
 		t.failures++
 		return wait.Jitter(r.cfg.RefusedRetryInterval, 0.1)
 	case class == crm.ClassFenced:
@@ -162,7 +164,7 @@ func (r *run) delay(t *unitCache, record model.UnitStatus, o *callResult, now ti
 		return r.growing(t.lost)
 	case class != crm.ClassOK:
 		t.failures++
-		if o.call == callDeploy && crm.MayArrive(o.err) {
+		if o.Call == decision.CallDeploy && crm.MayArrive(o.Err) {
 			t.uncertainUntil = now.Add(r.cfg.UncertainPeriod)
 		}
 		return r.growing(t.failures)
@@ -170,15 +172,15 @@ func (r *run) delay(t *unitCache, record model.UnitStatus, o *callResult, now ti
 	return r.delayAfterSuccess(t, record, o, now)
 }
 
-func (r *run) delayAfterSuccess(t *unitCache, record model.UnitStatus, o *callResult, now time.Time) time.Duration {
-	switch o.call {
-	case callDeploy, callChange:
+func (r *run) delayAfterSuccess(t *unitCache, record model.UnitStatus, o *decision.Result, now time.Time) time.Duration {
+	switch o.Call {
+	case decision.CallDeploy, decision.CallChange:
 		t.polls, t.failures = 0, 0
 		if t.lost > 0 {
 			return r.cfg.PollMin + r.growing(t.lost)/2
 		}
 		return r.cfg.PollMin
-	case callDelete:
+	case decision.CallDelete:
 		t.failures = 0
 		if of := r.capabilitiesOf(record.Cluster); of.Platform && !of.InPlace && record.Stateful && !t.ended {
 			// We cannot see when the data grid has stopped, and a second one next to it would
@@ -186,8 +188,8 @@ func (r *run) delayAfterSuccess(t *unitCache, record model.UnitStatus, o *callRe
 			t.ended = true
 			t.uncertainUntil = now.Add(max(r.cfg.GridEnd, t.uncertainUntil.Sub(now)))
 		}
-		o.lingers = t.ended
-		if o.uncertain = now.Before(t.uncertainUntil); o.uncertain {
+		o.Lingers = t.ended
+		if o.Uncertain = now.Before(t.uncertainUntil); o.Uncertain {
 			t.confirmed++
 		}
 		return max(0, t.uncertainUntil.Sub(now))
@@ -249,10 +251,10 @@ func (r *run) pollWait(polls int) time.Duration {
 const fencedMax = time.Minute
 
 // failureKind classifies a failure. A failure is recorded again only if its kind changes.
-func failureKind(o *callResult) string {
+func failureKind(o *decision.Result) string {
 	var call *crm.CallError
-	if errors.As(o.err, &call) {
-		return fmt.Sprintf("%s %s %d", o.call, call.Class, call.Status)
+	if errors.As(o.Err, &call) {
+		return fmt.Sprintf("%s %s %d", o.Call, call.Class, call.Status)
 	}
-	return o.call
+	return o.Call
 }

@@ -107,7 +107,7 @@ func TestOldUnitStaysUntilNewOneRuns(t *testing.T) {
 		w.put(changed)
 		until(t, "both units exist and the new one is deploying", func() bool {
 			s, _ := w.situation("cart")
-			return len(s.units) == 2 && len(w.unitsIn("a")) == 2 && slices.ContainsFunc(s.units, func(u model.UnitStatus) bool {
+			return len(s.Units) == 2 && len(w.unitsIn("a")) == 2 && slices.ContainsFunc(s.Units, func(u model.UnitStatus) bool {
 				return u.ID != old && u.Phase == model.UnitDeploying
 			})
 		})
@@ -168,8 +168,8 @@ func TestObservedConditionIsTaken(t *testing.T) {
 		w.leader().Observe("a", report)
 		until(t, "down", func() bool { return w.deployment().Condition == model.DeploymentDown })
 		s, _ := w.situation("cart")
-		if s.units[0].Message != "out of memory" {
-			t.Errorf("message: got %q, want it on one line", s.units[0].Message)
+		if s.Units[0].Message != "out of memory" {
+			t.Errorf("message: got %q, want it on one line", s.Units[0].Message)
 		}
 		if got := w.events("cart"); count(got, "UnitDown") != 1 {
 			t.Errorf("events: got %v, want one UnitDown", got)
@@ -204,7 +204,7 @@ func TestDeleteRemovesUnitsThenForgets(t *testing.T) {
 		w.apply(storage.DeleteDeployment{Key: "cart"})
 		until(t, "cluster a is clean while b still refuses", func() bool {
 			s, exists := w.situation("cart")
-			return exists && len(s.units) == 1 && s.units[0].Cluster == "b" && s.units[0].LastError != ""
+			return exists && len(s.Units) == 1 && s.Units[0].Cluster == "b" && s.Units[0].LastError != ""
 		})
 		d := w.deployment()
 		if d.Condition != model.DeploymentDeleted {
@@ -231,12 +231,12 @@ func TestPutTakesBackDelete(t *testing.T) {
 		w.apply(storage.DeleteDeployment{Key: "cart"})
 		until(t, "unit is being deleted", func() bool {
 			s, _ := w.situation("cart")
-			return len(s.units) == 1 && s.units[0].Phase == model.UnitDeleting
+			return len(s.Units) == 1 && s.Units[0].Phase == model.UnitDeleting
 		})
 		w.put(cart("a"))
 		until(t, "unit is wanted again", func() bool {
 			s, _ := w.situation("cart")
-			return len(s.units) == 1 && s.units[0].Phase == model.UnitPending
+			return len(s.Units) == 1 && s.Units[0].Phase == model.UnitPending
 		})
 		w.sims["a"].SetFaults(sim.Faults{})
 		w.running()
@@ -263,7 +263,7 @@ func TestHungClusterDelaysNobodyElse(t *testing.T) {
 		until(t, "all units of a run while b hangs", func() bool {
 			s, _ := w.situation("cart")
 			running := 0
-			for _, unit := range s.units {
+			for _, unit := range s.Units {
 				if unit.Cluster == "a" && unit.Phase == model.UnitRunning {
 					running++
 				}
@@ -298,7 +298,7 @@ func TestOutdatedCallIsNotMade(t *testing.T) {
 		phase := func(key string, want model.UnitPhase) func() bool {
 			return func() bool {
 				s, _ := w.situation(key)
-				return len(s.units) == 1 && s.units[0].Phase == want
+				return len(s.Units) == 1 && s.Units[0].Phase == want
 			}
 		}
 		until(t, "cart has the only slot", func() bool {
@@ -331,7 +331,7 @@ func TestUncertainDeployIsDeletedTwice(t *testing.T) {
 		w.put(cart("a"))
 		until(t, "the error is shown", func() bool {
 			s, _ := w.situation("cart")
-			return len(s.units) == 1 && s.units[0].LastError != ""
+			return len(s.Units) == 1 && s.Units[0].LastError != ""
 		})
 		w.apply(storage.DeleteDeployment{Key: "cart"})
 		w.gone()
@@ -408,11 +408,11 @@ func TestLostAfterAccept(t *testing.T) {
 				// A call may be given up before the cluster has come to read it.
 				until(t, "it was tried twice, and the cluster has a unit", func() bool {
 					s, _ := w.situation("cart")
-					return len(s.units) == 1 && s.units[0].Attempts >= 2 && len(w.unitsIn("a")) > 0
+					return len(s.Units) == 1 && s.Units[0].Attempts >= 2 && len(w.unitsIn("a")) > 0
 				})
 				s, _ := w.situation("cart")
-				if s.units[0].Phase != model.UnitPending || s.units[0].NextRetryAt == nil || len(w.unitsIn("a")) != 1 {
-					t.Errorf("got %+v and units %v, want it PENDING to be tried again, and one unit", s.units[0], w.unitsIn("a"))
+				if s.Units[0].Phase != model.UnitPending || s.Units[0].NextRetryAt == nil || len(w.unitsIn("a")) != 1 {
+					t.Errorf("got %+v and units %v, want it PENDING to be tried again, and one unit", s.Units[0], w.unitsIn("a"))
 				}
 				w.sims["a"].SetFaults(sim.Faults{})
 				w.running()
@@ -463,7 +463,7 @@ func TestRefusedUnitIsDown(t *testing.T) {
 		until(t, "down", func() bool { return w.deployment().Condition == model.DeploymentDown })
 		until(t, "the other one runs", func() bool {
 			s, _ := w.situation("cart")
-			return len(s.units) == 2 && s.units[1].Phase == model.UnitRunning
+			return len(s.Units) == 2 && s.Units[1].Phase == model.UnitRunning
 		})
 		c := condition(t, w.deployment(), model.ConditionDispatched)
 		if c.Reason != "Refused" || c.Status != model.ConditionFalse {
@@ -499,10 +499,10 @@ func TestRefusedCallerIsNoRefusedUnit(t *testing.T) {
 		w.put(d)
 		until(t, "what is wrong is told", func() bool {
 			s, _ := w.situation("cart")
-			return len(s.units) == 2 && s.units[0].Attempts > 1 && strings.Contains(s.units[0].LastError, "401") && s.units[1].Phase == model.UnitRunning
+			return len(s.Units) == 2 && s.Units[0].Attempts > 1 && strings.Contains(s.Units[0].LastError, "401") && s.Units[1].Phase == model.UnitRunning
 		})
-		if s, _ := w.situation("cart"); s.units[0].Phase != model.UnitPending {
-			t.Errorf("unit: got %s, want PENDING", s.units[0].Phase)
+		if s, _ := w.situation("cart"); s.Units[0].Phase != model.UnitPending {
+			t.Errorf("unit: got %s, want PENDING", s.Units[0].Phase)
 		}
 		w.sims["a"].SetFaults(sim.Faults{})
 		until(t, "all run", func() bool { return w.deployment().Condition == model.DeploymentRunning })
@@ -517,8 +517,8 @@ func TestUnknownEnvironment(t *testing.T) {
 		w.put(cart("a", "mars"))
 		until(t, "the known one runs", func() bool {
 			s, _ := w.situation("cart")
-			return len(s.units) == 1 && s.units[0].Phase == model.UnitRunning &&
-				condition(t, s.deployment, model.ConditionReady).Message == "1 of 2 units run"
+			return len(s.Units) == 1 && s.Units[0].Phase == model.UnitRunning &&
+				condition(t, s.Deployment, model.ConditionReady).Message == "1 of 2 units run"
 		})
 		d := w.deployment()
 		c := condition(t, d, model.ConditionPlanned)
@@ -600,14 +600,14 @@ func TestFullClusterThenRoom(t *testing.T) {
 		w.put(other)
 		until(t, "the error is shown", func() bool {
 			s, _ := w.situation("other")
-			return s.deployment.Status != nil && s.deployment.Status.LastError != ""
+			return s.Deployment.Status != nil && s.Deployment.Status.LastError != ""
 		})
 		s, _ := w.situation("other")
-		contains(t, s.deployment.Status.LastError, "no room")
+		contains(t, s.Deployment.Status.LastError, "no room")
 		w.apply(storage.DeleteDeployment{Key: "cart"})
 		until(t, "other runs", func() bool {
 			s, _ := w.situation("other")
-			return s.deployment.Condition == model.DeploymentRunning
+			return s.Deployment.Condition == model.DeploymentRunning
 		})
 	})
 }

@@ -3,50 +3,31 @@ package dispatch
 import (
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/status"
-	"github.com/oprc/oprc-pm/model"
-	"github.com/oprc/oprc-pm/storage"
 )
-
-// markUntried marks the new records of sites that have never run the class. The stored records count too,
-// because a replaced unit's record ends in the command that adds its successor's.
-func (in input) markUntried(units []model.UnitStatus) {
-	for i := range units {
-		u := &units[i]
-		p := in.desired.PlanIn(u.Cluster)
-		if !p.Everywhere() {
-			continue
-		}
-		if _, old := storage.FindUnit(in.units, storage.RefOf(*u)); !old {
-			u.Untried = plan.IsUntried(in.units, u.Cluster) && plan.IsUntried(in.stored.units, u.Cluster)
-		}
-		// An offline site may match again before its unit is gone. It returns as untried all the same.
-		u.Untried = u.Untried || u.Phase == model.UnitDeleting && p.UnitIn(u.Cluster) == nil
-	}
-}
 
 // busyPause is the longest pause for each unit while calls wait for their turns. They then need the processors more.
 const busyPause = 10 * time.Millisecond
 
 // pace delays the next reconcile of a deployment that runs everywhere. A reconcile reads all of its records,
 // so the results of many sites must share one.
-func (r *run) pace(in input, d decision) {
-	if d.observed.SiteSelection == "" {
+func (r *run) pace(in decision.Input, d decision.Decision) {
+	if d.Observed.SiteSelection == "" {
 		return
 	}
 	pause := r.cfg.SitesInterval
-	if status.SameObserved(d.observed, in.stored.deployment.DeploymentObserved) {
-		pause = min(pause, pause*time.Duration(len(d.units))/1000)
+	if status.SameObserved(d.Observed, in.Stored.Deployment.DeploymentObserved) {
+		pause = min(pause, pause*time.Duration(len(d.Units))/1000)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	k := r.cacheOf(in.stored.deployment.Key)
+	k := r.cacheOf(in.Stored.Deployment.Key)
 	now := time.Now()
 	k.notBefore = now.Add(pause)
 	if r.turns.IsBehind() {
 		// It grows slowly, because the first sites need several reconciles until they run.
-		pause = max(pause, min(k.pause+k.pause/3, busyPause*time.Duration(len(d.units))))
+		pause = max(pause, min(k.pause+k.pause/3, busyPause*time.Duration(len(d.Units))))
 	}
 	k.pause, k.pauseEnds = pause, now.Add(pause)
 }

@@ -135,8 +135,8 @@ func TestSitesComeAndGoAlone(t *testing.T) {
 			w.settlesAt("RUNNING Complete 4 of 4 sites")
 		})
 		delete(calls, "kube-watch")
-		if s, _ := w.situation("cart"); len(calls) > 0 || s.deployment.Revision != 1 || len(s.deployment.PlacedOn) > 0 || s.format != storage.SitesFormat {
-			t.Errorf("got calls %v to a, format %d and %+v, want no call, the format of sites, revision 1 and no places", calls, s.format, s.deployment)
+		if s, _ := w.situation("cart"); len(calls) > 0 || s.Deployment.Revision != 1 || len(s.Deployment.PlacedOn) > 0 || s.Format != storage.SitesFormat {
+			t.Errorf("got calls %v to a, format %d and %+v, want no call, the format of sites, revision 1 and no places", calls, s.Format, s.Deployment)
 		}
 		w.label("closed", "a", "b", "c", "d")
 		w.settlesAt("DOWN Complete 0 of 0 sites")
@@ -297,8 +297,8 @@ func TestEverywhereIsRefusedForObjectsInMemory(t *testing.T) {
 		w.running()
 		w.put(atEdge("edge", nil))
 		w.pass(time.Minute)
-		if s, _ := w.situation("cart"); condition(t, s.deployment, model.ConditionPlanned).Reason != plan.ReasonObjectsInMemory || len(s.units) != 1 || s.units[0].Phase != model.UnitRunning {
-			t.Errorf("got %+v and %+v, want no plan, and the unit as it was", s.deployment.Conditions, s.units)
+		if s, _ := w.situation("cart"); condition(t, s.Deployment, model.ConditionPlanned).Reason != plan.ReasonObjectsInMemory || len(s.Units) != 1 || s.Units[0].Phase != model.UnitRunning {
+			t.Errorf("got %+v and %+v, want no plan, and the unit as it was", s.Deployment.Conditions, s.Units)
 		}
 	})
 }

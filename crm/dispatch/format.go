@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -51,13 +52,13 @@ func (r *run) raiseFormat(ctx context.Context) (bool, error) {
 
 // matchUnits matches the plan of an input with its units, using only the features that the state's
 // format allows.
-func (r *run) matchUnits(in *input) {
-	kept := plan.Keep(in.desired.Plan, in.units, in.capabilities)
-	if in.stored.format < storage.ContentFormat && (kept.Renames() || len(kept.Leaving) > 0) {
-		in.capabilities, in.needsFormat = r.limitedCapabilities, true
-		kept = plan.Keep(in.desired.Plan, in.units, in.capabilities)
+func (r *run) matchUnits(in *decision.Input) {
+	kept := plan.Keep(in.Desired.Plan, in.Units, in.Capabilities)
+	if in.Stored.Format < storage.ContentFormat && (kept.Renames() || len(kept.Leaving) > 0) {
+		in.Capabilities, in.NeedsFormat = r.limitedCapabilities, true
+		kept = plan.Keep(in.Desired.Plan, in.Units, in.Capabilities)
 	}
-	in.desired.Plan = kept
+	in.Desired.Plan = kept
 }
 
 // limitedCapabilities returns the capabilities of a cluster that may be used before the format is

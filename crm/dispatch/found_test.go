@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/model"
@@ -33,9 +34,9 @@ func (w *world) anew() {
 // override waits until a deployment pauses because its clusters differ, and resumes it as the API does.
 func (w *world) override(file model.Deployment) {
 	w.t.Helper()
-	var s storedState
-	until(w.t, "the clusters differ", func() bool { s, _ = w.situation(file.Key); return s.deployment.ClustersDiffer() })
-	file.ChangeRollout(func(r *model.Rollout) { r.Approved = s.deployment.Override() })
+	var s decision.Stored
+	until(w.t, "the clusters differ", func() bool { s, _ = w.situation(file.Key); return s.Deployment.ClustersDiffer() })
+	file.ChangeRollout(func(r *model.Rollout) { r.Approved = s.Deployment.Override() })
 	w.put(file)
 }
 
@@ -193,10 +194,10 @@ func TestManyAreFound(t *testing.T) {
 				clear(units)
 				for _, key := range keys {
 					s, exists := w.situation(key)
-					if !exists || len(s.units) != 1 || s.units[0].Phase != model.UnitRunning || s.units[0].Runs != "" || s.deployment.Condition != model.DeploymentRunning {
+					if !exists || len(s.Units) != 1 || s.Units[0].Phase != model.UnitRunning || s.Units[0].Runs != "" || s.Deployment.Condition != model.DeploymentRunning {
 						return false
 					}
-					units[key] = s.units[0].ID
+					units[key] = s.Units[0].ID
 				}
 				return true
 			})

@@ -18,9 +18,11 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/internal/dev/testleak"
 	"github.com/oprc/oprc-pm/internal/dev/testnet"
@@ -122,7 +124,7 @@ type world struct {
 	stopLeader func()
 
 	// loaded is the last result of situation.
-	loaded atomic.Pointer[storedState]
+	loaded atomic.Pointer[decision.Stored]
 
 	mu   sync.Mutex
 	last *Dispatcher
@@ -429,9 +431,9 @@ func (w *world) leader() (d *Dispatcher) {
 
 // situation reads what is recorded, as the dispatcher does. Tests poll it, and decoding is slow under the
 // race detector, so callers share the result until the next write.
-func (w *world) situation(key string) (storedState, bool) {
+func (w *world) situation(key string) (decision.Stored, bool) {
 	w.t.Helper()
-	if s := w.loaded.Load(); s != nil && s.deployment.Key == key && s.index == w.store.Status().AppliedIndex {
+	if s := w.loaded.Load(); s != nil && s.Deployment.Key == key && s.Index == w.store.Status().AppliedIndex {
 		return *s, true
 	}
 	r := (&Dispatcher{cfg: w.cfg, deps: Deps{Store: w.store}}).newRun(1)
@@ -446,7 +448,7 @@ func (w *world) situation(key string) (storedState, bool) {
 func (w *world) deployment() model.Deployment {
 	w.t.Helper()
 	s, _ := w.situation("cart")
-	return s.deployment
+	return s.Deployment
 }
 
 // running waits until the newest generation runs, with nothing left over.
@@ -454,14 +456,14 @@ func (w *world) running() {
 	w.t.Helper()
 	until(w.t, "deployment runs and is settled", func() bool {
 		s, exists := w.situation("cart")
-		d := s.deployment
+		d := s.Deployment
 		if !exists || d.ObservedGeneration != d.Generation || d.Condition != model.DeploymentRunning {
 			return false
 		}
 		if sites := d.Sites(); sites != nil {
-			return len(s.units) == int(sites.Total)
+			return len(s.Units) == int(sites.Total)
 		}
-		return len(s.units) == len(d.Status.SelectedEnvs)
+		return len(s.Units) == len(d.Status.SelectedEnvs)
 	})
 }
 
@@ -557,7 +559,7 @@ func (w *world) converged() {
 	w.t.Helper()
 	s, _ := w.situation("cart")
 	recorded := map[string][]string{}
-	for _, unit := range s.units {
+	for _, unit := range s.Units {
 		recorded[unit.Cluster] = append(recorded[unit.Cluster], unit.ID)
 	}
 	for name := range w.sims {
@@ -593,4 +595,18 @@ func progressOf(conditions []model.Condition) model.Condition {
 		}
 	}
 	return model.Condition{}
+}
+
+// brief shows records as "cluster/id PHASE".
+func brief(records []model.UnitStatus) []string {
+	var texts []string
+	for _, r := range records {
+		texts = append(texts, fmt.Sprintf("%s/%s %s", r.Cluster, r.ID, r.Phase))
+	}
+	return texts
+}
+
+// said returns the verdict on a CRM's word.
+func said(condition, message string) unitphase.Verdict {
+	return unitphase.Decide(unitphase.Facts{Report: &unitphase.Report{Condition: condition, Message: message}})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/wait"
@@ -186,8 +187,8 @@ func (r *run) hintWait(cluster string, h *unitHints) time.Duration {
 
 // watchedWait returns the time until the next call for a unit; polled is that time without a watch. The
 // caller holds mu.
-func (r *run) watchedWait(t *unitCache, cluster string, o *callResult, polled time.Duration) time.Duration {
-	h, hasSettled := &t.hints, o.err == nil && (o.Phase == model.UnitRunning || o.Phase == model.UnitDown)
+func (r *run) watchedWait(t *unitCache, cluster string, o *decision.Result, polled time.Duration) time.Duration {
+	h, hasSettled := &t.hints, o.Err == nil && (o.Phase == model.UnitRunning || o.Phase == model.UnitDown)
 	if w := r.watches[cluster]; w != nil && hasSettled {
 		w.start()
 	}

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/wait"
@@ -157,11 +158,11 @@ func (h *history) settled() bool {
 	done := true
 	for _, key := range h.deployments {
 		s, exists := w.situation(key)
-		d := s.deployment
+		d := s.Deployment
 		done = done && exists && d.ObservedGeneration == d.Generation && d.Condition == model.DeploymentRunning &&
-			d.RolloutStatus.Phase == model.RolloutComplete && len(s.units) == len(d.TargetEnvs)
-		for _, unit := range s.units {
-			if settled(unit) && !slices.Contains(w.unitsIn(unit.Cluster), unit.ID) {
+			d.RolloutStatus.Phase == model.RolloutComplete && len(s.Units) == len(d.TargetEnvs)
+		for _, unit := range s.Units {
+			if decision.IsSettled(unit) && !slices.Contains(w.unitsIn(unit.Cluster), unit.ID) {
 				w.leader().Observe(unit.Cluster, Report{Unit: unit.ID, Deployment: key, Lost: true})
 				done = false
 			}
@@ -176,10 +177,10 @@ func (h *history) check() {
 	recorded := map[string][]string{}
 	for _, key := range h.deployments {
 		s, _ := w.situation(key)
-		for _, unit := range s.units {
+		for _, unit := range s.Units {
 			recorded[unit.Cluster] = append(recorded[unit.Cluster], unit.ID)
 		}
-		if clusters, want := plan.ClustersOf(s.units), slices.Sorted(slices.Values(s.deployment.TargetEnvs)); !slices.Equal(clusters, want) && len(s.deployment.AvoidedClusters) == 0 {
+		if clusters, want := plan.ClustersOf(s.Units), slices.Sorted(slices.Values(s.Deployment.TargetEnvs)); !slices.Equal(clusters, want) && len(s.Deployment.AvoidedClusters) == 0 {
 			w.t.Errorf("%s: got units in %v, want them in %v", key, clusters, want)
 		}
 	}

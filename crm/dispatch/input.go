@@ -2,8 +2,9 @@ package dispatch
 
 import (
 	"context"
-	"time"
+	"slices"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/crm/status"
@@ -11,128 +12,84 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// input holds all inputs of a decision about a deployment.
-type input struct {
-	stored storedState
-	// units are stored.units, updated with the latest results.
-	units   []model.UnitStatus
-	desired status.Desired
-	// defaults and calmPeriod come from the dispatcher's configuration.
-	defaults   rollout.Defaults
-	calmPeriod time.Duration
-	// cluster returns the document of a cluster.
-	cluster func(name string) model.Cluster
-	// known reports whether a cluster exists, and open whether it may be called. outage returns
-	// its outage, or nil if it is reachable.
-	known, open func(cluster string) bool
-	outage      func(cluster string) *status.Outage
-	site        func(cluster string) rollout.Site
-	// history holds the stored revisions, or only the newest if the others don't matter.
-	history rollout.History
-	// planAgain plans a revision for the places of update, and matches it with units. update may be nil.
-	planAgain func(revision model.Revision, update *plan.Plan) (plan.Plan, error)
-	// capabilities returns how a cluster's CRM handles units, as far as the state's format allows. allCapabilities
-	// has no such limit.
-	capabilities, allCapabilities func(cluster string) plan.Capabilities
-	// knowFields is Deps.KnowFields.
-	knowFields func(since string) error
-	// doubts says what the verification of the units forbids.
-	doubts doubts
-	// shardType is the shard type of the data grids if the deployment does not set one.
-	shardType string
-	// defaultCluster is the cluster to use if the deployment does not specify a placement.
-	defaultCluster string
-	// needsFormat means that more can be done once the state has storage.ContentFormat.
-	needsFormat bool
-	// now is the time to record. Waits are measured with the insight instead.
-	now     time.Time
-	insight insight
-	// backups and backedUp are the results of backupsOf.
-	backups  model.BackupStatus
-	backedUp []model.Condition
-	// backsUpFirst means that changes wait for backups, and backupsBefore has the state of those.
-	backsUpFirst  bool
-	backupsBefore map[string]rollout.Backup
-}
-
 // readInput collects the inputs of a decision. It commits nothing, and uses only the features that
 // the state's format allows.
-func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdates) (input, error) {
+func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision.Pending) (decision.Input, error) {
 	now := r.now()
-	units := pending.apply(s, now)
-	r.addFindings(s.deployment.Key, units)
-	pending.placeFound(&s.deployment)
+	units := pending.Apply(s, now)
+	r.addFindings(s.Deployment.Key, units)
+	pending.PlaceFound(&s.Deployment)
 	clusters := clusterFacts{r: r, known: make(map[string]*clusterFact, len(units)), windows: map[string]*model.Window{}}
-	in := input{
-		stored: s, units: units, defaults: r.cfg.rolloutDefaults(), calmPeriod: r.cfg.CalmPeriod, now: now, knowFields: r.deps.KnowFields,
-		cluster: clusters.specOf, capabilities: clusters.capabilitiesOf, allCapabilities: clusters.capabilitiesOf,
-		known:  func(cluster string) bool { return clusters.of(cluster).exists },
-		open:   func(cluster string) bool { return clusters.of(cluster).open },
-		outage: func(cluster string) *status.Outage { return clusters.of(cluster).outage },
-		site:   func(cluster string) rollout.Site { return clusters.of(cluster).site },
+	in := decision.Input{
+		Stored: s, Units: units, Defaults: r.cfg.rolloutDefaults(), CalmPeriod: r.cfg.CalmPeriod, Now: now, KnowFields: r.deps.KnowFields,
+		Cluster: clusters.specOf, Capabilities: clusters.capabilitiesOf, AllCapabilities: clusters.capabilitiesOf,
+		Known:  func(cluster string) bool { return clusters.of(cluster).exists },
+		Open:   func(cluster string) bool { return clusters.of(cluster).open },
+		Outage: func(cluster string) *status.Outage { return clusters.of(cluster).outage },
+		Site:   func(cluster string) rollout.Site { return clusters.of(cluster).site },
 	}
-	in.backups, in.backedUp = r.backupsOf(&s.deployment)
-	if policy := s.deployment.Backup; policy != nil && policy.BeforeChange && r.deps.BackUpBefore != nil {
-		in.backsUpFirst, in.backupsBefore = true, r.backupsBefore(s.deployment.Key)
+	in.Backups, in.BackedUp = r.backupsOf(&s.Deployment)
+	if policy := s.Deployment.Backup; policy != nil && policy.BeforeChange && r.deps.BackUpBefore != nil {
+		in.BacksUpFirst, in.BackupsBefore = true, r.backupsBefore(s.Deployment.Key)
 	}
-	in.insight = r.insight(s.deployment, in.units)
-	if in.shardType = shardType(s.deployment); in.shardType != s.deployment.ShardType && s.format < storage.ContentFormat {
-		in.shardType, in.needsFormat = "", true // permanent once recorded: it is not changed later
+	in.Insight = r.insight(s.Deployment, in.Units)
+	if in.ShardType = shardType(s.Deployment); in.ShardType != s.Deployment.ShardType && s.Format < storage.ContentFormat {
+		in.ShardType, in.NeedsFormat = "", true // permanent once recorded: it is not changed later
 	}
-	in.defaultCluster = r.defaultCluster(s.deployment)
+	in.DefaultCluster = r.defaultCluster(s.Deployment)
 	err := r.planDesired(ctx, &in, pending)
-	if shardType := pending.legacyShardType(&s.deployment); err == nil && shardType != "" {
-		if units := reopenAdoption(&in.desired.Plan, in.units); units != nil {
-			in.shardType, in.units = shardType, units
+	if shardType := pending.LegacyShardType(&s.Deployment); err == nil && shardType != "" {
+		if units := decision.ReopenAdoption(&in.Desired.Plan, in.Units); units != nil {
+			in.ShardType, in.Units = shardType, units
 			err = r.planDesired(ctx, &in, pending)
 		}
 	}
 	if err != nil {
-		return input{}, err
+		return decision.Input{}, err
 	}
 	if err := r.verify(ctx, &in); err != nil {
-		return input{}, err
+		return decision.Input{}, err
 	}
 	r.matchUnits(&in)
-	in.planAgain = r.replanner(in)
-	in.history, err = r.readHistory(ctx, in)
+	in.PlanAgain = r.replanner(in)
+	in.History, err = r.readHistory(ctx, in)
 	return in, err
 }
 
 // readHistory returns the value of input.history.
-func (r *run) readHistory(ctx context.Context, in input) (rollout.History, error) {
-	switch s := in.stored; {
-	case s.deployment.Revision == 0, in.desired.Deleting:
+func (r *run) readHistory(ctx context.Context, in decision.Input) (rollout.History, error) {
+	switch s := in.Stored; {
+	case s.Deployment.Revision == 0, in.Desired.Deleting:
 		return nil, nil
-	case s.revision != nil && (s.revision.Revision == 1 || in.isRolledOut()):
-		return rollout.History{*s.revision}, nil
+	case s.Revision != nil && (s.Revision.Revision == 1 || in.IsRolledOut()):
+		return rollout.History{*s.Revision}, nil
 	}
-	return r.loadRevisions(ctx, in.stored.deployment.Key)
+	return r.loadRevisions(ctx, in.Stored.Deployment.Key)
 }
 
 // replanner returns the value of input.planAgain.
-func (r *run) replanner(in input) func(model.Revision, *plan.Plan) (plan.Plan, error) {
+func (r *run) replanner(in decision.Input) func(model.Revision, *plan.Plan) (plan.Plan, error) {
 	return func(revision model.Revision, update *plan.Plan) (plan.Plan, error) {
-		d := in.stored.deployment
-		made, err := plan.MakeAgain(plan.Input{Deployment: d, Have: in.units, Policy: r.deps.Policy, ShardType: in.shardType}, revision, update,
+		d := in.Stored.Deployment
+		made, err := plan.MakeAgain(plan.Input{Deployment: d, Have: in.Units, Policy: r.deps.Policy, ShardType: in.ShardType}, revision, update,
 			func(names []string) []plan.Cluster { return r.deps.Inventory.PlanClustersNamed(names, d.Key) })
-		return plan.Keep(made, in.units, in.capabilities), err
+		return plan.Keep(made, in.Units, in.Capabilities), err
 	}
 }
 
 // planDesired plans the deployment of an input.
-func (r *run) planDesired(ctx context.Context, in *input, pending pendingUpdates) error {
-	planner, err := r.planner(ctx, in.stored, in.shardType, pending.noVolume(in.units), foundInMemory(&in.stored.deployment, in.units))
+func (r *run) planDesired(ctx context.Context, in *decision.Input, pending decision.Pending) error {
+	planner, err := r.planner(ctx, in.Stored, in.ShardType, pending.NoVolume(in.Units), foundInMemory(&in.Stored.Deployment, in.Units))
 	if err != nil {
 		return err
 	}
-	in.desired = desiredBuilder{
-		stored: in.stored, asked: pending.asked, stuck: pending.stuck, now: in.now, make: planner,
-		unprobed: r.deps.Inventory.Unprobed,
-	}.build()
+	in.Desired = decision.DesiredBuilder{
+		Stored: in.Stored, Evictions: pending.Evictions, Stuck: pending.Stuck, Now: in.Now, Make: planner,
+		Unprobed: r.deps.Inventory.Unprobed,
+	}.Build()
 	r.holdForModules(ctx, in)
-	if !in.desired.Unplanned && !in.desired.Deleting {
-		in.units, in.shardType = plan.Adopt(in.desired.Plan, in.units), in.desired.Plan.ShardType
+	if !in.Desired.Unplanned && !in.Desired.Deleting {
+		in.Units, in.ShardType = plan.Adopt(in.Desired.Plan, in.Units), in.Desired.Plan.ShardType
 	}
 	return nil
 }
@@ -171,7 +128,7 @@ func (d *Dispatcher) inputWithoutClusters(deployment model.Deployment, pkg model
 // deployment uses this node's configured default; existing ones stay where they are.
 func (d *Dispatcher) defaultCluster(deployment model.Deployment) string {
 	name := d.deps.Policy.DefaultCluster
-	if name == "" || !isNew(deployment) || !plan.SaysNotWhere(deployment) {
+	if name == "" || !decision.IsNew(deployment) || !plan.SaysNotWhere(deployment) {
 		return deployment.DefaultCluster
 	}
 	if _, exists := d.deps.Inventory.Cluster(name); !exists {
@@ -180,16 +137,25 @@ func (d *Dispatcher) defaultCluster(deployment model.Deployment) string {
 	return name
 }
 
-// isNew reports whether a deployment has never been reconciled.
-func isNew(d model.Deployment) bool {
-	return d.ObservedGeneration == 0 && d.Revision == 0 && len(d.PlacedOn) == 0
-}
-
 // shardType returns the default shard type for a deployment's data grids. If they copy objects, the
 // objects can follow the deployment to other clusters. Existing data grids keep their type.
 func shardType(d model.Deployment) string {
-	if d.ShardType != "" || !isNew(d) {
+	if d.ShardType != "" || !decision.IsNew(d) {
 		return d.ShardType
 	}
 	return plan.CopyingShards
+}
+
+// planClusters prepares the clusters for the planner. To a deployment that is placed in a draining
+// cluster, the cluster appears only cordoned. Package failover decides when the deployment leaves:
+// it limits the rate of moves and stops them while the brake is on.
+func planClusters(clusters []plan.Cluster, d model.Deployment) []plan.Cluster {
+	for _, placed := range d.PlacedOn {
+		at := slices.IndexFunc(clusters, func(c plan.Cluster) bool { return c.Draining && c.Name == placed.Cluster })
+		avoided := slices.ContainsFunc(d.AvoidedClusters, func(a model.AvoidedCluster) bool { return a.Cluster == placed.Cluster })
+		if at >= 0 && !avoided {
+			clusters[at].Draining, clusters[at].Cordoned, clusters[at].ToLeave = false, true, true
+		}
+	}
+	return clusters
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/wait"
@@ -52,9 +53,9 @@ func (r *run) inspectSoon(w *clusterWatch, s *unitInspection) {
 }
 
 // inspectAfterLook asks for an inspection if a look has seen a unit begin to run, or a new data grid. The caller holds mu.
-func (r *run) inspectAfterLook(t *unitCache, record model.UnitStatus, o *callResult) {
+func (r *run) inspectAfterLook(t *unitCache, record model.UnitStatus, o *decision.Result) {
 	w, s := r.watches[record.Cluster], &t.inspection
-	if w == nil || o.call != callStatus || o.err != nil {
+	if w == nil || o.Call != decision.CallStatus || o.Err != nil {
 		return
 	}
 	begins := o.Phase == model.UnitRunning && (record.Phase != model.UnitRunning || o.Process != s.process)

@@ -41,7 +41,7 @@ func TestCrashBetweenIntentAndCall(t *testing.T) {
 		w.put(cart("a", "b"))
 		until(t, "intent is recorded", func() bool {
 			s, _ := w.situation("cart")
-			return len(s.units) == 2 && s.units[0].Phase == model.UnitPending
+			return len(s.Units) == 2 && s.Units[0].Phase == model.UnitPending
 		})
 		stop()
 		if got := w.effects("a"); len(got) != 0 {
@@ -65,8 +65,8 @@ func TestCrashBetweenCallAndResult(t *testing.T) {
 		until(t, "unit exists", func() bool { return len(w.unitsIn("a")) == 1 })
 		stop()
 		s, _ := w.situation("cart")
-		if s.units[0].Phase != model.UnitPending || s.units[0].Cluster != "a" {
-			t.Fatalf("got %+v, want PENDING in a: the outcome was never seen", s.units[0])
+		if s.Units[0].Phase != model.UnitPending || s.Units[0].Cluster != "a" {
+			t.Fatalf("got %+v, want PENDING in a: the outcome was never seen", s.Units[0])
 		}
 		w.sims["a"].SetFaults(sim.Faults{})
 		w.lead(2)
@@ -97,7 +97,7 @@ func TestCrashWhileDeleting(t *testing.T) {
 				until(t, "b is clean, a is on its way", func() bool {
 					s, _ := w.situation("cart")
 					reached := !fault.HangReply || len(w.unitsIn("a")) == 0
-					return len(s.units) == 1 && s.units[0].Phase == model.UnitDeleting && reached
+					return len(s.Units) == 1 && s.Units[0].Phase == model.UnitDeleting && reached
 				})
 				stop()
 				w.sims["a"].SetFaults(sim.Faults{})
@@ -145,7 +145,7 @@ func TestDeployOfEarlierLeaderMayArrive(t *testing.T) {
 		w.put(cart("a"))
 		until(t, "intent is recorded", func() bool {
 			s, _ := w.situation("cart")
-			return len(s.units) == 1
+			return len(s.Units) == 1
 		})
 		stop()
 		w.apply(storage.DeleteDeployment{Key: "cart"})
@@ -203,7 +203,7 @@ func TestStopCancelsCallsInFlight(t *testing.T) {
 		w.put(cart("a", "b"))
 		until(t, "intent is recorded", func() bool {
 			s, _ := w.situation("cart")
-			return len(s.units) == 2
+			return len(s.Units) == 2
 		})
 		stop() // hangs itself, and fails the test by its timeout, if a call is not cancelled
 		if got := w.calls("a", "deploy"); got != 0 {
@@ -235,7 +235,7 @@ func TestRepeatedDeployOfEarlierLeaderMayArrive(t *testing.T) {
 			t.Helper()
 			until(t, "the unit is "+string(phase), func() bool {
 				s, _ := w.situation("cart")
-				return len(s.units) == 1 && s.units[0].Phase == phase
+				return len(s.Units) == 1 && s.Units[0].Phase == phase
 			})
 		}
 		w.gate.set("a", true)

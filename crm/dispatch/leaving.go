@@ -5,59 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
-	"github.com/oprc/oprc-pm/crm/plan"
-	"github.com/oprc/oprc-pm/crm/status"
+	"github.com/oprc/oprc-pm/crm/dispatch/copies"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/model"
-	"github.com/oprc/oprc-pm/storage"
 )
-
-// A unit that is leaving its cluster keeps running next to its successors until their data
-// grids have all its objects. The data grids copy the objects on their own.
-
-// markLeaving gives a running unit a message for as long as it stays only for its objects.
-func markLeaving(leaving []plan.Stake, units []model.UnitStatus) {
-	for i := range units {
-		u := &units[i]
-		switch stays := slices.Contains(leaving, plan.Stake{Cluster: u.Cluster, Unit: u.ID}); {
-		case stays && u.Phase == model.UnitRunning && u.Message == "":
-			*u = sayFrozen(*u, model.ReasonAwaitingCopies)
-		case !stays && u.Reason == model.ReasonAwaitingCopies:
-			*u = say(*u, "", "")
-		}
-	}
-}
-
-// leaving returns the units that wait for their objects to be copied, or are being deleted because
-// the copy is complete. successors are the receiving units that are running and reachable. late reports
-// whether another successor is still expected.
-func (in input) leaving(units []model.UnitStatus) (leaving map[storage.UnitRef]bool, successors []model.UnitStatus, late bool) {
-	leaving = map[storage.UnitRef]bool{}
-	for _, stake := range in.desired.Leaving() {
-		leaving[storage.UnitRef{Cluster: stake.Cluster, Unit: stake.Unit}] = true
-	}
-	for _, unit := range units {
-		if unit.Phase == model.UnitDeleting && unit.Reason == model.ReasonObjectsCarried {
-			leaving[storage.RefOf(unit)] = true
-		}
-	}
-	if len(leaving) == 0 {
-		return nil, nil, false
-	}
-	for _, unit := range status.RecordsOf(in.desired.DueUnits(), units) {
-		switch {
-		case !in.capabilities(unit.Cluster).Seen():
-		case unit.Phase == model.UnitRunning && in.open(unit.Cluster):
-			successors = append(successors, unit)
-		default:
-			late = true
-		}
-	}
-	return leaving, successors, late
-}
 
 const (
 	// maxComparing is how many units may be compared with their successors at once.
@@ -82,8 +36,8 @@ func (r *run) carry(ctx context.Context, t unitCall) (done bool, copied time.Tim
 	if err != nil {
 		return false, time.Time{}, err
 	}
-	defer c.close()
-	return c.carried(ctx)
+	defer c.Close()
+	return c.Carried(ctx)
 }
 
 // aim finds out when the data grids copy, before a leaving unit is deleted. The time is unknown if
@@ -99,11 +53,11 @@ func (r *run) aim(ctx context.Context, c unitCall) {
 	r.mu.Lock()
 	if err == nil {
 		c.cache.busy, c.cache.aimed = false, true
-		c.cache.due = endAfterCopy(copied, now, r.cfg.CopyPeriod)
+		c.cache.due = copies.EndAfterCopy(copied, now, r.cfg.CopyPeriod)
 		wait = c.cache.due.Sub(now)
 	} else {
 		// Whatever the error is, it must not be mistaken for a response to the delete call.
-		o := callResult{call: c.call, err: errors.New(crm.Printable(err.Error()))}
+		o := decision.Result{Call: c.call, Err: errors.New(crm.Printable(err.Error()))}
 		var news bool
 		if wait, news = r.learn(c.cache, c.record, &o); news {
 			c.cache.result, wait = &o, r.cfg.CoalesceDelay
@@ -128,8 +82,8 @@ func (r *run) carriedStill(ctx context.Context, t unitCall) (copied time.Time, e
 	if err != nil {
 		return copied, err
 	}
-	defer c.close()
-	done, copied, err := c.carried(ctx)
+	defer c.Close()
+	done, copied, err := c.Carried(ctx)
 	switch {
 	case err != nil:
 		return copied, err
@@ -138,23 +92,23 @@ func (r *run) carriedStill(ctx context.Context, t unitCall) (copied time.Time, e
 	case !copied.IsZero():
 		return copied, nil
 	}
-	return c.next(ctx)
+	return c.Next(ctx)
 }
 
 // openCopies connects to the data grids of a unit and of its successors. The caller must close them.
-func (r *run) openCopies(ctx context.Context, t unitCall) (*copies, error) {
+func (r *run) openCopies(ctx context.Context, t unitCall) (*copies.Transfer, error) {
 	own, err := r.dataGrid(ctx, t, t.record)
 	if err != nil {
 		return nil, err
 	}
-	c := &copies{from: own, period: r.cfg.CopyPeriod}
+	c := &copies.Transfer{From: own, Period: r.cfg.CopyPeriod}
 	for _, successor := range t.successors {
 		grid, err := r.dataGrid(ctx, t, successor)
 		if err != nil {
-			c.close()
+			c.Close()
 			return nil, err
 		}
-		c.to = append(c.to, grid)
+		c.To = append(c.To, grid)
 	}
 	return c, nil
 }

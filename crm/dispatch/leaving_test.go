@@ -2,10 +2,12 @@ package dispatch
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/model"
@@ -17,8 +19,8 @@ func (w *world) runsOnlyIn(cluster string) {
 	w.t.Helper()
 	until(w.t, "it runs in "+cluster+" only", func() bool {
 		s, _ := w.situation("cart")
-		d := s.deployment
-		return len(s.units) == 1 && s.units[0].Cluster == cluster && s.units[0].Phase == model.UnitRunning && d.ObservedGeneration == d.Generation
+		d := s.Deployment
+		return len(s.Units) == 1 && s.Units[0].Cluster == cluster && s.Units[0].Phase == model.UnitRunning && d.ObservedGeneration == d.Generation
 	})
 }
 
@@ -145,6 +147,43 @@ func TestNothingThatEarlierReleasesWouldUndo(t *testing.T) {
 		}
 		if got := p.Lost(cartClass); got != (sim.Losses{}) {
 			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
+		}
+	})
+}
+
+// TestNextLeaderAimsAnew: a unit whose objects were copied is deleted at a chosen moment. If the
+// leader that chose it is gone, the next leader chooses again.
+func TestNextLeaderAimsAnew(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var p *sim.Platform
+		w := newWorld(t, onPlatform(&p, true))
+		w.cfg.CopyPeriod = time.Hour // the end is far away
+		w.putPackage(twoRoutes("img:1"))
+		stop := w.lead(1)
+		w.put(cart("a"))
+		w.running()
+		w.fill("a", 10)
+		w.put(cart("b"))
+		leaves := func() bool {
+			s, _ := w.situation("cart")
+			for _, unit := range s.Units {
+				if unit.Cluster == "a" {
+					return unit.Phase == model.UnitDeleting && unit.Reason == model.ReasonObjectsCarried
+				}
+			}
+			return false
+		}
+		until(t, "the unit is to go", leaves)
+		stop()
+		w.lead(2)
+		for i := range 10 { // the next leader looks at all of cart each time
+			image := fmt.Sprint("img:", 2+i)
+			w.putPackage(twoRoutes(image))
+			w.answers("b", image)
+		}
+		if !leaves() {
+			t.Error("the unit in a has gone, and nobody knew when its data grid had copied")
 		}
 	})
 }

@@ -6,29 +6,12 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/oprc/oprc-pm/crm/rollout"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// storedState is everything that is recorded about a deployment.
-type storedState struct {
-	deployment model.Deployment
-	// pkg is nil when the package is gone. It may lack what concerns only other deployments.
-	pkg   *model.Package
-	units []model.UnitStatus // sorted
-	// revision is the deployment's newest revision, or nil if there is none yet.
-	revision *model.Revision
-	// restore is the result of storage.RestoreToVerify.
-	restore uint64
-	// restoring has the clusters whose objects are being restored.
-	restoring map[string]rollout.Restoring
-	// index and format describe the state that this was read from.
-	index  uint64
-	format int
-}
-
-// rawState holds the undecoded parts of a storedState.
+// rawState holds the undecoded parts of a Stored.
 type rawState struct {
 	deployment, revision []byte
 	units                []*storedUnit
@@ -42,15 +25,15 @@ type storedUnit struct {
 
 // load reads everything that is recorded about a deployment in one view. As much as possible is
 // decoded after the view has ended.
-func (r *run) load(ctx context.Context, key string) (s storedState, exists bool, err error) {
+func (r *run) load(ctx context.Context, key string) (s decision.Stored, exists bool, err error) {
 	var docs rawState
 	known := r.knownUnits(key)
-	s.index, err = r.view(ctx, func(reader storage.Reader) error {
+	s.Index, err = r.view(ctx, func(reader storage.Reader) error {
 		docs = rawState{}
-		if s.format, err = storage.FormatOfContent(reader); err != nil {
+		if s.Format, err = storage.FormatOfContent(reader); err != nil {
 			return err
 		}
-		if s.restore, err = storage.RestoreToVerify(reader); err != nil {
+		if s.Restore, err = storage.RestoreToVerify(reader); err != nil {
 			return err
 		}
 		document, err := reader.Get(storage.DeploymentKey(key))
@@ -59,27 +42,27 @@ func (r *run) load(ctx context.Context, key string) (s storedState, exists bool,
 		}
 		docs.deployment = bytes.Clone(document)
 		// Decode this now: it holds the package name and the revision number.
-		if s.deployment, err = model.ParseDeployment(docs.deployment); err != nil {
+		if s.Deployment, err = model.ParseDeployment(docs.deployment); err != nil {
 			return fmt.Errorf("decode deployment: %w", err)
 		}
-		if s.pkg, err = storage.DecodePackageFor(reader, &s.deployment); err != nil {
+		if s.Package, err = storage.DecodePackageFor(reader, &s.Deployment); err != nil {
 			return err
 		}
-		if s.restoring, err = readRestores(reader, key); err != nil {
+		if s.Restoring, err = readRestores(reader, key); err != nil {
 			return err
 		}
-		return docs.read(reader, s.deployment, known)
+		return docs.read(reader, s.Deployment, known)
 	})
 	if err != nil {
-		return storedState{}, false, fmt.Errorf("load deployment %s: %w", key, err)
+		return decision.Stored{}, false, fmt.Errorf("load deployment %s: %w", key, err)
 	}
 	if docs.deployment == nil {
-		return storedState{}, false, nil
+		return decision.Stored{}, false, nil
 	}
-	if err := s.decode(docs); err != nil {
-		return storedState{}, false, fmt.Errorf("load deployment %s: %w", key, err)
+	if err := docs.decode(&s); err != nil {
+		return decision.Stored{}, false, fmt.Errorf("load deployment %s: %w", key, err)
 	}
-	if s.deployment.SiteSelection != "" {
+	if s.Deployment.SiteSelection != "" {
 		r.mu.Lock()
 		r.cacheOf(key).loaded = docs.units
 		r.mu.Unlock()
@@ -121,15 +104,15 @@ func (docs *rawState) read(reader storage.Reader, d model.Deployment, known map[
 	return nil
 }
 
-func (s *storedState) decode(docs rawState) error {
+func (docs *rawState) decode(s *decision.Stored) error {
 	if docs.revision != nil {
 		revision, err := model.ParseRevision(docs.revision)
 		if err != nil {
 			return fmt.Errorf("decode revision: %w", err)
 		}
-		s.revision = &revision
+		s.Revision = &revision
 	}
-	s.units = slices.Grow(s.units, len(docs.units))
+	s.Units = slices.Grow(s.Units, len(docs.units))
 	for _, u := range docs.units {
 		if u.record == nil {
 			record, err := model.ParseUnit([]byte(u.document))
@@ -138,9 +121,9 @@ func (s *storedState) decode(docs rawState) error {
 			}
 			u.record = &record
 		}
-		s.units = append(s.units, *u.record)
+		s.Units = append(s.Units, *u.record)
 	}
-	slices.SortFunc(s.units, storage.CompareUnits)
+	slices.SortFunc(s.Units, storage.CompareUnits)
 	return nil
 }
 

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
-	"github.com/oprc/oprc-pm/storage"
 )
 
 // isSpare reports whether a complete listing shows that a unit's data grid has no object alone, nor a
@@ -19,8 +19,8 @@ func (r *run) isSpare(ctx context.Context, c unitCall) bool {
 	grids, err := r.openCopies(ctx, c)
 	spare := err == nil
 	if spare {
-		defer grids.close()
-		spare = grids.nothingAlone(ctx)
+		defer grids.Close()
+		spare = grids.NothingAlone(ctx)
 	}
 	if !spare {
 		r.mu.Lock()
@@ -52,13 +52,13 @@ func (t *unitCache) verdictAge(m model.UnitModules, now time.Time) time.Duration
 
 // holdForModules leaves a deployment as it is if a new revision has a module that no node can supply. A
 // data grid that works would end, and the next one would not answer.
-func (r *run) holdForModules(ctx context.Context, in *input) {
-	made, before := &in.desired.Plan, in.stored.revision
+func (r *run) holdForModules(ctx context.Context, in *decision.Input) {
+	made, before := &in.Desired.Plan, in.Stored.Revision
 	if r.deps.MissingModule == nil || len(made.Units) == 0 {
 		return
 	}
 	replacesRevision := before != nil && !before.IsPlannedAs(made.Template, made.ClassSpec)
-	if !replacesRevision || !slices.ContainsFunc(in.units, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning }) {
+	if !replacesRevision || !slices.ContainsFunc(in.Units, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning }) {
 		return
 	}
 	var urls []string
@@ -68,15 +68,9 @@ func (r *run) holdForModules(ctx context.Context, in *input) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
 	defer cancel()
 	if err := r.deps.MissingModule(ctx, urls); err != nil {
-		in.desired = status.Desired{
-			Unplanned: true, Avoided: in.stored.deployment.AvoidedClusters,
+		in.Desired = status.Desired{
+			Unplanned: true, Avoided: in.Stored.Deployment.AvoidedClusters,
 			PlanErr: plan.Errorf(model.ReasonModuleMissing, "the change waits, and what runs goes on: %s", causeText(err)),
 		}
 	}
-}
-
-// openedShard reports whether a compiling data grid has opened a shard since its unit was stored.
-func (in input) openedShard(unit model.UnitStatus) bool {
-	stored, exists := storage.FindUnit(in.stored.units, storage.RefOf(unit))
-	return exists && unit.Modules.Shards > stored.Modules.Shards
 }

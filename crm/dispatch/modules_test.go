@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/crm/unitphase"
@@ -78,7 +79,7 @@ func (m *moduleWorld) unitWith(cluster string, phase model.UnitPhase, text strin
 	m.t.Helper()
 	until(m.t, "a unit in "+cluster+" is "+string(phase)+": "+text, func() bool {
 		s, _ := m.situation("cart")
-		return slices.ContainsFunc(plan.UnitsIn(s.units, cluster), func(u model.UnitStatus) bool {
+		return slices.ContainsFunc(plan.UnitsIn(s.Units, cluster), func(u model.UnitStatus) bool {
 			unit = u
 			return u.Phase == phase && strings.Contains(u.Message, text)
 		})
@@ -99,7 +100,7 @@ func (m *moduleWorld) finishes(cluster string) {
 	m.t.Helper()
 	until(m.t, "the unit in "+cluster+" runs", func() bool {
 		s, _ := m.situation("cart")
-		units := plan.UnitsIn(s.units, cluster)
+		units := plan.UnitsIn(s.Units, cluster)
 		if slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Modules.State == model.ModulesCompiling }) {
 			m.skipped.Add(int64(compileTime))
 		}
@@ -468,7 +469,7 @@ func TestStuckCompilationIsPolledRarely(t *testing.T) {
 	cache, now := &unitCache{}, time.Now()
 	pollFor := func(span time.Duration) (last time.Duration) {
 		for end := now.Add(span); now.Before(end); now = now.Add(last) {
-			last = r.delayAfterSuccess(cache, record, &callResult{call: callStatus, Verdict: unitphase.Verdict{Phase: model.UnitDeploying, Modules: record.Modules}}, now)
+			last = r.delayAfterSuccess(cache, record, &decision.Result{Call: decision.CallStatus, Verdict: unitphase.Verdict{Phase: model.UnitDeploying, Modules: record.Modules}}, now)
 		}
 		return last
 	}
@@ -504,8 +505,8 @@ func TestRollbackKeepsAUnitWhoseStartNobodySaw(t *testing.T) {
 		d.Rollout = &model.Rollout{OnFailure: model.OnFailureRollback, ProgressDeadline: length("10ms")}
 		m.put(d)
 		until(t, "the revision is given up", func() bool { return m.deployment().RolloutStatus.Phase == model.RolloutRolledBack })
-		if s, _ := m.situation("cart"); len(s.units) != 1 || s.units[0].Phase != model.UnitDown {
-			t.Fatalf("got %+v, want the unit to stay", s.units)
+		if s, _ := m.situation("cart"); len(s.Units) != 1 || s.Units[0].Phase != model.UnitDown {
+			t.Fatalf("got %+v, want the unit to stay", s.Units)
 		}
 	})
 }

@@ -27,8 +27,8 @@ func (w *world) settledIn(clusters ...string) {
 	w.running()
 	until(w.t, "cart runs in these clusters alone", func() bool {
 		s, _ := w.situation("cart")
-		return len(s.units) == len(clusters) && slices.Equal(plan.ClustersOf(s.units), clusters) &&
-			s.deployment.Condition == model.DeploymentRunning
+		return len(s.Units) == len(clusters) && slices.Equal(plan.ClustersOf(s.Units), clusters) &&
+			s.Deployment.Condition == model.DeploymentRunning
 	})
 	if got := w.placedOn(); !slices.Equal(got, clusters) {
 		w.t.Errorf("placed on: got %v, want %v", got, clusters)
@@ -43,7 +43,7 @@ func TestPlacementIsRecordedWithTheIntent(t *testing.T) {
 		w.sims["a"].SetFaults(sim.Faults{Hang: true})
 		w.lead(1)
 		w.put(cart("a"))
-		until(t, "intent is recorded", func() bool { s, _ := w.situation("cart"); return len(s.units) == 1 })
+		until(t, "intent is recorded", func() bool { s, _ := w.situation("cart"); return len(s.Units) == 1 })
 		if got := w.placedOn(); !slices.Equal(got, []string{"a"}) {
 			t.Errorf("placed on: got %v, want a, before any call was answered", got)
 		}
@@ -142,8 +142,8 @@ func TestEvictionOfALostCluster(t *testing.T) {
 		w.leader().Evict("cart", "a", model.AvoidFailover, "lost")
 		until(t, "the stand-in runs, and the old unit waits", func() bool {
 			s, _ := w.situation("cart")
-			return slices.Equal(plan.ClustersOf(s.units), []string{"a", "b", "c"}) &&
-				s.units[0].Phase == model.UnitDeleting && s.units[0].Reason == model.ReasonWaitingForCluster && s.units[2].Phase == model.UnitRunning
+			return slices.Equal(plan.ClustersOf(s.Units), []string{"a", "b", "c"}) &&
+				s.Units[0].Phase == model.UnitDeleting && s.Units[0].Reason == model.ReasonWaitingForCluster && s.Units[2].Phase == model.UnitRunning
 		})
 		if got := w.calls("a", "delete"); got != 0 {
 			t.Errorf("delete calls: got %d, want none: the circuit is open", got)
@@ -262,7 +262,7 @@ func TestUserMovesTheDeployment(t *testing.T) {
 		w.put(cart("b"))
 		until(t, "the new place fails", func() bool {
 			s, _ := w.situation("cart")
-			return len(s.units) == 2 && s.units[1].Attempts > 2
+			return len(s.Units) == 2 && s.Units[1].Attempts > 2
 		})
 		if got := len(w.unitsIn("a")); got != 1 {
 			t.Errorf("cluster a: got %d units, want the old one", got)
@@ -321,7 +321,7 @@ func TestUnitsOfARemovedCluster(t *testing.T) {
 		w.apply(storage.DeleteCluster{Name: "b", Force: true})
 		until(t, "b is unknown, and nothing is recorded there", func() bool {
 			s, _ := w.situation("cart")
-			return len(s.units) == 1 && s.deployment.Status.LastError == "not registered: b"
+			return len(s.Units) == 1 && s.Deployment.Status.LastError == "not registered: b"
 		})
 		if got := len(w.unitsIn("b")); got != 1 {
 			t.Errorf("cluster b: got %d units, want what was left there", got)
@@ -342,24 +342,24 @@ func TestCircuitOpenMeansNoCalls(t *testing.T) {
 		w.put(cart("a", "b"))
 		until(t, "a runs, b waits", func() bool {
 			s, _ := w.situation("cart")
-			return len(s.units) == 2 && s.units[0].Phase == model.UnitRunning && s.units[1].Reason == model.ReasonWaitingForCluster
+			return len(s.Units) == 2 && s.Units[0].Phase == model.UnitRunning && s.Units[1].Reason == model.ReasonWaitingForCluster
 		})
 		for range 3 {
 			w.leader().Wake("cart")
 		}
 		s, _ := w.situation("cart")
-		if got := len(w.sims["b"].Calls(0)); got != 0 || s.units[1].Attempts != 0 || s.units[1].NextRetryAt != nil {
-			t.Errorf("got %d calls and %+v, want none and no attempt", got, s.units[1])
+		if got := len(w.sims["b"].Calls(0)); got != 0 || s.Units[1].Attempts != 0 || s.Units[1].NextRetryAt != nil {
+			t.Errorf("got %d calls and %+v, want none and no attempt", got, s.Units[1])
 		}
-		c := condition(t, s.deployment, model.ConditionDispatched)
+		c := condition(t, s.Deployment, model.ConditionDispatched)
 		if c.Reason != "WaitingForCluster" {
 			t.Errorf("condition Dispatched: got %+v, want WaitingForCluster", c)
 		}
 		w.gate.set("b", false)
 		w.leader().WakeCluster("b")
 		w.settledIn("a", "b")
-		if s, _ := w.situation("cart"); s.units[1].Message != "" {
-			t.Errorf("message: got %q, want none", s.units[1].Message)
+		if s, _ := w.situation("cart"); s.Units[1].Message != "" {
+			t.Errorf("message: got %q, want none", s.Units[1].Message)
 		}
 	})
 }
@@ -374,18 +374,18 @@ func TestReturnedClusterIsCalledAtOnce(t *testing.T) {
 		w.put(cart("a"))
 		until(t, "the call has failed", func() bool {
 			s, _ := w.situation("cart")
-			return len(s.units) == 1 && s.units[0].Attempts == 1
+			return len(s.Units) == 1 && s.Units[0].Attempts == 1
 		})
 		s, _ := w.situation("cart")
-		if next := s.units[0].NextRetryAt; next == nil || time.Until(*next) < 30*time.Minute {
+		if next := s.Units[0].NextRetryAt; next == nil || time.Until(*next) < 30*time.Minute {
 			t.Errorf("next retry at: got %v, want it in about an hour", next)
 		}
 		w.sims["a"].SetFaults(sim.Faults{})
 		w.leader().WakeCluster("a")
 		w.settledIn("a")
 		s, _ = w.situation("cart")
-		if s.units[0].Attempts != 0 || s.units[0].NextRetryAt != nil {
-			t.Errorf("got %+v, want the attempts forgotten", s.units[0])
+		if s.Units[0].Attempts != 0 || s.Units[0].NextRetryAt != nil {
+			t.Errorf("got %+v, want the attempts forgotten", s.Units[0])
 		}
 	})
 }
@@ -424,7 +424,7 @@ func TestNextLeaderKeepsTheBackoff(t *testing.T) {
 		w.put(cart("a"))
 		until(t, "the call has failed", func() bool {
 			s, _ := w.situation("cart")
-			return len(s.units) == 1 && s.units[0].Attempts == 1
+			return len(s.Units) == 1 && s.Units[0].Attempts == 1
 		})
 		stop()
 		calls := w.calls("a", "deploy")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/internal/wait"
@@ -83,7 +84,7 @@ func (r *run) listChanged(c inventory.Change) {
 	x := r.notes
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	same := c.Before != nil && c.After != nil && sameTime(c.Before.Spec.CreatedAt, c.After.Spec.CreatedAt) &&
+	same := c.Before != nil && c.After != nil && decision.SameTime(c.Before.Spec.CreatedAt, c.After.Spec.CreatedAt) &&
 		!inventory.IsAside(&c.After.Spec) && c.Before.Spec.BaseURL == c.After.Spec.BaseURL && reflect.DeepEqual(c.Before.Spec.Kubernetes, c.After.Spec.Kubernetes)
 	if again := x.listers[c.Cluster]; again != nil && !same {
 		close(again)

@@ -22,14 +22,14 @@ func keeping(image string) model.Package {
 func (w *world) allow() {
 	w.t.Helper()
 	s, _ := w.situation("cart")
-	in := w.leader().PlanInput(s.deployment, *s.pkg)
-	in.Have = s.units
+	in := w.leader().PlanInput(s.Deployment, *s.Package)
+	in.Have = s.Units
 	made, err := plan.Make(in)
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	made = plan.Keep(made, s.units, w.leader().newRun(0).capabilitiesOf)
-	d := s.deployment
+	made = plan.Keep(made, s.Units, w.leader().newRun(0).capabilitiesOf)
+	d := s.Deployment
 	d.AllowLoss(made.Allowance(d.Generation))
 	w.put(d)
 }
@@ -109,8 +109,8 @@ func TestNoDataGridEndsUnasked(t *testing.T) {
 				w.allow()
 				until(t, "the old unit is gone and the new one runs", func() bool {
 					s, _ := w.situation("cart")
-					d := s.deployment
-					return d.ObservedGeneration == d.Generation && d.Condition == model.DeploymentRunning && len(s.units) == 1 && s.units[0].ID != old
+					d := s.Deployment
+					return d.ObservedGeneration == d.Generation && d.Condition == model.DeploymentRunning && len(s.Units) == 1 && s.Units[0].ID != old
 				})
 				now := ""
 				if ids := w.unitsIn("a"); len(ids) > 0 {
@@ -144,7 +144,7 @@ func TestWhatWasAllowedHoldsForThatPlan(t *testing.T) {
 		w.allow()
 		until(t, "another unit runs", func() bool {
 			s, _ := w.situation("cart")
-			return len(s.units) == 1 && s.units[0].ID != first && s.units[0].Phase == model.UnitRunning
+			return len(s.Units) == 1 && s.Units[0].ID != first && s.Units[0].Phase == model.UnitRunning
 		})
 		second := w.onlyUnitIn("a")
 		w.putPackage(keeping("img:3"))

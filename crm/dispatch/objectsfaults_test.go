@@ -81,7 +81,7 @@ func TestGivenUpWithObjects(t *testing.T) {
 		w.putPackage(twoRoutes("img:2"))
 		until(t, "it is given up, and b is gone", func() bool {
 			s, _ := w.situation("cart")
-			return slices.Contains(w.events("cart"), "RolledBack") && len(s.units) == 1
+			return slices.Contains(w.events("cart"), "RolledBack") && len(s.Units) == 1
 		})
 		if got := w.unitIn("a").Phase; got == model.UnitDeleting {
 			t.Errorf("the unit in a: got %s, want that it stays", got)
@@ -137,7 +137,7 @@ func TestWhatWasAllowedHoldsForUnitsOfThen(t *testing.T) {
 // unitInB is cart's newest unit in b.
 func (w *world) unitInB() model.UnitStatus {
 	s, _ := w.situation("cart")
-	units := plan.UnitsIn(s.units, "b")
+	units := plan.UnitsIn(s.Units, "b")
 	if len(units) == 0 {
 		return model.UnitStatus{}
 	}
@@ -187,12 +187,12 @@ func TestLeavingIsNeverStuck(t *testing.T) {
 			w.put(cart("b"))
 			until(w.t, "it ends", func() bool {
 				s, _ := w.situation("cart")
-				ends := len(s.units) == 2 && s.units[0].Phase == model.UnitDeleting
+				ends := len(s.Units) == 2 && s.Units[0].Phase == model.UnitDeleting
 				w.gate.set("a", ends)
 				return ends
 			})
 			w.put(cart("a"))
-			until(w.t, "it is wanted again", func() bool { s, _ := w.situation("cart"); return s.units[0].Phase == model.UnitPending })
+			until(w.t, "it is wanted again", func() bool { s, _ := w.situation("cart"); return s.Units[0].Phase == model.UnitPending })
 			w.put(cart("b"))
 		},
 	} {

@@ -27,7 +27,7 @@ func TestOddStateOverGRPCIsNoSuccess(t *testing.T) {
 		w.put(next)
 		until(t, "the cluster has said something", func() bool {
 			s, _ := w.situation("cart")
-			return slices.ContainsFunc(s.units, func(u model.UnitStatus) bool { return u.Message == "odd" })
+			return slices.ContainsFunc(s.Units, func(u model.UnitStatus) bool { return u.Message == "odd" })
 		})
 		next.Rollout = &model.Rollout{Strategy: model.RolloutWaves, ProgressDeadline: length("300ms")}
 		w.put(next)

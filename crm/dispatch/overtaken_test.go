@@ -25,7 +25,7 @@ func TestChangeThatWasTakenBackIsNotMade(t *testing.T) {
 		w.put(other)
 		until(t, "the only call that may be made is under way", func() bool {
 			s, _ := w.situation("other")
-			return len(s.units) == 1
+			return len(s.Units) == 1
 		})
 		for _, image := range []string{"img:bad", "img:2"} {
 			w.put(cartOf(image, "a"))

@@ -131,7 +131,7 @@ func TestOwnContractInPlace(t *testing.T) {
 func (w *world) onlyPlatformUnit(cluster string) string {
 	w.t.Helper()
 	s, _ := w.situation("cart")
-	units := plan.UnitsIn(s.units, cluster)
+	units := plan.UnitsIn(s.Units, cluster)
 	if len(units) != 1 {
 		w.t.Fatalf("cluster %s: got units %v, want one", cluster, units)
 	}
@@ -142,7 +142,7 @@ func (w *world) onlyPlatformUnit(cluster string) string {
 func (w *world) unitIn(cluster string) model.UnitStatus {
 	w.t.Helper()
 	s, _ := w.situation("cart")
-	if units := plan.UnitsIn(s.units, cluster); len(units) == 1 {
+	if units := plan.UnitsIn(s.Units, cluster); len(units) == 1 {
 		return units[0]
 	}
 	return model.UnitStatus{}
@@ -208,7 +208,7 @@ func TestRollbackInPlace(t *testing.T) {
 		w.putPackage(twoRoutes("img:missing"))
 		until(t, "the old content is back", func() bool {
 			s, _ := w.situation("cart")
-			now := s.deployment
+			now := s.Deployment
 			return slices.Contains(w.events("cart"), "RolledBack") && now.Generation > 1 && now.ObservedGeneration == now.Generation &&
 				now.Condition == model.DeploymentRunning
 		})

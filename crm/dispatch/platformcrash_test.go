@@ -5,6 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -49,14 +50,14 @@ func crashOnPlatform(t *testing.T, change func(*world), step int) (blown bool) {
 	change(w)
 	until(t, "the change is carried out", func() bool {
 		s, _ := w.situation("cart")
-		d := s.deployment
-		for _, unit := range s.units {
+		d := s.Deployment
+		for _, unit := range s.Units {
 			if unit.Phase != model.UnitRunning || unit.Runs != "" {
 				return false
 			}
 		}
 		return d.ObservedGeneration == d.Generation && d.Condition == model.DeploymentRunning && d.RolloutStatus.Phase == model.RolloutComplete &&
-			len(s.units) == len(d.Status.SelectedEnvs) && s.revision != nil && s.revision.Revision == d.Revision && w.follows(s)
+			len(s.Units) == len(d.Status.SelectedEnvs) && s.Revision != nil && s.Revision.Revision == d.Revision && w.follows(s)
 	})
 	if got := p.Lost(cartClass); got != (sim.Losses{}) {
 		t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
@@ -66,9 +67,9 @@ func crashOnPlatform(t *testing.T, change func(*world), step int) (blown bool) {
 }
 
 // follows tells whether cart's units run what its package says.
-func (w *world) follows(s storedState) bool {
-	image := *s.pkg.Functions[0].ProvisionConfig.ContainerImage
-	for _, unit := range s.units {
+func (w *world) follows(s decision.Stored) bool {
+	image := *s.Package.Functions[0].ProvisionConfig.ContainerImage
+	for _, unit := range s.Units {
 		answer, err := w.sims[unit.Cluster].Gateway().Invoke(cartClass, "o1", "add")
 		if err != nil || answer.Image != image {
 			return false

@@ -65,9 +65,9 @@ func (w *world) settlesOn(answer string) {
 	w.t.Helper()
 	until(w.t, "all units run and answer with "+answer, func() bool {
 		s, _ := w.situation("cart")
-		d := s.deployment
-		return d.ObservedGeneration == d.Generation && d.Condition == model.DeploymentRunning && len(s.units) == len(d.TargetEnvs) &&
-			!slices.ContainsFunc(s.units, func(u model.UnitStatus) bool {
+		d := s.Deployment
+		return d.ObservedGeneration == d.Generation && d.Condition == model.DeploymentRunning && len(s.Units) == len(d.TargetEnvs) &&
+			!slices.ContainsFunc(s.Units, func(u model.UnitStatus) bool {
 				return u.Phase != model.UnitRunning || u.Runs != "" || w.answerIn(u.Cluster) != answer
 			})
 	})

@@ -2,9 +2,9 @@ package dispatch
 
 import (
 	"context"
-	"slices"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/model"
@@ -57,7 +57,7 @@ func (k *deploymentCache) delays(now time.Time) map[string]status.Delay {
 
 // isRoutine reports whether a call only looks at a unit that runs, and that no change waits for.
 func isRoutine(call string, record *model.UnitStatus, leaves bool) bool {
-	return call == callStatus && record.Phase == model.UnitRunning && !record.OldPods && !leaves
+	return call == decision.CallStatus && record.Phase == model.UnitRunning && !record.OldPods && !leaves
 }
 
 // changeIn returns the change that the next call for a record belongs to. The caller holds mu.
@@ -75,18 +75,8 @@ func (r *run) changeIn(k *deploymentCache, record *model.UnitStatus) *clusterCha
 	return c
 }
 
-// mendsIn reports whether a change in a cluster is no release: the cluster gets a good revision, or takes over from another.
-func (d *decision) mendsIn(cluster string) bool {
-	s := d.observed.RolloutStatus
-	isRolledOut := s != nil && s.Phase == model.RolloutComplete
-	isRollingBack := s != nil && (s.Phase == model.RolloutRolledBack || s.Return)
-	getsGoodRevision := isRolledOut || isRollingBack || d.desired.OnGood[cluster]
-	takesOver := slices.ContainsFunc(d.observed.PlacedOn, func(p model.PlacedCluster) bool { return p.Cluster == cluster && p.Replaces != "" })
-	return !d.desired.Deleting && (getsGoodRevision || takesOver)
-}
-
 // priorityOf returns the priority of the next call for a record. change is nil for a routine look.
-func priorityOf(d *decision, record *model.UnitStatus, t *unitCache, change *clusterChange) queue.Priority {
+func priorityOf(d *decision.Decision, record *model.UnitStatus, t *unitCache, change *clusterChange) queue.Priority {
 	switch {
 	case t.isAboutToEnd():
 		return queue.Mends
@@ -96,7 +86,7 @@ func priorityOf(d *decision, record *model.UnitStatus, t *unitCache, change *clu
 		return queue.Routine
 	case change == nil, t.failures > 0, t.polls > eagerPolls, record.Phase == model.UnitDown:
 		return queue.Begins
-	case d.mendsIn(record.Cluster), record.Phase != model.UnitDeleting && t.ran == record.Content():
+	case d.MendsIn(record.Cluster), record.Phase != model.UnitDeleting && t.ran == record.Content():
 		return queue.Mends
 	case change.begun:
 		return queue.Finishes

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/model"
@@ -160,10 +161,10 @@ func TestThePauseOfAFleetGrowsSlowly(t *testing.T) {
 		w.put(d)
 		w.pass(time.Second)
 		r := w.leader().running()
-		fleet := decision{observed: model.DeploymentObserved{SiteSelection: "all"}, units: make([]model.UnitStatus, 1000)}
+		fleet := decision.Decision{Observed: model.DeploymentObserved{SiteSelection: "all"}, Units: make([]model.UnitStatus, 1000)}
 		pauses := func(count int) (sum time.Duration) {
 			for range count {
-				r.pace(input{stored: storedState{deployment: model.Deployment{Key: "fleet"}}}, fleet)
+				r.pace(decision.Input{Stored: decision.Stored{Deployment: model.Deployment{Key: "fleet"}}}, fleet)
 				began := time.Now()
 				for left := r.pauseLeft("fleet"); left > 0; left = r.pauseLeft("fleet") {
 					w.pass(left)
@@ -198,7 +199,7 @@ func TestAUsersChangeEndsThePauseOfAFleet(t *testing.T) {
 		d.Placement = &model.Placement{Everywhere: true}
 		w.put(d)
 		r := w.leader().running()
-		fleet := decision{observed: model.DeploymentObserved{SiteSelection: "all"}, units: make([]model.UnitStatus, 1000)}
+		fleet := decision.Decision{Observed: model.DeploymentObserved{SiteSelection: "all"}, Units: make([]model.UnitStatus, 1000)}
 		for _, c := range []struct {
 			name   string
 			change func()
@@ -211,7 +212,7 @@ func TestAUsersChangeEndsThePauseOfAFleet(t *testing.T) {
 		} {
 			w.pass(20 * time.Second)
 			for range 10 {
-				r.pace(input{stored: storedState{deployment: d}}, fleet)
+				r.pace(decision.Input{Stored: decision.Stored{Deployment: d}}, fleet)
 			}
 			before := r.metrics.reconciles.Get()
 			c.change()
@@ -242,10 +243,10 @@ func TestRoutineLooksDelayNoEndOfARelease(t *testing.T) {
 		r.mu.Lock()
 		r.cacheOf("releasing").changes = map[string]*clusterChange{"a": {}}
 		r.mu.Unlock()
-		fleet := decision{observed: model.DeploymentObserved{SiteSelection: "all"}, units: make([]model.UnitStatus, 1000)}
+		fleet := decision.Decision{Observed: model.DeploymentObserved{SiteSelection: "all"}, Units: make([]model.UnitStatus, 1000)}
 		for range 10 {
-			r.pace(input{stored: storedState{deployment: model.Deployment{Key: "releasing"}}}, fleet)
-			r.pace(input{stored: storedState{deployment: model.Deployment{Key: "resting"}}}, fleet)
+			r.pace(decision.Input{Stored: decision.Stored{Deployment: model.Deployment{Key: "releasing"}}}, fleet)
+			r.pace(decision.Input{Stored: decision.Stored{Deployment: model.Deployment{Key: "resting"}}}, fleet)
 		}
 		w.pass(2 * time.Second)
 		if got := r.pauseLeft("releasing"); got != time.Second {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/rollout"
@@ -84,7 +85,7 @@ func (r *run) listen(c inventory.Change) (news bool) {
 	switch was, is := plan.Reachable(before), plan.Reachable(now); {
 	case !is && known == nil:
 		r.outages[c.Cluster] = status.OutageOf(now)
-		return was || !sameTime(before.Since, now.Since)
+		return was || !decision.SameTime(before.Since, now.Since)
 	case !is && known.Answering.IsZero(), is && was:
 		return false
 	case !is:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/internal/wait"
@@ -40,10 +41,10 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	if err != nil {
 		return r.backoff(key), err
 	}
-	if in.needsFormat {
+	if in.NeedsFormat {
 		raised, err := r.raiseFormat(ctx)
 		if raised {
-			s.format = storage.ContentFormat
+			s.Format = storage.ContentFormat
 			in, err = r.readInput(ctx, s, pending)
 		}
 		if err != nil {
@@ -56,39 +57,39 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	case waits:
 		return 0, nil
 	}
-	d := decide(in)
-	in.desired = d.desired
+	d := decision.Decide(in)
+	in.Desired = d.Desired
 	// If recording fails, the results are kept for the next reconcile.
 	if err := r.carryOut(ctx, in, d); err != nil {
 		return r.backoff(key), err
 	}
-	if d.forget {
+	if d.Forget {
 		r.forget(key)
-		r.deps.Logger.Info("deployment removed", "deployment", key, "request_id", s.deployment.MadeBy().ID)
+		r.deps.Logger.Info("deployment removed", "deployment", key, "request_id", s.Deployment.MadeBy().ID)
 		return 0, nil
 	}
 	r.recorded(key, d)
 	r.pace(in, d)
-	r.settle(key, pending, in.desired)
-	r.backUpFirst(ctx, key, d.observed.Revision, d.backups)
-	r.rescueObjects(ctx, key, d.units)
-	if d.returnTo != nil {
-		if err := r.returnTo(ctx, in.stored, *d.returnTo); err != nil {
+	r.settle(key, pending, in.Desired)
+	r.backUpFirst(ctx, key, d.Observed.Revision, d.Backups)
+	r.rescueObjects(ctx, key, d.Units)
+	if d.ReturnTo != nil {
+		if err := r.returnTo(ctx, in.Stored, *d.ReturnTo); err != nil {
 			return r.backoff(key), err
 		}
 		return 0, nil // the change itself triggers another reconcile
 	}
-	again = sooner(d.again, r.dispatch(ctx, &in, &d))
-	again = sooner(again, r.callChecks(ctx, in, d))
-	again = sooner(again, r.fetchModules(ctx, key, d.fetches))
-	again = sooner(again, r.lookForCopies(ctx, in, d))
-	if in.needsFormat {
-		again = sooner(again, formatRetry)
+	again = decision.Sooner(d.Again, r.dispatch(ctx, &in, &d))
+	again = decision.Sooner(again, r.callChecks(ctx, in, d))
+	again = decision.Sooner(again, r.fetchModules(ctx, key, d.Fetches))
+	again = decision.Sooner(again, r.lookForCopies(ctx, in, d))
+	if in.NeedsFormat {
+		again = decision.Sooner(again, formatRetry)
 	}
-	if d.recordsReturn(in) {
+	if d.RecordsReturn(in) {
 		r.queue.Add(key) // the rollback itself is the next step
 	}
-	return sooner(again, r.note(key, in.desired, d)), nil
+	return decision.Sooner(again, r.note(key, in.Desired, d)), nil
 }
 
 // capabilitiesOf returns how a cluster's CRM handles units, or the zero value if the cluster does not
@@ -103,22 +104,22 @@ func (r *run) capabilitiesOf(cluster string) plan.Capabilities {
 
 // planner returns a function that plans a deployment. The function returns the cached plan if the
 // inputs have not changed.
-func (r *run) planner(ctx context.Context, s storedState, shardType, noVolume string, inMemory bool) (func([]model.AvoidedCluster) (plan.Plan, error), error) {
-	if s.pkg == nil || s.deployment.DeletionRequestedAt != nil {
+func (r *run) planner(ctx context.Context, s decision.Stored, shardType, noVolume string, inMemory bool) (func([]model.AvoidedCluster) (plan.Plan, error), error) {
+	if s.Package == nil || s.Deployment.DeletionRequestedAt != nil {
 		return nil, nil
 	}
 	r.mu.Lock()
-	kept, epoch := r.cacheOf(s.deployment.Key).plan, r.epoch
+	kept, epoch := r.cacheOf(s.Deployment.Key).plan, r.epoch
 	r.mu.Unlock()
 	if kept != nil && (noVolume != "" || inMemory || kept.plan.ShardType != shardType) {
 		kept = nil
 	}
-	if !kept.holds(s, s.deployment.AvoidedClusters, epoch) {
+	if !kept.holds(s, s.Deployment.AvoidedClusters, epoch) {
 		// The inventory must include everything committed before this state, such as a cluster that
 		// the deployment names.
 		ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
 		defer cancel()
-		if err := r.deps.Inventory.WaitFor(ctx, s.index); err != nil {
+		if err := r.deps.Inventory.WaitFor(ctx, s.Index); err != nil {
 			return nil, fmt.Errorf("wait for inventory: %w", err)
 		}
 	}
@@ -126,17 +127,17 @@ func (r *run) planner(ctx context.Context, s storedState, shardType, noVolume st
 		if kept.holds(s, avoided, epoch) {
 			return kept.plan, nil
 		}
-		d := s.deployment
+		d := s.Deployment
 		d.AvoidedClusters = avoided
-		in := r.inputWithoutClusters(d, *s.pkg)
-		in.Have = s.units
-		in.ShardType, in.Before, in.NoVolume, in.FoundInMemory = shardType, s.revision, cmp.Or(noVolume, in.NoVolume), inMemory
+		in := r.inputWithoutClusters(d, *s.Package)
+		in.Have = s.Units
+		in.ShardType, in.Before, in.NoVolume, in.FoundInMemory = shardType, s.Revision, cmp.Or(noVolume, in.NoVolume), inMemory
 		made, err := r.makePlan(in)
 		if err == nil {
 			r.mu.Lock()
 			k := r.cacheOf(d.Key)
 			k.plan = &keptPlan{
-				generation: d.Generation, pkg: s.pkg.ResourceVersion,
+				generation: d.Generation, pkg: s.Package.ResourceVersion,
 				placed: made.Placed, avoided: avoided, epoch: epoch, plan: made, made: time.Now(),
 			}
 			r.mu.Unlock()
@@ -145,21 +146,14 @@ func (r *run) planner(ctx context.Context, s storedState, shardType, noVolume st
 	}, nil
 }
 
-// recordsReturn reports whether a decision is the first step of a rollback. The second step follows
-// at once.
-func (d decision) recordsReturn(in input) bool {
-	before, now := in.stored.deployment.RolloutStatus, d.observed.RolloutStatus
-	return now != nil && now.Phase == model.RolloutRolledBack && !status.SameRollout(before, now)
-}
-
 // carryOut records a decision.
-func (r *run) carryOut(ctx context.Context, in input, d decision) error {
-	for i := range d.amended {
-		if err := r.recordRevision(ctx, in, &d.amended[i]); err != nil {
+func (r *run) carryOut(ctx context.Context, in decision.Input, d decision.Decision) error {
+	for i := range d.Amended {
+		if err := r.recordRevision(ctx, in, &d.Amended[i]); err != nil {
 			return err
 		}
 	}
-	command := in.command(d)
+	command := in.Command(d)
 	if command == nil {
 		return nil
 	}
@@ -168,15 +162,15 @@ func (r *run) carryOut(ctx context.Context, in input, d decision) error {
 			return err
 		}
 	}
-	for _, event := range d.events {
+	for _, event := range d.Events {
 		r.deps.Logger.Info("deployment event", "deployment", event.Name, "reason", event.Reason, "message", event.Message, "cluster", event.Cluster, "request_id", event.RequestID)
 	}
 	return nil
 }
 
 // recordRevision commits a change to a stored revision.
-func (r *run) recordRevision(ctx context.Context, in input, revision *model.Revision, events ...model.Event) error {
-	d := &in.stored.deployment
+func (r *run) recordRevision(ctx context.Context, in decision.Input, revision *model.Revision, events ...model.Event) error {
+	d := &in.Stored.Deployment
 	return r.record(ctx, storage.RecordUnitStatus{
 		Deployment: d.Key, Generation: d.Generation, Created: *cmp.Or(d.CreatedAt, &time.Time{}), Revision: revision, Events: events,
 	})
@@ -223,31 +217,31 @@ func (r *run) record(ctx context.Context, command storage.RecordUnitStatus) erro
 // returnTo replaces a deployment's document with an earlier one. The decision is already recorded,
 // so the next leader carries it out if this run does not. It never overwrites a change that a user
 // made in the meantime.
-func (r *run) returnTo(ctx context.Context, s storedState, d model.Deployment) error {
+func (r *run) returnTo(ctx context.Context, s decision.Stored, d model.Deployment) error {
 	document, err := model.EncodeDeployment(d)
 	if err != nil {
-		return fmt.Errorf("encode deployment %s: %w", s.deployment.Key, err)
+		return fmt.Errorf("encode deployment %s: %w", s.Deployment.Key, err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
 	defer cancel()
 	r.metrics.writes.Inc()
 	r.metrics.rollbacks.Inc()
 	// gofail: var wishBeforeRecord struct{}
-	by := s.deployment.MadeBy()
+	by := s.Deployment.MadeBy()
 	_, err = r.deps.Store.Apply(ctx, storage.Request{LeaderTerm: r.term, From: storage.From{RequestID: by.ID, TraceParent: by.TraceParent}, Command: storage.PutDeployment{
-		Key: s.deployment.Key, Mode: storage.Update, IfMatch: s.deployment.ResourceVersion,
+		Key: s.Deployment.Key, Mode: storage.Update, IfMatch: s.Deployment.ResourceVersion,
 		Document: document, Package: d.PackageName, Class: d.ClassKey, Environments: d.Environments(),
 	}})
 	if err != nil {
-		return fmt.Errorf("return deployment %s to an earlier revision: %w", s.deployment.Key, err)
+		return fmt.Errorf("return deployment %s to an earlier revision: %w", s.Deployment.Key, err)
 	}
 	return nil
 }
 
 // note remembers whether a deployment would use another cluster if it could. It returns when to
 // plan it again even without a change, or 0 for never.
-func (r *run) note(key string, desired status.Desired, d decision) time.Duration {
-	another, soon := wants(desired, d.observed)
+func (r *run) note(key string, desired status.Desired, d decision.Decision) time.Duration {
+	another, soon := wants(desired, d.Observed)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k := r.cacheOf(key)
@@ -261,12 +255,4 @@ func (r *run) note(key string, desired status.Desired, d decision) time.Duration
 	}
 	k.plan = nil // otherwise the cached plan would be reused
 	return wait.Jitter(r.cfg.ReplanInterval, 0.2)
-}
-
-// sooner returns the shorter of two waits; 0 means forever.
-func sooner(a, b time.Duration) time.Duration {
-	if a == 0 || b != 0 && b < a {
-		return b
-	}
-	return a
 }

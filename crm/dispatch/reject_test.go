@@ -65,8 +65,8 @@ func TestRejectedIntentIsPlannedAgain(t *testing.T) {
 				if tries < 10 || tries > 60 {
 					t.Errorf("got %d tries in an hour, want several and not many", tries)
 				}
-				if s, _ := w.situation("cart"); len(s.units) != 0 || w.calls("a", "deploy") != 0 {
-					t.Errorf("got units %v and %d calls, want none: nothing was recorded", brief(s.units), w.calls("a", "deploy"))
+				if s, _ := w.situation("cart"); len(s.Units) != 0 || w.calls("a", "deploy") != 0 {
+					t.Errorf("got units %v and %d calls, want none: nothing was recorded", brief(s.Units), w.calls("a", "deploy"))
 				}
 				// The inventory hears of what the store knows already.
 				w.apply(storage.DeleteCluster{Name: "a"})

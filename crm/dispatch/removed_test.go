@@ -150,8 +150,8 @@ func TestCallsThatWaitForARemovedCluster(t *testing.T) {
 		w.pass(time.Second)
 		place("cart")
 		w.pass(time.Second)
-		if s, _ := w.situation("cart"); len(s.units) != 1 || s.units[0].Cluster != "a" {
-			t.Fatalf("got units %v, want one in a", brief(s.units))
+		if s, _ := w.situation("cart"); len(s.Units) != 1 || s.Units[0].Cluster != "a" {
+			t.Fatalf("got units %v, want one in a", brief(s.Units))
 		}
 		w.apply(storage.DeleteCluster{Name: "a", Force: true})
 		w.pass(time.Second)
@@ -162,8 +162,8 @@ func TestCallsThatWaitForARemovedCluster(t *testing.T) {
 				t.Errorf("cluster a has unit %s, which nobody recorded there", unit.Unit.ID)
 			}
 		}
-		if s, _ := w.situation("cart"); len(s.units) != 1 || s.units[0].Cluster != "b" {
-			t.Errorf("got units %v, want one in b", brief(s.units))
+		if s, _ := w.situation("cart"); len(s.Units) != 1 || s.Units[0].Cluster != "b" {
+			t.Errorf("got units %v, want one in b", brief(s.Units))
 		}
 	})
 }

@@ -3,10 +3,9 @@ package dispatch
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/rollout"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -22,41 +21,23 @@ type lastCheck struct {
 	failure *model.Rejection
 }
 
-// replacesProven reports whether the newest revision is proven, and a release is about to replace it. A user who
-// applies an earlier version again has not released anything.
-func (in input) replacesProven() bool {
-	d, newest, p := &in.stored.deployment, in.stored.revision, &in.desired.Plan
-	isProven := d.RolloutStatus != nil && d.RolloutStatus.Proven && d.RolloutStatus.Revision == d.Revision
-	if !isProven || newest == nil || newest.GoodSince != nil || newest.Rejected != nil {
-		return false
-	}
-	isRelease := !in.desired.Deleting && !in.desired.Unplanned && d.PinnedTo() == 0
-	isKnown := func(r model.Revision) bool { return r.IsPlannedAs(p.Template, p.ClassSpec) }
-	isPaused := d.Rollout != nil && d.Rollout.Paused
-	if !isRelease || isPaused || slices.ContainsFunc(in.history, isKnown) || in.doubts.holdsAll() {
-		return false
-	}
-	// Otherwise only the planning has changed.
-	return changedSince(in.stored, model.Revision{PackageResourceVersion: in.stored.pkg.ResourceVersion}) != ""
-}
-
 // judgeReplaced makes a proven revision good or rejected, if a release is about to replace it. waits means that the
 // reconcile must end here, and that another one will follow.
-func (r *run) judgeReplaced(ctx context.Context, in input) (waits bool, _ error) {
+func (r *run) judgeReplaced(ctx context.Context, in decision.Input) (waits bool, _ error) {
 	result := r.checkReplaced(ctx, in)
 	if result.pending > 0 {
 		return true, nil
 	}
-	if result.revision == 0 || result.failure != nil && !in.history.MayReject(in.stored.revision) {
+	if result.revision == 0 || result.failure != nil && !in.History.MayReject(in.Stored.Revision) {
 		return false, nil
 	}
-	judged := *in.stored.revision
+	judged := *in.Stored.Revision
 	var events []model.Event
 	judged.LiftsWindows, judged.Rejected = false, result.failure
 	if result.failure == nil {
-		judged.GoodSince, judged.Provisional = &in.now, true
+		judged.GoodSince, judged.Provisional = &in.Now, true
 	} else {
-		events = append(events, in.warning("RevisionRejected", result.failure.Cluster, fmt.Sprintf("revision %d is rejected: %s", judged.Revision, result.failure.Cause)))
+		events = append(events, in.Warning("RevisionRejected", result.failure.Cluster, fmt.Sprintf("revision %d is rejected: %s", judged.Revision, result.failure.Cause)))
 	}
 	if err := r.recordRevision(ctx, in, &judged, events...); err != nil {
 		return false, err
@@ -66,11 +47,11 @@ func (r *run) judgeReplaced(ctx context.Context, in input) (waits bool, _ error)
 }
 
 // checkReplaced starts the last check if it is due, and returns its state. That is zero if no proven revision is replaced.
-func (r *run) checkReplaced(ctx context.Context, in input) lastCheck {
-	d, isDue := &in.stored.deployment, in.replacesProven()
-	var calls []checkCall
+func (r *run) checkReplaced(ctx context.Context, in decision.Input) lastCheck {
+	d, isDue := &in.Stored.Deployment, in.ReplacesProven()
+	var calls []decision.CheckCall
 	if isDue {
-		calls = in.lastCalls()
+		calls = in.LastCalls()
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -89,30 +70,17 @@ func (r *run) checkReplaced(ctx context.Context, in input) lastCheck {
 	return *k.lastCheck
 }
 
-// lastCalls returns calls to some of the units that the newest revision has changed.
-func (in input) lastCalls() (calls []checkCall) {
-	newest := in.stored.revision
-	check := rollout.CheckOf(newest, &in.stored.deployment)
-	for _, u := range in.units {
-		answers := u.Phase == model.UnitRunning && u.Fullness() == "" && in.site(u.Cluster).Link == rollout.Online
-		if check != nil && u.Revision == newest.Revision && answers && len(calls) < rollout.MostRechecks {
-			calls = append(calls, checkCall{u, *check})
-		}
-	}
-	return calls
-}
-
 // checkToTheEnd repeats a call for as long as it fails, but no more often than a wave would.
-func (r *run) checkToTheEnd(ctx context.Context, call checkCall, result *lastCheck) {
-	state := &unitCheck{began: call.unit.LastTransitionTime}
+func (r *run) checkToTheEnd(ctx context.Context, call decision.CheckCall, result *lastCheck) {
+	state := &unitCheck{began: call.Unit.LastTransitionTime}
 	for !state.Okay && state.Unreached == "" && state.Failures < model.CheckFailures && wait.For(ctx, time.Until(state.due)) {
-		r.check(ctx, call.check, call.unit, state)
+		r.check(ctx, call.Check, call.Unit, state)
 	}
 	r.mu.Lock()
 	result.pending--
-	if cluster := call.unit.Cluster; state.Failures >= model.CheckFailures {
-		result.failure = &model.Rejection{At: r.now(), Cluster: cluster, Cause: state.FailureText(cluster, call.check.Method)}
+	if cluster := call.Unit.Cluster; state.Failures >= model.CheckFailures {
+		result.failure = &model.Rejection{At: r.now(), Cluster: cluster, Cause: state.FailureText(cluster, call.Check.Method)}
 	}
 	r.mu.Unlock()
-	r.queue.Add(call.unit.DeploymentKey)
+	r.queue.Add(call.Unit.DeploymentKey)
 }

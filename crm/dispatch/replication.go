@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/copies"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -35,7 +37,7 @@ type replication struct {
 	// grids holds the process of each unit's data grid, and whether it could be called.
 	grids map[storage.UnitRef]gridState
 	// samples holds what the last look saw.
-	samples map[storage.UnitRef]gridSample
+	samples map[storage.UnitRef]copies.GridSample
 	// busy means that a look is queued or under way. The next one begins at due. since is the last
 	// change of the verdict or of a data grid.
 	busy       bool
@@ -49,23 +51,23 @@ type gridState struct {
 
 // lookForCopies starts a look at a deployment's data grids if one is due, and returns the time until
 // the next one.
-func (r *run) lookForCopies(ctx context.Context, in input, d decision) (again time.Duration) {
-	key, now := in.stored.deployment.Key, time.Now()
-	if r.cfg.CopyPeriod == 0 || !in.desired.ExpectsCopies() {
+func (r *run) lookForCopies(ctx context.Context, in decision.Input, d decision.Decision) (again time.Duration) {
+	key, now := in.Stored.Deployment.Key, time.Now()
+	if r.cfg.CopyPeriod == 0 || !in.Desired.ExpectsCopies() {
 		r.mu.Lock()
 		r.cacheOf(key).replication = nil
 		r.mu.Unlock()
 		return 0
 	}
-	look := copyLookup{period: r.cfg.CopyPeriod, verdict: (&model.Deployment{DeploymentObserved: d.observed}).Replicated().Status}
-	if check := in.stored.deployment.Check(); check != nil {
-		look.ignored = check.Object
+	look := copies.Look{Period: r.cfg.CopyPeriod, Verdict: (&model.Deployment{DeploymentObserved: d.Observed}).Replicated().Status}
+	if check := in.Stored.Deployment.Check(); check != nil {
+		look.Ignored = check.Object
 	}
 	grids := map[storage.UnitRef]gridState{}
-	for _, unit := range d.units {
-		callable := unit.GridPod != "" && in.desired.InMemory(unit, in.capabilities(unit.Cluster)) && in.capabilities(unit.Cluster).Seen() && in.outage(unit.Cluster) == nil
+	for _, unit := range d.Units {
+		callable := unit.GridPod != "" && in.Desired.InMemory(unit, in.Capabilities(unit.Cluster)) && in.Capabilities(unit.Cluster).Seen() && in.Outage(unit.Cluster) == nil
 		if grids[storage.RefOf(unit)] = (gridState{unit.GridPod, callable}); callable {
-			look.units = append(look.units, unit)
+			look.Units = append(look.Units, unit)
 		}
 	}
 	r.mu.Lock()
@@ -73,36 +75,36 @@ func (r *run) lookForCopies(ctx context.Context, in input, d decision) (again ti
 	k := r.cacheOf(key)
 	if k.replication == nil {
 		// A new leader must not look at all deployments at once.
-		k.replication = &replication{since: now, due: now.Add(wait.Jitter(r.lookInterval(look.verdict, 0)/2, 1))}
+		k.replication = &replication{since: now, due: now.Add(wait.Jitter(r.lookInterval(look.Verdict, 0)/2, 1))}
 	}
 	state := k.replication
 	if state.busy {
 		return 0 // its end queues the deployment
 	}
-	if isNew(in.stored.deployment) { // its data grids have nothing to compare yet
+	if decision.IsNew(in.Stored.Deployment) { // its data grids have nothing to compare yet
 		state.notBefore = now.Add(wait.Jitter(r.lookInterval("", 0)*2/3, 0.5))
 	}
-	if state.follow(grids, now); state.due.Before(state.notBefore) && in.stored.deployment.Generation == 1 {
+	if state.follow(grids, now); state.due.Before(state.notBefore) && in.Stored.Deployment.Generation == 1 {
 		state.due = state.notBefore
 	}
-	if len(look.units) < 2 {
+	if len(look.Units) < 2 {
 		return 0
 	}
 	if now.Before(state.due) {
 		return state.due.Sub(now)
 	}
-	state.busy, look.before = true, state.samples
+	state.busy, look.Before = true, state.samples
 	r.wg.Go(func() {
 		select {
 		case r.looking <- struct{}{}:
 		case <-ctx.Done():
 			return
 		}
-		seen := look.run(ctx, func(unit model.UnitStatus) (crm.DataGrid, error) {
+		seen := look.Run(ctx, func(unit model.UnitStatus) (crm.DataGrid, error) {
 			return r.dataGrid(ctx, unitCall{from: crm.Origin{Deployment: key}}, unit)
 		})
 		<-r.looking
-		r.learnCopies(state, look.verdict, seen)
+		r.learnCopies(state, look.Verdict, seen)
 		r.queue.Add(key)
 	})
 	return 0
@@ -110,14 +112,14 @@ func (r *run) lookForCopies(ctx context.Context, in input, d decision) (again ti
 
 // follow makes a look due if a data grid has started, or can be called again.
 func (s *replication) follow(grids map[storage.UnitRef]gridState, now time.Time) {
-	samples := map[storage.UnitRef]gridSample{}
+	samples := map[storage.UnitRef]copies.GridSample{}
 	for ref, grid := range grids {
 		was := s.grids[ref]
 		if sample, has := s.samples[ref]; has {
 			samples[ref] = sample
 		}
 		if s.grids != nil && grid.process != was.process {
-			samples[ref] = gridSample{} // a data grid starts without objects
+			samples[ref] = copies.GridSample{} // a data grid starts without objects
 		}
 		if s.grids != nil && grid.callable && grid != was {
 			s.due, s.since = now, now
@@ -127,16 +129,16 @@ func (s *replication) follow(grids map[storage.UnitRef]gridState, now time.Time)
 }
 
 // learnCopies takes in the result of a look. before was the verdict when it began.
-func (r *run) learnCopies(s *replication, before model.ConditionStatus, seen copyFinding) {
+func (r *run) learnCopies(s *replication, before model.ConditionStatus, seen copies.Finding) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
-	case seen.missing != "" && s.suspected:
-		s.found, s.missing = model.ConditionFalse, seen.missing
-	case seen.missing != "":
-	case seen.copied:
+	case seen.Missing != "" && s.suspected:
+		s.found, s.missing = model.ConditionFalse, seen.Missing
+	case seen.Missing != "":
+	case seen.Copied:
 		s.found = model.ConditionTrue
-	case seen.alike && before == model.ConditionFalse && len(s.samples) == 0:
+	case seen.Alike && before == model.ConditionFalse && len(s.samples) == 0:
 		s.found = model.ConditionUnknown // an earlier leader missed objects, and we can't tell how they came
 	}
 	now, verdict := time.Now(), cmp.Or(s.found, before)
@@ -144,10 +146,10 @@ func (r *run) learnCopies(s *replication, before model.ConditionStatus, seen cop
 		s.since = now
 	}
 	interval := r.lookInterval(verdict, now.Sub(s.since))
-	if s.suspected = seen.missing != ""; s.suspected && verdict != model.ConditionFalse {
+	if s.suspected = seen.Missing != ""; s.suspected && verdict != model.ConditionFalse {
 		interval = r.lookInterval("", 0) / 2
 	}
-	s.busy, s.due, s.samples = false, now.Add(wait.Jitter(interval, 0.1)), seen.samples
+	s.busy, s.due, s.samples = false, now.Add(wait.Jitter(interval, 0.1)), seen.Samples
 	if verdict == model.ConditionTrue && !s.suspected {
 		s.samples = nil // only a proof needs them
 	}

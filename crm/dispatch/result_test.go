@@ -31,8 +31,8 @@ func TestFailedRolloutSaysWhy(t *testing.T) {
 		d.Rollout = &model.Rollout{ProgressDeadline: length("1m")}
 		w.put(d)
 		w.pass(10 * time.Second)
-		if s, _ := w.situation("cart"); s.units[0].Message != "pulls the image" {
-			t.Errorf("unit: got message %q, want the first that the cluster said, at once", s.units[0].Message)
+		if s, _ := w.situation("cart"); s.Units[0].Message != "pulls the image" {
+			t.Errorf("unit: got message %q, want the first that the cluster said, at once", s.Units[0].Message)
 		}
 		for _, name := range []string{"a", "b"} {
 			w.sims[name].SetFaults(saying("Pending", "ImagePullBackOff\nno such image"))
@@ -84,7 +84,7 @@ func TestTextsOfClustersAreRarelyWritten(t *testing.T) {
 				if got := w.written() - before; got < 2 || got > 6 {
 					t.Errorf("another text every 2 s for 40 m: got %d commands, want two to six", got)
 				}
-				contains(t, s.units[0].Message, "restarted")
+				contains(t, s.Units[0].Message, "restarted")
 				before = w.written()
 				for term := uint64(2); term < 42; term++ {
 					stop()
@@ -123,7 +123,7 @@ func TestStaleTermIsTriedAgain(t *testing.T) {
 				t.Errorf("got a gap of %s, want a minute at most", gap)
 			}
 		}
-		contains(t, w.deployment().Status.LastError, fencedText)
+		contains(t, w.deployment().Status.LastError, "the cluster has seen a newer term than that of this leader")
 		w.sims["a"].SetFaults(sim.Faults{})
 		w.pass(70 * time.Second)
 		if got := w.deployment().Condition; got != model.DeploymentRunning {
@@ -156,8 +156,8 @@ func TestUnitThatIsOnlyRememberedIsDeployedAgain(t *testing.T) {
 					if got := w.calls("a", "deploy"); got < 3 || got > 60 {
 						t.Errorf("got %d deploy calls in an hour, want several and not many", got)
 					}
-					if s, _ := w.situation("cart"); len(s.units) != 1 || s.units[0].ID != id || s.units[0].Phase == model.UnitDown {
-						t.Errorf("got units %v, want %s on its way again", brief(s.units), id)
+					if s, _ := w.situation("cart"); len(s.Units) != 1 || s.Units[0].ID != id || s.Units[0].Phase == model.UnitDown {
+						t.Errorf("got units %v, want %s on its way again", brief(s.Units), id)
 					}
 					w.sims["a"].SetFaults(sim.Faults{})
 					w.pass(10 * time.Minute)

@@ -331,7 +331,7 @@ func TestFirstGenerationIsGivenUp(t *testing.T) {
 		w.put(cartOf("img:bad", "a", "b"))
 		empty := func() bool {
 			s, exists := w.situation("cart")
-			return exists && len(s.units) == 0 && len(w.unitsIn("a"))+len(w.unitsIn("b")) == 0
+			return exists && len(s.Units) == 0 && len(w.unitsIn("a"))+len(w.unitsIn("b")) == 0
 		}
 		until(t, "all its units are removed", func() bool { return w.deployment().Revision == 1 && empty() })
 		d := w.deployment()
@@ -383,7 +383,7 @@ func TestGivenUpChangeLeavesWhatRan(t *testing.T) {
 				w.phase(model.RolloutRolledBack)
 				until(t, "only what ran is left", func() bool {
 					s, _ := w.situation("cart")
-					return len(s.units) < 2 && w.unitIn("a").Phase != model.UnitDown && w.unitIn("a").Phase != model.UnitDeploying
+					return len(s.Units) < 2 && w.unitIn("a").Phase != model.UnitDown && w.unitIn("a").Phase != model.UnitDeploying
 				})
 				if got, want := w.effects("a"), []string{"created " + unit}; !slices.Equal(got, want) || !slices.Equal(w.images("a"), []string{"img:1"}) {
 					t.Errorf("cluster a: got %v, which runs %v, want only %v, with img:1", got, w.images("a"), want)
@@ -425,11 +425,11 @@ func TestPartialFailureIsVisibleAndLeftAlone(t *testing.T) {
 		w.put(cartOf("img:bad", "a", "b"))
 		until(t, "a runs, b has refused twice", func() bool {
 			s, _ := w.situation("cart")
-			return len(s.units) == 2 && s.units[0].Phase == model.UnitRunning && s.units[1].Attempts >= 2
+			return len(s.Units) == 2 && s.Units[0].Phase == model.UnitRunning && s.Units[1].Attempts >= 2
 		})
 		s, _ := w.situation("cart")
-		if s.units[1].NextRetryAt == nil || s.units[1].LastError == "" || s.deployment.Condition != model.DeploymentDown {
-			t.Errorf("got %+v and %s, want the next retry, the error and DOWN", s.units[1], s.deployment.Condition)
+		if s.Units[1].NextRetryAt == nil || s.Units[1].LastError == "" || s.Deployment.Condition != model.DeploymentDown {
+			t.Errorf("got %+v and %s, want the next retry, the error and DOWN", s.Units[1], s.Deployment.Condition)
 		}
 		if got := len(w.unitsIn("a")); got != 1 {
 			t.Errorf("cluster a: got %d units, want 1", got)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/model"
@@ -45,7 +46,7 @@ func (w *world) runsRevision(cluster string, revision uint64) {
 	w.t.Helper()
 	until(w.t, cluster+" runs the revision", func() bool {
 		s, _ := w.situation("cart")
-		return slices.ContainsFunc(plan.UnitsIn(s.units, cluster), func(u model.UnitStatus) bool {
+		return slices.ContainsFunc(plan.UnitsIn(s.Units, cluster), func(u model.UnitStatus) bool {
 			return u.Revision == revision && u.Phase == model.UnitRunning
 		})
 	})
@@ -114,12 +115,12 @@ func TestMoveWithSecretsWaitsForAccess(t *testing.T) {
 func TestUnitWithSecretsIsNotSentWithoutAccess(t *testing.T) {
 	t.Parallel()
 	unit := model.DeploymentUnit{ID: "cart-1", Functions: []model.FunctionDeploymentSpec{{PullSecrets: []string{"oaas.shop.registry"}}}}
-	for _, call := range []string{callDeploy, callChange} {
+	for _, call := range []string{decision.CallDeploy, decision.CallChange} {
 		o := makeCall(t.Context(), crm.Cluster{}, unitCall{call: call, unit: unit}) // any call panics
-		if says, _ := aboutCluster(o.err); o.err == nil || says || crm.Refused(o.err) {
-			t.Fatalf("%s: got %v, want a failure that is retried and says nothing about the cluster", call, o.err)
+		if says, _ := aboutCluster(o.Err); o.Err == nil || says || crm.Refused(o.Err) {
+			t.Fatalf("%s: got %v, want a failure that is retried and says nothing about the cluster", call, o.Err)
 		}
-		contains(t, failureText(o), "oprc-pm clusters access")
+		contains(t, o.Err.Error(), "oprc-pm clusters access")
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -30,17 +31,17 @@ const seekingAtOnce = 8
 // seek looks for the units and the claim that a new deployment already has, and for the units that a
 // restored one got after its backup. It returns true while the search is in progress; nothing is
 // planned until then. When the search ends, it queues the deployment again.
-func (r *run) seek(ctx context.Context, s storedState) bool {
-	d := s.deployment
-	mayLackRecords := isNew(d) && len(s.units) == 0 || s.wasRestored()
+func (r *run) seek(ctx context.Context, s decision.Stored) bool {
+	d := s.Deployment
+	mayLackRecords := decision.IsNew(d) && len(s.Units) == 0 || s.WasRestored()
 	if !mayLackRecords || d.Everywhere() || d.DeletionRequestedAt != nil {
-		r.notes.drop(d.Key, s.units)
+		r.notes.drop(d.Key, s.Units)
 		return false
 	}
 	// The first listing of a cluster that was registered before the deployment must have begun.
 	waitCtx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
 	defer cancel()
-	if r.deps.Inventory.WaitFor(waitCtx, s.index) != nil {
+	if r.deps.Inventory.WaitFor(waitCtx, s.Index) != nil {
 		r.queue.AddAfter(d.Key, r.backoff(d.Key))
 		return true
 	}
@@ -63,26 +64,26 @@ func (r *run) seek(ctx context.Context, s storedState) bool {
 
 // search asks the clusters. It fills k, which is not the cache of a deployment that was created
 // again meanwhile.
-func (r *run) search(ctx context.Context, s storedState, k *deploymentCache) {
+func (r *run) search(ctx context.Context, s decision.Stored, k *deploymentCache) {
 	var group errgroup.Group
 	group.SetLimit(seekingAtOnce)
-	clusters, _ := r.notes.clustersOf(&s.deployment)
+	clusters, _ := r.notes.clustersOf(&s.Deployment)
 	for _, cluster := range clusters {
-		group.Go(func() error { r.searchIn(ctx, s.deployment, cluster); return nil })
+		group.Go(func() error { r.searchIn(ctx, s.Deployment, cluster); return nil })
 	}
 	if r.seeksClaim(s) {
 		r.notes.mu.Lock()
-		clusters = slices.AppendSeq(r.notes.sitesOf(&s.deployment), maps.Keys(r.notes.listers))
+		clusters = slices.AppendSeq(r.notes.sitesOf(&s.Deployment), maps.Keys(r.notes.listers))
 		r.notes.mu.Unlock()
 		for _, cluster := range clusters {
-			group.Go(func() error { r.searchClaim(ctx, &s.deployment, cluster, k); return nil })
+			group.Go(func() error { r.searchClaim(ctx, &s.Deployment, cluster, k); return nil })
 		}
 	}
 	_ = group.Wait() // no goroutine returns an error
 	r.mu.Lock()
 	k.sought = sought
 	r.mu.Unlock()
-	r.queue.Add(s.deployment.Key)
+	r.queue.Add(s.Deployment.Key)
 }
 
 // searchIn reports the units of a deployment that exist in a cluster now: one that was listed may
@@ -99,7 +100,7 @@ func (r *run) searchIn(ctx context.Context, d model.Deployment, cluster string) 
 		return
 	}
 	for _, note := range notes {
-		r.observe(d.Key, storage.UnitRef{Cluster: cluster, Unit: note.Unit}, callResult{found: &note})
+		r.observe(d.Key, storage.UnitRef{Cluster: cluster, Unit: note.Unit}, decision.Result{Found: &note})
 	}
 }
 

@@ -154,7 +154,7 @@ func (w *world) deployedAtOnce(key string) {
 // not know that unit, so its record may be gone at once; but only a recorded unit gets calls.
 func (w *world) hasFound() bool {
 	s, _ := w.situation("cart")
-	return slices.ContainsFunc(s.units, func(u model.UnitStatus) bool { return u.ID == "left" }) ||
+	return slices.ContainsFunc(s.Units, func(u model.UnitStatus) bool { return u.ID == "left" }) ||
 		slices.ContainsFunc(w.sims["b"].Calls(0), func(c sim.Call) bool { return c.Unit == "left" })
 }
 

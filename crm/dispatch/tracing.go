@@ -3,6 +3,7 @@ package dispatch
 import (
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -23,7 +24,7 @@ func (r *run) trace(c *unitCall) *tracing.Span {
 	}
 	request := c.from.TraceParent
 	c.from.TraceParent = ""
-	if c.call == callStatus && (c.late || settled(c.record)) {
+	if c.call == decision.CallStatus && (c.late || decision.IsSettled(c.record)) {
 		return nil
 	}
 	span := r.deps.Tracer.Part(request, tracing.Part{Name: "crm " + c.call, Calls: true, Late: c.late})

@@ -8,6 +8,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/internal/dev/testotlp"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
 	"github.com/oprc/oprc-pm/model"
@@ -35,12 +36,12 @@ func TestCallsAreTraced(t *testing.T) {
 		parent string
 		want   expected
 	}{
-		"deploy":            {callDeploy, model.UnitPending, time.Second, request, own},
-		"does it run":       {callStatus, model.UnitDeploying, time.Second, request, own},
-		"does it still run": {callStatus, model.UnitRunning, time.Second, request, none},
-		"deploy it again":   {callDeploy, model.UnitPending, 2 * time.Hour, request, linked},
-		"it never runs":     {callStatus, model.UnitDeploying, 2 * time.Hour, request, none},
-		"not traced":        {callDeploy, model.UnitPending, time.Second, "", none},
+		"deploy":            {decision.CallDeploy, model.UnitPending, time.Second, request, own},
+		"does it run":       {decision.CallStatus, model.UnitDeploying, time.Second, request, own},
+		"does it still run": {decision.CallStatus, model.UnitRunning, time.Second, request, none},
+		"deploy it again":   {decision.CallDeploy, model.UnitPending, 2 * time.Hour, request, linked},
+		"it never runs":     {decision.CallStatus, model.UnitDeploying, 2 * time.Hour, request, none},
+		"not traced":        {decision.CallDeploy, model.UnitPending, time.Second, "", none},
 	} {
 		at := now.Add(-tt.ago)
 		of := unitCall{key: name, call: tt.call, late: isLate(model.Deployment{Meta: model.Meta{UpdatedAt: &at}}, now), record: model.UnitStatus{Phase: tt.phase}}
@@ -55,7 +56,7 @@ func TestCallsAreTraced(t *testing.T) {
 		want[name] = tt.want
 	}
 	const unsampled = "00-" + trace + "-" + request + "-00"
-	quiet := unitCall{call: callDeploy, from: crm.Origin{TraceParent: unsampled}}
+	quiet := unitCall{call: decision.CallDeploy, from: crm.Origin{TraceParent: unsampled}}
 	if span := r.trace(&quiet); span != nil || quiet.from.TraceParent != unsampled {
 		t.Errorf("not sampled: the CRM is told %q, the span is %q", quiet.from.TraceParent, span.TraceParent())
 	}

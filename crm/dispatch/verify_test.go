@@ -71,11 +71,11 @@ func (w *recovery) settles(phase model.RolloutPhase, reason model.RolloutReason)
 	for minute, since := 0, 0; since < 3; minute++ {
 		w.pass(time.Minute)
 		stored, _ := w.situation("cart")
-		switch s := stored.deployment.RolloutStatus; {
+		switch s := stored.Deployment.RolloutStatus; {
 		case s != nil && s.Phase == phase && s.Reason == reason:
 			since++
 		case since > 0, minute > 20:
-			w.t.Fatalf("got %+v, want %s %s; units: %+v", s, phase, reason, stored.units)
+			w.t.Fatalf("got %+v, want %s %s; units: %+v", s, phase, reason, stored.Units)
 		}
 	}
 }

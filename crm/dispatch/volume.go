@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -49,14 +50,14 @@ func (r *run) readSite(ctx context.Context, cluster string) (site storage.Site, 
 
 // seeksClaim reports whether a new deployment asks all clusters for its claim: its class is
 // persistent, and it names no cluster.
-func (r *run) seeksClaim(s storedState) bool {
-	d := &s.deployment
-	if s.pkg == nil {
+func (r *run) seeksClaim(s decision.Stored) bool {
+	d := &s.Deployment
+	if s.Package == nil {
 		return false
 	}
-	class, _ := d.ClassIn(s.pkg)
+	class, _ := d.ClassIn(s.Package)
 	named := func(name string) bool { _, exists := r.deps.Inventory.Cluster(name); return exists }
-	return isNew(*d) && class.IsPersistent() && !slices.ContainsFunc(d.TargetEnvs, named)
+	return decision.IsNew(*d) && class.IsPersistent() && !slices.ContainsFunc(d.TargetEnvs, named)
 }
 
 // searchClaim finds the claim that an earlier deployment of this name left in a cluster, so that
@@ -81,21 +82,6 @@ func (r *run) searchClaim(ctx context.Context, d *model.Deployment, cluster stri
 func foundInMemory(d *model.Deployment, units []model.UnitStatus) bool {
 	return !slices.ContainsFunc(units, plan.ServedOnVolume) && (d.VolumeClaim != "" || plan.NeverPlaced(d)) &&
 		slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Served })
-}
-
-// noVolume returns why a deployment falls back to memory, or "" if it does not.
-func (p pendingUpdates) noVolume(units []model.UnitStatus) string {
-	if slices.ContainsFunc(units, plan.ServedOnVolume) {
-		return ""
-	}
-	for ref, o := range p.results {
-		// No earlier release accepted odgm.volume, so a deployment that sets it may wait for its
-		// volume.
-		if unit, _ := storage.FindUnit(units, ref); o.NoVolume != "" && unit.Volume != nil && unit.Volume.Request == nil {
-			return "cluster " + ref.Cluster + ": " + o.NoVolume
-		}
-	}
-	return ""
 }
 
 // notUpgraded returns why a new deployment gets no volume while an older node could become the

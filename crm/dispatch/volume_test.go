@@ -95,7 +95,7 @@ func (w *world) unitSays(text string) {
 	w.t.Helper()
 	until(w.t, "a unit says: "+text, func() bool {
 		s, _ := w.situation("cart")
-		return slices.ContainsFunc(s.units, func(u model.UnitStatus) bool { return strings.Contains(u.Message+u.LastError, text) })
+		return slices.ContainsFunc(s.Units, func(u model.UnitStatus) bool { return strings.Contains(u.Message+u.LastError, text) })
 	})
 }
 
@@ -206,8 +206,8 @@ func TestChangesThatLeaveObjectsBehindWait(t *testing.T) {
 				change(w)
 				contains(t, w.atStake(), reason)
 				contains(t, w.atStake(), "stay behind on claim "+before.Volume.Claim)
-				if s, _ := w.situation("cart"); len(s.units) != 1 {
-					t.Errorf("got units %+v, want only the old one", s.units)
+				if s, _ := w.situation("cart"); len(s.Units) != 1 {
+					t.Errorf("got units %+v, want only the old one", s.Units)
 				}
 				w.putPackage(persistent("img:1"))
 				w.put(withGrid(two, "a"))
@@ -232,8 +232,8 @@ func TestFailoverWaitsForTheVolumeAndEndsWithTheOutage(t *testing.T) {
 		w.unhealthy(home)
 		w.leader().Evict("cart", home, model.AvoidFailover, "it is lost")
 		contains(t, w.atStake(), "a volume does not move")
-		if s, _ := w.situation("cart"); len(s.units) != 1 {
-			t.Errorf("got units %+v, want no empty one elsewhere", s.units)
+		if s, _ := w.situation("cart"); len(s.Units) != 1 {
+			t.Errorf("got units %+v, want no empty one elsewhere", s.Units)
 		}
 		w.healthy(home)
 		w.leader().Readmit("cart", home)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/status"
@@ -38,7 +39,7 @@ func newsOf(c inventory.Change) clusterNews {
 		return clusterNews{went: true}
 	case c.Before == nil:
 		return clusterNews{came: true, returned: true}
-	case !sameTime(c.Before.Spec.CreatedAt, c.After.Spec.CreatedAt):
+	case !decision.SameTime(c.Before.Spec.CreatedAt, c.After.Spec.CreatedAt):
 		return clusterNews{came: true, went: true, returned: true} // a different cluster now has this name
 	}
 	return clusterNews{

@@ -107,8 +107,8 @@ func TestALateChangeIsRevoked(t *testing.T) {
 				w.pass(5 * time.Minute)
 				w.passUntil("00:59")
 				w.haveOwnObjects("img:1", "a")
-				if s, _ := w.situation("cart"); s.units[0].Phase != model.UnitRunning || s.units[0].Revision != 1 || len(s.units) != 3 {
-					t.Errorf("got the records %+v, want one of revision 1 that runs in a", s.units)
+				if s, _ := w.situation("cart"); s.Units[0].Phase != model.UnitRunning || s.Units[0].Revision != 1 || len(s.Units) != 3 {
+					t.Errorf("got the records %+v, want one of revision 1 that runs in a", s.Units)
 				}
 				w.passUntil("01:00")
 				w.settlesAt("RUNNING Complete 3 of 3 sites")

@@ -60,7 +60,7 @@ var planted = []Planted{
 	{
 		"unit-forgotten", "a unit counts as deleted when its cluster did not answer",
 		"github.com/oprc/oprc-pm/crm/dispatch", "calls.go", "o = makeCall(ctx, cluster, c)\n",
-		"o = makeCall(ctx, cluster, c)\n\tif c.call == callDelete {\n\t\to.err = nil\n\t}\n",
+		"o = makeCall(ctx, cluster, c)\n\tif c.call == decision.CallDelete {\n\t\to.Err = nil\n\t}\n",
 	},
 	{
 		"term-left-out", "clusters are not told which leader calls",

@@ -1,4 +1,4 @@
-package dispatch
+package decision
 
 import (
 	"errors"
@@ -321,52 +321,26 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-func TestSplit(t *testing.T) {
-	t.Parallel()
-	whole := storage.RecordUnitStatus{Deployment: "d", Generation: 3, Observed: &model.DeploymentObserved{}}
-	for i := range 2*maxRecords + 7 {
-		whole.Put = append(whole.Put, rec("a", fmt.Sprint(i), model.UnitPending))
-		whole.Remove = append(whole.Remove, storage.UnitRef{Cluster: "b", Unit: fmt.Sprint(i)})
-	}
-	var joined storage.RecordUnitStatus
-	parts := split(whole)
-	for i, part := range parts {
-		if n := len(part.Put) + len(part.Remove); n > maxRecords || n == 0 {
-			t.Errorf("part %d: got %d records, want 1 to %d", i, n, maxRecords)
-		}
-		if last := i == len(parts)-1; (part.Observed != nil) != last || part.Deployment != "d" || part.Generation != 3 {
-			t.Errorf("part %d: got %+v, want the observed state in the last alone", i, part.Observed)
-		}
-		joined.Put, joined.Remove = append(joined.Put, part.Put...), append(joined.Remove, part.Remove...)
-	}
-	if !slices.Equal(joined.Put, whole.Put) || !slices.Equal(joined.Remove, whole.Remove) {
-		t.Error("the parts are not the whole")
-	}
-	if got := split(storage.RecordUnitStatus{Deployment: "d", Forget: true}); len(got) != 1 || !got[0].Forget {
-		t.Errorf("small: got %+v, want it as it is", got)
-	}
-}
-
 // TestResultsAreSafeToRepeat: when only a part of a command was committed, the
 // same outcomes meet records that they have moved already.
 func TestResultsAreSafeToRepeat(t *testing.T) {
 	t.Parallel()
-	results := []callResult{
-		{call: callDeploy, crmID: "u"},
-		{call: callDeploy, err: &crm.CallError{Class: crm.ClassRetryable, Message: "r"}},
-		{call: callDeploy, err: &crm.CallError{Class: crm.ClassTerminal, Message: "r"}},
-		{call: callStatus, Verdict: said("Running", "")},
-		{call: callStatus, Verdict: said("Failed", "")},
-		{call: callStatus, err: &crm.CallError{Class: crm.ClassNotFound, Message: "r"}},
-		{call: callDelete, err: &crm.CallError{Class: crm.ClassRetryable, Message: "r"}},
+	results := []Result{
+		{Call: CallDeploy, CRMID: "u"},
+		{Call: CallDeploy, Err: &crm.CallError{Class: crm.ClassRetryable, Message: "r"}},
+		{Call: CallDeploy, Err: &crm.CallError{Class: crm.ClassTerminal, Message: "r"}},
+		{Call: CallStatus, Verdict: said("Running", "")},
+		{Call: CallStatus, Verdict: said("Failed", "")},
+		{Call: CallStatus, Err: &crm.CallError{Class: crm.ClassNotFound, Message: "r"}},
+		{Call: CallDelete, Err: &crm.CallError{Class: crm.ClassRetryable, Message: "r"}},
 	}
 	phases := []model.UnitPhase{model.UnitPending, model.UnitDeploying, model.UnitRunning, model.UnitDown, model.UnitDeleting}
 	for _, phase := range phases {
 		for _, o := range results {
-			once, _ := applyResult(rec("a", "u", phase), o, later)
-			twice, gone := applyResult(once, o, later.Add(time.Hour))
-			if gone || !sameUnit(once, twice) {
-				t.Errorf("%s, %s %s %v: got %+v after two, %+v after one", phase, o.call, o.Phase, o.err, twice, once)
+			once, _ := ApplyResult(rec("a", "u", phase), o, later)
+			twice, gone := ApplyResult(once, o, later.Add(time.Hour))
+			if gone || !SameUnit(once, twice) {
+				t.Errorf("%s, %s %s %v: got %+v after two, %+v after one", phase, o.Call, o.Phase, o.Err, twice, once)
 			}
 		}
 	}
@@ -382,18 +356,18 @@ func TestNextCall(t *testing.T) {
 		polled bool
 		want   string
 	}{
-		{rec("a", "u", model.UnitPending), true, false, callDeploy},
+		{rec("a", "u", model.UnitPending), true, false, CallDeploy},
 		{rec("a", "u", model.UnitPending), false, true, ""},
-		{rec("a", "u", model.UnitDeploying), false, false, callStatus},
+		{rec("a", "u", model.UnitDeploying), false, false, CallStatus},
 		{rec("a", "u", model.UnitRunning), true, false, ""},
-		{rec("a", "u", model.UnitRunning), true, true, callStatus},
-		{rec("a", "u", model.UnitDown), true, false, callStatus},
-		{refused, true, false, callDeploy},
+		{rec("a", "u", model.UnitRunning), true, true, CallStatus},
+		{rec("a", "u", model.UnitDown), true, false, CallStatus},
+		{refused, true, false, CallDeploy},
 		{refused, false, true, ""},
-		{rec("a", "u", model.UnitDeleting), true, false, callDelete},
+		{rec("a", "u", model.UnitDeleting), true, false, CallDelete},
 	}
 	for _, c := range cases {
-		if got := nextCall(c.record, c.wanted, c.polled); got != c.want {
+		if got := NextCall(c.record, c.wanted, c.polled); got != c.want {
 			t.Errorf("%s, wanted %v: got %q, want %q", c.record.Phase, c.wanted, got, c.want)
 		}
 	}
@@ -407,57 +381,57 @@ func TestApplyResult(t *testing.T) {
 	deploying, deleting := rec("a", "u", model.UnitDeploying), rec("a", "u", model.UnitDeleting)
 	cases := map[string]struct {
 		record  model.UnitStatus
-		outcome callResult
+		outcome Result
 		phase   model.UnitPhase
 		err     string
 		crmID   string
 		gone    bool
 	}{
-		"accepted": {record: withError(pending, "x"), outcome: callResult{call: callDeploy, crmID: "c7"}, phase: "DEPLOYING", crmID: "c7"},
-		"deploy fails": {record: pending, outcome: callResult{call: callDeploy, err: failed(crm.ClassRetryable)},
+		"accepted": {record: withError(pending, "x"), outcome: Result{Call: CallDeploy, CRMID: "c7"}, phase: "DEPLOYING", crmID: "c7"},
+		"deploy fails": {record: pending, outcome: Result{Call: CallDeploy, Err: failed(crm.ClassRetryable)},
 			phase: "PENDING", err: "deploy: reason"},
 		"deploy fails again, otherwise": {record: withError(pending, "old text"),
-			outcome: callResult{call: callDeploy, err: failed(crm.ClassRetryable), repeated: true}, phase: "PENDING", err: "deploy: reason"},
+			outcome: Result{Call: CallDeploy, Err: failed(crm.ClassRetryable), Repeated: true}, phase: "PENDING", err: "deploy: reason"},
 		"cannot be asked as before": {record: withError(running, "old text"),
-			outcome: callResult{call: callStatus, err: failed(crm.ClassRetryable), repeated: true}, phase: "RUNNING", err: "old text", crmID: "u"},
-		"deploy is not supported": {record: pending, outcome: callResult{call: callDeploy, err: failed(crm.ClassNotSupported)},
+			outcome: Result{Call: CallStatus, Err: failed(crm.ClassRetryable), Repeated: true}, phase: "RUNNING", err: "old text", crmID: "u"},
+		"deploy is not supported": {record: pending, outcome: Result{Call: CallDeploy, Err: failed(crm.ClassNotSupported)},
 			phase: "DOWN", err: "deploy: reason"},
-		"deploy is refused": {record: pending, outcome: callResult{call: callDeploy, err: failed(crm.ClassTerminal)},
+		"deploy is refused": {record: pending, outcome: Result{Call: CallDeploy, Err: failed(crm.ClassTerminal)},
 			phase: "DOWN", err: "deploy: reason"},
-		"deploy cannot be made from here": {record: pending, outcome: callResult{call: callDeploy, err: &crm.CallError{Class: crm.ClassTerminal, NotSent: true, Message: "reason"}},
+		"deploy cannot be made from here": {record: pending, outcome: Result{Call: CallDeploy, Err: &crm.CallError{Class: crm.ClassTerminal, NotSent: true, Message: "reason"}},
 			phase: "PENDING", err: "deploy: reason"},
-		"caller of deploy is refused": {record: pending, outcome: callResult{call: callDeploy, err: &crm.CallError{Class: crm.ClassTerminal, Status: 401, Message: "reason"}},
+		"caller of deploy is refused": {record: pending, outcome: Result{Call: CallDeploy, Err: &crm.CallError{Class: crm.ClassTerminal, Status: 401, Message: "reason"}},
 			phase: "PENDING", err: "deploy: reason"},
-		"deploy is fenced": {record: pending, outcome: callResult{call: callDeploy, err: failed(crm.ClassFenced)},
+		"deploy is fenced": {record: pending, outcome: Result{Call: CallDeploy, Err: failed(crm.ClassFenced)},
 			phase: "PENDING", err: "deploy: reason: " + fencedText},
-		"deploy is canceled": {record: pending, outcome: callResult{call: callDeploy, err: failed(crm.ClassCanceled)}, phase: "PENDING"},
-		"foreign error":      {record: pending, outcome: callResult{call: callDeploy, err: errors.New("odd")}, phase: "PENDING", err: "deploy: odd"},
-		"runs":               {record: deploying, outcome: callResult{call: callStatus, Verdict: said("Running", "")}, phase: "RUNNING", crmID: "u"},
-		"still on its way":   {record: deploying, outcome: callResult{call: callStatus, Verdict: said("Pending", "")}, phase: "DEPLOYING", crmID: "u"},
-		"scales":             {record: deploying, outcome: callResult{call: callStatus, Verdict: said("SCALING", "")}, phase: "RUNNING", crmID: "u"},
-		"fails":              {record: running, outcome: callResult{call: callStatus, Verdict: said("Failed", "")}, phase: "DOWN", crmID: "u"},
-		"unknown condition":  {record: running, outcome: callResult{call: callStatus, Verdict: said("Unknown", "")}, phase: "RUNNING", crmID: "u"},
-		"recovers":           {record: withError(running, "x"), outcome: callResult{call: callStatus, Verdict: said("Running", "")}, phase: "RUNNING", crmID: "u"},
-		"cannot be asked": {record: running, outcome: callResult{call: callStatus, err: failed(crm.ClassRetryable)},
+		"deploy is canceled": {record: pending, outcome: Result{Call: CallDeploy, Err: failed(crm.ClassCanceled)}, phase: "PENDING"},
+		"foreign error":      {record: pending, outcome: Result{Call: CallDeploy, Err: errors.New("odd")}, phase: "PENDING", err: "deploy: odd"},
+		"runs":               {record: deploying, outcome: Result{Call: CallStatus, Verdict: said("Running", "")}, phase: "RUNNING", crmID: "u"},
+		"still on its way":   {record: deploying, outcome: Result{Call: CallStatus, Verdict: said("Pending", "")}, phase: "DEPLOYING", crmID: "u"},
+		"scales":             {record: deploying, outcome: Result{Call: CallStatus, Verdict: said("SCALING", "")}, phase: "RUNNING", crmID: "u"},
+		"fails":              {record: running, outcome: Result{Call: CallStatus, Verdict: said("Failed", "")}, phase: "DOWN", crmID: "u"},
+		"unknown condition":  {record: running, outcome: Result{Call: CallStatus, Verdict: said("Unknown", "")}, phase: "RUNNING", crmID: "u"},
+		"recovers":           {record: withError(running, "x"), outcome: Result{Call: CallStatus, Verdict: said("Running", "")}, phase: "RUNNING", crmID: "u"},
+		"cannot be asked": {record: running, outcome: Result{Call: CallStatus, Err: failed(crm.ClassRetryable)},
 			phase: "RUNNING", err: "status: reason", crmID: "u"},
-		"is only remembered":                       {record: running, outcome: reported("a", unitphase.Facts{Report: &unitphase.Report{Condition: "Terminated", Message: ""}}), phase: "PENDING"},
-		"is only remembered when no longer wanted": {record: deleting, outcome: reported("a", unitphase.Facts{Report: &unitphase.Report{Condition: "Deleted", Message: ""}}), phase: "DELETING", crmID: "u"},
-		"was lost": {record: running, outcome: callResult{call: callStatus, err: failed(crm.ClassNotFound)}, phase: "PENDING"},
-		"deleted":  {record: deleting, outcome: callResult{call: callDelete}, phase: "DELETING", crmID: "u", gone: true},
-		"deleted, but a deploy may arrive": {record: deleting, outcome: callResult{call: callDelete, uncertain: true},
+		"is only remembered":                       {record: running, outcome: ReportedResult("a", unitphase.Facts{Report: &unitphase.Report{Condition: "Terminated", Message: ""}}), phase: "PENDING"},
+		"is only remembered when no longer wanted": {record: deleting, outcome: ReportedResult("a", unitphase.Facts{Report: &unitphase.Report{Condition: "Deleted", Message: ""}}), phase: "DELETING", crmID: "u"},
+		"was lost": {record: running, outcome: Result{Call: CallStatus, Err: failed(crm.ClassNotFound)}, phase: "PENDING"},
+		"deleted":  {record: deleting, outcome: Result{Call: CallDelete}, phase: "DELETING", crmID: "u", gone: true},
+		"deleted, but a deploy may arrive": {record: deleting, outcome: Result{Call: CallDelete, Uncertain: true},
 			phase: "DELETING", crmID: "u"},
-		"delete fails": {record: deleting, outcome: callResult{call: callDelete, err: failed(crm.ClassRetryable)},
+		"delete fails": {record: deleting, outcome: Result{Call: CallDelete, Err: failed(crm.ClassRetryable)},
 			phase: "DELETING", err: "delete: reason", crmID: "u"},
-		"delete is refused": {record: deleting, outcome: callResult{call: callDelete, err: failed(crm.ClassTerminal)},
+		"delete is refused": {record: deleting, outcome: Result{Call: CallDelete, Err: failed(crm.ClassTerminal)},
 			phase: "DELETING", err: "delete: reason", crmID: "u"},
-		"accepted when no longer wanted": {record: deleting, outcome: callResult{call: callDeploy, crmID: "c7"}, phase: "DELETING", crmID: "c7"},
-		"deleted when wanted again":      {record: pending, outcome: callResult{call: callDelete}, phase: "PENDING"},
-		"asked when no longer wanted":    {record: deleting, outcome: callResult{call: callStatus, Verdict: said("Failed", "")}, phase: "DELETING", crmID: "u"},
+		"accepted when no longer wanted": {record: deleting, outcome: Result{Call: CallDeploy, CRMID: "c7"}, phase: "DELETING", crmID: "c7"},
+		"deleted when wanted again":      {record: pending, outcome: Result{Call: CallDelete}, phase: "PENDING"},
+		"asked when no longer wanted":    {record: deleting, outcome: Result{Call: CallStatus, Verdict: said("Failed", "")}, phase: "DELETING", crmID: "u"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			got, gone := applyResult(c.record, c.outcome, later)
+			got, gone := ApplyResult(c.record, c.outcome, later)
 			if got.Phase != c.phase || got.LastError != c.err || got.CRMID != c.crmID || gone != c.gone {
 				t.Errorf("got %s, error %q, crm id %q, gone %v; want %s, %q, %q, %v",
 					got.Phase, got.LastError, got.CRMID, gone, c.phase, c.err, c.crmID, c.gone)
@@ -472,8 +446,8 @@ func TestApplyResult(t *testing.T) {
 func TestFailedCallsAreCounted(t *testing.T) {
 	t.Parallel()
 	at := later.Add(time.Minute)
-	failure := func(call string, class crm.Class) callResult {
-		return callResult{call: call, err: &crm.CallError{Class: class, Message: "r"}, attempt: 3, retryAt: at}
+	failure := func(call string, class crm.Class) Result {
+		return Result{Call: call, Err: &crm.CallError{Class: class, Message: "r"}, Attempt: 3, RetryAt: at}
 	}
 	failing := func(phase model.UnitPhase) model.UnitStatus {
 		r := rec("a", "u", phase)
@@ -484,55 +458,28 @@ func TestFailedCallsAreCounted(t *testing.T) {
 	refused.CRMID = ""
 	cases := map[string]struct {
 		record   model.UnitStatus
-		outcome  callResult
+		outcome  Result
 		attempts uint32
 		retryAt  *time.Time
 	}{
-		"deploy":                {failing(model.UnitPending), failure(callDeploy, crm.ClassRetryable), 3, &at},
-		"deploy, refused":       {failing(model.UnitPending), failure(callDeploy, crm.ClassTerminal), 3, &at},
-		"deploy, refused again": {refused, failure(callDeploy, crm.ClassTerminal), 3, &at},
-		"deploy, fenced":        {failing(model.UnitPending), failure(callDeploy, crm.ClassFenced), 3, &at},
-		"status on the way":     {failing(model.UnitDeploying), failure(callStatus, crm.ClassRetryable), 3, &at},
-		"status of one that runs is only looked at": {failing(model.UnitRunning), failure(callStatus, crm.ClassRetryable), 2, &before},
-		"delete":      {failing(model.UnitDeleting), failure(callDelete, crm.ClassRetryable), 3, &at},
-		"canceled":    {failing(model.UnitPending), failure(callDeploy, crm.ClassCanceled), 2, &before},
-		"accepted":    {failing(model.UnitPending), callResult{call: callDeploy, crmID: "u"}, 0, nil},
-		"still waits": {failing(model.UnitDeploying), callResult{call: callStatus, Verdict: said("Pending", "")}, 0, nil},
-		"lost":        {failing(model.UnitDeploying), failure(callStatus, crm.ClassNotFound), 0, nil},
+		"deploy":                {failing(model.UnitPending), failure(CallDeploy, crm.ClassRetryable), 3, &at},
+		"deploy, refused":       {failing(model.UnitPending), failure(CallDeploy, crm.ClassTerminal), 3, &at},
+		"deploy, refused again": {refused, failure(CallDeploy, crm.ClassTerminal), 3, &at},
+		"deploy, fenced":        {failing(model.UnitPending), failure(CallDeploy, crm.ClassFenced), 3, &at},
+		"status on the way":     {failing(model.UnitDeploying), failure(CallStatus, crm.ClassRetryable), 3, &at},
+		"status of one that runs is only looked at": {failing(model.UnitRunning), failure(CallStatus, crm.ClassRetryable), 2, &before},
+		"delete":      {failing(model.UnitDeleting), failure(CallDelete, crm.ClassRetryable), 3, &at},
+		"canceled":    {failing(model.UnitPending), failure(CallDeploy, crm.ClassCanceled), 2, &before},
+		"accepted":    {failing(model.UnitPending), Result{Call: CallDeploy, CRMID: "u"}, 0, nil},
+		"still waits": {failing(model.UnitDeploying), Result{Call: CallStatus, Verdict: said("Pending", "")}, 0, nil},
+		"lost":        {failing(model.UnitDeploying), failure(CallStatus, crm.ClassNotFound), 0, nil},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			got, _ := applyResult(c.record, c.outcome, later)
-			if got.Attempts != c.attempts || !sameTime(got.NextRetryAt, c.retryAt) {
+			got, _ := ApplyResult(c.record, c.outcome, later)
+			if got.Attempts != c.attempts || !SameTime(got.NextRetryAt, c.retryAt) {
 				t.Errorf("got %d attempts, next at %v; want %d, %v", got.Attempts, got.NextRetryAt, c.attempts, c.retryAt)
-			}
-		})
-	}
-}
-
-// How calls count for the circuit breaker: a refusal counts as a response, and a call that was
-// never made does not.
-func TestCallsTellOfTheirCluster(t *testing.T) {
-	t.Parallel()
-	lost := &crm.CallError{Class: crm.ClassRetryable}
-	for name, test := range map[string]struct {
-		err, want error
-		says      bool
-	}{
-		"success":              {nil, nil, true},
-		"no answer":            {lost, lost, true},
-		"refusal":              {&crm.CallError{Class: crm.ClassTerminal, Status: 422}, nil, true},
-		"unit is unknown":      {&crm.CallError{Class: crm.ClassNotFound, Status: 404}, nil, true},
-		"term is old":          {&crm.CallError{Class: crm.ClassFenced, Status: 409}, nil, true},
-		"caller gave up":       {&crm.CallError{Class: crm.ClassCanceled}, nil, false},
-		"unusable credentials": {&crm.CallError{Class: crm.ClassTerminal, NotSent: true}, nil, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			says, got := aboutCluster(test.err)
-			if !errors.Is(got, test.want) || says != test.says {
-				t.Errorf("got %v, %v; want %v, %v", got, says, test.want, test.says)
 			}
 		})
 	}

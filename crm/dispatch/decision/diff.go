@@ -1,4 +1,4 @@
-package dispatch
+package decision
 
 import (
 	"fmt"
@@ -33,7 +33,7 @@ type desiredStep struct {
 
 // diff moves unit records toward the desired state: it returns the records to store before any call
 // is made. Input and output are sorted. It is pure. The calls follow from each record's phase, see
-// nextCall.
+// NextCall.
 //
 // A changed unit keeps its record if it can be changed in place, see plan.Keep; otherwise it gets a
 // new record. One old unit stays until its replacement runs, in the same cluster or in the cluster
@@ -249,44 +249,10 @@ func sayFrozen(record model.UnitStatus, reason string) model.UnitStatus {
 	return say(record, reason, model.Sentence(reason))
 }
 
-// nextCall returns the call that a record needs, or "" for none. wanted means that the unit's
-// content is known; without it the unit cannot be deployed or changed. polled means that running
-// units must be polled.
-func nextCall(record model.UnitStatus, wanted, polled bool) string {
-	if record.Verification.State == model.Unverified {
-		return callLook
-	}
-	if record.Runs != "" && record.CRMID != "" && record.Phase != model.UnitPending && record.Phase != model.UnitDeleting {
-		if wanted {
-			return callChange
-		}
-		return ""
-	}
-	switch record.Phase {
-	case model.UnitDeleting:
-		return callDelete
-	case model.UnitDeploying:
-		return callStatus
-	case model.UnitRunning:
-		if polled {
-			return callStatus
-		}
-		return ""
-	case model.UnitDown:
-		if record.CRMID != "" {
-			return callStatus
-		}
-	}
-	if wanted {
-		return callDeploy
-	}
-	return ""
-}
-
 // changes compares records before and after; both are sorted.
 func changes(before, after []model.UnitStatus) (put []model.UnitStatus, remove []storage.UnitRef) {
 	for _, record := range after {
-		if old, exists := storage.FindUnit(before, storage.RefOf(record)); !exists || !sameUnit(old, record) {
+		if old, exists := storage.FindUnit(before, storage.RefOf(record)); !exists || !SameUnit(old, record) {
 			put = append(put, record)
 		}
 	}
@@ -298,8 +264,8 @@ func changes(before, after []model.UnitStatus) (put []model.UnitStatus, remove [
 	return put, remove
 }
 
-func sameUnit(a, b model.UnitStatus) bool {
-	same := a.LastTransitionTime.Equal(b.LastTransitionTime) && sameTime(a.NextRetryAt, b.NextRetryAt) && reflect.DeepEqual(a.Volume, b.Volume)
+func SameUnit(a, b model.UnitStatus) bool {
+	same := a.LastTransitionTime.Equal(b.LastTransitionTime) && SameTime(a.NextRetryAt, b.NextRetryAt) && reflect.DeepEqual(a.Volume, b.Volume)
 	same = same && slices.Equal(a.OfflineObstacles(), b.OfflineObstacles())
 	a.Volume, b.Volume, a.NeedsUplink, b.NeedsUplink = nil, nil, nil, nil
 	a.LastTransitionTime, b.LastTransitionTime = time.Time{}, time.Time{}
@@ -307,9 +273,26 @@ func sameUnit(a, b model.UnitStatus) bool {
 	return same && a == b
 }
 
-func sameTime(a, b *time.Time) bool {
+func SameTime(a, b *time.Time) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
 	return a.Equal(*b)
+}
+
+// markUntried marks the new records of sites that have never run the class. The stored records count too,
+// because a replaced unit's record ends in the command that adds its successor's.
+func (in Input) markUntried(units []model.UnitStatus) {
+	for i := range units {
+		u := &units[i]
+		p := in.Desired.PlanIn(u.Cluster)
+		if !p.Everywhere() {
+			continue
+		}
+		if _, old := storage.FindUnit(in.Units, storage.RefOf(*u)); !old {
+			u.Untried = plan.IsUntried(in.Units, u.Cluster) && plan.IsUntried(in.Stored.Units, u.Cluster)
+		}
+		// An offline site may match again before its unit is gone. It returns as untried all the same.
+		u.Untried = u.Untried || u.Phase == model.UnitDeleting && p.UnitIn(u.Cluster) == nil
+	}
 }

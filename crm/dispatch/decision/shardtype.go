@@ -1,4 +1,4 @@
-package dispatch
+package decision
 
 import (
 	"slices"
@@ -11,13 +11,13 @@ import (
 // must have the same type, or it gets no objects. So the type is read from the ClassRuntime when an
 // adopted unit is first seen in Kubernetes.
 
-// legacyShardType returns the shard type that was read. It returns "" if none was read or the
+// LegacyShardType returns the shard type that was read. It returns "" if none was read or the
 // deployment already has one.
-func (p pendingUpdates) legacyShardType(d *model.Deployment) string {
+func (p Pending) LegacyShardType(d *model.Deployment) string {
 	if d.ShardType != "" || d.ODGM != nil && d.ODGM.ShardType != nil {
 		return ""
 	}
-	for _, o := range p.results {
+	for _, o := range p.Results {
 		if o.ShardType != "" {
 			return o.ShardType
 		}
@@ -25,9 +25,9 @@ func (p pendingUpdates) legacyShardType(d *model.Deployment) string {
 	return ""
 }
 
-// reopenAdoption returns the records, reset so that they match the units of the next plan. It
+// ReopenAdoption returns the records, reset so that they match the units of the next plan. It
 // returns nil unless all are legacy units that run what p wants, so that no change is lost.
-func reopenAdoption(p *plan.Plan, units []model.UnitStatus) []model.UnitStatus {
+func ReopenAdoption(p *plan.Plan, units []model.UnitStatus) []model.UnitStatus {
 	units = slices.Clone(units)
 	for i := range units {
 		record := &units[i]

@@ -1,4 +1,4 @@
-package dispatch
+package decision
 
 import (
 	"slices"
@@ -18,38 +18,38 @@ type rolled struct {
 }
 
 // roll decides which revision each cluster is due. places are those that will be recorded.
-func (in input) roll(places []model.PlacedCluster) rolled {
-	d := &in.stored.deployment
+func (in Input) roll(places []model.PlacedCluster) rolled {
+	d := &in.Stored.Deployment
 	subject := rollout.Subject{
-		Deployment: d, Package: in.stored.pkg, History: in.history, Places: places, Units: in.units, Stored: in.stored.units,
-		Site: in.site, Defaults: in.defaults, KnowFields: in.knowFields, Cluster: in.cluster,
+		Deployment: d, Package: in.Stored.Package, History: in.History, Places: places, Units: in.Units, Stored: in.Stored.Units,
+		Site: in.Site, Defaults: in.Defaults, KnowFields: in.KnowFields, Cluster: in.Cluster,
 	}
-	if !in.desired.Unplanned {
-		subject.Plan = &in.desired.Plan
+	if !in.Desired.Unplanned {
+		subject.Plan = &in.Desired.Plan
 	}
-	subject.PlanGood = func(good model.Revision) (plan.Plan, error) { return in.planAgain(good, subject.Plan) }
+	subject.PlanGood = func(good model.Revision) (plan.Plan, error) { return in.PlanAgain(good, subject.Plan) }
 	s := rollout.Read(subject)
 	if subject.Plan != nil && s.Update.Revision != d.Revision {
 		s.Update = in.sign(s.Update)
 		in.signRejections(s.Amended, s.Update.ChangedBy)
 	}
-	s.Policy.Name, s.Policy.BacksUpFirst = nameOf(s.Update, d.PackageName), in.backsUpFirst
-	in.doubts.restrain(&s, d.Key)
-	clock := rollout.Clock{Now: in.now, Stalled: in.insight.stalled}
+	s.Policy.Name, s.Policy.BacksUpFirst = nameOf(s.Update, d.PackageName), in.BacksUpFirst
+	in.Doubts.restrain(&s, d.Key)
+	clock := rollout.Clock{Now: in.Now, Stalled: in.Insight.Stalled}
 	var delays []time.Duration
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
-		if c.Restoring, c.Backup = in.stored.restoring[c.Name], in.backupsBefore[c.Name]; c.Unit == nil {
+		if c.Restoring, c.Backup = in.Stored.Restoring[c.Name], in.BackupsBefore[c.Name]; c.Unit == nil {
 			continue
 		}
 		ref := storage.RefOf(*c.Unit)
-		if c.For, c.Heard = in.insight.ran[ref], in.insight.heard[ref]; c.Unit.Successor == "" {
-			c.Check = in.insight.checks[ref]
+		if c.For, c.Heard = in.Insight.InPhase[ref], in.Insight.Messages[ref]; c.Unit.Successor == "" {
+			c.Check = in.Insight.Checks[ref]
 		}
 		clock.Progressed = clock.Progressed || c.Has == rollout.HasUpdate && in.openedShard(*c.Unit)
-		if delay, isKnown := in.insight.delays[c.Name]; c.State != rollout.Running {
+		if delay, isKnown := in.Insight.Delays[c.Name]; c.State != rollout.Running {
 			if !isKnown {
-				delay.SinceProgress = in.insight.longestDelay
+				delay.SinceProgress = in.Insight.LongestDelay
 			}
 			c.For, c.Queued = max(0, c.For-delay.InPhase), delay.Queued
 			if c.Has == rollout.HasUpdate && c.Link != rollout.Offline {
@@ -82,7 +82,7 @@ func (r rolled) assign(desired status.Desired, places []model.PlacedCluster) sta
 }
 
 // markChecks records in the sorted units how far their soak and check have come, and returns the calls of the check.
-func (r rolled) markChecks(desired status.Desired, units []model.UnitStatus) (checks []checkCall) {
+func (r rolled) markChecks(desired status.Desired, units []model.UnitStatus) (checks []CheckCall) {
 	for i, step := range r.Steps {
 		name := r.Clusters[i].Name
 		there, due := plan.UnitsIn(units, name), desired.PlanIn(name).UnitIn(name)
@@ -100,7 +100,7 @@ func (r rolled) markChecks(desired status.Desired, units []model.UnitStatus) (ch
 				if step.Unchecked {
 					check = r.Policy.GoodCheck
 				}
-				checks = append(checks, checkCall{*unit, *check})
+				checks = append(checks, CheckCall{*unit, *check})
 			}
 		}
 	}
@@ -138,10 +138,10 @@ func (r rolled) holds() map[string]rollout.Hold {
 	return holds
 }
 
-// isRolledOut reports whether all units have what the plan wants, and the newest revision has passed with it.
+// IsRolledOut reports whether all units have what the plan wants, and the newest revision has passed with it.
 // The older revisions don't matter then, so they need not be read.
-func (in input) isRolledOut() bool {
-	d, newest, p := &in.stored.deployment, in.stored.revision, &in.desired.Plan
+func (in Input) IsRolledOut() bool {
+	d, newest, p := &in.Stored.Deployment, in.Stored.Revision, &in.Desired.Plan
 	status := d.RolloutStatus
 	if newest == nil || status == nil || status.Phase != model.RolloutComplete {
 		return false
@@ -151,5 +151,19 @@ func (in input) isRolledOut() bool {
 		return planned != nil && planned.Content() != u.Content()
 	}
 	isNewest := newest.IsPlannedAs(p.Template, p.ClassSpec) && status.Generation == d.Generation
-	return isNewest && !slices.ContainsFunc(in.units, unwanted)
+	return isNewest && !slices.ContainsFunc(in.Units, unwanted)
+}
+
+// The results of a check are only in the leader's memory. A new leader has none, so it calls again.
+
+// CheckCall is a check that is to be called in a unit.
+type CheckCall struct {
+	Unit  model.UnitStatus
+	Check model.RolloutCheck
+}
+
+// openedShard reports whether a compiling data grid has opened a shard since its unit was stored.
+func (in Input) openedShard(unit model.UnitStatus) bool {
+	stored, exists := storage.FindUnit(in.Stored.Units, storage.RefOf(unit))
+	return exists && unit.Modules.Shards > stored.Modules.Shards
 }

@@ -1,4 +1,4 @@
-package dispatch
+package copies
 
 import (
 	"context"
@@ -26,9 +26,9 @@ const (
 	endDelay = 2100 * time.Millisecond
 )
 
-// endAfterCopy returns when to make the delete call so that a data grid stops right after a copy.
+// EndAfterCopy returns when to make the delete call so that a data grid stops right after a copy.
 // copied is the time of an observed copy. If it is zero, the call is due at once.
-func endAfterCopy(copied, now time.Time, period time.Duration) time.Time {
+func EndAfterCopy(copied, now time.Time, period time.Duration) time.Time {
 	if copied.IsZero() || period <= 0 {
 		return now
 	}
@@ -42,24 +42,24 @@ func endAfterCopy(copied, now time.Time, period time.Duration) time.Time {
 	return call
 }
 
-// copies holds a data grid that is to be deleted, and the data grids that receive its objects.
-type copies struct {
-	from   crm.DataGrid
-	to     []crm.DataGrid
-	period time.Duration
+// Transfer holds a data grid that is to be deleted, and the data grids that receive its objects.
+type Transfer struct {
+	From   crm.DataGrid
+	To     []crm.DataGrid
+	Period time.Duration
 }
 
-func (c *copies) close() {
-	c.from.Close()
-	for _, grid := range c.to {
+func (c *Transfer) Close() {
+	c.From.Close()
+	for _, grid := range c.To {
 		grid.Close()
 	}
 }
 
-// carried reports whether the receiving data grids have all objects. Clients keep writing to all
+// Carried reports whether the receiving data grids have all objects. Clients keep writing to all
 // data grids, so it compares the objects, not their number. copied is when new objects arrived, if
 // any did.
-func (c *copies) carried(ctx context.Context) (done bool, copied time.Time, err error) {
+func (c *Transfer) Carried(ctx context.Context) (done bool, copied time.Time, err error) {
 	shards, err := c.shards(ctx)
 	if err != nil {
 		return false, copied, err
@@ -92,14 +92,14 @@ func (c *copies) carried(ctx context.Context) (done bool, copied time.Time, err 
 	return true, copied, nil
 }
 
-// nothingAlone reports whether the receiving data grids are seen to have all objects, in their versions.
-func (c *copies) nothingAlone(ctx context.Context) bool {
+// NothingAlone reports whether the receiving data grids are seen to have all objects, in their versions.
+func (c *Transfer) NothingAlone(ctx context.Context) bool {
 	shards, err := c.shards(ctx)
 	for shard, count := range shards {
 		if count == 0 {
 			continue
 		}
-		if len(c.to) == 0 {
+		if len(c.To) == 0 {
 			return false
 		}
 		if _, first, missing, err := c.behind(ctx, shard); err != nil || missing || first != "" {
@@ -109,14 +109,14 @@ func (c *copies) nothingAlone(ctx context.Context) bool {
 	return err == nil && len(shards) > 0
 }
 
-// next waits until the receiving data grids get a new object. It returns the zero time if nothing
+// Next waits until the receiving data grids get a new object. It returns the zero time if nothing
 // was written.
-func (c *copies) next(ctx context.Context) (copied time.Time, err error) {
+func (c *Transfer) Next(ctx context.Context) (copied time.Time, err error) {
 	shards, err := c.shards(ctx)
 	if err != nil {
 		return copied, err
 	}
-	for began := time.Now(); time.Since(began) < quietPeriods*c.period; {
+	for began := time.Now(); time.Since(began) < quietPeriods*c.Period; {
 		for shard := range shards {
 			held, first, _, err := c.behind(ctx, shard)
 			if err != nil {
@@ -136,8 +136,8 @@ func (c *copies) next(ctx context.Context) (copied time.Time, err error) {
 	return copied, nil
 }
 
-func (c *copies) shards(ctx context.Context) (map[kube.Shard]uint64, error) {
-	shards, err := c.from.Shards(ctx)
+func (c *Transfer) shards(ctx context.Context) (map[kube.Shard]uint64, error) {
+	shards, err := c.From.Shards(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("look at the data grid that leaves: %w", err)
 	}
@@ -146,8 +146,8 @@ func (c *copies) shards(ctx context.Context) (map[kube.Shard]uint64, error) {
 
 // behind returns a shard's objects, and the first object that the receiving data grids lack or,
 // failing that, have in an older version. missing reports whether they lack any.
-func (c *copies) behind(ctx context.Context, shard kube.Shard) (held kube.Objects, first string, missing bool, err error) {
-	held, err = c.from.Objects(ctx, shard, "", 0)
+func (c *Transfer) behind(ctx context.Context, shard kube.Shard) (held kube.Objects, first string, missing bool, err error) {
+	held, err = c.From.Objects(ctx, shard, "", 0)
 	if err != nil {
 		return nil, "", false, fmt.Errorf("look at the data grid that leaves: %w", err)
 	}
@@ -161,8 +161,8 @@ func (c *copies) behind(ctx context.Context, shard kube.Shard) (held kube.Object
 
 // arrival waits until the receiving data grids have the given version of an object. It returns the
 // zero time if the object did not arrive in time.
-func (c *copies) arrival(ctx context.Context, shard kube.Shard, id string, version uint64) (came time.Time, err error) {
-	for began := time.Now(); time.Since(began) < c.period+time.Second && wait.For(ctx, copyLook); {
+func (c *Transfer) arrival(ctx context.Context, shard kube.Shard, id string, version uint64) (came time.Time, err error) {
+	for began := time.Now(); time.Since(began) < c.Period+time.Second && wait.For(ctx, copyLook); {
 		there, err := c.there(ctx, shard, id)
 		if err != nil {
 			return time.Time{}, err
@@ -175,9 +175,9 @@ func (c *copies) arrival(ctx context.Context, shard kube.Shard, id string, versi
 }
 
 // there returns the objects of a shard that the receiving data grids have, combined.
-func (c *copies) there(ctx context.Context, shard kube.Shard, prefix string) (kube.Objects, error) {
+func (c *Transfer) there(ctx context.Context, shard kube.Shard, prefix string) (kube.Objects, error) {
 	all := kube.Objects{}
-	for _, grid := range c.to {
+	for _, grid := range c.To {
 		objects, err := grid.Objects(ctx, shard, prefix, 0)
 		if err != nil {
 			return nil, fmt.Errorf("look at the data grids that follow: %w", err)

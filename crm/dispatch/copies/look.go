@@ -1,4 +1,4 @@
-package dispatch
+package copies
 
 import (
 	"cmp"
@@ -25,30 +25,30 @@ const (
 	watchedObjects, watchedPeriods = 3, 3
 )
 
-// copyLookup is one look at the data grids of a deployment.
-type copyLookup struct {
-	units  []model.UnitStatus
-	period time.Duration
-	// verdict is the recorded one, and before is what the last look saw.
-	verdict model.ConditionStatus
-	before  map[storage.UnitRef]gridSample
-	// ignored is the object of the rollout's check, which the leader itself writes in each cluster.
-	ignored string
+// Look is one look at the data grids of a deployment.
+type Look struct {
+	Units  []model.UnitStatus
+	Period time.Duration
+	// Verdict is the recorded one, and Before is what the last look saw.
+	Verdict model.ConditionStatus
+	Before  map[storage.UnitRef]GridSample
+	// Ignored is the object of the rollout's check, which the leader itself writes in each cluster.
+	Ignored string
 }
 
-// copyFinding is the result of a look.
-type copyFinding struct {
-	// copied means that an object has reached all data grids that hold its partition.
-	copied bool
-	// missing says which data grid did not get an object that another one kept, or is "".
-	missing string
-	// alike means that there are objects, and that no data grid lacked one of them.
-	alike   bool
-	samples map[storage.UnitRef]gridSample
+// Finding is the result of a look.
+type Finding struct {
+	// Copied means that an object has reached all data grids that hold its partition.
+	Copied bool
+	// Missing says which data grid did not get an object that another one kept, or is "".
+	Missing string
+	// Alike means that there are objects, and that no data grid lacked one of them.
+	Alike   bool
+	Samples map[storage.UnitRef]GridSample
 }
 
-// gridSample is what a data grid held. A partition without an entry had no objects.
-type gridSample map[kube.Shard]shardSample
+// GridSample is what a data grid held. A partition without an entry had no objects.
+type GridSample map[kube.Shard]shardSample
 
 // shardSample holds the first objects of a partition. more means that it has others.
 type shardSample struct {
@@ -69,11 +69,11 @@ type holder struct {
 	count uint64
 }
 
-// run compares the data grids. If one can't be read, the others can disprove copying, but not prove it.
-func (l copyLookup) run(ctx context.Context, open func(model.UnitStatus) (crm.DataGrid, error)) copyFinding {
-	found, whole := copyFinding{samples: map[storage.UnitRef]gridSample{}}, true
+// Run compares the data grids. If one can't be read, the others can disprove copying, but not prove it.
+func (l Look) Run(ctx context.Context, open func(model.UnitStatus) (crm.DataGrid, error)) Finding {
+	found, whole := Finding{Samples: map[storage.UnitRef]GridSample{}}, true
 	holders := map[kube.Shard][]holder{}
-	for _, unit := range l.units {
+	for _, unit := range l.Units {
 		grid, err := open(unit)
 		var counts map[kube.Shard]uint64
 		if err == nil {
@@ -84,32 +84,32 @@ func (l copyLookup) run(ctx context.Context, open func(model.UnitStatus) (crm.Da
 			whole = false
 			continue
 		}
-		found.samples[storage.RefOf(unit)] = gridSample{}
+		found.Samples[storage.RefOf(unit)] = GridSample{}
 		for shard, count := range counts {
 			holders[shard] = append(holders[shard], holder{grid, storage.RefOf(unit), count})
-			found.samples[storage.RefOf(unit)][shard] = shardSample{more: count > 0}
+			found.Samples[storage.RefOf(unit)][shard] = shardSample{more: count > 0}
 		}
 	}
 	shards := l.choose(holders)
-	found.alike = len(shards) > 0
+	found.Alike = len(shards) > 0
 	for _, shard := range shards {
 		if err := l.compare(ctx, shard, holders[shard], &found); err != nil {
 			whole = false
 		}
-		if found.missing != "" {
+		if found.Missing != "" {
 			break
 		}
 	}
 	if !whole {
-		found.copied, found.alike = false, false
-		found.samples = l.before // the next look may still find the proof
+		found.Copied, found.Alike = false, false
+		found.Samples = l.Before // the next look may still find the proof
 	}
 	return found
 }
 
 // choose returns the partitions to compare. Those whose numbers of objects differ come first. After a
 // proof only they are listed, so that an idle class costs its clusters' links almost nothing.
-func (l copyLookup) choose(holders map[kube.Shard][]holder) []kube.Shard {
+func (l Look) choose(holders map[kube.Shard][]holder) []kube.Shard {
 	var differing, others []kube.Shard
 	for _, shard := range slices.SortedFunc(maps.Keys(holders), func(a, b kube.Shard) int {
 		return cmp.Or(strings.Compare(a.Collection, b.Collection), cmp.Compare(a.Partition, b.Partition))
@@ -117,7 +117,7 @@ func (l copyLookup) choose(holders map[kube.Shard][]holder) []kube.Shard {
 		switch of := holders[shard]; {
 		case countsDiffer(of):
 			differing = append(differing, shard)
-		case len(of) > 1 && of[0].count > 0 && l.verdict != model.ConditionTrue:
+		case len(of) > 1 && of[0].count > 0 && l.Verdict != model.ConditionTrue:
 			others = append(others, shard)
 		}
 	}
@@ -131,7 +131,7 @@ func countsDiffer(holders []holder) bool {
 
 // compare lists a partition in its data grids, and watches the first objects that some of them lack.
 // Data grids copy in the order of ids, so those arrive first.
-func (l copyLookup) compare(ctx context.Context, shard kube.Shard, holders []holder, found *copyFinding) error {
+func (l Look) compare(ctx context.Context, shard kube.Shard, holders []holder, found *Finding) error {
 	most := sampledObjects
 	if countsDiffer(holders) {
 		most *= 10
@@ -143,37 +143,37 @@ func (l copyLookup) compare(ctx context.Context, shard kube.Shard, holders []hol
 			return err
 		}
 		samples[i] = shardSample{objects, len(objects) >= most}
-		found.samples[h.unit][shard] = samples[i]
+		found.Samples[h.unit][shard] = samples[i]
 		for id := range objects {
 			held[id]++
 		}
 	}
-	delete(held, strings.ToLower(l.ignored))
+	delete(held, strings.ToLower(l.Ignored))
 	var lacking []string
 	for _, id := range slices.Sorted(maps.Keys(held)) {
 		if held[id] == len(holders) {
-			found.copied = found.copied || l.isNew(shard, id, holders, samples)
+			found.Copied = found.Copied || l.isNew(shard, id, holders, samples)
 		} else if len(lacking) < watchedObjects {
 			lacking = append(lacking, id)
 		}
 	}
-	found.alike = found.alike && len(held) > 0 && len(lacking) == 0
+	found.Alike = found.Alike && len(held) > 0 && len(lacking) == 0
 	return l.watch(ctx, shard, lacking, holders, found)
 }
 
-// isNew reports whether all data grids have the same version of an object, which one lacked before.
-func (l copyLookup) isNew(shard kube.Shard, id string, holders []holder, samples []shardSample) bool {
+// IsNew reports whether all data grids have the same version of an object, which one lacked before.
+func (l Look) isNew(shard kube.Shard, id string, holders []holder, samples []shardSample) bool {
 	version := samples[0].objects[id]
 	return !slices.ContainsFunc(samples, func(s shardSample) bool { return s.objects[id] != version }) &&
 		slices.ContainsFunc(holders, func(h holder) bool {
-			before, known := l.before[h.unit]
+			before, known := l.Before[h.unit]
 			return known && before[shard].lacked(id, version)
 		})
 }
 
 // watch asks for objects until one has reached all data grids. An object counts as missing only if one
 // data grid has it, and another lacks it, each time: users also delete objects.
-func (l copyLookup) watch(ctx context.Context, shard kube.Shard, ids []string, holders []holder, found *copyFinding) error {
+func (l Look) watch(ctx context.Context, shard kube.Shard, ids []string, holders []holder, found *Finding) error {
 	type sighting struct{ has, lacks string }
 	first := map[string]sighting{}
 	for began := time.Now(); len(ids) > 0; {
@@ -185,18 +185,18 @@ func (l copyLookup) watch(ctx context.Context, shard kube.Shard, ids []string, h
 			case err != nil:
 				return err
 			case lacks == "" && seen:
-				found.copied = true
+				found.Copied = true
 				return nil
 			case has != "" && lacks != "" && (!seen || before == sighting{has, lacks}):
 				still, first[id] = append(still, id), sighting{has, lacks}
 				missing = fmt.Sprintf("the data grid in %s lacks objects of the one in %s", lacks, has)
 			}
 		}
-		if ids = still; time.Since(began) >= watchedPeriods*l.period {
-			found.missing = missing
+		if ids = still; time.Since(began) >= watchedPeriods*l.Period {
+			found.Missing = missing
 			return nil
 		}
-		if len(ids) > 0 && !wait.For(ctx, l.period/5) {
+		if len(ids) > 0 && !wait.For(ctx, l.Period/5) {
 			return ctx.Err()
 		}
 	}

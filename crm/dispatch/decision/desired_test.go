@@ -1,4 +1,4 @@
-package dispatch
+package decision
 
 import (
 	"fmt"
@@ -29,10 +29,10 @@ func TestDesiredState(t *testing.T) {
 		}
 		return avoided
 	}
-	leave := &request{reason: model.AvoidDrain, message: "drained"}
+	leave := &Eviction{Reason: model.AvoidDrain, Message: "drained"}
 	cases := map[string]struct {
 		avoided  []model.AvoidedCluster
-		asked    map[string]*request
+		asked    map[string]*Eviction
 		stuck    []string
 		selected string
 		recorded []string
@@ -40,30 +40,30 @@ func TestDesiredState(t *testing.T) {
 		want     []string // stuck
 	}{
 		"nothing asked": {selected: "a"},
-		"to leave, and another one fits": {asked: map[string]*request{"a": leave}, selected: "b",
+		"to leave, and another one fits": {asked: map[string]*Eviction{"a": leave}, selected: "b",
 			recorded: []string{"a"}, left: []string{"a"}},
-		"to leave, and nothing fits": {avoided: avoiding("a"), asked: map[string]*request{"b": leave}, selected: "b",
+		"to leave, and nothing fits": {avoided: avoiding("a"), asked: map[string]*Eviction{"b": leave}, selected: "b",
 			recorded: []string{"a"}, want: []string{"b"}},
-		"to leave where it is not": {asked: map[string]*request{"b": leave}, selected: "a"},
-		"to leave where it is avoided already": {avoided: avoiding("a", "b"), asked: map[string]*request{"b": leave}, selected: "b",
+		"to leave where it is not": {asked: map[string]*Eviction{"b": leave}, selected: "a"},
+		"to leave where it is avoided already": {avoided: avoiding("a", "b"), asked: map[string]*Eviction{"b": leave}, selected: "b",
 			recorded: []string{"a", "b"}},
-		"to come back":                     {avoided: avoiding("a"), asked: map[string]*request{"a": nil}, selected: "a"},
-		"to come back where it never left": {asked: map[string]*request{"b": nil}, selected: "a"},
-		"to come back to one and leave another": {avoided: avoiding("b"), asked: map[string]*request{"a": leave, "b": nil}, selected: "b",
+		"to come back":                     {avoided: avoiding("a"), asked: map[string]*Eviction{"a": nil}, selected: "a"},
+		"to come back where it never left": {asked: map[string]*Eviction{"b": nil}, selected: "a"},
+		"to come back to one and leave another": {avoided: avoiding("b"), asked: map[string]*Eviction{"a": leave, "b": nil}, selected: "b",
 			recorded: []string{"a"}, left: []string{"a"}},
 		"stuck, and not asked again": {avoided: avoiding("a"), stuck: []string{"b"}, selected: "b", recorded: []string{"a"}, want: []string{"b"}},
 		"stuck, and gone since":      {stuck: []string{"b"}, selected: "a"},
-		"stuck, and allowed to stay": {avoided: avoiding("a"), stuck: []string{"b"}, asked: map[string]*request{"b": nil}, selected: "b", recorded: []string{"a"}},
-		"stuck, asked again and nothing fits": {avoided: avoiding("a"), stuck: []string{"b"}, asked: map[string]*request{"b": leave}, selected: "b",
+		"stuck, and allowed to stay": {avoided: avoiding("a"), stuck: []string{"b"}, asked: map[string]*Eviction{"b": nil}, selected: "b", recorded: []string{"a"}},
+		"stuck, asked again and nothing fits": {avoided: avoiding("a"), stuck: []string{"b"}, asked: map[string]*Eviction{"b": leave}, selected: "b",
 			recorded: []string{"a"}, want: []string{"b"}},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			i := desiredBuilder{asked: c.asked, stuck: c.stuck, now: later, make: make}
-			i.stored.pkg = &model.Package{}
-			i.stored.deployment.AvoidedClusters = c.avoided
-			w := i.build()
+			i := DesiredBuilder{Evictions: c.asked, Stuck: c.stuck, Now: later, Make: make}
+			i.Stored.Package = &model.Package{}
+			i.Stored.Deployment.AvoidedClusters = c.avoided
+			w := i.Build()
 			clusters := func(avoided []model.AvoidedCluster) (names []string) {
 				for _, a := range avoided {
 					names = append(names, a.Cluster)
@@ -87,24 +87,8 @@ func TestDesiredState(t *testing.T) {
 
 func TestDesiredStateWithoutPackage(t *testing.T) {
 	t.Parallel()
-	w := desiredBuilder{stored: storedState{deployment: model.Deployment{PackageName: "shop"}}}.build()
+	w := DesiredBuilder{Stored: Stored{Deployment: model.Deployment{PackageName: "shop"}}}.Build()
 	if !w.Unplanned || w.PlanErr == nil || w.PlanErr.Reason != plan.ReasonPackageNotFound {
 		t.Errorf("got %+v, want unplanned, PackageNotFound", w)
-	}
-}
-
-func TestDrainedClusterIsOnlyCordonedUntilItIsAvoided(t *testing.T) {
-	t.Parallel()
-	clusters := func() []plan.Cluster {
-		return []plan.Cluster{{Name: "a", Draining: true}, {Name: "b", Draining: true}, {Name: "c", Draining: true}, {Name: "d"}}
-	}
-	d := model.Deployment{}
-	d.PlacedOn = placed("a b d")
-	d.AvoidedClusters = []model.AvoidedCluster{{Cluster: "b"}}
-	got := planClusters(clusters(), d)
-	for i, want := range []plan.Cluster{{Name: "a", Cordoned: true}, {Name: "b", Draining: true}, {Name: "c", Draining: true}, {Name: "d"}} {
-		if got[i].Cordoned != want.Cordoned || got[i].Draining != want.Draining {
-			t.Errorf("%s: got cordoned %v, draining %v; want %v, %v", want.Name, got[i].Cordoned, got[i].Draining, want.Cordoned, want.Draining)
-		}
 	}
 }

@@ -1,4 +1,4 @@
-package dispatch
+package copies
 
 import (
 	"context"
@@ -12,8 +12,6 @@ import (
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/kube"
-	"github.com/oprc/oprc-pm/crm/sim"
-	"github.com/oprc/oprc-pm/model"
 )
 
 func TestEndAfterCopy(t *testing.T) {
@@ -28,11 +26,11 @@ func TestEndAfterCopy(t *testing.T) {
 		{0, period - endDelay + 1, 2*period - endDelay},
 		{0, 31 * time.Second, 35*time.Second - endDelay},
 	} {
-		if got := endAfterCopy(begin.Add(test.copied), begin.Add(test.now), period).Sub(begin); got != test.want {
+		if got := EndAfterCopy(begin.Add(test.copied), begin.Add(test.now), period).Sub(begin); got != test.want {
 			t.Errorf("copied at %v, now %v: the end begins at %v, want %v", test.copied, test.now, got, test.want)
 		}
 	}
-	for _, now := range []time.Time{endAfterCopy(time.Time{}, begin, period), endAfterCopy(begin, begin, 0)} {
+	for _, now := range []time.Time{EndAfterCopy(time.Time{}, begin, period), EndAfterCopy(begin, begin, 0)} {
 		if !now.Equal(begin) {
 			t.Errorf("where nothing is known the end begins at %v, want at once", now.Sub(begin))
 		}
@@ -115,9 +113,9 @@ func TestCopiesAreForeseen(t *testing.T) {
 				for at := 3 * time.Second; at < time.Minute; at += period {
 					defer time.AfterFunc(at, func() { from.copyTo(to) }).Stop()
 				}
-				c := &copies{from: from, to: []crm.DataGrid{to}, period: period}
-				defer c.close()
-				done, copied, err := c.carried(t.Context())
+				c := &Transfer{From: from, To: []crm.DataGrid{to}, Period: period}
+				defer c.Close()
+				done, copied, err := c.Carried(t.Context())
 				if err != nil || !done {
 					t.Errorf("carried: got %t, %v, want all there", done, err)
 				}
@@ -125,7 +123,7 @@ func TestCopiesAreForeseen(t *testing.T) {
 				if test.first > 0 {
 					return
 				}
-				copied, err = c.next(t.Context())
+				copied, err = c.Next(t.Context())
 				if err != nil {
 					t.Error(err)
 				}
@@ -147,41 +145,4 @@ func wantSeen(t *testing.T, what string, begin, copied time.Time, want time.Dura
 	if got := copied.Sub(begin); copied.IsZero() || got < want || got > want+2*copyLook {
 		t.Errorf("%s saw a copy after %v, want %v", what, got, want)
 	}
-}
-
-// TestNextLeaderAimsAnew: a unit whose objects were copied is deleted at a chosen moment. If the
-// leader that chose it is gone, the next leader chooses again.
-func TestNextLeaderAimsAnew(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		var p *sim.Platform
-		w := newWorld(t, onPlatform(&p, true))
-		w.cfg.CopyPeriod = time.Hour // the end is far away
-		w.putPackage(twoRoutes("img:1"))
-		stop := w.lead(1)
-		w.put(cart("a"))
-		w.running()
-		w.fill("a", 10)
-		w.put(cart("b"))
-		leaves := func() bool {
-			s, _ := w.situation("cart")
-			for _, unit := range s.units {
-				if unit.Cluster == "a" {
-					return unit.Phase == model.UnitDeleting && unit.Reason == model.ReasonObjectsCarried
-				}
-			}
-			return false
-		}
-		until(t, "the unit is to go", leaves)
-		stop()
-		w.lead(2)
-		for i := range 10 { // the next leader looks at all of cart each time
-			image := fmt.Sprint("img:", 2+i)
-			w.putPackage(twoRoutes(image))
-			w.answers("b", image)
-		}
-		if !leaves() {
-			t.Error("the unit in a has gone, and nobody knew when its data grid had copied")
-		}
-	})
 }

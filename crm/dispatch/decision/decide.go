@@ -1,0 +1,202 @@
+package decision
+
+import (
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/rollout"
+	"github.com/oprc/oprc-pm/crm/status"
+	"github.com/oprc/oprc-pm/internal/observe/tracing"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// Decision is what is to be done about a deployment.
+type Decision struct {
+	// Desired is the input's, with the revision that each cluster is due.
+	Desired status.Desired
+	// Units are the records to store before any call is made.
+	Units []model.UnitStatus
+	// Observed is what the deployment reports.
+	Observed model.DeploymentObserved
+	// revision is the revision to write, if not nil.
+	revision *model.Revision
+	// Amended are earlier revisions to write before it.
+	Amended []model.Revision
+	Events  []model.Event
+	Checks  []CheckCall
+	// Fetches are the units whose modules should reach their sites before the windows open.
+	Fetches []model.DeploymentUnit
+	// Backups has the revisions before which clusters are to have a backup now.
+	Backups map[string]uint64
+	// Forget means that nothing is left of a deleted deployment.
+	Forget bool
+	// ReturnTo is the document that replaces the deployment's in a rollback.
+	ReturnTo *model.Deployment
+	// Again is the time until the decision may change without an outside event; 0 means never.
+	Again time.Duration
+}
+
+// Decide works out what is to be done. It is pure.
+func Decide(in Input) Decision {
+	switch {
+	case in.Desired.Deleting:
+		return in.decideDeletion()
+	case in.Desired.Unplanned:
+		return in.decideWithoutPlan()
+	}
+	old := in.Stored.Deployment
+	places, moves := settlePlaces(old.PlacedOn, in.Desired.Plan.Placed, in.Units)
+	roll := in.roll(places)
+	if in.Desired.Plan.DropsSites {
+		places = old.PlacedOn // the previous file must find its volume again
+	}
+	in.Desired = roll.assign(in.Desired, places)
+	d := Decision{Desired: in.Desired, Again: Sooner(roll.Again, roll.WindowChange), revision: in.revisionToStore(roll), Amended: roll.Amended}
+	step := in.step(roll, places)
+	if roll.Status.Phase == model.RolloutRolledBack {
+		step.hold, step.withdraw = step.hold || roll.Status.Return, !roll.Status.Return
+		if status.SameRollout(old.RolloutStatus, &roll.Status) {
+			d.ReturnTo = roll.Restored // the decision to roll back is already recorded
+		}
+	}
+	d.Units = diff(step, in.Units, in.Now)
+	roll.markRevocable(in.Units, d.Units, in.Now)
+	roll.renumber(d.Units)
+	d.Fetches, d.Backups = roll.unitsToFetch(&in.Desired.Plan), roll.backupsWanted()
+	d.Checks = roll.markChecks(in.Desired, d.Units)
+	unsaved := in.saveLeaving(&d)
+	markLeaving(in.Desired.Leaving(), d.Units)
+	in.markUntried(d.Units)
+	facts := in.statusInput(d.Units, in.wantedBy(&roll.Update))
+	facts.Places, facts.Moves, facts.Progress, facts.Holds = places, moves, &roll.Status, roll.holds()
+	facts.Revision, facts.RevisionName = roll.Update.Revision, roll.Policy.Name
+	d.Observed = status.Observe(facts)
+	d.Events = append(status.Events(facts, d.Observed), unsaved...)
+	return d
+}
+
+func (in Input) decideDeletion() Decision {
+	d := Decision{Desired: in.Desired, Units: diff(desiredStep{Desired: in.Desired, known: in.Known, open: in.Open}, in.Units, in.Now)}
+	facts := in.statusInput(d.Units, in.Stored.Deployment.ChangedBy)
+	if len(d.Units) == 0 {
+		d.Forget = true
+		d.Events = []model.Event{status.LastEvent(facts)}
+		return d
+	}
+	d.Observed = status.Observe(facts)
+	return d
+}
+
+// decideWithoutPlan leaves the rollout as it is, but still gives the good revision to the clusters that need it.
+func (in Input) decideWithoutPlan() Decision {
+	old := in.Stored.Deployment
+	var roll rolled
+	if in.Desired.MayRepair() {
+		roll = in.roll(old.PlacedOn)
+		in.Desired = roll.assign(in.Desired, nil)
+	}
+	d := Decision{Desired: in.Desired, Again: Sooner(roll.Again, roll.WindowChange), Units: diff(in.step(roll, old.PlacedOn), in.Units, in.Now)}
+	roll.markRevocable(in.Units, d.Units, in.Now)
+	d.Backups, d.Checks = roll.backupsWanted(), roll.markChecks(in.Desired, d.Units)
+	in.markUntried(d.Units)
+	facts := in.statusInput(d.Units, in.wantedBy(nil))
+	d.Observed = status.Observe(facts)
+	d.Events = status.Events(facts, d.Observed)
+	return d
+}
+
+// step returns the target of diff.
+func (in Input) step(roll rolled, places []model.PlacedCluster) desiredStep {
+	s := desiredStep{
+		Desired: in.Desired, start: make(map[string]bool, len(roll.Steps)), places: places, known: in.Known, open: in.Open, capabilities: in.Capabilities,
+		revision: roll.Policy.Revision, goodRevision: roll.Policy.Good, hold: in.Doubts.holdsAll(),
+	}
+	for i, step := range roll.Steps {
+		s.start[roll.Clusters[i].Name] = step.Due != rollout.DueNeither
+	}
+	return s
+}
+
+// Command returns the command to record, or nil if everything is already recorded.
+func (in Input) Command(d Decision) *storage.RecordUnitStatus {
+	c := storage.RecordUnitStatus{
+		Deployment: in.Stored.Deployment.Key, Generation: in.Stored.Deployment.Generation,
+		Forget: d.Forget, Revision: d.revision, Events: d.Events, ChangedBy: in.Stored.Deployment.ChangedBy,
+	}
+	if made := in.Stored.Deployment.CreatedAt; made != nil {
+		c.Created = *made
+	}
+	c.Put, c.Remove = changes(in.Stored.Units, d.Units)
+	if d.Forget {
+		return &c
+	}
+	c.KeepRevisionsFrom, c.DropRevisions = in.revisionsToDrop(d)
+	if !status.SameObserved(d.Observed, in.Stored.Deployment.DeploymentObserved) {
+		c.Observed = &d.Observed
+	}
+	if len(c.Put) == 0 && len(c.Remove) == 0 && c.Observed == nil && c.Revision == nil && len(c.Events) == 0 {
+		return nil
+	}
+	return &c
+}
+
+// wantedBy returns the author of the change to the deployment or its package, if this decision is
+// the first to act on that change. Later decisions have no author. revision is the current
+// revision, or nil if there is no plan.
+func (in Input) wantedBy(revision *model.Revision) model.ChangedBy {
+	d := in.Stored.Deployment
+	switch {
+	case revision != nil && revision.Revision != d.Revision:
+		return revision.ChangedBy
+	case d.ObservedGeneration != d.Generation:
+		return d.ChangedBy
+	}
+	return model.ChangedBy{}
+}
+
+// statusInput returns the input of package status, with the places and the rollout as they are recorded.
+func (in Input) statusInput(records []model.UnitStatus, by model.ChangedBy) status.Input {
+	d := &in.Stored.Deployment
+	return status.Input{
+		Deployment: *d, Desired: in.Desired, Stored: in.Stored.Units, Units: in.Units, Records: records,
+		Places: d.PlacedOn, Progress: d.RolloutStatus, Revision: d.Revision,
+		Known: in.Known, Outage: in.Outage, Site: in.Site, Capabilities: in.Capabilities, Delays: in.Insight.Delays,
+		Replicated: in.Insight.Replicated, Missing: in.Insight.Missing, Backups: in.Backups, BackedUp: in.BackedUp,
+		ShardType: in.ShardType, DefaultCluster: in.DefaultCluster, RestoreIndex: in.Stored.Restore,
+		CalmPeriod: in.CalmPeriod, ProgressDeadline: in.Defaults.Deadline,
+		Now: in.Now, By: by, TraceID: tracing.IDOf(d.MadeBy().TraceParent),
+	}
+}
+
+// Warning returns an event about the deployment in one cluster.
+func (in Input) Warning(reason, cluster, message string) model.Event {
+	return model.Event{
+		At: in.Now, Type: model.EventWarning, Kind: model.EventAboutDeployment, Name: in.Stored.Deployment.Key, Cluster: cluster, Reason: reason, Message: message,
+	}
+}
+
+// RecordsReturn reports whether a decision is the first step of a rollback. The second step follows
+// at once.
+func (d Decision) RecordsReturn(in Input) bool {
+	before, now := in.Stored.Deployment.RolloutStatus, d.Observed.RolloutStatus
+	return now != nil && now.Phase == model.RolloutRolledBack && !status.SameRollout(before, now)
+}
+
+// MendsIn reports whether a change in a cluster is no release: the cluster gets a good revision, or takes over from another.
+func (d *Decision) MendsIn(cluster string) bool {
+	s := d.Observed.RolloutStatus
+	isRolledOut := s != nil && s.Phase == model.RolloutComplete
+	isRollingBack := s != nil && (s.Phase == model.RolloutRolledBack || s.Return)
+	getsGoodRevision := isRolledOut || isRollingBack || d.Desired.OnGood[cluster]
+	takesOver := slices.ContainsFunc(d.Observed.PlacedOn, func(p model.PlacedCluster) bool { return p.Cluster == cluster && p.Replaces != "" })
+	return !d.Desired.Deleting && (getsGoodRevision || takesOver)
+}
+
+// Sooner returns the shorter of two waits; 0 means forever.
+func Sooner(a, b time.Duration) time.Duration {
+	if a == 0 || b != 0 && b < a {
+		return b
+	}
+	return a
+}

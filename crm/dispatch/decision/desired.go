@@ -1,0 +1,112 @@
+package decision
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/status"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// DesiredBuilder computes the desired state.
+type DesiredBuilder struct {
+	Stored Stored
+	// Evictions is the same as deploymentCache.asked.
+	Evictions map[string]*Eviction
+	// Stuck lists the clusters that the deployment could not leave when last asked.
+	Stuck []string
+	Now   time.Time
+	// Make plans the stored deployment, avoiding the given clusters.
+	Make func(avoided []model.AvoidedCluster) (plan.Plan, error)
+	// Unprobed returns the clusters that have not been probed yet.
+	Unprobed func() []string
+}
+
+// Build computes the desired state: the plan, adjusted for pending requests. A request to leave a
+// cluster is accepted only if the new plan does not use that cluster.
+func (b DesiredBuilder) Build() status.Desired {
+	if b.Stored.Deployment.DeletionRequestedAt != nil {
+		return status.Desired{Deleting: true, Avoided: b.Stored.Deployment.AvoidedClusters}
+	}
+	desired := status.Desired{Avoided: b.Stored.Deployment.AvoidedClusters}
+	if b.Stored.Package == nil {
+		desired.Unplanned = true
+		desired.PlanErr = &plan.Error{
+			Reason: plan.ReasonPackageNotFound, Message: "package " + b.Stored.Deployment.PackageName + " does not exist",
+		}
+		return desired
+	}
+	for cluster, wanted := range b.Evictions {
+		if wanted == nil {
+			desired.Avoided = without(desired.Avoided, cluster)
+		}
+	}
+	made, err := b.Make(desired.Avoided)
+	desired.Plan = made
+	if err != nil {
+		desired.Unplanned = true
+		desired.PlanErr = b.tooSoon(&desired, asPlanError(err))
+		return desired
+	}
+	if made.Shortfall != "" {
+		desired.Unprobed = b.Unprobed()
+	}
+	for _, cluster := range slices.Sorted(maps.Keys(b.Evictions)) {
+		if wanted := b.Evictions[cluster]; wanted != nil {
+			b.leave(&desired, cluster, *wanted)
+		}
+	}
+	// Earlier requests that could not be met must still be reported.
+	for _, cluster := range b.Stuck {
+		if _, again := b.Evictions[cluster]; !again && slices.Contains(desired.Selected(), cluster) {
+			desired.Stuck = append(desired.Stuck, cluster)
+		}
+	}
+	slices.Sort(desired.Stuck)
+	return desired
+}
+
+// tooSoon replaces a NoFit error with AwaitingProbes while some clusters have not been probed yet.
+func (b DesiredBuilder) tooSoon(desired *status.Desired, err *plan.Error) *plan.Error {
+	if err.Reason != plan.ReasonNoFit {
+		return err
+	}
+	if desired.Unprobed = b.Unprobed(); len(desired.Unprobed) == 0 {
+		return err
+	}
+	return plan.Errorf(model.ReasonAwaitingProbes, "%s", status.AwaitingText(desired.Unprobed))
+}
+
+// leave accepts a request to leave a cluster, if possible.
+func (b DesiredBuilder) leave(desired *status.Desired, cluster string, wanted Eviction) {
+	avoids := slices.ContainsFunc(desired.Avoided, func(a model.AvoidedCluster) bool { return a.Cluster == cluster })
+	if avoids || !slices.Contains(desired.Selected(), cluster) {
+		return // the deployment has already left the cluster, or is already trying to
+	}
+	avoided := model.AvoidedCluster{Cluster: cluster, Reason: wanted.Reason, Message: wanted.Message, Since: b.Now}
+	trial := append(slices.Clone(desired.Avoided), avoided)
+	made, err := b.Make(trial)
+	moved := status.Desired{Plan: made}
+	if err != nil || len(made.Units) == 0 || slices.Contains(moved.Selected(), cluster) {
+		desired.Stuck = append(desired.Stuck, cluster)
+		return
+	}
+	desired.Plan, desired.Avoided, desired.Left = made, trial, append(desired.Left, avoided)
+}
+
+func without(avoided []model.AvoidedCluster, cluster string) []model.AvoidedCluster {
+	return slices.DeleteFunc(slices.Clone(avoided), func(a model.AvoidedCluster) bool { return a.Cluster == cluster })
+}
+
+func asPlanError(err error) *plan.Error {
+	if planErr, ok := errors.AsType[*plan.Error](err); ok {
+		return planErr
+	}
+	return &plan.Error{Reason: "PlanFailed", Message: err.Error()}
+}
+
+// Eviction asks a deployment to leave a cluster.
+type Eviction struct{ Reason, Message string }

@@ -1,0 +1,130 @@
+package decision
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// Pending holds new information about a deployment that is not yet recorded.
+type Pending struct {
+	Results   map[storage.UnitRef]Result
+	Reports   map[storage.UnitRef]Result
+	Evictions map[string]*Eviction
+	Stuck     []string
+	ClaimIn   string
+}
+
+// Apply updates the records with the pending updates. A call's own result is fresher than an
+// outside observation.
+func (p Pending) Apply(s Stored, now time.Time) []model.UnitStatus {
+	moved := make([]model.UnitStatus, 0, len(s.Units))
+	for _, unit := range s.Units {
+		ref, gone := storage.RefOf(unit), false
+		if o, seen := p.Reports[ref]; seen && o.Found == nil {
+			unit, gone = ApplyResult(unit, o, now)
+		}
+		if o, learnt := p.Results[ref]; learnt {
+			unit, gone = ApplyResult(unit, o, now)
+		}
+		if !gone {
+			moved = append(moved, unit)
+		}
+	}
+	return p.addFound(s.Deployment, moved, now)
+}
+
+// A control plane that was rebuilt from documents has no record of the units that its predecessor
+// created, or of where they are. It would create empty units next to them, and clients would reach
+// the old and the new units at random. So for each new deployment it looks for notes on existing
+// units, see seek.go, and continues with the units that it finds.
+
+// foundText is the message in the record of a unit that was found this way.
+const foundText = "found running, without a record of it"
+
+// addFound adds the records of units that were found.
+func (p Pending) addFound(d model.Deployment, units []model.UnitStatus, now time.Time) []model.UnitStatus {
+	count := len(units)
+	for ref, note := range p.found() {
+		isIt := func(u model.UnitStatus) bool {
+			return u.Cluster == ref.Cluster && (u.ID == note.Unit || u.CRMID == note.Unit)
+		}
+		if slices.ContainsFunc(units, isIt) {
+			continue
+		}
+		units = append(units, model.UnitStatus{
+			ID: note.Unit, CRMID: note.Unit, DeploymentKey: d.Key, Cluster: ref.Cluster,
+			Generation: d.Generation, Revision: d.Revision, Phase: model.UnitDeploying, Message: foundText, LastTransitionTime: now,
+			Grid: note.Grid, Stateful: note.Stateful, Copies: note.Copies, Served: note.Stateful, Volume: note.Volume,
+			Verification: model.Verification{State: model.Unverified},
+		})
+	}
+	if len(units) > count {
+		slices.SortFunc(units, storage.CompareUnits)
+	}
+	return units
+}
+
+func (p Pending) found() map[storage.UnitRef]*crm.Note {
+	var all map[storage.UnitRef]*crm.Note
+	add := func(cluster string, note *crm.Note) {
+		if all == nil {
+			all = map[storage.UnitRef]*crm.Note{}
+		}
+		all[storage.UnitRef{Cluster: cluster, Unit: note.Unit}] = note
+	}
+	for _, heard := range []map[storage.UnitRef]Result{p.Results, p.Reports} {
+		for ref, o := range heard {
+			if o.Found != nil {
+				add(ref.Cluster, o.Found)
+			}
+			if o.Seen != nil {
+				for _, note := range o.Seen.Others {
+					add(ref.Cluster, &note)
+				}
+			}
+		}
+	}
+	return all
+}
+
+// PlaceFound marks a new deployment as placed in the clusters where its units or its claim were
+// found.
+func (p Pending) PlaceFound(d *model.Deployment) {
+	if !IsNew(*d) || d.Everywhere() {
+		return
+	}
+	for ref, note := range p.found() {
+		d.ShardType = note.ShardType
+		if note.Volume != nil {
+			d.VolumeClaim = note.Volume.Claim
+		}
+		if !plan.IsPlaced(d.PlacedOn, ref.Cluster) {
+			d.PlacedOn = append(d.PlacedOn, model.PlacedCluster{Cluster: ref.Cluster, NodeIDs: note.Nodes})
+		}
+	}
+	if len(d.PlacedOn) == 0 && p.ClaimIn != "" {
+		d.ShardType, d.VolumeClaim, d.PlacedOn = plan.CopyingShards, plan.ClaimOf(d), []model.PlacedCluster{{Cluster: p.ClaimIn}}
+	}
+	slices.SortFunc(d.PlacedOn, func(a, b model.PlacedCluster) int { return cmp.Compare(a.Cluster, b.Cluster) })
+}
+
+// NoVolume returns why a deployment falls back to memory, or "" if it does not.
+func (p Pending) NoVolume(units []model.UnitStatus) string {
+	if slices.ContainsFunc(units, plan.ServedOnVolume) {
+		return ""
+	}
+	for ref, o := range p.Results {
+		// No earlier release accepted odgm.volume, so a deployment that sets it may wait for its
+		// volume.
+		if unit, _ := storage.FindUnit(units, ref); o.NoVolume != "" && unit.Volume != nil && unit.Volume.Request == nil {
+			return "cluster " + ref.Cluster + ": " + o.NoVolume
+		}
+	}
+	return ""
+}

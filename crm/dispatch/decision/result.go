@@ -1,0 +1,270 @@
+package decision
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/unitphase"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Result is the result of a call to a CRM.
+type Result struct {
+	Call string
+	Err  error
+	// CRMID is the CRM's id of a deployed unit.
+	CRMID string
+	// Found is a unit of the deployment that runs in the cluster but has no record.
+	Found *crm.Note
+	// Seen is the result of a look.
+	Seen *Sighting
+	// Verdict comes from a status call. A refused change has its Phase, and a failed deploy call its
+	// NoVolume. ReplacesMessage means that its message may replace the recorded one.
+	unitphase.Verdict
+	ReplacesMessage bool
+	// Lingers means that the cluster confirmed the unit's deletion, but we cannot see the unit
+	// stop.
+	Lingers bool
+	// SiteReplaced is that of the unitCall.
+	SiteReplaced int64
+	// Content is what a unit was changed to.
+	Content string
+	// Doubt explains why it is unknown whether the successors have the objects of a leaving unit.
+	Doubt string
+	// Carried means that the successors have the objects of a leaving unit. Copied is when they were
+	// seen to receive some.
+	Carried bool
+	Copied  time.Time
+	// Attempt and RetryAt are set for a failed call: the number of consecutive failures including
+	// this one, and the time of the retry.
+	Attempt uint32
+	RetryAt time.Time
+	// Revoked means that no call was made, because the window of the change has closed. MayHaveArrived means that we
+	// can't see whether an earlier call for it has.
+	Revoked, MayHaveArrived bool
+	// Repeated means that the call failed like the previous one, so its error is already recorded.
+	Repeated bool
+	// Uncertain means that an earlier deploy call may still arrive, so a deletion is not final yet.
+	Uncertain bool
+}
+
+// ApplyResult updates a record with the result of a call. It is pure. gone reports that the unit
+// no longer exists and the record can be removed. If the desired state changed meanwhile and the
+// result no longer matches the record's phase, only the facts learned from the call are kept.
+func ApplyResult(record model.UnitStatus, o Result, now time.Time) (next model.UnitStatus, gone bool) {
+	if o.Revoked {
+		return revoke(record, o, now), false
+	}
+	next = record
+	if o.Err == nil && o.Call == CallDeploy && o.Found == nil && o.Seen == nil {
+		next.CRMID = o.CRMID
+	}
+	if o.Err == nil && o.Call == CallDelete {
+		next.OldRevision = 0 // its data grid is stopping
+	}
+	switch {
+	case o.Call != NextCall(record, true, true), o.Call == CallChange && o.Content != record.Content():
+		return next, false // the desired content has changed meanwhile
+	case o.Err != nil:
+		return applyFailure(next, o, now), false
+	case o.Seen != nil:
+		return applySighting(next, o.Seen, now)
+	case o.Call == CallDelete && o.Uncertain && o.Lingers:
+		return say(next, "", lingersText), false
+	case o.Call == CallDelete:
+		return next, !o.Uncertain
+	case o.Found != nil:
+		return next, true // the unit that was found replaces this one
+	case o.Call == CallDeploy:
+		next = enter(next, model.UnitDeploying, "", now)
+	case o.Call == CallChange:
+		next = enter(say(next, "", ""), model.UnitDeploying, "", now)
+		next.Runs, next.OldRevision = "", 0
+	case o.Call == CallStatus:
+		next = applyCondition(next, o, now)
+		if o.Differs && next.Runs == "" {
+			next.Runs = unknownContent
+			next.Phase = model.UnitRunning
+			next = enter(next, model.UnitDeploying, "it runs something else than is wanted", now)
+		}
+		if o.Carried {
+			next = sayFrozen(enter(next, model.UnitDeleting, "", now), model.ReasonObjectsCarried)
+		}
+	}
+	next.LastError, next.Attempts, next.NextRetryAt = o.Doubt, 0, nil
+	return next, false
+}
+
+const lingersText = "deleted; its data grid may go on for half a minute, which nobody can see without access to Kubernetes"
+
+// unknownContent is recorded when we do not know what a unit runs.
+const unknownContent = plan.UnknownContent
+
+func applyFailure(record model.UnitStatus, o Result, now time.Time) model.UnitStatus {
+	class := crm.ClassOf(o.Err)
+	switch {
+	case class == crm.ClassCanceled:
+		return record
+	case class == crm.ClassPending && errors.Is(o.Err, kube.ErrMachineLost):
+		return say(record, model.ReasonMachineLost, failureText(o))
+	case class == crm.ClassPending && errors.Is(o.Err, kube.ErrOtherLayout):
+		return say(record, model.ReasonObjectsAtStake, failureText(o))
+	case class == crm.ClassPending:
+		return say(record, "", failureText(o))
+	case (o.Call == CallStatus || o.Call == CallChange) && class == crm.ClassNotFound:
+		return lose(record, now)
+	case o.Call == CallChange && crm.Refused(o.Err) && o.Phase != model.UnitDown:
+		record = sayFrozen(enter(record, model.UnitDeploying, "", now), model.ReasonRefused) // the unit goes on serving
+	case (o.Call == CallDeploy || o.Call == CallChange) && crm.Refused(o.Err):
+		record = sayFrozen(enter(record, model.UnitDown, "", now), model.ReasonRefused)
+	}
+	if IsSettled(record) {
+		// This call only reads, so a repeated failure is not recorded each time.
+		if !o.Repeated || record.LastError == "" {
+			record.LastError = failureText(o)
+		}
+		return record
+	}
+	record.LastError, record.Attempts = failureText(o), o.Attempt
+	if !o.RetryAt.IsZero() {
+		record.NextRetryAt = &o.RetryAt
+	}
+	return record
+}
+
+// lose updates the record of a unit that its cluster no longer has.
+func lose(record model.UnitStatus, now time.Time) model.UnitStatus {
+	record = enter(record, model.UnitPending, lostText, now)
+	record.CRMID, record.Runs = "", ""
+	return record
+}
+
+// fencedText explains why a cluster refuses a leader that is still in office. If the leader had
+// been deposed, the run would have ended.
+const fencedText = "the cluster has seen a newer term than that of this leader, of another control plane or of this one before it was rebuilt"
+
+const lostText = "cluster no longer knew the unit"
+
+// failureText describes a failure for a record. The same failure always gives the same text.
+func failureText(o Result) string {
+	var call *crm.CallError
+	switch {
+	case crm.ClassOf(o.Err) == crm.ClassFenced && errors.As(o.Err, &call):
+		return o.Call + ": " + call.Message + ": " + fencedText
+	case errors.As(o.Err, &call):
+		return o.Call + ": " + call.Message
+	}
+	return o.Call + ": " + crm.Printable(o.Err.Error())
+}
+
+// applyCondition copies the verdict of a status call into the record. For a unit that is not
+// running, it keeps the first message and replaces it only when retell allows: a constantly
+// changing message must not cause a write each time.
+func applyCondition(record model.UnitStatus, o Result, now time.Time) model.UnitStatus {
+	before := record
+	if o.Modules != (model.UnitModules{}) {
+		record.Modules = o.Modules
+	}
+	if o.Disk != nil {
+		record.Disk = *o.Disk
+	}
+	// A new verdict replaces the message at once, but a running unit keeps one that has another source.
+	news := record.Modules != before.Modules && (o.Phase != model.UnitRunning || before.Message == "" || before.Message == before.Modules.Message)
+	record.Modules.NeverRan = record.Modules.NeverRan && o.Phase != model.UnitRunning
+	record.Untried = record.Untried && o.Phase != model.UnitRunning
+	// Modules can keep a unit from running that has served for long, such as an adopted one.
+	mayHaveRun := record.Modules.GridPod != "" && !record.Modules.NeverRan
+	record.Served = record.Served || record.Stateful && (record.Phase == model.UnitRunning || o.Phase == model.UnitRunning || mayHaveRun)
+	if record.Volume != nil && o.Process != "" {
+		news = news || o.Process != record.GridPod      // the message says whether the new process is verified
+		record.Served, record.GridPod = true, o.Process // the data grid accepts writes, even if the functions are not running
+		if record.SiteReplaced, record.Claim = o.SiteReplaced, ""; o.Claim == model.OtherClaim(record.Volume.Claim) {
+			record.Claim = o.Claim
+		}
+	}
+	// A restart is reported at once, although the modules may take minutes to load, or never do.
+	if o.Process != "" && (o.Phase == model.UnitRunning || record.GridPod != "" && o.Modules.GridPod == o.Process) {
+		record.GridPod = o.Process
+	}
+	if o.Phase == "" {
+		return record // unknown to the CRM or to us: keep the last known state
+	}
+	// An earlier release may have recorded the same message without its reason.
+	news = news || o.Phase != before.Phase || o.Message == before.Message ||
+		o.Phase != model.UnitRunning && HasMessage(o) && (before.Message == "" || o.ReplacesMessage || o.Stuck && !before.Stuck)
+	if record = enter(record, o.Phase, "", now); news {
+		record.Reason, record.Message, record.Part, record.Function = o.Reason, o.Message, o.Part, o.Function
+	}
+	// A pod that stops later is part of no change.
+	record.Stuck, record.OldPods = o.Stuck, o.OldPods && o.Phase == model.UnitRunning && (before.OldPods || before.Phase != o.Phase)
+	return record.WithReason() // as it will be read
+}
+
+// HasMessage reports whether a message adds anything to its phase.
+func HasMessage(o Result) bool { return o.Message != "" && !o.Echo }
+
+// StatusResult returns the result of a status call, with a message that is safe to store.
+func StatusResult(v unitphase.Verdict, err error) Result {
+	if err != nil {
+		return Result{Call: CallStatus, Err: err}
+	}
+	if v.NoVolume = crm.Printable(v.NoVolume); !v.Whole {
+		v.Message = crm.Printable(v.Message)
+	}
+	return Result{Call: CallStatus, Verdict: v}
+}
+
+// ReportedResult is StatusResult for a CRM's word. If the CRM only remembers that it once had the unit, the unit
+// counts as lost.
+func ReportedResult(cluster string, f unitphase.Facts) Result {
+	if unitphase.Gone(f.Report.Condition) {
+		return StatusResult(unitphase.Verdict{}, LostError(cluster, "says that the unit is "+strings.ToLower(f.Report.Condition)))
+	}
+	return StatusResult(unitphase.Decide(f), nil)
+}
+
+// LostError returns the error for a unit that the cluster no longer has.
+func LostError(cluster, reason string) error {
+	return &crm.CallError{Cluster: cluster, Call: CallStatus, Class: crm.ClassNotFound, Message: reason}
+}
+
+// Sighting is what a look has seen of a unit.
+type Sighting struct {
+	Gone bool
+	// Functions is a digest of the unit's functions. It is empty without access to Kubernetes, which blind reports.
+	Functions string
+	Blind     bool
+	// Others are the deployment's other units in the cluster.
+	Others []crm.Note
+}
+
+// applySighting is ApplyResult for a look. The data grid of a unit never changes, so only its functions can differ
+// from the record. A record that ends up as Differs may still match the plan, see verifier.adopt.
+func applySighting(record model.UnitStatus, seen *Sighting, now time.Time) (next model.UnitStatus, gone bool) {
+	recorded := record.Verification.Functions
+	record.Verification, record.LastError, record.Attempts, record.NextRetryAt = model.Verification{}, "", 0, nil
+	switch {
+	case seen.Gone && len(seen.Others) > 0:
+		return record, true
+	case seen.Gone && plan.CouldServe(record):
+		if seen.Blind { // a newer unit may run in its place
+			record.Verification.State = model.Differs
+		}
+		return lose(record, now), false
+	case seen.Gone:
+	case seen.Blind:
+		record.Verification = model.Verification{State: model.Unseen, Functions: recorded}
+	case seen.Functions != recorded, record.Phase == model.UnitDeleting: // a later rollback may have kept the unit
+		if !plan.CouldServe(record) {
+			record = enter(record, model.UnitDeploying, foundText, now)
+		}
+		record.CRMID, record.StandsFor, record.Runs = cmp.Or(record.CRMID, record.ID), unknownContent, ""
+		record.Verification = model.Verification{State: model.Differs, Functions: seen.Functions}
+	}
+	return record, false
+}

@@ -1,0 +1,96 @@
+package decision
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/rollout"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// The rollout admits a change while its cluster's window is open, but the calls may come much later. So the change's
+// record is marked with OldRevision, and each call for it asks the window again. If that has closed while the old
+// version still serves, the change is revoked, and the cluster waits at the gates like any other.
+
+// markRevocable marks the sorted records that a decision has begun to change. before are those that it began with.
+func (r rolled) markRevocable(before, units []model.UnitStatus, now time.Time) {
+	for i, step := range r.Steps {
+		c := &r.Clusters[i]
+		if c.Window == nil {
+			continue
+		}
+		there := plan.UnitsIn(units, c.Name)
+		for j := range there {
+			u := &there[j]
+			was, existed := storage.FindUnit(before, storage.RefOf(*u))
+			isChanged := !existed || was.Content() != u.Content() || was.Phase == model.UnitDeleting && u.Phase != model.UnitDeleting
+			makesRoom := existed && was.Phase != model.UnitDeleting && u.Successor != ""
+			switch {
+			case step.Revocable && (isChanged || makesRoom):
+				u.OldRevision = cmp.Or(was.OldRevision, c.Revision, 1)
+				if was.Runs != "" && u.Runs != "" {
+					u.Runs = unknownContent // the earlier change may not have arrived
+				}
+			case isChanged:
+				u.OldRevision = 0
+			case u.OldRevision != 0 && u.Runs != "" && step.Due == rollout.DueNeither:
+				*u = takeBack(*u, now) // no call is due for a change that is no longer wanted
+				u.OldRevision = 0
+			}
+		}
+	}
+}
+
+// ServingUnit returns the id of the unit that serves until a revocable change has begun, or "" if the record has
+// no such change.
+func ServingUnit(in *Input, units []model.UnitStatus, record model.UnitStatus) string {
+	leaves := func() bool { return !in.Desired.Unplanned && in.Desired.Plan.UnitIn(record.Cluster) == nil }
+	if record.OldRevision == 0 || leaves() {
+		return ""
+	}
+	if record.Runs != "" || record.Phase == model.UnitDeleting {
+		return record.CRMID
+	}
+	there := plan.UnitsIn(units, record.Cluster)
+	if at := slices.IndexFunc(there, func(u model.UnitStatus) bool { return u.ID != record.ID && plan.CouldServe(u) }); at >= 0 {
+		return there[at].CRMID
+	}
+	return ""
+}
+
+// revoke returns the record of a change that is revoked. It is pure.
+func revoke(record model.UnitStatus, o Result, now time.Time) model.UnitStatus {
+	old := record.OldRevision
+	if old == 0 || o.Content != record.Content() {
+		return record // a newer decision has taken over
+	}
+	record.OldRevision, record.InWave = 0, false
+	phase := model.UnitDeploying // the next status call finds the old version
+	switch runs := record.Runs; {
+	case record.Phase == model.UnitDeleting:
+		record.Successor = ""
+	case runs == "":
+		phase = model.UnitDeleting
+	case o.MayHaveArrived:
+		record = takeBack(record, now)
+	default:
+		if record.StandsFor, record.Runs, record.Revision = runs, "", old; runs == record.ID {
+			record.StandsFor = ""
+		}
+		record.Phase = model.UnitRunning
+	}
+	return say(enter(record, phase, "", now), model.ReasonWindowClosed, "its window closed before the change had begun")
+}
+
+// unitsToFetch returns the update's units whose modules should reach their sites before the windows open.
+func (r rolled) unitsToFetch(update *plan.Plan) (units []model.DeploymentUnit) {
+	for i, step := range r.Steps {
+		if step.FetchesModules && update.Units[i].HasModules() {
+			units = append(units, update.Units[i])
+		}
+	}
+	return units
+}
