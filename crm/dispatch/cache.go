@@ -3,7 +3,6 @@ package dispatch
 import (
 	"maps"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
@@ -69,31 +68,6 @@ type deploymentCache struct {
 	edited               bool
 }
 
-// keptPlan is a cached plan with its inputs.
-type keptPlan struct {
-	generation, pkg uint64
-	placed          []model.PlacedCluster
-	avoided         []model.AvoidedCluster
-	epoch           uint64
-	plan            plan.Plan
-	made            time.Time
-}
-
-// keptForLooks is how long a plan for all sites is kept although its units have settled.
-const keptForLooks = time.Minute
-
-// servesLooks reports whether a plan is worth keeping until the next reconcile, which comes after the given time.
-// Planning for all sites costs more than a look, and the sites' looks are spread over many reconciles. k may be nil.
-func (k *keptPlan) servesLooks(next time.Duration) bool {
-	return k != nil && k.plan.Everywhere() && next > 0 && time.Since(k.made)+next < keptForLooks
-}
-
-// holds reports whether planning again would give the same plan.
-func (k *keptPlan) holds(s decision.Stored, avoided []model.AvoidedCluster, epoch uint64) bool {
-	return k != nil && k.epoch == epoch && k.generation == s.Deployment.Generation && k.pkg == s.Package.ResourceVersion &&
-		plan.SamePlaces(k.placed, s.Deployment.PlacedOn) && slices.EqualFunc(k.avoided, avoided, status.SameAvoided)
-}
-
 // unitCache is the in-memory state of one unit.
 type unitCache struct {
 	// busy means that a call is queued or in flight. There is at most one, so calls for a unit
@@ -157,9 +131,9 @@ func (r *run) cacheOf(key string) *deploymentCache {
 	return k
 }
 
-// heard returns the clusters' latest messages about units that are not running. The caller holds
+// messages returns the clusters' latest messages about units that are not running. The caller holds
 // mu.
-func (k *deploymentCache) heard() map[storage.UnitRef]string {
+func (k *deploymentCache) messages() map[storage.UnitRef]string {
 	var texts map[storage.UnitRef]string
 	for ref, t := range k.units {
 		if t.heard == "" || t.phase != model.UnitDeploying && t.phase != model.UnitDown {
@@ -319,7 +293,7 @@ func (r *run) inherit(t *unitCache, was, unit model.UnitStatus, now time.Time) {
 	if unit.NextRetryAt != nil {
 		// Wait no longer than our own backoff, whatever the previous leader's clock said.
 		t.failures = int(unit.Attempts)
-		latest := r.growing(max(1, t.failures))
+		latest := r.retryDelay(max(1, t.failures))
 		if plan.IsRefused(unit) {
 			latest = r.cfg.RefusedRetryInterval
 		}

@@ -52,7 +52,7 @@ func (r *run) insight(d model.Deployment, units []model.UnitStatus) decision.Ins
 		known.Replicated, known.Missing = k.replication.found, k.replication.missing
 	}
 	if !k.rollout.seen.IsZero() {
-		known.Stalled, known.Messages = now.Sub(k.rollout.seen), k.heard()
+		known.Stalled, known.Messages = now.Sub(k.rollout.seen), k.messages()
 	}
 	if d.Rollout == nil && d.RolloutStatus.BehindClusters() == nil {
 		return known

@@ -63,7 +63,7 @@ func TestDelaysGrow(t *testing.T) {
 		1: 200 * time.Millisecond, 2: 400 * time.Millisecond, 5: 3200 * time.Millisecond, 8: 25600 * time.Millisecond, 10: 30 * time.Second,
 		11: time.Minute, 12: 2 * time.Minute, 14: 5 * time.Minute, 1000: 5 * time.Minute,
 	} {
-		within("failure", r.growing(failures), want)
+		within("failure", r.retryDelay(failures), want)
 	}
 	for polls, want := range map[int]time.Duration{
 		1: 100 * time.Millisecond, 5: 1600 * time.Millisecond, 10: 3 * time.Second, 30: 3 * time.Second, 31: 6 * time.Second, 40: 30 * time.Second,

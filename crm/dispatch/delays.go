@@ -1,58 +1,20 @@
 package dispatch
 
 import (
-	"context"
-	"errors"
-	"fmt"
-	"log/slog"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
-	"github.com/oprc/oprc-pm/crm/dispatch/copies"
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
 
-// backoff returns the delay before a failed read or write is retried. Whatever the reason for a
-// rejection, the deployment is also planned again, because the plan's inputs are out of date.
-// Adding or removing a cluster may unblock it.
-func (r *run) backoff(key string) time.Duration {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	k := r.cacheOf(key)
-	k.failures++
-	k.plan = nil
-	r.wanting[key] = true
-	return r.growing(k.failures)
-}
-
-// usualFailures is how many conflicts in a row are tolerated without a warning. It is normal for a
-// deployment to change between the read and the write of a reconcile.
-const usualFailures = 3
-
-// logReconcileFailure logs a failed reconcile.
-func (r *run) logReconcileFailure(ctx context.Context, key string, again time.Duration, err error) {
-	r.metrics.errors.Inc()
-	r.mu.Lock()
-	failures := r.cacheOf(key).failures
-	r.mu.Unlock()
-	level := slog.LevelWarn
-	switch model.CodeOf(err) {
-	case model.CodeConflict, model.CodeFailedPrecondition, model.CodeNotFound:
-		if failures <= usualFailures {
-			level = slog.LevelDebug
-		}
-	}
-	r.deps.Logger.Log(ctx, level, "reconcile failed, will retry", "deployment", key, "after", again, "failures", failures, "err", err)
-}
-
 // patientAfter is how many consecutive failures are retried with the short backoff.
 const patientAfter = 10
 
-// growing returns the delay before a retry. It doubles up to a limit, with jitter so that calls
+// retryDelay returns the delay before a retry. It doubles up to a limit, with jitter so that calls
 // that failed together are not retried together.
-func (r *run) growing(failures int) time.Duration {
+func (r *run) retryDelay(failures int) time.Duration {
 	delay := doubled(r.cfg.BackoffMin, r.cfg.BackoffMax, failures-1)
 	if failures > patientAfter {
 		delay = doubled(r.cfg.BackoffMax, r.cfg.BackoffLong, failures-patientAfter)
@@ -71,70 +33,6 @@ func doubled(low, high time.Duration, times int) time.Duration {
 	return low
 }
 
-// learn processes the result of a call for a record and returns the time until the next call is
-// due. news reports whether the result must be recorded. The caller holds mu.
-func (r *run) learn(t *unitCache, record model.UnitStatus, o *decision.Result) (wait time.Duration, news bool) {
-	now := time.Now()
-	t.busy = false
-	r.inspectAfterLook(t, record, o)
-	wait = r.watchedWait(t, record.Cluster, o, r.delay(t, record, o, now))
-	if t.phase != record.Phase || o.Call == decision.CallChange && !t.began.of(record.LastTransitionTime) {
-		wait = 0 // the desired state changed during the call, so the old delay does not apply
-	}
-	t.due = now.Add(wait)
-	if o.Err != nil {
-		// Unless the deletion has started, the chosen moment has passed, and the successors may have
-		// lost objects since.
-		t.aimed = t.aimed && crm.ClassOf(o.Err) == crm.ClassPending
-		o.Attempt, o.RetryAt = record.Attempts+1, r.now().Add(wait)
-		failed := failureKind(o)
-		o.Repeated, t.failed = failed == t.failed, failed
-	} else {
-		t.failed = ""
-	}
-	if !o.Copied.IsZero() {
-		t.copied = o.Copied
-	}
-	if o.Carried && !t.copied.IsZero() {
-		t.ends, t.aimed = copies.EndAfterCopy(t.copied, now, r.cfg.CopyPeriod), true
-	}
-	if o.Differs {
-		o.Differs = t.corrected != record.Content() // only once: the CRM may just represent the same content differently
-		t.corrected = record.Content()
-	}
-	o.ReplacesMessage = now.Sub(t.told) >= doubled(textMin, textMax, t.retold) || o.Whole && o.Reason != model.ReasonModuleFailed && t.retold < promptRemedies
-	next, gone := decision.ApplyResult(record, *o, r.now())
-	t.listen(record, next, *o, now)
-	return wait, gone || o.NoVolume != "" || !decision.SameUnit(record, next)
-}
-
-// textMin and textMax bound the delay before a cluster's new message about a stuck unit is
-// recorded. The delay doubles, so a message with a counter or a clock in it is rarely written.
-const (
-	textMin = time.Minute
-	textMax = time.Hour
-)
-
-// promptRemedies is how often a message with a remedy replaces another one without that delay.
-const promptRemedies = 5
-
-// listen tracks a cluster's message about a unit, and when it was recorded.
-func (t *unitCache) listen(record, next model.UnitStatus, o decision.Result, now time.Time) {
-	if o.Call == decision.CallStatus && o.Err == nil {
-		t.heard = ""
-		if decision.HasMessage(o) {
-			t.heard = o.Message
-		}
-	}
-	if next.Phase != record.Phase || next.Message == record.Message {
-		return
-	}
-	t.told = now
-	if record.Message != "" {
-		t.retold++
-	}
-}
-
 // delay returns the time until the next call, based on the result of the last one.
 func (r *run) delay(t *unitCache, record model.UnitStatus, o *decision.Result, now time.Time) time.Duration {
 	switch class := crm.ClassOf(o.Err); {
@@ -150,7 +48,7 @@ func (r *run) delay(t *unitCache, record model.UnitStatus, o *decision.Result, n
 		return wait.Jitter(r.cfg.RefusedRetryInterval, 0.1)
 	case class == crm.ClassFenced:
 		t.failures++
-		return min(r.growing(t.failures), fencedMax)
+		return min(r.retryDelay(t.failures), fencedMax)
 	case class == crm.ClassPending:
 		t.polls++
 		return wait.Jitter(r.pollWait(t.polls), 0.1)
@@ -161,13 +59,13 @@ func (r *run) delay(t *unitCache, record model.UnitStatus, o *decision.Result, n
 		if t.lost == 1 {
 			return 0
 		}
-		return r.growing(t.lost)
+		return r.retryDelay(t.lost)
 	case class != crm.ClassOK:
 		t.failures++
 		if o.Call == decision.CallDeploy && crm.MayArrive(o.Err) {
 			t.uncertainUntil = now.Add(r.cfg.UncertainPeriod)
 		}
-		return r.growing(t.failures)
+		return r.retryDelay(t.failures)
 	}
 	return r.delayAfterSuccess(t, record, o, now)
 }
@@ -177,7 +75,7 @@ func (r *run) delayAfterSuccess(t *unitCache, record model.UnitStatus, o *decisi
 	case decision.CallDeploy, decision.CallChange:
 		t.polls, t.failures = 0, 0
 		if t.lost > 0 {
-			return r.cfg.PollMin + r.growing(t.lost)/2
+			return r.cfg.PollMin + r.retryDelay(t.lost)/2
 		}
 		return r.cfg.PollMin
 	case decision.CallDelete:
@@ -249,12 +147,3 @@ func (r *run) pollWait(polls int) time.Duration {
 // says that this node is the leader, so an operator has to fix something, and will then expect
 // progress soon.
 const fencedMax = time.Minute
-
-// failureKind classifies a failure. A failure is recorded again only if its kind changes.
-func failureKind(o *decision.Result) string {
-	var call *crm.CallError
-	if errors.As(o.Err, &call) {
-		return fmt.Sprintf("%s %s %d", o.Call, call.Class, call.Status)
-	}
-	return o.Call
-}

@@ -176,7 +176,7 @@ func (d *Dispatcher) Run(ctx context.Context, term uint64) {
 	stop := context.AfterFunc(ctx, r.queue.Close)
 	defer stop()
 	r.wg.Go(func() { r.queue.RunTimer(ctx) })
-	r.wg.Go(func() { r.runWatch(ctx) })
+	r.wg.Go(func() { r.runStoreWatch(ctx) })
 	r.wg.Go(func() { r.runResync(ctx) })
 	r.wg.Go(func() { r.runClusters(ctx) })
 	for range d.cfg.Workers {
@@ -215,9 +215,6 @@ func (d *Dispatcher) running() *run {
 	defer d.mu.Unlock()
 	return d.current
 }
-
-// now returns the time to record. It is wall-clock time and may jump.
-func (d *Dispatcher) now() time.Time { return d.deps.Now().UTC().Round(0) }
 
 // phases counts the units known to the active run, for metrics.
 func (d *Dispatcher) phases(phase model.UnitPhase) float64 {

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/dispatch/decision"
-	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -48,26 +46,4 @@ func (r *run) raiseFormat(ctx context.Context) (bool, error) {
 	}
 	r.unraised = time.Now()
 	return false, nil
-}
-
-// matchUnits matches the plan of an input with its units, using only the features that the state's
-// format allows.
-func (r *run) matchUnits(in *decision.Input) {
-	kept := plan.Keep(in.Desired.Plan, in.Units, in.Capabilities)
-	if in.Stored.Format < storage.ContentFormat && (kept.Renames() || len(kept.Leaving) > 0) {
-		in.Capabilities, in.NeedsFormat = r.limitedCapabilities, true
-		kept = plan.Keep(in.Desired.Plan, in.Units, in.Capabilities)
-	}
-	in.Desired.Plan = kept
-}
-
-// limitedCapabilities returns the capabilities of a cluster that may be used before the format is
-// raised.
-func (r *run) limitedCapabilities(cluster string) plan.Capabilities {
-	c := r.capabilitiesOf(cluster)
-	c.InPlace = false
-	if c.Platform {
-		c.Hindrance = hindrance
-	}
-	return c
 }

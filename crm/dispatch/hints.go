@@ -113,7 +113,7 @@ func (r *run) runClusterWatch(ctx context.Context, cluster string, w *clusterWat
 		if failures++; time.Since(began) > r.cfg.BackoffMax {
 			failures = 1
 		}
-		if pause = r.growing(failures); isForbidden(err) {
+		if pause = r.retryDelay(failures); isForbidden(err) {
 			pause = r.cfg.RefusedRetryInterval
 		}
 	}
@@ -203,4 +203,20 @@ func (r *run) watchedWait(t *unitCache, cluster string, o *decision.Result, poll
 		return wait.Jitter(r.cfg.WatchedPollInterval, 0.2)
 	}
 	return polled
+}
+
+// VolumesChanged has the units of a cluster looked at, because the report of some guard there has changed. No watch
+// shows that. It does not block.
+func (d *Dispatcher) VolumesChanged(cluster string) {
+	r := d.running()
+	if r == nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if w := r.watches[cluster]; w != nil {
+		for _, t := range w.units {
+			r.takeHint(cluster, t)
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -67,95 +68,93 @@ func (r *run) readHistory(ctx context.Context, in decision.Input) (rollout.Histo
 	return r.loadRevisions(ctx, in.Stored.Deployment.Key)
 }
 
-// replanner returns the value of input.planAgain.
-func (r *run) replanner(in decision.Input) func(model.Revision, *plan.Plan) (plan.Plan, error) {
-	return func(revision model.Revision, update *plan.Plan) (plan.Plan, error) {
-		d := in.Stored.Deployment
-		made, err := plan.MakeAgain(plan.Input{Deployment: d, Have: in.Units, Policy: r.deps.Policy, ShardType: in.ShardType}, revision, update,
-			func(names []string) []plan.Cluster { return r.deps.Inventory.PlanClustersNamed(names, d.Key) })
-		return plan.Keep(made, in.Units, in.Capabilities), err
+// verify advances the verification of an input's records, and sets its doubts. It must precede plan.Keep, because
+// it decides what the units are known to run.
+func (r *run) verify(ctx context.Context, in *decision.Input) error {
+	if !in.Stored.WasRestored() && !slices.ContainsFunc(in.Units, func(u model.UnitStatus) bool { return u.Verification.State != "" }) {
+		return nil
 	}
-}
-
-// planDesired plans the deployment of an input.
-func (r *run) planDesired(ctx context.Context, in *decision.Input, pending decision.Pending) error {
-	planner, err := r.planner(ctx, in.Stored, in.ShardType, pending.NoVolume(in.Units), foundInMemory(&in.Stored.Deployment, in.Units))
-	if err != nil {
-		return err
+	var older []plan.Plan
+	if in.Stored.WasRestored() && in.IsGuarded() {
+		var err error
+		if older, err = r.planRevisions(ctx, in); err != nil {
+			return err
+		}
 	}
-	in.Desired = decision.DesiredBuilder{
-		Stored: in.Stored, Evictions: pending.Evictions, Stuck: pending.Stuck, Now: in.Now, Make: planner,
-		Unprobed: r.deps.Inventory.Unprobed,
-	}.Build()
-	r.holdForModules(ctx, in)
-	if !in.Desired.Unplanned && !in.Desired.Deleting {
-		in.Units, in.ShardType = plan.Adopt(in.Desired.Plan, in.Units), in.Desired.Plan.ShardType
-	}
+	in.Verify(older, r.digestOf)
 	return nil
 }
 
-// PlanInput returns the input that the dispatcher would use to plan a deployment now, so callers
-// can predict the plan. It may be called on any node.
-func (d *Dispatcher) PlanInput(deployment model.Deployment, pkg model.Package) plan.Input {
-	in := d.inputWithoutClusters(deployment, pkg)
-	in.Clusters = planClusters(d.deps.Inventory.PlanClusters(deployment.Key), deployment)
-	return in
-}
-
-// makePlan plans an input of inputWithoutClusters. It reads only the clusters that the plan needs.
-func (d *Dispatcher) makePlan(in plan.Input) (plan.Plan, error) {
-	buffer := d.clusterBuffers.Get().(*[]plan.Cluster)
-	defer d.clusterBuffers.Put(buffer)
-	return plan.MakeNarrow(in,
-		func(names []string) []plan.Cluster {
-			return planClusters(d.deps.Inventory.PlanClustersNamed(names, in.Deployment.Key), in.Deployment)
-		},
-		func() []plan.Cluster {
-			*buffer = d.deps.Inventory.PlanClustersInto(*buffer, in.Deployment.Key)
-			return planClusters(*buffer, in.Deployment)
-		})
-}
-
-func (d *Dispatcher) inputWithoutClusters(deployment model.Deployment, pkg model.Package) plan.Input {
-	return plan.Input{
-		Deployment: deployment, Package: pkg,
-		Neighbours: d.deps.Inventory, Policy: d.deps.Policy, ShardType: shardType(deployment),
-		DefaultCluster: d.defaultCluster(deployment), NoVolume: d.notUpgraded(&deployment),
+// planRevisions returns the plans of those stored revisions that have one.
+func (r *run) planRevisions(ctx context.Context, in *decision.Input) (plans []plan.Plan, err error) {
+	var update *plan.Plan
+	if !in.Desired.Unplanned {
+		update = &in.Desired.Plan
 	}
-}
-
-// defaultCluster returns the cluster for a deployment that does not specify a placement. Only a new
-// deployment uses this node's configured default; existing ones stay where they are.
-func (d *Dispatcher) defaultCluster(deployment model.Deployment) string {
-	name := d.deps.Policy.DefaultCluster
-	if name == "" || !decision.IsNew(deployment) || !plan.SaysNotWhere(deployment) {
-		return deployment.DefaultCluster
-	}
-	if _, exists := d.deps.Inventory.Cluster(name); !exists {
-		return ""
-	}
-	return name
-}
-
-// shardType returns the default shard type for a deployment's data grids. If they copy objects, the
-// objects can follow the deployment to other clusters. Existing data grids keep their type.
-func shardType(d model.Deployment) string {
-	if d.ShardType != "" || !decision.IsNew(d) {
-		return d.ShardType
-	}
-	return plan.CopyingShards
-}
-
-// planClusters prepares the clusters for the planner. To a deployment that is placed in a draining
-// cluster, the cluster appears only cordoned. Package failover decides when the deployment leaves:
-// it limits the rate of moves and stops them while the brake is on.
-func planClusters(clusters []plan.Cluster, d model.Deployment) []plan.Cluster {
-	for _, placed := range d.PlacedOn {
-		at := slices.IndexFunc(clusters, func(c plan.Cluster) bool { return c.Draining && c.Name == placed.Cluster })
-		avoided := slices.ContainsFunc(d.AvoidedClusters, func(a model.AvoidedCluster) bool { return a.Cluster == placed.Cluster })
-		if at >= 0 && !avoided {
-			clusters[at].Draining, clusters[at].Cordoned, clusters[at].ToLeave = false, true, true
+	history, err := r.loadRevisions(ctx, in.Stored.Deployment.Key)
+	classes := plan.KnownClasses(history, in.Stored.Package)
+	for _, revision := range history {
+		if revision, known := plan.Complete(revision, in.Stored.Deployment.Project, classes...); known {
+			if made, unfit := r.replanner(*in)(revision, update); unfit == nil {
+				plans = append(plans, made)
+			}
 		}
 	}
-	return clusters
+	return plans, err
+}
+
+// clusterFacts reads each cluster once for a reconcile, which asks about it many times. It belongs to one goroutine.
+type clusterFacts struct {
+	r     *run
+	known map[string]*clusterFact
+	// windows holds each window once, by its text.
+	windows map[string]*model.Window
+}
+
+// clusterFact is what a decision needs to know of a cluster. outage is nil if the cluster is reachable.
+type clusterFact struct {
+	exists, open bool
+	outage       *status.Outage
+	site         rollout.Site
+	capabilities plan.Capabilities
+}
+
+// of returns the facts of a cluster. The caller must not hold mu.
+func (c clusterFacts) of(cluster string) *clusterFact {
+	if f := c.known[cluster]; f != nil {
+		return f
+	}
+	f := &clusterFact{open: c.r.mayCall(cluster)}
+	c.r.mu.Lock()
+	f.outage = c.r.outages[cluster]
+	c.r.mu.Unlock()
+	view, exists := c.r.deps.Inventory.Cluster(cluster)
+	if f.exists = exists; exists {
+		f.capabilities = view.Capabilities()
+	}
+	switch {
+	case exists && !plan.Reachable(view.Health):
+		f.site.Link, f.outage = rollout.Offline, cmp.Or(f.outage, status.OutageOf(view.Health))
+		f.site.Eviction = view.Health.Eviction()
+	case !f.open:
+		f.site.Link = rollout.Faltering
+	}
+	f.site.Lost, f.site.Environments = f.outage != nil, view.Spec.Environments
+	if text := view.Spec.Window; text != "" {
+		if c.windows[text] == nil {
+			c.windows[text] = model.WindowOf(text)
+		}
+		f.site.Window = c.windows[text]
+	}
+	c.known[cluster] = f
+	return f
+}
+
+func (c clusterFacts) specOf(cluster string) model.Cluster {
+	view, _ := c.r.deps.Inventory.Cluster(cluster)
+	return view.Spec
+}
+
+func (c clusterFacts) capabilitiesOf(cluster string) plan.Capabilities {
+	return c.of(cluster).capabilities
 }

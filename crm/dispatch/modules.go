@@ -2,12 +2,8 @@ package dispatch
 
 import (
 	"context"
-	"slices"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/dispatch/decision"
-	"github.com/oprc/oprc-pm/crm/plan"
-	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -48,29 +44,4 @@ func (t *unitCache) verdictAge(m model.UnitModules, now time.Time) time.Duration
 		t.verdict, t.verdictSince = m, now
 	}
 	return now.Sub(t.verdictSince)
-}
-
-// holdForModules leaves a deployment as it is if a new revision has a module that no node can supply. A
-// data grid that works would end, and the next one would not answer.
-func (r *run) holdForModules(ctx context.Context, in *decision.Input) {
-	made, before := &in.Desired.Plan, in.Stored.Revision
-	if r.deps.MissingModule == nil || len(made.Units) == 0 {
-		return
-	}
-	replacesRevision := before != nil && !before.IsPlannedAs(made.Template, made.ClassSpec)
-	if !replacesRevision || !slices.ContainsFunc(in.Units, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning }) {
-		return
-	}
-	var urls []string
-	for i := range made.Units {
-		urls = append(urls, plan.ModuleURLs(made.Units[i].Functions)...)
-	}
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
-	defer cancel()
-	if err := r.deps.MissingModule(ctx, urls); err != nil {
-		in.Desired = status.Desired{
-			Unplanned: true, Avoided: in.Stored.Deployment.AvoidedClusters,
-			PlanErr: plan.Errorf(model.ReasonModuleMissing, "the change waits, and what runs goes on: %s", causeText(err)),
-		}
-	}
 }

@@ -209,20 +209,6 @@ func (r *run) awaitCallable(ctx context.Context, cluster string, again chan stru
 	}
 }
 
-// reach returns the way to a cluster. It is empty if the cluster is unknown.
-func (r *run) reach(cluster string) crm.Cluster {
-	client, _ := r.deps.Fleet.Client(cluster)
-	return crm.Reach(client)
-}
-
-// kubernetesOf returns the Kubernetes of a cluster if it may be called now, or nil.
-func (r *run) kubernetesOf(cluster string) crm.Kubernetes {
-	if kubernetes := r.reach(cluster).Kubernetes; kubernetes != nil && r.deps.Gate.Allow(cluster) {
-		return kubernetes
-	}
-	return nil
-}
-
 // listNotes adds the units of a cluster that have no record to the index.
 func (r *run) listNotes(ctx context.Context, cluster string) error {
 	kubernetes := r.kubernetesOf(cluster)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/model"
@@ -55,11 +54,6 @@ func (k *deploymentCache) delays(now time.Time) map[string]status.Delay {
 	return delays
 }
 
-// isRoutine reports whether a call only looks at a unit that runs, and that no change waits for.
-func isRoutine(call string, record *model.UnitStatus, leaves bool) bool {
-	return call == decision.CallStatus && record.Phase == model.UnitRunning && !record.OldPods && !leaves
-}
-
 // changeIn returns the change that the next call for a record belongs to. The caller holds mu.
 func (r *run) changeIn(k *deploymentCache, record *model.UnitStatus) *clusterChange {
 	c := k.changes[record.Cluster]
@@ -73,25 +67,6 @@ func (r *run) changeIn(k *deploymentCache, record *model.UnitStatus) *clusterCha
 	// An earlier leader may have begun it.
 	c.begun = c.begun || record.Phase == model.UnitDeploying && record.Runs == ""
 	return c
-}
-
-// priorityOf returns the priority of the next call for a record. change is nil for a routine look.
-func priorityOf(d *decision.Decision, record *model.UnitStatus, t *unitCache, change *clusterChange) queue.Priority {
-	switch {
-	case t.isAboutToEnd():
-		return queue.Mends
-	case change == nil && t.hints.hinted:
-		return queue.Finishes
-	case change == nil && !record.InWave:
-		return queue.Routine
-	case change == nil, t.failures > 0, t.polls > eagerPolls, record.Phase == model.UnitDown:
-		return queue.Begins
-	case d.MendsIn(record.Cluster), record.Phase != model.UnitDeleting && t.ran == record.Content():
-		return queue.Mends
-	case change.begun:
-		return queue.Finishes
-	}
-	return queue.Begins
 }
 
 // aimedWithin is how long the deletion of a leaving unit may wait, once its moment has come.
@@ -154,13 +129,4 @@ func (r *run) withdraw(t *unitCache) {
 func (r *run) dequeued(t *unitCache) {
 	t.queued.change.count(-1, r.clock())
 	t.queued = nil
-}
-
-// clock returns the time by which waits are measured. It stands still while the leader lags.
-func (d *Dispatcher) clock() time.Time { return time.Now().Add(-d.deps.Lag()) }
-
-// watchLag returns a function that reports whether the leader has since lagged enough to explain a failed call.
-func (d *Dispatcher) watchLag() (explains func() bool) {
-	began, before := time.Now(), d.deps.Lag()
-	return func() bool { return d.deps.Lag()-before >= max(time.Second, time.Since(began)/2) }
 }

@@ -1,15 +1,11 @@
 package dispatch
 
 import (
-	"cmp"
 	"context"
-	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
-	"github.com/oprc/oprc-pm/crm/plan"
-	"github.com/oprc/oprc-pm/crm/status"
-	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -60,7 +56,7 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	d := decision.Decide(in)
 	in.Desired = d.Desired
 	// If recording fails, the results are kept for the next reconcile.
-	if err := r.carryOut(ctx, in, d); err != nil {
+	if err := r.recordDecision(ctx, in, d); err != nil {
 		return r.backoff(key), err
 	}
 	if d.Forget {
@@ -89,170 +85,38 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	if d.RecordsReturn(in) {
 		r.queue.Add(key) // the rollback itself is the next step
 	}
-	return decision.Sooner(again, r.note(key, in.Desired, d)), nil
+	return decision.Sooner(again, r.noteWants(key, in.Desired, d)), nil
 }
 
-// capabilitiesOf returns how a cluster's CRM handles units, or the zero value if the cluster does not
-// exist.
-func (r *run) capabilitiesOf(cluster string) plan.Capabilities {
-	view, exists := r.deps.Inventory.Cluster(cluster)
-	if !exists {
-		return plan.Capabilities{}
-	}
-	return view.Capabilities()
-}
-
-// planner returns a function that plans a deployment. The function returns the cached plan if the
-// inputs have not changed.
-func (r *run) planner(ctx context.Context, s decision.Stored, shardType, noVolume string, inMemory bool) (func([]model.AvoidedCluster) (plan.Plan, error), error) {
-	if s.Package == nil || s.Deployment.DeletionRequestedAt != nil {
-		return nil, nil
-	}
-	r.mu.Lock()
-	kept, epoch := r.cacheOf(s.Deployment.Key).plan, r.epoch
-	r.mu.Unlock()
-	if kept != nil && (noVolume != "" || inMemory || kept.plan.ShardType != shardType) {
-		kept = nil
-	}
-	if !kept.holds(s, s.Deployment.AvoidedClusters, epoch) {
-		// The inventory must include everything committed before this state, such as a cluster that
-		// the deployment names.
-		ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
-		defer cancel()
-		if err := r.deps.Inventory.WaitFor(ctx, s.Index); err != nil {
-			return nil, fmt.Errorf("wait for inventory: %w", err)
-		}
-	}
-	return func(avoided []model.AvoidedCluster) (plan.Plan, error) {
-		if kept.holds(s, avoided, epoch) {
-			return kept.plan, nil
-		}
-		d := s.Deployment
-		d.AvoidedClusters = avoided
-		in := r.inputWithoutClusters(d, *s.Package)
-		in.Have = s.Units
-		in.ShardType, in.Before, in.NoVolume, in.FoundInMemory = shardType, s.Revision, cmp.Or(noVolume, in.NoVolume), inMemory
-		made, err := r.makePlan(in)
-		if err == nil {
-			r.mu.Lock()
-			k := r.cacheOf(d.Key)
-			k.plan = &keptPlan{
-				generation: d.Generation, pkg: s.Package.ResourceVersion,
-				placed: made.Placed, avoided: avoided, epoch: epoch, plan: made, made: time.Now(),
-			}
-			r.mu.Unlock()
-		}
-		return made, err
-	}, nil
-}
-
-// carryOut records a decision.
-func (r *run) carryOut(ctx context.Context, in decision.Input, d decision.Decision) error {
-	for i := range d.Amended {
-		if err := r.recordRevision(ctx, in, &d.Amended[i]); err != nil {
-			return err
-		}
-	}
-	command := in.Command(d)
-	if command == nil {
-		return nil
-	}
-	for _, part := range split(*command) {
-		if err := r.record(ctx, part); err != nil {
-			return err
-		}
-	}
-	for _, event := range d.Events {
-		r.deps.Logger.Info("deployment event", "deployment", event.Name, "reason", event.Reason, "message", event.Message, "cluster", event.Cluster, "request_id", event.RequestID)
-	}
-	return nil
-}
-
-// recordRevision commits a change to a stored revision.
-func (r *run) recordRevision(ctx context.Context, in decision.Input, revision *model.Revision, events ...model.Event) error {
-	d := &in.Stored.Deployment
-	return r.record(ctx, storage.RecordUnitStatus{
-		Deployment: d.Key, Generation: d.Generation, Created: *cmp.Or(d.CreatedAt, &time.Time{}), Revision: revision, Events: events,
-	})
-}
-
-// maxRecords limits the unit records per command. A log entry has a size limit, and a deployment
-// may have more units than fit into one.
-const maxRecords = 500
-
-// split cuts a command into parts of at most maxRecords. The last part carries the status of the
-// whole deployment. An interruption between two parts is as harmless as one before the first: the
-// next reconcile does the rest.
-func split(command storage.RecordUnitStatus) []storage.RecordUnitStatus {
-	var parts []storage.RecordUnitStatus
-	for len(command.Put)+len(command.Remove) > maxRecords {
-		part := storage.RecordUnitStatus{Deployment: command.Deployment, Generation: command.Generation, Created: command.Created}
-		puts := min(maxRecords, len(command.Put))
-		removes := min(maxRecords-puts, len(command.Remove))
-		part.Put, command.Put = command.Put[:puts], command.Put[puts:]
-		part.Remove, command.Remove = command.Remove[:removes], command.Remove[removes:]
-		parts = append(parts, part)
-	}
-	return append(parts, command)
-}
-
-// record commits a command on behalf of this leader run. A conflict means that the deployment or
-// the leader has changed, so the deployment must be reconciled again.
-func (r *run) record(ctx context.Context, command storage.RecordUnitStatus) error {
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
-	defer cancel()
-	r.metrics.writes.Inc()
-	// gofail: var intentBeforeRecord struct{}
-	result, err := r.deps.Store.Apply(ctx, storage.Request{Command: command, LeaderTerm: r.term})
-	if err != nil {
-		return fmt.Errorf("record state of deployment %s: %w", command.Deployment, err)
-	}
-	r.mu.Lock()
-	k := r.cacheOf(command.Deployment)
-	k.written, k.generation = result.Index, command.Generation
-	r.mu.Unlock()
-	return nil
-}
-
-// returnTo replaces a deployment's document with an earlier one. The decision is already recorded,
-// so the next leader carries it out if this run does not. It never overwrites a change that a user
-// made in the meantime.
-func (r *run) returnTo(ctx context.Context, s decision.Stored, d model.Deployment) error {
-	document, err := model.EncodeDeployment(d)
-	if err != nil {
-		return fmt.Errorf("encode deployment %s: %w", s.Deployment.Key, err)
-	}
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
-	defer cancel()
-	r.metrics.writes.Inc()
-	r.metrics.rollbacks.Inc()
-	// gofail: var wishBeforeRecord struct{}
-	by := s.Deployment.MadeBy()
-	_, err = r.deps.Store.Apply(ctx, storage.Request{LeaderTerm: r.term, From: storage.From{RequestID: by.ID, TraceParent: by.TraceParent}, Command: storage.PutDeployment{
-		Key: s.Deployment.Key, Mode: storage.Update, IfMatch: s.Deployment.ResourceVersion,
-		Document: document, Package: d.PackageName, Class: d.ClassKey, Environments: d.Environments(),
-	}})
-	if err != nil {
-		return fmt.Errorf("return deployment %s to an earlier revision: %w", s.Deployment.Key, err)
-	}
-	return nil
-}
-
-// note remembers whether a deployment would use another cluster if it could. It returns when to
-// plan it again even without a change, or 0 for never.
-func (r *run) note(key string, desired status.Desired, d decision.Decision) time.Duration {
-	another, soon := wants(desired, d.Observed)
+// backoff returns the delay before a failed read or write is retried. Whatever the reason for a
+// rejection, the deployment is also planned again, because the plan's inputs are out of date.
+// Adding or removing a cluster may unblock it.
+func (r *run) backoff(key string) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k := r.cacheOf(key)
-	if another {
-		r.wanting[key] = true
-	} else {
-		delete(r.wanting, key)
+	k.failures++
+	k.plan = nil
+	r.wanting[key] = true
+	return r.retryDelay(k.failures)
+}
+
+// usualFailures is how many conflicts in a row are tolerated without a warning. It is normal for a
+// deployment to change between the read and the write of a reconcile.
+const usualFailures = 3
+
+// logReconcileFailure logs a failed reconcile.
+func (r *run) logReconcileFailure(ctx context.Context, key string, again time.Duration, err error) {
+	r.metrics.errors.Inc()
+	r.mu.Lock()
+	failures := r.cacheOf(key).failures
+	r.mu.Unlock()
+	level := slog.LevelWarn
+	switch model.CodeOf(err) {
+	case model.CodeConflict, model.CodeFailedPrecondition, model.CodeNotFound:
+		if failures <= usualFailures {
+			level = slog.LevelDebug
+		}
 	}
-	if !soon {
-		return 0
-	}
-	k.plan = nil // otherwise the cached plan would be reused
-	return wait.Jitter(r.cfg.ReplanInterval, 0.2)
+	r.deps.Logger.Log(ctx, level, "reconcile failed, will retry", "deployment", key, "after", again, "failures", failures, "err", err)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -104,17 +105,38 @@ func (r *run) searchIn(ctx context.Context, d model.Deployment, cluster string) 
 	}
 }
 
-// notesOf reads the notes of a deployment's units in a cluster.
-func (r *run) notesOf(ctx context.Context, cluster string, kubernetes crm.Kubernetes, key, class string) ([]crm.Note, error) {
-	notes, err := kubernetes.Notes(ctx, crm.Origin{Term: r.deps.Fence(cluster, r.term), Deployment: key}, class)
-	if isForbidden(err) {
-		return nil, nil // treated like missing access
-	}
-	return notesFor(key, notes), err
-}
-
 // notesFor keeps the notes of one deployment.
 func notesFor(key string, notes []crm.Note) []crm.Note {
 	notes = slices.DeleteFunc(notes, func(note crm.Note) bool { return note.Deployment != key })
 	return notes[:min(len(notes), maxFound)]
+}
+
+// seeksClaim reports whether a new deployment asks all clusters for its claim: its class is
+// persistent, and it names no cluster.
+func (r *run) seeksClaim(s decision.Stored) bool {
+	d := &s.Deployment
+	if s.Package == nil {
+		return false
+	}
+	class, _ := d.ClassIn(s.Package)
+	named := func(name string) bool { _, exists := r.deps.Inventory.Cluster(name); return exists }
+	return decision.IsNew(*d) && class.IsPersistent() && !slices.ContainsFunc(d.TargetEnvs, named)
+}
+
+// searchClaim finds the claim that an earlier deployment of this name left in a cluster, so that
+// the new one is placed there. If there are several claims, the newest wins.
+func (r *run) searchClaim(ctx context.Context, d *model.Deployment, cluster string, k *deploymentCache) {
+	pods := r.reach(cluster).Pods
+	if pods == nil || !r.deps.Gate.Allow(cluster) {
+		return
+	}
+	// A cluster that does not answer cannot be chosen.
+	claim, _ := pods.CheckVolume(ctx, crm.Origin{Deployment: d.Key}, model.DeploymentUnit{
+		DeploymentKey: d.Key, PackageName: d.PackageName, ClassKey: d.ClassKey, Volume: &model.UnitVolume{Claim: plan.ClaimOf(d)},
+	})
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if claim.CreatedAt.After(k.claimMade) {
+		k.claimIn, k.claimMade = cluster, claim.CreatedAt
+	}
 }

@@ -66,7 +66,7 @@ func (r *run) clusterChanged(c inventory.Change) {
 	news := newsOf(c)
 	r.mu.Lock()
 	// A cluster that wavers changes no condition, but a rollout must know whether it is offline.
-	news.reach = r.listen(c) || c.Before != nil && c.After != nil && reachDiffers(c.Before.Health, c.After.Health)
+	news.reach = r.follow(c) || c.Before != nil && c.After != nil && reachDiffers(c.Before.Health, c.After.Health)
 	if c.Before == nil || c.After == nil || news.document || c.Before.Health.Status != c.After.Health.Status {
 		r.epoch++
 	}
@@ -221,4 +221,45 @@ func wants(desired status.Desired, d model.DeploymentObserved) (another, soon bo
 		another = another || place.For != "" || place.Unfit
 	}
 	return another, soon
+}
+
+// noteWants remembers whether a deployment would use another cluster if it could. It returns when to
+// plan it again even without a change, or 0 for never.
+func (r *run) noteWants(key string, desired status.Desired, d decision.Decision) time.Duration {
+	another, soon := wants(desired, d.Observed)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	k := r.cacheOf(key)
+	if another {
+		r.wanting[key] = true
+	} else {
+		delete(r.wanting, key)
+	}
+	if !soon {
+		return 0
+	}
+	k.plan = nil // otherwise the cached plan would be reused
+	return wait.Jitter(r.cfg.ReplanInterval, 0.2)
+}
+
+// await remembers that a deployment has a pending call to a cluster that cannot be called now. This
+// is needed because the inventory may not know the unit yet when the cluster comes back. The caller
+// holds mu.
+func (r *run) await(cluster, deployment string) {
+	if r.waiting[cluster] == nil {
+		r.waiting[cluster] = map[string]bool{}
+	}
+	r.waiting[cluster][deployment] = true
+}
+
+// list returns the names under a term of an index.
+func (r *run) list(ctx context.Context, index storage.Index, term string) (names []string, err error) {
+	_, err = r.view(ctx, func(reader storage.Reader) error {
+		names = nil
+		return index.Scan(reader, term, "", func(name string) (bool, error) {
+			names = append(names, name)
+			return true, nil
+		})
+	})
+	return names, err
 }

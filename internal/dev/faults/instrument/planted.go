@@ -59,12 +59,12 @@ var planted = []Planted{
 	},
 	{
 		"unit-forgotten", "a unit counts as deleted when its cluster did not answer",
-		"github.com/oprc/oprc-pm/crm/dispatch", "calls.go", "o = makeCall(ctx, cluster, c)\n",
+		"github.com/oprc/oprc-pm/crm/dispatch", "perform.go", "o = makeCall(ctx, cluster, c)\n",
 		"o = makeCall(ctx, cluster, c)\n\tif c.call == decision.CallDelete {\n\t\to.Err = nil\n\t}\n",
 	},
 	{
 		"term-left-out", "clusters are not told which leader calls",
-		"github.com/oprc/oprc-pm/crm/dispatch", "calls.go", "Term: fence, Generation: d.Generation,", "Generation: d.Generation,",
+		"github.com/oprc/oprc-pm/crm/dispatch", "caller.go", "Term: fence, Generation: d.Generation,", "Generation: d.Generation,",
 	},
 }
 

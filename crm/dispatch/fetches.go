@@ -10,35 +10,6 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// windowOf returns the window of a cluster.
-func (r *run) windowOf(cluster string) *model.Window {
-	view, _ := r.deps.Inventory.Cluster(cluster)
-	return model.WindowOf(view.Spec.Window)
-}
-
-// revokeIfLate revokes a change in place of making its call, if its window has closed and it has not begun. The
-// result is empty if the call is to be made.
-func (r *run) revokeIfLate(ctx context.Context, cluster crm.Cluster, c unitCall) decision.Result {
-	if c.serving == "" || r.windowOf(c.record.Cluster).IsOpen(r.now()) {
-		return decision.Result{}
-	}
-	o := decision.Result{Call: c.call, Content: c.record.Content(), Revoked: true}
-	switch k := cluster.Kubernetes; {
-	case k == nil:
-		o.MayHaveArrived = true
-	case c.call == decision.CallChange:
-		var running string
-		running, o.Err = k.RunningFunctions(ctx, c.from, c.serving)
-		o.Revoked = running != k.DigestFunctions(c.unit.Functions)
-	default:
-		o.Revoked, o.Err = k.IsUntouched(ctx, c.from, c.serving)
-	}
-	if o.Err != nil {
-		o.Revoked = false
-	}
-	return o
-}
-
 // An agent of release 0.9 drops a module that nothing has asked for in an hour. One that still fetches goes on by itself.
 const fetchInterval, fetchRetry = 30 * time.Minute, time.Minute
 

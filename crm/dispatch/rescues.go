@@ -9,22 +9,6 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// VolumesChanged has the units of a cluster looked at, because the report of some guard there has changed. No watch
-// shows that. It does not block.
-func (d *Dispatcher) VolumesChanged(cluster string) {
-	r := d.running()
-	if r == nil {
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if w := r.watches[cluster]; w != nil {
-		for _, t := range w.units {
-			r.takeHint(cluster, t)
-		}
-	}
-}
-
 // rescue is the backup of a data grid that has run on after a full volume. A power cut would delete its latest
 // writes, so the backup waits for no person. It is guarded by run.mu.
 type rescue struct {

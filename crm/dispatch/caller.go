@@ -1,0 +1,170 @@
+package dispatch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
+	"github.com/oprc/oprc-pm/crm/unitphase"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// origin describes on whose behalf a call is made. Each intent starts with a transition of the
+// record, so the idempotency key includes the transition time. With only the unit's id as the key,
+// a CRM that remembers keys would not redeploy a unit that it lost. Nor would it delete a unit that
+// arrived after it had confirmed the deletion, so the key also includes confirmed, the number of
+// such confirmations.
+func (r *run) origin(d model.Deployment, call string, record model.UnitStatus, confirmed int) crm.Origin {
+	fence := r.deps.Fence(record.Cluster, r.term)
+	from := crm.Origin{
+		Term: fence, Generation: d.Generation, Deployment: d.Key,
+		CorrelationID: fmt.Sprintf("%s/%d/%d", d.Key, d.Generation, fence),
+	}
+	if by := d.MadeBy(); by.ID != "" {
+		from.CorrelationID, from.TraceParent = by.ID, by.TraceParent
+	}
+	if !decision.OnlyReads(call) {
+		from.IdempotencyKey = fmt.Sprintf("%s-%s-%x", record.ID, call, record.LastTransitionTime.UnixNano())
+	}
+	if call == decision.CallDelete && confirmed > 0 {
+		from.IdempotencyKey += fmt.Sprintf("-%d-%d", r.term, confirmed)
+	}
+	return from
+}
+
+// heedReplacement lets a call create a used claim again if the site has been joined with --replace since, which is
+// the user's word that the claim is gone.
+func (r *run) heedReplacement(ctx context.Context, c *unitCall) {
+	if c.record.Volume == nil {
+		return
+	}
+	if site, err := r.readSite(ctx, c.record.Cluster); err == nil && site.Replaced > c.siteReplaced {
+		c.claimUsed, c.siteReplaced = false, site.Replaced
+	}
+}
+
+// revokeIfLate revokes a change in place of making its call, if its window has closed and it has not begun. The
+// result is empty if the call is to be made.
+func (r *run) revokeIfLate(ctx context.Context, cluster crm.Cluster, c unitCall) decision.Result {
+	if c.serving == "" || r.windowOf(c.record.Cluster).IsOpen(r.now()) {
+		return decision.Result{}
+	}
+	o := decision.Result{Call: c.call, Content: c.record.Content(), Revoked: true}
+	switch k := cluster.Kubernetes; {
+	case k == nil:
+		o.MayHaveArrived = true
+	case c.call == decision.CallChange:
+		var running string
+		running, o.Err = k.RunningFunctions(ctx, c.from, c.serving)
+		o.Revoked = running != k.DigestFunctions(c.unit.Functions)
+	default:
+		o.Revoked, o.Err = k.IsUntouched(ctx, c.from, c.serving)
+	}
+	if o.Err != nil {
+		o.Revoked = false
+	}
+	return o
+}
+
+// makeCall makes one call for a unit.
+func makeCall(ctx context.Context, cluster crm.Cluster, c unitCall) decision.Result {
+	o := decision.Result{Call: c.call, Content: c.record.Content()}
+	id := cmp.Or(c.record.CRMID, c.record.ID) // the unit was never accepted, or the response was lost
+	switch sends := c.call == decision.CallDeploy || c.call == decision.CallChange; {
+	case sends && cluster.Kubernetes == nil && (c.unit.HasSecrets() || c.unit.Volume != nil):
+		o.Err = crm.NoAccess(c.record.Cluster, c.call) // the CRM would run the unit without them
+	case sends && cluster.Kubernetes != nil && c.claimUsed:
+		o.Err = cluster.Kubernetes.RequireClaim(ctx, c.from, c.record.Volume.Claim)
+	case c.call == decision.CallDeploy && c.record.Untried && c.unit.Volume != nil:
+		o.Err = cluster.Kubernetes.CheckClaim(ctx, c.from, *c.unit.Volume)
+	case cluster.Kubernetes != nil && c.leavesClaim:
+		o.Err = cluster.Kubernetes.MarkClaim(ctx, c.from, *c.record.Volume)
+	case cluster.Kubernetes != nil && c.replacement != nil && c.replacement.HasModules():
+		_, o.Err = cluster.Kubernetes.CacheModules(ctx, c.from, *c.replacement) // the old data grid serves during the download
+	}
+	if o.Err != nil {
+		return o
+	}
+	switch c.call {
+	case decision.CallDeploy:
+		var response model.CRMResponse
+		response, o.Err = cluster.CRM.Deploy(ctx, c.from, c.unit)
+		o.CRMID, o.NoVolume = cmp.Or(response.ID, c.unit.ID), crm.NoVolume(o.Err)
+	case decision.CallChange:
+		unit := c.unit
+		unit.ID = id
+		if o.Err = cluster.CRM.Change(ctx, c.from, unit); crm.Refused(o.Err) {
+			// No status call is due while the change is open, so check here whether the unit is down.
+			c.note = crm.Note{} // it describes the refused content
+			o.Phase = askPhase(ctx, cluster, c, id).Phase
+		}
+	case decision.CallStatus:
+		return askPhase(ctx, cluster, c, id)
+	case decision.CallLook:
+		return look(ctx, cluster, c)
+	case decision.CallDelete:
+		o.Err = cluster.CRM.Delete(ctx, c.from, id)
+	}
+	return o
+}
+
+// askPhase finds out the phase of a unit: from its pods if possible, and otherwise from the CRM.
+func askPhase(ctx context.Context, cluster crm.Cluster, c unitCall, id string) decision.Result {
+	q := unitphase.Question{
+		ID: id, Record: c.record, Wanted: c.unit, Note: c.note,
+		ExpectsModules: c.modules, ReplaceGrid: c.replaceGrid, VerdictIsOld: c.verdictIsOld,
+	}
+	if cluster.Kubernetes != nil && q.NeedsPods() {
+		v, err := cluster.Kubernetes.SyncUnit(ctx, c.from, q)
+		if c.record.GridPod != "" {
+			v.ShardType = "" // it counts only when the unit is first seen
+		}
+		return decision.StatusResult(v, err)
+	}
+	status, err := cluster.CRM.Status(ctx, c.from, id)
+	if err != nil {
+		return decision.StatusResult(unitphase.Verdict{}, err)
+	}
+	report := unitphase.Report{Condition: status.Status, Message: crm.Printable(*cmp.Or(status.Message, new("")))}
+	return decision.ReportedResult(c.record.Cluster, unitphase.Facts{Question: q, Report: &report, NoAccess: cluster.Kubernetes == nil})
+}
+
+// report passes the result of a call to the circuit breaker.
+func (r *run) report(c unitCall, o decision.Result) {
+	if says, err := aboutCluster(o.Err); says {
+		r.deps.Gate.Report(c.record.Cluster, err)
+	}
+}
+
+// aboutCluster returns whether a call reveals anything about its cluster, and the cluster's
+// failure. The failure is nil if the cluster answered, whatever it said about the unit.
+func aboutCluster(err error) (says bool, failure error) {
+	var call *crm.CallError
+	if crm.ReasonOf(err) == crm.ReasonNoAccess {
+		return false, nil
+	}
+	switch crm.ClassOf(err) {
+	case crm.ClassCanceled:
+		return false, nil
+	case crm.ClassTerminal, crm.ClassNotSupported, crm.ClassFenced, crm.ClassNotFound, crm.ClassPending:
+		// A call that this node could not send says nothing about the cluster.
+		return !errors.As(err, &call) || !call.NotSent, nil
+	}
+	return true, err
+}
+
+// logFailure logs a failed call, at a higher level if an operator may have to act.
+func (r *run) logFailure(ctx context.Context, c unitCall, o decision.Result) {
+	level := slog.LevelDebug
+	switch crm.ClassOf(o.Err) {
+	case crm.ClassOK:
+		return
+	case crm.ClassTerminal, crm.ClassNotSupported, crm.ClassFenced:
+		level = slog.LevelWarn
+	}
+	r.deps.Logger.Log(ctx, level, "call to crm failed", "deployment", c.key, "unit", c.record.ID, "correlation_id", c.from.CorrelationID, "err", o.Err)
+}

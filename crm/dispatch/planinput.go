@@ -1,0 +1,84 @@
+package dispatch
+
+import (
+	"slices"
+
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// PlanInput returns the input that the dispatcher would use to plan a deployment now, so callers
+// can predict the plan. It may be called on any node.
+func (d *Dispatcher) PlanInput(deployment model.Deployment, pkg model.Package) plan.Input {
+	in := d.inputWithoutClusters(deployment, pkg)
+	in.Clusters = planClusters(d.deps.Inventory.PlanClusters(deployment.Key), deployment)
+	return in
+}
+
+// makePlan plans an input of inputWithoutClusters. It reads only the clusters that the plan needs.
+func (d *Dispatcher) makePlan(in plan.Input) (plan.Plan, error) {
+	buffer := d.clusterBuffers.Get().(*[]plan.Cluster)
+	defer d.clusterBuffers.Put(buffer)
+	return plan.MakeNarrow(in,
+		func(names []string) []plan.Cluster {
+			return planClusters(d.deps.Inventory.PlanClustersNamed(names, in.Deployment.Key), in.Deployment)
+		},
+		func() []plan.Cluster {
+			*buffer = d.deps.Inventory.PlanClustersInto(*buffer, in.Deployment.Key)
+			return planClusters(*buffer, in.Deployment)
+		})
+}
+
+func (d *Dispatcher) inputWithoutClusters(deployment model.Deployment, pkg model.Package) plan.Input {
+	return plan.Input{
+		Deployment: deployment, Package: pkg,
+		Neighbours: d.deps.Inventory, Policy: d.deps.Policy, ShardType: shardType(deployment),
+		DefaultCluster: d.defaultCluster(deployment), NoVolume: d.notUpgraded(&deployment),
+	}
+}
+
+// defaultCluster returns the cluster for a deployment that does not specify a placement. Only a new
+// deployment uses this node's configured default; existing ones stay where they are.
+func (d *Dispatcher) defaultCluster(deployment model.Deployment) string {
+	name := d.deps.Policy.DefaultCluster
+	if name == "" || !decision.IsNew(deployment) || !plan.SaysNotWhere(deployment) {
+		return deployment.DefaultCluster
+	}
+	if _, exists := d.deps.Inventory.Cluster(name); !exists {
+		return ""
+	}
+	return name
+}
+
+// notUpgraded returns why a new deployment gets no volume while an older node could become the
+// leader, or "" if there is no such node.
+func (d *Dispatcher) notUpgraded(deployment *model.Deployment) string {
+	if d.deps.KnowVolumes == nil || !plan.NeverPlaced(deployment) || d.deps.KnowVolumes() == nil {
+		return ""
+	}
+	return "volumes need release 0.7 on every node of the control plane"
+}
+
+// shardType returns the default shard type for a deployment's data grids. If they copy objects, the
+// objects can follow the deployment to other clusters. Existing data grids keep their type.
+func shardType(d model.Deployment) string {
+	if d.ShardType != "" || !decision.IsNew(d) {
+		return d.ShardType
+	}
+	return plan.CopyingShards
+}
+
+// planClusters prepares the clusters for the planner. To a deployment that is placed in a draining
+// cluster, the cluster appears only cordoned. Package failover decides when the deployment leaves:
+// it limits the rate of moves and stops them while the brake is on.
+func planClusters(clusters []plan.Cluster, d model.Deployment) []plan.Cluster {
+	for _, placed := range d.PlacedOn {
+		at := slices.IndexFunc(clusters, func(c plan.Cluster) bool { return c.Draining && c.Name == placed.Cluster })
+		avoided := slices.ContainsFunc(d.AvoidedClusters, func(a model.AvoidedCluster) bool { return a.Cluster == placed.Cluster })
+		if at >= 0 && !avoided {
+			clusters[at].Draining, clusters[at].Cordoned, clusters[at].ToLeave = false, true, true
+		}
+	}
+	return clusters
+}

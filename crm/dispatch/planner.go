@@ -1,0 +1,164 @@
+package dispatch
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/status"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// keptPlan is a cached plan with its inputs.
+type keptPlan struct {
+	generation, pkg uint64
+	placed          []model.PlacedCluster
+	avoided         []model.AvoidedCluster
+	epoch           uint64
+	plan            plan.Plan
+	made            time.Time
+}
+
+// keptForLooks is how long a plan for all sites is kept although its units have settled.
+const keptForLooks = time.Minute
+
+// servesLooks reports whether a plan is worth keeping until the next reconcile, which comes after the given time.
+// Planning for all sites costs more than a look, and the sites' looks are spread over many reconciles. k may be nil.
+func (k *keptPlan) servesLooks(next time.Duration) bool {
+	return k != nil && k.plan.Everywhere() && next > 0 && time.Since(k.made)+next < keptForLooks
+}
+
+// holds reports whether planning again would give the same plan.
+func (k *keptPlan) holds(s decision.Stored, avoided []model.AvoidedCluster, epoch uint64) bool {
+	return k != nil && k.epoch == epoch && k.generation == s.Deployment.Generation && k.pkg == s.Package.ResourceVersion &&
+		plan.SamePlaces(k.placed, s.Deployment.PlacedOn) && slices.EqualFunc(k.avoided, avoided, status.SameAvoided)
+}
+
+// planDesired plans the deployment of an input.
+func (r *run) planDesired(ctx context.Context, in *decision.Input, pending decision.Pending) error {
+	planner, err := r.planFunc(ctx, in.Stored, in.ShardType, pending.NoVolume(in.Units), foundInMemory(&in.Stored.Deployment, in.Units))
+	if err != nil {
+		return err
+	}
+	in.Desired = decision.DesiredBuilder{
+		Stored: in.Stored, Evictions: pending.Evictions, Stuck: pending.Stuck, Now: in.Now, Make: planner,
+		Unprobed: r.deps.Inventory.Unprobed,
+	}.Build()
+	r.holdForModules(ctx, in)
+	if !in.Desired.Unplanned && !in.Desired.Deleting {
+		in.Units, in.ShardType = plan.Adopt(in.Desired.Plan, in.Units), in.Desired.Plan.ShardType
+	}
+	return nil
+}
+
+// foundInMemory reports whether a unit was found running without a volume.
+func foundInMemory(d *model.Deployment, units []model.UnitStatus) bool {
+	return !slices.ContainsFunc(units, plan.ServedOnVolume) && (d.VolumeClaim != "" || plan.NeverPlaced(d)) &&
+		slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Served })
+}
+
+// planFunc returns a function that plans a deployment. The function returns the cached plan if the
+// inputs have not changed.
+func (r *run) planFunc(ctx context.Context, s decision.Stored, shardType, noVolume string, inMemory bool) (func([]model.AvoidedCluster) (plan.Plan, error), error) {
+	if s.Package == nil || s.Deployment.DeletionRequestedAt != nil {
+		return nil, nil
+	}
+	r.mu.Lock()
+	kept, epoch := r.cacheOf(s.Deployment.Key).plan, r.epoch
+	r.mu.Unlock()
+	if kept != nil && (noVolume != "" || inMemory || kept.plan.ShardType != shardType) {
+		kept = nil
+	}
+	if !kept.holds(s, s.Deployment.AvoidedClusters, epoch) {
+		// The inventory must include everything committed before this state, such as a cluster that
+		// the deployment names.
+		ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
+		defer cancel()
+		if err := r.deps.Inventory.WaitFor(ctx, s.Index); err != nil {
+			return nil, fmt.Errorf("wait for inventory: %w", err)
+		}
+	}
+	return func(avoided []model.AvoidedCluster) (plan.Plan, error) {
+		if kept.holds(s, avoided, epoch) {
+			return kept.plan, nil
+		}
+		d := s.Deployment
+		d.AvoidedClusters = avoided
+		in := r.inputWithoutClusters(d, *s.Package)
+		in.Have = s.Units
+		in.ShardType, in.Before, in.NoVolume, in.FoundInMemory = shardType, s.Revision, cmp.Or(noVolume, in.NoVolume), inMemory
+		made, err := r.makePlan(in)
+		if err == nil {
+			r.mu.Lock()
+			k := r.cacheOf(d.Key)
+			k.plan = &keptPlan{
+				generation: d.Generation, pkg: s.Package.ResourceVersion,
+				placed: made.Placed, avoided: avoided, epoch: epoch, plan: made, made: time.Now(),
+			}
+			r.mu.Unlock()
+		}
+		return made, err
+	}, nil
+}
+
+// holdForModules leaves a deployment as it is if a new revision has a module that no node can supply. A
+// data grid that works would end, and the next one would not answer.
+func (r *run) holdForModules(ctx context.Context, in *decision.Input) {
+	made, before := &in.Desired.Plan, in.Stored.Revision
+	if r.deps.MissingModule == nil || len(made.Units) == 0 {
+		return
+	}
+	replacesRevision := before != nil && !before.IsPlannedAs(made.Template, made.ClassSpec)
+	if !replacesRevision || !slices.ContainsFunc(in.Units, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning }) {
+		return
+	}
+	var urls []string
+	for i := range made.Units {
+		urls = append(urls, plan.ModuleURLs(made.Units[i].Functions)...)
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
+	defer cancel()
+	if err := r.deps.MissingModule(ctx, urls); err != nil {
+		in.Desired = status.Desired{
+			Unplanned: true, Avoided: in.Stored.Deployment.AvoidedClusters,
+			PlanErr: plan.Errorf(model.ReasonModuleMissing, "the change waits, and what runs goes on: %s", causeText(err)),
+		}
+	}
+}
+
+// matchUnits matches the plan of an input with its units, using only the features that the state's
+// format allows.
+func (r *run) matchUnits(in *decision.Input) {
+	kept := plan.Keep(in.Desired.Plan, in.Units, in.Capabilities)
+	if in.Stored.Format < storage.ContentFormat && (kept.Renames() || len(kept.Leaving) > 0) {
+		in.Capabilities, in.NeedsFormat = r.limitedCapabilities, true
+		kept = plan.Keep(in.Desired.Plan, in.Units, in.Capabilities)
+	}
+	in.Desired.Plan = kept
+}
+
+// limitedCapabilities returns the capabilities of a cluster that may be used before the format is
+// raised.
+func (r *run) limitedCapabilities(cluster string) plan.Capabilities {
+	c := r.capabilitiesOf(cluster)
+	c.InPlace = false
+	if c.Platform {
+		c.Hindrance = hindrance
+	}
+	return c
+}
+
+// replanner returns the value of input.planAgain.
+func (r *run) replanner(in decision.Input) func(model.Revision, *plan.Plan) (plan.Plan, error) {
+	return func(revision model.Revision, update *plan.Plan) (plan.Plan, error) {
+		d := in.Stored.Deployment
+		made, err := plan.MakeAgain(plan.Input{Deployment: d, Have: in.Units, Policy: r.deps.Policy, ShardType: in.ShardType}, revision, update,
+			func(names []string) []plan.Cluster { return r.deps.Inventory.PlanClustersNamed(names, d.Key) })
+		return plan.Keep(made, in.Units, in.Capabilities), err
+	}
+}

@@ -1,0 +1,148 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// runStoreWatch turns changes into hints. A resync makes up for lost hints.
+func (r *run) runStoreWatch(ctx context.Context) {
+	for ctx.Err() == nil {
+		err := r.watchStore(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		if _, ok := errors.AsType[*storage.CompactedError](err); !ok {
+			r.deps.Logger.Warn("watching changes failed, will retry", "err", err)
+			wait.For(ctx, r.cfg.BackoffMax/10)
+		}
+		// The next watch begins with a resync.
+	}
+}
+
+func (r *run) watchStore(ctx context.Context) error {
+	watcher, err := r.deps.Store.Watch(ctx, storage.WatchOptions{
+		Kinds: []storage.Kind{storage.KindDeployment, storage.KindPackage, storage.KindRevision},
+	})
+	if err != nil {
+		return fmt.Errorf("watch deployments and packages: %w", err)
+	}
+	defer watcher.Close()
+	// A resync finds the changes from before the watch began.
+	r.requestResync()
+	for {
+		events, _, err := watcher.Next(ctx)
+		if err != nil {
+			return fmt.Errorf("read changes: %w", err)
+		}
+		if err := r.queueChanged(ctx, events); err != nil {
+			return err
+		}
+	}
+}
+
+// queueChanged queues the deployments affected by events. The deployments of changed packages are looked up
+// in one view, once per package, because thousands of packages may change at once.
+func (r *run) queueChanged(ctx context.Context, events []storage.Event) error {
+	packages := map[string]struct{}{}
+	for _, event := range events {
+		switch {
+		case event.Kind == storage.KindPackage:
+			packages[event.Key] = struct{}{}
+		case event.Kind == storage.KindRevision:
+			if revision, err := model.ParseRevision(event.Document); err == nil && revision.LiftsWindows { // the API writes no other
+				r.addEdited(revision.DeploymentKey)
+			}
+		default:
+			if known, ours := r.recognize(event); !known {
+				r.addEdited(event.Key)
+			} else if !ours {
+				r.queue.Add(event.Key)
+			}
+		}
+	}
+	if len(packages) == 0 {
+		return nil
+	}
+	var keys []string
+	_, err := r.view(ctx, func(reader storage.Reader) error {
+		keys = nil
+		for name := range packages {
+			if err := storage.ByPackage.Scan(reader, name, "", func(key string) (bool, error) {
+				keys = append(keys, key)
+				return true, nil
+			}); err != nil {
+				return fmt.Errorf("list deployments of package %s: %w", name, err)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	slices.Sort(keys)
+	for _, key := range keys {
+		r.addEdited(key)
+	}
+	return nil
+}
+
+func (r *run) requestResync() {
+	wait.Wake(r.resyncNow)
+}
+
+// runResync queues every deployment, on request and periodically.
+func (r *run) runResync(ctx context.Context) {
+	timer := time.NewTimer(wait.Jitter(r.cfg.ResyncInterval, 0.1))
+	defer timer.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+			timer.Reset(wait.Jitter(r.cfg.ResyncInterval, 0.1))
+		case <-r.resyncNow:
+		}
+		if err := r.resync(ctx); err != nil && ctx.Err() == nil {
+			r.deps.Logger.Warn("resync failed, will retry", "err", err)
+			wait.For(ctx, r.cfg.BackoffMin)
+			r.requestResync()
+		}
+	}
+}
+
+// resyncPage is the number of keys read per view, so that no view stays open long.
+const resyncPage = 1000
+
+// resync queues every deployment.
+func (r *run) resync(ctx context.Context) error {
+	prefix := []byte(storage.DeploymentPrefix)
+	start, end := prefix, storage.PrefixEnd(prefix)
+	for {
+		var keys []string
+		_, err := r.view(ctx, func(reader storage.Reader) error {
+			keys = keys[:0]
+			return reader.Scan(start, end, func(key, _ []byte) (bool, error) {
+				keys = append(keys, string(key[len(prefix):]))
+				return len(keys) < resyncPage, nil
+			})
+		})
+		if err != nil {
+			return fmt.Errorf("list deployments: %w", err)
+		}
+		for _, key := range keys {
+			r.queue.AddRoutine(key)
+		}
+		if len(keys) < resyncPage {
+			return nil
+		}
+		start = append(storage.DeploymentKey(keys[len(keys)-1]), 0)
+	}
+}
