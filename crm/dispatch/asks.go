@@ -31,7 +31,7 @@ func (d *Dispatcher) Wake(deployment string) {
 // closes or the cluster changes.
 func (d *Dispatcher) WakeCluster(cluster string) {
 	if r := d.running(); r != nil {
-		r.listAgain(cluster)
+		r.notes.listAgain(cluster)
 		r.clusterReturned(cluster)
 	}
 }
@@ -40,7 +40,7 @@ func (d *Dispatcher) WakeCluster(cluster string) {
 // record: another control plane may have made them since the last listing.
 func (d *Dispatcher) ListNotes(cluster string) {
 	if r := d.running(); r != nil {
-		r.listAgain(cluster)
+		r.notes.listAgain(cluster)
 	}
 }
 

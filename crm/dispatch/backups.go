@@ -1,7 +1,9 @@
 package dispatch
 
 import (
+	"cmp"
 	"context"
+	"sync"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
@@ -14,13 +16,22 @@ import (
 // The dispatcher makes no backups. It records the state of the scheduled ones, because it alone writes a deployment's
 // status, and it asks for those that a change waits for.
 
-// backupsOf returns the status of a deployment's backups, and its condition BackedUp if it has one.
-func (r *run) backupsOf(d *model.Deployment) (model.BackupStatus, []model.Condition) {
+// backups asks for the backups that changes wait for.
+type backups struct {
+	*scope
+
+	mu sync.Mutex
+	// byKey holds each deployment's clusters that are backed up before a change, or whose backup has failed.
+	byKey map[string]map[string]*backupBefore
+}
+
+// statusOf returns the status of a deployment's backups, and its condition BackedUp if it has one.
+func (x *backups) statusOf(d *model.Deployment) (model.BackupStatus, []model.Condition) {
 	if d.Backup == nil {
 		return model.BackupStatus{}, nil
 	}
-	if r.deps.Backups != nil {
-		if status, c := r.deps.Backups(d); c.Type != "" {
+	if x.deps.Backups != nil {
+		if status, c := x.deps.Backups(d); c.Type != "" {
 			return status, []model.Condition{c}
 		}
 	}
@@ -34,7 +45,7 @@ func (r *run) backupsOf(d *model.Deployment) (model.BackupStatus, []model.Condit
 const firstBackupPause, longestBackupPause = 15 * time.Second, 15 * time.Minute
 
 // backupBefore is the backup of one cluster before a change. It lasts only while the change waits for it, so a
-// change that comes later, or under another leader, gets a fresh one. It is guarded by run.mu.
+// change that comes later, or under another leader, gets a fresh one.
 type backupBefore struct {
 	rollout.Backup
 	// wanted is the revision that the running or finished attempts are for, or 0. stop ends them.
@@ -45,11 +56,11 @@ type backupBefore struct {
 	during uint64
 }
 
-// backupsBefore returns the state of a deployment's backups before a change, by cluster.
-func (r *run) backupsBefore(key string) map[string]rollout.Backup {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	known := r.cacheOf(key).backups
+// states returns the state of a deployment's backups before a change, by cluster.
+func (x *backups) states(key string) map[string]rollout.Backup {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	known := x.byKey[key]
 	if len(known) == 0 {
 		return nil
 	}
@@ -62,17 +73,17 @@ func (r *run) backupsBefore(key string) map[string]rollout.Backup {
 	return states
 }
 
-// backUpFirst starts the backups that a decision waits for, and ends all others. wanted has their revisions, by cluster.
-func (r *run) backUpFirst(ctx context.Context, key string, revision uint64, wanted map[string]uint64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	k := r.cacheOf(key)
-	for cluster, b := range k.backups {
+// start starts the backups that a decision waits for, and ends all others. wanted has their revisions, by cluster.
+func (x *backups) start(ctx context.Context, key string, revision uint64, wanted map[string]uint64) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	kept := map[string]*backupBefore{}
+	for cluster, b := range x.byKey[key] {
 		// A backup that needs more than a window would hold up its wave night after night.
-		isSlow := b.wanted != 0 && b.Backup == rollout.Backup{} && time.Since(b.began) > r.cfg.ProgressDeadline
-		if isSlow && wanted[cluster] == 0 && !r.windowOf(cluster).IsOpen(r.now()) {
+		isSlow := b.wanted != 0 && b.Backup == rollout.Backup{} && time.Since(b.began) > x.cfg.ProgressDeadline
+		if isSlow && wanted[cluster] == 0 && !x.windowOf(cluster).IsOpen(x.now()) {
 			b.Failures, b.Failure = 1, "the window closed before it had ended"
-			r.queue.Add(key)
+			x.queue.Add(key)
 		}
 		if b.wanted != wanted[cluster] || b.during != revision {
 			b.stop()
@@ -82,37 +93,33 @@ func (r *run) backUpFirst(ctx context.Context, key string, revision uint64, want
 			b.wanted, b.Before = 0, 0
 		}
 		if b.during != revision && b.Failure != "" {
-			r.queue.Add(key) // the decision has left the cluster behind
+			x.queue.Add(key) // the decision has left the cluster behind
 		}
-		if b.during != revision || b.wanted == 0 && b.Failure == "" {
-			delete(k.backups, cluster)
+		if b.during == revision && (b.wanted != 0 || b.Failure != "") {
+			kept[cluster] = b
 		}
 	}
 	for cluster, before := range wanted {
-		b := k.backups[cluster]
-		if b == nil {
-			if b = (&backupBefore{during: revision}); k.backups == nil {
-				k.backups = map[string]*backupBefore{}
-			}
-			k.backups[cluster] = b
-		}
+		b := cmp.Or(kept[cluster], &backupBefore{during: revision})
+		kept[cluster] = b
 		if b.wanted == 0 {
 			ctx, stop := context.WithCancel(ctx)
 			b.wanted, b.stop, b.began = before, stop, time.Now()
-			r.wg.Go(func() { r.backUp(ctx, key, cluster, before, b) })
+			x.wg.Go(func() { x.backUp(ctx, key, cluster, before, b) })
 		}
 	}
+	keep(x.byKey, key, kept)
 }
 
 // backUp makes attempts until one succeeds, or ctx ends.
-func (r *run) backUp(ctx context.Context, key, cluster string, revision uint64, b *backupBefore) {
+func (x *backups) backUp(ctx context.Context, key, cluster string, revision uint64, b *backupBefore) {
 	if revision == decision.BeforeLeaving {
-		r.backUpLeaving(ctx, key, cluster, b)
+		x.backUpLeaving(ctx, key, cluster, b)
 		return
 	}
 	for pause := firstBackupPause; ; pause = min(2*pause, longestBackupPause) {
-		err := r.deps.BackUpBefore(ctx, key, cluster, revision)
-		r.mu.Lock()
+		err := x.deps.BackUpBefore(ctx, key, cluster, revision)
+		x.mu.Lock()
 		switch {
 		case ctx.Err() != nil:
 		case err != nil:
@@ -120,8 +127,8 @@ func (r *run) backUp(ctx context.Context, key, cluster string, revision uint64, 
 		default:
 			b.Backup = rollout.Backup{Before: revision}
 		}
-		r.mu.Unlock()
-		if r.queue.Add(key); err == nil || !wait.For(ctx, pause) {
+		x.mu.Unlock()
+		if x.queue.Add(key); err == nil || !wait.For(ctx, pause) {
 			return
 		}
 	}
@@ -148,20 +155,29 @@ func readRestores(reader storage.Reader, key string) (holds map[string]rollout.R
 const leavingPatience = 5 * time.Minute
 
 // backUpLeaving makes the attempt. Its result has Before even if it has failed.
-func (r *run) backUpLeaving(ctx context.Context, key, cluster string, b *backupBefore) {
+func (x *backups) backUpLeaving(ctx context.Context, key, cluster string, b *backupBefore) {
 	attempt, cancel := context.WithTimeout(ctx, leavingPatience)
 	defer cancel()
 	result := rollout.Backup{Before: decision.BeforeLeaving}
-	if err := r.deps.BackUpBefore(attempt, key, cluster, 0); err != nil {
+	if err := x.deps.BackUpBefore(attempt, key, cluster, 0); err != nil {
 		result.Failure = err.Error()
 		if attempt.Err() != nil {
 			result.Failure = "it took longer than " + rollout.Span(leavingPatience)
 		}
 	}
-	r.mu.Lock()
+	x.mu.Lock()
 	if ctx.Err() == nil {
 		b.Backup = result
 	}
-	r.mu.Unlock()
-	r.queue.Add(key)
+	x.mu.Unlock()
+	x.queue.Add(key)
+}
+
+func (x *backups) forget(key string) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, one := range x.byKey[key] {
+		one.stop()
+	}
+	delete(x.byKey, key)
 }

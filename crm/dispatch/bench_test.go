@@ -8,7 +8,6 @@ import (
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
-	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/fsm"
@@ -79,8 +78,7 @@ func reconcileSettled(b *testing.B, d model.Deployment, clusters int) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	r := dispatcher.newRun(1)
-	r.turns = queue.NewTurns(ctx, r.cfg.Turns, r.deps.Fleet.Concurrency, r.deps.Lag, &r.wg)
+	r := dispatcher.newRun(ctx, 1)
 	if !r.catchUp(b.Context()) {
 		b.Fatal("the inventory did not catch up")
 	}

@@ -31,41 +31,11 @@ type deploymentCache struct {
 	// stuck lists clusters that the deployment could not leave because no other cluster was
 	// eligible.
 	stuck []string
-	// sought is the progress of the search for a new deployment's units.
-	sought search
-	// claimIn is the cluster in which that search found a claim; claimMade is when the claim was
-	// created.
-	claimIn   string
-	claimMade time.Time
-	// written is the index of the last command about the deployment, and generation is the
-	// generation in that command.
-	written, generation uint64
-	// replication is nil unless the data grids should copy objects to each other.
-	replication *replication
-	// plan is cached while units are in transition: every result triggers a reconcile, but none
-	// requires a new plan.
-	plan *keptPlan
-	// loaded holds the records that were last read, if the deployment runs everywhere. Few change between two
-	// reconciles. It is dropped with the plan.
-	loaded []*storedUnit
 	// changes holds the changes that are under way, by cluster.
 	changes map[string]*clusterChange
 	// longestDelay is the longest of their waits since the rollout's last progress. A unit that stops later inherits
 	// it, or the deadline would count the wait after all.
 	longestDelay time.Duration
-	// fetches holds the sites that fetch modules for their next window.
-	fetches map[string]*moduleFetch
-	// backups holds the clusters that are backed up before a change, or whose backup has failed.
-	backups map[string]*backupBefore
-	// lastCheck is set while a release waits to replace a proven revision.
-	lastCheck *lastCheck
-	// rescues holds the backups after a full volume, by cluster.
-	rescues map[string]*rescue
-	// The next reconcile waits until notBefore. If the leader is busy, it may wait until pauseEnds, unless a user
-	// has edited the deployment meanwhile. See run.pace.
-	notBefore, pauseEnds time.Time
-	pause                time.Duration
-	edited               bool
 }
 
 // unitCache is the in-memory state of one unit.
@@ -112,8 +82,6 @@ type unitCache struct {
 	// saw it.
 	verdict      model.UnitModules
 	verdictSince time.Time
-	// check is the state of the rollout's check, or nil if the unit is in no wave with one.
-	check *unitCheck
 	// uncertainUntil is set when a deploy call of this run or an earlier one got no response. The
 	// CRM may still act on the call until then.
 	uncertainUntil time.Time
@@ -147,18 +115,12 @@ func (k *deploymentCache) messages() map[storage.UnitRef]string {
 	return texts
 }
 
-// forget drops the in-memory state of a deployment that no longer exists.
-func (r *run) forget(key string) {
+// forgetUnits drops the cache of a deployment that no longer exists.
+func (r *run) forgetUnits(key string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if k, exists := r.deployments[key]; exists {
 		r.count(k, nil)
-		for _, one := range k.rescues {
-			one.stop()
-		}
-		for _, b := range k.backups {
-			b.stop()
-		}
 		for ref, t := range k.units {
 			t.phase = "" // cancels a call that is about to start, as in run.see
 			r.withdraw(t)
@@ -187,7 +149,7 @@ func (r *run) takePending(key string) decision.Pending {
 	k := r.cacheOf(key)
 	p := decision.Pending{
 		Results: map[storage.UnitRef]decision.Result{},
-		Reports: map[storage.UnitRef]decision.Result{}, Evictions: map[string]*decision.Eviction{}, Stuck: k.stuck, ClaimIn: k.claimIn,
+		Reports: map[storage.UnitRef]decision.Result{}, Evictions: map[string]*decision.Eviction{}, Stuck: k.stuck, ClaimIn: r.searches.claimOf(key),
 	}
 	for ref, t := range k.units {
 		if t.result != nil {
@@ -260,9 +222,6 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 		}
 		if unit.Phase == model.UnitRunning {
 			t.ran = unit.Content()
-		}
-		if !unit.InWave && !unit.Unchecked {
-			t.check = nil
 		}
 		t.inspection.recordedFailure, t.inspection.recordedObstacles = unit.GatewayFailure, unit.OfflineObstacles()
 		if unit.IsCutOff() {

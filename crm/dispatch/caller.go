@@ -13,13 +13,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
+// caller makes the calls for units. It has no state, so it holds no lock while a cluster answers.
+type caller struct{ *scope }
+
 // origin describes on whose behalf a call is made. Each intent starts with a transition of the
 // record, so the idempotency key includes the transition time. With only the unit's id as the key,
 // a CRM that remembers keys would not redeploy a unit that it lost. Nor would it delete a unit that
 // arrived after it had confirmed the deletion, so the key also includes confirmed, the number of
 // such confirmations.
-func (r *run) origin(d model.Deployment, call string, record model.UnitStatus, confirmed int) crm.Origin {
-	fence := r.deps.Fence(record.Cluster, r.term)
+func (x caller) origin(d model.Deployment, call string, record model.UnitStatus, confirmed int) crm.Origin {
+	fence := x.deps.Fence(record.Cluster, x.term)
 	from := crm.Origin{
 		Term: fence, Generation: d.Generation, Deployment: d.Key,
 		CorrelationID: fmt.Sprintf("%s/%d/%d", d.Key, d.Generation, fence),
@@ -31,26 +34,26 @@ func (r *run) origin(d model.Deployment, call string, record model.UnitStatus, c
 		from.IdempotencyKey = fmt.Sprintf("%s-%s-%x", record.ID, call, record.LastTransitionTime.UnixNano())
 	}
 	if call == decision.CallDelete && confirmed > 0 {
-		from.IdempotencyKey += fmt.Sprintf("-%d-%d", r.term, confirmed)
+		from.IdempotencyKey += fmt.Sprintf("-%d-%d", x.term, confirmed)
 	}
 	return from
 }
 
 // heedReplacement lets a call create a used claim again if the site has been joined with --replace since, which is
 // the user's word that the claim is gone.
-func (r *run) heedReplacement(ctx context.Context, c *unitCall) {
+func (x caller) heedReplacement(ctx context.Context, c *unitCall) {
 	if c.record.Volume == nil {
 		return
 	}
-	if site, err := r.readSite(ctx, c.record.Cluster); err == nil && site.Replaced > c.siteReplaced {
+	if site, err := x.readSite(ctx, c.record.Cluster); err == nil && site.Replaced > c.siteReplaced {
 		c.claimUsed, c.siteReplaced = false, site.Replaced
 	}
 }
 
 // revokeIfLate revokes a change in place of making its call, if its window has closed and it has not begun. The
 // result is empty if the call is to be made.
-func (r *run) revokeIfLate(ctx context.Context, cluster crm.Cluster, c unitCall) decision.Result {
-	if c.serving == "" || r.windowOf(c.record.Cluster).IsOpen(r.now()) {
+func (x caller) revokeIfLate(ctx context.Context, cluster crm.Cluster, c unitCall) decision.Result {
+	if c.serving == "" || x.windowOf(c.record.Cluster).IsOpen(x.now()) {
 		return decision.Result{}
 	}
 	o := decision.Result{Call: c.call, Content: c.record.Content(), Revoked: true}
@@ -134,9 +137,9 @@ func askPhase(ctx context.Context, cluster crm.Cluster, c unitCall, id string) d
 }
 
 // report passes the result of a call to the circuit breaker.
-func (r *run) report(c unitCall, o decision.Result) {
+func (x caller) report(c unitCall, o decision.Result) {
 	if says, err := aboutCluster(o.Err); says {
-		r.deps.Gate.Report(c.record.Cluster, err)
+		x.deps.Gate.Report(c.record.Cluster, err)
 	}
 }
 
@@ -158,7 +161,7 @@ func aboutCluster(err error) (says bool, failure error) {
 }
 
 // logFailure logs a failed call, at a higher level if an operator may have to act.
-func (r *run) logFailure(ctx context.Context, c unitCall, o decision.Result) {
+func (x caller) logFailure(ctx context.Context, c unitCall, o decision.Result) {
 	level := slog.LevelDebug
 	switch crm.ClassOf(o.Err) {
 	case crm.ClassOK:
@@ -166,5 +169,5 @@ func (r *run) logFailure(ctx context.Context, c unitCall, o decision.Result) {
 	case crm.ClassTerminal, crm.ClassNotSupported, crm.ClassFenced:
 		level = slog.LevelWarn
 	}
-	r.deps.Logger.Log(ctx, level, "call to crm failed", "deployment", c.key, "unit", c.record.ID, "correlation_id", c.from.CorrelationID, "err", o.Err)
+	x.deps.Logger.Log(ctx, level, "call to crm failed", "deployment", c.key, "unit", c.record.ID, "correlation_id", c.from.CorrelationID, "err", o.Err)
 }

@@ -60,7 +60,7 @@ func (r *run) dispatch(ctx context.Context, in *decision.Input, decided *decisio
 	known, polled := make([]bool, len(units)), make([]bool, len(units))
 	for i := range units {
 		known[i] = in.Known(units[i].Cluster)
-		polled[i] = r.isPolled(units[i].Cluster) || in.AllCapabilities(units[i].Cluster).Seen()
+		polled[i] = r.dispatcher.isPolled(units[i].Cluster) || in.AllCapabilities(units[i].Cluster).Seen()
 	}
 	leaving, successors, late := in.Leaving(units)
 	now := time.Now()
@@ -127,8 +127,9 @@ func (r *run) dispatch(ctx context.Context, in *decision.Input, decided *decisio
 			again = decision.Sooner(again, left)
 		}
 	}
-	if !busy && !k.plan.servesLooks(again) {
-		k.plan, k.loaded = nil, nil
+	if kept, _ := r.planner.keptFor(d.Key); !busy && !kept.servesLooks(again) {
+		r.planner.forget(d.Key)
+		r.records.dropLoaded(d.Key)
 	}
 	return again
 }
@@ -137,7 +138,7 @@ func (r *run) dispatch(ctx context.Context, in *decision.Input, decided *decisio
 func (r *run) newCall(in *decision.Input, units []model.UnitStatus, c unitCall, now time.Time) *unitCall {
 	d, record, t := in.Stored.Deployment, c.record, c.cache
 	onPlatform := r.capabilitiesOf(record.Cluster).Platform
-	c.key, c.class, c.from = d.Key, d.PackageName+"."+d.ClassKey, r.origin(d, c.call, record, t.confirmed)
+	c.key, c.class, c.from = d.Key, d.PackageName+"."+d.ClassKey, r.caller.origin(d, c.call, record, t.confirmed)
 	c.late, c.first, c.note = isLate(d, now), len(plan.UnitsIn(units, record.Cluster)) == 1, noteFor(d, record)
 	c.modules, c.replaceGrid = c.unit.HasModules() && onPlatform, c.call == decision.CallStatus && r.replacementDue(t, record, now)
 	c.verdictIsOld = t.verdictAge(record.Modules, now) >= patientPolls*r.cfg.SettledPollInterval

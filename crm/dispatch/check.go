@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
@@ -18,10 +19,22 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
+// checks calls the checks of rollouts. Their results are only in the leader's memory. A new leader has none, so it
+// calls again.
+type checks struct {
+	*scope
+
+	// mu guards the maps, which are keyed by deployment, and everything in them.
+	mu    sync.Mutex
+	units map[string]map[storage.UnitRef]*unitCheck
+	// last has an entry while a release waits to replace a proven revision, see replaced.go.
+	last map[string]*lastCheck
+}
+
 // hopelessCheckIntervals is the pause after a catch-up has failed its check, which may go on for days.
 const hopelessCheckIntervals = 6
 
-// unitCheck is the in-memory state of the check of one unit. It is guarded by run.mu.
+// unitCheck is the in-memory state of the check of one unit.
 type unitCheck struct {
 	rollout.Check
 	// generation and content identify what was checked. A resume makes a new generation, and so
@@ -32,65 +45,92 @@ type unitCheck struct {
 	began time.Time
 	// due is the time of the next call.
 	due time.Time
+	// runs means that the unit was RUNNING at the last reconcile.
+	runs bool
 }
 
-// checkOf returns the state of a unit's check. Failures outlast a restart of the unit, because the
-// call may have caused it. The caller holds mu.
-func (t *unitCache) checkOf(generation uint64, unit model.UnitStatus) *unitCheck {
-	if t.check == nil || t.check.generation != generation || t.check.content != unit.Content() {
-		t.check = &unitCheck{generation: generation, content: unit.Content()}
+// renewed returns the state that applies to a record now. Failures outlast a restart of the unit, because the
+// call may have caused it. c may be nil.
+func (c *unitCheck) renewed(generation uint64, unit *model.UnitStatus) *unitCheck {
+	if c == nil || c.generation != generation || c.content != unit.Content() {
+		c = &unitCheck{generation: generation, content: unit.Content()}
 	}
-	if !t.check.began.Equal(unit.LastTransitionTime) {
-		t.check.began, t.check.Okay = unit.LastTransitionTime, false
+	if !c.began.Equal(unit.LastTransitionTime) {
+		c.began, c.Okay = unit.LastTransitionTime, false
 	}
-	return t.check
+	c.runs = unit.Phase == model.UnitRunning
+	return c
 }
 
-// callChecks starts the calls of the check that are due, and returns the time until the next one.
-func (r *run) callChecks(ctx context.Context, in decision.Input, d decision.Decision) (again time.Duration) {
-	deployment := in.Stored.Deployment
-	for _, call := range d.Checks {
-		unit := call.Unit
-		r.mu.Lock()
-		t := r.cacheOf(deployment.Key).units[storage.RefOf(unit)]
-		state := t.checkOf(deployment.Generation, unit)
-		wait := time.Until(state.due)
-		starts := !state.Busy && wait <= 0 && (state.Failures < model.CheckFailures || unit.Unchecked)
-		if starts {
-			state.Busy = true
-		} else if !state.Busy {
-			again = decision.Sooner(again, max(wait, 0))
-		}
-		r.mu.Unlock()
-		if starts {
-			p := queue.Begins // the repeated calls of a long soak must not keep other releases from beginning
-			if state.due.IsZero() {
-				p = queue.Finishes
-			}
-			r.turns.Submit(&queue.Ticket{Lane: queue.LaneKey{Cluster: unit.Cluster, Kind: queue.CheckLane}, Key: deployment.Key, Priority: p, Call: func() {
-				r.mu.Lock()
-				isCurrent := t.check == state && t.phase == model.UnitRunning // the call may have waited for minutes
-				state.Busy = isCurrent
-				r.mu.Unlock()
-				if isCurrent {
-					r.check(ctx, call.Check, unit, state)
-				}
-				r.queue.Add(deployment.Key)
-			}})
+// results returns what the checks of a deployment's sorted records have found.
+func (x *checks) results(d *model.Deployment, units []model.UnitStatus) map[storage.UnitRef]rollout.Check {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	states := x.units[d.Key]
+	results := make(map[storage.UnitRef]rollout.Check, len(states))
+	for ref, state := range states {
+		if unit, exists := storage.FindUnit(units, ref); exists {
+			states[ref] = state.renewed(d.Generation, &unit)
+			results[ref] = states[ref].Check
 		}
 	}
+	return results
+}
+
+// start starts the calls of the check that are due, and returns the time until the next one.
+func (x *checks) start(ctx context.Context, d *model.Deployment, decided *decision.Decision) (again time.Duration) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	states := map[storage.UnitRef]*unitCheck{}
+	for ref, state := range x.units[d.Key] {
+		if unit, _ := storage.FindUnit(decided.Units, ref); unit.InWave || unit.Unchecked {
+			states[ref] = state.renewed(d.Generation, &unit)
+		}
+	}
+	for _, call := range decided.Checks {
+		ref := storage.RefOf(call.Unit)
+		state := states[ref].renewed(d.Generation, &call.Unit)
+		states[ref] = state
+		switch left := time.Until(state.due); {
+		case state.Busy:
+		case left > 0:
+			again = decision.Sooner(again, left)
+		case state.Failures < model.CheckFailures || call.Unit.Unchecked:
+			x.enqueue(ctx, d.Key, call, state)
+		}
+	}
+	keep(x.units, d.Key, states)
 	return again
 }
 
-// check makes one call, and adds its result to state.
-func (r *run) check(ctx context.Context, check model.RolloutCheck, unit model.UnitStatus, state *unitCheck) {
-	next := time.Now().Add(r.cfg.CheckInterval)
-	if unit.Unchecked && unit.FailsCheck {
-		next = time.Now().Add(hopelessCheckIntervals * r.cfg.CheckInterval)
+// enqueue queues a call for its turn. The caller holds mu.
+func (x *checks) enqueue(ctx context.Context, key string, call decision.CheckCall, state *unitCheck) {
+	priority := queue.Begins // the repeated calls of a long soak must not keep other releases from beginning
+	if state.due.IsZero() {
+		priority = queue.Finishes
 	}
-	outcome, partition, err := r.invoke(ctx, check, unit)
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	state.Busy = true
+	x.turns.Submit(&queue.Ticket{Lane: queue.LaneKey{Cluster: call.Unit.Cluster, Kind: queue.CheckLane}, Key: key, Priority: priority, Call: func() {
+		x.mu.Lock()
+		isCurrent := x.units[key][storage.RefOf(call.Unit)] == state && state.runs // the call may have waited for minutes
+		state.Busy = isCurrent
+		x.mu.Unlock()
+		if isCurrent {
+			x.check(ctx, call.Check, call.Unit, state)
+		}
+		x.queue.Add(key)
+	}})
+}
+
+// check makes one call, and adds its result to state.
+func (x *checks) check(ctx context.Context, check model.RolloutCheck, unit model.UnitStatus, state *unitCheck) {
+	next := time.Now().Add(x.cfg.CheckInterval)
+	if unit.Unchecked && unit.FailsCheck {
+		next = time.Now().Add(hopelessCheckIntervals * x.cfg.CheckInterval)
+	}
+	outcome, partition, err := x.invoke(ctx, check, unit)
+	x.mu.Lock()
+	defer x.mu.Unlock()
 	state.Busy, state.due = false, next
 	state.Okay = err == nil && outcome == "" && state.began.Equal(unit.LastTransitionTime)
 	switch {
@@ -106,15 +146,15 @@ func (r *run) check(ctx context.Context, check model.RolloutCheck, unit model.Un
 
 // invoke calls the check's method as oprc-pm invoke does. outcome says how the method failed, and is ""
 // if it succeeded. An error means that the call did not reach the method.
-func (r *run) invoke(ctx context.Context, check model.RolloutCheck, unit model.UnitStatus) (outcome string, partition uint32, _ error) {
-	if r.cfg.AssumeChecksPass {
+func (x *checks) invoke(ctx context.Context, check model.RolloutCheck, unit model.UnitStatus) (outcome string, partition uint32, _ error) {
+	if x.cfg.AssumeChecksPass {
 		return "", 0, nil
 	}
-	pods := r.reach(unit.Cluster).Pods
+	pods := x.reach(unit.Cluster).Pods
 	if pods == nil {
 		return "", 0, errors.New(model.NoAccessText)
 	}
-	finding, cancel := context.WithTimeout(ctx, r.cfg.CheckTimeout)
+	finding, cancel := context.WithTimeout(ctx, x.cfg.CheckTimeout)
 	defer cancel()
 	grid, err := pods.RunningGrid(finding, cmp.Or(unit.CRMID, unit.ID))
 	if err != nil {
@@ -131,9 +171,9 @@ func (r *run) invoke(ctx context.Context, check model.RolloutCheck, unit model.U
 	if err := collection.Fit(&call); err != nil {
 		return "", 0, err
 	}
-	calling, cancel := context.WithTimeout(ctx, r.cfg.CheckTimeout)
+	calling, cancel := context.WithTimeout(ctx, x.cfg.CheckTimeout)
 	defer cancel()
-	lagExplains := r.watchLag()
+	lagExplains := x.watchLag()
 	result, err := pods.Invoke(calling, grid, collection.Name, call)
 	switch {
 	case err != nil && lagExplains():
@@ -175,4 +215,11 @@ func invokeCommand(key, cluster string, check model.RolloutCheck, partition uint
 		words = append(words, "--data", shell.Quote(check.Data))
 	}
 	return strings.Join(words, " ")
+}
+
+func (x *checks) forget(key string) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	delete(x.units, key)
+	delete(x.last, key)
 }

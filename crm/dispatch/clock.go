@@ -5,13 +5,12 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
-	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
 // The times in records are only for display: the wall clock that wrote them may have been adjusted
-// since, or may belong to another node. Waits use run.clock, which is monotonic, and start when a
+// since, or may belong to another node. Waits use scope.clock, which is monotonic, and start when a
 // leader run of this process first sees the recorded state. A recorded time only distinguishes one
 // state from the next. So a leader change can lengthen a wait but never shorten it, and needs no
 // write. A node that becomes leader again continues from what it saw before.
@@ -48,21 +47,16 @@ func (r *run) insight(d model.Deployment, units []model.UnitStatus) decision.Ins
 	r.trackRollout(k, d.Key, d.RolloutStatus, now)
 	known := decision.Insight{Delays: k.delays(now)}
 	known.LongestDelay = k.longestDelay
-	if k.replication != nil {
-		known.Replicated, known.Missing = k.replication.found, k.replication.missing
-	}
+	known.Replicated, known.Missing = r.replications.verdictOf(d.Key)
 	if !k.rollout.seen.IsZero() {
 		known.Stalled, known.Messages = now.Sub(k.rollout.seen), k.messages()
 	}
 	if d.Rollout == nil && d.RolloutStatus.BehindClusters() == nil {
 		return known
 	}
-	known.InPhase, known.Checks = map[storage.UnitRef]time.Duration{}, map[storage.UnitRef]rollout.Check{}
+	known.InPhase, known.Checks = map[storage.UnitRef]time.Duration{}, r.checks.results(&d, units)
 	for _, unit := range units {
 		known.InPhase[storage.RefOf(unit)] = now.Sub(r.firstSeen(k, d.Key, unit, now).seen)
-		if t, exists := k.units[storage.RefOf(unit)]; exists && t.check != nil {
-			known.Checks[storage.RefOf(unit)] = t.checkOf(d.Generation, unit).Check
-		}
 	}
 	return known
 }

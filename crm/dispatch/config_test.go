@@ -43,7 +43,7 @@ func TestConfig(t *testing.T) {
 // Expected: They follow each other as quickly as for a new unit.
 func TestOldUnitIsRepairedQuickly(t *testing.T) {
 	t.Parallel()
-	r := (&Dispatcher{cfg: DefaultConfig()}).newRun(1)
+	r := (&Dispatcher{cfg: DefaultConfig()}).newRun(t.Context(), 1)
 	result := &decision.Result{Call: decision.CallStatus, Verdict: said(string(model.UnitDeploying), "")}
 	if got := r.delayAfterSuccess(&unitCache{polls: 1000}, model.UnitStatus{Phase: model.UnitRunning}, result, time.Now()); got > time.Second {
 		t.Errorf("got %v until the next call, want less than a second", got)
@@ -52,7 +52,7 @@ func TestOldUnitIsRepairedQuickly(t *testing.T) {
 
 func TestDelaysGrow(t *testing.T) {
 	t.Parallel()
-	r := (&Dispatcher{cfg: DefaultConfig()}).newRun(1)
+	r := (&Dispatcher{cfg: DefaultConfig()}).newRun(t.Context(), 1)
 	within := func(what string, got, want time.Duration) {
 		t.Helper()
 		if got < want*6/10 || got > want*14/10 {

@@ -160,8 +160,7 @@ func (openGate) Report(string, error) {}
 func (d *Dispatcher) Run(ctx context.Context, term uint64) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	r := d.newRun(term)
-	r.turns = queue.NewTurns(ctx, d.cfg.Turns, d.deps.Fleet.Concurrency, d.deps.Lag, &r.wg)
+	r := d.newRun(ctx, term)
 	log := d.deps.Logger.With("term", term)
 	if !r.catchUp(ctx) {
 		return
@@ -172,7 +171,7 @@ func (d *Dispatcher) Run(ctx context.Context, term uint64) {
 
 	unsubscribe := d.deps.Inventory.Subscribe(r.clusterChanged)
 	defer unsubscribe()
-	r.followNotes(ctx)
+	r.notes.followNotes(ctx)
 	stop := context.AfterFunc(ctx, r.queue.Close)
 	defer stop()
 	r.wg.Go(func() { r.queue.RunTimer(ctx) })

@@ -653,9 +653,8 @@ func TestSteadyStateWritesAndCallsNothing(t *testing.T) {
 			t.Errorf("running units: got %v, want 2", got)
 		}
 		until(t, "the plan of a settled deployment is not kept", func() bool {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			return r.deployments["cart"].plan == nil
+			kept, _ := r.planner.keptFor("cart")
+			return kept == nil
 		})
 	})
 }

@@ -23,27 +23,27 @@ const (
 
 // raiseFormat upgrades the state to storage.ContentFormat. It returns false while some node cannot read
 // that format.
-func (r *run) raiseFormat(ctx context.Context) (bool, error) {
-	r.mu.Lock()
-	waits := time.Since(r.unraised) < formatRetry
-	r.mu.Unlock()
+func (x *records) raiseFormat(ctx context.Context) (bool, error) {
+	x.mu.Lock()
+	waits := time.Since(x.unraised) < formatRetry
+	x.mu.Unlock()
 	if waits {
 		return false, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
+	ctx, cancel := context.WithTimeout(ctx, x.cfg.StoreTimeout)
 	defer cancel()
-	_, err := r.deps.Store.Apply(ctx, storage.Request{Command: storage.RaiseFormat{}, LeaderTerm: r.term})
+	_, err := x.deps.Store.Apply(ctx, storage.Request{Command: storage.RaiseFormat{}, LeaderTerm: x.term})
 	switch {
 	case err == nil:
 		return true, nil
 	case model.CodeOf(err) != model.CodeFailedPrecondition:
 		return false, fmt.Errorf("raise the format of the state: %w", err)
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.unraised.IsZero() {
-		r.deps.Logger.Info("units cannot be changed in place and objects cannot be moved until all nodes are upgraded", "err", err)
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.unraised.IsZero() {
+		x.deps.Logger.Info("units cannot be changed in place and objects cannot be moved until all nodes are upgraded", "err", err)
 	}
-	r.unraised = time.Now()
+	x.unraised = time.Now()
 	return false, nil
 }

@@ -28,13 +28,13 @@ func noteFor(d model.Deployment, record model.UnitStatus) crm.Note {
 // findRunning looks for a unit that already runs in a cluster, before a new one is deployed there.
 // The cluster may have been unreachable when the deployment was new. If there are several units, it
 // prefers one whose data grid can be kept.
-func (r *run) findRunning(ctx context.Context, cluster crm.Cluster, c unitCall) (o decision.Result) {
+func (x caller) findRunning(ctx context.Context, cluster crm.Cluster, c unitCall) (o decision.Result) {
 	if cluster.Kubernetes == nil || !c.first || c.call != decision.CallDeploy {
 		return decision.Result{}
 	}
 	o = decision.Result{Call: c.call}
 	var notes []crm.Note
-	notes, o.Err = r.notesOf(ctx, c.record.Cluster, cluster.Kubernetes, c.key, c.class)
+	notes, o.Err = x.notesOf(ctx, c.record.Cluster, cluster.Kubernetes, c.key, c.class)
 	for i, note := range notes {
 		switch {
 		case note.Unit == c.unit.ID:

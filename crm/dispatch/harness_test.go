@@ -436,8 +436,8 @@ func (w *world) situation(key string) (decision.Stored, bool) {
 	if s := w.loaded.Load(); s != nil && s.Deployment.Key == key && s.Index == w.store.Status().AppliedIndex {
 		return *s, true
 	}
-	r := (&Dispatcher{cfg: w.cfg, deps: Deps{Store: w.store}}).newRun(1)
-	s, exists, err := r.load(w.t.Context(), key)
+	r := (&Dispatcher{cfg: w.cfg, deps: Deps{Store: w.store}}).newRun(w.t.Context(), 1)
+	s, exists, err := r.records.load(w.t.Context(), key)
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -498,8 +498,8 @@ func (w *world) eventList(key string) (events []model.Event) {
 // revisions lists the kept revisions of cart, the oldest first.
 func (w *world) revisions() []model.Revision {
 	w.t.Helper()
-	r := (&Dispatcher{cfg: w.cfg, deps: Deps{Store: w.store}}).newRun(1)
-	revisions, err := r.loadRevisions(w.t.Context(), "cart")
+	r := (&Dispatcher{cfg: w.cfg, deps: Deps{Store: w.store}}).newRun(w.t.Context(), 1)
+	revisions, err := r.records.loadRevisions(w.t.Context(), "cart")
 	if err != nil {
 		w.t.Fatal(err)
 	}

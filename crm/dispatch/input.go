@@ -19,6 +19,7 @@ func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision
 	now := r.now()
 	units := pending.Apply(s, now)
 	r.addFindings(s.Deployment.Key, units)
+	r.rescues.addTo(s.Deployment.Key, units)
 	pending.PlaceFound(&s.Deployment)
 	clusters := clusterFacts{r: r, known: make(map[string]*clusterFact, len(units)), windows: map[string]*model.Window{}}
 	in := decision.Input{
@@ -29,20 +30,20 @@ func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision
 		Outage: func(cluster string) *status.Outage { return clusters.of(cluster).outage },
 		Site:   func(cluster string) rollout.Site { return clusters.of(cluster).site },
 	}
-	in.Backups, in.BackedUp = r.backupsOf(&s.Deployment)
+	in.Backups, in.BackedUp = r.backups.statusOf(&s.Deployment)
 	if policy := s.Deployment.Backup; policy != nil && policy.BeforeChange && r.deps.BackUpBefore != nil {
-		in.BacksUpFirst, in.BackupsBefore = true, r.backupsBefore(s.Deployment.Key)
+		in.BacksUpFirst, in.BackupsBefore = true, r.backups.states(s.Deployment.Key)
 	}
 	in.Insight = r.insight(s.Deployment, in.Units)
 	if in.ShardType = shardType(s.Deployment); in.ShardType != s.Deployment.ShardType && s.Format < storage.ContentFormat {
 		in.ShardType, in.NeedsFormat = "", true // permanent once recorded: it is not changed later
 	}
-	in.DefaultCluster = r.defaultCluster(s.Deployment)
-	err := r.planDesired(ctx, &in, pending)
+	in.DefaultCluster = r.dispatcher.defaultCluster(s.Deployment)
+	err := r.planner.planDesired(ctx, &in, pending)
 	if shardType := pending.LegacyShardType(&s.Deployment); err == nil && shardType != "" {
 		if units := decision.ReopenAdoption(&in.Desired.Plan, in.Units); units != nil {
 			in.ShardType, in.Units = shardType, units
-			err = r.planDesired(ctx, &in, pending)
+			err = r.planner.planDesired(ctx, &in, pending)
 		}
 	}
 	if err != nil {
@@ -51,13 +52,13 @@ func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision
 	if err := r.verify(ctx, &in); err != nil {
 		return decision.Input{}, err
 	}
-	r.matchUnits(&in)
-	in.PlanAgain = r.replanner(in)
+	r.planner.matchUnits(&in)
+	in.PlanAgain = r.planner.replanner(in)
 	in.History, err = r.readHistory(ctx, in)
 	return in, err
 }
 
-// readHistory returns the value of input.history.
+// readHistory returns the value of Input.History.
 func (r *run) readHistory(ctx context.Context, in decision.Input) (rollout.History, error) {
 	switch s := in.Stored; {
 	case s.Deployment.Revision == 0, in.Desired.Deleting:
@@ -65,7 +66,7 @@ func (r *run) readHistory(ctx context.Context, in decision.Input) (rollout.Histo
 	case s.Revision != nil && (s.Revision.Revision == 1 || in.IsRolledOut()):
 		return rollout.History{*s.Revision}, nil
 	}
-	return r.loadRevisions(ctx, in.Stored.Deployment.Key)
+	return r.records.loadRevisions(ctx, in.Stored.Deployment.Key)
 }
 
 // verify advances the verification of an input's records, and sets its doubts. It must precede plan.Keep, because
@@ -91,11 +92,11 @@ func (r *run) planRevisions(ctx context.Context, in *decision.Input) (plans []pl
 	if !in.Desired.Unplanned {
 		update = &in.Desired.Plan
 	}
-	history, err := r.loadRevisions(ctx, in.Stored.Deployment.Key)
+	history, err := r.records.loadRevisions(ctx, in.Stored.Deployment.Key)
 	classes := plan.KnownClasses(history, in.Stored.Package)
 	for _, revision := range history {
 		if revision, known := plan.Complete(revision, in.Stored.Deployment.Project, classes...); known {
-			if made, unfit := r.replanner(*in)(revision, update); unfit == nil {
+			if made, unfit := r.planner.replanner(*in)(revision, update); unfit == nil {
 				plans = append(plans, made)
 			}
 		}
@@ -119,15 +120,12 @@ type clusterFact struct {
 	capabilities plan.Capabilities
 }
 
-// of returns the facts of a cluster. The caller must not hold mu.
+// of returns the facts of a cluster.
 func (c clusterFacts) of(cluster string) *clusterFact {
 	if f := c.known[cluster]; f != nil {
 		return f
 	}
-	f := &clusterFact{open: c.r.mayCall(cluster)}
-	c.r.mu.Lock()
-	f.outage = c.r.outages[cluster]
-	c.r.mu.Unlock()
+	f := &clusterFact{open: c.r.mayCall(cluster), outage: c.r.outages.of(cluster)}
 	view, exists := c.r.deps.Inventory.Cluster(cluster)
 	if f.exists = exists; exists {
 		f.capabilities = view.Capabilities()

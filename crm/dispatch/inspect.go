@@ -235,6 +235,5 @@ func (r *run) addFindings(key string, units []model.UnitStatus) {
 		if t := k.units[storage.RefOf(units[i])]; t != nil {
 			units[i] = t.inspection.addTo(units[i])
 		}
-		k.rescues[units[i].Cluster].addTo(&units[i])
 	}
 }

@@ -10,8 +10,8 @@ import (
 )
 
 // carry compares the data grid of a unit with those of its successors.
-func (r *run) carry(ctx context.Context, t unitCall) (done bool, copied time.Time, err error) {
-	c, err := r.openCopies(ctx, t)
+func (x caller) carry(ctx context.Context, t unitCall) (done bool, copied time.Time, err error) {
+	c, err := x.openCopies(ctx, t)
 	if err != nil {
 		return false, time.Time{}, err
 	}
@@ -21,8 +21,8 @@ func (r *run) carry(ctx context.Context, t unitCall) (done bool, copied time.Tim
 
 // carriedStill returns when a unit's successors were seen to receive its objects. It returns an error
 // unless they have all of them.
-func (r *run) carriedStill(ctx context.Context, t unitCall) (copied time.Time, err error) {
-	own, err := r.dataGrid(ctx, t, t.record)
+func (x caller) carriedStill(ctx context.Context, t unitCall) (copied time.Time, err error) {
+	own, err := x.dataGrid(ctx, t.from, t.record)
 	if err != nil {
 		if crm.ClassOf(err) == crm.ClassRetryable {
 			return copied, err
@@ -30,7 +30,7 @@ func (r *run) carriedStill(ctx context.Context, t unitCall) (copied time.Time, e
 		return copied, nil // it is already stopping, or we have no access to it
 	}
 	own.Close()
-	c, err := r.openCopies(ctx, t)
+	c, err := x.openCopies(ctx, t)
 	if err != nil {
 		return copied, err
 	}
@@ -48,14 +48,14 @@ func (r *run) carriedStill(ctx context.Context, t unitCall) (copied time.Time, e
 }
 
 // openCopies connects to the data grids of a unit and of its successors. The caller must close them.
-func (r *run) openCopies(ctx context.Context, t unitCall) (*copies.Transfer, error) {
-	own, err := r.dataGrid(ctx, t, t.record)
+func (x caller) openCopies(ctx context.Context, t unitCall) (*copies.Transfer, error) {
+	own, err := x.dataGrid(ctx, t.from, t.record)
 	if err != nil {
 		return nil, err
 	}
-	c := &copies.Transfer{From: own, Period: r.cfg.CopyPeriod}
+	c := &copies.Transfer{From: own, Period: x.cfg.CopyPeriod}
 	for _, successor := range t.successors {
-		grid, err := r.dataGrid(ctx, t, successor)
+		grid, err := x.dataGrid(ctx, t.from, successor)
 		if err != nil {
 			c.Close()
 			return nil, err

@@ -5,11 +5,27 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
+
+// records reads and writes what the store has about deployments. write.go has its writes.
+type records struct {
+	*scope
+
+	// mu guards the fields below.
+	mu sync.Mutex
+	// loaded holds the records that were last read of each deployment that runs everywhere and has units in
+	// transition. Few change between two reconciles.
+	loaded  map[string][]*storedUnit
+	written map[string]lastWrite
+	// unraised is when the format last could not be raised because some node cannot read it.
+	unraised time.Time
+}
 
 // rawState holds the undecoded parts of a Stored.
 type rawState struct {
@@ -25,10 +41,10 @@ type storedUnit struct {
 
 // load reads everything that is recorded about a deployment in one view. As much as possible is
 // decoded after the view has ended.
-func (r *run) load(ctx context.Context, key string) (s decision.Stored, exists bool, err error) {
+func (x *records) load(ctx context.Context, key string) (s decision.Stored, exists bool, err error) {
 	var docs rawState
-	known := r.knownUnits(key)
-	s.Index, err = r.view(ctx, func(reader storage.Reader) error {
+	known := x.knownUnits(key)
+	s.Index, err = x.view(ctx, func(reader storage.Reader) error {
 		docs = rawState{}
 		if s.Format, err = storage.FormatOfContent(reader); err != nil {
 			return err
@@ -63,18 +79,18 @@ func (r *run) load(ctx context.Context, key string) (s decision.Stored, exists b
 		return decision.Stored{}, false, fmt.Errorf("load deployment %s: %w", key, err)
 	}
 	if s.Deployment.SiteSelection != "" {
-		r.mu.Lock()
-		r.cacheOf(key).loaded = docs.units
-		r.mu.Unlock()
+		x.mu.Lock()
+		x.loaded[key] = docs.units
+		x.mu.Unlock()
 	}
 	return s, true, nil
 }
 
-// knownUnits returns deploymentCache.loaded, by document.
-func (r *run) knownUnits(key string) map[string]*storedUnit {
-	r.mu.Lock()
-	loaded := r.cacheOf(key).loaded
-	r.mu.Unlock()
+// knownUnits returns a deployment's entry of loaded, by document.
+func (x *records) knownUnits(key string) map[string]*storedUnit {
+	x.mu.Lock()
+	loaded := x.loaded[key]
+	x.mu.Unlock()
 	known := make(map[string]*storedUnit, len(loaded))
 	for _, u := range loaded {
 		known[u.document] = u
@@ -129,9 +145,9 @@ func (docs *rawState) decode(s *decision.Stored) error {
 
 // loadRevisions reads all stored revisions of a deployment, oldest first. There are few, and they
 // are needed only for a rollout or a rollback.
-func (r *run) loadRevisions(ctx context.Context, key string) ([]model.Revision, error) {
+func (x *records) loadRevisions(ctx context.Context, key string) ([]model.Revision, error) {
 	var found [][]byte
-	_, err := r.view(ctx, func(reader storage.Reader) error {
+	_, err := x.view(ctx, func(reader storage.Reader) error {
 		found = nil
 		return storage.ScanPrefix(reader, storage.RevisionsOf(key), func(_, value []byte) (bool, error) {
 			found = append(found, bytes.Clone(value))
@@ -150,4 +166,18 @@ func (r *run) loadRevisions(ctx context.Context, key string) ([]model.Revision, 
 		revisions = append(revisions, revision)
 	}
 	return revisions, nil
+}
+
+// dropLoaded frees the records that were last read.
+func (x *records) dropLoaded(key string) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	delete(x.loaded, key)
+}
+
+func (x *records) forget(key string) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	delete(x.loaded, key)
+	delete(x.written, key)
 }

@@ -12,7 +12,7 @@ import (
 // newer version of one. If it has, the next listing waits as long as a replacement would.
 func (r *run) isSpare(ctx context.Context, c unitCall) bool {
 	c.successors = c.peers
-	grids, err := r.openCopies(ctx, c)
+	grids, err := r.caller.openCopies(ctx, c)
 	spare := err == nil
 	if spare {
 		defer grids.Close()

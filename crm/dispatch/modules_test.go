@@ -434,7 +434,7 @@ func TestModulesThatCannotBeVerified(t *testing.T) {
 
 func TestReplacementsBackOff(t *testing.T) {
 	t.Parallel()
-	r := (&Dispatcher{cfg: DefaultConfig()}).newRun(1)
+	r := (&Dispatcher{cfg: DefaultConfig()}).newRun(t.Context(), 1)
 	for retries, wait := range map[uint32]time.Duration{0: 10 * time.Second, 2: 40 * time.Second, 100: 5 * time.Minute} {
 		record := model.UnitStatus{Modules: model.UnitModules{State: model.ModulesFailed, GridPod: "p/0", DeadMethods: "all", NeverRan: true, Retries: retries}}
 		cache, now := &unitCache{}, time.Now()
@@ -464,7 +464,7 @@ func TestModulesBehindABrokenPortForward(t *testing.T) {
 // Expected: After the deadline for progress, it is polled as rarely as any unit that is stuck.
 func TestStuckCompilationIsPolledRarely(t *testing.T) {
 	t.Parallel()
-	r := (&Dispatcher{cfg: DefaultConfig()}).newRun(1)
+	r := (&Dispatcher{cfg: DefaultConfig()}).newRun(t.Context(), 1)
 	record := model.UnitStatus{Modules: model.UnitModules{State: model.ModulesCompiling, GridPod: "p/0"}}
 	cache, now := &unitCache{}, time.Now()
 	pollFor := func(span time.Duration) (last time.Duration) {

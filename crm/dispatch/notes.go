@@ -30,6 +30,8 @@ const (
 // it need not ask all clusters. Each cluster with access to Kubernetes has a goroutine that lists
 // its notes.
 type noteIndex struct {
+	*scope
+
 	// mu guards the fields below.
 	mu sync.Mutex
 	// ctx is the context of the listings. It is nil before and after they may be started.
@@ -50,9 +52,9 @@ type noteIndex struct {
 	sites map[string][]string
 }
 
-func newNoteIndex() *noteIndex {
+func newNoteIndex(s *scope) *noteIndex {
 	x := &noteIndex{
-		listers: map[string]chan struct{}{}, listed: make(chan struct{}),
+		scope: s, listers: map[string]chan struct{}{}, listed: make(chan struct{}),
 		unrecorded: map[string][]storage.UnitRef{}, refusing: map[string]bool{}, sites: map[string][]string{},
 	}
 	close(x.listed)
@@ -60,16 +62,15 @@ func newNoteIndex() *noteIndex {
 }
 
 // followNotes starts to list the notes of all clusters, and of those that come later, until ctx ends.
-func (r *run) followNotes(ctx context.Context) {
-	x := r.notes
-	unsubscribe := r.deps.Inventory.Subscribe(r.listChanged)
+func (x *noteIndex) followNotes(ctx context.Context) {
+	unsubscribe := x.deps.Inventory.Subscribe(x.listChanged)
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.ctx = ctx
-	for _, c := range r.deps.Inventory.PlanClusters("") {
-		r.startLister(c.Name)
+	for _, c := range x.deps.Inventory.PlanClusters("") {
+		x.startLister(c.Name)
 	}
-	r.wg.Go(func() {
+	x.wg.Go(func() {
 		<-ctx.Done()
 		unsubscribe()
 		x.mu.Lock()
@@ -80,8 +81,7 @@ func (r *run) followNotes(ctx context.Context) {
 
 // listChanged starts over with a cluster whose name leads to another Kubernetes now. The inventory
 // calls it, so a deployment that was put after the change waits for the listing.
-func (r *run) listChanged(c inventory.Change) {
-	x := r.notes
+func (x *noteIndex) listChanged(c inventory.Change) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	same := c.Before != nil && c.After != nil && decision.SameTime(c.Before.Spec.CreatedAt, c.After.Spec.CreatedAt) &&
@@ -91,37 +91,36 @@ func (r *run) listChanged(c inventory.Change) {
 		delete(x.listers, c.Cluster)
 		delete(x.refusing, c.Cluster)
 	}
-	r.startLister(c.Cluster)
+	x.startLister(c.Cluster)
 }
 
 // listAgain lists the notes of a cluster that answers again, has another client, or runs unknown units.
-func (r *run) listAgain(cluster string) {
-	r.notes.mu.Lock()
-	defer r.notes.mu.Unlock()
+func (x *noteIndex) listAgain(cluster string) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
 	select {
-	case r.notes.listers[cluster] <- struct{}{}:
+	case x.listers[cluster] <- struct{}{}:
 	default: // already requested, or there is no goroutine
-		r.startLister(cluster)
+		x.startLister(cluster)
 	}
 }
 
 // startLister starts the goroutine of a cluster that has access to Kubernetes, unless it has one.
-// The caller holds notes.mu.
-func (r *run) startLister(cluster string) {
-	x := r.notes
+// The caller holds mu.
+func (x *noteIndex) startLister(cluster string) {
 	delete(x.sites, cluster)
-	if view, _ := r.deps.Inventory.Cluster(cluster); inventory.IsAside(&view.Spec) {
+	if view, _ := x.deps.Inventory.Cluster(cluster); inventory.IsAside(&view.Spec) {
 		x.sites[cluster] = view.Spec.Environments
 		return
 	}
-	if x.ctx == nil || x.listers[cluster] != nil || !r.capabilitiesOf(cluster).Seen() {
+	if x.ctx == nil || x.listers[cluster] != nil || !x.capabilitiesOf(cluster).Seen() {
 		return
 	}
 	ctx, again, first := x.ctx, make(chan struct{}, 1), make(chan struct{})
 	earlier, listed := x.listed, make(chan struct{})
 	x.listers[cluster], x.listed = again, listed
-	r.wg.Go(func() { r.runLister(ctx, cluster, again, sync.OnceFunc(func() { close(first) })) })
-	r.wg.Go(func() {
+	x.wg.Go(func() { x.runLister(ctx, cluster, again, sync.OnceFunc(func() { close(first) })) })
+	x.wg.Go(func() {
 		<-first
 		<-earlier
 		close(listed)
@@ -130,28 +129,28 @@ func (r *run) startLister(cluster string) {
 
 // runLister lists the notes of a cluster, and again on request or after a failure. It calls tried
 // when the first attempt has ended, so a cluster that hangs delays new deployments only once.
-func (r *run) runLister(ctx context.Context, cluster string, again chan struct{}, tried func()) {
+func (x *noteIndex) runLister(ctx context.Context, cluster string, again chan struct{}, tried func()) {
 	defer tried()
-	if !r.awaitCallable(ctx, cluster, again) {
+	if !x.awaitCallable(ctx, cluster, again) {
 		return
 	}
 	for failures, first, wanted := 0, true, true; wanted; first = false {
 		var retry <-chan time.Time
 		var err error
-		r.turns.Read(ctx, cluster, queue.Finishes, func() {
+		x.turns.Read(ctx, cluster, queue.Finishes, func() {
 			began := time.Now()
-			err = r.listNotes(ctx, cluster)
-			r.notes.setRefusing(cluster, again, err != nil && time.Since(began) < quickFailure)
+			err = x.listNotes(ctx, cluster)
+			x.setRefusing(cluster, again, err != nil && time.Since(began) < quickFailure)
 		})
 		if err == nil {
 			failures = 0
 		} else {
 			// Until the listing succeeds, new deployments may miss the units there: so it is retried soon.
-			pause := doubled(r.cfg.BackoffMin, r.cfg.PollMax, failures)
+			pause := doubled(x.cfg.BackoffMin, x.cfg.PollMax, failures)
 			if isForbidden(err) {
-				pause = doubled(r.cfg.BackoffMin, r.cfg.BackoffMax, failures)
+				pause = doubled(x.cfg.BackoffMin, x.cfg.BackoffMax, failures)
 			} else if failures == 0 && ctx.Err() == nil {
-				r.deps.Logger.Warn("cannot list the units that a cluster already runs, will retry", "cluster", cluster, "err", err)
+				x.deps.Logger.Warn("cannot list the units that a cluster already runs, will retry", "cluster", cluster, "err", err)
 			}
 			failures, retry = failures+1, time.After(pause)
 		}
@@ -185,15 +184,14 @@ func (x *noteIndex) setRefusing(cluster string, again chan struct{}, refusing bo
 // awaitCallable waits for the first probe of a cluster, and reports whether its Kubernetes may be
 // called. If not, it takes the goroutine off the index: the first listing begins anew, and is
 // waited for, when the cluster answers.
-func (r *run) awaitCallable(ctx context.Context, cluster string, again chan struct{}) bool {
+func (x *noteIndex) awaitCallable(ctx context.Context, cluster string, again chan struct{}) bool {
 	for began := time.Now(); time.Since(began) < probePatience; {
-		if view, _ := r.deps.Inventory.Cluster(cluster); !isUnprobed(view.Health.Reason) || !wait.For(ctx, r.cfg.PollMin) {
+		if view, _ := x.deps.Inventory.Cluster(cluster); !isUnprobed(view.Health.Reason) || !wait.For(ctx, x.cfg.PollMin) {
 			break
 		}
 	}
-	x := r.notes
 	for {
-		callable := r.kubernetesOf(cluster) != nil
+		callable := x.kubernetesOf(cluster) != nil
 		x.mu.Lock()
 		current, requested := x.listers[cluster] == again, len(again) > 0
 		switch {
@@ -210,20 +208,19 @@ func (r *run) awaitCallable(ctx context.Context, cluster string, again chan stru
 }
 
 // listNotes adds the units of a cluster that have no record to the index.
-func (r *run) listNotes(ctx context.Context, cluster string) error {
-	kubernetes := r.kubernetesOf(cluster)
+func (x *noteIndex) listNotes(ctx context.Context, cluster string) error {
+	kubernetes := x.kubernetesOf(cluster)
 	if kubernetes == nil {
 		return nil // WakeCluster asks again
 	}
-	notes, err := kubernetes.Notes(ctx, crm.Origin{Term: r.deps.Fence(cluster, r.term)}, "")
+	notes, err := kubernetes.Notes(ctx, crm.Origin{Term: x.deps.Fence(cluster, x.term)}, "")
 	if err != nil || len(notes) == 0 {
 		return err
 	}
 	recorded := map[[2]string]bool{}
-	for _, unit := range r.deps.Inventory.UnitsOn(cluster) {
+	for _, unit := range x.deps.Inventory.UnitsOn(cluster) {
 		recorded[[2]string{unit.Deployment, unit.Unit}], recorded[[2]string{unit.Deployment, unit.CRMID}] = true, true
 	}
-	x := r.notes
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for _, note := range notes {
@@ -267,6 +264,13 @@ func (x *noteIndex) clustersOf(d *model.Deployment) (clusters []string, listed <
 		listed = x.listed
 	}
 	return slices.Compact(clusters), listed
+}
+
+// clustersToAsk returns all clusters that a deployment may ask for its claim.
+func (x *noteIndex) clustersToAsk(d *model.Deployment) []string {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return slices.AppendSeq(x.sitesOf(d), maps.Keys(x.listers))
 }
 
 // drop takes the units of a deployment that have got a record off the index.

@@ -28,7 +28,7 @@ func (w *world) allow() {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	made = plan.Keep(made, s.Units, w.leader().newRun(0).capabilitiesOf)
+	made = plan.Keep(made, s.Units, w.leader().newRun(w.t.Context(), 0).capabilitiesOf)
 	d := s.Deployment
 	d.AllowLoss(made.Allowance(d.Generation))
 	w.put(d)

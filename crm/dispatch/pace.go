@@ -1,31 +1,51 @@
 package dispatch
 
 import (
+	"cmp"
+	"sync"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/status"
 )
 
+// pacer spaces out the reconciles of deployments that run everywhere.
+type pacer struct {
+	*scope
+
+	mu    sync.Mutex
+	paces map[string]*pace
+}
+
+// pace says that the next reconcile waits until notBefore. If the leader is busy, it may wait until pauseEnds, unless
+// a user has edited the deployment meanwhile.
+type pace struct {
+	notBefore, pauseEnds time.Time
+	pause                time.Duration
+	edited               bool
+}
+
 // busyPause is the longest pause for each unit while calls wait for their turns. They then need the processors more.
 const busyPause = 10 * time.Millisecond
 
 // pace delays the next reconcile of a deployment that runs everywhere. A reconcile reads all of its records,
 // so the results of many sites must share one.
-func (r *run) pace(in decision.Input, d decision.Decision) {
+func (p *pacer) pace(in decision.Input, d decision.Decision) {
 	if d.Observed.SiteSelection == "" {
 		return
 	}
-	pause := r.cfg.SitesInterval
+	pause := p.cfg.SitesInterval
 	if status.SameObserved(d.Observed, in.Stored.Deployment.DeploymentObserved) {
 		pause = min(pause, pause*time.Duration(len(d.Units))/1000)
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	k := r.cacheOf(in.Stored.Deployment.Key)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	key := in.Stored.Deployment.Key
+	k := cmp.Or(p.paces[key], &pace{})
+	p.paces[key] = k
 	now := time.Now()
 	k.notBefore = now.Add(pause)
-	if r.turns.IsBehind() {
+	if p.turns.IsBehind() {
 		// It grows slowly, because the first sites need several reconciles until they run.
 		pause = max(pause, min(k.pause+k.pause/3, busyPause*time.Duration(len(d.Units))))
 	}
@@ -33,29 +53,38 @@ func (r *run) pace(in decision.Input, d decision.Decision) {
 }
 
 // pauseLeft returns how long a reconcile must wait before it asks again. If it need not wait, it must go ahead.
-func (r *run) pauseLeft(key string) time.Duration {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	k := r.cacheOf(key)
+func (p *pacer) pauseLeft(key string, isChanging bool) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	k := p.paces[key]
+	if k == nil {
+		return 0
+	}
 	switch left := time.Until(k.notBefore); {
 	case left > 0:
 		return left
 	case k.edited:
 		k.edited, k.pause = false, 0 // the change has first sites of its own
 		return 0
-	case len(k.changes) > 0 && r.turns.HasOnlyRoutine():
+	case isChanging && p.turns.HasOnlyRoutine():
 		return 0 // or the last units of a release would wait, while routine looks take all turns
 	}
-	return min(time.Until(k.pauseEnds), r.cfg.SitesInterval)
+	return min(time.Until(k.pauseEnds), p.cfg.SitesInterval)
 }
 
 // addEdited queues a deployment that a user has changed. The change does not wait for busyPause, because it may
 // stop a bad release.
-func (r *run) addEdited(key string) {
-	r.mu.Lock()
-	if k, known := r.deployments[key]; known {
+func (p *pacer) addEdited(key string) {
+	p.mu.Lock()
+	if k, known := p.paces[key]; known {
 		k.edited = true
 	}
-	r.mu.Unlock()
-	r.queue.Add(key)
+	p.mu.Unlock()
+	p.queue.Add(key)
+}
+
+func (p *pacer) forget(key string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.paces, key)
 }

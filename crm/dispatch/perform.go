@@ -27,12 +27,12 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 		return
 	}
 	c.replaceGrid = c.replaceGrid && (unitphase.LosesNothing(c.record) || r.isSpare(ctx, c))
-	r.heedReplacement(ctx, &c)
-	span := r.trace(&c)
+	r.caller.heedReplacement(ctx, &c)
+	span := r.caller.trace(&c)
 	// gofail: var callBefore struct{}
-	o := r.revokeIfLate(ctx, cluster, c)
+	o := r.caller.revokeIfLate(ctx, cluster, c)
 	if o.Err == nil && !o.Revoked {
-		o = r.findRunning(ctx, cluster, c)
+		o = r.caller.findRunning(ctx, cluster, c)
 	}
 	if o.Err == nil && !o.Revoked && o.Found == nil && o.Seen == nil {
 		o = makeCall(ctx, cluster, c)
@@ -40,7 +40,7 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 	o.SiteReplaced = c.siteReplaced
 	if o.Err == nil && !o.Revoked && c.successors != nil {
 		var err error
-		if o.Carried, o.Copied, err = r.carry(ctx, c); err != nil {
+		if o.Carried, o.Copied, err = r.caller.carry(ctx, c); err != nil {
 			o.Doubt = crm.Printable(err.Error())
 		}
 	}
@@ -50,10 +50,10 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 	}
 	// gofail: var callAfter struct{}
 	if o.Err == nil || !lagExplains() {
-		r.report(c, o)
+		r.caller.report(c, o)
 	}
 	r.deps.Heard(c.record.Cluster, began, c.from.Term, !decision.OnlyReads(c.call), o.Err)
-	r.logFailure(ctx, c, o)
+	r.caller.logFailure(ctx, c, o)
 	r.mu.Lock()
 	wait, news := r.learn(c.cache, c.record, &o)
 	if news {
@@ -102,7 +102,7 @@ func (r *run) compare(ctx context.Context, c unitCall) {
 // the leader changed, if nothing had been written yet, or if the cluster could not be called at the
 // chosen time. If the successors have lost objects meanwhile, the unit is not deleted yet.
 func (r *run) aim(ctx context.Context, c unitCall) {
-	copied, err := r.carriedStill(ctx, c)
+	copied, err := r.caller.carriedStill(ctx, c)
 	if ctx.Err() != nil {
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
@@ -13,6 +14,20 @@ import (
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
+
+// planner plans deployments for a run.
+type planner struct {
+	*scope
+	dispatcher *Dispatcher
+
+	// mu guards the fields below.
+	mu sync.Mutex
+	// kept holds a deployment's plan while its units are in transition: every result triggers a reconcile, but none
+	// requires a new plan.
+	kept map[string]*keptPlan
+	// epoch counts the cluster changes that affect planning.
+	epoch uint64
+}
 
 // keptPlan is a cached plan with its inputs.
 type keptPlan struct {
@@ -40,16 +55,16 @@ func (k *keptPlan) holds(s decision.Stored, avoided []model.AvoidedCluster, epoc
 }
 
 // planDesired plans the deployment of an input.
-func (r *run) planDesired(ctx context.Context, in *decision.Input, pending decision.Pending) error {
-	planner, err := r.planFunc(ctx, in.Stored, in.ShardType, pending.NoVolume(in.Units), foundInMemory(&in.Stored.Deployment, in.Units))
+func (p *planner) planDesired(ctx context.Context, in *decision.Input, pending decision.Pending) error {
+	makePlan, err := p.planFunc(ctx, in.Stored, in.ShardType, pending.NoVolume(in.Units), foundInMemory(&in.Stored.Deployment, in.Units))
 	if err != nil {
 		return err
 	}
 	in.Desired = decision.DesiredBuilder{
-		Stored: in.Stored, Evictions: pending.Evictions, Stuck: pending.Stuck, Now: in.Now, Make: planner,
-		Unprobed: r.deps.Inventory.Unprobed,
+		Stored: in.Stored, Evictions: pending.Evictions, Stuck: pending.Stuck, Now: in.Now, Make: makePlan,
+		Unprobed: p.deps.Inventory.Unprobed,
 	}.Build()
-	r.holdForModules(ctx, in)
+	p.holdForModules(ctx, in)
 	if !in.Desired.Unplanned && !in.Desired.Deleting {
 		in.Units, in.ShardType = plan.Adopt(in.Desired.Plan, in.Units), in.Desired.Plan.ShardType
 	}
@@ -64,22 +79,20 @@ func foundInMemory(d *model.Deployment, units []model.UnitStatus) bool {
 
 // planFunc returns a function that plans a deployment. The function returns the cached plan if the
 // inputs have not changed.
-func (r *run) planFunc(ctx context.Context, s decision.Stored, shardType, noVolume string, inMemory bool) (func([]model.AvoidedCluster) (plan.Plan, error), error) {
+func (p *planner) planFunc(ctx context.Context, s decision.Stored, shardType, noVolume string, inMemory bool) (func([]model.AvoidedCluster) (plan.Plan, error), error) {
 	if s.Package == nil || s.Deployment.DeletionRequestedAt != nil {
 		return nil, nil
 	}
-	r.mu.Lock()
-	kept, epoch := r.cacheOf(s.Deployment.Key).plan, r.epoch
-	r.mu.Unlock()
+	kept, epoch := p.keptFor(s.Deployment.Key)
 	if kept != nil && (noVolume != "" || inMemory || kept.plan.ShardType != shardType) {
 		kept = nil
 	}
 	if !kept.holds(s, s.Deployment.AvoidedClusters, epoch) {
 		// The inventory must include everything committed before this state, such as a cluster that
 		// the deployment names.
-		ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
+		ctx, cancel := context.WithTimeout(ctx, p.cfg.StoreTimeout)
 		defer cancel()
-		if err := r.deps.Inventory.WaitFor(ctx, s.Index); err != nil {
+		if err := p.deps.Inventory.WaitFor(ctx, s.Index); err != nil {
 			return nil, fmt.Errorf("wait for inventory: %w", err)
 		}
 	}
@@ -89,18 +102,17 @@ func (r *run) planFunc(ctx context.Context, s decision.Stored, shardType, noVolu
 		}
 		d := s.Deployment
 		d.AvoidedClusters = avoided
-		in := r.inputWithoutClusters(d, *s.Package)
+		in := p.dispatcher.inputWithoutClusters(d, *s.Package)
 		in.Have = s.Units
 		in.ShardType, in.Before, in.NoVolume, in.FoundInMemory = shardType, s.Revision, cmp.Or(noVolume, in.NoVolume), inMemory
-		made, err := r.makePlan(in)
+		made, err := p.dispatcher.makePlan(in)
 		if err == nil {
-			r.mu.Lock()
-			k := r.cacheOf(d.Key)
-			k.plan = &keptPlan{
+			p.mu.Lock()
+			p.kept[d.Key] = &keptPlan{
 				generation: d.Generation, pkg: s.Package.ResourceVersion,
 				placed: made.Placed, avoided: avoided, epoch: epoch, plan: made, made: time.Now(),
 			}
-			r.mu.Unlock()
+			p.mu.Unlock()
 		}
 		return made, err
 	}, nil
@@ -108,9 +120,9 @@ func (r *run) planFunc(ctx context.Context, s decision.Stored, shardType, noVolu
 
 // holdForModules leaves a deployment as it is if a new revision has a module that no node can supply. A
 // data grid that works would end, and the next one would not answer.
-func (r *run) holdForModules(ctx context.Context, in *decision.Input) {
+func (p *planner) holdForModules(ctx context.Context, in *decision.Input) {
 	made, before := &in.Desired.Plan, in.Stored.Revision
-	if r.deps.MissingModule == nil || len(made.Units) == 0 {
+	if p.deps.MissingModule == nil || len(made.Units) == 0 {
 		return
 	}
 	replacesRevision := before != nil && !before.IsPlannedAs(made.Template, made.ClassSpec)
@@ -121,9 +133,9 @@ func (r *run) holdForModules(ctx context.Context, in *decision.Input) {
 	for i := range made.Units {
 		urls = append(urls, plan.ModuleURLs(made.Units[i].Functions)...)
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
+	ctx, cancel := context.WithTimeout(ctx, p.cfg.StoreTimeout)
 	defer cancel()
-	if err := r.deps.MissingModule(ctx, urls); err != nil {
+	if err := p.deps.MissingModule(ctx, urls); err != nil {
 		in.Desired = status.Desired{
 			Unplanned: true, Avoided: in.Stored.Deployment.AvoidedClusters,
 			PlanErr: plan.Errorf(model.ReasonModuleMissing, "the change waits, and what runs goes on: %s", causeText(err)),
@@ -133,10 +145,10 @@ func (r *run) holdForModules(ctx context.Context, in *decision.Input) {
 
 // matchUnits matches the plan of an input with its units, using only the features that the state's
 // format allows.
-func (r *run) matchUnits(in *decision.Input) {
+func (p *planner) matchUnits(in *decision.Input) {
 	kept := plan.Keep(in.Desired.Plan, in.Units, in.Capabilities)
 	if in.Stored.Format < storage.ContentFormat && (kept.Renames() || len(kept.Leaving) > 0) {
-		in.Capabilities, in.NeedsFormat = r.limitedCapabilities, true
+		in.Capabilities, in.NeedsFormat = p.limitedCapabilities, true
 		kept = plan.Keep(in.Desired.Plan, in.Units, in.Capabilities)
 	}
 	in.Desired.Plan = kept
@@ -144,8 +156,8 @@ func (r *run) matchUnits(in *decision.Input) {
 
 // limitedCapabilities returns the capabilities of a cluster that may be used before the format is
 // raised.
-func (r *run) limitedCapabilities(cluster string) plan.Capabilities {
-	c := r.capabilitiesOf(cluster)
+func (p *planner) limitedCapabilities(cluster string) plan.Capabilities {
+	c := p.capabilitiesOf(cluster)
 	c.InPlace = false
 	if c.Platform {
 		c.Hindrance = hindrance
@@ -153,12 +165,32 @@ func (r *run) limitedCapabilities(cluster string) plan.Capabilities {
 	return c
 }
 
-// replanner returns the value of input.planAgain.
-func (r *run) replanner(in decision.Input) func(model.Revision, *plan.Plan) (plan.Plan, error) {
+// replanner returns the value of Input.PlanAgain.
+func (p *planner) replanner(in decision.Input) func(model.Revision, *plan.Plan) (plan.Plan, error) {
 	return func(revision model.Revision, update *plan.Plan) (plan.Plan, error) {
 		d := in.Stored.Deployment
-		made, err := plan.MakeAgain(plan.Input{Deployment: d, Have: in.Units, Policy: r.deps.Policy, ShardType: in.ShardType}, revision, update,
-			func(names []string) []plan.Cluster { return r.deps.Inventory.PlanClustersNamed(names, d.Key) })
+		made, err := plan.MakeAgain(plan.Input{Deployment: d, Have: in.Units, Policy: p.deps.Policy, ShardType: in.ShardType}, revision, update,
+			func(names []string) []plan.Cluster { return p.deps.Inventory.PlanClustersNamed(names, d.Key) })
 		return plan.Keep(made, in.Units, in.Capabilities), err
 	}
+}
+
+// keptFor returns the kept plan of a deployment or nil, and the current epoch.
+func (p *planner) keptFor(key string) (*keptPlan, uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.kept[key], p.epoch
+}
+
+// outdateAll has all deployments planned again, because a cluster has changed.
+func (p *planner) outdateAll() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.epoch++
+}
+
+func (p *planner) forget(key string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.kept, key)
 }

@@ -54,6 +54,13 @@ func (k *deploymentCache) delays(now time.Time) map[string]status.Delay {
 	return delays
 }
 
+// isChanging reports whether a deployment has a change under way in some cluster.
+func (r *run) isChanging(key string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.cacheOf(key).changes) > 0
+}
+
 // changeIn returns the change that the next call for a record belongs to. The caller holds mu.
 func (r *run) changeIn(k *deploymentCache, record *model.UnitStatus) *clusterChange {
 	c := k.changes[record.Cluster]

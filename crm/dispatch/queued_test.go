@@ -164,9 +164,9 @@ func TestThePauseOfAFleetGrowsSlowly(t *testing.T) {
 		fleet := decision.Decision{Observed: model.DeploymentObserved{SiteSelection: "all"}, Units: make([]model.UnitStatus, 1000)}
 		pauses := func(count int) (sum time.Duration) {
 			for range count {
-				r.pace(decision.Input{Stored: decision.Stored{Deployment: model.Deployment{Key: "fleet"}}}, fleet)
+				r.pacer.pace(decision.Input{Stored: decision.Stored{Deployment: model.Deployment{Key: "fleet"}}}, fleet)
 				began := time.Now()
-				for left := r.pauseLeft("fleet"); left > 0; left = r.pauseLeft("fleet") {
+				for left := r.pacer.pauseLeft("fleet", false); left > 0; left = r.pacer.pauseLeft("fleet", false) {
 					w.pass(left)
 				}
 				sum += time.Since(began)
@@ -212,7 +212,7 @@ func TestAUsersChangeEndsThePauseOfAFleet(t *testing.T) {
 		} {
 			w.pass(20 * time.Second)
 			for range 10 {
-				r.pace(decision.Input{Stored: decision.Stored{Deployment: d}}, fleet)
+				r.pacer.pace(decision.Input{Stored: decision.Stored{Deployment: d}}, fleet)
 			}
 			before := r.metrics.reconciles.Get()
 			c.change()
@@ -240,21 +240,18 @@ func TestRoutineLooksDelayNoEndOfARelease(t *testing.T) {
 		for i := range 1000 {
 			r.turns.Submit(&queue.Ticket{Lane: queue.LaneKey{Cluster: fmt.Sprint(i)}, Priority: queue.Routine, Call: func() { <-hung }})
 		}
-		r.mu.Lock()
-		r.cacheOf("releasing").changes = map[string]*clusterChange{"a": {}}
-		r.mu.Unlock()
 		fleet := decision.Decision{Observed: model.DeploymentObserved{SiteSelection: "all"}, Units: make([]model.UnitStatus, 1000)}
 		for range 10 {
-			r.pace(decision.Input{Stored: decision.Stored{Deployment: model.Deployment{Key: "releasing"}}}, fleet)
-			r.pace(decision.Input{Stored: decision.Stored{Deployment: model.Deployment{Key: "resting"}}}, fleet)
+			r.pacer.pace(decision.Input{Stored: decision.Stored{Deployment: model.Deployment{Key: "releasing"}}}, fleet)
+			r.pacer.pace(decision.Input{Stored: decision.Stored{Deployment: model.Deployment{Key: "resting"}}}, fleet)
 		}
 		w.pass(2 * time.Second)
-		if got := r.pauseLeft("releasing"); got != time.Second {
+		if got := r.pacer.pauseLeft("releasing", true); got != time.Second {
 			t.Errorf("got a wait of %v while a call of a release waits, want 1s", got)
 		}
 		resume()
 		w.pass(5 * time.Second)
-		if releasing, resting := r.pauseLeft("releasing"), r.pauseLeft("resting"); releasing > 0 || resting <= 0 {
+		if releasing, resting := r.pacer.pauseLeft("releasing", true), r.pacer.pauseLeft("resting", false); releasing > 0 || resting <= 0 {
 			t.Errorf("got waits of %v with a release and %v without, want only the second", releasing, resting)
 		}
 	}, withTurns(1), withConfig(func(c *Config) { c.SitesInterval = time.Second }))

@@ -17,47 +17,44 @@ import (
 // again is the time until the next reconcile if nothing happens earlier; 0 means that only an event
 // triggers one.
 func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, err error) {
-	if left := r.pauseLeft(key); left > 0 {
+	if left := r.pacer.pauseLeft(key, r.isChanging(key)); left > 0 {
 		return left, nil
 	}
 	r.metrics.reconciles.Inc()
-	s, exists, err := r.load(ctx, key)
+	s, exists, err := r.records.load(ctx, key)
 	if err != nil {
-		return r.backoff(key), err
+		return 0, err
 	}
 	if !exists {
 		r.forget(key)
 		return 0, nil
 	}
-	if r.seek(ctx, s) {
-		return 0, nil // the search queues the deployment again when it ends
+	if waits, err := r.searches.seek(ctx, s); waits || err != nil {
+		return 0, err // the search queues the deployment again when it ends
 	}
 	pending := r.takePending(key)
 	in, err := r.readInput(ctx, s, pending)
 	if err != nil {
-		return r.backoff(key), err
+		return 0, err
 	}
 	if in.NeedsFormat {
-		raised, err := r.raiseFormat(ctx)
+		raised, err := r.records.raiseFormat(ctx)
 		if raised {
 			s.Format = storage.ContentFormat
 			in, err = r.readInput(ctx, s, pending)
 		}
 		if err != nil {
-			return r.backoff(key), err
+			return 0, err
 		}
 	}
-	switch waits, err := r.judgeReplaced(ctx, in); {
-	case err != nil:
-		return r.backoff(key), err
-	case waits:
-		return 0, nil
+	if waits, err := r.judgeReplaced(ctx, in); waits || err != nil {
+		return 0, err
 	}
 	d := decision.Decide(in)
 	in.Desired = d.Desired
 	// If recording fails, the results are kept for the next reconcile.
-	if err := r.recordDecision(ctx, in, d); err != nil {
-		return r.backoff(key), err
+	if err := r.records.recordDecision(ctx, in, d); err != nil {
+		return 0, err
 	}
 	if d.Forget {
 		r.forget(key)
@@ -65,20 +62,20 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 		return 0, nil
 	}
 	r.recorded(key, d)
-	r.pace(in, d)
+	r.pacer.pace(in, d)
 	r.settle(key, pending, in.Desired)
-	r.backUpFirst(ctx, key, d.Observed.Revision, d.Backups)
-	r.rescueObjects(ctx, key, d.Units)
+	r.backups.start(ctx, key, d.Observed.Revision, d.Backups)
+	r.rescues.start(ctx, key, d.Units)
 	if d.ReturnTo != nil {
-		if err := r.returnTo(ctx, in.Stored, *d.ReturnTo); err != nil {
-			return r.backoff(key), err
+		if err := r.records.returnTo(ctx, in.Stored, *d.ReturnTo); err != nil {
+			return 0, err
 		}
 		return 0, nil // the change itself triggers another reconcile
 	}
 	again = decision.Sooner(d.Again, r.dispatch(ctx, &in, &d))
-	again = decision.Sooner(again, r.callChecks(ctx, in, d))
-	again = decision.Sooner(again, r.fetchModules(ctx, key, d.Fetches))
-	again = decision.Sooner(again, r.lookForCopies(ctx, in, d))
+	again = decision.Sooner(again, r.checks.start(ctx, &in.Stored.Deployment, &d))
+	again = decision.Sooner(again, r.fetches.start(ctx, key, d.Fetches))
+	again = decision.Sooner(again, r.replications.start(ctx, in, d))
 	if in.NeedsFormat {
 		again = decision.Sooner(again, formatRetry)
 	}
@@ -96,7 +93,7 @@ func (r *run) backoff(key string) time.Duration {
 	defer r.mu.Unlock()
 	k := r.cacheOf(key)
 	k.failures++
-	k.plan = nil
+	r.planner.forget(key)
 	r.wanting[key] = true
 	return r.retryDelay(k.failures)
 }

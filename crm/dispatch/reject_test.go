@@ -92,9 +92,8 @@ func TestRejectionDropsThePlan(t *testing.T) {
 		w.pass(time.Minute)
 		r := w.leader().running()
 		plan := func() *keptPlan {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			return r.deployments["cart"].plan
+			kept, _ := r.planner.keptFor("cart")
+			return kept
 		}
 		if plan() == nil {
 			t.Fatal("the plan is not kept while units are on their way")

@@ -13,7 +13,7 @@ import (
 // A revision that waits for windows may become good when the next release replaces it. Its check may have passed
 // days ago, so the release waits until that has been repeated.
 
-// lastCheck is that repetition. It is guarded by run.mu.
+// lastCheck is that repetition. It is guarded by checks.mu.
 type lastCheck struct {
 	revision uint64
 	// pending counts the clusters that have yet to answer. One that no call reaches says nothing about the revision.
@@ -24,7 +24,7 @@ type lastCheck struct {
 // judgeReplaced makes a proven revision good or rejected, if a release is about to replace it. waits means that the
 // reconcile must end here, and that another one will follow.
 func (r *run) judgeReplaced(ctx context.Context, in decision.Input) (waits bool, _ error) {
-	result := r.checkReplaced(ctx, in)
+	result := r.checks.checkReplaced(ctx, in)
 	if result.pending > 0 {
 		return true, nil
 	}
@@ -39,7 +39,7 @@ func (r *run) judgeReplaced(ctx context.Context, in decision.Input) (waits bool,
 	} else {
 		events = append(events, in.Warning("RevisionRejected", result.failure.Cluster, fmt.Sprintf("revision %d is rejected: %s", judged.Revision, result.failure.Cause)))
 	}
-	if err := r.recordRevision(ctx, in, &judged, events...); err != nil {
+	if err := r.records.recordRevision(ctx, in, &judged, events...); err != nil {
 		return false, err
 	}
 	r.queue.Add(judged.DeploymentKey)
@@ -47,40 +47,39 @@ func (r *run) judgeReplaced(ctx context.Context, in decision.Input) (waits bool,
 }
 
 // checkReplaced starts the last check if it is due, and returns its state. That is zero if no proven revision is replaced.
-func (r *run) checkReplaced(ctx context.Context, in decision.Input) lastCheck {
+func (x *checks) checkReplaced(ctx context.Context, in decision.Input) lastCheck {
 	d, isDue := &in.Stored.Deployment, in.ReplacesProven()
 	var calls []decision.CheckCall
 	if isDue {
 		calls = in.LastCalls()
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	k := r.cacheOf(d.Key)
+	x.mu.Lock()
+	defer x.mu.Unlock()
 	if !isDue {
-		k.lastCheck = nil
+		delete(x.last, d.Key)
 		return lastCheck{}
 	}
-	if k.lastCheck == nil || k.lastCheck.revision != d.Revision {
+	if x.last[d.Key] == nil || x.last[d.Key].revision != d.Revision {
 		result := &lastCheck{revision: d.Revision, pending: len(calls)}
 		for _, call := range calls {
-			r.wg.Go(func() { r.checkToTheEnd(ctx, call, result) })
+			x.wg.Go(func() { x.checkToTheEnd(ctx, call, result) })
 		}
-		k.lastCheck = result
+		x.last[d.Key] = result
 	}
-	return *k.lastCheck
+	return *x.last[d.Key]
 }
 
 // checkToTheEnd repeats a call for as long as it fails, but no more often than a wave would.
-func (r *run) checkToTheEnd(ctx context.Context, call decision.CheckCall, result *lastCheck) {
+func (x *checks) checkToTheEnd(ctx context.Context, call decision.CheckCall, result *lastCheck) {
 	state := &unitCheck{began: call.Unit.LastTransitionTime}
 	for !state.Okay && state.Unreached == "" && state.Failures < model.CheckFailures && wait.For(ctx, time.Until(state.due)) {
-		r.check(ctx, call.Check, call.Unit, state)
+		x.check(ctx, call.Check, call.Unit, state)
 	}
-	r.mu.Lock()
+	x.mu.Lock()
 	result.pending--
 	if cluster := call.Unit.Cluster; state.Failures >= model.CheckFailures {
-		result.failure = &model.Rejection{At: r.now(), Cluster: cluster, Cause: state.FailureText(cluster, call.Check.Method)}
+		result.failure = &model.Rejection{At: x.now(), Cluster: cluster, Cause: state.FailureText(cluster, call.Check.Method)}
 	}
-	r.mu.Unlock()
-	r.queue.Add(call.Unit.DeploymentKey)
+	x.mu.Unlock()
+	x.queue.Add(call.Unit.DeploymentKey)
 }

@@ -3,6 +3,7 @@ package dispatch
 import (
 	"cmp"
 	"context"
+	"sync"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
@@ -14,18 +15,29 @@ import (
 )
 
 // Data grids in different clusters copy objects only if the clusters' routers are linked, and no CRM
-// reports whether they are. So the leader compares what the data grids hold (replicationlook.go). The
+// reports whether they are. So the leader compares what the data grids hold (copies.Look). The
 // verdict is the condition Replicated. It changes no plan.
 
 const (
 	// A deployment without a proof is looked at every lookPeriods copy periods (a minute), and less often
-	// as time passes. After a proof it is looked at every calmLookPeriods (an hour).
-	lookPeriods, calmLookPeriods = 12, 720
+	// as time passes. After a proof it is looked at every provenLookPeriods (an hour).
+	lookPeriods, provenLookPeriods = 12, 720
 	// maxLooking is how many deployments may be looked at at once.
 	maxLooking = 16
 )
 
-// replication is the in-memory state of a deployment's verdict. It is guarded by run.mu.
+// replications finds the verdicts.
+type replications struct {
+	*scope
+	// looking has one slot for each look.
+	looking chan struct{}
+
+	mu sync.Mutex
+	// byKey has only the deployments whose data grids should copy objects to each other.
+	byKey map[string]*replication
+}
+
+// replication is the in-memory state of a deployment's verdict.
 type replication struct {
 	// found is the verdict of this run, or "" if it has none. missing names an example if that is False.
 	found   model.ConditionStatus
@@ -49,17 +61,15 @@ type gridState struct {
 	callable bool
 }
 
-// lookForCopies starts a look at a deployment's data grids if one is due, and returns the time until
+// start starts a look at a deployment's data grids if one is due, and returns the time until
 // the next one.
-func (r *run) lookForCopies(ctx context.Context, in decision.Input, d decision.Decision) (again time.Duration) {
+func (x *replications) start(ctx context.Context, in decision.Input, d decision.Decision) (again time.Duration) {
 	key, now := in.Stored.Deployment.Key, time.Now()
-	if r.cfg.CopyPeriod == 0 || !in.Desired.ExpectsCopies() {
-		r.mu.Lock()
-		r.cacheOf(key).replication = nil
-		r.mu.Unlock()
+	if x.cfg.CopyPeriod == 0 || !in.Desired.ExpectsCopies() {
+		x.forget(key)
 		return 0
 	}
-	look := copies.Look{Period: r.cfg.CopyPeriod, Verdict: (&model.Deployment{DeploymentObserved: d.Observed}).Replicated().Status}
+	look := copies.Look{Period: x.cfg.CopyPeriod, Verdict: (&model.Deployment{DeploymentObserved: d.Observed}).Replicated().Status}
 	if check := in.Stored.Deployment.Check(); check != nil {
 		look.Ignored = check.Object
 	}
@@ -70,19 +80,18 @@ func (r *run) lookForCopies(ctx context.Context, in decision.Input, d decision.D
 			look.Units = append(look.Units, unit)
 		}
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	k := r.cacheOf(key)
-	if k.replication == nil {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.byKey[key] == nil {
 		// A new leader must not look at all deployments at once.
-		k.replication = &replication{since: now, due: now.Add(wait.Jitter(r.lookInterval(look.Verdict, 0)/2, 1))}
+		x.byKey[key] = &replication{since: now, due: now.Add(wait.Jitter(x.lookInterval(look.Verdict, 0)/2, 1))}
 	}
-	state := k.replication
+	state := x.byKey[key]
 	if state.busy {
 		return 0 // its end queues the deployment
 	}
 	if decision.IsNew(in.Stored.Deployment) { // its data grids have nothing to compare yet
-		state.notBefore = now.Add(wait.Jitter(r.lookInterval("", 0)*2/3, 0.5))
+		state.notBefore = now.Add(wait.Jitter(x.lookInterval("", 0)*2/3, 0.5))
 	}
 	if state.follow(grids, now); state.due.Before(state.notBefore) && in.Stored.Deployment.Generation == 1 {
 		state.due = state.notBefore
@@ -94,18 +103,18 @@ func (r *run) lookForCopies(ctx context.Context, in decision.Input, d decision.D
 		return state.due.Sub(now)
 	}
 	state.busy, look.Before = true, state.samples
-	r.wg.Go(func() {
+	x.wg.Go(func() {
 		select {
-		case r.looking <- struct{}{}:
+		case x.looking <- struct{}{}:
 		case <-ctx.Done():
 			return
 		}
 		seen := look.Run(ctx, func(unit model.UnitStatus) (crm.DataGrid, error) {
-			return r.dataGrid(ctx, unitCall{from: crm.Origin{Deployment: key}}, unit)
+			return x.dataGrid(ctx, crm.Origin{Deployment: key}, unit)
 		})
-		<-r.looking
-		r.learnCopies(state, look.Verdict, seen)
-		r.queue.Add(key)
+		<-x.looking
+		x.learnCopies(state, look.Verdict, seen)
+		x.queue.Add(key)
 	})
 	return 0
 }
@@ -129,9 +138,9 @@ func (s *replication) follow(grids map[storage.UnitRef]gridState, now time.Time)
 }
 
 // learnCopies takes in the result of a look. before was the verdict when it began.
-func (r *run) learnCopies(s *replication, before model.ConditionStatus, seen copies.Finding) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (x *replications) learnCopies(s *replication, before model.ConditionStatus, seen copies.Finding) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
 	switch {
 	case seen.Missing != "" && s.suspected:
 		s.found, s.missing = model.ConditionFalse, seen.Missing
@@ -145,9 +154,9 @@ func (r *run) learnCopies(s *replication, before model.ConditionStatus, seen cop
 	if verdict != before {
 		s.since = now
 	}
-	interval := r.lookInterval(verdict, now.Sub(s.since))
+	interval := x.lookInterval(verdict, now.Sub(s.since))
 	if s.suspected = seen.Missing != ""; s.suspected && verdict != model.ConditionFalse {
-		interval = r.lookInterval("", 0) / 2
+		interval = x.lookInterval("", 0) / 2
 	}
 	s.busy, s.due, s.samples = false, now.Add(wait.Jitter(interval, 0.1)), seen.Samples
 	if verdict == model.ConditionTrue && !s.suspected {
@@ -156,10 +165,24 @@ func (r *run) learnCopies(s *replication, before model.ConditionStatus, seen cop
 }
 
 // lookInterval returns the time between looks, if a verdict has stood for some time.
-func (r *run) lookInterval(verdict model.ConditionStatus, stood time.Duration) time.Duration {
-	longest := calmLookPeriods * r.cfg.CopyPeriod
+func (x *replications) lookInterval(verdict model.ConditionStatus, stood time.Duration) time.Duration {
+	longest := provenLookPeriods * x.cfg.CopyPeriod
 	if verdict == model.ConditionTrue {
 		return longest
 	}
-	return min(max(lookPeriods*r.cfg.CopyPeriod, stood/10), longest)
+	return min(max(lookPeriods*x.cfg.CopyPeriod, stood/10), longest)
+}
+
+// verdictOf returns the fields found and missing of a deployment's replication.
+func (x *replications) verdictOf(key string) (found model.ConditionStatus, missing string) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	s := cmp.Or(x.byKey[key], &replication{})
+	return s.found, s.missing
+}
+
+func (x *replications) forget(key string) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	delete(x.byKey, key)
 }

@@ -3,7 +3,6 @@ package dispatch
 import (
 	"context"
 	"sync"
-	"time"
 
 	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/status"
@@ -13,10 +12,26 @@ import (
 )
 
 // run is one period of leadership. Its in-memory state is dropped when it ends.
+//
+// The run itself reconciles deployments and schedules the calls for their units. Each other job has a part, which
+// owns its state and its mutex. No part takes mu while it holds its own mutex.
 type run struct {
-	*Dispatcher
-	term  uint64
-	queue *queue.Keys
+	*scope
+	dispatcher *Dispatcher
+
+	records      *records
+	planner      *planner
+	caller       caller
+	pacer        *pacer
+	outages      *outages
+	notes        *noteIndex
+	searches     *searches
+	checks       *checks
+	backups      *backups
+	rescues      *rescues
+	fetches      *fetches
+	replications *replications
+
 	// resyncNow requests a reconcile of all deployments.
 	resyncNow chan struct{}
 	// clustersNow tells runClusters that clusters changed.
@@ -26,14 +41,6 @@ type run struct {
 	// comparing has one slot for each data grid comparison in progress. Comparisons may take
 	// seconds and must not delay other calls.
 	comparing chan struct{}
-	// looking has one slot for each look at the copies of a deployment.
-	looking chan struct{}
-	// turns starts the calls to clusters.
-	turns *queue.Turns
-	// notes knows where units without a record are.
-	notes *noteIndex
-	// wg counts every goroutine of the run, calls included.
-	wg sync.WaitGroup
 
 	// mu guards the fields below and everything that they point to.
 	mu          sync.Mutex
@@ -46,35 +53,63 @@ type run struct {
 	// waiting holds, by cluster, the deployments that have a call to make once the cluster may be
 	// called again.
 	waiting map[string]map[string]bool
-	// epoch counts the cluster changes that affect planning.
-	epoch uint64
 	// changed holds the cluster changes that runClusters has not handled yet.
 	changed map[string]clusterNews
-	// unraised is when the format last could not be raised because some node cannot read it.
-	unraised time.Time
-	// outages holds the outages of clusters. An entry stays until the cluster has answered for a
-	// while.
-	outages map[string]*status.Outage
 }
 
-func (d *Dispatcher) newRun(term uint64) *run {
-	return &run{
-		Dispatcher:  d,
-		term:        term,
-		queue:       queue.NewKeys(),
-		resyncNow:   make(chan struct{}, 1),
-		clustersNow: make(chan struct{}, 1),
-		comparing:   make(chan struct{}, maxComparing),
-		looking:     make(chan struct{}, maxLooking),
-		deployments: map[string]*deploymentCache{},
-		phases:      map[model.UnitPhase]int{},
-		watches:     map[string]*clusterWatch{},
-		wanting:     map[string]bool{},
-		waiting:     map[string]map[string]bool{},
-		changed:     map[string]clusterNews{},
-		outages:     map[string]*status.Outage{},
-		notes:       newNoteIndex(),
+// newRun returns a run that starts no more calls once ctx has ended.
+func (d *Dispatcher) newRun(ctx context.Context, term uint64) *run {
+	s := &scope{cfg: d.cfg, deps: d.deps, metrics: d.metrics, term: term, queue: queue.NewKeys()}
+	s.turns = queue.NewTurns(ctx, d.cfg.Turns, func(cluster string) int { return d.deps.Fleet.Concurrency(cluster) }, d.deps.Lag, &s.wg)
+	r := &run{
+		scope:        s,
+		dispatcher:   d,
+		records:      &records{scope: s, loaded: map[string][]*storedUnit{}, written: map[string]lastWrite{}},
+		planner:      &planner{scope: s, dispatcher: d, kept: map[string]*keptPlan{}},
+		caller:       caller{s},
+		pacer:        &pacer{scope: s, paces: map[string]*pace{}},
+		outages:      &outages{calmPeriod: d.cfg.CalmPeriod, byCluster: map[string]*status.Outage{}},
+		notes:        newNoteIndex(s),
+		checks:       &checks{scope: s, units: map[string]map[storage.UnitRef]*unitCheck{}, last: map[string]*lastCheck{}},
+		backups:      &backups{scope: s, byKey: map[string]map[string]*backupBefore{}},
+		rescues:      &rescues{scope: s, byKey: map[string]map[string]*rescue{}},
+		fetches:      &fetches{scope: s, byKey: map[string]map[string]*moduleFetch{}},
+		replications: &replications{scope: s, looking: make(chan struct{}, maxLooking), byKey: map[string]*replication{}},
+		resyncNow:    make(chan struct{}, 1),
+		clustersNow:  make(chan struct{}, 1),
+		comparing:    make(chan struct{}, maxComparing),
+		deployments:  map[string]*deploymentCache{},
+		phases:       map[model.UnitPhase]int{},
+		watches:      map[string]*clusterWatch{},
+		wanting:      map[string]bool{},
+		waiting:      map[string]map[string]bool{},
+		changed:      map[string]clusterNews{},
 	}
+	r.searches = &searches{scope: s, notes: r.notes, observe: r.observe, byKey: map[string]*search{}}
+	return r
+}
+
+// forget drops the in-memory state of a deployment that no longer exists, and ends the work for it.
+func (r *run) forget(key string) {
+	r.forgetUnits(key)
+	r.records.forget(key)
+	r.planner.forget(key)
+	r.pacer.forget(key)
+	r.searches.forget(key)
+	r.checks.forget(key)
+	r.backups.forget(key)
+	r.rescues.forget(key)
+	r.fetches.forget(key)
+	r.replications.forget(key)
+}
+
+// keep stores a part's entries for a deployment. Most deployments have none, and take no room then.
+func keep[K comparable, V any](byKey map[string]map[K]V, key string, entries map[K]V) {
+	if len(entries) == 0 {
+		delete(byKey, key)
+		return
+	}
+	byKey[key] = entries
 }
 
 // catchUp waits until the inventory includes everything committed before this run, so that no
@@ -106,6 +141,7 @@ func (r *run) runWorker(ctx context.Context) {
 		}
 		again, err := r.reconcile(ctx, key)
 		if err != nil && ctx.Err() == nil {
+			again = r.backoff(key)
 			r.logReconcileFailure(ctx, key, again, err)
 		}
 		r.queue.Done(key)

@@ -16,8 +16,8 @@ import (
 // with its own command.
 func TestOwnChangesAreNoNews(t *testing.T) {
 	t.Parallel()
-	r := (&Dispatcher{cfg: DefaultConfig()}).newRun(1)
-	r.deployments["cart"] = &deploymentCache{written: 5, generation: 2}
+	r := (&Dispatcher{cfg: DefaultConfig()}).newRun(t.Context(), 1)
+	r.records.written["cart"] = lastWrite{index: 5, generation: 2}
 	document := func(generation uint64) []byte {
 		return storage.BuildDocument(storage.Stamp{ResourceVersion: 5, Generation: generation}, nil, []byte(`"key":"cart"}`))
 	}
@@ -35,7 +35,7 @@ func TestOwnChangesAreNoNews(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			t.Parallel()
-			if known, ours := r.recognize(c.event); known != c.known || ours != c.ours {
+			if known, ours := r.records.recognize(c.event); known != c.known || ours != c.ours {
 				t.Errorf("%+v: got %v and %v, want %v and %v", c.event, known, ours, c.known, c.ours)
 			}
 		})

@@ -1,9 +1,12 @@
 package dispatch
 
 import (
+	"cmp"
 	"context"
-	"maps"
+	"fmt"
 	"slices"
+	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -14,14 +17,24 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// search is the progress of the search for already running units of a new deployment.
-type search int
+// searches finds the units and the claims that new or restored deployments already have.
+type searches struct {
+	*scope
+	notes *noteIndex
+	// observe takes each unit that is found.
+	observe func(deployment string, unit storage.UnitRef, found decision.Result)
 
-const (
-	notSought search = iota
-	seeking
-	sought
-)
+	mu    sync.Mutex
+	byKey map[string]*search
+}
+
+// search is that for one deployment. A run makes it only once.
+type search struct {
+	done bool
+	// claimIn is the cluster in which it found a claim; claimMade is when the claim was created.
+	claimIn   string
+	claimMade time.Time
+}
 
 // maxFound limits the units of one deployment that a cluster can have recorded. A rollout leaves at most two.
 const maxFound = 8
@@ -32,76 +45,73 @@ const seekingAtOnce = 8
 // seek looks for the units and the claim that a new deployment already has, and for the units that a
 // restored one got after its backup. It returns true while the search is in progress; nothing is
 // planned until then. When the search ends, it queues the deployment again.
-func (r *run) seek(ctx context.Context, s decision.Stored) bool {
+func (x *searches) seek(ctx context.Context, s decision.Stored) (bool, error) {
 	d := s.Deployment
 	mayLackRecords := decision.IsNew(d) && len(s.Units) == 0 || s.WasRestored()
 	if !mayLackRecords || d.Everywhere() || d.DeletionRequestedAt != nil {
-		r.notes.drop(d.Key, s.Units)
-		return false
+		x.notes.drop(d.Key, s.Units)
+		return false, nil
 	}
 	// The first listing of a cluster that was registered before the deployment must have begun.
-	waitCtx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
+	waitCtx, cancel := context.WithTimeout(ctx, x.cfg.StoreTimeout)
 	defer cancel()
-	if r.deps.Inventory.WaitFor(waitCtx, s.Index) != nil {
-		r.queue.AddAfter(d.Key, r.backoff(d.Key))
-		return true
+	if err := x.deps.Inventory.WaitFor(waitCtx, s.Index); err != nil {
+		return false, fmt.Errorf("wait for inventory: %w", err)
 	}
-	clusters, listed := r.notes.clustersOf(&d)
-	needed := listed != nil || len(clusters) > 0 || r.seeksClaim(s)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	k := r.cacheOf(d.Key)
-	if k.sought == notSought && needed {
-		k.sought = seeking
-		r.wg.Go(func() {
+	clusters, listed := x.notes.clustersOf(&d)
+	needed := listed != nil || len(clusters) > 0 || x.seeksClaim(s)
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	k := x.byKey[d.Key]
+	if k == nil && needed {
+		k = &search{}
+		x.byKey[d.Key] = k
+		x.wg.Go(func() {
 			if listed != nil {
 				<-listed
 			}
-			r.search(ctx, s, k)
+			x.search(ctx, s, k)
 		})
 	}
-	return k.sought == seeking
+	return k != nil && !k.done, nil
 }
 
-// search asks the clusters. It fills k, which is not the cache of a deployment that was created
+// search asks the clusters. It fills k, which is not the search for a deployment that was created
 // again meanwhile.
-func (r *run) search(ctx context.Context, s decision.Stored, k *deploymentCache) {
+func (x *searches) search(ctx context.Context, s decision.Stored, k *search) {
 	var group errgroup.Group
 	group.SetLimit(seekingAtOnce)
-	clusters, _ := r.notes.clustersOf(&s.Deployment)
+	clusters, _ := x.notes.clustersOf(&s.Deployment)
 	for _, cluster := range clusters {
-		group.Go(func() error { r.searchIn(ctx, s.Deployment, cluster); return nil })
+		group.Go(func() error { x.searchIn(ctx, s.Deployment, cluster); return nil })
 	}
-	if r.seeksClaim(s) {
-		r.notes.mu.Lock()
-		clusters = slices.AppendSeq(r.notes.sitesOf(&s.Deployment), maps.Keys(r.notes.listers))
-		r.notes.mu.Unlock()
-		for _, cluster := range clusters {
-			group.Go(func() error { r.searchClaim(ctx, &s.Deployment, cluster, k); return nil })
+	if x.seeksClaim(s) {
+		for _, cluster := range x.notes.clustersToAsk(&s.Deployment) {
+			group.Go(func() error { x.searchClaim(ctx, &s.Deployment, cluster, k); return nil })
 		}
 	}
 	_ = group.Wait() // no goroutine returns an error
-	r.mu.Lock()
-	k.sought = sought
-	r.mu.Unlock()
-	r.queue.Add(s.Deployment.Key)
+	x.mu.Lock()
+	k.done = true
+	x.mu.Unlock()
+	x.queue.Add(s.Deployment.Key)
 }
 
 // searchIn reports the units of a deployment that exist in a cluster now: one that was listed may
 // have been deleted since. An unreachable cluster is searched again before anything is deployed
 // there.
-func (r *run) searchIn(ctx context.Context, d model.Deployment, cluster string) {
-	kubernetes := r.kubernetesOf(cluster)
+func (x *searches) searchIn(ctx context.Context, d model.Deployment, cluster string) {
+	kubernetes := x.kubernetesOf(cluster)
 	if kubernetes == nil {
 		return
 	}
-	notes, err := r.notesOf(ctx, cluster, kubernetes, d.Key, d.PackageName+"."+d.ClassKey)
+	notes, err := x.notesOf(ctx, cluster, kubernetes, d.Key, d.PackageName+"."+d.ClassKey)
 	if err != nil {
-		r.deps.Logger.Warn("cannot check whether a cluster already runs a new deployment", "cluster", cluster, "deployment", d.Key, "err", err)
+		x.deps.Logger.Warn("cannot check whether a cluster already runs a new deployment", "cluster", cluster, "deployment", d.Key, "err", err)
 		return
 	}
 	for _, note := range notes {
-		r.observe(d.Key, storage.UnitRef{Cluster: cluster, Unit: note.Unit}, decision.Result{Found: &note})
+		x.observe(d.Key, storage.UnitRef{Cluster: cluster, Unit: note.Unit}, decision.Result{Found: &note})
 	}
 }
 
@@ -113,30 +123,43 @@ func notesFor(key string, notes []crm.Note) []crm.Note {
 
 // seeksClaim reports whether a new deployment asks all clusters for its claim: its class is
 // persistent, and it names no cluster.
-func (r *run) seeksClaim(s decision.Stored) bool {
+func (x *searches) seeksClaim(s decision.Stored) bool {
 	d := &s.Deployment
 	if s.Package == nil {
 		return false
 	}
 	class, _ := d.ClassIn(s.Package)
-	named := func(name string) bool { _, exists := r.deps.Inventory.Cluster(name); return exists }
+	named := func(name string) bool { _, exists := x.deps.Inventory.Cluster(name); return exists }
 	return decision.IsNew(*d) && class.IsPersistent() && !slices.ContainsFunc(d.TargetEnvs, named)
 }
 
 // searchClaim finds the claim that an earlier deployment of this name left in a cluster, so that
 // the new one is placed there. If there are several claims, the newest wins.
-func (r *run) searchClaim(ctx context.Context, d *model.Deployment, cluster string, k *deploymentCache) {
-	pods := r.reach(cluster).Pods
-	if pods == nil || !r.deps.Gate.Allow(cluster) {
+func (x *searches) searchClaim(ctx context.Context, d *model.Deployment, cluster string, k *search) {
+	pods := x.reach(cluster).Pods
+	if pods == nil || !x.deps.Gate.Allow(cluster) {
 		return
 	}
 	// A cluster that does not answer cannot be chosen.
 	claim, _ := pods.CheckVolume(ctx, crm.Origin{Deployment: d.Key}, model.DeploymentUnit{
 		DeploymentKey: d.Key, PackageName: d.PackageName, ClassKey: d.ClassKey, Volume: &model.UnitVolume{Claim: plan.ClaimOf(d)},
 	})
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	x.mu.Lock()
+	defer x.mu.Unlock()
 	if claim.CreatedAt.After(k.claimMade) {
 		k.claimIn, k.claimMade = cluster, claim.CreatedAt
 	}
+}
+
+// claimOf returns the cluster in which a deployment's claim was found, or "".
+func (x *searches) claimOf(key string) string {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return cmp.Or(x.byKey[key], &search{}).claimIn
+}
+
+func (x *searches) forget(key string) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	delete(x.byKey, key)
 }

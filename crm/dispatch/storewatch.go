@@ -58,11 +58,11 @@ func (r *run) queueChanged(ctx context.Context, events []storage.Event) error {
 			packages[event.Key] = struct{}{}
 		case event.Kind == storage.KindRevision:
 			if revision, err := model.ParseRevision(event.Document); err == nil && revision.LiftsWindows { // the API writes no other
-				r.addEdited(revision.DeploymentKey)
+				r.pacer.addEdited(revision.DeploymentKey)
 			}
 		default:
-			if known, ours := r.recognize(event); !known {
-				r.addEdited(event.Key)
+			if known, ours := r.records.recognize(event); !known {
+				r.pacer.addEdited(event.Key)
 			} else if !ours {
 				r.queue.Add(event.Key)
 			}
@@ -89,7 +89,7 @@ func (r *run) queueChanged(ctx context.Context, events []storage.Event) error {
 	}
 	slices.Sort(keys)
 	for _, key := range keys {
-		r.addEdited(key)
+		r.pacer.addEdited(key)
 	}
 	return nil
 }

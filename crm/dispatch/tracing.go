@@ -18,8 +18,8 @@ func isLate(d model.Deployment, now time.Time) bool {
 
 // trace starts the span of a call, and passes it to the CRM instead of the request's span. It
 // returns nil for calls that are not traced, and for polls of running units, which go on forever.
-func (r *run) trace(c *unitCall) *tracing.Span {
-	if r.deps.Tracer == nil || tracing.IDOf(c.from.TraceParent) == "" {
+func (x caller) trace(c *unitCall) *tracing.Span {
+	if x.deps.Tracer == nil || tracing.IDOf(c.from.TraceParent) == "" {
 		return nil
 	}
 	request := c.from.TraceParent
@@ -27,7 +27,7 @@ func (r *run) trace(c *unitCall) *tracing.Span {
 	if c.call == decision.CallStatus && (c.late || decision.IsSettled(c.record)) {
 		return nil
 	}
-	span := r.deps.Tracer.Part(request, tracing.Part{Name: "crm " + c.call, Calls: true, Late: c.late})
+	span := x.deps.Tracer.Part(request, tracing.Part{Name: "crm " + c.call, Calls: true, Late: c.late})
 	span.Text(tracing.Deployment, c.key)
 	span.Text(tracing.Cluster, c.record.Cluster)
 	span.Text(tracing.Unit, c.record.ID)

@@ -24,7 +24,7 @@ func TestCallsAreTraced(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := (&Dispatcher{deps: Deps{Tracer: tracer}}).newRun(1)
+	r := (&Dispatcher{deps: Deps{Tracer: tracer}}).newRun(t.Context(), 1)
 	now := time.Now()
 	type expected struct{ trace, link string }
 	own, linked, none := expected{trace: trace}, expected{link: trace}, expected{}
@@ -48,7 +48,7 @@ func TestCallsAreTraced(t *testing.T) {
 		if tt.parent != "" {
 			of.from = crm.Origin{TraceParent: "00-" + trace + "-" + tt.parent + "-01"}
 		}
-		span := r.trace(&of)
+		span := r.caller.trace(&of)
 		if of.from.TraceParent != span.TraceParent() || (span != nil) != (tt.want != none) {
 			t.Errorf("%s: the CRM is told %q, the span is %q", name, of.from.TraceParent, span.TraceParent())
 		}
@@ -57,7 +57,7 @@ func TestCallsAreTraced(t *testing.T) {
 	}
 	const unsampled = "00-" + trace + "-" + request + "-00"
 	quiet := unitCall{call: decision.CallDeploy, from: crm.Origin{TraceParent: unsampled}}
-	if span := r.trace(&quiet); span != nil || quiet.from.TraceParent != unsampled {
+	if span := r.caller.trace(&quiet); span != nil || quiet.from.TraceParent != unsampled {
 		t.Errorf("not sampled: the CRM is told %q, the span is %q", quiet.from.TraceParent, span.TraceParent())
 	}
 	if err := tracer.Close(t.Context()); err != nil {

@@ -66,9 +66,9 @@ func (r *run) clusterChanged(c inventory.Change) {
 	news := newsOf(c)
 	r.mu.Lock()
 	// A cluster that wavers changes no condition, but a rollout must know whether it is offline.
-	news.reach = r.follow(c) || c.Before != nil && c.After != nil && reachDiffers(c.Before.Health, c.After.Health)
+	news.reach = r.outages.follow(c) || c.Before != nil && c.After != nil && reachDiffers(c.Before.Health, c.After.Health)
 	if c.Before == nil || c.After == nil || news.document || c.Before.Health.Status != c.After.Health.Status {
-		r.epoch++
+		r.planner.outdateAll()
 	}
 	if !news.none() {
 		known := r.changed[c.Cluster]
@@ -78,7 +78,7 @@ func (r *run) clusterChanged(c inventory.Change) {
 			probed: known.probed || news.probed, reach: known.reach || news.reach,
 		}
 	}
-	recovers := r.outages[c.Cluster] != nil
+	recovers := r.outages.of(c.Cluster) != nil
 	r.mu.Unlock()
 	if news.none() && !recovers {
 		return
@@ -97,9 +97,9 @@ func (r *run) runClusters(ctx context.Context) {
 		case <-r.clustersNow:
 		case <-timer.C:
 		}
-		calm, next := r.endOutages()
+		recovered, next := r.outages.endRecovered()
 		timer.Reset(next)
-		for _, cluster := range calm {
+		for _, cluster := range recovered {
 			r.wakeThere(cluster)
 		}
 		r.mu.Lock()
@@ -229,7 +229,6 @@ func (r *run) noteWants(key string, desired status.Desired, d decision.Decision)
 	another, soon := wants(desired, d.Observed)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	k := r.cacheOf(key)
 	if another {
 		r.wanting[key] = true
 	} else {
@@ -238,7 +237,7 @@ func (r *run) noteWants(key string, desired status.Desired, d decision.Decision)
 	if !soon {
 		return 0
 	}
-	k.plan = nil // otherwise the cached plan would be reused
+	r.planner.forget(key) // otherwise the cached plan would be reused
 	return wait.Jitter(r.cfg.ReplanInterval, 0.2)
 }
 

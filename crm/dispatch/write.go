@@ -11,10 +11,13 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
+// lastWrite is the index of the last command about a deployment, and the generation in that command.
+type lastWrite struct{ index, generation uint64 }
+
 // recordDecision records a decision.
-func (r *run) recordDecision(ctx context.Context, in decision.Input, d decision.Decision) error {
+func (x *records) recordDecision(ctx context.Context, in decision.Input, d decision.Decision) error {
 	for i := range d.Amended {
-		if err := r.recordRevision(ctx, in, &d.Amended[i]); err != nil {
+		if err := x.recordRevision(ctx, in, &d.Amended[i]); err != nil {
 			return err
 		}
 	}
@@ -23,20 +26,20 @@ func (r *run) recordDecision(ctx context.Context, in decision.Input, d decision.
 		return nil
 	}
 	for _, part := range split(*command) {
-		if err := r.record(ctx, part); err != nil {
+		if err := x.record(ctx, part); err != nil {
 			return err
 		}
 	}
 	for _, event := range d.Events {
-		r.deps.Logger.Info("deployment event", "deployment", event.Name, "reason", event.Reason, "message", event.Message, "cluster", event.Cluster, "request_id", event.RequestID)
+		x.deps.Logger.Info("deployment event", "deployment", event.Name, "reason", event.Reason, "message", event.Message, "cluster", event.Cluster, "request_id", event.RequestID)
 	}
 	return nil
 }
 
 // recordRevision commits a change to a stored revision.
-func (r *run) recordRevision(ctx context.Context, in decision.Input, revision *model.Revision, events ...model.Event) error {
+func (x *records) recordRevision(ctx context.Context, in decision.Input, revision *model.Revision, events ...model.Event) error {
 	d := &in.Stored.Deployment
-	return r.record(ctx, storage.RecordUnitStatus{
+	return x.record(ctx, storage.RecordUnitStatus{
 		Deployment: d.Key, Generation: d.Generation, Created: *cmp.Or(d.CreatedAt, &time.Time{}), Revision: revision, Events: events,
 	})
 }
@@ -63,37 +66,36 @@ func split(command storage.RecordUnitStatus) []storage.RecordUnitStatus {
 
 // record commits a command on behalf of this leader run. A conflict means that the deployment or
 // the leader has changed, so the deployment must be reconciled again.
-func (r *run) record(ctx context.Context, command storage.RecordUnitStatus) error {
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
+func (x *records) record(ctx context.Context, command storage.RecordUnitStatus) error {
+	ctx, cancel := context.WithTimeout(ctx, x.cfg.StoreTimeout)
 	defer cancel()
-	r.metrics.writes.Inc()
+	x.metrics.writes.Inc()
 	// gofail: var intentBeforeRecord struct{}
-	result, err := r.deps.Store.Apply(ctx, storage.Request{Command: command, LeaderTerm: r.term})
+	result, err := x.deps.Store.Apply(ctx, storage.Request{Command: command, LeaderTerm: x.term})
 	if err != nil {
 		return fmt.Errorf("record state of deployment %s: %w", command.Deployment, err)
 	}
-	r.mu.Lock()
-	k := r.cacheOf(command.Deployment)
-	k.written, k.generation = result.Index, command.Generation
-	r.mu.Unlock()
+	x.mu.Lock()
+	x.written[command.Deployment] = lastWrite{result.Index, command.Generation}
+	x.mu.Unlock()
 	return nil
 }
 
 // returnTo replaces a deployment's document with an earlier one. The decision is already recorded,
 // so the next leader carries it out if this run does not. It never overwrites a change that a user
 // made in the meantime.
-func (r *run) returnTo(ctx context.Context, s decision.Stored, d model.Deployment) error {
+func (x *records) returnTo(ctx context.Context, s decision.Stored, d model.Deployment) error {
 	document, err := model.EncodeDeployment(d)
 	if err != nil {
 		return fmt.Errorf("encode deployment %s: %w", s.Deployment.Key, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
+	ctx, cancel := context.WithTimeout(ctx, x.cfg.StoreTimeout)
 	defer cancel()
-	r.metrics.writes.Inc()
-	r.metrics.rollbacks.Inc()
+	x.metrics.writes.Inc()
+	x.metrics.rollbacks.Inc()
 	// gofail: var wishBeforeRecord struct{}
 	by := s.Deployment.MadeBy()
-	_, err = r.deps.Store.Apply(ctx, storage.Request{LeaderTerm: r.term, From: storage.From{RequestID: by.ID, TraceParent: by.TraceParent}, Command: storage.PutDeployment{
+	_, err = x.deps.Store.Apply(ctx, storage.Request{LeaderTerm: x.term, From: storage.From{RequestID: by.ID, TraceParent: by.TraceParent}, Command: storage.PutDeployment{
 		Key: s.Deployment.Key, Mode: storage.Update, IfMatch: s.Deployment.ResourceVersion,
 		Document: document, Package: d.PackageName, Class: d.ClassKey, Environments: d.Environments(),
 	}})
@@ -106,7 +108,7 @@ func (r *run) returnTo(ctx context.Context, s decision.Stored, d model.Deploymen
 // recognize reports whether this run knows the generation in an event: its last command was accepted with this
 // generation, so it had seen the full desired state by then. ours means that it also made the change itself, or has
 // already acted on it. The index alone can't tell, because one index may hold several changes.
-func (r *run) recognize(event storage.Event) (known, ours bool) {
+func (x *records) recognize(event storage.Event) (known, ours bool) {
 	if event.Type != storage.EventPut {
 		return false, false
 	}
@@ -114,9 +116,9 @@ func (r *run) recognize(event storage.Event) (known, ours bool) {
 	if err != nil {
 		return false, false // the reconcile decodes the whole document and reports the error
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	k := r.deployments[event.Key]
-	known = k != nil && stamp.Generation == k.generation
-	return known, known && event.Index <= k.written
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	last, exists := x.written[event.Key]
+	known = exists && stamp.Generation == last.generation
+	return known, known && event.Index <= last.index
 }

@@ -14,7 +14,7 @@ import (
 // DesiredBuilder computes the desired state.
 type DesiredBuilder struct {
 	Stored Stored
-	// Evictions is the same as deploymentCache.asked.
+	// Evictions holds the requests to leave clusters. A nil entry readmits the cluster.
 	Evictions map[string]*Eviction
 	// Stuck lists the clusters that the deployment could not leave when last asked.
 	Stuck []string

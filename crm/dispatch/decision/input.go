@@ -13,7 +13,7 @@ import (
 // Input holds all inputs of a decision about a deployment.
 type Input struct {
 	Stored Stored
-	// Units are stored.units, updated with the latest results.
+	// Units are Stored.Units, updated with the latest results.
 	Units   []model.UnitStatus
 	Desired status.Desired
 	// Defaults and CalmPeriod come from the dispatcher's configuration.
@@ -33,7 +33,7 @@ type Input struct {
 	// Capabilities returns how a cluster's CRM handles units, as far as the state's format allows. AllCapabilities
 	// has no such limit.
 	Capabilities, AllCapabilities func(cluster string) plan.Capabilities
-	// KnowFields is Deps.KnowFields.
+	// KnowFields returns an error that names a node that is older than a release. It may be nil.
 	KnowFields func(since string) error
 	// Doubts says what the verification of the units forbids.
 	Doubts doubts
@@ -46,7 +46,7 @@ type Input struct {
 	// Now is the time to record. Waits are measured with the insight instead.
 	Now     time.Time
 	Insight Insight
-	// Backups and BackedUp are the results of backupsOf.
+	// Backups and BackedUp are the state of the scheduled backups, and their condition if there is one.
 	Backups  model.BackupStatus
 	BackedUp []model.Condition
 	// BacksUpFirst means that changes wait for backups, and BackupsBefore has the state of those.
@@ -78,7 +78,8 @@ type Insight struct {
 	// InPhase is how long each unit has been in its phase. It is set only if the deployment has a rollout
 	// section, or clusters are behind.
 	InPhase map[storage.UnitRef]time.Duration
-	// Delays says how long the changes have waited for their turns, by cluster. LongestDelay is that of deploymentCache.
+	// Delays says how long the changes have waited for their turns, by cluster. LongestDelay is the longest of
+	// those waits since the rollout's last progress.
 	Delays       map[string]status.Delay
 	LongestDelay time.Duration
 	// Checks holds the results of the rollout's check.
@@ -86,7 +87,7 @@ type Insight struct {
 	// Messages holds the clusters' latest messages about units that are not running. It is set only
 	// during a rollout.
 	Messages map[storage.UnitRef]string
-	// Replicated and Missing are found and missing of the deployment's replication.
+	// Replicated is the verdict on whether the data grids copy objects, or "". Missing names an example if it is False.
 	Replicated model.ConditionStatus
 	Missing    string
 }

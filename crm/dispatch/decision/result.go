@@ -30,7 +30,7 @@ type Result struct {
 	// Lingers means that the cluster confirmed the unit's deletion, but we cannot see the unit
 	// stop.
 	Lingers bool
-	// SiteReplaced is that of the unitCall.
+	// SiteReplaced is the value for model.UnitStatus.SiteReplaced.
 	SiteReplaced int64
 	// Content is what a unit was changed to.
 	Content string

@@ -154,8 +154,6 @@ func (in Input) IsRolledOut() bool {
 	return isNewest && !slices.ContainsFunc(in.Units, unwanted)
 }
 
-// The results of a check are only in the leader's memory. A new leader has none, so it calls again.
-
 // CheckCall is a check that is to be called in a unit.
 type CheckCall struct {
 	Unit  model.UnitStatus
