@@ -2,11 +2,10 @@ package dispatch
 
 import (
 	"maps"
-	"math/rand/v2"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
-	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/dispatch/schedule"
 	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -40,53 +39,33 @@ type deploymentCache struct {
 
 // unitCache is the in-memory state of one unit.
 type unitCache struct {
-	// busy means that a call is queued or in flight. There is at most one, so calls for a unit
-	// cannot overtake each other.
-	busy bool
-	// queued is that call while it waits for its turn.
+	// schedule says when the unit is next called. Only run.advance sets it.
+	schedule schedule.State
+	// queued is the unit's call while that waits for its turn.
 	queued *queuedCall
-	// ran is the content with which the unit was last seen to run.
-	ran string
 	// result is what the last call returned. No new call starts until it is recorded.
 	result *decision.Result
-	// phase is the record's phase when last seen, or empty if the record is gone; began is when the
-	// phase started. No call is made before due.
-	phase model.UnitPhase
-	began seenState
-	due   time.Time
-	// leaves means that the successors were checked for the unit's objects. copied is when they were
-	// seen to receive some. The unit is deleted at ends; aimed means that this time was chosen, or
-	// that none could be chosen.
-	leaves       bool
-	copied, ends time.Time
-	aimed        bool
-	// compared counts those checks. corrected is the content that was sent again because the unit
-	// was running something else. ended means that the cluster confirmed the deletion, but we
-	// cannot see the data grid stop. confirmed counts the confirmations that were not final because
-	// a deploy call could still arrive.
-	compared  int
-	corrected string
-	ended     bool
-	confirmed int
-	// failures counts consecutive failed calls, and polls the status calls since the unit was
-	// accepted. lost is how often the cluster lost the unit since it was last seen there.
-	failures, polls, lost int
-	// failed is the kind of the last failure, or "" after a success.
-	failed string
-	// heard is the cluster's latest message about the unit. told is when a message was last
-	// recorded, or when the phase began. retold counts how often a message replaced another.
-	heard  string
-	told   time.Time
-	retold int
+	// began is when the record's phase started.
+	began    seenState
+	messages unitMessages
+	// ran is the content with which the unit was last seen to run. corrected is the content that was sent again
+	// because the unit was running something else.
+	ran, corrected string
 	// verdict is the recorded verdict on the unit's modules, and verdictSince is when this run first
 	// saw it.
 	verdict      model.UnitModules
 	verdictSince time.Time
-	// uncertainUntil is set when a deploy call of this run or an earlier one got no response. The
-	// CRM may still act on the call until then.
-	uncertainUntil time.Time
-	hints          unitHints
-	inspection     unitInspection
+	// expected is what the last call compared the unit with.
+	expected   expectation
+	hints      unitHints
+	inspection unitInspection
+}
+
+// advance passes an event to the schedule of a unit, and returns the time of that event. The caller holds mu.
+func (r *run) advance(t *unitCache, e schedule.Event) time.Time {
+	m := moment()
+	t.schedule = r.timing.Next(t.schedule, e, m)
+	return m.Now
 }
 
 // cacheOf returns the in-memory state of a deployment. The caller holds mu.
@@ -104,13 +83,13 @@ func (r *run) cacheOf(key string) *deploymentCache {
 func (k *deploymentCache) messages() map[storage.UnitRef]string {
 	var texts map[storage.UnitRef]string
 	for ref, t := range k.units {
-		if t.heard == "" || t.phase != model.UnitDeploying && t.phase != model.UnitDown {
+		if phase := t.schedule.Phase(); t.messages.latest == "" || phase != model.UnitDeploying && phase != model.UnitDown {
 			continue
 		}
 		if texts == nil {
 			texts = map[storage.UnitRef]string{}
 		}
-		texts[ref] = t.heard
+		texts[ref] = t.messages.latest
 	}
 	return texts
 }
@@ -122,7 +101,7 @@ func (r *run) forgetUnits(key string) {
 	if k, exists := r.deployments[key]; exists {
 		r.count(k, nil)
 		for ref, t := range k.units {
-			t.phase = "" // cancels a call that is about to start, as in run.see
+			r.advance(t, schedule.Entered{}) // cancels a call that is about to start, as in run.see
 			r.withdraw(t)
 			r.dropHints(ref.Cluster, t)
 		}
@@ -175,8 +154,8 @@ func (r *run) settle(key string, p decision.Pending, desired status.Desired) {
 		if k.reports[ref] == o {
 			delete(k.reports, ref)
 		}
-		if t, exists := k.units[ref]; exists && !t.busy && o.Err != nil {
-			t.due = time.Time{} // a lost unit is handled without delay
+		if t, exists := k.units[ref]; exists && o.Err != nil {
+			r.advance(t, schedule.Lost{})
 		}
 	}
 	for cluster, wanted := range p.Evictions {
@@ -200,24 +179,22 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 		phases[unit.Phase]++
 		t, exists := k.units[ref]
 		if !exists {
-			t = &unitCache{phase: unit.Phase}
-			if was, inherited := storage.FindUnit(loaded, ref); inherited {
-				r.inherit(t, was, unit, now)
-			}
+			t = &unitCache{}
 			k.units[ref] = t
 		}
-		if t.phase != unit.Phase {
-			t.enter(unit.Phase)
+		if t.schedule.Phase() != unit.Phase {
+			r.advance(t, schedule.Entered{Phase: unit.Phase})
+		}
+		if !exists {
+			r.inherit(t, loaded, &units[i])
 		}
 		if !t.began.of(unit.LastTransitionTime) {
-			t.began = r.firstSeen(k, key, unit, clock)
-			t.heard, t.told, t.retold = "", now, 0
+			t.began, t.messages = r.firstSeen(k, key, unit, clock), unitMessages{recordedAt: now}
 			if c := k.changes[unit.Cluster]; c != nil {
 				c.beforePhase = c.delay(clock)
 			}
 			if unit.Runs != "" {
-				// A change does not wait for the unit's next poll.
-				t.due, t.failures, t.failed = time.Time{}, 0, ""
+				r.advance(t, schedule.ChangeBegan{})
 			}
 		}
 		if unit.Phase == model.UnitRunning {
@@ -237,8 +214,9 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 		if present[ref] {
 			continue
 		}
-		if r.withdraw(t); t.busy {
-			t.phase = "" // this cancels a call that is about to start
+		r.withdraw(t)
+		if t.schedule.IsBusy() {
+			r.advance(t, schedule.Entered{}) // this cancels a call that is about to start
 			continue
 		}
 		delete(k.units, ref)
@@ -247,39 +225,9 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 	return caches
 }
 
-// inherit prepares the cache of a unit from an earlier run; was is the record as that run left it.
-func (r *run) inherit(t *unitCache, was, unit model.UnitStatus, now time.Time) {
-	if unit.NextRetryAt != nil {
-		// Wait no longer than our own backoff, whatever the previous leader's clock said.
-		t.failures = int(unit.Attempts)
-		latest := r.retryDelay(max(1, t.failures))
-		if plan.IsRefused(unit) {
-			latest = r.cfg.RefusedRetryInterval
-		}
-		t.due = now.Add(min(unit.NextRetryAt.Sub(r.now()), latest))
+// inherit continues the schedule of a unit, if an earlier run has left its record among loaded. The caller holds mu.
+func (r *run) inherit(t *unitCache, loaded []model.UnitStatus, record *model.UnitStatus) {
+	if before, isInherited := storage.FindUnit(loaded, storage.RefOf(*record)); isInherited {
+		r.advance(t, schedule.Inherited{Before: &before, Record: record, WallClock: r.now()})
 	}
-	if decision.IsSettled(unit) && !unit.OldPods && unit.Verification.State != model.Unverified {
-		// A new leader must not poll all units at once.
-		t.due = now.Add(rand.N(r.cfg.SettledPollInterval))
-	}
-	if !decision.IsSettled(was) {
-		// The last call of that run may have been a deploy that can still arrive. This includes a
-		// unit that was accepted, then marked for deletion, and then wanted again.
-		t.uncertainUntil = now.Add(r.cfg.UncertainPeriod)
-	}
-}
-
-// enter sets a new phase. A unit that is to be deleted, or is wanted again, does not wait out the
-// delays of its previous phase.
-func (t *unitCache) enter(phase model.UnitPhase) {
-	if phase == model.UnitDeleting || t.phase == model.UnitDeleting {
-		t.due, t.ends = t.ends, time.Time{}
-		t.failures, t.polls, t.lost, t.failed = 0, 0, 0, ""
-		t.compared, t.ended, t.confirmed = 0, false, 0
-		t.hints.resting = false
-	}
-	if phase != model.UnitDeleting {
-		t.copied, t.aimed = time.Time{}, false
-	}
-	t.phase = phase
 }

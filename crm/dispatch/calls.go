@@ -7,6 +7,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
+	"github.com/oprc/oprc-pm/crm/dispatch/schedule"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -49,8 +50,14 @@ type unitCall struct {
 	note crm.Note
 }
 
+// expectation is what a call compares a unit with. If that changes, we have made the change, so no watch reports it.
+type expectation struct {
+	isWanted bool
+	note     crm.Note
+}
+
 // dispatch queues the calls that are due, and returns the time until the next one. The intent of each call must
-// already be recorded. A call that waits for its cluster becomes due when the cluster is back, see WakeCluster.
+// already be recorded. schedule.State.WaitsFor lists the reasons why a call is not due, and what ends each wait.
 func (r *run) dispatch(ctx context.Context, in *decision.Input, decided *decision.Decision) (again time.Duration) {
 	d, units, due := &in.Stored.Deployment, decided.Units, in.Desired.DueUnits()
 	wanted := make(map[storage.UnitRef]*model.DeploymentUnit, len(due))
@@ -63,62 +70,51 @@ func (r *run) dispatch(ctx context.Context, in *decision.Input, decided *decisio
 		polled[i] = r.dispatcher.isPolled(units[i].Cluster) || in.AllCapabilities(units[i].Cluster).Seen()
 	}
 	leaving, successors, late := in.Leaving(units)
-	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k, changing, busy := r.cacheOf(d.Key), map[string]bool{}, false
-	for i, t := range r.see(d.Key, in.Stored.Units, units, now) {
+	for i, t := range r.see(d.Key, in.Stored.Units, units, time.Now()) {
 		record := &units[i]
 		unit := wanted[storage.RefOf(*record)]
 		isWanted := unit != nil && unit.Content() == record.Content() // or the rollout has not reached this unit
 		call := decision.NextCall(*record, isWanted, polled[i])
-		busy = busy || t.busy || call != "" && !decision.IsSettled(*record)
-		leaves := leaving[storage.RefOf(*record)] && (call == decision.CallStatus || call == decision.CallDelete && !t.aimed)
+		busy = busy || t.schedule.IsBusy() || call != "" && !decision.IsSettled(*record)
+		leaves := leaving[storage.RefOf(*record)] && (call == decision.CallStatus || call == decision.CallDelete && !t.schedule.IsDeletionTimed())
+		need := schedule.Need{
+			Call: call, IsKnown: known[i], HasResult: t.result != nil,
+			IsOpen:          r.mayCall(record.Cluster), // not in.Open, or the cluster's return since then would wake nobody
+			IsHeld:          !decision.OnlyReads(call) && in.Doubts.Holds(record.Cluster),
+			Compares:        leaves && len(successors) > 0,
+			LacksSuccessors: leaves && len(successors) == 0 && call == decision.CallDelete && late,
+			HasChanged:      t.schedule.Rests() && !t.expected.holds(d, record, isWanted),
+		}
 		q := queuedCall{purpose: callPurpose{
-			call: call, content: record.Content(), generation: d.Generation, began: record.LastTransitionTime.UnixNano(), wanted: isWanted,
-			allowed: call != "" && known[i] && (decision.OnlyReads(call) || !in.Doubts.Holds(record.Cluster)),
+			call: call, content: record.Content(), generation: d.Generation, began: record.LastTransitionTime.UnixNano(),
+			wanted: isWanted, allowed: need.IsKnown && need.IsOpen && !need.IsHeld,
 		}}
 		if call != "" && !isRoutine(call, record, leaves) {
 			q.change, changing[record.Cluster] = r.changeIn(k, record), true
 		}
 		q.Priority = priorityOf(decided, record, t, q.change)
-		isOpen := r.mayCall(record.Cluster) // not in.open, or the cluster's return since then would wake nobody
-		if t.queued != nil && (t.queued.purpose != q.purpose || t.queued.Priority > q.Priority || !isOpen) {
+		if t.queued != nil && (t.queued.purpose != q.purpose || t.queued.Priority > q.Priority) {
 			r.withdraw(t)
 		}
-		if !q.purpose.allowed || t.busy || t.result != nil {
-			continue
-		}
-		if !isOpen {
-			t.aimed = false // as after a call that failed
+		now := r.advance(t, need)
+		switch t.schedule.WaitsFor(need, now) {
+		case schedule.Cluster:
 			r.await(record.Cluster, d.Key)
-			continue
+		case schedule.Delay:
+			again = decision.Sooner(again, t.schedule.Due().Sub(now))
+		case schedule.Nothing:
+			c := unitCall{call: call, record: *record, cache: t}
+			if isWanted {
+				c.unit = *unit
+			}
+			if need.Compares {
+				c.successors = successors
+			}
+			r.startCall(ctx, r.newCall(in, units, c, now), new(q))
 		}
-		if leaves && call == decision.CallDelete && len(successors) == 0 && late {
-			continue // deleted once the successors run again, which triggers a reconcile
-		}
-		leaves = leaves && len(successors) > 0
-		if h := &t.hints; h.resting && (record.Phase != model.UnitRunning || h.wanted != isWanted || !h.note.Equal(noteFor(*d, *record))) {
-			t.due = now // the change is ours, so no hint reports it
-		}
-		if wait := t.due.Sub(now); wait > 0 && (t.leaves || !leaves) {
-			again = decision.Sooner(again, wait)
-			continue
-		}
-		t.busy, t.leaves = true, leaves
-		if !isWanted {
-			unit = &model.DeploymentUnit{}
-		}
-		next := r.newCall(in, units, unitCall{call: call, record: *record, unit: *unit, cache: t}, now)
-		if t.hints.resting = false; r.capabilitiesOf(record.Cluster).Seen() {
-			r.expectHints(ctx, *next)
-		}
-		if leaves {
-			next.successors = successors
-			r.wg.Go(func() { r.compare(ctx, *next) })
-			continue
-		}
-		r.enqueue(ctx, next, new(q))
 	}
 	for cluster, c := range k.changes {
 		if !changing[cluster] {
@@ -134,11 +130,31 @@ func (r *run) dispatch(ctx context.Context, in *decision.Input, decided *decisio
 	return again
 }
 
+// holds reports whether a running unit is still to be as its last look expected.
+func (e *expectation) holds(d *model.Deployment, record *model.UnitStatus, isWanted bool) bool {
+	return record.Phase == model.UnitRunning && e.isWanted == isWanted && e.note.Equal(noteFor(*d, *record))
+}
+
+// startCall starts a call that is due. The caller holds mu.
+func (r *run) startCall(ctx context.Context, c *unitCall, q *queuedCall) {
+	started := schedule.Started{Compares: c.successors != nil}
+	if r.capabilitiesOf(c.record.Cluster).Seen() {
+		started.IsWatched = r.expectHints(ctx, *c)
+	}
+	c.cache.expected = expectation{isWanted: c.unit.ID != "", note: c.note}
+	r.advance(c.cache, started)
+	if started.Compares {
+		r.wg.Go(func() { r.compare(ctx, *c) })
+		return
+	}
+	r.enqueue(ctx, c, q)
+}
+
 // newCall completes a call that has its name, record, unit and cache. units are all records. The caller holds mu.
 func (r *run) newCall(in *decision.Input, units []model.UnitStatus, c unitCall, now time.Time) *unitCall {
 	d, record, t := in.Stored.Deployment, c.record, c.cache
 	onPlatform := r.capabilitiesOf(record.Cluster).Platform
-	c.key, c.class, c.from = d.Key, d.PackageName+"."+d.ClassKey, r.caller.origin(d, c.call, record, t.confirmed)
+	c.key, c.class, c.from = d.Key, d.PackageName+"."+d.ClassKey, r.caller.origin(d, c.call, record, t.schedule.Confirmations())
 	c.late, c.first, c.note = isLate(d, now), len(plan.UnitsIn(units, record.Cluster)) == 1, noteFor(d, record)
 	c.modules, c.replaceGrid = c.unit.HasModules() && onPlatform, c.call == decision.CallStatus && r.replacementDue(t, record, now)
 	c.verdictIsOld = t.verdictAge(record.Modules, now) >= patientPolls*r.cfg.SettledPollInterval
@@ -151,7 +167,7 @@ func (r *run) newCall(in *decision.Input, units []model.UnitStatus, c unitCall, 
 	}
 	if c.call == decision.CallDelete && record.GridPod != "" {
 		c.replacement = in.Desired.PlanIn(record.Cluster).UnitIn(record.Cluster)
-		leavesSite, isFirstCall := d.SiteSelection != "" && (c.replacement == nil || record.Untried), t.polls == 0
+		leavesSite, isFirstCall := d.SiteSelection != "" && (c.replacement == nil || record.Untried), !t.schedule.WasPolled()
 		c.leavesClaim = leavesSite && isFirstCall && plan.ServedOnVolume(record)
 	}
 	if c.call == decision.CallDeploy && onPlatform {

@@ -131,7 +131,7 @@ func (r *run) remember() map[string]rolloutCache {
 		}
 		m := rolloutCache{rollout: k.rollout, units: map[storage.UnitRef]seenState{}, looked: now}
 		for ref, t := range k.units {
-			if t.phase == model.UnitRunning {
+			if t.schedule.Phase() == model.UnitRunning {
 				m.units[ref] = t.began
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/schedule"
 	"github.com/oprc/oprc-pm/crm/rollout"
 )
 
@@ -15,7 +16,7 @@ type Config struct {
 	// never wait for a CRM. They mostly wait for commits, so there are far more workers than
 	// processors.
 	Workers int
-	// Turns is the number of calls to clusters that have a turn at once, see turns.go.
+	// Turns is the number of calls to clusters that have a turn at once, see package queue.
 	Turns int
 	// ResyncInterval is how often every deployment is reconciled, even if nothing changed. The
 	// jitter is 10%.
@@ -102,6 +103,14 @@ func DefaultConfig() Config {
 
 func (c Config) rolloutDefaults() rollout.Defaults {
 	return rollout.Defaults{Deadline: c.ProgressDeadline, RollbackOnPartial: c.RollbackOnPartial}
+}
+
+func (c Config) timing() *schedule.Timing {
+	return &schedule.Timing{
+		PollMin: c.PollMin, PollMax: c.PollMax, SettledPollInterval: c.SettledPollInterval, WatchedPollInterval: c.WatchedPollInterval,
+		BackoffMin: c.BackoffMin, BackoffMax: c.BackoffMax, BackoffLong: c.BackoffLong, RefusedRetryInterval: c.RefusedRetryInterval,
+		UncertainPeriod: c.UncertainPeriod, CopyPeriod: c.CopyPeriod, GridEnd: c.GridEnd, ProgressDeadline: c.ProgressDeadline,
+	}
 }
 
 // Validate returns all problems, joined.

@@ -627,7 +627,7 @@ func TestSteadyStateWritesAndCallsNothing(t *testing.T) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			for _, t := range r.deployments["cart"].units {
-				if t.busy || t.result != nil {
+				if t.schedule.IsBusy() || t.result != nil {
 					return false
 				}
 			}

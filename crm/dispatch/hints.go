@@ -3,16 +3,13 @@ package dispatch
 import (
 	"cmp"
 	"context"
-	"math/rand/v2"
 	"sync"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm"
-	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/dispatch/queue"
+	"github.com/oprc/oprc-pm/crm/dispatch/schedule"
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/wait"
-	"github.com/oprc/oprc-pm/model"
 )
 
 // clusterWatch is the watch of a cluster's Kubernetes. It exists while the cluster has units, and run.mu
@@ -30,32 +27,12 @@ type clusterWatch struct {
 	units map[string]*unitCache
 }
 
-// unitHints decides when a watched unit is looked at.
-type unitHints struct {
-	deployment, name string
-	// covered means that the watch has been live since the last look began, and hinted that it has
-	// reported a change since then.
-	covered, hinted bool
-	// calm counts the looks in a row that found nothing to do. resting means that the unit is not polled.
-	calm    int
-	resting bool
-	// wanted and note are what the last look compared the unit with.
-	wanted bool
-	note   crm.Note
-	// spent is how far into the future the unit has used up its looks on a hint.
-	spent time.Time
-}
+// unitHints names a watched unit.
+type unitHints struct{ deployment, name string }
 
-const (
-	// calmLooks is 2 because the ClassRuntime is not watched: the CRM updates it after the pods.
-	calmLooks = 2
-	// hintBurst is how many hints are followed at once. Later ones get one look in each poll interval, so a
-	// crash loop costs no more than polling.
-	hintBurst = 5
-)
-
-// expectHints registers the unit of a call that is about to start. The caller holds mu.
-func (r *run) expectHints(ctx context.Context, c unitCall) {
+// expectHints registers the unit of a call that is about to start, and reports whether the watch is live. The caller
+// holds mu.
+func (r *run) expectHints(ctx context.Context, c unitCall) bool {
 	cluster, h := c.record.Cluster, &c.cache.hints
 	name := kube.RuntimeName(cmp.Or(c.record.CRMID, c.record.ID))
 	if h.name != name {
@@ -74,8 +51,8 @@ func (r *run) expectHints(ctx context.Context, c unitCall) {
 		})
 	}
 	w.units[name] = c.cache
-	h.deployment, h.name, h.wanted, h.note = c.key, name, c.unit.ID != "", c.note
-	h.covered, h.hinted, h.resting = w.live, false, false
+	h.deployment, h.name = c.key, name
+	return w.live
 }
 
 // dropHints forgets a unit, and ends the watch with the last one. The caller holds mu.
@@ -104,7 +81,7 @@ func (r *run) runClusterWatch(ctx context.Context, cluster string, w *clusterWat
 	}
 	for failures, pause := 0, time.Duration(0); wait.For(ctx, pause); {
 		kubernetes, began := r.kubernetesOf(cluster), time.Now()
-		if pause = r.settledWait(cluster); kubernetes == nil {
+		if pause = r.pollInterval(cluster); kubernetes == nil {
 			continue
 		}
 		err := kubernetes.Watch(ctx, to)
@@ -113,7 +90,7 @@ func (r *run) runClusterWatch(ctx context.Context, cluster string, w *clusterWat
 		if failures++; time.Since(began) > r.cfg.BackoffMax {
 			failures = 1
 		}
-		if pause = r.retryDelay(failures); isForbidden(err) {
+		if pause = r.timing.RetryDelay(failures, moment()); isForbidden(err) {
 			pause = r.cfg.RefusedRetryInterval
 		}
 	}
@@ -121,15 +98,13 @@ func (r *run) runClusterWatch(ctx context.Context, cluster string, w *clusterWat
 
 // setLive notes that a watch has begun or ended. At its end, polling begins again.
 func (r *run) setLive(cluster string, w *clusterWatch, live bool) {
-	within := r.settledWait(cluster)
+	within := r.pollInterval(cluster)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w.live = live
 	r.inspectAgain(w, "")
 	for _, t := range w.units {
-		if t.hints.covered = false; t.hints.resting {
-			r.lookWithin(t, rand.N(within))
-		}
+		r.advanceAndQueue(t, schedule.WatchChanged{Interval: within})
 	}
 }
 
@@ -156,53 +131,19 @@ func (r *run) unitChanged(cluster string, w *clusterWatch, unit string) {
 
 // takeHint has a unit looked at soon. The caller holds mu.
 func (r *run) takeHint(cluster string, t *unitCache) {
-	if t.hints.hinted {
-		return
-	}
-	t.hints.hinted, t.hints.calm = true, 0
-	if t.queued != nil && t.queued.Priority == queue.Routine {
+	if t.queued != nil && t.queued.Priority == queue.Routine && !t.schedule.IsHinted() {
 		r.queue.Add(t.hints.deployment) // the look gets a higher priority
 	}
-	if !t.busy && t.failures == 0 && (t.phase == model.UnitRunning || t.phase == model.UnitDown || t.hints.resting) {
-		r.lookWithin(t, r.hintWait(cluster, &t.hints))
-	}
+	r.advanceAndQueue(t, schedule.Hinted{Interval: r.pollInterval(cluster)})
 }
 
-// lookWithin brings the next look at a unit forward. The caller holds mu.
-func (r *run) lookWithin(t *unitCache, delay time.Duration) {
-	t.hints.resting = false
-	if due := time.Now().Add(delay); due.Before(t.due) {
-		t.due = due
-		r.queue.AddAfter(t.hints.deployment, delay)
+// advanceAndQueue is advance for an event that no reconcile follows. The caller holds mu.
+func (r *run) advanceAndQueue(t *unitCache, e schedule.Event) {
+	before := t.schedule.Due()
+	now := r.advance(t, e)
+	if due := t.schedule.Due(); due.Before(before) {
+		r.queue.AddAfter(t.hints.deployment, due.Sub(now))
 	}
-}
-
-// hintWait returns the time until a hint is followed. One change causes several hints, so it is never 0.
-func (r *run) hintWait(cluster string, h *unitHints) time.Duration {
-	interval := r.settledWait(cluster)
-	ahead := min(max(time.Until(h.spent), 0), hintBurst*interval) + interval
-	h.spent = time.Now().Add(ahead)
-	return max(r.cfg.PollMin, ahead-hintBurst*interval)
-}
-
-// watchedWait returns the time until the next call for a unit; polled is that time without a watch. The
-// caller holds mu.
-func (r *run) watchedWait(t *unitCache, cluster string, o *decision.Result, polled time.Duration) time.Duration {
-	h, hasSettled := &t.hints, o.Err == nil && (o.Phase == model.UnitRunning || o.Phase == model.UnitDown)
-	if w := r.watches[cluster]; w != nil && hasSettled {
-		w.start()
-	}
-	if h.calm++; !o.AtRest || !h.covered || h.hinted || t.leaves {
-		h.calm = 0
-	}
-	switch {
-	case h.hinted && hasSettled:
-		return min(polled, r.hintWait(cluster, h))
-	case h.calm >= calmLooks:
-		h.resting = true
-		return wait.Jitter(r.cfg.WatchedPollInterval, 0.2)
-	}
-	return polled
 }
 
 // VolumesChanged has the units of a cluster looked at, because the report of some guard there has changed. No watch

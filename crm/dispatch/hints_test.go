@@ -121,7 +121,7 @@ func TestHintsCauseNoStorm(t *testing.T) {
 				w.pass(200 * time.Millisecond)
 			}
 		})["kube-get"]
-		if looks < 10 || looks > 13+hintBurst {
+		if looks < 10 || looks > 13+5 {
 			t.Errorf("got %d looks in 100 s, want one in 10 s and the first few hints", looks)
 		}
 	})

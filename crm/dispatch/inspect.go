@@ -111,7 +111,7 @@ func (r *run) runInspections(ctx context.Context, cluster string, w *clusterWatc
 }
 
 func (t *unitCache) isInspected() bool {
-	return !t.inspection.due.IsZero() && t.phase != model.UnitDeleting
+	return !t.inspection.due.IsZero() && t.schedule.Phase() != model.UnitDeleting
 }
 
 // nextInspection returns the time until an inspection in a cluster is due.

@@ -251,7 +251,7 @@ func TestRepeatedDeployOfEarlierLeaderMayArrive(t *testing.T) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			for _, track := range r.deployments["cart"].units {
-				return track.busy
+				return track.schedule.IsBusy()
 			}
 			return false
 		})

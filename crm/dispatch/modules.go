@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch/schedule"
 	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -31,7 +32,7 @@ func (r *run) isSpare(ctx context.Context, c unitCall) bool {
 func (r *run) replacementDue(t *unitCache, record model.UnitStatus, now time.Time) bool {
 	m := record.Modules
 	return m.State == model.ModulesFailed && m.DeadMethods != "" && unitphase.MayReplace(record) &&
-		t.verdictAge(m, now) >= doubled(r.cfg.SettledPollInterval/3, r.cfg.BackoffLong, int(m.Retries))
+		t.verdictAge(m, now) >= schedule.Doubled(r.cfg.SettledPollInterval/3, r.cfg.BackoffLong, int(m.Retries))
 }
 
 // patientPolls is how many SettledPollIntervals the check of modules may fail in the same way before

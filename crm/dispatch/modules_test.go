@@ -11,10 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/sim"
-	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -458,30 +456,6 @@ func TestModulesBehindABrokenPortForward(t *testing.T) {
 			t.Errorf("got %d port-forwards, want that one failure decides nothing", got)
 		}
 	})
-}
-
-// Fault: A data grid never opens its next shard.
-// Expected: After the deadline for progress, it is polled as rarely as any unit that is stuck.
-func TestStuckCompilationIsPolledRarely(t *testing.T) {
-	t.Parallel()
-	r := (&Dispatcher{cfg: DefaultConfig()}).newRun(t.Context(), 1)
-	record := model.UnitStatus{Modules: model.UnitModules{State: model.ModulesCompiling, GridPod: "p/0"}}
-	cache, now := &unitCache{}, time.Now()
-	pollFor := func(span time.Duration) (last time.Duration) {
-		for end := now.Add(span); now.Before(end); now = now.Add(last) {
-			last = r.delayAfterSuccess(cache, record, &decision.Result{Call: decision.CallStatus, Verdict: unitphase.Verdict{Phase: model.UnitDeploying, Modules: record.Modules}}, now)
-		}
-		return last
-	}
-	for range 2 {
-		if got := pollFor(9 * time.Minute); got > 4*time.Second {
-			t.Errorf("%v between polls while a shard may still compile, want 3 s", got)
-		}
-		if got := pollFor(5 * time.Minute); got < 20*time.Second {
-			t.Errorf("%v between polls after the deadline, want 30 s", got)
-		}
-		record.Modules.Shards++
-	}
 }
 
 // Fault: A unit is older than its record, as after an adoption, and a module did not load. So it

@@ -13,6 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/dispatch/queue"
+	"github.com/oprc/oprc-pm/crm/dispatch/schedule"
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
@@ -146,9 +147,9 @@ func (x *noteIndex) runLister(ctx context.Context, cluster string, again chan st
 			failures = 0
 		} else {
 			// Until the listing succeeds, new deployments may miss the units there: so it is retried soon.
-			pause := doubled(x.cfg.BackoffMin, x.cfg.PollMax, failures)
+			pause := schedule.Doubled(x.cfg.BackoffMin, x.cfg.PollMax, failures)
 			if isForbidden(err) {
-				pause = doubled(x.cfg.BackoffMin, x.cfg.BackoffMax, failures)
+				pause = schedule.Doubled(x.cfg.BackoffMin, x.cfg.BackoffMax, failures)
 			} else if failures == 0 && ctx.Err() == nil {
 				x.deps.Logger.Warn("cannot list the units that a cluster already runs, will retry", "cluster", cluster, "err", err)
 			}

@@ -296,7 +296,7 @@ func TestHeirThatCannotBeAsked(t *testing.T) {
 		r := w.leader().running()
 		r.mu.Lock()
 		for ref, track := range r.deployments["cart"].units {
-			if ref.Cluster == "a" && track.busy {
+			if ref.Cluster == "a" && track.schedule.IsBusy() {
 				t.Error("the unit in a is being deleted while nobody can ask b")
 			}
 		}

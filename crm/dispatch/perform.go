@@ -3,14 +3,12 @@ package dispatch
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
-	"github.com/oprc/oprc-pm/crm/dispatch/copies"
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
+	"github.com/oprc/oprc-pm/crm/dispatch/schedule"
 	"github.com/oprc/oprc-pm/crm/unitphase"
-	"github.com/oprc/oprc-pm/model"
 )
 
 // perform makes a call and hands its result to the next reconcile.
@@ -19,11 +17,11 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 	client, known := r.deps.Fleet.Client(c.record.Cluster)
 	cluster := crm.Reach(client)
 	if !known || r.outdated(c) || !r.deps.Gate.Allow(c.record.Cluster) || c.from.Term != r.deps.Fence(c.record.Cluster, r.term) {
-		r.release(c)
+		r.release(c, schedule.Withdrawn{})
 		return
 	}
 	if c.call == decision.CallDelete && c.successors != nil {
-		r.aim(ctx, c)
+		r.timeDeletion(ctx, c)
 		return
 	}
 	c.replaceGrid = c.replaceGrid && (unitphase.LosesNothing(c.record) || r.isSpare(ctx, c))
@@ -54,14 +52,7 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 	}
 	r.deps.Heard(c.record.Cluster, began, c.from.Term, !decision.OnlyReads(c.call), o.Err)
 	r.caller.logFailure(ctx, c, o)
-	r.mu.Lock()
-	wait, news := r.learn(c.cache, c.record, &o)
-	if news {
-		c.cache.result = &o
-		wait = r.cfg.CoalesceDelay
-	}
-	r.mu.Unlock()
-	r.queue.AddAfter(c.key, wait)
+	r.finish(c, o)
 }
 
 // outdated reports whether the desired state changed while a call was queued, which can take long
@@ -70,23 +61,19 @@ func (r *run) perform(ctx context.Context, c unitCall) {
 func (r *run) outdated(c unitCall) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return c.cache.phase != c.record.Phase || !c.cache.began.of(c.record.LastTransitionTime)
+	return c.cache.schedule.Phase() != c.record.Phase || !c.cache.began.of(c.record.LastTransitionTime)
 }
 
 // release drops a call that was not made, and queues its deployment.
-func (r *run) release(c unitCall) {
+func (r *run) release(c unitCall, why schedule.Event) {
 	r.mu.Lock()
-	c.cache.busy, c.cache.due = false, time.Time{}
+	r.advance(c.cache, why)
 	r.mu.Unlock()
 	r.queue.Add(c.key)
 }
 
-const (
-	// maxComparing is how many units may be compared with their successors at once.
-	maxComparing = 16
-	// eagerComparisons is the number of comparisons of a unit after which the interval grows.
-	eagerComparisons = 10
-)
+// maxComparing is how many units may be compared with their successors at once.
+const maxComparing = 16
 
 // compare waits for a free slot and then checks a leaving unit.
 func (r *run) compare(ctx context.Context, c unitCall) {
@@ -98,102 +85,40 @@ func (r *run) compare(ctx context.Context, c unitCall) {
 	r.perform(ctx, c)
 }
 
-// aim finds out when the data grids copy, before a leaving unit is deleted. The time is unknown if
+// timeDeletion finds out when the data grids copy, before a leaving unit is deleted. The time is unknown if
 // the leader changed, if nothing had been written yet, or if the cluster could not be called at the
 // chosen time. If the successors have lost objects meanwhile, the unit is not deleted yet.
-func (r *run) aim(ctx context.Context, c unitCall) {
+func (r *run) timeDeletion(ctx context.Context, c unitCall) {
 	copied, err := r.caller.carriedStill(ctx, c)
-	if ctx.Err() != nil {
-		return
-	}
-	now := time.Now()
-	var wait time.Duration
-	r.mu.Lock()
-	if err == nil {
-		c.cache.busy, c.cache.aimed = false, true
-		c.cache.due = copies.EndAfterCopy(copied, now, r.cfg.CopyPeriod)
-		wait = c.cache.due.Sub(now)
-	} else {
+	switch {
+	case ctx.Err() != nil:
+	case err != nil:
 		// Whatever the error is, it must not be mistaken for a response to the delete call.
-		o := decision.Result{Call: c.call, Err: errors.New(crm.Printable(err.Error()))}
-		var news bool
-		if wait, news = r.learn(c.cache, c.record, &o); news {
-			c.cache.result, wait = &o, r.cfg.CoalesceDelay
-		}
-	}
-	r.mu.Unlock()
-	r.queue.AddAfter(c.key, max(0, wait))
-}
-
-// learn processes the result of a call for a record and returns the time until the next call is
-// due. news reports whether the result must be recorded. The caller holds mu.
-func (r *run) learn(t *unitCache, record model.UnitStatus, o *decision.Result) (wait time.Duration, news bool) {
-	now := time.Now()
-	t.busy = false
-	r.inspectAfterLook(t, record, o)
-	wait = r.watchedWait(t, record.Cluster, o, r.delay(t, record, o, now))
-	if t.phase != record.Phase || o.Call == decision.CallChange && !t.began.of(record.LastTransitionTime) {
-		wait = 0 // the desired state changed during the call, so the old delay does not apply
-	}
-	t.due = now.Add(wait)
-	if o.Err != nil {
-		// Unless the deletion has started, the chosen moment has passed, and the successors may have
-		// lost objects since.
-		t.aimed = t.aimed && crm.ClassOf(o.Err) == crm.ClassPending
-		o.Attempt, o.RetryAt = record.Attempts+1, r.now().Add(wait)
-		failed := failureKind(o)
-		o.Repeated, t.failed = failed == t.failed, failed
-	} else {
-		t.failed = ""
-	}
-	if !o.Copied.IsZero() {
-		t.copied = o.Copied
-	}
-	if o.Carried && !t.copied.IsZero() {
-		t.ends, t.aimed = copies.EndAfterCopy(t.copied, now, r.cfg.CopyPeriod), true
-	}
-	if o.Differs {
-		o.Differs = t.corrected != record.Content() // only once: the CRM may just represent the same content differently
-		t.corrected = record.Content()
-	}
-	o.ReplacesMessage = now.Sub(t.told) >= doubled(textMin, textMax, t.retold) || o.Whole && o.Reason != model.ReasonModuleFailed && t.retold < promptRemedies
-	next, gone := decision.ApplyResult(record, *o, r.now())
-	t.listen(record, next, *o, now)
-	return wait, gone || o.NoVolume != "" || !decision.SameUnit(record, next)
-}
-
-// textMin and textMax bound the delay before a cluster's new message about a stuck unit is
-// recorded. The delay doubles, so a message with a counter or a clock in it is rarely written.
-const (
-	textMin = time.Minute
-	textMax = time.Hour
-)
-
-// promptRemedies is how often a message with a remedy replaces another one without that delay.
-const promptRemedies = 5
-
-// listen tracks a cluster's message about a unit, and when it was recorded.
-func (t *unitCache) listen(record, next model.UnitStatus, o decision.Result, now time.Time) {
-	if o.Call == decision.CallStatus && o.Err == nil {
-		t.heard = ""
-		if decision.HasMessage(o) {
-			t.heard = o.Message
-		}
-	}
-	if next.Phase != record.Phase || next.Message == record.Message {
-		return
-	}
-	t.told = now
-	if record.Message != "" {
-		t.retold++
+		r.finish(c, decision.Result{Call: c.call, Err: errors.New(crm.Printable(err.Error()))})
+	default:
+		r.release(c, schedule.DeletionTimed{CopiedAt: copied})
 	}
 }
 
-// failureKind classifies a failure. A failure is recorded again only if its kind changes.
-func failureKind(o *decision.Result) string {
-	var call *crm.CallError
-	if errors.As(o.Err, &call) {
-		return fmt.Sprintf("%s %s %d", o.Call, call.Class, call.Status)
+// finish takes the result of a call. It queues the deployment to record that result, or else for the next call.
+func (r *run) finish(c unitCall, o decision.Result) {
+	t, record := c.cache, &c.record
+	of := r.capabilitiesOf(record.Cluster)
+	answer := schedule.Answered{
+		Record: record, Result: &o, IsGridUnseen: of.Platform && !of.InPlace && record.Stateful, Interval: r.pollInterval(record.Cluster),
 	}
-	return o.Call
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	answer.IsOutdated = t.schedule.Phase() != record.Phase || o.Call == decision.CallChange && !t.began.of(record.LastTransitionTime)
+	answer.VerdictAge = t.verdictAge(record.Modules, time.Now())
+	now := r.advance(t, answer)
+	r.inspectAfterLook(t, *record, &o)
+	if w := r.watches[record.Cluster]; w != nil && answer.HasSettled() {
+		w.start()
+	}
+	wait := t.schedule.Due().Sub(now)
+	if t.hasNews(record, &o, now, r.now()) {
+		t.result, wait = &o, r.cfg.CoalesceDelay
+	}
+	r.queue.AddAfter(c.key, wait)
 }

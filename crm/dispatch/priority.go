@@ -6,16 +6,17 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// priorityOf returns the priority of the next call for a record. change is nil for a routine look.
+// priorityOf returns the priority of the next call for a record. change is nil for a routine look. The first case
+// that holds decides; queue/line.go orders the calls of one priority.
 func priorityOf(d *decision.Decision, record *model.UnitStatus, t *unitCache, change *clusterChange) queue.Priority {
 	switch {
-	case t.isAboutToEnd():
+	case t.schedule.IsAboutToEnd():
 		return queue.Mends
-	case change == nil && t.hints.hinted:
+	case change == nil && t.schedule.IsHinted():
 		return queue.Finishes
 	case change == nil && !record.InWave:
 		return queue.Routine
-	case change == nil, t.failures > 0, t.polls > eagerPolls, record.Phase == model.UnitDown:
+	case change == nil, t.schedule.IsSlow(), record.Phase == model.UnitDown:
 		return queue.Begins
 	case d.MendsIn(record.Cluster), record.Phase != model.UnitDeleting && t.ran == record.Content():
 		return queue.Mends

@@ -5,11 +5,12 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/dispatch/queue"
+	"github.com/oprc/oprc-pm/crm/dispatch/schedule"
 	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file gives each call for a unit its priority, and measures how long the calls wait. No deadline counts that time.
+// This file queues the calls for units, and measures how long they wait for their turns. No deadline counts that time.
 
 // queuedAfter is how long a change must wait to begin before the status says so. Each new status is a write.
 const queuedAfter = 3 * time.Second
@@ -76,13 +77,8 @@ func (r *run) changeIn(k *deploymentCache, record *model.UnitStatus) *clusterCha
 	return c
 }
 
-// aimedWithin is how long the deletion of a leaving unit may wait, once its moment has come.
-const aimedWithin = time.Second
-
-// isAboutToEnd reports whether a moment was chosen for the deletion of a leaving unit, and the deletion has not started.
-func (t *unitCache) isAboutToEnd() bool {
-	return t.aimed && t.phase == model.UnitDeleting && t.polls == 0 && t.confirmed == 0
-}
+// timedWithin is how long the deletion of a leaving unit may wait for its turn, once its time has come.
+const timedWithin = time.Second
 
 // queuedCall is the call of a unit that waits for its turn.
 type queuedCall struct {
@@ -113,11 +109,10 @@ func (r *run) enqueue(ctx context.Context, c *unitCall, q *queuedCall) {
 		if q.change != nil {
 			q.change.begun = true
 		}
-		isTooLate := c.cache.isAboutToEnd() && time.Since(queuedAt) > aimedWithin
-		c.cache.aimed = c.cache.aimed && !isTooLate // the objects are compared again
+		isTooLate := c.cache.schedule.IsAboutToEnd() && time.Since(queuedAt) > timedWithin
 		r.mu.Unlock()
 		if isTooLate {
-			r.release(*c)
+			r.release(*c, schedule.DeletionMissed{})
 			return
 		}
 		r.perform(ctx, *c)
@@ -129,7 +124,7 @@ func (r *run) enqueue(ctx context.Context, c *unitCall, q *queuedCall) {
 func (r *run) withdraw(t *unitCache) {
 	if t.queued != nil && r.turns.Withdraw(&t.queued.Ticket) {
 		r.dequeued(t)
-		t.busy = false
+		r.advance(t, schedule.Withdrawn{})
 	}
 }
 

@@ -95,7 +95,7 @@ func (r *run) backoff(key string) time.Duration {
 	k.failures++
 	r.planner.forget(key)
 	r.wanting[key] = true
-	return r.retryDelay(k.failures)
+	return r.timing.RetryDelay(k.failures, moment())
 }
 
 // usualFailures is how many conflicts in a row are tolerated without a warning. It is normal for a

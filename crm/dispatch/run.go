@@ -59,7 +59,7 @@ type run struct {
 
 // newRun returns a run that starts no more calls once ctx has ended.
 func (d *Dispatcher) newRun(ctx context.Context, term uint64) *run {
-	s := &scope{cfg: d.cfg, deps: d.deps, metrics: d.metrics, term: term, queue: queue.NewKeys()}
+	s := &scope{cfg: d.cfg, timing: d.cfg.timing(), deps: d.deps, metrics: d.metrics, term: term, queue: queue.NewKeys()}
 	s.turns = queue.NewTurns(ctx, d.cfg.Turns, func(cluster string) int { return d.deps.Fleet.Concurrency(cluster) }, d.deps.Lag, &s.wg)
 	r := &run{
 		scope:        s,

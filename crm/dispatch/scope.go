@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"sync"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/dispatch/queue"
+	"github.com/oprc/oprc-pm/crm/dispatch/schedule"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -18,6 +20,7 @@ import (
 // fields never change.
 type scope struct {
 	cfg     Config
+	timing  *schedule.Timing
 	deps    Deps
 	metrics *dispatcherMetrics
 	term    uint64
@@ -33,6 +36,9 @@ func (s *scope) now() time.Time { return s.deps.Now().UTC().Round(0) }
 
 // clock returns the time by which waits are measured. It stands still while the leader lags.
 func (s *scope) clock() time.Time { return time.Now().Add(-s.deps.Lag()) }
+
+// moment returns the time and the chance for a decision of package schedule.
+func moment() schedule.Moment { return schedule.Moment{Now: time.Now(), Chance: rand.Float64()} }
 
 // watchLag returns a function that reports whether the leader has since lagged enough to explain a failed call.
 func (s *scope) watchLag() (explains func() bool) {
@@ -73,6 +79,20 @@ func (s *scope) capabilitiesOf(cluster string) plan.Capabilities {
 func (s *scope) windowOf(cluster string) *model.Window {
 	view, _ := s.deps.Inventory.Cluster(cluster)
 	return model.WindowOf(view.Spec.Window)
+}
+
+// looksPerSecond limits the rate of checks of a cluster's running units if each check is a request
+// to Kubernetes.
+const looksPerSecond = 20
+
+// pollInterval returns the time between looks at a running unit that no watch covers. If its pods are visible, this
+// is a third of the usual interval, because nothing else reports that they are gone.
+func (s *scope) pollInterval(cluster string) time.Duration {
+	view, known := s.deps.Inventory.Cluster(cluster)
+	if !known || !view.Capabilities().Seen() {
+		return s.cfg.SettledPollInterval
+	}
+	return max(s.cfg.SettledPollInterval/3, time.Duration(view.Units)*time.Second/looksPerSecond)
 }
 
 // mayCall reports whether a cluster may be called now.

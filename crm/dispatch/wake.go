@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
+	"github.com/oprc/oprc-pm/crm/dispatch/schedule"
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/status"
@@ -181,8 +182,9 @@ func (r *run) clusterReturned(cluster string) {
 		}
 		waits := false
 		for ref, t := range k.units {
-			if ref.Cluster == cluster && (t.phase != model.UnitRunning || t.failures > 0) {
-				t.due, t.failures, waits = time.Time{}, 0, true
+			if ref.Cluster == cluster {
+				waits = waits || t.schedule.HasWork()
+				r.advance(t, schedule.ClusterReturned{})
 			}
 		}
 		if waits {

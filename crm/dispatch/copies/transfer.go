@@ -21,26 +21,7 @@ const (
 	// quietPeriods is how many copy periods to wait for a new object if nothing is being written. A
 	// class with rarer writes may lose those of the very last seconds.
 	quietPeriods = 2
-	// endDelay is the time from the delete call until the data grid has stopped: Kubernetes gives
-	// every pod two seconds.
-	endDelay = 2100 * time.Millisecond
 )
-
-// EndAfterCopy returns when to make the delete call so that a data grid stops right after a copy.
-// copied is the time of an observed copy. If it is zero, the call is due at once.
-func EndAfterCopy(copied, now time.Time, period time.Duration) time.Time {
-	if copied.IsZero() || period <= 0 {
-		return now
-	}
-	call := copied.Add(-endDelay)
-	if call.Before(now) {
-		call = call.Add(now.Sub(call).Truncate(period))
-	}
-	if call.Before(now) {
-		call = call.Add(period)
-	}
-	return call
-}
 
 // Transfer holds a data grid that is to be deleted, and the data grids that receive its objects.
 type Transfer struct {

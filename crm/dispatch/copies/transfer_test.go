@@ -14,29 +14,6 @@ import (
 	"github.com/oprc/oprc-pm/crm/kube"
 )
 
-func TestEndAfterCopy(t *testing.T) {
-	t.Parallel()
-	const period = 5 * time.Second
-	begin := time.Now()
-	for _, test := range []struct {
-		copied, now, want time.Duration
-	}{
-		{0, 0, period - endDelay},
-		{0, period - endDelay, period - endDelay},
-		{0, period - endDelay + 1, 2*period - endDelay},
-		{0, 31 * time.Second, 35*time.Second - endDelay},
-	} {
-		if got := EndAfterCopy(begin.Add(test.copied), begin.Add(test.now), period).Sub(begin); got != test.want {
-			t.Errorf("copied at %v, now %v: the end begins at %v, want %v", test.copied, test.now, got, test.want)
-		}
-	}
-	for _, now := range []time.Time{EndAfterCopy(time.Time{}, begin, period), EndAfterCopy(begin, begin, 0)} {
-		if !now.Equal(begin) {
-			t.Errorf("where nothing is known the end begins at %v, want at once", now.Sub(begin))
-		}
-	}
-}
-
 // heldGrid is a data grid in the memory of a test.
 type heldGrid struct {
 	crm.DataGrid

@@ -1,0 +1,90 @@
+package dispatch
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
+	"github.com/oprc/oprc-pm/crm/dispatch/schedule"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// This file decides whether the result of a call is worth a write.
+
+// unitMessages is what a cluster has said about a unit in its current phase.
+type unitMessages struct {
+	// latest is the cluster's last message, which the record may lack.
+	latest string
+	// recordedAt is when a message was last recorded, or when the phase began. replacements counts how often a message
+	// has replaced another.
+	recordedAt   time.Time
+	replacements int
+	// failure is the kind of the last failure, or "" after a success.
+	failure string
+}
+
+// hasNews completes a result with what the cache knows, and reports whether it changes the record. The schedule must
+// have taken the result already. The caller holds mu.
+func (t *unitCache) hasNews(record *model.UnitStatus, o *decision.Result, now, wallClock time.Time) bool {
+	failure := failureKind(o)
+	switch {
+	case o.Err != nil:
+		o.Attempt, o.RetryAt = record.Attempts+1, wallClock.Add(t.schedule.Due().Sub(now))
+		o.Repeated = failure == t.messages.failure
+	case o.Call == decision.CallDelete:
+		o.Lingers, o.Uncertain = t.schedule.Lingers(), t.schedule.IsUncertain(now)
+	case o.Differs:
+		o.Differs = t.corrected != record.Content() // only once: the CRM may just represent the same content differently
+		t.corrected = record.Content()
+	}
+	t.messages.failure, o.ReplacesMessage = failure, t.messages.mayReplace(o, now)
+	next, gone := decision.ApplyResult(*record, *o, wallClock)
+	t.messages.follow(record, &next, o, now)
+	return gone || o.NoVolume != "" || !decision.SameUnit(*record, next)
+}
+
+// textMin and textMax bound the delay before a cluster's new message about a stuck unit is
+// recorded. The delay doubles, so a message with a counter or a clock in it is rarely written.
+const (
+	textMin = time.Minute
+	textMax = time.Hour
+)
+
+// promptRemedies is how often a message with a remedy replaces another one without that delay.
+const promptRemedies = 5
+
+// mayReplace reports whether the message of a result may replace the recorded one.
+func (m *unitMessages) mayReplace(o *decision.Result, now time.Time) bool {
+	hasRemedy := o.Whole && o.Reason != model.ReasonModuleFailed
+	return hasRemedy && m.replacements < promptRemedies || now.Sub(m.recordedAt) >= schedule.Doubled(textMin, textMax, m.replacements)
+}
+
+// follow tracks a cluster's message about a unit, and when it was recorded.
+func (m *unitMessages) follow(record, next *model.UnitStatus, o *decision.Result, now time.Time) {
+	if o.Call == decision.CallStatus && o.Err == nil {
+		m.latest = ""
+		if decision.HasMessage(*o) {
+			m.latest = o.Message
+		}
+	}
+	if next.Phase != record.Phase || next.Message == record.Message {
+		return
+	}
+	m.recordedAt = now
+	if record.Message != "" {
+		m.replacements++
+	}
+}
+
+// failureKind classifies a failure, and is "" for a success. A failure is recorded again only if its kind changes.
+func failureKind(o *decision.Result) string {
+	if o.Err == nil {
+		return ""
+	}
+	if call, is := errors.AsType[*crm.CallError](o.Err); is {
+		return fmt.Sprintf("%s %s %d", o.Call, call.Class, call.Status)
+	}
+	return o.Call
+}
