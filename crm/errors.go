@@ -130,6 +130,12 @@ func Refused(err error) bool {
 	return true
 }
 
+// Forbidden reports whether a cluster refused a call for its credentials or rights.
+func Forbidden(err error) bool {
+	var call *CallError
+	return errors.As(err, &call) && call.Status == http.StatusForbidden
+}
+
 // MayArrive reports whether a failed call may still take effect later: it was sent, and the CRM
 // itself did not respond.
 func MayArrive(err error) bool {

@@ -56,9 +56,7 @@ type unitCache struct {
 	verdict      model.UnitModules
 	verdictSince time.Time
 	// expected is what the last call compared the unit with.
-	expected   expectation
-	hints      unitHints
-	inspection unitInspection
+	expected expectation
 }
 
 // advance passes an event to the schedule of a unit, and returns the time of that event. The caller holds mu.
@@ -103,7 +101,7 @@ func (r *run) forgetUnits(key string) {
 		for ref, t := range k.units {
 			r.advance(t, schedule.Entered{}) // cancels a call that is about to start, as in run.see
 			r.withdraw(t)
-			r.dropHints(ref.Cluster, t)
+			r.inspector.Forget(UnitKey{Deployment: key, UnitRef: ref})
 		}
 	}
 	delete(r.deployments, key)
@@ -200,7 +198,6 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 		if unit.Phase == model.UnitRunning {
 			t.ran = unit.Content()
 		}
-		t.inspection.recordedFailure, t.inspection.recordedObstacles = unit.GatewayFailure, unit.OfflineObstacles()
 		if unit.IsCutOff() {
 			phases[cutOff]++
 		}
@@ -220,7 +217,7 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 			continue
 		}
 		delete(k.units, ref)
-		r.dropHints(ref.Cluster, t)
+		r.inspector.Forget(UnitKey{Deployment: key, UnitRef: ref})
 	}
 	return caches
 }

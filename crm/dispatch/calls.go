@@ -139,7 +139,7 @@ func (e *expectation) holds(d *model.Deployment, record *model.UnitStatus, isWan
 func (r *run) startCall(ctx context.Context, c *unitCall, q *queuedCall) {
 	started := schedule.Started{Compares: c.successors != nil}
 	if r.capabilitiesOf(c.record.Cluster).Seen() {
-		started.IsWatched = r.expectHints(ctx, *c)
+		started.IsWatched = r.inspector.Track(ctx, &c.record)
 	}
 	c.cache.expected = expectation{isWanted: c.unit.ID != "", note: c.note}
 	r.advance(c.cache, started)

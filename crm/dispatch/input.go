@@ -18,7 +18,7 @@ import (
 func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision.Pending) (decision.Input, error) {
 	now := r.now()
 	units := pending.Apply(s, now)
-	r.addFindings(s.Deployment.Key, units)
+	r.inspector.AddFindings(units)
 	r.rescues.addTo(s.Deployment.Key, units)
 	pending.PlaceFound(&s.Deployment)
 	clusters := clusterFacts{r: r, known: make(map[string]*clusterFact, len(units)), windows: map[string]*model.Window{}}

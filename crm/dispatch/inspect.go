@@ -5,19 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/dispatch/decision"
-	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
-	"github.com/oprc/oprc-pm/storage"
 )
 
-// A unit can run although the gateway does not reach it, or although it would not start without its site's uplink.
-// An inspection finds that out, soon after each change that may matter. Its findings go into the unit's record, and
-// decide nothing.
-
-// These are multiples of Config.InspectDelay.
+// These are multiples of InspectorConfig.Delay.
 const (
 	// failingDelays is how long probes must fail before that is recorded. A gateway needs a moment for a new route.
 	failingDelays = 3
@@ -26,8 +19,11 @@ const (
 	unwatchedDelays, repeatDelays = 4, 40
 )
 
-// unitInspection is the in-memory state of the inspections of one unit. It is guarded by run.mu.
-type unitInspection struct {
+// trackedUnit is the state of the inspections of one unit.
+type trackedUnit struct {
+	// key never changes. name is the unit's kube.RuntimeName.
+	key  UnitKey
+	name string
 	// due is zero until the unit has run. asked is when a change last asked for an inspection.
 	due, asked time.Time
 	// process is that of the data grid at the last look.
@@ -38,61 +34,42 @@ type unitInspection struct {
 	// gatewayFailure and obstacles are nil until this run has a verdict.
 	gatewayFailure *string
 	obstacles      *[]model.OfflineObstacle
-	// These are in the unit's record. A verdict that equals them needs no reconcile.
+	// These are from the unit's record. A verdict that equals them needs no reconcile.
+	isDeleting        bool
 	recordedFailure   string
 	recordedObstacles []model.OfflineObstacle
 }
 
+// follow notes what the unit's record says.
+func (u *trackedUnit) follow(record *model.UnitStatus) {
+	u.isDeleting, u.recordedFailure, u.recordedObstacles = record.Phase == model.UnitDeleting, record.GatewayFailure, record.OfflineObstacles()
+}
+
+func (u *trackedUnit) hasRun() bool { return !u.due.IsZero() }
+
+func (u *trackedUnit) isInspected() bool { return u.hasRun() && !u.isDeleting }
+
 // inspectSoon brings the inspection of a unit forward. The delay lets the change settle. The caller holds mu.
-func (r *run) inspectSoon(w *clusterWatch, s *unitInspection) {
-	s.asked = time.Now()
-	if due := s.asked.Add(r.cfg.InspectDelay); s.due.IsZero() || due.Before(s.due) {
-		s.due = due
+func (x *Inspector) inspectSoon(w *clusterWatch, u *trackedUnit) {
+	u.asked = time.Now()
+	if due := u.asked.Add(x.cfg.Delay); u.due.IsZero() || due.Before(u.due) {
+		u.due = due
 		wait.Wake(w.inspectNow)
 	}
 }
 
-// inspectAfterLook asks for an inspection if a look has seen a unit begin to run, or a new data grid. The caller holds mu.
-func (r *run) inspectAfterLook(t *unitCache, record model.UnitStatus, o *decision.Result) {
-	w, s := r.watches[record.Cluster], &t.inspection
-	if w == nil || o.Call != decision.CallStatus || o.Err != nil {
-		return
-	}
-	begins := o.Phase == model.UnitRunning && (record.Phase != model.UnitRunning || o.Process != s.process)
-	isInherited := s.due.IsZero() && (o.Phase == model.UnitRunning || record.GatewayFailure != "")
-	if begins || isInherited {
-		s.process = o.Process
-		r.inspectSoon(w, s)
-	}
-}
-
-// inspectAgain asks for an inspection of a cluster's units that have run: those of one deployment, or all if key
-// is "". The caller holds mu.
-func (r *run) inspectAgain(w *clusterWatch, key string) {
-	for _, t := range w.units {
-		if !t.inspection.due.IsZero() && (key == "" || t.hints.deployment == key) {
-			r.inspectSoon(w, &t.inspection)
+// inspectAgain asks for an inspection of a cluster's units that have run: those of one deployment, or all if
+// deployment is "". The caller holds mu.
+func (x *Inspector) inspectAgain(w *clusterWatch, deployment string) {
+	for _, u := range w.units {
+		if u.hasRun() && (deployment == "" || u.key.Deployment == deployment) {
+			x.inspectSoon(w, u)
 		}
 	}
 }
 
-// inspectIfAgentIsNew follows an interruption of a watch. A load balancer may cause one every 30 seconds, but only
-// a new agent can have lost its modules.
-func (r *run) inspectIfAgentIsNew(ctx context.Context, cluster string, w *clusterWatch) {
-	if !wait.For(ctx, r.cfg.InspectDelay) {
-		return
-	}
-	site, err := r.readSite(ctx, cluster)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if err == nil && site.Process != w.agent {
-		w.agent = site.Process
-		r.inspectAgain(w, "")
-	}
-}
-
 // runInspections inspects the units of a cluster when they are due, until ctx ends.
-func (r *run) runInspections(ctx context.Context, cluster string, w *clusterWatch) {
+func (x *Inspector) runInspections(ctx context.Context, w *clusterWatch) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -102,26 +79,22 @@ func (r *run) runInspections(ctx context.Context, cluster string, w *clusterWatc
 		case <-ctx.Done():
 			return
 		}
-		next := r.nextInspection(w)
+		next := x.nextInspection(w)
 		if next <= 0 {
-			r.turns.Read(ctx, cluster, queue.Routine, func() { r.inspect(ctx, cluster, r.dueInspections(w)) })
+			x.deps.InTurn(ctx, w.cluster, func() { x.inspect(ctx, w.cluster, x.dueInspections(w)) })
 		}
 		timer.Reset(next)
 	}
 }
 
-func (t *unitCache) isInspected() bool {
-	return !t.inspection.due.IsZero() && t.schedule.Phase() != model.UnitDeleting
-}
-
 // nextInspection returns the time until an inspection in a cluster is due.
-func (r *run) nextInspection(w *clusterWatch) time.Duration {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	next := r.cfg.WatchedPollInterval
-	for _, t := range w.units {
-		if t.isInspected() {
-			next = min(next, time.Until(t.inspection.due))
+func (x *Inspector) nextInspection(w *clusterWatch) time.Duration {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	next := x.cfg.Interval
+	for _, u := range w.units {
+		if u.isInspected() {
+			next = min(next, time.Until(u.due))
 		}
 	}
 	return next
@@ -129,31 +102,31 @@ func (r *run) nextInspection(w *clusterWatch) time.Duration {
 
 // dueInspections returns the units to inspect now. Units that are almost due go along, because they share the
 // pods of the platform and the connection to the gateway.
-func (r *run) dueInspections(w *clusterWatch) map[string]*unitCache {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	now, period := time.Now(), wait.Jitter(r.cfg.WatchedPollInterval, 0.2)
-	if !w.live {
-		period = unwatchedDelays * r.cfg.InspectDelay
+func (x *Inspector) dueInspections(w *clusterWatch) map[string]*trackedUnit {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	now, period := time.Now(), wait.Jitter(x.cfg.Interval, 0.2)
+	if !w.isLive {
+		period = unwatchedDelays * x.cfg.Delay
 	}
-	units := map[string]*unitCache{}
-	for name, t := range w.units {
-		if t.isInspected() && t.inspection.due.Sub(now) < r.cfg.InspectDelay {
-			units[name], t.inspection.due = t, now.Add(period)
+	units := map[string]*trackedUnit{}
+	for name, u := range w.units {
+		if u.isInspected() && u.due.Sub(now) < x.cfg.Delay {
+			units[name], u.due = u, now.Add(period)
 		}
 	}
 	return units
 }
 
-func (r *run) inspect(ctx context.Context, cluster string, units map[string]*unitCache) {
+func (x *Inspector) inspect(ctx context.Context, cluster string, units map[string]*trackedUnit) {
 	var inspection *kube.Inspection
 	var err error
-	if kubernetes := r.kubernetesOf(cluster); kubernetes != nil {
+	if kubernetes := x.deps.Kubernetes(cluster); kubernetes != nil {
 		if inspection, err = kubernetes.Inspect(ctx); err == nil {
 			defer inspection.Close()
 		}
 	}
-	for name, unit := range units {
+	for name, u := range units {
 		var found *kube.Findings
 		if inspection != nil && err == nil {
 			var findings kube.Findings
@@ -161,79 +134,69 @@ func (r *run) inspect(ctx context.Context, cluster string, units map[string]*uni
 				found = &findings
 			}
 		}
-		r.learnFindings(unit, found)
+		if x.learnFindings(u, found) {
+			x.deps.Found(u.key.Deployment)
+		}
 	}
 	if err != nil {
-		r.deps.Logger.Debug("an inspection has failed", "cluster", cluster, "err", err)
+		x.deps.Logger.Debug("an inspection has failed", "cluster", cluster, "err", err)
 	}
 }
 
-// learnFindings takes in the result of an inspection, which is nil if there is none.
-func (r *run) learnFindings(unit *unitCache, found *kube.Findings) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	s, now := &unit.inspection, time.Now()
+// learnFindings takes in the result of an inspection, which is nil if there is none. It reports whether the unit's
+// record must change.
+func (x *Inspector) learnFindings(u *trackedUnit, found *kube.Findings) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	now := time.Now()
 	switch {
 	case found == nil:
-		s.failingSince = time.Time{}
+		u.failingSince = time.Time{}
 	case found.GatewayFailure == "" && !found.Doubtful:
-		s.failingSince, s.gatewayFailure = time.Time{}, &found.GatewayFailure
-	case s.failingSince.IsZero() || s.isDoubtful != found.Doubtful:
-		s.failingSince, s.isDoubtful = now, found.Doubtful
-	case now.Sub(s.failingSince) >= failingDelays*r.cfg.InspectDelay:
-		s.gatewayFailure = &found.GatewayFailure // a doubt that lasts ends a report
+		u.failingSince, u.gatewayFailure = time.Time{}, &found.GatewayFailure
+	case u.failingSince.IsZero() || u.isDoubtful != found.Doubtful:
+		u.failingSince, u.isDoubtful = now, found.Doubtful
+	case now.Sub(u.failingSince) >= failingDelays*x.cfg.Delay:
+		u.gatewayFailure = &found.GatewayFailure // a doubt that lasts ends a report
 	}
 	if found != nil {
-		s.obstacles = &found.Obstacles
+		u.obstacles = &found.Obstacles
 	}
 	// No pod changes when the agent has fetched a module.
-	if found == nil || !s.failingSince.IsZero() || slices.ContainsFunc(found.Obstacles, isNotCached) {
-		if due := now.Add(s.pause(now, r.cfg.InspectDelay)); due.Before(s.due) {
-			s.due = due
+	if found == nil || !u.failingSince.IsZero() || slices.ContainsFunc(found.Obstacles, isNotCached) {
+		if due := now.Add(u.pause(now, x.cfg.Delay)); due.Before(u.due) {
+			u.due = due
 		}
 	}
-	if s.hasNews() {
-		r.queue.Add(unit.hints.deployment)
-	}
+	return u.hasNews()
 }
 
 // pause returns the time until an inspection is repeated. Unless a failure is about to be recorded, it doubles,
 // because a site may pay for its traffic.
-func (s *unitInspection) pause(now time.Time, delay time.Duration) time.Duration {
-	if now.Sub(s.failingSince) < failingDelays*delay {
+func (u *trackedUnit) pause(now time.Time, delay time.Duration) time.Duration {
+	if now.Sub(u.failingSince) < failingDelays*delay {
 		return delay
 	}
-	return min(max(now.Sub(s.asked), delay), repeatDelays*delay)
+	return min(max(now.Sub(u.asked), delay), repeatDelays*delay)
 }
 
-func (s *unitInspection) hasNews() bool {
-	failureDiffers := s.gatewayFailure != nil && *s.gatewayFailure != s.recordedFailure
-	return failureDiffers || s.obstacles != nil && !slices.Equal(*s.obstacles, s.recordedObstacles)
+func (u *trackedUnit) hasNews() bool {
+	failureDiffers := u.gatewayFailure != nil && *u.gatewayFailure != u.recordedFailure
+	return failureDiffers || u.obstacles != nil && !slices.Equal(*u.obstacles, u.recordedObstacles)
 }
 
 func isNotCached(o model.OfflineObstacle) bool { return o.Reason == model.ReasonModuleNotCached }
 
-// addTo returns a record with this run's verdicts. Without them, those of an earlier leader stay.
-func (s *unitInspection) addTo(record model.UnitStatus) model.UnitStatus {
-	if s.gatewayFailure != nil {
-		record.GatewayFailure = *s.gatewayFailure
+// addTo adds this run's verdicts to a record.
+func (u *trackedUnit) addTo(record *model.UnitStatus) {
+	if u.gatewayFailure != nil {
+		record.GatewayFailure = *u.gatewayFailure
 	}
-	if s.obstacles != nil {
-		if record.NeedsUplink = s.obstacles; len(*s.obstacles) == 0 {
-			record.NeedsUplink = nil
-		}
-	}
-	return record
-}
-
-// addFindings adds the verdicts of inspections, and the results of rescues, to the records of a deployment.
-func (r *run) addFindings(key string, units []model.UnitStatus) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	k := r.cacheOf(key)
-	for i := range units {
-		if t := k.units[storage.RefOf(units[i])]; t != nil {
-			units[i] = t.inspection.addTo(units[i])
-		}
+	switch {
+	case u.obstacles == nil:
+	case len(*u.obstacles) == 0:
+		record.NeedsUplink = nil
+	default:
+		record.NeedsUplink = u.obstacles
 	}
 }

@@ -2,9 +2,7 @@ package dispatch
 
 import (
 	"context"
-	"errors"
 	"maps"
-	"net/http"
 	"reflect"
 	"slices"
 	"sync"
@@ -148,7 +146,7 @@ func (x *noteIndex) runLister(ctx context.Context, cluster string, again chan st
 		} else {
 			// Until the listing succeeds, new deployments may miss the units there: so it is retried soon.
 			pause := schedule.Doubled(x.cfg.BackoffMin, x.cfg.PollMax, failures)
-			if isForbidden(err) {
+			if crm.Forbidden(err) {
 				pause = schedule.Doubled(x.cfg.BackoffMin, x.cfg.BackoffMax, failures)
 			} else if failures == 0 && ctx.Err() == nil {
 				x.deps.Logger.Warn("cannot list the units that a cluster already runs, will retry", "cluster", cluster, "err", err)
@@ -241,12 +239,6 @@ func (x *noteIndex) sitesOf(d *model.Deployment) (named []string) {
 		}
 	}
 	return named
-}
-
-// isForbidden reports whether Kubernetes refused a call for its credentials or rights.
-func isForbidden(err error) bool {
-	var failed *crm.CallError
-	return errors.As(err, &failed) && failed.Status == http.StatusForbidden
 }
 
 // clustersOf returns the clusters in which a deployment may have units without a record. While first

@@ -112,9 +112,8 @@ func (r *run) finish(c unitCall, o decision.Result) {
 	answer.IsOutdated = t.schedule.Phase() != record.Phase || o.Call == decision.CallChange && !t.began.of(record.LastTransitionTime)
 	answer.VerdictAge = t.verdictAge(record.Modules, time.Now())
 	now := r.advance(t, answer)
-	r.inspectAfterLook(t, *record, &o)
-	if w := r.watches[record.Cluster]; w != nil && answer.HasSettled() {
-		w.start()
+	if o.Call == decision.CallStatus && o.Err == nil {
+		r.inspector.Saw(record, &o.Verdict)
 	}
 	wait := t.schedule.Due().Sub(now)
 	if t.hasNews(record, &o, now, r.now()) {

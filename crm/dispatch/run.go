@@ -31,6 +31,7 @@ type run struct {
 	rescues      *rescues
 	fetches      *fetches
 	replications *replications
+	inspector    *Inspector
 
 	// resyncNow requests a reconcile of all deployments.
 	resyncNow chan struct{}
@@ -46,7 +47,6 @@ type run struct {
 	mu          sync.Mutex
 	deployments map[string]*deploymentCache
 	phases      map[model.UnitPhase]int
-	watches     map[string]*clusterWatch
 	// wanting are the deployments that would use another cluster if they could, or
 	// that could not be recorded.
 	wanting map[string]bool
@@ -80,12 +80,12 @@ func (d *Dispatcher) newRun(ctx context.Context, term uint64) *run {
 		comparing:    make(chan struct{}, maxComparing),
 		deployments:  map[string]*deploymentCache{},
 		phases:       map[model.UnitPhase]int{},
-		watches:      map[string]*clusterWatch{},
 		wanting:      map[string]bool{},
 		waiting:      map[string]map[string]bool{},
 		changed:      map[string]clusterNews{},
 	}
 	r.searches = &searches{scope: s, notes: r.notes, observe: r.observe, byKey: map[string]*search{}}
+	r.inspector = r.newInspector()
 	return r
 }
 

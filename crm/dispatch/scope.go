@@ -129,7 +129,7 @@ func (s *scope) dataGrid(ctx context.Context, from crm.Origin, unit model.UnitSt
 // notesOf reads the notes of a deployment's units in a cluster.
 func (s *scope) notesOf(ctx context.Context, cluster string, kubernetes crm.Kubernetes, key, class string) ([]crm.Note, error) {
 	notes, err := kubernetes.Notes(ctx, crm.Origin{Term: s.deps.Fence(cluster, s.term), Deployment: key}, class)
-	if isForbidden(err) {
+	if crm.Forbidden(err) {
 		return nil, nil // treated like missing access
 	}
 	return notesFor(key, notes), err

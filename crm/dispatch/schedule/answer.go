@@ -102,7 +102,7 @@ func (a Answered) delay(t *Timing, s *State, m Moment) time.Duration {
 		return t.PollMin
 	case outcome == deleted:
 		return max(0, s.deletion.uncertainUntil.Sub(m.Now))
-	case !a.HasSettled():
+	case !a.hasSettled():
 		return t.pollDelay(s.polls, m)
 	case s.watch.rests:
 		return m.jitter(t.WatchedPollInterval, 0.2)
@@ -125,8 +125,8 @@ func (a Answered) settledDelay(t *Timing, s *State, m Moment) time.Duration {
 	return m.jitter(a.Interval, 0.2)
 }
 
-// HasSettled reports whether the call has seen the unit run, or seen that it is down.
-func (a Answered) HasSettled() bool {
+// hasSettled reports whether the call has seen the unit run, or seen that it is down.
+func (a Answered) hasSettled() bool {
 	return a.Result.Err == nil && (a.Result.Phase == model.UnitRunning || a.Result.Phase == model.UnitDown)
 }
 
@@ -199,7 +199,7 @@ func (a Answered) countIdleLook(s *State, now time.Time) {
 		w.idleLooks = 0
 	}
 	w.rests = w.idleLooks >= idleLooksToRest
-	if w.isHinted && a.HasSettled() {
+	if w.isHinted && a.hasSettled() {
 		w.useLook(a.Interval, now)
 	}
 }

@@ -1,0 +1,140 @@
+package dispatch
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/internal/wait"
+)
+
+// clusterWatch is the watch of a cluster's Kubernetes. It exists while the cluster has tracked units.
+type clusterWatch struct {
+	cluster     string
+	start, stop func()
+	// isLive means that every change arrives as a hint.
+	isLive bool
+	// inspectNow wakes runInspections.
+	inspectNow chan struct{}
+	// agent is the process of a site's agent after the last interruption.
+	agent string
+	// units is keyed by kube.RuntimeName.
+	units map[string]*trackedUnit
+}
+
+func (w *clusterWatch) keys() []UnitKey {
+	keys := make([]UnitKey, 0, len(w.units))
+	for _, u := range w.units {
+		keys = append(keys, u.key)
+	}
+	return keys
+}
+
+// watchOf returns the watch of a cluster. A new one is not started yet. The caller holds mu.
+func (x *Inspector) watchOf(ctx context.Context, cluster string) *clusterWatch {
+	if w := x.watches[cluster]; w != nil {
+		return w
+	}
+	ctx, stop := context.WithCancel(ctx)
+	w := &clusterWatch{cluster: cluster, stop: stop, inspectNow: make(chan struct{}, 1), units: map[string]*trackedUnit{}}
+	w.start = sync.OnceFunc(func() {
+		x.deps.Go(func() { x.runWatch(ctx, w) })
+		if x.cfg.Delay > 0 {
+			x.deps.Go(func() { x.runInspections(ctx, w) })
+		}
+	})
+	x.watches[cluster] = w
+	return w
+}
+
+// unwatch takes a unit off its watch, and ends the watch with the last one. The caller holds mu.
+func (x *Inspector) unwatch(u *trackedUnit) {
+	w := x.watches[u.key.Cluster]
+	if w == nil || w.units[u.name] != u {
+		return
+	}
+	delete(w.units, u.name)
+	if len(w.units) == 0 {
+		w.stop()
+		delete(x.watches, w.cluster)
+	}
+	x.inspectAgain(w, u.key.Deployment) // the end of a data grid can cost the gateway its route to the successor
+}
+
+// runWatch keeps a watch going until ctx ends. While none is live, the units are polled.
+func (x *Inspector) runWatch(ctx context.Context, w *clusterWatch) {
+	to := kube.Watcher{
+		Began:           func() { x.setLive(w, true) },
+		Changed:         func(name string) { x.unitChanged(w, name) },
+		PlatformChanged: func() { x.platformChanged(w) },
+		Interrupted: func() {
+			x.deps.Interrupted(w.cluster)
+			x.deps.Go(func() { x.inspectIfAgentIsNew(ctx, w) })
+		},
+	}
+	for failures, pause := 0, time.Duration(0); wait.For(ctx, pause); {
+		kubernetes, began := x.deps.Kubernetes(w.cluster), time.Now()
+		if kubernetes == nil {
+			pause = x.deps.PollInterval(w.cluster)
+			continue
+		}
+		err := kubernetes.Watch(ctx, to)
+		x.setLive(w, false)
+		x.deps.Logger.Debug("a watch has ended", "cluster", w.cluster, "err", err)
+		if time.Since(began) > x.cfg.StableAfter {
+			failures = 0
+		}
+		failures++
+		pause = x.deps.RetryDelay(failures)
+		if crm.Forbidden(err) {
+			pause = x.cfg.ForbiddenDelay
+		}
+	}
+}
+
+// setLive notes that a watch has begun or ended.
+func (x *Inspector) setLive(w *clusterWatch, isLive bool) {
+	x.mu.Lock()
+	w.isLive = isLive
+	x.inspectAgain(w, "")
+	units := w.keys()
+	x.mu.Unlock()
+	x.deps.WatchChanged(w.cluster, units)
+}
+
+// platformChanged takes a hint about the pods that all units of a cluster need.
+func (x *Inspector) platformChanged(w *clusterWatch) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.inspectAgain(w, "")
+}
+
+// unitChanged takes a hint about one unit.
+func (x *Inspector) unitChanged(w *clusterWatch, name string) {
+	x.mu.Lock()
+	u := w.units[name]
+	if u != nil && u.hasRun() {
+		x.inspectSoon(w, u)
+	}
+	x.mu.Unlock()
+	if u != nil {
+		x.deps.UnitChanged(u.key)
+	}
+}
+
+// inspectIfAgentIsNew follows an interruption of a watch. A load balancer may cause one every 30 seconds, but only
+// a new agent can have lost its modules.
+func (x *Inspector) inspectIfAgentIsNew(ctx context.Context, w *clusterWatch) {
+	if !wait.For(ctx, x.cfg.Delay) {
+		return
+	}
+	site, err := x.deps.ReadSite(ctx, w.cluster)
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if err == nil && site.Process != w.agent {
+		w.agent = site.Process
+		x.inspectAgain(w, "")
+	}
+}
