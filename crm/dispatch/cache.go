@@ -6,6 +6,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/crm/dispatch/schedule"
+	"github.com/oprc/oprc-pm/crm/inspection"
 	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -101,7 +102,7 @@ func (r *run) forgetUnits(key string) {
 		for ref, t := range k.units {
 			r.advance(t, schedule.Entered{}) // cancels a call that is about to start, as in run.see
 			r.withdraw(t)
-			r.inspector.Forget(UnitKey{Deployment: key, UnitRef: ref})
+			r.inspector.Forget(inspection.UnitKey{Deployment: key, UnitRef: ref})
 		}
 	}
 	delete(r.deployments, key)
@@ -217,7 +218,7 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 			continue
 		}
 		delete(k.units, ref)
-		r.inspector.Forget(UnitKey{Deployment: key, UnitRef: ref})
+		r.inspector.Forget(inspection.UnitKey{Deployment: key, UnitRef: ref})
 	}
 	return caches
 }

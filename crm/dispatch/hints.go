@@ -6,16 +6,17 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/dispatch/schedule"
+	"github.com/oprc/oprc-pm/crm/inspection"
 )
 
 // This file passes the hints of the clusters' watches on to the schedules of the units.
 
 // newInspector returns the part of a run that watches and inspects its units.
-func (r *run) newInspector() *Inspector {
-	cfg := InspectorConfig{
+func (r *run) newInspector() *inspection.Inspector {
+	cfg := inspection.Config{
 		Delay: r.cfg.InspectDelay, Interval: r.cfg.WatchedPollInterval, StableAfter: r.cfg.BackoffMax, ForbiddenDelay: r.cfg.RefusedRetryInterval,
 	}
-	return NewInspector(cfg, InspectorDeps{
+	return inspection.New(cfg, inspection.Deps{
 		Kubernetes: r.kubernetesOf, ReadSite: r.readSite, PollInterval: r.pollInterval, Go: r.wg.Go, Logger: r.deps.Logger,
 		UnitChanged: r.takeHint, WatchChanged: r.watchChanged, Interrupted: r.deps.Suspect, Found: r.queue.Add,
 		InTurn: func(ctx context.Context, cluster string, read func()) {
@@ -36,12 +37,12 @@ func (d *Dispatcher) VolumesChanged(cluster string) {
 }
 
 // takeHint has a unit looked at soon.
-func (r *run) takeHint(unit UnitKey) {
+func (r *run) takeHint(unit inspection.UnitKey) {
 	r.notify(unit, schedule.Hinted{Interval: r.pollInterval(unit.Cluster)})
 }
 
 // watchChanged has the units of a cluster polled again.
-func (r *run) watchChanged(cluster string, units []UnitKey) {
+func (r *run) watchChanged(cluster string, units []inspection.UnitKey) {
 	event := schedule.WatchChanged{Interval: r.pollInterval(cluster)}
 	for _, unit := range units {
 		r.notify(unit, event)
@@ -50,7 +51,7 @@ func (r *run) watchChanged(cluster string, units []UnitKey) {
 
 // notify passes an event to the schedule of a unit. It queues the deployment if a look is due earlier now, or
 // deserves a higher priority.
-func (r *run) notify(unit UnitKey, e schedule.Event) {
+func (r *run) notify(unit inspection.UnitKey, e schedule.Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k := r.deployments[unit.Deployment]

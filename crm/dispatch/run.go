@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/oprc/oprc-pm/crm/dispatch/queue"
+	"github.com/oprc/oprc-pm/crm/inspection"
 	"github.com/oprc/oprc-pm/crm/status"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
@@ -31,7 +32,7 @@ type run struct {
 	rescues      *rescues
 	fetches      *fetches
 	replications *replications
-	inspector    *Inspector
+	inspector    *inspection.Inspector
 
 	// resyncNow requests a reconcile of all deployments.
 	resyncNow chan struct{}

@@ -1,4 +1,4 @@
-package dispatch
+package inspection
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// These are multiples of InspectorConfig.Delay.
+// These are multiples of Config.Delay.
 const (
 	// failingDelays is how long probes must fail before that is recorded. A gateway needs a moment for a new route.
 	failingDelays = 3

@@ -1,4 +1,4 @@
-package dispatch
+package inspection
 
 import (
 	"cmp"
@@ -14,8 +14,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// InspectorConfig holds the intervals of an Inspector.
-type InspectorConfig struct {
+// Config holds the intervals of an Inspector.
+type Config struct {
 	// Delay is the time from a change of a unit, the gateway or the router to the inspection of the units. With 0,
 	// nothing is inspected.
 	Delay time.Duration
@@ -27,8 +27,8 @@ type InspectorConfig struct {
 	ForbiddenDelay time.Duration
 }
 
-// InspectorDeps holds what an Inspector calls. All fields are required.
-type InspectorDeps struct {
+// Deps holds what an Inspector calls. All fields are required.
+type Deps struct {
 	// Kubernetes returns that of a cluster if it may be called now, or nil.
 	Kubernetes func(cluster string) crm.Kubernetes
 	// ReadSite returns the record of a cluster's site, or the zero value.
@@ -62,8 +62,8 @@ func keyOf(record *model.UnitStatus) UnitKey {
 
 // Inspector watches the clusters of the units that it tracks, and inspects those units. Its methods do not block.
 type Inspector struct {
-	cfg  InspectorConfig
-	deps InspectorDeps
+	cfg  Config
+	deps Deps
 
 	// mu guards the maps and everything in them.
 	mu      sync.Mutex
@@ -71,8 +71,8 @@ type Inspector struct {
 	units   map[UnitKey]*trackedUnit
 }
 
-// NewInspector returns an Inspector that tracks no unit.
-func NewInspector(cfg InspectorConfig, deps InspectorDeps) *Inspector {
+// New returns an Inspector that tracks no unit.
+func New(cfg Config, deps Deps) *Inspector {
 	return &Inspector{cfg: cfg, deps: deps, watches: map[string]*clusterWatch{}, units: map[UnitKey]*trackedUnit{}}
 }
 
