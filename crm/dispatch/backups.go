@@ -128,7 +128,8 @@ func (x *backups) backUp(ctx context.Context, key, cluster string, revision uint
 			b.Backup = rollout.Backup{Before: revision}
 		}
 		x.mu.Unlock()
-		if x.queue.Add(key); err == nil || !wait.For(ctx, pause) {
+		x.queue.Add(key)
+		if err == nil || !wait.For(ctx, pause) {
 			return
 		}
 	}

@@ -59,7 +59,8 @@ func (x *fetches) fetch(ctx context.Context, unit model.DeploymentUnit, f *modul
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if f.busy = false; err != nil && crm.ClassOf(err) != crm.ClassPending {
+	f.busy = false
+	if err != nil && crm.ClassOf(err) != crm.ClassPending {
 		f.due = time.Now().Add(fetchRetry)
 		x.queue.AddAfter(unit.DeploymentKey, fetchRetry)
 	}

@@ -35,7 +35,8 @@ func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision
 		in.BacksUpFirst, in.BackupsBefore = true, r.backups.states(s.Deployment.Key)
 	}
 	in.Insight = r.insight(s.Deployment, in.Units)
-	if in.ShardType = shardType(s.Deployment); in.ShardType != s.Deployment.ShardType && s.Format < storage.ContentFormat {
+	in.ShardType = shardType(s.Deployment)
+	if in.ShardType != s.Deployment.ShardType && s.Format < storage.ContentFormat {
 		in.ShardType, in.NeedsFormat = "", true // permanent once recorded: it is not changed later
 	}
 	in.DefaultCluster = r.dispatcher.defaultCluster(s.Deployment)
@@ -127,7 +128,8 @@ func (c clusterFacts) of(cluster string) *clusterFact {
 	}
 	f := &clusterFact{open: c.r.mayCall(cluster), outage: c.r.outages.of(cluster)}
 	view, exists := c.r.deps.Inventory.Cluster(cluster)
-	if f.exists = exists; exists {
+	f.exists = exists
+	if exists {
 		f.capabilities = view.Capabilities()
 	}
 	switch {

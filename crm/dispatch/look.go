@@ -20,7 +20,8 @@ func look(ctx context.Context, cluster crm.Cluster, c unitCall) decision.Result 
 	} else {
 		seen.Functions, err = cluster.Kubernetes.RunningFunctions(ctx, c.from, id)
 	}
-	if seen.Gone = crm.ClassOf(err) == crm.ClassNotFound; seen.Gone {
+	seen.Gone = crm.ClassOf(err) == crm.ClassNotFound
+	if seen.Gone {
 		err = nil
 	}
 	if err == nil && !seen.Blind {

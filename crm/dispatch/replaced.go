@@ -77,7 +77,8 @@ func (x *checks) checkToTheEnd(ctx context.Context, call decision.CheckCall, res
 	}
 	x.mu.Lock()
 	result.pending--
-	if cluster := call.Unit.Cluster; state.Failures >= model.CheckFailures {
+	if state.Failures >= model.CheckFailures {
+		cluster := call.Unit.Cluster
 		result.failure = &model.Rejection{At: x.now(), Cluster: cluster, Cause: state.FailureText(cluster, call.Check.Method)}
 	}
 	x.mu.Unlock()

@@ -76,7 +76,8 @@ func (x *replications) start(ctx context.Context, in decision.Input, d decision.
 	grids := map[storage.UnitRef]gridState{}
 	for _, unit := range d.Units {
 		callable := unit.GridPod != "" && in.Desired.InMemory(unit, in.Capabilities(unit.Cluster)) && in.Capabilities(unit.Cluster).Seen() && in.Outage(unit.Cluster) == nil
-		if grids[storage.RefOf(unit)] = (gridState{unit.GridPod, callable}); callable {
+		grids[storage.RefOf(unit)] = gridState{unit.GridPod, callable}
+		if callable {
 			look.Units = append(look.Units, unit)
 		}
 	}
@@ -93,7 +94,8 @@ func (x *replications) start(ctx context.Context, in decision.Input, d decision.
 	if decision.IsNew(in.Stored.Deployment) { // its data grids have nothing to compare yet
 		state.notBefore = now.Add(wait.Jitter(x.lookInterval("", 0)*2/3, 0.5))
 	}
-	if state.follow(grids, now); state.due.Before(state.notBefore) && in.Stored.Deployment.Generation == 1 {
+	state.follow(grids, now)
+	if state.due.Before(state.notBefore) && in.Stored.Deployment.Generation == 1 {
 		state.due = state.notBefore
 	}
 	if len(look.Units) < 2 {
@@ -155,7 +157,8 @@ func (x *replications) learnCopies(s *replication, before model.ConditionStatus,
 		s.since = now
 	}
 	interval := x.lookInterval(verdict, now.Sub(s.since))
-	if s.suspected = seen.Missing != ""; s.suspected && verdict != model.ConditionFalse {
+	s.suspected = seen.Missing != ""
+	if s.suspected && verdict != model.ConditionFalse {
 		interval = x.lookInterval("", 0) / 2
 	}
 	s.busy, s.due, s.samples = false, now.Add(wait.Jitter(interval, 0.1)), seen.Samples

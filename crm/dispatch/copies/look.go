@@ -192,7 +192,8 @@ func (l Look) watch(ctx context.Context, shard kube.Shard, ids []string, holders
 				missing = fmt.Sprintf("the data grid in %s lacks objects of the one in %s", lacks, has)
 			}
 		}
-		if ids = still; time.Since(began) >= watchedPeriods*l.Period {
+		ids = still
+		if time.Since(began) >= watchedPeriods*l.Period {
 			found.Missing = missing
 			return nil
 		}

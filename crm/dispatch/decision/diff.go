@@ -55,7 +55,8 @@ func diff(s desiredStep, have []model.UnitStatus, now time.Time) []model.UnitSta
 	kept := s.keptUnits(have, wanted, selected)
 	for _, record := range have {
 		record = s.move(record, wanted, selected, kept, now)
-		if record.Successor = ""; record.Phase == model.UnitDeleting {
+		record.Successor = ""
+		if record.Phase == model.UnitDeleting {
 			record.Successor = successors[record.Cluster]
 		}
 		next = append(next, record)

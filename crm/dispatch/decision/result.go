@@ -183,7 +183,8 @@ func applyCondition(record model.UnitStatus, o Result, now time.Time) model.Unit
 	if record.Volume != nil && o.Process != "" {
 		news = news || o.Process != record.GridPod      // the message says whether the new process is verified
 		record.Served, record.GridPod = true, o.Process // the data grid accepts writes, even if the functions are not running
-		if record.SiteReplaced, record.Claim = o.SiteReplaced, ""; o.Claim == model.OtherClaim(record.Volume.Claim) {
+		record.SiteReplaced, record.Claim = o.SiteReplaced, ""
+		if o.Claim == model.OtherClaim(record.Volume.Claim) {
 			record.Claim = o.Claim
 		}
 	}
@@ -197,7 +198,8 @@ func applyCondition(record model.UnitStatus, o Result, now time.Time) model.Unit
 	// An earlier release may have recorded the same message without its reason.
 	news = news || o.Phase != before.Phase || o.Message == before.Message ||
 		o.Phase != model.UnitRunning && HasMessage(o) && (before.Message == "" || o.ReplacesMessage || o.Stuck && !before.Stuck)
-	if record = enter(record, o.Phase, "", now); news {
+	record = enter(record, o.Phase, "", now)
+	if news {
 		record.Reason, record.Message, record.Part, record.Function = o.Reason, o.Message, o.Part, o.Function
 	}
 	// A pod that stops later is part of no change.
@@ -213,7 +215,8 @@ func StatusResult(v unitphase.Verdict, err error) Result {
 	if err != nil {
 		return Result{Call: CallStatus, Err: err}
 	}
-	if v.NoVolume = crm.Printable(v.NoVolume); !v.Whole {
+	v.NoVolume = crm.Printable(v.NoVolume)
+	if !v.Whole {
 		v.Message = crm.Printable(v.Message)
 	}
 	return Result{Call: CallStatus, Verdict: v}

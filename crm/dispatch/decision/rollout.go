@@ -39,15 +39,18 @@ func (in Input) roll(places []model.PlacedCluster) rolled {
 	var delays []time.Duration
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
-		if c.Restoring, c.Backup = in.Stored.Restoring[c.Name], in.BackupsBefore[c.Name]; c.Unit == nil {
+		c.Restoring, c.Backup = in.Stored.Restoring[c.Name], in.BackupsBefore[c.Name]
+		if c.Unit == nil {
 			continue
 		}
 		ref := storage.RefOf(*c.Unit)
-		if c.For, c.Heard = in.Insight.InPhase[ref], in.Insight.Messages[ref]; c.Unit.Successor == "" {
+		c.For, c.Heard = in.Insight.InPhase[ref], in.Insight.Messages[ref]
+		if c.Unit.Successor == "" {
 			c.Check = in.Insight.Checks[ref]
 		}
 		clock.Progressed = clock.Progressed || c.Has == rollout.HasUpdate && in.openedShard(*c.Unit)
-		if delay, isKnown := in.Insight.Delays[c.Name]; c.State != rollout.Running {
+		delay, isKnown := in.Insight.Delays[c.Name]
+		if c.State != rollout.Running {
 			if !isKnown {
 				delay.SinceProgress = in.Insight.LongestDelay
 			}
@@ -96,7 +99,8 @@ func (r rolled) markChecks(desired status.Desired, units []model.UnitStatus) (ch
 				unit.InWave, unit.FailsCheck = false, false
 			}
 			unit.Unchecked = step.Unchecked // a unit that makes room passes the mark on to its successor
-			if check := r.Policy.Check; isDue && step.Checks {
+			check := r.Policy.Check
+			if isDue && step.Checks {
 				if step.Unchecked {
 					check = r.Policy.GoodCheck
 				}

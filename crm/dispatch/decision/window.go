@@ -77,7 +77,8 @@ func revoke(record model.UnitStatus, o Result, now time.Time) model.UnitStatus {
 	case o.MayHaveArrived:
 		record = takeBack(record, now)
 	default:
-		if record.StandsFor, record.Runs, record.Revision = runs, "", old; runs == record.ID {
+		record.StandsFor, record.Runs, record.Revision = runs, "", old
+		if runs == record.ID {
 			record.StandsFor = ""
 		}
 		record.Phase = model.UnitRunning

@@ -73,7 +73,8 @@ func (l *line) pop() *Ticket {
 			continue
 		}
 		if chosen != nil {
-			if chosen.served = (chosen.served + 1) % lowerShare; chosen.served != 0 {
+			chosen.served = (chosen.served + 1) % lowerShare
+			if chosen.served != 0 {
 				break
 			}
 		}
@@ -90,7 +91,8 @@ func (r *rank) pop() *Ticket {
 	own := r.tickets[key]
 	t := own[0]
 	r.fresh = max(0, r.fresh-1)
-	if own[0], r.next = nil, r.next[1:]; len(own) > 1 {
+	own[0], r.next = nil, r.next[1:]
+	if len(own) > 1 {
 		r.tickets[key], r.next = own[1:], append(r.next, key)
 	} else {
 		delete(r.tickets, key)
