@@ -41,7 +41,7 @@ func (f *watchedFleet) given() []weak.Pointer[plan.Cluster] {
 func (w *world) leadWatched() *watchedFleet {
 	d := w.dispatcher(metrics.NewSet())
 	fleet := &watchedFleet{Inventory: d.deps.Inventory}
-	d.deps.Inventory = fleet
+	d.deps.Inventory, d.cfg.ResyncInterval = fleet, w.cfg.ResyncInterval
 	w.start(d, 1)
 	w.pass(time.Second)
 	fleet.mu.Lock()

@@ -36,6 +36,9 @@ func TestMain(m *testing.M) { os.Exit(testleak.Run(m)) }
 // patience bounds every wait for a condition.
 const patience = time.Minute
 
+// never is longer than any test, also in synthetic time.
+const never = 100 * 365 * 24 * time.Hour
+
 // until polls a condition, less often as time passes.
 func until(t *testing.T, what string, condition func() bool) {
 	t.Helper()
@@ -407,7 +410,9 @@ func (w *world) dispatcher(set *metrics.Set) *Dispatcher {
 	if w.through != nil {
 		deps.Store = w.through(w.store)
 	}
-	d, err := New(w.cfg, deps)
+	cfg := w.cfg
+	cfg.ResyncInterval = never // a resync would hide a lost wake-up
+	d, err := New(cfg, deps)
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -68,7 +68,7 @@ func TestAMonthOfReleases(t *testing.T) {
 	badDays := []int{9, 20}
 	inBubble(t, func(t *testing.T, w *world) {
 		w.pass(time.Until(time.Date(2000, 3, 10, 11, 59, 59, 0, time.UTC)))
-		w.cfg.SettledPollInterval, w.cfg.ResyncInterval = 30*24*time.Hour, 24*time.Hour
+		w.cfg.SettledPollInterval = 30 * 24 * time.Hour
 		for i, s := range shops {
 			cfg := sim.Config{Name: s.name}
 			w.specs[s.name] = model.Cluster{Window: s.text, Labels: map[string]string{"tier": "edge"}}

@@ -33,7 +33,8 @@ func (w *world) slowConfig() control.Config {
 	const probe, week = noticeTime * 3 / 4, 7 * day // a recovery takes one short and one long interval
 	h, d := &cfg.Health, &cfg.Dispatch
 	h.Interval, h.OpenTimeout, h.RetryTimeout, h.MaxOpenInterval = probe, probe/6, probe/6, probe/6
-	d.ResyncInterval, d.ReplanInterval, d.SettledPollInterval = day, day, week
+	d.ResyncInterval = 100 * 365 * day // a resync would hide a lost wake-up
+	d.ReplanInterval, d.SettledPollInterval = day, week
 	if time.Since(w.machineChangedAt) < noticeTime {
 		d.SettledPollInterval = noticeTime / 2
 	}
