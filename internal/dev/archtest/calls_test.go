@@ -128,6 +128,8 @@ func TestBannedCallsCatches(t *testing.T) {
 		{"err_clock_in_fsm", "fsm/a.go", "package fsm\nimport \"time\"\nvar now = time.Now()", "fsm/a.go:3: time.Now is banned here"},
 		{"err_clock_as_value", "model/a.go", "package model\nimport \"time\"\nvar now = time.Now", "time.Now is banned"},
 		{"err_clock_renamed", "storage/a.go", "package storage\nimport clock \"time\"\nvar now = clock.Now()", "time.Now is banned"},
+		{"err_clock_in_decision", "crm/dispatch/schedule/a.go", "package schedule\nimport \"time\"\nvar d = time.Until(t)", "time.Until is banned"},
+		{"err_lock_in_decision", "crm/dispatch/decision/a.go", "package decision\nimport \"sync\"\nvar mu sync.Mutex", "sync.Mutex is banned"},
 		{"err_random_import", "fsm/a.go", "package fsm\nimport _ \"math/rand/v2\"", "math/rand/v2 is banned"},
 		{"err_sleep_in_test", "crm/a_test.go", "package crm\nimport \"time\"\nfunc f() { time.Sleep(1) }", "time.Sleep is banned"},
 		{"err_environment", "crm/a.go", "package crm\nimport \"os\"\nvar e = os.Getenv(\"A\")", "os.Getenv is banned"},

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// checkLayout returns the packages and types of the command line and the API that have outgrown their
+// checkLayout returns the packages and types of the command line, the API and the dispatcher that have outgrown their
 // limits, and says if internal has too many entries.
 func checkLayout(tr *tree) []string {
 	files, lines, methods, entries := map[string]int{}, map[string]int{}, map[string]int{}, map[string]bool{}
@@ -17,11 +17,14 @@ func checkLayout(tr *tree) []string {
 			entry, _, _ := strings.Cut(below, "/")
 			entries[entry] = true
 		}
-		if f.test || !covers("cmd/...", f.dir()) && !covers("httpapi/...", f.dir()) {
+		isFront := covers("cmd/...", f.dir()) || covers("httpapi/...", f.dir())
+		if f.test || !isFront && !anyCovers(dispatchRooms, f.dir()) {
 			continue
 		}
-		files[f.dir()]++
-		lines[f.dir()] += f.lines
+		if isFront {
+			files[f.dir()]++
+			lines[f.dir()] += f.lines
+		}
 		for _, decl := range f.ast.Decls {
 			if fn, ok := decl.(*ast.FuncDecl); ok && fn.Recv != nil {
 				methods[f.dir()+"."+strings.TrimPrefix(types.ExprString(fn.Recv.List[0].Type), "*")]++
@@ -46,7 +49,11 @@ func checkLayout(tr *tree) []string {
 		limit(dir, lines[dir], most(dir, maxCommandLines, maxAPILines), "lines", "give some of its commands or routes a package of their own")
 	}
 	for _, name := range sortedKeys(methods) {
-		limit(name, methods[name], most(name, maxCommandMethods, maxAPIMethods), "methods", "give some of them a type or a package of their own")
+		allowed := most(name, maxCommandMethods, maxAPIMethods)
+		if dir, _, _ := strings.Cut(name, "."); anyCovers(dispatchRooms, dir) {
+			allowed = maxDispatchMethods
+		}
+		limit(name, methods[name], allowed, "methods", "give some of them a type or a package of their own")
 	}
 	return findings
 }
@@ -77,6 +84,7 @@ func TestLayoutCatches(t *testing.T) {
 		"lines":        {maxCommandLines, many("cmd/oprc-pm/internal/p/a%d.go", "package p\n")},
 		"lines,":       {maxAPILines, many("httpapi/internal/p/a%d.go", "package p\n")},
 		"methods,":     {maxAPIMethods, many("httpapi/a%d.go", "package p\nfunc (*T) M() {}\n")},
+		"run has":      {maxDispatchMethods, many("crm/dispatch/a%d.go", "package p\nfunc (*run) M() {}\n")},
 		"methods":      {maxCommandMethods, many("cmd/oprc-pm/internal/p/a%d.go", "package p\nfunc (*T) M() {}\n")},
 	} {
 		if got := checkLayout(sources(t, tt.files(tt.most))); len(got) > 0 {

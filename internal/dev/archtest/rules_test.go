@@ -232,13 +232,27 @@ type ban struct {
 }
 
 const (
-	whyReplica = "replicas must compute the same from the same entry; the proposer puts times, ids and random numbers into the command"
-	whyModel   = "the model must give the same document on every node and do no I/O"
+	whyReplica  = "replicas must compute the same from the same entry; the proposer puts times, ids and random numbers into the command"
+	whyDecision = "a decision depends only on its input, so that a table can test it; pass the time and the chance in"
+	whyModel    = "the model must give the same document on every node and do no I/O"
 )
 
 var pureRooms = []string{"fsm", "storage", "model"}
 
+// decisionRooms hold the dispatcher's decisions: what a deployment needs, and when a unit is next called.
+var decisionRooms = []string{"crm/dispatch/decision", "crm/dispatch/schedule", "crm/rollout", "crm/status", "crm/unitphase"}
+
 var bans = []ban{
+	{symbol: "time.Now", in: decisionRooms, why: whyDecision},
+	{symbol: "time.Since", in: decisionRooms, why: whyDecision},
+	{symbol: "time.Until", in: decisionRooms, why: whyDecision},
+	{symbol: "time.After*", in: decisionRooms, why: whyDecision},
+	{symbol: "time.NewT*", in: decisionRooms, why: whyDecision},
+	{symbol: "context.*", in: decisionRooms, why: whyDecision},
+	{symbol: "sync.*", in: decisionRooms, why: whyDecision},
+	{symbol: "sync/atomic.*", in: decisionRooms, why: whyDecision},
+	{symbol: "math/rand.*", in: decisionRooms, why: whyDecision},
+	{symbol: "math/rand/v2.*", in: decisionRooms, why: whyDecision},
 	{symbol: "time.Now", in: pureRooms, why: whyReplica},
 	{symbol: "time.Since", in: pureRooms, why: whyReplica},
 	{symbol: "time.Until", in: pureRooms, why: whyReplica},
@@ -326,6 +340,11 @@ const (
 	maxAPIMethods      = 90
 	maxInternalEntries = 14
 )
+
+// dispatchRooms hold the dispatcher. A type there may have at most maxDispatchMethods methods.
+var dispatchRooms = []string{"crm/dispatch/...", "crm/inspection"}
+
+const maxDispatchMethods = 80
 
 // devRooms hold test helpers and tools. Only tests and these rooms themselves may import them.
 const devRooms = "internal/dev/..."
