@@ -11,9 +11,8 @@
 // a cluster is due (crm/rollout), what the status and the events say (crm/status), whether a
 // cluster is lost (crm/health, crm/failover).
 //
-// A reconcile reads one view of the store, makes pure decisions (desiredBuilder, rollout.Decide,
-// diff, status.Observe), writes one command, and then starts the calls. The pure part is decide.go
-// and the code that it calls; it uses no clock and no locks.
+// A reconcile (reconcile.go) reads one view of the store, asks package decision, writes one command, and then starts
+// the calls that package schedule says are due. Both packages are pure. Package queue orders the work.
 //
 // Goroutines: Dispatcher.Run owns all of them, calls included, and waits for them before it
 // returns. Mutexes are named mu, are declared above the fields they guard, and are never held

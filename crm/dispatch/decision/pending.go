@@ -42,7 +42,7 @@ func (p Pending) Apply(s Stored, now time.Time) []model.UnitStatus {
 // A control plane that was rebuilt from documents has no record of the units that its predecessor
 // created, or of where they are. It would create empty units next to them, and clients would reach
 // the old and the new units at random. So for each new deployment it looks for notes on existing
-// units, see seek.go, and continues with the units that it finds.
+// units, see crm/dispatch/seek.go, and continues with the units that it finds.
 
 // foundText is the message in the record of a unit that was found this way.
 const foundText = "found running, without a record of it"

@@ -163,7 +163,7 @@ func failureText(o Result) string {
 }
 
 // applyCondition copies the verdict of a status call into the record. For a unit that is not
-// running, it keeps the first message and replaces it only when retell allows: a constantly
+// running, it keeps the first message and replaces it only with Result.ReplacesMessage: a constantly
 // changing message must not cause a write each time.
 func applyCondition(record model.UnitStatus, o Result, now time.Time) model.UnitStatus {
 	before := record

@@ -13,7 +13,7 @@ import (
 
 // After a restore or an import, the clusters may run something newer than the documents. Converging would then
 // change all of them at once, past any policy. So such records are not trusted until a look has compared them
-// with their clusters (look.go), and a difference holds the deployment until a user decides.
+// with their clusters (crm/dispatch/look.go), and a difference holds the deployment until a user decides.
 
 // WasRestored reports whether a restore has replaced the deployment's records since they were last marked.
 func (s Stored) WasRestored() bool { return s.Restore != s.Deployment.RestoreIndex }

@@ -40,6 +40,7 @@ type Keys struct {
 	closed  bool
 }
 
+// NewKeys returns an empty queue. Its delays need RunTimer.
 func NewKeys() *Keys {
 	q := &Keys{
 		wake:    make(chan struct{}, 1),
@@ -116,7 +117,7 @@ func (q *Keys) AddAfter(key string, after time.Duration) {
 }
 
 // Next blocks until there is a key to work on, and reports false when the queue
-// is closed. The caller must call done with the key.
+// is closed. The caller must call Done with the key.
 func (q *Keys) Next() (key string, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -178,7 +179,7 @@ func (q *Keys) Done(key string) {
 	}
 }
 
-// Close shuts down the queue: next returns false to every worker.
+// Close shuts down the queue: Next returns false to every worker.
 func (q *Keys) Close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()

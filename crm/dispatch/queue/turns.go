@@ -18,8 +18,10 @@ type LaneKey struct {
 	Kind    LaneKind
 }
 
+// LaneKind says which calls share a lane.
 type LaneKind uint8
 
+// The lanes are for the calls that change or poll units, for the checks of rollouts, and for all other reads.
 const (
 	UnitLane LaneKind = iota
 	CheckLane
@@ -52,7 +54,7 @@ type Turns struct {
 	lanes map[LaneKey]*lane
 	// queued counts the tickets that wait, here or in a lane.
 	queued [Priorities]int
-	// issued is the last result of nextOrder.
+	// issued is the last result of NextOrder.
 	issued uint64
 	// period is the current one of hasLagged.
 	period lagSample
@@ -69,6 +71,7 @@ type lagSample struct {
 	followsLag bool
 }
 
+// NewTurns returns count free turns. The fields of Turns describe the other arguments.
 func NewTurns(ctx context.Context, count int, limit func(string) int, lag func() time.Duration, wg *sync.WaitGroup) *Turns {
 	return &Turns{ctx: ctx, limit: limit, lag: lag, wg: wg, all: count, free: count, lanes: map[LaneKey]*lane{}}
 }
@@ -81,7 +84,7 @@ func (s *Turns) AddFree(n int) {
 	s.advance()
 }
 
-// NextOrder returns a value of ticket.order that comes after all earlier ones.
+// NextOrder returns a value of Ticket.Order that comes after all earlier ones.
 func (s *Turns) NextOrder() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
