@@ -67,10 +67,8 @@ type Kubernetes interface {
 	IsUntouched(ctx context.Context, from Origin, id string) (bool, error)
 	// RequireClaim returns an error if the claim was deleted.
 	RequireClaim(ctx context.Context, from Origin, name string) error
-	// MarkClaim records the layout of a volume on its claim. CheckClaim fails with ClassPending unless a volume
-	// covers that layout.
+	// MarkClaim records the layout of a volume on its claim; see Origin.Untried.
 	MarkClaim(ctx context.Context, from Origin, v model.UnitVolume) error
-	CheckClaim(ctx context.Context, from Origin, v model.UnitVolume) error
 	// Notes returns the notes of the units of a class (PACKAGE.CLASS), or of all units if class is
 	// "".
 	Notes(ctx context.Context, from Origin, class string) ([]Note, error)
@@ -153,6 +151,9 @@ type Origin struct {
 	// later leaders, and changes each time the unit becomes desired or undesired again. It may be
 	// empty.
 	IdempotencyKey string
+	// Untried means that a deploy call brings a deployment to a site whose claim may hold the objects of an earlier
+	// one. The call then fails with ClassPending unless the unit's volume covers the layout that MarkClaim has recorded.
+	Untried bool
 }
 
 // RecordFilter selects deployment records; empty fields select all.

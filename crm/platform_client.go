@@ -91,13 +91,11 @@ func (c *platformClient) Deploy(ctx context.Context, from Origin, unit model.Dep
 		return model.CRMResponse{}, err
 	}
 	err = c.inNamespace(ctx, CallDeploy, from, func(ctx context.Context) error {
-		if unit.HasSecrets() {
-			if err := c.namespace.PrepareSecrets(ctx, &unit); err != nil {
-				return err
-			}
-		}
 		if unit.Volume != nil {
-			return c.prepareVolume(ctx, &unit)
+			return c.prepareOnVolume(ctx, from, &unit)
+		}
+		if err := c.prepareSecrets(ctx, &unit); err != nil {
+			return err
 		}
 		if err := c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, "", unit.Functions...); !errors.Is(err, kube.ErrForbidden) {
 			return err
@@ -110,13 +108,21 @@ func (c *platformClient) Deploy(ctx context.Context, from Origin, unit model.Dep
 	return c.closingClient.Deploy(ctx, from, unit)
 }
 
+// prepareSecrets creates the Deployments of a new unit's functions that have secrets.
+func (c *platformClient) prepareSecrets(ctx context.Context, unit *model.DeploymentUnit) error {
+	if !unit.HasSecrets() {
+		return nil
+	}
+	return c.namespace.PrepareSecrets(ctx, unit)
+}
+
 // Change implements Client.
 func (c *platformClient) Change(ctx context.Context, from Origin, unit model.DeploymentUnit) error {
 	functions := withMinScale(unit.Functions, c.minScale)
 	return c.inNamespace(ctx, CallChange, from, func(ctx context.Context) error {
 		var refusal, err error
 		if unit.Volume != nil {
-			_, refusal, err = c.fitClaim(ctx, &unit)
+			_, refusal, err = c.fitClaim(ctx, &unit, c.namespace.FindClaim(ctx, unit.Volume.Claim))
 		}
 		if err == nil {
 			err = c.namespace.Change(ctx, unit.ID, functions)

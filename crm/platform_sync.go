@@ -73,7 +73,7 @@ func (c *platformClient) take(ctx context.Context, step unitphase.Step, f *unitp
 	case unitphase.WriteNote:
 		err = n.Write(ctx, &f.Pods, f.Note)
 	case unitphase.VerifyGrid:
-		if f.GridObstacle, err = asObstacle(n.VerifyGrid(ctx, f.ID, f.Record.Volume)); f.GridObstacle == nil && err == nil {
+		if f.GridObstacle, err = asObstacle(n.VerifyGrid(ctx, f.ID, &f.Pods, f.Record.Volume)); f.GridObstacle == nil && err == nil {
 			f.ClaimDiffers, err = n.ClaimDiffers(ctx, f.Record.Volume)
 		}
 	case unitphase.VerifyModules:

@@ -19,24 +19,36 @@ func NoVolume(err error) string {
 
 // CheckVolume implements Pods.
 func (c *platformClient) CheckVolume(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.BoundClaim, error) {
-	return askNamespace(ctx, c, CallStatus, from, &unit, c.checkVolume)
+	return askNamespace(ctx, c, CallStatus, from, &unit, func(ctx context.Context, unit *model.DeploymentUnit) (model.BoundClaim, error) {
+		return c.checkVolume(ctx, unit, c.namespace.FindClaim(ctx, unit.Volume.Claim))
+	})
 }
 
-func (c *platformClient) checkVolume(ctx context.Context, unit *model.DeploymentUnit) (model.BoundClaim, error) {
-	claim, err := c.namespace.CheckVolume(ctx, unit)
+func (c *platformClient) checkVolume(ctx context.Context, unit *model.DeploymentUnit, found kube.FoundClaim) (model.BoundClaim, error) {
+	claim, err := c.namespace.CheckVolume(ctx, unit, found)
 	if kube.LacksRight(err) {
 		err = &kube.Error{Kind: kube.ErrNoVolume, Message: fmt.Sprintf("the rights for claims are missing; to grant them, run %s", grantCommand(ctx, c.cluster, c.namespace))}
 	}
 	return claim, err
 }
 
-// prepareVolume creates the claim of a new unit, and the Deployment that mounts it.
-func (c *platformClient) prepareVolume(ctx context.Context, unit *model.DeploymentUnit) error {
-	if _, err := c.checkVolume(ctx, unit); err != nil {
+// prepareOnVolume creates the claim of a new unit, and the Deployments that need its secrets or mount the claim.
+func (c *platformClient) prepareOnVolume(ctx context.Context, from Origin, unit *model.DeploymentUnit) error {
+	found := c.namespace.FindClaim(ctx, unit.Volume.Claim)
+	if from.Untried {
+		// This check comes before any write, so a unit that must wait creates nothing in Kubernetes.
+		if err := found.CheckLayout(*unit.Volume); err != nil {
+			return err
+		}
+	}
+	if err := c.prepareSecrets(ctx, unit); err != nil {
+		return err
+	}
+	if _, err := c.checkVolume(ctx, unit, found); err != nil {
 		return err
 	}
 	// VerifyGrid reports a claim that still differs, and the change that follows reports why.
-	claim, _, err := c.fitClaim(ctx, unit)
+	claim, _, err := c.fitClaim(ctx, unit, found)
 	if err != nil {
 		return err
 	}
@@ -45,8 +57,8 @@ func (c *platformClient) prepareVolume(ctx context.Context, unit *model.Deployme
 
 // fitClaim creates or expands the live claim of a unit, and returns its name. refusal is why the claim cannot get
 // the requested size or storage class. That must not block the unit: it can use the claim as it is.
-func (c *platformClient) fitClaim(ctx context.Context, unit *model.DeploymentUnit) (name string, refusal, err error) {
-	if name, err = c.namespace.EnsureClaim(ctx, unit); err != nil {
+func (c *platformClient) fitClaim(ctx context.Context, unit *model.DeploymentUnit, found kube.FoundClaim) (name string, refusal, err error) {
+	if name, err = c.namespace.EnsureClaim(ctx, unit, found); err != nil {
 		return "", nil, err
 	}
 	if err = c.namespace.GrowClaim(ctx, unit.Volume); errors.Is(err, kube.ErrInvalid) {
@@ -73,9 +85,4 @@ func (c *platformClient) RequireClaim(ctx context.Context, from Origin, name str
 // MarkClaim implements Kubernetes.
 func (c *platformClient) MarkClaim(ctx context.Context, from Origin, v model.UnitVolume) error {
 	return c.inNamespace(ctx, CallDelete, from, func(ctx context.Context) error { return c.namespace.MarkClaim(ctx, v) })
-}
-
-// CheckClaim implements Kubernetes.
-func (c *platformClient) CheckClaim(ctx context.Context, from Origin, v model.UnitVolume) error {
-	return c.inNamespace(ctx, CallDeploy, from, func(ctx context.Context) error { return c.namespace.CheckClaim(ctx, v) })
 }

@@ -83,7 +83,7 @@ func makeCall(ctx context.Context, cluster crm.Cluster, c unitCall) decision.Res
 	case sends && cluster.Kubernetes != nil && c.claimUsed:
 		o.Err = cluster.Kubernetes.RequireClaim(ctx, c.from, c.record.Volume.Claim)
 	case c.call == decision.CallDeploy && c.record.Untried && c.unit.Volume != nil:
-		o.Err = cluster.Kubernetes.CheckClaim(ctx, c.from, *c.unit.Volume)
+		c.from.Untried = true // Deploy checks the layout of the claim, which it reads anyway
 	case cluster.Kubernetes != nil && c.leavesClaim:
 		o.Err = cluster.Kubernetes.MarkClaim(ctx, c.from, *c.record.Volume)
 	case cluster.Kubernetes != nil && c.replacement != nil && c.replacement.HasModules():

@@ -36,13 +36,7 @@ func kubernetesRequests(calls []sim.Call) map[string]int {
 // twice: once to begin its data grid, and once to protect and verify it.
 func TestRequestsForANewUnitOnAVolume(t *testing.T) {
 	t.Parallel()
-	for name, test := range map[string]struct {
-		deployment model.Deployment
-		claimReads int
-	}{
-		"in a named cluster": {cart("a"), 6},
-		"at an untried site": {atEdge("edge", nil), 8},
-	} {
+	for name, d := range map[string]model.Deployment{"in a named cluster": cart("a"), "at an untried site": atEdge("edge", nil)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
@@ -54,18 +48,18 @@ func TestRequestsForANewUnitOnAVolume(t *testing.T) {
 				w.pass(time.Minute)
 				before := len(w.sims["a"].Calls(0))
 
-				w.put(test.deployment)
+				w.put(d)
 				w.pass(5 * time.Second) // a running unit gets its next look later
 
 				if unit := w.unitIn("a"); unit.Phase != model.UnitRunning || unit.Volume == nil {
 					t.Fatalf("got %+v, want a unit that runs on a volume", unit)
 				}
 				want := map[string]int{
-					"get persistentvolumeclaims":    test.claimReads,
+					"get persistentvolumeclaims":    4, // both claims, to prepare the data grid and to verify it
 					"create persistentvolumeclaims": 2, // the first is a dry run
 					"get classruntimes":             3, // before the deploy call, and in each look
 					"list deployments":              3, // for the notes of the class, and in each look
-					"list pods":                     4, // in each look, to protect the data grid, and to verify it
+					"list pods":                     3, // in each look, and to protect the data grid
 					"patch deployments":             6, // two prepare; then the probe, the start, the pause and the note
 				}
 				if got := kubernetesRequests(w.sims["a"].Calls(0)[before:]); !maps.Equal(got, want) {

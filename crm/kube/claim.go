@@ -61,8 +61,8 @@ func (c *claim) class() string { return *cmp.Or(c.Spec.StorageClass, new("")) }
 
 // CheckVolume checks whether a unit can get its volume, without changing anything. It returns the claim
 // if that is bound or has a source. Errors: ErrNoVolume, ErrForbidden.
-func (n *Namespace) CheckVolume(ctx context.Context, unit *model.DeploymentUnit) (none model.BoundClaim, err error) {
-	c, err := n.findClaim(ctx, unit.Volume.Claim)
+func (n *Namespace) CheckVolume(ctx context.Context, unit *model.DeploymentUnit, found FoundClaim) (none model.BoundClaim, err error) {
+	c, err := found.live, found.err
 	if err == nil && (c.bound() || c.hasSource()) && !c.Metadata.deleting() {
 		return model.BoundClaim{Name: c.Metadata.Name, Namespace: n.Name(), CreatedAt: c.Metadata.CreationTimestamp, Size: c.Spec.Resources.Requests.Storage}, nil
 	}
@@ -106,8 +106,8 @@ const diskRelease = "the release of 27 March 2026"
 
 // EnsureClaim creates the claim of a unit, and returns the name of the live one. It replaces a claim only if this
 // package created it for another request and it is still empty.
-func (n *Namespace) EnsureClaim(ctx context.Context, unit *model.DeploymentUnit) (string, error) {
-	c, err := n.findClaim(ctx, unit.Volume.Claim)
+func (n *Namespace) EnsureClaim(ctx context.Context, unit *model.DeploymentUnit, found FoundClaim) (string, error) {
+	c, err := found.live, found.err
 	name, want := cmp.Or(c.Metadata.Name, unit.Volume.Claim), cmp.Or(unit.Volume.Request, &model.VolumeSpec{})
 	switch {
 	case errors.Is(err, ErrNotFound):

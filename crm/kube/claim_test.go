@@ -38,7 +38,7 @@ func TestOnlyOurEmptyClaimIsDeleted(t *testing.T) {
 			t.Parallel()
 			for _, request := range []model.VolumeSpec{{Size: new(model.Quantity("1Gi"))}, {Size: new(model.Quantity("20Gi"))}, {StorageClass: new("other")}} {
 				s, n := newAPIServer(t, claim)
-				_, err := n.EnsureClaim(t.Context(), &model.DeploymentUnit{Volume: &model.UnitVolume{Claim: "c", Request: &request}})
+				_, err := n.EnsureClaim(t.Context(), &model.DeploymentUnit{Volume: &model.UnitVolume{Claim: "c", Request: &request}}, n.FindClaim(t.Context(), "c"))
 				deleted := slices.Contains(s.written(), "DELETE persistentvolumeclaims/c")
 				if want := name == "ours"; deleted != want || (err != nil) != want {
 					t.Errorf("%s: got deleted %t and %v, want deleted %t", requestText(&request), deleted, err, want)

@@ -30,10 +30,10 @@ func (n *Namespace) MarkClaim(ctx context.Context, v model.UnitVolume) error {
 	return err
 }
 
-// CheckClaim returns ErrOtherLayout unless a volume covers what MarkClaim has recorded.
-func (n *Namespace) CheckClaim(ctx context.Context, v model.UnitVolume) error {
-	c, err := n.findClaim(ctx, v.Claim)
-	if err != nil && !hasNoLiveClaim(err) && !LacksRight(err) { // the deploy call explains those
+// CheckLayout returns ErrOtherLayout unless a volume covers what MarkClaim has recorded.
+func (f FoundClaim) CheckLayout(v model.UnitVolume) error {
+	c, err := f.live, f.err
+	if err != nil && !hasNoLiveClaim(err) && !LacksRight(err) { // CheckVolume explains those
 		return err
 	}
 	var old model.UnitVolume

@@ -112,6 +112,19 @@ func (n *Namespace) findClaim(ctx context.Context, name string) (claim, error) {
 	return pair.live()
 }
 
+// FoundClaim is the live claim of a volume, or the reason why there is none. The steps of one call share it,
+// and each decides what that reason means. Do not keep it for a later call: a restore may switch the claims.
+type FoundClaim struct {
+	live claim
+	err  error
+}
+
+// FindClaim reads the claims of a volume, for CheckLayout, CheckVolume and EnsureClaim.
+func (n *Namespace) FindClaim(ctx context.Context, name string) FoundClaim {
+	live, err := n.findClaim(ctx, name)
+	return FoundClaim{live, err}
+}
+
 // annotate changes annotations of a claim; nil removes one. With a version, it changes only that version.
 func (n *Namespace) annotate(ctx context.Context, name, version string, annotations map[string]any) error {
 	meta := map[string]any{"annotations": annotations}

@@ -53,6 +53,8 @@ type State struct {
 	// their writes fail if an object has changed since. softened means that all functions have their probes.
 	seen     *unit
 	softened bool
+	// gridPods are the pods from which Look has picked Grid.
+	gridPods []pod
 }
 
 var errBeingDeleted = notYet("the unit is being deleted")
@@ -93,7 +95,8 @@ func (n *Namespace) Look(ctx context.Context, id string, functions []model.Funct
 		return State{}, err
 	}
 	if u.runtime.Metadata.deleting() {
-		return State{Found: true, Trouble: troubled(model.ReasonTerminating, "the unit is being deleted"), Grid: gridOf(podsOf(all, gridName(u.base)))}, nil
+		own := podsOf(all, gridName(u.base))
+		return State{Found: true, Trouble: troubled(model.ReasonTerminating, "the unit is being deleted"), Grid: gridOf(own), gridPods: own}, nil
 	}
 	return u.state(u.asWritten(functions), all), nil
 }
@@ -153,7 +156,7 @@ func (u *unit) lookAtFunction(s *State, i int, f model.FunctionDeploymentSpec, a
 }
 
 func (u *unit) lookAtGrid(s *State, own []pod) {
-	s.Grid = gridOf(own)
+	s.Grid, s.gridPods = gridOf(own), own
 	s.Ready = s.Ready && anyReady(own)
 	grid := u.grid()
 	if grid == nil {

@@ -37,13 +37,10 @@ var ErrUnchecked = errors.New("unchecked")
 var ErrDamaged = errors.New("damaged")
 
 // VerifyGrid checks that a data grid has its live claim, writes to disk and has opened all shards.
-// Kubernetes considers it ready without any of these. Errors: ErrNoVolume, ErrNotYet.
-func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolume) error {
-	base := baseName(runtimeName(id))
-	grids, err := n.gridPods(ctx, base)
-	if err != nil {
-		return err
-	}
+// Kubernetes considers it ready without any of these. It checks the pods that Look has seen, because
+// the caller records the result for their process. Errors: ErrNoVolume, ErrNotYet.
+func (n *Namespace) VerifyGrid(ctx context.Context, id string, s *State, v *model.UnitVolume) error {
+	base, grids := baseName(runtimeName(id)), s.gridPods
 	if slices.ContainsFunc(grids, func(p pod) bool { return !p.Spec.isOn(v.Claim) }) {
 		return invalid("the data grid runs without its volume; to recreate it, run kubectl -n %s delete deployment %s", n.name, gridName(base))
 	}

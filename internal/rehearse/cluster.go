@@ -296,8 +296,6 @@ func (*cluster) RequireClaim(context.Context, crm.Origin, string) error { return
 
 func (*cluster) MarkClaim(context.Context, crm.Origin, model.UnitVolume) error { return nil }
 
-func (*cluster) CheckClaim(context.Context, crm.Origin, model.UnitVolume) error { return nil }
-
 // Inspect is never called, because a rehearsal has no gateways and sets no InspectDelay.
 func (*cluster) Inspect(context.Context) (*kube.Inspection, error) { return nil, errors.ErrUnsupported }
 
