@@ -38,7 +38,8 @@ func (f FoundClaim) CheckLayout(v model.UnitVolume) error {
 	}
 	var old model.UnitVolume
 	marked := json.Unmarshal([]byte(c.Metadata.Annotations[layoutAnnotation]), &old) == nil
-	if old.Claim = v.Claim; !marked || v.Covers(&old) { // a claim may be a copy of another
+	old.Claim = v.Claim // a claim may be a copy of another
+	if !marked || v.Covers(&old) {
 		return nil
 	}
 	return &Error{Kind: ErrNotYet, Err: ErrOtherLayout, Message: fmt.Sprintf("the claim has objects that the deployment would not open: %s of %s in %s; restore those settings, or remove its annotation %s",

@@ -86,7 +86,8 @@ func (in *Inspection) probe(ctx context.Context, grids []pod) (failure string, d
 		if err != nil {
 			return "", true
 		}
-		if opened.Close(); !g.hasRouter {
+		opened.Close()
+		if !g.hasRouter {
 			return fmt.Sprintf("no pod of the router is ready; see kubectl -n %s describe statefulset,pod -l app=router", in.n.name), false
 		}
 		return fmt.Sprintf("the gateway has no route to the data grid; run kubectl -n %s delete pod -l app=gateway,platform=oaas, "+

@@ -172,7 +172,8 @@ func (n *Namespace) FallBack(ctx context.Context, s *State, v *model.UnitVolume)
 	// An interrupted attempt may have changed the template already. Then that one is tried first.
 	if grid.Status.UpdatedReplicas >= grid.Status.Replicas {
 		lacksImage := s.GuardFails.Reason == model.ReasonImagePullFailed
-		switch choice.cause = s.GuardFails.Message; {
+		choice.cause = s.GuardFails.Message
+		switch {
 		case choice.Image == "", lacksImage && choice.Image == cmp.Or(template.image(prepareContainer), template.image(awaitContainer)):
 			choice.level = onlyGrid
 		case !lacksImage:

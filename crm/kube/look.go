@@ -116,7 +116,8 @@ func (u *unit) state(functions []model.FunctionDeploymentSpec, all []pod) State 
 			s.Modules, s.Cached = u.wantsGrid(), (s.Cached || !s.Modules) && cachedModule.MatchString(module(f))
 		}
 	}
-	if s.softened = s.Protected; u.wantsGrid() {
+	s.softened = s.Protected
+	if u.wantsGrid() {
 		u.lookAtGrid(&s, podsOf(all, gridName(u.base)))
 	}
 	s.Differs = inPlace && differs && !s.Carried && !s.Missing && u.runtime.Status.ObservedGeneration == u.runtime.Metadata.Generation

@@ -78,7 +78,8 @@ func (n *Namespace) missingModules(ctx context.Context, own []pod) (found []mode
 			var module tunnel.Module
 			asking, cancel := context.WithTimeout(ctx, callTimeout)
 			err := n.site().Ask(asking, http.MethodPut, tunnel.ModulesPath+id[1], nil, &module)
-			if cancel(); err != nil {
+			cancel()
+			if err != nil {
 				return nil, err
 			}
 			if module.URL == "" {

@@ -33,7 +33,8 @@ func (t *Trouble) blame(found Trouble, function string, named bool) {
 		return
 	}
 	*t = found
-	if t.Part, t.Function = model.ResourceFunction, function; function == "" {
+	t.Part, t.Function = model.ResourceFunction, function
+	if function == "" {
 		t.Part = model.ResourceDataGrid
 	}
 	if named {

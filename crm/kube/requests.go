@@ -134,7 +134,8 @@ func (n *Namespace) read(ctx context.Context, verb string, r resource, request *
 func send(ctx context.Context, request *rest.Request, onlyReads bool, into any, kind *string) error {
 	buffer := answerBuffers.Get().(*bytes.Buffer)
 	defer func() {
-		if buffer.Reset(); buffer.Cap() <= keptAnswerBytes {
+		buffer.Reset()
+		if buffer.Cap() <= keptAnswerBytes {
 			answerBuffers.Put(buffer)
 		}
 	}()
@@ -144,7 +145,8 @@ func send(ctx context.Context, request *rest.Request, onlyReads bool, into any, 
 	}
 	if err = fastjson.Unmarshal(answer, into, lenient); err != nil { // the kind may follow the member that failed, or the answer may be cut off
 		var head versioned
-		if *kind = ""; fastjson.Unmarshal(answer, &head, lenient) == nil {
+		*kind = ""
+		if fastjson.Unmarshal(answer, &head, lenient) == nil {
 			*kind = head.Kind
 		}
 		err = unreadableError{err}

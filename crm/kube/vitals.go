@@ -53,13 +53,15 @@ func (n *Namespace) GatherVitals(ctx context.Context, own *model.SiteDisk) tunne
 		}
 		digest := fnv.New64a()
 		_, _ = fmt.Fprint(digest, guarded[i].Metadata.UID, report.Disk) // a hash never fails
-		if v.Guards += digest.Sum64(); v.Disk == nil || report.Space.Percent() > v.Disk.Percent() {
+		v.Guards += digest.Sum64()
+		if v.Disk == nil || report.Space.Percent() > v.Disk.Percent() {
 			v.Disk = &model.SiteDisk{DiskSpace: report.Space, Claim: guarded[i].Spec.claim()}
 		}
 	}
 	if v.Disk != nil {
 		c, err := get[claim](ctx, n, claims, v.Disk.Claim)
-		if v.Disk.Shared = err != nil || c.isFolderOn(v.Disk.DiskSpace); errors.Is(err, ErrNotFound) {
+		v.Disk.Shared = err != nil || c.isFolderOn(v.Disk.DiskSpace)
+		if errors.Is(err, ErrNotFound) {
 			v.Disk.Claim = ""
 		}
 	}

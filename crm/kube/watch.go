@@ -138,7 +138,8 @@ func (w *kindWatch) read(events *jsontext.Decoder) error {
 		err := fastjson.UnmarshalDecode(events, &event)
 		switch meta := event.Object.Metadata; {
 		case err == nil && event.Type != watch.Error && meta.ResourceVersion != "":
-			if w.version = meta.ResourceVersion; event.Type != watch.Bookmark {
+			w.version = meta.ResourceVersion
+			if event.Type != watch.Bookmark {
 				w.changed(meta.Labels[ownerLabel])
 			}
 		case errors.Is(err, io.ErrUnexpectedEOF):
