@@ -3,6 +3,9 @@
 // the Deployments derived from it, this package changes a unit in place, observes its pods, and
 // stops it cleanly. It also calls methods, and reads and writes objects, for users.
 //
+// DESIGN.md says which field manager owns what, in which order the package writes, and which rules
+// protect objects.
+//
 // Guarantees: no change stops a data grid that holds objects in memory, and no call deletes a claim
 // that may hold or lead to objects. A pod that has ended counts as gone. The package owns the few
 // fields that it sets and leaves all others to the CRM. Every call is idempotent and writes nothing
