@@ -7,7 +7,8 @@
 // protect objects.
 //
 // Guarantees: no change stops a data grid that holds objects in memory, and no call deletes a claim
-// that may hold or lead to objects. A pod that has ended counts as gone. The package owns the few
+// that may hold or lead to objects, unless a restore has saved them.
+// A pod that has ended counts as gone. The package owns the few
 // fields that it sets and leaves all others to the CRM. Every call is idempotent and writes nothing
 // if the state is already correct. Every error has a kind (use errors.Is with ErrNotFound and the
 // others). Invoke, RunningGrid and OpenShard are the exceptions: a method runs at most once for each
