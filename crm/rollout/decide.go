@@ -160,7 +160,8 @@ func assess(policy Policy, previous *model.RolloutStatus, clusters []Cluster, cl
 // admit gives each cluster the update if the gates admit its release, and otherwise the good revision if it
 // needs that and the gates admit it.
 func (r *round) admit() {
-	if r.admitEach(); slices.Contains(r.pace.awaitsBackup[:], true) {
+	r.admitEach()
+	if slices.Contains(r.pace.awaitsBackup[:], true) {
 		clear(r.steps) // now the gate knows that the wave is not ready
 		clear(r.pace.begun[:])
 		r.admitEach()
@@ -183,7 +184,8 @@ func (r *round) admitEach() {
 			continue
 		}
 		hold := r.firstHold(c, change)
-		switch r.askForBackup(c, step, change, hold); {
+		r.askForBackup(c, step, change, hold)
+		switch {
 		case hold == Hold{}:
 			r.begin(step, DueGood, change)
 		case r.Passed && step.Wait == Hold{}:

@@ -35,7 +35,8 @@ func (r *round) findNewFailure() failure {
 	awaited := r.awaited()
 	reason, waitsFor := model.RolloutNotRunning, model.RolloutChanging
 	if len(r.Unknown) == 0 && !awaited.any((*Cluster).online) {
-		if waitsFor = model.RolloutClustersOffline; !awaited.any((*Cluster).lost) {
+		waitsFor = model.RolloutClustersOffline
+		if !awaited.any((*Cluster).lost) {
 			reason = waitsFor
 		}
 	}

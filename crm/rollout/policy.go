@@ -89,7 +89,8 @@ func NewPolicy(d *model.Deployment, update Update, defaults Defaults) Policy {
 	p.Strategy, p.Deadline = p.Way(), p.ProgressDeadline.Or(defaults.Deadline)
 	p.RollsBack = !update.Rollback && (whole || p.OnFailure == model.OnFailureRollback)
 	if d.Everywhere() && p.MaxOffline == nil {
-		if p.MaxOffline = new(model.Share("50%")); whole {
+		p.MaxOffline = new(model.Share("50%"))
+		if whole {
 			p.MaxOffline = new(model.Share("0"))
 		}
 	}

@@ -94,7 +94,8 @@ func (r *round) carryOut() (wave Wave, changed bool) {
 			changed = true
 		case isUnderWay:
 			c.succeed(HasUpdate)
-			if changed = true; step.Begins != 0 {
+			changed = true
+			if step.Begins != 0 {
 				wave.Clusters, wave.Canary = append(wave.Clusters, c.Name), wave.Canary || r.isCanary(c)
 			}
 		}
@@ -111,7 +112,8 @@ func (c *Cluster) succeed(with Content) {
 func (p *Policy) pass(all fleet) {
 	p.Passed, p.Rollback, p.Unapproved, p.Good, p.Fallback = true, false, false, p.Revision, FallbackSame
 	for _, c := range all {
-		if c.GoodHold = c.UpdateHold; c.Has == HasGood || c.Has == HasOther {
+		c.GoodHold = c.UpdateHold
+		if c.Has == HasGood || c.Has == HasOther {
 			c.Has = HasOlder
 		}
 	}

@@ -105,7 +105,8 @@ func (s *Subject) findGood(found *Situation) (noPlan Hold) {
 		return Hold{}
 	}
 	good, known := plan.Complete(*found.Good, s.Deployment.Project, plan.KnownClasses(s.History, s.Package)...)
-	if found.Good = &good; !known {
+	found.Good = &good
+	if !known {
 		text := fmt.Sprintf("release 0.9 did not store the class of revision %d, so apply the former package to go back to it", good.Revision)
 		return Hold{model.CauseGoodUnplanned, text, UntilUserActs}
 	}

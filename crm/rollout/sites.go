@@ -60,7 +60,8 @@ func withSitesOf(old model.Deployment, now *model.Deployment, isAdded func(name 
 	}
 	old.Placement, old.TargetEnvs, old.AvailableEnvs = now.Placement, now.TargetEnvs, now.AvailableEnvs
 	overrides := maps.Clone(now.EnvOverrides)
-	if maps.DeleteFunc(overrides, func(name string, _ model.EnvOverride) bool { return !isAdded(name) }); len(overrides) > 0 {
+	maps.DeleteFunc(overrides, func(name string, _ model.EnvOverride) bool { return !isAdded(name) })
+	if len(overrides) > 0 {
 		maps.Copy(overrides, old.EnvOverrides)
 		old.EnvOverrides = overrides
 	}

@@ -34,10 +34,12 @@ func (r *round) readWindows() {
 		wasMissed[name] = true
 	}
 	for _, c := range r.all {
-		if c.shutter = (shutter{}); c.Window == nil {
+		c.shutter = (shutter{})
+		if c.Window == nil {
 			continue
 		}
-		if r.hasWindows = true; c.Has == HasUpdate || !r.hasToWait(c) {
+		r.hasWindows = true
+		if c.Has == HasUpdate || !r.hasToWait(c) {
 			continue
 		}
 		if _, known := changes[c.Window]; !known {
@@ -110,7 +112,8 @@ func (r *round) nextOpening(counts func(*Cluster) bool) (waiting fleet, first ti
 		if !counts(c) || !r.awaitsWindow(c, r.steps[i]) {
 			continue
 		}
-		if waiting = append(waiting, c); first.IsZero() || c.changes.Before(first) {
+		waiting = append(waiting, c)
+		if first.IsZero() || c.changes.Before(first) {
 			first = c.changes
 		}
 	}
