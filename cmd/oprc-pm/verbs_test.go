@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/internal/node"
+	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -111,7 +111,7 @@ func TestOutputForPrograms(t *testing.T) {
 	if err := json.Unmarshal([]byte(r.out), &members); err != nil || len(members) != 1 || members[0].Role != "leader" {
 		t.Errorf("members: %v\n%s", err, r.out)
 	}
-	var info node.Build
+	var info diagnosis.Build
 	r = oprc(t, "", "", "version", "-o", "json").want(t, cli.ExitOK)
 	if err := json.Unmarshal([]byte(r.out), &info); err != nil || info.Version == "" || info.Go == "" {
 		t.Errorf("version: %v\n%s", err, r.out)

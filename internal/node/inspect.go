@@ -168,7 +168,7 @@ func given(w io.Writer, cfg config.Config) error {
 
 // nodeReport is node.json of a report.
 type nodeReport struct {
-	Build
+	diagnosis.Build
 	Name      string         `json:"name"`
 	At        time.Time      `json:"at"`
 	Started   time.Time      `json:"started"`

@@ -32,6 +32,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/node/objectrestores"
 	"github.com/oprc/oprc-pm/internal/node/webhooks"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
+	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
 	"github.com/oprc/oprc-pm/internal/observe/trend"
 	"github.com/oprc/oprc-pm/model"
@@ -41,19 +42,10 @@ import (
 // Deps are what a node gets from the program that runs it.
 type Deps struct {
 	Log   *Log
-	Build Build
+	Build diagnosis.Build
 	// Rehearse plays a rehearsal outside the node's process. It gets the settings in effect, and a
 	// function that writes a backup of the node's state.
 	Rehearse func(ctx context.Context, r httpapi.Rehearsal, cfg config.Config, backup func(io.Writer) error) ([]byte, error)
-}
-
-// Build identifies the running program.
-type Build struct {
-	Version string `json:"version"`
-	// Revision of the source, with + if it had uncommitted changes.
-	Revision string `json:"revision"`
-	Go       string `json:"go"`
-	Platform string `json:"platform"`
 }
 
 // Service is a running node: the store, the leader's work and the API. Start starts it, and Run

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/oprc/oprc-pm/internal/node"
+	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
 )
 
 // LinkedVersion is the version that the linker gave to package main, if any. main sets it first.
@@ -24,8 +24,8 @@ func Version() string {
 }
 
 // BuildInfo is the output of `version -o json`.
-func BuildInfo() node.Build {
-	info := node.Build{Version: Version(), Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+func BuildInfo() diagnosis.Build {
+	info := diagnosis.Build{Version: Version(), Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	build, ok := debug.ReadBuildInfo()
 	if !ok {
 		return info
