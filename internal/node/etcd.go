@@ -67,7 +67,7 @@ func EtcdConfig(c config.Config, httpAddr, version string, logger *slog.Logger) 
 	}
 	var err error
 	if ec.TLS, err = etcdTLS(e.TLS, logger); err != nil {
-		return etcd.Config{}, badSettings("storage.etcd.tls: %w", err)
+		return etcd.Config{}, config.Unusablef("storage.etcd.tls: %w", err)
 	}
 	return ec, nil
 }

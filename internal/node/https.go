@@ -29,7 +29,7 @@ func openSecureAPI(ctx context.Context, c config.Config, logger *slog.Logger) (*
 		CAFile: c.Server.TLS.ClientCAFile, MustTrust: true,
 	}, logger)
 	if _, err := files.State(); err != nil {
-		return nil, badSettings("server.tls: %w", err)
+		return nil, config.Unusablef("server.tls: %w", err)
 	}
 	listener, err := awaitPort(ctx, c, logger, func() (net.Listener, error) { return ListenTCP(ctx, c.Server.HTTPSAddr) })
 	if err != nil {

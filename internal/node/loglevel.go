@@ -24,7 +24,7 @@ type logLevel struct {
 func levelOf(level config.LogLevel) (slog.Level, error) {
 	var l slog.Level
 	if err := l.UnmarshalText([]byte(level)); err != nil {
-		return l, badSettings("log level %q is not debug, info, warn or error", level)
+		return l, config.Unusablef("log level %q is not debug, info, warn or error", level)
 	}
 	return l, nil
 }

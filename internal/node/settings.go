@@ -1,7 +1,6 @@
 package node
 
 import (
-	"fmt"
 	"net"
 	"time"
 
@@ -13,16 +12,6 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/model"
 )
-
-// A SettingsError says that a setting, or a file that it names, is unusable.
-type SettingsError struct{ err error }
-
-func (e *SettingsError) Error() string { return e.err.Error() }
-func (e *SettingsError) Unwrap() error { return e.err }
-
-func badSettings(format string, args ...any) error {
-	return &SettingsError{fmt.Errorf(format, args...)}
-}
 
 // The functions below give each component its part of the configuration. Component options that
 // have no setting keep their defaults.
@@ -75,12 +64,12 @@ func CRMConfig(c config.Config) (crm.Config, error) {
 		cc.Clusters[name] = one
 	}
 	if err := cc.Validate(); err != nil {
-		return crm.Config{}, badSettings("crm: %v", err)
+		return crm.Config{}, config.Unusablef("crm: %v", err)
 	}
 	// These clusters are registered with the control plane, so they must pass its validation too.
 	for _, cluster := range cc.LocalClusters() {
 		if problems := cluster.Validate(); len(problems) > 0 {
-			return crm.Config{}, badSettings("crm.clusters.%s: %s: %s", cluster.Name, problems[0].Path, problems[0].Message)
+			return crm.Config{}, config.Unusablef("crm.clusters.%s: %s: %s", cluster.Name, problems[0].Path, problems[0].Message)
 		}
 	}
 	return cc, nil

@@ -13,6 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/auth/pki"
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
+	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
@@ -24,7 +25,7 @@ func (s *Service) newHub() (*sites.Hub, error) {
 	}
 	file := secretfile.New(path)
 	if s.cfg.Agents.CAFile != "" && certificatesIn(file) == "" {
-		return nil, badSettings("agents.ca_file: %s can't be read, or holds no certificate", s.cfg.Agents.CAFile)
+		return nil, config.Unusablef("agents.ca_file: %s can't be read, or holds no certificate", s.cfg.Agents.CAFile)
 	}
 	return sites.NewHub(sites.Deps{
 		Store: s.backend.store, Node: s.backend.store.Status().NodeID, Dial: s.backend.dialSites, Accept: s.backend.acceptSites,

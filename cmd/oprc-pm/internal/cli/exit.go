@@ -95,7 +95,7 @@ func ExitCode(ctx context.Context, err error) int {
 	if decided, ok := errors.AsType[*exitError](err); ok {
 		return decided.code
 	}
-	var settings *node.SettingsError
+	var settings *config.UnusableError
 	switch {
 	case errors.Is(err, node.ErrFault):
 		return ExitFault
