@@ -9,9 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/cluster/datadir"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/node"
 	"github.com/oprc/oprc-pm/model"
-	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
 // Exit codes, as documented in the program's help and in docs/programs.md.
@@ -97,8 +95,6 @@ func ExitCode(ctx context.Context, err error) int {
 	}
 	var settings *config.UnusableError
 	switch {
-	case errors.Is(err, node.ErrFault):
-		return ExitFault
 	case errors.As(err, &settings):
 		return ExitUsage
 	case ctx.Err() != nil:
@@ -155,9 +151,9 @@ func textOf(err error) string {
 	return text.String()
 }
 
-// Damaged sets the exit code for errors about a damaged data directory or mismatched keys in etcd.
+// Damaged sets the exit code for errors about a damaged data directory.
 func Damaged(err error) error {
-	if _, ok := errors.AsType[*datadir.DamageError](err); ok || errors.Is(err, etcd.ErrChanged) {
+	if _, ok := errors.AsType[*datadir.DamageError](err); ok {
 		return &exitError{ExitDamaged, err}
 	}
 	return err

@@ -3,6 +3,7 @@ package serve
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/namedfile"
 	"github.com/oprc/oprc-pm/internal/node"
+	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
 // serverOptions are the flags of server that are not settings.
@@ -107,6 +109,9 @@ func (p commands) server(cmd *cobra.Command, o serverOptions, settings []*config
 	ctx, done := cli.OnHangup(cmd.Context(), logger.Logger, again.Reload)
 	defer done()
 	s, err := StartService(ctx, cfg, logger)
+	if errors.Is(err, etcd.ErrChanged) {
+		return cli.ExitWith(cli.ExitDamaged, err)
+	}
 	if err != nil {
 		return cli.Damaged(err)
 	}
@@ -123,7 +128,7 @@ func StartService(ctx context.Context, cfg config.Config, log *node.Log) (*node.
 // Run runs a node until it must stop. Once the node is up, serve writes the ready file, if there
 // is one, and calls ready, if that is not nil. An error from either stops the node.
 func Run(ctx context.Context, env *cli.Env, s *node.Service, readyFile string, ready func(ctx context.Context) error) error {
-	return s.Run(ctx, func() error {
+	err := s.Run(ctx, func() error {
 		if readyFile != "" {
 			data, err := json.Marshal(Readiness{Addresses: s.Addresses(), PID: os.Getpid()})
 			if err != nil {
@@ -138,6 +143,10 @@ func Run(ctx context.Context, env *cli.Env, s *node.Service, readyFile string, r
 		}
 		return ready(ctx)
 	})
+	if errors.Is(err, node.ErrFault) {
+		return cli.ExitWith(cli.ExitFault, err)
+	}
+	return err
 }
 
 // writeReadyFile writes one line of JSON atomically.
