@@ -526,7 +526,7 @@ func TestLargeObjectsTakeTurns(t *testing.T) {
 
 	// While other requests have all turns, only small objects pass.
 	for i := range classes.LargeObjectsPerNode {
-		other := w.classes.LargeObjects.Turn(fmt.Sprint("project-", i))
+		other := w.Server.grids.LargeObjects.Turn(fmt.Sprint("project-", i))
 		if err := other.Take(t.Context()); err != nil {
 			t.Fatal(err)
 		}

@@ -27,7 +27,8 @@ import (
 // Server is the HTTP side of one node. Its methods may be called from many
 // goroutines.
 type Server struct {
-	node *web.Node
+	node  *web.Node
+	grids *classes.Service
 	// These rooms have state of their own.
 	auth      *auth.Room
 	classes   *classes.Room
@@ -62,9 +63,11 @@ const keptBodyBytes = 64 << 10
 // New returns a server. It neither listens nor starts anything. cfg must be valid.
 func New(cfg Config, deps Deps) *Server {
 	s := &Server{
-		node: web.NewNode(cfg, deps), auth: auth.NewRoom(), classes: classes.NewRoom(cfg), watches: watch.NewHub(),
+		node: web.NewNode(cfg, deps), auth: auth.NewRoom(), watches: watch.NewHub(),
 		origins: newOriginPolicy(cfg.CORSAllowOrigin), chunked: &chunkedLimits{},
 	}
+	s.grids = classes.NewService(s.node.Store, s.node.Kubernetes, s.node.Clusters.Spec)
+	s.classes = classes.NewRoom(cfg, s.grids)
 	s.documents = &documents.Room{AnswerMethods: s.classes.AnswerMethods}
 	if hasPages(cfg.StaticDir) {
 		s.node.Pages = cfg.StaticDir
@@ -240,10 +243,10 @@ func (s *Server) Reconfigure(cfg Config) {
 
 // ExportScheduled exports objects for a scheduled backup, in the same way as for a request.
 func (s *Server) ExportScheduled(ctx context.Context, subject *objectbackups.Subject, cluster string, w io.Writer) (int, error) {
-	return s.classes.ExportScheduled(ctx, s.node, subject, cluster, w)
+	return s.grids.ExportScheduled(ctx, &subject.Deployment, subject.Units, cluster, w)
 }
 
 // ReserveSite keeps exports and imports off the link of a site, until release is called.
 func (s *Server) ReserveSite(cluster string) (release func(), _ error) {
-	return s.classes.ReserveSite(s.node, cluster)
+	return s.grids.ReserveSite(cluster)
 }

@@ -32,7 +32,7 @@ func (room *Room) BackUp(rq web.Request) error {
 	}
 	ctx, cancel := untilShutdown(rq)
 	defer cancel(nil)
-	m, err := room.reachUnits(ctx, rq, &room.transferSlots, s.Deployment, unitsToBackUp(&s, cluster), cluster, false)
+	m, err := room.reachUnits(ctx, rq, &room.transferSlots, s.Deployment, unitsToBackUp(s.Units, cluster), cluster, false)
 	if err != nil {
 		return withoutOffer(err)
 	}
@@ -99,25 +99,26 @@ func subjectOf(rq web.Request) (s objectbackups.Subject, cluster string, err err
 	return s, unit.Cluster, err
 }
 
-// ExportScheduled is objectbackups.Deps.Export. It uses none of the requests' slots and turns, and gives up a site
-// when a request wants it.
-func (room *Room) ExportScheduled(ctx context.Context, node *web.Node, s *objectbackups.Subject, cluster string, w io.Writer) (int, error) {
-	units, err := holdingUnits(&s.Deployment, unitsToBackUp(s, cluster), cluster, false)
+// ExportScheduled exports objects for a scheduled backup, and returns their number. It uses none of the requests'
+// slots and turns, and gives up a site when a request wants it.
+func (s *Service) ExportScheduled(ctx context.Context, d *model.Deployment, all []model.UnitStatus, cluster string, w io.Writer) (int, error) {
+	units, err := holdingUnits(d, unitsToBackUp(all, cluster), cluster, false)
 	if err != nil {
 		return 0, err
 	}
 	ctx, yield := context.WithCancelCause(ctx)
 	defer yield(nil)
 	m := &shardMap{
-		kubernetes: node.Kubernetes, deployment: s.Deployment, cluster: cluster, units: units,
-		large: &largeTurn{places: []chan struct{}{room.largeBackup}}, leave: func() {},
+		kubernetes: s.kubernetes, deployment: *d, cluster: cluster, units: units,
+		large: &largeTurn{places: []chan struct{}{s.largeBackup}}, leave: func() {},
 	}
 	defer m.close()
 	if err = m.find(ctx); err == nil {
-		err = room.takeSites(node, m, &siteHolder{yield})
+		err = s.takeSites(m, &siteHolder{yield})
 	}
 	if err == nil {
-		err = plans.CheckOwnCollections(ctx, node, &m.deployment, collectionNames(m.collections)...)
+		// No caller is known, so the error names no other project.
+		err = plans.CheckCollectionsIn(ctx, s.store, func(string) bool { return false }, d, collectionNames(m.collections))
 	}
 	if err != nil {
 		return 0, withoutOffer(err)
@@ -125,9 +126,9 @@ func (room *Room) ExportScheduled(ctx context.Context, node *web.Node, s *object
 	return m.exportAll(ctx, w, func() error { return nil })
 }
 
-// unitsToBackUp returns the units of one of the subject's Clusters. One that has never run holds no shared objects.
-func unitsToBackUp(s *objectbackups.Subject, cluster string) []model.UnitStatus {
-	return slices.DeleteFunc(slices.Clone(s.Units), func(u model.UnitStatus) bool { return u.Cluster != cluster && (cluster != "" || !hasRun(u)) })
+// unitsToBackUp returns the units of a cluster, or for "" those with the shared objects. One that has never run holds none.
+func unitsToBackUp(all []model.UnitStatus, cluster string) []model.UnitStatus {
+	return slices.DeleteFunc(slices.Clone(all), func(u model.UnitStatus) bool { return u.Cluster != cluster && (cluster != "" || !hasRun(u)) })
 }
 
 // withoutOffer undoes shardMap.offerOther, because a backup must have the objects of all clusters.

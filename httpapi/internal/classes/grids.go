@@ -83,37 +83,35 @@ type servingGrid struct {
 	model.RunningGrid
 	deployment model.Deployment
 	unit       model.UnitStatus
-	// leave releases the request's slot.
-	leave func()
 }
 
 // reachGrid finds the data grid of the deployment in the path, if the caller is a developer in its
 // project. cluster may be "" if there is only one. If it succeeds, leave must be called. Before a
 // collection is used, plans.CheckCollections must accept it.
-func (room *Room) reachGrid(ctx context.Context, rq web.Request, cluster string) (g servingGrid, err error) {
+func (room *Room) reachGrid(ctx context.Context, rq web.Request, cluster string) (g servingGrid, leave func(), err error) {
 	var units []model.UnitStatus
 	if g.deployment, units, err = rq.DeveloperDeploymentIn(cluster); err != nil {
-		return g, err
+		return g, nil, err
 	}
 	if err = requireSite(&g.deployment, cluster); err != nil {
-		return g, err
+		return g, nil, err
 	}
 	if g.unit, err = servingUnit(g.deployment.Key, units, cluster); err != nil {
-		return g, err
+		return g, nil, err
 	}
 	if !hasRun(g.unit) {
 		// The dispatcher would replace this data grid without asking, with all that was written to it.
-		return g, g.explain(model.GridNotReady("the deployment does not run in cluster %s yet", g.unit.Cluster))
+		return g, nil, g.explain(model.GridNotReady("the deployment does not run in cluster %s yet", g.unit.Cluster))
 	}
-	if g.leave, err = room.callSlots.take(cmp.Or(g.deployment.Project, model.DefaultProject), slotOf(&g.deployment, cluster)); err != nil {
+	if leave, err = room.callSlots.take(cmp.Or(g.deployment.Project, model.DefaultProject), slotOf(&g.deployment, cluster)); err != nil {
 		rq.Node.Counters.Throttled.Inc()
-		return g, err
+		return g, nil, err
 	}
 	if g.RunningGrid, err = rq.Node.Kubernetes.RunningGrid(ctx, g.unit); err != nil {
-		g.leave()
-		return g, g.explain(err)
+		leave()
+		return g, nil, g.explain(err)
 	}
-	return g, nil
+	return g, leave, nil
 }
 
 // slotOf returns the name under which a call is counted. Each site counts by itself, so that sites that hang keep no
@@ -189,7 +187,7 @@ func (g *servingGrid) explain(err error) error {
 }
 
 // checkPartition refuses a partition that the data grid does not hold.
-func (g *servingGrid) checkPartition(c model.GridCollection, partition uint32) error {
+func checkPartition(g *servingGrid, c model.GridCollection, partition uint32) error {
 	switch {
 	case partition >= c.Partitions:
 		return noPartition(c.Name, c.Partitions, partition)

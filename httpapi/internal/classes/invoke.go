@@ -25,12 +25,12 @@ func (room *Room) Invoke(rq web.Request) error {
 	}
 	ctx := rq.Deadline(model.MaxCallTime)
 	defer ctx.Release()
-	g, err := room.reachGrid(ctx, rq, call.Cluster)
+	g, leave, err := room.reachGrid(ctx, rq, call.Cluster)
 	rq.Ctx.Response.Header.DelBytes(web.HeaderIndex) // the audit log would take it for the index of a change
 	if err != nil {
 		return err
 	}
-	defer g.leave()
+	defer leave()
 	collection := g.Collections[0]
 	if err := plans.CheckCollections(rq, &g.deployment, collection.Name); err != nil {
 		return err
@@ -111,7 +111,7 @@ func fitCall(rq web.Request, g *servingGrid, c model.GridCollection, call *model
 	if err := c.Fit(call); err != nil {
 		return err
 	}
-	return g.checkPartition(c, call.Partition)
+	return checkPartition(g, c, call.Partition)
 }
 
 // methodsOf returns the names of a data grid's methods. It leaves out the route that the CRM adds for

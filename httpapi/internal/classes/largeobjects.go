@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/classes/objects"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -35,6 +34,9 @@ func (p *largePlaces) Turn(project string) *largeTurn {
 	own, _ := p.projects.LoadOrStore(project, make(chan struct{}, 1))
 	return &largeTurn{places: []chan struct{}{own.(chan struct{}), p.node}}
 }
+
+// Taken returns how many requests have a turn.
+func (p *largePlaces) Taken() int { return len(p.node) }
 
 // largeTurn is one request's turn with large objects.
 type largeTurn struct {
@@ -79,7 +81,7 @@ func (t *largeTurn) deadline(patience time.Duration) time.Time {
 	if t.until.IsZero() {
 		return time.Now().Add(patience)
 	}
-	return web.Within(patience, t.until)
+	return time.Now().Add(min(patience, time.Until(t.until)))
 }
 
 // End ends the turn, if the request has it.

@@ -26,7 +26,12 @@ func TestBatchesOfTinyEntries(t *testing.T) {
 		}
 		return lines
 	}
-	m := &shardMap{collections: []model.ObjectCollection{{Name: "a", Partitions: 1}}, large: &largeTurn{places: []chan struct{}{nil}}}
+	places := &NewService(nil, nil, nil).LargeObjects
+	other := places.Turn("a")
+	if err := other.Take(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	m := &shardMap{collections: []model.ObjectCollection{{Name: "a", Partitions: 1}}, large: places.Turn("a")}
 	impatient, cancel := context.WithCancel(t.Context())
 	cancel()
 	const small = SmallObjectBytes / model.ObjectItemBytes
@@ -34,12 +39,12 @@ func TestBatchesOfTinyEntries(t *testing.T) {
 		objects, entries int
 		want             model.Code
 	}{{1000, 20, ""}, {1, small, model.CodeThrottled}, {100, small / 100, model.CodeThrottled}} {
-		if _, err := m.splitBatch(impatient, batch(c.objects, c.entries)); model.CodeOf(err) != c.want {
+		if _, err := splitBatch(impatient, m, batch(c.objects, c.entries)); model.CodeOf(err) != c.want {
 			t.Errorf("%+v without a turn: got %v", c, err)
 		}
 	}
-	m.large.places = []chan struct{}{make(chan struct{}, 1)}
-	if _, err := m.splitBatch(t.Context(), batch(1000, model.MaxObjectBytes/model.ObjectItemBytes/1000)); model.CodeOf(err) != model.CodeTooLarge {
+	other.End()
+	if _, err := splitBatch(t.Context(), m, batch(1000, model.MaxObjectBytes/model.ObjectItemBytes/1000)); model.CodeOf(err) != model.CodeTooLarge {
 		t.Errorf("got %v for a million entries", err)
 	}
 }

@@ -50,7 +50,7 @@ func (room *Room) ImportObjects(rq web.Request) error {
 	}
 	ctx, cancel := objectsDeadline(rq) // the upload may have taken long
 	defer cancel()
-	batches, err := m.splitBatch(ctx, lines)
+	batches, err := splitBatch(ctx, m, lines)
 	if err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func readBatch(ctx context.Context, rq web.Request, turn *largeTurn) ([]byte, er
 
 // splitBatch checks all lines of a batch, and groups the objects by shard. A short batch can be
 // large in memory, so it may need the turn too.
-func (m *shardMap) splitBatch(ctx context.Context, lines []byte) ([]*shardBatch, error) {
+func splitBatch(ctx context.Context, m *shardMap, lines []byte) ([]*shardBatch, error) {
 	type place struct {
 		shardName
 		id string
@@ -117,7 +117,7 @@ func (m *shardMap) splitBatch(ctx context.Context, lines []byte) ([]*shardBatch,
 				return nil, err
 			}
 		}
-		o, err := m.parseObject(line)
+		o, err := parseObject(m, line)
 		at := place{shardName{o.Collection, o.Partition}, o.ID}
 		switch size += o.Size(); {
 		case err == nil && size > model.MaxObjectBytes:
@@ -145,11 +145,11 @@ func (m *shardMap) splitBatch(ctx context.Context, lines []byte) ([]*shardBatch,
 }
 
 // parseObject reads a line, and fills in the name of its collection.
-func (m *shardMap) parseObject(line []byte) (o model.Object, _ error) {
+func parseObject(m *shardMap, line []byte) (o model.Object, _ error) {
 	if err := o.UnmarshalJSON(line); err != nil {
 		return o, err
 	}
-	c, err := m.collection(o.Collection)
+	c, err := findCollection(m, o.Collection)
 	if o.Collection = c.Name; err == nil && o.Partition >= c.Partitions {
 		err = noPartition(c.Name, c.Partitions, o.Partition)
 	}

@@ -112,7 +112,7 @@ func (room *Room) ListObjects(rq web.Request) error {
 		return err
 	}
 	defer m.close()
-	first, err := m.collection(q.Collection)
+	first, err := findCollection(m, q.Collection)
 	if err != nil {
 		return err
 	}
@@ -127,7 +127,7 @@ func (room *Room) ListObjects(rq web.Request) error {
 	if len(shards) == 0 {
 		return noPartition(first.Name, first.Partitions, *q.Partition)
 	}
-	page, err := m.list(ctx, shards, q)
+	page, err := listPage(ctx, m, shards, q)
 	if err != nil {
 		return m.cause(ctx, err)
 	}
@@ -135,8 +135,8 @@ func (room *Room) ListObjects(rq web.Request) error {
 	return rq.AnswerValue(page)
 }
 
-// list fills a page from shards, starting at the query's cursor.
-func (m *shardMap) list(ctx context.Context, shards []shardName, q model.ObjectQuery) (model.ObjectPage, error) {
+// listPage fills a page from shards, starting at the query's cursor.
+func listPage(ctx context.Context, m *shardMap, shards []shardName, q model.ObjectQuery) (model.ObjectPage, error) {
 	page := model.ObjectPage{Objects: []model.ObjectSummary{}, Collections: m.collections}
 	shards, from, err := skipTo(q.Cursor, shards, q.Prefix)
 	var shard objects.Shard
@@ -256,7 +256,7 @@ func (l heldLine) Close() error {
 }
 
 func readObject(ctx context.Context, rq web.Request, m *shardMap, ref model.ObjectRef) (o model.Object, _ error) {
-	c, err := m.collection(ref.Collection)
+	c, err := findCollection(m, ref.Collection)
 	if err != nil {
 		return o, err
 	}

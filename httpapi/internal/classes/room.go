@@ -3,8 +3,6 @@
 package classes
 
 import (
-	"sync"
-
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 )
 
@@ -16,20 +14,14 @@ type Room struct {
 	scripts *scripting
 
 	callSlots, readSlots, transferSlots, backupSlots gridSlots
-	// busySites has a *siteHolder for each site that carries an export, an import or a backup.
-	busySites sync.Map
-	// LargeObjects holds the turns with large objects.
-	LargeObjects largePlaces
-	// largeBackup is the one such turn that the scheduled backups share.
-	largeBackup chan struct{}
+	grids                                            *Service
 }
 
 // NewRoom returns a Room with all slots free. It opens no connection.
-func NewRoom(cfg web.Config) *Room {
-	room := &Room{gateway: newGateway(cfg.Gateway), scripts: newScripting(cfg)}
+func NewRoom(cfg web.Config, service *Service) *Room {
+	room := &Room{gateway: newGateway(cfg.Gateway), scripts: newScripting(cfg), grids: service}
 	room.callSlots.gridLimits, room.readSlots.gridLimits, room.transferSlots.gridLimits = callLimits, readLimits, TransferLimits
-	room.LargeObjects.node = make(chan struct{}, LargeObjectsPerNode)
-	room.backupSlots.gridLimits, room.largeBackup = readLimits, make(chan struct{}, 1)
+	room.backupSlots.gridLimits = readLimits
 	return room
 }
 
@@ -38,7 +30,7 @@ func (room *Room) HasGateway() bool { return room.gateway != nil }
 
 // InUse returns how many slots and turns the listings, exports and imports of objects hold.
 func (room *Room) InUse() int {
-	return room.readSlots.taken() + room.transferSlots.taken() + len(room.LargeObjects.node)
+	return room.readSlots.taken() + room.transferSlots.taken() + room.grids.LargeObjects.Taken()
 }
 
 // Close closes the idle connections to the gateway and the compiler.

@@ -14,6 +14,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/classes/objects"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // This file finds the data grids that hold the shards of a deployment. It goes by the unit records
@@ -21,7 +22,7 @@ import (
 
 // shardMap knows where the shards of a deployment are, for one request. It must be closed.
 type shardMap struct {
-	kubernetes web.Kubernetes
+	kubernetes Kubernetes
 	deployment model.Deployment
 	// cluster is the caller's choice, or "".
 	cluster string
@@ -55,18 +56,69 @@ func (room *Room) reachShards(ctx context.Context, rq web.Request, slots *gridSl
 }
 
 // reachUnits is reachShards for the results of Request.DeveloperDeployment.
-func (room *Room) reachUnits(ctx context.Context, rq web.Request, slots *gridSlots, d model.Deployment, units []model.UnitStatus, cluster string, toWrite bool) (_ *shardMap, err error) {
-	if units, err = holdingUnits(&d, units, cluster, toWrite); err != nil {
+func (room *Room) reachUnits(ctx context.Context, rq web.Request, slots *gridSlots, d model.Deployment, units []model.UnitStatus, cluster string, toWrite bool) (*shardMap, error) {
+	target := Target{Deployment: d, Units: units, Cluster: cluster, ToWrite: toWrite, Transfer: slots == &room.transferSlots}
+	return room.grids.Reach(ctx, target, func(project string) (leave func(), err error) {
+		if leave, err = slots.take(project, d.Key); err != nil {
+			rq.Node.Counters.Throttled.Inc()
+		}
+		return leave, err
+	})
+}
+
+// Kubernetes reaches the data grids of units.
+type Kubernetes interface {
+	RunningGrid(ctx context.Context, unit model.UnitStatus) (model.RunningGrid, error)
+	OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (objects.Shard, error)
+}
+
+// Service is a node's way to the objects of deployments. Requests, backups and restores must use the same one,
+// because they share the links of sites.
+type Service struct {
+	store      storage.Store
+	kubernetes Kubernetes
+	spec       func(cluster string) (model.Cluster, bool)
+
+	// busySites has a *siteHolder for each site that carries an export, an import or a backup.
+	busySites sync.Map
+	// LargeObjects holds the turns with large objects.
+	LargeObjects largePlaces
+	// largeBackup is the one such turn that the scheduled backups share.
+	largeBackup chan struct{}
+}
+
+// NewService returns a Service with all sites and turns free. spec returns a cluster as it is stored.
+func NewService(store storage.Store, kubernetes Kubernetes, spec func(cluster string) (model.Cluster, bool)) *Service {
+	return &Service{
+		store: store, kubernetes: kubernetes, spec: spec,
+		LargeObjects: largePlaces{node: make(chan struct{}, LargeObjectsPerNode)}, largeBackup: make(chan struct{}, 1),
+	}
+}
+
+// Target names the objects that a request wants.
+type Target struct {
+	Deployment model.Deployment
+	Units      []model.UnitStatus
+	// Cluster is the caller's choice, or "".
+	Cluster string
+	// Transfer marks an export or an import, which reserves its sites.
+	ToWrite, Transfer bool
+}
+
+// Reach finds the data grids of a target. It calls admit before it asks any cluster, and the map calls leave
+// when it is closed.
+func (s *Service) Reach(ctx context.Context, t Target, admit func(project string) (leave func(), _ error)) (*shardMap, error) {
+	units, err := holdingUnits(&t.Deployment, t.Units, t.Cluster, t.ToWrite)
+	if err != nil {
 		return nil, err
 	}
-	project := cmp.Or(d.Project, model.DefaultProject)
-	m := &shardMap{kubernetes: rq.Node.Kubernetes, deployment: d, cluster: cluster, toWrite: toWrite, units: units, large: room.LargeObjects.Turn(project)}
-	if m.leave, err = slots.take(project, d.Key); err != nil {
-		rq.Node.Counters.Throttled.Inc()
+	project := cmp.Or(t.Deployment.Project, model.DefaultProject)
+	m := &shardMap{kubernetes: s.kubernetes, deployment: t.Deployment, cluster: t.Cluster, toWrite: t.ToWrite, units: units, large: s.LargeObjects.Turn(project)}
+	if m.leave, err = admit(project); err != nil {
 		return nil, err
 	}
-	if err = m.find(ctx); err == nil && slots == &room.transferSlots {
-		err = room.takeSites(rq.Node, m, &siteHolder{})
+	if err = m.find(ctx); err == nil && t.Transfer {
+		err = s.takeSites(m, &siteHolder{})
 	}
 	if err != nil {
 		m.close()
@@ -79,12 +131,12 @@ func (room *Room) reachUnits(ctx context.Context, rq web.Request, slots *gridSlo
 type siteHolder struct{ yield context.CancelCauseFunc }
 
 // takeSites reserves the sites of an export or import. A second one would fill a slow link, and starve the probes.
-func (room *Room) takeSites(node *web.Node, m *shardMap, holder *siteHolder) error {
+func (s *Service) takeSites(m *shardMap, holder *siteHolder) error {
 	for _, g := range m.grids {
-		if !isSite(node, g.unit.Cluster) {
+		if !s.isSite(g.unit.Cluster) {
 			continue
 		}
-		release, err := room.takeSite(g.unit.Cluster, holder)
+		release, err := s.takeSite(g.unit.Cluster, holder)
 		if err != nil {
 			return err
 		}
@@ -98,29 +150,30 @@ func (room *Room) takeSites(node *web.Node, m *shardMap, holder *siteHolder) err
 	return nil
 }
 
-func isSite(node *web.Node, cluster string) bool {
-	spec, _ := node.Clusters.Spec(cluster)
+func (s *Service) isSite(cluster string) bool {
+	spec, _ := s.spec(cluster)
 	return model.IsSiteURL(spec.BaseURL)
 }
 
-func (room *Room) takeSite(cluster string, holder *siteHolder) (release func(), _ error) {
-	if other, busy := room.busySites.LoadOrStore(cluster, holder); busy {
+func (s *Service) takeSite(cluster string, holder *siteHolder) (release func(), _ error) {
+	if other, busy := s.busySites.LoadOrStore(cluster, holder); busy {
 		refusal := model.Errorf(model.CodeThrottled, "the agent of cluster %s carries another export or import; try again", cluster)
 		yield := other.(*siteHolder).yield
-		if holder.yield != nil || yield == nil || !room.busySites.CompareAndSwap(cluster, other, holder) {
+		if holder.yield != nil || yield == nil || !s.busySites.CompareAndSwap(cluster, other, holder) {
 			return nil, refusal
 		}
 		yield(refusal)
 	}
-	return func() { room.busySites.CompareAndDelete(cluster, holder) }, nil
+	return func() { s.busySites.CompareAndDelete(cluster, holder) }, nil
 }
 
-// ReserveSite is takeSites for a transfer of a restore, which counts as a request.
-func (room *Room) ReserveSite(node *web.Node, cluster string) (release func(), _ error) {
-	if !isSite(node, cluster) {
+// ReserveSite keeps exports and imports off the link of a site, until release is called. It is for the transfer of
+// a restore, which counts as a request.
+func (s *Service) ReserveSite(cluster string) (release func(), _ error) {
+	if !s.isSite(cluster) {
 		return func() {}, nil
 	}
-	return room.takeSite(cluster, &siteHolder{})
+	return s.takeSite(cluster, &siteHolder{})
 }
 
 // holdingUnits returns the unit that serves in each cluster. First comes the chosen one, then those
@@ -221,8 +274,8 @@ func (m *shardMap) offerOther(err error, failed *servingGrid) error {
 		known.Message, shell.Quote(m.grids[at].unit.Cluster))}
 }
 
-// collection returns the collection with a name; "" means the first.
-func (m *shardMap) collection(name string) (model.ObjectCollection, error) {
+// findCollection returns the collection with a name; "" means the first.
+func findCollection(m *shardMap, name string) (model.ObjectCollection, error) {
 	for _, c := range m.collections {
 		if c.Name == name || name == "" {
 			return c, nil

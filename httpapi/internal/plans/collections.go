@@ -24,12 +24,7 @@ import (
 func CheckCollections(rq web.Request, d *model.Deployment, names ...string) error {
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
 	defer ctx.Release()
-	return checkCollections(ctx, rq.Node, seenBy(rq), d, names)
-}
-
-// CheckOwnCollections is CheckCollections for the node's own work. Its error names no other project.
-func CheckOwnCollections(ctx context.Context, node *web.Node, d *model.Deployment, names ...string) error {
-	return checkCollections(ctx, node, func(string) bool { return false }, d, names)
+	return CheckCollectionsIn(ctx, rq.Node.Store, seenBy(rq), d, names)
 }
 
 // seenBy returns a function that reports whether the caller may see a project.
@@ -40,13 +35,14 @@ func seenBy(rq web.Request) func(project string) bool {
 	}
 }
 
-func checkCollections(ctx context.Context, node *web.Node, sees func(project string) bool, d *model.Deployment, names []string) error {
+// CheckCollectionsIn is CheckCollections without a request. Its error names only the projects that sees accepts.
+func CheckCollectionsIn(ctx context.Context, store storage.Store, sees func(project string) bool, d *model.Deployment, names []string) error {
 	projects := map[string]string{}
 	for _, name := range names {
 		projects[name] = d.Project
 	}
 	advice := "give it another name in odgm.collections"
-	problems, err := collectionProblems(ctx, node, sees, projects, func(r storage.Reader, name, other string) (bool, error) {
+	problems, err := collectionProblems(ctx, store, sees, projects, func(r storage.Reader, name, other string) (bool, error) {
 		owns, mix, err := compareOwners(r, name, d.Key, other)
 		if owns && mix {
 			advice = "this deployment had the name first, so ask an admin to have the other one renamed or deleted"
@@ -65,8 +61,12 @@ func compareOwners(r storage.Reader, collection, ours, theirs string) (first, mi
 	var since [2]time.Time
 	mix = true
 	for i, key := range []string{ours, theirs} {
-		d, found, err := web.ReadDeployment(r, key)
-		if err != nil || !found {
+		document, err := r.Get(storage.DeploymentKey(key))
+		if err != nil || document == nil {
+			return false, false, err
+		}
+		d, err := model.ParseDeployment(document)
+		if err != nil {
 			return false, false, err
 		}
 		revisions, unread := storage.DecodeRevisions(r, key)
@@ -102,7 +102,7 @@ func namedSince(d *model.Deployment, revisions []model.Revision, collection stri
 // collectionProblems returns why collections could reach another project, by name. projects has the
 // project of each collection. harmless, if not nil, excuses a deployment that has one of the names. It
 // scans all deployments once, and decodes no others.
-func collectionProblems(ctx context.Context, node *web.Node, sees func(project string) bool, projects map[string]string, harmless func(r storage.Reader, name, key string) (bool, error)) (map[string]string, error) {
+func collectionProblems(ctx context.Context, store storage.Store, sees func(project string) bool, projects map[string]string, harmless func(r storage.Reader, name, key string) (bool, error)) (map[string]string, error) {
 	problems := map[string]string{}
 	for name := range projects {
 		if strings.ContainsAny(name, "*$") {
@@ -110,7 +110,7 @@ func collectionProblems(ctx context.Context, node *web.Node, sees func(project s
 		}
 	}
 	// The request's own view would hide other projects from a tenant.
-	_, err := node.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
+	_, err := store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
 		several := false
 		if err := storage.ScanPrefix(r, []byte(storage.AccessPrefix+storage.ProjectRecord("")), func(_, _ []byte) (bool, error) {
 			several = true
@@ -207,7 +207,7 @@ func warnCollections(rq web.Request, index uint64, stored []storage.PutDeploymen
 	}
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
 	defer ctx.Release()
-	problems, _ := collectionProblems(ctx, rq.Node, seenBy(rq), projects, nil)
+	problems, _ := collectionProblems(ctx, rq.Node.Store, seenBy(rq), projects, nil)
 	for _, problem := range slices.Sorted(maps.Values(problems))[:min(len(problems), web.MaxWarnings)] {
 		rq.Warn(problem + "; oprc-pm invoke and oprc-pm objects refuse such a collection, at least for the deployment that took it later")
 	}
