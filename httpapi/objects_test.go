@@ -24,6 +24,7 @@ import (
 	"github.com/oprc/oprc-pm/httpapi/internal/classes"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/auth/identity"
+	"github.com/oprc/oprc-pm/internal/classes/grids"
 	"github.com/oprc/oprc-pm/internal/classes/objects"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
@@ -513,7 +514,7 @@ func TestLargeObjectsTakeTurns(t *testing.T) {
 	hasAll(t, announce(w.viewer[ownWord], classes.MaxBatchBytes), "403 ")
 	hasAll(t, announce(w.admin, classes.MaxBatchBytes+1), "413 ")
 
-	half := strings.Repeat("x", classes.SmallObjectBytes/2+1)
+	half := strings.Repeat("x", grids.SmallObjectBytes/2+1)
 	large := `{"id":"large","entries":{"a":"` + half + `","b":"` + half + `"}}` + "\n"
 	// A body in chunks has no length.
 	if response := w.start(w.admin, "POST", "import", io.MultiReader(strings.NewReader(large))); response.StatusCode != 200 {
@@ -525,7 +526,7 @@ func TestLargeObjectsTakeTurns(t *testing.T) {
 	}
 
 	// While other requests have all turns, only small objects pass.
-	for i := range classes.LargeObjectsPerNode {
+	for i := range grids.LargeObjectsPerNode {
 		other := w.Server.grids.LargeObjects.Turn(fmt.Sprint("project-", i))
 		if err := other.Take(t.Context()); err != nil {
 			t.Fatal(err)

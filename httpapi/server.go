@@ -21,6 +21,7 @@ import (
 	"github.com/oprc/oprc-pm/httpapi/internal/nodes"
 	"github.com/oprc/oprc-pm/httpapi/internal/watch"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/classes/grids"
 	"github.com/oprc/oprc-pm/internal/node/objectbackups"
 )
 
@@ -28,7 +29,7 @@ import (
 // goroutines.
 type Server struct {
 	node  *web.Node
-	grids *classes.Service
+	grids *grids.Service
 	// These rooms have state of their own.
 	auth      *auth.Room
 	classes   *classes.Room
@@ -66,7 +67,7 @@ func New(cfg Config, deps Deps) *Server {
 		node: web.NewNode(cfg, deps), auth: auth.NewRoom(), watches: watch.NewHub(),
 		origins: newOriginPolicy(cfg.CORSAllowOrigin), chunked: &chunkedLimits{},
 	}
-	s.grids = classes.NewService(s.node.Store, s.node.Kubernetes, s.node.Clusters.Spec)
+	s.grids = grids.NewService(s.node.Store, s.node.Kubernetes, s.node.Clusters.Spec)
 	s.classes = classes.NewRoom(cfg, s.grids)
 	s.documents = &documents.Room{AnswerMethods: s.classes.AnswerMethods}
 	if hasPages(cfg.StaticDir) {

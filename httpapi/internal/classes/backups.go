@@ -10,6 +10,7 @@ import (
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/auth/access"
+	"github.com/oprc/oprc-pm/internal/classes/grids"
 	"github.com/oprc/oprc-pm/internal/node/objectbackups"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
@@ -256,7 +257,7 @@ func (room *Room) ExportBackup(rq web.Request, key string) error {
 		rq.Warn(fmt.Sprintf("backup %s has the objects of cluster %s, not those of %s", b.ID, b.Cluster, r.cluster))
 	}
 	rq.CountObjects(b.Objects)
-	body, allowed, owner := startExport(rq, &largeTurn{}, cancel), rq.Standing(), &model.Deployment{Key: key, Meta: model.Meta{Project: b.Project}}
+	body, allowed, owner := startExport(rq, &grids.LargeTurn{}, cancel), rq.Standing(), &model.Deployment{Key: key, Meta: model.Meta{Project: b.Project}}
 	err = export(ctx, guardedWriter{body, func() error { return rq.StillDeveloper(ctx, &allowed, owner) }})
 	body.finish(err == nil)
 	return err

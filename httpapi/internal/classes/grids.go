@@ -3,13 +3,11 @@ package classes
 import (
 	"cmp"
 	"context"
-	"errors"
-	"maps"
 	"slices"
 	"sync"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
-	"github.com/oprc/oprc-pm/internal/shell"
+	"github.com/oprc/oprc-pm/internal/classes/grids"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -78,38 +76,31 @@ func (s *gridSlots) take(project, key string) (leave func(), _ error) {
 	}, nil
 }
 
-// servingGrid is a data grid that the caller may use.
-type servingGrid struct {
-	model.RunningGrid
-	deployment model.Deployment
-	unit       model.UnitStatus
-}
-
 // reachGrid finds the data grid of the deployment in the path, if the caller is a developer in its
 // project. cluster may be "" if there is only one. If it succeeds, leave must be called. Before a
 // collection is used, plans.CheckCollections must accept it.
-func (room *Room) reachGrid(ctx context.Context, rq web.Request, cluster string) (g servingGrid, leave func(), err error) {
+func (room *Room) reachGrid(ctx context.Context, rq web.Request, cluster string) (g grids.Grid, leave func(), err error) {
 	var units []model.UnitStatus
-	if g.deployment, units, err = rq.DeveloperDeploymentIn(cluster); err != nil {
+	if g.Deployment, units, err = rq.DeveloperDeploymentIn(cluster); err != nil {
 		return g, nil, err
 	}
-	if err = requireSite(&g.deployment, cluster); err != nil {
+	if err = grids.RequireSite(&g.Deployment, cluster); err != nil {
 		return g, nil, err
 	}
-	if g.unit, err = servingUnit(g.deployment.Key, units, cluster); err != nil {
+	if g.Unit, err = grids.ServingUnit(g.Deployment.Key, units, cluster); err != nil {
 		return g, nil, err
 	}
-	if !hasRun(g.unit) {
+	if !grids.HasRun(g.Unit) {
 		// The dispatcher would replace this data grid without asking, with all that was written to it.
-		return g, nil, g.explain(model.GridNotReady("the deployment does not run in cluster %s yet", g.unit.Cluster))
+		return g, nil, g.Explain(model.GridNotReady("the deployment does not run in cluster %s yet", g.Unit.Cluster))
 	}
-	if leave, err = room.callSlots.take(cmp.Or(g.deployment.Project, model.DefaultProject), slotOf(&g.deployment, cluster)); err != nil {
+	if leave, err = room.callSlots.take(cmp.Or(g.Deployment.Project, model.DefaultProject), slotOf(&g.Deployment, cluster)); err != nil {
 		rq.Node.Counters.Throttled.Inc()
 		return g, nil, err
 	}
-	if g.RunningGrid, err = rq.Node.Kubernetes.RunningGrid(ctx, g.unit); err != nil {
+	if g.RunningGrid, err = rq.Node.Kubernetes.RunningGrid(ctx, g.Unit); err != nil {
 		leave()
-		return g, nil, g.explain(err)
+		return g, nil, g.Explain(err)
 	}
 	return g, leave, nil
 }
@@ -123,71 +114,8 @@ func slotOf(d *model.Deployment, cluster string) string {
 	return d.Key
 }
 
-// hasRun reports whether a unit runs or has run, so that its data grid may hold objects.
-func hasRun(u model.UnitStatus) bool { return u.Phase == model.UnitRunning || u.Served }
-
-// servingUnits returns the unit that serves in each cluster. While one unit replaces another, that is
-// the old one, until the new one runs or has taken over the volume.
-func servingUnits(units []model.UnitStatus) map[string]model.UnitStatus {
-	rank := func(u model.UnitStatus) int {
-		switch {
-		case u.Phase == model.UnitRunning:
-			return 2
-		case u.Served:
-			return 1
-		}
-		return 0
-	}
-	better := func(a, b model.UnitStatus) bool {
-		if a.Volume != nil && a.Served && b.Volume != nil && b.Served && a.Revision != b.Revision {
-			return a.Revision > b.Revision
-		}
-		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Generation, b.Generation)) > 0
-	}
-	best := map[string]model.UnitStatus{}
-	for _, u := range units {
-		if other, there := best[u.Cluster]; u.Phase != model.UnitDeleting && (!there || better(u, other)) {
-			best[u.Cluster] = u
-		}
-	}
-	return best
-}
-
-// servingUnit picks the unit that serves in a cluster, which may be "" if there is only one.
-func servingUnit(key string, units []model.UnitStatus, cluster string) (model.UnitStatus, error) {
-	best := servingUnits(units)
-	clusters := slices.Sorted(maps.Keys(best))
-	switch unit, there := best[cluster]; {
-	case there:
-		return unit, nil
-	case len(clusters) == 0:
-		return unit, model.Errorf(model.CodeConflict, "the deployment runs in no cluster; see oprc-pm describe deployment %s", shell.Quote(key))
-	case cluster != "":
-		return unit, model.Errorf(model.CodeNotFound, "the deployment has no unit in cluster %q, only in %s", cluster, model.NameList(clusters))
-	case len(clusters) > 1:
-		return unit, model.Errorf(model.CodeInvalid, "the deployment runs in %s: choose one with --cluster (the query parameter cluster)", model.NameList(clusters)).Because(model.ReasonChooseCluster)
-	}
-	return best[clusters[0]], nil
-}
-
-// explain adds the unit's state and the remedy to an error that says that a data grid is not ready.
-func (g *servingGrid) explain(err error) error {
-	known, is := errors.AsType[*model.Error](err)
-	if !is || !errors.Is(err, model.ErrGridNotReady) {
-		return err
-	}
-	text := known.Message
-	if why := cmp.Or(g.unit.LastError, g.unit.Message); why != "" && g.unit.Phase != model.UnitRunning {
-		text += " (" + why + ")"
-	}
-	if g.unit.Phase == model.UnitRunning {
-		return model.Errorf(model.CodeConflict, "%s; try again, or see oprc-pm logs --data-grid %s", text, shell.Quote(g.deployment.Key))
-	}
-	return model.Errorf(model.CodeConflict, "%s; to wait for it, run oprc-pm rollout status %s --wait", text, shell.Quote(g.deployment.Key))
-}
-
 // checkPartition refuses a partition that the data grid does not hold.
-func checkPartition(g *servingGrid, c model.GridCollection, partition uint32) error {
+func checkPartition(g *grids.Grid, c model.GridCollection, partition uint32) error {
 	switch {
 	case partition >= c.Partitions:
 		return noPartition(c.Name, c.Partitions, partition)
@@ -202,11 +130,34 @@ func noPartition(collection string, partitions, asked uint32) error {
 	return model.Errorf(model.CodeInvalid, "there is no partition %d: collection %s has %s, numbered from 0", asked, collection, model.Counted(int(partitions), "partition"))
 }
 
-// requireSite makes the caller name the site, even while there is only one: a script must not break when the
-// second site joins.
-func requireSite(d *model.Deployment, cluster string) error {
-	if d.SiteSelection == "" || cluster != "" {
-		return nil
+// reachShards finds the data grids of the deployment in the path, if the caller is a developer in its
+// project. Before a collection is used, plans.CheckCollections must accept it.
+func (room *Room) reachShards(ctx context.Context, rq web.Request, slots *gridSlots, cluster string, toWrite bool) (*grids.Map, error) {
+	d, units, err := rq.DeveloperDeployment()
+	rq.Ctx.Response.Header.DelBytes(web.HeaderIndex) // it says nothing about objects
+	if err != nil {
+		return nil, err
 	}
-	return model.Errorf(model.CodeInvalid, "each site of the deployment has its own objects: choose one with --cluster (the query parameter cluster)").Because(model.ReasonChooseCluster)
+	return room.reachUnits(ctx, rq, slots, d, units, cluster, toWrite)
+}
+
+// reachUnits is reachShards for the results of Request.DeveloperDeployment.
+func (room *Room) reachUnits(ctx context.Context, rq web.Request, slots *gridSlots, d model.Deployment, units []model.UnitStatus, cluster string, toWrite bool) (*grids.Map, error) {
+	target := grids.Target{Deployment: d, Units: units, Cluster: cluster, ToWrite: toWrite, Transfer: slots == &room.transferSlots}
+	return room.grids.Reach(ctx, target, func(project string) (leave func(), err error) {
+		if leave, err = slots.take(project, d.Key); err != nil {
+			rq.Node.Counters.Throttled.Inc()
+		}
+		return leave, err
+	})
+}
+
+// findCollection returns the collection with a name; "" means the first.
+func findCollection(m *grids.Map, name string) (model.ObjectCollection, error) {
+	for _, c := range m.Collections {
+		if c.Name == name || name == "" {
+			return c, nil
+		}
+	}
+	return model.ObjectCollection{}, model.Errorf(model.CodeNotFound, "the deployment runs no collection %q, only %s", web.Printable([]byte(name)), model.NameList(grids.CollectionNames(m.Collections)))
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/classes/grids"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -32,7 +33,7 @@ func (room *Room) Invoke(rq web.Request) error {
 	}
 	defer leave()
 	collection := g.Collections[0]
-	if err := plans.CheckCollections(rq, &g.deployment, collection.Name); err != nil {
+	if err := plans.CheckCollections(rq, &g.Deployment, collection.Name); err != nil {
 		return err
 	}
 	if err := fitCall(rq, &g, collection, &call); err != nil {
@@ -43,7 +44,7 @@ func (room *Room) Invoke(rq web.Request) error {
 	}
 	result, err := rq.Node.Kubernetes.Invoke(ctx, g.RunningGrid, collection.Name, call)
 	if err != nil {
-		return g.explain(err)
+		return g.Explain(err)
 	}
 	answerPayload(rq, result)
 	return nil
@@ -104,7 +105,7 @@ func readCall(rq web.Request) (call model.Call, err error) {
 
 // fitCall checks a call against the data grid, which would report an unknown method as a module that
 // is not loaded.
-func fitCall(rq web.Request, g *servingGrid, c model.GridCollection, call *model.Call) error {
+func fitCall(rq web.Request, g *grids.Grid, c model.GridCollection, call *model.Call) error {
 	if _, known := c.Methods[call.Method]; !known {
 		return model.Errorf(model.CodeNotFound, "the class that runs has no method %q; it has %s", call.Method, cmp.Or(strings.Join(methodsOf(rq, g, c), ", "), "none"))
 	}
@@ -116,11 +117,11 @@ func fitCall(rq web.Request, g *servingGrid, c model.GridCollection, call *model
 
 // methodsOf returns the names of a data grid's methods. It leaves out the route that the CRM adds for
 // each function, if the class has bindings.
-func methodsOf(rq web.Request, g *servingGrid, c model.GridCollection) []string {
+func methodsOf(rq web.Request, g *grids.Grid, c model.GridCollection) []string {
 	var revision model.Revision
 	// On an error, the list only gets longer.
 	_, _ = rq.Look(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
-		revision, _, err = storage.DecodeRevision(r, g.deployment.Key, g.unit.Revision)
+		revision, _, err = storage.DecodeRevision(r, g.Deployment.Key, g.Unit.Revision)
 		return err
 	})
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.Methods)), func(name string) bool {

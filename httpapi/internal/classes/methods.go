@@ -8,6 +8,7 @@ import (
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/classes/grids"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -79,7 +80,7 @@ func runningMethods(rq web.Request, d model.Deployment, units []model.UnitStatus
 		return nil, false
 	}
 	methods = map[string]model.GridMethod{}
-	for _, name := range methodsOf(rq, &servingGrid{deployment: d, unit: units[at]}, grid.Collections[0]) {
+	for _, name := range methodsOf(rq, &grids.Grid{Deployment: d, Unit: units[at]}, grid.Collections[0]) {
 		methods[name] = grid.Collections[0].Methods[name]
 	}
 	return methods, true

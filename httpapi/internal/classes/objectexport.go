@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"net"
 	"net/http/httputil"
@@ -18,6 +17,7 @@ import (
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/watch"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/classes/grids"
 	"github.com/oprc/oprc-pm/internal/classes/objects"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
 	"github.com/oprc/oprc-pm/model"
@@ -25,9 +25,6 @@ import (
 
 // An export's handler writes to the connection itself, and returns when the export has ended. So the
 // audit log, the metrics and the trace get its real outcome, although the client got 200 long before.
-
-// exportFlushEvery is how often a slow export sends what it has.
-const exportFlushEvery = 250 * time.Millisecond
 
 var (
 	errExportUnread   = model.Errorf(web.CodeRequestTimeout, "the client has stopped reading the export")
@@ -54,24 +51,24 @@ func (room *Room) ExportObjects(rq web.Request) error {
 	if err != nil {
 		return err
 	}
-	defer m.close()
-	if err := plans.CheckCollections(rq, &m.deployment, collectionNames(m.collections)...); err != nil {
+	defer m.Close()
+	if err := plans.CheckCollections(rq, &m.Deployment, grids.CollectionNames(m.Collections)...); err != nil {
 		return err
 	}
-	shards, err := m.openAll(ctx, shardsOf(m.collections, nil))
+	shards, err := m.OpenAll(ctx, grids.ShardsOf(m.Collections, nil))
 	if err != nil {
-		return m.cause(ctx, err)
+		return m.Cause(ctx, err)
 	}
-	if warning := m.leftOut(); warning != "" {
+	if warning := m.LeftOut(); warning != "" {
 		rq.Warn(warning)
 	}
-	body := startExport(rq, m.large, cancel)
-	file := objects.NewWriter(body, m.deployment.Key, collectionNames(m.collections))
+	body := startExport(rq, m.Large, cancel)
+	file := objects.NewWriter(body, m.Deployment.Key, grids.CollectionNames(m.Collections))
 	allowed := rq.Standing()
-	if err = m.writeExport(ctx, shards, file, func() error { return rq.StillDeveloper(ctx, &allowed, &m.deployment) }); err == nil {
+	if err = m.WriteExport(ctx, shards, file, func() error { return rq.StillDeveloper(ctx, &allowed, &m.Deployment) }); err == nil {
 		err = file.Finish()
 	} else {
-		err = m.cause(ctx, err)
+		err = m.Cause(ctx, err)
 		_ = file.Fail(forClient(rq, err)) // the client may be gone
 	}
 	rq.CountObjects(file.Count())
@@ -95,92 +92,11 @@ func forClient(rq web.Request, err error) error {
 	return model.Errorf(told.Code, "%s", told.Message)
 }
 
-// heldShard is a shard in all its holders.
-type heldShard struct {
-	shardName
-	holders []objects.Shard
-}
-
-// openAll opens shards in all their holders.
-func (m *shardMap) openAll(ctx context.Context, names []shardName) ([]heldShard, error) {
-	var all []heldShard
-	for _, name := range names {
-		grids, err := m.holders(name.collection, name.partition)
-		if err != nil {
-			return nil, err
-		}
-		held := heldShard{shardName: name}
-		for _, g := range grids {
-			shard, err := m.open(ctx, g, name.collection, name.partition)
-			if err != nil {
-				return nil, err
-			}
-			held.holders = append(held.holders, shard)
-		}
-		all = append(all, held)
-	}
-	return all, nil
-}
-
-// leftOut returns a warning if the caller's choice of a cluster leaves out data grids that have run.
-// One that holds only other partitions is read anyway.
-func (m *shardMap) leftOut() string {
-	if m.cluster == "" {
-		return ""
-	}
-	own := m.grids[0].Collections[0]
-	var others []string
-	copies := m.copies(own, m.cluster)
-	for _, u := range m.units[1:] {
-		read := slices.ContainsFunc(m.used, func(g *servingGrid) bool {
-			return g.unit.Cluster == u.Cluster && !slices.ContainsFunc(g.Collections[0].Held, func(p uint32) bool { return slices.Contains(own.Held, p) })
-		})
-		if hasRun(u) && !read {
-			others, copies = append(others, u.Cluster), copies && m.copies(own, u.Cluster)
-		}
-	}
-	switch {
-	case len(others) == 0:
-		return ""
-	case copies:
-		return fmt.Sprintf("the export has only the copies in cluster %s. It lacks what has not been copied from %s yet, which may be everything if the data grid has just started",
-			m.cluster, model.NameList(others))
-	}
-	return fmt.Sprintf("the export lacks the objects in %s, because each cluster has its own: export each with --cluster, to a file of its own", model.NameList(others))
-}
-
-// writeExport writes all lines but the last, and calls before for each object. It returns nil only if the lines
-// hold every object.
-func (m *shardMap) writeExport(ctx context.Context, shards []heldShard, file *objects.Writer, before func() error) error {
-	flushed := time.Now()
-	exporter := objects.NewExporter(func(o model.Object) error {
-		defer m.large.End()
-		if err := before(); err != nil {
-			return err
-		}
-		if err := file.Write(o); err != nil || time.Since(flushed) < exportFlushEvery {
-			return err
-		}
-		flushed = time.Now()
-		return file.Flush()
-	})
-	for _, shard := range shards {
-		// The first page of a large shard takes long.
-		if err := file.Flush(); err != nil {
-			return err
-		}
-		if err := exporter.Partition(ctx, shard.collection, shard.partition, shard.holders); err != nil {
-			return err
-		}
-	}
-	return cmp.Or(m.confirm(ctx), exporter.Err())
-}
-
 // exportBody is the body of an export. Only a client that stalls is dropped.
 type exportBody struct {
 	conn     net.Conn
 	patience time.Duration
-	turn     *largeTurn
+	turn     *grids.LargeTurn
 	out      *bufio.Writer
 	// chunks is nil for HTTP/1.0, where the body ends with the connection.
 	chunks   io.WriteCloser
@@ -188,7 +104,7 @@ type exportBody struct {
 }
 
 // startExport takes over the connection. It calls gone if the client closes it. finish must follow.
-func startExport(rq web.Request, turn *largeTurn, gone context.CancelCauseFunc) *exportBody {
+func startExport(rq web.Request, turn *grids.LargeTurn, gone context.CancelCauseFunc) *exportBody {
 	if rq.Node.Audit != nil && !rq.Node.Audit.Intends() {
 		rq.Node.Audit.Note(rq.Record(rq.Route, audit.Intent)) // the node may die before the end
 	}
@@ -228,7 +144,7 @@ func (b *exportBody) Write(p []byte) (int, error) {
 		to = b.chunks
 	}
 	for piece := range slices.Chunk(p, watch.FlushBytes) {
-		b.conn.SetWriteDeadline(b.turn.deadline(b.patience))
+		b.conn.SetWriteDeadline(b.turn.Deadline(b.patience))
 		if _, err := to.Write(piece); err != nil || b.out.Flush() != nil {
 			return 0, errExportUnread
 		}

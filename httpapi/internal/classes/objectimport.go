@@ -4,15 +4,13 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"fmt"
 	"io"
 	"slices"
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/classes/grids"
 	"github.com/oprc/oprc-pm/internal/classes/objects"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
@@ -24,7 +22,7 @@ const MaxBatchBytes = model.MaxObjectLineBytes + 2
 
 // shardBatch is the part of a batch that belongs to one shard.
 type shardBatch struct {
-	shardName
+	grids.ShardName
 	objects []model.Object
 	shard   objects.Shard
 }
@@ -43,8 +41,8 @@ func (room *Room) ImportObjects(rq web.Request) error {
 	if err != nil {
 		return err
 	}
-	defer m.close()
-	lines, err := readBatch(reaching, rq, m.large)
+	defer m.Close()
+	lines, err := readBatch(reaching, rq, m.Large)
 	if err != nil {
 		return err
 	}
@@ -57,33 +55,33 @@ func (room *Room) ImportObjects(rq web.Request) error {
 	if err := openBatches(ctx, rq, m, batches); err != nil {
 		return err
 	}
-	result := model.ImportResult{Failed: []model.ImportFailure{}, DataGrids: m.processes()}
+	result := model.ImportResult{Failed: []model.ImportFailure{}, DataGrids: m.Processes()}
 	for _, b := range batches {
 		rq.CountObjects(result.Written + len(b.objects)) // after an error, any of them may be written
 		part, err := objects.Import(ctx, b.shard, b.objects, overwrite)
 		if err != nil {
-			return m.cause(ctx, err)
+			return m.Cause(ctx, err)
 		}
 		result.Written, result.Unchanged = result.Written+part.Written, result.Unchanged+part.Unchanged
 		result.Failed = append(result.Failed, part.Failed...)
 	}
 	rq.CountObjects(result.Written)
-	if err := cmp.Or(m.confirm(ctx), confirmStaying(rq, m)); err != nil {
+	if err := cmp.Or(m.Confirm(ctx), confirmStaying(rq, m)); err != nil {
 		return err
 	}
 	return rq.AnswerValue(result)
 }
 
 // readBatch reads the body. It reads a large one only when the request has its turn.
-func readBatch(ctx context.Context, rq web.Request, turn *largeTurn) ([]byte, error) {
+func readBatch(ctx context.Context, rq web.Request, turn *grids.LargeTurn) ([]byte, error) {
 	tooLarge := model.Errorf(model.CodeTooLarge, "the body exceeds %d bytes; send fewer objects at a time", MaxBatchBytes)
-	body, size := rq.UploadBody(largeTransferTimeout)
+	body, size := rq.UploadBody(grids.LargeTransferTimeout)
 	if size > MaxBatchBytes {
 		return nil, tooLarge
 	}
 	var lines bytes.Buffer
-	lines.Grow(int(min(max(size, 0), SmallObjectBytes)) + bytes.MinRead)
-	if _, err := lines.ReadFrom(io.LimitReader(body, SmallObjectBytes+1)); err != nil || lines.Len() <= SmallObjectBytes {
+	lines.Grow(int(min(max(size, 0), grids.SmallObjectBytes)) + bytes.MinRead)
+	if _, err := lines.ReadFrom(io.LimitReader(body, grids.SmallObjectBytes+1)); err != nil || lines.Len() <= grids.SmallObjectBytes {
 		return lines.Bytes(), err
 	}
 	if err := turn.Take(ctx); err != nil {
@@ -101,24 +99,24 @@ func readBatch(ctx context.Context, rq web.Request, turn *largeTurn) ([]byte, er
 
 // splitBatch checks all lines of a batch, and groups the objects by shard. A short batch can be
 // large in memory, so it may need the turn too.
-func splitBatch(ctx context.Context, m *shardMap, lines []byte) ([]*shardBatch, error) {
+func splitBatch(ctx context.Context, m *grids.Map, lines []byte) ([]*shardBatch, error) {
 	type place struct {
-		shardName
+		grids.ShardName
 		id string
 	}
 	var batches []*shardBatch
-	byShard, seen, number, size := map[shardName]*shardBatch{}, map[place]int{}, 0, 0
+	byShard, seen, number, size := map[grids.ShardName]*shardBatch{}, map[place]int{}, 0, 0
 	for line := range bytes.Lines(lines) {
 		if number++; len(bytes.TrimSpace(line)) == 0 {
 			continue
 		}
-		if size+model.EstimateObjectSize(line) > SmallObjectBytes {
-			if err := m.large.Take(ctx); err != nil {
+		if size+model.EstimateObjectSize(line) > grids.SmallObjectBytes {
+			if err := m.Large.Take(ctx); err != nil {
 				return nil, err
 			}
 		}
 		o, err := parseObject(m, line)
-		at := place{shardName{o.Collection, o.Partition}, o.ID}
+		at := place{grids.ShardName{Collection: o.Collection, Partition: o.Partition}, o.ID}
 		switch size += o.Size(); {
 		case err == nil && size > model.MaxObjectBytes:
 			return nil, model.Errorf(model.CodeTooLarge, "the objects have more than %d MiB together; send fewer at a time", model.MaxObjectBytes>>20)
@@ -135,17 +133,17 @@ func splitBatch(ctx context.Context, m *shardMap, lines []byte) ([]*shardBatch, 
 			}
 			return nil, model.Invalid([]model.Problem{problem})
 		}
-		if seen[at] = number; byShard[at.shardName] == nil {
-			byShard[at.shardName] = &shardBatch{shardName: at.shardName}
-			batches = append(batches, byShard[at.shardName])
+		if seen[at] = number; byShard[at.ShardName] == nil {
+			byShard[at.ShardName] = &shardBatch{ShardName: at.ShardName}
+			batches = append(batches, byShard[at.ShardName])
 		}
-		byShard[at.shardName].objects = append(byShard[at.shardName].objects, o)
+		byShard[at.ShardName].objects = append(byShard[at.ShardName].objects, o)
 	}
 	return batches, nil
 }
 
 // parseObject reads a line, and fills in the name of its collection.
-func parseObject(m *shardMap, line []byte) (o model.Object, _ error) {
+func parseObject(m *grids.Map, line []byte) (o model.Object, _ error) {
 	if err := o.UnmarshalJSON(line); err != nil {
 		return o, err
 	}
@@ -157,17 +155,17 @@ func parseObject(m *shardMap, line []byte) (o model.Object, _ error) {
 }
 
 // openBatches opens the shards of all batches, if the caller may write there and the objects will stay.
-func openBatches(ctx context.Context, rq web.Request, m *shardMap, batches []*shardBatch) error {
+func openBatches(ctx context.Context, rq web.Request, m *grids.Map, batches []*shardBatch) error {
 	names := make([]string, len(batches))
 	for i, b := range batches {
-		names[i] = b.collection
+		names[i] = b.Collection
 	}
-	if err := plans.CheckCollections(rq, &m.deployment, names...); err != nil {
+	if err := plans.CheckCollections(rq, &m.Deployment, names...); err != nil {
 		return err
 	}
 	for _, b := range batches {
 		var err error
-		if b.shard, err = m.openOne(ctx, b.collection, b.partition); err != nil {
+		if b.shard, err = m.OpenOne(ctx, b.Collection, b.Partition); err != nil {
 			return err
 		}
 	}
@@ -176,10 +174,10 @@ func openBatches(ctx context.Context, rq web.Request, m *shardMap, batches []*sh
 
 // confirmStaying reads the deployment again, and refuses the data grids of an import if the dispatcher
 // may end them without asking. Their objects would be lost in silence.
-func confirmStaying(rq web.Request, m *shardMap) error {
+func confirmStaying(rq web.Request, m *grids.Map) error {
 	var subject plans.Subject
 	_, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
-		subject, err = plans.ReadSubject(r, m.deployment.Key)
+		subject, err = plans.ReadSubject(r, m.Deployment.Key)
 		return err
 	})
 	rq.Ctx.Response.Header.DelBytes(web.HeaderIndex) // the audit log would take it for the index of a change
@@ -189,18 +187,18 @@ func confirmStaying(rq web.Request, m *shardMap) error {
 	if subject.Deployment.DeletionRequestedAt != nil {
 		return model.Errorf(model.CodeConflict, "the deployment is being deleted")
 	}
-	serving, ending := servingUnits(subject.Have), endingUnits(rq.Node, subject)
-	for _, g := range m.used {
+	serving, ending := grids.ServingUnits(subject.Have), endingUnits(rq.Node, subject)
+	for _, g := range m.Used {
 		var why string
-		switch now := serving[g.unit.Cluster]; {
-		case now.ID != g.unit.ID, slices.ContainsFunc(ending, func(u model.UnitStatus) bool { return u.Cluster == now.Cluster && u.ID == now.ID }):
+		switch now := serving[g.Unit.Cluster]; {
+		case now.ID != g.Unit.ID, slices.ContainsFunc(ending, func(u model.UnitStatus) bool { return u.Cluster == now.Cluster && u.ID == now.ID }):
 			why = "a change will end the data grid in cluster %s"
-		case !hasRun(now):
+		case !grids.HasRun(now):
 			why = "the deployment does not run in cluster %s yet"
 		default:
 			continue
 		}
-		return model.Errorf(model.CodeConflict, why+"; run oprc-pm rollout status %s --wait, and import again", g.unit.Cluster, shell.Quote(m.deployment.Key))
+		return model.Errorf(model.CodeConflict, why+"; run oprc-pm rollout status %s --wait, and import again", g.Unit.Cluster, shell.Quote(m.Deployment.Key))
 	}
 	return nil
 }
@@ -224,15 +222,4 @@ func endingUnits(node *web.Node, subject plans.Subject) []model.UnitStatus {
 			return c.Action == plan.ChangeRemove && c.Cluster == u.Cluster && c.Unit == u.ID
 		})
 	})
-}
-
-// processes returns a short hash of the processes of the data grids.
-func (m *shardMap) processes() string {
-	all := make([]string, len(m.grids))
-	for i, g := range m.grids {
-		all[i] = g.unit.Cluster + " " + g.Process
-	}
-	slices.Sort(all)
-	sum := sha256.Sum256(fmt.Append(nil, all))
-	return hex.EncodeToString(sum[:6])
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/classes/grids"
 	"github.com/oprc/oprc-pm/internal/classes/objects"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
@@ -80,24 +81,6 @@ func objectQuery(rq web.Request) (q model.ObjectQuery, err error) {
 	return q, rq.CheckSpelling()
 }
 
-// shardName names a partition of a collection.
-type shardName struct {
-	collection string
-	partition  uint32
-}
-
-// shardsOf returns the shards of collections in order, or only those with one number.
-func shardsOf(collections []model.ObjectCollection, only *uint32) (shards []shardName) {
-	for _, c := range collections {
-		for partition := range c.Partitions {
-			if only == nil || *only == partition {
-				shards = append(shards, shardName{c.Name, partition})
-			}
-		}
-	}
-	return shards
-}
-
 // ListObjects returns a page of objects, which may span several shards.
 func (room *Room) ListObjects(rq web.Request) error {
 	q, err := objectQuery(rq)
@@ -111,33 +94,33 @@ func (room *Room) ListObjects(rq web.Request) error {
 	if err != nil {
 		return err
 	}
-	defer m.close()
+	defer m.Close()
 	first, err := findCollection(m, q.Collection)
 	if err != nil {
 		return err
 	}
-	listed := m.collections
+	listed := m.Collections
 	if q.Collection != "" {
 		listed = []model.ObjectCollection{first}
 	}
-	if err := plans.CheckCollections(rq, &m.deployment, collectionNames(listed)...); err != nil {
+	if err := plans.CheckCollections(rq, &m.Deployment, grids.CollectionNames(listed)...); err != nil {
 		return err
 	}
-	shards := shardsOf(listed, q.Partition)
+	shards := grids.ShardsOf(listed, q.Partition)
 	if len(shards) == 0 {
 		return noPartition(first.Name, first.Partitions, *q.Partition)
 	}
 	page, err := listPage(ctx, m, shards, q)
 	if err != nil {
-		return m.cause(ctx, err)
+		return m.Cause(ctx, err)
 	}
 	keepPrivate(rq, web.ContentJSON)
 	return rq.AnswerValue(page)
 }
 
 // listPage fills a page from shards, starting at the query's cursor.
-func listPage(ctx context.Context, m *shardMap, shards []shardName, q model.ObjectQuery) (model.ObjectPage, error) {
-	page := model.ObjectPage{Objects: []model.ObjectSummary{}, Collections: m.collections}
+func listPage(ctx context.Context, m *grids.Map, shards []grids.ShardName, q model.ObjectQuery) (model.ObjectPage, error) {
+	page := model.ObjectPage{Objects: []model.ObjectSummary{}, Collections: m.Collections}
 	shards, from, err := skipTo(q.Cursor, shards, q.Prefix)
 	var shard objects.Shard
 	for err == nil && len(shards) > 0 {
@@ -147,14 +130,14 @@ func listPage(ctx context.Context, m *shardMap, shards []shardName, q model.Obje
 			break
 		}
 		if shard == nil {
-			if shard, err = m.openOne(ctx, at.collection, at.partition); err != nil {
+			if shard, err = m.OpenOne(ctx, at.Collection, at.Partition); err != nil {
 				break
 			}
 		}
 		var found []model.ObjectSummary
 		found, from, err = objects.List(ctx, shard, q.Prefix, from, q.Limit-len(page.Objects))
 		for _, o := range found {
-			o.Collection, o.Partition = at.collection, at.partition
+			o.Collection, o.Partition = at.Collection, at.Partition
 			page.Objects = append(page.Objects, o)
 		}
 		if from == nil {
@@ -166,22 +149,22 @@ func listPage(ctx context.Context, m *shardMap, shards []shardName, q model.Obje
 
 // objectCursor returns the cursor of a position in a shard: the partition, a checksum and the
 // position. The checksum stands for the collection too, and for the prefix.
-func objectCursor(at shardName, position []byte, prefix string) string {
-	sum := crc32.ChecksumIEEE(fmt.Appendf(nil, "%q %d %q %s", at.collection, at.partition, prefix, position))
-	head := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(nil, at.partition), sum)
+func objectCursor(at grids.ShardName, position []byte, prefix string) string {
+	sum := crc32.ChecksumIEEE(fmt.Appendf(nil, "%q %d %q %s", at.Collection, at.Partition, prefix, position))
+	head := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(nil, at.Partition), sum)
 	return base64.RawURLEncoding.EncodeToString(append(head, position...))
 }
 
 // skipTo returns the shards from a cursor on, and the position in the first of them.
-func skipTo(cursor string, shards []shardName, prefix string) ([]shardName, []byte, error) {
+func skipTo(cursor string, shards []grids.ShardName, prefix string) ([]grids.ShardName, []byte, error) {
 	const head = 8
 	if cursor == "" {
 		return shards, nil, nil
 	}
 	if raw, err := base64.RawURLEncoding.DecodeString(cursor); err == nil && len(raw) >= head {
 		partition, position := binary.BigEndian.Uint32(raw), raw[head:]
-		if at := slices.IndexFunc(shards, func(s shardName) bool {
-			return s.partition == partition && objectCursor(s, position, prefix) == cursor
+		if at := slices.IndexFunc(shards, func(s grids.ShardName) bool {
+			return s.Partition == partition && objectCursor(s, position, prefix) == cursor
 		}); at >= 0 {
 			return shards[at:], position, nil
 		}
@@ -228,7 +211,7 @@ func (room *Room) GetObject(rq web.Request) error {
 	}
 	o, err := readObject(ctx, rq, m, ref)
 	if err != nil {
-		m.close()
+		m.Close()
 		return err
 	}
 	encode := o.AppendJSON
@@ -237,8 +220,8 @@ func (room *Room) GetObject(rq web.Request) error {
 	}
 	line := append(encode(nil), '\n')
 	keepPrivate(rq, web.ContentJSON)
-	rq.Ctx.Response.Header.Set(headerCluster, m.used[0].unit.Cluster)
-	body := &download{ReadCloser: heldLine{bytes.NewReader(line), m}, conn: rq.Ctx.Conn(), patience: rq.Node.Config.WriteTimeout, end: time.Now().Add(largeTransferTimeout)}
+	rq.Ctx.Response.Header.Set(headerCluster, m.Used[0].Unit.Cluster)
+	body := &download{ReadCloser: heldLine{bytes.NewReader(line), m}, conn: rq.Ctx.Conn(), patience: rq.Node.Config.WriteTimeout, end: time.Now().Add(grids.LargeTransferTimeout)}
 	rq.Ctx.Response.SetBodyStream(body, len(line))
 	return nil
 }
@@ -246,16 +229,16 @@ func (room *Room) GetObject(rq web.Request) error {
 // heldLine is a response that keeps its request's slot and turn until it is sent.
 type heldLine struct {
 	*bytes.Reader
-	m *shardMap
+	m *grids.Map
 }
 
 // Close implements io.Closer.
 func (l heldLine) Close() error {
-	l.m.close()
+	l.m.Close()
 	return nil
 }
 
-func readObject(ctx context.Context, rq web.Request, m *shardMap, ref model.ObjectRef) (o model.Object, _ error) {
+func readObject(ctx context.Context, rq web.Request, m *grids.Map, ref model.ObjectRef) (o model.Object, _ error) {
 	c, err := findCollection(m, ref.Collection)
 	if err != nil {
 		return o, err
@@ -263,27 +246,27 @@ func readObject(ctx context.Context, rq web.Request, m *shardMap, ref model.Obje
 	if ref.Partition >= c.Partitions {
 		return o, noPartition(c.Name, c.Partitions, ref.Partition)
 	}
-	if err := plans.CheckCollections(rq, &m.deployment, c.Name); err != nil {
+	if err := plans.CheckCollections(rq, &m.Deployment, c.Name); err != nil {
 		return o, err
 	}
-	shard, err := m.openOne(ctx, c.Name, ref.Partition)
+	shard, err := m.OpenOne(ctx, c.Name, ref.Partition)
 	if err != nil {
 		return o, err
 	}
 	o, found, err := shard.Get(ctx, ref.ID, model.MaxObjectBytes)
 	switch {
 	case err != nil:
-		return o, m.cause(ctx, err)
-	case !found && (len(m.collections) > 1 || c.Partitions > 1):
-		list := "oprc-pm objects list " + shell.Quote(m.deployment.Key) + " --prefix " + ref.ID
-		if m.cluster != "" {
-			list += " --cluster " + shell.Quote(m.cluster)
+		return o, m.Cause(ctx, err)
+	case !found && (len(m.Collections) > 1 || c.Partitions > 1):
+		list := "oprc-pm objects list " + shell.Quote(m.Deployment.Key) + " --prefix " + ref.ID
+		if m.Cluster != "" {
+			list += " --cluster " + shell.Quote(m.Cluster)
 		}
 		return o, model.Errorf(model.CodeNotFound, "object %q does not exist in partition %d of collection %s; to search all partitions, run %s", ref.ID, ref.Partition, c.Name, list)
 	case !found:
 		return o, model.Errorf(model.CodeNotFound, "object %q does not exist", ref.ID)
 	}
-	if o.Partition = ref.Partition; c.Name != m.collections[0].Name {
+	if o.Partition = ref.Partition; c.Name != m.Collections[0].Name {
 		o.Collection = c.Name
 	}
 	return o, nil

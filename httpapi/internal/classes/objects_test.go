@@ -2,43 +2,20 @@ package classes
 
 import (
 	"bufio"
+	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/watch"
+	"github.com/oprc/oprc-pm/internal/classes/grids"
 	"github.com/oprc/oprc-pm/model"
 )
-
-func TestUnitsThatHoldShards(t *testing.T) {
-	t.Parallel()
-	// The deployment moves from a to b and c. The unit in d is being deleted.
-	units := []model.UnitStatus{
-		{Cluster: "a", Phase: model.UnitDown, Served: true}, {Cluster: "b", Phase: model.UnitDeploying}, {Cluster: "c", Phase: model.UnitRunning}, {Cluster: "d", Phase: model.UnitDeleting},
-	}
-	for _, c := range []struct {
-		condition     model.DeploymentCondition
-		toWrite       bool
-		cluster, want string
-	}{
-		{model.DeploymentRunning, false, "", "cab"}, {model.DeploymentRunning, false, "b", "bca"},
-		{model.DeploymentDeploying, true, "", "cab"}, {model.DeploymentRunning, true, "", "cb"}, {model.DeploymentRunning, true, "a", "acb"},
-	} {
-		var d model.Deployment
-		d.Condition, d.PlacedOn = c.condition, []model.PlacedCluster{{Cluster: "b"}, {Cluster: "c"}}
-		holding, err := holdingUnits(&d, units, c.cluster, c.toWrite)
-		got := ""
-		for _, u := range holding {
-			got += u.Cluster
-		}
-		if err != nil || got != c.want {
-			t.Errorf("%+v: got %s, %v", c, got, err)
-		}
-	}
-}
 
 // Fault: a client reads one long line slowly, and then stops reading.
 // Expected: the write timeout ends only the stall.
@@ -54,7 +31,7 @@ func TestAnExportOutlastsTheWriteTimeout(t *testing.T) {
 				_, _ = io.CopyN(io.Discard, theirs, watch.FlushBytes)
 			}
 		}()
-		body := &exportBody{conn: ours, patience: time.Second, turn: &largeTurn{}, out: bufio.NewWriter(ours)}
+		body := &exportBody{conn: ours, patience: time.Second, turn: &grids.LargeTurn{}, out: bufio.NewWriter(ours)}
 		if _, err := body.Write(make([]byte, pieces*watch.FlushBytes)); err != nil {
 			t.Errorf("got %v for a slow client", err)
 		}
@@ -62,4 +39,41 @@ func TestAnExportOutlastsTheWriteTimeout(t *testing.T) {
 			t.Errorf("got %v for a client that stalls", err)
 		}
 	})
+}
+
+// Fault: a batch is short, but its entries are so many that they take far more memory than its text.
+// Expected: it needs the turn, and is refused if it is larger than the largest object.
+func TestBatchesOfTinyEntries(t *testing.T) {
+	t.Parallel()
+	batch := func(objects, entries int) (lines []byte) {
+		var more strings.Builder
+		for i := 1; i < entries; i++ {
+			fmt.Fprintf(&more, `,"%x":1`, i)
+		}
+		for id := range objects {
+			lines = fmt.Appendf(lines, `{"id":%d,"entries":{"0":1%s}}`+"\n", id, more.String())
+		}
+		return lines
+	}
+	places := &grids.NewService(nil, nil, nil).LargeObjects
+	other := places.Turn("a")
+	if err := other.Take(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	m := &grids.Map{Collections: []model.ObjectCollection{{Name: "a", Partitions: 1}}, Large: places.Turn("a")}
+	impatient, cancel := context.WithCancel(t.Context())
+	cancel()
+	const small = grids.SmallObjectBytes / model.ObjectItemBytes
+	for _, c := range []struct {
+		objects, entries int
+		want             model.Code
+	}{{1000, 20, ""}, {1, small, model.CodeThrottled}, {100, small / 100, model.CodeThrottled}} {
+		if _, err := splitBatch(impatient, m, batch(c.objects, c.entries)); model.CodeOf(err) != c.want {
+			t.Errorf("%+v without a turn: got %v", c, err)
+		}
+	}
+	other.End()
+	if _, err := splitBatch(t.Context(), m, batch(1000, model.MaxObjectBytes/model.ObjectItemBytes/1000)); model.CodeOf(err) != model.CodeTooLarge {
+		t.Errorf("got %v for a million entries", err)
+	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/classes/grids"
 	"github.com/oprc/oprc-pm/internal/node/objectbackups"
 	"github.com/oprc/oprc-pm/internal/node/objectrestores/records"
 	"github.com/oprc/oprc-pm/internal/shell"
@@ -35,8 +36,8 @@ func (room *Room) Restore(rq web.Request) error {
 	if err != nil {
 		return err
 	}
-	serving, err := servingUnit(d.Key, units, cluster)
-	if err := cmp.Or(requireSite(&d, cluster), err); err != nil {
+	serving, err := grids.ServingUnit(d.Key, units, cluster)
+	if err := cmp.Or(grids.RequireSite(&d, cluster), err); err != nil {
 		return err
 	}
 	b, err := room.backupToRestore(rq, d.Key, id)
@@ -199,7 +200,7 @@ func CancelRestore(rq web.Request) error {
 
 // restoreToCancel returns the only restore that a request can mean.
 func restoreToCancel(rq web.Request, d *model.Deployment, cluster string) (none storage.ObjectRestore, _ error) {
-	if err := requireSite(d, cluster); err != nil {
+	if err := grids.RequireSite(d, cluster); err != nil {
 		return none, err
 	}
 	found, err := restoresOf(rq, d)

@@ -4,6 +4,7 @@ package classes
 
 import (
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/classes/grids"
 )
 
 // Room holds the clients that these routes use, and the slots that limit their requests.
@@ -14,11 +15,11 @@ type Room struct {
 	scripts *scripting
 
 	callSlots, readSlots, transferSlots, backupSlots gridSlots
-	grids                                            *Service
+	grids                                            *grids.Service
 }
 
 // NewRoom returns a Room with all slots free. It opens no connection.
-func NewRoom(cfg web.Config, service *Service) *Room {
+func NewRoom(cfg web.Config, service *grids.Service) *Room {
 	room := &Room{gateway: newGateway(cfg.Gateway), scripts: newScripting(cfg), grids: service}
 	room.callSlots.gridLimits, room.readSlots.gridLimits, room.transferSlots.gridLimits = callLimits, readLimits, TransferLimits
 	room.backupSlots.gridLimits = readLimits

@@ -1,4 +1,4 @@
-package classes
+package grids
 
 import (
 	"context"
@@ -16,13 +16,13 @@ const (
 	SmallObjectBytes = 4 << 20
 	// LargeObjectsPerNode is how many requests can have a turn.
 	LargeObjectsPerNode = 2
-	// largeTransferTimeout limits the transfer of a large object, so that a slow client ends its turn.
-	largeTransferTimeout = 10 * time.Minute
+	// LargeTransferTimeout limits the transfer of a large object, so that a slow client ends its turn.
+	LargeTransferTimeout = 10 * time.Minute
 )
 
-// largePlaces holds the turns of a node. A project gets one of them at a time, so that its slow readers
+// LargePlaces holds the turns of a node. A project gets one of them at a time, so that its slow readers
 // don't block the others.
-type largePlaces struct {
+type LargePlaces struct {
 	// node has an element for each request that has a turn.
 	node chan struct{}
 	// projects holds a channel like node for each project that has asked, with room for one element.
@@ -30,16 +30,16 @@ type largePlaces struct {
 }
 
 // Turn returns a turn that is not taken yet.
-func (p *largePlaces) Turn(project string) *largeTurn {
+func (p *LargePlaces) Turn(project string) *LargeTurn {
 	own, _ := p.projects.LoadOrStore(project, make(chan struct{}, 1))
-	return &largeTurn{places: []chan struct{}{own.(chan struct{}), p.node}}
+	return &LargeTurn{places: []chan struct{}{own.(chan struct{}), p.node}}
 }
 
 // Taken returns how many requests have a turn.
-func (p *largePlaces) Taken() int { return len(p.node) }
+func (p *LargePlaces) Taken() int { return len(p.node) }
 
-// largeTurn is one request's turn with large objects.
-type largeTurn struct {
+// LargeTurn is one request's turn with large objects.
+type LargeTurn struct {
 	// places are the channels in which it needs an element.
 	places []chan struct{}
 
@@ -50,7 +50,7 @@ type largeTurn struct {
 }
 
 // Take waits for the turn, unless the request has it.
-func (t *largeTurn) Take(ctx context.Context) error {
+func (t *LargeTurn) Take(ctx context.Context) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.until.IsZero() {
@@ -64,7 +64,7 @@ func (t *largeTurn) Take(ctx context.Context) error {
 			return model.Errorf(model.CodeThrottled, "this node is busy with other large objects; try again")
 		}
 	}
-	t.until = time.Now().Add(largeTransferTimeout)
+	t.until = time.Now().Add(LargeTransferTimeout)
 	return nil
 }
 
@@ -74,8 +74,8 @@ func leavePlaces(places []chan struct{}) {
 	}
 }
 
-// deadline returns when the next piece of a transfer must be through.
-func (t *largeTurn) deadline(patience time.Duration) time.Time {
+// Deadline returns when the next piece of a transfer must be through.
+func (t *LargeTurn) Deadline(patience time.Duration) time.Time {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.until.IsZero() {
@@ -85,7 +85,7 @@ func (t *largeTurn) deadline(patience time.Duration) time.Time {
 }
 
 // End ends the turn, if the request has it.
-func (t *largeTurn) End() {
+func (t *LargeTurn) End() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.until.IsZero() {
@@ -97,7 +97,7 @@ func (t *largeTurn) End() {
 // boundedShard is a shard that takes the turn before it reads a large object.
 type boundedShard struct {
 	objects.Shard
-	turn *largeTurn
+	turn *LargeTurn
 }
 
 // Get implements objects.Shard.

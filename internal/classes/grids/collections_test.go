@@ -1,4 +1,4 @@
-package plans
+package grids
 
 import (
 	"fmt"
@@ -20,7 +20,7 @@ func TestStoredCollections(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, err := storedCollections(fmt.Appendf(nil, "{\"generation\":1,\n%s}", user))
+			got, err := StoredCollections(fmt.Appendf(nil, "{\"generation\":1,\n%s}", user))
 			if err != nil || !slices.Equal(got, d.Collections()) {
 				t.Errorf("got %q, %v from %s", got, err, user)
 			}
