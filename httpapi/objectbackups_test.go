@@ -88,7 +88,7 @@ func TestAScheduledBackupGivesUpItsSiteToAUser(t *testing.T) {
 		return ctx.Err()
 	}, func(d *Deps) { d.Clusters = behindAgents{New(DefaultConfig(), Deps{Store: d.Store}).node.Clusters} })
 	backUp := func() error {
-		_, err := w.ExportScheduled(t.Context(), &objectbackups.Subject{Units: []model.UnitStatus{{Cluster: "east", Phase: model.UnitRunning}}}, "east", io.Discard)
+		_, err := w.node.Grids.ExportScheduled(t.Context(), &model.Deployment{}, []model.UnitStatus{{Cluster: "east", Phase: model.UnitRunning}}, "east", io.Discard)
 		return err
 	}
 	hold.Store(true)

@@ -527,7 +527,7 @@ func TestLargeObjectsTakeTurns(t *testing.T) {
 
 	// While other requests have all turns, only small objects pass.
 	for i := range grids.LargeObjectsPerNode {
-		other := w.Server.grids.LargeObjects.Turn(fmt.Sprint("project-", i))
+		other := w.node.Grids.LargeObjects.Turn(fmt.Sprint("project-", i))
 		if err := other.Take(t.Context()); err != nil {
 			t.Fatal(err)
 		}

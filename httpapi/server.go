@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"math"
 	"net"
@@ -21,15 +20,12 @@ import (
 	"github.com/oprc/oprc-pm/httpapi/internal/nodes"
 	"github.com/oprc/oprc-pm/httpapi/internal/watch"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
-	"github.com/oprc/oprc-pm/internal/classes/grids"
-	"github.com/oprc/oprc-pm/internal/node/objectbackups"
 )
 
 // Server is the HTTP side of one node. Its methods may be called from many
 // goroutines.
 type Server struct {
-	node  *web.Node
-	grids *grids.Service
+	node *web.Node
 	// These rooms have state of their own.
 	auth      *auth.Room
 	classes   *classes.Room
@@ -67,8 +63,7 @@ func New(cfg Config, deps Deps) *Server {
 		node: web.NewNode(cfg, deps), auth: auth.NewRoom(), watches: watch.NewHub(),
 		origins: newOriginPolicy(cfg.CORSAllowOrigin), chunked: &chunkedLimits{},
 	}
-	s.grids = grids.NewService(s.node.Store, s.node.Kubernetes, s.node.Clusters.Spec)
-	s.classes = classes.NewRoom(cfg, s.grids)
+	s.classes = classes.NewRoom(cfg, s.node.Grids)
 	s.documents = &documents.Room{AnswerMethods: s.classes.AnswerMethods}
 	if hasPages(cfg.StaticDir) {
 		s.node.Pages = cfg.StaticDir
@@ -240,14 +235,4 @@ func (s *Server) Reconfigure(cfg Config) {
 	s.modulePort.conns.Bound(cfg.MaxConns, cfg.MaxConnsPerIP)
 	s.watches.Bound(cfg.MaxWatchers)
 	s.node.TrustProxies(cfg.TrustedProxies)
-}
-
-// ExportScheduled exports objects for a scheduled backup, in the same way as for a request.
-func (s *Server) ExportScheduled(ctx context.Context, subject *objectbackups.Subject, cluster string, w io.Writer) (int, error) {
-	return s.grids.ExportScheduled(ctx, &subject.Deployment, subject.Units, cluster, w)
-}
-
-// ReserveSite keeps exports and imports off the link of a site, until release is called.
-func (s *Server) ReserveSite(cluster string) (release func(), _ error) {
-	return s.grids.ReserveSite(cluster)
 }

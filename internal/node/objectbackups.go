@@ -28,18 +28,18 @@ func (s *Service) newArchive(destinations []objectbackups.Destination) *objectba
 	return archive
 }
 
-// newScheduler connects the scheduled backups of objects with the API's exports and with the dispatcher.
+// newScheduler connects the scheduled backups of objects with the data grids and with the dispatcher.
 func (s *Service) newScheduler(archive *objectbackups.Archive, inv *inventory.Inventory, orchestrator *control.Control, set *metrics.Set) *objectbackups.Scheduler {
 	return objectbackups.NewScheduler(objectbackups.Deps{
-		Archive: archive, Export: s.api.ExportScheduled, Changed: orchestrator.Wake, Metrics: set,
+		Archive: archive, Export: s.grids.ExportScheduled, Changed: orchestrator.Wake, Metrics: set,
 		Offline: offlineIn(inv), Made: s.noteObjectBackup,
 	})
 }
 
-// newRestorer connects the restores of objects with the clusters, the API's exports and the dispatcher.
+// newRestorer connects the restores of objects with the clusters, the links of sites and the dispatcher.
 func (s *Service) newRestorer(archive *objectbackups.Archive, inv *inventory.Inventory, orchestrator *control.Control, clusters *relay.Relay) *objectrestores.Restorer {
 	return &objectrestores.Restorer{
-		Archive: archive, Clusters: clusters, Offline: offlineIn(inv), ReserveSite: s.api.ReserveSite, Changed: orchestrator.Wake, Made: s.noteObjectBackup,
+		Archive: archive, Clusters: clusters, Offline: offlineIn(inv), ReserveSite: s.grids.ReserveSite, Changed: orchestrator.Wake, Made: s.noteObjectBackup,
 	}
 }
 

@@ -25,6 +25,7 @@ import (
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/internal/auth/issuers"
+	"github.com/oprc/oprc-pm/internal/classes/grids"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/node/backups"
@@ -65,6 +66,7 @@ type Service struct {
 	hub           *sites.Hub
 	monitor       *health.Monitor
 	backups       *backups.Manager
+	grids         *grids.Service
 	objectBackups *objectbackups.Scheduler
 	restorer      *objectrestores.Restorer
 	webhooks      *webhooks.Manager
@@ -210,11 +212,12 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	httpCfg := httpConfig(s.cfg)
 	httpCfg.Scripts.ArtifactBaseURL = artifactBase(s.cfg, s.advertised)
 	asking := relay.New(fleet, inv, relay.DefaultConfig())
+	clusters := relay.NewClusters(inv, orchestrator.Monitor(), func() time.Duration { return s.backend.store.Status().LastContact })
+	s.grids = grids.NewService(s.backend.store, asking, clusters.Spec)
 	s.api = httpapi.New(httpCfg, httpapi.Deps{
 		Store: s.backend.store, Members: s.backend.members, Admin: s.backend.admin, Logger: s.logger, Metrics: set,
 		Snapshots: s.backups, NotReady: s.backups.Undecided, ObjectBackups: archive,
-		Clusters: relay.NewClusters(inv, orchestrator.Monitor(), func() time.Duration { return s.backend.store.Status().LastContact }),
-		Records:  asking, Kubernetes: asking, Sites: hub,
+		Clusters: clusters, Records: asking, Kubernetes: asking, Grids: s.grids, Sites: hub,
 		Configured: func(cluster string) bool {
 			_, named := crmCfg.Clusters[cluster]
 			return named

@@ -12,6 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/sites"
 	"github.com/oprc/oprc-pm/internal/auth/issuers"
+	"github.com/oprc/oprc-pm/internal/classes/grids"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/classes/objects"
 	"github.com/oprc/oprc-pm/internal/node/objectbackups"
@@ -96,6 +97,8 @@ type Deps struct {
 	Records RecordReader
 	// Kubernetes is nil if there is no access to Kubernetes.
 	Kubernetes Kubernetes
+	// Grids reaches the objects of deployments. If nil, the server makes its own, and shares it with nobody.
+	Grids *grids.Service
 	// Sites holds the tunnels of agents. If nil, no agent can connect.
 	Sites *sites.Hub
 	// Configured reports whether this node's configuration names a cluster, which is then
@@ -154,6 +157,9 @@ func (deps *Deps) fillIn(cfg Config) {
 	}
 	if deps.Clusters == nil {
 		deps.Clusters = withoutClusters{}
+	}
+	if deps.Grids == nil {
+		deps.Grids = grids.NewService(deps.Store, deps.Kubernetes, deps.Clusters.Spec)
 	}
 	if deps.Trends == nil {
 		deps.Trends = trend.NewRecorder(time.Now())

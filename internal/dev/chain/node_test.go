@@ -18,6 +18,7 @@ import (
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/httpapi/client"
+	"github.com/oprc/oprc-pm/internal/classes/grids"
 	"github.com/oprc/oprc-pm/internal/node/backups"
 	"github.com/oprc/oprc-pm/internal/node/objectbackups"
 	"github.com/oprc/oprc-pm/model"
@@ -72,13 +73,15 @@ func (w *world) elect() {
 		Spare:        func(string) (int64, error) { return 1 << 30, nil },
 	}
 	asking := relay.New(fleet, inv, relay.DefaultConfig())
+	clusters := relay.NewClusters(inv, leader.Monitor(), func() time.Duration { return 0 })
+	exports := grids.NewService(w.store, asking, clusters.Spec)
 	server := httpapi.New(httpapi.DefaultConfig(), httpapi.Deps{
 		Store: w.store, Logger: logger, Metrics: set, ObjectBackups: archive, Records: asking, Kubernetes: asking,
-		Clusters:  relay.NewClusters(inv, leader.Monitor(), func() time.Duration { return 0 }),
+		Clusters: clusters, Grids: exports,
 		PlanInput: leader.PlanInput, NewMachine: func() storage.Machine { return fsm.NewMachine() },
 	})
 	keeper = objectbackups.NewScheduler(objectbackups.Deps{
-		Archive: archive, Export: server.ExportScheduled, Changed: leader.Wake, Metrics: set, Made: func(string, model.ObjectBackup) {},
+		Archive: archive, Export: exports.ExportScheduled, Changed: leader.Wake, Metrics: set, Made: func(string, model.ObjectBackup) {},
 		Offline: func(name string) bool {
 			view, exists := inv.Cluster(name)
 			return !exists || !plan.Reachable(view.Health)

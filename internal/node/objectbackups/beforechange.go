@@ -72,7 +72,7 @@ func (s *Scheduler) tryBefore(ctx context.Context, key, cluster string, revision
 // backUpNow makes a backup outside the schedule, and returns its id. One destination is enough.
 func (s *Scheduler) backUpNow(ctx context.Context, subject *Subject, like model.ObjectBackup) (string, error) {
 	export := func(ctx context.Context, w io.Writer) (int, error) {
-		return s.deps.Export(ctx, subject, like.Cluster, w)
+		return s.deps.Export(ctx, &subject.Deployment, subject.Units, like.Cluster, w)
 	}
 	b, _, err := s.deps.Archive.backUp(ctx, subject, like, s.deps.Archive.Destinations, export)
 	if len(b.destinations) == 0 {

@@ -250,7 +250,9 @@ func (k *keeper) attempt(ctx context.Context, cluster string) (shelves map[int]s
 	if len(due) == 0 {
 		return shelves, failed
 	}
-	b, _, err := archive.backUp(ctx, &pruning, model.ObjectBackup{Cluster: cluster}, due, func(ctx context.Context, w io.Writer) (int, error) { return k.deps.Export(ctx, s, cluster, w) })
+	b, _, err := archive.backUp(ctx, &pruning, model.ObjectBackup{Cluster: cluster}, due, func(ctx context.Context, w io.Writer) (int, error) {
+		return k.deps.Export(ctx, &s.Deployment, s.Units, cluster, w)
+	})
 	for _, d := range b.destinations {
 		list(slices.Index(archive.Destinations, d))
 	}

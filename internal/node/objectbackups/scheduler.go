@@ -21,8 +21,8 @@ const atOnce = 4
 // Deps of a Scheduler; all are required.
 type Deps struct {
 	Archive *Archive
-	// Export exports one of the subject's Clusters. The code throttled means that another transfer goes first.
-	Export func(ctx context.Context, s *Subject, cluster string, w io.Writer) (int, error)
+	// Export exports one of a Subject's Clusters. The code throttled means that another transfer goes first.
+	Export func(ctx context.Context, d *model.Deployment, units []model.UnitStatus, cluster string, w io.Writer) (int, error)
 	// Offline reports whether a cluster is known not to answer.
 	Offline func(cluster string) bool
 	// Changed is told of a deployment whose Report has changed. Made is told of each backup.

@@ -158,7 +158,7 @@ func (w *world) pass(d time.Duration) {
 	synctest.Wait()
 }
 
-func (w *world) export(ctx context.Context, _ *Subject, site string, to io.Writer) (count int, err error) {
+func (w *world) export(ctx context.Context, _ *model.Deployment, _ []model.UnitStatus, site string, to io.Writer) (count int, err error) {
 	w.set(func() { w.exporting++; w.most, count = max(w.most, w.exporting), w.objects[site] })
 	defer w.set(func() { w.exporting-- })
 	_, err = io.WriteString(to, strings.Repeat(site+"\n", count))
@@ -194,7 +194,7 @@ func (w *world) record(key string) {
 }
 
 func (w *world) request(site string) (model.ObjectBackup, error) {
-	b, _, err := w.Request(w.Context(), w.subject(), site, func(ctx context.Context, to io.Writer) (int, error) { return w.export(ctx, nil, site, to) })
+	b, _, err := w.Request(w.Context(), w.subject(), site, func(ctx context.Context, to io.Writer) (int, error) { return w.export(ctx, nil, nil, site, to) })
 	synctest.Wait()
 	return b, err
 }
