@@ -82,7 +82,7 @@ func (r *run) dispatch(ctx context.Context, in *decision.Input, decided *decisio
 		leaves := leaving[storage.RefOf(*record)] && (call == decision.CallStatus || call == decision.CallDelete && !t.schedule.IsDeletionTimed())
 		need := schedule.Need{
 			Call: call, IsKnown: known[i], HasResult: t.result != nil,
-			IsOpen:          r.mayCall(record.Cluster), // not in.Open, or the cluster's return since then would wake nobody
+			MayCall:         r.mayCall(record.Cluster), // not in.Open, or the cluster's return since then would wake nobody
 			IsHeld:          !decision.OnlyReads(call) && in.Doubts.Holds(record.Cluster),
 			Compares:        leaves && len(successors) > 0,
 			LacksSuccessors: leaves && len(successors) == 0 && call == decision.CallDelete && late,
@@ -90,7 +90,7 @@ func (r *run) dispatch(ctx context.Context, in *decision.Input, decided *decisio
 		}
 		q := queuedCall{purpose: callPurpose{
 			call: call, content: record.Content(), generation: d.Generation, began: record.LastTransitionTime.UnixNano(),
-			wanted: isWanted, allowed: need.IsKnown && need.IsOpen && !need.IsHeld,
+			wanted: isWanted, allowed: need.IsKnown && need.MayCall && !need.IsHeld,
 		}}
 		if call != "" && !isRoutine(call, record, leaves) {
 			q.change, changing[record.Cluster] = r.changeIn(k, record), true
@@ -137,13 +137,13 @@ func (e *expectation) holds(d *model.Deployment, record *model.UnitStatus, isWan
 
 // startCall starts a call that is due. The caller holds mu.
 func (r *run) startCall(ctx context.Context, c *unitCall, q *queuedCall) {
-	started := schedule.Started{Compares: c.successors != nil}
+	queued := schedule.Queued{Compares: c.successors != nil}
 	if r.capabilitiesOf(c.record.Cluster).Seen() {
-		started.IsWatched = r.inspector.Track(ctx, &c.record)
+		queued.IsWatched = r.inspector.Track(ctx, &c.record)
 	}
 	c.cache.expected = expectation{isWanted: c.unit.ID != "", note: c.note}
-	r.advance(c.cache, started)
-	if started.Compares {
+	r.advance(c.cache, queued)
+	if queued.Compares {
 		r.wg.Go(func() { r.compare(ctx, *c) })
 		return
 	}

@@ -6,22 +6,23 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// priorityOf returns the priority of the next call for a record. change is nil for a routine look. The first case
-// that holds decides; queue/line.go orders the calls of one priority.
+// priorityOf returns the priority of the next call for a record. The first case that holds decides, and queue/line.go
+// orders the calls of one priority. change is nil if the call only looks at a running unit.
 func priorityOf(d *decision.Decision, record *model.UnitStatus, t *unitCache, change *clusterChange) queue.Priority {
+	onlyLooks := change == nil
 	switch {
 	case t.schedule.IsAboutToEnd():
-		return queue.Mends
-	case change == nil && t.schedule.IsHinted():
-		return queue.Finishes
-	case change == nil && !record.InWave:
+		return queue.Mends // the deletion of a leaving unit must not miss its time
+	case onlyLooks && t.schedule.IsHinted():
+		return queue.Finishes // a watch has reported a change
+	case onlyLooks && !record.InWave:
 		return queue.Routine
-	case change == nil, t.schedule.IsSlow(), record.Phase == model.UnitDown:
-		return queue.Begins
+	case onlyLooks, t.schedule.IsSlow(), record.Phase == model.UnitDown:
+		return queue.Begins // a soaking, failing or slow unit must not keep others from beginning
 	case d.MendsIn(record.Cluster), record.Phase != model.UnitDeleting && t.ran == record.Content():
-		return queue.Mends
+		return queue.Mends // a rollback, a catch-up, a failover, or the repair of what ran before
 	case change.begun:
-		return queue.Finishes
+		return queue.Finishes // a call of this change has had a turn in this cluster
 	}
 	return queue.Begins
 }

@@ -34,7 +34,7 @@ func (r *round) readWindows() {
 		wasMissed[name] = true
 	}
 	for _, c := range r.all {
-		c.shutter = (shutter{})
+		c.shutter = shutter{}
 		if c.Window == nil {
 			continue
 		}

@@ -33,13 +33,15 @@ type Ticket struct {
 	Lane     LaneKey
 	Key      string
 	Priority Priority
-	// Order sorts the tickets of a deployment. With 0, the ticket comes last.
+	// Order sorts the tickets of a deployment: the calls of its oldest change in a cluster go first. Turns.Submit
+	// replaces 0 with a number that comes last.
 	Order uint64
 	// Call is nil once it has started, or the ticket is withdrawn.
 	Call func()
 }
 
-// line orders tickets. Within a priority the deployments alternate, so that a large one delays no small one.
+// line orders tickets. Within a priority the deployments alternate, so that a large one delays no small one. A ticket
+// whose cluster has its limit of calls in flight steps aside until one of them ends.
 type line [Priorities]rank
 
 // rank holds the tickets of one priority.
@@ -75,7 +77,7 @@ func (l *line) pop() *Ticket {
 		if chosen != nil {
 			chosen.served = (chosen.served + 1) % lowerShare
 			if chosen.served != 0 {
-				break
+				break // otherwise this turn goes to a lower priority
 			}
 		}
 		chosen = &l[i]

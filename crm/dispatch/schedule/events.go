@@ -97,13 +97,13 @@ func (ClusterReturned) next(_ *Timing, s State, _ Moment) State {
 	return s
 }
 
-// Started says that a call was queued for its turn.
-type Started struct {
+// Queued says that a call was queued for its turn.
+type Queued struct {
 	// Compares is that of the Need. IsWatched means that a live watch reports each change of the unit from now on.
 	Compares, IsWatched bool
 }
 
-func (e Started) next(_ *Timing, s State, _ Moment) State {
+func (e Queued) next(_ *Timing, s State, _ Moment) State {
 	s.busy, s.handover.compares = true, e.Compares
 	s.watch.isUnbroken, s.watch.isHinted, s.watch.rests = e.IsWatched, false, false
 	return s

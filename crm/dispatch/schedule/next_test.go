@@ -79,7 +79,7 @@ func seen(was model.UnitPhase, v unitphase.Verdict, changes ...func(*Answered)) 
 }
 
 func need(call string, change func(*Need)) Need {
-	n := Need{Call: call, IsKnown: true, IsOpen: true}
+	n := Need{Call: call, IsKnown: true, MayCall: true}
 	if change != nil {
 		change(&n)
 	}
@@ -101,10 +101,10 @@ var (
 	down        = seen(model.UnitDown, unitphase.Verdict{Phase: model.UnitDown})
 	gone        = answer(model.UnitDeleting, decision.Result{Call: decision.CallDelete})
 	hint        = Hinted{interval}
-	idleLook    = story(Started{IsWatched: true}, running)
+	idleLook    = story(Queued{IsWatched: true}, running)
 	resting     = story(Entered{model.UnitRunning}, times(2, idleLook))
-	comparison  = story(Started{Compares: true, IsWatched: true}, running)
-	carried     = story(Entered{model.UnitRunning}, Started{Compares: true},
+	comparison  = story(Queued{Compares: true, IsWatched: true}, running)
+	carried     = story(Entered{model.UnitRunning}, Queued{Compares: true},
 		seen(model.UnitRunning, unitphase.Verdict{Phase: model.UnitRunning}, func(a *Answered) { a.Result.Carried, a.Result.Copied = true, begin }),
 		Entered{model.UnitDeleting})
 )
@@ -185,13 +185,13 @@ func TestNext(t *testing.T) {
 
 		"one idle look":                    {story(idleLook), interval},
 		"two idle looks":                   {resting, 6 * time.Hour},
-		"idle looks without a watch":       {times(5, Started{}, running), interval},
-		"the watch breaks during a look":   {story(idleLook, Started{IsWatched: true}, WatchChanged{interval}, running), interval},
+		"idle looks without a watch":       {times(5, Queued{}, running), interval},
+		"the watch breaks during a look":   {story(idleLook, Queued{IsWatched: true}, WatchChanged{interval}, running), interval},
 		"the watch ends":                   {story(resting, WatchChanged{interval}), interval / 2},
 		"the watch ends for a polled unit": {story(idleLook, WatchChanged{interval}), interval},
 		"a hint":                           {story(resting, hint), 50 * ms},
 		"a second hint before the look":    {story(resting, times(20, hint)), 50 * ms},
-		"a hint during a look":             {story(resting, Started{IsWatched: true}, hint, running), 50 * ms},
+		"a hint during a look":             {story(resting, Queued{IsWatched: true}, hint, running), 50 * ms},
 		"one idle look after a hint":       {story(resting, hint, idleLook), interval},
 		"a hint for a starting unit":       {story(Entered{model.UnitDeploying}, times(40, starting), hint), 30 * second},
 		"a hint for a failing unit":        {story(Entered{model.UnitRunning}, times(10, unavailable), hint), 30 * second},
@@ -209,7 +209,7 @@ func TestNext(t *testing.T) {
 		"its time is just now":         {story(pause(5*second-endDelay), DeletionTimed{begin}), 0},
 		"its time has just passed":     {story(pause(5*second-endDelay+1), DeletionTimed{begin}), 5*second - 1},
 		"no copy was seen":             {story(DeletionTimed{}), 0},
-		"a withdrawn call is due anew": {story(running, pause(interval), Started{}, Withdrawn{}), 0},
+		"a withdrawn call is due anew": {story(running, pause(interval), Queued{}, Withdrawn{}), 0},
 	} {
 		s, now := play(test.events, noJitter)
 		if got := max(0, s.Due().Sub(now)); got != test.want || s.IsBusy() {
@@ -222,7 +222,7 @@ func TestWaitsFor(t *testing.T) {
 	t.Parallel()
 	// Each row lifts the reason of the row above, so the table also pins their order.
 	n := Need{IsHeld: true, HasResult: true, LacksSuccessors: true}
-	s, now := play(story(running, Started{}), noJitter)
+	s, now := play(story(running, Queued{}), noJitter)
 	for _, step := range []struct {
 		lift func()
 		want Wait
@@ -233,7 +233,7 @@ func TestWaitsFor(t *testing.T) {
 		{func() { n.IsHeld = false }, PreviousCall},
 		{func() { s = timing.Next(s, Withdrawn{}, Moment{Now: now}) }, Record},
 		{func() { n.HasResult = false }, Cluster},
-		{func() { n.IsOpen = true }, Successors},
+		{func() { n.MayCall = true }, Successors},
 		{func() { n.LacksSuccessors = false }, Delay},
 		{func() { now = s.Due() }, Nothing},
 	} {
@@ -254,7 +254,7 @@ func TestAMissedDeletionIsTimedAgain(t *testing.T) {
 	}{
 		"nothing happens":          {need(decision.CallDelete, nil), true, true},
 		"its turn comes late":      {DeletionMissed{}, false, false},
-		"the cluster is away":      {need(decision.CallDelete, func(n *Need) { n.IsOpen = false }), false, false},
+		"the cluster is away":      {need(decision.CallDelete, func(n *Need) { n.MayCall = false }), false, false},
 		"the call fails":           {failure(decision.CallDelete, crm.ClassRetryable, 0), false, false},
 		"the data grid is ending":  {failure(decision.CallDelete, crm.ClassPending, 0), true, false},
 		"the unit is wanted again": {Entered{model.UnitRunning}, false, false},

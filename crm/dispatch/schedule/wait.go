@@ -2,12 +2,20 @@ package schedule
 
 import "time"
 
+// A unit's call passes three stages, and this file decides the second.
+//
+//  1. The unit gets a record. It has none while a new deployment searches for its earlier units, while the plan fails,
+//     while a gate in crm/rollout/gates.go holds its cluster, or while an old unit there must end first.
+//  2. A reconcile stores the record, and then asks WaitsFor. A deployment that runs everywhere is reconciled about once
+//     a second, and less often while the leader is busy.
+//  3. The call waits for a free turn, and for room among the calls to its cluster. Both become free as other calls end.
+
 // Need is what a reconcile knows about the next call for a unit.
 type Need struct {
 	// Call is the result of decision.NextCall.
 	Call string
-	// IsKnown means that the unit's cluster is registered, and IsOpen that its circuit breaker admits calls.
-	IsKnown, IsOpen bool
+	// IsKnown means that the unit's cluster is registered, and MayCall that its circuit breaker admits calls.
+	IsKnown, MayCall bool
 	// IsHeld means that the call would change something while the deployment's units are not verified.
 	IsHeld bool
 	// HasResult means that the result of the previous call is not recorded yet.
@@ -25,7 +33,7 @@ type Wait uint8
 
 // The reasons, in the order in which WaitsFor tries them.
 const (
-	// Nothing means that the call starts. It then waits only for its turn, see package queue.
+	// Nothing means that the call is queued for its turn.
 	Nothing Wait = iota
 	// Work: the record needs no call. A change of the deployment or a report of package drift ends this.
 	Work
@@ -58,7 +66,7 @@ func (s *State) WaitsFor(n Need, now time.Time) Wait {
 		return PreviousCall
 	case n.HasResult:
 		return Record
-	case !n.IsOpen:
+	case !n.MayCall:
 		return Cluster
 	case n.LacksSuccessors:
 		return Successors
