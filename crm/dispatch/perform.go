@@ -96,7 +96,10 @@ func (r *run) timeDeletion(ctx context.Context, c unitCall) {
 		// Whatever the error is, it must not be mistaken for a response to the delete call.
 		r.finish(c, decision.Result{Call: c.call, Err: errors.New(crm.Printable(err.Error()))})
 	default:
-		r.release(c, schedule.DeletionTimed{CopiedAt: copied})
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		now := r.advance(c.cache, schedule.DeletionTimed{CopiedAt: copied})
+		r.queue.AddAfter(c.key, c.cache.schedule.Due().Sub(now)) // an earlier reconcile could make the pacer delay this one
 	}
 }
 
