@@ -86,13 +86,16 @@ func (c *platformClient) Deploy(ctx context.Context, from Origin, unit model.Dep
 	if err := c.checkClass(unit); err != nil {
 		return model.CRMResponse{}, err
 	}
-	unit, err := c.CacheModules(ctx, from, unit)
+	found, err := c.checkLayout(ctx, from, unit.Volume)
+	if err == nil {
+		unit, err = c.CacheModules(ctx, from, unit)
+	}
 	if err != nil {
 		return model.CRMResponse{}, err
 	}
 	err = c.inNamespace(ctx, CallDeploy, from, func(ctx context.Context) error {
 		if unit.Volume != nil {
-			return c.prepareOnVolume(ctx, from, &unit)
+			return c.prepareOnVolume(ctx, &unit, found)
 		}
 		if err := c.prepareSecrets(ctx, &unit); err != nil {
 			return err

@@ -32,23 +32,33 @@ func (c *platformClient) checkVolume(ctx context.Context, unit *model.Deployment
 	return claim, err
 }
 
+// checkLayout does what Origin.Untried asks for, and returns the claim if it has read that. It comes first in a deploy
+// call, so a unit that must wait fetches no module and creates nothing in Kubernetes.
+func (c *platformClient) checkLayout(ctx context.Context, from Origin, v *model.UnitVolume) (found *kube.FoundClaim, _ error) {
+	if !from.Untried || v == nil {
+		return nil, nil
+	}
+	err := c.inNamespace(ctx, CallDeploy, from, func(ctx context.Context) error {
+		found = new(c.namespace.FindClaim(ctx, v.Claim))
+		return found.CheckLayout(*v)
+	})
+	return found, err
+}
+
 // prepareOnVolume creates the claim of a new unit, and the Deployments that need its secrets or mount the claim.
-func (c *platformClient) prepareOnVolume(ctx context.Context, from Origin, unit *model.DeploymentUnit) error {
-	found := c.namespace.FindClaim(ctx, unit.Volume.Claim)
-	if from.Untried {
-		// This check comes before any write, so a unit that must wait creates nothing in Kubernetes.
-		if err := found.CheckLayout(*unit.Volume); err != nil {
-			return err
-		}
+// found is nil unless this call has read the claim already.
+func (c *platformClient) prepareOnVolume(ctx context.Context, unit *model.DeploymentUnit, found *kube.FoundClaim) error {
+	if found == nil {
+		found = new(c.namespace.FindClaim(ctx, unit.Volume.Claim))
 	}
 	if err := c.prepareSecrets(ctx, unit); err != nil {
 		return err
 	}
-	if _, err := c.checkVolume(ctx, unit, found); err != nil {
+	if _, err := c.checkVolume(ctx, unit, *found); err != nil {
 		return err
 	}
 	// VerifyGrid reports a claim that still differs, and the change that follows reports why.
-	claim, _, err := c.fitClaim(ctx, unit, found)
+	claim, _, err := c.fitClaim(ctx, unit, *found)
 	if err != nil {
 		return err
 	}
