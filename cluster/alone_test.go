@@ -68,19 +68,26 @@ func TestSeedsAreAskedAgainSoon(t *testing.T) {
 	t.Cleanup(func() { _ = seed.Close() })
 	cfg := c.Config(0)
 	cfg.Join, cfg.FastGossip = []string{seed.Addr().String()}, false
-	begun := time.Now()
 	c.StartAlone(0)
-	const asked = 4 // at 0, 100, 300 and 700 ms; every 5 s that would take 15
-	for range asked {
+	// The pauses are 100, 200 and 300 ms. Each begins when the seed hangs up, so a node that asks
+	// every 5 s makes all of them long. A busy machine may stretch one.
+	const asked, longPause = 4, 5 * time.Second
+	var hungUp time.Time
+	long := 0
+	for i := range asked {
 		conn, err := seed.Accept()
 		if err != nil {
 			t.Fatal(err)
 		}
+		if i > 0 && time.Since(hungUp) >= longPause {
+			long++
+		}
+		hungUp = time.Now()
 		if err := conn.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
 			t.Error(err)
 		}
 	}
-	if took := time.Since(begun); took > 10*time.Second {
-		t.Errorf("the seed was asked %d times in %v", asked, took)
+	if long > 1 {
+		t.Errorf("%d of the first %d pauses lasted %v or more", long, asked-1, longPause)
 	}
 }

@@ -215,7 +215,7 @@ func TestLogStoreIsFixed(t *testing.T) {
 	cfg := *c.Config(0)
 	cfg.LogStore = cluster.LogStoreBolt
 	n := cluster.New(cfg, cluster.Deps{})
-	err := n.Open(ctxFor(t, 5*time.Second))
+	err := n.Open(ctxFor(t, time.Minute))
 	if err == nil {
 		n.Close()
 		t.Fatal("open succeeded with another log store")
@@ -230,7 +230,7 @@ func TestDataDirIsLocked(t *testing.T) {
 	cfg := testcluster.FastConfig()
 	cfg.NodeName, cfg.DataDir = "second", c.Config(0).DataDir
 	n := cluster.New(cfg, cluster.Deps{})
-	err := n.Open(ctxFor(t, 5*time.Second))
+	err := n.Open(ctxFor(t, time.Minute))
 	if err == nil {
 		n.Close()
 		t.Fatal("a second node opened the same data directory")

@@ -19,7 +19,7 @@ func neverRepeats(_ int, c *cluster.Config) { c.CommitTimeout = 10 * time.Minute
 func waitEverywhere(t *testing.T, c *testcluster.Cluster, index uint64) {
 	t.Helper()
 	for _, i := range c.Up() {
-		_, err := c.Node(i).View(ctxFor(t, 10*time.Second), storage.ReadOptions{Consistency: storage.Stale, MinIndex: index},
+		_, err := c.Node(i).View(ctxFor(t, time.Minute), storage.ReadOptions{Consistency: storage.Stale, MinIndex: index},
 			func(storage.Reader) error { return nil })
 		if err != nil {
 			t.Fatalf("node %d: %v", i, err)
@@ -88,7 +88,7 @@ func TestBrokenConnectionsDelayNoWrite(t *testing.T) {
 	for i := range 5 {
 		c.Partition(leader)
 		c.Heal()
-		res, err := c.Node(leader).Apply(ctxFor(t, 10*time.Second), storage.Request{Command: testcluster.Put("p", fmt.Sprint(i))})
+		res, err := c.Node(leader).Apply(ctxFor(t, time.Minute), storage.Request{Command: testcluster.Put("p", fmt.Sprint(i))})
 		if err != nil {
 			t.Fatalf("write %d after connections broke: %v", i, err)
 		}

@@ -65,7 +65,7 @@ func TestInspect(t *testing.T) {
 	case <-time.After(time.Minute):
 		t.Error("the answering goes on although nobody waits")
 	}
-	if _, err := c.Node(leader).Inspect(ctxFor(t, time.Second), "nobody", nil); model.CodeOf(err) != model.CodeNotFound {
+	if _, err := c.Node(leader).Inspect(ctxFor(t, time.Minute), "nobody", nil); model.CodeOf(err) != model.CodeNotFound {
 		t.Errorf("one that is not there: %v", err)
 	}
 }

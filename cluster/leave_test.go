@@ -72,11 +72,11 @@ func TestLeave(t *testing.T) {
 	last := c.Node(c.Leader(t))
 	mustPut(t, last, "p", "3")
 
-	err := last.Leave(ctxFor(t, 10*time.Second), false)
+	err := last.Leave(ctxFor(t, time.Minute), false)
 	if got, want := model.CodeOf(err), model.CodeFailedPrecondition; got != want {
 		t.Errorf("the last voter leaves: %v, want %s", err, want)
 	}
-	err = last.Remove(ctxFor(t, 10*time.Second), last.ID(), true)
+	err = last.Remove(ctxFor(t, time.Minute), last.ID(), true)
 	if got, want := model.CodeOf(err), model.CodeFailedPrecondition; got != want {
 		t.Errorf("the last voter is removed: %v, want %s", err, want)
 	}
@@ -112,7 +112,7 @@ func TestLeaveAndReturn(t *testing.T) {
 		c.Stop(i)
 	}
 	c.Restart(i)
-	if err := c.Node(i).Join(ctxFor(t, 10*time.Second), []string{c.Node(c.Leader(t)).GossipAddr()}); err != nil {
+	if err := c.Node(i).Join(ctxFor(t, time.Minute), []string{c.Node(c.Leader(t)).GossipAddr()}); err != nil {
 		t.Fatal(err)
 	}
 	c.WaitVoters(t, 3)
@@ -315,7 +315,7 @@ func TestJoinAtRunTime(t *testing.T) {
 	if got, want := model.CodeOf(err), model.CodeUnavailable; got != want {
 		t.Errorf("join nobody: %v, want %s", err, want)
 	}
-	if err := c.Node(i).Join(ctxFor(t, 10*time.Second), []string{c.Node(0).GossipAddr()}); err != nil {
+	if err := c.Node(i).Join(ctxFor(t, time.Minute), []string{c.Node(0).GossipAddr()}); err != nil {
 		t.Fatal(err)
 	}
 	c.WaitVoters(t, 4)

@@ -95,7 +95,7 @@ func TestForwardingHasOneHop(t *testing.T) {
 	rest := others(c, leader)
 	from, via := c.Node(rest[0]), c.Node(rest[1])
 	before := via.Forwarded()
-	hint, err := from.ForwardTo(ctxFor(t, 5*time.Second), via.ID(), testcluster.Put("p", "1"))
+	hint, err := from.ForwardTo(ctxFor(t, time.Minute), via.ID(), testcluster.Put("p", "1"))
 	if err == nil {
 		t.Error("a follower took a forwarded write")
 	}

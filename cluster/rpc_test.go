@@ -10,10 +10,12 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"github.com/oprc/oprc-pm/internal/dev/testnet"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -156,11 +158,27 @@ func TestRPCSilentPeer(t *testing.T) {
 	}
 }
 
+// memoryNetwork is a Network for tests in synthetic time.
+type memoryNetwork struct{ inner testnet.Network }
+
+func (n *memoryNetwork) Listen(addr string) (net.Listener, error) {
+	return n.inner.Listen(context.Background(), "tcp", addr)
+}
+
+func (n *memoryNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	return n.inner.DialContext(ctx, "tcp", addr)
+}
+
 // A connection that was idle for almost the timeout is not given up because the
 // answer to the next call takes a while.
 func TestRPCSlowAnswerAfterIdling(t *testing.T) {
 	t.Parallel()
-	const timeout = 2 * time.Second // 40% of it is slack for a busy machine
+	synctest.Test(t, testRPCSlowAnswerAfterIdling)
+}
+
+func testRPCSlowAnswerAfterIdling(t *testing.T) {
+	const timeout = 2 * time.Second
+	network := new(memoryNetwork)
 	slow := &rpcServer{limit: 1 << 16, timeout: timeout, metrics: newNodeMetrics(metrics.NewSet()),
 		logger: slog.New(slog.DiscardHandler), ctx: context.Background()}
 	slow.handlers = map[frameType]handler{
@@ -170,9 +188,9 @@ func TestRPCSlowAnswerAfterIdling(t *testing.T) {
 		},
 	}
 	server := newEndpoint(t, "", func(m *mux) {
-		m.serve = map[protocol]func(net.Conn, string){protocolRPC: slow.serve}
+		m.network, m.serve = network, map[protocol]func(net.Conn, string){protocolRPC: slow.serve}
 	})
-	from := newEndpoint(t, "", nil)
+	from := newEndpoint(t, "", func(m *mux) { m.network = network })
 	client := newRPCClient(from.mux, func(string) string { return server.addr }, 1<<16, timeout)
 	defer func() { from.shut(); client.close() }()
 	if _, err := client.call(context.Background(), server.id.serverID, laneBulk, echoCall, []byte("x")); err != nil {

@@ -12,17 +12,13 @@ import (
 // its cluster nor when it comes back.
 func TestOnlyVoterLeadsAtOnce(t *testing.T) {
 	t.Parallel()
-	const timeout = time.Minute // longer than anything here takes
-	begin := time.Now()
+	const timeout = time.Hour // a node that waits for it is not ready before the test gives up
 	c := testcluster.New(t, 1, testcluster.WithConfig(func(_ int, c *cluster.Config) {
 		c.HeartbeatTimeout, c.ElectionTimeout = timeout, timeout
 	}))
 	c.Stop(0)
 	c.Start(0)
 	c.WaitReady()
-	if took := time.Since(begin); took > timeout/2 {
-		t.Errorf("it took %s", took)
-	}
 	if why := c.Node(0).Starting(); why != "" {
 		t.Errorf("it is starting: %s", why)
 	}

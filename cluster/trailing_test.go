@@ -305,7 +305,9 @@ func TestKeptLogIsBounded(t *testing.T) {
 // A leader closes at once, also while it sends a snapshot.
 func TestLeaderClosesWhileANodeCatchesUp(t *testing.T) {
 	t.Parallel()
-	l := newLagging(t, smallInstall, func(*cluster.Config) {})
+	l := newLagging(t, smallInstall, func(cfg *cluster.Config) {
+		cfg.IOTimeout = time.Hour // only Close can end the transfer
+	})
 	l.hold(t, func() {
 		leader := l.Node(l.leader)
 		if leader.CatchingUp() == 0 {
@@ -318,7 +320,7 @@ func TestLeaderClosesWhileANodeCatchesUp(t *testing.T) {
 			if err != nil {
 				t.Error(err)
 			}
-		case <-ctxFor(t, 30*time.Second).Done():
+		case <-ctxFor(t, time.Minute).Done():
 			t.Fatal("it does not close")
 		}
 	})

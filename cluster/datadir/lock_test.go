@@ -41,7 +41,7 @@ func TestOpenWaitsForTheProcessBefore(t *testing.T) {
 	}
 	opened := make(chan result, 1)
 	go func() {
-		d, err := Open(t.Context(), dir, Options{LogStore: LogStoreAuto, Patience: time.Minute, Logger: slog.New(log)})
+		d, err := Open(t.Context(), dir, Options{LogStore: LogStoreAuto, Patience: time.Hour, Logger: slog.New(log)})
 		opened <- result{d, err}
 	}()
 	if said := <-log.messages; !strings.Contains(said, "another process has the data directory") {
@@ -56,13 +56,14 @@ func TestOpenWaitsForTheProcessBefore(t *testing.T) {
 	default:
 	}
 	before.Close()
-	free := time.Now()
-	r := <-opened
+	var r result
+	select {
+	case r = <-opened:
+	case <-time.After(time.Minute):
+		t.Fatal("it waits for its timeout, although the directory is free")
+	}
 	if r.err != nil {
 		t.Fatal(r.err)
-	}
-	if took := time.Since(free); took > 30*time.Second { // half of its timeout
-		t.Errorf("it took %v to see that the directory was free", took)
 	}
 	if r.dir.ServerID() != before.ServerID() {
 		t.Errorf("server id %s, want %s", r.dir.ServerID(), before.ServerID())

@@ -61,7 +61,7 @@ func TestLogIsWrittenWhileSegmentsAreRemoved(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-	case <-time.After(30 * time.Second):
+	case <-time.After(time.Minute):
 		close(slow.release)
 		t.Fatal("the log waits for its disk")
 	}
