@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -62,7 +61,7 @@ func simClient(t *testing.T, secured *tls.Config) *http.Client {
 	t.Helper()
 	transport := &http.Transport{TLSClientConfig: secured}
 	t.Cleanup(transport.CloseIdleConnections)
-	return &http.Client{Transport: transport, Timeout: 10 * time.Second}
+	return &http.Client{Transport: transport, Timeout: patience}
 }
 
 // TestCRMSimSecured: both protocols over TLS, for callers who prove who they are.
@@ -103,7 +102,7 @@ func TestCRMSimSecured(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = conn.Close() }()
-	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(t.Context(), "authorization", "Bearer secret"), 10*time.Second)
+	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(t.Context(), "authorization", "Bearer secret"), patience)
 	defer cancel()
 	health, err := crmpb.NewCrmInfoServiceClient(conn).GetEnvHealth(ctx, &crmpb.CrmEnvRequest{})
 	if err != nil || health.GetEnvName() != "edge" {

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"go.yaml.in/yaml/v4"
 
@@ -53,7 +52,7 @@ func TestEtcdDetailsAreDescribed(t *testing.T) {
 	servers := testetcd.Start(t, 1)
 	dir := t.TempDir()
 	inBackground(t, []string{"STORAGE_TYPE=etcd", "ETCD_ENDPOINTS=" + servers.Endpoints()[0]}, serverArgs(dir)...)
-	client := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+	client := &http.Client{Timeout: patience, Transport: &http.Transport{DisableKeepAlives: true}}
 	response, err := client.Get("http://" + awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr + "/health")
 	if err != nil {
 		t.Fatal(err)

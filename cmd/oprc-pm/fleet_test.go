@@ -212,7 +212,7 @@ func TestASiteThatHangsKeepsNoCallFromOthers(t *testing.T) {
 		})
 	}
 	contains(t, (<-ended).Error(), "429")
-	s.run(cli.ExitOK, "invoke till total --cluster b --timeout 1s")
+	s.run(cli.ExitOK, "invoke till total --cluster b")
 	if len(ended) > 0 {
 		t.Errorf("the other site answered only after a call had ended: %v", <-ended)
 	}

@@ -115,7 +115,7 @@ func startNodeWith(t *testing.T, change func(*config.Config)) (*node.Service, *s
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := s.Stop(10 * time.Second); err != nil {
+		if err := s.Stop(patience); err != nil {
 			t.Error(err)
 		}
 	})

@@ -119,7 +119,7 @@ func (n *configured) callWithin(limit time.Duration, method, path, body string) 
 // ask sends a burst of requests as a proxy, each for a different client. It returns the first
 // status that signals too many requests, or else the last status.
 func (n *configured) ask(method string) (status int) {
-	client := &http.Client{Transport: &http.Transport{}, Timeout: 10 * time.Second}
+	client := &http.Client{Transport: &http.Transport{}, Timeout: patience}
 	defer client.CloseIdleConnections()
 	for i := range 30 {
 		request, err := http.NewRequestWithContext(n.t.Context(), method, "http://"+n.Addresses().HTTPAddr+"/api/v1/packages/none", http.NoBody)

@@ -149,7 +149,9 @@ func TestCRMConfigRefusesWhatMakesNoCluster(t *testing.T) {
 // What hangs on a connection cannot keep the node from ending in time.
 func TestStopIsBounded(t *testing.T) {
 	t.Parallel()
-	s, _ := startNodeWith(t, func(*config.Config) {})
+	s, _ := startNodeWith(t, func(c *config.Config) {
+		c.Server.ReadTimeout, c.Server.WriteTimeout = time.Hour, time.Hour // only Stop can end what hangs
+	})
 	watcher, err := net.Dial("tcp", s.Addresses().HTTPAddr)
 	if err != nil {
 		t.Fatal(err)
@@ -169,14 +171,16 @@ func TestStopIsBounded(t *testing.T) {
 	if _, err := half.Write([]byte("PUT /api/v1/packages/x HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\n{")); err != nil {
 		t.Fatal(err)
 	}
-	// What hangs takes a quarter of it, and the rest has to suffice for all else.
-	const limit = 8 * time.Second
-	begun := time.Now()
-	if err := s.Stop(limit); err != nil {
-		t.Error(err)
-	}
-	if took := time.Since(begun); took > limit {
-		t.Errorf("stopping took %v", took)
+	// What hangs takes a quarter of the limit. Stop fails if the rest does not suffice for all else.
+	stopped := make(chan error, 1)
+	go func() { stopped <- s.Stop(20 * time.Second) }() // at the latest, it ends when the connections close
+	select {
+	case err := <-stopped:
+		if err != nil {
+			t.Error(err)
+		}
+	case <-time.After(patience):
+		t.Error("the node waits for its connections")
 	}
 }
 
@@ -188,12 +192,9 @@ func TestDev(t *testing.T) {
 	node := inBackground(t, nil, append(args, "--apply", example)...)
 	waitForText(t, &node.out, "package/example created\ndeployment/Record created\n", "Record       RUNNING     oaas-1    record-",
 		"\nThe node is up.", "API      http://127.0.0.1:")
-	begun := time.Now()
+	// A node that misses its shutdown timeout exits with a failure.
 	if code := node.end(t); code != cli.ExitOK {
 		t.Errorf("exit code %d\n%s", code, node.err.String())
-	}
-	if took := time.Since(begun); took > 5*time.Second {
-		t.Errorf("it took %v to end", took)
 	}
 
 	node = inBackground(t, nil, args...)

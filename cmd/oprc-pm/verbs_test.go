@@ -338,6 +338,6 @@ func TestServersAreTriedInTurn(t *testing.T) {
 	server := startNode(t)
 	const dead = "http://127.0.0.1:1"
 	oprc(t, dead+","+server, "", "apply", "-f", example).want(t, cli.ExitOK)
-	r := oprc(t, dead, "", "get", "packages", "--timeout", "2s").want(t, cli.ExitUnavailable)
+	r := oprc(t, dead, "", "get", "packages").want(t, cli.ExitUnavailable)
 	contains(t, r.err, "error: cannot reach http://127.0.0.1:1: ", "refused")
 }

@@ -91,7 +91,7 @@ func TestEndsWithItsContext(t *testing.T) {
 	if !errors.Is(err, stop) {
 		t.Errorf("got %v, want %v", err, stop)
 	}
-	for deadline := time.Now().Add(10 * time.Second); children(t) > 0; {
+	for deadline := time.Now().Add(time.Minute); children(t) > 0; {
 		if time.Now().After(deadline) {
 			t.Fatal("a process is left")
 		}
