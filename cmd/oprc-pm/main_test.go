@@ -94,7 +94,7 @@ func startNodeWith(t *testing.T, change func(*config.Config)) (*node.Service, *s
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	sims, err := serve.StartSims(t.Context(), dir, "127.0.0.1:0", logger.Logger)
+	sims, err := serve.StartSims(t.Context(), nil, dir, "127.0.0.1:0", logger.Logger)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +110,7 @@ func startNodeWith(t *testing.T, change func(*config.Config)) (*node.Service, *s
 	if err := cfg.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	s, err := serve.StartService(t.Context(), cfg, logger)
+	s, err := serve.StartService(t.Context(), nil, cfg, logger)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -55,7 +55,7 @@ func startConfigured(t *testing.T, text string) *configured {
 		t.Fatal(err)
 	}
 	n.again = node.NewReloader(cfg, log, read)
-	if n.Service, err = serve.StartService(t.Context(), cfg, log); err != nil {
+	if n.Service, err = serve.StartService(t.Context(), nil, cfg, log); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = n.Stop(10 * time.Second) }) // some are told to stop within less

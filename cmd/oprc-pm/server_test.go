@@ -88,7 +88,7 @@ func TestServerEndsOnAFault(t *testing.T) {
 	}
 	cfg := serve.DevConfig(serve.DevOptions{DataDir: t.TempDir(), HTTPAddr: "127.0.0.1:0", LogLevel: "error"})
 	cfg.Storage.Type = config.StorageMemory
-	s, err := serve.StartService(t.Context(), cfg, logger)
+	s, err := serve.StartService(t.Context(), nil, cfg, logger)
 	if err != nil {
 		t.Fatal(err)
 	}

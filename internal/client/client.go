@@ -50,6 +50,8 @@ type Config struct {
 	HTTP *http.Client
 	// TLS configures https:// servers when HTTP is nil. If it is nil, the system's CAs are used.
 	TLS *tls.Config
+	// Dial, if set, opens the TCP connections when HTTP is nil.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// DialTLS, if set, opens connections to https:// servers, and TLS is not used.
 	DialTLS func(ctx context.Context, network, addr string) (net.Conn, error)
 	// TrustHint tells the user how to configure the CA when a server's certificate is not trusted.
@@ -105,6 +107,9 @@ func New(cfg Config) (*Client, error) {
 		transport.DisableCompression = true
 		if cfg.TLS != nil {
 			transport.TLSClientConfig = cfg.TLS.Clone()
+		}
+		if cfg.Dial != nil {
+			transport.DialContext = cfg.Dial
 		}
 		transport.DialTLSContext = cfg.DialTLS
 		// A redirect could resend a write as a different request.

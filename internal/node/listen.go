@@ -24,10 +24,17 @@ const (
 	portInterval = 20 * time.Millisecond
 )
 
+// Network opens ports and connections. Tests in synthetic time have one in memory, because their
+// clock stands still while a goroutine waits for a socket.
+type Network interface {
+	Listen(ctx context.Context, network, addr string) (net.Listener, error)
+	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
+}
+
 // awaitAPI is like listenAPI, but waits while the node's previous process holds the port and the
 // data directory. It fails if any other process holds the port.
-func awaitAPI(ctx context.Context, c config.Config, logger *slog.Logger) (net.Listener, error) {
-	return awaitPort(ctx, c, logger, func() (net.Listener, error) { return listenAPI(ctx, c.Server, logger) })
+func awaitAPI(ctx context.Context, network Network, c config.Config, logger *slog.Logger) (net.Listener, error) {
+	return awaitPort(ctx, c, logger, func() (net.Listener, error) { return listenAPI(ctx, network, c.Server, logger) })
 }
 
 // awaitPort is awaitAPI for any port of the API.
@@ -61,14 +68,14 @@ func awaitPort(ctx context.Context, c config.Config, logger *slog.Logger, listen
 // listenAPI opens the port of the API. SERVER_HOST may name a Kubernetes service or another address
 // that is not local, because legacy package managers used it only in URLs. In that case the node
 // listens on all addresses.
-func listenAPI(ctx context.Context, c config.Server, logger *slog.Logger) (net.Listener, error) {
-	listener, err := ListenTCP(ctx, c.HTTPAddr)
+func listenAPI(ctx context.Context, network Network, c config.Server, logger *slog.Logger) (net.Listener, error) {
+	listener, err := ListenOn(ctx, network, c.HTTPAddr)
 	host, port, splitErr := net.SplitHostPort(c.HTTPAddr)
 	if err == nil || splitErr != nil || c.EnvHost == "" || host != c.EnvHost || !isElsewhere(err) {
 		return listener, err
 	}
 	logger.Warn("the host in SERVER_HOST is not this machine; the API listens on all addresses", "host", host, "err", err)
-	return ListenTCP(ctx, net.JoinHostPort("", port))
+	return ListenOn(ctx, network, net.JoinHostPort("", port))
 }
 
 // isElsewhere reports whether listening failed because the address is not local or does not
@@ -80,10 +87,18 @@ func isElsewhere(err error) bool {
 
 // ListenTCP opens a listener. Its error names the address.
 func ListenTCP(ctx context.Context, addr string) (net.Listener, error) {
+	return ListenOn(ctx, nil, addr)
+}
+
+// ListenOn is like ListenTCP, but uses network unless it is nil.
+func ListenOn(ctx context.Context, network Network, addr string) (net.Listener, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
-	var lc net.ListenConfig
-	listener, err := lc.Listen(ctx, "tcp", addr)
+	listen := new(net.ListenConfig).Listen
+	if network != nil {
+		listen = network.Listen
+	}
+	listener, err := listen(ctx, "tcp", addr)
 	if err != nil {
 		if op, ok := errors.AsType[*net.OpError](err); ok {
 			err = op.Err

@@ -32,7 +32,7 @@ func TestServerHostThatIsElsewhere(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var log strings.Builder
-			listener, err := listenAPI(t.Context(), c.server, slog.New(slog.NewTextHandler(&log, nil)))
+			listener, err := listenAPI(t.Context(), nil, c.server, slog.New(slog.NewTextHandler(&log, nil)))
 			if got := strings.Contains(log.String(), "SERVER_HOST"); got != c.warns {
 				t.Errorf("got a warning: %v, want %v", got, c.warns)
 			}

@@ -47,6 +47,9 @@ type Deps struct {
 	// Rehearse plays a rehearsal outside the node's process. It gets the settings in effect, and a
 	// function that writes a backup of the node's state.
 	Rehearse func(ctx context.Context, r httpapi.Rehearsal, cfg config.Config, backup func(io.Writer) error) ([]byte, error)
+	// Network carries the plain port of the API and the calls to clusters. If it is nil, they use
+	// the machine's network, as all other ports and calls do.
+	Network Network
 }
 
 // Service is a running node: the store, the leader's work and the API. Start starts it, and Run
@@ -119,6 +122,7 @@ func Start(ctx context.Context, cfg config.Config, deps Deps) (_ *Service, err e
 	if err != nil {
 		return nil, err
 	}
+	crmCfg.Defaults.Dialer = deps.Network
 	set := metrics.NewSet()
 	probes := openProbes(cfg, set, logger)
 	defer func() {
@@ -126,7 +130,7 @@ func Start(ctx context.Context, cfg config.Config, deps Deps) (_ *Service, err e
 			probes.close()
 		}
 	}()
-	listener, err := awaitAPI(ctx, cfg, logger)
+	listener, err := awaitAPI(ctx, deps.Network, cfg, logger)
 	if err != nil {
 		return nil, fmt.Errorf("open the API: %w", config.ListenError("server.http_addr", err))
 	}

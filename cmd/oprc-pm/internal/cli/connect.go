@@ -46,6 +46,7 @@ func (p *Env) Client() (*client.Client, error) {
 	cfg.Servers = p.Servers
 	cfg.Timeout = p.Timeout
 	cfg.Project = p.Project
+	cfg.Dial = p.Dial
 	cfg.UserAgent = "oprc-pm/" + Version()
 	var err error
 	if cfg.TLS, err = p.ClientTLS(); err != nil {

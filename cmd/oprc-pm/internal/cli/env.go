@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"sync"
 	"time"
@@ -24,6 +26,8 @@ type Env struct {
 	Args []string
 	// Now is the clock used for ages in tables.
 	Now func() time.Time
+	// Dial, if set, opens the connections to the servers. Tests in synthetic time set it.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	Servers []string
 	Timeout time.Duration

@@ -130,11 +130,12 @@ func (p commands) dev(ctx context.Context, o DevOptions) error {
 	if err := os.MkdirAll(o.DataDir, 0o700); err != nil {
 		return fmt.Errorf("make data directory: %w", err)
 	}
-	start := StartSims
+	var sims *Simulators
 	if isPlatform(o.as) {
-		start = startPlatform
+		sims, err = startPlatform(ctx, o.DataDir, o.HTTPAddr, logger.Logger)
+	} else {
+		sims, err = StartSims(ctx, nil, o.DataDir, o.HTTPAddr, logger.Logger)
 	}
-	sims, err := start(ctx, o.DataDir, o.HTTPAddr, logger.Logger)
 	if err != nil {
 		return err
 	}
@@ -147,7 +148,7 @@ func (p commands) dev(ctx context.Context, o DevOptions) error {
 	if err := cfg.Validate(); err != nil {
 		return cli.Usagef("the configuration is invalid:\n%w", err)
 	}
-	s, err := StartService(ctx, cfg, logger)
+	s, err := StartService(ctx, nil, cfg, logger)
 	if err != nil {
 		return err
 	}
@@ -285,9 +286,10 @@ type Simulators struct {
 	kubeconfig string
 	save       func() error
 
-	cancel context.CancelFunc
-	wg     sync.WaitGroup
-	logger *slog.Logger
+	network node.Network
+	cancel  context.CancelFunc
+	wg      sync.WaitGroup
+	logger  *slog.Logger
 }
 
 // newSimulators returns simulators without clusters, and the context in which those run.
@@ -297,9 +299,11 @@ func newSimulators(ctx context.Context, logger *slog.Logger) (context.Context, *
 	return run, &Simulators{URLs: map[string]string{}, Controls: map[string]string{}, cancel: cancel, logger: logger}
 }
 
-// StartSims starts the clusters of a node whose API is at HTTPAddr.
-func StartSims(ctx context.Context, dataDir, httpAddr string, logger *slog.Logger) (*Simulators, error) {
+// StartSims starts the clusters of a node whose API is at httpAddr. A nil network is that of the
+// machine.
+func StartSims(ctx context.Context, network node.Network, dataDir, httpAddr string, logger *slog.Logger) (*Simulators, error) {
 	run, s := newSimulators(ctx, logger)
+	s.network = network
 	for i, name := range devClusters {
 		stateDir := filepath.Join(dataDir, idealFolder, name)
 		endpoints, err := s.open(ctx, stateDir, controlAddr(httpAddr, i))
@@ -308,7 +312,7 @@ func StartSims(ctx context.Context, dataDir, httpAddr string, logger *slog.Logge
 			return nil, fmt.Errorf("start simulated cluster %s: %w", name, err)
 		}
 		s.URLs[name] = "http://" + endpoints.HTTP.Addr().String()
-		simulated := sim.New(sim.Config{Name: name, Version: cli.Version(), StateDir: stateDir, TimeToRunning: devTimeToRunning, InPlace: true, Logger: logger})
+		simulated := sim.New(sim.Config{Name: name, Version: cli.Version(), StateDir: stateDir, TimeToRunning: devTimeToRunning, InPlace: true, Logger: logger, Network: network})
 		s.serve(run, name, simulated, endpoints)
 	}
 	return s, nil
@@ -339,13 +343,13 @@ func (s *Simulators) open(ctx context.Context, stateDir, controlAddr string) (si
 	if err := os.MkdirAll(stateDir, 0o700); err != nil {
 		return sim.Endpoints{}, fmt.Errorf("make state directory: %w", err)
 	}
-	calls, err := node.ListenTCP(ctx, "127.0.0.1:0")
+	calls, err := node.ListenOn(ctx, s.network, "127.0.0.1:0")
 	if err != nil {
 		return sim.Endpoints{}, err
 	}
-	control, err := node.ListenTCP(ctx, controlAddr)
+	control, err := node.ListenOn(ctx, s.network, controlAddr)
 	if errors.Is(err, syscall.EADDRINUSE) {
-		control, err = node.ListenTCP(ctx, "127.0.0.1:0")
+		control, err = node.ListenOn(ctx, s.network, "127.0.0.1:0")
 	}
 	if err != nil {
 		return sim.Endpoints{}, errors.Join(err, calls.Close())

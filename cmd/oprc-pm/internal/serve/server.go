@@ -108,7 +108,7 @@ func (p commands) server(cmd *cobra.Command, o serverOptions, settings []*config
 	again := node.NewReloader(cfg, logger, func() (config.Config, error) { return p.Settings(o.profile, o.configFile, settings...) })
 	ctx, done := cli.OnHangup(cmd.Context(), logger.Logger, again.Reload)
 	defer done()
-	s, err := StartService(ctx, cfg, logger)
+	s, err := StartService(ctx, nil, cfg, logger)
 	if errors.Is(err, etcd.ErrChanged) {
 		return cli.ExitWith(cli.ExitDamaged, err)
 	}
@@ -120,9 +120,9 @@ func (p commands) server(cmd *cobra.Command, o serverOptions, settings []*config
 	return Run(ctx, p.Env, s, o.readyFile, func(context.Context) error { tellManager(logger.Logger, daemon.SdNotifyReady); return nil })
 }
 
-// StartService starts a node of this program.
-func StartService(ctx context.Context, cfg config.Config, log *node.Log) (*node.Service, error) {
-	return node.Start(ctx, cfg, node.Deps{Log: log, Build: cli.BuildInfo(), Rehearse: rehearseInChild})
+// StartService starts a node of this program. A nil network is that of the machine.
+func StartService(ctx context.Context, network node.Network, cfg config.Config, log *node.Log) (*node.Service, error) {
+	return node.Start(ctx, cfg, node.Deps{Log: log, Build: cli.BuildInfo(), Rehearse: rehearseInChild, Network: network})
 }
 
 // Run runs a node until it must stop. Once the node is up, serve writes the ready file, if there
