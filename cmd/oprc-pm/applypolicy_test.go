@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
@@ -151,8 +150,7 @@ func postYAML(t *testing.T, url, text string) {
 		t.Fatal(err)
 	}
 	request.Header.Set("Content-Type", "application/yaml")
-	sender := http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
-	answer, err := sender.Do(request)
+	answer, err := httpClient(t).Do(request)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -144,7 +144,7 @@ func TestMovedClusterLeavesUnits(t *testing.T) {
 	server := startNode(t)
 	addSim(t, server, "edge-1")
 	oprc(t, server, shopWith("target_envs: [edge-1]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
-	other := sim.StartFor(t, sim.Config{Name: "edge-1"})
+	other := startSim(t, sim.Config{Name: "edge-1"})
 	file := filepath.Join(t.TempDir(), "cluster.yml")
 	if err := writeFile(file, "name: edge-1\nbase_url: "+other.URL()+"\n"); err != nil {
 		t.Fatal(err)

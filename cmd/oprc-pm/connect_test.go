@@ -25,7 +25,7 @@ import (
 func TestConnectCluster(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	crm := sim.StartFor(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
+	crm := startSim(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
 	create := []string{"create", "cluster", "edge", "--url", crm.GRPCURL(), "--wait=1m"}
 	r := oprc(t, server, "", create...).want(t, cli.ExitOK)
 	contains(t, r.err, "cluster/edge Healthy", "edge/kubeconfig", "oprc-pm clusters access edge")
@@ -51,7 +51,7 @@ func TestConnectCluster(t *testing.T) {
 func startShopOnEdge(t *testing.T) (server, file string) {
 	t.Helper()
 	server = startNode(t)
-	crm := sim.StartFor(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
+	crm := startSim(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
 	oprc(t, server, "", "create", "cluster", "edge", "--url", crm.GRPCURL(), "--wait=1m").want(t, cli.ExitOK)
 	file = shopWith("target_envs: [edge]")
 	oprc(t, server, file, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)

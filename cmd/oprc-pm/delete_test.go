@@ -24,7 +24,7 @@ func TestDeletedIsSaidLast(t *testing.T) {
 	} {
 		apply()
 		var screen buffer
-		if code := run(t.Context(), strings.Fields(line), strings.NewReader(""), &screen, &screen, []string{"OPRC_SERVER=" + server}); code != cli.ExitOK {
+		if code := runFor(t, strings.Fields(line), strings.NewReader(""), &screen, &screen, []string{"OPRC_SERVER=" + server}); code != cli.ExitOK {
 			t.Errorf("%s: exit code %d", line, code)
 		}
 		equal(t, screen.String(), want)

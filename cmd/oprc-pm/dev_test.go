@@ -20,9 +20,7 @@ func tell(t *testing.T, s *serve.Simulators, cluster, faults string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := &http.Client{Timeout: patience}
-	defer client.CloseIdleConnections()
-	response, err := client.Do(request)
+	response, err := httpClient(t).Do(request)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,7 +39,7 @@ func startShops(t *testing.T) *shops {
 	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir, c.Backup.Directory = secrets, backups })
 	s := &shops{t, "http://" + node.Addresses().HTTPAddr, map[string]*sim.Server{}}
 	for _, name := range []string{"a", "b", "c"} {
-		site := sim.StartFor(t, sim.Config{Name: name, Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
+		site := startSim(t, sim.Config{Name: name, Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
 		if err := errors.Join(os.Mkdir(filepath.Join(secrets, name), 0o700), site.WriteKubeconfig(filepath.Join(secrets, name, "kubeconfig"))); err != nil {
 			t.Fatal(err)
 		}
@@ -204,7 +204,7 @@ func TestASiteThatHangsKeepsNoCallFromOthers(t *testing.T) {
 			if err == nil {
 				request.Close = true
 				var response *http.Response
-				if response, err = (&http.Client{Timeout: 2 * time.Minute}).Do(request); err == nil {
+				if response, err = httpClient(t).Do(request); err == nil {
 					err = errors.Join(errors.New(response.Status), response.Body.Close())
 				}
 			}

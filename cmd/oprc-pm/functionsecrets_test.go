@@ -72,7 +72,7 @@ func startTwoPlatformClusters(t *testing.T) (server string, clusters []*sim.Serv
 	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir = dir })
 	server = "http://" + node.Addresses().HTTPAddr
 	for _, name := range []string{"east", "west"} {
-		s := sim.StartFor(t, sim.Config{Name: name, Platform: platform})
+		s := startSim(t, sim.Config{Name: name, Platform: platform})
 		if err := errors.Join(os.Mkdir(filepath.Join(dir, name), 0o700), s.WriteKubeconfig(filepath.Join(dir, name, "kubeconfig"))); err != nil {
 			t.Fatal(err)
 		}
@@ -163,7 +163,7 @@ func TestWaitForMissingSecret(t *testing.T) {
 			var progress buffer
 			code := make(chan int, 1)
 			go func() {
-				code <- run(t.Context(), strings.Fields("apply -f - --wait=2m"), strings.NewReader(shop), &progress, &progress, []string{"OPRC_SERVER=" + server})
+				code <- runFor(t, strings.Fields("apply -f - --wait=2m"), strings.NewReader(shop), &progress, &progress, []string{"OPRC_SERVER=" + server})
 			}()
 			waitForText(t, &progress, "in east"+lacks+"  "+command("east"), "in west"+lacks+"  "+command("west"))
 			if c.rollout != "" {
@@ -216,7 +216,7 @@ func TestOwnFunctionWithoutSecrets(t *testing.T) {
 		}
 	}
 	// The node warns too, because other programs don't check.
-	c, err := client.New(client.Config{Servers: []string{server}})
+	c, err := client.New(client.Config{Servers: []string{server}, HTTP: httpClient(t)})
 	if err != nil {
 		t.Fatal(err)
 	}

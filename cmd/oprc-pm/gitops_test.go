@@ -101,7 +101,7 @@ func awaitEvent(t *testing.T, k *kubeAPI, parts ...string) {
 
 func deploymentAt(t *testing.T, server, key string) model.Deployment {
 	t.Helper()
-	c, err := client.New(client.Config{Servers: []string{server}, Timeout: client.DefaultConfig().Timeout})
+	c, err := client.New(client.Config{Servers: []string{server}, Timeout: client.DefaultConfig().Timeout, Dial: dialOf(t.Context())})
 	if err != nil {
 		t.Fatal(err)
 	}

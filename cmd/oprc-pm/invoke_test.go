@@ -36,7 +36,7 @@ deployments:
 // startCallable returns a node whose simulated platform runs callableShop.
 func startCallable(t *testing.T, changes ...func(*config.Config)) (server string, edge *sim.Server) {
 	t.Helper()
-	edge = sim.StartFor(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
+	edge = startSim(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
 	secrets := t.TempDir()
 	if err := errors.Join(os.Mkdir(filepath.Join(secrets, "edge"), 0o700), edge.WriteKubeconfig(filepath.Join(secrets, "edge", "kubeconfig"))); err != nil {
 		t.Fatal(err)
@@ -86,7 +86,7 @@ func TestInvoke(t *testing.T) {
 
 	edge.SetFaults(sim.Faults{Units: []sim.UnitFault{{MethodsThrow: "too\x1b[2J much"}}})
 	contains(t, run(cli.ExitFailure, "", "invoke counter ping"), "error: method ping of deployment/counter failed with APP_ERROR: too [2J much")
-	c, err := client.New(client.Config{Servers: []string{server}})
+	c, err := client.New(client.Config{Servers: []string{server}, HTTP: httpClient(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +116,7 @@ func TestInvokeWithoutKubernetes(t *testing.T) {
 func TestAClassThatHangsDelaysNothingElse(t *testing.T) {
 	t.Parallel()
 	server, edge := startCallable(t)
-	c, err := client.New(client.Config{Servers: []string{server}})
+	c, err := client.New(client.Config{Servers: []string{server}, HTTP: httpClient(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -136,7 +136,7 @@ func TestAClassThatHangsDelaysNothingElse(t *testing.T) {
 	}
 	waitFor(t, "the calls hang", func() error { return lacks(fmt.Sprint(edge.Counts()["invoke"]), fmt.Sprint(slots)) })
 	// The Go client would wait for a slot.
-	plain := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
+	plain := httpClient(t)
 	response, err := plain.Post(server+"/api/v1/deployments/counter/invoke/ping", "", nil)
 	if err != nil {
 		t.Fatal(err)

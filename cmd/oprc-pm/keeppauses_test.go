@@ -32,7 +32,7 @@ func TestApplyBesideAPerson(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	front, faster := besideAPerson(t, server)
-	far := sim.StartFor(t, sim.Config{Name: "far"})
+	far := startSim(t, sim.Config{Name: "far"})
 	text := func(weight int, image string) string {
 		return fmt.Sprintf("clusters:\n  - {name: far, url: %q, weight: %d}\n---\n", far.URL(), weight) +
 			shopWith("target_envs: [oaas-1], functions: [{function_key: F, provision_config: {container_image: \""+image+"\"}}]")

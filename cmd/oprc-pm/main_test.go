@@ -51,9 +51,10 @@ func oprc(t *testing.T, server, stdin string, args ...string) result {
 	return runIn(t.Context(), environ, stdin, args...)
 }
 
+// runIn runs the program with an environment. In a bubble, ctx must be t.Context() itself.
 func runIn(ctx context.Context, environ []string, stdin string, args ...string) result {
 	var out, errOut bytes.Buffer
-	code := run(ctx, args, strings.NewReader(stdin), &out, &errOut, environ)
+	code := runOn(ctx, networkOf(ctx), args, strings.NewReader(stdin), &out, &errOut, environ)
 	return result{code, out.String(), errOut.String()}
 }
 
@@ -93,8 +94,8 @@ func startNodeWith(t *testing.T, change func(*config.Config)) (*node.Service, *s
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := t.TempDir()
-	sims, err := serve.StartSims(t.Context(), nil, dir, "127.0.0.1:0", logger.Logger)
+	dir, network := t.TempDir(), networkOf(t.Context())
+	sims, err := serve.StartSims(t.Context(), network, dir, "127.0.0.1:0", logger.Logger)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +111,7 @@ func startNodeWith(t *testing.T, change func(*config.Config)) (*node.Service, *s
 	if err := cfg.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	s, err := serve.StartService(t.Context(), nil, cfg, logger)
+	s, err := serve.StartService(t.Context(), network, cfg, logger)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -160,7 +161,7 @@ func inBackground(t *testing.T, environ []string, args ...string) *background {
 	ctx, stop := context.WithCancel(t.Context())
 	b := &background{stop: stop, code: make(chan int, 1)}
 	go func() { // Ends with stop; the cleanup waits for it.
-		b.code <- run(ctx, args, strings.NewReader(""), &b.out, &b.err, environ)
+		b.code <- runOn(ctx, networkOf(t.Context()), args, strings.NewReader(""), &b.out, &b.err, environ)
 		close(b.code)
 	}()
 	t.Cleanup(func() {
@@ -189,14 +190,21 @@ func waitFor(t *testing.T, what string, cond func() error) {
 	t.Helper()
 	deadline := time.NewTimer(patience)
 	defer deadline.Stop()
+	first := time.Now()
 	for {
 		begun := time.Now()
 		err := cond()
 		if err == nil {
 			return
 		}
+		pause := min(max(10*time.Millisecond, 4*time.Since(begun)), 100*time.Millisecond)
+		if networkOf(t.Context()) != nil {
+			// In a bubble cond seems to take no time, and the polls of a long wait would cost more
+			// than the rest of the test.
+			pause = max(pause, time.Since(first)/10)
+		}
 		select {
-		case <-time.After(min(max(10*time.Millisecond, 4*time.Since(begun)), 100*time.Millisecond)):
+		case <-time.After(pause):
 		case <-deadline.C:
 			t.Fatalf("%s: %v", what, err)
 		}

@@ -35,7 +35,7 @@ func writeBelow(t *testing.T, dir, name, content string) string {
 // servesModule reports whether a node serves a module.
 func servesModule(t *testing.T, server, module string) bool {
 	t.Helper()
-	response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Get(server + "/api/v1/artifacts/" + modules.IDOf([]byte(module)))
+	response, err := httpClient(t).Get(server + "/api/v1/artifacts/" + modules.IDOf([]byte(module)))
 	if err != nil {
 		t.Fatal(err)
 	}

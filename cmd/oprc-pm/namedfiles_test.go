@@ -52,7 +52,7 @@ func TestStandardOutputByName(t *testing.T) {
 	}
 	server := startNode(t)
 	oprc(t, server, "name: a\n", "apply", "-f", "-").want(t, cli.ExitOK)
-	if code := run(t.Context(), []string{"export", "-f", path}, strings.NewReader(""), out, os.Stderr, []string{"OPRC_SERVER=" + server}); code != cli.ExitOK {
+	if code := runFor(t, []string{"export", "-f", path}, strings.NewReader(""), out, os.Stderr, []string{"OPRC_SERVER=" + server}); code != cli.ExitOK {
 		t.Fatalf("exit code %d", code)
 	}
 	data, err := os.ReadFile(path)

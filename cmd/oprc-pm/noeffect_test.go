@@ -40,7 +40,7 @@ func TestNamesInVainAreTold(t *testing.T) {
 func TestClusterAddressesInVainAreTold(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	crm := sim.StartFor(t, sim.Config{Name: "plain"})
+	crm := startSim(t, sim.Config{Name: "plain"})
 	r := oprc(t, server, "", "create", "cluster", "plain", "--url", crm.URL(), "--server-name", "crm").want(t, cli.ExitOK)
 	contains(t, r.err, "warning: cluster/plain: tls is stored and has no effect")
 	r = oprc(t, server, `clusters: [{name: far, base_url: "http://127.0.0.1:80880"}]`, "apply", "--dry-run=client", "-f", "-").want(t, cli.ExitOK)

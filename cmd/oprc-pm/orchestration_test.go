@@ -26,7 +26,7 @@ func shopWith(deployment string) string {
 // addSim adds a simulated cluster to a node, and waits until it is healthy.
 func addSim(t *testing.T, server, name string, flags ...string) *sim.Server {
 	t.Helper()
-	s := sim.StartFor(t, sim.Config{Name: name})
+	s := startSim(t, sim.Config{Name: name})
 	args := append([]string{"create", "cluster", name, "--url", s.URL(), "--wait=1m"}, flags...)
 	r := oprc(t, server, "", args...).want(t, cli.ExitOK)
 	equal(t, r.out, "cluster/"+name+" created\n")
@@ -114,7 +114,7 @@ func TestDrainEndsWhenNothingCanMove(t *testing.T) {
 func TestApplyClusters(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	crm := sim.StartFor(t, sim.Config{Name: "made"})
+	crm := startSim(t, sim.Config{Name: "made"})
 	text := fmt.Sprintf("clusters:\n  - {name: made, url: %q, labels: {zone: z}}\n---\n%s", crm.URL(), shopWith("target_envs: [made]"))
 	r := oprc(t, server, text, "apply", "--dry-run=client", "-f", "-").want(t, cli.ExitOK)
 	equal(t, r.out, "cluster/made valid (dry run)\npackage/shop valid (dry run)\ndeployment/D valid (dry run)\n")
@@ -132,9 +132,9 @@ func TestApplyClusters(t *testing.T) {
 func TestApplyWaitsForClusters(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	silent := sim.StartFor(t, sim.Config{Name: "silent"})
+	silent := startSim(t, sim.Config{Name: "silent"})
 	silent.SetFaults(sim.Faults{Refuse: true})
-	other := sim.StartFor(t, sim.Config{Name: "other"})
+	other := startSim(t, sim.Config{Name: "other"})
 	for name, test := range map[string]struct{ settings, want string }{
 		"silent": {"base_url: '" + silent.URL() + "'", "error: silent: cannot connect to " + silent.URL() + ": "},
 		"other":  {"protocol: grpc, base_url: '" + other.URL() + "'", "error: other: "},
@@ -310,7 +310,7 @@ func TestDeleteDeploymentFromOneCluster(t *testing.T) {
 func TestApplyKeepsSwitches(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	crm := sim.StartFor(t, sim.Config{Name: "made"})
+	crm := startSim(t, sim.Config{Name: "made"})
 	text := fmt.Sprintf("clusters:\n  - {name: made, url: %q, labels: {zone: z}}\n---\n%s", crm.URL(), shopWith("target_envs: [oaas-1], rollout: {wave: 1}"))
 	oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	oprc(t, server, "", "rollout", "pause", "D").want(t, cli.ExitOK)

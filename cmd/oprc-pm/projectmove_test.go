@@ -18,7 +18,7 @@ func TestSecretsInMovesAndWithoutAccess(t *testing.T) {
 	inBackground(t, nil, serverArgs(dir)...)
 	env := []string{"OPRC_SERVER=http://" + awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr}
 	run := func(input string, args ...string) result { return runIn(t.Context(), env, input, args...) }
-	run("name: a\nbase_url: "+sim.StartFor(t, sim.Config{Name: "a"}).URL()+"\n", "apply", "-f", "-").want(t, cli.ExitOK)
+	run("name: a\nbase_url: "+startSim(t, sim.Config{Name: "a"}).URL()+"\n", "apply", "-f", "-").want(t, cli.ExitOK)
 	const shop = `name: shop
 classes: [{key: Cart, function_bindings: [{name: add, function_key: add}]}]
 functions: [{key: add, function_type: CUSTOM, provision_config: {container_image: img}, secrets: [db]}]

@@ -68,7 +68,7 @@ func TestRestartFunctionsNamesTheClusterThatFails(t *testing.T) {
 		t.Errorf("with --cluster, the other cluster was asked too: %s", r.err)
 	}
 	contains(t, oprc(t, server, "", "rollout", "restart", "box", "--cluster", "none").want(t, cli.ExitConflict).err, "no unit in cluster none; it has units in edge")
-	c, err := client.New(client.Config{Servers: []string{server}})
+	c, err := client.New(client.Config{Servers: []string{server}, HTTP: httpClient(t)})
 	if err != nil {
 		t.Fatal(err)
 	}

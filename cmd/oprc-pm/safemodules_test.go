@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -30,7 +29,7 @@ func startWithModules(t *testing.T, room int) *edgeSites {
 
 func (s *edgeSites) metrics() string {
 	s.t.Helper()
-	response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Get(s.server + "/metrics")
+	response, err := httpClient(s.t).Get(s.server + "/metrics")
 	if err != nil {
 		s.t.Fatal(err)
 	}

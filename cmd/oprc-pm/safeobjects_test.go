@@ -36,7 +36,7 @@ func startEdgeSites(t *testing.T, changes ...func(*config.Config)) *edgeSites {
 	})
 	s.server = "http://" + node.Addresses().HTTPAddr
 	for _, name := range []string{"edge", "far"} {
-		s.sims[name] = sim.StartFor(t, sim.Config{Name: name, Platform: platform})
+		s.sims[name] = startSim(t, sim.Config{Name: name, Platform: platform})
 		if err := errors.Join(os.Mkdir(filepath.Join(secrets, name), 0o700), s.sims[name].WriteKubeconfig(filepath.Join(secrets, name, "kubeconfig"))); err != nil {
 			t.Fatal(err)
 		}
@@ -129,7 +129,7 @@ func TestDrainOfARedundantClassNamesTheWayOn(t *testing.T) {
 // Expected: The access is detected, and a persistent class with a module gets its volume and answers.
 func TestFarCluster(t *testing.T) {
 	t.Parallel()
-	far := sim.StartFor(t, sim.Config{Name: "far", Platform: sim.NewPlatform(sim.PlatformConfig{Second: 10 * time.Millisecond})})
+	far := startSim(t, sim.Config{Name: "far", Platform: sim.NewPlatform(sim.PlatformConfig{Second: 10 * time.Millisecond})})
 	relay := func(url string) string {
 		p := testetcd.NewProxy(t, strings.TrimPrefix(url, "http://"))
 		p.Slow(300 * time.Millisecond)

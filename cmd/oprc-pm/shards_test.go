@@ -34,14 +34,14 @@ func startTwoGrids(t *testing.T) twoGrids {
 	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir = secrets })
 	w.server = "http://" + node.Addresses().HTTPAddr
 	for _, name := range []string{"east", "west"} {
-		cluster := sim.StartFor(t, sim.Config{Name: name, Platform: platform})
+		cluster := startSim(t, sim.Config{Name: name, Platform: platform})
 		if err := errors.Join(os.Mkdir(filepath.Join(secrets, name), 0o700), cluster.WriteKubeconfig(filepath.Join(secrets, name, "kubeconfig"))); err != nil {
 			t.Fatal(err)
 		}
 		oprc(t, w.server, "", "create", "cluster", name, "--url", cluster.GRPCURL(), "--kubernetes").want(t, cli.ExitOK)
 		w.clusters[name] = cluster
 	}
-	c, err := client.New(client.Config{Servers: []string{w.server}})
+	c, err := client.New(client.Config{Servers: []string{w.server}, HTTP: httpClient(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -252,7 +252,7 @@ func TestAnExportEndsWithoutACountIfItsPodGoes(t *testing.T) {
 func TestObjectsNeedAccessToKubernetes(t *testing.T) {
 	t.Parallel()
 	w := startTwoGrids(t)
-	plain := sim.StartFor(t, sim.Config{Name: "plain"})
+	plain := startSim(t, sim.Config{Name: "plain"})
 	oprc(t, w.server, "", "create", "cluster", "plain", "--url", plain.GRPCURL()).want(t, cli.ExitOK)
 	w.apply("target_envs: [plain]").want(t, cli.ExitOK)
 	_, err := w.objects.Export(t.Context(), "d", io.Discard)

@@ -41,7 +41,7 @@ func TestLostOutputIsAFailure(t *testing.T) {
 	} {
 		for _, room := range []int{0, 5} {
 			var errOut bytes.Buffer
-			code := run(t.Context(), strings.Fields(command), strings.NewReader(""), &failingWriter{room: room, err: syscall.ENOSPC}, &errOut, []string{"OPRC_SERVER=" + server})
+			code := runFor(t, strings.Fields(command), strings.NewReader(""), &failingWriter{room: room, err: syscall.ENOSPC}, &errOut, []string{"OPRC_SERVER=" + server})
 			if code != cli.ExitFailure || !strings.Contains(errOut.String(), "no space left on device") {
 				t.Errorf("%s, with room for %d bytes: exit code %d, said %q", command, room, code, errOut.String())
 			}

@@ -66,7 +66,7 @@ func TestTreeFollowsARollout(t *testing.T) {
 // tree must still lead to the function whose new pods can't start.
 func TestTreeOfAChangeInPlace(t *testing.T) {
 	t.Parallel()
-	edge := sim.StartFor(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
+	edge := startSim(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
 	secrets := t.TempDir()
 	if err := errors.Join(os.Mkdir(filepath.Join(secrets, "edge"), 0o700), edge.WriteKubeconfig(filepath.Join(secrets, "edge", "kubeconfig"))); err != nil {
 		t.Fatal(err)

@@ -25,7 +25,7 @@ func TestPersistentClass(t *testing.T) {
 	t.Parallel()
 	// The platform's clock is behind, so that its claim is older than the second deployment.
 	platform := sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond, Now: func() time.Time { return time.Now().Add(-10 * time.Second) }})
-	edge := sim.StartFor(t, sim.Config{Name: "edge", Platform: platform})
+	edge := startSim(t, sim.Config{Name: "edge", Platform: platform})
 	secrets := t.TempDir()
 	if err := errors.Join(os.Mkdir(filepath.Join(secrets, "edge"), 0o700), edge.WriteKubeconfig(filepath.Join(secrets, "edge", "kubeconfig"))); err != nil {
 		t.Fatal(err)
@@ -76,7 +76,7 @@ func TestPersistentClass(t *testing.T) {
 // followLogs checks that a follower gets each line once.
 func followLogs(t *testing.T, server string, edge *sim.Server) {
 	t.Helper()
-	c, err := client.New(client.Config{Servers: []string{server}})
+	c, err := client.New(client.Config{Servers: []string{server}, HTTP: httpClient(t)})
 	if err != nil {
 		t.Fatal(err)
 	}

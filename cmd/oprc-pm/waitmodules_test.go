@@ -19,7 +19,7 @@ import (
 func TestWaitForModules(t *testing.T) {
 	t.Parallel()
 	platform := sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond, Delays: sim.PlatformDelays{Compile: 10 * time.Minute}})
-	edge := sim.StartFor(t, sim.Config{Name: "edge", Platform: platform})
+	edge := startSim(t, sim.Config{Name: "edge", Platform: platform})
 	secrets := t.TempDir()
 	if err := errors.Join(os.Mkdir(filepath.Join(secrets, "edge"), 0o700), edge.WriteKubeconfig(filepath.Join(secrets, "edge", "kubeconfig"))); err != nil {
 		t.Fatal(err)

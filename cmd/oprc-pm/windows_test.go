@@ -28,7 +28,7 @@ func TestReleaseAtNight(t *testing.T) {
 	opens := time.Now().UTC().Add(6 * time.Hour).Truncate(time.Hour)
 	night := fmt.Sprintf("%02d:00-%02[1]d:30 UTC", opens.Hour())
 	for name, window := range map[string]string{"shop-1": night, "shop-2": night, "shop-3": model.WindowNever} {
-		run(cli.ExitOK, "", "create cluster "+name+" --wait --url "+sim.StartFor(t, sim.Config{Name: name}).URL())
+		run(cli.ExitOK, "", "create cluster "+name+" --wait --url "+startSim(t, sim.Config{Name: name}).URL())
 		run(cli.ExitOK, run(cli.ExitOK, "", "get cluster "+name+" -o yaml")+"window: "+window+"\n", "apply -f -")
 	}
 	for _, line := range []string{"get clusters", "describe cluster shop-1"} {
