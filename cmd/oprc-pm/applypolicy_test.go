@@ -81,8 +81,9 @@ func TestNewImageComesWithItsPolicy(t *testing.T) {
 
 // A canary changes alone. Only a resume that names the waiting revision lets the others follow, and the
 // approval outlasts an unchanged apply.
-func TestCanaryWaitsForItsApproval(t *testing.T) {
-	t.Parallel()
+func TestCanaryWaitsForItsApproval(t *testing.T) { inBubble(t, testCanaryWaitsForItsApproval) }
+
+func testCanaryWaitsForItsApproval(t *testing.T) {
 	server := startNode(t)
 	edges := []*sim.Server{addSim(t, server, "edge-1"), addSim(t, server, "edge-2"), addSim(t, server, "edge-3")}
 	first := shopWith("target_envs: [edge-1, edge-2, edge-3], rollout: {canary: [edge-2]}")
@@ -115,7 +116,10 @@ func TestCanaryWaitsForItsApproval(t *testing.T) {
 }
 
 func TestCheckOfAMissingMethodIsRefused(t *testing.T) {
-	t.Parallel()
+	inBubble(t, testCheckOfAMissingMethodIsRefused)
+}
+
+func testCheckOfAMissingMethodIsRefused(t *testing.T) {
 	server := startNode(t)
 	for check, want := range map[string]string{"{method: ping}": "class C has no method", "{method: f}": "method f needs an object"} {
 		text := shopWith("target_envs: [oaas-1], rollout: {check: " + check + "}")
@@ -125,8 +129,9 @@ func TestCheckOfAMissingMethodIsRefused(t *testing.T) {
 
 // Fault: a cluster gives no access to its Kubernetes, so the check can't reach the method.
 // Expected: apply warns, and nothing is rolled back. The rollout ends when the check is removed.
-func TestUnreachableCheckIsNoFailure(t *testing.T) {
-	t.Parallel()
+func TestUnreachableCheckIsNoFailure(t *testing.T) { inBubble(t, testUnreachableCheckIsNoFailure) }
+
+func testUnreachableCheckIsNoFailure(t *testing.T) {
 	server := startNode(t)
 	addSim(t, server, "edge-1")
 	plain := shopWith("target_envs: [edge-1], rollout: {on_failure: rollback}")

@@ -20,8 +20,9 @@ func teamPackage(team string) string {
 
 // Two packages that use the same deployment key don't steal the deployment from each other.
 // Deleting a file's documents deletes only what belongs to that file.
-func TestDeploymentStaysWithItsPackage(t *testing.T) {
-	t.Parallel()
+func TestDeploymentStaysWithItsPackage(t *testing.T) { inBubble(t, testDeploymentStaysWithItsPackage) }
+
+func testDeploymentStaysWithItsPackage(t *testing.T) {
 	server := startNode(t)
 	a, b := teamPackage("team-a"), teamPackage("team-b")
 	oprc(t, server, a, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
@@ -42,8 +43,9 @@ func TestDeploymentStaysWithItsPackage(t *testing.T) {
 
 // Files are judged by what they lead to: a class may get another name, or another package, when
 // its deployments follow.
-func TestFilesAreJudgedAsAWhole(t *testing.T) {
-	t.Parallel()
+func TestFilesAreJudgedAsAWhole(t *testing.T) { inBubble(t, testFilesAreJudgedAsAWhole) }
+
+func testFilesAreJudgedAsAWhole(t *testing.T) {
 	pkg := func(name, class string) string { return fmt.Sprintf("name: %s\nclasses: [{key: %s}]\n", name, class) }
 	d := func(pkg, class string) string {
 		return fmt.Sprintf("key: main\npackage_name: %s\nclass_key: %s\ntarget_envs: [oaas-1]\n", pkg, class)
@@ -73,8 +75,9 @@ func TestFilesAreJudgedAsAWhole(t *testing.T) {
 }
 
 // What files no longer describe is shown, and deleted on demand, but nothing of others.
-func TestPruneOfApply(t *testing.T) {
-	t.Parallel()
+func TestPruneOfApply(t *testing.T) { inBubble(t, testPruneOfApply) }
+
+func testPruneOfApply(t *testing.T) {
 	server := startNode(t)
 	text := "name: shop\nmetadata: {tags: [web]}\nclasses: [{key: C}, {key: E}]\ndeployments: [{key: one, class_key: C}, {key: two, class_key: E}]\n"
 	oprc(t, server, text+"---\nname: old\nmetadata: {tags: [web]}\nclasses: [{key: C}]\ndeployments: [{key: three, class_key: C}]\n---\n"+teamPackage("team-a"), "apply", "-f", "-").want(t, cli.ExitOK)
@@ -92,8 +95,9 @@ func TestPruneOfApply(t *testing.T) {
 }
 
 // A disabled package runs nothing new, and what runs of it stays.
-func TestDisabledPackage(t *testing.T) {
-	t.Parallel()
+func TestDisabledPackage(t *testing.T) { inBubble(t, testDisabledPackage) }
+
+func testDisabledPackage(t *testing.T) {
 	server := startNode(t)
 	text := shopWith("target_envs: [oaas-1], replicas: {min: 2, max: 5, target: 3}")
 	oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
@@ -117,8 +121,9 @@ func TestDisabledPackage(t *testing.T) {
 }
 
 // Each undo goes back further, and none leads to a cluster that is gone.
-func TestUndoGoesBackFurther(t *testing.T) {
-	t.Parallel()
+func TestUndoGoesBackFurther(t *testing.T) { inBubble(t, testUndoGoesBackFurther) }
+
+func testUndoGoesBackFurther(t *testing.T) {
 	server := startNode(t)
 	addSim(t, server, "edge-1")
 	for i, image := range []string{"img:1", "img:2", "img:3", "img:4"} {
@@ -139,8 +144,9 @@ func TestUndoGoesBackFurther(t *testing.T) {
 }
 
 // Changing a cluster's address warns about the units left at the old address.
-func TestMovedClusterLeavesUnits(t *testing.T) {
-	t.Parallel()
+func TestMovedClusterLeavesUnits(t *testing.T) { inBubble(t, testMovedClusterLeavesUnits) }
+
+func testMovedClusterLeavesUnits(t *testing.T) {
 	server := startNode(t)
 	addSim(t, server, "edge-1")
 	oprc(t, server, shopWith("target_envs: [edge-1]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)

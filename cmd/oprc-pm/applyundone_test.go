@@ -19,8 +19,9 @@ deployments: [{key: till, class_key: Till, target_envs: [oaas-1]}, {key: stock, 
 
 // Fault: One class is rolled back, and the next commit changes only another class in its file.
 // Expected: With --strict, apply stores nothing. Without it, apply warns. A revert and a fix pass.
-func TestApplyTellsOfAnUndoneVersion(t *testing.T) {
-	t.Parallel()
+func TestApplyTellsOfAnUndoneVersion(t *testing.T) { inBubble(t, testApplyTellsOfAnUndoneVersion) }
+
+func testApplyTellsOfAnUndoneVersion(t *testing.T) {
 	server := startNode(t)
 	run := func(code int, file, line string) result {
 		t.Helper()
@@ -64,8 +65,9 @@ func TestGitopsKeepsTheRollbackOfAnotherClass(t *testing.T) {
 
 // Fault: A site is added, with a setting of its own, after a bad version has been released.
 // Expected: An undo returns there too, and keeps the site and its setting.
-func TestUndoKeepsASiteThatWasAdded(t *testing.T) {
-	t.Parallel()
+func TestUndoKeepsASiteThatWasAdded(t *testing.T) { inBubble(t, testUndoKeepsASiteThatWasAdded) }
+
+func testUndoKeepsASiteThatWasAdded(t *testing.T) {
 	server := startNode(t)
 	run := func(file, line string) string {
 		t.Helper()

@@ -105,8 +105,9 @@ func TestCompletionScripts(t *testing.T) {
 }
 
 // What the shell asks for on Tab.
-func TestCompletion(t *testing.T) {
-	t.Parallel()
+func TestCompletion(t *testing.T) { inBubble(t, testCompletion) }
+
+func testCompletion(t *testing.T) {
 	server := startNode(t)
 	oprc(t, server, "", "apply", "-f", example).want(t, cli.ExitOK)
 	for line, want := range map[string]string{

@@ -22,8 +22,9 @@ import (
 
 // TestConnectCluster connects a cluster of the platform with nothing but its address. The command
 // says what is missing, and clusters access how to get it.
-func TestConnectCluster(t *testing.T) {
-	t.Parallel()
+func TestConnectCluster(t *testing.T) { inBubble(t, testConnectCluster) }
+
+func testConnectCluster(t *testing.T) {
 	server := startNode(t)
 	crm := startSim(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
 	create := []string{"create", "cluster", "edge", "--url", crm.GRPCURL(), "--wait=1m"}
@@ -60,8 +61,9 @@ func startShopOnEdge(t *testing.T) (server, file string) {
 
 // TestWaysOfAChangeThatWaits: each command suggests only next steps that work in its context, and
 // applying the previous file ends the wait without data loss.
-func TestWaysOfAChangeThatWaits(t *testing.T) {
-	t.Parallel()
+func TestWaysOfAChangeThatWaits(t *testing.T) { inBubble(t, testWaysOfAChangeThatWaits) }
+
+func testWaysOfAChangeThatWaits(t *testing.T) {
 	server, former := startShopOnEdge(t)
 	unit := func() string {
 		return regexp.MustCompile(`"id": ".*"`).FindString(oprc(t, server, "", "get", "units", "-o", "json").want(t, cli.ExitOK).out)

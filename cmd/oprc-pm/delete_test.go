@@ -10,8 +10,9 @@ import (
 
 // Fault: delete --wait printed "deleted" at once, before what is lost, and also if the units stayed.
 // Expected: first what is lost; "deleted" only when the units are gone.
-func TestDeletedIsSaidLast(t *testing.T) {
-	t.Parallel()
+func TestDeletedIsSaidLast(t *testing.T) { inBubble(t, testDeletedIsSaidLast) }
+
+func testDeletedIsSaidLast(t *testing.T) {
 	server := startNode(t)
 	edge := addSim(t, server, "edge")
 	apply := func() {
@@ -48,8 +49,9 @@ func TestDeletedIsSaidLast(t *testing.T) {
 // Fault: delete -f FILE --cluster NAME ignored the flag for the file's packages and clusters, and
 // deleted them everywhere.
 // Expected: only the deployments leave that cluster, and a note says so.
-func TestDeleteFilesFromOneCluster(t *testing.T) {
-	t.Parallel()
+func TestDeleteFilesFromOneCluster(t *testing.T) { inBubble(t, testDeleteFilesFromOneCluster) }
+
+func testDeleteFilesFromOneCluster(t *testing.T) {
 	server := startNode(t)
 	file := shopWith("target_envs: [oaas-1, oaas-2]")
 	oprc(t, server, file, "apply", "-f", "-").want(t, cli.ExitOK)

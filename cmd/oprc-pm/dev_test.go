@@ -35,8 +35,9 @@ func tell(t *testing.T, s *serve.Simulators, cluster, faults string) {
 //
 // A node does not count the time in which it gets no processor, so a clock can't test the limit of
 // ten seconds. TestDeadClusterIsUnhealthyWithinTenSeconds in crm/health does that for the defaults.
-func TestStoppedClusterShows(t *testing.T) {
-	t.Parallel()
+func TestStoppedClusterShows(t *testing.T) { inBubble(t, testStoppedClusterShows) }
+
+func testStoppedClusterShows(t *testing.T) {
 	s, sims := startNodeWith(t, func(c *config.Config) {
 		if got, limit := c.CRM.HealthCheckInterval, config.DefaultConfig().CRM.HealthCheckInterval; got > limit {
 			t.Errorf("a development node probes every %v, want at most the default of %v", got, limit)

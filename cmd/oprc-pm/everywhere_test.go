@@ -13,8 +13,9 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-func TestAClassAtEverySite(t *testing.T) {
-	t.Parallel()
+func TestAClassAtEverySite(t *testing.T) { inBubble(t, testAClassAtEverySite) }
+
+func testAClassAtEverySite(t *testing.T) {
 	secrets := t.TempDir()
 	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir = secrets })
 	run := func(code int, stdin, line string) string {

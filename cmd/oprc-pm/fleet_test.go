@@ -78,8 +78,9 @@ func (s *shops) cutOff(site string) {
 	s.await("get deployments", "1 offline")
 }
 
-func TestLabel(t *testing.T) {
-	t.Parallel()
+func TestLabel(t *testing.T) { inBubble(t, testLabel) }
+
+func testLabel(t *testing.T) {
 	s := startShops(t)
 	for _, line := range []string{
 		"label clusters a", "label clusters x=y", "label clusters a x=", "label clusters a x=y x-", "label deployments till x=y",
@@ -107,8 +108,9 @@ func TestLabel(t *testing.T) {
 
 // Fault: Of three sites, one is offline, and later the methods of another one fail.
 // Expected: The others get the work once. The command names those two, and does not exit with 0.
-func TestCommandsForManyClusters(t *testing.T) {
-	t.Parallel()
+func TestCommandsForManyClusters(t *testing.T) { inBubble(t, testCommandsForManyClusters) }
+
+func testCommandsForManyClusters(t *testing.T) {
 	s, dir := startShops(t), filepath.Join(t.TempDir(), "tills")
 	for _, line := range []string{
 		"invoke till total --cluster a,", "invoke till total --cluster a --all-clusters", "invoke till total -l a=(",
@@ -146,8 +148,9 @@ func TestCommandsForManyClusters(t *testing.T) {
 
 // Fault: A site is offline during a release. The next release waits for an approval, and is taken back.
 // Expected: The tables say what serves where, and the messages give the next command.
-func TestOutputSaysWhatServes(t *testing.T) {
-	t.Parallel()
+func TestOutputSaysWhatServes(t *testing.T) { inBubble(t, testOutputSaysWhatServes) }
+
+func testOutputSaysWhatServes(t *testing.T) {
 	s := startShops(t)
 	s.cutOff("c")
 	s.release(cli.ExitOK, "2", "env_overrides: {b: {config: {PRINTER: old}}}")
@@ -190,7 +193,10 @@ func TestClustersThatShareObjectsGetOneBackup(t *testing.T) {
 // Fault: The calls to one site hang, and take all of its places.
 // Expected: Another site still answers.
 func TestASiteThatHangsKeepsNoCallFromOthers(t *testing.T) {
-	t.Parallel()
+	inBubble(t, testASiteThatHangsKeepsNoCallFromOthers)
+}
+
+func testASiteThatHangsKeepsNoCallFromOthers(t *testing.T) {
 	s := startShops(t)
 	s.sites["a"].SetFaults(sim.Faults{Units: []sim.UnitFault{{MethodsHang: true}}})
 	var calls sync.WaitGroup

@@ -92,8 +92,9 @@ deployments: [{key: D, class_key: C, target_envs: [east, west], ` + deployment +
 
 // Fault: A user must create a Secret, and knows only its short name.
 // Expected: plan, describe and tree give its name in Kubernetes, also if an override adds it.
-func TestSecretsAreShown(t *testing.T) {
-	t.Parallel()
+func TestSecretsAreShown(t *testing.T) { inBubble(t, testSecretsAreShown) }
+
+func testSecretsAreShown(t *testing.T) {
 	server, _ := startTwoPlatformClusters(t)
 	show := func(args ...string) string {
 		t.Helper()
@@ -138,52 +139,53 @@ func TestWaitForMissingSecret(t *testing.T) {
 		{name: "rolled back", runs: true, rollout: "rollout: {progress_deadline: 1ms, on_failure: rollback}"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
-			server, clusters := startTwoPlatformClusters(t)
-			lack := func(names ...string) {
-				for _, s := range clusters {
-					s.SetFaults(sim.Faults{MissingSecrets: names})
-				}
-			}
-			// A short wait on a busy machine may end before it has read the units.
-			ends := func(code int, stdin, args string) {
-				t.Helper()
-				waitFor(t, args, func() error {
-					if r := oprc(t, server, stdin, strings.Fields(args)...); r.code != code || !strings.HasSuffix(r.err, end) {
-						return fmt.Errorf("got %+v", r)
+			inBubble(t, func(t *testing.T) {
+				server, clusters := startTwoPlatformClusters(t)
+				lack := func(names ...string) {
+					for _, s := range clusters {
+						s.SetFaults(sim.Faults{MissingSecrets: names})
 					}
-					return nil
-				})
-			}
-			if c.runs {
-				oprc(t, server, shopInTwo("", ""), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
-			}
-			lack("oaas.default.db")
-			shop := shopInTwo("secrets: [db]", "")
-			var progress buffer
-			code := make(chan int, 1)
-			go func() {
-				code <- runFor(t, strings.Fields("apply -f - --wait=2m"), strings.NewReader(shop), &progress, &progress, []string{"OPRC_SERVER=" + server})
-			}()
-			waitForText(t, &progress, "in east"+lacks+"  "+command("east"), "in west"+lacks+"  "+command("west"))
-			if c.rollout != "" {
-				oprc(t, server, shopInTwo("secrets: [db]", c.rollout), "apply", "-f", "-").want(t, cli.ExitOK)
-				if got := <-code; got != cli.ExitFailure || !strings.HasSuffix(progress.String(), end) {
+				}
+				// A short wait on a busy machine may end before it has read the units.
+				ends := func(code int, stdin, args string) {
+					t.Helper()
+					waitFor(t, args, func() error {
+						if r := oprc(t, server, stdin, strings.Fields(args)...); r.code != code || !strings.HasSuffix(r.err, end) {
+							return fmt.Errorf("got %+v", r)
+						}
+						return nil
+					})
+				}
+				if c.runs {
+					oprc(t, server, shopInTwo("", ""), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
+				}
+				lack("oaas.default.db")
+				shop := shopInTwo("secrets: [db]", "")
+				var progress buffer
+				code := make(chan int, 1)
+				go func() {
+					code <- runFor(t, strings.Fields("apply -f - --wait=2m"), strings.NewReader(shop), &progress, &progress, []string{"OPRC_SERVER=" + server})
+				}()
+				waitForText(t, &progress, "in east"+lacks+"  "+command("east"), "in west"+lacks+"  "+command("west"))
+				if c.rollout != "" {
+					oprc(t, server, shopInTwo("secrets: [db]", c.rollout), "apply", "-f", "-").want(t, cli.ExitOK)
+					if got := <-code; got != cli.ExitFailure || !strings.HasSuffix(progress.String(), end) {
+						t.Errorf("exit code %d:\n%s", got, progress.String())
+					}
+					if c.name == "failed" {
+						ends(cli.ExitFailure, "", "rollout status D --wait")
+					}
+					return
+				}
+				ends(cli.ExitUnavailable, shop, "apply -f - --wait=500ms")
+				ends(cli.ExitUnavailable, "", "rollout status D --wait=500ms")
+				contains(t, oprc(t, server, "", "tree", "D").want(t, cli.ExitOK).out, "! function f", "  "+command("east"))
+				contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK).out, command("west"))
+				lack()
+				if got := <-code; got != cli.ExitOK {
 					t.Errorf("exit code %d:\n%s", got, progress.String())
 				}
-				if c.name == "failed" {
-					ends(cli.ExitFailure, "", "rollout status D --wait")
-				}
-				return
-			}
-			ends(cli.ExitUnavailable, shop, "apply -f - --wait=500ms")
-			ends(cli.ExitUnavailable, "", "rollout status D --wait=500ms")
-			contains(t, oprc(t, server, "", "tree", "D").want(t, cli.ExitOK).out, "! function f", "  "+command("east"))
-			contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK).out, command("west"))
-			lack()
-			if got := <-code; got != cli.ExitOK {
-				t.Errorf("exit code %d:\n%s", got, progress.String())
-			}
+			})
 		})
 	}
 }
@@ -192,8 +194,9 @@ const lacksDB = "f: the Secret oaas.shop.db does not exist; to create it, run ku
 
 // Fault: A deployment lists a function to scale it, and so drops the Secrets that its package names.
 // Expected: apply warns once, whether the package is in the files or stored. It refuses nothing.
-func TestOwnFunctionWithoutSecrets(t *testing.T) {
-	t.Parallel()
+func TestOwnFunctionWithoutSecrets(t *testing.T) { inBubble(t, testOwnFunctionWithoutSecrets) }
+
+func testOwnFunctionWithoutSecrets(t *testing.T) {
 	server, _ := startTwoPlatformClusters(t)
 	const own = `functions: [{function_key: f, provision_config: {container_image: "img:1", min_scale: 2}`
 	const alone = "{key: E, package_name: shop, class_key: C, target_envs: [east], "

@@ -13,8 +13,9 @@ import (
 )
 
 // The ways in which users of kubectl ask for lists.
-func TestGetAsInKubectl(t *testing.T) {
-	t.Parallel()
+func TestGetAsInKubectl(t *testing.T) { inBubble(t, testGetAsInKubectl) }
+
+func testGetAsInKubectl(t *testing.T) {
 	server := startNode(t)
 	oprc(t, server, examples.Echo, "apply", "-f", "-", "--wait").want(t, cli.ExitOK)
 	oprc(t, server, `clusters:

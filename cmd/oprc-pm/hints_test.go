@@ -32,8 +32,9 @@ func TestMissingSocketNamesTheFlag(t *testing.T) {
 
 // TestEndOfUnitsIsTold: plan and delete report that units will stop. The next deployment with that
 // name does not show the old events.
-func TestEndOfUnitsIsTold(t *testing.T) {
-	t.Parallel()
+func TestEndOfUnitsIsTold(t *testing.T) { inBubble(t, testEndOfUnitsIsTold) }
+
+func testEndOfUnitsIsTold(t *testing.T) {
 	server := startNode(t)
 	oprc(t, server, examples.Echo, "apply", "-f", "-", "--wait").want(t, cli.ExitOK)
 	const fewer = "{key: Record, package_name: example, class_key: Record, target_envs: [oaas-1]}"

@@ -104,7 +104,10 @@ func TestImportTakesWhatExportWrites(t *testing.T) {
 
 // Earlier releases wrote any space as it is.
 func TestOlderExportsHaveSpacesOfAnyKind(t *testing.T) {
-	t.Parallel()
+	inBubble(t, testOlderExportsHaveSpacesOfAnyKind)
+}
+
+func testOlderExportsHaveSpacesOfAnyKind(t *testing.T) {
 	server := startNode(t)
 	const text = "name: shop\nversion: one\u00a0\n"
 	oprc(t, server, text, "import", "-f", "-").want(t, cli.ExitUsage)

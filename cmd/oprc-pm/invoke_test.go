@@ -54,8 +54,9 @@ func startCallable(t *testing.T, changes ...func(*config.Config)) (server string
 	return server, edge
 }
 
-func TestInvoke(t *testing.T) {
-	t.Parallel()
+func TestInvoke(t *testing.T) { inBubble(t, testInvoke) }
+
+func testInvoke(t *testing.T) {
 	server, edge := startCallable(t)
 	run := func(code int, stdin, line string) string {
 		t.Helper()
@@ -104,8 +105,9 @@ func TestInvoke(t *testing.T) {
 	})
 }
 
-func TestInvokeWithoutKubernetes(t *testing.T) {
-	t.Parallel()
+func TestInvokeWithoutKubernetes(t *testing.T) { inBubble(t, testInvokeWithoutKubernetes) }
+
+func testInvokeWithoutKubernetes(t *testing.T) {
 	server := startNode(t)
 	oprc(t, server, strings.ReplaceAll(callableShop, "[edge]", "[oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	contains(t, oprc(t, server, "", "invoke", "counter", "ping").want(t, cli.ExitConflict).err, "oprc-pm clusters access oaas-1")
@@ -114,7 +116,10 @@ func TestInvokeWithoutKubernetes(t *testing.T) {
 // Fault: the methods of one class never answer, and their callers take all slots of the deployment.
 // Expected: further calls of that class are refused. Other classes, logs and changes go on.
 func TestAClassThatHangsDelaysNothingElse(t *testing.T) {
-	t.Parallel()
+	inBubble(t, testAClassThatHangsDelaysNothingElse)
+}
+
+func testAClassThatHangsDelaysNothingElse(t *testing.T) {
 	server, edge := startCallable(t)
 	c, err := client.New(client.Config{Servers: []string{server}, HTTP: httpClient(t)})
 	if err != nil {

@@ -116,8 +116,9 @@ func TestApplyFromURL(t *testing.T) {
 
 // Reapplying the output of get changes nothing. A document that an earlier release accepted can be
 // applied as stored.
-func TestApplyOfWhatGetPrints(t *testing.T) {
-	t.Parallel()
+func TestApplyOfWhatGetPrints(t *testing.T) { inBubble(t, testApplyOfWhatGetPrints) }
+
+func testApplyOfWhatGetPrints(t *testing.T) {
 	server := startNode(t)
 	oprc(t, server, "", "apply", "-f", example, "--wait").want(t, cli.ExitOK)
 	oprc(t, server, "name: old\nfunctions: [{key: f, provision_config: {container_image: f, memory_limit: 512m}}]\n", "apply", "--force", "-f", "-").want(t, cli.ExitOK)
@@ -139,7 +140,10 @@ func TestApplyOfWhatGetPrints(t *testing.T) {
 // Fields that nothing heeds are named once for each document, by every command that stores them
 // or says what storing them would do.
 func TestFieldsWithoutEffectAreToldOnce(t *testing.T) {
-	t.Parallel()
+	inBubble(t, testFieldsWithoutEffectAreToldOnce)
+}
+
+func testFieldsWithoutEffectAreToldOnce(t *testing.T) {
 	server := startNode(t)
 	const text = `name: shop
 classes: [{key: A, state_spec: {default_provider: memory}}, {key: B, state_spec: {default_provider: memory}}]

@@ -13,8 +13,9 @@ import (
 	"github.com/oprc/oprc-pm/internal/manifest"
 )
 
-func TestInputIsTakenAsMeant(t *testing.T) {
-	t.Parallel()
+func TestInputIsTakenAsMeant(t *testing.T) { inBubble(t, testInputIsTakenAsMeant) }
+
+func testInputIsTakenAsMeant(t *testing.T) {
 	s, dir := startEdgeSites(t), t.TempDir()
 	s.run(cli.ExitOK, persistentShop, "apply -f - --wait=1m")
 	s.run(cli.ExitOK, fmt.Sprintf("clusters: [{name: us, url: %q, labels: {zone: us, tier: edge}}, {name: eu, url: %q, labels: {zone: eu, tier: edge}}]",
@@ -55,8 +56,9 @@ func TestInputIsTakenAsMeant(t *testing.T) {
 
 // Fault: A folder is a symbolic link, and a path leaves it by "..".
 // Expected: Commands read and write the files that the system finds there.
-func TestPathsThroughALink(t *testing.T) {
-	t.Parallel()
+func TestPathsThroughALink(t *testing.T) { inBubble(t, testPathsThroughALink) }
+
+func testPathsThroughALink(t *testing.T) {
 	server, dir := startNode(t), t.TempDir()
 	writeBelow(t, dir, "real/dist/m.wasm", wasmHeader+"real")
 	writeBelow(t, dir, "linking/dist/m.wasm", wasmHeader+"other")
@@ -76,7 +78,10 @@ func TestPathsThroughALink(t *testing.T) {
 }
 
 func TestDryRunOfADeletionEndsAsTheDeletion(t *testing.T) {
-	t.Parallel()
+	inBubble(t, testDryRunOfADeletionEndsAsTheDeletion)
+}
+
+func testDryRunOfADeletionEndsAsTheDeletion(t *testing.T) {
 	s := startEdgeSites(t)
 	s.run(cli.ExitOK, persistentShop+"\n---\n{key: other, package_name: shop, class_key: C, target_envs: [far]}", "apply -f - --wait=1m")
 	contains(t, s.run(cli.ExitConflict, persistentShop, "delete -f - --dry-run"), "leave deployment/other")

@@ -102,8 +102,9 @@ func TestApplyShipsModules(t *testing.T) {
 
 // TestModulePathsInEveryPlace: each field that can hold a path is replaced, also if there are more
 // of them than a document may have problems.
-func TestModulePathsInEveryPlace(t *testing.T) {
-	t.Parallel()
+func TestModulePathsInEveryPlace(t *testing.T) { inBubble(t, testModulePathsInEveryPlace) }
+
+func testModulePathsInEveryPlace(t *testing.T) {
 	server, dir := startNode(t), t.TempDir()
 	text := "name: p\nclasses: [{key: C, function_bindings: [{name: f, function_key: f0}]}]\nfunctions:\n"
 	for i := range 150 {

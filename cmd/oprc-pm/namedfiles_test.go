@@ -11,8 +11,9 @@ import (
 
 // TestNamedFilesStayWhatTheyAre writes each command's output file through a link to an existing
 // file.
-func TestNamedFilesStayWhatTheyAre(t *testing.T) {
-	t.Parallel()
+func TestNamedFilesStayWhatTheyAre(t *testing.T) { inBubble(t, testNamedFilesStayWhatTheyAre) }
+
+func testNamedFilesStayWhatTheyAre(t *testing.T) {
 	server := startNode(t)
 	oprc(t, server, "name: a\n", "apply", "-f", "-").want(t, cli.ExitOK)
 	for begins, args := range map[string][]string{
@@ -43,8 +44,9 @@ func TestNamedFilesStayWhatTheyAre(t *testing.T) {
 }
 
 // TestStandardOutputByName covers /dev/stdout, where a status message would corrupt the output.
-func TestStandardOutputByName(t *testing.T) {
-	t.Parallel()
+func TestStandardOutputByName(t *testing.T) { inBubble(t, testStandardOutputByName) }
+
+func testStandardOutputByName(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "out")
 	out, err := os.Create(path)
 	if err != nil {

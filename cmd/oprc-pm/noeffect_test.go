@@ -11,8 +11,9 @@ import (
 // Fault: settings for a misspelled cluster or function, or for an environment that is not a target,
 // were stored without a word and never reached a unit.
 // Expected: each gets a warning, and --strict still accepts the file.
-func TestNamesInVainAreTold(t *testing.T) {
-	t.Parallel()
+func TestNamesInVainAreTold(t *testing.T) { inBubble(t, testNamesInVainAreTold) }
+
+func testNamesInVainAreTold(t *testing.T) {
 	server := startNode(t)
 	addSim(t, server, "edge-1", "--environment", "edge,production")
 	const override = "{config: {A: b}}"
@@ -37,8 +38,9 @@ func TestNamesInVainAreTold(t *testing.T) {
 // Fault: a cluster was created without a word although its TLS settings were unused, or its port
 // could not exist.
 // Expected: a warning.
-func TestClusterAddressesInVainAreTold(t *testing.T) {
-	t.Parallel()
+func TestClusterAddressesInVainAreTold(t *testing.T) { inBubble(t, testClusterAddressesInVainAreTold) }
+
+func testClusterAddressesInVainAreTold(t *testing.T) {
 	server := startNode(t)
 	crm := startSim(t, sim.Config{Name: "plain"})
 	r := oprc(t, server, "", "create", "cluster", "plain", "--url", crm.URL(), "--server-name", "crm").want(t, cli.ExitOK)
@@ -51,7 +53,10 @@ func TestClusterAddressesInVainAreTold(t *testing.T) {
 // deployment was not found and exited with 0, while the deployment kept running.
 // Expected: the wrong URL is an error that says what to remove, and a missing cluster is named.
 func TestDeleteDoesNotCallARunningDeploymentMissing(t *testing.T) {
-	t.Parallel()
+	inBubble(t, testDeleteDoesNotCallARunningDeploymentMissing)
+}
+
+func testDeleteDoesNotCallARunningDeploymentMissing(t *testing.T) {
 	server := startNode(t)
 	oprc(t, server, shopWith("target_envs: [oaas-1, oaas-2]"), "apply", "-f", "-").want(t, cli.ExitOK)
 	for _, path := range []string{"/api/v1", "/api", "/console"} {

@@ -23,8 +23,9 @@ deployments:
 
 const nightly = "    backup: {interval: 24h, keep: 2}\n"
 
-func TestObjectsAreBackedUpAndRestored(t *testing.T) {
-	t.Parallel()
+func TestObjectsAreBackedUpAndRestored(t *testing.T) { inBubble(t, testObjectsAreBackedUpAndRestored) }
+
+func testObjectsAreBackedUpAndRestored(t *testing.T) {
 	dir := t.TempDir()
 	server, _ := startCallable(t, func(c *config.Config) { c.Backup.Directory = dir })
 	run := func(code int, stdin, line string) string {
@@ -81,8 +82,9 @@ func TestObjectsAreBackedUpAndRestored(t *testing.T) {
 	run(cli.ExitUsage, "", "objects import cart --from-backup latest -f -")
 }
 
-func TestBackupsWithoutADestination(t *testing.T) {
-	t.Parallel()
+func TestBackupsWithoutADestination(t *testing.T) { inBubble(t, testBackupsWithoutADestination) }
+
+func testBackupsWithoutADestination(t *testing.T) {
 	server, _ := startCallable(t)
 	for policy, want := range map[string]string{
 		"{}": "backup.interval", "{interval: 59m}": "at least 1h", "{interval: 1h, keep: 0}": "from 1 to 60", "{interval: 1h, keep: 61}": "from 1 to 60",

@@ -14,7 +14,10 @@ import (
 )
 
 func TestAReleaseIsTakenBackWithItsObjects(t *testing.T) {
-	t.Parallel()
+	inBubble(t, testAReleaseIsTakenBackWithItsObjects)
+}
+
+func testAReleaseIsTakenBackWithItsObjects(t *testing.T) {
 	dir := t.TempDir()
 	server, edge := startCallable(t, func(c *config.Config) { c.Backup.Directory = dir })
 	run := func(code int, stdin, line string) string {

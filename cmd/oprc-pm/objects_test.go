@@ -92,8 +92,9 @@ func onlyFile(t *testing.T, path, want string) {
 	sameText(t, string(got), want)
 }
 
-func TestObjectsRoundTrip(t *testing.T) {
-	t.Parallel()
+func TestObjectsRoundTrip(t *testing.T) { inBubble(t, testObjectsRoundTrip) }
+
+func testObjectsRoundTrip(t *testing.T) {
 	w := startWithObjects(t)
 	oprc(t, w.server, storeShop, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	r := w.run(cli.ExitOK, "", "list wide")
@@ -142,8 +143,9 @@ func TestObjectsRoundTrip(t *testing.T) {
 	contains(t, w.run(cli.ExitFailure, "", "copy box other").err, "1 object not copied", "ann (x, partition 0)")
 }
 
-func TestImportNamesWhatFails(t *testing.T) {
-	t.Parallel()
+func TestImportNamesWhatFails(t *testing.T) { inBubble(t, testImportNamesWhatFails) }
+
+func testImportNamesWhatFails(t *testing.T) {
 	w := startWithObjects(t)
 	// An import must not list, which is slow in a large shard.
 	w.edge.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "ListObjects", Cut: true}})
@@ -166,8 +168,9 @@ func TestImportNamesWhatFails(t *testing.T) {
 
 // Fault: the fault of a file is behind its first batch.
 // Expected: nothing is written.
-func TestAFaultyFileWritesNothing(t *testing.T) {
-	t.Parallel()
+func TestAFaultyFileWritesNothing(t *testing.T) { inBubble(t, testAFaultyFileWritesNothing) }
+
+func testAFaultyFileWritesNothing(t *testing.T) {
 	w := startWithObjects(t)
 	lines := numbered(model.MaxObjectsPerRequest + 1)
 	whole := asExport("box", `"shop.Box"`, lines)
@@ -188,8 +191,9 @@ func TestAFaultyFileWritesNothing(t *testing.T) {
 
 // Fault: an import is interrupted; then the port-forward, the data grid or the user ends an export.
 // Expected: the repeated import ends whole. No export exits with 0, or changes its file.
-func TestImportsAndExportsThatBreak(t *testing.T) {
-	t.Parallel()
+func TestImportsAndExportsThatBreak(t *testing.T) { inBubble(t, testImportsAndExportsThatBreak) }
+
+func testImportsAndExportsThatBreak(t *testing.T) {
 	w := startWithObjects(t)
 	lines := numbered(model.MaxObjectsPerRequest + 200)
 	importing := "import box -f " + tempFile(t, "in.jsonl", lines)
@@ -316,8 +320,9 @@ func TestObjectsAskAServerThatAnswers(t *testing.T) {
 // Fault: messages advised a flag that copy lacks, and a repetition that cannot help. That of a missing
 // object did not say how to find it.
 // Expected: each names a step that works.
-func TestAdviceAboutObjectsWorks(t *testing.T) {
-	t.Parallel()
+func TestAdviceAboutObjectsWorks(t *testing.T) { inBubble(t, testAdviceAboutObjectsWorks) }
+
+func testAdviceAboutObjectsWorks(t *testing.T) {
 	w := startTwoGrids(t)
 	w.apply("target_envs: [east, west], "+fourShards+", shard_type: none}").want(t, cli.ExitOK)
 	oprc(t, w.server, "{key: e, package_name: shop, class_key: C, target_envs: [east], odgm: {collections: [x, y], partition_count: 2}}", "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)

@@ -12,8 +12,9 @@ import (
 
 // A deployment reports that its cluster is lost, and what happens next. Its unit records show the
 // last known state.
-func TestDescribeTellsOfTrouble(t *testing.T) {
-	t.Parallel()
+func TestDescribeTellsOfTrouble(t *testing.T) { inBubble(t, testDescribeTellsOfTrouble) }
+
+func testDescribeTellsOfTrouble(t *testing.T) {
 	server := startNode(t)
 	edge := addSim(t, server, "edge-1")
 	oprc(t, server, shopWith("target_envs: [edge-1]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
@@ -50,7 +51,10 @@ func TestDescribeTellsOfTrouble(t *testing.T) {
 
 // A rollback is a rollout of its own and succeeds, but the requested change has failed.
 func TestRolloutStatusTellsWhatWasTakenBack(t *testing.T) {
-	t.Parallel()
+	inBubble(t, testRolloutStatusTellsWhatWasTakenBack)
+}
+
+func testRolloutStatusTellsWhatWasTakenBack(t *testing.T) {
 	server := startNode(t)
 	edge := addSim(t, server, "edge-1")
 	brokenImages(edge, "img:bad")
@@ -84,8 +88,9 @@ func TestRolloutStatusTellsWhatWasTakenBack(t *testing.T) {
 }
 
 // What is paused does not get on by itself, so nobody waits for it.
-func TestWaitEndsWhenPaused(t *testing.T) {
-	t.Parallel()
+func TestWaitEndsWhenPaused(t *testing.T) { inBubble(t, testWaitEndsWhenPaused) }
+
+func testWaitEndsWhenPaused(t *testing.T) {
 	server := startNode(t)
 	oprc(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	oprc(t, server, "", "rollout", "pause", "D").want(t, cli.ExitOK)
@@ -102,8 +107,9 @@ func TestWaitEndsWhenPaused(t *testing.T) {
 }
 
 // A rollout that failed tells which unit does not run, why, and what can be done.
-func TestRolloutStatusOfAFailure(t *testing.T) {
-	t.Parallel()
+func TestRolloutStatusOfAFailure(t *testing.T) { inBubble(t, testRolloutStatusOfAFailure) }
+
+func testRolloutStatusOfAFailure(t *testing.T) {
 	server := startNode(t)
 	edge := addSim(t, server, "edge-1")
 	edge.SetFaults(sim.Faults{Units: []sim.UnitFault{{Image: "img:bad", Condition: "Down", Message: "no such image"}}})
@@ -126,8 +132,9 @@ func TestRolloutStatusOfAFailure(t *testing.T) {
 }
 
 // If a deployed class can't be dropped, the error explains how to drop it.
-func TestApplyTellsHowToDropAClass(t *testing.T) {
-	t.Parallel()
+func TestApplyTellsHowToDropAClass(t *testing.T) { inBubble(t, testApplyTellsHowToDropAClass) }
+
+func testApplyTellsHowToDropAClass(t *testing.T) {
 	server := startNode(t)
 	oprc(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	without := "name: shop\nclasses: []\n"
@@ -153,7 +160,10 @@ func TestApplyTellsHowToDropAClass(t *testing.T) {
 // What cannot be placed is said once, also by a dry run, unless the files bring
 // what is missing.
 func TestDryRunWarnsOfWhatCannotBePlaced(t *testing.T) {
-	t.Parallel()
+	inBubble(t, testDryRunWarnsOfWhatCannotBePlaced)
+}
+
+func testDryRunWarnsOfWhatCannotBePlaced(t *testing.T) {
 	server := startNode(t)
 	nowhere := shopWith("placement: {selector: {zone: none}}")
 	r := oprc(t, server, nowhere, "apply", "--dry-run=server", "-f", "-").want(t, cli.ExitOK)

@@ -51,8 +51,9 @@ func clusterOf(t *testing.T, server string) string {
 }
 
 // The life cycle of a cluster: it is added, shown, used, cordoned, drained and removed.
-func TestClusterVerbs(t *testing.T) {
-	t.Parallel()
+func TestClusterVerbs(t *testing.T) { inBubble(t, testClusterVerbs) }
+
+func testClusterVerbs(t *testing.T) {
 	server := startNode(t)
 	addSim(t, server, "edge-1", "--label", "zone=eu-1", "--environment", "edge", "--weight", "50", "--capacity", "7")
 	oprc(t, server, "", "create", "cluster", "edge-1", "--url", "http://other").want(t, cli.ExitConflict)
@@ -94,8 +95,9 @@ func TestClusterVerbs(t *testing.T) {
 }
 
 // A drain that can't get any further ends at once, and says which deployments stay, and why.
-func TestDrainEndsWhenNothingCanMove(t *testing.T) {
-	t.Parallel()
+func TestDrainEndsWhenNothingCanMove(t *testing.T) { inBubble(t, testDrainEndsWhenNothingCanMove) }
+
+func testDrainEndsWhenNothingCanMove(t *testing.T) {
 	server := startNode(t)
 	addSim(t, server, "edge-1", "--label", "zone=eu-1")
 	oprc(t, server, shopWith("placement: {clusters: 1, selector: {zone: eu-1}}"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
@@ -111,8 +113,9 @@ func TestDrainEndsWhenNothingCanMove(t *testing.T) {
 }
 
 // Clusters come before what is deployed to them, and go after it.
-func TestApplyClusters(t *testing.T) {
-	t.Parallel()
+func TestApplyClusters(t *testing.T) { inBubble(t, testApplyClusters) }
+
+func testApplyClusters(t *testing.T) {
 	server := startNode(t)
 	crm := startSim(t, sim.Config{Name: "made"})
 	text := fmt.Sprintf("clusters:\n  - {name: made, url: %q, labels: {zone: z}}\n---\n%s", crm.URL(), shopWith("target_envs: [made]"))
@@ -129,8 +132,9 @@ func TestApplyClusters(t *testing.T) {
 }
 
 // A cluster that is not healthy in time ends the wait with the reason, as with create cluster.
-func TestApplyWaitsForClusters(t *testing.T) {
-	t.Parallel()
+func TestApplyWaitsForClusters(t *testing.T) { inBubble(t, testApplyWaitsForClusters) }
+
+func testApplyWaitsForClusters(t *testing.T) {
 	server := startNode(t)
 	silent := startSim(t, sim.Config{Name: "silent"})
 	silent.SetFaults(sim.Faults{Refuse: true})
@@ -157,8 +161,9 @@ func TestApplyWaitsForClusters(t *testing.T) {
 	contains(t, oprc(t, server, file, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK).err, "cluster/silent Healthy\n")
 }
 
-func TestPlan(t *testing.T) {
-	t.Parallel()
+func TestPlan(t *testing.T) { inBubble(t, testPlan) }
+
+func testPlan(t *testing.T) {
 	server := startNode(t)
 	text := shopWith("target_envs: [oaas-2]")
 	// A node is ready before it has registered the clusters of its configuration.
@@ -203,8 +208,9 @@ func TestPlan(t *testing.T) {
 	oprc(t, server, "", "plan", "none").want(t, cli.ExitNotFound)
 }
 
-func TestRolloutVerbs(t *testing.T) {
-	t.Parallel()
+func TestRolloutVerbs(t *testing.T) { inBubble(t, testRolloutVerbs) }
+
+func testRolloutVerbs(t *testing.T) {
 	server := startNode(t)
 	text := func(image string) string {
 		return shopWith("target_envs: [oaas-1, oaas-2], functions: [{function_key: F, provision_config: {container_image: \"" + image + "\"}}]")
@@ -240,8 +246,9 @@ func TestRolloutVerbs(t *testing.T) {
 }
 
 // Events, records and runtimes are listed, also when a cluster does not answer.
-func TestEventsAndRecords(t *testing.T) {
-	t.Parallel()
+func TestEventsAndRecords(t *testing.T) { inBubble(t, testEventsAndRecords) }
+
+func testEventsAndRecords(t *testing.T) {
 	server := startNode(t)
 	edge := addSim(t, server, "edge-1")
 	oprc(t, server, shopWith("target_envs: [edge-1, oaas-2]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
@@ -273,8 +280,9 @@ func TestEventsAndRecords(t *testing.T) {
 }
 
 // A stopped cluster is seen in the list that is watched.
-func TestWatchClusters(t *testing.T) {
-	t.Parallel()
+func TestWatchClusters(t *testing.T) { inBubble(t, testWatchClusters) }
+
+func testWatchClusters(t *testing.T) {
 	server := startNode(t)
 	edge := addSim(t, server, "edge-1")
 	watch := inBackground(t, []string{"OPRC_SERVER=" + server}, "get", "clusters", "edge-1", "--watch")
@@ -292,7 +300,10 @@ func TestWatchClusters(t *testing.T) {
 }
 
 func TestDeleteDeploymentFromOneCluster(t *testing.T) {
-	t.Parallel()
+	inBubble(t, testDeleteDeploymentFromOneCluster)
+}
+
+func testDeleteDeploymentFromOneCluster(t *testing.T) {
 	server := startNode(t)
 	oprc(t, server, shopWith("target_envs: [oaas-1, oaas-2]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	r := oprc(t, server, "", "delete", "deployment", "D", "--cluster", "oaas-1", "--wait=1m").want(t, cli.ExitOK)
@@ -307,8 +318,9 @@ func TestDeleteDeploymentFromOneCluster(t *testing.T) {
 }
 
 // Whoever applies a file again does not end a pause, a cordon or a drain.
-func TestApplyKeepsSwitches(t *testing.T) {
-	t.Parallel()
+func TestApplyKeepsSwitches(t *testing.T) { inBubble(t, testApplyKeepsSwitches) }
+
+func testApplyKeepsSwitches(t *testing.T) {
 	server := startNode(t)
 	crm := startSim(t, sim.Config{Name: "made"})
 	text := fmt.Sprintf("clusters:\n  - {name: made, url: %q, labels: {zone: z}}\n---\n%s", crm.URL(), shopWith("target_envs: [oaas-1], rollout: {wave: 1}"))
@@ -333,8 +345,9 @@ func TestApplyKeepsSwitches(t *testing.T) {
 }
 
 // A limit of events keeps the newest, and what is left out is told.
-func TestNewestEvents(t *testing.T) {
-	t.Parallel()
+func TestNewestEvents(t *testing.T) { inBubble(t, testNewestEvents) }
+
+func testNewestEvents(t *testing.T) {
 	server := startNode(t)
 	oprc(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	r := oprc(t, server, "", "get", "events", "--kind", "deployment", "--limit", "1").want(t, cli.ExitOK)
@@ -358,8 +371,9 @@ func brokenImages(s *sim.Server, image string) {
 //
 // Fault: A rollout fails, is taken back or paused while somebody waits for it.
 // Expected: The wait ends and says so; it is no success.
-func TestWaitTellsAFailedRollout(t *testing.T) {
-	t.Parallel()
+func TestWaitTellsAFailedRollout(t *testing.T) { inBubble(t, testWaitTellsAFailedRollout) }
+
+func testWaitTellsAFailedRollout(t *testing.T) {
 	server := startNode(t)
 	edge := addSim(t, server, "edge-1")
 	brokenImages(edge, "img:bad")
@@ -401,8 +415,9 @@ func TestWaitTellsAFailedRollout(t *testing.T) {
 }
 
 // That something runs does not mean that all is as it was asked for.
-func TestWaitWarnsOfWhatIsMissing(t *testing.T) {
-	t.Parallel()
+func TestWaitWarnsOfWhatIsMissing(t *testing.T) { inBubble(t, testWaitWarnsOfWhatIsMissing) }
+
+func testWaitWarnsOfWhatIsMissing(t *testing.T) {
 	server := startNode(t)
 	addSim(t, server, "edge-1")
 	waitFor(t, "the clusters are healthy", func() error {

@@ -9,8 +9,9 @@ import (
 
 // A deployment that was rolled back doesn't take a new version of its package. An apply of the
 // package alone says so.
-func TestPackageOfWhatWasRolledBack(t *testing.T) {
-	t.Parallel()
+func TestPackageOfWhatWasRolledBack(t *testing.T) { inBubble(t, testPackageOfWhatWasRolledBack) }
+
+func testPackageOfWhatWasRolledBack(t *testing.T) {
 	server := startNode(t)
 	pkg := func(image string) string {
 		return "name: p\nclasses: [{key: C, function_bindings: [{name: f, function_key: F, access_modifier: PUBLIC}]}]\n" +
@@ -42,8 +43,9 @@ func TestPackageOfWhatWasRolledBack(t *testing.T) {
 
 // Fault: no list showed that a deployment keeps the functions of an earlier revision.
 // Expected: get -o wide names that revision, until the deployment's file is applied again.
-func TestPinnedRevisionIsListed(t *testing.T) {
-	t.Parallel()
+func TestPinnedRevisionIsListed(t *testing.T) { inBubble(t, testPinnedRevisionIsListed) }
+
+func testPinnedRevisionIsListed(t *testing.T) {
 	server := startNode(t)
 	pinned := func() string {
 		t.Helper()
@@ -67,8 +69,9 @@ func TestPinnedRevisionIsListed(t *testing.T) {
 
 // Fault: A release renames its function and its method, and is undone.
 // Expected: The export passes --strict, as an import must. A package that drops a checked method does not.
-func TestAPinnedClassIsExported(t *testing.T) {
-	t.Parallel()
+func TestAPinnedClassIsExported(t *testing.T) { inBubble(t, testAPinnedClassIsExported) }
+
+func testAPinnedClassIsExported(t *testing.T) {
 	server := startNode(t)
 	pkg := func(name string) string {
 		return "name: p\nclasses: [{key: C, function_bindings: [{name: " + name + ", function_key: " + name + ", stateless: true}]}]\n" +

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -18,8 +17,9 @@ import (
 // Fault: a Secret of a class in memory is rotated; later the new pods crash.
 // Expected: no object is lost, and no revision is made. The wait ends with the reason of the crash,
 // and the old pod answers.
-func TestRestartFunctions(t *testing.T) {
-	t.Parallel()
+func TestRestartFunctions(t *testing.T) { inBubble(t, testRestartFunctions) }
+
+func testRestartFunctions(t *testing.T) {
 	server, edge := startCallable(t)
 	run := func(code int, line string) string {
 		t.Helper()
@@ -59,7 +59,10 @@ func TestRestartFunctions(t *testing.T) {
 // Fault: one of two clusters gives no access to its Kubernetes.
 // Expected: the other one is restarted, and the command fails and names the first.
 func TestRestartFunctionsNamesTheClusterThatFails(t *testing.T) {
-	t.Parallel()
+	inBubble(t, testRestartFunctionsNamesTheClusterThatFails)
+}
+
+func testRestartFunctionsNamesTheClusterThatFails(t *testing.T) {
 	server, _ := startCallable(t)
 	oprc(t, server, strings.Replace(callableShop, "Box, target_envs: [edge]", "Box, target_envs: [edge, oaas-1]", 1), "apply", "-f", "-", "--lose-objects", "--wait=1m").want(t, cli.ExitOK)
 	contains(t, oprc(t, server, "", "rollout", "restart", "box", "--functions", "--wait=1m").want(t, cli.ExitFailure).err,
@@ -81,10 +84,13 @@ func TestRestartFunctionsNamesTheClusterThatFails(t *testing.T) {
 // Fault: during the wait no node answers, and then a cluster does not.
 // Expected: the wait goes on until the pods are replaced.
 func TestRestartFunctionsWaitsThroughAnOutage(t *testing.T) {
-	t.Parallel()
+	inBubble(t, testRestartFunctionsWaitsThroughAnOutage)
+}
+
+func testRestartFunctionsWaitsThroughAnOutage(t *testing.T) {
 	var down atomic.Bool
 	var looks atomic.Int64
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	node := serveInBubble(t, func(w http.ResponseWriter, r *http.Request) {
 		state := `"restarting"`
 		switch {
 		case r.Method == http.MethodPost:
@@ -97,9 +103,8 @@ func TestRestartFunctionsWaitsThroughAnOutage(t *testing.T) {
 			state = `"done"`
 		}
 		fmt.Fprintf(w, `{"clusters":[{"cluster":"edge","state":%s}]}`, state)
-	}))
-	defer node.Close()
-	waiting := inBackground(t, nil, "rollout", "restart", "box", "--functions", "--wait=1m", "--timeout=1s", "--server", node.URL)
+	})
+	waiting := inBackground(t, nil, "rollout", "restart", "box", "--functions", "--wait=1m", "--timeout=1s", "--server", node)
 	waitForText(t, &waiting.err, "trying again")
 	down.Store(false)
 	waitForText(t, &waiting.err, "in cluster edge: no answer in time")
@@ -112,11 +117,13 @@ func TestRestartFunctionsWaitsThroughAnOutage(t *testing.T) {
 // Fault: the wait times out while two clusters lack a Secret.
 // Expected: each command ends a line, so that it can be pasted.
 func TestRestartFunctionsEndsWithWholeCommands(t *testing.T) {
-	t.Parallel()
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	inBubble(t, testRestartFunctionsEndsWithWholeCommands)
+}
+
+func testRestartFunctionsEndsWithWholeCommands(t *testing.T) {
+	node := serveInBubble(t, func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"clusters":[{"cluster":"east","state":"restarting","message":%[1]q},{"cluster":"west","state":"restarting","message":%[1]q}]}`, lacksDB)
-	}))
-	defer node.Close()
-	r := oprc(t, node.URL, "", "rollout", "restart", "box", "--functions", "--wait=1ms").want(t, cli.ExitUnavailable)
+	})
+	r := oprc(t, node, "", "rollout", "restart", "box", "--functions", "--wait=1ms").want(t, cli.ExitUnavailable)
 	contains(t, r.err, "may still run: deployment/box in cluster east: "+lacksDB+"\n", "west: "+lacksDB+"\n")
 }

@@ -40,8 +40,9 @@ func (s *edgeSites) metrics() string {
 
 // Fault: The only copy of a module that a deployment needs is damaged.
 // Expected: The backup fails but has the documents, the operator is told, and the class goes on.
-func TestLostModuleIsTold(t *testing.T) {
-	t.Parallel()
+func TestLostModuleIsTold(t *testing.T) { inBubble(t, testLostModuleIsTold) }
+
+func testLostModuleIsTold(t *testing.T) {
 	s := startWithModules(t, 1<<20)
 	file, stored := s.withModule("one")
 	s.run(cli.ExitOK, file, "apply -f - --wait=1m")
@@ -70,8 +71,9 @@ func TestLostModuleIsTold(t *testing.T) {
 
 // Fault: A change, and an undo, name a module of the control plane that no node has.
 // Expected: The data grid that works goes on.
-func TestChangeToAMissingModuleWaits(t *testing.T) {
-	t.Parallel()
+func TestChangeToAMissingModuleWaits(t *testing.T) { inBubble(t, testChangeToAMissingModuleWaits) }
+
+func testChangeToAMissingModuleWaits(t *testing.T) {
 	s := startWithModules(t, 1<<20)
 	first, stored := s.withModule("one")
 	second, _ := s.withModule("two")

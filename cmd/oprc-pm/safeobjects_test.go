@@ -65,8 +65,9 @@ func (s *edgeSites) until(line, text string) (printed string) {
 	return printed
 }
 
-func TestWayBackNamesTheOldClaim(t *testing.T) {
-	t.Parallel()
+func TestWayBackNamesTheOldClaim(t *testing.T) { inBubble(t, testWayBackNamesTheOldClaim) }
+
+func testWayBackNamesTheOldClaim(t *testing.T) {
 	s := startEdgeSites(t)
 	away := strings.Replace(persistentShop, "[edge]", "[far]", 1)
 	s.run(cli.ExitOK, persistentShop, "apply -f - --wait=1m")
@@ -86,7 +87,10 @@ func TestWayBackNamesTheOldClaim(t *testing.T) {
 }
 
 func TestSmallerVolumeIsNotReportedAsDone(t *testing.T) {
-	t.Parallel()
+	inBubble(t, testSmallerVolumeIsNotReportedAsDone)
+}
+
+func testSmallerVolumeIsNotReportedAsDone(t *testing.T) {
 	s := startEdgeSites(t)
 	sized := func(size string) string {
 		return strings.Replace(persistentShop, "[edge]", "[edge], odgm: {volume: {size: "+size+"}}", 1)
@@ -98,8 +102,9 @@ func TestSmallerVolumeIsNotReportedAsDone(t *testing.T) {
 	contains(t, s.run(cli.ExitOK, "", "describe deployment D"), "keeps its 20Gi")
 }
 
-func TestPlannedThingsAreMarked(t *testing.T) {
-	t.Parallel()
+func TestPlannedThingsAreMarked(t *testing.T) { inBubble(t, testPlannedThingsAreMarked) }
+
+func testPlannedThingsAreMarked(t *testing.T) {
 	s := startEdgeSites(t)
 	copied := strings.NewReplacer("state_spec: {persistent: true}, ", "", "[edge]", "[edge, far], nfr_requirements: {availability: 0.9}").Replace(persistentShop)
 	s.run(cli.ExitOK, copied, "apply -f - --wait=1m")
@@ -116,7 +121,10 @@ func TestPlannedThingsAreMarked(t *testing.T) {
 }
 
 func TestDrainOfARedundantClassNamesTheWayOn(t *testing.T) {
-	t.Parallel()
+	inBubble(t, testDrainOfARedundantClassNamesTheWayOn)
+}
+
+func testDrainOfARedundantClassNamesTheWayOn(t *testing.T) {
 	s := startEdgeSites(t, func(c *config.Config) { c.CRM.Clusters = nil })
 	s.run(cli.ExitOK, strings.NewReplacer("state_spec: {persistent: true}, ", "", "[edge]", "[edge, far]").Replace(persistentShop), "apply -f - --wait=1m")
 	const way = "delete deployment D --cluster edge"

@@ -97,7 +97,10 @@ const fourShards = "odgm: {collections: [a, b], partition_count: 2"
 // Fault: each cluster holds one of two partitions, and then one cluster does not answer.
 // Expected: an export is whole, also with a cluster, or fails before its first line.
 func TestPartitionsAreReadWhereTheyAreHeld(t *testing.T) {
-	t.Parallel()
+	inBubble(t, testPartitionsAreReadWhereTheyAreHeld)
+}
+
+func testPartitionsAreReadWhereTheyAreHeld(t *testing.T) {
 	w := startTwoGrids(t)
 	w.apply("target_envs: [east, west], "+fourShards+", replica_count: 1}").want(t, cli.ExitOK)
 	whole := w.fill("o")
@@ -119,27 +122,29 @@ func TestPartitionsAreReadWhereTheyAreHeld(t *testing.T) {
 func TestClustersThatHoldTheSamePartitions(t *testing.T) {
 	t.Parallel()
 	t.Run("copies", func(t *testing.T) {
-		t.Parallel()
-		w := startTwoGrids(t)
-		w.apply("target_envs: [east, west], "+fourShards+"}").want(t, cli.ExitOK)
-		whole := w.fill("o", client.InCluster("west"))
-		equal(t, w.export(), whole)
-		w.cutOff("east")
-		contains(t, w.export(), "cluster east", "add --cluster west")
-		equal(t, w.export(client.InCluster("west")), whole)
-		contains(t, w.run("objects export d --cluster west").want(t, cli.ExitOK).err, "only the copies in cluster west", "east")
+		inBubble(t, func(t *testing.T) {
+			w := startTwoGrids(t)
+			w.apply("target_envs: [east, west], "+fourShards+"}").want(t, cli.ExitOK)
+			whole := w.fill("o", client.InCluster("west"))
+			equal(t, w.export(), whole)
+			w.cutOff("east")
+			contains(t, w.export(), "cluster east", "add --cluster west")
+			equal(t, w.export(client.InCluster("west")), whole)
+			contains(t, w.run("objects export d --cluster west").want(t, cli.ExitOK).err, "only the copies in cluster west", "east")
+		})
 	})
 	t.Run("apart", func(t *testing.T) {
-		t.Parallel()
-		w := startTwoGrids(t)
-		w.apply("target_envs: [east, west], "+fourShards+", shard_type: none}").want(t, cli.ExitOK)
-		east, west := w.fill("e", client.InCluster("east")), w.fill("w", client.InCluster("west"))
-		contains(t, w.export(), "east, west each have their own objects", "--cluster", "an export of its own")
-		equal(t, w.export(client.InCluster("east")), east)
-		equal(t, w.export(client.InCluster("west")), west)
-		contains(t, w.run("objects export d --cluster east").want(t, cli.ExitOK).err, "lacks the objects in west", "--cluster")
-		w.cutOff("east")
-		contains(t, w.export(), "cluster east", "add --cluster west")
+		inBubble(t, func(t *testing.T) {
+			w := startTwoGrids(t)
+			w.apply("target_envs: [east, west], "+fourShards+", shard_type: none}").want(t, cli.ExitOK)
+			east, west := w.fill("e", client.InCluster("east")), w.fill("w", client.InCluster("west"))
+			contains(t, w.export(), "east, west each have their own objects", "--cluster", "an export of its own")
+			equal(t, w.export(client.InCluster("east")), east)
+			equal(t, w.export(client.InCluster("west")), west)
+			contains(t, w.run("objects export d --cluster east").want(t, cli.ExitOK).err, "lacks the objects in west", "--cluster")
+			w.cutOff("east")
+			contains(t, w.export(), "cluster east", "add --cluster west")
+		})
 	})
 }
 
@@ -156,41 +161,46 @@ func TestAnImportRefusesADataGridThatWillEnd(t *testing.T) {
 		contains(w.T, got.err, "a change will end the data grid in cluster east")
 	}
 	t.Run("paused", func(t *testing.T) {
-		t.Parallel()
-		w := startTwoGrids(t)
-		w.apply("target_envs: [east], "+apart+"}").want(t, cli.ExitOK)
-		whole := w.fill("o")
-		w.run("rollout pause d").want(t, cli.ExitOK)
-		contains(t, w.apply("target_envs: [east], "+apart+", zenoh_mode: client}", "--lose-objects").out, "may lose objects")
-		refused(w, whole)
-		w.run("rollout resume d").want(t, cli.ExitOK)
-		w.run("rollout status d --wait=1m").want(t, cli.ExitOK)
-		equal(t, w.fill("o"), whole)
+		inBubble(t, func(t *testing.T) {
+			w := startTwoGrids(t)
+			w.apply("target_envs: [east], "+apart+"}").want(t, cli.ExitOK)
+			whole := w.fill("o")
+			w.run("rollout pause d").want(t, cli.ExitOK)
+			contains(t, w.apply("target_envs: [east], "+apart+", zenoh_mode: client}", "--lose-objects").out, "may lose objects")
+			refused(w, whole)
+			w.run("rollout resume d").want(t, cli.ExitOK)
+			w.run("rollout status d --wait=1m").want(t, cli.ExitOK)
+			equal(t, w.fill("o"), whole)
+		})
 	})
 	t.Run("drained", func(t *testing.T) {
-		t.Parallel()
-		w := startTwoGrids(t)
-		w.apply("target_envs: [east], available_envs: [east, west], "+apart+"}").want(t, cli.ExitOK)
-		whole := w.fill("o")
-		w.clusters["west"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "f:1", Waiting: "ImagePullBackOff"}}})
-		w.run("drain east").want(t, cli.ExitOK)
-		waitFor(t, "the move waits", func() error { return lacks(w.run("get deployment d -o json").out, model.ReasonObjectsAtStake) })
-		equal(t, w.export(), whole)
-		oprc(t, w.server, whole, "objects", "import", "d", "-f", "-").want(t, cli.ExitOK)
-		w.run("rollout resume d --lose-objects").want(t, cli.ExitOK)
-		refused(w, whole)
-		w.clusters["west"].SetFaults(sim.Faults{})
-		// The unit's record may still have the fault, and --wait would end at that.
-		waitFor(t, "the move has ended", func() error { return lacks(w.run("rollout status d").out, "Complete") })
-		w.fill("o")
-		equal(t, w.export(), whole)
+		inBubble(t, func(t *testing.T) {
+			w := startTwoGrids(t)
+			w.apply("target_envs: [east], available_envs: [east, west], "+apart+"}").want(t, cli.ExitOK)
+			whole := w.fill("o")
+			w.clusters["west"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "f:1", Waiting: "ImagePullBackOff"}}})
+			w.run("drain east").want(t, cli.ExitOK)
+			waitFor(t, "the move waits", func() error { return lacks(w.run("get deployment d -o json").out, model.ReasonObjectsAtStake) })
+			equal(t, w.export(), whole)
+			oprc(t, w.server, whole, "objects", "import", "d", "-f", "-").want(t, cli.ExitOK)
+			w.run("rollout resume d --lose-objects").want(t, cli.ExitOK)
+			refused(w, whole)
+			w.clusters["west"].SetFaults(sim.Faults{})
+			// The unit's record may still have the fault, and --wait would end at that.
+			waitFor(t, "the move has ended", func() error { return lacks(w.run("rollout status d").out, "Complete") })
+			w.fill("o")
+			equal(t, w.export(), whole)
+		})
 	})
 }
 
 // Fault: a deployment has moved, and its old cluster does not answer, so the old unit stays.
 // Expected: an import goes to the new cluster. An export needs --cluster, and then warns.
 func TestObjectsBesideAUnitThatCannotLeave(t *testing.T) {
-	t.Parallel()
+	inBubble(t, testObjectsBesideAUnitThatCannotLeave)
+}
+
+func testObjectsBesideAUnitThatCannotLeave(t *testing.T) {
 	w := startTwoGrids(t)
 	w.apply("target_envs: [east], "+fourShards+"}").want(t, cli.ExitOK)
 	// The dispatcher can never compare the two data grids.
@@ -205,8 +215,9 @@ func TestObjectsBesideAUnitThatCannotLeave(t *testing.T) {
 // Fault: a move to another cluster, with other collections, waits for --lose-objects. The old
 // cluster is cordoned.
 // Expected: the export has what runs there. After the move, an import goes to the new cluster.
-func TestObjectsWhileAChangeWaits(t *testing.T) {
-	t.Parallel()
+func TestObjectsWhileAChangeWaits(t *testing.T) { inBubble(t, testObjectsWhileAChangeWaits) }
+
+func testObjectsWhileAChangeWaits(t *testing.T) {
 	w := startTwoGrids(t)
 	w.apply("target_envs: [east], "+fourShards+", shard_type: none}").want(t, cli.ExitOK)
 	whole := w.fill("o")
@@ -223,7 +234,10 @@ func TestObjectsWhileAChangeWaits(t *testing.T) {
 // Fault: the port-forward is cut in the middle of an export, and the pod is evicted in that of another.
 // Expected: neither has a count.
 func TestAnExportEndsWithoutACountIfItsPodGoes(t *testing.T) {
-	t.Parallel()
+	inBubble(t, testAnExportEndsWithoutACountIfItsPodGoes)
+}
+
+func testAnExportEndsWithoutACountIfItsPodGoes(t *testing.T) {
 	w := startTwoGrids(t)
 	w.apply("target_envs: [east], "+fourShards+"}").want(t, cli.ExitOK)
 	w.fill("o")
@@ -249,8 +263,9 @@ func TestAnExportEndsWithoutACountIfItsPodGoes(t *testing.T) {
 	broken(<-got, "cluster east: the data grid has")
 }
 
-func TestObjectsNeedAccessToKubernetes(t *testing.T) {
-	t.Parallel()
+func TestObjectsNeedAccessToKubernetes(t *testing.T) { inBubble(t, testObjectsNeedAccessToKubernetes) }
+
+func testObjectsNeedAccessToKubernetes(t *testing.T) {
 	w := startTwoGrids(t)
 	plain := startSim(t, sim.Config{Name: "plain"})
 	oprc(t, w.server, "", "create", "cluster", "plain", "--url", plain.GRPCURL()).want(t, cli.ExitOK)

@@ -28,8 +28,9 @@ func (w *failingWriter) Write(b []byte) (int, error) {
 
 // TestLostOutputIsAFailure runs commands of every kind with an output that takes
 // nothing, or not all.
-func TestLostOutputIsAFailure(t *testing.T) {
-	t.Parallel()
+func TestLostOutputIsAFailure(t *testing.T) { inBubble(t, testLostOutputIsAFailure) }
+
+func testLostOutputIsAFailure(t *testing.T) {
 	server := startNode(t)
 	oprc(t, server, "", "apply", "-f", example, "--wait=1m").want(t, cli.ExitOK)
 	changed := tempFile(t, "changed.yml", "name: example\nversion: \"9\"\n")

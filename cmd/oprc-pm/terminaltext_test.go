@@ -10,8 +10,9 @@ import (
 
 // Fault: characters that reverse text reached the terminal in YAML, diffs, watches and messages.
 // Expected: no output has them, and YAML and JSON read back as the same text.
-func TestNoOutputControlsTheTerminal(t *testing.T) {
-	t.Parallel()
+func TestNoOutputControlsTheTerminal(t *testing.T) { inBubble(t, testNoOutputControlsTheTerminal) }
+
+func testNoOutputControlsTheTerminal(t *testing.T) {
 	const odd = `a\u202eb\u2066c\u200fd\u061ce` // as JSON and YAML write it
 	file := func(text string) string {
 		return strings.ReplaceAll(`{"name": "p", "metadata": {"description": "X"}, "classes": [{"key": "C", "description": "line\nX\n"}],

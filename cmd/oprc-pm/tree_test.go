@@ -35,8 +35,9 @@ func waitForTree(t *testing.T, server string, texts ...string) (out string) {
 
 // The tree follows a rollout in waves, and the cluster that it calls next is the one that the
 // dispatcher takes next.
-func TestTreeFollowsARollout(t *testing.T) {
-	t.Parallel()
+func TestTreeFollowsARollout(t *testing.T) { inBubble(t, testTreeFollowsARollout) }
+
+func testTreeFollowsARollout(t *testing.T) {
 	server := startNode(t)
 	broken := sim.Faults{Units: []sim.UnitFault{{Image: "img:2", Condition: "Down", Message: "image img:2 not found"}}}
 	edges := map[string]*sim.Server{}
@@ -64,8 +65,9 @@ func TestTreeFollowsARollout(t *testing.T) {
 
 // On the platform a change happens in place. The old pods go on serving, so the unit is never down; the
 // tree must still lead to the function whose new pods can't start.
-func TestTreeOfAChangeInPlace(t *testing.T) {
-	t.Parallel()
+func TestTreeOfAChangeInPlace(t *testing.T) { inBubble(t, testTreeOfAChangeInPlace) }
+
+func testTreeOfAChangeInPlace(t *testing.T) {
 	edge := startSim(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
 	secrets := t.TempDir()
 	if err := errors.Join(os.Mkdir(filepath.Join(secrets, "edge"), 0o700), edge.WriteKubeconfig(filepath.Join(secrets, "edge", "kubeconfig"))); err != nil {
@@ -89,8 +91,9 @@ func TestTreeOfAChangeInPlace(t *testing.T) {
 	}
 }
 
-func TestTreeNames(t *testing.T) {
-	t.Parallel()
+func TestTreeNames(t *testing.T) { inBubble(t, testTreeNames) }
+
+func testTreeNames(t *testing.T) {
 	server := startNode(t)
 	oprc(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	for _, name := range []string{"shop", "package/shop", "package shop"} {

@@ -16,8 +16,9 @@ func writeFile(path, content string) error { return os.WriteFile(path, []byte(co
 
 // The whole way of the example through the verbs, with the tables that people
 // see.
-func TestExampleThroughTheVerbs(t *testing.T) {
-	t.Parallel()
+func TestExampleThroughTheVerbs(t *testing.T) { inBubble(t, testExampleThroughTheVerbs) }
+
+func testExampleThroughTheVerbs(t *testing.T) {
 	server := startNode(t)
 
 	r := oprc(t, server, "", "apply", "-f", example, "--wait").want(t, cli.ExitOK)
@@ -72,8 +73,9 @@ Record.echo   CUSTOM   ghcr.io/pawissanutt/oaas-rs/echo-fn:dev-alpha
 	equal(t, r.out, "deployment/Record not found\npackage/example not found\n")
 }
 
-func TestDeleteCascadeWaits(t *testing.T) {
-	t.Parallel()
+func TestDeleteCascadeWaits(t *testing.T) { inBubble(t, testDeleteCascadeWaits) }
+
+func testDeleteCascadeWaits(t *testing.T) {
 	server := startNode(t)
 	oprc(t, server, "", "apply", "-f", example, "--wait").want(t, cli.ExitOK)
 	oprc(t, server, "", "delete", "package/example", "--cascade", "--wait=1m").want(t, cli.ExitOK)
@@ -81,8 +83,9 @@ func TestDeleteCascadeWaits(t *testing.T) {
 	oprc(t, server, "", "get", "package/example").want(t, cli.ExitNotFound)
 }
 
-func TestOutputForPrograms(t *testing.T) {
-	t.Parallel()
+func TestOutputForPrograms(t *testing.T) { inBubble(t, testOutputForPrograms) }
+
+func testOutputForPrograms(t *testing.T) {
 	server := startNode(t)
 	r := oprc(t, server, "", "get", "packages", "-o", "json").want(t, cli.ExitOK)
 	equal(t, r.out, "[]\n")
@@ -118,8 +121,9 @@ func TestOutputForPrograms(t *testing.T) {
 	}
 }
 
-func TestFilters(t *testing.T) {
-	t.Parallel()
+func TestFilters(t *testing.T) { inBubble(t, testFilters) }
+
+func testFilters(t *testing.T) {
 	server := startNode(t)
 	files := []string{"apply"}
 	for name, content := range map[string]string{
@@ -216,8 +220,9 @@ func TestApplyInput(t *testing.T) {
 	}
 }
 
-func TestApplyDirectory(t *testing.T) {
-	t.Parallel()
+func TestApplyDirectory(t *testing.T) { inBubble(t, testApplyDirectory) }
+
+func testApplyDirectory(t *testing.T) {
 	server := startNode(t)
 	dir := t.TempDir()
 	for name, content := range map[string]string{
@@ -235,8 +240,9 @@ func TestApplyDirectory(t *testing.T) {
 }
 
 // What cannot run is a failure of apply --wait, in the deployment's own words.
-func TestApplyWaitFails(t *testing.T) {
-	t.Parallel()
+func TestApplyWaitFails(t *testing.T) { inBubble(t, testApplyWaitFails) }
+
+func testApplyWaitFails(t *testing.T) {
 	server := startNode(t)
 	const unknown = "name: p\nversion: 1\nclasses: [{key: C}]\ndeployments: [{key: D, class_key: C, target_envs: [mars]}]\n"
 	r := oprc(t, server, unknown, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitFailure)
@@ -244,15 +250,17 @@ func TestApplyWaitFails(t *testing.T) {
 	contains(t, r.err, "error: deployment/D is down: ", "mars")
 }
 
-func TestApplyWaitRunsOutOfTime(t *testing.T) {
-	t.Parallel()
+func TestApplyWaitRunsOutOfTime(t *testing.T) { inBubble(t, testApplyWaitRunsOutOfTime) }
+
+func testApplyWaitRunsOutOfTime(t *testing.T) {
 	server := startNode(t)
 	r := oprc(t, server, "", "apply", "-f", example, "--wait=1ms").want(t, cli.ExitUnavailable)
 	contains(t, r.err, "error: after 1ms not everything runs: deployment/Record ")
 }
 
-func TestDiff(t *testing.T) {
-	t.Parallel()
+func TestDiff(t *testing.T) { inBubble(t, testDiff) }
+
+func testDiff(t *testing.T) {
 	server := startNode(t)
 	const before = "name: p\nversion: 1\nclasses: [{key: C}]\ndeployments: [{key: D, class_key: C, target_envs: [oaas-1]}]\n"
 	after := strings.NewReplacer("version: 1", "version: 2", "oaas-1", "oaas-2").Replace(before)
@@ -333,8 +341,9 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
-func TestServersAreTriedInTurn(t *testing.T) {
-	t.Parallel()
+func TestServersAreTriedInTurn(t *testing.T) { inBubble(t, testServersAreTriedInTurn) }
+
+func testServersAreTriedInTurn(t *testing.T) {
 	server := startNode(t)
 	const dead = "http://127.0.0.1:1"
 	oprc(t, dead+","+server, "", "apply", "-f", example).want(t, cli.ExitOK)

@@ -21,8 +21,9 @@ functions: [{key: f, provision_config: {container_image: "img:1"}}]
 deployments: [{key: D, class_key: C, target_envs: [edge]}]`
 
 // TestPersistentClass follows a user from the first apply to the deletion, and back.
-func TestPersistentClass(t *testing.T) {
-	t.Parallel()
+func TestPersistentClass(t *testing.T) { inBubble(t, testPersistentClass) }
+
+func testPersistentClass(t *testing.T) {
 	// The platform's clock is behind, so that its claim is older than the second deployment.
 	platform := sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond, Now: func() time.Time { return time.Now().Add(-10 * time.Second) }})
 	edge := startSim(t, sim.Config{Name: "edge", Platform: platform})

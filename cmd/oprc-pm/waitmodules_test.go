@@ -16,8 +16,9 @@ import (
 // Fault: A module compiles for a while, or can't be loaded while the old unit still answers.
 // Expected: apply --wait returns when a call answers, or ends with the
 // URL and the cause.
-func TestWaitForModules(t *testing.T) {
-	t.Parallel()
+func TestWaitForModules(t *testing.T) { inBubble(t, testWaitForModules) }
+
+func testWaitForModules(t *testing.T) {
 	platform := sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond, Delays: sim.PlatformDelays{Compile: 10 * time.Minute}})
 	edge := startSim(t, sim.Config{Name: "edge", Platform: platform})
 	secrets := t.TempDir()

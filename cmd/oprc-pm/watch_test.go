@@ -10,8 +10,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-func TestWatchTable(t *testing.T) {
-	t.Parallel()
+func TestWatchTable(t *testing.T) { inBubble(t, testWatchTable) }
+
+func testWatchTable(t *testing.T) {
 	server := startNode(t)
 	oprc(t, server, "name: before\nversion: 1\nmetadata: {tags: [x]}\n", "apply", "-f", "-").want(t, cli.ExitOK)
 	watch := inBackground(t, []string{"OPRC_SERVER=" + server}, "get", "packages", "--tag", "x", "--watch")
@@ -34,8 +35,9 @@ before                 deleted
 
 // With -o json every change is one line, in order, and a deployment's way to
 // RUNNING can be followed.
-func TestWatchJSON(t *testing.T) {
-	t.Parallel()
+func TestWatchJSON(t *testing.T) { inBubble(t, testWatchJSON) }
+
+func testWatchJSON(t *testing.T) {
 	server := startNode(t)
 	watch := inBackground(t, []string{"OPRC_SERVER=" + server}, "get", "deployments", "-w", "-o", "json")
 	oprc(t, server, "", "apply", "-f", example, "--wait").want(t, cli.ExitOK)
@@ -56,8 +58,9 @@ func TestWatchJSON(t *testing.T) {
 	}
 }
 
-func TestWatchUnits(t *testing.T) {
-	t.Parallel()
+func TestWatchUnits(t *testing.T) { inBubble(t, testWatchUnits) }
+
+func testWatchUnits(t *testing.T) {
 	server := startNode(t)
 	oprc(t, server, "", "apply", "-f", example, "--wait").want(t, cli.ExitOK)
 	watch := inBackground(t, []string{"OPRC_SERVER=" + server}, "get", "units", "--env", "oaas-2", "-w")

@@ -12,8 +12,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-func TestReleaseAtNight(t *testing.T) {
-	t.Parallel()
+func TestReleaseAtNight(t *testing.T) { inBubble(t, testReleaseAtNight) }
+
+func testReleaseAtNight(t *testing.T) {
 	node, _ := startNodeWith(t, func(*config.Config) {})
 	run := func(code int, stdin string, words ...string) string {
 		t.Helper()
