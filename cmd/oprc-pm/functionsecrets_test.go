@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -146,15 +145,11 @@ func TestWaitForMissingSecret(t *testing.T) {
 						s.SetFaults(sim.Faults{MissingSecrets: names})
 					}
 				}
-				// A short wait on a busy machine may end before it has read the units.
 				ends := func(code int, stdin, args string) {
 					t.Helper()
-					waitFor(t, args, func() error {
-						if r := oprc(t, server, stdin, strings.Fields(args)...); r.code != code || !strings.HasSuffix(r.err, end) {
-							return fmt.Errorf("got %+v", r)
-						}
-						return nil
-					})
+					if r := oprc(t, server, stdin, strings.Fields(args)...); r.code != code || !strings.HasSuffix(r.err, end) {
+						t.Fatalf("%s: got %+v", args, r)
+					}
 				}
 				if c.runs {
 					oprc(t, server, shopInTwo("", ""), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)

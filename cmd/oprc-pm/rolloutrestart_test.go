@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
@@ -38,15 +37,9 @@ func testRestartFunctions(t *testing.T) {
 
 	edge.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "box:1", Waiting: "CrashLoopBackOff"}}})
 	run(cli.ExitOK, "rollout restart box --functions")
-	patience := 250 * time.Millisecond
-	waitFor(t, "the wait tells why", func() error {
-		patience *= 2 // each attempt makes a new pod, whose crash a busy machine sees late
-		r := oprc(t, server, "", "rollout", "restart", "box", "--functions", "--wait="+patience.String()).want(t, cli.ExitUnavailable)
-		return lacks(r.err, "old pods may still run: deployment/box in cluster edge: container crashed")
-	})
-	waitFor(t, "the status tells why", func() error { // on a busy machine, a short wait can end before the first answer
-		return lacks(run(cli.ExitUnavailable, "rollout status box --wait=2s"), "old pods still answer: container crashed")
-	})
+	contains(t, oprc(t, server, "", "rollout", "restart", "box", "--functions", "--wait=5s").want(t, cli.ExitUnavailable).err,
+		"old pods may still run: deployment/box in cluster edge: container crashed")
+	contains(t, run(cli.ExitUnavailable, "rollout status box --wait=2s"), "old pods still answer: container crashed")
 	contains(t, run(cli.ExitOK, "invoke box put --object b"), `"calls":3`)
 	edge.SetFaults(sim.Faults{})
 	run(cli.ExitOK, "rollout restart box --functions --wait=1m")
