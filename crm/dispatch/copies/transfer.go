@@ -30,6 +30,7 @@ type Transfer struct {
 	Period time.Duration
 }
 
+// Close ends the connections to all data grids.
 func (c *Transfer) Close() {
 	c.From.Close()
 	for _, grid := range c.To {

@@ -265,6 +265,7 @@ func changes(before, after []model.UnitStatus) (put []model.UnitStatus, remove [
 	return put, remove
 }
 
+// SameUnit reports whether two records say the same, so that storing one in place of the other changes nothing.
 func SameUnit(a, b model.UnitStatus) bool {
 	same := a.LastTransitionTime.Equal(b.LastTransitionTime) && SameTime(a.NextRetryAt, b.NextRetryAt) && reflect.DeepEqual(a.Volume, b.Volume)
 	same = same && slices.Equal(a.OfflineObstacles(), b.OfflineObstacles())
@@ -274,6 +275,7 @@ func SameUnit(a, b model.UnitStatus) bool {
 	return same && a == b
 }
 
+// SameTime reports whether two times are both nil, or the same instant.
 func SameTime(a, b *time.Time) bool {
 	if a == nil || b == nil {
 		return a == b
