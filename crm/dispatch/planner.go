@@ -107,12 +107,10 @@ func (p *planner) planFunc(ctx context.Context, s decision.Stored, shardType, no
 		in.ShardType, in.Before, in.NoVolume, in.FoundInMemory = shardType, s.Revision, cmp.Or(noVolume, in.NoVolume), inMemory
 		made, err := p.dispatcher.makePlan(in)
 		if err == nil {
-			p.mu.Lock()
-			p.kept[d.Key] = &keptPlan{
+			p.keep(d.Key, &keptPlan{
 				generation: d.Generation, pkg: s.Package.ResourceVersion,
 				placed: made.Placed, avoided: avoided, epoch: epoch, plan: made, made: time.Now(),
-			}
-			p.mu.Unlock()
+			})
 		}
 		return made, err
 	}, nil
@@ -172,6 +170,20 @@ func (p *planner) replanner(in decision.Input) func(model.Revision, *plan.Plan) 
 		made, err := plan.MakeAgain(plan.Input{Deployment: d, Have: in.Units, Policy: p.deps.Policy, ShardType: in.ShardType}, revision, update,
 			func(names []string) []plan.Cluster { return p.deps.Inventory.PlanClustersNamed(names, d.Key) })
 		return plan.Keep(made, in.Units, in.Capabilities), err
+	}
+}
+
+// maxKept limits the kept plans. Each takes some kilobytes, and thousands of deployments may wait for their turns. A
+// plan for a few clusters is quickly made again.
+const maxKept = 1000
+
+// keep stores a plan if there is room. A plan for all sites always has room, because it takes long to make.
+func (p *planner) keep(key string, k *keptPlan) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.kept, key)
+	if len(p.kept) < maxKept || k.plan.Everywhere() {
+		p.kept[key] = k
 	}
 }
 
