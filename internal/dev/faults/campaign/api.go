@@ -35,6 +35,13 @@ func (a answer) ok() bool { return a.status >= 200 && a.status < 300 }
 // send sends one request to one server. A write carries a key by which the server recognizes a
 // retry.
 func (c *cluster) send(ctx context.Context, s *server, method, path, key, body string) (answer, error) {
+	return c.sendWithin(ctx, requestTimeout, s, method, path, key, body)
+}
+
+// sendWithin is send with another timeout.
+func (c *cluster) sendWithin(ctx context.Context, timeout time.Duration, s *server, method, path, key, body string) (answer, error) {
+	client := *c.http
+	client.Timeout = timeout
 	request, err := http.NewRequestWithContext(ctx, method, "http://"+s.address(apiPort)+path, strings.NewReader(body))
 	if err != nil {
 		return answer{}, err
@@ -45,7 +52,7 @@ func (c *cluster) send(ctx context.Context, s *server, method, path, key, body s
 	if key != "" {
 		request.Header.Set("Idempotency-Key", key)
 	}
-	response, err := c.http.Do(request)
+	response, err := client.Do(request)
 	if err != nil {
 		return answer{}, err
 	}

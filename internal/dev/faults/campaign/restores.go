@@ -22,6 +22,9 @@ const (
 	ledgerKey = "ledger"
 	// restoreLimit allows a restore to meet all faults between two calm periods.
 	restoreLimit = 2 * siteLimit
+	// importTimeout outlasts a node's own wait for a leader. An import has no idempotency key, so one that the client
+	// has given up may still overwrite the next one.
+	importTimeout = 45 * time.Second
 )
 
 // restorer is the client of the deployment ledgerKey, on a volume at one site. Again and again it backs the objects
@@ -60,9 +63,14 @@ func (r *restorer) deploy(ctx context.Context) error {
 
 // call repeats a request at any server, until it succeeds and accept takes its answer.
 func (r *restorer) call(ctx context.Context, method, path, key, body string, accept func(body []byte) error) error {
+	return r.callWithin(ctx, requestTimeout, method, path, key, body, accept)
+}
+
+// callWithin is call with another timeout for each attempt.
+func (r *restorer) callWithin(ctx context.Context, timeout time.Duration, method, path, key, body string, accept func(body []byte) error) error {
 	c := r.load.cluster
 	return until(ctx, restoreLimit, method+" "+path+" of "+ledgerKey, func() error {
-		a, err := c.send(ctx, c.servers[r.random.IntN(len(c.servers))], method, "/api/v1/deployments/"+ledgerKey+"/"+path, key, body)
+		a, err := c.sendWithin(ctx, timeout, c.servers[r.random.IntN(len(c.servers))], method, "/api/v1/deployments/"+ledgerKey+"/"+path, key, body)
 		if err != nil || !a.ok() {
 			return errors.Join(err, fmt.Errorf("status %d: %s", a.status, a.body))
 		}
@@ -89,7 +97,7 @@ func (r *restorer) restoreOnce(ctx context.Context, round int) error {
 	write := func(value string) func() error {
 		lines := fmt.Sprintf(`{"id":"total","entries":{"v":"%[1]s-%[2]d"}}`+"\n"+`{"id":"%[1]s-%[2]d"}`, value, round)
 		return func() error {
-			return r.call(ctx, http.MethodPost, "import?overwrite=true", "", lines, func([]byte) error { return nil })
+			return r.callWithin(ctx, importTimeout, http.MethodPost, "import?overwrite=true", "", lines, func([]byte) error { return nil })
 		}
 	}
 	for _, step := range []func() error{
