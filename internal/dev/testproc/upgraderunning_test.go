@@ -400,3 +400,38 @@ func TestSitesOf010(t *testing.T) {
 	r.wantImages(t, map[string]string{"behind": "2 2 2"})
 	r.wantChanged(t, "after the end of the freeze", "shop-3 behind")
 }
+
+// TestSitesOf011 opens a state of format 7. No unit changes, and the group keeps its rollback and its frozen site.
+// A backup of that format brings the older events back.
+func TestSitesOf011(t *testing.T) {
+	t.Parallel()
+	r := openSites(t, "95720c1f-running/sites", "shop-1", "shop-2", "shop-3")
+	wantOutput := func(command, want string) {
+		t.Helper()
+		waitFor(t, time.Minute, command, func() error {
+			if _, got := oprcPM(t, append(strings.Fields(command), "--server", r.Nodes[0].URL(""))...); !strings.Contains(got, want) {
+				return fmt.Errorf("it lacks %s:\n%s", want, got)
+			}
+			return nil
+		})
+	}
+	for _, member := range []string{"desk", "stock"} {
+		wantOutput("invoke "+member+" ping --data 1 --cluster shop-1", member+":2")
+		wantOutput("invoke "+member+" ping --data 1 --cluster shop-3", member+":1")
+		wantOutput("rollout history "+member, "revision 3 of group shop was given up")
+		wantOutput("objects export "+member+" --cluster shop-1", "o1 of shop-1")
+		wantOutput("objects export "+member+" --cluster shop-1 --from-backup before-3", "o1 of shop-1")
+	}
+	r.wantChanged(t, "after the start")
+
+	r.run(t, "clusters", "window", "always", "--cluster", "shop-3")
+	wantOutput("invoke desk ping --data 1 --cluster shop-3", "desk:2")
+	wantOutput("invoke stock ping --data 1 --cluster shop-3", "stock:2")
+	r.wantChanged(t, "after the end of the freeze", "shop-3 store", "shop-3 store")
+
+	r.Cluster = notStarted(t, 1)
+	r.Start(t, 0)
+	r.WaitReady(t, 0, 30*time.Second)
+	r.run(t, "cluster", "snapshot", "restore", r.path("files", "events.backup"))
+	wantOutput("get events --cluster shop-1", "RolledBack")
+}
