@@ -29,8 +29,6 @@ type OrchestrateOptions struct {
 	// platformSecond, if set, makes the clusters of the platform's kind. It is the real duration of
 	// one of their seconds.
 	platformSecond time.Duration
-	// program, if set, runs the nodes in place of the host's executable.
-	program string
 }
 
 // DefaultOrchestrateOptions returns options for a run of a few minutes.
@@ -122,7 +120,6 @@ func (x *experiment) startOrchestration(ctx context.Context, o OrchestrateOption
 		return nil, err
 	}
 	host, secrets := x.host, ""
-	host.Executable = cmp.Or(o.program, host.Executable)
 	if o.platformSecond > 0 {
 		if secrets, err = farm.writeKubeconfigs(x.dir, o.Clusters); err != nil {
 			return nil, fmt.Errorf("write kubeconfigs: %w", err)

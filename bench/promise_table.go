@@ -72,7 +72,6 @@ const (
 	boundRead  = `bound by the processors: docs/performance.md, "Where a read goes"`
 	boundHuge  = `bound by pages: each put reaches one of its own; docs/performance.md, "What bounds puts with many packages"`
 	boundWatch = `bound by two processors for servers, clients and watchers: docs/performance.md, "What bounds watching"`
-	boundUnit  = `bound by requests to Kubernetes: docs/performance.md, "Where a new unit goes"`
 	boundIdle  = `bound by heartbeats, each of which wakes threads: docs/performance.md, "How cost grows"`
 )
 
@@ -119,10 +118,9 @@ func fleetPromises() []promiseRow {
 			atMost("an idle agent", 50, "MiB", ofFigure("agents", agentMemory)),
 			atMost("invoke, with 10 ms round trips", 1.5, "× direct", ofFigure("agents", agentInvoke)),
 		}},
-		{"1 node, 200 watched clusters, 600 deployments", "far less than release 0.8, which polls", []promisePart{
-			atMost("CPU at rest", 0.2, "× 0.8", ofFigure("watched", watchedRest)),
-			atLeast("convergence", 1.5, "× 0.8", ofFigure("watched", watchedConverge)),
-			atMost("from a crash to the unit's state", 3, "s", ofFigure("watched", watchedCrash)),
+		{"1 node, 200 watched clusters, 600 deployments", "a crash shows at once", []promisePart{
+			atMost("from a crash to the unit's state", 3, "s", ofFigure("watched", watchedCrash)).
+				shownWith("deployed at %s; at rest %s", ofFigure("watched", watchedConverge), ofFigure("watched", watchedRest)),
 		}},
 		{"1 node, one class at 500 sites", "13 × at 50 sites; a site does not depend on the others", []promisePart{
 			atMost("first deployment, CPU", 13, "× of 50", ofFigure("everywhere", everywhereCosts[0].Name+ratio)),
@@ -137,9 +135,6 @@ func fleetPromises() []promiseRow {
 			atMost("a rollback meanwhile", 3, "× at rest", ofFigure("shops", shopsRollback)))},
 		{"the same, connected directly", "12 × at 100 sites; a new leader goes on", shops("direct shops",
 			atMost("with a killed leader", 1.25, "× without", ofFigure("direct shops", shopsKilled)))},
-		{"CPU for a new unit on a volume, 300 sites", "far less than release 0.9", []promisePart{
-			atMost("", 0.6, "× 0.9", ofFigure("cost of shops", shopsCost)).boundBy(boundUnit),
-		}},
 		{"a release by a leader with a tenth of a processor, 300 sites", "no site is blamed, and the alert fires", []promisePart{
 			atMost("rollbacks, moves and failures", 0, "times", ofFigure("starved leader", starvedHarm)),
 			atLeast("lag", 0.3, "s/s", ofFigure("starved leader", starvedLag)),

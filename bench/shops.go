@@ -43,7 +43,7 @@ const (
 	shopsNew      = "a new deployment for one site, meanwhile over at rest"
 	shopsRollback = "a rollback at one site, meanwhile over at rest"
 	shopsKilled   = "time until all run, with a killed leader over without"
-	shopsCost     = "leader CPU for a new unit, over that of 0.9"
+	shopsCost     = "leader CPU for a new unit"
 )
 
 // Validate implements Experiment.

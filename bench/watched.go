@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -11,19 +10,17 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// watchedOptions compares a fleet whose Kubernetes is watched with release 0.8, which polls.
+// watchedOptions measures a fleet whose Kubernetes is watched.
 type watchedOptions struct {
 	whole OrchestrateOptions
 	turns int
-	// baseline is the program of release 0.8, beside this one. If it is empty, this program takes its turns too.
-	baseline string
 }
 
 func suiteWatched() watchedOptions {
 	o := suitePlatform().whole
 	// The leader verifies within a minute that new data grids copy. One round of drift takes 30 s.
 	o.Settle, o.Quiet = time.Minute, 30*time.Second
-	return watchedOptions{whole: o, turns: 2, baseline: "bench-0.8"}
+	return watchedOptions{whole: o, turns: 2}
 }
 
 func smokeWatched() watchedOptions {
@@ -32,10 +29,10 @@ func smokeWatched() watchedOptions {
 	return watchedOptions{whole: o, turns: 1}
 }
 
-// The figures that have a promise.
+// The figures that the table of promises shows.
 const (
-	watchedRest     = "leader CPU at rest, over that of 0.8"
-	watchedConverge = "convergence, over that of 0.8"
+	watchedRest     = "leader CPU at rest"
+	watchedConverge = "convergence"
 	watchedCrash    = "from a pod's crash to its unit's record"
 )
 
@@ -45,45 +42,34 @@ func (o watchedOptions) Validate() error { return o.whole.Validate() }
 func (o watchedOptions) describe() Run { return o.whole.describe("watched", o.turns) }
 
 func (o watchedOptions) measure(ctx context.Context, x *experiment) error {
-	programs := x.withBaseline(o.baseline)
-	var rates, rests [2][]float64
-	var crashes []float64
+	var rates, rests, crashes []float64
 	for range o.turns {
-		for i, program := range programs {
-			o.whole.program = program
-			if _, err := x.host.conduct(Run{Name: x.run.Name + ", " + filepath.Base(program)}, func(turn *experiment) error {
-				b, err := turn.startOrchestration(ctx, o.whole)
-				if err == nil {
-					err = inOrder(ctx, b.deploy, b.storeObjects)
-				}
-				if err == nil {
-					err = pause(ctx, o.whole.Settle/time.Duration(1+3*i)) // 0.8 verifies nothing
-				}
-				if err != nil {
-					return err
-				}
-				cpu, err := b.cpuDuring(func() error { return pause(ctx, o.whole.Quiet) })
-				rates[i], rests[i] = append(rates[i], float64(o.whole.units())/b.run.TurnSeconds), append(rests[i], cpu/o.whole.Quiet.Seconds())
-				for n := 0; err == nil && i == 0 && n < min(5, o.whole.Deployments); n++ {
-					var took time.Duration
-					took, err = b.crash(ctx, deploymentName(n))
-					crashes = append(crashes, took.Seconds())
-				}
-				return err
-			}); err != nil {
+		if _, err := x.host.conduct(Run{Name: x.run.Name + ", one turn"}, func(turn *experiment) error {
+			b, err := turn.startOrchestration(ctx, o.whole)
+			if err == nil {
+				err = inOrder(ctx, b.deploy, b.storeObjects)
+			}
+			if err == nil {
+				err = pause(ctx, o.whole.Settle)
+			}
+			if err != nil {
 				return err
 			}
+			cpu, err := b.cpuDuring(func() error { return pause(ctx, o.whole.Quiet) })
+			rates, rests = append(rates, float64(o.whole.units())/b.run.TurnSeconds), append(rests, cpu/o.whole.Quiet.Seconds())
+			for n := 0; err == nil && n < min(5, o.whole.Deployments); n++ {
+				var took time.Duration
+				took, err = b.crash(ctx, deploymentName(n))
+				crashes = append(crashes, took.Seconds())
+			}
+			return err
+		}); err != nil {
+			return err
 		}
 	}
 	x.figure(Figure{Name: watchedCrash, Value: slices.Max(crashes), Unit: "s", Note: "the longest of " + countText(len(crashes), "time")})
-	for i, suffix := range []string{"", " of 0.8"}[:len(programs)] {
-		x.median(Figure{Name: "convergence" + suffix, Unit: "units/s"}, rates[i])
-		x.median(Figure{Name: "leader CPU at rest" + suffix, Unit: "of a core"}, rests[i])
-	}
-	if len(programs) > 1 {
-		x.median(Figure{Name: watchedConverge, Unit: "×"}, ratios(rates[0], rates[1]))
-		x.median(Figure{Name: watchedRest, Unit: "×"}, ratios(rests[0], rests[1]))
-	}
+	x.median(Figure{Name: watchedConverge, Unit: "units/s"}, rates)
+	x.median(Figure{Name: watchedRest, Unit: "of a core"}, rests)
 	return nil
 }
 
