@@ -65,28 +65,16 @@ endif
 test-all: ## every test, with the race detector and in random order: fifteen minutes, and a C compiler
 	$(call go_test,all) -race -p 3 -shuffle=on -timeout 40m $(GOTESTFLAGS) $(FIRST) ./...
 
-.PHONY: conformance
-conformance: ## the suite of all storage drivers, as one table: driver by case
-	go run ./internal/dev/citool conformance
-
 .PHONY: specification
 specification: ## check each requirement of internal/dev/testproc/specification_*_test.go, as one table: command and answer
 	@table=$$(mktemp); OPRC_SPECIFICATION_TABLE="$$table" go test -count=1 -run '^TestSpecification$$' ./internal/dev/testproc >&2; \
 	  result=$$?; cat "$$table"; rm "$$table"; exit $$result
 
-.PHONY: test-cluster
-test-cluster: ## only the tests with several nodes in one process
-	go test -race -shuffle=on -count=1 $(GOTESTFLAGS) ./cluster/... ./internal/dev/testcluster/...
-
-.PHONY: test-proc
-test-proc: ## only the tests that run the built program
-	go test -race -shuffle=on -count=1 $(GOTESTFLAGS) ./internal/dev/testproc/...
-
 # Which steps, and how: make bench BENCHFLAGS='--only put,get'
 BENCHFLAGS ?=
 
 .PHONY: bench
-bench: build bench-etcd bin/bench-0.8 bin/bench-0.9 ## measure the targets for speed: an hour, a table and bench/results/latest.html
+bench: build bench-etcd ## measure the targets for speed: an hour, a table and bench/results/latest.html
 	@$(BIN) bench suite --out bench/results/latest.json $(BENCHFLAGS)
 
 .PHONY: bench-smoke
@@ -100,13 +88,6 @@ bench-objects: ## time and memory of objects import and export, with 10,000 and 
 .PHONY: bench-etcd
 bench-etcd: ## build bin/bench-etcd, the etcd that is measured beside it
 	CGO_ENABLED=0 go build -trimpath -o bin/bench-etcd go.etcd.io/etcd/server/v3
-
-# Earlier releases, from the history of this repository.
-bin/bench-0.8: RELEASE = c4be8891
-bin/bench-0.9: RELEASE = db0d66d8
-bin/bench-0.8 bin/bench-0.9:
-	@source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $(RELEASE) | tar -x -C "$$source" && \
-	  CGO_ENABLED=0 $(GO) -C "$$source" build -trimpath -o "$(CURDIR)/$@" ./cmd/oprc-pm
 
 # The image: for which processors, of which commit, and the time of everything in it.
 IMAGE_FOR         ?= amd64 arm64
@@ -246,10 +227,6 @@ generate: proto crds ## write all that follows from a new field: crm/crmpb, depl
 proto: ## generate crm/crmpb from crm/proto
 	@crm/proto/generate
 
-.PHONY: lint
-lint: ## run the linters that CI runs
-	.ci/lint
-
 .PHONY: vulncheck
 vulncheck: ## look for known vulnerabilities in the code that the program calls; needs the internet
 	go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./cmd/oprc-pm
@@ -257,7 +234,3 @@ vulncheck: ## look for known vulnerabilities in the code that the program calls;
 .PHONY: fmt
 fmt: ## format the Go sources
 	gofmt -w $$(git ls-files '*.go')
-
-.PHONY: clean
-clean: ## remove what was built; data/ stays
-	rm -rf bin

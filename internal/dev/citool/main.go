@@ -3,7 +3,6 @@
 //	citool tests   turns the output of go test -json into a readable report
 //	citool fuzz    runs every fuzz target of the module for a short time
 //	citool tracked checks for content that must not be committed
-//	citool conformance runs the suite of all storage drivers and prints a table
 //
 // It uses only the standard library.
 package main
@@ -26,7 +25,7 @@ func main() {
 
 func run(args []string, stdin io.Reader, stdout io.Writer) error {
 	if len(args) == 0 {
-		return errors.New("say which check: tests, fuzz, tracked or conformance")
+		return errors.New("say which check: tests, fuzz or tracked")
 	}
 	switch args[0] {
 	case "tests":
@@ -35,10 +34,8 @@ func run(args []string, stdin io.Reader, stdout io.Writer) error {
 		return fuzzCommand(args[1:], stdout)
 	case "tracked":
 		return checkTracked(stdout)
-	case "conformance":
-		return runConformance(stdout)
 	default:
-		return fmt.Errorf("unknown check %q: want tests, fuzz, tracked or conformance", args[0])
+		return fmt.Errorf("unknown check %q: want tests, fuzz or tracked", args[0])
 	}
 }
 
