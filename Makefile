@@ -22,6 +22,7 @@ export GORACE := clear_shadow_mmap_threshold=1073741824 atexit_sleep_ms=50 $(GOR
 GOTESTFLAGS ?=
 QUICK        = $(shell go list ./... | awk 'FNR == NR { if ($$1 == "*") slow[$$2]; next } \
   { name = $$0; sub("^[^/]*/[^/]*/[^/]*/", "", name); if (!(name in slow)) print }' .ci/slow-tests -)
+WITH_PLAIN   = $(sort $(shell awk '/^Test/ && $$4 == "plain" { print "./" $$2 }' .ci/slow-tests))
 FUZZTIME    ?= 30s
 EXAMPLE     ?= deploy/examples/echo.yml
 
@@ -53,7 +54,7 @@ cluster: build ## three nodes and two simulated clusters on loopback, until ^C
 PLAIN = -trimpath -vet=off -p 4
 
 .PHONY: test
-test: ## the tests, without the slow ones that .ci/slow-tests names: a few minutes
+test: ## the tests, without the slow ones that .ci/slow-tests names
 ifeq ($(GOTESTFLAGS),)
 	$(info Compiling and running the tests; a line follows for each package. The first run compiles for some minutes.)
 	@CGO_ENABLED=0 $(call go_test,quick) $(PLAIN) -tags quick -json $(QUICK) | CGO_ENABLED=0 $(GO) run -trimpath ./internal/dev/citool tests
@@ -61,9 +62,14 @@ else
 	@CGO_ENABLED=0 $(GO) test -exec 'env -u GOGC' $(PLAIN) $(GOTESTFLAGS) ./...
 endif
 
+.PHONY: check
+check: ## format, lint and quick tests of the packages that differ from origin/main, with archtest and the tutorial
+	@.ci/check
+
 .PHONY: test-all
-test-all: ## every test, with the race detector and in random order: fifteen minutes, and a C compiler
-	$(call go_test,all) -race -p 3 -shuffle=on -timeout 40m $(GOTESTFLAGS) $(FIRST) ./...
+test-all: ## every test in random order, nearly all with the race detector; needs a C compiler
+	CGO_ENABLED=0 $(call go_test,plain) $(PLAIN) -shuffle=on -timeout 40m $(GOTESTFLAGS) $(WITH_PLAIN)
+	$(call go_test,race) -trimpath -race -p 3 -shuffle=on -timeout 40m $(GOTESTFLAGS) $(FIRST) ./...
 
 .PHONY: specification
 specification: ## check each requirement of internal/dev/testproc/specification_*_test.go, as one table: command and answer
@@ -233,4 +239,4 @@ vulncheck: ## look for known vulnerabilities in the code that the program calls;
 
 .PHONY: fmt
 fmt: ## format the Go sources
-	gofmt -w $$(git ls-files '*.go')
+	gofmt -w bench cluster cmd crm deploy fsm httpapi internal model storage

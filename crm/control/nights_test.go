@@ -15,7 +15,7 @@ import (
 // Fault: All sites of a fleet go offline each night for 30 days, after a release was rolled back at one of them.
 // Expected: The rollback is still in that site's timeline, and the number of stored events is bounded.
 //
-// The race detector would make 1,000 sites take too long, so make faults runs it again with OPRC_TEST_FULL_SCALE.
+// make faults runs it with 1,000 sites, by OPRC_TEST_FULL_SCALE.
 func TestNightsDoNotCrowdOutARollback(t *testing.T) {
 	t.Parallel()
 	const nights, failing = 30, "c7"

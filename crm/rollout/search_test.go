@@ -47,11 +47,10 @@ var (
 // Expected: The rules R1 to R9 of DESIGN.md hold in every state of three clusters. With R13, they also hold for a
 // group of two members at two clusters.
 //
-// The race detector would make the search ten times slower, so the gate and make faults run it a second time,
-// with OPRC_DISTURBANCES=2 and 3.
+// make faults runs it with OPRC_DISTURBANCES=3.
 func TestAllCasesOfASmallFleet(t *testing.T) {
 	t.Parallel()
-	disturbances, err := strconv.Atoi(cmp.Or(os.Getenv("OPRC_DISTURBANCES"), "0"))
+	disturbances, err := strconv.Atoi(cmp.Or(os.Getenv("OPRC_DISTURBANCES"), "1"))
 	if err != nil || mostStates[disturbances] == 0 {
 		t.Fatal("OPRC_DISTURBANCES must be a number from 0 to 3")
 	}

@@ -21,7 +21,7 @@ func TestSlowTestsExist(t *testing.T) {
 		if strings.HasPrefix(line, "#") {
 			continue
 		}
-		fields := strings.Fields(line)
+		fields := strings.Fields(strings.TrimSuffix(line, " plain\n"))
 		known := len(fields) == 3 && (slices.ContainsFunc(tests[fields[0]], func(f testFunc) bool { return f.dir == fields[1] }) ||
 			fields[0] == "*" && slices.ContainsFunc(workingCopy(t).files, func(f *sourceFile) bool { return f.dir() == fields[1] }))
 		if !known {
