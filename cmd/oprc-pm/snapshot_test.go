@@ -12,7 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/admin"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/export"
+	"github.com/oprc/oprc-pm/internal/manifest/export"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage/backup"
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The tests of internal/classes/objects use OpenedShard with the simulator.
+// The tests of internal/objects use OpenedShard with the simulator.
 
 // Fault: a short answer holds many tiny entries, which take far more memory than the answer.
 // Expected: they count as too large, and are not all decoded.

@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"github.com/oprc/oprc-pm/crm"
-	"github.com/oprc/oprc-pm/internal/classes/objects"
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 )
 

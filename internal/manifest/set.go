@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/oprc/oprc-pm/internal/export"
+	"github.com/oprc/oprc-pm/internal/manifest/export"
 	"github.com/oprc/oprc-pm/model"
 )
 

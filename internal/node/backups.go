@@ -9,7 +9,7 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/node/backups"
-	"github.com/oprc/oprc-pm/internal/node/objectbackups"
+	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
 	"github.com/oprc/oprc-pm/model"
 )
 

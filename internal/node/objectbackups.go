@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/relay"
-	"github.com/oprc/oprc-pm/internal/node/objectbackups"
-	"github.com/oprc/oprc-pm/internal/node/objectrestores"
+	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
+	"github.com/oprc/oprc-pm/internal/objects/objectrestores"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
 	"github.com/oprc/oprc-pm/model"
 )

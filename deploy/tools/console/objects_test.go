@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/oprc/oprc-pm/httpapi"
-	"github.com/oprc/oprc-pm/internal/classes/objects"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 )
 

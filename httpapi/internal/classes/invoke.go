@@ -12,7 +12,7 @@ import (
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
-	"github.com/oprc/oprc-pm/internal/classes/grids"
+	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )

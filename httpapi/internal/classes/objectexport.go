@@ -17,8 +17,8 @@ import (
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/watch"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
-	"github.com/oprc/oprc-pm/internal/classes/grids"
-	"github.com/oprc/oprc-pm/internal/classes/objects"
+	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
 	"github.com/oprc/oprc-pm/model"
 )

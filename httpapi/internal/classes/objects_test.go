@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/watch"
-	"github.com/oprc/oprc-pm/internal/classes/grids"
+	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/model"
 )
 

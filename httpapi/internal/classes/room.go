@@ -4,7 +4,7 @@ package classes
 
 import (
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
-	"github.com/oprc/oprc-pm/internal/classes/grids"
+	"github.com/oprc/oprc-pm/internal/objects/grids"
 )
 
 // Room holds the clients that these routes use, and the slots that limit their requests.

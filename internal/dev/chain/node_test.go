@@ -18,9 +18,9 @@ import (
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/httpapi/client"
-	"github.com/oprc/oprc-pm/internal/classes/grids"
 	"github.com/oprc/oprc-pm/internal/node/backups"
-	"github.com/oprc/oprc-pm/internal/node/objectbackups"
+	"github.com/oprc/oprc-pm/internal/objects/grids"
+	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/oprc/oprc-pm/internal/classes/modules"
-	"github.com/oprc/oprc-pm/internal/export"
+	"github.com/oprc/oprc-pm/internal/manifest/export"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/classes/objects"
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/apply"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
-	"github.com/oprc/oprc-pm/internal/export"
+	"github.com/oprc/oprc-pm/internal/manifest/export"
 	"github.com/oprc/oprc-pm/internal/rehearse"
 	"github.com/oprc/oprc-pm/model"
 )

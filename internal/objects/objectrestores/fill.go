@@ -12,7 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 
 	"github.com/oprc/oprc-pm/crm/kube"
-	"github.com/oprc/oprc-pm/internal/classes/objects"
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/oprc/oprc-pm/crm/plan"
-	"github.com/oprc/oprc-pm/internal/node/objectbackups"
-	"github.com/oprc/oprc-pm/internal/node/objectrestores/records"
+	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
+	"github.com/oprc/oprc-pm/internal/objects/objectrestores/records"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )

@@ -14,8 +14,8 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/crm/sim/platform"
-	"github.com/oprc/oprc-pm/internal/node/objectbackups"
-	"github.com/oprc/oprc-pm/internal/node/objectrestores/records"
+	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
+	"github.com/oprc/oprc-pm/internal/objects/objectrestores/records"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"

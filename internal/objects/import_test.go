@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/oprc/oprc-pm/crm/sim"
-	"github.com/oprc/oprc-pm/internal/classes/objects"
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 )
 

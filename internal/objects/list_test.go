@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oprc/oprc-pm/internal/classes/objects"
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/sim"
-	"github.com/oprc/oprc-pm/internal/node/objectrestores/records"
+	"github.com/oprc/oprc-pm/internal/objects/objectrestores/records"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"

@@ -17,7 +17,7 @@ import (
 	"github.com/oprc/oprc-pm/crm/crmpb"
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/crm/sim"
-	"github.com/oprc/oprc-pm/internal/classes/objects"
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 )
 
