@@ -60,6 +60,8 @@ func (l *link) refused() error {
 
 // links holds the links that are kept. The zero value is ready for use.
 type links struct {
+	listings listings
+
 	// mu guards kept, which is keyed by model.RunningGrid.Process, and closed.
 	mu     sync.Mutex
 	kept   map[string]*link

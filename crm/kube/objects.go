@@ -40,7 +40,7 @@ type DataGrid struct {
 	// link is nil when there is no data grid, or if the dial failed with undialed.
 	link     *link
 	undialed error
-	// patience is how long the data grid may take to list its shards. A slow dial means a slow network.
+	// patience is how long the data grid may take to say whether a shard is open. A slow dial means a slow network.
 	patience time.Duration
 }
 

@@ -36,9 +36,10 @@ const (
 // OpenedShard reads and writes the objects of a shard in one process of a data grid. It implements
 // objects.Shard, which describes its methods.
 type OpenedShard struct {
-	of      Shard
-	link    *link
-	release func()
+	of       Shard
+	link     *link
+	release  func()
+	listings *listings
 }
 
 // OpenShard connects to a shard that a data grid has opened. The caller must close the result.
@@ -50,21 +51,23 @@ func (n *Namespace) OpenShard(ctx context.Context, grid model.RunningGrid, colle
 	if err != nil {
 		return nil, err
 	}
-	return &OpenedShard{of: of, link: l, release: sync.OnceFunc(func() { n.links.release(l) })}, nil
+	return &OpenedShard{of: of, link: l, listings: &n.links.listings, release: sync.OnceFunc(func() { n.links.release(l) })}, nil
 }
 
 // Close releases the connection.
 func (s *OpenedShard) Close() { s.release() }
 
 // List returns a page of objects and the cursor of the next one.
-func (s *OpenedShard) List(ctx context.Context, prefix string, cursor []byte, limit int) ([]model.ObjectSummary, []byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
-	page, next, err := listObjects(ctx, s.link.ClientConn, s.of, prefix, cursor, limit)
-	if err != nil {
-		return nil, nil, s.explain(err, status.Code(err) != codes.Unavailable && ctx.Err() == nil)
-	}
-	return page, next, nil
+func (s *OpenedShard) List(ctx context.Context, prefix string, cursor []byte, limit int) (page []model.ObjectSummary, next []byte, err error) {
+	err = s.listings.inTurn(ctx, s.link.process, func() (err error) {
+		ctx, cancel := context.WithTimeout(ctx, listTimeout)
+		defer cancel()
+		if page, next, err = listObjects(ctx, s.link.ClientConn, s.of, prefix, cursor, limit); err != nil {
+			return s.explain(err, status.Code(err) != codes.Unavailable && ctx.Err() == nil)
+		}
+		return nil
+	})
+	return page, next, err
 }
 
 // Get returns an object whose Size is at most maxBytes.

@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -24,8 +26,10 @@ const (
 	// valueMethod takes a collection (1), partition (2), key (5) and object id (6). It answers
 	// NotFound only if the shard is not open.
 	valueMethod = "/oprc.DataService/GetValue"
-	// patienceForCount is how long a data grid may take to list its shards, on a fast network.
+	// patienceForCount is how long a data grid may take to say whether a shard is open, on a fast network.
 	patienceForCount = 2 * time.Second
+	// probesAtOnce stays below the 20 canceled calls after which a data grid ends its connection.
+	probesAtOnce = 16
 	// openingLogBytes is how much of a log tells how the shards opened. Each poll of a closed shard reads it.
 	openingLogBytes = 64 << 10
 )
@@ -83,29 +87,28 @@ func (n *Namespace) VerifyGrid(ctx context.Context, id string, s *State, v *mode
 }
 
 // countOpen returns how many of the given shards a data grid has opened. ErrNotYet means that it
-// does not answer, as while all its threads compile.
-func (g *DataGrid) countOpen(ctx context.Context, shards []Shard) (open int, err error) {
-	counting, cancel := context.WithTimeout(ctx, g.patience)
-	defer cancel()
-	listed, err := g.Shards(counting)
-	deadline, _ := counting.Deadline()
-	slow := err != nil && g.refused() == nil && !time.Now().Before(deadline)
+// does not answer, as while all its threads compile. It never calls statsMethod, which loads every
+// object into the data grid's memory.
+func (g *DataGrid) countOpen(ctx context.Context, shards []Shard) (int, error) {
+	if g.link == nil {
+		return 0, g.undialed
+	}
+	var open atomic.Int64
+	probes, ctx := errgroup.WithContext(ctx)
+	probes.SetLimit(probesAtOnce)
 	for _, shard := range shards {
-		_, isOpen := listed[shard]
-		if slow {
-			// The list counts every object, which takes long on a large volume.
-			if isOpen, err = g.reads(ctx, shard); err != nil {
-				break
+		probes.Go(func() error {
+			isOpen, err := g.reads(ctx, shard)
+			if isOpen {
+				open.Add(1)
 			}
-		}
-		if isOpen {
-			open++
-		}
+			return err
+		})
 	}
-	if err != nil && g.refused() == nil {
-		return 0, notYet("its data grid does not answer yet")
+	if probes.Wait() != nil {
+		return 0, cmp.Or(g.refused(), notYet("its data grid does not answer yet"))
 	}
-	return open, err
+	return int(open.Load()), nil
 }
 
 // reads reports whether a shard answers a read of one entry, which need not exist.
