@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/oprc/oprc-pm/crm/gridwire"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -49,7 +50,7 @@ func (n *Namespace) Invoke(ctx context.Context, grid model.RunningGrid, collecti
 		return failedCall(err, len(trailer) > 0)
 	}
 	result := model.CallResult{Status: model.CallOkay}
-	err = eachField(answer, func(number protowire.Number, value uint64, text []byte) error {
+	err = gridwire.EachField(answer, func(number protowire.Number, value uint64, text []byte) error {
 		switch number {
 		case 1:
 			result.Payload = text

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/oprc/oprc-pm/crm/gridwire"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -137,11 +138,11 @@ func (g *DataGrid) page(ctx context.Context, of Shard, prefix string, cursor []b
 func listObjects(ctx context.Context, conn *grpc.ClientConn, of Shard, prefix string, cursor []byte, limit int) (page []model.ObjectSummary, next []byte, err error) {
 	request := of.request()
 	if prefix != "" {
-		request = appendText(request, 3, prefix)
+		request = gridwire.AppendText(request, 3, prefix)
 	}
-	request = appendNumber(request, 4, uint64(limit))
+	request = gridwire.AppendNumber(request, 4, uint64(limit))
 	if len(cursor) > 0 {
-		request = appendText(request, 5, cursor)
+		request = gridwire.AppendText(request, 5, cursor)
 	}
 	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, listMethod, grpc.ForceCodec(bytesCodec{}))
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	grpcmetadata "google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/oprc/oprc-pm/crm/gridwire"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -73,9 +74,9 @@ func (s *OpenedShard) List(ctx context.Context, prefix string, cursor []byte, li
 // Get returns an object whose Size is at most maxBytes.
 func (s *OpenedShard) Get(ctx context.Context, id string, maxBytes int) (o model.Object, found bool, err error) {
 	// The answer also holds the text of the triggers.
-	answer, err := s.call(ctx, getMethod, appendText(s.of.request(), 4, id), maxBytes+maxBytes/4+4096)
+	answer, err := s.call(ctx, getMethod, gridwire.AppendText(s.of.request(), 4, id), maxBytes+maxBytes/4+4096)
 	if err == nil {
-		if o, err = readObject(answer, maxBytes); err != nil && !errors.Is(err, errTooManyEntries) {
+		if o, err = gridwire.ReadObject(answer, maxBytes); err != nil && !errors.Is(err, gridwire.ErrTooManyEntries) {
 			return model.Object{}, false, &model.Error{Code: model.CodeClusterFailed, Message: "the data grid's answer cannot be read", Err: err}
 		}
 	}
@@ -94,16 +95,16 @@ func (s *OpenedShard) Get(ctx context.Context, id string, maxBytes int) (o model
 // Set writes the entries and triggers of an object in one call.
 func (s *OpenedShard) Set(ctx context.Context, o model.Object) error {
 	// The field of the object must be there even if it is empty, or the data grid panics.
-	request := appendText(appendText(s.of.request(), 5, o.ID), 4, encodeObject(o))
+	request := gridwire.AppendText(gridwire.AppendText(s.of.request(), 5, o.ID), 4, gridwire.EncodeObject(o))
 	_, err := s.call(ctx, setMethod, request, 4096)
 	return err
 }
 
 // DeleteEntries deletes entries of an object.
 func (s *OpenedShard) DeleteEntries(ctx context.Context, id string, keys []string) error {
-	request := appendText(s.of.request(), 4, id)
+	request := gridwire.AppendText(s.of.request(), 4, id)
 	for _, key := range keys {
-		request = appendText(request, 6, key)
+		request = gridwire.AppendText(request, 6, key)
 	}
 	_, err := s.call(ctx, batchMethod, request, 4096)
 	return err

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
+	"github.com/oprc/oprc-pm/crm/gridwire"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -25,11 +26,11 @@ func TestTinyEntriesAreNotDecodedBeyondTheLimit(t *testing.T) {
 	for i := range 100 {
 		stored.Entries[strconv.Itoa(i)] = model.ObjectValue{}
 	}
-	answer := appendText(nil, 1, encodeObject(stored))
-	if o, err := readObject(answer, len(answer)); !errors.Is(err, errTooManyEntries) || o.Size() <= len(answer) || o.Size() > 2*len(answer) {
+	answer := gridwire.AppendText(nil, 1, gridwire.EncodeObject(stored))
+	if o, err := gridwire.ReadObject(answer, len(answer)); !errors.Is(err, gridwire.ErrTooManyEntries) || o.Size() <= len(answer) || o.Size() > 2*len(answer) {
 		t.Errorf("got %v and size %d for a limit of %d", err, o.Size(), len(answer))
 	}
-	if o, err := readObject(answer, stored.Size()); err != nil || len(o.Entries) != 100 {
+	if o, err := gridwire.ReadObject(answer, stored.Size()); err != nil || len(o.Entries) != 100 {
 		t.Errorf("got %d entries, %v", len(o.Entries), err)
 	}
 }

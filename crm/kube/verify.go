@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/oprc/oprc-pm/crm/gridwire"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -173,7 +174,7 @@ func (g *DataGrid) writesToDisk(ctx context.Context) (writes bool, err error) {
 	if err := g.link.Invoke(ctx, capabilitiesMethod, &request, &answer, grpc.ForceCodec(bytesCodec{})); err != nil {
 		return false, g.explain(err)
 	}
-	err = eachField(answer, func(number protowire.Number, value uint64, _ []byte) error {
+	err = gridwire.EachField(answer, func(number protowire.Number, value uint64, _ []byte) error {
 		writes = writes || number == 4 && value != 0
 		return nil
 	})

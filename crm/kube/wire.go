@@ -3,6 +3,7 @@ package kube
 import (
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/oprc/oprc-pm/crm/gridwire"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -23,25 +24,15 @@ func (bytesCodec) Unmarshal(data []byte, v any) error {
 	return nil
 }
 
-// appendText appends a field that holds a string, bytes or a message.
-func appendText[T string | []byte](message []byte, number protowire.Number, text T) []byte {
-	message = protowire.AppendTag(message, number, protowire.BytesType)
-	return append(protowire.AppendVarint(message, uint64(len(text))), text...)
-}
-
-func appendNumber(message []byte, number protowire.Number, value uint64) []byte {
-	return protowire.AppendVarint(protowire.AppendTag(message, number, protowire.VarintType), value)
-}
-
 // request returns the fields with which every request about objects begins.
 func (s Shard) request() []byte {
-	return appendNumber(appendText(nil, 1, s.Collection), 2, uint64(s.Partition))
+	return gridwire.AppendNumber(gridwire.AppendText(nil, 1, s.Collection), 2, uint64(s.Partition))
 }
 
 // readSummary reads one object of a list. If it is the last of its page, it also returns the next
 // cursor. A cursor can also come alone, with an empty id.
 func readSummary(answer []byte) (o model.ObjectSummary, next []byte, err error) {
-	err = eachField(answer, func(number protowire.Number, value uint64, text []byte) error {
+	err = gridwire.EachField(answer, func(number protowire.Number, value uint64, text []byte) error {
 		switch number {
 		case 1:
 			o.ID = string(text)
@@ -61,13 +52,13 @@ func readSummary(answer []byte) (o model.ObjectSummary, next []byte, err error) 
 // counts, because they hold the same objects.
 func readStats(answer []byte) (map[Shard]uint64, error) {
 	counts := map[Shard]uint64{}
-	err := eachField(answer, func(number protowire.Number, _ uint64, shard []byte) error {
+	err := gridwire.EachField(answer, func(number protowire.Number, _ uint64, shard []byte) error {
 		if number != 1 {
 			return nil
 		}
 		var of Shard
 		var count uint64
-		err := eachField(shard, func(number protowire.Number, value uint64, text []byte) error {
+		err := gridwire.EachField(shard, func(number protowire.Number, value uint64, text []byte) error {
 			switch number {
 			case 1:
 				of.Collection = string(text)
@@ -85,33 +76,4 @@ func readStats(answer []byte) (map[Shard]uint64, error) {
 		return nil, &Error{Kind: ErrInvalid, Message: "the data grid's answer cannot be read", Err: err}
 	}
 	return counts, nil
-}
-
-// eachField calls fn for each numeric and string field of a message.
-func eachField(message []byte, fn func(number protowire.Number, value uint64, text []byte) error) error {
-	for len(message) > 0 {
-		number, kind, length := protowire.ConsumeTag(message)
-		if length < 0 {
-			return protowire.ParseError(length)
-		}
-		message = message[length:]
-		var value uint64
-		var text []byte
-		switch kind {
-		case protowire.VarintType:
-			value, length = protowire.ConsumeVarint(message)
-		case protowire.BytesType:
-			text, length = protowire.ConsumeBytes(message)
-		default:
-			length = protowire.ConsumeFieldValue(number, kind, message)
-		}
-		if length < 0 {
-			return protowire.ParseError(length)
-		}
-		message = message[length:]
-		if err := fn(number, value, text); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -1,4 +1,4 @@
-package kube
+package gridwire
 
 import (
 	"errors"
@@ -20,7 +20,8 @@ import (
 
 const crdtMapType = 1
 
-func encodeObject(o model.Object) (message []byte) {
+// EncodeObject returns the entries and triggers of an object.
+func EncodeObject(o model.Object) (message []byte) {
 	if o.Triggers != nil {
 		var triggers []byte
 		for name, t := range o.Triggers.Functions {
@@ -29,13 +30,13 @@ func encodeObject(o model.Object) (message []byte) {
 		for key, t := range o.Triggers.Data {
 			triggers = appendItem(triggers, 3, key, encodeTargets(t.OnCreate, t.OnUpdate, t.OnDelete))
 		}
-		message = appendText(message, 3, triggers)
+		message = AppendText(message, 3, triggers)
 	}
 	var value []byte
 	for key, v := range o.Entries {
-		value = appendText(value[:0], 1, v.Data)
+		value = AppendText(value[:0], 1, v.Data)
 		if v.CRDTMap {
-			value = appendNumber(value, 2, crdtMapType)
+			value = AppendNumber(value, 2, crdtMapType)
 		}
 		message = appendItem(message, 4, key, value)
 	}
@@ -46,14 +47,14 @@ func encodeObject(o model.Object) (message []byte) {
 func encodeTargets(lists ...[]model.TriggerTarget) (message []byte) {
 	for i, list := range lists {
 		for _, t := range list {
-			target := appendText(Shard{t.Collection, t.Partition}.request(), 4, t.Method)
+			target := AppendText(AppendNumber(AppendText(nil, 1, t.Collection), 2, uint64(t.Partition)), 4, t.Method)
 			for name, value := range t.Options {
 				target = appendItem(target, 5, name, []byte(value))
 			}
 			if t.Object != nil {
-				target = appendText(target, 6, *t.Object)
+				target = AppendText(target, 6, *t.Object)
 			}
-			message = appendText(message, protowire.Number(i+1), target)
+			message = AppendText(message, protowire.Number(i+1), target)
 		}
 	}
 	return message
@@ -62,14 +63,15 @@ func encodeTargets(lists ...[]model.TriggerTarget) (message []byte) {
 func appendItem(message []byte, number protowire.Number, key string, value []byte) []byte {
 	size := 2 + protowire.SizeBytes(len(key)) + protowire.SizeBytes(len(value)) // each tag has one byte
 	message = protowire.AppendVarint(protowire.AppendTag(message, number, protowire.BytesType), uint64(size))
-	return appendText(appendText(message, 1, key), 2, value)
+	return AppendText(AppendText(message, 1, key), 2, value)
 }
 
-var errTooManyEntries = errors.New("the object has too many entries")
+// ErrTooManyEntries is the error of ReadObject for an object that exceeds its limit.
+var ErrTooManyEntries = errors.New("the object has too many entries")
 
-// readObject reads the answer of getMethod. The values of the result point into it. It stops once the
+// ReadObject reads the answer of the call Get. The values of the result point into it. It stops once the
 // entries are too many for an object of maxBytes.
-func readObject(answer []byte, maxBytes int) (model.Object, error) {
+func ReadObject(answer []byte, maxBytes int) (model.Object, error) {
 	object, _, err := readPair(answer)
 	if err == nil && object == nil {
 		err = errors.New("it holds no object")
@@ -79,13 +81,13 @@ func readObject(answer []byte, maxBytes int) (model.Object, error) {
 	}
 	o := model.Object{Entries: map[string]model.ObjectValue{}}
 	var triggers model.ObjectTriggers
-	err = eachField(object, func(number protowire.Number, _ uint64, text []byte) error {
+	err = EachField(object, func(number protowire.Number, _ uint64, text []byte) error {
 		switch number {
 		case 3:
-			return readTriggers(text, &triggers)
+			return ReadTriggers(text, &triggers)
 		case 4:
 			if len(o.Entries)*model.ObjectItemBytes > maxBytes {
-				return errTooManyEntries
+				return ErrTooManyEntries
 			}
 			return readItem(text, &o.Entries, readValue)
 		}
@@ -98,7 +100,7 @@ func readObject(answer []byte, maxBytes int) (model.Object, error) {
 }
 
 func readValue(message []byte) (v model.ObjectValue, err error) {
-	err = eachField(message, func(number protowire.Number, value uint64, text []byte) error {
+	err = EachField(message, func(number protowire.Number, value uint64, text []byte) error {
 		switch number {
 		case 1:
 			v.Data = text[:len(text):len(text)]
@@ -110,8 +112,9 @@ func readValue(message []byte) (v model.ObjectValue, err error) {
 	return v, err
 }
 
-func readTriggers(message []byte, into *model.ObjectTriggers) error {
-	return eachField(message, func(number protowire.Number, _ uint64, item []byte) error {
+// ReadTriggers adds the triggers in a message.
+func ReadTriggers(message []byte, into *model.ObjectTriggers) error {
+	return EachField(message, func(number protowire.Number, _ uint64, item []byte) error {
 		switch number {
 		case 1:
 			return readItem(item, &into.Functions, func(text []byte) (model.FunctionTrigger, error) {
@@ -131,9 +134,9 @@ func readTriggers(message []byte, into *model.ObjectTriggers) error {
 // readTargets returns the lists of a trigger by their field numbers.
 func readTargets(message []byte) (map[protowire.Number][]model.TriggerTarget, error) {
 	lists := map[protowire.Number][]model.TriggerTarget{}
-	err := eachField(message, func(list protowire.Number, _ uint64, target []byte) error {
+	err := EachField(message, func(list protowire.Number, _ uint64, target []byte) error {
 		var t model.TriggerTarget
-		err := eachField(target, func(number protowire.Number, value uint64, text []byte) error {
+		err := EachField(target, func(number protowire.Number, value uint64, text []byte) error {
 			switch number {
 			case 1:
 				t.Collection = string(text)
@@ -169,7 +172,7 @@ func readItem[V any](item []byte, into *map[string]V, read func([]byte) (V, erro
 
 // readPair returns the fields 1 and 2 of a message. One that is absent is nil.
 func readPair(message []byte) (first, second []byte, err error) {
-	err = eachField(message, func(number protowire.Number, _ uint64, text []byte) error {
+	err = EachField(message, func(number protowire.Number, _ uint64, text []byte) error {
 		switch number {
 		case 1:
 			first = text
