@@ -11,8 +11,9 @@ import (
 // A data grid loads the rest of a shard for each step of a listing, on a thread that also serves calls. Two listings
 // at once can take all its threads, and it works on after its caller has given up.
 
-// listingRest is how long a data grid gets no listing after one has timed out.
-const listingRest = 5 * time.Minute
+// listingRest is how long a data grid gets no listing after one has timed out. A call that ended before
+// slowListing only had a caller with little time left.
+const listingRest, slowListing = 5 * time.Minute, time.Minute
 
 var errListingRests = model.Errorf(model.CodeClusterTimeout,
 	"the data grid did not finish its last listing in time, and another one would hold up its calls; try again in five minutes")
@@ -43,10 +44,11 @@ func (s *listings) inTurn(ctx context.Context, process string, call func() error
 			return errListingRests
 		}
 	}
+	began := time.Now()
 	err := call()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if model.CodeOf(err) == model.CodeClusterTimeout {
+	if model.CodeOf(err) == model.CodeClusterTimeout && time.Since(began) >= slowListing {
 		own.timedOut = time.Now()
 	} else {
 		delete(s.last, process)

@@ -53,7 +53,7 @@ func TestAClosedShardIsNotAnEmptyOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	shard := &OpenedShard{of: Shard{"shop.Cart", 2}, link: &link{ClientConn: conn}}
+	shard := &OpenedShard{of: Shard{"shop.Cart", 2}, link: &link{ClientConn: conn}, listings: &listings{}}
 	_, _, getting := shard.Get(t.Context(), "o", 1)
 	_, _, listing := shard.List(t.Context(), "", nil, 1)
 	for _, err := range []error{getting, listing} {
