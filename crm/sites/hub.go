@@ -76,6 +76,7 @@ type Hub struct {
 type held struct {
 	id     string
 	client *http.ClientConn
+	meter  *meter
 	drop   context.CancelFunc
 	// retrust asks for the authorities to be sent again.
 	retrust chan struct{}
@@ -183,7 +184,7 @@ func (h *Hub) Hold(admitted Admission, conn net.Conn, key string) {
 	if err != nil {
 		return
 	}
-	t := &held{id: admitted.tunnel, client: client, drop: drop, retrust: make(chan struct{}, 1)}
+	t := &held{meter: metered, id: admitted.tunnel, client: client, drop: drop, retrust: make(chan struct{}, 1)}
 	h.add(admitted.cluster, t)
 	defer h.remove(admitted.cluster, t)
 	for {

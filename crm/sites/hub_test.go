@@ -1,6 +1,7 @@
 package sites
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -245,5 +246,29 @@ func TestPeerKeys(t *testing.T) {
 				p.Errorf("the dialer is a node: %v, and so is the other side: %v; got %v", keys[0] == node, keys[1] == node, err)
 			}
 		}
+	})
+}
+
+// Fault: A probe fails while a transfer arrives. At first the link has room, then it has none, and then the transfer ends.
+// Expected: The probe is excused only while the transfer fills the link.
+func TestATransferExcusesALateProbe(t *testing.T) {
+	withPair(t, func(p *pair) {
+		var delay atomic.Int64
+		site, _ := p.join("a", func(w http.ResponseWriter, r *http.Request) {
+			for r.URL.Path == "/transfer" && wait.For(r.Context(), time.Second) {
+				_ = tunnel.Stream(w, bytes.NewReader(make([]byte, 16_000)))
+			}
+			wait.For(r.Context(), time.Duration(delay.Load()))
+		})
+		request, err := http.NewRequestWithContext(p.Context(), http.MethodGet, "/transfer", nil)
+		p.must(err)
+		transfer, err := site.RoundTrip(request)
+		p.must(err)
+		p.running.Go(func() { _, _ = io.Copy(io.Discard, transfer.Body) })
+		p.after(time.Minute, "a", true, false)
+		delay.Store(int64(8 * time.Second))
+		p.after(time.Minute, "a", true, true)
+		p.must(transfer.Body.Close())
+		p.after(2*busyTime, "a", true, false)
 	})
 }

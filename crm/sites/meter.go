@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -21,11 +22,18 @@ const (
 	writeTimeout = 30 * time.Second
 )
 
+// A link is busy while so many bytes arrive in each such time. Probes and pings are far fewer.
+const busyBytes, busyTime = 32 << 10, 5 * time.Second
+
 // meter slows a connection down to its share.
 type meter struct {
 	net.Conn
 	ctx     context.Context
 	limiter *rate.Limiter
+	// arrived counts the bytes since the time since. busyAt is when they last reached busyBytes in time.
+	arrived int
+	since   time.Time
+	busyAt  atomic.Pointer[time.Time]
 }
 
 func newMeter(ctx context.Context, conn net.Conn) *meter {
@@ -39,7 +47,19 @@ func (m *meter) charge(bytes int) {
 func (m *meter) Read(p []byte) (int, error) {
 	n, err := m.Conn.Read(p)
 	m.charge(stepCost + n)
+	if time.Since(m.since) > busyTime {
+		m.arrived, m.since = 0, time.Now()
+	}
+	if m.arrived += n; m.arrived >= busyBytes {
+		m.arrived, m.since = 0, time.Now()
+		m.busyAt.Store(new(m.since))
+	}
 	return n, err
+}
+
+func (m *meter) isBusy() bool {
+	at := m.busyAt.Load()
+	return at != nil && time.Since(*at) <= busyTime
 }
 
 // Write counts too, because the site can provoke writes with pings.

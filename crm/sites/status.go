@@ -15,6 +15,8 @@ const (
 	grace = 45 * time.Second
 	// settling is how long after a connection a failure may still belong to the previous tunnel.
 	settling = 10 * time.Second
+	// congestedAfter exceeds the round trip of a satellite, with the delay that the transfer of a guard adds.
+	congestedAfter = 1500 * time.Millisecond
 	// holdingPath asks another node for a holding. holdingTimeout is how long that node may take.
 	holdingPath, holdingTimeout = "/holding", time.Second
 )
@@ -23,11 +25,13 @@ const (
 type holding struct {
 	Holds bool   `json:"holds"`
 	Epoch string `json:"epoch"`
+	// Busy means that a transfer is arriving.
+	Busy bool `json:"busy,omitempty"`
 }
 
 func (h *Hub) holding(cluster string) holding {
 	t, epoch := h.tunnelOf(cluster)
-	return holding{t != nil, epoch}
+	return holding{t != nil, epoch, t != nil && t.meter.isBusy()}
 }
 
 func (h *Hub) answerHolding(w http.ResponseWriter, cluster string) {
@@ -35,7 +39,7 @@ func (h *Hub) answerHolding(w http.ResponseWriter, cluster string) {
 }
 
 // Agent returns the status of a site's agent after a probe. excused means that a failed probe says nothing
-// about the site, because the agent is moving to another node.
+// about the site, because the agent is moving to another node, or because a transfer fills its link.
 func (h *Hub) Agent(ctx context.Context, cluster string, answered bool) (status model.AgentStatus, excused bool) {
 	site, err := h.record(ctx, cluster)
 	if err != nil {
@@ -60,7 +64,14 @@ func (h *Hub) Agent(ctx context.Context, cluster string, answered bool) (status 
 	}
 	status.Connected = there.Holds
 	moving := there.Epoch != site.Epoch || time.Since(site.ConnectedAt).Abs() < settling
-	return status, h.failingFor(cluster) < grace && moving
+	return status, h.failingFor(cluster) < grace && moving || there.Busy && h.isCongested(ctx, cluster)
+}
+
+// isCongested reports whether even the agent's own answer is late. If it is not, the link is no excuse for the CRM.
+func (h *Hub) isCongested(ctx context.Context, cluster string) bool {
+	ctx, cancel := context.WithTimeout(ctx, congestedAfter)
+	defer cancel()
+	return tunnel.Site{Cluster: cluster, Through: h}.Ask(ctx, http.MethodGet, tunnel.PingPath, nil, nil) != nil && ctx.Err() != nil
 }
 
 // failingFor returns how long a site's probes have failed in a row. A node that probed it in an earlier term
