@@ -151,19 +151,19 @@ func readRestores(reader storage.Reader, key string) (holds map[string]rollout.R
 	return holds, err
 }
 
-// leavingPatience limits the only attempt at a backup before a unit leaves, because a person may be waiting to switch
-// the machine off.
+// leavingPatience is how long the only attempt at a backup before a unit leaves may stand still, because a person may be
+// waiting to switch the machine off.
 const leavingPatience = 5 * time.Minute
 
 // backUpLeaving makes the attempt. Its result has Before even if it has failed.
 func (x *backups) backUpLeaving(ctx context.Context, key, cluster string, b *backupBefore) {
-	attempt, cancel := context.WithTimeout(ctx, leavingPatience)
+	attempt, cancel := wait.UntilStalled(ctx, leavingPatience)
 	defer cancel()
 	result := rollout.Backup{Before: decision.BeforeLeaving}
 	if err := x.deps.BackUpBefore(attempt, key, cluster, 0); err != nil {
 		result.Failure = err.Error()
 		if attempt.Err() != nil {
-			result.Failure = "it took longer than " + rollout.Span(leavingPatience)
+			result.Failure = "it made no progress for " + rollout.Span(leavingPatience)
 		}
 	}
 	x.mu.Lock()
