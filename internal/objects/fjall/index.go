@@ -1,0 +1,187 @@
+package fjall
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+)
+
+// Journals are unsorted, so a snapshot keeps an index of their keys. It is cut into runs, each for a stretch of a
+// journal. A journal only grows, so later snapshots share the full runs, and read only what follows them.
+
+// runEntries fill a run. entryBytes is the size of an entry.
+const runEntries, entryBytes = 1 << 15, 32
+
+// entry locates an item in a journal, and its key in run.keys. sum notices if the item has changed since.
+type entry struct {
+	sequence         uint64
+	at               int64
+	size, sum, keyAt uint32
+	keySize          uint16
+	deleted          bool
+}
+
+// run is the sorted index of a stretch of a journal. It does not change once a snapshot has it.
+type run struct {
+	entries []entry
+	keys    []byte
+	// end is the offset behind the stretch, and last is the sequence number of its last batch.
+	end    int64
+	last   uint64
+	isFull bool
+}
+
+func (r *run) key(e entry) []byte {
+	end := e.keyAt + uint32(e.keySize)
+	return r.keys[e.keyAt:end:end]
+}
+
+func (r *run) bytes() int { return len(r.entries)*entryBytes + len(r.keys) }
+
+// add adds the batch that was just read.
+func (r *run) add(j *journalReader) error {
+	for _, it := range j.items {
+		if it.keyspace != ownKeyspace || it.kind > kindTombstone {
+			return unknown("a record of kind %d in keyspace %d", it.kind, it.keyspace)
+		}
+		r.entries = append(r.entries, entry{
+			sequence: j.sequence, at: it.at, size: uint32(len(it.whole)), sum: uint32(xxh3.Hash(it.whole)),
+			keyAt: uint32(len(r.keys)), keySize: uint16(len(it.key)), deleted: it.kind == kindTombstone,
+		})
+		r.keys = append(r.keys, it.key...)
+	}
+	r.end, r.last, r.isFull = j.at, j.sequence, len(r.entries) >= runEntries
+	return nil
+}
+
+// journal is an open journal with its index.
+type journal struct {
+	file *os.File
+	info os.FileInfo
+	runs []run
+}
+
+// indexer builds the index of a snapshot's journals, one journal after the other.
+type indexer struct {
+	*Snapshot
+	Options
+	// least is the lowest sequence number that the next batch may have.
+	least uint64
+}
+
+func (x *indexer) index(ctx context.Context, j *journal) error {
+	reader, open := journalReader{file: j.file, salvage: x.Salvage}, run{}
+	for _, r := range x.Earlier.fullRuns(j.info, x.unflushed) {
+		x.keep(j, r)
+		reader.at, x.least = r.end, r.last+1
+	}
+	for more := true; more; {
+		var err error
+		if more, err = reader.next(ctx); more {
+			// No checksum covers a sequence number, so its neighbours must vouch for it.
+			if reader.sequence < x.least && !(x.Salvage && reader.isTorn) {
+				return damaged("the batch before offset %d is out of order", reader.at)
+			}
+			x.least, err = reader.sequence+1, open.add(&reader)
+		}
+		if x.IndexBytes < x.indexBytes+open.bytes() {
+			err = ErrBudget
+		}
+		if err != nil {
+			return err
+		}
+		if open.isFull || !more && len(open.entries) > 0 {
+			x.keep(j, x.sorted(open, len(j.runs) == 0))
+			open = run{entries: open.entries[:0], keys: open.keys[:0]}
+		}
+	}
+	x.isTorn = x.isTorn || reader.isTorn
+	return ctx.Err()
+}
+
+// sorted returns a sorted copy of a run.
+func (x *indexer) sorted(r run, isFirst bool) run {
+	r.entries, r.keys = slices.Clone(r.entries), slices.Clone(r.keys)
+	if first := r.entries[0].sequence; isFirst {
+		// No predecessor vouches for the first batch, and a number that is too low would hide it. So it goes by
+		// its successor. If a table has it too, it only repeats that write.
+		count, sequence := len(r.entries), max(first, x.unflushed)
+		if next := slices.IndexFunc(r.entries, func(e entry) bool { return e.sequence != first }); next > 0 {
+			count, sequence = next, r.entries[next].sequence-1
+		} else if len(x.journals) > 1 {
+			sequence = first // the other journals vouch for it
+		}
+		for i := range count {
+			r.entries[i].sequence = sequence
+		}
+		r.last = max(r.last, sequence)
+	}
+	slices.SortFunc(r.entries, func(a, b entry) int {
+		if order := bytes.Compare(r.key(a), r.key(b)); order != 0 {
+			return order
+		}
+		return cmp.Compare(b.at, a.at)
+	})
+	return r
+}
+
+// keep adds a run to a journal, but without its entries if the tables have them all.
+func (x *indexer) keep(j *journal, r run) {
+	if r.last < x.unflushed {
+		r.entries, r.keys = nil, nil
+	}
+	j.runs, x.indexBytes = append(j.runs, r), x.indexBytes+r.bytes()
+}
+
+// fullRuns returns the runs of a journal that a later snapshot can share.
+func (s *Snapshot) fullRuns(file os.FileInfo, unflushed uint64) []run {
+	if s == nil || s.isTorn || s.unflushed > unflushed {
+		return nil
+	}
+	for _, j := range s.journals {
+		if j.info.Name() == file.Name() && os.SameFile(j.info, file) {
+			return slices.DeleteFunc(slices.Clone(j.runs), func(r run) bool { return !r.isFull })
+		}
+	}
+	return nil
+}
+
+// runCursor is a source that leaves out the records below a sequence number, because the tables have them.
+type runCursor struct {
+	run
+	file    *os.File
+	least   uint64
+	current entry
+}
+
+func (r run) from(key []byte, file *os.File, least uint64) source {
+	first, _ := slices.BinarySearchFunc(r.entries, key, func(e entry, key []byte) int { return bytes.Compare(r.key(e), key) })
+	r.entries = r.entries[first:]
+	return &runCursor{run: r, file: file, least: least}
+}
+
+func (c *runCursor) next() (Record, bool, error) {
+	for len(c.entries) > 0 {
+		if c.current, c.entries = c.entries[0], c.entries[1:]; c.current.sequence >= c.least {
+			return Record{Key: c.key(c.current), Sequence: c.current.sequence, Deleted: c.current.deleted, InJournal: true}, true, nil
+		}
+	}
+	return Record{}, false, nil
+}
+
+func (c *runCursor) value() ([]byte, error) {
+	data, err := extent{uint64(c.current.at), uint64(c.current.size)}.read(c.file)
+	if err == nil && uint32(xxh3.Hash(data)) != c.current.sum {
+		err = damaged("the record at offset %d has changed", c.current.at)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", c.file.Name(), err)
+	}
+	it, _ := takeItem(&fields{rest: data}) // the same bytes were an item before
+	return unpack(it.stored, it.compression, it.size)
+}

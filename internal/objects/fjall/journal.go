@@ -1,0 +1,175 @@
+package fjall
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/oprc/oprc-pm/internal/wait"
+)
+
+// A journal is a row of batches, and ends with its file or in zeros. A batch is:
+//
+//	start    tag, number of items, sequence number
+//	items    each: tag, kind, compression, keyspace, three lengths, key, value
+//	end      tag, checksum of the items, "FJL\x03"
+const (
+	tagStart, tagItem, tagEnd = 1, 2, 3
+	formatMark                = "FJL\x03"
+	// ownKeyspace is the first keyspace that an application creates.
+	ownKeyspace = 1
+
+	// readAhead is the size of a read, and the number of zeros that end a journal.
+	readAhead = 1 << 20
+	// writePatience is how long the writer may take to finish a batch. rereadPause is the time between two looks.
+	writePatience, rereadPause = 3 * time.Second, 20 * time.Millisecond
+)
+
+// item is one write in a journal. whole has all its bytes, which begin at the offset at.
+type item struct {
+	kind, compression, keyspace, size uint64
+	key, stored, whole                []byte
+	at                                int64
+}
+
+// takeItem returns false if the bytes begin with something else.
+func takeItem(f *fields) (it item, ok bool) {
+	start := f.rest
+	if f.number(1) != tagItem {
+		return it, false
+	}
+	it.kind, it.compression, it.keyspace = f.number(1), f.number(1), f.number(8)
+	keySize := f.number(2)
+	it.size = f.number(4)
+	storedSize := f.number(4)
+	// The lengths vouch for each other, so that damage rarely makes us read far.
+	if it.size > maxPiece || storedSize > it.size+it.size/128+32 {
+		return it, false
+	}
+	it.key, it.stored = f.bytes(keySize), f.bytes(storedSize)
+	it.whole = start[:len(start)-len(f.rest)]
+	return it, !f.short
+}
+
+// journalReader reads the batches of a journal that may grow meanwhile.
+type journalReader struct {
+	file io.ReaderAt
+	// salvage makes it pass over any damage, and not only over tears. isTorn means that it has passed over some.
+	salvage, isTorn bool
+	// unread is a part of buffer, and has the bytes of the file from the offset at on.
+	at             int64
+	buffer, unread []byte
+	// sequence and items are those of the last batch. The items point into buffer.
+	sequence uint64
+	items    []item
+	// hasSum means that the last bytes to be parsed had items with their checksum.
+	hasSum bool
+}
+
+// next reads a batch, and returns false at the end.
+func (j *journalReader) next(ctx context.Context) (bool, error) {
+	if found, err := j.take(); found || err != nil {
+		return found, err
+	}
+	if !j.isTorn || !j.salvage && bytes.HasPrefix(j.unread, []byte{0}) { // many tears must not each cost the wait
+		if hasEnded, err := j.awaitEnd(ctx); hasEnded || err != nil {
+			return false, err
+		}
+	}
+	j.isTorn = true
+	return j.passTear(ctx)
+}
+
+// passTear reads the first batch behind a tear. A write that has failed leaves a batch without its end, and the next
+// one follows at once. So the end of a batch, or a hole, shows that a write was whole, and has been damaged since.
+func (j *journalReader) passTear(ctx context.Context) (found bool, err error) {
+	const holeBytes = 256
+	for start := j.at; !found && err == nil && len(j.unread) > 0; err = cmp.Or(err, ctx.Err()) {
+		hasEnd, skipped := j.hasSum || bytes.HasPrefix(j.unread, []byte(formatMark)), j.unread
+		if next := bytes.IndexAny(j.unread[1:], "\x01F"); next >= 0 { // tagStart, or formatMark
+			skipped = j.unread[:1+next]
+		}
+		isHole := len(skipped)-len(bytes.TrimRight(skipped, "\x00")) >= holeBytes
+		if j.skip(len(skipped)); len(j.unread) < len(formatMark) {
+			if err := j.fill(readAhead); err != nil {
+				return false, err
+			}
+		}
+		if found, err = j.take(); !j.salvage && (hasEnd || found && isHole) {
+			return false, damaged("the batch at offset %d fails its checksum", start)
+		}
+	}
+	return found, err
+}
+
+// awaitEnd reports whether the journal ended at the offset where take has just found no batch. That is so if only
+// zeros follow, or if a batch appears there: its write was not complete when the reading began.
+func (j *journalReader) awaitEnd(ctx context.Context) (bool, error) {
+	for began := time.Now(); ; {
+		if err := j.fill(readAhead); err != nil || bytes.Count(j.unread, []byte{0}) == len(j.unread) {
+			return true, err
+		}
+		if found, err := j.take(); found || err != nil {
+			return true, err
+		}
+		if time.Since(began) >= writePatience || !wait.For(ctx, max(rereadPause, time.Since(began))) {
+			return false, ctx.Err()
+		}
+	}
+}
+
+// take reads the batch at the present offset, if a whole one is there.
+func (j *journalReader) take() (bool, error) {
+	for {
+		f, had := fields{rest: j.unread}, len(j.unread)
+		if j.parse(&f) {
+			j.skip(had - len(f.rest))
+			return true, nil
+		}
+		if !f.short || had >= maxPiece {
+			return false, nil
+		}
+		if err := j.fill(max(readAhead, 2*had)); err != nil || len(j.unread) <= had {
+			return false, err
+		}
+	}
+}
+
+func (j *journalReader) parse(f *fields) bool {
+	if j.hasSum = false; f.number(1) != tagStart {
+		return false
+	}
+	count := f.number(4)
+	j.sequence, j.items = f.number(8), j.items[:0]
+	items := f.rest
+	for range count {
+		it, ok := takeItem(f)
+		if !ok {
+			return false
+		}
+		it.at = j.at + int64(len(j.unread)-len(f.rest)-len(it.whole))
+		j.items = append(j.items, it)
+	}
+	sum := xxh3.Hash(items[:len(items)-len(f.rest)])
+	j.hasSum = f.number(1) == tagEnd && f.number(8) == sum
+	return j.hasSum && string(f.bytes(4)) == formatMark
+}
+
+func (j *journalReader) skip(n int) { j.at, j.unread = j.at+int64(n), j.unread[n:] }
+
+// fill reads up to so many bytes anew.
+func (j *journalReader) fill(size int) error {
+	if len(j.buffer) < size {
+		j.buffer = make([]byte, size)
+	}
+	n, err := j.file.ReadAt(j.buffer[:size], j.at)
+	if j.unread = j.buffer[:n]; errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,147 @@
+package fjall
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// openAttempts is how often Open begins again because the writer has replaced files.
+const openAttempts = 10
+
+// Options of Open.
+type Options struct {
+	// IndexBytes limits the memory for the index of the journals.
+	IndexBytes int
+	// Salvage takes any damage in a journal for a tear, see Snapshot.IsTorn. It is for a disk that is known to have been full.
+	Salvage bool
+	// Earlier may be a snapshot of the same database, even a closed one, if the writer has not restarted since. The
+	// new snapshot shares its index.
+	Earlier *Snapshot
+}
+
+// Snapshot is a database at one moment. It keeps its files open, so it outlasts flushes and compactions. It is safe
+// for concurrent use.
+type Snapshot struct {
+	files    []*os.File
+	journals []*journal
+	tables   []*table
+	// unflushed is the lowest sequence number above all those in the tables.
+	unflushed  uint64
+	indexBytes int
+	isTorn     bool
+}
+
+// Open takes a snapshot of the database in a folder. The caller must close it.
+func Open(ctx context.Context, dir string, options Options) (s *Snapshot, err error) {
+	for range openAttempts {
+		s = &Snapshot{}
+		if err = s.openFiles(dir); !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+		s.Close()
+	}
+	x := indexer{Snapshot: s, Options: options}
+	for i := 0; err == nil && i < len(s.journals); i++ {
+		if err = x.index(ctx, s.journals[i]); err != nil {
+			err = fmt.Errorf("%s: %w", s.journals[i].file.Name(), err)
+		}
+	}
+	if err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// openFiles opens the journals before the tables, because the writer removes a journal only once the tables have
+// its records. fs.ErrNotExist means that the files may have changed meanwhile.
+func (s *Snapshot) openFiles(dir string) error {
+	if mark, err := os.ReadFile(filepath.Join(dir, "version")); err != nil || string(mark) != formatMark {
+		return cmp.Or(err, unknown("%s has the version %.8q", dir, mark))
+	}
+	keyspaces, err := os.ReadDir(filepath.Join(dir, "keyspaces"))
+	if err != nil || len(keyspaces) > 2 { // the first one has the settings of the others
+		return cmp.Or(err, unknown("%s has several keyspaces", dir))
+	}
+	names, err := journalNames(dir)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		j := &journal{}
+		if j.file, err = s.open(dir, name); err != nil {
+			return err
+		}
+		if j.info, err = j.file.Stat(); err != nil {
+			return err
+		}
+		s.journals = append(s.journals, j)
+	}
+	if err := s.openTables(keyspaceDir(dir)); err != nil {
+		return err
+	}
+	if now, err := journalNames(dir); err != nil || !slices.Equal(now, names) || len(names) == 0 {
+		return cmp.Or(err, fmt.Errorf("a journal of %s: %w", dir, fs.ErrNotExist))
+	}
+	return nil
+}
+
+func (s *Snapshot) openTables(dir string) error {
+	ids, err := currentTables(dir)
+	if err != nil {
+		return fmt.Errorf("%s: %w", dir, err)
+	}
+	for _, id := range ids {
+		file, err := s.open(dir, "tables", fmt.Sprint(id))
+		if err != nil {
+			return err
+		}
+		t, err := readTable(file)
+		if err != nil {
+			return fmt.Errorf("%s: %w", file.Name(), err)
+		}
+		s.tables, s.unflushed = append(s.tables, t), max(s.unflushed, t.highest+1)
+	}
+	return nil
+}
+
+func (s *Snapshot) open(path ...string) (*os.File, error) {
+	file, err := os.Open(filepath.Join(path...))
+	if err == nil {
+		s.files = append(s.files, file)
+	}
+	return file, err
+}
+
+// journalNames returns the journals in the order of their numbers.
+func journalNames(dir string) (names []string, _ error) {
+	entries, err := os.ReadDir(dir)
+	for _, entry := range entries {
+		if strings.HasSuffix(entry.Name(), ".jnl") {
+			names = append(names, entry.Name())
+		}
+	}
+	slices.SortStableFunc(names, func(a, b string) int { return len(a) - len(b) })
+	return names, err
+}
+
+// IsTorn reports whether a journal has half a batch, as a full disk leaves it. The snapshot also has the batches behind
+// that tear, which the writer would drop at its next start.
+func (s *Snapshot) IsTorn() bool { return s.isTorn }
+
+// IndexSize returns the bytes that the index of the journals takes.
+func (s *Snapshot) IndexSize() int { return s.indexBytes }
+
+// Close closes the files.
+func (s *Snapshot) Close() {
+	for _, file := range s.files {
+		_ = file.Close() // it was only read
+	}
+}
