@@ -1,0 +1,37 @@
+package resumable
+
+import "time"
+
+const (
+	// These are the bytes that may be in flight: at least, at first, and at most.
+	minWindow, firstWindow, maxWindow = 4 << 10, 16 << 10, 1 << 20
+	// allowedDelay is how long our bytes may wait in the queues of a link.
+	allowedDelay = 500 * time.Millisecond
+	// longestTrip is the round trip of the farthest link. A longer one is the queue of another stream, and we must
+	// not add our own to it.
+	longestTrip = time.Second
+)
+
+// window decides how many bytes may be in flight.
+type window struct {
+	size int
+	// trip is the shortest round trip so far.
+	trip time.Duration
+}
+
+func newWindow() window { return window{size: firstWindow, trip: longestTrip} }
+
+// learn takes the round trip of a frame, and the bytes that were in flight with it. Their ratio is the rate.
+func (w *window) learn(inFlight int, took time.Duration) {
+	w.trip = min(w.trip, took)
+	const fastestGrowth = 4
+	factor := min(fastestGrowth, float64(w.trip+allowedDelay)/float64(took+1))
+	floor := w.size // a sender with little to send says nothing against a large window
+	if factor < 1 {
+		floor = w.size / 2
+	}
+	w.size = min(max(int(factor*float64(inFlight)), floor, minWindow), maxWindow)
+}
+
+// frame returns the size of a full frame.
+func (w *window) frame() int { return min(w.size/2, maxFrame) }
