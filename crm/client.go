@@ -2,8 +2,10 @@ package crm
 
 import (
 	"context"
+	"net"
 
 	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -89,6 +91,8 @@ type Pods interface {
 	Invoke(ctx context.Context, grid model.RunningGrid, collection string, call model.Call) (model.CallResult, error)
 	// OpenShard connects to a shard that the data grid has opened. The caller must close it.
 	OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (*kube.OpenedShard, error)
+	// DialGuard is kube.DialGuard.
+	DialGuard(ctx context.Context, grid model.RunningGrid) (net.Conn, tunnel.GuardReport, error)
 	// LogSources returns the containers of a unit's functions, or of its data grid.
 	LogSources(ctx context.Context, id string, dataGrid bool) ([]kube.LogSource, error)
 	// Log reads lines. cut reports that older lines were dropped because of the size limit.

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 
 	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -30,6 +32,12 @@ func (c *platformClient) Invoke(ctx context.Context, grid model.RunningGrid, col
 func (c *platformClient) OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (*kube.OpenedShard, error) {
 	shard, err := c.namespace.OpenShard(ctx, grid, collection, partition)
 	return shard, c.explainCall(err)
+}
+
+// DialGuard implements Pods.
+func (c *platformClient) DialGuard(ctx context.Context, grid model.RunningGrid) (net.Conn, tunnel.GuardReport, error) {
+	conn, report, err := kube.DialGuard(ctx, c.namespace, grid.Pod)
+	return conn, report, c.explainCall(err)
 }
 
 func (c *platformClient) explainCall(err error) error {

@@ -30,7 +30,7 @@ var narrowings = map[string]web.Narrowing{
 	"restartDeployment":   {Tempting: toFunction, Offered: []string{"cluster"}},
 	"restartFunctions":    {Tempting: toFunction, Offered: []string{"cluster"}},
 	"invoke":              {Tempting: toObjects, Offered: []string{"cluster", "object", "partition"}},
-	"exportObjects":       {Tempting: toObjects, Offered: []string{"cluster"}},
+	"exportObjects":       {Tempting: toObjects, Offered: []string{"cluster", "prefix"}},
 	"importObjects":       {Tempting: toObjects, Offered: []string{"cluster"}},
 	"backUpObjects":       {Tempting: toObjects, Offered: []string{"cluster"}},
 	"exportObjectBackup":  {Tempting: toObjects, Offered: []string{"cluster"}},

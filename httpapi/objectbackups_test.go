@@ -11,6 +11,7 @@ import (
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -88,7 +89,7 @@ func TestAScheduledBackupGivesUpItsSiteToAUser(t *testing.T) {
 		return ctx.Err()
 	}, func(d *Deps) { d.Clusters = behindAgents{New(DefaultConfig(), Deps{Store: d.Store}).node.Clusters} })
 	backUp := func() error {
-		_, err := w.node.Grids.ExportScheduled(t.Context(), &model.Deployment{}, []model.UnitStatus{{Cluster: "east", Phase: model.UnitRunning}}, "east", io.Discard)
+		_, err := w.node.Grids.ExportScheduled(t.Context(), &model.Deployment{}, []model.UnitStatus{{Cluster: "east", Phase: model.UnitRunning}}, "east", objects.Output{Writer: io.Discard})
 		return err
 	}
 	hold.Store(true)

@@ -1043,12 +1043,14 @@ paths:
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/objectCluster'
+        - $ref: '#/components/parameters/objectsPrefix'
       responses:
         '200':
           description: >-
             The export, as JSON Lines. The first line is `{"oprc_pm_export":1,"deployment":KEY,"collections":[NAME]}`. Each
             following line is an `Object`, and the last line is `{"count":N}`. The export is complete only if it ends with this
-            count. If the export fails, the last line is `{"error":TEXT}` or the connection is closed.
+            count. If the export fails, the last line is `{"error":TEXT}` or the connection is closed. With `prefix`, the first line has
+            that member too.
           content:
             application/x-ndjson:
               schema: {type: string, format: binary}
@@ -6707,6 +6709,7 @@ components:
             message: {type: string, description: "The cause of `SyncFails` or `GuardDropped`."}
             full: {type: string, enum: [now, earlier], description: "`now` means that the volume is full, and writes fail. `earlier` means that the data grid has run on after room returned, so its next start may delete the writes since then."}
             backup: {type: string, description: "The id of the backup that the leader has made because `full` is `earlier`."}
+            serves_objects: {type: boolean, description: "True if the guard reads the objects from the files, for listings, exports and backups."}
         gateway_failure: {type: string, description: "Why calls through the cluster's gateway do not reach the unit. It does not change the phase."}
         needs_uplink: {type: array, items: {$ref: '#/components/schemas/OfflineObstacle'}, description: "At a site, the first ten containers of the unit that could not start offline."}
         unchecked: {type: boolean, description: "True if the unit has caught up with the good revision, and has yet to pass its check."}

@@ -111,6 +111,8 @@ type RunningGrid struct {
 	Pod, Process string
 	Port         int64
 	Collections  []GridCollection
+	// HasGuard means that a guard runs beside it, and that each of its shards has one of the Folders.
+	HasGuard bool
 }
 
 // GridNotReady is the error of a data grid that takes no calls now.
@@ -134,6 +136,8 @@ type GridCollection struct {
 	Held       []uint32
 	// Methods are its routes, by the name of the binding.
 	Methods map[string]GridMethod
+	// Folders has the place of each partition's files, if they are on a volume and the partition has no copies.
+	Folders map[uint32]string
 }
 
 // ShardTypeRaft is the type of shards that agree on every write.

@@ -150,6 +150,8 @@ const (
 	// These are only reasons of events: a copy differs from its checksum, or the last backup is gone.
 	ReasonObjectBackupDamaged  = "ObjectBackupDamaged"
 	ReasonObjectBackupVanished = "ObjectBackupVanished"
+	// ReasonFilesUnreadable: a guard could not read the files of a small volume, so a backup asked the data grid.
+	ReasonFilesUnreadable = "FilesUnreadable"
 )
 
 // BackedUp returns the deployment's ConditionBackedUp, or an empty condition.

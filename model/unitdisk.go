@@ -36,6 +36,8 @@ type UnitDisk struct {
 	Full    Fullness `json:"full,omitempty"`
 	// Backup is the id of the backup that the leader has made because of FullEarlier.
 	Backup string `json:"backup,omitempty"`
+	// ServesObjects means that the guard reads the objects from the files, for listings, exports and backups.
+	ServesObjects bool `json:"serves_objects,omitempty"`
 }
 
 // The reasons of a UnitDisk.

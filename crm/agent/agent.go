@@ -115,7 +115,7 @@ func (a *agent) server() string { return a.Servers[a.turn.Load()%int64(len(a.Ser
 type place struct {
 	// modulesURL is where data grids reach the agent.
 	modulesURL string
-	// name is that of its Deployment and its claim. Outside a pod, name and image are empty.
+	// name is that of its Deployment and its claim. Outside a pod, name is empty, and only a simulator gives an image.
 	name  string
 	image tunnel.GuardImage
 }
@@ -128,12 +128,13 @@ func (a *agent) connect(ctx context.Context) (_ net.Conn, at place, _ error) {
 	case err != nil:
 		return nil, at, fmt.Errorf("read namespace %s: %w", namespace, err)
 	case found.Agent == "":
-		at.modulesURL = "http://" + a.Modules.Addr().String()
+		at.modulesURL, at.image = "http://"+a.Modules.Addr().String(), found.Image
 	case found.Holder == a.Cluster:
 		at = place{"http://" + found.Agent + "." + namespace + ".svc", found.Agent, found.Image}
 	default:
 		return nil, at, fmt.Errorf("namespace %s belongs to the agent of cluster %s (Deployment %s): was kubectl's --context wrong?", namespace, found.Holder, found.Agent)
 	}
+	at.image.ServesObjects = at.image.Image != ""
 	hello, err := json.Marshal(tunnel.Hello{
 		Cluster: a.Cluster, Version: a.Version, Process: a.process, Namespace: namespace, NamespaceUID: found.UID,
 		Units: found.Runtimes[:min(len(found.Runtimes), tunnel.MaxHelloUnits)],

@@ -61,13 +61,13 @@ func (a *agent) routes(kubernetes http.Handler, at place) http.Handler {
 	})
 }
 
-// vitals gathers the figures of the site. An agent outside a pod has no guards, and its disk is not the site's.
+// vitals gathers the figures of the site. The disk of an agent outside a pod is not the site's.
 func (a *agent) vitals(ctx context.Context, at place) tunnel.Vitals {
-	if at.name == "" {
+	if at.image.Image == "" {
 		return tunnel.Vitals{}
 	}
 	var own *model.SiteDisk
-	if space, err := guard.SpaceOf(a.Dir); err == nil {
+	if space, err := guard.SpaceOf(a.Dir); err == nil && at.name != "" {
 		own = &model.SiteDisk{DiskSpace: space, Claim: at.name}
 	}
 	return a.Kubernetes.GatherVitals(ctx, own)

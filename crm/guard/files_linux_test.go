@@ -84,7 +84,7 @@ func TestAGuardReports(t *testing.T) {
 	var got tunnel.GuardReport
 	_, err = conn.Write([]byte{0})
 	must(t, errors.Join(err, json.NewDecoder(conn).Decode(&got)))
-	if got.Disk != (model.UnitDisk{Sync: model.SyncPeriodic}) || got.Space.Free == 0 || got.Held == 0 || got.VolumeID == "" {
+	if got.Disk != (model.UnitDisk{Sync: model.SyncPeriodic, ServesObjects: true}) || got.Space.Free == 0 || got.Held == 0 || got.VolumeID == "" {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -1,5 +1,6 @@
 // Package guard runs in the pod of a data grid on a volume, and protects the writes that the data grid has
-// acknowledged. Prepare is its init container, and Run is its side container. DESIGN.md has the reasons.
+// acknowledged. Prepare is its init container, and Run is its side container, which also serves the objects.
+// DESIGN.md has the reasons.
 //
 // A guard must never cost availability, so it logs its errors and goes on. It needs no capability, no uplink and no
 // access to Kubernetes.
@@ -32,6 +33,8 @@ type Config struct {
 	Dir    string
 	Sync   model.VolumeSync
 	Logger *slog.Logger
+	// Worker is the command line that runs Work. Its standard input is the listener.
+	Worker []string
 }
 
 // Run watches the volume, and reports on addr, until ctx ends.
@@ -60,23 +63,39 @@ func Run(ctx context.Context, cfg Config, addr string) {
 	if err != nil {
 		cfg.Logger.Warn("cannot give the volume an id, so its loss may go unnoticed", "err", err)
 	}
-	report := func() tunnel.GuardReport {
-		r := tunnel.GuardReport{Disk: *disk.Load(), Held: heldBytes(cfg.Dir), VolumeID: id}
+	answer(ctx, cfg, addr, func() tunnel.GuardReport {
+		r := tunnel.GuardReport{Disk: *disk.Load(), VolumeID: id}
 		r.Disk.Full = *full.Load()
+		return r
+	})
+	loops.Wait()
+}
+
+// ServeObjects is Run without the watch, for the isolated data grid of a restore.
+func ServeObjects(ctx context.Context, cfg Config, addr string) {
+	answer(ctx, cfg, addr, func() tunnel.GuardReport { return tunnel.GuardReport{} })
+}
+
+// answer reports what the watch has found, and serves objects, until ctx ends.
+func answer(ctx context.Context, cfg Config, addr string, watched func() tunnel.GuardReport) {
+	objects := &worker{Config: cfg}
+	defer objects.waiting.Wait()
+	report := func() tunnel.GuardReport {
+		r := watched()
+		r.Held, r.Disk.ServesObjects = heldBytes(cfg.Dir), mayRead(cfg.Dir)
 		r.Space, _ = SpaceOf(cfg.Dir) // zero means unknown
 		return r
 	}
 	for ctx.Err() == nil {
-		if err := serve(ctx, addr, report); ctx.Err() == nil {
+		if err := serve(ctx, addr, report, objects); ctx.Err() == nil {
 			cfg.Logger.Warn("cannot report, will retry", "err", err)
 			wait.For(ctx, time.Minute)
 		}
 	}
-	loops.Wait()
 }
 
 // serve answers callers until it fails, or ctx ends.
-func serve(ctx context.Context, addr string, report func() tunnel.GuardReport) error {
+func serve(ctx context.Context, addr string, report func() tunnel.GuardReport, objects *worker) error {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", addr)
 	if err != nil {
 		return err
@@ -93,8 +112,10 @@ func serve(ctx context.Context, addr string, report func() tunnel.GuardReport) e
 		answering.Go(func() {
 			defer conn.Close()
 			conn.SetDeadline(time.Now().Add(askTimeout))
-			if _, err := conn.Read(make([]byte, 1)); err == nil {
-				_ = json.NewEncoder(conn).Encode(report()) // the caller asks again
+			question := make([]byte, 1)
+			if _, err := conn.Read(question); err == nil && json.NewEncoder(conn).Encode(report()) == nil && question[0] == tunnel.AskObjects {
+				conn.SetDeadline(time.Time{})
+				objects.relay(ctx, conn)
 			}
 		})
 	}

@@ -34,7 +34,7 @@ type Survey struct {
 	// Holder is the cluster of the oldest agent's Deployment, and Agent is that Deployment's name. Both are empty
 	// if there is none.
 	Holder, Agent string
-	// Image is that of the Deployment.
+	// Image is that of the Deployment, or the one that a simulator names.
 	Image tunnel.GuardImage
 	// Runtimes are the ClassRuntimes that have a Deployment, and Modules the ids of the cached modules that those
 	// name.
@@ -54,7 +54,7 @@ func (n *Namespace) Survey(ctx context.Context) (s Survey, _ error) {
 	if err != nil {
 		return s, err
 	}
-	s.UID = own.Metadata.UID
+	s.UID, s.Image.Image = own.Metadata.UID, own.Metadata.Annotations[tunnel.SimulatedAnnotation]
 	if agent := oldestAgent(all); agent != nil {
 		s.Holder, s.Agent = agent.Metadata.Annotations[clusterAnnotation], agent.Metadata.Name
 		s.Image = agent.agentImage()

@@ -2,8 +2,6 @@ package kube
 
 import (
 	"context"
-	"encoding/json"
-	"io"
 	"slices"
 
 	"github.com/oprc/oprc-pm/crm/tunnel"
@@ -28,26 +26,26 @@ func (p *pod) guardState() GuardState {
 	}
 }
 
-// AskGuard returns the report of the guard in a pod. Its texts are bounded, because a site may lie.
-func (n *Namespace) AskGuard(ctx context.Context, pod string) (r tunnel.GuardReport, _ error) {
+// AskGuard returns the report of the guard in a pod.
+func (n *Namespace) AskGuard(ctx context.Context, pod string) (tunnel.GuardReport, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	conn, err := n.dialPod(ctx, pod, tunnel.GuardPort)
+	conn, report, err := greetGuard(ctx, n, pod, '\n')
 	if err != nil {
-		return r, err
+		return report, err
 	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	if _, err = conn.Write([]byte{'\n'}); err == nil {
-		err = json.NewDecoder(io.LimitReader(conn, maxGuardReport)).Decode(&r)
-	}
+	return report, conn.Close()
+}
+
+// boundedReport bounds the texts of a report, because a site may lie.
+func boundedReport(r tunnel.GuardReport) tunnel.GuardReport {
 	d := r.Disk
 	r.VolumeID = shorten(oneLine(r.VolumeID))
 	r.Disk = model.UnitDisk{
 		Sync: oneOf(d.Sync, model.SyncAlways, model.SyncPeriodic), Full: oneOf(d.Full, model.FullNow, model.FullEarlier),
-		Reason: shorten(oneLine(d.Reason)), Message: shorten(oneLine(d.Message)),
+		Reason: shorten(oneLine(d.Reason)), Message: shorten(oneLine(d.Message)), ServesObjects: d.ServesObjects,
 	}
-	return r, n.failed("create", forwards, err)
+	return r
 }
 
 // spareIfFull returns ErrNotYet if one of the pods has a data grid that we must not stop unasked. A successor could not

@@ -7,9 +7,11 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -18,6 +20,9 @@ import (
 
 // isolatedLabel holds the name of the volume on the Deployment of an isolated data grid, and on its pod.
 const isolatedLabel = "oprc-pm/isolated"
+
+// patienceForServer is how long a restore waits for the container that serves objects. It then calls the data grid.
+const patienceForServer = time.Minute
 
 // volume returns the name by which plans know both claims.
 func (r *Restoration) volume() string { return model.BaseClaim(r.Claim) }
@@ -54,6 +59,9 @@ func (r *Restoration) Open(ctx context.Context, claim string) (none model.Runnin
 	grid, err := runningGrid(own)
 	if err != nil {
 		return none, err
+	}
+	if guard := gridOf(own).Guard; guard.Exists && !guard.Runs && r.n.waits.lasted("guard "+grid.Process) < patienceForServer {
+		return none, errIsolatedStarts
 	}
 	return grid, r.awaitShards(ctx, own, grid)
 }
@@ -116,7 +124,11 @@ func (r *Restoration) startIsolated(ctx context.Context, claim string) error {
 		return err
 	}
 	pod, labels := pattern.Spec.Template.Spec, map[string]any{isolatedLabel: r.volume()}
-	if err := isolate(pod, claim); err != nil {
+	var agent tunnel.GuardImage
+	if err := r.n.askAgent(ctx, tunnel.GuardPath, &agent); err != nil {
+		return err
+	}
+	if err := isolate(pod, claim, agent); err != nil {
 		return err
 	}
 	owner := map[string]any{"apiVersion": classRuntimes.Group + "/" + classRuntimes.Version, "kind": "ClassRuntime", "name": u.runtime.Metadata.Name, "uid": u.runtime.Metadata.UID}
@@ -130,7 +142,7 @@ func (r *Restoration) startIsolated(ctx context.Context, claim string) error {
 }
 
 // isolate turns the spec of a data grid's pod into that of an isolated one on a claim.
-func isolate(pod map[string]any, claim string) error {
+func isolate(pod map[string]any, claim string, agent tunnel.GuardImage) error {
 	container, volume := itemNamed(pod["containers"], gridContainer), itemNamed(pod["volumes"], "data")
 	if container == nil || volume == nil {
 		return invalid("the data grid runs without its volume")
@@ -156,11 +168,17 @@ func isolate(pod map[string]any, claim string) error {
 	}
 	container["env"], container["imagePullPolicy"] = env, "IfNotPresent"
 	delete(container, "envFrom")
-	// It gets no guard, so a new claim is filled unmarked, which is faster.
+	containers := []any{container}
+	// The cluster has admitted the unit's guard, so it admits this copy, which only serves objects.
+	if server := itemNamed(pod["containers"], guardContainer); server != nil && agent.ServesObjects {
+		server["image"], server["args"] = agent.Image, []any{"objects", string(model.SyncPeriodic), model.VolumeMount}
+		containers = append(containers, server)
+	}
+	// Nothing marks a new claim, so it is filled without a sync for each write.
 	delete(pod, "initContainers")
 	delete(pod, "shareProcessNamespace")
 	volume["persistentVolumeClaim"] = map[string]any{"claimName": claim}
-	pod["containers"], pod["terminationGracePeriodSeconds"] = []any{container}, int64(shortGrace)
+	pod["containers"], pod["terminationGracePeriodSeconds"] = containers, int64(shortGrace)
 	return nil
 }
 

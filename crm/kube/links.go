@@ -167,6 +167,10 @@ func (n *Namespace) dialLink(ctx context.Context, grid model.RunningGrid) (*link
 	if err != nil {
 		return nil, err
 	}
+	return newLink(forward, &forward.failure, grid)
+}
+
+func newLink(forward net.Conn, failure *atomic.Pointer[Error], grid model.RunningGrid) (*link, error) {
 	var used atomic.Bool
 	conn, err := grpc.NewClient("passthrough:///"+grid.Pod, grpc.WithTransportCredentials(insecure.NewCredentials()),
 		// An export may reach a link late, and gRPC would close the connection after 30 idle minutes.
@@ -185,7 +189,7 @@ func (n *Namespace) dialLink(ctx context.Context, grid model.RunningGrid) (*link
 		_ = forward.Close()
 		return nil, fmt.Errorf("create a client for data grid %s: %w", grid.Pod, err)
 	}
-	return &link{ClientConn: conn, forward: forward, failure: &forward.failure, process: grid.Process, users: 1}, nil
+	return &link{ClientConn: conn, forward: forward, failure: failure, process: grid.Process, users: 1}, nil
 }
 
 // probe returns nil if a shard is open.

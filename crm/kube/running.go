@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,6 +42,7 @@ func runningGrid(all []pod) (model.RunningGrid, error) {
 	collections, err := p.Spec.collections()
 	return model.RunningGrid{
 		Pod: serving.Pod, Process: fmt.Sprintf("%s/%s/%d", serving.Pod, p.Metadata.UID, serving.Restarts), Port: p.Spec.gridPort(), Collections: collections,
+		HasGuard: serving.Guard.Runs && !slices.ContainsFunc(collections, func(c model.GridCollection) bool { return len(c.Folders) < len(c.Held) }),
 	}, err
 }
 
@@ -50,6 +52,9 @@ type collectionSettings struct {
 	Partitions  uint32                  `json:"partition_count"`
 	ShardType   string                  `json:"shard_type"`
 	Assignments []model.ShardAssignment `json:"shard_assignments"`
+	Options     struct {
+		Path string `json:"storage_path"`
+	} `json:"options"`
 	Invocations struct {
 		Routes map[string]struct {
 			URL       string `json:"url"`
@@ -57,6 +62,20 @@ type collectionSettings struct {
 			Module    string `json:"wasm_module_url"`
 		} `json:"fn_routes"`
 	} `json:"invocations"`
+}
+
+// folders returns model.GridCollection.Folders. A data grid names each folder after the id of its shard.
+func (s *collectionSettings) folders() (folders map[uint32]string) {
+	if s.Options.Path == "" || !strings.EqualFold(s.ShardType, "none") {
+		return nil
+	}
+	folders = map[uint32]string{}
+	for partition, a := range s.Assignments {
+		if len(a.Shards) == 1 {
+			folders[uint32(partition)] = path.Join(s.Options.Path, strconv.FormatUint(a.Shards[0], 10))
+		}
+	}
+	return folders
 }
 
 // collections reads the collections of a data grid from its environment.
@@ -87,6 +106,7 @@ func (s *podSpec) collections() ([]model.GridCollection, error) {
 		for name, route := range one.Invocations.Routes {
 			c.Methods[name] = model.GridMethod{Stateless: route.Stateless, Module: strings.HasPrefix(route.URL, "wasm://")}
 		}
+		c.Folders = one.folders()
 		collections[i] = c
 	}
 	return collections, nil

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -35,6 +37,15 @@ func (r *Relay) OpenShard(ctx context.Context, grid model.RunningGrid, collectio
 		}
 		return shard, nil
 	})
+}
+
+// DialGuard connects to the guard of a data grid. The caller must close the connection.
+func (r *Relay) DialGuard(ctx context.Context, grid model.RunningGrid) (conn net.Conn, _ tunnel.GuardReport, _ error) {
+	report, err := askGrid(r, grid.Cluster, func(c crm.Pods) (report tunnel.GuardReport, err error) {
+		conn, report, err = c.DialGuard(ctx, grid)
+		return report, err
+	})
+	return conn, report, err
 }
 
 // askGrid is like askPods, but takes none of the cluster's slots: a class that hangs would hold them

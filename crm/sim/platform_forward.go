@@ -2,7 +2,6 @@ package sim
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"net"
@@ -88,22 +87,11 @@ func serveForward(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		if stream.Headers().Get("port") == strconv.Itoa(tunnel.GuardPort) {
-			serveGuard(grid, stream)
+			s.serveGuard(lifeOf(r), grid, &streamConn{Stream: stream, end: func() { _ = conn.Close() }})
 			return
 		}
 		s.serveGrid(r.Context(), forward{pod, grid, x.shown}, stream)
 	case <-conn.CloseChan():
-	}
-}
-
-// serveGuard responds like the guard of a volume, and returns when the caller has closed the stream.
-func serveGuard(grid platform.Process, stream httpstream.Stream) {
-	if _, err := stream.Read(make([]byte, 1)); err != nil {
-		return
-	}
-	disk, space, id, err := grid.Guard()
-	if err == nil && json.NewEncoder(stream).Encode(tunnel.GuardReport{Disk: disk, Space: space, VolumeID: id}) == nil {
-		_, _ = io.Copy(io.Discard, stream) // only its end matters
 	}
 }
 

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/oprc/oprc-pm/crm/sim/platform"
+	"github.com/oprc/oprc-pm/crm/tunnel"
 )
 
 // platformRoutes are the routes of a simulator with a platform: the API server of its cluster, and
@@ -38,8 +40,10 @@ var platformRoutes = sync.OnceValue(func() http.Handler {
 
 // serveNamespace serves the cluster's namespace. Its uid follows from its name, and so outlasts a restart.
 func serveNamespace(w http.ResponseWriter, r *http.Request) {
-	name := simOf(r).cfg.Name
-	writeJSON(w, http.StatusOK, map[string]any{"kind": "Namespace", "apiVersion": "v1", "metadata": map[string]any{"name": name, "uid": "uid-" + name}})
+	name, image := simOf(r).cfg.Name, cmp.Or(simOf(r).faults.get().GuardImage, new("oprc-pm:simulated"))
+	writeJSON(w, http.StatusOK, map[string]any{"kind": "Namespace", "apiVersion": "v1", "metadata": map[string]any{
+		"name": name, "uid": "uid-" + name, "annotations": map[string]string{tunnel.SimulatedAnnotation: *image},
+	}})
 }
 
 // serveRights answers permission checks. A caller has all permissions, but only in the cluster's

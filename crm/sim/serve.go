@@ -186,7 +186,7 @@ func newHTTPServer(handler http.Handler, secured *tls.Config, logger *slog.Logge
 	return &httpServer{cancel: cancel, server: http.Server{
 		Handler:           handler,
 		TLSConfig:         secured,
-		BaseContext:       func(net.Listener) context.Context { return base },
+		BaseContext:       func(net.Listener) context.Context { return context.WithValue(base, serverLife{}, base) },
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       30 * time.Second,
 		WriteTimeout:      2 * time.Minute,
@@ -239,3 +239,13 @@ func (g *grpcServer) serve(l net.Listener) error {
 // stop cuts off calls in flight. Calls that hang on purpose must not delay the shutdown, and all
 // others are instant.
 func (g *grpcServer) stop(time.Duration) { g.server.Stop() }
+
+type serverLife struct{}
+
+// lifeOf returns a context that ends with the server of a request. The request's own one ends when a write fails.
+func lifeOf(r *http.Request) context.Context {
+	if life, is := r.Context().Value(serverLife{}).(context.Context); is {
+		return life
+	}
+	return r.Context()
+}

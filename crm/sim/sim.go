@@ -132,6 +132,7 @@ type Sim struct {
 	// objectCalls counts for ObjectFault.After, under version countedFaults of the faults.
 	objectCalls   int
 	countedFaults uint64
+	guards        map[platform.Process]guardServer
 }
 
 // New returns a simulated CRM. It does no I/O: the first request, or Run, reads the state

@@ -11,10 +11,19 @@ const GuardPath = "/guard"
 type GuardImage struct {
 	Image       string           `json:"image,omitempty"`
 	PullSecrets []map[string]any `json:"pull_secrets,omitempty"`
+	// ServesObjects means that the image has the command guard objects. That of release 0.11 lacks it.
+	ServesObjects bool `json:"serves_objects,omitempty"`
 }
 
 // GuardPort is where a guard listens, on the loopback address of its pod. It answers any byte with a GuardReport.
 const GuardPort = 17480
+
+// AskObjects is the byte after whose report a guard with ServesObjects speaks the protocol of package guarded.
+const AskObjects = 'O'
+
+// SimulatedAnnotation is on the namespace of a simulator. It names an image for guards, because a simulated site runs
+// no agent in a pod.
+const SimulatedAnnotation = "oprc-pm/simulated-guard"
 
 // GuardReport is what a guard knows of its volume.
 type GuardReport struct {

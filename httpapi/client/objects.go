@@ -44,11 +44,15 @@ func (s Objects) Export(ctx context.Context, key string, w io.Writer, opts ...Op
 }
 
 func (s Objects) export(ctx context.Context, key, backup string, w io.Writer, opts []Option) (int, error) {
-	k := write(http.MethodPost, useCluster, nil, core.Deployments, key, "export")
+	takes := useCluster
+	if backup == "" {
+		takes |= usePrefix
+	}
+	k := write(http.MethodPost, takes, nil, core.Deployments, key, "export")
 	if err := k.with(opts); err != nil {
 		return 0, err
 	}
-	export, _, err := s.c.core.OpenExport(ctx, key, k.Query.Get("cluster"), backup)
+	export, _, err := s.c.core.OpenExport(ctx, key, k.Query.Get("cluster"), backup, k.Query.Get("prefix"))
 	if err != nil {
 		return 0, outward(ctx, err)
 	}

@@ -115,7 +115,7 @@ var operations = map[string]calls{
 		return only(c.Objects.Get(ctx, "x", model.ObjectRef{Cluster: "a", Collection: "c", Partition: 1, ID: ".."}))
 	}},
 	"exportObjects": {func(ctx context.Context, c pm) error {
-		return only(c.Objects.Export(ctx, "x", io.Discard, client.InCluster("a")))
+		return only(c.Objects.Export(ctx, "x", io.Discard, client.InCluster("a"), client.WithPrefix("p")))
 	}},
 	"listObjectBackups": {func(ctx context.Context, c pm) error { return only(c.Objects.Backups(ctx, "x", client.InCluster("a"))) }},
 	"backUpObjects":     {func(ctx context.Context, c pm) error { return only(c.Objects.BackUp(ctx, "x", client.InCluster("a"))) }},

@@ -37,6 +37,7 @@ const (
 	useTakeOver
 	useStrict
 	useOverwrite
+	usePrefix
 
 	// The options that every write of a document supports.
 	useWrite = useVersion | useKey
@@ -63,6 +64,9 @@ func WithReplicas() Option { return query(useReplicas, "WithReplicas", "replicas
 
 // InCluster limits a call to one cluster.
 func InCluster(name string) Option { return query(useCluster, "InCluster", "cluster", name) }
+
+// WithPrefix limits [Objects.Export] to the objects whose ids begin with a text.
+func WithPrefix(text string) Option { return query(usePrefix, "WithPrefix", "prefix", text) }
 
 // IfVersion makes a change only if the document still has the given version: its ResourceVersion,
 // or the Version of a plan. Otherwise the call returns ErrConflict.

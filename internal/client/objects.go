@@ -51,10 +51,10 @@ func (c *Client) ObjectLine(ctx context.Context, key string, ref model.ObjectRef
 	return response.Body, nil
 }
 
-// OpenExport starts the export of a deployment's objects, or of one of its backups. cluster and backup may be "".
+// OpenExport starts the export of a deployment's objects, or of one of its backups. All but key may be "".
 // The caller checks that the last line is the right count, and closes the export. The warnings say what it leaves out.
-func (c *Client) OpenExport(ctx context.Context, key, cluster, backup string) (export io.ReadCloser, warnings []string, _ error) {
-	r := Request{Method: http.MethodPost, Path: Resource(Deployments, key, "export"), Query: given(url.Values{"cluster": {cluster}}), onlyReads: true}
+func (c *Client) OpenExport(ctx context.Context, key, cluster, backup, prefix string) (export io.ReadCloser, warnings []string, _ error) {
+	r := Request{Method: http.MethodPost, Path: Resource(Deployments, key, "export"), Query: given(url.Values{"cluster": {cluster}, "prefix": {prefix}}), onlyReads: true}
 	if backup != "" {
 		r.Path = Resource(Deployments, key, "backups", backup, "export")
 	}

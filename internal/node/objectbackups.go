@@ -39,7 +39,7 @@ func (s *Service) newScheduler(archive *objectbackups.Archive, inv *inventory.In
 // newRestorer connects the restores of objects with the clusters, the links of sites and the dispatcher.
 func (s *Service) newRestorer(archive *objectbackups.Archive, inv *inventory.Inventory, orchestrator *control.Control, clusters *relay.Relay) *objectrestores.Restorer {
 	return &objectrestores.Restorer{
-		Archive: archive, Clusters: clusters, Offline: offlineIn(inv), ReserveSite: s.grids.ReserveSite, Changed: orchestrator.Wake, Made: s.noteObjectBackup,
+		Archive: archive, Clusters: clusters, Offline: offlineIn(inv), Grids: s.grids, Changed: orchestrator.Wake, Made: s.noteObjectBackup,
 	}
 }
 

@@ -217,7 +217,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	httpCfg.Scripts.ArtifactBaseURL = artifactBase(s.cfg, s.advertised)
 	asking := relay.New(fleet, inv, relay.DefaultConfig())
 	clusters := relay.NewClusters(inv, orchestrator.Monitor(), func() time.Duration { return s.backend.store.Status().LastContact })
-	s.grids = grids.NewService(s.backend.store, asking, clusters.Spec)
+	s.grids = grids.NewService(s.backend.store, asking, clusters.Spec, set)
 	s.api = httpapi.New(httpCfg, httpapi.Deps{
 		Store: s.backend.store, Members: s.backend.members, Admin: s.backend.admin, Logger: s.logger, Metrics: set,
 		Snapshots: s.backups, NotReady: s.backups.Undecided, ObjectBackups: archive,

@@ -41,7 +41,7 @@ func differenceOf(wanted, stored model.Object) (d difference) {
 	for key := range stored.Entries {
 		switch _, there := wanted.Entries[key]; {
 		case there:
-		case addressable(key):
+		case Addressable(key):
 			d.remove = append(d.remove, key)
 		default:
 			d.stuck = append(d.stuck, key)

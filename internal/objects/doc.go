@@ -1,8 +1,9 @@
-// Package objects lists, exports, imports and copies the objects of data grids.
+// Package objects lists, exports, imports and copies the objects of data grids. DESIGN.md describes the packages
+// below it.
 //
 // It has three parts:
 //   - [List], [Exporter] and [Import] run on a node, and reach a data grid through a [Shard].
-//     [Resuming] makes one outlast its connection. A restore uses a whole [Grid].
+//     [Resuming] makes one outlast its connection. A restore uses [Fill].
 //   - [Writer], [Reader], [CheckFile] and [CheckExport] handle files (file_*.go). The form of one
 //     line belongs to [model.Object].
 //   - [Gateway] copies through the platform's gateway, from the command line (gateway*.go).

@@ -19,6 +19,9 @@ const namedMissing = 5
 // Exporter reads all objects of the partitions that it is given, one partition after the other. It
 // goes on after an object that cannot be read, so the export is whole only if Err returns nil.
 type Exporter struct {
+	// Prefix leaves out the objects whose ids do not begin with it.
+	Prefix string
+
 	emit    func(model.Object) error
 	missing int
 	named   []string
@@ -27,6 +30,13 @@ type Exporter struct {
 // NewExporter returns an Exporter that calls emit for each object, on the goroutine that calls
 // Partition.
 func NewExporter(emit func(model.Object) error) *Exporter { return &Exporter{emit: emit} }
+
+// Lacks notes an object that could not be read.
+func (e *Exporter) Lacks(collection string, partition uint32, id, why string) {
+	if e.missing++; e.missing <= namedMissing {
+		e.named = append(e.named, fmt.Sprintf("%.200q in partition %d of %s (%s)", id, partition, collection, why))
+	}
+}
 
 // Err names the objects that could not be read.
 func (e *Exporter) Err() error {
@@ -54,7 +64,7 @@ func (e *Exporter) Partition(ctx context.Context, collection string, partition u
 	queue := make(chan *reading, inFlight-2)
 	group.Go(func() error {
 		defer close(queue)
-		return startReadings(ctx, group, holders, queue)
+		return startReadings(ctx, group, holders, e.Prefix, queue)
 	})
 	for r := range queue {
 		<-r.done
@@ -70,9 +80,7 @@ func (e *Exporter) Partition(ctx context.Context, collection string, partition u
 				return err
 			}
 		case why != "":
-			if e.missing++; e.missing <= namedMissing {
-				e.named = append(e.named, fmt.Sprintf("%.200q in partition %d of %s (%s)", r.id, partition, collection, why))
-			}
+			e.Lacks(collection, partition, r.id, why)
 		}
 	}
 	return group.Wait()
@@ -107,9 +115,9 @@ func (p *idPage) advance(ctx context.Context, pages <-chan idPage, previous *rea
 }
 
 // listAll sends all pages of a shard. It lists the next page while the receiver works on one.
-func listAll(ctx context.Context, shard Shard, pages chan<- idPage) error {
+func listAll(ctx context.Context, shard Shard, prefix string, pages chan<- idPage) error {
 	for cursor := []byte(nil); ; {
-		page, next, err := shard.List(ctx, "", cursor, fullPage)
+		page, next, err := shard.List(ctx, prefix, cursor, fullPage)
 		if err != nil {
 			return err
 		}
@@ -128,11 +136,11 @@ func listAll(ctx context.Context, shard Shard, pages chan<- idPage) error {
 }
 
 // startReadings merges the ids of all holders, and starts and queues one reading for each.
-func startReadings(ctx context.Context, group *errgroup.Group, holders []Shard, queue chan<- *reading) error {
+func startReadings(ctx context.Context, group *errgroup.Group, holders []Shard, prefix string, queue chan<- *reading) error {
 	pages, heads := make([]chan idPage, len(holders)), make([]idPage, len(holders))
 	for i, shard := range holders {
 		pages[i] = make(chan idPage)
-		group.Go(func() error { return listAll(ctx, shard, pages[i]) })
+		group.Go(func() error { return listAll(ctx, shard, prefix, pages[i]) })
 	}
 	for previous := (*reading)(nil); ; {
 		r := &reading{done: make(chan struct{})}
@@ -187,7 +195,7 @@ type reading struct {
 // start reads the object in the usual case: it is small, and the first holder has it.
 func (r *reading) start(ctx context.Context) {
 	defer close(r.done)
-	if addressable(r.id) {
+	if Addressable(r.id) {
 		r.object, r.found, r.err = r.listed[0].shard.Get(ctx, r.id, smallObject)
 	}
 }
@@ -198,8 +206,8 @@ func (r *reading) finish(ctx context.Context) (why string, err error) {
 	if _, refused := refusal(r.err); r.found || r.err != nil && !refused {
 		return "", r.err
 	}
-	if !addressable(r.id) {
-		return "the data grid reads only ids of 1 to 160 characters of a-z0-9._:-", nil
+	if !Addressable(r.id) {
+		return Unaddressable, nil
 	}
 	for _, at := range r.listed {
 		r.object, r.found, err = at.shard.Get(ctx, r.id, model.MaxObjectBytes)

@@ -18,23 +18,30 @@ type Header struct {
 	Version     int      `json:"oprc_pm_export"`
 	Deployment  string   `json:"deployment"`
 	Collections []string `json:"collections"`
+	// Prefix is set if the export has only the objects whose ids begin with it.
+	Prefix string `json:"prefix,omitempty"`
 }
 
 // Writer writes an export. It buffers its output until Flush, Finish or Fail.
 type Writer struct {
-	out   *bufio.Writer
-	first string
-	count int
+	out           *bufio.Writer
+	first, prefix string
+	count         int
 }
 
 // NewWriter starts an export of a deployment that has these collections.
 func NewWriter(w io.Writer, deployment string, collections []string) *Writer {
-	writer := &Writer{out: bufio.NewWriterSize(w, 32<<10)}
+	return NewPrefixWriter(w, deployment, collections, "")
+}
+
+// NewPrefixWriter is NewWriter for the objects whose ids begin with a prefix.
+func NewPrefixWriter(w io.Writer, deployment string, collections []string, prefix string) *Writer {
+	writer := &Writer{out: bufio.NewWriterSize(w, 32<<10), prefix: prefix}
 	if len(collections) > 0 {
 		writer.first = collections[0]
 	}
 	// A bufio.Writer keeps its first error, and returns it from every later call.
-	_ = json.NewEncoder(writer.out).Encode(Header{exportVersion, deployment, collections})
+	_ = json.NewEncoder(writer.out).Encode(Header{exportVersion, deployment, collections, prefix})
 	return writer
 }
 
@@ -52,8 +59,17 @@ func (w *Writer) Write(o model.Object) error {
 	return err
 }
 
+// WriteLine adds an object whose whole line write writes.
+func (w *Writer) WriteLine(write func(io.Writer) error) error {
+	w.count++
+	return write(w.out)
+}
+
 // Flush sends the lines so far.
 func (w *Writer) Flush() error { return w.out.Flush() }
+
+// Prefix returns that of the header.
+func (w *Writer) Prefix() string { return w.prefix }
 
 // Count is the number of objects so far.
 func (w *Writer) Count() int { return w.count }

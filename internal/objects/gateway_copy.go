@@ -75,7 +75,7 @@ func (g Gateway) Copy(ctx context.Context, from, to Partition, overwrite bool, r
 
 func (g Gateway) copyOne(ctx context.Context, from, to Partition, id string, overwrite bool) (Outcome, error) {
 	// This way leads to another object: the platform takes 007 for 7, and C1 for c1.
-	if number, notNumber := strconv.ParseUint(id, 10, 64); notNumber == nil && strconv.FormatUint(number, 10) != id || !addressable(id) {
+	if number, notNumber := strconv.ParseUint(id, 10, 64); notNumber == nil && strconv.FormatUint(number, 10) != id || !Addressable(id) {
 		return Unreadable, nil
 	}
 	name := "/" + url.PathEscape(id)

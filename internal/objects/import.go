@@ -35,7 +35,16 @@ var readBackPauses = []time.Duration{50 * time.Millisecond, 450 * time.Milliseco
 // The result lists the objects that failed, in the order of the batch. An error means that the data
 // grid is gone or ctx has ended; any of the objects may have been written then.
 func Import(ctx context.Context, shard Shard, batch []model.Object, overwrite bool) (model.ImportResult, error) {
-	im := &importer{shard: shard, overwrite: overwrite}
+	return (&importer{shard: shard, overwrite: overwrite}).run(ctx, batch)
+}
+
+// Load is Import for a shard that has nothing but these objects, or parts of them, and is compared afterwards. It
+// writes a small object with one call, and does not read it.
+func Load(ctx context.Context, shard Shard, batch []model.Object) (model.ImportResult, error) {
+	return (&importer{shard: shard, overwrite: true, isBlind: true}).run(ctx, batch)
+}
+
+func (im *importer) run(ctx context.Context, batch []model.Object) (model.ImportResult, error) {
 	all, seen := make([]*importing, len(batch)), make(map[string]bool, len(batch))
 	for i, o := range batch {
 		all[i] = &importing{Object: o}
@@ -114,8 +123,8 @@ func inParallel(ctx context.Context, all []*importing, step func(context.Context
 }
 
 type importer struct {
-	shard     Shard
-	overwrite bool
+	shard              Shard
+	overwrite, isBlind bool
 	// large is held during the read of a large object, which bounds the memory.
 	large sync.Mutex
 }
@@ -123,6 +132,10 @@ type importer struct {
 func (im *importer) store(ctx context.Context, o *importing) error {
 	if err := o.measure(); err != nil {
 		return err
+	}
+	if im.isBlind && o.size <= smallObject && o.Triggers == nil {
+		o.written = true
+		return im.shard.Set(ctx, o.Object)
 	}
 	d, err := im.compare(ctx, o)
 	switch {

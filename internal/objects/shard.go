@@ -48,9 +48,12 @@ func refusal(err error) (message string, ok bool) {
 	return "", false
 }
 
-// addressable reports whether the data grid takes an id, or the key of an entry to delete, as it is.
+// Unaddressable says why an object whose id is not Addressable can't be exported.
+const Unaddressable = "the data grid reads only ids of 1 to 160 characters of a-z0-9._:-"
+
+// Addressable reports whether the data grid takes an id, or the key of an entry to delete, as it is.
 // It refuses any other, or takes it for its twin in lower case.
-func addressable(name string) bool {
+func Addressable(name string) bool {
 	normal, err := model.ObjectID(name)
 	return err == nil && normal == name
 }

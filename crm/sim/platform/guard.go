@@ -3,6 +3,7 @@ package platform
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -46,7 +47,8 @@ func (c *Cluster) showGuard(p *pod, status, state tree) {
 	}
 }
 
-// Guard returns what the guard beside the process reports. All volumes share a disk of 100 GiB.
+// Guard returns what the guard beside the process reports. All volumes share a disk of 100 GiB. An image with the tag
+// 0.11 has the guard of that release.
 func (g Process) Guard() (disk model.UnitDisk, space model.DiskSpace, volumeID string, err error) {
 	err = g.do(func() error {
 		if v := g.pod.claim; v != nil { // a new platform repeats the uids of an earlier one
@@ -60,6 +62,8 @@ func (g Process) Guard() (disk model.UnitDisk, space model.DiskSpace, volumeID s
 		default:
 			disk.Reason = model.ReasonNotMarked
 		}
+		containers := g.pod.set.spec.Containers
+		disk.ServesObjects = !strings.HasSuffix(containers[len(containers)-1].Image, ":0.11")
 		switch g.cluster.volumes() {
 		case DiskFull:
 			disk.Full, space = model.FullNow, model.DiskSpace{Used: 100 << 30}
@@ -69,4 +73,27 @@ func (g Process) Guard() (disk model.UnitDisk, space model.DiskSpace, volumeID s
 		return nil
 	})
 	return disk, space, volumeID, err
+}
+
+// Record is what a guard would find of an id in the files. Write grows with each change.
+type Record struct {
+	Contents
+	ID      string
+	Deleted bool
+	Version int
+	Write   uint64
+}
+
+// Records returns some records from an id on, or none at the end.
+func (h Shard) Records(first string) (page []Record, _ error) {
+	err := h.do(func(s *share) error {
+		for id := range s.ids[h.partition].from(first) {
+			o := s.objects[address{h.partition, id}]
+			if page = append(page, Record{o.Contents, id, o.deleted, o.writes, o.last}); len(page) == defaultPage {
+				break
+			}
+		}
+		return nil
+	})
+	return page, err
 }

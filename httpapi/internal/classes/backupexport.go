@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"io"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
 	"github.com/oprc/oprc-pm/internal/wait"
@@ -50,8 +50,8 @@ func (room *Room) BackUp(rq web.Request) error {
 			_ = lines.Encode(model.BackupProgress{Objects: count.Load()})
 		}
 	})
-	b, warning, err := rq.Node.ObjectBackups.Request(ctx, &s, cluster, func(ctx context.Context, w io.Writer) (int, error) {
-		return m.ExportAll(ctx, w, func() error { count.Add(1); return nil })
+	b, warning, err := rq.Node.ObjectBackups.Request(ctx, &s, cluster, func(ctx context.Context, to objects.Output) (int, error) {
+		return m.ExportAll(ctx, to, func() error { count.Add(1); return nil })
 	})
 	ended()
 	telling.Wait()

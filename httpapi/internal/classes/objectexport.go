@@ -41,10 +41,11 @@ func clusterChoice(rq web.Request) (string, error) {
 	return cluster, err
 }
 
-// ExportObjects streams all objects of a deployment.
+// ExportObjects streams all objects of a deployment, or those with a prefix.
 func (room *Room) ExportObjects(rq web.Request) error {
 	cluster, err := clusterChoice(rq)
-	if err := cmp.Or(err, rq.CheckSpelling()); err != nil {
+	prefix, badPrefix := idPrefix(rq)
+	if err := cmp.Or(err, rq.RefuseEmpty("prefix"), badPrefix, rq.CheckSpelling()); err != nil {
 		return err
 	}
 	ctx, cancel := untilShutdown(rq)
@@ -65,7 +66,7 @@ func (room *Room) ExportObjects(rq web.Request) error {
 		rq.Warn(warning)
 	}
 	body := startExport(rq, m.Large, cancel)
-	file := objects.NewWriter(body, m.Deployment.Key, grids.CollectionNames(m.Collections))
+	file := objects.NewPrefixWriter(body, m.Deployment.Key, grids.CollectionNames(m.Collections), prefix)
 	allowed := rq.Standing()
 	if err = m.WriteExport(ctx, shards, file, func() error { return rq.StillDeveloper(ctx, &allowed, &m.Deployment) }); err == nil {
 		err = file.Finish()

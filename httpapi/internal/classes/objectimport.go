@@ -10,7 +10,6 @@ import (
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
-	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
@@ -24,7 +23,7 @@ const MaxBatchBytes = model.MaxObjectLineBytes + 2
 type shardBatch struct {
 	grids.ShardName
 	objects []model.Object
-	shard   objects.Shard
+	shard   *grids.HeldShard
 }
 
 // ImportObjects writes a batch of objects. Its body comes as an upload, so that nothing is
@@ -58,7 +57,7 @@ func (room *Room) ImportObjects(rq web.Request) error {
 	result := model.ImportResult{Failed: []model.ImportFailure{}, DataGrids: m.Processes()}
 	for _, b := range batches {
 		rq.CountObjects(result.Written + len(b.objects)) // after an error, any of them may be written
-		part, err := objects.Import(ctx, b.shard, b.objects, overwrite)
+		part, err := b.shard.Import(ctx, b.objects, overwrite)
 		if err != nil {
 			return m.Cause(ctx, err)
 		}
@@ -165,7 +164,7 @@ func openBatches(ctx context.Context, rq web.Request, m *grids.Map, batches []*s
 	}
 	for _, b := range batches {
 		var err error
-		if b.shard, err = m.OpenOne(ctx, b.Collection, b.Partition); err != nil {
+		if b.shard, err = m.Hold(ctx, b.ShardName); err != nil {
 			return err
 		}
 	}

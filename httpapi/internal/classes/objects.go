@@ -14,7 +14,6 @@ import (
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
-	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
@@ -45,6 +44,18 @@ func keepPrivate(rq web.Request, contentType string) {
 	h.SetContentType(contentType)
 }
 
+// idPrefix reads the parameter prefix, in the data grid's lower case.
+func idPrefix(rq web.Request) (string, error) {
+	prefix, _, err := rq.Query("prefix")
+	if err != nil || prefix == "" {
+		return "", err
+	}
+	if prefix, err = model.ObjectID(prefix); err != nil {
+		return "", web.InvalidField("prefix", "no id begins with this prefix: ids have up to 160 letters, digits or characters of ._:-, and there are no wildcards")
+	}
+	return prefix, nil
+}
+
 func objectQuery(rq web.Request) (q model.ObjectQuery, err error) {
 	if q.Cluster, err = rq.QueryName("cluster"); err != nil {
 		return q, err
@@ -55,13 +66,8 @@ func objectQuery(rq web.Request) (q model.ObjectQuery, err error) {
 	if q.Cursor, _, err = rq.Query("cursor"); err != nil {
 		return q, err
 	}
-	if q.Prefix, _, err = rq.Query("prefix"); err != nil {
+	if q.Prefix, err = idPrefix(rq); err != nil {
 		return q, err
-	}
-	if q.Prefix != "" {
-		if q.Prefix, err = model.ObjectID(q.Prefix); err != nil {
-			return q, web.InvalidField("prefix", "no id begins with this prefix: ids have up to 160 letters, digits or characters of ._:-, and there are no wildcards")
-		}
 	}
 	partition, given, err := rq.QueryCount("partition")
 	if err != nil {
@@ -122,7 +128,7 @@ func (room *Room) ListObjects(rq web.Request) error {
 func listPage(ctx context.Context, m *grids.Map, shards []grids.ShardName, q model.ObjectQuery) (model.ObjectPage, error) {
 	page := model.ObjectPage{Objects: []model.ObjectSummary{}, Collections: m.Collections}
 	shards, from, err := skipTo(q.Cursor, shards, q.Prefix)
-	var shard objects.Shard
+	var shard *grids.HeldShard
 	for err == nil && len(shards) > 0 {
 		at := shards[0]
 		if len(page.Objects) == q.Limit {
@@ -130,12 +136,12 @@ func listPage(ctx context.Context, m *grids.Map, shards []grids.ShardName, q mod
 			break
 		}
 		if shard == nil {
-			if shard, err = m.OpenOne(ctx, at.Collection, at.Partition); err != nil {
+			if shard, err = m.Hold(ctx, at); err != nil {
 				break
 			}
 		}
 		var found []model.ObjectSummary
-		found, from, err = objects.List(ctx, shard, q.Prefix, from, q.Limit-len(page.Objects))
+		found, from, err = shard.List(ctx, q.Prefix, from, q.Limit-len(page.Objects))
 		for _, o := range found {
 			o.Collection, o.Partition = at.Collection, at.Partition
 			page.Objects = append(page.Objects, o)

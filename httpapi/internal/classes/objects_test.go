@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/VictoriaMetrics/metrics"
+
 	"github.com/oprc/oprc-pm/httpapi/internal/watch"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/model"
@@ -55,7 +57,7 @@ func TestBatchesOfTinyEntries(t *testing.T) {
 		}
 		return lines
 	}
-	places := &grids.NewService(nil, nil, nil).LargeObjects
+	places := &grids.NewService(nil, nil, nil, metrics.NewSet()).LargeObjects
 	other := places.Turn("a")
 	if err := other.Take(t.Context()); err != nil {
 		t.Fatal(err)

@@ -5,12 +5,14 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"net"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/sites"
+	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/internal/auth/issuers"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/objects"
@@ -75,6 +77,8 @@ type Kubernetes interface {
 	Invoke(ctx context.Context, grid model.RunningGrid, collection string, call model.Call) (model.CallResult, error)
 	// OpenShard connects to a shard that a data grid has opened. The caller must close it.
 	OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (objects.Shard, error)
+	// DialGuard connects to the guard of a data grid. The caller must close the connection.
+	DialGuard(ctx context.Context, grid model.RunningGrid) (net.Conn, tunnel.GuardReport, error)
 }
 
 // Deps is what the API serves.
@@ -159,7 +163,7 @@ func (deps *Deps) fillIn(cfg Config) {
 		deps.Clusters = withoutClusters{}
 	}
 	if deps.Grids == nil {
-		deps.Grids = grids.NewService(deps.Store, deps.Kubernetes, deps.Clusters.Spec)
+		deps.Grids = grids.NewService(deps.Store, deps.Kubernetes, deps.Clusters.Spec, deps.Metrics)
 	}
 	if deps.Trends == nil {
 		deps.Trends = trend.NewRecorder(time.Now())

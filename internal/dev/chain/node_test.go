@@ -77,7 +77,7 @@ func (w *world) elect() {
 	}
 	asking := relay.New(fleet, inv, relay.DefaultConfig())
 	clusters := relay.NewClusters(inv, leader.Monitor(), func() time.Duration { return 0 })
-	exports := grids.NewService(w.store, asking, clusters.Spec)
+	exports := grids.NewService(w.store, asking, clusters.Spec, set)
 	server := httpapi.New(httpapi.DefaultConfig(), httpapi.Deps{
 		Store: w.store, Logger: logger, Metrics: set, ObjectBackups: archive, Records: asking, Kubernetes: asking,
 		Clusters: clusters, Grids: exports,

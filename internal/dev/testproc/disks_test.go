@@ -65,6 +65,7 @@ func TestAUnitGetsItsGuard(t *testing.T) {
 	t.Parallel()
 	s := newSites(t, 1, fmt.Sprintf("crm: {health_check_interval: 100ms}\nbackup: {directory: %q}\n", dataDir(t)))
 	token := s.join(t, "edge")
+	noError(t, s.edge.SetFaults(`{"guard_image": ""}`))
 	unable := startAgent(t, s.edge, token, "127.0.0.1:0", s.Nodes[0].URL(""))
 	s.applyTill(t, "")
 	before := s.unit(t)

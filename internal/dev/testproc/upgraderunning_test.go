@@ -422,6 +422,7 @@ func TestSitesOf011(t *testing.T) {
 		wantOutput("objects export "+member+" --cluster shop-1", "o1 of shop-1")
 		wantOutput("objects export "+member+" --cluster shop-1 --from-backup before-3", "o1 of shop-1")
 	}
+	wantOutput("describe deployment desk", "run an agent of release 0.12 or later there, and then oprc-pm rollout restart desk --cluster shop-1")
 	r.wantChanged(t, "after the start")
 
 	r.run(t, "clusters", "window", "always", "--cluster", "shop-3")

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/guarded"
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -34,31 +36,26 @@ func ShardsOf(collections []model.ObjectCollection, only *uint32) (shards []Shar
 	return shards
 }
 
-// HeldShard is a shard in all its holders.
-type HeldShard struct {
-	ShardName
-	holders []objects.Shard
-}
-
-// OpenAll opens shards in all their holders.
-func (m *Map) OpenAll(ctx context.Context, names []ShardName) ([]HeldShard, error) {
-	var all []HeldShard
+// OpenAll prepares shards in all their holders.
+func (m *Map) OpenAll(ctx context.Context, names []ShardName) (all []*HeldShard, _ error) {
 	for _, name := range names {
-		grids, err := m.holders(name.Collection, name.Partition)
+		holders, err := m.holders(name.Collection, name.Partition)
 		if err != nil {
 			return nil, err
 		}
-		held := HeldShard{ShardName: name}
-		for _, g := range grids {
-			shard, err := m.open(ctx, g, name.Collection, name.Partition)
-			if err != nil {
-				return nil, err
-			}
-			held.holders = append(held.holders, shard)
+		held, err := m.hold(ctx, name, holders)
+		if err != nil {
+			return nil, err
 		}
 		all = append(all, held)
 	}
 	return all, nil
+}
+
+// ownShards returns the shards of a backup. That of a cluster has only the partitions that it holds, so that their loss
+// is a fall in the count.
+func (m *Map) ownShards() []ShardName {
+	return slices.DeleteFunc(ShardsOf(m.Collections, nil), func(name ShardName) bool { return m.Cluster != "" && !m.grids[0].holds(name) })
 }
 
 // LeftOut returns a warning if the caller's choice of a cluster leaves out data grids that have run.
@@ -89,53 +86,79 @@ func (m *Map) LeftOut() string {
 }
 
 // WriteExport writes all lines but the last, and calls before for each object. It returns nil only if the lines
-// hold every object.
-func (m *Map) WriteExport(ctx context.Context, shards []HeldShard, file *objects.Writer, before func() error) error {
-	flushed := time.Now()
-	exporter := objects.NewExporter(func(o model.Object) error {
+// hold every object with the file's prefix.
+func (m *Map) WriteExport(ctx context.Context, shards []*HeldShard, file *objects.Writer, before func() error) error {
+	flushed, progress := time.Now(), wait.Progress(ctx)
+	add := func(write func() error) error {
 		defer m.Large.End()
 		if err := before(); err != nil {
 			return err
 		}
-		if err := file.Write(o); err != nil || time.Since(flushed) < exportFlushEvery {
+		if err := write(); err != nil || time.Since(flushed) < exportFlushEvery {
 			return err
 		}
 		flushed = time.Now()
+		progress()
 		return file.Flush()
-	})
-	for _, shard := range shards {
+	}
+	exporter := objects.NewExporter(func(o model.Object) error { return add(func() error { return file.Write(o) }) })
+	exporter.Prefix = file.Prefix()
+	differences := m.guardedExport(ctx, shards)
+	differences.Prefix, differences.Lacks = file.Prefix(), exporter.Lacks
+	differences.Line = func(line func(io.Writer) error) error { return add(func() error { return file.WriteLine(line) }) }
+	for i, h := range shards {
 		// The first page of a large shard takes long.
 		if err := file.Flush(); err != nil {
 			return err
 		}
-		if err := exporter.Partition(ctx, shard.Collection, shard.Partition, shard.holders); err != nil {
+		if err := h.either(ctx, func(guard *guarded.Client, _ guarded.Shard) error {
+			count, err := file.Count(), guard.Export(ctx, differences, i)
+			if known, is := errors.AsType[*model.Error](err); is && errors.Is(err, guarded.ErrUnreadable) && file.Count() > count {
+				return model.Errorf(known.Code, "%s", known.Message) // the other way would repeat those lines
+			}
+			return err
+		}, func() error { return exporter.Partition(ctx, h.Collection, h.Partition, h.opened) }); err != nil {
 			return err
 		}
 	}
 	return cmp.Or(m.Confirm(ctx), exporter.Err())
 }
 
+// guardedExport describes shards to their guards. It fetches the base only if one of them has a guard.
+func (m *Map) guardedExport(ctx context.Context, shards []*HeldShard) *guarded.Export {
+	e := &guarded.Export{Spool: m.output.Spool, Admit: func(ctx context.Context, bytes int) error {
+		if bytes > SmallObjectBytes {
+			return m.Large.Take(ctx)
+		}
+		return nil
+	}}
+	for _, h := range shards {
+		e.Shards, e.Unnamed = append(e.Shards, h.grids[0].locate(h.ShardName)), m.Collections[0].Name
+		if h.grids[0].guard != nil && e.Base == nil && m.output.Base != nil {
+			e.Base = m.output.Base(ctx)
+		}
+	}
+	return e
+}
+
 // ExportAll writes a whole export, and returns the number of its objects. It calls before for each object.
-func (m *Map) ExportAll(ctx context.Context, w io.Writer, before func() error) (int, error) {
-	file := objects.NewWriter(w, m.Deployment.Key, CollectionNames(m.Collections))
-	// The backup of a cluster has only the partitions that it holds, so that their loss is a fall in the count.
-	shards, err := m.OpenAll(ctx, slices.DeleteFunc(ShardsOf(m.Collections, nil), func(name ShardName) bool {
-		return m.Cluster != "" && !slices.ContainsFunc(m.grids[0].Collections, func(c model.GridCollection) bool {
-			return c.Name == name.Collection && slices.Contains(c.Held, name.Partition)
-		})
-	}))
+func (m *Map) ExportAll(ctx context.Context, to objects.Output, before func() error) (int, error) {
+	m.output = to
+	file := objects.NewWriter(to, m.Deployment.Key, CollectionNames(m.Collections))
+	shards, err := m.OpenAll(ctx, m.ownShards())
 	if err == nil {
 		err = m.WriteExport(ctx, shards, file, before)
 	}
 	if err != nil {
+		_ = file.Flush() // the next attempt can use these lines
 		return 0, WithoutOffer(m.Cause(ctx, err))
 	}
 	return file.Count(), file.Finish()
 }
 
 // ExportScheduled exports objects for a scheduled backup, and returns their number. It uses none of the requests'
-// slots and turns, and gives up a site when a request wants it.
-func (s *Service) ExportScheduled(ctx context.Context, d *model.Deployment, all []model.UnitStatus, cluster string, w io.Writer) (int, error) {
+// slots and turns. Without a guard, it gives up a site when a request wants it.
+func (s *Service) ExportScheduled(ctx context.Context, d *model.Deployment, all []model.UnitStatus, cluster string, to objects.Output) (int, error) {
 	units, err := holdingUnits(d, UnitsToBackUp(all, cluster), cluster, false)
 	if err != nil {
 		return 0, err
@@ -143,12 +166,12 @@ func (s *Service) ExportScheduled(ctx context.Context, d *model.Deployment, all 
 	ctx, yield := context.WithCancelCause(ctx)
 	defer yield(nil)
 	m := &Map{
-		kubernetes: s.kubernetes, Deployment: *d, Cluster: cluster, units: units,
+		service: s, Deployment: *d, Cluster: cluster, units: units,
 		Large: &LargeTurn{places: []chan struct{}{s.largeBackup}}, leave: func() {},
 	}
 	defer m.Close()
 	if err = m.find(ctx); err == nil {
-		err = s.takeSites(m, &siteHolder{yield})
+		err = s.beginTransfer(ctx, m, &siteHolder{yield})
 	}
 	if err == nil {
 		// No caller is known, so the error names no other project.
@@ -157,7 +180,7 @@ func (s *Service) ExportScheduled(ctx context.Context, d *model.Deployment, all 
 	if err != nil {
 		return 0, WithoutOffer(err)
 	}
-	return m.ExportAll(ctx, w, func() error { return nil })
+	return m.ExportAll(ctx, to, func() error { return nil })
 }
 
 // UnitsToBackUp returns the units of a cluster, or for "" those with the shared objects. One that has never run holds none.

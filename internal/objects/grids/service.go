@@ -3,8 +3,12 @@ package grids
 import (
 	"cmp"
 	"context"
+	"net"
 	"sync"
 
+	"github.com/VictoriaMetrics/metrics"
+
+	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -14,6 +18,7 @@ import (
 type Kubernetes interface {
 	RunningGrid(ctx context.Context, unit model.UnitStatus) (model.RunningGrid, error)
 	OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (objects.Shard, error)
+	DialGuard(ctx context.Context, grid model.RunningGrid) (net.Conn, tunnel.GuardReport, error)
 }
 
 // Service is a node's way to the objects of deployments. Requests, backups and restores must use the same one,
@@ -23,18 +28,21 @@ type Service struct {
 	kubernetes Kubernetes
 	spec       func(cluster string) (model.Cluster, bool)
 
-	// busySites has a *siteHolder for each site that carries an export, an import or a backup.
+	// busySites has a *siteHolder for each site that carries an export, an import or a backup without a guard.
 	busySites sync.Map
 	// LargeObjects holds the turns with large objects.
 	LargeObjects LargePlaces
-	// largeBackup is the one such turn that the scheduled backups share.
+	// largeBackup is the one such turn that the scheduled backups and the restores share.
 	largeBackup chan struct{}
+	// sent and received count the bytes of the transfers with guards.
+	sent, received *metrics.Counter
 }
 
 // NewService returns a Service with all sites and turns free. spec returns a cluster as it is stored.
-func NewService(store storage.Store, kubernetes Kubernetes, spec func(cluster string) (model.Cluster, bool)) *Service {
+func NewService(store storage.Store, kubernetes Kubernetes, spec func(cluster string) (model.Cluster, bool), set *metrics.Set) *Service {
 	return &Service{
 		store: store, kubernetes: kubernetes, spec: spec,
+		sent: set.GetOrCreateCounter(metricBytes + `{direction="down"}`), received: set.GetOrCreateCounter(metricBytes + `{direction="up"}`),
 		LargeObjects: LargePlaces{node: make(chan struct{}, LargeObjectsPerNode)}, largeBackup: make(chan struct{}, 1),
 	}
 }
@@ -45,7 +53,7 @@ type Target struct {
 	Units      []model.UnitStatus
 	// Cluster is the caller's choice, or "".
 	Cluster string
-	// Transfer marks an export or an import, which reserves its sites.
+	// Transfer marks an export or an import, see beginTransfer.
 	ToWrite, Transfer bool
 }
 
@@ -57,12 +65,12 @@ func (s *Service) Reach(ctx context.Context, t Target, admit func(project string
 		return nil, err
 	}
 	project := cmp.Or(t.Deployment.Project, model.DefaultProject)
-	m := &Map{kubernetes: s.kubernetes, Deployment: t.Deployment, Cluster: t.Cluster, toWrite: t.ToWrite, units: units, Large: s.LargeObjects.Turn(project)}
+	m := &Map{service: s, Deployment: t.Deployment, Cluster: t.Cluster, toWrite: t.ToWrite, units: units, Large: s.LargeObjects.Turn(project)}
 	if m.leave, err = admit(project); err != nil {
 		return nil, err
 	}
 	if err = m.find(ctx); err == nil && t.Transfer {
-		err = s.takeSites(m, &siteHolder{})
+		err = s.beginTransfer(ctx, m, &siteHolder{})
 	}
 	if err != nil {
 		m.Close()
@@ -74,10 +82,18 @@ func (s *Service) Reach(ctx context.Context, t Target, admit func(project string
 // siteHolder is a transfer that has reserved sites. yield ends a scheduled backup, and is nil for a request.
 type siteHolder struct{ yield context.CancelCauseFunc }
 
-// takeSites reserves the sites of an export or import. A second one would fill a slow link, and starve the probes.
-func (s *Service) takeSites(m *Map, holder *siteHolder) error {
+// beginTransfer prepares the sites of an export or import. Transfers with guards share a link. Any other one reserves
+// its site, because a second one would fill a slow link, and starve the probes.
+func (s *Service) beginTransfer(ctx context.Context, m *Map, holder *siteHolder) error {
 	for _, g := range m.grids {
 		if !s.isSite(g.Unit.Cluster) {
+			continue
+		}
+		m.resumes = true
+		if err := m.outlast(ctx, func() error { return m.chooseWay(ctx, g) }); err != nil {
+			return err
+		}
+		if g.guard != nil {
 			continue
 		}
 		release, err := s.takeSite(g.Unit.Cluster, holder)
@@ -85,7 +101,6 @@ func (s *Service) takeSites(m *Map, holder *siteHolder) error {
 			return err
 		}
 		leave := m.leave
-		m.resumes = true
 		m.leave = func() {
 			release()
 			leave()
@@ -111,11 +126,5 @@ func (s *Service) takeSite(cluster string, holder *siteHolder) (release func(), 
 	return func() { s.busySites.CompareAndDelete(cluster, holder) }, nil
 }
 
-// ReserveSite keeps exports and imports off the link of a site, until release is called. It is for the transfer of
-// a restore, which counts as a request.
-func (s *Service) ReserveSite(cluster string) (release func(), _ error) {
-	if !s.isSite(cluster) {
-		return func() {}, nil
-	}
-	return s.takeSite(cluster, &siteHolder{})
-}
+// metricBytes is the metric of this package; docs/metrics.md describes it.
+const metricBytes = "oprc_object_transfer_bytes_total"

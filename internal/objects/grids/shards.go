@@ -21,13 +21,17 @@ import (
 
 // Map knows where the shards of a deployment are, for one request. It must be closed.
 type Map struct {
-	kubernetes Kubernetes
+	service    *Service
 	Deployment model.Deployment
 	// Cluster is the caller's choice, or "".
 	Cluster string
 	toWrite bool
 	// resumes means that the request is a transfer that outlasts the end of a site's tunnel.
 	resumes bool
+	// isIsolated means that it has the data grid of a restore. That may restart, because its objects are compared in the end.
+	isIsolated bool
+	// output is that of a backup.
+	output objects.Output
 	// units are those that may hold shards, one in each cluster.
 	units []model.UnitStatus
 	// grids have answered, and the preferred ones come first. silent is why another one has not.
@@ -67,7 +71,7 @@ func (m *Map) ask(ctx context.Context, units []model.UnitStatus) {
 	var asking sync.WaitGroup
 	for i, unit := range units {
 		grids[i] = Grid{Deployment: m.Deployment, Unit: unit}
-		asking.Go(func() { grids[i].RunningGrid, failures[i] = m.kubernetes.RunningGrid(ctx, unit) })
+		asking.Go(func() { grids[i].RunningGrid, failures[i] = m.service.kubernetes.RunningGrid(ctx, unit) })
 	}
 	asking.Wait()
 	for i := range grids {
@@ -75,15 +79,25 @@ func (m *Map) ask(ctx context.Context, units []model.UnitStatus) {
 			m.silent = cmp.Or(m.silent, grids[i].failure(failures[i]))
 			continue
 		}
-		m.grids = append(m.grids, &grids[i])
-		for _, c := range grids[i].Collections {
-			if at := slices.IndexFunc(m.Collections, func(known model.ObjectCollection) bool { return known.Name == c.Name }); at >= 0 {
-				m.Collections[at].Partitions = max(m.Collections[at].Partitions, c.Partitions)
-			} else {
-				m.Collections = append(m.Collections, model.ObjectCollection{Name: c.Name, Partitions: c.Partitions})
-			}
+		m.add(&grids[i])
+	}
+}
+
+func (m *Map) add(g *Grid) {
+	m.grids = append(m.grids, g)
+	for _, c := range g.Collections {
+		if at := slices.IndexFunc(m.Collections, func(known model.ObjectCollection) bool { return known.Name == c.Name }); at >= 0 {
+			m.Collections[at].Partitions = max(m.Collections[at].Partitions, c.Partitions)
+		} else {
+			m.Collections = append(m.Collections, model.ObjectCollection{Name: c.Name, Partitions: c.Partitions})
 		}
 	}
+}
+
+func (g *Grid) holds(name ShardName) bool {
+	return slices.ContainsFunc(g.Collections, func(c model.GridCollection) bool {
+		return c.Name == name.Collection && slices.Contains(c.Held, name.Partition)
+	})
 }
 
 // holdsAll reports whether a data grid holds every partition of its collections.
@@ -166,7 +180,7 @@ func (m *Map) copies(c model.GridCollection, cluster string) bool {
 func (m *Map) open(ctx context.Context, g *Grid, collection string, partition uint32) (objects.Shard, error) {
 	var shard objects.Shard
 	err := m.outlast(ctx, func() (err error) {
-		shard, err = m.kubernetes.OpenShard(ctx, g.RunningGrid, collection, partition)
+		shard, err = m.service.kubernetes.OpenShard(ctx, g.RunningGrid, collection, partition)
 		return err
 	})
 	if err != nil {
@@ -175,15 +189,20 @@ func (m *Map) open(ctx context.Context, g *Grid, collection string, partition ui
 	if m.resumes {
 		shard = objects.Resuming(shard, func(ctx context.Context) (objects.Shard, error) { return m.reopen(ctx, g, collection, partition) })
 	}
-	if m.opened = append(m.opened, shard); !slices.Contains(m.Used, g) {
+	m.opened = append(m.opened, shard)
+	m.use(g)
+	return boundedShard{shard, m.Large}, nil
+}
+
+func (m *Map) use(g *Grid) {
+	if !slices.Contains(m.Used, g) {
 		m.Used = append(m.Used, g)
 	}
-	return boundedShard{shard, m.Large}, nil
 }
 
 // reopen opens a shard again, in the same process of the data grid.
 func (m *Map) reopen(ctx context.Context, g *Grid, collection string, partition uint32) (objects.Shard, error) {
-	shard, err := m.kubernetes.OpenShard(ctx, g.RunningGrid, collection, partition)
+	shard, err := m.service.kubernetes.OpenShard(ctx, g.RunningGrid, collection, partition)
 	if err != nil {
 		return nil, cmp.Or(m.confirmGrid(ctx, g), g.failure(err))
 	}
@@ -202,7 +221,7 @@ func (m *Map) outlast(ctx context.Context, call func() error) error {
 	return call()
 }
 
-// OpenOne opens a shard in the preferred one of its holders.
+// OpenOne opens a shard in the preferred one of its holders, for calls about single objects.
 func (m *Map) OpenOne(ctx context.Context, collection string, partition uint32) (objects.Shard, error) {
 	holders, err := m.holders(collection, partition)
 	if err != nil {
@@ -227,7 +246,10 @@ func (m *Map) confirmNow(ctx context.Context) error {
 }
 
 func (m *Map) confirmGrid(ctx context.Context, g *Grid) error {
-	now, err := m.kubernetes.RunningGrid(ctx, g.Unit)
+	if m.isIsolated {
+		return nil
+	}
+	now, err := m.service.kubernetes.RunningGrid(ctx, g.Unit)
 	if err == nil && now.Process != g.Process {
 		err = model.Errorf(model.CodeConflict, "the data grid has restarted meanwhile; try again")
 	}
@@ -249,6 +271,9 @@ func (m *Map) Cause(ctx context.Context, err error) error {
 func (m *Map) Close() {
 	for _, shard := range m.opened {
 		shard.Close()
+	}
+	for _, g := range m.grids {
+		m.closeGuard(g)
 	}
 	m.Large.End()
 	m.leave()

@@ -16,6 +16,7 @@ type Grid struct {
 	model.RunningGrid
 	Deployment model.Deployment
 	Unit       model.UnitStatus
+	way
 }
 
 // HasRun reports whether a unit runs or has run, so that its data grid may hold objects.

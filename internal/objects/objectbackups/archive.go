@@ -28,6 +28,8 @@ type Archive struct {
 	// Spare returns how many bytes the disk of a directory can take before the node's disk alarm.
 	Spare  func(dir string) (int64, error)
 	Logger *slog.Logger
+
+	partials partials
 }
 
 // Configured returns an error if there is no destination.

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -79,7 +80,7 @@ func TestBackupsStopAtTheDiskAlarm(t *testing.T) {
 				}
 				return spare, nil
 			}
-			_, _, err := w.Request(w.Context(), w.subject(), "s0", func(_ context.Context, to io.Writer) (int, error) {
+			_, _, err := w.Request(w.Context(), w.subject(), "s0", func(_ context.Context, to objects.Output) (int, error) {
 				_, err := io.CopyN(to, rand.Reader, 3<<20)
 				return 1, err
 			})

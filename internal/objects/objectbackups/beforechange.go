@@ -3,16 +3,16 @@ package objectbackups
 import (
 	"context"
 	"errors"
-	"io"
 	"slices"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
 
 const (
-	// beforeChangeAtOnce is how many backups before a change run at a time. They have turns of their own, because
+	// beforeChangeAtOnce is how many backups before a change work at a time. They have turns of their own, because
 	// rollouts wait for them.
 	beforeChangeAtOnce = 8
 	// busyPause is the time until such a backup asks again for a site that carries another transfer.
@@ -25,7 +25,7 @@ const (
 func (s *Scheduler) BackUpBefore(ctx context.Context, key, cluster string, revision uint64) error {
 	for began := time.Now(); ; {
 		var err error
-		inTurn(ctx, s.beforeChange, func() { err = s.tryBefore(ctx, key, cluster, revision, began) })
+		inTurn(ctx, s.beforeChange, func(turn *objects.Turn) { err = s.tryBefore(ctx, turn, key, cluster, revision, began) })
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
@@ -40,7 +40,7 @@ func (s *Scheduler) BackUpBefore(ctx context.Context, key, cluster string, revis
 	}
 }
 
-func (s *Scheduler) tryBefore(ctx context.Context, key, cluster string, revision uint64, asked time.Time) error {
+func (s *Scheduler) tryBefore(ctx context.Context, turn *objects.Turn, key, cluster string, revision uint64, asked time.Time) error {
 	archive := s.deps.Archive
 	subject, err := archive.subject(ctx, key)
 	if err != nil {
@@ -65,15 +65,13 @@ func (s *Scheduler) tryBefore(ctx context.Context, key, cluster string, revision
 			return nil
 		}
 	}
-	_, err = s.backUpNow(ctx, &subject, model.ObjectBackup{Cluster: cluster, Requested: true, Before: revision, Left: revision == 0})
+	_, err = s.backUpNow(ctx, turn, &subject, model.ObjectBackup{Cluster: cluster, Requested: true, Before: revision, Left: revision == 0})
 	return err
 }
 
 // backUpNow makes a backup outside the schedule, and returns its id. One destination is enough.
-func (s *Scheduler) backUpNow(ctx context.Context, subject *Subject, like model.ObjectBackup) (string, error) {
-	export := func(ctx context.Context, w io.Writer) (int, error) {
-		return s.deps.Export(ctx, &subject.Deployment, subject.Units, like.Cluster, w)
-	}
+func (s *Scheduler) backUpNow(ctx context.Context, turn *objects.Turn, subject *Subject, like model.ObjectBackup) (string, error) {
+	export := s.export(subject, like.Cluster, func() { turn.StepAside() })
 	b, _, err := s.deps.Archive.backUp(ctx, subject, like, s.deps.Archive.Destinations, export)
 	if len(b.destinations) == 0 {
 		return "", err

@@ -19,7 +19,7 @@ import (
 func (a *Archive) Check(ctx context.Context, b Backup) (export func(context.Context, io.Writer) error, err error) {
 	for _, d := range b.destinations {
 		folder := d.in(b.folder)
-		if err = checkCopy(ctx, folder, b); err == nil {
+		if err = checkCopy(ctx, folder, b, io.Discard); err == nil {
 			if b.marked { // a person has mended it
 				_ = folder.Remove(ctx, b.ID+damagedSuffix) // the next check tries again
 			}
@@ -39,8 +39,8 @@ func (a *Archive) Check(ctx context.Context, b Backup) (export func(context.Cont
 	return nil, err
 }
 
-// checkCopy returns errDiffers if the export or its receipt is damaged.
-func checkCopy(ctx context.Context, folder backups.Destination, b Backup) error {
+// checkCopy copies the compressed export, and returns errDiffers if that or its receipt is damaged.
+func checkCopy(ctx context.Context, folder backups.Destination, b Backup, to io.Writer) error {
 	var sum []byte
 	err := read(ctx, folder, b.receiptName(), func(r io.Reader) (err error) {
 		sum, err = io.ReadAll(io.LimitReader(r, int64(hex.EncodedLen(sha256.Size))))
@@ -49,7 +49,7 @@ func checkCopy(ctx context.Context, folder backups.Destination, b Backup) error 
 	if err != nil {
 		return err
 	}
-	return verify(ctx, folder, b.dataName(), string(sum))
+	return verify(ctx, folder, b.dataName(), string(sum), to)
 }
 
 // markDamaged marks one copy of a backup. Its event also makes the leader list the backups again.

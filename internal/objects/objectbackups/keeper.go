@@ -3,12 +3,12 @@ package objectbackups
 import (
 	"cmp"
 	"context"
-	"io"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -35,7 +35,9 @@ type keeper struct {
 	changed, requested, madeBefore chan struct{}
 	// results gets one result from each of the running attempts.
 	results chan result
-	running int
+	// working counts the attempts that have a turn or wait for one. steppedAside announces that one has given it up.
+	working      atomic.Int32
+	steppedAside chan struct{}
 
 	// subject is replaced, never changed, and attempts read it too.
 	subject atomic.Pointer[Subject]
@@ -78,7 +80,7 @@ func (k *keeper) run(ctx context.Context) {
 		if !stale {
 			if listDue || !lists && k.marking.isBehind(k.subject.Load()) {
 				lists, listAt = true, time.Now().Add(wait.Jitter(listEvery, 0.1))
-				work.Go(func() { inTurn(ctx, k.listing, func() { listings <- k.list(ctx) }) })
+				work.Go(func() { inTurn(ctx, k.listing, func(*objects.Turn) { listings <- k.list(ctx) }) })
 			}
 			if k.listed {
 				k.start(ctx, &work)
@@ -88,6 +90,7 @@ func (k *keeper) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-tick.C:
+		case <-k.steppedAside:
 		case <-k.changed:
 			stale = true
 		case <-k.requested:
@@ -205,16 +208,28 @@ func (k *keeper) start(ctx context.Context, attempts *sync.WaitGroup) {
 		return one.running || time.Now().Before(one.retryAt) || !one.due(s) && one.failure == nil || k.offline(one)
 	})
 	slices.SortStableFunc(due, func(a, b *series) int { return a.retryAt.Compare(b.retryAt) })
-	for _, one := range due[:min(len(due), atOnce-1-k.running)] {
+	for _, one := range due[:min(len(due), atOnce-1-int(k.working.Load()))] {
 		one.running = true
-		k.running++
-		attempts.Go(func() {
-			inTurn(ctx, k.backingUp, func() {
-				if shelves, err := k.attempt(ctx, one.cluster); ctx.Err() == nil {
-					k.results <- result{one, shelves, err}
-				}
-			})
-		})
+		k.working.Add(1)
+		attempts.Go(func() { inTurn(ctx, k.backingUp, func(turn *objects.Turn) { k.work(ctx, one, turn) }) })
+	}
+}
+
+// work makes an attempt, and passes its result to run.
+func (k *keeper) work(ctx context.Context, one *series, turn *objects.Turn) {
+	leave := sync.OnceFunc(func() { k.working.Add(-1) })
+	shelves, err := k.attempt(ctx, one.cluster, func() {
+		if turn.StepAside() {
+			leave()
+			wait.Wake(k.steppedAside)
+		}
+	})
+	if leave(); ctx.Err() != nil {
+		return
+	}
+	select {
+	case k.results <- result{one, shelves, err}:
+	case <-ctx.Done():
 	}
 }
 
@@ -222,7 +237,7 @@ func (k *keeper) offline(one *series) bool { return one.cluster != "" && k.deps.
 
 // attempt backs a cluster up to the destinations that answer and are due. If it wrote to all, the retries for a
 // failing destination would push the older backups out of the others.
-func (k *keeper) attempt(ctx context.Context, cluster string) (shelves map[int]shelf, failed error) {
+func (k *keeper) attempt(ctx context.Context, cluster string, slow func()) (shelves map[int]shelf, failed error) {
 	s, archive := k.subject.Load(), k.deps.Archive
 	shelves = map[int]shelf{}
 	list := func(i int) bool {
@@ -250,9 +265,7 @@ func (k *keeper) attempt(ctx context.Context, cluster string) (shelves map[int]s
 	if len(due) == 0 {
 		return shelves, failed
 	}
-	b, _, err := archive.backUp(ctx, &pruning, model.ObjectBackup{Cluster: cluster}, due, func(ctx context.Context, w io.Writer) (int, error) {
-		return k.deps.Export(ctx, &s.Deployment, s.Units, cluster, w)
-	})
+	b, _, err := archive.backUp(ctx, &pruning, model.ObjectBackup{Cluster: cluster}, due, k.export(s, cluster, slow))
 	for _, d := range b.destinations {
 		list(slices.Index(archive.Destinations, d))
 	}
@@ -265,7 +278,6 @@ func (k *keeper) attempt(ctx context.Context, cluster string) (shelves map[int]s
 
 func (k *keeper) finish(ctx context.Context, r result) {
 	one, pause := r.series, lookEvery
-	k.running--
 	one.running = false
 	for i, listed := range r.shelves {
 		k.shelve(ctx, one, i, listed)

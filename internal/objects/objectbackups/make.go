@@ -1,27 +1,29 @@
 package objectbackups
 
 import (
-	"bufio"
 	"cmp"
-	"compress/gzip"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/klauspost/compress/gzip"
+
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Export writes a whole export to w, and returns the number of its objects.
-type Export func(ctx context.Context, w io.Writer) (int, error)
+// Export writes a whole export to an output, and returns the number of its objects.
+type Export func(ctx context.Context, to objects.Output) (int, error)
+
+// packingLevel is quick, because the leader packs all objects of all sites each day.
+const packingLevel = 2
 
 // storeTimeout limits a call to the store, or a removal after a failure.
 const storeTimeout = 10 * time.Second
@@ -62,13 +64,16 @@ func (a *Archive) backUp(ctx context.Context, s *Subject, like model.ObjectBacku
 	if b.Left {
 		b.leftWith = s.servedIn(b.Cluster)
 	}
-	file, sum, err := a.spool(ctx, &b, export)
+	var fellBack error
+	earlier := &base{archive: a, folder: b.folder}
+	own, sum, err := a.pack(ctx, &b, export, objects.Output{Base: earlier.fetch, Spool: a.spoolLine, FellBack: func(why error) { fellBack = why }})
+	earlier.newest.close() // a destination on this disk may need its room
+	defer func() { earlier.end(own, len(b.destinations) > 0, failed) }()
 	if err != nil {
 		return b, "", err
 	}
-	defer func() { _ = file.Close() }() // its content is no longer needed
 	for _, d := range to {
-		pinned, err := a.store(ctx, d, b, file, sum)
+		pinned, err := a.store(ctx, d, b, own.file, sum)
 		if len(pinned) > 0 {
 			warning = pinWarning(b, pinned)
 		}
@@ -89,33 +94,27 @@ func (a *Archive) backUp(ctx context.Context, s *Subject, like model.ObjectBacku
 	if warning != "" {
 		a.tell(ctx, s.Key, b.Cluster, model.EventWarning, model.ReasonObjectBackupPinned, warning)
 	}
+	if fellBack != nil {
+		text := fmt.Sprintf("backup %s%s was read through the data grid, which works only while the volume is small: %s; "+
+			"if the platform is newer than the agent, upgrade the agent and run oprc-pm rollout restart", b.ID, ofCluster(b.Cluster), MessageOf(fellBack))
+		a.tell(ctx, s.Key, b.Cluster, model.EventWarning, model.ReasonFilesUnreadable, text)
+		warning = cmp.Or(warning, text)
+	}
 	return b, warning, failed
 }
 
-// spool compresses an export into a file without a name, because S3 must know the size in advance. It fills in the
-// size and the count of b, and returns the file's SHA-256.
-func (a *Archive) spool(ctx context.Context, b *Backup, export Export) (_ *os.File, sum string, _ error) {
-	dir, err := a.TempDir()
-	if err != nil {
-		return nil, "", err
-	}
-	file, err := backups.NamelessFile(dir)
-	if err != nil {
-		return nil, "", err
-	}
+// pack compresses an export into a file, because S3 must know the size in advance. It fills in the size and the count
+// of b, and returns the file's SHA-256. After an error, the file has what has arrived.
+func (a *Archive) pack(ctx context.Context, b *Backup, export Export, to objects.Output) (_ spooled, sum string, _ error) {
 	hash := sha256.New()
-	buffered := bufio.NewWriterSize(io.MultiWriter(a.withinRoom(dir, file), hash), 64<<10)
-	packed, _ := gzip.NewWriterLevel(buffered, gzip.BestSpeed) // the level is valid
-	if b.Objects, err = export(ctx, packed); err == nil {
-		err = cmp.Or(packed.Close(), buffered.Flush())
-	}
-	if err == nil {
-		b.Size, err = file.Seek(0, io.SeekCurrent)
-	}
-	if err != nil {
-		return nil, "", errors.Join(err, file.Close())
-	}
-	return file, hex.EncodeToString(hash.Sum(nil)), nil
+	own, err := a.spool(func(file io.Writer) (err error) {
+		packed, _ := gzip.NewWriterLevel(io.MultiWriter(file, hash), packingLevel) // the level is valid
+		to.Writer = packed
+		b.Objects, err = export(ctx, to)
+		return cmp.Or(err, packed.Close())
+	})
+	b.Size = own.size
+	return own, hex.EncodeToString(hash.Sum(nil)), err
 }
 
 // store uploads a backup, reads it back, and writes its receipt. The pins and marks precede the receipt, so that no
@@ -128,7 +127,7 @@ func (a *Archive) store(ctx context.Context, d Destination, b Backup, file io.Re
 		return a.put(ctx, d, b.folder, name, int64(len(text)), strings.NewReader(text))
 	}
 	var earlier []Backup
-	err := verify(ctx, d.in(b.folder), b.dataName(), sum)
+	err := verify(ctx, d.in(b.folder), b.dataName(), sum, io.Discard)
 	if err == nil && !b.Replaced {
 		earlier, _, err = d.scan(ctx, b.folder)
 	}

@@ -90,7 +90,7 @@ func (k *keeper) judge(s *Subject, status model.BackupStatus) model.Condition {
 		return condition(model.ConditionFalse, model.ReasonObjectBackupOverdue, "%s", k.explain(overdue, "is overdue"))
 	case len(failed) > 0:
 		return condition(model.ConditionFalse, model.ReasonObjectBackupFailed, "%s", k.explain(failed, "failed, and will be retried"))
-	case untried && before.Reason == model.ReasonObjectBackupFailed && k.running > 0:
+	case untried && before.Reason == model.ReasonObjectBackupFailed && slices.ContainsFunc(k.series, (*series).isRunning):
 		return condition(before.Status, before.Reason, "%s", before.Message) // a change of leader mends nothing
 	case status.Clusters == 0:
 		return condition(model.ConditionUnknown, model.ReasonAwaitingBackup, "no data grid has run yet")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -15,8 +16,8 @@ func (s *Scheduler) Rescue(ctx context.Context, key, cluster string) (id string,
 		return "", err
 	}
 	if err = s.deps.Archive.Configured(); err == nil {
-		inTurn(ctx, s.beforeChange, func() {
-			id, err = s.backUpNow(ctx, &subject, model.ObjectBackup{Cluster: cluster, Requested: true, Rescued: true})
+		inTurn(ctx, s.beforeChange, func(turn *objects.Turn) {
+			id, err = s.backUpNow(ctx, turn, &subject, model.ObjectBackup{Cluster: cluster, Requested: true, Rescued: true})
 		})
 	}
 	if err != nil && model.CodeOf(err) != model.CodeThrottled {

@@ -4,25 +4,25 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"io"
 	"sync"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// atOnce is how many scheduled backups run at a time. As many listings run beside them.
+// atOnce is how many scheduled backups work at a time, see objects.Turns. As many listings run beside them.
 const atOnce = 4
 
 // Deps of a Scheduler; all are required.
 type Deps struct {
 	Archive *Archive
 	// Export exports one of a Subject's Clusters. The code throttled means that another transfer goes first.
-	Export func(ctx context.Context, d *model.Deployment, units []model.UnitStatus, cluster string, w io.Writer) (int, error)
+	Export func(ctx context.Context, d *model.Deployment, units []model.UnitStatus, cluster string, to objects.Output) (int, error)
 	// Offline reports whether a cluster is known not to answer.
 	Offline func(cluster string) bool
 	// Changed is told of a deployment whose Report has changed. Made is told of each backup.
@@ -33,9 +33,8 @@ type Deps struct {
 
 // Scheduler makes the backups that deployments ask for, while its node leads.
 type Scheduler struct {
-	deps Deps
-	// These have an element for each backup or listing that runs. Waiters are served in order.
-	backingUp, beforeChange, listing chan struct{}
+	deps                             Deps
+	backingUp, beforeChange, listing objects.Turns
 	// sharedBefore has the keys of the deployments whose shared objects are being backed up before a change.
 	sharedBefore      sync.Map
 	succeeded, failed *metrics.Counter
@@ -47,8 +46,8 @@ type Scheduler struct {
 // NewScheduler returns a Scheduler. It does no I/O.
 func NewScheduler(deps Deps) *Scheduler {
 	s := &Scheduler{
-		deps: deps, backingUp: make(chan struct{}, atOnce), listing: make(chan struct{}, atOnce), keepers: map[string]*keeper{},
-		beforeChange: make(chan struct{}, beforeChangeAtOnce),
+		deps: deps, backingUp: objects.NewTurns(atOnce), listing: objects.NewTurns(atOnce), keepers: map[string]*keeper{},
+		beforeChange: objects.NewTurns(beforeChangeAtOnce),
 		succeeded:    deps.Metrics.NewCounter(metricRuns + `{result="ok"}`), failed: deps.Metrics.NewCounter(metricRuns + `{result="failed"}`),
 	}
 	deps.Metrics.NewGauge(metricOverdue, s.overdue)
@@ -147,7 +146,7 @@ func (s *Scheduler) update(ctx context.Context, keepers *sync.WaitGroup, key str
 	case k == nil && want:
 		ctx, stop := context.WithCancel(ctx)
 		k = &keeper{
-			Scheduler: s, key: key, began: time.Now(), stop: stop, results: make(chan result, atOnce),
+			Scheduler: s, key: key, began: time.Now(), stop: stop, results: make(chan result), steppedAside: make(chan struct{}, 1),
 			changed: make(chan struct{}, 1), requested: make(chan struct{}, 1), madeBefore: make(chan struct{}, 1),
 		}
 		s.keepers[key] = k
@@ -162,12 +161,18 @@ func (s *Scheduler) update(ctx context.Context, keepers *sync.WaitGroup, key str
 }
 
 // inTurn runs work once it has one of the turns, or never if ctx ends first.
-func inTurn(ctx context.Context, turns chan struct{}, work func()) {
-	select {
-	case turns <- struct{}{}:
-		defer func() { <-turns }()
-		work()
-	case <-ctx.Done():
+func inTurn(ctx context.Context, turns objects.Turns, work func(*objects.Turn)) {
+	if turn := turns.Take(ctx); turn != nil {
+		defer turn.End()
+		work(turn)
+	}
+}
+
+// export returns the export of one of a subject's Clusters. slow is objects.Output.Slow.
+func (s *Scheduler) export(subject *Subject, cluster string, slow func()) Export {
+	return func(ctx context.Context, to objects.Output) (int, error) {
+		to.Slow = slow
+		return s.deps.Export(ctx, &subject.Deployment, subject.Units, cluster, to)
 	}
 }
 

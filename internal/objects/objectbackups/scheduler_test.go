@@ -289,3 +289,23 @@ func TestARestoreMakesOneBackupDue(t *testing.T) {
 		w.holds("s0", "90 90 100")
 	})
 }
+
+// Fault: More sites have thin links than the leader has turns.
+// Expected: The other sites get their backups meanwhile, within those turns.
+func TestSlowSitesHoldUpNoOthers(t *testing.T) {
+	inWorld(t, 10, 1, func(w *world) {
+		slow, quick := w.sites[:5], w.sites[5:]
+		for _, site := range slow {
+			w.set(func() { w.objects[site] = slowCount })
+		}
+		w.elect()
+		w.pass(3 * time.Minute)
+		for _, site := range quick {
+			w.holds(site, "100")
+		}
+		w.pass(time.Hour)
+		if w.holds(slow[4], "777"); w.most != len(slow)+atOnce-1 {
+			w.Errorf("%d exports ran at once", w.most)
+		}
+	})
+}

@@ -115,3 +115,5 @@ func earlier(a, b time.Time) time.Time {
 	}
 	return a
 }
+
+func (one *series) isRunning() bool { return one.running }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -36,6 +37,7 @@ func unlessStalled(ctx context.Context, transfer func(ctx context.Context, moved
 	defer timer.Stop()
 	err := transfer(ctx, writerFunc(func(p []byte) (int, error) {
 		timer.Reset(stallTimeout)
+		wait.Progress(ctx)()
 		return len(p), ctx.Err()
 	}))
 	if err != nil {
@@ -57,14 +59,17 @@ func (a *Archive) put(ctx context.Context, d Destination, folder, name string, s
 	})
 }
 
+// roomMargin is left for the other backups that write at the same time.
+const roomMargin = 32 << 20
+
 // withinRoom returns a writer to a file in dir that fails before the disk reaches the node's alarm. It measures
-// the disk after each step, and leaves a margin for the steps of all other backups.
+// the disk after each step.
 func (a *Archive) withinRoom(dir string, file io.Writer) io.Writer {
-	const step, margin = 1 << 20, 32 << 20
+	const step = 1 << 20
 	left := 0
 	return writerFunc(func(p []byte) (int, error) {
 		if left -= len(p); left < 0 {
-			if spare, err := a.Spare(dir); err != nil || spare < margin {
+			if spare, err := a.Spare(dir); err != nil || spare < roomMargin {
 				return 0, cmp.Or(err, error(errNoRoom))
 			}
 			left = step
@@ -85,11 +90,11 @@ func read(ctx context.Context, folder backups.Destination, name string, use func
 	})
 }
 
-// verify returns errDiffers if the file's SHA-256 is not sum.
-func verify(ctx context.Context, folder backups.Destination, name, sum string) error {
+// verify copies a file, and returns errDiffers if its SHA-256 is not sum.
+func verify(ctx context.Context, folder backups.Destination, name, sum string, to io.Writer) error {
 	return read(ctx, folder, name, func(r io.Reader) error {
 		hash := sha256.New()
-		_, err := io.Copy(hash, r)
+		_, err := io.Copy(io.MultiWriter(hash, to), r)
 		if err == nil && hex.EncodeToString(hash.Sum(nil)) != sum {
 			return errDiffers
 		}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -158,10 +159,17 @@ func (w *world) pass(d time.Duration) {
 	synctest.Wait()
 }
 
-func (w *world) export(ctx context.Context, _ *model.Deployment, _ []model.UnitStatus, site string, to io.Writer) (count int, err error) {
+// slowCount is the number of objects at a site whose export waits an hour for its link.
+const slowCount = 777
+
+func (w *world) export(ctx context.Context, _ *model.Deployment, _ []model.UnitStatus, site string, to objects.Output) (count int, err error) {
 	w.set(func() { w.exporting++; w.most, count = max(w.most, w.exporting), w.objects[site] })
 	defer w.set(func() { w.exporting-- })
 	_, err = io.WriteString(to, strings.Repeat(site+"\n", count))
+	if count == slowCount {
+		to.Slow()
+		wait.For(ctx, time.Hour)
+	}
 	wait.For(ctx, time.Minute)
 	return count, cmp.Or(err, ctx.Err())
 }
@@ -194,7 +202,7 @@ func (w *world) record(key string) {
 }
 
 func (w *world) request(site string) (model.ObjectBackup, error) {
-	b, _, err := w.Request(w.Context(), w.subject(), site, func(ctx context.Context, to io.Writer) (int, error) { return w.export(ctx, nil, nil, site, to) })
+	b, _, err := w.Request(w.Context(), w.subject(), site, func(ctx context.Context, to objects.Output) (int, error) { return w.export(ctx, nil, nil, site, to) })
 	synctest.Wait()
 	return b, err
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/wait"
 
 	"github.com/oprc/oprc-pm/crm/kube"
@@ -78,7 +79,7 @@ func (w *worker) fillClaim(ctx context.Context, f *facts, site *kube.Restoration
 		return err
 	}
 	if w.filling.writtenBy == "" {
-		if err := w.transfer(ctx, grid, "writing the objects to claim "+f.Claim, func(g objects.Grid) error { return w.writeWithinRoom(ctx, site, g) }); err != nil {
+		if err := w.transfer(ctx, grid, "writing the objects to claim "+f.Claim, func(g *grids.Map) error { return w.writeWithinRoom(ctx, site, g) }); err != nil {
 			return err
 		}
 		w.filling.writtenBy = grid.Process
@@ -90,7 +91,7 @@ func (w *worker) fillClaim(ctx context.Context, f *facts, site *kube.Restoration
 		}
 		return errRestarting
 	}
-	return w.transfer(ctx, grid, "comparing the objects with the backup", func(g objects.Grid) error { return w.compare(ctx, g) })
+	return w.transfer(ctx, grid, "comparing the objects with the backup", func(g *grids.Map) error { return w.compare(ctx, g) })
 }
 
 // checkBackup reads the whole backup once, before anything changes in the cluster.
@@ -138,7 +139,7 @@ func (w *worker) clearName(ctx context.Context, f *facts, site *kube.Restoration
 const roomInterval = 3 * time.Second
 
 // writeWithinRoom stops before the disk is full, because the classes that serve may write to it too.
-func (w *worker) writeWithinRoom(ctx context.Context, site *kube.Restoration, g objects.Grid) error {
+func (w *worker) writeWithinRoom(ctx context.Context, site *kube.Restoration, g *grids.Map) error {
 	lack := site.CheckRoom(ctx)
 	if lack != nil {
 		return lack
@@ -157,7 +158,7 @@ func (w *worker) writeWithinRoom(ctx context.Context, site *kube.Restoration, g 
 	return cmp.Or(lack, err)
 }
 
-func (w *worker) write(ctx context.Context, g objects.Grid) (err error) {
+func (w *worker) write(ctx context.Context, g *grids.Map) (err error) {
 	var reading sync.WaitGroup
 	defer reading.Wait()
 	export, pipe := io.Pipe()
@@ -169,13 +170,9 @@ func (w *worker) write(ctx context.Context, g objects.Grid) (err error) {
 	return err
 }
 
-func (w *worker) compare(ctx context.Context, g objects.Grid) error {
-	var found objects.Digest
-	if err := g.Export(ctx, func(o model.Object) error {
-		found.Add(o)
-		w.progress.add(1)
-		return nil
-	}); err != nil {
+func (w *worker) compare(ctx context.Context, g *grids.Map) error {
+	found, err := g.Digest(ctx, w.progress.add)
+	if err != nil {
 		return err
 	}
 	if w.filling.isCompared = found == w.filling.digest; !w.filling.isCompared {

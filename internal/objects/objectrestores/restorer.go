@@ -8,6 +8,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
@@ -15,7 +16,7 @@ import (
 )
 
 const (
-	// atOnce is how many restores move objects at a time.
+	// atOnce is how many restores move objects at a time, see objects.Turns.
 	atOnce = 4
 	// scanEvery is how soon the leader finds a record that no event has announced, or whose deployment is gone.
 	scanEvery = time.Minute
@@ -24,17 +25,15 @@ const (
 // Clusters is the part of relay.Relay that a Restorer uses.
 type Clusters interface {
 	Restoration(cluster string, target kube.RestoreTarget) (*kube.Restoration, error)
-	OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (objects.Shard, error)
 }
 
 // Restorer carries out the restores that users have requested, while its node leads. All fields are required.
 type Restorer struct {
 	Archive  *objectbackups.Archive
 	Clusters Clusters
+	Grids    *grids.Service
 	// Offline reports whether a cluster is known not to answer.
 	Offline func(cluster string) bool
-	// ReserveSite keeps other transfers off the link of a site until release is called.
-	ReserveSite func(cluster string) (release func(), err error)
 	// Changed is told of a deployment whose restore has begun or ceased to hold changes back. Made is told of each
 	// backup of replaced objects.
 	Changed func(key string)
@@ -46,7 +45,7 @@ func (r *Restorer) Lead(ctx context.Context, term uint64) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	var running sync.Map
-	wake, turns := make(chan struct{}, 1), make(chan struct{}, atOnce)
+	wake, turns := make(chan struct{}, 1), objects.NewTurns(atOnce)
 	workers.Go(func() { r.followRequests(ctx, wake) })
 	tick := time.NewTicker(scanEvery)
 	defer tick.Stop()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/crm/sim/platform"
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
 	"github.com/oprc/oprc-pm/internal/objects/objectrestores/records"
 	"github.com/oprc/oprc-pm/internal/wait"
@@ -183,7 +184,7 @@ func TestABackupThatCannotBeRestored(t *testing.T) {
 			"is gone":     os.Remove,
 			"partition 1": func(string) error { return nil },
 		} {
-			made, _, err := w.archive.Request(w.Context(), &objectbackups.Subject{Deployment: f.deployment, Owner: f.presentOwner}, site, func(_ context.Context, to io.Writer) (int, error) {
+			made, _, err := w.archive.Request(w.Context(), &objectbackups.Subject{Deployment: f.deployment, Owner: f.presentOwner}, site, func(_ context.Context, to objects.Output) (int, error) {
 				_, err := io.WriteString(to, `{"oprc_pm_export":1,"deployment":"till","collections":["shops.Till"]}`+"\n"+`{"id":"a"}`+"\n"+`{"id":"b","partition":1}`+"\n"+`{"count":2}`+"\n")
 				return 2, err
 			})

@@ -3,11 +3,11 @@ package objectrestores
 import (
 	"context"
 	"errors"
-	"io"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -67,36 +67,21 @@ func (w *worker) save(ctx context.Context, f *facts, site *kube.Restoration, cla
 		if err != nil {
 			return err
 		}
-		if err := w.transfer(ctx, grid, "saving the replaced objects from claim "+claim, func(g objects.Grid) error { return w.backUp(ctx, f, g) }); err != nil {
+		if err := w.transfer(ctx, grid, "saving the replaced objects from claim "+claim, func(g *grids.Map) error { return w.backUp(ctx, f, g) }); err != nil {
 			return err
 		}
 	}
 	return site.MarkSaved(ctx, claim, w.saved)
 }
 
-func (w *worker) backUp(ctx context.Context, f *facts, g objects.Grid) error {
-	b, err := w.Archive.SaveReplaced(ctx, &f.ObjectRestore, func(ctx context.Context, to io.Writer) (int, error) {
-		return writeExport(ctx, g, to, w.key, w.progress.add)
+func (w *worker) backUp(ctx context.Context, f *facts, g *grids.Map) error {
+	b, err := w.Archive.SaveReplaced(ctx, &f.ObjectRestore, func(ctx context.Context, to objects.Output) (int, error) {
+		to.Slow = w.stepAside()
+		return g.ExportAll(ctx, to, func() error { w.progress.add(1); return nil })
 	})
 	if err == nil {
 		w.saved = b.ID
 		w.Made(w.key, b)
 	}
 	return err
-}
-
-// writeExport writes all objects of a data grid as the export of a deployment, and returns their number.
-func writeExport(ctx context.Context, g objects.Grid, to io.Writer, key string, written func(count int)) (int, error) {
-	var collections []string
-	for _, c := range g.Collections {
-		collections = append(collections, c.Name)
-	}
-	file := objects.NewWriter(to, key, collections)
-	if err := g.Export(ctx, func(o model.Object) error {
-		written(1)
-		return file.Write(o)
-	}); err != nil {
-		return 0, err
-	}
-	return file.Count(), file.Finish()
 }

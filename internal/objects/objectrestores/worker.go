@@ -9,6 +9,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -31,9 +32,9 @@ type worker struct {
 	*Restorer
 	term             uint64
 	id, key, cluster string
-	// turns has an element for each worker with hasTurn.
-	turns   chan struct{}
-	hasTurn bool
+	// turn is one of turns, or nil.
+	turns objects.Turns
+	turn  *objects.Turn
 
 	progress progress
 	// transferPause is the pause after the last transfer that has failed in this step. hasMoved means that the
@@ -173,49 +174,41 @@ func (w *worker) cancel(ctx context.Context, f *facts, site *kube.Restoration) e
 // takeTurn waits until this worker may move objects. It keeps the turn between its transfers, so that a restore
 // that has begun ends before others begin.
 func (w *worker) takeTurn(ctx context.Context) error {
-	if w.hasTurn {
+	if w.turn != nil {
 		return nil
 	}
-	if len(w.turns) == cap(w.turns) {
+	if w.turns.AreTaken() {
 		w.progress.restart("waiting for other restores to end")
 	}
-	select {
-	case w.turns <- struct{}{}:
-		w.hasTurn = true
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	w.turn = w.turns.Take(ctx)
+	return context.Cause(ctx)
 }
 
 func (w *worker) endTurn() {
-	if w.hasTurn {
-		w.hasTurn = false
-		<-w.turns
+	if w.turn != nil {
+		w.turn.End()
+		w.turn = nil
 	}
 }
 
 // transfer moves objects to or from an isolated data grid. what is the message meanwhile.
-func (w *worker) transfer(ctx context.Context, grid model.RunningGrid, what string, move func(objects.Grid) error) error {
+func (w *worker) transfer(ctx context.Context, grid model.RunningGrid, what string, move func(*grids.Map) error) error {
 	if err := w.takeTurn(ctx); err != nil {
 		return err
 	}
-	release, err := w.ReserveSite(w.cluster)
+	grid.Cluster = w.cluster
+	m, err := w.Grids.Isolated(ctx, w.key, grid, w.stepAside())
 	if err != nil {
 		return err
 	}
-	defer release()
+	defer m.Close()
 	w.progress.restart(what)
-	grid.Cluster, w.hasMoved = w.cluster, true
-	return move(objects.Grid{Collections: grid.Collections, Open: func(ctx context.Context, collection string, partition uint32) (objects.Shard, error) {
-		// The process may be another after a cut. That is harmless, because all objects are compared in the end.
-		open := func(ctx context.Context) (objects.Shard, error) {
-			return w.Clusters.OpenShard(ctx, grid, collection, partition)
-		}
-		var shard objects.Shard
-		if err := objects.Outlast(ctx, func() (err error) { shard, err = open(ctx); return err }); err != nil {
-			return nil, err
-		}
-		return objects.Resuming(shard, open), nil
-	}})
+	w.hasMoved = true
+	return move(m)
+}
+
+// stepAside returns the objects.Output.Slow of the present turn.
+func (w *worker) stepAside() func() {
+	turn := w.turn
+	return func() { turn.StepAside() }
 }

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"os"
@@ -30,6 +29,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/dev/testnet"
 	"github.com/oprc/oprc-pm/internal/node/backups"
 	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
 	"github.com/oprc/oprc-pm/internal/objects/objectrestores/records"
 	"github.com/oprc/oprc-pm/internal/wait"
@@ -140,8 +140,8 @@ func (w *world) elect() {
 	w.relay = relay.New(fleets[0], inv, relay.DefaultConfig())
 	restorer := &Restorer{
 		Archive: w.archive, Clusters: relay.New(fleets[1], inv, relay.DefaultConfig()), Changed: c.Wake, Made: func(string, model.ObjectBackup) {},
-		ReserveSite: func(string) (func(), error) { return func() {}, nil },
-		Offline:     func(name string) bool { view, _ := inv.Cluster(name); return !plan.Reachable(view.Health) },
+		Grids:   gridsOf(relay.New(fleets[1], inv, relay.DefaultConfig())),
+		Offline: func(name string) bool { view, _ := inv.Cluster(name); return !plan.Reachable(view.Health) },
 	}
 	ctx, cancel := context.WithCancel(w.Context())
 	var leading sync.WaitGroup
@@ -256,17 +256,21 @@ func (w *world) use() (stop func() []string) {
 	}
 }
 
+func gridsOf(clusters *relay.Relay) *grids.Service {
+	return grids.NewService(nil, clusters, func(string) (model.Cluster, bool) { return model.Cluster{}, true }, metrics.NewSet())
+}
+
 // backUp makes a backup of the live objects.
 func (w *world) backUp() objectbackups.Backup {
 	w.Helper()
 	f := w.facts()
 	grid, err := w.relay.RunningGrid(w.Context(), f.units[0])
 	w.must(err)
-	live := objects.Grid{Collections: grid.Collections, Open: func(ctx context.Context, collection string, partition uint32) (objects.Shard, error) {
-		return w.relay.OpenShard(ctx, grid, collection, partition)
-	}}
-	made, _, err := w.archive.Request(w.Context(), &objectbackups.Subject{Deployment: f.deployment, Owner: f.presentOwner}, site, func(ctx context.Context, to io.Writer) (int, error) {
-		return writeExport(ctx, live, to, key, func(int) {})
+	live, err := gridsOf(w.relay).Isolated(w.Context(), key, grid, nil)
+	w.must(err)
+	defer live.Close()
+	made, _, err := w.archive.Request(w.Context(), &objectbackups.Subject{Deployment: f.deployment, Owner: f.presentOwner}, site, func(ctx context.Context, to objects.Output) (int, error) {
+		return live.ExportAll(ctx, to, func() error { return nil })
 	})
 	w.must(err)
 	return w.backup(made.ID)

@@ -140,8 +140,30 @@ func (p commands) listBackups(ctx context.Context, c *client.Client, key, output
 	} else if d.Key != "" && d.Backup == nil {
 		warnings = append(warnings, "no backups are scheduled; to have them made, add backup: {interval: 24h} to the deployment")
 	}
-	for _, text := range warnings {
+	for _, text := range append(warnings, slowBackups(ctx, c, key, backups)...) {
 		p.Warn("deployment/"+key, text)
+	}
+	return nil
+}
+
+// manyObjects is the size of a backup from which the way through the data grid is worth a warning.
+const manyObjects = 10_000
+
+// slowBackups warns of the clusters whose large backups are read through the data grid.
+func slowBackups(ctx context.Context, c *client.Client, key string, backups []model.ObjectBackup) []string {
+	isLarge := map[string]bool{}
+	for _, b := range backups {
+		if b.Objects >= manyObjects {
+			isLarge[b.Cluster] = true
+		}
+	}
+	if len(isLarge) == 0 {
+		return nil
+	}
+	units, _ := c.ListUnits(ctx, key) // a deleted deployment has none
+	units = slices.DeleteFunc(units, func(u model.UnitStatus) bool { return !isLarge[u.Cluster] && !isLarge[""] })
+	if how, isSlow := sitetext.Reading(units); isSlow {
+		return []string{"backups " + how}
 	}
 	return nil
 }

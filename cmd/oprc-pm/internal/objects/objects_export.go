@@ -47,9 +47,13 @@ CLUSTER.jsonl there. With one cluster, end the name of a new directory with a sl
 		Example: `  oprc-pm objects export cart -f cart.jsonl
   oprc-pm objects export cart --from-backup latest -f yesterday.jsonl
   oprc-pm objects export till --all-clusters -f tills/
+  oprc-pm objects export till --all-clusters --prefix r-20270131 -f sales/
   oprc-pm objects export cart | jq 'select(.entries.total > 100)'`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if export.prefix != "" && export.backup != "" {
+				return cli.Usagef(`--prefix does not work with --from-backup; filter the backup with jq -c 'select(.id // "" | startswith("TEXT"))'`)
+			}
 			export.key, export.cluster = args[0], choice.Cluster
 			return p.WithClient(func(c *client.Client) error {
 				switch {
@@ -64,6 +68,7 @@ CLUSTER.jsonl there. With one cluster, end the name of a new directory with a sl
 	})
 	cmd.Flags().StringVarP(&file, "filename", "f", "-", "`FILE` or directory to write, or - for standard output")
 	cmd.Flags().StringVar(&export.backup, "from-backup", "", "write the objects in the backup with this `ID`, or latest (see objects backups)")
+	cmd.Flags().StringVar(&export.prefix, "prefix", "", "write only the objects whose ids begin with `TEXT`")
 	choice.Flags(cmd)
 	return cmd
 }
@@ -93,7 +98,7 @@ func (p commands) exportObjects(ctx context.Context, c *client.Client, export *o
 			err := p.receiveExport(ctx, c, export, w)
 			// After a change with --lose-objects, the file has the only copy.
 			if err == nil && export.count.Load() == 0 && missing == nil && info.Mode().IsRegular() && hasObjects(file) {
-				return fmt.Errorf("the deployment has no objects, but %s has some, so the file is unchanged\n"+
+				return fmt.Errorf("the export has no objects, but %s has some, so the file is unchanged\n"+
 					"to bring them back, use objects import; to export anyway, remove the file or choose another name", file)
 			}
 			return err
@@ -134,6 +139,7 @@ type objectExport struct {
 	key, cluster string
 	// backup is the id of the backup to read, or "" for the data grids.
 	backup string
+	prefix string
 	// toDevice: the export may go to a terminal. toPipe: its reader may print to one. Neither leaves
 	// room for a line of progress.
 	toDevice, toPipe bool
@@ -159,7 +165,7 @@ func (p commands) receiveExport(ctx context.Context, c *client.Client, e *object
 	if err := findServer(ctx, c, e.key); err != nil && (e.backup == "" || !client.NotFound(err)) {
 		return err
 	}
-	body, warnings, err := c.OpenExport(ctx, e.key, e.cluster, e.backup)
+	body, warnings, err := c.OpenExport(ctx, e.key, e.cluster, e.backup, e.prefix)
 	if err != nil {
 		return err
 	}

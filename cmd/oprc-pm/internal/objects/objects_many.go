@@ -76,7 +76,7 @@ func (p commands) exportMany(ctx context.Context, c *client.Client, asked *objec
 		return err
 	}
 	g.Each(ctx, transfersAtOnce, func(env *cli.Env, cluster string) error {
-		return commands{env}.exportInto(ctx, c, &objectExport{key: asked.key, cluster: cluster, backup: asked.backup}, dir)
+		return commands{env}.exportInto(ctx, c, &objectExport{key: asked.key, cluster: cluster, backup: asked.backup, prefix: asked.prefix}, dir)
 	})
 	return g.Result(ctx)
 }

@@ -3,8 +3,12 @@ package serve
 import (
 	"context"
 	"fmt"
+	"math"
+	"net"
+	"os"
 	"runtime/debug"
 
+	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
@@ -18,6 +22,9 @@ import (
 
 // guardGCPercent keeps the heap of a guard small, because a site has one guard for each class.
 const guardGCPercent = 25
+
+// workerGCPercent does the same for its worker, whose heap is mostly an index that is cheap to collect.
+const workerGCPercent = 40
 
 func (p commands) awaitCommand() *cobra.Command {
 	return &cobra.Command{
@@ -40,7 +47,7 @@ func (p commands) awaitModules(ctx context.Context, urls []string) error {
 
 func (p commands) guardCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:   "guard prepare|watch always|periodic DIR [URL...]",
+		Use:   "guard prepare|watch|objects|work always|periodic DIR [URL...]",
 		Short: "Protect the writes on a volume; the pods of data grids run this",
 		Long: `The control plane puts this command into the pod of each data grid on a volume at a site.
 You never need to run it.
@@ -49,12 +56,15 @@ prepare marks the files in DIR as synchronous, or clears the marks for periodic.
 waits for the router in OPRC_ZENOH_PEERS, and for the modules at the URLs.
 
 watch syncs unmarked journals every second, and restarts the data grid when its full
-volume has room again.`,
+volume has room again. It also serves the objects in DIR to the control plane, and
+objects does only that. Both start work for it, as a child process.`,
 		Example: `  oprc-pm agent guard prepare always /data
   oprc-pm agent guard watch always /data`,
 		Args: cli.UsageArgs(cobra.MinimumNArgs(3)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			cfg := guard.Config{Sync: model.VolumeSync(args[1]), Dir: args[2], Logger: p.textLogger()}
+			self, _ := os.Executable() // the start of the worker then fails, and the watch must go on
+			cfg := guard.Config{Sync: model.VolumeSync(args[1]), Dir: args[2], Logger: p.textLogger(), Worker: []string{self, "agent", "guard", "work", args[1], args[2]}}
+			run := map[string]func(context.Context, guard.Config, string){"watch": guard.Run, "objects": guard.ServeObjects}[args[0]]
 			switch {
 			case cfg.Sync != model.SyncAlways && cfg.Sync != model.SyncPeriodic:
 				return cli.Usagef("the second argument must be always or periodic, got %q", args[1])
@@ -63,12 +73,28 @@ volume has room again.`,
 			case args[0] == "prepare":
 				guard.Prepare(cmd.Context(), cfg, p.Getenv("OPRC_ZENOH_PEERS"))
 				return p.awaitModules(cmd.Context(), args[3:])
-			case args[0] == "watch":
+			case args[0] == "work":
+				return work(cmd.Context(), cfg.Dir)
+			case run != nil:
 				debug.SetGCPercent(guardGCPercent)
-				guard.Run(cmd.Context(), cfg, fmt.Sprint("127.0.0.1:", tunnel.GuardPort))
+				run(cmd.Context(), cfg, fmt.Sprint("127.0.0.1:", tunnel.GuardPort))
 				return nil
 			}
-			return cli.Usagef("the first argument must be prepare or watch, got %q", args[0])
+			return cli.Usagef("the first argument must be prepare, watch, objects or work, got %q", args[0])
 		},
 	}
+}
+
+// work runs the child process of a guard. It leaves a third of the container's memory to its parent and to the kernel.
+func work(ctx context.Context, dir string) error {
+	listener, err := net.FileListener(os.Stdin)
+	if err != nil {
+		return cli.Usagef("only a guard can start work, because its standard input must be a listening socket")
+	}
+	debug.SetGCPercent(workerGCPercent)
+	if most, err := memlimit.FromCgroup(); err == nil {
+		debug.SetMemoryLimit(int64(min(most, math.MaxInt64) / 3 * 2))
+	}
+	guard.Work(ctx, dir, debug.SetMemoryLimit(-1), listener)
+	return nil
 }

@@ -184,6 +184,10 @@ func (d *description) deploymentFields(dep model.Deployment, units []model.UnitS
 	}
 	fields = append(fields, objects...)
 	fields = append(fields, "Power cut", sitetext.PowerCut(units), "Last backup", sitetext.LastBackup(dep, d.now))
+	if dep.Backup != nil || dep.VolumeClaim != "" {
+		how, _ := sitetext.Reading(units)
+		fields = append(fields, "Exports", how)
+	}
 	if warning != dep.Persistent().Message { // the conditions follow
 		fields = append(fields, "Warning", warning)
 	}

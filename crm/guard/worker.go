@@ -1,0 +1,84 @@
+package guard
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"sync"
+	"syscall"
+)
+
+// lowestPriority is the niceness of the worker.
+const lowestPriority = 19
+
+// worker is the child process that serves objects. It has a process of its own so that the guard's watch goes on, and
+// so that its memory returns: it starts on demand, and exits when it is idle.
+type worker struct {
+	Config
+	waiting sync.WaitGroup
+
+	// mu guards addr, which is empty while no worker runs.
+	mu   sync.Mutex
+	addr string
+}
+
+// relay joins a connection with the worker, until either ends. If the worker has just exited, the node connects again.
+func (w *worker) relay(ctx context.Context, conn net.Conn) {
+	addr, err := w.start(ctx)
+	var child net.Conn
+	if err == nil {
+		child, err = new(net.Dialer).DialContext(ctx, "tcp", addr)
+	}
+	if err != nil {
+		w.Logger.Warn("cannot reach the process that serves objects", "err", err)
+		return
+	}
+	var copying sync.WaitGroup
+	for from, to := range map[net.Conn]net.Conn{conn: child, child: conn} {
+		copying.Go(func() {
+			defer to.Close()
+			_, _ = io.Copy(to, from) // the protocol inside notices an early end
+		})
+	}
+	copying.Wait()
+}
+
+// start returns the address of a worker that runs until ctx ends, at the latest.
+func (w *worker) start(ctx context.Context) (string, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.addr != "" {
+		return w.addr, nil
+	}
+	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = listener.Close() }() // the worker has its own copy
+	socket, err := listener.File()
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = socket.Close() }()
+	child := exec.CommandContext(ctx, w.Worker[0], w.Worker[1:]...)
+	child.Stdin, child.Stderr, child.SysProcAttr = socket, os.Stderr, &syscall.SysProcAttr{Setpgid: true}
+	if err := child.Start(); err != nil {
+		return "", err
+	}
+	// The worker also works without these two. Only its group reaches all its threads.
+	_ = syscall.Setpriority(syscall.PRIO_PGRP, child.Process.Pid, lowestPriority)
+	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", child.Process.Pid), []byte("1000"), 0)
+	w.addr = listener.Addr().String()
+	w.waiting.Go(func() {
+		if err := child.Wait(); err != nil && ctx.Err() == nil {
+			w.Logger.Warn("the process that serves objects has failed", "err", err)
+		}
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.addr = ""
+	})
+	return w.addr, nil
+}

@@ -1,0 +1,144 @@
+package guarded
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// wire sends and receives messages. One goroutine may send while another one receives.
+type wire struct {
+	out       *zstd.Encoder
+	flushedAt time.Time
+	in        *bufio.Reader
+}
+
+func newWire(from io.Reader, to io.Writer) *wire {
+	// The options are valid. Without concurrency, neither has a goroutine, or needs to be closed.
+	out, _ := zstd.NewWriter(to, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(history), zstd.WithLowerEncoderMem(true), zstd.WithEncoderCRC(false),
+		zstd.WithAllLitEntropyCompression(true)) // base64 has no repeats, and yet shrinks by a quarter
+	in, _ := zstd.NewReader(bufio.NewReaderSize(from, 32<<10), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(history))
+	return &wire{out: out, flushedAt: time.Now(), in: bufio.NewReader(in)}
+}
+
+// send may keep a message until flush.
+func (w *wire) send(kind byte, payload []byte) error {
+	_, err := w.out.Write(binary.AppendUvarint([]byte{kind}, uint64(len(payload))))
+	if err == nil {
+		_, err = w.out.Write(payload)
+	}
+	if err == nil && time.Since(w.flushedAt) >= flushEvery {
+		return w.flush()
+	}
+	return err
+}
+
+func (w *wire) sendJSON(kind byte, value any) error {
+	payload, _ := json.Marshal(value) // our messages always encode
+	return w.send(kind, payload)
+}
+
+// tell sends a message at once.
+func (w *wire) tell(kind byte, value any) error { return cmp.Or(w.sendJSON(kind, value), w.flush()) }
+
+func (w *wire) flush() error {
+	err := w.out.Flush()
+	w.flushedAt = time.Now()
+	return err
+}
+
+// message is one whose payload is yet to be read.
+type message struct {
+	kind byte
+	size uint64
+	in   io.Reader
+}
+
+// next waits for a message of one of the kinds. It returns the failure of a guard as an error.
+func (w *wire) next(kinds ...byte) (m message, err error) {
+	m.in = w.in
+	if m.kind, err = w.in.ReadByte(); err == nil {
+		m.size, err = binary.ReadUvarint(w.in)
+	}
+	switch {
+	case err != nil, strings.IndexByte(string(kinds), m.kind) >= 0:
+		return m, err
+	case m.kind != kindFailure:
+		return m, violation("a message of kind %q", m.kind)
+	}
+	var f failure
+	if err := m.decode(&f); err != nil {
+		return m, err
+	}
+	return m, f.asError()
+}
+
+// expect reads a message of one kind.
+func (w *wire) expect(kind byte, most uint64) ([]byte, error) {
+	m, err := w.next(kind)
+	if err != nil {
+		return nil, err
+	}
+	return m.read(most)
+}
+
+func (w *wire) expectJSON(kind byte, into any) error {
+	m, err := w.next(kind)
+	if err != nil {
+		return err
+	}
+	return m.decode(into)
+}
+
+func (m message) read(most uint64) ([]byte, error) {
+	if m.size > most {
+		return nil, violation("a message of %d bytes", m.size)
+	}
+	payload := make([]byte, m.size)
+	_, err := io.ReadFull(m.in, payload)
+	return payload, err
+}
+
+func (m message) decode(into any) error {
+	payload, err := m.read(maxMessage)
+	if err == nil && json.Unmarshal(payload, into) != nil {
+		return violation("an unreadable message of kind %q", m.kind)
+	}
+	return err
+}
+
+func violation(format string, args ...any) error {
+	return model.Errorf(model.CodeClusterFailed, "the transfer with the guard has broken its protocol: "+format, args...)
+}
+
+// asError admits only the codes that blame the cluster.
+func (f failure) asError() error {
+	err := &model.Error{Code: model.CodeClusterFailed, Message: printable(f.Message)}
+	switch {
+	case f.Unreadable:
+		err.Err = ErrUnreadable
+	case f.Code == model.CodeClusterUnavailable, f.Code == model.CodeClusterTimeout:
+		err.Code = f.Code
+	}
+	return err
+}
+
+// printable bounds a text of the site, and keeps it on one line.
+func printable(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsPrint(r) {
+			return r
+		}
+		return ' '
+	}, fmt.Sprintf("%.500s", text))
+}
