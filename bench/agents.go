@@ -149,11 +149,15 @@ func joinCluster(ctx context.Context, c *connection, name string) (ticket model.
 
 // startAgents switches all clusters to agents, which run in this process.
 func (b *orchestration) startAgents(ctx context.Context) error {
+	return b.startAgentsAt(ctx, b.local.Addrs())
+}
+
+// startAgentsAt is startAgents with the addresses that the agents take in turn.
+func (b *orchestration) startAgentsAt(ctx context.Context, addrs []string) error {
 	life, stop := context.WithCancel(ctx)
 	var agents errgroup.Group
 	b.atEnd(func() error { stop(); return agents.Wait() })
-	addrs := b.local.Addrs()
-	err := forEach(ctx, addrs, b.host.opTimeout(), b.options.Clusters, func(c *connection, i int) error {
+	err := forEach(ctx, b.local.Addrs(), b.host.opTimeout(), b.options.Clusters, func(c *connection, i int) error {
 		name, _ := b.farm.cluster(i)
 		ticket, err := joinCluster(ctx, c, name)
 		if err != nil {

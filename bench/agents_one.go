@@ -5,11 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -84,44 +82,4 @@ func (b *orchestration) connectDistant(ctx context.Context, c *connection) (*chi
 	}
 	b.atEnd(agent.stop)
 	return agent, b.awaitProbed(ctx, time.Time{}, false)
-}
-
-// startDistance returns the address of a proxy that delays each direction by oneWay.
-func (x *experiment) startDistance(ctx context.Context, target string) (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	ctx, stop := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	x.atEnd(func() error { defer running.Wait(); stop(); return l.Close() })
-	running.Go(func() {
-		for near, err := l.Accept(); err == nil; near, err = l.Accept() {
-			context.AfterFunc(ctx, func() { _ = near.Close() })
-			if far, err := net.Dial("tcp", target); err == nil {
-				running.Go(func() { copyLate(ctx, far, near) })
-				running.Go(func() { copyLate(ctx, near, far) })
-			}
-		}
-	})
-	return l.Addr().String(), nil
-}
-
-func copyLate(ctx context.Context, to, from net.Conn) {
-	defer to.Close()
-	writes := make(chan func(), 256)
-	go func() { // the loop below waits for its end
-		defer close(writes)
-		buffer := make([]byte, 32<<10)
-		for n, err := from.Read(buffer); err == nil; n, err = from.Read(buffer) {
-			data, due := bytes.Clone(buffer[:n]), time.Now().Add(oneWay)
-			writes <- func() {
-				pauseUntil(ctx, due)
-				_, _ = to.Write(data) // the other direction notices a lost connection
-			}
-		}
-	}()
-	for write := range writes {
-		write()
-	}
 }

@@ -62,6 +62,7 @@ var experiments = []struct {
 	{"cost of shops", smokeShopsCost(), suiteShopsCost(), []string{shopsCost}},
 	{"starved leader", smokeStarved(), suiteStarved(), []string{starvedFound}},
 	{"backups", smokeObjectBackups(), suiteObjectBackups(), []string{backupTime, backupMemory, backupDelay}},
+	{"sales", smokeSales(), suiteSales(), []string{salesCPU, salesBytes, salesMemory}},
 	{"package", smokePackage(), suitePackage(), []string{"CPU for apply, large"}},
 	{"restart", RestartOptions{Packages: 200, Bytes: 2048, Turns: 1, NoJoin: true, JoinLimit: 1}, DefaultRestartOptions(), []string{
 		"ready after a stop", "ready after a kill", "ready after a loss of power",

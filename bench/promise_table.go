@@ -140,6 +140,10 @@ func fleetPromises() []promiseRow {
 			atLeast("lag", 0.3, "s/s", ofFigure("starved leader", starvedLag)),
 			atMost("a dead site is found", 240, "s", ofFigure("starved leader", starvedFound)),
 		}},
+		{"1 node, 30 sites with agents and 100,000 objects each", "a day's backup costs 3 s of CPU a site; 1 GiB", []promisePart{
+			atMost("CPU", 3, "s", ofFigure("sales", salesCPU)).shownWith("%s a site", ofFigure("sales", salesBytes)),
+			atMost("memory", 1024, "MiB", ofFigure("sales", salesMemory)),
+		}},
 		{"1 node, backups of objects", "12 × the time and 1.5 × the memory for 10 × the objects; 1.5 × to RUNNING", []promisePart{
 			atMost("100,000 objects, time", 12, "× of 10,000", ofFigure("backups", backupTime)),
 			atMost("100,000 objects, memory", 1.5, "× of 10,000", ofFigure("backups", backupMemory)),

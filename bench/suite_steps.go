@@ -35,6 +35,7 @@ func suiteSteps() []suiteStep {
 		experimentStep("shops-cost", 140, 4, suiteShopsCost(), smokeShopsCost()),
 		experimentStep("starved", 550, 30, suiteStarved(), smokeStarved()),
 		experimentStep("backups", 190, 6, suiteObjectBackups(), smokeObjectBackups()),
+		experimentStep("sales", 700, 4, suiteSales(), smokeSales()),
 		experimentStep("package", 40, 4, suitePackage(), smokePackage()),
 		experimentStep("binary", 1, 1, BinaryOptions{}, BinaryOptions{}),
 		experimentStep("scale", 235, 5, puts, smokePuts),

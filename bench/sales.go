@@ -1,0 +1,135 @@
+package bench
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// salesOptions describes the backups of shops behind agents, each with a year of receipts.
+type salesOptions struct {
+	whole OrchestrateOptions
+	// year and day are numbers of receipts. Every tenth site is behind the link thin.
+	year, day int
+	thin      linkShape
+}
+
+func suiteSales() salesOptions {
+	o := suiteObjectBackups().whole
+	o.Clusters, o.Limit = 30, 30*time.Minute
+	return salesOptions{whole: o, year: 100_000, day: 300, thin: linkShape{oneWay: 300 * time.Millisecond, up: 8 * time.Microsecond, down: 1600 * time.Nanosecond}}
+}
+
+func smokeSales() salesOptions {
+	return salesOptions{whole: smokeObjectBackups().whole, year: 20, day: 2, thin: linkShape{oneWay: oneWay}}
+}
+
+const (
+	salesCPU    = "leader CPU for a site, a day's backup"
+	salesBytes  = "traffic of a site, a day's backup"
+	salesMemory = "leader peak memory during the backups"
+)
+
+// Validate implements Experiment.
+func (o salesOptions) Validate() error { return o.whole.Validate() }
+
+func (o salesOptions) describe() Run { return o.whole.describe("sales", 1) }
+
+func (o salesOptions) measure(ctx context.Context, x *experiment) error {
+	x.host.Env = append(slices.Clone(x.host.Env), "OPRC_BACKUP_DIRECTORY="+filepath.Join(x.dir, "backups"))
+	b, err := x.startOrchestration(ctx, o.whole)
+	links, addrs := make([]link, o.whole.Clusters), make([]string, o.whole.Clusters)
+	for i := 0; err == nil && i < len(links); i++ {
+		addrs[i], err = x.startLink(ctx, b.local.Addrs()[0], &links[i])
+	}
+	if err == nil {
+		err = b.startAgentsAt(ctx, addrs)
+	}
+	if err == nil {
+		err = cmp.Or(b.applyShops(1, `{}`)(ctx), b.awaitShops(ctx, 1, len(links)))
+	}
+	if err == nil {
+		err = o.sell(ctx, b, 0, o.year)
+	}
+	if err != nil {
+		return err
+	}
+	for i := 0; i < len(links); i += 10 {
+		links[i].shape.Store(&o.thin)
+	}
+	// The schedule makes the first backups at once. A release does the same for the next ones.
+	peak, err := peakMemory(ctx, b.local.Processes(), func() error {
+		return inOrder(ctx,
+			func(ctx context.Context) error { return o.backUp(ctx, b, links, "the first backup", 1, o.year) },
+			func(ctx context.Context) error { return o.sell(ctx, b, o.year, o.year+o.day) },
+			func(ctx context.Context) error { return o.backUp(ctx, b, links, "a day's backup", 2, o.year+o.day) })
+	})
+	x.figure(Figure{Name: salesMemory, Value: peak, Unit: "MiB"})
+	return err
+}
+
+// sell imports some receipts at each site.
+func (o salesOptions) sell(ctx context.Context, b *orchestration, from, to int) error {
+	c := newConnection(b.local.Addrs()[0], o.whole.Limit)
+	defer c.close()
+	for ; from < to; from += model.MaxObjectsPerRequest {
+		var lines []byte
+		for n := from; n < min(to, from+model.MaxObjectsPerRequest); n++ {
+			lines = appendReceipt(lines, n)
+		}
+		for site := range o.whole.Clusters {
+			name, _ := b.farm.cluster(site)
+			if _, err := c.call(ctx, fasthttp.MethodPost, firstShopPath+"/import?cluster="+name, lines); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// appendReceipt appends a line of about 470 bytes. Its products repeat, and its payment is random.
+func appendReceipt(lines []byte, n int) []byte {
+	random := rand.New(rand.NewPCG(uint64(n), 0))
+	lines = fmt.Appendf(lines, `{"id":"r-%08d","entries":{"head":{"at":%d,"till":%d},"lines":[`, n, 1_800_000_000+144*n, random.IntN(4))
+	for range 4 {
+		product := random.IntN(1 + random.IntN(3000))
+		lines = fmt.Appendf(lines, `{"sku":"70%011d","name":"product number %d","cents":%d,"qty":1},`, 7919*product, product, product%200*10+9)
+	}
+	return fmt.Appendf(lines[:len(lines)-1], `],"payment":{"method":"card","currency":"EUR","ref":"%016x"},"status":"paid"}}`+"\n", random.Uint64())
+}
+
+// backUp applies a version of the class, and measures until each site has a backup of so many objects.
+func (o salesOptions) backUp(ctx context.Context, b *orchestration, links []link, what string, version, objects int) error {
+	traffic := func() (bytes int64) {
+		for i := range links {
+			bytes += links[i].bytes.Swap(0)
+		}
+		return bytes
+	}
+	traffic()
+	began, sites := time.Now(), float64(len(links))
+	cpu, err := b.cpuDuring(func() error {
+		const fields = `"placement":{"everywhere":true},"rollout":{},"backup":{"interval":"24h","before_change":true}`
+		if err := b.post(ctx, applyPath, persistentPackage("shops", []string{shopClass(0)}, version, fields)); err != nil {
+			return err
+		}
+		return b.until(ctx, "all sites have "+what, 250*time.Millisecond, func(c *connection) (bool, string, error) {
+			var all []model.ObjectBackup
+			err := c.getJSON(ctx, firstShopPath+"/backups", &all)
+			done := len(slices.DeleteFunc(all, func(b model.ObjectBackup) bool { return b.Objects != objects }))
+			return done >= len(links), countText(done, "site"), err
+		})
+	})
+	b.figure(Figure{Name: "time for all sites, " + what, Value: time.Since(began).Seconds(), Unit: "s"})
+	b.figure(Figure{Name: "leader CPU for a site, " + what, Value: cpu / sites, Unit: "s"})
+	b.figure(Figure{Name: "traffic of a site, " + what, Value: float64(traffic()) / sites / 1000, Unit: "KB"})
+	return err
+}
