@@ -2,7 +2,6 @@ package cluster_test
 
 import (
 	"fmt"
-	"sync"
 	"testing"
 	"time"
 
@@ -46,36 +45,6 @@ func TestFollowersLearnOfACommitAtOnce(t *testing.T) {
 			}
 		})
 	}
-}
-
-// Under load, entries carry the commit index, so almost no extra messages are sent. On a busy
-// machine the writers pause, and the leader rightly fills the pauses. So one round in which they
-// keep up is enough; a leader that tells of every commit fails all rounds.
-func TestCommitNewsAddsNothingUnderLoad(t *testing.T) {
-	c := testcluster.New(t, 3, calm, testcluster.WithConfig(neverRepeats))
-	const writers, writes = 8, 50
-	testcluster.Wait(t, "a round of writes with few messages about commits", func() error {
-		leader := c.Node(c.Leader(t))
-		before := leader.CommitNews()
-		var load sync.WaitGroup
-		for w := range writers {
-			load.Go(func() {
-				for i := range writes {
-					if _, err := leader.Apply(t.Context(), storage.Request{Command: testcluster.Put(fmt.Sprint("w", w), fmt.Sprint(i))}); err != nil {
-						t.Error(err)
-						return
-					}
-				}
-			})
-		}
-		load.Wait()
-		// Each writer's writes are in different entries, so telling both followers of every
-		// commit takes twice as many.
-		if n := leader.CommitNews() - before; n > writes {
-			return fmt.Errorf("%d messages told of commits during %d writes", n, writers*writes)
-		}
-		return nil
-	})
 }
 
 // Connections that broke while nobody used them delay no write: a leader that lost

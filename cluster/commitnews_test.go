@@ -3,9 +3,12 @@ package cluster
 import (
 	"bytes"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 // A follower is notified if it has the committed entries, does not know that they are committed,
@@ -19,9 +22,9 @@ func TestProgress(t *testing.T) {
 	want := func(what string, index uint64, later time.Duration, wantIDs int, wantWait bool) {
 		t.Helper()
 		// Since the last message ended, not since now: a busy machine may have taken its time.
-		ids, wait := p.behind(commitMark{2, index}, p.peers["f"].quiet.Add(later))
-		if len(ids) != wantIDs || wait != wantWait {
-			t.Errorf("%s: %d to tell, wait %v; want %d, %v", what, len(ids), wait, wantIDs, wantWait)
+		ids, waits := p.behind(commitMark{2, index}, p.peers["f"].quiet.Add(later))
+		if len(ids) != wantIDs || waits != wantWait {
+			t.Errorf("%s: %d to tell, wait %v; want %d, %v", what, len(ids), waits, wantIDs, wantWait)
 		}
 	}
 	end := send(5, 4)
@@ -40,6 +43,36 @@ func TestProgress(t *testing.T) {
 	want("told", 6, time.Second, 0, false)
 	send(7, 6)(false)
 	want("refused", 7, time.Second, 0, false)
+}
+
+// Under load, entries carry the commit index, so no extra message is sent. Each longer pause gets one. The time is
+// synthetic, because real writers pause on a busy machine.
+func TestCommitNewsAddsNothingUnderLoad(t *testing.T) {
+	t.Parallel()
+	const writes, tick = 400, 100 * time.Microsecond
+	for pause, want := range map[time.Duration]int{0: 0, time.Millisecond: 0, 5 * time.Millisecond: writes} {
+		synctest.Test(t, func(t *testing.T) {
+			p, told := newProgress(), 0
+			watch := func(committed uint64, span time.Duration) {
+				for ; span >= 0 && wait.For(t.Context(), tick); span -= tick {
+					ids, _ := p.behind(commitMark{2, committed}, time.Now())
+					for _, id := range ids {
+						p.begin(id, commitMessage(2, committed, testLeader, testLeaderAddr))(true)
+						told++
+					}
+				}
+			}
+			for last := uint64(1); last <= writes; last++ {
+				end := p.begin("f", &raft.AppendEntriesRequest{Term: 2, PrevLogEntry: last - 1, Entries: entries(2, last, last), LeaderCommitIndex: last - 1})
+				watch(last-1, 3*time.Millisecond) // the follower writes to its disk
+				end(true)
+				watch(last, pause)
+			}
+			if told != want {
+				t.Errorf("with pauses of %s, %d messages told of commits during %d writes, want %d", pause, told, writes, want)
+			}
+		})
+	}
 }
 
 func TestPreambleWithoutWhatIsSpoken(t *testing.T) {
