@@ -28,6 +28,8 @@ func notSwitched(message string) error {
 type Restoration struct {
 	n *Namespace
 	RestoreTarget
+	// livePod is where CheckRoom has last asked.
+	livePod string
 }
 
 // RestoreTarget says what a Restoration works on.
@@ -39,7 +41,9 @@ type RestoreTarget struct {
 }
 
 // Restoration returns the steps of a restore. It sends no request.
-func (n *Namespace) Restoration(target RestoreTarget) *Restoration { return &Restoration{n, target} }
+func (n *Namespace) Restoration(target RestoreTarget) *Restoration {
+	return &Restoration{n: n, RestoreTarget: target}
+}
 
 // ClaimsForRestore returns the claims that a restore would use for a unit. It changes nothing. The new claim has
 // the name that the data grid does not mount, or a pod that waits for a lost claim would take it half filled.
@@ -64,7 +68,8 @@ func (n *Namespace) ClaimsForRestore(ctx context.Context, id string) (none model
 		_, err := pair.live()
 		return none, cmp.Or(err, notYet("its data grid is moving to claim %s", found.Claim))
 	}
-	found.Deletes, found.Room = pair.replaced(found.Claim), n.sharedRoom(ctx, id)
+	found.Deletes = pair.replaced(found.Claim)
+	found.Room, _ = n.sharedRoom(ctx, id, "")
 	return found, nil
 }
 
