@@ -113,6 +113,8 @@ type RunningGrid struct {
 	Collections  []GridCollection
 	// HasGuard means that a guard runs beside it, and that each of its shards has one of the Folders.
 	HasGuard bool
+	// GuardIsDown means that its pod has a guard, which does not run.
+	GuardIsDown bool
 }
 
 // GridNotReady is the error of a data grid that takes no calls now.

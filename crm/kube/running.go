@@ -42,7 +42,8 @@ func runningGrid(all []pod) (model.RunningGrid, error) {
 	collections, err := p.Spec.collections()
 	return model.RunningGrid{
 		Pod: serving.Pod, Process: fmt.Sprintf("%s/%s/%d", serving.Pod, p.Metadata.UID, serving.Restarts), Port: p.Spec.gridPort(), Collections: collections,
-		HasGuard: serving.Guard.Runs && !slices.ContainsFunc(collections, func(c model.GridCollection) bool { return len(c.Folders) < len(c.Held) }),
+		HasGuard:    serving.Guard.Runs && !slices.ContainsFunc(collections, func(c model.GridCollection) bool { return len(c.Folders) < len(c.Held) }),
+		GuardIsDown: serving.Guard.Exists && !serving.Guard.Runs,
 	}, err
 }
 

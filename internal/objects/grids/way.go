@@ -28,9 +28,13 @@ type way struct {
 	held    int64
 }
 
-// chooseWay connects to the guard of a data grid, if that serves objects. A guard that runs and does not answer is an
+// chooseWay connects to the guard of a data grid, if that serves objects. A guard that is down or silent is an
 // error, because the other way could stop the class.
 func (m *Map) chooseWay(ctx context.Context, g *Grid) error {
+	if g.GuardIsDown && !m.isIsolated {
+		return model.Errorf(model.CodeClusterUnavailable, "the guard of the data grid in %[1]s does not run; try again in a minute, or run oprc-pm rollout restart %[2]s --cluster %[1]s",
+			g.Unit.Cluster, g.Deployment.Key)
+	}
 	if g.isChosen || !g.HasGuard {
 		return nil
 	}
