@@ -123,3 +123,28 @@ func TestBackupsOverAThinLink(t *testing.T) {
 	backUp("with a damaged base", size*5/4)
 	s.run(t, "DAMAGED", "objects", "backups", "D")
 }
+
+// Fault: The leader is killed when three of a restore's four batches are written.
+// Expected: The next leader sends only the last batch again, and the result is exact.
+func TestAnInterruptedRestoreSendsOnlyWhatDiffers(t *testing.T) {
+	t.Parallel()
+	s := guardedSite(t, 1, `{}`)
+	s.applyTill(t, "")
+	s.run(t, "", "objects", "import", "D", "-f", receipts(t, "mon", 4000))
+	s.run(t, "has 4000 objects", "objects", "backups", "D", "--now")
+	want := s.export(t)
+	s.run(t, "", "objects", "import", "D", "-f", receipts(t, "tue", 3))
+	noError(t, s.edge.SetFaults(`{"objects": {"method": "Set", "after": 3500, "hold": true}}`))
+	s.begin(t, "objects", "restore", "D", "--from-backup", "latest", "--yes")
+	s.await(t, "3000", "describe deployment D")
+	s.Nodes[0].Kill()
+	// That is enough for the rest of the old session, and for one batch. All four would never be written.
+	noError(t, s.edge.SetFaults(`{"objects": {"method": "Set", "after": 2000, "hold": true}}`))
+	s.Start(t, 0)
+	s.WaitReady(t, 0, sitePatience)
+	s.await(t, " 4003 ", "objects backups D") // the replaced objects are saved last
+	s.await(t, "mon-00000", "objects list D --prefix mon-0000")
+	if s.export(t) != want {
+		t.Error("the restored objects differ from the backup")
+	}
+}
