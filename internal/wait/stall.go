@@ -11,10 +11,15 @@ type progressKey struct{}
 func UntilStalled(parent context.Context, patience time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(parent)
 	timer := time.AfterFunc(patience, cancel)
-	return context.WithValue(ctx, progressKey{}, func() { timer.Reset(patience) }), func() { timer.Stop(); cancel() }
+	return OnProgress(ctx, func() { timer.Reset(patience) }), func() { timer.Stop(); cancel() }
 }
 
-// Progress returns the function that postpones the end of a context from UntilStalled. For any other, it does nothing.
+// OnProgress returns a context whose Progress is report.
+func OnProgress(parent context.Context, report func()) context.Context {
+	return context.WithValue(parent, progressKey{}, report)
+}
+
+// Progress returns the function with which the work under a context says that it moves. By default, that does nothing.
 func Progress(ctx context.Context) func() {
 	if report, is := ctx.Value(progressKey{}).(func()); is {
 		return report

@@ -52,6 +52,13 @@ func (p *progress) add(objects int) {
 	}
 }
 
+// move notes progress that has no count.
+func (p *progress) move() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.failingSince = time.Time{}
+}
+
 // fail notes why an attempt has ended, and reports whether that is news.
 func (p *progress) fail(message string) (isNew bool) {
 	p.mu.Lock()

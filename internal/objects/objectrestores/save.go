@@ -8,6 +8,7 @@ import (
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -75,6 +76,9 @@ func (w *worker) save(ctx context.Context, f *facts, site *kube.Restoration, cla
 }
 
 func (w *worker) backUp(ctx context.Context, f *facts, g *grids.Map) error {
+	if w.transferPause == 0 { // a large backup compares for a minute before its first object; a repeated one only repeats that
+		ctx = wait.OnProgress(ctx, w.progress.move)
+	}
 	b, err := w.Archive.SaveReplaced(ctx, &f.ObjectRestore, func(ctx context.Context, to objects.Output) (int, error) {
 		to.Slow = w.stepAside()
 		return g.ExportAll(ctx, to, func() error { w.progress.add(1); return nil })
