@@ -3,6 +3,7 @@ package bench
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -78,21 +80,34 @@ func (o salesOptions) measure(ctx context.Context, x *experiment) error {
 
 // sell imports some receipts at each site.
 func (o salesOptions) sell(ctx context.Context, b *orchestration, from, to int) error {
-	c := newConnection(b.local.Addrs()[0], o.whole.Limit)
-	defer c.close()
-	for ; from < to; from += model.MaxObjectsPerRequest {
+	const sitesAtOnce = 2
+	selling, ctx := errgroup.WithContext(ctx)
+	selling.SetLimit(sitesAtOnce)
+	for ; from < to && ctx.Err() == nil; from += model.MaxObjectsPerRequest {
 		var lines []byte
 		for n := from; n < min(to, from+model.MaxObjectsPerRequest); n++ {
 			lines = appendReceipt(lines, n)
 		}
 		for site := range o.whole.Clusters {
 			name, _ := b.farm.cluster(site)
-			if _, err := c.call(ctx, fasthttp.MethodPost, firstShopPath+"/import?cluster="+name, lines); err != nil {
-				return err
-			}
+			selling.Go(func() error { return o.importAt(ctx, b, name, lines) })
 		}
 	}
-	return nil
+	return selling.Wait()
+}
+
+func (o salesOptions) importAt(ctx context.Context, b *orchestration, site string, lines []byte) error {
+	c := newConnection(b.local.Addrs()[0], o.whole.Limit)
+	defer c.close()
+	var result model.ImportResult
+	answer, err := c.call(ctx, fasthttp.MethodPost, firstShopPath+"/import?cluster="+site, lines)
+	if err == nil {
+		err = json.Unmarshal(answer, &result)
+	}
+	if len(result.Failed) > 0 {
+		return fmt.Errorf("%s refuses a receipt: %s", site, result.Failed[0].Message)
+	}
+	return err
 }
 
 // appendReceipt appends a line of about 470 bytes. Its products repeat, and its payment is random.

@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// Limits on what data grids hold, across all clusters. entryCost is what an entry takes beyond its
-// key and its value.
+// Limits on what data grids hold, across all clusters. They have room for the benchmark of 30 shops with a year of sales.
+// entryCost is what an entry takes beyond its key and its value.
 const (
-	maxObjects = 500_000
-	maxBytes   = 512 << 20
+	maxObjects = 4_000_000
+	maxBytes   = 2 << 30
 	entryCost  = 48
 )
 
