@@ -5738,7 +5738,7 @@ components:
               description: 'Why the rollout is in its phase. While it progresses: `Changing`, `Soaking`, `Failing`, `CheckUnreachable`, `ClustersOffline` or `Waiting`. While it is paused: `Held`, `AwaitingApproval`, `NoCanary`, `ClustersLost` or `ClustersDiffer`. After a failure: `NotRunning`, `CheckFailed` or `ClustersOffline`. A complete rollout has `Failing` if a cluster that was behind cannot run the revision.'
             cause:
               type: string
-              description: 'What holds the rollout, if `reason` alone does not say so. With `Held`: `Paused`, `ObjectsAtStake`, `SecretsNeedAccess`, `GoodRevisionUnplanned`, or `Group` if the members of a group differ in their policies, or only some are pinned. With `Waiting`: `Unverified`, `SecretsNeedAccess`, `Restore`, `Backup`, `BackupFailed`, `Window`, `Frozen` if all clusters are frozen, or `Offline` for clusters that have a window. `Queued` means that the change has yet to begin in some clusters, because the leader is busy. With `Changing`: `MaxUnavailable`. After a failure: `NoGoodRevision`, if the revision was given up and there is none to return to, or `RollbackHindered`, if the revision was given up but the good one cannot be written into the deployment. Later releases may add causes.'
+              description: 'What holds the rollout, if `reason` alone does not say so. With `Held`: `Paused`, `ObjectsAtStake`, `SecretsNeedAccess`, `GoodRevisionUnplanned`, or `Group` if the members of a group differ in their policies, or only some are pinned. With `Waiting`: `Unverified`, `SecretsNeedAccess`, `Restore`, `Modules`, `Backup`, `BackupFailed`, `Unprepared`, `Window`, `Frozen` if all clusters are frozen, or `Offline` for clusters that have a window. `Queued` means that the change has yet to begin in some clusters, because the leader is busy. With `Changing`: `Preparing` or `MaxUnavailable`. After a failure: `NoGoodRevision`, if the revision was given up and there is none to return to, or `RollbackHindered`, if the revision was given up but the good one cannot be written into the deployment. Later releases may add causes.'
             group:
               type: string
               description: 'The name of the group, if the rollout is that of one. All its members have the same status, except `generation`.'
@@ -5755,7 +5755,15 @@ components:
               description: 'True while a rollback to a good revision is not complete. It skips soak, canary and check. With the phase `RolledBack`, the rollback is about to begin.'
             behind:
               type: array
-              description: 'The clusters that lack the revision because they are frozen, or are or were offline.'
+              description: 'The clusters that lack the revision because they are frozen, sick or unprepared, or are or were offline.'
+              items: {type: string}
+            unprepared:
+              type: array
+              description: 'The clusters that lack the revision, because their modules or their backups take longer than `progress_deadline`. They catch up.'
+              items: {type: string}
+            excused:
+              type: array
+              description: 'The clusters that were already sick on a good revision. A failure there does not count against this revision.'
               items: {type: string}
             backup_failed:
               type: array
@@ -6158,6 +6166,8 @@ components:
             content: {type: string, description: "A digest of the contents of all members."}
         withdrawn: {type: boolean, description: "True if the group's revision lacks this deployment."}
         provisional: {type: boolean, description: "True if the revision became good only by being replaced, while it waited for windows. No cluster catches up with it."}
+        untried: {type: boolean, description: "True if the group's revision became good before any site had tried this member's content. If the first site fails with it, the revision is no longer good."}
+        rejoined: {type: boolean, description: "True if the member was deleted from its group, and has been applied again with this content."}
         rejected:
           type: object
           description: "Set if the revision ran somewhere, and was undone or failed its check. Release 0.10 did not record this."
@@ -6714,6 +6724,12 @@ components:
         needs_uplink: {type: array, items: {$ref: '#/components/schemas/OfflineObstacle'}, description: "At a site, the first ten containers of the unit that could not start offline."}
         unchecked: {type: boolean, description: "True if the unit has caught up with the good revision, and has yet to pass its check."}
         fails_check: {type: boolean, description: "True if the last call of the rollout's check that reached the unit failed."}
+        trouble: {type: string, description: "Why the deployment does not work in this cluster. It lasts until a unit runs there again."}
+        excuse: {type: string, description: "How the site was sick before its change. A failure there then does not count against the revision."}
+        inherits_claim: {type: boolean, description: "True if an earlier unit has served from the same claim."}
+        runtime_generation: {type: integer, description: "A generation that the unit's ClassRuntime has had. A lower one means that the site has started from an old disk."}
+        went_back: {type: integer, description: "When the site was last seen to have started from an old disk, in milliseconds since 1970."}
+        backup_failure: {type: string, description: "Why the scheduled backups of this cluster have begun to fail."}
         old_pods: {type: boolean, description: "True if the unit runs, but a stopping pod of its previous content may still answer calls."}
         claim: {type: string, description: "Present if a restore has moved the data grid to another claim than `volume.claim`: the name of that claim."}
         old_revision: {type: integer, description: "Present if the unit's change is taken back when the window of its cluster closes before it has begun: the revision that serves until then."}
@@ -6992,6 +7008,13 @@ components:
           properties:
             obstacles: {type: array, items: {$ref: '#/components/schemas/OfflineObstacle'}, description: "The first ten obstacles in the gateway, the router and the agent."}
             units: {type: integer, description: "The number of units that have `needs_uplink`."}
+        trouble:
+          type: object
+          description: "The worst that is known about the cluster, including its classes. Absent if all is well, and in a watch."
+          required: [state, why]
+          properties:
+            state: {type: string, description: "`Failing` if some class does not work, `Warning` if something else needs attention, or else the value of `status`."}
+            why: {type: string, description: "The cause, for people. It names no deployment."}
         vitals:
           type: object
           description: "The figures of a site, for which the leader asks its agent once a minute. A change of the figures alone causes no event in a watch."

@@ -43,6 +43,8 @@ type ClusterHealth struct {
 	OfflineStart *OfflineStart `json:"offline_start,omitempty"`
 	// Vitals is set for a site, once the leader has asked its agent.
 	Vitals *SiteVitals `json:"vitals,omitempty"`
+	// Trouble is the result of WorstTrouble. It is never stored.
+	Trouble ClusterTrouble `json:"trouble,omitzero"`
 }
 
 // ClusterFence records the terms by which a CRM knows a control plane, so that the CRM can reject a

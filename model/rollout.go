@@ -102,6 +102,10 @@ type RolloutStatus struct {
 	Missed *[]string `json:"missed,omitempty"`
 	// BackupFailed lists the clusters that lack the revision, because their backup before the change has failed.
 	BackupFailed *[]string `json:"backup_failed,omitempty"`
+	// Unprepared lists the clusters that lack the revision, because their modules or their backups take longer than the deadline.
+	Unprepared *[]string `json:"unprepared,omitempty"`
+	// Excused lists the clusters that were sick before the revision, so that their failure does not count.
+	Excused *[]string `json:"excused,omitempty"`
 	// Windows is set with CauseWindow.
 	Windows WindowWait `json:"windows,omitzero"`
 	// Proven: the revision has passed in enough clusters to become good if the next release replaces it.
@@ -218,6 +222,12 @@ const (
 	CauseBackup RolloutCause = "Backup"
 	// CauseBackupFailed: that backup has failed, and will be repeated.
 	CauseBackupFailed RolloutCause = "BackupFailed"
+	// CausePreparing: the leader asks for the cluster's modules and calls its check, just before the change.
+	CausePreparing RolloutCause = "Preparing"
+	// CauseModules: the site fetches the modules of the change.
+	CauseModules RolloutCause = "Modules"
+	// CauseUnprepared: the modules or the backups take longer than the deadline, so the cluster changes later.
+	CauseUnprepared RolloutCause = "Unprepared"
 	// CauseWave: an earlier wave has yet to pass.
 	CauseWave RolloutCause = "Wave"
 	// CauseUnavailable: max_unavailable clusters have no running unit.
@@ -269,6 +279,22 @@ func (s *RolloutStatus) BackupFailedClusters() []string {
 		return nil
 	}
 	return *s.BackupFailed
+}
+
+// UnpreparedClusters returns the clusters in Unprepared. s may be nil.
+func (s *RolloutStatus) UnpreparedClusters() []string {
+	if s == nil || s.Unprepared == nil {
+		return nil
+	}
+	return *s.Unprepared
+}
+
+// ExcusedClusters returns the clusters in Excused. s may be nil.
+func (s *RolloutStatus) ExcusedClusters() []string {
+	if s == nil || s.Excused == nil {
+		return nil
+	}
+	return *s.Excused
 }
 
 // LostClusters returns the clusters in Lost. s may be nil.
@@ -349,6 +375,10 @@ type Revision struct {
 	// Provisional means that the revision became good only by being replaced, while it waited for windows. It stays
 	// set if an urgent fix takes GoodSince back.
 	Provisional bool `json:"provisional,omitempty"`
+	// Untried means that the group's revision became good before any site had tried this member's content.
+	Untried bool `json:"untried,omitempty"`
+	// Rejoined means that the member was deleted, and has been applied again with this content.
+	Rejoined bool `json:"rejoined,omitempty"`
 	// Rejected is set if the revision ran somewhere, and was undone or failed its check. Release 0.10 recorded none.
 	Rejected *Rejection `json:"rejected,omitempty"`
 	// Cause notes that a rollback created the revision (see IsReturn), or names the earlier

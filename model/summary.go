@@ -203,9 +203,9 @@ func (d *Deployment) judgeSites(sites *SiteCounts) (state DeploymentState, why s
 }
 
 // rolloutNeedsAttention reports whether the rollout is failing, waits for a user's decision, or has a cluster that missed
-// its window or its backup.
+// its window, its backup or its turn.
 func (d *Deployment) rolloutNeedsAttention() bool {
-	return len(d.RolloutStatus.MissedClusters())+len(d.RolloutStatus.BackupFailedClusters()) > 0 || d.RolloutStatus != nil && slices.Contains([]RolloutReason{
+	return len(d.RolloutStatus.MissedClusters())+len(d.RolloutStatus.BackupFailedClusters())+len(d.RolloutStatus.UnpreparedClusters()) > 0 || d.RolloutStatus != nil && slices.Contains([]RolloutReason{
 		RolloutFailing, RolloutCheckUnreachable, RolloutCheckFailed, RolloutAwaitingApproval, RolloutNoCanary, RolloutClustersLost,
 		RolloutClustersDiffer,
 	}, d.RolloutStatus.Reason)

@@ -129,6 +129,14 @@ type UnitStatus struct {
 	Claim string `json:"claim,omitempty"`
 	// VolumeID is the id that a guard last found on the live claim. Another one there means that the files were lost.
 	VolumeID string `json:"volume_id,omitempty"`
+	// InheritsClaim: an earlier unit has served from the claim. Until this one does, the facts about the claim are from that one.
+	InheritsClaim bool `json:"inherits_claim,omitempty"`
+	// RuntimeGeneration is a generation that the unit's ClassRuntime has had. WentBack is when the site last returned
+	// with an earlier one, or with an earlier unit, in milliseconds since 1970.
+	RuntimeGeneration int64 `json:"runtime_generation,omitempty"`
+	WentBack          int64 `json:"went_back,omitempty"`
+	// BackupFailure is why the scheduled backups of this cluster have begun to fail, or "".
+	BackupFailure string `json:"backup_failure,omitempty"`
 	// Disk says what a power cut would lose, and whether the volume is full. It changes no phase.
 	Disk UnitDisk `json:"disk,omitzero"`
 	// Served: the unit has run at some point, so its data grid may hold objects.
@@ -140,10 +148,14 @@ type UnitStatus struct {
 	Modules UnitModules `json:"modules,omitzero"`
 	// InWave: the unit has changed, and its wave has yet to pass its soak and check.
 	InWave bool `json:"in_wave,omitempty"`
-	// Unchecked: the unit has caught up with the good revision, and has yet to pass the check of that revision.
+	// Unchecked: the unit has caught up with the good revision, and has yet to run and to pass the check of that revision.
 	Unchecked bool `json:"unchecked,omitempty"`
-	// FailsCheck: the unit is in the wave or unchecked, and the last call of the check that reached it failed.
+	// FailsCheck: the unit is in the wave, unchecked or excused, and the last call of the check that reached it failed.
 	FailsCheck bool `json:"fails_check,omitempty"`
+	// Trouble says why the deployment does not work in this cluster. It lasts until a unit runs there again.
+	Trouble string `json:"trouble,omitempty"`
+	// Excuse says how the site was sick before its change, so that a failure there does not count against the revision.
+	Excuse string `json:"excuse,omitempty"`
 	// OldPods: the unit runs, but a stopping pod of its previous content may still answer calls.
 	OldPods bool `json:"old_pods,omitempty"`
 	// Stuck: the unit is DEPLOYING, and a pod can't start without help. Message says why.
@@ -177,6 +189,9 @@ func (u UnitStatus) Content() string {
 
 // LiveClaim returns the claim on which the unit's data grid was last seen. The unit must have a volume.
 func (u UnitStatus) LiveClaim() string { return cmp.Or(u.Claim, u.Volume.Claim) }
+
+// UsesClaim reports whether the unit or an earlier one has served from its claim.
+func (u UnitStatus) UsesClaim() bool { return u.Volume != nil && (u.Served || u.InheritsClaim) }
 
 // RestoreCommand returns the command that gives the unit the objects of its last backup. Keys and the names of
 // clusters need no quotes.

@@ -48,7 +48,7 @@ kind: Service`), State{Ready: true, Trouble: Trouble{Reason: model.ReasonNeverRe
 				t.Fatal(err)
 			}
 			test.want.Found, test.want.Knative, test.want.Grid = true, true, got.Grid
-			if diff := cmp.Diff(got, test.want, cmpopts.IgnoreUnexported(State{})); diff != "" {
+			if diff := cmp.Diff(got, test.want, cmpopts.IgnoreUnexported(State{}), cmpopts.IgnoreFields(State{}, "Generation")); diff != "" {
 				t.Errorf("state (-got +want):\n%s", diff)
 			}
 			if err := n.Change(t.Context(), "u", sampleFunctions("x:2")); err != nil {

@@ -42,6 +42,8 @@ type State struct {
 	Knative bool
 	// ShardType is the shard type in its ClassRuntime.
 	ShardType string
+	// Generation is that of its ClassRuntime.
+	Generation int64
 	// SecretsDue: SyncSecrets has work to do.
 	SecretsDue bool
 	// Trouble explains why something cannot start. It is empty if nothing is wrong.
@@ -102,7 +104,7 @@ func (n *Namespace) Look(ctx context.Context, id string, functions []model.Funct
 }
 
 func (u *unit) state(functions []model.FunctionDeploymentSpec, all []pod) State {
-	s := State{Found: true, Ready: true, Protected: true, Current: true, Carried: true, seen: u}
+	s := State{Found: true, Ready: true, Protected: true, Current: true, Carried: true, Generation: u.runtime.Metadata.Generation, seen: u}
 	if !sameGrid(u.runtime.Spec.Functions, functions) {
 		// This change is not possible in place. Report on the existing functions instead.
 		s.Current, s.Carried, functions = false, false, u.runtime.Spec.Functions

@@ -60,7 +60,7 @@ status: {conditions: [], containerStatuses: [{name: function, state: {running: {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(got, test.want, cmpopts.IgnoreUnexported(State{})); diff != "" {
+			if diff := cmp.Diff(got, test.want, cmpopts.IgnoreUnexported(State{}), cmpopts.IgnoreFields(State{}, "Generation")); diff != "" {
 				t.Errorf("state (-got +want):\n%s", diff)
 			}
 		})

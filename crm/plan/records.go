@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 	"sort"
 	"strings"
@@ -65,4 +66,22 @@ func ClustersOf(units []model.UnitStatus) []string {
 		clusters = append(clusters, unit.Cluster)
 	}
 	return slices.Compact(clusters)
+}
+
+// NewestWanted returns the newest record of a site that is not being deleted, or nil.
+func NewestWanted(there []model.UnitStatus) (newest *model.UnitStatus) {
+	for i := range there {
+		if u := &there[i]; u.Phase != model.UnitDeleting && (newest == nil || u.Revision > newest.Revision) {
+			newest = u
+		}
+	}
+	return newest
+}
+
+// TroubleOf returns the Trouble that the records of a site have, or "".
+func TroubleOf(there []model.UnitStatus) (trouble string) {
+	for i := range there {
+		trouble = cmp.Or(trouble, there[i].Trouble)
+	}
+	return trouble
 }

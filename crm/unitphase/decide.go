@@ -21,6 +21,8 @@ type Verdict struct {
 	// Process identifies the process of the data grid, if it has passed its checks. ShardType is that of
 	// the unit's ClassRuntime.
 	Process, ShardType string
+	// Generation is that of the ClassRuntime, or 0.
+	Generation int64
 	// Claim is the claim of that process, or "". VolumeID is the id that its guard has found there, or "".
 	Claim, VolumeID string
 	// Disk is nil if the facts say nothing about the volume.
@@ -38,7 +40,7 @@ type Verdict struct {
 // Decide turns the facts of a unit into its phase.
 func Decide(f Facts) Verdict {
 	modules, aboutProcess := f.moduleVerdict()
-	v := Verdict{Modules: modules, Replaced: f.Needs(ReplaceGrid)}
+	v := Verdict{Modules: modules, Replaced: f.Needs(ReplaceGrid), Generation: f.Pods.Generation}
 	v.Phase, v.Trouble = f.phase(modules, aboutProcess)
 	if f.Report == nil && f.Record.Volume != nil {
 		v.Disk = new(f.disk())
