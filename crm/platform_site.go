@@ -2,6 +2,7 @@ package crm
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -62,6 +63,12 @@ func (c *platformClient) CacheModules(ctx context.Context, from Origin, unit mod
 	return unit, err
 }
 
+// ErrModuleUnusable is the cause of an error of CacheModules if the module is to blame, and not the site.
+var ErrModuleUnusable = errors.New("the module is missing or corrupt")
+
+// missingAtOldAgents is frozen: agents up to 0.11 have no other way to say that.
+const missingAtOldAgents = "the control plane answers with status 404"
+
 // cacheModule returns the URL from which the site's data grids get a module.
 func (c *platformClient) cacheModule(ctx context.Context, url string) (string, error) {
 	id := c.sites.OwnModule(url)
@@ -75,7 +82,11 @@ func (c *platformClient) cacheModule(ctx context.Context, url string) (string, e
 	case module.URL != "":
 		return module.URL, nil
 	case module.Failure != "":
-		return "", c.notSent(CallStatus, ClassPending, fmt.Sprintf("the agent can't fetch module %.12s yet: %s", id, Printable(module.Failure)), nil)
+		var cause error
+		if module.Unusable || module.Failure == missingAtOldAgents {
+			cause = ErrModuleUnusable
+		}
+		return "", c.notSent(CallStatus, ClassPending, fmt.Sprintf("the agent can't fetch module %.12s yet: %s", id, Printable(module.Failure)), cause)
 	}
 	// Each new message is a write, so the progress has steps.
 	return "", c.notSent(CallStatus, ClassPending, fmt.Sprintf("the agent fetches module %.12s: %d %%", id, min(max(module.Percent/10, 0), 10)*10), nil)

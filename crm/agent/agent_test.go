@@ -228,3 +228,29 @@ func TestAFullCacheDropsWhatNothingNeeds(t *testing.T) {
 		}
 	})
 }
+
+// Fault: A release is replaced while its module is still on a slow line.
+// Expected: The download goes on while the leader asks for it or a Deployment names it, and otherwise ends.
+func TestADownloadEndsWhenNothingWantsIt(t *testing.T) {
+	t.Parallel()
+	id := modules.IDOf([]byte("module"))
+	for want, named := range map[time.Duration][]string{12 * time.Minute: nil, time.Hour: {id}} {
+		synctest.Test(t, func(t *testing.T) {
+			c, err := openCache(t.TempDir(), nil, quiet)
+			noError(t, err)
+			began := time.Now()
+			c.download = func(ctx context.Context, _ string, _ *os.File, progress func(int)) error {
+				for ; time.Since(began) < time.Hour && wait.For(ctx, time.Minute); progress(1) {
+					if time.Since(began) <= 10*time.Minute {
+						c.want(id)
+					}
+				}
+				return errStalled
+			}
+			c.want(id)
+			if err := c.fetchMissing(t.Context(), named); time.Since(began) != want || (err == nil) != (named == nil) {
+				t.Errorf("the download ended after %s with %v, want %s", time.Since(began), err, want)
+			}
+		})
+	}
+}

@@ -30,6 +30,8 @@ const (
 	keepUnused = time.Hour
 	// keepUnusedIfFull replaces keepUnused while the disk has no room for a module.
 	keepUnusedIfFull = 2 * surveyInterval
+	// patienceForAsker ends a download that no Deployment names. The leader asks every half minute while it wants one.
+	patienceForAsker = 2 * time.Minute
 	// verifyInterval is how often the named modules are hashed. A damaged one can be fetched only while online.
 	verifyInterval = 24 * time.Hour
 	// partSuffix ends the name of a file that holds the beginning of a module.
@@ -107,7 +109,7 @@ func (c *cache) run(ctx context.Context, survey func(context.Context) (kube.Surv
 			}
 			c.keepOnly(found.Modules, keep)
 		}
-		pause, failure := surveyInterval, c.fetchMissing(ctx)
+		pause, failure := surveyInterval, c.fetchMissing(ctx, found.Modules)
 		if keep = keepUnused; errors.Is(failure, syscall.ENOSPC) || errors.Is(failure, syscall.EDQUOT) {
 			keep = keepUnusedIfFull
 		}
@@ -159,18 +161,27 @@ func (c *cache) keepOnly(named []string, keep time.Duration) {
 }
 
 // fetchMissing tries each missing module once, and returns the errors.
-func (c *cache) fetchMissing(ctx context.Context) (failures error) {
+func (c *cache) fetchMissing(ctx context.Context, named []string) (failures error) {
 	c.mu.Lock()
 	ids := slices.Collect(maps.Keys(c.missing))
 	c.mu.Unlock()
 	for _, id := range ids {
-		if err := c.fetch(ctx, id); err != nil {
+		isWanted := func() bool {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			return slices.Contains(named, id) || time.Since(c.used[id]) < patienceForAsker
+		}
+		switch err := c.fetch(ctx, id, isWanted); {
+		case err == nil:
+			c.logger.Info("fetched a module", "module", id)
+		case isWanted():
 			c.logger.Warn("cannot fetch a module, will retry", "module", id, "err", err)
-			c.note(id, tunnel.Module{Failure: err.Error()})
+			c.note(id, tunnel.Module{Failure: err.Error(), Unusable: errors.Is(err, errNoModule) || errors.As(err, new(*modules.MismatchError))})
 			failures = errors.Join(failures, err)
 			continue
+		default:
+			c.logger.Info("stopped fetching a module that nothing asks for", "module", id)
 		}
-		c.logger.Info("fetched a module", "module", id)
 		c.mu.Lock()
 		delete(c.missing, id)
 		c.mu.Unlock()
@@ -185,7 +196,7 @@ func (c *cache) note(id string, state tunnel.Module) {
 }
 
 // fetch completes the file with the beginning of a module, and stores it if its hash is right.
-func (c *cache) fetch(ctx context.Context, id string) error {
+func (c *cache) fetch(ctx context.Context, id string, isWanted func() bool) error {
 	if c.folder.Has(id) {
 		return nil
 	}
@@ -194,7 +205,13 @@ func (c *cache) fetch(ctx context.Context, id string) error {
 		return err
 	}
 	defer func() { _ = part.Close() }() // the hash finds a failed write
-	if err := c.download(ctx, id, part, func(percent int) { c.note(id, tunnel.Module{Percent: percent}) }); err != nil {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	if err := c.download(ctx, id, part, func(percent int) {
+		if c.note(id, tunnel.Module{Percent: percent}); !isWanted() {
+			stop()
+		}
+	}); err != nil {
 		return err
 	}
 	_, err = c.folder.Put(id, io.NewSectionReader(part, 0, modules.MaxSize))

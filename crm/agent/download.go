@@ -18,7 +18,10 @@ import (
 // A download is given up, and later resumed, if downloadStep bytes take longer than stallTimeout.
 const downloadStep, stallTimeout = 32 << 10, 30 * time.Second
 
-var errStalled = errors.New("the download has stalled")
+var (
+	errStalled  = errors.New("the download has stalled")
+	errNoModule = errors.New("the control plane answers with status 404")
+)
 
 // download is the agent's downloader. It has a connection of its own, so that it holds up nothing in the tunnel.
 func (a *agent) download(ctx context.Context, id string, part *os.File, progress func(percent int)) error {
@@ -48,6 +51,8 @@ func (a *agent) download(ctx context.Context, id string, part *os.File, progress
 		have = 0
 	case http.StatusRequestedRangeNotSatisfiable:
 		return nil // the file is too long, and its hash will get it removed
+	case http.StatusNotFound:
+		return errNoModule
 	default:
 		return fmt.Errorf("the control plane answers with status %d", response.StatusCode)
 	}

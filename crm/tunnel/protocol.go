@@ -66,6 +66,8 @@ type Module struct {
 	Percent int `json:"percent,omitempty"`
 	// Failure is why the last attempt to fetch the module failed.
 	Failure string `json:"failure,omitempty"`
+	// Unusable means that the control plane lacks the module, or has sent other bytes. Release 0.11 never says so.
+	Unusable bool `json:"unusable,omitempty"`
 }
 
 // CachePath comes before the id in a Module's URL.
