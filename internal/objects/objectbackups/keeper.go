@@ -53,8 +53,9 @@ type keeper struct {
 	expected map[int]bool
 	// warnedAt is the time of the last event about a backup that is gone.
 	warnedAt time.Time
-	// report is written under Scheduler.mu.
-	report report
+	// report and failures are replaced under Scheduler.mu.
+	report   report
+	failures map[string]string
 }
 
 // result is the outcome of an attempt.

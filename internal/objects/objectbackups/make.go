@@ -73,7 +73,7 @@ func (a *Archive) backUp(ctx context.Context, s *Subject, like model.ObjectBacku
 		return b, "", err
 	}
 	for _, d := range to {
-		pinned, err := a.store(ctx, d, b, own.file, sum)
+		pinned, err := a.store(ctx, d, b, own.file, sum, s.wentBack(b.Cluster))
 		if len(pinned) > 0 {
 			warning = pinWarning(b, pinned)
 		}
@@ -119,7 +119,7 @@ func (a *Archive) pack(ctx context.Context, b *Backup, export Export, to objects
 
 // store uploads a backup, reads it back, and writes its receipt. The pins and marks precede the receipt, so that no
 // crash leaves a backup without them.
-func (a *Archive) store(ctx context.Context, d Destination, b Backup, file io.ReaderAt, sum string) (pinned []Backup, _ error) {
+func (a *Archive) store(ctx context.Context, d Destination, b Backup, file io.ReaderAt, sum string, wentBack time.Time) (pinned []Backup, _ error) {
 	if err := a.put(ctx, d, b.folder, b.dataName(), b.Size, io.NewSectionReader(file, 0, b.Size)); err != nil {
 		return nil, err
 	}
@@ -131,7 +131,10 @@ func (a *Archive) store(ctx context.Context, d Destination, b Backup, file io.Re
 	if err == nil && !b.Replaced {
 		earlier, _, err = d.scan(ctx, b.folder)
 	}
-	for _, old := range toPin(slices.DeleteFunc(earlier, func(old Backup) bool { return old.Damaged || old.Replaced }), b.Objects) {
+	earlier = slices.DeleteFunc(earlier, func(old Backup) bool { return old.Damaged || old.Replaced })
+	pins := append(toPin(earlier, b.Objects), lastBefore(earlier, wentBack)...)
+	slices.SortFunc(pins, oldestFirst)
+	for _, old := range slices.CompactFunc(pins, func(a, b Backup) bool { return a.ID == b.ID }) {
 		if err = note(old.ID+pinSuffix, "Retention keeps this backup until you remove this file.\n"); err != nil {
 			break
 		}

@@ -25,6 +25,7 @@ const reportsPerInterval = 24
 // publish passes a new report on to the dispatcher.
 func (k *keeper) publish() {
 	s := k.subject.Load()
+	k.publishFailures(s)
 	next := report{life: lifeOf(&s.Deployment)}
 	if err := k.deps.Archive.Configured(); err != nil {
 		next.condition = condition(model.ConditionFalse, model.ReasonNoBackupDestination, "%v", err)
@@ -40,6 +41,31 @@ func (k *keeper) publish() {
 	default:
 		k.quietUntil = time.Now().Add(s.interval() / reportsPerInterval)
 		k.setReport(next)
+		k.deps.Changed(k.key)
+	}
+}
+
+// publishFailures passes the state of each cluster on, if its unit's record says something else.
+func (k *keeper) publishFailures(s *Subject) {
+	failures, isNews := map[string]string{}, false
+	for _, one := range k.series {
+		switch {
+		case one.failure != nil:
+			failures[one.cluster] = withoutCluster(MessageOf(one.failure), one.cluster)
+		case !one.due(s):
+			failures[one.cluster] = ""
+		}
+		isNews = isNews || (failures[one.cluster] == "") != (k.failures[one.cluster] == "")
+	}
+	for i := range s.Units { // an earlier leader may have recorded a failure
+		_, is := failures[s.Units[i].Cluster]
+		_, was := k.failures[s.Units[i].Cluster]
+		isNews = isNews || is && !was && s.Units[i].BackupFailure != ""
+	}
+	k.mu.Lock()
+	k.failures = failures
+	k.mu.Unlock()
+	if isNews {
 		k.deps.Changed(k.key)
 	}
 }
@@ -97,7 +123,7 @@ func (k *keeper) judge(s *Subject, status model.BackupStatus) model.Condition {
 	case status.Missing > 0:
 		return condition(model.ConditionUnknown, model.ReasonAwaitingBackup, "%s", k.awaited(status))
 	case pinned != "":
-		return condition(model.ConditionTrue, model.ReasonObjectBackupPinned, "backups are on time, but most objects vanished after backup %s, which is pinned", pinned)
+		return condition(model.ConditionTrue, model.ReasonObjectBackupPinned, "backups are on time, but objects vanished after backup %s, which is pinned", pinned)
 	}
 	return condition(model.ConditionTrue, model.ReasonObjectsBackedUp, "backups are on time, and were read back")
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -36,13 +37,47 @@ func toPin(kept []Backup, objects int) []Backup {
 	return pins
 }
 
+// noticeTime is how long the leader may take to see that a site has started from an old disk.
+const noticeTime = 10 * time.Minute
+
+// lastBefore returns the backups to pin if the next one is the first since the site went back in time. The very last
+// one may already have the old objects. kept are in one folder, the oldest first.
+func lastBefore(kept []Backup, wentBack time.Time) (pins []Backup) {
+	for _, b := range slices.Backward(kept) {
+		if b.CreatedAt.After(wentBack) {
+			return nil
+		}
+		if !b.Pinned {
+			pins = append(pins, b)
+		}
+		if wentBack.Sub(b.CreatedAt) > noticeTime {
+			break
+		}
+	}
+	return pins
+}
+
+// wentBack returns when a cluster last started from an old disk, or a time before all backups.
+func (s *Subject) wentBack(cluster string) time.Time {
+	var last int64
+	for i := range s.Units {
+		if s.Units[i].Cluster == cluster {
+			last = max(last, s.Units[i].WentBack)
+		}
+	}
+	return time.UnixMilli(last)
+}
+
 func pinWarning(b Backup, pinned []Backup) string {
 	names := make([]string, len(pinned))
 	for i, old := range pinned {
 		names[i] = fmt.Sprintf("%s (%s)", old.ID, model.Counted(old.Objects, "object"))
 	}
-	return fmt.Sprintf("backup %s%s has only %s, so %s will be kept until an admin removes the pin",
-		b.ID, ofCluster(b.Cluster), model.Counted(b.Objects, "object"), strings.Join(names, " and "))
+	cause := "is from an old disk"
+	if slices.ContainsFunc(pinned, func(old Backup) bool { return 2*b.Objects < old.Objects }) {
+		cause = "has only " + model.Counted(b.Objects, "object")
+	}
+	return fmt.Sprintf("backup %s%s %s, so %s will be kept until an admin removes the pin", b.ID, ofCluster(b.Cluster), cause, strings.Join(names, " and "))
 }
 
 // rejectionsKept is for how many rejected contents a folder keeps a backup, whatever the policy says.

@@ -65,6 +65,16 @@ func (s *Scheduler) Report(d *model.Deployment) (model.BackupStatus, model.Condi
 	return model.BackupStatus{}, model.Condition{}
 }
 
+// Failures implements dispatch.Deps.BackupFailures. The caller must not change the result.
+func (s *Scheduler) Failures(key string) map[string]string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if k := s.keepers[key]; k != nil {
+		return k.failures
+	}
+	return nil
+}
+
 func (s *Scheduler) overdue() (count float64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
