@@ -90,6 +90,8 @@ type Deps struct {
 	MissingModule func(ctx context.Context, urls []string) error
 	// Backups is dispatch.Deps.Backups.
 	Backups func(d *model.Deployment) (model.BackupStatus, model.Condition)
+	// BackupFailures is dispatch.Deps.BackupFailures.
+	BackupFailures func(deployment string) map[string]string
 	// BackUpBefore is dispatch.Deps.BackUpBefore.
 	BackUpBefore func(ctx context.Context, deployment, cluster string, revision uint64) error
 	// Rescue is dispatch.Deps.Rescue.
@@ -149,7 +151,7 @@ func New(cfg Config, deps Deps) (*Control, error) {
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory, Gate: c.monitor,
 		Policy: cfg.Policy, Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, Heard: c.monitor.Heard,
 		Tracer: deps.Tracer, KnowVolumes: deps.KnowVolumes, MissingModule: deps.MissingModule, Suspect: c.monitor.Suspect, Backups: deps.Backups,
-		KnowFields: deps.KnowFields, BackUpBefore: deps.BackUpBefore, Rescue: deps.Rescue, Lag: lagged,
+		KnowFields: deps.KnowFields, BackUpBefore: deps.BackUpBefore, Rescue: deps.Rescue, BackupFailures: deps.BackupFailures, Lag: lagged,
 	}); err != nil {
 		return nil, fmt.Errorf("create dispatcher: %w", err)
 	}

@@ -3,10 +3,12 @@ package dispatch
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
@@ -41,6 +43,22 @@ func (x *backups) statusOf(d *model.Deployment) (model.BackupStatus, []model.Con
 	return model.BackupStatus{}, nil
 }
 
+// addFailures notes in a deployment's records where its scheduled backups fail.
+func (x *backups) addFailures(d *model.Deployment, units []model.UnitStatus) {
+	var failures map[string]string
+	if d.Backup != nil && x.deps.BackupFailures != nil {
+		failures = x.deps.BackupFailures(d.Key)
+	}
+	for i := range units {
+		u := &units[i]
+		if failure, isKnown := failures[u.Cluster]; failure != "" {
+			u.BackupFailure = cmp.Or(u.BackupFailure, failure) // a text that changes would be written each time
+		} else if isKnown || d.Backup == nil {
+			u.BackupFailure = ""
+		}
+	}
+}
+
 // The pause after a backup before a change has failed doubles between these two.
 const firstBackupPause, longestBackupPause = 15 * time.Second, 15 * time.Minute
 
@@ -51,9 +69,10 @@ type backupBefore struct {
 	// wanted is the revision that the running or finished attempts are for, or 0. stop ends them.
 	wanted uint64
 	stop   context.CancelFunc
-	began  time.Time
 	// during is the deployment's revision at the last request. A failure is kept until that changes.
 	during uint64
+	// usesBase means that a second backup would send only the differences from the first.
+	usesBase bool
 }
 
 // states returns the state of a deployment's backups before a change, by cluster.
@@ -73,24 +92,19 @@ func (x *backups) states(key string) map[string]rollout.Backup {
 	return states
 }
 
-// start starts the backups that a decision waits for, and ends all others. wanted has their revisions, by cluster.
-func (x *backups) start(ctx context.Context, key string, revision uint64, wanted map[string]uint64) {
+// start starts the backups that a decision waits for, and ends all others.
+func (x *backups) start(ctx context.Context, key string, d *decision.Decision) {
+	revision, wanted := d.Observed.Revision, d.Backups
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	kept := map[string]*backupBefore{}
 	for cluster, b := range x.byKey[key] {
-		// A backup that needs more than a window would hold up its wave night after night.
-		isSlow := b.wanted != 0 && b.Backup == rollout.Backup{} && time.Since(b.began) > x.cfg.ProgressDeadline
-		if isSlow && wanted[cluster] == 0 && !x.windowOf(cluster).IsOpen(x.now()) {
-			b.Failures, b.Failure = 1, "the window closed before it had ended"
-			x.queue.Add(key)
-		}
 		if b.wanted != wanted[cluster] || b.during != revision {
 			b.stop()
 			if b.wanted == decision.BeforeLeaving {
 				b.Backup = rollout.Backup{}
 			}
-			b.wanted, b.Before = 0, 0
+			b.wanted, b.Before, b.Slow = 0, 0, false
 		}
 		if b.during != revision && b.Failure != "" {
 			x.queue.Add(key) // the decision has left the cluster behind
@@ -104,7 +118,8 @@ func (x *backups) start(ctx context.Context, key string, revision uint64, wanted
 		kept[cluster] = b
 		if b.wanted == 0 {
 			ctx, stop := context.WithCancel(ctx)
-			b.wanted, b.stop, b.began = before, stop, time.Now()
+			b.wanted, b.stop = before, stop
+			b.usesBase = slices.ContainsFunc(plan.UnitsIn(d.Units, cluster), func(u model.UnitStatus) bool { return u.Disk.ServesObjects })
 			x.wg.Go(func() { x.backUp(ctx, key, cluster, before, b) })
 		}
 	}
@@ -118,18 +133,22 @@ func (x *backups) backUp(ctx context.Context, key, cluster string, revision uint
 		return
 	}
 	for pause := firstBackupPause; ; pause = min(2*pause, longestBackupPause) {
+		began := time.Now()
 		err := x.deps.BackUpBefore(ctx, key, cluster, revision)
 		x.mu.Lock()
 		switch {
 		case ctx.Err() != nil:
 		case err != nil:
 			b.Failures, b.Failure = b.Failures+1, err.Error()
+		case b.usesBase && !b.Slow && time.Since(began) > x.cfg.ProgressDeadline: // it lacks the writes of all that time
+			b.Backup = rollout.Backup{Slow: true}
 		default:
-			b.Backup = rollout.Backup{Before: revision}
+			b.Backup = rollout.Backup{Before: revision, Slow: b.Slow}
 		}
+		isMade := b.Before == revision
 		x.mu.Unlock()
 		x.queue.Add(key)
-		if err == nil || !wait.For(ctx, pause) {
+		if isMade || !wait.For(ctx, pause) {
 			return
 		}
 	}

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,13 +57,14 @@ func (l *backupLog) has(want ...string) {
 }
 
 // withBackupsFirst is withSites for a deployment with backup.before_change. The backups of a, b and c take 20, 40 and
-// 60 minutes, which is longer than the deadline.
+// 60 minutes. That is within the deadline, unless the rollout has one of its own.
 func withBackupsFirst(t *testing.T, rollout *model.Rollout, test func(t *testing.T, w *world, l *backupLog)) {
 	withFleet(t, persistent("img:1"), func(t *testing.T, w *world) {
 		l := &backupLog{w: w}
 		w.backUpBefore = l.backUp
 		w.stopLeader = w.lead(1)
 		d := atEdge("edge", rollout)
+		d.ChangeRollout(func(r *model.Rollout) { r.ProgressDeadline = cmp.Or(r.ProgressDeadline, new(model.Duration("90m"))) })
 		d.Backup = &model.BackupPolicy{Interval: "24h", BeforeChange: true}
 		w.runWithObjects(d)
 		l.has()
@@ -109,7 +111,7 @@ func TestASiteWhoseBackupFailsIsBehind(t *testing.T) {
 // Fault: A window closes during a backup, a site is offline, and the leader changes during another backup.
 // Expected: Each site is backed up just before it changes, and never again for that revision.
 func TestABackupComesJustBeforeItsChange(t *testing.T) {
-	withBackupsFirst(t, nil, func(t *testing.T, w *world, l *backupLog) {
+	withBackupsFirst(t, &model.Rollout{ProgressDeadline: new(model.Duration("10m"))}, func(t *testing.T, w *world, l *backupLog) {
 		w.setWindow("b", "01:00-01:30 UTC")
 		w.setOffline("c", true)
 		w.pass(5 * time.Minute)
@@ -119,7 +121,7 @@ func TestABackupComesJustBeforeItsChange(t *testing.T) {
 		w.lead(2)
 		w.passUntil("12:00")
 		l.has("a before 2 with img:1")
-		if w.haveOwnObjects("img:1", "b"); !strings.Contains(new(w.deployment()).Summary().Why, "the window closed before it had ended") {
+		if w.haveOwnObjects("img:1", "b"); !strings.Contains(new(w.deployment()).Summary().Why, "held in b: it was not prepared within 10m") {
 			t.Errorf("got %+v", new(w.deployment()).Summary())
 		}
 		w.setWindow("b", "01:00-02:00 UTC")

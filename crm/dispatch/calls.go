@@ -186,7 +186,7 @@ func claimUse(units []model.UnitStatus, record model.UnitStatus) (used bool, rep
 		return false, 0
 	}
 	for _, u := range plan.UnitsIn(units, record.Cluster) {
-		if plan.ServedOnVolume(u) && u.Volume.Claim == record.Volume.Claim {
+		if u.UsesClaim() && u.Volume.Claim == record.Volume.Claim {
 			used, replaced = true, max(replaced, u.SiteReplaced)
 		}
 	}

@@ -31,7 +31,7 @@ type checks struct {
 	last map[string]*lastCheck
 }
 
-// hopelessCheckIntervals is the pause after a catch-up has failed its check, which may go on for days.
+// hopelessCheckIntervals is the pause after a catch-up or a sick site has failed its check, which may go on for days.
 const hopelessCheckIntervals = 6
 
 // unitCheck is the in-memory state of the check of one unit.
@@ -113,6 +113,27 @@ func (x *checks) start(ctx context.Context, d *model.Deployment, decided *decisi
 	return again
 }
 
+// examine is start for the exams, which have a checks of their own. An exam is repeated until it succeeds.
+func (x *checks) examine(ctx context.Context, d *model.Deployment, decided *decision.Decision) (again time.Duration) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	states, now := map[storage.UnitRef]*unitCheck{}, attemptOf(d, decided.Observed.Revision)
+	for _, call := range decided.Exams {
+		ref := storage.RefOf(call.Unit)
+		state := x.units[d.Key][ref].renewed(now, &call.Unit)
+		states[ref] = state
+		switch left := time.Until(state.due); {
+		case state.Busy, state.Okay:
+		case left > 0:
+			again = decision.Sooner(again, left)
+		default:
+			x.enqueue(ctx, d.Key, call, state)
+		}
+	}
+	keep(x.units, d.Key, states)
+	return again
+}
+
 // enqueue queues a call for its turn. The caller holds mu.
 func (x *checks) enqueue(ctx context.Context, key string, call decision.CheckCall, state *unitCheck) {
 	priority := queue.Begins // the repeated calls of a long soak must not keep other releases from beginning
@@ -132,10 +153,16 @@ func (x *checks) enqueue(ctx context.Context, key string, call decision.CheckCal
 	}})
 }
 
+// These causes of an unreached method say nothing about its site.
+var (
+	errNoAccess   = errors.New(model.NoAccessText)
+	errLeaderBusy = errors.New("the leader is too busy to wait for the answer")
+)
+
 // check makes one call, and adds its result to state.
 func (x *checks) check(ctx context.Context, check model.RolloutCheck, unit model.UnitStatus, state *unitCheck) {
 	next := time.Now().Add(x.cfg.CheckInterval)
-	if unit.Unchecked && unit.FailsCheck {
+	if !unit.InWave && unit.FailsCheck {
 		next = time.Now().Add(hopelessCheckIntervals * x.cfg.CheckInterval)
 	}
 	outcome, partition, err := x.invoke(ctx, check, unit)
@@ -143,6 +170,9 @@ func (x *checks) check(ctx context.Context, check model.RolloutCheck, unit model
 	defer x.mu.Unlock()
 	state.Busy, state.due = false, next
 	state.Okay = err == nil && outcome == "" && state.began.Equal(unit.LastTransitionTime)
+	if state.Misses++; err == nil || errors.Is(err, errNoAccess) || errors.Is(err, errLeaderBusy) {
+		state.Misses = 0
+	}
 	switch {
 	case err != nil:
 		// The first cause stays, because a text that changes would be written after each call.
@@ -162,7 +192,7 @@ func (x *checks) invoke(ctx context.Context, check model.RolloutCheck, unit mode
 	}
 	pods := x.reach(unit.Cluster).Pods
 	if pods == nil {
-		return "", 0, errors.New(model.NoAccessText)
+		return "", 0, errNoAccess
 	}
 	finding, cancel := context.WithTimeout(ctx, x.cfg.CheckTimeout)
 	defer cancel()
@@ -187,7 +217,7 @@ func (x *checks) invoke(ctx context.Context, check model.RolloutCheck, unit mode
 	result, err := pods.Invoke(calling, grid, collection.Name, call)
 	switch {
 	case err != nil && lagExplains():
-		return "", 0, errors.New("the leader is too busy to wait for the answer")
+		return "", 0, errLeaderBusy
 	case model.CodeOf(err) == model.CodeUnknownOutcome && !errors.Is(err, model.ErrCallCut):
 		return "gave no answer", call.Partition, nil
 	case err != nil:

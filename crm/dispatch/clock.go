@@ -45,7 +45,7 @@ func (r *run) insight(d model.Deployment, units []model.UnitStatus) decision.Ins
 	defer r.mu.Unlock()
 	k := r.cacheOf(d.Key)
 	r.trackRollout(k, d.Key, d.RolloutStatus, now)
-	known := decision.Insight{Delays: k.delays(now)}
+	known := decision.Insight{Delays: k.delays(now), Preparing: r.preparations.ages(d.Key), Fetches: r.fetches.states(d.Key)}
 	known.LongestDelay = k.longestDelay
 	known.Replicated, known.Missing = r.replications.verdictOf(d.Key)
 	if !k.rollout.seen.IsZero() {
@@ -55,6 +55,7 @@ func (r *run) insight(d model.Deployment, units []model.UnitStatus) decision.Ins
 		return known
 	}
 	known.InPhase, known.Checks = map[storage.UnitRef]time.Duration{}, r.checks.results(&d, units)
+	known.Exams = r.exams.results(&d, units)
 	for _, unit := range units {
 		known.InPhase[storage.RefOf(unit)] = now.Sub(r.firstSeen(k, d.Key, unit, now).seen)
 	}

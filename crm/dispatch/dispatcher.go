@@ -76,6 +76,9 @@ type Deps struct {
 	// Backups returns the state of a deployment's backups; an empty condition means unknown. It must not block.
 	// May be nil.
 	Backups func(d *model.Deployment) (model.BackupStatus, model.Condition)
+	// BackupFailures returns why the last scheduled backup of each cluster has failed, or "" if it has succeeded. It
+	// leaves out the clusters that it knows nothing about. It must not block, and may be nil.
+	BackupFailures func(deployment string) map[string]string
 	// BackUpBefore backs up the objects of a cluster that is about to get a revision. Viewers see the text of its
 	// error. If it is nil, no change waits for a backup.
 	BackUpBefore func(ctx context.Context, deployment, cluster string, revision uint64) error

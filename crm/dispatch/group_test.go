@@ -193,8 +193,12 @@ func TestAGroupGoesBackAsOne(t *testing.T) {
 // Expected: The check of the unchanged member fails the release.
 func TestAnUnchangedMemberIsChecked(t *testing.T) {
 	withGroup(t, func(t *testing.T, w *world) {
+		w.applyAll("2 1", pausesOnFailure)
+		for begun := time.Now(); w.versionsAt("b") != "2/1" && time.Since(begun) < 10*time.Minute; {
+			w.pass(100 * time.Millisecond)
+		}
 		w.sims["b"].SetFaults(sim.Faults{Units: []sim.UnitFault{{Class: "shop.Stock", MethodsThrow: "no"}}})
-		w.releaseAll("2 1", pausesOnFailure)
+		w.pass(10 * time.Minute)
 		w.groupIs("2/1 2/1 1/1: 2 Failed")
 		w.sims["b"].SetFaults(sim.Faults{})
 		w.releaseAll("3 1", pausesOnFailure)

@@ -44,10 +44,12 @@ func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision
 	units := pending.Apply(s, now)
 	r.inspector.AddFindings(units)
 	r.rescues.addTo(s.Deployment.Key, units)
+	r.backups.addFailures(&s.Deployment, units)
 	pending.PlaceFound(&s.Deployment)
 	in := decision.Input{
 		Stored: s, Units: units, Defaults: r.cfg.rolloutDefaults(), CalmPeriod: r.cfg.CalmPeriod, Now: now, KnowFields: r.deps.KnowFields,
-		Cluster: clusters.specOf, Capabilities: clusters.capabilitiesOf, AllCapabilities: clusters.capabilitiesOf,
+		AsksSites: !r.cfg.AssumeChecksPass,
+		Cluster:   clusters.specOf, Capabilities: clusters.capabilitiesOf, AllCapabilities: clusters.capabilitiesOf,
 		Known:  func(cluster string) bool { return clusters.of(cluster).exists },
 		Open:   func(cluster string) bool { return clusters.of(cluster).open },
 		Outage: func(cluster string) *status.Outage { return clusters.of(cluster).outage },

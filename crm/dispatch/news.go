@@ -36,7 +36,7 @@ func (t *unitCache) hasNews(record *model.UnitStatus, o *decision.Result, now, w
 	case o.Call == decision.CallDelete:
 		o.Lingers, o.Uncertain = t.schedule.Lingers(), t.schedule.IsUncertain(now)
 	case o.Differs:
-		o.Differs = t.corrected != record.Content() // only once: the CRM may just represent the same content differently
+		o.Differs = t.corrected != record.Content() || o.Generation < record.RuntimeGeneration // only once: the CRM may just represent the same content differently
 		t.corrected = record.Content()
 	}
 	t.messages.failure, o.ReplacesMessage = failure, t.messages.mayReplace(o, now)

@@ -122,7 +122,7 @@ func TestABadReleaseInTheQueue(t *testing.T) {
 		w.holdTurns()
 		w.putPackage(persistent("img:bad"))
 		w.pass(time.Hour)
-		w.settlesAt("DEPLOYING Progressing 0 of 3 sites; 2 waiting, 1 queued")
+		w.settlesAt("DEPLOYING Progressing 0 of 3 sites; 3 waiting") // the exam of the first site is what waits
 		stop()
 		w.lead(2)
 		w.settlesAt("RUNNING Complete 3 of 3 sites")

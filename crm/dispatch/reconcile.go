@@ -42,8 +42,11 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	if err != nil {
 		return 0, err
 	}
-	if baseline := g.Baseline(); baseline != nil {
-		return atOnce, r.records.record(ctx, baseline)
+	if writes := g.Preliminaries(); len(writes) > 0 {
+		for i := 0; err == nil && i < len(writes); i++ {
+			err = r.records.record(ctx, writes[i])
+		}
+		return atOnce, err
 	}
 	if waits, err := r.judgeReplaced(ctx, g); waits || err != nil {
 		return 0, err
@@ -86,7 +89,7 @@ func (r *run) carryOut(ctx context.Context, key string, g decision.Group, decisi
 		member := g[i].Stored.Deployment.Key
 		r.recorded(member, d)
 		r.settle(member, pending[i], d.Desired)
-		r.backups.start(ctx, member, d.Observed.Revision, d.Backups)
+		r.backups.start(ctx, member, &d)
 		r.rescues.start(ctx, member, d.Units)
 	}
 	if !slices.ContainsFunc(decisions, func(d decision.Decision) bool { return d.ReturnTo == nil }) {
@@ -104,7 +107,9 @@ func (r *run) startWork(ctx context.Context, in decision.Input, d decision.Decis
 	in.Desired = d.Desired
 	again = decision.Sooner(d.Again, r.dispatch(ctx, &in, &d))
 	again = decision.Sooner(again, r.checks.start(ctx, &in.Stored.Deployment, &d))
-	again = decision.Sooner(again, r.fetches.start(ctx, key, d.Fetches))
+	again = decision.Sooner(again, r.exams.examine(ctx, &in.Stored.Deployment, &d))
+	r.fetches.start(ctx, key, d.Fetches)
+	r.preparations.note(key, &d)
 	again = decision.Sooner(again, r.replications.start(ctx, in, d))
 	if in.NeedsFormat {
 		again = decision.Sooner(again, formatRetry)

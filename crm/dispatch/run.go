@@ -28,6 +28,8 @@ type run struct {
 	notes        *noteIndex
 	searches     *searches
 	checks       *checks
+	exams        *checks
+	preparations *preparations
 	backups      *backups
 	rescues      *rescues
 	fetches      *fetches
@@ -72,6 +74,8 @@ func (d *Dispatcher) newRun(ctx context.Context, term uint64) *run {
 		outages:      &outages{calmPeriod: d.cfg.CalmPeriod, byCluster: map[string]*status.Outage{}},
 		notes:        newNoteIndex(s),
 		checks:       &checks{scope: s, units: map[string]map[storage.UnitRef]*unitCheck{}, last: map[string]*lastCheck{}},
+		exams:        &checks{scope: s, units: map[string]map[storage.UnitRef]*unitCheck{}},
+		preparations: &preparations{scope: s, byKey: map[string]map[string]preparation{}},
 		backups:      &backups{scope: s, byKey: map[string]map[string]*backupBefore{}},
 		rescues:      &rescues{scope: s, byKey: map[string]map[string]*rescue{}},
 		fetches:      &fetches{scope: s, byKey: map[string]map[string]*moduleFetch{}},
@@ -98,6 +102,8 @@ func (r *run) forget(key string) {
 	r.pacer.forget(key)
 	r.searches.forget(key)
 	r.checks.forget(key)
+	r.exams.forget(key)
+	r.preparations.forget(key)
 	r.backups.forget(key)
 	r.rescues.forget(key)
 	r.fetches.forget(key)

@@ -31,7 +31,8 @@ func (s *Subject) rejectedBy(update *model.Revision, all subjects) (rejected []m
 	}
 	for _, r := range s.History {
 		isUndone := r.Revision > target.Revision && !r.HasContentOf(update) && !r.HasContentOf(target)
-		if isUndone && r.Rejected == nil && (r.GoodSince != nil || r.Provisional || all.haveUnitOf(r.Revision)) {
+		hadPassed := r.GoodSince != nil || r.Provisional
+		if isUndone && r.Rejected == nil && (hadPassed || all.haveUnitOf(r.Revision)) {
 			r.Rejected = &model.Rejection{}
 			rejected = append(rejected, r)
 		}

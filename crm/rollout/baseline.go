@@ -87,3 +87,33 @@ func (all subjects) completeStatus(number uint64) *model.RolloutStatus {
 	status.Revision, status.Behind, status.Missed = number, listOf(slices.Compact(behind)), listOf(slices.Compact(missed))
 	return &status
 }
+
+// Rejoins returns the parts that deleted members have had in the group's revisions, if they are applied again with the
+// same content. The group's digest proves that. Each element is one revision, with a part or nil for each member. Such
+// a member is then only repaired. The parts lack their authors.
+func Rejoins(members []Subject) (revisions [][]*model.Revision) {
+	all := subjects(members)
+	old := slices.IndexFunc(all, func(s Subject) bool { return s.Deployment.Revision != 0 })
+	isNew := func(s *Subject) bool { return s.Deployment.Revision == 0 }
+	lacksPlan := func(s *Subject) bool { return isNew(s) && s.Plan == nil }
+	if old < 0 || !all.any(isNew) || all.any(lacksPlan) || !all.areAligned() {
+		return nil
+	}
+	for _, r := range all[old].History {
+		whole, own := make([]model.Revision, len(all)), make([]*model.Revision, len(all))
+		for i := range all {
+			if !isNew(&all[i]) {
+				whole[i] = *cmp.Or(all[i].History.Find(r.Revision), &model.Revision{Withdrawn: true})
+				continue
+			}
+			whole[i] = all[i].newRevision(r.Revision)
+			part := &whole[i]
+			part.CreatedAt, part.Group, part.Cause, part.Rejoined = r.CreatedAt, r.Group, placeholderOf(r).Cause, true
+			part.GoodSince, part.Provisional, part.Rejected, own[i] = r.GoodSince, r.Provisional, r.Rejected, part
+		}
+		if digestOf(whole) == r.Group.Content {
+			revisions = append(revisions, own)
+		}
+	}
+	return revisions
+}

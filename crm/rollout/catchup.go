@@ -1,20 +1,26 @@
 package rollout
 
-import "github.com/oprc/oprc-pm/model"
+import (
+	"slices"
+
+	"github.com/oprc/oprc-pm/model"
+)
 
 // This file says when a cluster that runs an older revision gets the good one, and what follows if that fails.
 
 // catchesUp reports whether a cluster gets the good revision while its release has a hold. If the update is urgent or
 // about to come, it may be the fix for the good revision.
 func (r *round) catchesUp(c *Cluster, release Hold) bool {
-	isNext := (release.Cause == model.CauseWave || release.Cause == model.CauseUnavailable) && !r.optional[c]
+	soon := []model.RolloutCause{model.CauseWave, model.CauseUnavailable, model.CauseModules, model.CauseUnprepared}
+	isNext := slices.Contains(soon, release.Cause) && !r.optional[c]
 	return r.Passed || !isNext && !r.LiftsWindows && !r.GoodIsProvisional
 }
 
-// isUnchecked reports whether a cluster has the good revision by a catch-up, and has yet to pass its check.
+// isUnchecked reports whether a cluster has the good revision by a catch-up, and has yet to run and to pass its check.
 func (r *round) isUnchecked(c *Cluster) bool {
 	hasGood := c.Has == HasGood || c.Has == HasUpdate && (r.Passed || c.Unchanged)
-	return c.Unchecked && hasGood && r.GoodCheck != nil && !c.Check.Okay
+	hasPassed := c.State == Running && (r.GoodCheck == nil || c.Check.Okay)
+	return c.Unchecked && hasGood && !hasPassed && c.Excuse == ""
 }
 
 // checksCatchUp reports whether the good revision's check is to be called in a cluster.
@@ -30,7 +36,7 @@ func (r *round) failsGoodCheck(c *Cluster) bool {
 // checkCatchUp completes a step with the check of a catch-up.
 func (r *round) checkCatchUp(c *Cluster, step *Step) {
 	if step.Begins != 0 || step.InWave {
-		step.Unchecked = step.Begins == CatchUp && r.GoodCheck != nil
+		step.Unchecked = step.Begins == CatchUp
 		return
 	}
 	step.Unchecked = r.isUnchecked(c)
@@ -41,11 +47,13 @@ func (r *round) checkCatchUp(c *Cluster, step *Step) {
 
 // stillBehind reports whether a complete rollout has left a cluster behind that has not caught up yet.
 func (r *round) stillBehind(c *Cluster) bool {
-	return r.wasBehind[c.Name] && (c.offline() || !c.runsUpdate())
+	return r.wasBehind[c.Name] && (c.offline() || !c.runsUpdate() || c.aside)
 }
 
 // isCatchingUp reports whether a cluster that was behind has its unit, which does not run yet.
-func (r *round) isCatchingUp(c *Cluster) bool { return r.wasBehind[c.Name] && c.changing() }
+func (r *round) isCatchingUp(c *Cluster) bool {
+	return r.wasBehind[c.Name] && c.changing() && c.Excuse == ""
+}
 
 // failsToCatchUp reports whether such a unit fails, is overdue, or fails its check. That is only reported: a site
 // that returns after a week must not roll back a fleet.
@@ -62,11 +70,9 @@ func catchUpFails(r *round, c *Cluster, change Change) Hold {
 	return Hold{model.CauseStopped, "the catch-up of another cluster is failing", UntilFactsChange}
 }
 
-// failsInWindow reports whether a cluster with a window can't run the good revision, which it has been given.
+// failsInWindow reports whether the catch-up of a cluster with a window fails.
 func (r *round) failsInWindow(c *Cluster) bool {
-	hasGood := c.Has == HasGood && c.Revision == r.Good
 	isFailing := c.online() && c.State != Running && c.State != Starting
-	catchUpFails := !r.open && r.failsToCatchUp(c)
-	failsWithGood := hasGood && isFailing || catchUpFails
-	return c.Window != nil && !c.Untried && failsWithGood
+	fails := r.isUnchecked(c) && isFailing || !r.open && r.failsToCatchUp(c)
+	return c.Window != nil && !c.Untried && fails
 }

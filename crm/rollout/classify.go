@@ -25,6 +25,7 @@ func (s *Subject) clusters(found *Situation, noGood Hold) []Cluster {
 			Untried: selection.Everywhere() && plan.IsUntried(s.Units, name) && plan.IsUntried(s.Stored, name), GoodHold: noGood,
 		}
 		s.classify(c, found)
+		c.Health = s.healthOf(c, found)
 		hasGood := c.Has == HasGood || c.Has == HasUpdate && c.Unchanged
 		c.Misnumbered = hasGood && s.History.Rejects(c.Revision)
 	}
@@ -54,19 +55,16 @@ func (s *Subject) classify(c *Cluster, found *Situation) {
 		// A rejected revision must not stay for the sake of other sites.
 		c.GoodHold = s.holdOf(good, c.Name, there, old != nil && (found.Policy.Rollback || s.History.Rejects(old.Revision)))
 		c.Unchanged = s.Plan != nil && good.UnitIn(c.Name).Content() == s.Plan.UnitIn(c.Name).Content()
+		c.SameAsGood = c.Unchanged
 	}
 	switch update := found.Policy.Revision; {
 	case s.has(c, s.Plan, c.UpdateHold, update, found.Policy.Passed):
 		c.Former = s.formerOf(c, found)
 		c.Has, c.Unchanged = HasUpdate, c.Unchanged && c.Revision != update
-		c.InWave = c.InWave || c.Revision == update && found.Policy.tests() && s.marksNoWaves()
+		// A unit that has caught up with a revision which is no longer good has not passed either.
+		lacksMark := c.Revision == update && s.marksNoWaves() || c.Unchecked && found.Policy.Good < c.Revision
+		c.InWave = c.InWave || lacksMark && found.Policy.tests()
 		c.Sent = wasAsked(c.Unit) && (c.InWave || c.Revision == update)
-		if old != nil && isBroken(old) && !c.InWave && !found.Policy.Passed {
-			c.Sent = false // no wave waits for it
-			if found.Policy.tests() {
-				c.State = Running // it has passed, and an offline cluster keeps its last state too
-			}
-		}
 	case !isOvertaken(found.GoodPlan, c.Name, there) && s.has(c, found.GoodPlan, c.GoodHold, found.Policy.Good, true):
 		c.Has, c.InWave = HasGood, false
 	case old != nil:
@@ -75,6 +73,9 @@ func (s *Subject) classify(c *Cluster, found *Situation) {
 		// Other places change a unit whatever its number, so only a cluster that was left behind is surely older.
 		if c.Has == HasOlder && !s.Deployment.Everywhere() && !slices.Contains(s.Deployment.RolloutStatus.BehindClusters(), c.Name) {
 			c.Has = HasOther
+		}
+		if isKept := old.Revision < found.Policy.Good && !s.History.Rejects(old.Revision); isKept && c.Window.IsFrozen() {
+			c.Has, c.Older = HasOlder, true // a frozen site leaves only rejected content
 		}
 	}
 }

@@ -33,6 +33,8 @@ type Cluster struct {
 	// Window is nil if the cluster may always change. Decide sets shutter from it.
 	Window *model.Window
 	shutter
+	Health
+	Turn      Turn
 	Restoring Restoring
 	// Decide sets unsaved from Backup: the cluster lacks the update, because its backup has failed.
 	Backup  Backup
@@ -41,8 +43,9 @@ type Cluster struct {
 	Canary bool
 	// Untried means that the deployment runs everywhere, and has never run at this site.
 	Untried bool
-	// Unchanged means that the update asks of this cluster what the good revision did.
-	Unchanged bool
+	// Unchanged means that the update asks of this cluster what the good revision did, and has not had to bring that back.
+	// SameAsGood is only the former.
+	Unchanged, SameAsGood bool
 	// Unverified means that the records may not show what the cluster runs, as after a restore.
 	Unverified bool
 	// Sent means that this rollout has asked the cluster for the update, even in vain.
@@ -123,8 +126,10 @@ type Check struct {
 	// did, and Command repeats it.
 	Failures         int
 	Outcome, Command string
-	// Unreached is why the last call did not reach the method, or "" if it did.
+	// Unreached is why the last call did not reach the method, or "" if it did. Misses counts such calls in a row,
+	// if the cluster was their cause.
 	Unreached string
+	Misses    int
 	// Method names the method and its member, if the check is that of a group's site.
 	Method string
 }
@@ -147,8 +152,19 @@ func (c *Cluster) frozen() bool { return c.closed && c.Window.IsFrozen() }
 // fails reports whether the cluster answers, and can't run the update.
 func (c *Cluster) fails() bool { return c.changing() && c.State != Starting }
 
-// behind reports whether the cluster is skipped or offline, and has not passed with the update.
-func (c *Cluster) behind() bool { return c.skipped || c.offline() && (!c.runsUpdate() || c.InWave) }
+// behind reports whether the cluster is skipped, set aside or offline, and has not passed with the update.
+func (c *Cluster) behind() bool {
+	hasPassed := c.runsUpdate() && !c.InWave
+	return c.skipped || c.aside || c.offline() && !hasPassed
+}
+
+// anyMember reports whether a condition holds for some deployment that the cluster should run.
+func (c *Cluster) anyMember(is func(*Cluster) bool) bool {
+	if c.parts == nil {
+		return is(c)
+	}
+	return slices.ContainsFunc(c.parts, func(p part) bool { return !p.isAwaited && is(p.Cluster) })
+}
 
 // hasTried reports whether the update has changed the cluster, and runs there.
 func (c *Cluster) hasTried() bool { return c.runsUpdate() && !c.behind() && !c.Unchanged }

@@ -41,8 +41,13 @@ type Step struct {
 	// Checks means that the check is to be called there. With Unchecked, it is that of the good revision.
 	Checks bool
 	// Revocable means that the change that begins must not interrupt the cluster's unit once its window has closed.
-	// FetchesModules means that the cluster should get the update's modules while it waits for its window.
-	Revocable, FetchesModules bool
+	Revocable bool
+	// Excuse is the new mark of the cluster's units. Examines means that the check of its running revision is to be called.
+	Excuse   string
+	Examines bool
+	// Prepares means that the cluster is being prepared for a change. FetchesModules and FetchesGood mean that it should
+	// get the modules of the update, or of the good revision.
+	Prepares, FetchesModules, FetchesGood bool
 	// BacksUp is the revision before which the cluster is to have a backup now, or 0.
 	BacksUp uint64
 }
@@ -90,7 +95,8 @@ type round struct {
 	// wasBehind holds the clusters of previous.Behind.
 	wasBehind map[string]bool
 	// all are the selected clusters. members are those by which the update is judged, which leaves out the optional
-	// ones: a site that never ran the class neither fails nor holds a rollout that another runs.
+	// ones: a site that never ran the class neither fails nor holds a rollout that another runs, nor does one
+	// that is set aside.
 	all, members fleet
 	optional     map[*Cluster]bool
 	// open means that the update is being rolled out. completes means that this decision ends that.
@@ -126,10 +132,12 @@ func decide(policy Policy, previous *model.RolloutStatus, clusters []Cluster, cl
 	}
 	status := r.status()
 	for i, c := range r.all {
-		r.steps[i].InWave, r.steps[i].Checks = r.staysInWave(c, r.steps[i]), r.callsCheck(c)
-		r.steps[i].FailsCheck = r.failsInWave(c, r.steps[i])
-		r.checkCatchUp(c, &r.steps[i])
-		r.steps[i].Revocable, r.steps[i].FetchesModules = r.isRevocable(c, r.steps[i].Begins), r.fetchesModules(c, r.steps[i])
+		step := &r.steps[i]
+		step.InWave, step.Checks = r.staysInWave(c, *step), r.callsCheck(c)
+		step.FailsCheck = r.failsInWave(c, *step)
+		r.checkCatchUp(c, step)
+		r.recordExcuse(c, step)
+		step.Revocable, step.FetchesModules = r.isRevocable(c, step.Begins), step.FetchesModules || r.fetchesModules(c, *step)
 	}
 	hasFailed := status.Phase == model.RolloutFailed && r.previous.Phase != model.RolloutFailed
 	endsLift := r.LiftsWindows && (hasFailed || status.Phase == model.RolloutComplete && r.rests())
@@ -155,8 +163,9 @@ func assess(policy Policy, previous *model.RolloutStatus, clusters []Cluster, cl
 		}
 	}
 	r.readWindows()
-	r.readBackups()
+	r.readTurns()
 	r.open = r.isOpen()
+	r.excuseSick()
 	r.findMembers()
 	if r.open {
 		r.needsApproval = r.findsApprovalNeeded()
@@ -173,7 +182,7 @@ func assess(policy Policy, previous *model.RolloutStatus, clusters []Cluster, cl
 // needs that and the gates admit it.
 func (r *round) admit() {
 	r.admitEach()
-	if slices.Contains(r.pace.awaitsBackup[:], true) {
+	if slices.Contains(r.pace.isUnprepared[:], true) {
 		clear(r.steps) // now the gate knows that the wave is not ready
 		clear(r.pace.begun[:])
 		r.admitEach()
@@ -189,14 +198,14 @@ func (r *round) admitEach() {
 				r.begin(step, DueUpdate, Release)
 				continue
 			}
-			r.askForBackup(c, step, Release, step.Wait)
+			r.prepare(c, step, Release, step.Wait)
 		}
 		change := r.fallbackOf(c)
-		if change == 0 || step.Wait == backupHold || change == CatchUp && !r.catchesUp(c, step.Wait) {
+		if change == 0 || step.Wait.isLastStep() || change == CatchUp && !r.catchesUp(c, step.Wait) {
 			continue
 		}
 		hold := r.firstHold(c, change)
-		r.askForBackup(c, step, change, hold)
+		r.prepare(c, step, change, hold)
 		switch {
 		case hold == Hold{}:
 			r.begin(step, DueGood, change)
@@ -252,8 +261,8 @@ func (r *round) fallbackOf(c *Cluster) Change {
 	return 0
 }
 
-// sortForAdmission orders the clusters for their waves: canaries first, then those that answer, and then
-// those that serve. A return begins with the newest units, because those have the rejected revision.
+// sortForAdmission orders the clusters for their waves: canaries first, then those that answer, by
+// their urgency, and then those that serve. A return begins with the newest units, because those have the rejected revision.
 // With windows, a release begins with the oldest, or short nights would always reach the same clusters.
 func (r *round) sortForAdmission() []int {
 	r.order = make([]int, len(r.all))
@@ -269,9 +278,16 @@ func (r *round) sortForAdmission() []int {
 		}
 		return 0
 	}
+	urgency := func(c *Cluster) int {
+		if r.Rollback && c.excused {
+			return -1
+		}
+		return c.urgency()
+	}
 	slices.SortStableFunc(r.order, func(i, j int) int {
 		a, b := r.all[i], r.all[j]
-		return cmp.Or(first(r.isCanary(a), r.isCanary(b)), cmp.Compare(a.Link, b.Link), cmp.Compare(rank(b), rank(a)), first(a.Serves, b.Serves))
+		return cmp.Or(first(r.isCanary(a), r.isCanary(b)), cmp.Compare(a.Link, b.Link), cmp.Compare(urgency(b), urgency(a)),
+			cmp.Compare(rank(b), rank(a)), first(a.Serves, b.Serves))
 	})
 	return r.order
 }
@@ -306,6 +322,11 @@ func (r *round) again(status model.RolloutStatus) time.Duration {
 		return atOnce // the update is good now, so these clusters can catch up
 	}
 	waits := []time.Duration{r.pace.left}
+	for i, c := range r.all {
+		if r.steps[i].Prepares {
+			waits = append(waits, r.Deadline-c.Turn.For)
+		}
+	}
 	if !r.open {
 		for _, c := range r.all.where(r.isCatchingUp) {
 			waits = append(waits, r.Deadline-c.For)

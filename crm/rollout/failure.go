@@ -17,6 +17,8 @@ type failure struct {
 	clusters fleet
 	// old means that the rollout was Failed before this decision.
 	old bool
+	// isOfModule means that a module is missing or corrupt, so that its sites can never catch up.
+	isOfModule bool
 	// left is the time until the deadline, if a cluster is awaited.
 	left time.Duration
 }
@@ -33,6 +35,11 @@ func (r *round) findNewFailure() failure {
 	if r.wave.reason == model.RolloutCheckFailed {
 		failing := r.members.where(func(c *Cluster) bool { return c.InWave && c.Check.Failures > 0 })
 		return failure{reason: r.wave.reason, text: r.wave.trouble, clusters: failing}
+	}
+	unusable := r.members.where(func(c *Cluster) bool { return c.Turn.unprepared && c.Turn.Update.Unusable && !c.excused })
+	if len(unusable) > 0 && (len(r.Untried) > 0 || !r.members.any((*Cluster).hasTried)) {
+		text := fmt.Sprintf("not running within %s in %s: %s", Span(r.Deadline), unusable, unusable[0].Turn.Update.Progress)
+		return failure{reason: model.RolloutNotRunning, text: text, clusters: unusable, isOfModule: true}
 	}
 	refused := r.members.where(func(c *Cluster) bool { return c.changing() && c.State == Refused })
 	awaited := r.awaited()
@@ -74,7 +81,7 @@ func (r *round) failedIn(s model.RolloutStatus) []string {
 // awaited returns the clusters for which the deadline runs. The turn of an offline cluster comes when no
 // other cluster is left. A cluster with a window may be switched off at night, so it starts no deadline.
 func (r *round) awaited() fleet {
-	isAway := func(c *Cluster) bool { return c.behind() && c.Window == nil }
+	isAway := func(c *Cluster) bool { return c.behind() && c.Window == nil && !c.Turn.unprepared }
 	away := r.members.count(isAway)
 	needsOffline := !r.Rollback && away > r.MaxOffline.AtMost(len(r.members)) || away == len(r.members)
 	offlineIsNext := needsOffline && r.wave.done && r.isLastWave()

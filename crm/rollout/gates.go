@@ -10,7 +10,10 @@ import (
 type gate func(r *round, c *Cluster, change Change) Hold
 
 // gates are asked in this order, and the first objection is the one that users see.
-var gates = []gate{unverified, planned, offline, paused, stopped, discord, approval, restoring, backupFailed, window, catchUpFails, previousWave, maxUnavailable, backup}
+var gates = []gate{
+	unverified, planned, offline, paused, stopped, discord, approval, restoring, backupFailed, unprepared, window, catchUpFails,
+	unproven, previousWave, maxUnavailable, prepared,
+}
 
 // Hold is the objection of a gate.
 type Hold struct {
@@ -36,6 +39,11 @@ const (
 
 // IsNotable reports whether the hold is more than a wait for the cluster's turn.
 func (h Hold) IsNotable() bool { return h.Cause != "" && h.Until != UntilItsTurn }
+
+// LeavesBehind reports whether the rollout goes on without the cluster, while the leader keeps preparing that.
+func (h Hold) LeavesBehind() bool {
+	return h.Cause == model.CauseBackupFailed || h.Cause == model.CauseUnprepared
+}
 
 func (r *round) firstHold(c *Cluster, change Change) Hold {
 	if c.parts != nil && (change == Return || change == Repair) {
@@ -138,8 +146,8 @@ func previousWave(r *round, c *Cluster, change Change) Hold {
 		// A wave would not wait for an optional site, so the site runs the good revision first.
 		waits = !r.wave.passed || r.optional[c] || r.pace.begun[Release] >= r.pace.size
 	case change == Release:
-		// Its window has opened later, or it was offline. A hold would cancel a backup that has begun.
-		waits = r.pace.awaitsCheck && c.Has != HasNone && !c.Backup.Begun
+		// Its window has opened later, or it was offline. A hold would cancel a preparation that has begun.
+		waits = r.pace.awaitsCheck && c.Has != HasNone && !c.Turn.Begun && !c.Backup.Begun
 	case change == Return, r.catchesUpInWaves(c, change):
 		waits = !r.parallel() && (r.pace.left > 0 || r.pace.begun[Return]+r.pace.begun[CatchUp] >= r.pace.size)
 	}

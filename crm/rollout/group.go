@@ -33,7 +33,7 @@ func (g Group) Merge() Situation {
 // policy merges the members' policies. The group's generation is the sum of theirs, so it changes with each.
 func (g Group) policy() Policy {
 	p := g.lead().Policy
-	p.Generation, p.Unknown = 0, nil
+	p.Generation, p.Unknown, p.Untried = 0, nil, nil
 	var methods []string
 	for i := range g {
 		own := &g[i].Policy
@@ -45,6 +45,7 @@ func (g Group) policy() Policy {
 		p.Unapproved, p.OneFirst = p.Unapproved || own.Unapproved, p.OneFirst || own.OneFirst
 		p.RollsBack, p.BacksUpFirst = p.RollsBack && own.RollsBack, p.BacksUpFirst || own.BacksUpFirst
 		p.Hindrance, p.GoodCheck = cmp.Or(p.Hindrance, own.Hindrance), cmp.Or(p.GoodCheck, own.GoodCheck)
+		p.AllOrNone, p.Untried = p.AllOrNone || own.AllOrNone, append(p.Untried, own.Untried...)
 		p.HeldElsewhere, p.Unknown = p.HeldElsewhere || own.HeldElsewhere, append(p.Unknown, own.Unknown...)
 		if own.Check != nil {
 			methods = append(methods, g[i].methodOf(own.Check))
@@ -115,7 +116,7 @@ func (r *round) share(c *Cluster, site Step, p part) Step {
 		} else if !p.hasGood {
 			step.GoodWait = hold
 		}
-	case p.isLost && c.Has != HasNone && site.Wait != backupHold:
+	case p.isLost && c.Has != HasNone && !site.Wait.isLastStep():
 		r.repair(c, p, &step)
 	}
 	step.Checks = site.Checks && p.checkAt(!site.Unchecked) != nil && p.State == Running
@@ -123,7 +124,7 @@ func (r *round) share(c *Cluster, site Step, p part) Step {
 	if site.Due == DueNeither { // like a unit of a replaced update, it is untested if that update comes again
 		step.InWave, step.FailsCheck = p.InWave, p.failedCheck()
 	}
-	step.FetchesModules = site.FetchesModules && !p.hasUpdate
+	step.FetchesModules, step.FetchesGood = site.FetchesModules && !p.hasUpdate, site.FetchesGood && !p.hasGood
 	if !p.backsUp {
 		step.BacksUp = 0
 	}

@@ -109,10 +109,15 @@ func (h History) Unused(units []model.UnitStatus, pinned uint64) (numbers []uint
 		keep(units[i].OldRevision)
 	}
 	var good []*model.Revision
+	hasTried := false
 	for i := range slices.Backward(h) {
 		r := &h[i]
 		if len(good) < keptGood && h.IsWayBack(r) && !slices.ContainsFunc(good, r.HasContentOf) {
 			good = append(good, r)
+			keep(r.Revision)
+		}
+		if !hasTried && isTried(*r) && h.IsWayBack(r) { // an untried member may have to go back that far
+			hasTried = true
 			keep(r.Revision)
 		}
 		if i >= len(h)-keptNewest {

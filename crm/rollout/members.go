@@ -47,7 +47,8 @@ func (all subjects) areAligned() bool {
 	return name == "" || !all.any(func(s *Subject) bool {
 		r := s.History.Find(s.Deployment.Revision)
 		first = cmp.Or(first, r)
-		return s.Deployment.Revision != 0 && (r == nil || r.Group.Name != name || r.Group != first.Group || r.Revision != first.Revision)
+		isAPart := r != nil && r.Group.Name == name && r.Group == first.Group && r.Revision == first.Revision
+		return s.Deployment.Revision != 0 && !isAPart
 	})
 }
 
@@ -143,6 +144,14 @@ func (all subjects) mark(parts []model.Revision) {
 	if newest := all[0].History.Find(all.newest()); newest != nil && all.areAligned() {
 		group.Since = newest.Group.Since
 	}
+	group.Content = digestOf(parts)
+	for i := range parts {
+		parts[i].Group = group
+	}
+}
+
+// digestOf identifies the contents of all members together.
+func digestOf(parts []model.Revision) string {
 	var contents []string
 	for _, r := range parts {
 		if !r.Withdrawn {
@@ -150,10 +159,7 @@ func (all subjects) mark(parts []model.Revision) {
 		}
 	}
 	slices.Sort(contents)
-	group.Content = fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%q", contents)))
-	for i := range parts {
-		parts[i].Group = group
-	}
+	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%q", contents)))
 }
 
 // agree gives the members' situations what only the whole group knows.

@@ -24,7 +24,7 @@ type part struct {
 	isAwaited, isLost bool
 	// hasUpdate and hasGood mean that the member needs no release, and no change to the good revision.
 	hasUpdate, hasGood bool
-	// backsUp is set by askForBackup.
+	// backsUp is set by askForBackups.
 	backsUp bool
 }
 
@@ -73,17 +73,19 @@ var neverOpen = model.WindowOf(model.WindowNever)
 
 func mergeSite(policy *Policy, parts []part) Cluster {
 	first := parts[0].Cluster
-	c := Cluster{Name: first.Name, Window: first.Window, Canary: first.Canary, Untried: true, Unchanged: true, parts: parts}
+	c := Cluster{Name: first.Name, Window: first.Window, Canary: first.Canary, Untried: true, Unchanged: true, SameAsGood: true, parts: parts}
 	c.classifyParts(policy)
 	for _, p := range c.parts {
 		c.Link, c.Full, c.Broken = max(c.Link, p.Link), cmp.Or(c.Full, p.Full), c.Broken || p.Broken
 		c.Unverified, c.Restoring = c.Unverified || p.Unverified, max(c.Restoring, p.Restoring)
 		c.UpdateHold, c.GoodHold = cmp.Or(c.UpdateHold, p.named(p.UpdateHold)), cmp.Or(c.GoodHold, p.named(p.GoodHold))
-		c.Untried, c.Unchanged = c.Untried && p.Untried, c.Unchanged && p.Unchanged
+		c.Untried, c.Unchanged, c.SameAsGood = c.Untried && p.Untried, c.Unchanged && p.Unchanged, c.SameAsGood && p.SameAsGood
 		c.Backup.Begun = c.Backup.Begun || p.Backup.Begun
 		if c.Backup.Failure == "" && p.Backup.Failure != "" {
 			c.Backup.Failure = p.of.Key + ": " + p.Backup.Failure
 		}
+		c.mergeHealth(p)
+		c.Turn.merge(p)
 		if p.isKeptOut {
 			c.refused, c.Window = p.of.Key, neverOpen
 		}
@@ -94,6 +96,30 @@ func mergeSite(policy *Policy, parts []part) Cluster {
 		c.mergeChecks()
 	}
 	return c
+}
+
+// mergeHealth adds a member. Any member's trouble makes the site sick, and any member's new content may be its cause.
+func (c *Cluster) mergeHealth(p part) {
+	c.Excuse, c.Suspect = cmp.Or(c.Excuse, p.Excuse), c.Suspect || p.Suspect
+	if c.Trouble == "" && p.Trouble != "" {
+		c.Trouble = p.of.Key + ": " + p.Trouble
+	}
+	if c.Exam.ailment() == "" {
+		c.Exam = p.Exam
+		c.Exam.Method = p.of.Key
+	}
+}
+
+// merge adds a member. The site waits for the modules of all members that change.
+func (t *Turn) merge(p part) {
+	t.Begun, t.For = t.Begun || p.Turn.Begun, max(t.For, p.Turn.For)
+	add := func(site *Download, own Download, isNeeded bool) {
+		if isWorse := own.Unusable || site.Progress == ""; isNeeded && own.Lacks && isWorse {
+			*site = own
+		}
+	}
+	add(&t.Update, p.Turn.Update, !p.hasUpdate)
+	add(&t.Good, p.Turn.Good, !p.hasGood)
 }
 
 // classifyParts says what each member lacks at the site, and which revision the site has as a whole.
@@ -109,7 +135,8 @@ func (c *Cluster) classifyParts(policy *Policy) {
 		p := &c.parts[i]
 		p.isAwaited = isOccupied && p.Has == HasNone && p.Untried && p.of.cameAfter(c.Revision)
 		p.isLost = p.Has == HasNone && !p.isAwaited
-		p.hasUpdate = p.Has == HasUpdate || p.isLost && isOccupied && hasBegun && p.UpdateHold == Hold{}
+		getsItByRepair := p.isLost && isOccupied && hasBegun && p.UpdateHold == Hold{}
+		p.hasUpdate = p.Has == HasUpdate || getsItByRepair
 		p.hasGood = p.Has == HasGood || p.Has == HasUpdate && p.Former == HasGood
 		if p.of.isNew() {
 			p.hasGood = p.Has == HasNone || p.MayHoldObjects
@@ -124,9 +151,15 @@ func (c *Cluster) classifyParts(policy *Policy) {
 	c.Older = c.Has == HasOlder
 }
 
-// cameAfter reports whether the member was no part of the group at a revision, or at a later one.
+// cameAfter reports whether the member was no part of the group at a revision, or at a later one. The history from
+// before its deletion is lost, and the sites must get it back.
 func (s *Situation) cameAfter(number uint64) bool {
-	return slices.ContainsFunc(s.History, func(r model.Revision) bool { return r.Withdrawn && r.Revision >= number })
+	for _, r := range slices.Backward(s.History) {
+		if r.Withdrawn || r.Rejoined {
+			return r.Withdrawn && r.Revision >= number
+		}
+	}
+	return false
 }
 
 // contentOfParts returns HasUpdate if all members have it, and otherwise the content that most needs a change.

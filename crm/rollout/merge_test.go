@@ -1,6 +1,10 @@
 package rollout
 
 import (
+	"os"
+	"reflect"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -138,5 +142,41 @@ func TestASiteIsUnavailableIfItsChangedMemberIs(t *testing.T) {
 	step := g.Decide(Clock{Now: before, Stalled: time.Hour})[0].Steps[1]
 	if got, want := step.Wait.Cause, model.CauseUnavailable; got != want {
 		t.Errorf("got %+v, want the hold %s", step, want)
+	}
+}
+
+// mergeSite merges by hand, so a new field needs a rule there, or a reason here.
+func TestEachFieldOfASiteHasARule(t *testing.T) {
+	t.Parallel()
+	onlyOfAMember := strings.Fields("Misnumbered Former MayHoldObjects Serving ServingCheck Backup.Before Backup.Slow Backup.Failures")
+	source, err := os.ReadFile("merge.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for prefix, of := range map[string]any{"": Cluster{}, "Backup.": Backup{}, "Turn.": Turn{}} {
+		for _, field := range reflect.VisibleFields(reflect.TypeOf(of)) {
+			name := prefix + field.Name
+			if !field.IsExported() || field.Anonymous || name == "Backup" || name == "Turn" {
+				continue
+			}
+			target := regexp.QuoteMeta(strings.Replace("c."+name, "c.Turn.", "t.", 1))
+			isSet := regexp.MustCompile(target + `(, [\w.]+)* = |&` + target + `,|c := Cluster{.*\b` + name + ":").Match(source)
+			if isSet == slices.Contains(onlyOfAMember, name) {
+				t.Errorf("merge.go sets %s: %t, but the list of this test says otherwise", name, isSet)
+			}
+		}
+	}
+}
+
+// A late download leaves its site behind, unless the module itself is to blame.
+func TestALateDownload(t *testing.T) {
+	t.Parallel()
+	for unusable, want := range map[bool]model.RolloutPhase{false: model.RolloutProgressing, true: model.RolloutFailed} {
+		g := groupAt(model.Rollout{Wave: share("1")}, "good good", "good good")
+		g[1].Clusters[0].Turn = Turn{Begun: true, For: time.Hour, Update: Download{Lacks: true, Progress: "no", Unusable: unusable}}
+		got := g.Decide(Clock{Now: before})[0]
+		if got.Status.Phase != want || got.Steps[0].Begins != 0 || (got.Steps[1].Begins == 0) != unusable {
+			t.Errorf("unusable %t: got %+v", unusable, got)
+		}
 	}
 }

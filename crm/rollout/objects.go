@@ -25,6 +25,8 @@ type Backup struct {
 	Begun bool
 	// Before is the revision for which the backup was just made, or 0.
 	Before uint64
+	// Slow means that an attempt took so long that it serves only as the base of another one.
+	Slow bool
 	// Failures counts the attempts that have failed in a row, and Failure is why the last one did.
 	Failures int
 	Failure  string
@@ -44,59 +46,51 @@ func restoring(_ *round, c *Cluster, change Change) Hold {
 }
 
 // coming returns the revision that a change gives to a cluster.
-func (r *round) coming(change Change) uint64 {
+func (p *Policy) coming(change Change) uint64 {
 	if change == Release {
-		return r.Revision
+		return p.Revision
 	}
-	return r.Good
+	return p.Good
 }
 
 // needsBackup reports whether a change waits for a backup.
-func (r *round) needsBackup(c *Cluster, change Change) bool {
-	return r.anyBackup(c, change, func(Backup) bool { return true })
+func (p *Policy) needsBackup(c *Cluster, change Change) bool {
+	return p.anyBackup(c, change, func(Backup) bool { return true })
 }
 
 // lacksBackup reports whether a backup that a change waits for has yet to succeed.
-func (r *round) lacksBackup(c *Cluster, change Change) bool {
-	return r.anyBackup(c, change, func(b Backup) bool { return b.Before != r.coming(change) })
+func (p *Policy) lacksBackup(c *Cluster, change Change) bool {
+	return p.anyBackup(c, change, func(b Backup) bool { return b.Before != p.coming(change) })
 }
 
 // anyBackup reports whether a condition holds for some backup that a change waits for. At the site of a group, each
 // member has its own.
-func (r *round) anyBackup(c *Cluster, change Change, is func(Backup) bool) bool {
+func (p *Policy) anyBackup(c *Cluster, change Change, is func(Backup) bool) bool {
 	if c.parts == nil {
-		return r.backsUp(c, change) && is(c.Backup)
+		return p.backsUp(c, change) && is(c.Backup)
 	}
-	return slices.ContainsFunc(c.parts, func(p part) bool { return r.backsUpPart(p, change) && is(p.Backup) })
+	return slices.ContainsFunc(c.parts, func(member part) bool { return p.backsUpPart(member, change) && is(member.Backup) })
 }
 
 // backsUpPart is backsUp for a member. It is backed up even if a release leaves it unchanged, because the other members
 // may spoil its objects.
-func (r *round) backsUpPart(p part, change Change) bool {
-	staysInReturn := change == Return && p.hasGood
-	return p.of.Policy.BacksUpFirst && p.Has != HasNone && !staysInReturn && r.backsUp(p.Cluster, change)
+func (p *Policy) backsUpPart(member part, change Change) bool {
+	staysInReturn := change == Return && member.hasGood
+	return member.of.Policy.BacksUpFirst && member.Has != HasNone && !staysInReturn && p.backsUp(member.Cluster, change)
 }
 
 // backsUp reports whether one deployment is backed up before a change. A unit that is down is not, or no fix could reach
 // it. Nor is a cluster that has had the revision, because that may have spoilt its objects already.
-func (r *round) backsUp(c *Cluster, change Change) bool {
+func (p *Policy) backsUp(c *Cluster, change Change) bool {
 	isDown := !c.Serves && (c.Down || c.Backup.Failures >= hopelessBackups)
-	isUrgent := r.LiftsWindows && r.coming(change) == r.Revision
+	isUrgent := p.LiftsWindows && p.coming(change) == p.Revision
 	switch {
-	case !r.BacksUpFirst, isUrgent, isDown:
+	case !p.BacksUpFirst, isUrgent, isDown:
 		return false
 	case change == Return: // it gets one attempt, because a rejected revision must not stay
-		return c.online() && c.Revision < r.GoodOrigin && c.Backup.Failures == 0
+		return c.online() && c.Revision < p.GoodOrigin && c.Backup.Failures == 0
 	}
-	return c.isUpdatedBy(change) && c.Revision < r.coming(change)
-}
-
-// readBackups leaves the clusters behind whose backup has failed.
-func (r *round) readBackups() {
-	for _, c := range r.all {
-		c.unsaved = c.Has != HasUpdate && r.anyBackup(c, Release, func(b Backup) bool { return b.Failure != "" })
-		c.skipped = c.skipped || c.unsaved
-	}
+	return c.isUpdatedBy(change) && c.Revision < p.coming(change)
 }
 
 func isUnsaved(c *Cluster) bool { return c.unsaved }
@@ -110,33 +104,15 @@ func backupFailed(r *round, c *Cluster, change Change) Hold {
 	return Hold{model.CauseBackupFailed, "its backup before the change failed, and will be repeated: " + c.Backup.Failure, UntilFactsChange}
 }
 
-// backup is the last gate, so that a cluster is backed up just before it changes. A wave waits for the backups of
-// all its clusters, or the first one would be a wave by itself.
-func backup(r *round, c *Cluster, change Change) Hold {
-	waitsForOthers := r.pace.awaitsBackup[change] && r.goesInWaves(c, change)
-	if !r.needsBackup(c, change) || !r.lacksBackup(c, change) && !waitsForOthers {
-		return Hold{}
-	}
-	return backupHold
-}
-
-// goesInWaves reports whether a release or a catch-up begins together with others, or not at all.
-func (r *round) goesInWaves(c *Cluster, change Change) bool {
-	return !r.parallel() && (change == Release && !r.pace.allAtOnce || r.catchesUpInWaves(c, change))
-}
-
-// askForBackup notes in a step that its change, which has a hold, wants a backup now.
-func (r *round) askForBackup(c *Cluster, step *Step, change Change, hold Hold) {
-	repeats := hold.Cause == model.CauseBackupFailed && !c.closed
-	if step.BacksUp != 0 || hold != backupHold && !repeats {
+// askForBackups notes in a step that its change wants its backups now. If that of one member has failed or is slow, the
+// others wait for it, because they would be old by then.
+func (p *Policy) askForBackups(c *Cluster, step *Step, change Change) {
+	if !p.needsBackup(c, change) {
 		return
 	}
-	step.BacksUp = r.coming(change)
-	for i, p := range c.parts { // the backups of the other members would be old by the time that a failed one succeeds
-		c.parts[i].backsUp = r.backsUpPart(p, change) && (!repeats || p.Backup.Failure != "")
-	}
-	if !repeats {
-		r.pace.begun[change]++ // it keeps its place in the wave
-		r.pace.awaitsBackup[change] = r.pace.awaitsBackup[change] || r.lacksBackup(c, change) && r.goesInWaves(c, change)
+	step.BacksUp = p.coming(change)
+	someLag := p.anyBackup(c, change, func(b Backup) bool { return b.Failure != "" || b.Slow && b.Before == 0 })
+	for i, member := range c.parts {
+		c.parts[i].backsUp = p.backsUpPart(member, change) && (!someLag || member.Backup.Failure != "" || member.Backup.Slow)
 	}
 }

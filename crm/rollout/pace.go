@@ -9,8 +9,10 @@ type pace struct {
 	// size is that of a wave. begun counts the changes that this decision has admitted so far, by kind.
 	size  int
 	begun [CatchUp + 1]int
-	// awaitsBackup means that some cluster of the next wave of that kind still lacks its backup.
-	awaitsBackup [CatchUp + 1]bool
+	// isUnprepared means that some cluster of the next wave of that kind is not prepared yet.
+	isUnprepared [CatchUp + 1]bool
+	// hasRiskedAWave means that a wave of sick clusters has failed with the update, and that a well one has yet to pass.
+	hasRiskedAWave bool
 	// down counts the clusters without a running unit, and mostDown is the limit.
 	down, mostDown int
 	// left is how long the returns and catch-ups that are under way may still hold up the next ones.
@@ -36,6 +38,9 @@ func (r *round) findPace() pace {
 	if needsFirst {
 		p.size = 1
 	}
+	isRisked := func(c *Cluster) bool { return c.aside && c.Has == HasUpdate && !c.Unchanged }
+	willJudge := func(c *Cluster) bool { return !c.excused && !c.behind() && !c.held() && !c.SameAsGood }
+	p.hasRiskedAWave = r.all.count(isRisked) >= p.size && !r.members.any(hasPassed) && r.members.any(willJudge)
 	p.awaitsCheck = r.Check != nil && r.members.any(func(c *Cluster) bool { return isTested(c) && !c.Check.Okay })
 	p.allAtOnce = !r.needsApproval && (r.parallel() && !needsFirst || r.protectsNothing())
 	return p
@@ -51,9 +56,9 @@ func (r *round) protectsNothing() bool {
 // isDown reports whether a cluster counts against max_unavailable. It does not if a release could not mend
 // it, because it would then hold up all others for ever.
 func (r *round) isDown(c *Cluster) bool {
-	isReached := !c.held() && !c.closed && c.Restoring == 0 && !c.unsaved
+	isReached := !c.held() && !c.closed && c.Restoring == 0 && !c.skipped
 	mendable := isReached && (c.Canary || !r.needsApproval)
-	return c.online() && !c.Serves && mendable
+	return c.online() && !c.Serves && mendable && !c.excused
 }
 
 func (r *round) tooManyDown() bool { return r.pace.down >= r.pace.mostDown }
@@ -62,7 +67,7 @@ func (r *round) tooManyDown() bool { return r.pace.down >= r.pace.mostDown }
 // keeps no rejected revision in the other clusters.
 func (r *round) getsGood(c *Cluster) bool {
 	hasGood := c.Has == HasGood || c.Has == HasUpdate && r.Passed
-	starts := c.online() && c.State == Starting && !c.Untried
+	starts := c.online() && c.State == Starting && !c.Untried && c.Excuse == ""
 	isChecked := r.checksCatchUp(c) && c.Check.Unreached == "" && !r.failsGoodCheck(c)
 	return hasGood && (starts || isChecked) && c.Revision == r.Good
 }

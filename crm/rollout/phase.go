@@ -29,7 +29,9 @@ func (r *round) verdict() verdict {
 	failing := r.wave.blockers.where((*Cluster).fails)
 	unverified := r.all.where(func(c *Cluster) bool { return c.Unverified && c.online() })
 	forUser := r.firstWait(func(h Hold) bool { return h.Until == UntilUserActs })
-	forFacts := r.firstWait(func(h Hold) bool { return h.IsNotable() && h.Cause != model.CauseBackupFailed })
+	forFacts := r.firstWait(func(h Hold) bool { return h.IsNotable() && !h.LeavesBehind() })
+	prepares := r.firstWait(func(h Hold) bool { return h.IsNotable() && h.isPreparation() })
+	next := r.firstWait(Hold.isPreparation)
 	tooManyDown := r.firstWait(func(h Hold) bool { return h.Cause == model.CauseUnavailable })
 	isQuiet := len(changing) == 0 && !r.members.any((*Cluster).changing)
 	switch {
@@ -64,6 +66,10 @@ func (r *round) verdict() verdict {
 		return progressing(model.RolloutChanging, waitsFor(changing, r.Unknown))
 	case !r.wave.done:
 		return progressing(model.RolloutSoaking, r.soakText())
+	case prepares.Cause != "":
+		return verdict{model.RolloutProgressing, model.RolloutWaiting, prepares.Cause, prepares.String()}
+	case next.Cause != "":
+		return verdict{model.RolloutProgressing, model.RolloutChanging, next.Cause, "waiting for " + model.NameList(slices.Sorted(slices.Values(next.Clusters)))}
 	case len(unverified) > 0:
 		return verdict{model.RolloutProgressing, model.RolloutWaiting, model.CauseUnverified, "waiting for the first look at the units in " + unverified.String()}
 	case tooManyDown.Cause != "":
@@ -164,23 +170,24 @@ func (r *round) askForApproval() verdict {
 
 func (r *round) total() int { return len(r.all) + len(r.Unknown) }
 
-// behind returns the clusters that lack the update because they are skipped, or are or were offline.
+// behind returns the clusters that lack the update because they are skipped or set aside, or are or were offline.
 func (r *round) behind() fleet {
 	if r.open {
-		return r.absence.behind
+		return r.all.where(func(c *Cluster) bool { return c.aside || c.behind() && !r.optional[c] })
 	}
-	return r.members.where(r.stillBehind)
+	return r.all.where(func(c *Cluster) bool { return r.stillBehind(c) && (c.aside || !r.optional[c]) })
 }
 
 // status returns the status to record.
 func (r *round) status() model.RolloutStatus {
 	v := r.verdict()
 	s := model.RolloutStatus{
-		Phase: v.phase, Reason: v.reason, Cause: v.cause, Message: v.message, Waits: r.waitsText(v.cause),
+		Phase: v.phase, Reason: v.reason, Cause: v.cause, Message: v.message, Waits: r.waitsText(v),
 		Generation: r.Generation, Revision: r.Revision, Group: r.Group, Members: listOf(r.Members), Total: uint32(r.total()),
 		Updated: uint32(r.all.count((*Cluster).runsUpdate) - r.behind().count((*Cluster).runsUpdate)),
 		Behind:  listOf(r.behind().names()),
 		Missed:  listOf(r.all.where(hasMissed).names()), BackupFailed: listOf(r.all.where(isUnsaved).names()), Windows: r.windows,
+		Unprepared: listOf(r.all.where(isUnprepared).names()), Excused: listOf(r.all.where(isExcused).names()),
 		Unapproved: r.needsApproval, Proven: r.isProven(), Since: r.Now,
 	}
 	switch v.phase {

@@ -16,6 +16,12 @@ type Policy struct {
 	RollsBack bool
 	// BacksUpFirst means that a cluster is backed up just before a release or a catch-up changes it.
 	BacksUpFirst bool
+	// Examines means that the check of its running revision is called then too.
+	Examines bool
+	// AllOrNone means that no cluster is excused, because the user wants no partial rollout.
+	AllOrNone bool
+	// Untried are the keys of the members whose content no site has passed with.
+	Untried []string
 	// OneFirst means that one site must pass before all others change together.
 	OneFirst bool
 	// Differs is a message if the clusters run something else than a restore or an import recorded. No
@@ -91,6 +97,7 @@ func NewPolicy(d *model.Deployment, update Update, defaults Defaults) Policy {
 	p.OneFirst = d.Everywhere() && p.Check != nil && namesNoOrder && !update.Passed
 	p.Strategy, p.Deadline = p.Way(), p.ProgressDeadline.Or(defaults.Deadline)
 	p.RollsBack = !update.Rollback && (whole || p.OnFailure == model.OnFailureRollback)
+	p.AllOrNone = whole
 	if d.Everywhere() && p.MaxOffline == nil {
 		p.MaxOffline = new(model.Share("50%"))
 		if whole {

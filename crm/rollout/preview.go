@@ -31,9 +31,10 @@ type Forecast struct {
 // Preview repeats Decide as if each unit ran and passed, and as if a user resumed and approved. Its
 // clock jumps to the next window when nothing else is left.
 func Preview(policy Policy, previous *model.RolloutStatus, clusters []Cluster, clock Clock) Forecast {
-	policy.Paused, policy.BacksUpFirst, clock.Stalled, clusters = false, false, 0, slices.Clone(clusters)
+	policy.Paused, policy.BacksUpFirst, policy.Examines, clock.Stalled, clusters = false, false, false, 0, slices.Clone(clusters)
 	for i := range clusters {
 		clusters[i].Unverified, clusters[i].Unchecked, clusters[i].Restoring, clusters[i].parts = false, false, 0, nil
+		clusters[i].Turn = Turn{}
 	}
 	if previous != nil && previous.Phase != model.RolloutComplete {
 		previous = &model.RolloutStatus{Revision: previous.Revision, Behind: previous.Behind, Missed: previous.Missed, Unapproved: previous.Unapproved}
@@ -107,7 +108,7 @@ func (r *round) carryOut() (wave Wave, changed bool) {
 }
 
 func (c *Cluster) succeed(with Content) {
-	c.Has, c.State, c.Check = with, Running, Check{}
+	c.Has, c.State, c.Check, c.Health = with, Running, Check{}, Health{}
 	c.Serves, c.Untried, c.InWave, c.Older = true, false, false, false
 }
 

@@ -48,7 +48,7 @@ func (r *round) isActive() bool {
 // findMembers sets members and optional.
 func (r *round) findMembers() {
 	r.members = r.all
-	if !r.all.any(func(c *Cluster) bool { return c.Untried }) {
+	if !r.all.any(func(c *Cluster) bool { return c.Untried || c.aside }) {
 		return
 	}
 	// The first revision needs all sites that answer, or it would be complete as soon as one runs it.
@@ -58,7 +58,8 @@ func (r *round) findMembers() {
 	r.optional = map[*Cluster]bool{}
 	for _, c := range r.all {
 		dispensable := !r.open || othersProve || overdue
-		r.optional[c] = r.mayBeOptional(c) && (dispensable || othersMayRun && !mayRun(c))
+		isNew := r.mayBeOptional(c) && (dispensable || othersMayRun && !mayRun(c))
+		r.optional[c] = isNew || c.aside && r.open
 	}
 	r.members = r.all.where(func(c *Cluster) bool { return !r.optional[c] })
 }
@@ -99,7 +100,7 @@ func (r *round) hasPassed() bool {
 	if !r.mayPass() || r.members.any(lacks) || !r.absence.excused {
 		return false
 	}
-	return !r.ranNowhere() && r.wave.done
+	return !r.ranNowhere() && r.wave.done && !r.failure.isOfModule
 }
 
 // ranNowhere reports whether all clusters that could have tried the update are behind.
@@ -117,6 +118,8 @@ type absence struct {
 	// rollout need not wait for them.
 	behind  fleet
 	excused bool
+	// mayLose is the same without the unprepared ones, which must not make a rollout fail.
+	mayLose bool
 	// lost lists the clusters that the rollout has left behind in the middle of their wave, even if
 	// they are back. suspicious means that it has just grown beyond one, so the update may be the cause.
 	lost       []string
@@ -125,11 +128,12 @@ type absence struct {
 
 func (r *round) findAbsence() absence {
 	a := absence{behind: r.members.where((*Cluster).behind)}
-	a.excused = r.Rollback || len(a.behind)-a.behind.count((*Cluster).frozen) <= r.MaxOffline.AtMost(len(r.members))
+	spare := r.MaxOffline.AtMost(len(r.members)) - len(a.behind) + a.behind.count((*Cluster).frozen)
+	a.excused, a.mayLose = r.Rollback || spare >= 0, r.Rollback || spare+a.behind.count(isUnprepared) >= 0
 	if r.previous.Revision == r.Revision {
 		a.lost = slices.Clone(r.previous.LostClusters())
 	}
-	if r.Rollback || !a.excused {
+	if r.Rollback || !a.mayLose {
 		return a
 	}
 	for _, c := range a.behind {

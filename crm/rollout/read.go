@@ -117,6 +117,9 @@ func (s *Subject) read(newest model.Revision, asksReturn bool, all subjects) Sit
 		found.KeptOut = s.Plan.KeptOut
 	}
 	found.Policy = NewPolicy(d, update, s.Defaults)
+	if s.Plan != nil && s.History.IsUntried(&found.Update, s.Units) {
+		found.Policy.Untried = []string{d.Key}
+	}
 	found.Clusters = s.clusters(&found, noGood)
 	return found
 }

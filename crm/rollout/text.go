@@ -31,7 +31,10 @@ func queuedText(changing fleet, unknown []string) string {
 
 // behindText names the clusters that are behind, except those of waitsText.
 func behindText(behind fleet) string {
-	behind = behind.where(func(c *Cluster) bool { return !c.missed && !c.frozen() && !c.unsaved })
+	behind = behind.where(func(c *Cluster) bool {
+		isNamed := c.unsaved || c.Turn.unprepared || c.excused
+		return !c.missed && !c.frozen() && !isNamed
+	})
 	switch {
 	case len(behind) == 0:
 		return ""
@@ -70,15 +73,13 @@ func (r *round) held(except model.RolloutCause) (all []Held) {
 }
 
 // waitsText lists the notable holds, except those of the cause that the message describes.
-func (r *round) waitsText(said model.RolloutCause) string {
+func (r *round) waitsText(said verdict) string {
 	var texts []string
-	for _, held := range r.held(said) {
+	for _, held := range r.held(said.cause) {
 		texts = append(texts, held.String())
 	}
-	if skipped := r.skippedText(); skipped != "" {
-		texts = append(texts, skipped)
-	}
-	return strings.Join(texts, "; ")
+	texts = append(texts, r.skippedText(), excusedText(r.all.where(isExcused)), untriedText(r.Untried, said))
+	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), "; ")
 }
 
 // soakText says which clusters have changed, which come next, and when.

@@ -57,7 +57,7 @@ func (r *round) isLastWave() bool { return !r.needsApproval && !r.members.any((*
 func (r *round) blocks(c *Cluster) bool {
 	switch {
 	case c.offline():
-		return c.lost() && !r.absence.excused // it keeps its place, because the update may have killed it
+		return c.lost() && !r.absence.mayLose // it keeps its place, because the update may have killed it
 	case !c.changing():
 		return false
 	case r.continues() && (c.State == Refused || r.isLate()):
@@ -69,7 +69,8 @@ func (r *round) blocks(c *Cluster) bool {
 // isLate reports whether the units that don't run yet have had their time.
 func (r *round) isLate() bool {
 	asked := r.was(model.RolloutPaused) && r.previous.Reason.NeedsApproval()
-	waitedAtGates := (r.hasWindows || r.BacksUpFirst) && r.wasFor(model.RolloutProgressing, model.RolloutWaiting)
+	prepared := r.was(model.RolloutProgressing) && (r.previous.Cause == model.CausePreparing || r.previous.Cause == model.CauseModules)
+	waitedAtGates := prepared || (r.hasWindows || r.BacksUpFirst) && r.wasFor(model.RolloutProgressing, model.RolloutWaiting)
 	return asked || waitedAtGates || r.staysFailed() || r.stalled(model.RolloutChanging) >= r.Deadline
 }
 
@@ -116,7 +117,7 @@ func (r *round) callsCheck(c *Cluster) bool {
 // staysInWave reports whether a cluster's unit of the update belongs to the current wave after a step.
 func (r *round) staysInWave(c *Cluster, step Step) bool {
 	switch {
-	case !r.tests(), !r.open, r.completes, step.Due != DueUpdate:
+	case !r.tests(), !r.open, r.completes, c.aside, step.Due != DueUpdate:
 		return false
 	case step.Begins != 0:
 		return true
@@ -145,7 +146,7 @@ func (r *round) reopensWave() bool {
 	}
 	goesOn := r.completes
 	for i, step := range r.steps {
-		goesOn = goesOn || !r.optional[r.all[i]] && (step.Begins == Release || step.Wait == backupHold)
+		goesOn = goesOn || !r.optional[r.all[i]] && (step.Begins == Release || step.Wait.isPreparation())
 	}
 	passed := r.members.where(func(c *Cluster) bool { return goesOn && c.hasTried() && c.online() && !c.InWave })
 	for _, c := range passed[:min(len(passed), MostRechecks)] {

@@ -21,7 +21,7 @@ type shutter struct {
 	// missed means that the cluster lacks the update, and was offline in its window.
 	missed bool
 	// skipped means that the cluster is closed, and counts as behind: it is frozen, has missed its window, or
-	// has nothing to do with a rollback. A cluster whose backup has failed is skipped too.
+	// has nothing to do with a rollback. A cluster whose backup has failed, or that is unprepared, is skipped too.
 	skipped bool
 	// changes is when the window next opens or closes, or zero.
 	changes time.Time
@@ -94,7 +94,7 @@ func (c *Cluster) isUpdatedBy(change Change) bool {
 
 // fetchesModules reports whether a cluster should get the update's modules before its turn in a window.
 func (r *round) fetchesModules(c *Cluster, step Step) bool {
-	isLater := !c.changes.IsZero() && step.Begins == 0
+	isLater := !c.changes.IsZero() && step.Begins == 0 && !step.FetchesGood
 	updateWillCome := !r.Unplanned && (r.isActive() || !r.open)
 	return isLater && c.online() && !c.held() && updateWillCome
 }
@@ -126,7 +126,8 @@ func (r *round) nextOpening(counts func(*Cluster) bool) (waiting fleet, first ti
 func (r *round) holdingUp() map[*Cluster]bool {
 	needsMore, holding := !r.absence.excused || r.ranNowhere(), map[*Cluster]bool{}
 	for _, c := range r.members {
-		holding[c] = c.waits() || c.behind() && needsMore || r.needsApproval && isAwaitedCanary(c)
+		holdsApproval := r.needsApproval && isAwaitedCanary(c)
+		holding[c] = c.waits() || c.behind() && needsMore || holdsApproval
 	}
 	return holding
 }
@@ -236,7 +237,7 @@ func (r *round) waveTime() time.Duration { return time.Minute + r.Soak.Value() }
 // rests reports whether no change is under way, or waits for its wave or the end of a pause.
 func (r *round) rests() bool {
 	goesOn := func(s Step) bool {
-		return s.Begins != 0 || s.Wait.Cause == model.CauseWave || s.Wait.Cause == model.CausePaused
+		return s.Begins != 0 || s.Prepares || s.Wait.Cause == model.CauseWave || s.Wait.Cause == model.CausePaused
 	}
 	return !slices.ContainsFunc(r.steps, goesOn) && !r.all.any(func(c *Cluster) bool { return r.isCatchingUp(c) && !r.failsToCatchUp(c) })
 }

@@ -54,6 +54,8 @@ func (in Input) diskEvents() (events []model.Event) {
 			events = append(events, in.unitEvent(unit, "RestartedAfterFullVolume",
 				"the data grid has ended, and may lack the writes since its volume was full; import your export, or a backup from oprc-pm objects backups %s --cluster %s",
 				unit.DeploymentKey, unit.Cluster))
+		case unit.Disk.Full == "" && old.Disk.Full == model.FullNow:
+			events = append(events, in.recovery(&unit, "VolumeHasRoom", "the volume has room again", func(u *model.UnitStatus) string { return string(u.Fullness()) }))
 		case unit.Disk.Reason == model.ReasonGuardDropped:
 			events = append(events, in.unitEvent(unit, model.ReasonGuardDropped,
 				"the data grid runs without its guard, so a power cut loses the writes of up to 35 s: %s", unit.Disk.Message))

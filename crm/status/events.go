@@ -39,9 +39,11 @@ func Events(in Input, observed model.DeploymentObserved) []model.Event {
 	events = append(events, in.diskEvents()...)
 	events = append(events, in.objectEvents(observed)...)
 	events = append(events, in.replicationEvents(observed)...)
+	events = append(events, in.troubleEvents(events)...)
 	events = append(events, in.backupEvents()...)
 	events = append(events, in.rolloutEvents(observed.RolloutStatus, in.RevisionName)...)
 	events = append(events, in.missedEvents(observed.RolloutStatus)...)
+	events = append(events, in.turnEvents(observed.RolloutStatus)...)
 	// A unit that the rollout has not reached also runs, so Ready alone would report each wave.
 	runs := func(o model.DeploymentObserved) bool {
 		return isTrue(o.Conditions, model.ConditionReady) && o.Condition == model.DeploymentRunning
@@ -174,6 +176,9 @@ func (in Input) rolloutEvents(now *model.RolloutStatus, name string) []model.Eve
 		return nil
 	}
 	if now.Revision > 1 && (before == nil || before.Revision != now.Revision) {
+		if in.IsReturn && was != model.RolloutRolledBack {
+			add(model.EventNormal, "RolloutUndone", "goes back to revision %d on request", in.Deployment.PinnedTo())
+		}
 		add(model.EventNormal, "RolloutStarted", "rolling out %s to %s", name, model.Counted(int(now.Total), "cluster"))
 	}
 	newReason := before == nil || before.Revision != now.Revision || before.Reason != now.Reason
@@ -242,19 +247,6 @@ func isTrue(conditions []model.Condition, kind string) bool {
 	return slices.ContainsFunc(conditions, func(c model.Condition) bool {
 		return c.Type == kind && c.Status == model.ConditionTrue
 	})
-}
-
-// backupEvents returns an event when backups begin to fail, become overdue, or work again.
-func (in Input) backupEvents() []model.Event {
-	before := in.Deployment.BackedUp()
-	switch {
-	case len(in.BackedUp) == 0 || in.BackedUp[0].Reason == before.Reason:
-	case in.BackedUp[0].Status == model.ConditionFalse:
-		return []model.Event{in.event(model.EventWarning, in.BackedUp[0].Reason, "%s", in.BackedUp[0].Message)}
-	case in.BackedUp[0].Status == model.ConditionTrue && before.Status == model.ConditionFalse:
-		return []model.Event{in.event(model.EventNormal, "ObjectBackupRecovered", "backups are on time again")}
-	}
-	return nil
 }
 
 // Movement is a deployment's move from one cluster to another.

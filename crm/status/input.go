@@ -23,8 +23,12 @@ type Input struct {
 	Revision uint64
 	// RevisionName is the revision's display name.
 	RevisionName string
+	// IsReturn means that the revision is a rollback to a good one.
+	IsReturn bool
 	// FailedIn names the clusters that make the rollout fail.
 	FailedIn []string
+	// Begins has the clusters that begin to change, by the revision that they get.
+	Begins map[uint64][]string
 	// Holds says why clusters wait, by name.
 	Holds map[string]rollout.Hold
 	// Delays says how long the changes have waited in the leader's queue, by cluster.

@@ -42,7 +42,11 @@ func (in Input) objectEvents(observed model.DeploymentObserved) []model.Event {
 			events = append(events, in.unitEvent(unit, "DataGridRestarted",
 				"the data grid of unit %s began anew: it has what other clusters held copies of, and lost the rest", unit.ID))
 		case old.Phase == model.UnitRunning && unit.Phase == model.UnitDeploying && unit.Runs == "" && in.Capabilities(unit.Cluster).Seen():
-			events = append(events, in.unitEvent(unit, "UnitIncomplete", "%s", cmp.Or(unit.Message, "some of its pods are not ready")))
+			e := in.unitEvent(unit, "UnitIncomplete", "%s", cmp.Or(unit.Message, "some of its pods are not ready"))
+			if unit.Volume != nil { // each restart and each restore has such a gap; if it lasts, the unit gets a Trouble
+				e.Type = model.EventNormal
+			}
+			events = append(events, e)
 		}
 	}
 	return events
@@ -82,7 +86,7 @@ func (in Input) formerVolumeID(unit, old model.UnitStatus) string {
 // the join with --replace that the unit has now seen.
 func (in Input) isFirstAfterReplacement(unit model.UnitStatus) bool {
 	there := plan.UnitsIn(in.Stored, unit.Cluster)
-	return slices.ContainsFunc(there, plan.ServedOnVolume) &&
+	return slices.ContainsFunc(there, model.UnitStatus.UsesClaim) &&
 		!slices.ContainsFunc(there, func(old model.UnitStatus) bool { return old.SiteReplaced >= unit.SiteReplaced })
 }
 

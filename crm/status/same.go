@@ -35,19 +35,10 @@ func SameRollout(a, b *model.RolloutStatus) bool {
 		return a == b
 	}
 	one, other := *a, *b
-	one.Since, other.Since = time.Time{}, time.Time{}
-	one.Behind, other.Behind, one.Lost, other.Lost = nil, nil, nil, nil
-	one.Missed, other.Missed, one.Windows, other.Windows = nil, nil, model.WindowWait{}, model.WindowWait{}
-	one.BackupFailed, other.BackupFailed, one.Members, other.Members = nil, nil, nil, nil
+	one.Since, other.Since, one.Windows, other.Windows = time.Time{}, time.Time{}, model.WindowWait{}, model.WindowWait{}
 	one.RolledBack.At, other.RolledBack.At = time.Time{}, time.Time{} // it changes only with the revision
 	sameWindows := a.Windows.Clusters == b.Windows.Clusters && a.Windows.Opens.Equal(b.Windows.Opens) && a.Windows.Ends.Equal(b.Windows.Ends)
-	if !sameWindows || !slices.Equal(a.MissedClusters(), b.MissedClusters()) || !slices.Equal(a.BackupFailedClusters(), b.BackupFailedClusters()) {
-		return false
-	}
-	if !slices.Equal(a.GroupMembers(), b.GroupMembers()) {
-		return false
-	}
-	return one == other && slices.Equal(a.BehindClusters(), b.BehindClusters()) && slices.Equal(a.LostClusters(), b.LostClusters()) && a.Since.Equal(b.Since)
+	return sameWindows && a.Since.Equal(b.Since) && reflect.DeepEqual(one, other)
 }
 
 func sameCondition(a, b model.Condition) bool {

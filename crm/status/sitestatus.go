@@ -101,17 +101,17 @@ func (o observer) siteState(cluster string) (state model.SiteState, why string) 
 	// Only other units are there.
 	old := there[max(0, slices.IndexFunc(there, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning }))]
 	if state, why = o.unitState(old, nil); state == model.SiteRunning && !o.Desired.Unplanned {
-		if state = model.SiteWaiting; slices.Contains(o.Progress.MissedClusters(), cluster) || hold.Cause == model.CauseBackupFailed {
+		if state = model.SiteWaiting; slices.Contains(o.Progress.MissedClusters(), cluster) || hold.LeavesBehind() {
 			why = hold.Text
 		}
 	}
 	return state, why
 }
 
-// isClosed reports whether a hold is that of a window, or of a backup that has failed. A complete rollout does not wait
+// isClosed reports whether a hold is that of a window, or of a preparation that has failed or is late. A complete rollout does not wait
 // for such a site.
 func isClosed(hold rollout.Hold) bool {
-	return hold.Cause == model.CauseWindow || hold.Cause == model.CauseFrozen || hold.Cause == model.CauseBackupFailed
+	return hold.Cause == model.CauseWindow || hold.Cause == model.CauseFrozen || hold.LeavesBehind()
 }
 
 // unitState is siteState for a site that answers, by one of its units.

@@ -196,7 +196,8 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	orchestrator, err := control.New(ControlConfig(s.cfg, crmCfg.LocalClusters()), control.Deps{
 		Store: countedStore{s.backend.store, s.trends}, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set, Tracer: s.tracer,
 		KnowVolumes: s.backend.knowVolumes, KnowFields: s.backend.knowFields, MissingModule: s.modules.Missing, Agent: hub.Agent, Lag: &lag.Meter{},
-		Backups: func(d *model.Deployment) (model.BackupStatus, model.Condition) { return s.objectBackups.Report(d) },
+		Backups:        func(d *model.Deployment) (model.BackupStatus, model.Condition) { return s.objectBackups.Report(d) },
+		BackupFailures: func(key string) map[string]string { return s.objectBackups.Failures(key) },
 		Rescue: func(ctx context.Context, key, cluster string) (string, error) {
 			return s.objectBackups.Rescue(ctx, key, cluster)
 		},

@@ -28,9 +28,11 @@ type Decision struct {
 	// Amended are earlier revisions to write before it.
 	Amended []model.Revision
 	Events  []model.Event
-	Checks  []CheckCall
-	// Fetches are the units whose modules should reach their sites before the windows open.
-	Fetches []model.DeploymentUnit
+	// Checks are the calls in waves and after catch-ups, and Exams those that tell whether a site is sick.
+	Checks, Exams []CheckCall
+	// Prepares are the clusters that are being prepared. Fetches are the units whose modules should reach their sites.
+	Prepares []string
+	Fetches  []model.DeploymentUnit
 	// Backups has the revisions before which clusters are to have a backup now.
 	Backups map[string]uint64
 	// Forget means that nothing is left of a deleted deployment.
@@ -59,14 +61,14 @@ func (in Input) decideWithPlan(roll rolled) Decision {
 	d.Units, d.ReturnTo = diff(step, in.Units, in.Now), roll.returnTo()
 	roll.markRevocable(in.Units, d.Units, in.Now)
 	roll.renumber(d.Units)
-	d.Fetches, d.Backups = roll.unitsToFetch(&in.Desired.Plan), roll.backupsWanted()
-	d.Checks = roll.markChecks(in.Desired, d.Units)
+	in.prepare(&d, roll)
 	unsaved := in.saveLeaving(&d)
 	markLeaving(in.Desired.Leaving(), d.Units)
-	in.markUntried(d.Units)
+	in.markSites(&d, roll)
 	facts := in.statusInput(d.Units, in.wantedBy(&roll.Update))
 	facts.Places, facts.Moves, facts.Progress, facts.Holds = places, roll.moves, &roll.Status, roll.holds()
 	facts.Revision, facts.RevisionName, facts.FailedIn = roll.Update.Revision, roll.Policy.Name, roll.FailedIn
+	facts.Begins, facts.IsReturn = roll.begins(), roll.Policy.Rollback
 	d.Observed = status.Observe(facts)
 	d.Events = append(status.Events(facts, d.Observed), unsaved...)
 	return d
@@ -91,8 +93,8 @@ func (in Input) decideWithoutPlan(roll rolled) Decision {
 	in.Desired = roll.assign(in.Desired, nil)
 	d := Decision{Desired: in.Desired, Again: Sooner(roll.Again, roll.WindowChange), Units: diff(in.step(roll, old.PlacedOn), in.Units, in.Now)}
 	roll.markRevocable(in.Units, d.Units, in.Now)
-	d.Backups, d.Checks = roll.backupsWanted(), roll.markChecks(in.Desired, d.Units)
-	in.markUntried(d.Units)
+	in.prepare(&d, roll)
+	in.markSites(&d, roll)
 	facts := in.statusInput(d.Units, in.wantedBy(nil))
 	if roll.Update.Revision != 0 {
 		d.revision, d.Amended, d.ReturnTo = in.revisionToStore(roll), roll.Amended, roll.returnTo()
@@ -102,6 +104,28 @@ func (in Input) decideWithoutPlan(roll rolled) Decision {
 	d.Observed = status.Observe(facts)
 	d.Events = status.Events(facts, d.Observed)
 	return d
+}
+
+// prepare adds the work beside the units' own calls to a decision.
+func (in *Input) prepare(d *Decision, roll rolled) {
+	d.Fetches, d.Backups = roll.unitsToFetch(&in.Desired.Plan), roll.backupsWanted()
+	d.Checks = roll.markChecks(in.Desired, d.Units)
+	d.Exams = roll.markExcuses(d.Units)
+	for i, step := range roll.Steps {
+		if step.Prepares {
+			d.Prepares = append(d.Prepares, roll.Clusters[i].Name)
+		}
+	}
+}
+
+// markSites completes a decision's records with the facts that belong to their sites.
+func (in *Input) markSites(d *Decision, roll rolled) {
+	in.markUntried(d.Units)
+	in.inheritVolumes(d.Units)
+	d.Again = Sooner(d.Again, in.markTroubles(d.Units, &roll.Status))
+	if passed, doubted := in.History.FirstTrial(d.Units); roll.Policy.Group != "" && (passed != nil || doubted != nil) {
+		d.Again = time.Millisecond
+	}
 }
 
 // step returns the target of diff.

@@ -35,7 +35,7 @@ func (g Group) NeedsHistory() bool {
 		newest, group := in.Stored.Revision, in.Stored.Deployment.Group()
 		isJoining := newest.Group.Name != group || newest.Revision != g[0].Stored.Deployment.Revision
 		mayAwaitMember := in.Stored.Deployment.RolloutStatus.Behind != nil
-		return group != "" && (isJoining || mayAwaitMember)
+		return group != "" && (isJoining || mayAwaitMember || newest.Untried)
 	})
 }
 
@@ -68,7 +68,8 @@ func (g Group) withCommonPlanning() Group {
 	for i := range common {
 		in := &common[i]
 		d := &in.Stored.Deployment
-		in.group = common
+		in.group, in.Units = common, slices.Clone(in.Units)
+		in.markTroubles(in.Units, d.RolloutStatus)
 		var why *plan.Error
 		switch {
 		case in.Desired.Unplanned && (!d.IsWithdrawn() || !in.Desired.MayRepair()):
@@ -85,9 +86,8 @@ func (g Group) withCommonPlanning() Group {
 	return common
 }
 
-// Baseline returns the write that stores the first revision of a group that running deployments have joined, or nil if
-// none is due. It must precede the group's next decision.
-func (g Group) Baseline() Write {
+// Preliminaries returns the writes to a group's history that must precede its next decision. Usually there are none.
+func (g Group) Preliminaries() []Write {
 	if g[0].Stored.Deployment.Group() == "" {
 		return nil
 	}
@@ -95,6 +95,41 @@ func (g Group) Baseline() Write {
 	for i := range g {
 		subjects[i] = g[i].subject(nil)
 	}
+	if w := g.baseline(subjects); w != nil {
+		return []Write{w}
+	}
+	return append(g.rejoin(subjects), g.firstTrial()...)
+}
+
+// rejoin gives deleted members that were applied again their parts of the group's revisions. The last write gives
+// them the group's status, so a crash repeats all.
+func (g Group) rejoin(subjects []rollout.Subject) (writes []Write) {
+	theirs, isCurrent := &g.Oldest().Stored.Deployment, false
+	for _, parts := range rollout.Rejoins(subjects) {
+		w := g.guards()
+		for i, part := range parts {
+			if w[i].Revision = part; part == nil {
+				continue
+			}
+			d := &g[i].Stored.Deployment
+			part.ChangedBy, part.PackageResourceVersion = d.ChangedBy, g[i].Stored.Package.ResourceVersion
+			if isCurrent = part.Revision == theirs.Revision && theirs.RolloutStatus != nil; isCurrent {
+				observed := d.DeploymentObserved
+				observed.Revision, observed.RolloutStatus = part.Revision, new(*theirs.RolloutStatus)
+				observed.ShardType, observed.DefaultCluster, observed.RestoreIndex = g[i].ShardType, g[i].DefaultCluster, g[i].Stored.Restore
+				observed.RolloutStatus.Generation, w[i].Observed = d.Generation, &observed
+			}
+		}
+		writes = append(writes, w)
+	}
+	if !isCurrent {
+		return nil // the members come with a release
+	}
+	return writes
+}
+
+// baseline returns the write that stores the first revision of a group that running deployments have joined, or nil.
+func (g Group) baseline(subjects []rollout.Subject) Write {
 	parts := rollout.Baselines(subjects)
 	if parts == nil {
 		return nil

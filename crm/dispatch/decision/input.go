@@ -52,6 +52,8 @@ type Input struct {
 	// BacksUpFirst means that changes wait for backups, and BackupsBefore has the state of those.
 	BacksUpFirst  bool
 	BackupsBefore map[string]rollout.Backup
+	// AsksSites means that changes wait for exams and downloads. A rehearsal has no sites to ask.
+	AsksSites bool
 	// group holds the inputs of all members. Group.Decide sets it.
 	group Group
 }
@@ -84,8 +86,11 @@ type Insight struct {
 	// those waits since the rollout's last progress.
 	Delays       map[string]status.Delay
 	LongestDelay time.Duration
-	// Checks holds the results of the rollout's check.
-	Checks map[storage.UnitRef]rollout.Check
+	// Checks and Exams hold the results of the calls that a Decision has asked for.
+	Checks, Exams map[storage.UnitRef]rollout.Check
+	// Preparing is how long each cluster has been prepared, and Fetches has their downloads.
+	Preparing map[string]time.Duration
+	Fetches   map[string]Fetch
 	// Messages holds the clusters' latest messages about units that are not running. It is set only
 	// during a rollout.
 	Messages map[storage.UnitRef]string

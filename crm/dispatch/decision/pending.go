@@ -44,7 +44,7 @@ func (p Pending) Apply(s Stored, now time.Time) []model.UnitStatus {
 			moved = append(moved, unit)
 		}
 	}
-	return p.addFound(s.Deployment, moved, now)
+	return p.addFound(s, moved, now)
 }
 
 // A control plane that was rebuilt from documents has no record of the units that its predecessor
@@ -56,8 +56,8 @@ func (p Pending) Apply(s Stored, now time.Time) []model.UnitStatus {
 const foundText = "found running, without a record of it"
 
 // addFound adds the records of units that were found.
-func (p Pending) addFound(d model.Deployment, units []model.UnitStatus, now time.Time) []model.UnitStatus {
-	count := len(units)
+func (p Pending) addFound(s Stored, units []model.UnitStatus, now time.Time) []model.UnitStatus {
+	d, count := &s.Deployment, len(units)
 	for ref, note := range p.found() {
 		isIt := func(u model.UnitStatus) bool {
 			return u.Cluster == ref.Cluster && (u.ID == note.Unit || u.CRMID == note.Unit)
@@ -71,11 +71,34 @@ func (p Pending) addFound(d model.Deployment, units []model.UnitStatus, now time
 			Grid: note.Grid, Stateful: note.Stateful, Copies: note.Copies, Served: note.Stateful, Volume: note.Volume,
 			Verification: model.Verification{State: model.Unverified},
 		})
+		if last := s.lastSeenIn(ref.Cluster); last != nil && p.Results[storage.RefOf(*last)].Found != nil {
+			goBack(&units[len(units)-1], last, now)
+		}
 	}
 	if len(units) > count {
 		slices.SortFunc(units, storage.CompareUnits)
 	}
 	return units
+}
+
+// lastSeenIn returns the record of a cluster in which this control plane has seen the deployment run since the last
+// restore, or nil.
+func (s Stored) lastSeenIn(cluster string) *model.UnitStatus {
+	u := plan.NewestWanted(plan.UnitsIn(s.Units, cluster))
+	if u == nil || s.WasRestored() || u.Verification.State != "" || u.GridPod == "" && !u.InheritsClaim {
+		return nil
+	}
+	return u
+}
+
+// goBack describes a unit that was found in place of the last one. The site has started from an old disk, so the records
+// of the other sites stay trusted, and this one changes in its turn. It keeps its number, or a second backup before
+// that revision would have the old objects.
+func goBack(found, last *model.UnitStatus, now time.Time) {
+	if last.UsesClaim() {
+		inherit(found, last)
+	}
+	found.Verification, found.Revision, found.WentBack = model.Verification{}, last.Revision, now.UnixMilli()
 }
 
 func (p Pending) found() map[storage.UnitRef]*crm.Note {

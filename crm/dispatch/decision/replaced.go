@@ -47,7 +47,7 @@ func (g Group) LastCalls() (calls []CheckCall) {
 	var clusters []string
 	for _, in := range g {
 		for _, u := range in.Units {
-			isChanged := u.Revision == in.Stored.Deployment.Revision && in.answers(u)
+			isChanged := u.Revision == in.Stored.Deployment.Revision && in.answers(u) && u.Excuse == ""
 			if isChanged && len(clusters) < rollout.MostRechecks && !slices.Contains(clusters, u.Cluster) {
 				clusters = append(clusters, u.Cluster)
 			}
@@ -80,7 +80,7 @@ func (g Group) Judge(failure *model.Rejection) Write {
 		judged := *in.Stored.Revision
 		judged.LiftsWindows, judged.Rejected, w[i].Revision = false, failure, &judged
 		if failure == nil {
-			judged.GoodSince, judged.Provisional = &in.Now, true
+			judged.GoodSince, judged.Provisional, judged.Untried = &in.Now, true, in.History.IsUntried(&judged, in.Units)
 		} else {
 			w[i].Events = []model.Event{in.Warning("RevisionRejected", failure.Cluster, fmt.Sprintf("revision %d is rejected: %s", judged.Revision, failure.Cause))}
 			w[i].Events[0].Group = in.Stored.Deployment.Group()

@@ -62,7 +62,7 @@ func ApplyResult(record model.UnitStatus, o Result, now time.Time) (next model.U
 	}
 	next = record
 	if o.Err == nil && o.Call == CallDeploy && o.Found == nil && o.Seen == nil {
-		next.CRMID = o.CRMID
+		next.CRMID, next.RuntimeGeneration = o.CRMID, 0
 	}
 	if o.Err == nil && o.Call == CallDelete {
 		next.OldRevision = 0 // its data grid is stopping
@@ -169,6 +169,14 @@ func applyCondition(record model.UnitStatus, o Result, now time.Time) model.Unit
 	before := record
 	if o.Modules != (model.UnitModules{}) {
 		record.Modules = o.Modules
+	}
+	if record.Volume != nil && o.Generation != 0 {
+		// A newer generation alone is not worth a write.
+		if o.Generation < record.RuntimeGeneration {
+			record.RuntimeGeneration, record.WentBack = o.Generation, now.UnixMilli()
+		} else if o.Phase == model.UnitRunning && before.Phase != o.Phase {
+			record.RuntimeGeneration = o.Generation
+		}
 	}
 	if o.Disk != nil {
 		record.Disk = *o.Disk

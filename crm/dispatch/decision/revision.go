@@ -128,7 +128,7 @@ func (in Input) revisionToStore(roll rolled) *model.Revision {
 	isGood := revision.GoodSince != nil && revision.Rejected == nil && !revision.Provisional
 	switch {
 	case hasPassed && (!isGood || revision.Generation != d.Generation):
-		revision.Provisional, revision.Rejected = false, nil
+		revision.Provisional, revision.Rejected, revision.Untried = false, nil, len(roll.Policy.Untried) > 0
 		revision.GoodSince, revision.Generation = cmp.Or(revision.GoodSince, &in.Now), d.Generation
 		if !revision.Withdrawn {
 			revision.Deployment, revision.Bindings, revision.Class = rollout.Document(*d, p), p.Bindings, &p.ClassSpec
@@ -164,7 +164,7 @@ func (in Input) rejection(s *model.RolloutStatus) *model.Rejection {
 		why.Cause = s.Message
 		fails := func(u model.UnitStatus) bool {
 			isTested := u.Revision == s.Revision || s.Group != "" && u.InWave // an unchanged member keeps its number
-			return isTested && (u.FailsCheck || u.Failing())
+			return isTested && u.Excuse == "" && (u.FailsCheck || u.Failing())
 		}
 		for _, member := range in.group {
 			if at := slices.IndexFunc(member.Units, fails); at >= 0 {

@@ -65,11 +65,19 @@ func (in *Input) subject(places []model.PlacedCluster) rollout.Subject {
 // update have waited for their turns.
 func (in *Input) addInsight(s *rollout.Situation, clock *rollout.Clock) (delays []time.Duration) {
 	s.Policy.Name, s.Policy.BacksUpFirst = nameOf(s.Update, in.Stored.Deployment.PackageName), in.BacksUpFirst
+	s.Policy.Examines = in.AsksSites
 	in.Doubts.restrain(s, s.Key)
 	clock.Stalled = min(clock.Stalled, in.Insight.Stalled)
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
 		c.Restoring, c.Backup = in.Stored.Restoring[c.Name], in.BackupsBefore[c.Name]
+		if s.Policy.Revision == in.Stored.Deployment.Revision {
+			c.Turn.For, c.Turn.Begun = in.Insight.Preparing[c.Name]
+		}
+		c.Turn.Update, c.Turn.Good = in.downloadOf(&in.Desired.Plan, c.Name), in.downloadOf(s.GoodPlan, c.Name)
+		if c.Serving != nil {
+			c.Exam = in.Insight.Exams[storage.RefOf(*c.Serving)]
+		}
 		if c.Unit == nil {
 			continue
 		}
@@ -164,6 +172,21 @@ func (r rolled) renumber(units []model.UnitStatus) {
 			}
 		}
 	}
+}
+
+// begins returns the clusters whose units begin to change, by the revision that they get.
+func (r rolled) begins() map[uint64][]string {
+	begins := map[uint64][]string{}
+	for i, step := range r.Steps {
+		number := r.Policy.Good
+		if step.Due == rollout.DueUpdate {
+			number = r.Policy.Revision
+		}
+		if step.Begins != 0 && step.Begins != rollout.Repair {
+			begins[number] = append(begins[number], r.Clusters[i].Name)
+		}
+	}
+	return begins
 }
 
 // holds returns the objection that keeps each cluster from what it needs most, if there is one.

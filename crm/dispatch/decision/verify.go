@@ -37,7 +37,7 @@ func (in *Input) Verify(older []plan.Plan, digest func(cluster string, unit *mod
 // advance returns the records with their next Verification.
 func (v verifier) advance() []model.UnitStatus {
 	units, guarded := slices.Clone(v.Units), v.IsGuarded()
-	anyFound := slices.ContainsFunc(units, func(u model.UnitStatus) bool { return !v.isRecorded(u) })
+	anyFound := slices.ContainsFunc(units, func(u model.UnitStatus) bool { return !v.isRecorded(u) && u.WentBack == 0 })
 	for i := range units {
 		record := &units[i]
 		state := record.Verification.State
@@ -161,6 +161,6 @@ func (d doubts) restrain(s *rollout.Situation, key string) {
 	s.Policy.RollsBack = s.Policy.RollsBack && !d.keepsFound && !s.Update.Overrides
 	if len(d.differing) > 0 {
 		s.Policy.Differs = fmt.Sprintf("the documents do not match what runs in %s, as after a restore or an import, so nothing is changed; "+
-			"apply the files that match, or roll these documents out with oprc-pm rollout resume %s", model.NameList(d.differing), shell.Quote(key))
+			"apply the files that match, or roll these documents out, without an automatic rollback, with oprc-pm rollout resume %s", model.NameList(d.differing), shell.Quote(key))
 	}
 }

@@ -135,13 +135,3 @@ func (o Result) accepts(record model.UnitStatus) bool {
 func (o Result) revokes(record model.UnitStatus) bool {
 	return o.Revoked && record.OldRevision != 0 && o.Content == record.Content()
 }
-
-// unitsToFetch returns the update's units whose modules should reach their sites before the windows open.
-func (r rolled) unitsToFetch(update *plan.Plan) (units []model.DeploymentUnit) {
-	for i, step := range r.Steps {
-		if step.FetchesModules && update.Units[i].HasModules() {
-			units = append(units, update.Units[i])
-		}
-	}
-	return units
-}

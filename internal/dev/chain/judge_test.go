@@ -25,7 +25,7 @@ type judge struct {
 }
 
 // counts show that a run has met what the rules are about.
-type counts struct{ changes, returned, backupsRead, mostRevisions, mostBackups int }
+type counts struct{ changes, returned, backupsRead, sicknesses, mostRevisions, mostBackups int }
 
 // shop is what the judge has seen of the application at one site.
 type shop struct {
@@ -35,6 +35,8 @@ type shop struct {
 	answeredAt, changedAt time.Time
 	// isEmpty means that the site is new or was drained, so that its next unit is a repair.
 	isEmpty bool
+	// wasSick means that it may still be getting changes that began while the judge could not see them.
+	wasSick bool
 	// answers has the images that answered at the last look. mixedSince is when they began to be no version, or zero.
 	answers    content
 	mixedSince time.Time
@@ -62,6 +64,10 @@ func (j *judge) watch() {
 			j.shops[s] = &shop{site: s, isEmpty: true}
 		}
 		t := j.shops[s]
+		if t.wasSick = s.state == sick || t.wasSick && !s.isReachable(); s.state == sick {
+			t.isEmpty, t.shelves[till].clean, t.shelves[stock].clean = true, nil, nil
+			continue
+		}
 		j.look(t)
 		if s.isReachable() && isRound {
 			j.judgeProgress(t)
@@ -128,7 +134,7 @@ func (j *judge) readStatus() {
 func (j *judge) judgeRollback(to *version) {
 	j.notef("the control plane rolls %v back to %v", j.wanted, to)
 	if !j.wanted.throws() {
-		j.failf("R2: %v was rolled back, although it works", j.wanted)
+		j.failf("R2, R14: %v was rolled back, although it works", j.wanted)
 	}
 	if to == nil {
 		j.failf("R13: the rollback goes to a mix that nobody has merged")
@@ -144,7 +150,9 @@ func (j *judge) judgeRollback(to *version) {
 func (j *judge) hear(t *shop, v *version) {
 	if v != t.runs {
 		j.notef("%s goes from %v to %v", t.name, t.runs, v)
-		j.judgeChange(t, v)
+		if !t.wasSick {
+			j.judgeChange(t, v)
+		}
 		j.changes++
 		t.runs, t.changedAt, v.ran = v, time.Now(), true
 	}
@@ -217,7 +225,7 @@ func (j *judge) judgeProgress(t *shop) {
 func (j *judge) isWidespread(v *version) bool {
 	var selected, lacking int
 	for _, s := range j.sites {
-		if s.state == drained {
+		if s.state == drained || s.state == sick {
 			continue
 		}
 		if selected++; j.shops[s].runs != v && !s.window.IsFrozen() {

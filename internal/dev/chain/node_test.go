@@ -41,7 +41,7 @@ func (w *world) slowConfig() control.Config {
 	}
 	// No step of a rollout is shorter than a tick, so the judge sees each version that answers.
 	d.PollMin, d.PollMax, d.CheckInterval = 2*tick, 2*tick, tick
-	d.BackoffLong, d.RefusedRetryInterval, d.InspectDelay, d.CoalesceDelay = time.Hour, week, 0, 10*time.Second
+	d.BackoffLong, d.RefusedRetryInterval, d.InspectDelay, d.CoalesceDelay = time.Hour, noticeTime/2, 0, 10*time.Second
 	cfg.Drift.Interval, cfg.Runtimes.Interval, cfg.Failover.RetryInterval = week, week, day
 	return cfg
 }

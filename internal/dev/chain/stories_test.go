@@ -95,6 +95,19 @@ var stories = []story{
 		p.spoil(p.openRelease())
 		p.spoil(p.merge())
 	}},
+	{"a version makes its sites sick, and the next one has the same bug", func(p people) {
+		bad := p.openRelease()
+		p.pause()
+		p.spoil(bad)
+		p.spoil(p.merge())
+		p.resume()
+	}},
+	{"another site falls sick", func(p people) {
+		p.openAllTonight()
+		p.release()
+		p.passSicknessOn()
+		p.work()
+	}},
 	{"a machine dies before its window", func(p people) {
 		p.work()
 		p.interrupt(dead, day)

@@ -38,7 +38,7 @@ type world struct {
 	latency     time.Duration
 	concurrency *uint32
 	mishaps     mishaps
-	// machineChangedAt is when a machine last died or came back.
+	// machineChangedAt is when a site last died, fell sick or came back.
 	machineChangedAt time.Time
 	// watchers are called after each tick.
 	watchers []func()
@@ -58,6 +58,8 @@ type site struct {
 	name   string
 	window *model.Window
 	state  state
+	// ailment counts while the state is sick.
+	ailment ailment
 	// since is when its state or its window last changed.
 	since time.Time
 }
@@ -69,6 +71,7 @@ const (
 	offline state = "offline"
 	dead    state = "without its machine"
 	drained state = "drained"
+	sick    state = "sick"
 )
 
 // isReachable reports whether the leader must know by now that it can change the site.
@@ -114,7 +117,7 @@ func (w *world) setState(s *site, to state) {
 	} else if s.state == drained {
 		w.done(w.api.Clusters.Uncordon(w.Context(), s.name))
 	}
-	concernsMachine := to == dead || s.state == dead
+	concernsMachine := to == dead || s.state == dead || to == sick || s.state == sick
 	s.state, s.since = to, time.Now()
 	w.setFaults()
 	if concernsMachine {
@@ -131,6 +134,9 @@ func (w *world) setFaults() {
 		faults := sim.Faults{Watches: sim.WatchForbidden, Units: w.throwing, Refuse: s.state == offline, Latency: sim.Duration(w.latency)}
 		if s.state == dead {
 			faults.Volumes = "lost-machine"
+		}
+		if s.state == sick {
+			s.ailment.addTo(&faults)
 		}
 		s.SetFaults(faults)
 	}

@@ -16,16 +16,16 @@ import (
 const (
 	// The weekly sites come first. They keep most releases from completing before the next one replaces them.
 	// They are more than a wave, so that one of them waits for its turn while it lags behind.
-	allSites, weeklySites = 12, 4
+	allSites, weeklySites = 13, 4
 
 	earlyHour, earlyEnd, earlyWindow = 0, 2, "00:00-02:00 UTC"
 	lateHour, lateWindow             = 3, "03:00-05:00 UTC"
 	weeklyWindow                     = "Sun " + lateWindow
 )
 
-// Fault: A pipeline applies several merges a day to twelve sites with nightly or weekly windows. Some merges fail
+// Fault: A pipeline applies several merges a day to thirteen sites with nightly or weekly windows. Some merges fail
 // their check, and others are found out a day later. People undo, revert, pause, hurry a fix, or apply again. Sites
-// freeze, close, die, drain and are replaced, and leaders change.
+// freeze, close, die, drain and are replaced, and leaders change. One site is always sick.
 // Expected: The rules of rollouts hold, except R7, which needs the preview, and approvals.
 // Revisions and backups stay bounded.
 //
@@ -68,10 +68,11 @@ func playYear(t *testing.T, play func(w *world, run time.Duration) people) {
 	new(fasthttp.ResponseHeader).Header()
 	synctest.Test(t, func(t *testing.T) {
 		p := play(newWorld(t, seed), run)
-		t.Logf("%d merges, %d leaders, %d changes at sites, %d of them returns, %d backups read", len(p.versions), p.term, p.changes, p.returned, p.backupsRead)
+		t.Logf("%d merges, %d leaders, %d changes at sites, %d of them returns, %d backups read, %d sick sites",
+			len(p.versions), p.term, p.changes, p.returned, p.backupsRead, p.sicknesses)
 		t.Logf("stored: %d revisions (at most %d), %d backups (at most %d)", len(p.revisions(till)), p.mostRevisions, len(p.backups(till)), p.mostBackups)
-		if p.returned == 0 || p.backupsRead == 0 {
-			t.Error("the judge saw no return or no backup, so the run proves nothing")
+		if p.returned == 0 || p.backupsRead == 0 || p.sicknesses == 0 {
+			t.Error("the judge saw no return, no backup or no sick site, so the run proves nothing")
 		}
 	})
 }
@@ -108,6 +109,8 @@ func (p people) openChain() {
 		}
 		p.setWindow(s, window)
 	}
+	p.pass(noticeTime + tick)
+	p.passSicknessOn()
 	p.night()
 }
 

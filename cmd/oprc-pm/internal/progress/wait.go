@@ -311,18 +311,37 @@ func (r *rollout) outcomeOf(key string) (passed bool, err error) {
 		// After a package change this may be an outdated status; caughtUp checks that case.
 		return false, fmt.Errorf("deployment/%s cannot be planned (%s); what it runs is left as it is", key, why)
 	}
+	excused := d.RolloutStatus.ExcusedClusters()
 	for _, u := range r.sorted(key) {
-		if u.Phase == model.UnitDown && u.Modules.State == model.ModulesFailed && u.Revision == d.Revision && !u.Untried {
+		if u.Phase == model.UnitDown && u.Modules.State == model.ModulesFailed && u.Revision == d.Revision && !u.Untried && !slices.Contains(excused, u.Cluster) {
 			return false, &moduleError{u}
 		}
 	}
+	isDown, isStarting := d.Condition == model.DeploymentDown, false
+	if len(excused) > 0 { // they spoil the condition, so the other units decide
+		othersDown, othersStart := r.besideExcused(d)
+		isDown, isStarting = isDown && othersDown, othersStart
+	}
 	switch {
-	case d.Condition == model.DeploymentDown && !r.awaitsSecret(d):
+	case isDown && !r.awaitsSecret(d):
 		return false, &downError{key: key, reason: r.reason(d)}
 	case d.Condition == model.DeploymentDeleted:
 		return false, model.Errorf(model.CodeNotFound, "deployment/%s was deleted while it was waited for", key)
 	}
-	return runs(d), nil
+	return runs(d) && !isStarting, nil
+}
+
+// besideExcused reports whether some unit is down, and whether some does not run yet, where the rollout counts on it.
+func (r *rollout) besideExcused(d model.Deployment) (isDown, isStarting bool) {
+	s := d.RolloutStatus
+	for _, u := range r.units[d.Key] {
+		switch {
+		case u.Phase == model.UnitRunning, u.Phase == model.UnitDeleting, u.Untried && u.Trouble != "", u.Reason == model.ReasonWaitingForCluster:
+		case !slices.Contains(s.ExcusedClusters(), u.Cluster) && !slices.Contains(s.BehindClusters(), u.Cluster):
+			isDown, isStarting = isDown || u.Phase == model.UnitDown, true
+		}
+	}
+	return isDown, isStarting
 }
 
 // reason returns the deployment's own explanation of why it is not running. A unit's error is

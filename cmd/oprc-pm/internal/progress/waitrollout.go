@@ -36,7 +36,7 @@ func (r *rollout) askForApproval(ctx context.Context, rel release) error {
 	var canaries, images []string
 	for _, d := range rel {
 		for _, u := range r.sorted(d.Key) {
-			if u.Revision == number && u.Phase == model.UnitRunning {
+			if u.Revision == number && u.Phase == model.UnitRunning && !slices.Contains(d.RolloutStatus.ExcusedClusters(), u.Cluster) {
 				canaries = append(canaries, u.Cluster)
 			}
 		}
@@ -56,6 +56,9 @@ func (r *rollout) askForApproval(ctx context.Context, rel release) error {
 		what = strings.Join(images, ", ") + " (" + what + ")"
 	}
 	passed := fmt.Sprintf("%s: %s has passed in %s. The other clusters wait for your approval.", rel.name(), what, model.NameList(slices.Compact(canaries)))
+	if waits := rel.lead().RolloutStatus.Waits; waits != "" {
+		passed += "\nBut note: " + cli.Cell(waits)
+	}
 	return cli.ExitWith(cli.ExitApproval, errors.New(withAfterword(rel, passed)))
 }
 
@@ -202,7 +205,7 @@ func (r *rollout) caughtUp(ctx context.Context, key string) (bool, error) {
 
 // runs reports whether a deployment's rollout is complete. A node of release 0.8 says RUNNING during a soak.
 func runs(d model.Deployment) bool {
-	isInPlace := d.Condition == model.DeploymentRunning || d.IsWithdrawn()
+	isInPlace := d.Condition == model.DeploymentRunning || d.IsWithdrawn() || len(d.RolloutStatus.ExcusedClusters()) > 0
 	return isInPlace && d.ObservedGeneration >= d.Generation && (d.RolloutStatus == nil || d.RolloutStatus.Phase == model.RolloutComplete)
 }
 
@@ -238,6 +241,9 @@ func (r *rollout) outdated(ctx context.Context, failure error) bool {
 	if !is || !r.applied[down.key].Repackaged {
 		return false
 	}
+	if r.lacksRevision(ctx, r.releaseOf(down.key)) {
+		return true
+	}
 	planned, err := plans.Get(ctx, r.c, down.key)
 	return err == nil && slices.ContainsFunc(planned.Changes, func(c plan.Change) bool {
 		phase := r.units[down.key][c.Cluster+"/"+c.Unit].Phase
@@ -254,6 +260,11 @@ func (r *rollout) pauseIsOutdated(ctx context.Context, rel release) bool {
 			return takesPart(d) && (err != nil || planned.Reason != "" || planned.Waits != "")
 		})
 	}
+	return r.lacksRevision(ctx, rel)
+}
+
+// lacksRevision reports whether the changed package gives some member a revision that its status does not show yet.
+func (r *rollout) lacksRevision(ctx context.Context, rel release) bool {
 	return rel.any(func(d model.Deployment) bool {
 		if !r.applied[d.Key].Repackaged || !takesPart(d) {
 			return false

@@ -1,0 +1,48 @@
+package dispatch
+
+import (
+	"sync"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/dispatch/decision"
+)
+
+// preparations measures for how long clusters have been prepared for their changes.
+type preparations struct {
+	*scope
+
+	mu sync.Mutex
+	// byKey holds each deployment's preparations, by cluster.
+	byKey map[string]map[string]preparation
+}
+
+type preparation struct {
+	revision uint64
+	began    time.Time
+}
+
+// ages returns those times for a deployment, by cluster.
+func (x *preparations) ages(key string) map[string]time.Duration {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	ages, now := make(map[string]time.Duration, len(x.byKey[key])), x.clock()
+	for cluster, p := range x.byKey[key] {
+		ages[cluster] = now.Sub(p.began)
+	}
+	return ages
+}
+
+// note starts the clocks that a decision asks for, and drops all others.
+func (x *preparations) note(key string, d *decision.Decision) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	kept, now := make(map[string]preparation, len(d.Prepares)), x.clock()
+	for _, cluster := range d.Prepares {
+		if kept[cluster] = x.byKey[key][cluster]; kept[cluster].revision != d.Observed.Revision {
+			kept[cluster] = preparation{d.Observed.Revision, now}
+		}
+	}
+	keep(x.byKey, key, kept)
+}
+
+func (x *preparations) forget(key string) { x.note(key, &decision.Decision{}) }

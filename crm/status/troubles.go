@@ -1,0 +1,98 @@
+package status
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Each trouble of a deployment at a site begins and ends with an event that names the site. The events follow from the
+// same fields of the records as the site's state does (model.WorstTrouble).
+
+// troubleEvents returns the events about Trouble and WentBack. told are those that may already say why a trouble begins.
+func (in Input) troubleEvents(told []model.Event) (events []model.Event) {
+	for i := range in.Records {
+		u := &in.Records[i]
+		if plan.NewestWanted(plan.UnitsIn(in.Records, u.Cluster)) != u {
+			continue
+		}
+		before := plan.UnitsIn(in.Stored, u.Cluster)
+		if u.WentBack != 0 && !slices.ContainsFunc(before, func(old model.UnitStatus) bool { return old.WentBack == u.WentBack }) {
+			events = append(events, in.unitEvent(*u, model.ReasonSiteWentBack,
+				"the site has returned with an older unit, as from an old disk; if objects are missing, restore a backup from before now: oprc-pm objects backups %s --cluster %s",
+				u.DeploymentKey, u.Cluster))
+		}
+		isTold := func(e model.Event) bool {
+			return e.Cluster == u.Cluster && slices.Contains(model.UnitTroubles(), e.Reason)
+		}
+		switch was := plan.TroubleOf(before); {
+		case was == "" && u.Trouble != "" && !slices.ContainsFunc(told, isTold):
+			events = append(events, in.unitEvent(*u, model.ReasonUnitFailing, "%s", u.Trouble))
+		case was != "" && u.Trouble == "":
+			events = append(events, in.recovery(u, model.ReasonUnitRecovered, "it works again", func(u *model.UnitStatus) string { return u.Trouble }))
+		}
+	}
+	return events
+}
+
+// recovery returns the end of a trouble at one site. It names the sites that still have that trouble.
+func (in Input) recovery(u *model.UnitStatus, reason, text string, trouble func(*model.UnitStatus) string) model.Event {
+	var others []string
+	for i := range in.Records {
+		if trouble(&in.Records[i]) != "" {
+			others = append(others, in.Records[i].Cluster)
+		}
+	}
+	if len(others) > 0 {
+		text += "; still failing in " + model.NameList(slices.Compact(others))
+	}
+	e := in.unitEvent(*u, reason, "%s", text)
+	e.Type = model.EventNormal
+	return e
+}
+
+// backupEvents returns events when backups begin to fail, become overdue, or work again. Those about single clusters
+// take the place of that about the deployment.
+func (in Input) backupEvents() (events []model.Event) {
+	fails := func(u model.UnitStatus) bool { return u.BackupFailure != "" }
+	for i := range in.Records {
+		u := &in.Records[i]
+		switch was := slices.ContainsFunc(plan.UnitsIn(in.Stored, u.Cluster), fails); {
+		case was == fails(*u), in.Deployment.Backup == nil, plan.NewestWanted(plan.UnitsIn(in.Records, u.Cluster)) != u:
+		case was:
+			events = append(events, in.recovery(u, model.ReasonObjectBackupRecovered, "backups are on time again", func(u *model.UnitStatus) string { return u.BackupFailure }))
+		default:
+			events = append(events, in.unitEvent(*u, model.ReasonObjectBackupFailed, "the backup of cluster %s failed, and will be retried: %s", u.Cluster, u.BackupFailure))
+		}
+	}
+	switch before := in.Deployment.BackedUp(); {
+	case len(in.BackedUp) == 0 || in.BackedUp[0].Reason == before.Reason:
+	case in.BackedUp[0].Reason == model.ReasonObjectBackupFailed && slices.ContainsFunc(in.Records, fails):
+	case in.BackedUp[0].Status == model.ConditionFalse:
+		return append(events, in.event(model.EventWarning, in.BackedUp[0].Reason, "%s", in.BackedUp[0].Message))
+	case in.BackedUp[0].Status == model.ConditionTrue && before.Status == model.ConditionFalse && len(events) == 0:
+		return append(events, in.event(model.EventNormal, model.ReasonObjectBackupRecovered, "backups are on time again"))
+	}
+	return events
+}
+
+// turnEvents returns the events about the sites that get a revision, and about the clusters that were not prepared in time.
+func (in Input) turnEvents(now *model.RolloutStatus) (events []model.Event) {
+	add := func(e model.Event, clusters []string) {
+		e.Group = now.Group
+		events = append(events, e.In(clusters))
+	}
+	for _, number := range slices.Sorted(maps.Keys(in.Begins)) {
+		if sites := in.Begins[number]; in.Deployment.Everywhere() && number > 1 {
+			add(in.event(model.EventNormal, "RevisionSent", "%s goes to %s", in.Deployment.RevisionText(number), model.NameList(sites)), sites)
+		}
+	}
+	isTold := func(name string) bool { return slices.Contains(in.Deployment.RolloutStatus.UnpreparedClusters(), name) }
+	if late := slices.DeleteFunc(slices.Clone(now.UnpreparedClusters()), isTold); len(late) > 0 {
+		add(in.event(model.EventWarning, "ClusterUnprepared", "%s reaches %s later, because the modules or the backups there take longer than progress_deadline",
+			in.Deployment.RevisionText(now.Revision), model.NameList(late)), late)
+	}
+	return events
+}
