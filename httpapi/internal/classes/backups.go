@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/auth/access"
@@ -207,7 +208,9 @@ func (r *reachableBackups) choose(rq web.Request, id string) (objectbackups.Back
 			}
 			return objectbackups.Newest(own)
 		}
-		if err := viewAll(rq, func(view storage.Reader) error { return refuseNewMember(view, r.deployment, revision) }); err != nil {
+		if err := viewAll(rq, func(view storage.Reader) error {
+			return cmp.Or(refuseNewMember(view, r.deployment, revision), r.offerLater(view, revision))
+		}); err != nil {
 			return objectbackups.Backup{}, err
 		}
 	case id == model.LatestBackup && r.isRestoredLatest():
@@ -217,6 +220,33 @@ func (r *reachableBackups) choose(rq web.Request, id string) (objectbackups.Back
 		return r.latest(rq, own)
 	}
 	return objectbackups.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup %.100q; oprc-pm objects backups %s lists them", id, shell.Quote(r.key))
+}
+
+// offerLater returns an error that names the cluster's next backup before a change, if that change had the content which
+// a revision has brought. The cluster may have skipped that number.
+func (r *reachableBackups) offerLater(view storage.Reader, number uint64) error {
+	later := slices.DeleteFunc(r.own(), func(b objectbackups.Backup) bool { return b.Before <= number || !b.IsBefore(r.deployment, b.Before) })
+	if len(later) == 0 {
+		return nil
+	}
+	b, members := later[len(later)-1], []model.Deployment{*r.deployment}
+	var err error
+	if group := r.deployment.Group(); group != "" {
+		members, err = storage.DecodeGroup(view, r.deployment.PackageName, group)
+	}
+	for i := 0; i < len(members) && err == nil; i++ {
+		content := func(number uint64) string {
+			revision, _, failed := storage.DecodeRevision(view, members[i].Key, number)
+			err = cmp.Or(err, failed)
+			return revision.ContentText()
+		}
+		if brought := content(number); r.revision != nil && brought != content(number-1) && brought == content(b.Before) {
+			command := fmt.Sprintf("oprc-pm objects restore %s --from-backup before-%d --cluster %s", shell.Quote(r.key), b.Before, b.Cluster)
+			return model.Errorf(model.CodeNotFound, "there is no backup before-%d, but revision %d has the same change; if the cluster got it only then, run %s",
+				number, b.Before, strings.TrimSuffix(command, " --cluster "))
+		}
+	}
+	return err
 }
 
 // refuseNewMember returns an error if a deployment came to its group with a revision, or after it.

@@ -54,9 +54,37 @@ func (s *Subject) undone(made *plan.Plan, rolled *groupRollout) uint64 {
 	}
 	// A revision from before the group knows only its own member, so it can't tell that the combination is new.
 	if slices.ContainsFunc(rolled.found, hasNewContent) {
-		return 0
+		return repeatedChange(rolled.found, found.History)
 	}
-	return undoneIn(found.History, &found.History[len(found.History)-1], func(r model.Revision) bool { return r.HasContentOf(&found.Update) })
+	whole := undoneIn(found.History, &found.History[len(found.History)-1], func(r model.Revision) bool { return r.HasContentOf(&found.Update) })
+	return cmp.Or(whole, repeatedChange(rolled.found, found.History))
+}
+
+// repeatedChange returns a rejected revision of a group whose whole change the update brings again, whatever else it
+// brings. Otherwise it returns 0.
+func repeatedChange(members rollout.Group, h rollout.History) uint64 {
+	for i, r := range slices.Backward(h) {
+		before := h[:i].Good()
+		if before == nil || !before.SharesGroupWith(&r) || !h.Rejects(r.Revision) {
+			continue
+		}
+		repeats, isNew := true, false
+		for _, m := range members {
+			if changed := contentAt(m.History, r.Revision); changed != contentAt(m.History, before.Revision) {
+				repeats = repeats && changed == m.Update.ContentText()
+				isNew = isNew || changed != contentAt(m.History, h[len(h)-1].Revision)
+			}
+		}
+		if repeats && isNew {
+			return r.Revision
+		}
+	}
+	return 0
+}
+
+// contentAt identifies a member's own content in a revision of its group.
+func contentAt(h rollout.History, number uint64) string {
+	return cmp.Or(h.Find(number), &model.Revision{}).ContentText()
 }
 
 // hasNewContent reports whether a member's part of the update is in none of its revisions.
