@@ -190,7 +190,7 @@ func put(s *snapshot, kind storage.Kind, key string, document []byte, now time.T
 			return fmt.Errorf("unit key %q does not have three parts", key)
 		}
 		needsUplink := unit.NeedsUplink != nil && unit.Phase != model.UnitDeleting
-		s.setUnit(UnitRef{Deployment: deployment, Cluster: cluster, Unit: id, CRMID: unit.CRMID, Phase: unit.Phase, NeedsUplink: needsUplink})
+		s.setUnit(UnitRef{Deployment: deployment, Cluster: cluster, Unit: id, CRMID: unit.CRMID, Phase: unit.Phase, NeedsUplink: needsUplink, Ailment: unit.Ailment()})
 	}
 	return nil
 }

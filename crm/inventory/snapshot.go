@@ -23,6 +23,8 @@ type snapshot struct {
 	// units is keyed by cluster, deployment and unit; byDeployment by deployment, cluster and unit;
 	// ids by unit id or CRM id, followed by the key of units.
 	units, byDeployment, ids *btree.Map[string, *UnitRef]
+	// ailing has those of units that have an ailment.
+	ailing *btree.Map[string, *UnitRef]
 	// classes are the deployments' PACKAGE.CLASS.
 	classes *btree.Map[string, string]
 	// classUnits counts the units that are not being deleted, by class, cluster and deployment. It
@@ -92,6 +94,7 @@ func newSnapshot() *snapshot {
 		units:        btree.NewMap[string, *UnitRef](treeDegree),
 		byDeployment: btree.NewMap[string, *UnitRef](treeDegree),
 		ids:          btree.NewMap[string, *UnitRef](treeDegree),
+		ailing:       btree.NewMap[string, *UnitRef](treeDegree),
 		classes:      btree.NewMap[string, string](treeDegree),
 		classUnits:   btree.NewMap[string, int](treeDegree),
 		base:         &once[[]plan.Cluster]{},
@@ -109,6 +112,7 @@ func (s *snapshot) edit() *snapshot {
 		units:        s.units.Copy(),
 		byDeployment: s.byDeployment.Copy(),
 		ids:          s.ids.Copy(),
+		ailing:       s.ailing.Copy(),
 		classes:      s.classes.Copy(),
 		classUnits:   s.classUnits.Copy(),
 		base:         s.base,
@@ -159,6 +163,11 @@ func (s *snapshot) entry(name string) clusterEntry {
 func (s *snapshot) setUnit(ref UnitRef) {
 	before, known := s.units.Set(join(ref.Cluster, ref.Deployment, ref.Unit), &ref)
 	s.byDeployment.Set(join(ref.Deployment, ref.Cluster, ref.Unit), &ref)
+	if ref.Ailment != "" {
+		s.ailing.Set(join(ref.Cluster, ref.Deployment, ref.Unit), &ref)
+	} else if known && before.Ailment != "" {
+		s.ailing.Delete(join(ref.Cluster, ref.Deployment, ref.Unit))
+	}
 	if known && before.CRMID != ref.CRMID && before.CRMID != "" {
 		s.ids.Delete(join(before.CRMID, ref.Cluster, ref.Deployment, ref.Unit))
 	}
@@ -181,6 +190,7 @@ func (s *snapshot) dropUnit(deployment, cluster, unit string) {
 		return
 	}
 	s.byDeployment.Delete(join(deployment, cluster, unit))
+	s.ailing.Delete(join(cluster, deployment, unit))
 	for _, id := range ref.ids() {
 		s.ids.Delete(join(id, cluster, deployment, unit))
 	}

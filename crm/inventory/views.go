@@ -31,6 +31,8 @@ type UnitRef struct {
 	Phase model.UnitPhase
 	// NeedsUplink means that the unit is still wanted, and would not start offline.
 	NeedsUplink bool
+	// Ailment is that of the record.
+	Ailment string
 }
 
 // ids returns the ids under which the unit can be found.
@@ -133,6 +135,18 @@ func (i *Inventory) UnitsOn(cluster string) []UnitRef {
 	s := i.current.Load()
 	count, _ := s.counts.Get(cluster)
 	return collect(make([]UnitRef, 0, count), s, cluster)
+}
+
+// Ailments returns the ailment of each deployment that has one in a cluster.
+func (i *Inventory) Ailments(cluster string) (all []string) {
+	last := ""
+	under(i.current.Load().ailing, func(_ string, ref *UnitRef) bool {
+		if ref.Deployment != last {
+			all, last = append(all, ref.Ailment), ref.Deployment
+		}
+		return true
+	}, cluster)
+	return all
 }
 
 func collect(refs []UnitRef, s *snapshot, cluster string) []UnitRef {

@@ -14,6 +14,8 @@ type ClusterInventory interface {
 	Infos() []model.ClusterInfo
 	// Cluster returns one cluster, and false when it does not exist.
 	Cluster(name string) (inventory.ClusterView, bool)
+	// Ailments returns the ailment of each deployment that has one in a cluster.
+	Ailments(cluster string) []string
 	// WaitFor returns when the view includes the index, or ctx ends.
 	WaitFor(ctx context.Context, index uint64) error
 }
@@ -46,7 +48,7 @@ func (c *Clusters) Clusters() []model.ClusterInfo {
 	infos := make([]model.ClusterInfo, len(recorded))
 	contact := c.lastContact()
 	for i, info := range recorded {
-		info.Health = c.prober.View(info.Name, info.Health, contact)
+		info.Health = c.withTrouble(info.Name, c.prober.View(info.Name, info.Health, contact))
 		infos[i] = info
 	}
 	return infos
@@ -59,7 +61,7 @@ func (c *Clusters) Cluster(name string) (model.ClusterInfo, bool) {
 		return model.ClusterInfo{}, false
 	}
 	info := view.Info()
-	info.Health = c.prober.View(name, info.Health, c.lastContact())
+	info.Health = c.withTrouble(name, c.prober.View(name, info.Health, c.lastContact()))
 	return info, true
 }
 
@@ -81,5 +83,10 @@ func (c *Clusters) Refresh(ctx context.Context, name string) (model.ClusterHealt
 	if err != nil && model.CodeOf(err) != model.CodeNotFound {
 		err = Failure(name, err)
 	}
-	return health, err
+	return c.withTrouble(name, health), err
+}
+
+func (c *Clusters) withTrouble(name string, health model.ClusterHealth) model.ClusterHealth {
+	health.Trouble = model.WorstTrouble(name, health, c.inventory.Ailments(name))
+	return health
 }

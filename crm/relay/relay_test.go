@@ -476,6 +476,10 @@ func (p prober) Refresh(_ context.Context, cluster string) (model.ClusterHealth,
 	return model.ClusterHealth{ClusterName: cluster}, p.err
 }
 
+func (*world) Ailments(cluster string) []string {
+	return map[string][]string{"b": {model.ReasonSecretMissing}}[cluster]
+}
+
 func (w *world) Infos() []model.ClusterInfo {
 	infos := make([]model.ClusterInfo, len(w.views))
 	for i := range w.views {

@@ -232,6 +232,29 @@ func TestGoodNight(t *testing.T) {
 	b.wait("the names as people count", `[...document.querySelectorAll("td.name > a")].every((a, i) => a.innerText === "f-" + (i + 1)) && document.querySelector("td.name")`)
 }
 
+// TestASickNight: a site whose classes are down has one state on all pages, and each release of the night has a row.
+func TestASickNight(t *testing.T) {
+	t.Parallel()
+	b, p := newTab(t), newFactories(t, 12)
+	sick := p.site(failedSite)
+	sick.Health.Trouble = model.WorstTrouble(sick.Name, sick.Health, []string{model.ReasonSecretMissing, model.ReasonSecretMissing})
+	p.release("till", model.Rollout{}, model.RolloutStatus{Behind: &[]string{failedSite}, Excused: &[]string{failedSite}}, nil, "1.4", "1.5")
+	const begins, ends = "RolloutStarted", "RolloutComplete"
+	for _, reason := range []string{begins, ends, "RolloutUndone", begins, ends, begins, begins, "RolledBack", begins, ends, begins, ends} {
+		p.tellOf(5, model.Event{Type: model.EventNormal, Reason: reason, Message: "a revision"}, "till")
+	}
+	b.open(p.url)
+	b.seeRow("Failing", failedSite, "2 deployments not working: SecretMissing")
+	b.seeRow("Behind", failedSite, "sick before the release")
+	b.wait("one failing tile", `document.querySelectorAll(".map .tile.Failing").length === 1`)
+	told := eval[[]string](b, `[...document.querySelectorAll("[aria-label='The last 24 hours'] td.state")].map(cell => cell.innerText.trim())`)
+	if got, want := strings.Join(told, ", "), "Released, Rolled back, Replaced, Rolled back, Released, Behind"; got != want {
+		t.Errorf("got the rows %q, want %q", got, want)
+	}
+	b.goTo("#/clusters")
+	b.seeRow("Failing", failedSite)
+}
+
 // TestAnAutomaticRollback: with the real program, the first page tells once that a group has gone back, and why.
 func TestAnAutomaticRollback(t *testing.T) {
 	t.Parallel()

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -296,7 +297,11 @@ func (p *platform) planInput(d model.Deployment, pkg model.Package) plan.Input {
 type knownClusters struct{ *platform }
 
 func (k knownClusters) Clusters() []model.ClusterInfo {
-	return append([]model.ClusterInfo{}, k.clusters...)
+	all := append([]model.ClusterInfo{}, k.clusters...)
+	for i, c := range all {
+		all[i].Health.Trouble = cmp.Or(c.Health.Trouble, model.WorstTrouble(c.Name, c.Health, nil))
+	}
+	return all
 }
 
 func (k knownClusters) Cluster(name string) (model.ClusterInfo, bool) {

@@ -4,6 +4,7 @@ import { type ApiError, deploymentPath, read, send } from "./api";
 import { ClusterFacts, ClusterUnits, Timeline, Window, agentText, clusterPath, hasWindow, labelsOf, nodesText, readClusterYaml } from "./clusterdetails";
 import { YamlTab } from "./code";
 import { DeploymentTable } from "./deployments";
+import { stateOf } from "./disks";
 import { Edit, edit } from "./draft";
 import { LabelDialog } from "./labels";
 import { clusters, connection, deployments, session } from "./live";
@@ -30,7 +31,7 @@ export function Clusters() {
   const label = map === ungrouped ? "" : map;
   const word = filter.trim().toLowerCase();
   const shown = all
-    .filter((c) => [c.name, c.health.status, ...labelsOf(c)].some((part) => part.toLowerCase().includes(word)))
+    .filter((c) => [c.name, stateOf(c), ...labelsOf(c)].some((part) => part.toLowerCase().includes(word)))
     .sort(byHealth);
   return (
     <>
@@ -106,7 +107,7 @@ export function Connect() {
 const capacityText = (c: Cluster): string => (c.capacity === undefined ? "" : count(c.capacity));
 
 const clusterColumns = [
-  { title: "State", kind: "state", cell: (c: Cluster) => <Mark look={lookOf(c.health.status)} /> },
+  { title: "State", kind: "state", cell: (c: Cluster) => <Mark look={lookOf(stateOf(c))} /> },
   { title: "Name", kind: "name", cell: (c: Cluster) => <Named name={c.name} href={clusterHref(c.name)} why={clusterWhy(c) || unitsText(c)} /> },
   { title: "Units", kind: "number wide", cell: (c: Cluster) => count(c.units) },
   { title: "Capacity", kind: "number wide extra", has: capacityText, cell: capacityText },
@@ -148,12 +149,12 @@ export function ClusterPage({ name, tab }: { name: string; tab: string }) {
     <>
       <div class="title">
         <Title kind="Cluster" name={name} />
-        <Mark look={lookOf(cluster.health.status)} />
-        <Lasting since={cluster.health.since} />
+        <Mark look={lookOf(stateOf(cluster))} />
+        {stateOf(cluster) === cluster.health.status && <Lasting since={cluster.health.since} />}
         <ClusterActions cluster={cluster} />
       </div>
       {why && (
-        <p class={"reason " + (cluster.health.status === "Healthy" ? "busy" : lookOf(cluster.health.status).tone)}>
+        <p class={"reason " + (stateOf(cluster) === "Healthy" ? "busy" : lookOf(stateOf(cluster)).tone)}>
           <span>
             <Said text={cluster.draining ? `${why}: ${counted(cluster.units, "unit")} left` : why} />.
           </span>

@@ -19,7 +19,7 @@ const startsAndRestores = [startedEmpty, "ObjectRestoreDone"];
 
 /** Each kind has its own request and limit, so that a thousand connections don't crowd out a rollback. */
 const questions = [
-  ...["kind=deployment&type=Warning,Alarm", "kind=deployment&type=Normal", "kind=cluster&reason=ClusterUnhealthy"].map((question) => "since=24h&" + question),
+  ...["kind=deployment&type=Warning,Alarm", ...["RolloutStarted", "RolloutComplete", "RolloutUndone"].map((reason) => "kind=deployment&reason=" + reason), "kind=cluster&reason=ClusterUnhealthy"].map((question) => "since=24h&" + question),
   ...startsAndRestores.map((reason) => `since=${24 * emptyStartDays}h&kind=deployment&reason=${reason}`),
 ];
 const mostOfAKind = 2000;

@@ -24,11 +24,11 @@ export function clockText({ clock_ahead_seconds: ahead }: Vitals): string {
   return (off < 120 ? counted(off, "second") : counted(Math.round(off / 60), "minute")) + (ahead < 0 ? " behind" : " ahead");
 }
 
-/** Why a cluster needs attention, or "". An eviction explains why the CRM does not answer. */
-export function troubleOf({ health: h }: Cluster): string {
-  const isExplained = h.status === "Healthy" || (h.agent?.connected && h.vitals?.evicted_for);
-  return [!isExplained && (h.message || h.reason), h.vitals?.attention].filter(Boolean).join("; ");
-}
+/** The node decides a cluster's worst trouble. One of release 0.11 tells only of its health. */
+export const stateOf = ({ health: h }: Cluster): string => h.trouble?.state ?? h.status;
+
+/** Why a cluster needs attention, or "". */
+export const troubleOf = ({ health: h }: Cluster): string => h.trouble?.why ?? ((h.status === "Healthy" ? h.vitals?.attention : h.message || h.reason) || "");
 
 const losses: Record<string, string> = { always: "no acknowledged write", periodic: "about a second of writes" };
 

@@ -1,5 +1,6 @@
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { read } from "./api";
+import { stateOf } from "./disks";
 import { clusters, deployments } from "./live";
 import { byName } from "./names";
 import { Mark, lookOf, lookOfDeployment, type Look } from "./parts";
@@ -52,7 +53,7 @@ export function Finder({ close }: { close: () => void }) {
     ? []
     : [
         ...best(deployments.value.byKey.values(), (d) => d.key, word).map((d) => ({ kind: "deployment", name: d.key, href: deploymentHref(d.key), look: lookOfDeployment(d) })),
-        ...best(clusters.value, (c) => c.name, word).map((c) => ({ kind: "cluster", name: c.name, href: clusterHref(c.name), look: lookOf(c.health.status) })),
+        ...best(clusters.value, (c) => c.name, word).map((c) => ({ kind: "cluster", name: c.name, href: clusterHref(c.name), look: lookOf(stateOf(c)) })),
         ...best(packages, (p) => p.name, word).map((p) => ({ kind: "package", name: p.name, href: packageHref(p.name) })),
       ];
   const go = (hit: Hit | undefined): void => {

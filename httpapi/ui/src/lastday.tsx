@@ -23,34 +23,44 @@ interface Story {
 const looks = {
   released: { ...stateLooks.running, word: "Released" },
   releasing: { ...stateLooks.moving, word: "Releasing" },
+  replaced: { ...lookOf("Normal"), word: "Replaced" },
   failed: { ...lookOf("Warning"), word: "Failed" },
   behind: { ...lookOf("Warning"), word: "Behind" },
   frozen: { word: "Frozen", sign: "pause", tone: "busy" },
   away: { ...lookOf("Normal"), word: "Was away" },
 } satisfies Record<string, Look>;
 
-const setbacks: Record<string, Look> = { RolledBack: rolledBack, RevisionRejected: rolledBack, RolloutFailed: looks.failed };
+const setbacks: Record<string, Look> = { RolledBack: rolledBack, RolloutUndone: rolledBack, RevisionRejected: rolledBack, RolloutFailed: looks.failed };
 const steps: Record<string, Look> = { RolloutStarted: looks.releasing, RolloutComplete: looks.released };
 
-/** The last setback of a release, and how far it has come since. All members of a group have the same events, so one stands for all. */
+/** A story for each revision of a release, the newest first. All members of a group have the same events, so one stands for all. */
 function storiesOfRelease(told: PlatformEvent[], d: Summary): Story[] {
-  const story = (e: PlatformEvent, look: Look, text = e.message): Story => ({
+  const story = (e: PlatformEvent, look: Look): Story => ({
     id: String(e.sequence),
     look,
     about: <a href={deploymentHref(e.name, "history")}>{d.group ? "group " + d.group : d.key}</a>,
     what: (
       <>
-        <Said text={text ?? ""} />
-        {e.by && look.tone !== "warn" && <span class="soft"> (by <Sender of={e} />)</span>}
+        <Said text={e.message ?? ""} />
+        {e.by && e.type === "Normal" && <span class="soft"> (by <Sender of={e} />)</span>}
       </>
     ),
     at: e.at,
   });
-  const setback = told.filter((e) => e.reason in setbacks).at(-1);
-  const step = told.filter((e) => e.reason in steps && e.sequence > (setback?.sequence ?? 0)).at(-1);
+  const stories: Story[] = [];
   // A rollback is a rollout too, but its end must not look like a good release.
-  if (step && d.pinned_to) return [setback?.reason === "RolledBack" ? story(setback, rolledBack) : story(step, rolledBack, `back to revision ${d.pinned_to}: ${step.message}`)];
-  return [...(step ? [story(step, steps[step.reason]!)] : []), ...(setback ? [story(setback, setbacks[setback.reason]!)] : [])];
+  let goesBack: "" | "soon" | "now" = "";
+  for (const e of told.filter((e) => e.name === d.key)) {
+    if (e.reason === "RolloutStarted") goesBack = goesBack === "soon" ? "now" : "";
+    if (e.reason in steps && goesBack) continue;
+    if (e.reason === "RolledBack" || e.reason === "RolloutUndone") goesBack = "soon";
+    if (stories[0]?.look === looks.releasing) {
+      if (e.reason === "RolloutStarted") stories[0].look = looks.replaced;
+      else stories.shift();
+    }
+    stories.unshift(story(e, setbacks[e.reason] ?? steps[e.reason]!));
+  }
+  return stories;
 }
 
 /** The releases, the newest first, but those with a setback before all others. */
@@ -69,7 +79,14 @@ function behindStories(d: Deployment, known: Map<string, Cluster>): Story[] {
   const missed = new Set(d.rollout_status?.missed);
   const unsaved = new Set(d.rollout_status?.backup_failed);
   const sites = [...new Set([...missed, ...unsaved, ...(d.rollout_status?.behind ?? [])])].flatMap((name) => known.get(name) ?? []).filter((c) => !isFrozen(c));
-  const causeOf = (c: Cluster): string => (missed.has(c.name) ? "offline in the window" : unsaved.has(c.name) ? "the backup before the change has failed" : "offline during the release");
+  const sick = new Set(d.rollout_status?.excused);
+  const causes: [Set<string>, string][] = [
+    [sick, "sick before the release"],
+    [missed, "offline in the window"],
+    [unsaved, "the backup before the change has failed"],
+    [new Set(d.rollout_status?.unprepared), "the modules or the backups take long"],
+  ];
+  const causeOf = (c: Cluster): string => causes.find(([names]) => names.has(c.name))?.[1] ?? "offline during the release";
   return [...grouped(sites, causeOf)].map(([cause, some]) => ({
     id: `behind/${d.key}/${cause}`,
     look: looks.behind,
@@ -78,7 +95,9 @@ function behindStories(d: Deployment, known: Map<string, Cluster>): Story[] {
       <>
         {cause}, so {lacks(d)} is missing there
         <Next>
-          {some.some((c) => c.next_window?.opens) ? (
+          {sick.has(some[0]!.name) ? (
+            "Mend the site. It then catches up by itself."
+          ) : some.some((c) => c.next_window?.opens) ? (
             <>
               Wait for the next window (<NextWindow of={some} />
               ). In an emergency, this changes all but frozen sites now, without their backups: <code class="whole">oprc-pm rollout resume {d.key} --now</code>
@@ -86,7 +105,7 @@ function behindStories(d: Deployment, known: Map<string, Cluster>): Story[] {
           ) : unsaved.has(some[0]!.name) ? (
             <a href={deploymentHref(d.key)}>See why the backup fails.</a>
           ) : (
-            "A site catches up by itself when it is online."
+            "A site catches up by itself when it is online and prepared."
           )}
         </Next>
       </>
@@ -145,6 +164,7 @@ function objectStories(day: PlatformEvent[]): Story[] {
 }
 
 const mostOfAKind = 5;
+const mostReleases = 20;
 
 const columns = [
   { title: "State", kind: "state", cell: (s: Story) => <Mark look={s.look} /> },
@@ -170,7 +190,7 @@ export function LastDay({ day }: { day: Day }) {
   const known = new Map(all.map((c) => [c.name, c]));
   const told = day.events ?? [];
   const kinds = [releaseStories(told, byKey), unfinished.flatMap((d) => behindStories(d, known)), frozenStories(all, unfinished), objectStories(told), awayStories(told, known)];
-  const rows = kinds.flatMap((some) => some.slice(0, mostOfAKind));
+  const rows = kinds.flatMap((some, i) => some.slice(0, i === 0 ? mostReleases : mostOfAKind));
   const hidden = kinds.flat().length - rows.length;
   return (
     <>

@@ -2,6 +2,7 @@ import { ApiError, loginWanted, read, send, signedIn, words } from "./api";
 import { inOrder, reorder } from "./filter";
 import { route } from "./route";
 import { Store } from "./store";
+import { whereOf } from "./eventfilter";
 import { summaryOf } from "./summary";
 import { onCrowd, restMillis, setFollows, takesTurns, turnMillis } from "./tabs";
 import type { Change, Cluster, ControlPlane, Member, Platform, PlatformEvent, Session, Summary } from "./types";
@@ -272,7 +273,7 @@ function apply(change: Change): void {
       changedKeys.add(change.key);
       soon(drawDeployments);
       if (open?.key === change.key) soon(open.changed);
-      if ((route.value.path[0] ?? "clusters") === "clusters") readClustersSoon(); // the overview shows their units, too
+      if ((route.value.path[0] ?? "clusters") === "clusters" || change.type !== "put") readClustersSoon(); // the overview shows their units, too
       break;
     case "unit":
       if (open) soon(open.changed);
@@ -285,7 +286,9 @@ function apply(change: Change): void {
       soon(() => packageChanges.set(packageChanges.value + 1));
       break;
     case "event":
-      if (change.type === "put") tell(change.document as PlatformEvent);
+      if (change.type !== "put") break;
+      tell(change.document as PlatformEvent);
+      if (whereOf(change.document as PlatformEvent).length > 0) readClustersSoon(); // each trouble of a site begins and ends with an event
       break;
   }
 }

@@ -1,6 +1,6 @@
 import { Component } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import { troubleOf } from "./disks";
+import { stateOf, troubleOf } from "./disks";
 import { byName } from "./names";
 import { Sign, count, counted, lookOf } from "./parts";
 import { clusterHref } from "./route";
@@ -17,8 +17,8 @@ const mostGroups = 60;
 
 /** Sorts the worst health first. */
 export const byHealth = (a: Cluster, b: Cluster): number => rank(a) - rank(b) || byName(a.name, b.name);
-const rank = (c: Cluster): number => (isWell(c) && !c.cordoned ? 3 : c.health.status === "Healthy" ? 2 : lookOf(c.health.status).tone === "bad" ? 0 : 1);
-const isWell = (c: Cluster): boolean => c.health.status === "Healthy" && !c.draining;
+const rank = (c: Cluster): number => (isWell(c) && !c.cordoned ? 3 : stateOf(c) === "Healthy" ? 2 : lookOf(stateOf(c)).tone === "bad" ? 0 : 1);
+const isWell = (c: Cluster): boolean => stateOf(c) === "Healthy" && !c.draining;
 
 /** Says whether a cluster is cordoned or draining, and why it needs attention. */
 export function clusterWhy(c: Cluster): string {
@@ -29,11 +29,11 @@ export function clusterWhy(c: Cluster): string {
 /** Avoids "6 of 60", which means ready of wanted everywhere else. */
 export const unitsText = (c: { units: number; capacity?: number | undefined }): string => counted(c.units, "unit") + (c.capacity === undefined ? "" : ` (capacity ${count(c.capacity)})`);
 
-const describe = (c: Cluster): string => [`${c.name}: ${unitsText(c)}`, c.health.status, clusterWhy(c)].filter(Boolean).join(", ");
+const describe = (c: Cluster): string => [`${c.name}: ${unitsText(c)}`, stateOf(c), clusterWhy(c)].filter(Boolean).join(", ");
 
 /** The shape of a tile. Health counts more than a cordon. */
-const shapeOf = (c: Cluster): string => (c.health.status === "Healthy" && (c.cordoned || c.draining) ? "Cordoned" : c.health.status in shapes ? c.health.status : "Unknown");
-const shapes: Record<string, string> = { Unhealthy: "unhealthy", Degraded: "degraded", Unknown: "unknown", Cordoned: "healthy, but cordoned or draining", Healthy: "healthy" };
+const shapeOf = (c: Cluster): string => (stateOf(c) === "Healthy" && (c.cordoned || c.draining) ? "Cordoned" : stateOf(c) in shapes ? stateOf(c) : "Unknown");
+const shapes: Record<string, string> = { Unhealthy: "unhealthy", Failing: "failing", Degraded: "degraded", Warning: "with a warning", Unknown: "unknown", Cordoned: "healthy, but cordoned or draining", Healthy: "healthy" };
 
 /** How full a cluster is, in percent: by units if it has a capacity, or else by its reported load. */
 function fillOf(c: Cluster): number {
@@ -161,7 +161,7 @@ class Tile extends Component<TileProps> {
         <span>
           {cluster.name}{" "}
           <small>
-            {counted(cluster.units, "unit")}, {cluster.health.status}
+            {counted(cluster.units, "unit")}, {stateOf(cluster)}
           </small>
         </span>
       </a>

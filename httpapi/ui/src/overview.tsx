@@ -1,9 +1,9 @@
 import type { ComponentChildren } from "preact";
 import { ApiError } from "./api";
 import { Next } from "./cells";
-import { isFrozen, needsUplink } from "./clusterdetails";
+import { isFrozen } from "./clusterdetails";
 import { type Day, useDay } from "./day";
-import { troubleOf } from "./disks";
+import { stateOf, troubleOf } from "./disks";
 import { Connect } from "./clusters";
 import { serversText } from "./controlplane";
 import { New } from "./draft";
@@ -17,7 +17,6 @@ import type { Look } from "./parts";
 import { Approve } from "./rollout";
 import { clusterHref, deploymentHref, filterHref, href, replace, route } from "./route";
 import { useStore } from "./store";
-import { siteLooks } from "./sites";
 import { Table } from "./table";
 import type { Cluster, ControlPlane, Group, Platform, PlatformEvent, State, Summary } from "./types";
 import { worstFirst } from "./filter";
@@ -70,13 +69,19 @@ function deploymentNeeds(all: Summary[], clusters: Cluster[]): Need[] {
   });
 }
 
-/** The sites that answer, and where a deployment that runs everywhere needs a person. */
-function siteNeeds(all: Summary[]): Need[] {
-  return all.flatMap((d) =>
-    (d.sites?.worst ?? [])
-      .filter((s) => s.state === "failing")
-      .map((s): Need => ({ id: `site/${d.key}/${s.cluster}`, kind: "Cluster", look: siteLooks[s.state], name: s.cluster, href: deploymentHref(d.key), why: `${d.key}: ${s.why}` })),
-  );
+/** The clusters that answer, and where some class does not work. Each has one row, with the causes that the summaries know. */
+function siteNeeds(all: Cluster[], deployments: Summary[]): Need[] {
+  const failures = deployments.flatMap((d) => (d.sites?.worst ?? []).filter((s) => s.state === "failing").map((s) => ({ ...s, key: d.key })));
+  const bySite = grouped(failures.sort((a, b) => byName(a.key, b.key)), (f) => f.cluster);
+  // Any other deployment has a row of its own, which names its clusters.
+  const told = new Set(deployments.filter((d) => !d.sites && d.state !== "running").flatMap((d) => d.clusters));
+  return all
+    .filter((c) => (stateOf(c) === "Failing" && !told.has(c.name)) || (c.health.status === "Healthy" && bySite.has(c.name)))
+    .map((c) => {
+      const causes = [...grouped(bySite.get(c.name) ?? [], (f) => f.why)].map(([why, alike]) => `${alike.map((f) => f.key).join(", ")}: ${why}`);
+      const why = causes.length > 1 ? `${causes[0]} (and ${counted(causes.length - 1, "more cause")})` : (causes[0] ?? troubleOf(c));
+      return { id: "site/" + c.name, kind: "Cluster", look: lookOf("Failing"), name: c.name, href: clusterHref(c.name), why };
+    });
 }
 
 function clusterNeeds(all: Cluster[]): Need[] {
@@ -90,10 +95,10 @@ function clusterNeeds(all: Cluster[]): Need[] {
     });
 }
 
-/** Healthy sites with a disk that fills up, or a wrong clock. */
-function vitalNeeds(all: Cluster[]): Need[] {
+/** Sites whose classes work, and that have some other trouble, such as a disk that fills up. */
+function warningNeeds(all: Cluster[]): Need[] {
   return all
-    .filter((c) => c.health.status === "Healthy" && troubleOf(c))
+    .filter((c) => c.health.status === "Healthy" && stateOf(c) !== "Failing" && troubleOf(c))
     .map((c) => ({ id: "vitals/" + c.name, kind: "Cluster", look: c.health.vitals?.disk_low ? { ...unwell, word: "Disk fills" } : unwell, name: c.name, href: clusterHref(c.name), why: troubleOf(c) }));
 }
 
@@ -113,12 +118,6 @@ function emptyNeeds(day: Day, all: Cluster[], byKey: Map<string, Summary>): Need
     );
     return { id: "empty/" + name, kind: "Cluster", look: { ...unwell, word: "Empty start" }, name, href: clusterHref(name), why, next, since: some[0]!.at };
   });
-}
-
-function offlineNeeds(all: Cluster[]): Need[] {
-  return all
-    .filter((c) => c.health.status === "Healthy" && needsUplink(c))
-    .map((c) => ({ id: "offline/" + c.name, kind: "Cluster", look: lookOf("Warning"), name: c.name, href: clusterHref(c.name), why: "not all of its classes would start after a power cut without the uplink" }));
 }
 
 /** Drains that can't end by themselves: all that is left there has nowhere to go. */
@@ -162,7 +161,7 @@ function Attention() {
   if ((state === "loading" && byKey.size === 0) || !(day.events || day.error)) return <Loading />;
   const list = [...byKey.values()];
   const tally = tallyOf(list);
-  const ofClusters = [[...siteNeeds(list), ...clusterNeeds(all)], emptyNeeds(day, all, byKey), [...vitalNeeds(all), ...offlineNeeds(all), ...drainNeeds(all, list)]];
+  const ofClusters = [[...siteNeeds(all, list), ...clusterNeeds(all)], emptyNeeds(day, all, byKey), [...warningNeeds(all), ...drainNeeds(all, list)]];
   const ofDeployments = deploymentNeeds(list, all);
   const kinds = [platformNeeds(plane, told), ...ofClusters.map((some) => some.sort((a, b) => byName(a.name, b.name))), ofDeployments];
   const needs = kinds.flat();
@@ -321,7 +320,7 @@ function tallyOf(list: Summary[]): Tally {
 /** The figures that say how much there is, and how much of it is well. */
 function Figures({ tally, more, clusters, plane, told }: { tally: Tally; more: boolean; clusters: Cluster[]; plane: ControlPlane | ApiError | null; told: Platform | null }) {
   const projects = useStore(session)?.projects;
-  const healthy = clusters.filter((c) => c.health.status === "Healthy").length;
+  const healthy = clusters.filter((c) => stateOf(c) === "Healthy").length;
   const lost = clusters.filter((c) => c.health.status === "Unhealthy").length;
   const words: [keyof Tally, string][] = [
     ["running", "running"],

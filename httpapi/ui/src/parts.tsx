@@ -46,7 +46,7 @@ export const lookOfUnit = (u: Unit): Look => (u.stuck || u.fails_check || ((u.ga
 
 const fullness = { now: "the volume is full, so writes fail", earlier: "the volume was full, and a restart may delete the writes since then" };
 
-export const messageOf = (u: Unit): string => u.last_error || (u.disk?.full && fullness[u.disk.full]) || u.message || u.gateway_failure || "";
+export const messageOf = (u: Unit): string => u.last_error || (u.disk?.full && fullness[u.disk.full]) || u.message || u.gateway_failure || u.trouble || "";
 
 /** The look of a cluster's health, of a unit's phase, of a condition, of an event. */
 export function lookOf(word: string): Look {
@@ -55,6 +55,8 @@ export function lookOf(word: string): Look {
     case "RUNNING":
     case "True":
       return { word: word === "RUNNING" ? "Running" : word, sign: "check", tone: "good" };
+    case "Failing":
+      return failing;
     case "Normal":
       return { word, sign: "info", tone: "calm" };
     case "Degraded":

@@ -71,7 +71,7 @@ export interface Deployment {
   status?: { object_places?: number; sites?: SiteCounts };
   odgm?: { partition_count?: number | null };
   rollout?: { group?: string; paused?: boolean; return_to?: number; pinned_class?: object; withdrawn?: boolean };
-  rollout_status?: { group?: string; members?: string[]; phase: string; reason?: string; cause?: string; return?: boolean; revision: number; updated: number; total: number; message?: string; behind?: string[]; missed?: string[]; backup_failed?: string[] };
+  rollout_status?: { group?: string; members?: string[]; phase: string; reason?: string; cause?: string; return?: boolean; revision: number; updated: number; total: number; message?: string; behind?: string[]; missed?: string[]; backup_failed?: string[]; unprepared?: string[]; excused?: string[] };
   placed_on?: { cluster: string; for?: string }[];
   avoided_clusters?: { cluster: string; reason: string; message?: string; since: string }[];
 }
@@ -96,6 +96,7 @@ export interface Unit {
   /** A pod can't start without help. */
   stuck?: boolean;
   fails_check?: boolean;
+  trouble?: string;
   /** Why calls through the gateway don't reach it. */
   gateway_failure?: string;
   volume?: { request?: { sync?: string } };
@@ -222,6 +223,7 @@ export interface Cluster {
     /** What a site needs its uplink for when it starts. It is absent if that is unknown. */
     offline_start?: { obstacles?: unknown[]; units?: number };
     vitals?: Vitals;
+    trouble?: { state: string; why: string };
     availability?: number | null;
     /** cpu and memory are the shares in use, from 0 to 1. */
     load?: { cpu?: number; memory?: number; units?: number; capacity?: number };

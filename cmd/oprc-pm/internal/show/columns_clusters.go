@@ -68,9 +68,12 @@ var clusterColumns = []Column[clusterRow]{
 // The columns with these titles are shown only if some cluster has an agent, or a window.
 const agentTitle, windowTitle = "AGENT", "WINDOW"
 
-// clusterStatus also shows why a healthy cluster gets no units.
+// clusterStatus also shows that the classes of a healthy cluster fail, and why it gets no units.
 func clusterStatus(c clusterRow) string {
 	status := OrUnknown(c.Health.Status)
+	if c.Health.Trouble.State == model.ClusterFailing {
+		status += ",failing"
+	}
 	if c.Draining {
 		return status + ",draining"
 	}

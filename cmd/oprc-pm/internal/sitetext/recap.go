@@ -17,13 +17,13 @@ const shortTable, mostRecapped = 20, 10
 func Reason(c model.ClusterInfo) string {
 	h := c.Health
 	reason := strings.TrimSuffix(h.Reason+": "+h.Message, ": ")
-	switch attention := Attention(h); {
-	case h.Eviction() != "": // that is why its CRM does not answer
-		return attention
-	case attention != "":
-		return strings.TrimPrefix(reason+"; "+attention, "; ")
-	case h.Reason == "" && h.OfflineStart.NeedsUplink():
-		return model.NeedsUplinkText(c.Name)
+	switch trouble := cmp.Or(h.Trouble, model.WorstTrouble(c.Name, h, nil)); { // a node of 0.11 sends none
+	case h.Eviction() != "", trouble.Why != "" && trouble.Why == reason:
+		return trouble.Why
+	case trouble.State == model.ClusterFailing, trouble.State == model.ClusterWarning:
+		return strings.TrimPrefix(reason+"; "+trouble.Why, "; ")
+	case trouble.Why != "":
+		return strings.TrimPrefix(h.Reason+": "+trouble.Why, ": ")
 	case reason == "" && model.WindowOf(c.Window).IsFrozen():
 		return "it gets no release; to end that: oprc-pm clusters window WINDOW --cluster " + c.Name
 	}
