@@ -14,13 +14,14 @@ import (
 //     mentions are parsed automatically. "Rate limits": one message a second, of at most 4,000 characters.
 //   - Mattermost, "Incoming webhooks": it ignores mrkdwn, parse and link_names, always renders Markdown, links each
 //     @name, and translates <!channel> and <URL|text>. It splits a text of more than 16,383 characters.
+//   - Discord, "Execute Slack-Compatible Webhook": it takes the same form, and a message has at most 2,000 characters.
 //
-// No option and no escape works in both. So users' text stands in a code span, where Markdown does not apply, and
+// No option and no escape works in all. So users' text stands in a code span, where Markdown does not apply, and
 // loses the characters that make a mention or a link even there.
 const (
 	chatContentType = "application/json"
 	// longestChat and longestQuote are in bytes.
-	longestChat  = 4000
+	longestChat  = 2000
 	longestQuote = 600
 )
 

@@ -200,3 +200,11 @@ func TestChatTellsGroupsWithOneNameApart(t *testing.T) {
 		t.Errorf("(-got +want):\n%s", diff)
 	}
 }
+
+func TestARecoveryNamesTheSitesThatAreStillAway(t *testing.T) {
+	t.Parallel()
+	back := aboutSite(model.EventNormal, "ClusterRecovered", "f-1", "Healthy")
+	if got := newDigest([]model.Event{back}, "f-2", "f-3").text; !strings.Contains(got, "f-1: Healthy; still away: f-2, f-3") {
+		t.Errorf("got %q", got)
+	}
+}

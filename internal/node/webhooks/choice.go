@@ -17,17 +17,24 @@ type trouble struct {
 
 // troubles are by the reason of their first event.
 var troubles = map[string]trouble{
-	"ClusterUnhealthy":           {model.EventWarning, "ClusterRecovered"},
-	"ClusterDegraded":            {model.EventWarning, "ClusterRecovered"},
-	"ClusterUnknown":             {model.EventWarning, "ClusterRecovered"},
-	"DiskLow":                    {model.EventWarning, "DiskHasRoom"},
-	"ClockWrong":                 {model.EventWarning, "ClockRight"},
-	"SiteNeedsUplink":            {model.EventWarning, "SiteStartsOffline"},
-	model.ReasonPodsEvicted:      {model.EventWarning, "EvictionEnded"},
-	model.ReasonGatewayFailing:   {model.EventWarning, "GatewayRecovered"},
-	model.ReasonObjectsNotCopied: {model.EventWarning, "ObjectsCopied"},
-	model.EventFailoverBraked:    {model.EventAlarm, model.EventFailoverResumed},
-	model.EventBackupFailed:      {model.EventAlarm, model.EventBackupRecovered},
+	"ClusterUnhealthy":              {model.EventWarning, "ClusterRecovered"},
+	"ClusterDegraded":               {model.EventWarning, "ClusterRecovered"},
+	"ClusterUnknown":                {model.EventWarning, "ClusterRecovered"},
+	"DiskLow":                       {model.EventWarning, "DiskHasRoom"},
+	"ClockWrong":                    {model.EventWarning, "ClockRight"},
+	"SiteNeedsUplink":               {model.EventWarning, "SiteStartsOffline"},
+	model.ReasonPodsEvicted:         {model.EventWarning, "EvictionEnded"},
+	model.ReasonGatewayFailing:      {model.EventWarning, "GatewayRecovered"},
+	model.ReasonObjectsNotCopied:    {model.EventWarning, "ObjectsCopied"},
+	model.ReasonUnitFailing:         {model.EventWarning, model.ReasonUnitRecovered},
+	"UnitDown":                      {model.EventWarning, model.ReasonUnitRecovered},
+	"UnitLost":                      {model.EventWarning, model.ReasonUnitRecovered},
+	"UnitRefused":                   {model.EventWarning, model.ReasonUnitRecovered},
+	model.ReasonVolumeFull:          {model.EventWarning, "VolumeHasRoom"},
+	model.ReasonObjectBackupFailed:  {model.EventWarning, model.ReasonObjectBackupRecovered},
+	model.ReasonObjectBackupOverdue: {model.EventWarning, model.ReasonObjectBackupRecovered},
+	model.EventFailoverBraked:       {model.EventAlarm, model.EventFailoverResumed},
+	model.EventBackupFailed:         {model.EventAlarm, model.EventBackupRecovered},
 }
 
 // endedBy returns the events that could have begun the trouble that e ends.

@@ -18,6 +18,8 @@ type topic struct {
 	clusters map[string]bool
 	// members has the deployments of a group.
 	members map[string]bool
+	// away is set for the recovery of clusters, and has those that are still unhealthy.
+	away []string
 }
 
 // topicKey identifies a topic.
@@ -41,12 +43,18 @@ func isOfSites(e model.Event) bool {
 	return e.Kind == model.EventAboutCluster && e.Name != model.AllClusters
 }
 
-// newDigest creates one message for a chat from events, of which there must be some.
-func newDigest(events []model.Event) message {
+// newDigest creates one message for a chat from events, of which there must be some. away are the unhealthy clusters.
+func newDigest(events []model.Event, away ...string) message {
+	topics := topicsOf(events)
+	for _, t := range topics {
+		if t.last.Reason == "ClusterRecovered" {
+			t.away = away
+		}
+	}
 	first, last := events[0], events[len(events)-1]
 	return message{
 		id: fmt.Sprintf("%d-%d-%x", first.Sequence, last.Sequence, first.At.UnixNano()), at: first.At, sequence: last.Sequence,
-		first: first.Sequence, events: uint64(len(events)), text: digestText(topicsOf(events), first.Sequence-1),
+		first: first.Sequence, events: uint64(len(events)), text: digestText(topics, first.Sequence-1),
 	}
 }
 
@@ -118,12 +126,17 @@ func (t *topic) line() string {
 	case isOfSites(e) && len(names) > 1:
 		text = where + "; " + e.Name + ": " + e.Message
 	case isOfSites(e):
+	case len(names) > 1 && e.Unit != "": // the others may have other causes
+		text = subject + " in " + where + "; " + e.Cluster + ": " + e.Message
 	case len(names) > 1:
 		text = subject + " in " + where + "; " + e.Message
 	case t.times > 1:
 		text = fmt.Sprintf("%s, %d times, last: %s", subject, t.times, e.Message)
 	case e.Kind == model.EventAboutDeployment && len(names) == 1:
 		text = subject + " in " + names[0] + ": " + e.Message
+	}
+	if len(t.away) > 0 {
+		text += "; still away: " + model.NameList(t.away)
 	}
 	return chatLine(e.Type, e.Reason, text)
 }

@@ -92,6 +92,19 @@ func (s *stream) run(ctx context.Context) {
 
 func (s *stream) isChat() bool { return s.settings.Format == config.FormatSlack }
 
+// unhealthy returns the clusters that are recorded as not answering.
+func (s *stream) unhealthy(ctx context.Context) (names []string, _ error) {
+	_, err := s.store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
+		return storage.ListClusterHealth(r, "", func(name string, document []byte) (bool, error) {
+			if health, err := model.ParseClusterHealth(document); err == nil && health.Status == model.ClusterUnhealthy {
+				names = append(names, name)
+			}
+			return true, nil
+		})
+	})
+	return names, err
+}
+
 // read returns the next messages to send. If events are missing, it returns only the message about
 // the loss, so that the message can be rebuilt if more are lost before the receiver is back.
 func (s *stream) read(ctx context.Context) (page, error) {
@@ -137,8 +150,9 @@ func (s *stream) read(ctx context.Context) (page, error) {
 		return p, err
 	}
 	if s.isChat() && len(events) > 0 {
-		p.messages = []message{newDigest(events)}
-		return p, nil
+		away, err := s.unhealthy(ctx)
+		p.messages = []message{newDigest(events, away...)}
+		return p, err
 	}
 	for i, event := range events {
 		m, err := newMessage(cluster, event, documents[i])
