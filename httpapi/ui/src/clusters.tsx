@@ -116,7 +116,7 @@ const clusterColumns = [
   { title: "Window", kind: "why", has: hasWindow, cell: (c: Cluster) => <Window of={c} /> },
   { title: "Why", kind: "why", has: clusterWhy, cell: (c: Cluster) => <Why text={clusterWhy(c)} /> },
   { title: "Labels", kind: "class wide", has: (c: Cluster) => labelsOf(c).length, cell: (c: Cluster) => <Names of={labelsOf(c)} /> },
-  { title: "Since", kind: "time", cell: (c: Cluster) => <Ago at={c.health.since} /> },
+  { title: "Since", kind: "time", cell: (c: Cluster) => stateOf(c) === c.health.status && <Ago at={c.health.since} /> },
 ];
 
 /** The worst deployments come first, and the events below them must stay within reach. */

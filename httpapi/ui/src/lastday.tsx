@@ -2,6 +2,7 @@ import type { ComponentChildren } from "preact";
 import { ClusterLinks, Next } from "./cells";
 import { NextWindow, isFrozen } from "./clusterdetails";
 import { type Day, bySite, useUnfinished } from "./day";
+import { stateOf } from "./disks";
 import { groupOf, releaseOf, subjectOf } from "./group";
 import { clusters, deployments } from "./live";
 import { byName, grouped } from "./names";
@@ -86,16 +87,16 @@ function behindStories(d: Deployment, known: Map<string, Cluster>): Story[] {
     [unsaved, "the backup before the change has failed"],
     [new Set(d.rollout_status?.unprepared), "the modules or the backups take long"],
   ];
-  const causeOf = (c: Cluster): string => causes.find(([names]) => names.has(c.name))?.[1] ?? "offline during the release";
+  const causeOf = (c: Cluster): string => causes.find(([names]) => names.has(c.name))?.[1] ?? (stateOf(c) === "Failing" ? "failing" : "offline during the release");
   return [...grouped(sites, causeOf)].map(([cause, some]) => ({
     id: `behind/${d.key}/${cause}`,
     look: looks.behind,
     about: <ClusterLinks names={some.map((c) => c.name)} />,
     what: (
       <>
-        {cause}, so {lacks(d)} is missing there
+        {cause}, so {lacks(d)} does not run there
         <Next>
-          {sick.has(some[0]!.name) ? (
+          {sick.has(some[0]!.name) || cause === "failing" ? (
             "Mend the site. It then catches up by itself."
           ) : some.some((c) => c.next_window?.opens) ? (
             <>
