@@ -93,7 +93,7 @@ func TestARejectedChangeOfAMemberIsRefused(t *testing.T) {
 		run(cli.ExitOK, groupedShop(1, 1, 1), "apply -f - --wait=1m")
 		run(cli.ExitOK, groupedShop(2, 1, 1), "apply -f - --wait=1m")
 		run(cli.ExitOK, "", "rollout undo till --wait=1m")
-		contains(t, run(cli.ExitFailure, groupedShop(2, 2, 1), "apply -f - --strict"), "revision 2")
+		contains(t, run(cli.ExitUsage, groupedShop(2, 2, 1), "apply -f - --strict"), "revision 2")
 		run(cli.ExitOK, groupedShop(3, 2, 1), "apply -f - --strict")
 	})
 }
