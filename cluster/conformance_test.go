@@ -48,7 +48,7 @@ func (s *conformanceStore) Close() error {
 
 func (n *conformanceNodes) open(size int) func(t *testing.T) storage.Store {
 	return func(t *testing.T) storage.Store {
-		c := testcluster.New(t, size)
+		c := testcluster.New(t, size, noAlarms) // the suite counts events
 		n.cluster, n.stores = c, nil
 		for i := range size {
 			n.stores = append(n.stores, &conformanceStore{Node: c.Node(i), close: sync.OnceFunc(func() { c.Crash(i) })})
