@@ -26,9 +26,11 @@ WITH_PLAIN   = $(sort $(shell awk '/^Test/ && $$4 == "plain" { print "./" $$2 }'
 FUZZTIME    ?= 30s
 EXAMPLE     ?= deploy/examples/echo.yml
 
-# Tests that wait more than they compute go first: the others run meanwhile. ./internal/dev/testproc
-# comes after ./cluster: beside its many processes, nodes in one process lose their elections.
-FIRST := ./cluster ./storage/etcd ./cmd/oprc-pm ./cluster/datadir ./bench ./internal/dev/testproc
+# Tests that wait more than they compute go first: the others run meanwhile.
+FIRST := ./cluster ./storage/etcd ./cmd/oprc-pm ./cluster/datadir ./bench
+# This package runs alone. Beside its many processes, the tests of one process get almost no processor time.
+ALONE := internal/dev/testproc
+RACE   = $(call go_test,race) -trimpath -race -p 3 -shuffle=on -timeout 40m $(GOTESTFLAGS)
 
 .DEFAULT_GOAL := help
 
@@ -69,7 +71,8 @@ check: ## format, lint and quick tests of the packages that differ from origin/m
 .PHONY: test-all
 test-all: ## every test in random order, nearly all with the race detector; needs a C compiler
 	CGO_ENABLED=0 $(call go_test,plain) $(PLAIN) -shuffle=on -timeout 40m $(GOTESTFLAGS) $(WITH_PLAIN)
-	$(call go_test,race) -trimpath -race -p 3 -shuffle=on -timeout 40m $(GOTESTFLAGS) $(FIRST) ./...
+	$(RACE) $(FIRST) $$(go list ./... | grep -v '/$(ALONE)$$')
+	$(RACE) ./$(ALONE)
 
 .PHONY: specification
 specification: ## check each requirement of internal/dev/testproc/specification_*_test.go, as one table: command and answer
