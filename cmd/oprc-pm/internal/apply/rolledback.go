@@ -49,7 +49,7 @@ func (p commands) tellUndone(ctx context.Context, c *client.Client, set Manifest
 		case revision != 0:
 			text := fmt.Sprintf("revision %d was rolled back, and these files release its version again", revision)
 			if d.Group() != "" {
-				text = fmt.Sprintf("revision %d of group %s was rolled back, and these files release its version of all members again", revision, d.Group())
+				text = fmt.Sprintf("revision %d of group %s was rolled back, and these files release all of its changes again", revision, d.Group())
 			}
 			if strict {
 				text += "; revert or fix that version, or apply without --strict"
