@@ -16,6 +16,10 @@ func TestNoConditionHasFourOperators(t *testing.T) {
 	var count func(ast.Node) int
 	count = func(n ast.Node) int {
 		switch e := n.(type) {
+		case *ast.IfStmt:
+			return count(e.Init) + count(e.Cond)
+		case *ast.AssignStmt:
+			return count(e.Rhs[0])
 		case *ast.ParenExpr:
 			return count(e.X)
 		case *ast.UnaryExpr:

@@ -47,7 +47,9 @@ func (s *Subject) healthOf(c *Cluster, found *Situation) (h Health) {
 	if returns := own != nil && own.IsReturn() && u.Phase == model.UnitDeploying; returns && !u.Failing() {
 		h.Suspect = true // its trouble is still that of the rejected revision
 	}
-	if hasLostItsClaim := plan.ServedOnVolume(*u) && u.CRMID == "" && u.Failing(); hasLostItsClaim || isBroken(u) && !u.InWave {
+	hasLostItsClaim := plan.ServedOnVolume(*u) && u.CRMID == "" && u.Failing()
+	isBrokenOutsideAWave := isBroken(u) && !u.InWave
+	if hasLostItsClaim || isBrokenOutsideAWave {
 		h.Excuse = cmp.Or(h.Excuse, u.Trouble) // no revision causes that
 	}
 	if u.Phase != model.UnitRunning {
@@ -168,7 +170,8 @@ func (r *round) recordExcuse(c *Cluster, step *Step) {
 // unproven lets only one wave of sick sites that serve have an update, until that has passed somewhere. Their failures
 // stop nothing, so it would otherwise reach them all.
 func unproven(r *round, c *Cluster, change Change) Hold {
-	if risks := change == Release && c.excused && c.Serves; !risks || r.isCanary(c) || !r.pace.hasRiskedAWave {
+	risksAServingSite := change == Release && c.excused && c.Serves
+	if !risksAServingSite || r.isCanary(c) || !r.pace.hasRiskedAWave {
 		return Hold{}
 	}
 	return Hold{model.CauseWave, "it is sick, and waits until a well cluster has passed", UntilItsTurn}

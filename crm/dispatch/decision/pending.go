@@ -85,7 +85,10 @@ func (p Pending) addFound(s Stored, units []model.UnitStatus, now time.Time) []m
 // restore, or nil.
 func (s Stored) lastSeenIn(cluster string) *model.UnitStatus {
 	u := plan.NewestWanted(plan.UnitsIn(s.Units, cluster))
-	if u == nil || s.WasRestored() || u.Verification.State != "" || u.GridPod == "" && !u.InheritsClaim {
+	if u == nil || s.WasRestored() || u.Verification.State != "" {
+		return nil
+	}
+	if mayHaveObjects := u.GridPod != "" || u.InheritsClaim; !mayHaveObjects {
 		return nil
 	}
 	return u

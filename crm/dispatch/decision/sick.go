@@ -48,7 +48,9 @@ func (in *Input) awaitsProof(u *model.UnitStatus) bool {
 // joins, nor for a data grid that restarts.
 func (in *Input) timeToStart(u *model.UnitStatus) time.Duration {
 	d := &in.Stored.Deployment
-	if hasOne := d.Everywhere() || d.Rollout != nil || plan.ServedOnVolume(*u); !hasOne || u.Phase == model.UnitRunning || u.Reason == model.ReasonObjectsAtStake || in.Outage(u.Cluster) != nil {
+	hasDeadline := d.Everywhere() || d.Rollout != nil || plan.ServedOnVolume(*u)
+	isStarting := u.Phase != model.UnitRunning && u.Reason != model.ReasonObjectsAtStake
+	if !hasDeadline || !isStarting || in.Outage(u.Cluster) != nil {
 		return 0
 	}
 	deadline := cmp.Or(d.Rollout, &model.Rollout{}).ProgressDeadline.Or(in.Defaults.Deadline)

@@ -313,7 +313,9 @@ func (r *rollout) outcomeOf(key string) (passed bool, err error) {
 	}
 	excused := d.RolloutStatus.ExcusedClusters()
 	for _, u := range r.sorted(key) {
-		if u.Phase == model.UnitDown && u.Modules.State == model.ModulesFailed && u.Revision == d.Revision && !u.Untried && !slices.Contains(excused, u.Cluster) {
+		lacksModules := u.Phase == model.UnitDown && u.Modules.State == model.ModulesFailed
+		triedRevision := u.Revision == d.Revision && !u.Untried
+		if lacksModules && triedRevision && !slices.Contains(excused, u.Cluster) {
 			return false, &moduleError{u}
 		}
 	}
