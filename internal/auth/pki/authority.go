@@ -107,6 +107,9 @@ func (a *Authority) Issue(subject Subject, now time.Time, life time.Duration) (P
 	return pairOf(template, a.Cert, key, a.key)
 }
 
+// longestSpan is within the 825 days that macOS allows a server's certificate.
+const longestSpan = 820 * 24 * time.Hour
+
 // Renew creates a certificate with the content and the key of an earlier one, and a new validity
 // period. hosts, if any, replace the earlier hosts.
 func (a *Authority) Renew(earlier *x509.Certificate, hosts []string, now time.Time, life time.Duration) ([]byte, error) {
@@ -123,6 +126,13 @@ func (a *Authority) Renew(earlier *x509.Certificate, hosts []string, now time.Ti
 	} else if err := a.lasts(template, now, life); err != nil {
 		return nil, err
 	}
+	// A site with a slow clock accepted the former start, so that stays. But the whole span of a leaf is limited, or
+	// Apple's systems would refuse it, and a short-lived one would always be Due.
+	further := template.NotBefore.Sub(earlier.NotBefore)
+	if !earlier.IsCA {
+		further = min(further, life, longestSpan-life-skew)
+	}
+	template.NotBefore = template.NotBefore.Add(-max(0, further))
 	return certificate(template, a.Cert, earlier.PublicKey, a.key)
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/x509"
+	"encoding/pem"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -319,5 +320,34 @@ func TestWatched(t *testing.T) {
 				t.Errorf("metrics: %s", out.String())
 			}
 		})
+	}
+}
+
+// Fault: a site's clock is months behind when a certificate is renewed.
+// Expected: the former start stays, within a span that macOS accepts and that leaves no certificate due.
+func TestRenewKeepsTheStart(t *testing.T) {
+	t.Parallel()
+	const day = 24 * time.Hour
+	now := time.Now().Truncate(time.Second)
+	pair, err := NewAuthority(API, "c", now)
+	a, loadErr := LoadAuthority(pair)
+	if err != nil || loadErr != nil {
+		t.Fatal(err, loadErr)
+	}
+	for _, c := range []struct{ age, life, want time.Duration }{
+		{340 * day, 365 * day, 340 * day}, {700 * day, 365 * day, 365*day + skew}, {700 * day, 800 * day, 20 * day}, {90 * day, day, day + skew}, {-day, day, skew},
+	} {
+		text, err := a.Renew(&x509.Certificate{NotBefore: now.Add(-c.age), PublicKey: a.Cert.PublicKey}, nil, now, c.life)
+		if err != nil {
+			t.Fatal(err)
+		}
+		block, _ := pem.Decode(text)
+		cert, err := x509.ParseCertificate(block.Bytes)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := now.Sub(cert.NotBefore); got != c.want || Due(cert, now) {
+			t.Errorf("%+v: it starts %v ago; due: %v", c, got, Due(cert, now))
+		}
 	}
 }
