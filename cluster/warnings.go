@@ -10,13 +10,19 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
+// CertificateWarning says that this node's certificate for the other nodes ends soon, or returns "".
+func (n *Node) CertificateWarning() string {
+	if n.security == nil {
+		return ""
+	}
+	return n.security.watched.Warning()
+}
+
 // warnings returns this node's warnings for operators.
 func (n *Node) warnings() []string {
 	var all []string
-	if n.security != nil {
-		if text := n.security.watched.Warning(); text != "" {
-			all = append(all, text)
-		}
+	if text := n.CertificateWarning(); text != "" {
+		all = append(all, text)
 	}
 	if n.warn != nil {
 		all = append(all, n.warn()...)

@@ -36,6 +36,8 @@ type backend struct {
 	left  <-chan struct{}
 	// reconfigure applies reloadable settings; it is nil if the driver has none.
 	reconfigure func(config.Config)
+	// certificateWarning is nil if the driver has no certificate of ours.
+	certificateWarning func() string
 	// handOver transfers leadership, if this node is the leader and another node can take over.
 	handOver func(ctx context.Context) error
 	// inspect forwards a question to another node; it is nil if the driver can't reach other nodes.
@@ -95,13 +97,14 @@ func raftBackend(ctx context.Context, cfg config.Config, httpAddr, version strin
 			}
 			return node.TransferLeadership(ctx, "")
 		},
-		close:       node.Shutdown,
-		closing:     node.Closing,
-		faulted:     node.Done(),
-		fault:       node.Err,
-		tempDir:     node.TempDir,
-		clusterAddr: node.ClusterAddr(),
-		gossipAddr:  node.GossipAddr(),
+		certificateWarning: node.CertificateWarning,
+		close:              node.Shutdown,
+		closing:            node.Closing,
+		faulted:            node.Done(),
+		fault:              node.Err,
+		tempDir:            node.TempDir,
+		clusterAddr:        node.ClusterAddr(),
+		gossipAddr:         node.GossipAddr(),
 	}, nil
 }
 

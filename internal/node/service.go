@@ -331,7 +331,7 @@ func (s *Service) startOrchestration(work context.Context, inv *inventory.Invent
 	s.working.Go(func() { orchestrator.Follow(work) })
 	s.working.Go(func() { s.hub.Run(work) })
 	s.working.Go(func() { s.modules.Run(work, s.backend.store) })
-	s.working.Go(func() { s.watchModules(work) })
+	s.working.Go(func() { s.watchTroubles(work) })
 	s.working.Go(func() { s.sampleTrends(work, inv) })
 	s.working.Go(func() { s.followVitals(work, inv) })
 	s.working.Go(func() {
