@@ -103,8 +103,11 @@ type Pods interface {
 	// it is. Their results name no cluster.
 	RestartFunctions(ctx context.Context, id string) (model.ClusterRestart, error)
 	FunctionsRestarted(ctx context.Context, id string) (model.ClusterRestart, error)
-	// Restart replaces the pod of a data grid on a volume.
-	Restart(ctx context.Context, from Origin, id string) error
+	// Restart replaces the pod of a data grid on a volume. known is the image from PrepareRestart, or "".
+	Restart(ctx context.Context, from Origin, id, known string) error
+	PrepareRestart(ctx context.Context, id, known string) (model.RestartPlan, error)
+	// UpgradeAgent takes one step of the upgrade of a site's agent.
+	UpgradeAgent(ctx context.Context, image string, dryRun bool) (model.AgentUpgrade, error)
 	// CheckVolume checks whether a unit can get its volume, without changing anything; see NoVolume
 	// for the error. It returns the claim if that is bound or has a source.
 	CheckVolume(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.BoundClaim, error)

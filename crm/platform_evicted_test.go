@@ -33,7 +33,7 @@ func TestRestartDeletesEvictedPods(t *testing.T) {
 		case r.Method == http.MethodDelete:
 			evicted = slices.DeleteFunc(evicted, func(name string) bool { return name == path.Base(r.URL.Path) })
 			_, _ = fmt.Fprint(w, `{"kind":"Status","apiVersion":"v1","status":"Success"}`)
-		case query.Get("labelSelector") == "app=u-odgm" && strings.Contains(query.Get("fieldSelector"), "!=Running"):
+		case strings.HasPrefix(query.Get("labelSelector"), "app=u-odgm,") && strings.Contains(query.Get("fieldSelector"), "!=Running"):
 			var page []string
 			for _, name := range evicted[:min(len(evicted), 50)] {
 				page = append(page, fmt.Sprintf(`{"metadata":{"name":%q},"status":{"phase":"Failed"}}`, name))
@@ -44,7 +44,7 @@ func TestRestartDeletesEvictedPods(t *testing.T) {
 		}
 		return true
 	})
-	s.must(s.call(func(ctx context.Context, c *platformClient) error { return c.Restart(ctx, fromCart, "u") }))
+	s.must(s.call(func(ctx context.Context, c *platformClient) error { return c.Restart(ctx, fromCart, "u", "") }))
 	s.intercept(nil)
 	s.runs(unit)
 	mu.Lock()

@@ -78,6 +78,25 @@ func (c *platformClient) FunctionsRestarted(ctx context.Context, id string) (mod
 }
 
 // Restart implements Pods.
-func (c *platformClient) Restart(ctx context.Context, from Origin, id string) error {
-	return c.inNamespace(ctx, CallChange, from, func(ctx context.Context) error { return c.namespace.Restart(ctx, id) })
+func (c *platformClient) Restart(ctx context.Context, from Origin, id, known string) error {
+	return c.inNamespace(ctx, CallChange, from, func(ctx context.Context) error { return c.namespace.Restart(ctx, id, known) })
+}
+
+// PrepareRestart implements Pods.
+func (c *platformClient) PrepareRestart(ctx context.Context, id, known string) (model.RestartPlan, error) {
+	return askNamespace(ctx, c, CallChange, Origin{}, id, func(ctx context.Context, id string) (model.RestartPlan, error) {
+		return c.namespace.PrepareRestart(ctx, id, known)
+	})
+}
+
+// UpgradeAgent implements Pods.
+func (c *platformClient) UpgradeAgent(ctx context.Context, image string, dryRun bool) (model.AgentUpgrade, error) {
+	if c.site == nil { // the cluster has only just got its agent
+		return model.AgentUpgrade{}, c.explain("upgrade", tunnel.ErrNoAgent)
+	}
+	for {
+		if step, err := c.namespace.UpgradeAgent(ctx, image, dryRun); !errors.Is(err, kube.ErrConflict) {
+			return step, c.explain("upgrade", err)
+		}
+	}
 }

@@ -371,7 +371,7 @@ func TestSecretsAfterARestartOfTheDataGrid(t *testing.T) {
 	s.start(unit)
 	s.withoutSecrets("oaas.shop.db")
 	s.deleteDeployments("u")
-	s.must(s.call(func(ctx context.Context, c *platformClient) error { return c.Restart(ctx, fromCart, "u") }))
+	s.must(s.call(func(ctx context.Context, c *platformClient) error { return c.Restart(ctx, fromCart, "u", "") }))
 	s.pass(10 * time.Second)
 	s.lacks(unit, "", "oaas.shop.db")
 	s.wantOnly(true, v1DB)

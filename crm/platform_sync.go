@@ -1,7 +1,6 @@
 package crm
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
@@ -58,8 +57,6 @@ func (c *platformClient) take(ctx context.Context, step unitphase.Step, f *unitp
 	switch step {
 	case unitphase.SyncSecrets:
 		err = n.SyncSecrets(ctx, f.ID, f.Wanted.Functions)
-	case unitphase.Renew:
-		f.VolumeObstacle, err = asObstacle(cmp.Or(n.Renew(ctx, f.ID), errRenewing))
 	case unitphase.FallBack:
 		f.VolumeObstacle, err = asObstacle(n.FallBack(ctx, &f.Pods, f.Volume()))
 	case unitphase.TakeVolume:
@@ -76,6 +73,12 @@ func (c *platformClient) take(ctx context.Context, step unitphase.Step, f *unitp
 		if f.GridObstacle, err = asObstacle(n.VerifyGrid(ctx, f.ID, &f.Pods, f.Record.Volume)); f.GridObstacle == nil && err == nil {
 			f.ClaimDiffers, err = n.ClaimDiffers(ctx, f.Record.Volume)
 		}
+	case unitphase.EndTrial:
+		hasPassed, failure := f.GridVerdict()
+		if err = n.EndTrial(ctx, &f.Pods, hasPassed, failure); err != nil {
+			f.GridObstacle = nil
+			f.VolumeObstacle, err = asObstacle(err)
+		}
 	case unitphase.VerifyModules:
 		if f.Modules, err = n.VerifyModules(ctx, f.ModuleQuestion()); errors.Is(err, kube.ErrNotYet) {
 			f.Modules.Message = err.Error()
@@ -88,8 +91,6 @@ func (c *platformClient) take(ctx context.Context, step unitphase.Step, f *unitp
 	}
 	return err
 }
-
-var errRenewing error = &kube.Error{Kind: kube.ErrNotYet, Message: "its data grid is switching to another image"}
 
 // asObstacle tells an error that describes the unit from one of the request.
 func asObstacle(err error) (*kube.Error, error) {

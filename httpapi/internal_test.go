@@ -32,7 +32,7 @@ type openAPIDocument struct {
 }
 
 // verbs end the paths of actions that take no body.
-var verbs = []string{"backups", "restores", "cancel", "test", "cordon", "uncordon", "drain", "pause", "resume", "restart", "restart-functions", "export", "lose-objects", "lift-windows", "leave", "remove", "run", "compact", "rotate"}
+var verbs = []string{"backups", "restores", "cancel", "test", "cordon", "uncordon", "drain", "pause", "resume", "restart", "prepare-restart", "restart-functions", "export", "lose-objects", "lift-windows", "leave", "remove", "run", "compact", "rotate"}
 
 // TestOpenAPIMatchesRoutes: the description and the route table name the same
 // operations.
@@ -70,7 +70,7 @@ func TestOpenAPIMatchesRoutes(t *testing.T) {
 			}
 			// What is done to a thing by name (its path ends in a verb) needs no body; a script has no
 			// name when it is tested, and a resume names the revision that it approves.
-			withBody := method == "put" || method == "post" && (!slices.Contains(verbs, path[strings.LastIndexByte(path, '/')+1:]) || path == "/api/v1/scripts/test" || op.OperationID == "resumeDeployment")
+			withBody := method == "put" || method == "patch" || method == "post" && (!slices.Contains(verbs, path[strings.LastIndexByte(path, '/')+1:]) || path == "/api/v1/scripts/test" || op.OperationID == "resumeDeployment")
 			if withBody != (op.RequestBody != nil) {
 				t.Errorf("%s: a body is described for %s: %v", op.OperationID, method, op.RequestBody != nil)
 			}

@@ -44,15 +44,16 @@ var leastRoles = map[model.Role][]string{
 		"createPackage", "updatePackage", "putPackage", "deletePackage", "postDeployment", "putDeployment", "deleteDeployment",
 		"rollbackDeployment", "endUnit", "pauseDeployment", "resumeDeployment", "loseObjects", "putRuntimeState", "apply", "rehearse",
 		"restartDeployment", "restartFunctions", "getFunctionRestart", "getLogs", "invoke", "listObjects", "getObject", "exportObjects", "importObjects", "backUpObjects", "exportObjectBackup",
-		"restoreObjects", "cancelObjectRestore",
+		"prepareRestart", "restoreObjects", "cancelObjectRestore",
 		"postToGateway", "putToGateway", "deleteAtGateway",
 		"putArtifact", "compileScript", "buildScript", "testScript", "deployScript",
 	},
 	model.RoleOperator: {
-		"liftWindows", "createCluster", "putCluster", "deleteCluster", "cordonCluster", "uncordonCluster", "drainCluster", "joinCluster", "revokeAgent", "leaveControlPlane",
+		"liftWindows", "createCluster", "putCluster", "deleteCluster", "cordonCluster", "uncordonCluster", "drainCluster", "joinCluster", "revokeAgent", "upgradeAgent", "leaveControlPlane",
 		"removeMember", "transferLeader", "compactNode", "setLogLevel", "pruneModules", "joinControlPlane", "listSnapshots", "runSnapshot", "testWebhook",
 	},
 	model.RoleAdmin: {
+		"getFromKubernetes", "postToKubernetes", "putToKubernetes", "patchAtKubernetes", "deleteAtKubernetes",
 		"saveSnapshot", "restoreSnapshot", "getProfile", "getReport", "listGrants", "createGrant", "deleteGrant", "listTokens", "createToken", "createProject", "putProject", "deleteProject", "movePackages", "rotateToken", "revokeToken",
 	},
 }

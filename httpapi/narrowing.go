@@ -28,6 +28,7 @@ var narrowings = map[string]web.Narrowing{
 	"liftWindows":         {Tempting: toRevision},
 	"loseObjects":         {Tempting: toObjects},
 	"restartDeployment":   {Tempting: toFunction, Offered: []string{"cluster"}},
+	"prepareRestart":      {Tempting: toFunction, Offered: []string{"cluster"}},
 	"restartFunctions":    {Tempting: toFunction, Offered: []string{"cluster"}},
 	"invoke":              {Tempting: toObjects, Offered: []string{"cluster", "object", "partition"}},
 	"exportObjects":       {Tempting: toObjects, Offered: []string{"cluster", "prefix"}},

@@ -842,11 +842,13 @@ paths:
       summary: "Restart the data grid of a deployment"
       description: >-
         Replaces the pod of the data grid. The data grid must keep its objects on a volume. If it keeps them in memory, the
-        request is refused with 409, because a restart would lose them.
+        request is refused with 409, because a restart would lose them. The new pod gets the CRM's present image, and the former
+        one back if it does not start. This operation pulls no image in advance, and makes no backup.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/restartCluster'
         - $ref: '#/components/parameters/restartForce'
+        - $ref: '#/components/parameters/prepared'
       responses:
         '200':
           description: Kubernetes has accepted the restart. The new pod may not be running yet.
@@ -858,6 +860,34 @@ paths:
           $ref: '#/components/responses/E404'
         '409':
           $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
+  /api/v1/deployments/{key}/prepare-restart:
+    post:
+      operationId: prepareRestart
+      tags: [deployments]
+      summary: "Prepare the restart of a data grid"
+      description: >-
+        Asks the CRM for its present image, and has the data grid's machine pull that while the old pod serves. Repeat the
+        request while `pulling` is true. It is refused with 409 if a restart would be refused, or if the image can't be pulled.
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/restartCluster'
+        - $ref: '#/components/parameters/restartForce'
+        - $ref: '#/components/parameters/prepared'
+      responses:
+        '200':
+          description: What a restart would change.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [due, image]
+                properties:
+                  due: {type: boolean, description: "True if the data grid or its guard would get another image."}
+                  image: {type: string, description: "The image that the data grid would get."}
+                  former: {type: string, description: "Its present image, if that differs."}
+                  pulling: {type: boolean, description: "True if its machine does not have the image yet."}
         default:
           $ref: '#/components/responses/Error'
   /api/v1/deployments/{key}/restart-functions:
@@ -2115,6 +2145,7 @@ paths:
                 environments: {type: array, items: {type: string}, description: "Environments to add to the cluster."}
                 window: {type: string, description: "The cluster's new `window`. If it is absent, or the cluster is frozen, the present one stays."}
                 replace: {type: boolean, description: "Admits the agent although the cluster's units run in another namespace or Kubernetes."}
+                kubectl: {type: boolean, description: "Opens the route to the site's Kubernetes, once its agent is a cluster-admin. From then on, only an admin may join the site."}
       responses:
         '200':
           description: The settings for the agent.
@@ -2131,6 +2162,7 @@ paths:
                   authorities: {type: string, description: "The certificates that the agent should trust, in PEM form."}
                   ends_waiting_token: {type: boolean, description: "True if this join ends the token of an earlier one, with which no agent has connected."}
                   keeps_freeze: {type: boolean, description: "True if the cluster stays frozen, although the request has another `window`."}
+                  has_consented: {type: boolean, description: "True if the site has consented to kubectl."}
                   effects:
                     $ref: '#/components/schemas/ClusterEffects'
         default:
@@ -2147,6 +2179,117 @@ paths:
           description: The cluster has no valid token.
         default:
           $ref: '#/components/responses/Error'
+  /api/v1/clusters/{name}/agent/upgrade:
+    post:
+      operationId: upgradeAgent
+      tags: [clusters]
+      summary: "Take the next step of an agent's upgrade"
+      description: >-
+        Repeat the request every few seconds until `state` is `done` or `failed`, also while the site does not answer. If no
+        request confirms the new agent within ten minutes, the site goes back to its former one.
+      parameters:
+        - $ref: '#/components/parameters/name'
+        - $ref: '#/components/parameters/dryRun'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                image: {type: string, description: "An image of release 0.12 or later. The default is the setting `agents.image`, and any other needs an admin."}
+      responses:
+        '200':
+          description: How far the upgrade is.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [state, image]
+                properties:
+                  state: {type: string, enum: [due, proving, switched, done, failed], description: "A dry run answers `due` or `done`. After `failed`, the site has its former agent, and the next request begins again."}
+                  image: {type: string}
+                  message: {type: string, description: "What the upgrade waits for, or why it has failed."}
+                  log: {type: array, items: {type: string}, description: "The end of the failed container's log."}
+                  lacks_priority: {type: boolean, description: "True if the kubelet would evict the agent when the disk fills."}
+        default:
+          $ref: '#/components/responses/Error'
+  /api/v1/clusters/{name}/kubernetes/{path}:
+    get:
+      operationId: getFromKubernetes
+      tags: [clusters]
+      summary: "Read from a site's Kubernetes"
+      description: >-
+        This path is for kubectl and Helm; see `oprc-pm clusters kubeconfig`. All of its methods need `auth.mode: enforce`, HTTPS,
+        the bearer token of an admin of all projects, and the site's consent. Query and body pass unchanged, and a request
+        may switch to WebSocket or SPDY.
+      parameters:
+        - $ref: '#/components/parameters/name'
+        - $ref: '#/components/parameters/kubernetesPath'
+      responses:
+        '200':
+          $ref: '#/components/responses/Kubernetes'
+        default:
+          $ref: '#/components/responses/Kubernetes'
+    post:
+      operationId: postToKubernetes
+      tags: [clusters]
+      summary: "Create an object in a site's Kubernetes"
+      parameters:
+        - $ref: '#/components/parameters/name'
+        - $ref: '#/components/parameters/kubernetesPath'
+      requestBody:
+        content:
+          application/octet-stream:
+            schema: {type: string, format: binary}
+      responses:
+        '200':
+          $ref: '#/components/responses/Kubernetes'
+        default:
+          $ref: '#/components/responses/Kubernetes'
+    put:
+      operationId: putToKubernetes
+      tags: [clusters]
+      summary: "Replace an object in a site's Kubernetes"
+      parameters:
+        - $ref: '#/components/parameters/name'
+        - $ref: '#/components/parameters/kubernetesPath'
+      requestBody:
+        content:
+          application/octet-stream:
+            schema: {type: string, format: binary}
+      responses:
+        '200':
+          $ref: '#/components/responses/Kubernetes'
+        default:
+          $ref: '#/components/responses/Kubernetes'
+    patch:
+      operationId: patchAtKubernetes
+      tags: [clusters]
+      summary: "Change an object in a site's Kubernetes"
+      parameters:
+        - $ref: '#/components/parameters/name'
+        - $ref: '#/components/parameters/kubernetesPath'
+      requestBody:
+        content:
+          application/octet-stream:
+            schema: {type: string, format: binary}
+      responses:
+        '200':
+          $ref: '#/components/responses/Kubernetes'
+        default:
+          $ref: '#/components/responses/Kubernetes'
+    delete:
+      operationId: deleteAtKubernetes
+      tags: [clusters]
+      summary: "Delete from a site's Kubernetes"
+      parameters:
+        - $ref: '#/components/parameters/name'
+        - $ref: '#/components/parameters/kubernetesPath'
+      responses:
+        '200':
+          $ref: '#/components/responses/Kubernetes'
+        default:
+          $ref: '#/components/responses/Kubernetes'
   /api/v1/tunnel:
     get:
       operationId: openTunnel
@@ -4048,6 +4191,17 @@ components:
       required: true
       schema:
         type: string
+    kubernetesPath:
+      name: path
+      in: path
+      required: true
+      description: The path at the API server. It may have slashes, but no dot segments.
+      schema: {type: string}
+    prepared:
+      name: prepared
+      in: query
+      description: The `image` that `prepareRestart` has returned. The CRM is then not asked again.
+      schema: {type: string}
     gatewayPath:
       in: path
       name: path
@@ -4475,6 +4629,11 @@ components:
       schema:
         type: string
   responses:
+    Kubernetes:
+      description: The answer of the site's API server. The control plane's own errors are a `Status` of Kubernetes.
+      content:
+        application/json:
+          schema: {type: object, additionalProperties: {}}
     E400:
       description: "The request is invalid. `problems` lists the fields at fault."
       content:
@@ -6692,6 +6851,14 @@ components:
         copies: {type: boolean, description: "True if the unit's data grid replicates its objects to the data grids of the deployment's other units."}
         served: {type: boolean, description: "True if the unit has run at some point, so its data grid may hold objects."}
         grid_pod: {type: string, description: "Identifies the data grid's process when the unit was last seen running. The value changes when the data grid restarts. Absent if unknown."}
+        images:
+          type: object
+          description: "The images in the pod of that process."
+          properties:
+            data_grid: {type: string}
+            guard: {type: string}
+            next: {type: string, description: "The image that a restart would give the data grid, if the CRM has named another one. It does that only when the unit changes, or when a restart is prepared."}
+            failure: {type: string, description: "Why the data grid did not start with `next`, and got its former image back."}
         modules:
           type: object
           description: "Whether the unit's data grid has loaded its WebAssembly modules."
@@ -7002,6 +7169,9 @@ components:
             version: {type: string, description: "The release of the agent that connected last."}
             revoked: {type: boolean, description: "True if the agent's token was revoked, and no agent has connected with a new one."}
             lacks_authorities: {type: boolean, description: "True if the agent has not confirmed that it has stored the present certificate authorities of the nodes."}
+            namespace: {type: string, description: "The namespace in which the agent runs."}
+            kubectl: {type: boolean, description: "True if the site had consented to the admins' kubectl when a node last asked."}
+            trouble: {type: string, description: "Why the agent can't read its Kubernetes, if it has told of that since its last connection."}
         offline_start:
           type: object
           description: "Whether the classes of a site would start after a power cut without its uplink. They would if both members are absent. The object is absent if the cluster has no agent or no unit, or if the leader has not looked at its pods yet."
@@ -7034,6 +7204,12 @@ components:
             disk_low: {type: boolean, description: "True from 80 % of the disk, until it is back at 75 %."}
             clock_wrong: {type: boolean, description: "True if the clock is more than five minutes off, until it is within four."}
             evicted_for: {type: string, description: "`disk` or `memory` while the lack of that keeps evicted pods from starting again."}
+            images:
+              type: object
+              description: "Absent if the agent is older than 0.12."
+              properties:
+                crm: {type: string, description: "The image of the CRM."}
+                guard: {type: string, description: "The image that a restart gives a guard."}
             attention: {type: string, description: "What needs attention, and what to do. Absent if all is well."}
         unwatched: {type: boolean, description: "True if the Role in the cluster's Kubernetes lacks the right to watch. The leader then polls each unit every 10 seconds."}
         access_unknown: {type: boolean, description: "True if the cluster's Kubernetes has not answered whether the node's credentials suffice. A new persistent class waits for that answer."}

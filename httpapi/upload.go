@@ -73,11 +73,17 @@ func (s *Server) withUploads(handle fasthttp.RequestHandler) fasthttp.RequestHan
 	}
 }
 
-// limitsOf sets separate body limits for backups and for requests to the gateway.
+// maxKubernetesBytes is the limit of an API server.
+const maxKubernetesBytes = 3 << 20
+
+// limitsOf sets separate body limits for backups, and for requests to the gateway and to Kubernetes.
 func (s *Server) limitsOf(header *fasthttp.RequestHeader) fasthttp.RequestConfig {
 	path, _, _ := bytes.Cut(header.RequestURI(), []byte("?"))
 	if bytes.HasPrefix(path, []byte(classes.GatewayPath)) && s.classes.HasGateway() {
 		return fasthttp.RequestConfig{MaxRequestBodySize: s.node.Config.Gateway.MaxPayloadBytes}
+	}
+	if _, found := web.CutKubernetesPath(s.node.OwnPath(path)); found {
+		return fasthttp.RequestConfig{MaxRequestBodySize: maxKubernetesBytes}
 	}
 	if string(path) != nodes.SnapshotPath || !header.IsPost() {
 		return fasthttp.RequestConfig{MaxRequestBodySize: s.node.Live.Load().MaxBodyBytes}

@@ -43,6 +43,12 @@ type AgentStatus struct {
 	Revoked bool `json:"revoked,omitempty"`
 	// LacksAuthorities means that it has not confirmed that it has stored the nodes' present certificate authorities.
 	LacksAuthorities bool `json:"lacks_authorities,omitempty"`
+	// Namespace is where the agent runs, whatever the cluster's document says.
+	Namespace string `json:"namespace,omitempty"`
+	// Kubectl means that the site had consented to the admins' kubectl when a node last asked.
+	Kubectl bool `json:"kubectl,omitempty"`
+	// Trouble is why it can't read its Kubernetes, if it has told of that since its last connection.
+	Trouble string `json:"trouble,omitempty"`
 }
 
 // JoinRequest asks for a token with which an agent can connect a cluster.
@@ -56,6 +62,8 @@ type JoinRequest struct {
 	Window string `json:"window,omitempty"`
 	// Replace admits an agent from another namespace than the one that runs the cluster's units.
 	Replace bool `json:"replace,omitzero"`
+	// Kubectl opens the site's Kubernetes to admins, once its agent has all rights there. Only an admin may set it.
+	Kubectl bool `json:"kubectl,omitzero"`
 }
 
 // JoinTicket has what an agent needs.
@@ -71,6 +79,8 @@ type JoinTicket struct {
 	EndsWaitingToken bool `json:"ends_waiting_token,omitempty"`
 	// KeepsFreeze means that the cluster stays frozen, although the request has another window.
 	KeepsFreeze bool `json:"keeps_freeze,omitzero"`
+	// HasConsented is AgentStatus.Kubectl.
+	HasConsented bool `json:"has_consented,omitzero"`
 	// Effects is what the join causes. It is a pointer so that JoinTicket stays comparable. Release 0.10 omits it.
 	Effects *ClusterEffects `json:"effects,omitzero"`
 }

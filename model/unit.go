@@ -144,6 +144,8 @@ type UnitStatus struct {
 	// GridPod identifies the data grid's process when the unit was last seen running. A different
 	// value means that the data grid restarted. Empty means unknown.
 	GridPod string `json:"grid_pod,omitempty"`
+	// Images are those in the pod of that process.
+	Images UnitImages `json:"images,omitzero"`
 	// Modules tells whether the data grid has loaded its WebAssembly modules, if it has any.
 	Modules UnitModules `json:"modules,omitzero"`
 	// InWave: the unit has changed, and its wave has yet to pass its soak and check.

@@ -19,6 +19,8 @@ type SiteVitals struct {
 	ClockWrong bool `json:"clock_wrong,omitempty"`
 	// EvictedFor is "disk" or "memory" while the lack of that keeps evicted pods from starting again.
 	EvictedFor string `json:"evicted_for,omitempty"`
+	// Images is empty if the agent is older than 0.12.
+	Images SiteImages `json:"images,omitzero"`
 	// Attention says for people what needs attention, and what to do. It is empty if all is well.
 	Attention string `json:"attention,omitempty"`
 }

@@ -19,6 +19,15 @@ type Site struct {
 	// an agent first connects with it.
 	Token     string `json:"token,omitempty"`
 	NextToken string `json:"next_token,omitempty"`
+	// ByOperator and NextByOperator mean that a caller below admin has seen that token, and so could pose as the agent.
+	ByOperator     bool `json:"by_operator,omitempty"`
+	NextByOperator bool `json:"next_by_operator,omitempty"`
+	// KubectlAsked means that an admin has joined the site with --kubectl. A stolen site can't invent that.
+	KubectlAsked bool `json:"kubectl_asked,omitempty"`
+	// Namespace, Kubectl and Trouble are those of model.AgentStatus.
+	Namespace string `json:"namespace,omitempty"`
+	Kubectl   bool   `json:"kubectl,omitempty"`
+	Trouble   string `json:"trouble,omitempty"`
 	// Replace admits the agent with NextToken from any namespace.
 	Replace bool `json:"replace,omitempty"`
 	// Replaced is when an agent was last admitted with Replace, in milliseconds since 1970. A count would start

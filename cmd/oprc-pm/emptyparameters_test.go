@@ -26,7 +26,7 @@ var (
 		"deleteDeployment cluster", "deleteDeployment env", "getProfile node", "getReport node", "wait", "consistency",
 		"invoke cluster", "invoke object", "getObject id", "getObject collection", "getObject cluster", "exportObjects cluster", "importObjects cluster",
 		"restartDeployment cluster", "restartFunctions cluster", "getFunctionRestart cluster", "listObjectBackups cluster", "backUpObjects cluster", "exportObjectBackup cluster",
-		"exportObjects prefix", "importObjects overwrite", "restoreObjects cluster", "restoreObjects backup", "cancelObjectRestore cluster",
+		"prepareRestart cluster", "prepared", "exportObjects prefix", "importObjects overwrite", "restoreObjects cluster", "restoreObjects backup", "cancelObjectRestore cluster",
 	}
 	// switchParameters are true when they are present, with or without "=".
 	switchParameters = []string{

@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -28,21 +29,25 @@ const minPause, maxPause, jitter = 250 * time.Millisecond, 24 * time.Second, 0.2
 // steady is how long a connection must last for the pause to start over.
 const steady = 5 * time.Second
 
-// Config holds the settings and the dependencies of an agent. All are required.
+// Config holds the settings and the dependencies of an agent.
 type Config struct {
 	Cluster, Version string
 	// Servers are URLs of the control plane. They are tried in turn.
 	Servers []string
 	Token   string
+	// ReadToken reads the token again. It may be nil.
+	ReadToken func() (string, error)
 	// Authorities, in PEM form, are trusted in addition to the system's. They may be empty.
 	Authorities []byte
 	// CRM is the CRM's HOST:PORT.
 	CRM        string
 	Kubernetes *kube.Namespace
-	// Dir keeps the modules and the learned authorities. Modules is where data grids download from.
+	// Dir keeps the modules, the learned authorities and the last token. Modules is where data grids download from.
 	Dir     string
 	Modules net.Listener
 	Logger  *slog.Logger
+	// Dial opens the tunnel, and the connections to the CRM. It is nil for the machine's network.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
 type agent struct {
@@ -52,6 +57,10 @@ type agent struct {
 	cache   *cache
 	// turn counts the attempts, and so selects one of the Servers.
 	turn atomic.Int64
+	// isConfirmed means that the upgrade which started this process has ended.
+	isConfirmed atomic.Bool
+	// accepted is the token of the last tunnel, or nil.
+	accepted atomic.Pointer[string]
 }
 
 // Run keeps the site connected and serves its modules, until ctx ends. It fails only at the start, and if it can't
@@ -91,11 +100,16 @@ func Run(ctx context.Context, cfg Config) error {
 // stayConnected opens one tunnel after the other, until ctx ends.
 func (a *agent) stayConnected(ctx context.Context, proxy http.Handler) {
 	for pause := minPause; ctx.Err() == nil; pause = min(maxPause, pause*3/2) {
-		began := time.Now()
+		began, token := time.Now(), a.givenToken()
 		if conn, at, err := a.connect(ctx); err == nil {
 			a.Logger.Info("connected to the control plane", "server", a.server(), "cluster", a.Cluster)
 			wait.Wake(a.cache.wake)
-			tunnel.Serve(ctx, conn, a.routes(proxy, at))
+			connected, end := context.WithCancel(ctx)
+			var following sync.WaitGroup
+			following.Go(func() { a.followToken(connected, token, end) })
+			tunnel.Serve(connected, conn, a.routes(proxy, at))
+			end()
+			following.Wait()
 			a.Logger.Info("the connection to the control plane has ended", "dur", time.Since(began))
 			if a.turn.Add(1); time.Since(began) > steady {
 				began, pause = time.Now(), minPause
@@ -118,6 +132,8 @@ type place struct {
 	// name is that of its Deployment and its claim. Outside a pod, name is empty, and only a simulator gives an image.
 	name  string
 	image tunnel.GuardImage
+	// formerGuard is kube.Survey.FormerGuard at the time of the connection.
+	formerGuard *tunnel.GuardImage
 }
 
 // connect opens a tunnel.
@@ -126,24 +142,45 @@ func (a *agent) connect(ctx context.Context) (_ net.Conn, at place, _ error) {
 	found, err := a.Kubernetes.Survey(ctx)
 	switch {
 	case err != nil:
-		return nil, at, fmt.Errorf("read namespace %s: %w", namespace, err)
+		return nil, at, errors.Join(fmt.Errorf("read namespace %s: %w", namespace, err), a.report(ctx, err.Error()))
 	case found.Agent == "":
 		at.modulesURL, at.image = "http://"+a.Modules.Addr().String(), found.Image
 	case found.Holder == a.Cluster:
-		at = place{"http://" + found.Agent + "." + namespace + ".svc", found.Agent, found.Image}
+		at = place{"http://" + found.Agent + "." + namespace + ".svc", found.Agent, found.Image, found.FormerGuard}
 	default:
 		return nil, at, fmt.Errorf("namespace %s belongs to the agent of cluster %s (Deployment %s): was kubectl's --context wrong?", namespace, found.Holder, found.Agent)
 	}
-	at.image.ServesObjects = at.image.Image != ""
-	hello, err := json.Marshal(tunnel.Hello{
-		Cluster: a.Cluster, Version: a.Version, Process: a.process, Namespace: namespace, NamespaceUID: found.UID,
-		Units: found.Runtimes[:min(len(found.Runtimes), tunnel.MaxHelloUnits)],
-	})
-	if err != nil {
-		return nil, at, err
+	at.image.ServesObjects, at.image.WatchesUpgrades = at.image.Image != "", at.name != ""
+	hello := tunnel.Hello{NamespaceUID: found.UID, Units: found.Runtimes[:min(len(found.Runtimes), tunnel.MaxHelloUnits)]}
+	conn, token, err := a.withFallback(func(token string) (net.Conn, error) { return a.dial(ctx, tunnel.AgentProtocol, token, hello) })
+	if err == nil {
+		a.keepToken(token)
 	}
-	header := http.Header{"Authorization": {"Bearer " + a.Token}, tunnel.HelloHeader: {string(hello)}, "User-Agent": {"oprc-pm-agent/" + a.Version}}
-	server := a.server()
-	conn, err := tunnel.Dial(ctx, a.trust.transport(server), server, tunnel.AgentProtocol, header)
 	return conn, at, err
+}
+
+// report shows a node the token without opening a tunnel. trouble may be empty.
+func (a *agent) report(ctx context.Context, trouble string) error {
+	hello := tunnel.Hello{Trouble: fmt.Sprintf("%.200s", trouble)}
+	conn, _, err := a.withFallback(func(token string) (net.Conn, error) { return a.dial(ctx, tunnel.ReportProtocol, token, hello) })
+	if err == nil {
+		_ = conn.Close() // the node has closed it too
+	}
+	return err
+}
+
+// dial completes a Hello, and opens a WebSocket with it.
+func (a *agent) dial(ctx context.Context, protocol, token string, hello tunnel.Hello) (net.Conn, error) {
+	hello.Cluster, hello.Version, hello.Process, hello.Namespace = a.Cluster, a.Version, a.process, a.Kubernetes.Name()
+	text, err := json.Marshal(hello)
+	if err != nil {
+		return nil, err
+	}
+	header := http.Header{"Authorization": {"Bearer " + token}, tunnel.HelloHeader: {string(text)}, "User-Agent": {"oprc-pm-agent/" + a.Version}}
+	server := a.server()
+	transport := a.trust.transport(server)
+	if a.Dial != nil {
+		transport.DialContext = a.Dial
+	}
+	return tunnel.Dial(ctx, transport, server, protocol, header)
 }

@@ -29,8 +29,8 @@ func (a *agent) routes(kubernetes http.Handler, at place) http.Handler {
 	mux.Handle(tunnel.KubernetesPath+"/", kubernetes)
 	mux.HandleFunc("GET "+tunnel.PingPath, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
 	mux.HandleFunc("PUT "+tunnel.TrustPath, a.handleTrust)
-	mux.HandleFunc("GET "+tunnel.GuardPath, func(w http.ResponseWriter, _ *http.Request) {
-		_ = json.NewEncoder(w).Encode(at.image) // the node asks again
+	mux.HandleFunc("GET "+tunnel.GuardPath, func(w http.ResponseWriter, r *http.Request) {
+		_ = json.NewEncoder(w).Encode(a.guardImage(r.Context(), at)) // the node asks again
 	})
 	mux.HandleFunc("GET "+tunnel.VitalsPath, func(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewEncoder(w).Encode(a.vitals(r.Context(), at)) // the node asks again
@@ -70,7 +70,20 @@ func (a *agent) vitals(ctx context.Context, at place) tunnel.Vitals {
 	if space, err := guard.SpaceOf(a.Dir); err == nil && at.name != "" {
 		own = &model.SiteDisk{DiskSpace: space, Claim: at.name}
 	}
-	return a.Kubernetes.GatherVitals(ctx, own)
+	vitals := a.Kubernetes.GatherVitals(ctx, own)
+	vitals.Images.Guard = a.guardImage(ctx, at).Image
+	return vitals
+}
+
+// guardImage keeps an image out of the data grids until its upgrade is confirmed.
+func (a *agent) guardImage(ctx context.Context, at place) tunnel.GuardImage {
+	if at.formerGuard != nil && !a.isConfirmed.Load() {
+		if found, err := a.Kubernetes.Survey(ctx); err != nil || found.FormerGuard != nil || found.Image.Image != at.image.Image {
+			return *at.formerGuard
+		}
+		a.isConfirmed.Store(true)
+	}
+	return at.image
 }
 
 // logPanic reports the panic of a request, which the tunnel's server would end in silence.
@@ -97,7 +110,11 @@ func (a *agent) handleTrust(w http.ResponseWriter, r *http.Request) {
 }
 
 func (a *agent) handleCRM(w http.ResponseWriter, r *http.Request) {
-	conn, err := (&net.Dialer{Timeout: crmTimeout}).DialContext(r.Context(), "tcp", a.CRM)
+	dial := a.Dial
+	if dial == nil {
+		dial = (&net.Dialer{Timeout: crmTimeout}).DialContext
+	}
+	conn, err := dial(r.Context(), "tcp", a.CRM)
 	if err != nil {
 		a.Logger.Warn("cannot reach the CRM; is --crm-url right?", "addr", a.CRM, "err", err)
 		w.WriteHeader(http.StatusBadGateway)

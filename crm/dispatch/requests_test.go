@@ -58,7 +58,7 @@ func TestRequestsForANewUnitOnAVolume(t *testing.T) {
 					"get persistentvolumeclaims":    4, // both claims, to prepare the data grid and to verify it
 					"create persistentvolumeclaims": 2, // the first is a dry run
 					"get classruntimes":             3, // before the deploy call, and in each look
-					"list deployments":              3, // for the notes of the class, and in each look
+					"list deployments":              4, // for the notes of the class, in each look, and for the image of a predecessor
 					"list pods":                     3, // in each look, and to protect the data grid
 					"patch deployments":             6, // two prepare; then the probe, the start, the pause and the note
 				}

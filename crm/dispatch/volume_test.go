@@ -87,7 +87,7 @@ func (w *world) must(err error) {
 
 func (w *world) restart(unit model.UnitStatus) error {
 	client, _ := w.fleet.Client("a")
-	return crm.Reach(client).Pods.Restart(w.t.Context(), crm.Origin{}, unit.ID)
+	return crm.Reach(client).Pods.Restart(w.t.Context(), crm.Origin{}, unit.ID, "")
 }
 
 // unitSays waits until some unit of cart has a text in its message or error.
@@ -125,9 +125,6 @@ func TestObjectsOnAVolumeSurvive(t *testing.T) {
 		},
 		"more collections and partitions": func(w *world, _ model.UnitStatus) {
 			w.put(withGrid(model.ODGMDataSpec{Collections: []string{"first", cartClass}, PartitionCount: new(uint32(3))}, "a"))
-		},
-		"the data grid gets another image": func(w *world, u model.UnitStatus) {
-			w.kubectl(http.MethodPatch, "a", "deployments", u.ID+"-odgm", `{"spec":{"template":{"spec":{"containers":[{"name":"odgm","image":"odgm:2"}]}}}}`)
 		},
 		"deleted and applied again": func(w *world, _ model.UnitStatus) {
 			w.apply(storage.DeleteDeployment{Key: "cart"})

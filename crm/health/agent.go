@@ -22,6 +22,8 @@ func (m *Monitor) addAgent(ctx context.Context, cluster string, o *observation) 
 	o.agent, o.excused = &status, excused
 	switch {
 	case status.Connected:
+	case status.Trouble != "" && !status.Revoked:
+		o.message = "the agent last said that it can't read its Kubernetes: " + status.Trouble
 	case status.Since.IsZero():
 		o.outcome, o.reason = unusable, ReasonNoAgent
 		o.message = "no agent has connected yet; apply what oprc-pm clusters join prints, then read the agent's log"
@@ -51,6 +53,7 @@ func agentDiffers(a, b *model.AgentStatus) bool {
 	if a == nil || b == nil {
 		return a != b
 	}
-	return a.Connected != b.Connected || a.Version != b.Version || !a.Since.Equal(b.Since) ||
-		a.Revoked != b.Revoked || a.LacksAuthorities != b.LacksAuthorities
+	apart := *a
+	apart.Since = b.Since
+	return apart != *b || !a.Since.Equal(b.Since)
 }

@@ -57,6 +57,7 @@ func clockAdvice(v *model.SiteVitals) string {
 func judgeVitals(before *model.SiteVitals, found kube.Vitals, at time.Time) *model.SiteVitals {
 	before = cmp.Or(before, &model.SiteVitals{})
 	v := &model.SiteVitals{At: at, ClockAhead: int64(found.ClockAhead / time.Second), EvictedFor: printable(found.EvictedFor, maxVersion)}
+	v.Images = model.SiteImages{CRM: printable(found.Images.CRM, maxName), Guard: printable(found.Images.Guard, maxName)}
 	if found.Disk != nil {
 		v.Disk = &model.SiteDisk{DiskSpace: found.Disk.DiskSpace, Claim: printable(found.Disk.Claim, maxName), Shared: found.Disk.Shared}
 		v.DiskLow = v.Disk.Percent() >= diskLowFrom || before.DiskLow && v.Disk.Percent() > diskLowUntil

@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/model"
 )
 
 // This file has what an agent does in its own Kubernetes.
@@ -36,6 +37,8 @@ type Survey struct {
 	Holder, Agent string
 	// Image is that of the Deployment, or the one that a simulator names.
 	Image tunnel.GuardImage
+	// FormerGuard is the answer of the former agent at tunnel.GuardPath, while an upgrade is not confirmed.
+	FormerGuard *tunnel.GuardImage
 	// Runtimes are the ClassRuntimes that have a Deployment, and Modules the ids of the cached modules that those
 	// name.
 	Runtimes, Modules []string
@@ -58,6 +61,9 @@ func (n *Namespace) Survey(ctx context.Context) (s Survey, _ error) {
 	if agent := oldestAgent(all); agent != nil {
 		s.Holder, s.Agent = agent.Metadata.Annotations[clusterAnnotation], agent.Metadata.Name
 		s.Image = agent.agentImage()
+		if a := agent.attempt(); a.State == model.AgentUpgradeSwitched {
+			s.Image.Image, s.FormerGuard = a.Image, &a.Guard
+		}
 	}
 	for i := range all {
 		if runtime := all[i].Metadata.Labels[ownerLabel]; runtime != "" && !slices.Contains(s.Runtimes, runtime) {
@@ -82,8 +88,9 @@ func oldestAgent(all []deployment) (oldest *deployment) {
 	return oldest
 }
 
+// agentImage returns the last image of an agent that was confirmed.
 func (d *deployment) agentImage() tunnel.GuardImage {
-	return tunnel.GuardImage{Image: d.Spec.Template.Spec.Containers[0].Image, PullSecrets: d.Spec.Template.Spec.ImagePullSecrets}
+	return tunnel.GuardImage{Image: cmp.Or(d.attempt().Former, d.agentContainer().Image), PullSecrets: d.Spec.Template.Spec.ImagePullSecrets}
 }
 
 // RuntimeName returns the name of a unit in Survey.Runtimes.
@@ -103,7 +110,7 @@ func (n *Namespace) Proxy(ctx context.Context) (http.Handler, error) {
 		return nil, fmt.Errorf("use the credentials for Kubernetes: %w", err)
 	}
 	context.AfterFunc(ctx, func() { utilnet.CloseIdleConnectionsFor(transport) })
-	return &httputil.ReverseProxy{Transport: transport, ErrorLog: log.New(io.Discard, "", 0), Rewrite: func(r *httputil.ProxyRequest) {
+	return &httputil.ReverseProxy{Transport: transport, ModifyResponse: readingExecAhead(), ErrorLog: log.New(io.Discard, "", 0), Rewrite: func(r *httputil.ProxyRequest) {
 		r.SetURL(server)
 		for name := range r.Out.Header {
 			if name == "Authorization" || strings.HasPrefix(name, "Impersonate-") {

@@ -1,4 +1,5 @@
 # The agent that connects cluster {{.Cluster}} to oprc-pm. The Secret holds its token: keep this text out of git.
+{{- if not .TokenOnly}}
 {{- if not .NoPriority}}
 # GKE admits the agent's priority only in a namespace with such a quota.
 apiVersion: v1
@@ -25,12 +26,23 @@ metadata: {{.Meta}}
 subjects: [{kind: ServiceAccount, name: {{.Name}}, namespace: {{json .Namespace}}}]
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{.Name}}}
 ---
+{{- end}}
+{{- if .Kubectl}}
+# This makes the control plane and its admins the owners of this whole Kubernetes. Delete it to withdraw that consent.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: {{.Name}}, labels: {{.Labels}}}
+subjects: [{kind: ServiceAccount, name: {{.Name}}, namespace: {{json .Namespace}}}]
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: cluster-admin}
+---
+{{- end}}
 apiVersion: v1
 kind: Secret
 metadata: {{.Meta}}
 stringData:
   token: {{json .Token}}
   ca.crt: {{json .Authorities}}
+{{- if not .TokenOnly}}
 {{- if not .NoVolume}}
 ---
 apiVersion: v1
@@ -92,3 +104,4 @@ spec:
       volumes:
       - {name: secret, secret: {secretName: {{.Name}}}}
       - {name: cache, {{if .NoVolume}}emptyDir: {}{{else}}persistentVolumeClaim: {claimName: {{.Name}}}{{end}}}
+{{- end}}

@@ -22,6 +22,8 @@ type AgentManifests struct {
 	NoVolume bool
 	// NoPriority lets the kubelet evict the agent like any pod.
 	NoPriority bool
+	// Kubectl adds the site's consent to the admins' kubectl. TokenOnly leaves out all but that and the Secret.
+	Kubectl, TokenOnly bool
 }
 
 // AgentName returns the name of all objects of a cluster's agent.

@@ -174,6 +174,9 @@ func (n *Namespace) moveGrid(ctx context.Context, u *unit, claim string) error {
 		return err
 	}
 	grid.Metadata.ResourceVersion = "" // its status may change all the time
+	if err := n.keepImage(ctx, grid, own); err != nil {
+		return err
+	}
 	return n.replaceGridPod(ctx, grid)
 }
 

@@ -184,5 +184,8 @@ func (n *Namespace) FallBack(ctx context.Context, s *State, v *model.UnitVolume)
 			return err
 		}
 	}
+	if err := n.keepImage(ctx, grid, s.gridPods); err != nil {
+		return err
+	}
 	return cmp.Or(n.apply(ctx, manager, grid, true, map[string]any{}), waiting)
 }

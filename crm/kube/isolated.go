@@ -113,17 +113,14 @@ func (r *Restoration) startIsolated(ctx context.Context, claim string) error {
 	if grid := u.grid(); grid == nil || grid.unwritten() {
 		return notYet("the unit has no data grid now")
 	}
-	pattern, err := get[struct {
-		Spec struct {
-			Template struct {
-				Spec map[string]any `json:"spec"`
-			} `json:"template"`
-		} `json:"spec"`
-	}](ctx, r.n, deployments, gridName(u.base))
+	pod, err := r.n.podTemplate(ctx, gridName(u.base))
 	if err != nil {
 		return err
 	}
-	pod, labels := pattern.Spec.Template.Spec, map[string]any{isolatedLabel: r.volume()}
+	own, err := r.n.gridPods(ctx, u.base)
+	if err != nil {
+		return err
+	}
 	var agent tunnel.GuardImage
 	if err := r.n.askAgent(ctx, tunnel.GuardPath, &agent); err != nil {
 		return err
@@ -131,14 +128,9 @@ func (r *Restoration) startIsolated(ctx context.Context, claim string) error {
 	if err := isolate(pod, claim, agent); err != nil {
 		return err
 	}
-	owner := map[string]any{"apiVersion": classRuntimes.Group + "/" + classRuntimes.Version, "kind": "ClassRuntime", "name": u.runtime.Metadata.Name, "uid": u.runtime.Metadata.UID}
-	return r.n.make(ctx, manager, r.isolatedName(), true, map[string]any{
-		"metadata": map[string]any{"name": r.isolatedName(), "labels": labels, "ownerReferences": []any{owner}},
-		"spec": map[string]any{
-			"strategy": map[string]any{"type": "Recreate"}, "selector": map[string]any{"matchLabels": labels},
-			"template": map[string]any{"metadata": map[string]any{"labels": labels}, "spec": pod},
-		},
-	})
+	// The unit's data grid will read the files that this one writes.
+	itemNamed(pod["containers"], gridContainer)["image"] = cmp.Or(gridOf(own).Image, u.grid().gridImage())
+	return r.n.makeHelper(ctx, r.isolatedName(), map[string]any{isolatedLabel: r.volume()}, u.asOwner(), pod)
 }
 
 // isolate turns the spec of a data grid's pod into that of an isolated one on a claim.
@@ -232,9 +224,5 @@ func (r *Restoration) Close(ctx context.Context) error {
 }
 
 func (r *Restoration) stopIsolated(ctx context.Context) error {
-	err := r.n.failed("delete", deployments, r.n.of(deployments).Delete(ctx, r.isolatedName(), metav1.DeleteOptions{}))
-	if errors.Is(err, ErrNotFound) {
-		return nil
-	}
-	return err
+	return r.n.deleteDeployment(ctx, r.isolatedName())
 }

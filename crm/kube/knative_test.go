@@ -47,7 +47,7 @@ kind: Service`), State{Ready: true, Trouble: Trouble{Reason: model.ReasonNeverRe
 			if err != nil {
 				t.Fatal(err)
 			}
-			test.want.Found, test.want.Knative, test.want.Grid = true, true, got.Grid
+			test.want.Found, test.want.Knative, test.want.Grid, test.want.Images.DataGrid = true, true, got.Grid, "odgm:1"
 			if diff := cmp.Diff(got, test.want, cmpopts.IgnoreUnexported(State{}), cmpopts.IgnoreFields(State{}, "Generation")); diff != "" {
 				t.Errorf("state (-got +want):\n%s", diff)
 			}

@@ -31,8 +31,9 @@ type State struct {
 	Ready bool
 	// OldPods: a stopping pod of other content may still answer calls.
 	OldPods bool
-	// Outdated: its data grid is on a volume and should run a different image; see Renew.
-	Outdated bool
+	// Images are those of its data grid's pod. OnTrial: that pod has a new image; see EndTrial.
+	Images  model.UnitImages
+	OnTrial bool
 	// GuardFails says why its data grid can't start, if our containers may be the cause; see FallBack.
 	GuardFails Trouble
 	// Modules: its data grid runs WebAssembly modules; see VerifyModules.
@@ -73,6 +74,8 @@ type Grid struct {
 	// Claim is the claim that the pod mounts, or "".
 	Claim string
 	Guard GuardState
+	// Image is that of the data grid. GuardImage is empty without a guard.
+	Image, GuardImage string
 }
 
 // Process identifies the process of a data grid, or returns "" if none runs.
@@ -166,7 +169,8 @@ func (u *unit) lookAtGrid(s *State, own []pod) {
 		s.Missing, s.Protected = u.made(), false
 		return
 	}
-	s.Note, s.Outdated, s.ShardType = noteOf(grid.Metadata), grid.outdated(own), boundedName(u.runtime.Spec.Grid.ShardType)
+	s.Images, s.OnTrial = grid.images(s.Grid)
+	s.Note, s.ShardType = noteOf(grid.Metadata), boundedName(u.runtime.Spec.Grid.ShardType)
 	if grid.waits() && len(own) == 0 {
 		s.Held, s.Protected = true, false
 		return
@@ -228,6 +232,7 @@ func gridOf(pods []pod) Grid {
 	}
 	c := best.statusOf(gridContainer)
 	g := Grid{Pod: boundedName(best.Metadata.Name), Ready: best.ready(), Claim: boundedName(best.Spec.claim()), Restarts: c.RestartCount, Guard: best.guardState()}
+	g.Image, g.GuardImage = boundedName(best.image(gridContainer)), boundedName(best.image(guardContainer))
 	if c.State.Running != nil {
 		g.Started = c.State.Running.StartedAt
 	}

@@ -13,9 +13,9 @@ import (
 
 func TestLook(t *testing.T) {
 	t.Parallel()
-	grid := Grid{Pod: "u-odgm-1", Started: time.Date(2026, 1, 1, 0, 0, 5, 0, time.UTC), Restarts: 2, Ready: true}
+	grid := Grid{Pod: "u-odgm-1", Started: time.Date(2026, 1, 1, 0, 0, 5, 0, time.UTC), Restarts: 2, Ready: true, Image: "odgm:1"}
 	runs := func(change func(*State)) State {
-		s := State{Found: true, Current: true, Carried: true, Ready: true, Grid: grid}
+		s := State{Found: true, Current: true, Carried: true, Ready: true, Grid: grid, Images: model.UnitImages{DataGrid: "odgm:1"}}
 		change(&s)
 		return s
 	}
@@ -48,7 +48,7 @@ status: {conditions: [], containerStatuses: [{name: function, state: {running: {
 		{"an old pod on a lost machine", edit(stopping, "conditions: []", lostMachine), image("x:1"), runs(func(*State) {})},
 		{"function is gone", edit(sampleUnit, sampleFunction, ""), image("x:1"), runs(func(s *State) { s.Current, s.Carried, s.Missing = false, false, true })},
 		{"function is not made yet", edit(sampleUnit, sampleFunction, "", "phase: available, observed_generation: 1", "message: x"), image("x:1"), runs(func(s *State) { s.Current, s.Carried = false, false })},
-		{"data grid is gone", edit(sampleUnit, sampleGrid, sampleFunction), image("x:1"), runs(func(s *State) { s.Missing = true })},
+		{"data grid is gone", edit(sampleUnit, sampleGrid, sampleFunction), image("x:1"), runs(func(s *State) { s.Missing, s.Images = true, model.UnitImages{} })},
 		{"no data grid wanted", edit(sampleUnit, "addons: null", "addons: []"), image("x:1"), State{Found: true, Current: true, Carried: true, Ready: true}},
 		{"deleted", edit(sampleUnit, "name: u,", `name: u, deletionTimestamp: "2026-01-01T00:00:00Z",`), image("x:1"),
 			State{Found: true, Trouble: troubled(model.ReasonTerminating, "the unit is being deleted"), Grid: grid}},

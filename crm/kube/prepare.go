@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -113,14 +114,18 @@ func (n *Namespace) Begin(ctx context.Context, s *State, v *model.UnitVolume) er
 		}
 		ready = ready && d != nil && d.settled() && d.Status.AvailableReplicas >= min(1, d.Spec.Replicas)
 	}
-	if !ready {
-		// While another unit serves from the volume, there is no hurry.
-		rivals, err := n.rivals(ctx, u)
-		if err != nil {
+	rivals, err := n.rivals(ctx, u)
+	if err != nil {
+		return err
+	}
+	// While another unit serves from the volume, there is no hurry.
+	if !ready && (len(rivals) > 0 || n.waits.lasted("functions "+grid.Metadata.UID) < patienceForFunctions) {
+		return notYet("the unit's data grid begins when its functions are ready")
+	}
+	if len(rivals) > 0 {
+		replaced, err := n.podsOfDeployment(ctx, &rivals[0])
+		if err := cmp.Or(err, n.keepImage(ctx, grid, replaced)); err != nil {
 			return err
-		}
-		if len(rivals) > 0 || n.waits.lasted("functions "+grid.Metadata.UID) < patienceForFunctions {
-			return notYet("the unit's data grid begins when its functions are ready")
 		}
 	}
 	// Only now has the CRM written the variables that the guard needs.

@@ -90,6 +90,9 @@ type deployment struct {
 	Spec     struct {
 		Paused   bool  `json:"paused"`
 		Replicas int64 `json:"replicas"`
+		Selector struct {
+			MatchLabels map[string]string `json:"matchLabels"`
+		} `json:"selector"`
 		Template struct {
 			Metadata metadata `json:"metadata"`
 			Spec     podSpec  `json:"spec"`
@@ -138,6 +141,7 @@ type podSpec struct {
 	Containers                    []container      `json:"containers"`
 	TerminationGracePeriodSeconds int64            `json:"terminationGracePeriodSeconds"`
 	NodeName                      string           `json:"nodeName"`
+	PriorityClassName             string           `json:"priorityClassName"`
 	ImagePullSecrets              []map[string]any `json:"imagePullSecrets"`
 	SecurityContext               securityContext  `json:"securityContext"`
 	Volumes                       []struct {

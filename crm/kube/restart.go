@@ -17,36 +17,55 @@ const (
 	restartManager = "oprc-pm-restart"
 )
 
-// Restart replaces the pod of a data grid on a volume. It first makes the CRM rewrite the
-// Deployment, so that the new pod gets the CRM's current image and variables.
-func (n *Namespace) Restart(ctx context.Context, id string) error {
+// Restart replaces the pod of a data grid on a volume, which thereby gets the CRM's current image and variables.
+// known is the image that PrepareRestart has returned, or "".
+func (n *Namespace) Restart(ctx context.Context, id, known string) error {
+	u, err := n.rewritten(ctx, id, known)
+	if err != nil {
+		return err
+	}
+	own, err := n.gridPods(ctx, u.base)
+	if err != nil {
+		return err
+	}
+	grid, running := u.grid(), gridOf(own)
+	if err := n.markRestart(ctx, grid); err != nil {
+		return err
+	}
+	note := imageNote{Proven: grid.imageNote().Proven}
+	if note.Proven == "" && running.Ready && running.Image != grid.gridImage() {
+		note.Proven = running.Image
+	}
+	if note != grid.imageNote() {
+		if err := n.setImage(ctx, grid, grid.gridImage(), note); err != nil {
+			return err
+		}
+	}
+	return n.replaceGridPod(ctx, grid)
+}
+
+// rewritten makes the CRM write the paused Deployment of a data grid again, unless that has the known image. Only so
+// does the CRM show its settings.
+func (n *Namespace) rewritten(ctx context.Context, id, known string) (*unit, error) {
 	u, err := n.restartable(ctx, id)
 	if err == nil {
 		err = n.hold(ctx, u)
 	}
-	if err == nil {
-		err = n.prepareFunctions(ctx, u, u.runtime.Spec.Functions)
+	if err != nil || u.grid().gridImage() == known {
+		return u, err
 	}
-	if err != nil {
-		return err
+	if err := n.prepareFunctions(ctx, u, u.runtime.Spec.Functions); err != nil {
+		return nil, err
 	}
 	before := u.runtime.Metadata.Generation
-	if err := n.merge(ctx, u.runtime.Metadata.Name, map[string]any{"spec": map[string]any{"addons": askAgain(u.runtime.Spec.Addons)}}); err != nil {
-		return err
-	}
-	for u.runtime.Status.ObservedGeneration <= before {
+	err = n.merge(ctx, u.runtime.Metadata.Name, map[string]any{"spec": map[string]any{"addons": askAgain(u.runtime.Spec.Addons)}})
+	for err == nil && u.runtime.Status.ObservedGeneration <= before {
 		if !wait.For(ctx, 4*endLook) {
-			return notYet("the CRM has not processed the change of ClassRuntime %s yet", u.runtime.Metadata.Name)
+			return nil, notYet("the CRM has not processed the change of ClassRuntime %s yet", u.runtime.Metadata.Name)
 		}
-		if u, err = n.restartable(ctx, id); err != nil {
-			return err
-		}
+		u, err = n.restartable(ctx, id)
 	}
-	grid := u.grid()
-	if err := n.markRestart(ctx, grid); err != nil {
-		return err
-	}
-	return n.replaceGridPod(ctx, grid)
+	return u, err
 }
 
 // replaceGridPod resumes the Deployment of a data grid whose template has changed.
@@ -63,12 +82,12 @@ func (n *Namespace) replaceGridPod(ctx context.Context, grid *deployment) error 
 	return n.apply(ctx, manager, grid, true, map[string]any{})
 }
 
-// deleteEndedPods deletes the pods of a data grid that an eviction or a shutdown has left, before its pod is
+// deleteEndedPods deletes the pods of a Deployment that an eviction or a shutdown has left, before its pod is
 // replaced. With the strategy Recreate, Kubernetes looks at a Deployment again when its last pod is gone, and it counts
-// those pods too. So it would stop the data grid, and start no new one for minutes.
-func (n *Namespace) deleteEndedPods(ctx context.Context, grid *deployment) error {
+// those pods too. So it would stop the running pod, and start no new one for minutes.
+func (n *Namespace) deleteEndedPods(ctx context.Context, d *deployment) error {
 	for deleted := podsPerPage; deleted == podsPerPage; {
-		left, err := n.pageOfPods(ctx, "app="+grid.Metadata.Name, endedPods)
+		left, err := n.pageOfPods(ctx, d.selector(), endedPods)
 		if err != nil {
 			return err
 		}
@@ -91,15 +110,6 @@ func (n *Namespace) markRestart(ctx context.Context, d *deployment) error {
 	return n.apply(ctx, restartManager, d, true, map[string]any{"template": map[string]any{"metadata": map[string]any{"annotations": mark}}})
 }
 
-// Renew resumes the Deployment of an outdated data grid. Protect pauses it again.
-func (n *Namespace) Renew(ctx context.Context, id string) error {
-	u, err := n.restartable(ctx, id)
-	if err != nil {
-		return err
-	}
-	return n.replaceGridPod(ctx, u.grid())
-}
-
 // restartable reads a unit and checks that its data grid can stop without losing objects.
 func (n *Namespace) restartable(ctx context.Context, id string) (*unit, error) {
 	u, err := n.changeable(ctx, id)
@@ -116,13 +126,4 @@ func (n *Namespace) restartable(ctx context.Context, id string) (*unit, error) {
 	}
 	_, err = n.liveClaim(ctx, model.BaseClaim(name))
 	return u, err
-}
-
-// outdated reports whether a paused data grid on a volume should run a different image than it
-// does. Other differences don't count, because the CRM writes the same variables in a different
-// order each time.
-func (d *deployment) outdated(pods []pod) bool {
-	template := pod{Spec: d.Spec.Template.Spec}
-	return d.Spec.Paused && template.Spec.claim() != "" && d.Status.UpdatedReplicas == 0 &&
-		len(pods) == 1 && !pods[0].Metadata.deleting() && pods[0].image(gridContainer) != template.image(gridContainer)
 }

@@ -58,15 +58,25 @@ func (r *Relay) CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obs
 	return crm.NoVolume(err), claim
 }
 
-// Restart replaces the pod of a unit's data grid, which must be on a volume.
-func (r *Relay) Restart(ctx context.Context, unit model.UnitStatus) error {
-	_, err := askPods(ctx, r, unit.Cluster, func(ctx context.Context, c crm.Pods) (any, error) {
-		return nil, c.Restart(ctx, crm.Origin{}, cmp.Or(unit.CRMID, unit.ID))
+// Restart replaces the pod of a unit's data grid, which must be on a volume. Like the next two methods, it makes many
+// requests, so only ctx limits its time.
+func (r *Relay) Restart(ctx context.Context, unit model.UnitStatus, known string) error {
+	_, err := askGrid(r, unit.Cluster, func(c crm.Pods) (any, error) {
+		return nil, c.Restart(ctx, crm.Origin{}, cmp.Or(unit.CRMID, unit.ID), known)
 	})
-	if err != nil {
-		return refusal(unit.Cluster, err)
-	}
-	return nil
+	return err
+}
+
+// PrepareRestart tells what Restart would change, and has a new image pulled.
+func (r *Relay) PrepareRestart(ctx context.Context, unit model.UnitStatus, known string) (model.RestartPlan, error) {
+	return askGrid(r, unit.Cluster, func(c crm.Pods) (model.RestartPlan, error) {
+		return c.PrepareRestart(ctx, cmp.Or(unit.CRMID, unit.ID), known)
+	})
+}
+
+// UpgradeAgent takes one step of the upgrade of a site's agent.
+func (r *Relay) UpgradeAgent(ctx context.Context, cluster, image string, dryRun bool) (model.AgentUpgrade, error) {
+	return askGrid(r, cluster, func(c crm.Pods) (model.AgentUpgrade, error) { return c.UpgradeAgent(ctx, image, dryRun) })
 }
 
 // ClaimsForRestore returns the claims that a restore of a unit's objects would use.

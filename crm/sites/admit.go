@@ -22,14 +22,16 @@ const (
 	EventRefused = "AgentRefused"
 	// EventConnected: an agent has connected for the first time since its start, or with a new token.
 	EventConnected = "AgentConnected"
+	// EventKubernetesFails: an agent opens no tunnel, because it can't read its Kubernetes.
+	EventKubernetesFails = "KubernetesFails"
 )
 
-// word matches the texts of a Hello that are stored.
-var word = regexp.MustCompile(`^[!-~]{1,100}$`)
+// word matches the names of a Hello that are stored, and notText what its Trouble must not contain.
+var word, notText = regexp.MustCompile(`^[!-~]{1,100}$`), regexp.MustCompile(`[^ -~]+`)
 
 // Admission lets one agent open a tunnel.
 type Admission struct {
-	cluster, tunnel string
+	cluster, tunnel, namespace string
 	// authorities is the value of storage.Site.Authorities.
 	authorities string
 }
@@ -62,12 +64,9 @@ type application struct {
 // Admit decides whether an agent may connect, and records that this node holds its tunnel. tokenHash is the
 // SHA-256 of its token, in hexadecimal. Errors are *model.Error.
 func (h *Hub) Admit(ctx context.Context, hello tunnel.Hello, tokenHash string) (Admission, error) {
-	a := application{Hello: hello}
-	if _, err := h.deps.Store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) error { return a.read(r, tokenHash, h.deps.RuntimeName) }); err != nil {
+	a, err := h.authenticate(ctx, hello, tokenHash)
+	if err != nil {
 		return Admission{}, err
-	}
-	if !h.pacingOf(a.Cluster).connections.Allow() {
-		return Admission{}, model.Errorf(model.CodeThrottled, "the agent of cluster %s connects too often", a.Cluster)
 	}
 	if slices.ContainsFunc([]string{a.Version, a.Process, a.Namespace, a.NamespaceUID}, func(text string) bool { return !word.MatchString(text) }) {
 		return Admission{}, model.Errorf(model.CodeInvalid, "header %s needs a version, a process, a namespace and its uid", tunnel.HelloHeader)
@@ -85,8 +84,9 @@ func (h *Hub) Admit(ctx context.Context, hello tunnel.Hello, tokenHash string) (
 	}
 	if a.fresh {
 		site.Token, site.NextToken, site.Replace = tokenHash, "", false
+		site.ByOperator, site.NextByOperator = site.NextByOperator, false
 	}
-	site.NamespaceUID, site.Process, site.Version = a.NamespaceUID, a.Process, a.Version
+	site.Namespace, site.NamespaceUID, site.Process, site.Version, site.Trouble = a.Namespace, a.NamespaceUID, a.Process, a.Version, ""
 	site.Tunnel, site.ConnectedAt, site.Node, site.Epoch = rand.Text(), time.Now().UTC(), h.deps.Node, h.holding(a.Cluster).Epoch
 	if err := h.store(ctx, a.Cluster, site); err != nil {
 		return Admission{}, err
@@ -95,7 +95,32 @@ func (h *Hub) Admit(ctx context.Context, hello tunnel.Hello, tokenHash string) (
 		message := fmt.Sprintf("a new agent of release %s has connected from namespace %s", a.Version, a.Namespace)
 		h.recordEvent(ctx, h.pacingOf(a.Cluster).starts, model.Event{Type: model.EventNormal, Name: a.Cluster, Reason: EventConnected, Message: message})
 	}
-	return Admission{a.Cluster, site.Tunnel, site.Authorities}, nil
+	return Admission{a.Cluster, site.Tunnel, a.Namespace, site.Authorities}, nil
+}
+
+// Hear checks the token of a caller with tunnel.ReportProtocol, and records the trouble that it tells of.
+func (h *Hub) Hear(ctx context.Context, hello tunnel.Hello, tokenHash string) error {
+	a, err := h.authenticate(ctx, hello, tokenHash)
+	trouble := fmt.Sprintf("%.200s", notText.ReplaceAllString(hello.Trouble, " "))
+	if err != nil || trouble == "" || trouble == a.site.Trouble {
+		return err
+	}
+	a.site.Trouble = trouble
+	h.recordEvent(ctx, h.pacingOf(a.Cluster).refusals, model.Event{
+		Type: model.EventWarning, Name: a.Cluster, Reason: EventKubernetesFails, Message: "the agent runs, but can't read its Kubernetes: " + trouble,
+	})
+	return h.store(ctx, a.Cluster, a.site)
+}
+
+func (h *Hub) authenticate(ctx context.Context, hello tunnel.Hello, tokenHash string) (application, error) {
+	a := application{Hello: hello}
+	if _, err := h.deps.Store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) error { return a.read(r, tokenHash, h.deps.RuntimeName) }); err != nil {
+		return a, err
+	}
+	if !h.pacingOf(a.Cluster).connections.Allow() {
+		return a, model.Errorf(model.CodeThrottled, "the agent of cluster %s connects too often", a.Cluster)
+	}
+	return a, nil
 }
 
 func (a *application) read(r storage.Reader, tokenHash string, runtimeName func(string) string) (err error) {

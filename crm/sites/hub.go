@@ -70,14 +70,16 @@ type Hub struct {
 	failing map[string]failures
 	// pacing has an entry for each cluster whose token was shown here.
 	pacing map[string]*pacing
+	// kubectl has an entry for each site that has consented, or that an admin has tried.
+	kubectl map[string]kubectlUse
 }
 
 // held is one tunnel.
 type held struct {
-	id     string
-	client *http.ClientConn
-	meter  *meter
-	drop   context.CancelFunc
+	id, namespace string
+	client        *http.ClientConn
+	meter         *meter
+	drop          context.CancelFunc
 	// retrust asks for the authorities to be sent again.
 	retrust chan struct{}
 	// record is the site's record as sweep last found it to name this tunnel. Only sweep uses it.
@@ -86,7 +88,7 @@ type held struct {
 
 // NewHub returns a hub without tunnels. It does no I/O.
 func NewHub(deps Deps) *Hub {
-	h := &Hub{deps: deps, epoch: rand.Text(), held: map[string]*held{}, failing: map[string]failures{}, pacing: map[string]*pacing{}}
+	h := &Hub{deps: deps, epoch: rand.Text(), held: map[string]*held{}, failing: map[string]failures{}, pacing: map[string]*pacing{}, kubectl: map[string]kubectlUse{}}
 	h.life, h.end = context.WithCancel(context.Background())
 	h.relay, h.strangers = tunnel.NewTransport(h.dialRelay), make(chan struct{}, maxStrangers)
 	h.relay.HTTP2.SendPingTimeout, h.relay.HTTP2.PingTimeout = relayPingAfter, relayPingTimeout
@@ -184,13 +186,18 @@ func (h *Hub) Hold(admitted Admission, conn net.Conn, key string) {
 	if err != nil {
 		return
 	}
-	t := &held{meter: metered, id: admitted.tunnel, client: client, drop: drop, retrust: make(chan struct{}, 1)}
+	t := &held{meter: metered, id: admitted.tunnel, namespace: admitted.namespace, client: client, drop: drop, retrust: make(chan struct{}, 1)}
 	h.add(admitted.cluster, t)
 	defer h.remove(admitted.cluster, t)
+	trust, consent := time.NewTimer(h.sendTrust(ctx, &admitted, client)), time.NewTimer(0)
 	for {
 		select {
-		case <-time.After(h.sendTrust(ctx, &admitted, client)):
+		case <-trust.C:
+			trust.Reset(h.sendTrust(ctx, &admitted, client))
 		case <-t.retrust:
+			trust.Reset(0)
+		case <-consent.C:
+			consent.Reset(h.followConsent(ctx, admitted))
 		case <-watched.Closed:
 			return
 		case <-ctx.Done():
@@ -241,4 +248,20 @@ func (h *Hub) store(ctx context.Context, cluster string, site storage.Site) erro
 		_, err = h.deps.Store.Apply(ctx, storage.Request{Command: put})
 	}
 	return err
+}
+
+// amend changes a site's record, unless that names another tunnel by now.
+func (h *Hub) amend(ctx context.Context, cluster, tunnel string, change func(*storage.Site)) error {
+	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
+	defer cancel()
+	var site storage.Site
+	_, err := h.deps.Store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) (err error) {
+		site, err = storage.ReadSite(r, cluster)
+		return err
+	})
+	if err != nil || site.Tunnel != tunnel {
+		return err
+	}
+	change(&site)
+	return h.store(ctx, cluster, site)
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/tunnel"
@@ -38,13 +39,23 @@ func (h *Hub) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (t *held) roundTrip(r *http.Request) (*http.Response, error) {
-	switch {
-	case t == nil:
+	switch checked := r.Header.Get(kubectlHeader); {
+	case t == nil, checked != "" && checked != t.id:
 		return nil, tunnel.ErrNoAgent
+	case checked == "" && t.isOutside(r.URL.Path):
+		return nil, tunnel.NotSentError("the cluster's kubernetes.namespace is not that of its agent")
 	case t.client.InFlight() >= maxStreams:
 		return nil, tunnel.ErrBusy
 	}
 	return t.client.RoundTrip(r)
+}
+
+// isOutside reports whether a path names another namespace than the agent's. An operator can write any namespace into
+// a cluster's document, and the agent of a site that consents to kubectl could act there.
+func (t *held) isOutside(path string) bool {
+	_, rest, namesOne := strings.Cut(path, "/namespaces/")
+	namespace, _, _ := strings.Cut(rest, "/")
+	return namesOne && namespace != t.namespace
 }
 
 // via sends requests through another node.

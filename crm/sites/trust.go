@@ -41,26 +41,10 @@ func (h *Hub) sendTrust(ctx context.Context, admitted *Admission, through http.R
 	if confirmed == admitted.authorities {
 		return again
 	}
-	if err := h.recordAuthorities(ctx, *admitted, confirmed); err != nil {
+	if err := h.amend(ctx, admitted.cluster, admitted.tunnel, func(s *storage.Site) { s.Authorities = confirmed }); err != nil {
 		h.deps.Logger.Debug("cannot record an agent's certificate authorities, will retry", "cluster", admitted.cluster, "err", err)
 		return time.Minute
 	}
 	admitted.authorities = confirmed
 	return again
-}
-
-// recordAuthorities stores the digest in the site's record, unless that names another tunnel by now.
-func (h *Hub) recordAuthorities(ctx context.Context, admitted Admission, digest string) error {
-	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
-	defer cancel()
-	var site storage.Site
-	_, err := h.deps.Store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) (err error) {
-		site, err = storage.ReadSite(r, admitted.cluster)
-		return err
-	})
-	if err != nil || site.Tunnel != admitted.tunnel {
-		return err
-	}
-	site.Authorities = digest
-	return h.store(ctx, admitted.cluster, site)
 }

@@ -8,11 +8,14 @@ import "github.com/oprc/oprc-pm/model"
 const GuardPath = "/guard"
 
 // GuardImage is the image of the running agent, which has the commands of a guard. It is empty outside a pod.
+// Until its upgrade is confirmed, an agent answers as its predecessor did.
 type GuardImage struct {
 	Image       string           `json:"image,omitempty"`
 	PullSecrets []map[string]any `json:"pull_secrets,omitempty"`
 	// ServesObjects means that the image has the command guard objects. That of release 0.11 lacks it.
 	ServesObjects bool `json:"serves_objects,omitempty"`
+	// WatchesUpgrades means that it has the command agent upgrade.
+	WatchesUpgrades bool `json:"watches_upgrades,omitempty"`
 }
 
 // GuardPort is where a guard listens, on the loopback address of its pod. It answers any byte with a GuardReport.
@@ -44,6 +47,8 @@ type Vitals struct {
 	Disk       *model.SiteDisk `json:"disk,omitempty"`
 	EvictedFor string          `json:"evicted_for,omitempty"`
 	Partial    bool            `json:"partial,omitempty"`
+	// Images is empty in release 0.11.
+	Images model.SiteImages `json:"images,omitzero"`
 	// Guards is a digest of the Disk in all reports, or 0 without guards. So its size does not grow with the units.
 	Guards uint64 `json:"guards,omitempty"`
 }

@@ -12,6 +12,9 @@ const (
 	Path = "/api/v1/tunnel"
 	// AgentProtocol is the subprotocol of an agent's WebSocket.
 	AgentProtocol = "agent.v1.oprc-pm"
+	// ReportProtocol opens no tunnel: the node checks the token, reads Hello.Trouble, and closes the WebSocket. Nodes of
+	// release 0.11 refuse it.
+	ReportProtocol = "report.v1.oprc-pm"
 	// RelayProtocol is the subprotocol between nodes that have no port for each other.
 	RelayProtocol = "relay.v1.oprc-pm"
 	// HelloHeader holds the agent's Hello, as JSON.
@@ -48,6 +51,8 @@ type Hello struct {
 	NamespaceUID string `json:"namespace_uid"`
 	// Units names some ClassRuntimes of the namespace.
 	Units []string `json:"units,omitempty"`
+	// Trouble is why the agent can't read its Kubernetes.
+	Trouble string `json:"trouble,omitempty"`
 }
 
 // Trust is what an agent needs to verify the certificates that nodes will show in the future.

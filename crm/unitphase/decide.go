@@ -25,6 +25,8 @@ type Verdict struct {
 	Generation int64
 	// Claim is the claim of that process, or "". VolumeID is the id that its guard has found there, or "".
 	Claim, VolumeID string
+	// Images are those in the pod of that process.
+	Images model.UnitImages
 	// Disk is nil if the facts say nothing about the volume.
 	Disk *model.UnitDisk
 	// NoVolume is why the cluster provides no volume, or "".
@@ -53,7 +55,7 @@ func Decide(f Facts) Verdict {
 	}
 	if p := &f.Pods; !f.handedOver() && f.VolumeObstacle == nil && (f.GridObstacle == nil || f.gridUnchecked()) {
 		v.Process, v.Claim, v.ShardType, v.OldPods = f.Process(), p.Grid.Claim, p.ShardType, p.OldPods
-		v.VolumeID = f.VolumeID
+		v.VolumeID, v.Images = f.VolumeID, p.Images
 		v.Differs = p.Differs || f.ClaimDiffers && f.isWanted()
 		v.Stuck = v.Phase == model.UnitDeploying && p.Message != "" && (p.Held || !p.Missing && !(p.Protected && p.Ready && f.current()))
 	}

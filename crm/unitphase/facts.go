@@ -69,7 +69,6 @@ type Step int
 // The steps. Each is a method of kube.Namespace.
 const (
 	SyncSecrets Step = iota
-	Renew
 	FallBack
 	TakeVolume
 	Begin
@@ -78,6 +77,7 @@ const (
 	WriteNote
 	VerifyGrid
 	VerifyModules
+	EndTrial
 	ReplaceGrid
 	// Steps is their number. They are taken in this order.
 	Steps
@@ -93,12 +93,10 @@ func (f *Facts) Needs(step Step) bool {
 	switch step {
 	case SyncSecrets:
 		return p.SecretsDue
-	case Renew:
-		return mounts && p.Outdated && f.disk().Full == ""
 	case FallBack:
-		return mounts && !p.Outdated && p.GuardFails.Reason != ""
+		return mounts && p.GuardFails.Reason != ""
 	case TakeVolume:
-		return mounts && free && !p.Outdated && !p.Grid.Ready
+		return mounts && free && !p.Grid.Ready
 	case Begin:
 		return p.Held
 	case Restore:
@@ -109,6 +107,8 @@ func (f *Facts) Needs(step Step) bool {
 		return f.isWanted() && p.Protected && p.Grid.Pod != "" && f.Note.Unit != "" && !p.Note.Equal(f.Note)
 	case VerifyGrid: // once for each process
 		return f.Record.Volume != nil && f.Process() != "" && f.Process() != f.Record.GridPod
+	case EndTrial:
+		return mounts && p.OnTrial && f.disk().Full == ""
 	case VerifyModules:
 		return f.runsModules() && f.Process() != "" && !f.hasVerdict()
 	case ReplaceGrid:
@@ -123,6 +123,20 @@ func (f *Facts) Process() string {
 		return ""
 	}
 	return f.Pods.Grid.Process()
+}
+
+// GridVerdict tells whether the data grid's process has opened its shards and loaded its modules, or else why it
+// never will.
+func (f *Facts) GridVerdict() (hasPassed bool, failure string) {
+	switch modules, aboutProcess := f.moduleVerdict(); {
+	case f.gridFails():
+		return false, f.GridObstacle.Message
+	case aboutProcess && modules.State == model.ModulesFailed:
+		return false, modules.Message
+	case f.runsModules() && (!aboutProcess || modules.State == model.ModulesCompiling):
+		return false, ""
+	}
+	return f.Process() != "" && f.Pods.Grid.Ready && (f.GridObstacle == nil || f.gridUnchecked()), ""
 }
 
 func (f *Facts) handedOver() bool { return f.VolumeTaken && !f.Pods.Grid.Ready }

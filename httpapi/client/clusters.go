@@ -97,6 +97,12 @@ func (s Clusters) Join(ctx context.Context, name string, asked model.JoinRequest
 	return ordered[model.JoinTicket](ctx, s.c, asked, core.Clusters, name, "agent")
 }
 
+// UpgradeAgent takes the next step of the upgrade of a cluster's agent. Call it every few seconds until the state is done
+// or failed, also while the site does not answer. image is empty for the nodes' setting agents.image.
+func (s Clusters) UpgradeAgent(ctx context.Context, name, image string) (model.AgentUpgrade, error) {
+	return ordered[model.AgentUpgrade](ctx, s.c, model.AgentUpgradeRequest{Image: image}, core.Clusters, name, "agent", "upgrade")
+}
+
 // RevokeAgent ends the tokens of a cluster's agent, and its connection.
 func (s Clusters) RevokeAgent(ctx context.Context, name string) (Result, error) {
 	return s.c.change(ctx, write(http.MethodDelete, 0, nil, core.Clusters, name, "agent"), nil)

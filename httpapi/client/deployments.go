@@ -185,6 +185,16 @@ func (s Deployments) RestartIn(ctx context.Context, key, cluster string) (Result
 	return s.restart(ctx, key, InCluster(cluster))
 }
 
+// PrepareRestart tells what RestartIn would change, and has a new image pulled. While the plan says Pulling, call it
+// again with the plan's Image as prepared, which is empty at first.
+func (s Deployments) PrepareRestart(ctx context.Context, key, cluster, prepared string) (model.RestartPlan, error) {
+	k := write(http.MethodPost, useCluster, nil, core.Deployments, key, "prepare-restart")
+	if prepared != "" {
+		k.Query = url.Values{"prepared": {prepared}}
+	}
+	return get[model.RestartPlan](ctx, s.c, k, []Option{InCluster(cluster)})
+}
+
 // ForceRestartIn is RestartIn for a data grid that has run on after its volume was full. The restart may delete the
 // writes since then.
 func (s Deployments) ForceRestartIn(ctx context.Context, key, cluster string) (Result, error) {

@@ -206,6 +206,8 @@ var operations = map[string]calls{
 		func(ctx context.Context, c pm) error { return only(c.Clusters.PlanDrain(ctx, "x")) }},
 	"joinCluster":       {func(ctx context.Context, c pm) error { return only(c.Clusters.Join(ctx, "x", model.JoinRequest{})) }},
 	"revokeAgent":       {func(ctx context.Context, c pm) error { return only(c.Clusters.RevokeAgent(ctx, "x")) }},
+	"upgradeAgent":      {func(ctx context.Context, c pm) error { return only(c.Clusters.UpgradeAgent(ctx, "x", "i")) }},
+	"prepareRestart":    {func(ctx context.Context, c pm) error { return only(c.Deployments.PrepareRestart(ctx, "x", "c", "i")) }},
 	"listClusterUnits":  {func(ctx context.Context, c pm) error { return drain(c.Clusters.Units(ctx, "x", fresh...)) }},
 	"listClusterEvents": {func(ctx context.Context, c pm) error { return drain(c.Clusters.Events(ctx, "x", event, fresh...)) }},
 	"getClusterHealth": {func(ctx context.Context, c pm) error {
@@ -298,15 +300,20 @@ var sameAs = map[string]string{
 	"listClassRuntimes": "listRecords", "getClassRuntime": "getRecord",
 	"ui": "", "console": "", "beginLogin": "", "finishLogin": "", "openTunnel": "",
 	"getFromGateway": "", "postToGateway": "", "putToGateway": "", "deleteAtGateway": "",
+	// These are for the clients of Kubernetes.
+	"getFromKubernetes": "", "postToKubernetes": "", "putToKubernetes": "", "patchAtKubernetes": "", "deleteAtKubernetes": "",
 	"listArtifacts": "", "compileScript": "", "buildScript": "", "testScript": "", "deployScript": "", "getScript": "",
 }
 
 // unsaid are parameters that nobody needs here, and why.
 var unsaid = map[string]string{
-	"joinCluster dry_run":    "only the command line needs the defaults before the token",
-	"restoreObjects dry_run": "only the command line and the console ask a person first",
-	"getObject as_text":      "model.Object keeps the bytes of numbers",
-	"offset":                 "lists are read page after page", "cursor": "likewise", "limit": "likewise",
+	"joinCluster dry_run":        "only the command line needs the defaults before the token",
+	"upgradeAgent dry_run":       "only the command line counts the sites first",
+	"prepareRestart force":       "a volume that was full needs a person",
+	"restartDeployment prepared": "it only saves a second question to the CRM",
+	"restoreObjects dry_run":     "only the command line and the console ask a person first",
+	"getObject as_text":          "model.Object keeps the bytes of numbers",
+	"offset":                     "lists are read page after page", "cursor": "likewise", "limit": "likewise",
 	"target_cluster": "is target_env", "env": "is cluster",
 	"strict":        "the documents have no unknown fields",
 	"If-None-Match": "answers are not cached", "Last-Event-ID": "is since",

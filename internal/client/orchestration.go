@@ -142,6 +142,12 @@ func (c *Client) ActOnDeployment(ctx context.Context, key, action string, o Writ
 	return c.write(ctx, http.MethodPost, Resource(Deployments, key, action), nil, o)
 }
 
+// PrepareRestart tells what a restart with these options would change, and has a new image pulled.
+func (c *Client) PrepareRestart(ctx context.Context, key string, o WriteOptions) (model.RestartPlan, error) {
+	query := given(url.Values{"cluster": {o.Cluster}, "prepared": {o.Prepared}, "force": {strconv.FormatBool(o.Force)}})
+	return Answer[model.RestartPlan](ctx, c, Request{Method: http.MethodPost, Path: Resource(Deployments, key, "prepare-restart"), Query: query})
+}
+
 // Rollback rolls a deployment back to a revision; 0 lets the server choose the last good one.
 func (c *Client) Rollback(ctx context.Context, key string, revision uint64, o WriteOptions) (WriteResult, error) {
 	body, err := json.Marshal(model.Rollback{Revision: revision})

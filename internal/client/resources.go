@@ -257,6 +257,8 @@ type WriteOptions struct {
 	TakeOver bool
 	// Cluster limits a delete to one cluster.
 	Cluster string
+	// Prepared is the image that the preparation of a restart has returned.
+	Prepared string
 	// IdempotencyKey; empty means a random one.
 	IdempotencyKey string
 	// Wait asks the server to wait up to this long for the outcome before it responds.
@@ -336,6 +338,9 @@ func (c *Client) write(ctx context.Context, method, path string, body []byte, o 
 	}
 	if o.applyDeployments {
 		r.Query.Set("apply_deployments", "true")
+	}
+	if o.Prepared != "" {
+		r.Query.Set("prepared", o.Prepared)
 	}
 	if o.Cluster != "" {
 		r.Query.Set("cluster", o.Cluster)

@@ -32,3 +32,14 @@ func (c *Client) RevokeAgent(ctx context.Context, name string) error {
 	_, err := c.Do(ctx, Request{Method: http.MethodDelete, Path: Path("api", "v1", Clusters, name, "agent")})
 	return err
 }
+
+// UpgradeAgent takes one step of the upgrade of a site's agent. image is empty for the nodes' setting.
+func (c *Client) UpgradeAgent(ctx context.Context, name, image string, dryRun bool) (model.AgentUpgrade, error) {
+	body, err := json.Marshal(model.AgentUpgradeRequest{Image: image})
+	if err != nil {
+		return model.AgentUpgrade{}, err
+	}
+	return Answer[model.AgentUpgrade](ctx, c, Request{
+		Method: http.MethodPost, Path: Resource(Clusters, name, "agent", "upgrade"), Query: url.Values{"dry_run": {strconv.FormatBool(dryRun)}}, Body: body,
+	})
+}

@@ -204,6 +204,9 @@ func applyCondition(record model.UnitStatus, o Result, now time.Time) model.Unit
 	if o.Process != "" && (o.Phase == model.UnitRunning || record.GridPod != "" && o.Modules.GridPod == o.Process) {
 		record.GridPod = o.Process
 	}
+	if o.Process != "" && o.Process == record.GridPod {
+		record.Images = o.Images
+	}
 	if o.Phase == "" {
 		return record // unknown to the CRM or to us: keep the last known state
 	}

@@ -16,9 +16,14 @@ import (
 // credentialSocket is the credential of callers on the node's own socket.
 const credentialSocket = "socket"
 
+// isChange reports whether a request may change something. kubectl exec does that with a GET that switches the protocol.
+func isChange(rq web.Request, r *web.ServedRoute) bool {
+	return r.Verb == access.Write || r.Resource == access.Kubernetes && len(rq.Ctx.Request.Header.Peek(fasthttp.HeaderUpgrade)) > 0
+}
+
 // Intend records a change before it is made, if the settings forbid unrecorded changes.
 func Intend(rq web.Request, r *web.ServedRoute) error {
-	if rq.Node.Audit == nil || r.Verb != access.Write || !rq.Node.Audit.Intends() {
+	if rq.Node.Audit == nil || !isChange(rq, r) || !rq.Node.Audit.Intends() {
 		return nil
 	}
 	if !rq.Node.Audit.Refuses() && rq.Node.Audit.Note(rq.Record(r, audit.Intent)) {
@@ -31,18 +36,19 @@ func Intend(rq web.Request, r *web.ServedRoute) error {
 func Audit(rq web.Request, r *web.ServedRoute) {
 	var event audit.Event
 	_, credential := web.Sender(rq.Ctx)
+	hasReachedSite := r.Resource == access.Kubernetes && rq.Ctx.Hijacked() // the status is then only the site's word
 	switch status := rq.Ctx.Response.StatusCode(); {
-	case status == fasthttp.StatusUnauthorized || status == fasthttp.StatusForbidden:
+	case !hasReachedSite && (status == fasthttp.StatusUnauthorized || status == fasthttp.StatusForbidden):
 		event = audit.Denied
 	case r.Has(web.AuditBackup):
 		event = audit.Backup
 	case r.Has(web.AuditLogin):
 		event = audit.Login
-	case r.Verb == access.Write:
+	case isChange(rq, r):
 		event = audit.Change
 	case credential == credentialSocket:
 		event = audit.Socket
-	case rq.Node.Audit.Reads() && !r.Has(web.HealthCheck) && r.Path != "":
+	case r.Resource == access.Kubernetes, rq.Node.Audit.Reads() && !r.Has(web.HealthCheck) && r.Path != "":
 		event = audit.Read
 	default:
 		return

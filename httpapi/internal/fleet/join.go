@@ -10,7 +10,9 @@ import (
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/auth/access"
 	"github.com/oprc/oprc-pm/internal/auth/identity"
+	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -45,16 +47,28 @@ func JoinCluster(rq web.Request, name string) error {
 		}
 		ticket.Effects = &effects
 		site, err := storage.ReadSite(r, name)
-		if ticket.EndsWaitingToken = site.NextToken != ""; err != nil || c.ResourceVersion != 0 {
+		ticket.EndsWaitingToken, ticket.HasConsented = site.NextToken != "", site.Kubectl
+		if site.KubectlAsked { // an operator may have changed the document
+			ticket.Namespace = cmp.Or(asked.Namespace, site.Namespace, namespace)
+		}
+		if (asked.Kubectl || site.KubectlAsked) && isBelowAdmin(rq) {
+			return model.Errorf(model.CodeForbidden, "only an admin may join a site that consents to kubectl, because its agent receives the admins' Secrets")
+		}
+		if err != nil || c.ResourceVersion != 0 {
 			return err
 		}
 		return refuseSecondName(r, name)
 	})
 	if err == nil && !dryRun {
-		ticket.Token, err = issueToken(rq, c, asked.Replace, *ticket.Effects)
+		ticket.Token, err = issueToken(rq, c, asked, *ticket.Effects)
 	}
 	rq.Ctx.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
 	return rq.AnswerResult(ticket, err)
+}
+
+// isBelowAdmin reports whether roles count, and the caller's role is not that of an admin of all projects.
+func isBelowAdmin(rq web.Request) bool {
+	return rq.Node.Config.Auth == config.AuthEnforce && !web.CallerOf(rq.Ctx).Rights.Has(access.Kubernetes, access.Write)
 }
 
 // joinedCluster returns the document that a join stores, and the agent's namespace.
@@ -114,7 +128,7 @@ func refuseSecondName(r storage.Reader, name string) error {
 	return err
 }
 
-func issueToken(rq web.Request, c model.Cluster, replace bool, effects model.ClusterEffects) (string, error) {
+func issueToken(rq web.Request, c model.Cluster, asked model.JoinRequest, effects model.ClusterEffects) (string, error) {
 	mode := storage.Update
 	if c.ResourceVersion == 0 {
 		mode = storage.Create
@@ -133,7 +147,8 @@ func issueToken(rq web.Request, c model.Cluster, replace bool, effects model.Clu
 	}
 	plans.RecordFreeze(rq, c.Name, effects, res)
 	return token, changeSite(rq, c.Name, func(site *storage.Site) bool {
-		site.NextToken, site.Replace = identity.HashOf([]byte(token)).String(), replace
+		site.NextToken, site.Replace, site.NextByOperator = identity.HashOf([]byte(token)).String(), asked.Replace, isBelowAdmin(rq)
+		site.KubectlAsked = site.KubectlAsked || asked.Kubectl
 		return true
 	})
 }

@@ -66,6 +66,27 @@ func Logs(rq web.Request) error {
 // Restart replaces the pod of a data grid on a volume. It responds once Kubernetes has
 // accepted the request.
 func Restart(rq web.Request) error {
+	return withRestartable(rq, func(ctx context.Context, unit model.UnitStatus, prepared string) error {
+		if err := rq.Node.Kubernetes.Restart(ctx, unit, prepared); err != nil {
+			return err
+		}
+		return rq.AnswerJSON(fasthttp.StatusOK, append(documents.AppendOutcome(nil, unit.DeploymentKey, "restarted", "The data grid gets a new pod"), '}', '\n'))
+	})
+}
+
+// PrepareRestart tells what Restart would change, and has a new image pulled.
+func PrepareRestart(rq web.Request) error {
+	return withRestartable(rq, func(ctx context.Context, unit model.UnitStatus, prepared string) error {
+		return rq.AnswerResult(rq.Node.Kubernetes.PrepareRestart(ctx, unit, prepared))
+	})
+}
+
+// withRestartable refuses a restart that would do harm, and otherwise lets answer try the units.
+func withRestartable(rq web.Request, answer func(ctx context.Context, unit model.UnitStatus, prepared string) error) error {
+	prepared, _, err := rq.Query("prepared")
+	if err := cmp.Or(err, rq.RefuseEmpty("prepared")); err != nil {
+		return err
+	}
 	d, units, cluster, err := restartedUnits(rq)
 	if err != nil {
 		return err
@@ -99,12 +120,12 @@ func Restart(rq web.Request) error {
 		return model.Errorf(model.CodeOf(err), "the data grid would not answer after a restart: %s", web.AsModelError(err).Message)
 	}
 	// During a change there are two units, and only one of them has a pod to restart.
-	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
-	defer ctx.Release()
+	ctx, cancel := context.WithTimeout(rq.Node.Base, siteTimeout)
+	defer cancel()
 	for _, unit := range units {
 		rq.ActsOn(unit.Cluster)
-		if err = rq.Node.Kubernetes.Restart(ctx, unit); err == nil {
-			return rq.AnswerJSON(fasthttp.StatusOK, append(documents.AppendOutcome(nil, d.Key, "restarted", "The data grid gets a new pod"), '}', '\n'))
+		if err = answer(ctx, unit, prepared); err == nil {
+			return nil
 		}
 	}
 	return err

@@ -24,7 +24,7 @@ func OpenTunnel(rq web.Request) error {
 		return model.Errorf(model.CodeInvalid, "this route is a WebSocket for oprc-pm agent; a proxy in front of the nodes must pass WebSockets on")
 	case protocol == tunnel.RelayProtocol:
 		return takeOver(rq, func(conn net.Conn) { hub.AcceptRelay(conn, key) })
-	case protocol != tunnel.AgentProtocol:
+	case protocol != tunnel.AgentProtocol && protocol != tunnel.ReportProtocol:
 		return model.Errorf(model.CodeInvalid, "this node speaks only the protocol %s: upgrade the control plane before the agents", tunnel.AgentProtocol)
 	case rq.Node.Draining.Load():
 		return model.Errorf(model.CodeUnavailable, "this node is shutting down")
@@ -40,6 +40,12 @@ func OpenTunnel(rq web.Request) error {
 	}
 	ctx, cancel := context.WithTimeout(rq.Node.Base, rq.Node.Live.Load().RequestTimeout)
 	defer cancel()
+	if protocol == tunnel.ReportProtocol {
+		if err := hub.Hear(ctx, hello, identity.HashOf(token).String()); err != nil {
+			return err
+		}
+		return takeOver(rq, func(conn net.Conn) { _, _ = tunnel.Accept(conn, protocol, key) }) // the caller tries again
+	}
 	admitted, err := hub.Admit(ctx, hello, identity.HashOf(token).String())
 	if err != nil {
 		return err

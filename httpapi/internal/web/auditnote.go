@@ -2,10 +2,12 @@ package web
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/internal/auth/access"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -29,6 +31,9 @@ func (rq Request) Record(r *ServedRoute, event audit.Event) audit.Record {
 	record := audit.Record{Event: event, RequestID: rq.ID(), TraceID: rq.Span.TraceID(), Route: r.Name, Name: rq.auditedName(r)}
 	record.Principal, record.Credential = Sender(rq.Ctx)
 	record.Cluster, record.DryRun = clusterInAudit(rq, r, event), isDryRun(rq, r)
+	if r.Resource == access.Kubernetes {
+		record.Name = fmt.Sprintf("%s %.2000s", rq.Ctx.Method(), rq.KubernetesPath())
+	}
 	if addr := rq.Node.ClientAddr(rq.Ctx); addr.IsValid() {
 		record.Address = addr.String()
 	}

@@ -62,8 +62,11 @@ type Kubernetes interface {
 	Logs(ctx context.Context, units []model.UnitStatus, q model.LogQuery) (model.Logs, error)
 	// CheckVolume returns why a unit will get no volume, or its claim if that is bound.
 	CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, claim model.BoundClaim)
-	// Restart replaces the pod of a data grid on a volume.
-	Restart(ctx context.Context, unit model.UnitStatus) error
+	// Restart replaces the pod of a data grid on a volume. known is the image from PrepareRestart, or "".
+	Restart(ctx context.Context, unit model.UnitStatus, known string) error
+	PrepareRestart(ctx context.Context, unit model.UnitStatus, known string) (model.RestartPlan, error)
+	// UpgradeAgent takes one step of the upgrade of a site's agent.
+	UpgradeAgent(ctx context.Context, cluster, image string, dryRun bool) (model.AgentUpgrade, error)
 	// ClaimsForRestore returns the claims that a restore of a unit's objects would use.
 	ClaimsForRestore(ctx context.Context, unit model.UnitStatus) (model.RestoreClaims, error)
 	// RestartFunctions has the pods of functions replaced. FunctionsRestarted tells how far that is.

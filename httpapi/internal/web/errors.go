@@ -77,6 +77,10 @@ func (n *Node) WriteError(ctx *fasthttp.RequestCtx, requestID string, err error)
 	ctx.Response.Header.Del(fasthttp.HeaderETag)
 	ctx.SetStatusCode(code)
 	ctx.SetContentType(ContentJSON)
+	if _, found := CutKubernetesPath(ctx.URI().PathOriginal()); found {
+		writeKubernetesStatus(ctx, code, message)
+		return
+	}
 	body := AppendError(nil, code, message, e, err, requestID)
 	if bytes.HasPrefix(ctx.Path(), []byte(scriptsPath)) {
 		body = append(bytes.TrimSuffix(body, []byte("}\n")), `,"errors":[`...)

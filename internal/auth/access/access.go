@@ -38,6 +38,8 @@ const (
 	Logs
 	// Objects are the objects in the deployments' data grids.
 	Objects
+	// Kubernetes is the whole API of each site that has consented.
+	Kubernetes
 	resources
 )
 
@@ -101,7 +103,7 @@ var roles = []struct {
 	{
 		role:       model.RoleAdmin,
 		inProject:  right(Access, Read) | right(Access, Write),
-		everywhere: right(State, Read) | right(State, Write) | right(Insides, Read),
+		everywhere: right(State, Read) | right(State, Write) | right(Insides, Read) | right(Kubernetes, Read) | right(Kubernetes, Write),
 	},
 }
 

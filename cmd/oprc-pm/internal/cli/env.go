@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"github.com/oprc/oprc-pm/internal/config"
 )
@@ -95,13 +96,28 @@ func (p *Env) Sharing(turn *sync.Mutex) *Env {
 
 // Confirm asks the user to type yes. Otherwise it returns a usage error that begins with refusal.
 func (p *Env) Confirm(refusal string) error {
-	p.Errorf("Type yes to continue: ")
-	var answer string
-	if _, err := fmt.Fscanln(p.In, &answer); err != nil || answer != "yes" {
-		if errors.Is(err, io.EOF) {
-			p.Errorf("\n") // no line was typed
-		}
+	if !p.SaysYes() {
 		return Usagef("%s; a script can confirm with --yes", refusal)
 	}
 	return nil
+}
+
+// SaysYes asks the user to type yes.
+func (p *Env) SaysYes() bool {
+	p.Errorf("Type yes to continue: ")
+	var answer string
+	_, err := fmt.Fscanln(p.In, &answer)
+	if errors.Is(err, io.EOF) {
+		p.Errorf("\n") // no line was typed
+	}
+	return err == nil && answer == "yes"
+}
+
+// IsInteractive reports whether a person can see a question and answer it.
+func (p *Env) IsInteractive() bool {
+	isTerminal := func(stream any) bool {
+		file, is := stream.(*os.File)
+		return is && term.IsTerminal(int(file.Fd()))
+	}
+	return isTerminal(p.In) && isTerminal(Unescaping(p.Err))
 }

@@ -39,6 +39,13 @@ honours HTTPS_PROXY.`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.agent(cmd.Context(), o) },
 	}
+	cmd.AddCommand(p.awaitCommand(), p.guardCommand(), p.agentUpgradeCommand())
+	return p.agentFlags(&o, cmd)
+}
+
+// agentFlags declares the flags of an agent. Make a new setting a variable: an upgrade may go back to an image that
+// refuses an unknown flag.
+func (p commands) agentFlags(o *agentOptions, cmd *cobra.Command) *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&o.cluster, "cluster", "", "`NAME` of the site's cluster")
 	f.StringSliceVar(&o.servers, "server", nil, "`URL` of the control plane, or several, tried in turn")
@@ -48,7 +55,6 @@ honours HTTPS_PROXY.`,
 	f.StringVar(&o.kubeconfig, "kubeconfig", "", "kubeconfig `FILE` whose context names the CRM's namespace (default: the pod's service account)")
 	f.StringVar(&o.dir, "modules-dir", "oprc-pm-agent", "`DIR` for the modules, and for the CA certificates that the agent learns")
 	f.StringVar(&o.addr, "modules-addr", "127.0.0.1:8090", "`HOST:PORT` that serves the modules; outside a pod, data grids get this address")
-	cmd.AddCommand(p.awaitCommand(), p.guardCommand())
 	return cmd
 }
 
@@ -56,34 +62,44 @@ func (p commands) textLogger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(p.Err, &slog.HandlerOptions{ReplaceAttr: node.MaskAttr}))
 }
 
-func (p commands) agent(ctx context.Context, o agentOptions) (err error) {
-	if o.cluster == "" || len(o.servers) == 0 || cmp.Or(p.TokenFile, p.Getenv("OPRC_TOKEN"), p.Getenv("OPRC_TOKEN_FILE")) == "" {
-		return cli.Usagef("--cluster, --server and --token-file are required; oprc-pm clusters join prints manifests that have them")
-	}
-	for _, server := range o.servers {
-		if _, err := agent.CheckServer(server); err != nil {
-			return cli.Usagef("--server: %v", err)
-		}
-	}
-	cfg := agent.Config{Cluster: o.cluster, Version: cli.Version(), Servers: o.servers, Dir: o.dir, Logger: p.textLogger()}
-	if cfg.CRM, err = agent.CRMAddr(o.crmURL); err != nil {
-		return cli.Usagef("--crm-url: %v", err)
-	}
-	if cfg.Token, err = p.Token(); err != nil {
-		return err
-	}
-	if o.caFile != "" {
-		if cfg.Authorities, err = readAuthorities(o.caFile, cfg.Logger); err != nil {
-			return cli.Usagef("--ca-file: %v", err)
-		}
-	}
-	if cfg.Kubernetes, err = kube.Open(kube.Config{Kubeconfig: o.kubeconfig, NoProxy: true}); err != nil {
+func (p commands) agent(ctx context.Context, o agentOptions) error {
+	cfg, err := p.agentConfig(o)
+	if err != nil {
 		return err
 	}
 	if cfg.Modules, err = node.ListenTCP(ctx, o.addr); err != nil {
 		return fmt.Errorf("--modules-addr: %w", err)
 	}
 	return agent.Run(ctx, cfg)
+}
+
+// agentConfig returns all settings but Modules.
+func (p commands) agentConfig(o agentOptions) (cfg agent.Config, err error) {
+	if o.cluster == "" || len(o.servers) == 0 || cmp.Or(p.TokenFile, p.Getenv("OPRC_TOKEN"), p.Getenv("OPRC_TOKEN_FILE")) == "" {
+		return cfg, cli.Usagef("--cluster, --server and --token-file are required; oprc-pm clusters join prints manifests that have them")
+	}
+	for _, server := range o.servers {
+		if _, err := agent.CheckServer(server); err != nil {
+			return cfg, cli.Usagef("--server: %v", err)
+		}
+	}
+	cfg = agent.Config{Cluster: o.cluster, Version: cli.Version(), Servers: o.servers, ReadToken: p.Token, Dir: o.dir, Logger: p.textLogger()}
+	if cfg.CRM, err = agent.CRMAddr(o.crmURL); err != nil {
+		return cfg, cli.Usagef("--crm-url: %v", err)
+	}
+	if cfg.Token, err = p.Token(); err != nil {
+		if cfg.Token = agent.LastToken(o.dir); cfg.Token == "" {
+			return cfg, err
+		}
+		cfg.Logger.Warn("the agent uses its former token", "err", err)
+	}
+	if o.caFile != "" {
+		if cfg.Authorities, err = readAuthorities(o.caFile, cfg.Logger); err != nil {
+			return cfg, cli.Usagef("--ca-file: %v", err)
+		}
+	}
+	cfg.Kubernetes, err = kube.Open(kube.Config{Kubeconfig: o.kubeconfig, NoProxy: true})
+	return cfg, err
 }
 
 // readAuthorities returns the certificates of a file in PEM form. It only warns of a file without any, because the

@@ -251,6 +251,7 @@ func call(ctx context.Context, c *pm.ClientWithResponses, id, path, unit string)
 		"getRuntimeState": http.StatusNotFound, "listSnapshots": http.StatusPreconditionFailed,
 		"getArtifact": http.StatusNotFound, "getScript": http.StatusServiceUnavailable,
 		"getFromGateway": http.StatusServiceUnavailable, "listObjectBackups": http.StatusPreconditionFailed,
+		"getFromKubernetes": http.StatusForbidden,
 	}[id]
 	if want == 0 {
 		want = http.StatusOK

@@ -1,0 +1,113 @@
+package kube
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// A watcher is a pod beside an agent that is being upgraded. It puts the former image back, and needs only the site's
+// own Kubernetes for that.
+
+const (
+	watcherApp = "oprc-pm-upgrade"
+	// proofContainer has the new image, and is ready once that could connect. Both containers watch, if they can.
+	proofContainer, formerContainer = "candidate", "former"
+	// patienceForConfirmation starts over when the watcher does, because a site's clock may be wrong.
+	patienceForConfirmation = 10 * time.Minute
+	watcherInterval         = 5 * time.Second
+)
+
+// createWatcher creates the watcher as a copy of the agent's pod, so that it has the same account, files and network.
+func (u *agentUpgrade) createWatcher(ctx context.Context) error {
+	own, err := u.n.podsOfDeployment(ctx, u.agent)
+	if err != nil {
+		return err
+	}
+	spec, err := u.n.podTemplate(ctx, u.agent.Metadata.Name)
+	if err != nil {
+		return err
+	}
+	agent := itemNamed(spec["containers"], u.agent.agentContainer().Name)
+	if agent == nil || len(own) != 1 {
+		return invalid("the agent's Deployment has %s, and needs exactly one", model.Counted(len(own), "pod"))
+	}
+	copyOf := func(name, image, verb string) map[string]any {
+		c := maps.Clone(agent)
+		for _, field := range []string{"ports", "livenessProbe", "readinessProbe", "startupProbe"} {
+			delete(c, field)
+		}
+		c["name"], c["image"], c["command"] = name, image, []any{"oprc-pm", "agent", "upgrade", verb, u.Watcher}
+		// With the agent's priority, any request could displace the pod of a class.
+		c["resources"] = map[string]any{"requests": map[string]any{"cpu": "0", "memory": "0"}, "limits": u.agent.agentContainer().Resources.Limits}
+		c["imagePullPolicy"] = "IfNotPresent"
+		return c
+	}
+	proof, former := copyOf(proofContainer, u.Image, "prove"), copyOf(formerContainer, u.Former, "watch")
+	proof["readinessProbe"] = map[string]any{"tcpSocket": map[string]any{"port": ProofPort}, "periodSeconds": 2}
+	if !u.Guard.WatchesUpgrades { // it waits for ever, so the kubelet keeps its image
+		former["command"], former["args"] = []any{"oprc-pm", "agent", "await"}, []any{"http://127.0.0.1:1"}
+	}
+	spec["containers"] = []any{proof, former}
+	owner := map[string]any{"apiVersion": "apps/v1", "kind": "Deployment", "name": u.agent.Metadata.Name, "uid": u.agent.Metadata.UID}
+	return u.n.makeHelper(ctx, u.Watcher, map[string]any{nameLabel: watcherApp, releaseLabel: u.Watcher}, owner, beside(&own[0], spec))
+}
+
+// ProofPort is where a new image listens once it has shown that it could connect.
+const ProofPort = 17481
+
+// WatchUpgrade is the work of the watcher with this name. It returns when it has deleted the watcher, or when ctx ends.
+func (n *Namespace) WatchUpgrade(ctx context.Context, name string, logger *slog.Logger) {
+	w := watcher{n: n, name: name}
+	for wait.For(ctx, watcherInterval) {
+		isOver, err := w.look(ctx)
+		if err != nil {
+			logger.Warn("cannot watch the agent's upgrade, will retry", "err", err)
+		} else if isOver {
+			return
+		}
+	}
+}
+
+type watcher struct {
+	n    *Namespace
+	name string
+	// switchedAt is when this process first saw the new image on the agent.
+	switchedAt time.Time
+}
+
+func (w *watcher) look(ctx context.Context) (isOver bool, _ error) {
+	agent, err := w.n.agentDeployment(ctx)
+	if err != nil {
+		return false, err
+	}
+	u := agentUpgrade{n: w.n, agent: agent, attempt: agent.attempt()}
+	switch {
+	case u.Watcher != w.name:
+		return true, w.n.deleteDeployment(ctx, w.name)
+	case u.State == model.AgentUpgradeProving:
+		return false, nil
+	case w.switchedAt.IsZero():
+		w.switchedAt = time.Now()
+	}
+	// A return must not depend on these requests.
+	own, err := w.n.podsOfDeployment(ctx, agent)
+	err = cmp.Or(err, w.n.deleteEndedPods(ctx, agent))
+	name := agent.agentContainer().Name
+	switch {
+	case u.State == model.AgentUpgradeSwitched && time.Since(w.switchedAt) >= patienceForConfirmation:
+		why := cmp.Or(explain(agent, own).Message, "it did not connect, or the command or the uplink had ended")
+		u.State, u.Log = model.AgentUpgradeFailed, w.n.endOfLog(ctx, own, name)
+		u.Failure = fmt.Sprintf("the site went back to %s, because %s was not confirmed: %s", u.Former, u.Image, shorten(oneLine(why)))
+		return false, u.store(ctx, u.Former)
+	case u.State == model.AgentUpgradeFailed && agent.settled():
+		return true, w.n.deleteDeployment(ctx, w.name) // it would keep the agent's volume from another machine
+	}
+	return false, err
+}

@@ -1,0 +1,178 @@
+package kube
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// The CRM writes its present image into a data grid's Deployment with every change, and no rollback could take that
+// back. So a data grid on a volume keeps its image until Restart, and goes back to it if the new one does not start.
+
+const (
+	// imageManager owns imageAnnotation, which holds an imageNote, and the image until the CRM writes it again.
+	imageManager, imageAnnotation = "oprc-pm-image", "oprc-pm/image"
+	// patienceForImage is how long a data grid with a new image may take to open its shards.
+	patienceForImage = 10 * time.Minute
+	// pullLabel holds the data grid's name on the helper that pulls its next image.
+	pullLabel = "oprc-pm/pulls-for"
+)
+
+// imageNote is the state of a change of image. Next and Failure are those of model.UnitImages.
+type imageNote struct {
+	// Proven has run on the volume. A pod with another image is on trial.
+	Proven  string `json:"proven,omitempty"`
+	Next    string `json:"next,omitempty"`
+	Failure string `json:"failure,omitempty"`
+}
+
+func (d *deployment) imageNote() (note imageNote) {
+	_ = json.Unmarshal([]byte(d.Metadata.Annotations[imageAnnotation]), &note) // most data grids have none
+	return note
+}
+
+func (d *deployment) gridImage() string { return d.Spec.Template.Spec.grid().Image }
+
+// images returns those of a data grid with this pod, and whether the pod is on trial.
+func (d *deployment) images(g Grid) (images model.UnitImages, onTrial bool) {
+	note := d.imageNote()
+	images = model.UnitImages{DataGrid: g.Image, Guard: g.GuardImage}
+	switch {
+	case g.Image == "" || g.Claim == "":
+		return images, false
+	case d.Spec.Paused && d.Status.UpdatedReplicas == 0 && d.gridImage() != g.Image:
+		images.Next = boundedName(d.gridImage())
+	case note.Next != g.Image:
+		images.Next = boundedName(note.Next)
+	}
+	if images.Next == note.Next {
+		images.Failure = shorten(oneLine(note.Failure))
+	}
+	return images, note.Proven != "" && note.Proven != g.Image
+}
+
+func (n *Namespace) setImage(ctx context.Context, grid *deployment, image string, note imageNote) error {
+	text, err := json.Marshal(note)
+	if err != nil {
+		return err
+	}
+	container := map[string]any{"name": gridContainer, "image": image}
+	spec := map[string]any{"template": map[string]any{"spec": map[string]any{"containers": []any{container}}}}
+	err = n.applyWith(ctx, imageManager, grid, true, map[string]any{"annotations": map[string]any{imageAnnotation: string(text)}}, spec)
+	grid.Metadata.ResourceVersion = "" // its status changes before the caller can resume it
+	return err
+}
+
+// keepImage gives the next pod of a data grid the image of the pods that it replaces.
+func (n *Namespace) keepImage(ctx context.Context, grid *deployment, replaced []pod) error {
+	note, image := grid.imageNote(), gridOf(replaced).Image
+	if image == "" || image == grid.gridImage() {
+		return nil
+	}
+	return n.setImage(ctx, grid, image, imageNote{Proven: note.Proven, Next: grid.gridImage()})
+}
+
+// EndTrial ends the trial of a data grid's image, if it has passed or failed. After a failure it returns ErrNotYet,
+// while the pod is replaced. obstacle is why the pod will never pass, if the caller knows that.
+func (n *Namespace) EndTrial(ctx context.Context, s *State, hasPassed bool, obstacle string) error {
+	grid := s.seen.grid()
+	note := grid.imageNote()
+	for i := range s.gridPods {
+		if c := s.gridPods[i].statusOf(gridContainer); s.gridPods[i].Metadata.Name == s.Grid.Pod && !c.Ready && !c.hasLostItsPower() {
+			obstacle = cmp.Or(obstacle, c.trouble(s.Grid.Image).Message)
+		}
+	}
+	if n.waits.lasted("image "+s.Grid.Pod) > patienceForImage {
+		obstacle = cmp.Or(obstacle, "it has not opened its shards within "+patienceForImage.String())
+	}
+	switch {
+	case hasPassed && note.Failure == "":
+		return n.setImage(ctx, grid, grid.gridImage(), imageNote{})
+	case obstacle == "" && note.Failure == "":
+		return nil
+	}
+	note.Next, note.Failure = s.Grid.Image, cmp.Or(note.Failure, obstacle)
+	if err := n.setImage(ctx, grid, note.Proven, note); err != nil {
+		return err
+	}
+	return cmp.Or(n.replaceGridPod(ctx, grid), notYet("its data grid does not start with %s, and gets its former image back", s.Grid.Image))
+}
+
+// hasLostItsPower reports whether a container last ended with its machine, and not by a fault of its own.
+func (c *containerStatus) hasLostItsPower() bool {
+	ended := cmp.Or(c.State.Terminated, c.LastState.Terminated)
+	return ended != nil && (ended.Reason == "Unknown" || ended.Reason == "ContainerStatusUnknown")
+}
+
+// PrepareRestart finds out what Restart would change, and has the data grid's machine pull a new image meanwhile.
+// known is as for Restart.
+func (n *Namespace) PrepareRestart(ctx context.Context, id, known string) (plan model.RestartPlan, _ error) {
+	u, err := n.rewritten(ctx, id, known)
+	if err != nil {
+		return plan, err
+	}
+	own, err := n.gridPods(ctx, u.base)
+	if err != nil {
+		return plan, err
+	}
+	grid, running := u.grid(), gridOf(own)
+	if plan.Image = boundedName(grid.gridImage()); running.Image != "" && running.Image != plan.Image {
+		plan.Due, plan.Former = true, running.Image
+		plan.Pulling, err = n.pull(ctx, u, &own[0])
+		return plan, err
+	}
+	if note := grid.imageNote(); note.Next != "" && note.Next != plan.Image { // the CRM no longer asks for that
+		if err := n.setImage(ctx, grid, plan.Image, imageNote{}); err != nil {
+			return plan, err
+		}
+	}
+	guard, err := n.bestGuard(ctx, nil)
+	isDropped := grid.Spec.Template.Metadata.Annotations[droppedAnnotation] != ""
+	plan.Due = guard.Image != "" && guard.Image != running.GuardImage && !isDropped
+	return plan, cmp.Or(err, n.deleteDeployment(ctx, u.pullerName()))
+}
+
+func (u *unit) pullerName() string { return u.base + "-pull" }
+
+// pull has the machine of a pod pull the data grid's next image, and reports whether it is still at it.
+func (n *Namespace) pull(ctx context.Context, u *unit, at *pod) (isPulling bool, _ error) {
+	image, name := u.grid().gridImage(), u.pullerName()
+	pullers, err := list[deployment](ctx, n, deployments, pullLabel, u.base)
+	if err != nil {
+		return false, err
+	}
+	if len(pullers) == 0 || (&pod{Spec: pullers[0].Spec.Template.Spec}).image("pull") != image {
+		return true, n.startPull(ctx, u, at)
+	}
+	own, err := n.podsOfDeployment(ctx, &pullers[0])
+	if err != nil {
+		return false, err
+	}
+	own = slices.DeleteFunc(own, func(p pod) bool { return p.Metadata.deleting() || p.image("pull") != image })
+	if anyReady(own) || explain(&pullers[0], own).Reason == model.ReasonContainerFails { // only a pulled image gets that far
+		return false, n.deleteDeployment(ctx, name)
+	}
+	if why := n.helperFailure(&pullers[0], own); why != "" {
+		return false, cmp.Or(n.deleteDeployment(ctx, name), invalid("the data grid keeps running as it is: %s", why))
+	}
+	return true, nil
+}
+
+// startPull creates a pod with the image and the credentials of a data grid. Its command does not exist, so nothing runs.
+func (n *Namespace) startPull(ctx context.Context, u *unit, at *pod) error {
+	spec, err := n.podTemplate(ctx, gridName(u.base))
+	if err != nil {
+		return err
+	}
+	puller := map[string]any{"containers": []any{ourContainer("pull", u.grid().gridImage(), nil, "await", nil)}}
+	for _, field := range []string{"imagePullSecrets", "serviceAccountName", "tolerations"} {
+		if value, has := spec[field]; has {
+			puller[field] = value
+		}
+	}
+	return n.makeHelper(ctx, u.pullerName(), map[string]any{pullLabel: u.base}, u.asOwner(), beside(at, puller))
+}

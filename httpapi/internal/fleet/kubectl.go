@@ -1,0 +1,118 @@
+package fleet
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// KubernetesRoute leads to the API server of a site. docs/security.md has the threat model.
+const KubernetesRoute = "/api/v1/clusters/{name}/kubernetes/{path:*}"
+
+// answerTimeout exceeds the minute that an API server gives itself. standingInterval is how soon a revoked token ends
+// its streams.
+const answerTimeout, standingInterval = 2 * time.Minute, time.Second
+
+// askedHeaders are the only headers that a site gets, so that it never sees a credential.
+var askedHeaders = []string{
+	"Accept", "Accept-Encoding", "Content-Type", "If-None-Match", "User-Agent",
+	"Upgrade", "Sec-Websocket-Key", "Sec-Websocket-Protocol", "Sec-Websocket-Version", "X-Stream-Protocol-Version",
+}
+
+// Kubernetes passes an admin's request on to the Kubernetes of a site.
+func Kubernetes(rq web.Request, cluster string) error {
+	if err := admitKubectl(rq, cluster); err != nil {
+		return err
+	}
+	request, err := kubectlRequest(rq)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(rq.Node.Closing)
+	unanswered := time.AfterFunc(answerTimeout, cancel)
+	answer, err := rq.Node.Sites.Kubectl(cluster, request.WithContext(ctx)) //nolint:bodyclose // it is closed with ctx
+	if err == nil {
+		context.AfterFunc(ctx, func() { _ = answer.Body.Close() })
+		err = disarm(answer, request, cluster)
+	}
+	if err != nil {
+		unanswered.Stop()
+		cancel()
+		return err
+	}
+	answer.Header.Set(string(web.HeaderRequestID), rq.ID())
+	node, standing := rq.Node, rq.Standing()
+	stream := kubectlStream{conn: rq.Ctx.Conn(), answer: answer, request: request, end: cancel}
+	rq.Ctx.SetStatusCode(answer.StatusCode)
+	rq.Ctx.HijackSetNoResponse(true)
+	rq.Ctx.Hijack(func(buffered net.Conn) {
+		unanswered.Stop()
+		stream.serve(ctx, buffered, func() bool { return standing.Check(ctx) == nil }, func() bool { return node.Sites.StillConsents(ctx, cluster) })
+	})
+	return nil
+}
+
+// admitKubectl checks what the middleware does not know. That has checked the role, if auth.mode is enforce.
+func admitKubectl(rq web.Request, cluster string) error {
+	// A browser adds cookies, Basic passwords and certificates by itself, so a link could make it load a site's answer.
+	token, isBasic := web.SplitAuthorization(rq.Ctx.Request.Header.Peek("Authorization"))
+	switch {
+	case rq.Node.Config.Auth != config.AuthEnforce:
+		return model.Errorf(model.CodeForbidden, "kubectl reaches sites only if the nodes have auth.mode: enforce")
+	case len(token) == 0 || isBasic:
+		return model.Errorf(model.CodeForbidden, "this route takes only Authorization: Bearer TOKEN; use kubectl with what oprc-pm clusters kubeconfig prints")
+	}
+	switch c, found, err := storedCluster(rq, cluster); {
+	case err != nil || !found:
+		return cmp.Or(err, web.ClusterMissing(cluster))
+	case !rq.Ctx.IsTLS() && !web.IsTrusted(*rq.Node.Proxies.Load(), web.PeerAddr(rq.Ctx)):
+		return model.Errorf(model.CodeForbidden, "kubectl reaches sites only over HTTPS; if a proxy ends TLS, name it in server.trusted_proxies")
+	case !model.IsSiteURL(c.BaseURL) || rq.Node.Sites == nil:
+		return model.Errorf(model.CodeForbidden, "cluster %s has no agent; use its own kubeconfig", cluster)
+	}
+	return nil
+}
+
+// kubectlRequest returns the request for the agent. Path and query stay as they were sent.
+func kubectlRequest(rq web.Request) (*http.Request, error) {
+	sent := &rq.Ctx.Request
+	target, err := url.ParseRequestURI(tunnel.KubernetesPath + rq.KubernetesPath())
+	if err != nil || slices.ContainsFunc(strings.Split(target.Path, "/"), func(segment string) bool { return segment == "." || segment == ".." }) {
+		return nil, model.Errorf(model.CodeInvalid, "the path must be well-formed, and have no dot segment")
+	}
+	target.RawQuery = string(sent.URI().QueryString())
+	request, err := http.NewRequestWithContext(rq.Node.Closing, string(sent.Header.Method()), target.String(), bytes.NewReader(bytes.Clone(sent.Body())))
+	if err != nil {
+		return nil, model.Errorf(model.CodeInvalid, "the query is not well-formed")
+	}
+	if !sent.Header.IsHTTP11() {
+		request.ProtoMinor = 0
+	}
+	for name, value := range sent.Header.All() {
+		switch name := http.CanonicalHeaderKey(string(name)); {
+		case strings.HasPrefix(name, "Impersonate-"):
+			return nil, model.Errorf(model.CodeForbidden, "--as does not work through an agent: each request acts as the agent's account")
+		case slices.Contains(askedHeaders, name):
+			request.Header.Add(name, string(value))
+		}
+	}
+	switch strings.ToLower(strings.Join(request.Header["Upgrade"], ",")) {
+	case "":
+	case "websocket", "spdy/3.1":
+		request.Header.Set("Connection", "Upgrade")
+	default:
+		return nil, model.Errorf(model.CodeInvalid, "a request can switch only to WebSocket or SPDY/3.1")
+	}
+	return request, nil
+}
