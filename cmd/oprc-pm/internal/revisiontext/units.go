@@ -14,8 +14,9 @@ import (
 // UnitRow is a unit with the facts that its table takes from other documents. A watch has none of them.
 type UnitRow struct {
 	model.UnitStatus
-	Version string   `json:"version,omitempty"`
-	Marks   []string `json:"marks,omitempty"`
+	Version string           `json:"version,omitempty"`
+	Marks   []string         `json:"marks,omitempty"`
+	Site    model.SiteImages `json:"site_images,omitzero"`
 }
 
 // UnitFacts reads those documents. The table is worth showing without them, so it ignores errors.
@@ -83,7 +84,7 @@ func (f *UnitFacts) rowOf(ctx context.Context, u model.UnitStatus) UnitRow {
 		d, _ := client.Get[model.Deployment](ctx, f.c, client.Resource(client.Deployments, f.key), f.fresh)
 		f.status = d.RolloutStatus
 	}
-	row := UnitRow{UnitStatus: u, Version: f.versionOf(u)}
+	row := UnitRow{UnitStatus: u, Version: f.versionOf(u), Site: f.clusters[u.Cluster].Health.Images()}
 	if f.clusters[u.Cluster].Health.Status == model.ClusterUnhealthy {
 		row.Marks = append(row.Marks, "offline")
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/revisiontext"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/sitetext"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -30,6 +31,10 @@ var unitColumns = []Column[revisiontext.UnitRow]{
 	{"ATTEMPTS", true, func(u revisiontext.UnitRow, _ time.Time) string { return cli.UintText(uint64(u.Attempts)) }},
 	{"NEXT RETRY", true, func(u revisiontext.UnitRow, now time.Time) string { return until(now, u.NextRetryAt) }},
 	{"CRM ID", true, func(u revisiontext.UnitRow, _ time.Time) string { return u.CRMID }},
+	{"DATA GRID", true, func(u revisiontext.UnitRow, _ time.Time) string { return u.Images.DataGrid }},
+	{"GUARD", true, func(u revisiontext.UnitRow, _ time.Time) string { return u.Images.Guard }},
+	{"CRM", true, func(u revisiontext.UnitRow, _ time.Time) string { return u.Site.CRM }},
+	{"RESTART", true, func(u revisiontext.UnitRow, _ time.Time) string { return sitetext.Restart(u.UnitStatus, u.Site) }},
 }
 
 // unitDetailColumns are the columns of describe, which omits the deployment and shows full details.

@@ -26,12 +26,12 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 	}
 	d.fields("Cluster", c.Name, "Status", clusterStatus(c), "Reason", h.Reason, "Message", h.Message, "Attention", sitetext.Attention(h),
 		"Since", d.when(h.Since), "Last seen", d.when(&h.LastSeen), "Circuit", h.Circuit, "Agent", sitetext.Agent(h.Agent, d.now),
-		"Window", sitetext.Window(c.Window, d.now), "Starts offline", sitetext.StartsOffline(h), "Polled", polledText(c.Name, h),
+		"Kubectl", sitetext.Kubectl(h.Agent), "Window", sitetext.Window(c.Window, d.now), "Starts offline", sitetext.StartsOffline(h), "Polled", polledText(c.Name, h),
 		"Fullest disk", sitetext.Disk(h, d.now), "Clock", sitetext.Clock(h),
 		"Nodes ready", nodesText(h), "Availability", availability, "Load", loadText(h.Load),
 		"URL", c.BaseURL, "Protocol", string(c.Protocol), "Labels", labelsText(c.Labels),
 		"Environments", strings.Join(c.Environments, ", "), "Weight", weightText(c), "Capacity", capacity,
-		"Managed by", string(c.ManagedBy), "CRM version", cli.Optional(h.CRMVersion), "Name in CRM", h.ClusterName)
+		"Managed by", string(c.ManagedBy), "CRM version", cli.Optional(h.CRMVersion), "CRM image", h.Images().CRM, "Name in CRM", h.ClusterName)
 
 	units, _, err := d.c.ListClusterUnits(ctx, c.Name, url.Values{})
 	if err != nil && !client.NotFound(err) {
@@ -42,6 +42,9 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 		return err
 	}
 	d.section("Units", t)
+	if images := sitetext.Images(h.Images(), units); len(images.Rows) > 0 {
+		d.section("Images", images)
+	}
 	if volumes, steps := sitetext.Volumes(c.ClusterInfo, units); len(volumes.Rows) > 0 {
 		if d.section("Volumes", volumes); len(steps) > 0 {
 			d.p.Printf("\nSteps that protect the writes:\n  %s\n", strings.Join(steps, "\n  "))

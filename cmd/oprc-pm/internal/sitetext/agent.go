@@ -29,3 +29,14 @@ func Agent(a *model.AgentStatus, now time.Time) string {
 	}
 	return fmt.Sprintf("%s for %s (%s)%s", state, cli.Age(now, &a.Since), a.Version, lack)
 }
+
+// Kubectl says whether a site has consented to kubectl. It returns "" for nil.
+func Kubectl(a *model.AgentStatus) string {
+	switch {
+	case a == nil:
+		return ""
+	case a.Kubectl:
+		return "yes, for admins; see oprc-pm clusters kubeconfig"
+	}
+	return "no, the site has not consented"
+}
