@@ -5,8 +5,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/internal/auth/pki"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/node"
 )
@@ -127,4 +129,20 @@ func TestKeyringAndWarnings(t *testing.T) {
 	if strings.Contains(r.out, "warning") {
 		t.Errorf("nothing is to be warned of:\n%s", r.out)
 	}
+}
+
+// Fault: a node's certificates end in two weeks.
+// Expected: a Warning names both, and another event tells of their renewal.
+func TestAnEndingCertificateIsAnEvent(t *testing.T) {
+	t.Parallel()
+	dir := madePKI(t)
+	node := filepath.Join(dir, "n1")
+	_, err := pki.Folder{Path: dir, Now: func() time.Time { return time.Now().AddDate(0, 0, -351) }}.Renew(node, nil, pki.CertificateLife)
+	check(t, err)
+	service, _ := secureNode(t, dir)
+	s := shops{T: t, server: "http://" + service.Addresses().HTTPAddr}
+	s.await("get events --type Warning", "CertificateDue")
+	contains(t, s.run(cli.ExitOK, "get events --type Warning -o json"), "for nodes ends on", "for api ends on")
+	s.run(cli.ExitOK, "tls renew --dir "+dir+" "+node)
+	s.await("get events", "CertificateRenewed")
 }

@@ -133,6 +133,25 @@ func (c *Choice) Of(ctx context.Context, env *cli.Env, server *client.Client, ke
 	return g, nil
 }
 
+// Sites is like Of, for the chosen clusters that have an agent. One that was named must have one.
+func (c *Choice) Sites(ctx context.Context, env *cli.Env, server *client.Client) (*Group, error) {
+	env.OutliveOutput()
+	clusters, err := c.Clusters(ctx, server)
+	g := &Group{env: env}
+	for _, cluster := range clusters {
+		switch agent := cluster.Health.Agent; {
+		case agent == nil && c.Cluster != "":
+			return nil, model.Errorf(model.CodeNotFound, "cluster %s has no agent", cluster.Name)
+		case agent == nil:
+		case !agent.Connected || cluster.Health.Status == model.ClusterUnhealthy:
+			g.Offline = append(g.Offline, cluster.Name)
+		default:
+			g.Clusters = append(g.Clusters, cluster.Name)
+		}
+	}
+	return g, err
+}
+
 // withUnitOf returns the names of the clusters in which a deployment has a unit. An empty result is an error.
 func (c *Choice) withUnitOf(ctx context.Context, server *client.Client, key string, clusters []model.ClusterInfo) (names []string, _ error) {
 	units, err := server.ListUnits(ctx, key)

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -15,15 +14,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Group is the clusters of one or more deployments that a command acts on.
+// Group is the clusters that a command acts on.
 type Group struct {
 	// Clusters are those that are online, and have not failed so far. Offline are those that get no work.
 	Clusters, Offline []string
 
-	env             *cli.Env
-	keys            []string
-	keysIn          map[string][]string
-	failed, skipped []string
+	env    *cli.Env
+	keys   []string
+	keysIn map[string][]string
+	// finished are those that have succeeded, and get no more work.
+	finished, failed, skipped []string
 }
 
 // KeysIn returns the deployments that have a unit in a cluster, in the order in which they were named.
@@ -38,33 +38,58 @@ func (g *Group) IncludeOffline() { g.Clusters, g.Offline = append(g.Clusters, g.
 // Work is the work for one cluster. It must print through env, one or more whole lines at a time.
 type Work func(env *cli.Env, cluster string) error
 
-// Each does the work for all Clusters, some at a time. It prints the error of a cluster that fails, and removes that
-// cluster from Clusters.
-func (g *Group) Each(ctx context.Context, atOnce int, work Work) { g.run(ctx, atOnce, false, work) }
+// Work can end with these errors, which are no failures.
+var (
+	// ErrOffline: the cluster has turned out to be offline, and nothing was done there.
+	ErrOffline = errors.New("offline")
+	// ErrNotDue: the cluster needs no work.
+	ErrNotDue = errors.New("not due")
+	// ErrNoProof: the work is done, but the cluster can't show that it does no harm.
+	ErrNoProof = errors.New("no proof")
+)
 
-// OneByOne is like Each, but stops at the first cluster that fails.
-func (g *Group) OneByOne(ctx context.Context, work Work) { g.run(ctx, 1, true, work) }
+// Each does the work for all Clusters, some at a time. It prints the error of a cluster that fails. Only the clusters
+// without an error stay in Clusters.
+func (g *Group) Each(ctx context.Context, atOnce int, work Work) {
+	g.Clusters = g.run(ctx, g.Clusters, atOnce, work)
+}
 
-func (g *Group) run(ctx context.Context, atOnce int, stopsAtFailure bool, work Work) {
+// InWaves is like Each, but stops after a wave with a failure. It takes one cluster at a time until one has succeeded.
+func (g *Group) InWaves(ctx context.Context, size int, work Work) {
+	rest, failures := g.Clusters, len(g.failed)
+	for g.Clusters = nil; len(rest) > 0 && len(g.failed) == failures; {
+		wave := rest[:1]
+		if len(g.Clusters) > 0 {
+			wave = rest[:min(size, len(rest))]
+		}
+		g.Clusters, rest = append(g.Clusters, g.run(ctx, wave, size, work)...), rest[len(wave):]
+	}
+	g.skipped = append(g.skipped, rest...)
+}
+
+func (g *Group) run(ctx context.Context, clusters []string, atOnce int, work Work) (succeeded []string) {
 	var printing sync.Mutex
 	var workers errgroup.Group
-	var isStopped atomic.Bool
 	workers.SetLimit(atOnce)
-	var succeeded []string
-	outcomes := make([]*[]string, len(g.Clusters))
+	outcomes := make([]*[]string, len(clusters))
 	outcomeOf := func(cluster string) *[]string {
-		if isStopped.Load() || ctx.Err() != nil {
+		if ctx.Err() != nil {
 			return &g.skipped
 		}
 		env := g.env.Sharing(&printing)
-		if err := work(env, cluster); err != nil {
-			isStopped.Store(stopsAtFailure)
+		switch err := work(env, cluster); {
+		case err == nil:
+			return &succeeded
+		case errors.Is(err, ErrOffline):
+			return &g.Offline
+		case errors.Is(err, ErrNotDue), errors.Is(err, ErrNoProof):
+			return &g.finished
+		default:
 			env.Finish(ctx, fmt.Errorf("%s: %w", cluster, err))
 			return &g.failed
 		}
-		return &succeeded
 	}
-	for i, cluster := range g.Clusters {
+	for i, cluster := range clusters {
 		workers.Go(func() error {
 			outcomes[i] = outcomeOf(cluster)
 			return nil
@@ -72,15 +97,18 @@ func (g *Group) run(ctx context.Context, atOnce int, stopsAtFailure bool, work W
 	}
 	_ = workers.Wait() // the workers return no error
 	for i, outcome := range outcomes {
-		*outcome = append(*outcome, g.Clusters[i])
+		*outcome = append(*outcome, clusters[i])
 	}
-	g.Clusters = succeeded
+	return succeeded
 }
 
 // Result prints how many clusters have succeeded. If some have not, it returns an error that names them all.
 func (g *Group) Result(ctx context.Context) error {
-	total := len(g.Clusters) + len(g.Offline) + len(g.failed) + len(g.skipped)
-	text := fmt.Sprintf("%s: done in %d of %s", g.Deployments(), len(g.Clusters), model.Counted(total, "cluster"))
+	done, subject := len(g.Clusters)+len(g.finished), "agents"
+	if len(g.keys) > 0 {
+		subject = g.Deployments()
+	}
+	text := fmt.Sprintf("%s: done in %d of %s", subject, done, model.Counted(done+len(g.Offline)+len(g.failed)+len(g.skipped), "cluster"))
 	for _, others := range []struct {
 		title string
 		names []string

@@ -18,11 +18,11 @@ import (
 func (p commands) clustersCommand() *cobra.Command {
 	cmd := cli.Group(&cobra.Command{
 		Use:   "clusters",
-		Short: "Connect a site, set windows, or print the Kubernetes rights for a cluster",
+		Short: "Connect and maintain sites, set windows, or print the Kubernetes rights for a cluster",
 		Example: `  oprc-pm clusters join edge-1 --namespace oaas | kubectl --context edge-1 apply -f -
   oprc-pm clusters access oaas-1`,
 	})
-	cmd.AddCommand(p.clustersJoinCommand(), p.clustersWindowCommand(), p.clustersAccessCommand())
+	cmd.AddCommand(p.clustersJoinCommand(), p.clustersKubeconfigCommand(), p.clustersUpgradeCommand(), p.clustersWindowCommand(), p.clustersAccessCommand())
 	return cmd
 }
 

@@ -35,19 +35,28 @@ the control plane gets no credential of the site. The output holds the token.
 
 A new cluster has weight 0: it gets only the deployments that name it or run everywhere.
 For a registered cluster, the present token or direct connection stays until the new agent
-has connected. No pod of a class restarts. Run the command again, with the same flags, to
-replace the token or to upgrade the agent. A frozen cluster stays frozen.`,
+has connected. No pod of a class restarts, and a frozen cluster stays frozen.
+
+With --kubectl, the site makes its agent a cluster-admin. The control plane then owns that
+whole Kubernetes, and its admins reach it with oprc-pm clusters kubeconfig. Only an admin
+can join such a site. Replace a token with --token-only, and an agent with clusters upgrade.`,
 		Example: `  oprc-pm clusters join edge-1 --namespace oaas | kubectl --context edge-1 apply -f -
   oprc-pm clusters join edge-2 --namespace oaas --label tier=edge --public-url https://pm.example.com > edge-2.yaml
   oprc-pm clusters join shop-1 --namespace oaas --window "Mon-Fri 01:00-05:00 Europe/Oslo" > shop-1.yaml
+  oprc-pm clusters join edge-1 --token-only | kubectl --context edge-1 apply -f -
   oprc-pm clusters join edge-1 --revoke`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: show.CompleteNames(p.Env, client.Clusters),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if revoke && slices.ContainsFunc([]string{"namespace", "label", "environment", "window", "crm-url", "image", "public-url", "no-volume", "no-priority", "replace"}, cmd.Flags().Changed) {
+			isGiven := func(flags ...string) bool { return slices.ContainsFunc(flags, cmd.Flags().Changed) }
+			shapesAgent := isGiven("namespace", "crm-url", "image", "public-url", "no-volume", "no-priority", "replace")
+			switch {
+			case revoke && (shapesAgent || isGiven("label", "environment", "window", "kubectl", "token-only")):
 				return cli.Usagef("--revoke prints no manifests, and takes none of their flags")
+			case m.TokenOnly && shapesAgent:
+				return cli.Usagef("--token-only leaves the agent as it is, and takes none of the flags that describe it")
 			}
-			m.Cluster = args[0]
+			m.Cluster, m.Kubectl = args[0], asked.Kubectl
 			return p.WithClient(func(c *client.Client) error {
 				if revoke {
 					return p.revokeAgent(cmd.Context(), c, m.Cluster)
@@ -67,11 +76,19 @@ replace the token or to upgrade the agent. A frozen cluster stays frozen.`,
 	f.BoolVar(&m.NoVolume, "no-volume", false, "keep the agent's cache in an emptyDir, for a site without storage")
 	f.BoolVar(&m.NoPriority, "no-priority", false, "omit the priority system-cluster-critical and its ResourceQuota; the kubelet then evicts the agent when the disk fills")
 	f.BoolVar(&asked.Replace, "replace", false, "admit the agent although the cluster's units ran in another namespace or Kubernetes, and replace lost claims by empty ones")
-	f.BoolVar(&revoke, "revoke", false, "end the agent's token and its connection; the units keep running")
+	f.BoolVar(&asked.Kubectl, "kubectl", false, "consent to the admins' kubectl and Helm, by binding the agent to cluster-admin")
+	f.BoolVar(&m.TokenOnly, "token-only", false, "print only the Secret with a new token, and the consent of --kubectl")
+	f.BoolVar(&revoke, "revoke", false, "end the agent's token and its connection; the units keep running. On a terminal, it asks first")
 	return cmd
 }
 
 func (p commands) revokeAgent(ctx context.Context, c *client.Client, cluster string) error {
+	if p.IsInteractive() {
+		p.Errorf("This locks cluster/%s out, until somebody with local access applies a new token there.\n", cluster)
+		if !p.SaysYes() {
+			return cli.Usagef("the agent of cluster/%s was not revoked", cluster)
+		}
+	}
 	if err := c.RevokeAgent(ctx, cluster); err != nil {
 		return fmt.Errorf("revoke the agent of cluster/%s: %w", cluster, err)
 	}
@@ -93,6 +110,9 @@ func (p commands) join(ctx context.Context, c *client.Client, asked model.JoinRe
 	if err := cli.RefuseEmptyLabels(asked.Labels); err != nil {
 		return err
 	}
+	if m.TokenOnly {
+		return p.replaceToken(ctx, c, asked, m)
+	}
 	defaults, err := c.JoinCluster(ctx, m.Cluster, asked, true)
 	if err != nil {
 		return fmt.Errorf("join cluster/%s: %w", m.Cluster, err)
@@ -112,6 +132,9 @@ func (p commands) join(ctx context.Context, c *client.Client, asked model.JoinRe
 	if err := agent.Try(trying, url, []byte(defaults.Authorities)); err != nil {
 		p.Errorf("warning: an agent on this machine could not connect to %s: %v\n", url, err)
 	}
+	if defaults.HasConsented {
+		p.Errorf("warning: these manifests replace the agent's image and flags, with no way back; through the tunnel, use --token-only or oprc-pm clusters upgrade\n")
+	}
 	if m.NoVolume {
 		p.Errorf("warning: without a volume, a new pod of the agent has no modules while the site is offline, and no certificate authority that is newer than this join\n")
 	}
@@ -121,6 +144,22 @@ func (p commands) join(ctx context.Context, c *client.Client, asked model.JoinRe
 	p.tellJoined(m.Cluster, asked, m.JoinTicket)
 	m.URL, m.Image = url, image
 	p.Errorf("cluster/%s waits for its agent; oprc-pm get clusters shows when it has connected\n", m.Cluster)
+	return m.Write(p.Out)
+}
+
+func (p commands) replaceToken(ctx context.Context, c *client.Client, asked model.JoinRequest, m kube.AgentManifests) error {
+	site, err := c.GetCluster(ctx, m.Cluster)
+	if err == nil && !model.IsSiteURL(site.BaseURL) {
+		return cli.Usagef("cluster/%s has no agent yet: join it without --token-only", m.Cluster)
+	}
+	if err == nil {
+		m.JoinTicket, err = c.JoinCluster(ctx, m.Cluster, asked, false)
+	}
+	if err != nil {
+		return fmt.Errorf("replace the token of cluster/%s: %w", m.Cluster, err)
+	}
+	p.tellJoined(m.Cluster, asked, m.JoinTicket)
+	p.Errorf("cluster/%s keeps its old token until its agent reconnects with this Secret, within two minutes; restart an agent that is older than 0.12\n", m.Cluster)
 	return m.Write(p.Out)
 }
 

@@ -20,10 +20,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
+// restartOptions are the flags of rollout restart.
+type restartOptions struct {
+	functions, yes, ifDue bool
+	choice                many.Choice
+	wave                  int
+	limit                 time.Duration
+}
+
 func (p commands) rolloutRestartCommand() *cobra.Command {
-	var functions, yes bool
-	var choice many.Choice
-	var limit time.Duration
+	var o restartOptions
 	cmd := p.rolloutActionCommand(client.Restart)
 	cmd.Use, cmd.Short = "restart DEPLOYMENT...", "Restart functions, or data grids that are on volumes"
 	cmd.Long = `With --functions, replace the pods of the functions in all clusters, so that they read
@@ -39,9 +45,13 @@ shard compiles WebAssembly modules. A deployment with objects in memory is refus
 For a class at every site, name the sites. If a volume is known to have been full, the
 command asks first, because the restart may delete the writes since then.
 
-With many clusters, the command restarts one after the other. It waits until each one runs
-again, for five minutes or the time of --wait, and stops at the first that fails. A
-cluster that takes longer has failed, so the exit code is then 1.
+A new image of the data grid is pulled while the old pod serves, and backup.before_change
+applies. If the data grid does not start with it, it gets its former image back.
+
+With many clusters, the command restarts one after the other, or one and then a --wave at a
+time. It waits until each one runs again, calls the deployment's rollout.check there, and
+stops at a failure. A cluster has failed after five minutes, fifteen with a new image, or
+the time of --wait. The exit code is then 1.
 
 ` + many.Help
 	cmd.Example = `  # Rotate a password: change the Secret in each cluster, restart, then revoke the old one.
@@ -50,54 +60,55 @@ cluster that takes longer has failed, so the exit code is then 1.
 
   oprc-pm rollout restart Record
   oprc-pm rollout restart till --cluster shop-1
-  oprc-pm rollout restart till -l region=north`
+  oprc-pm rollout restart till -l region=north
+  oprc-pm rollout restart till --all-clusters --if-due --wave 10`
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		cluster := choice.Cluster
 		switch {
-		case choice.IsMany() && len(args) > 1:
+		case o.choice.IsMany() && len(args) > 1:
 			return cli.Usagef("with many clusters, name one deployment")
-		case choice.IsMany():
+		case o.wave < 1:
+			return cli.Usagef("--wave must be at least 1")
+		case o.wave > 1 && !o.choice.IsMany():
+			return cli.Usagef("--wave needs many clusters, such as --all-clusters")
+		case o.ifDue && o.functions:
+			return cli.Usagef("--if-due is about the images of data grids, and does not go with --functions")
+		case o.choice.IsMany():
+			return p.WithClient(func(c *client.Client) error { return p.restartMany(cmd.Context(), c, args[0], o) })
+		case o.functions:
 			return p.WithClient(func(c *client.Client) error {
-				return p.restartMany(cmd.Context(), c, args[0], functions, yes, limit, &choice)
+				return p.restartFunctions(cmd.Context(), c, args, o.choice.Cluster, o.limit)
 			})
-		case functions:
-			return p.WithClient(func(c *client.Client) error { return p.restartFunctions(cmd.Context(), c, args, cluster, limit) })
-		case limit != 0 && cluster == "":
+		case o.limit != 0 && o.choice.Cluster == "":
 			return cli.Usagef("--wait needs --functions or --cluster")
 		}
 		return p.WithClient(func(c *client.Client) error {
 			for _, key := range args {
-				forced, err := p.confirmRestart(cmd.Context(), c, key, yes, func(name string) bool { return cluster == "" || name == cluster })
-				if err != nil {
+				if err := p.restartOne(cmd.Context(), c, key, o); err != nil {
 					return err
 				}
-				if limit != 0 {
-					if err := p.restartGrid(cmd.Context(), c, restartPlace{key, cluster}, len(forced) > 0, limit); err != nil {
-						return err
-					}
-					continue
-				}
-				result, err := c.ActOnDeployment(cmd.Context(), key, client.Restart, client.WriteOptions{Cluster: cluster, Force: len(forced) > 0})
-				if err != nil {
-					return fmt.Errorf("restart deployment/%s: %w", key, err)
-				}
-				p.PrintWritten("deployment", key, result)
 			}
 			return nil
 		})
 	}
-	cmd.Flags().StringVar(&choice.Cluster, "cluster", "", "restart only in the cluster with this `NAME`")
-	choice.Flags(cmd)
-	cmd.Flags().BoolVar(&functions, "functions", false, "replace the pods of the functions, and leave the data grids alone")
-	cli.WaitFlag(cmd, &limit, "with --functions or --cluster, wait up to this long until the new pods run")
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask if a volume has been full")
+	cmd.Flags().IntVar(&o.wave, "wave", 1, "after the first cluster, restart this `NUMBER` of clusters at a time")
+	cmd.Flags().BoolVar(&o.ifDue, "if-due", false, "restart a data grid only if it or its guard would get another image")
+	cmd.Flags().StringVar(&o.choice.Cluster, "cluster", "", "restart only in the cluster with this `NAME`")
+	o.choice.Flags(cmd)
+	cmd.Flags().BoolVar(&o.functions, "functions", false, "replace the pods of the functions, and leave the data grids alone")
+	cli.WaitFlag(cmd, &o.limit, "with --functions or --cluster, wait up to this long until the new pods run")
+	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask if a volume has been full")
 	return cmd
 }
 
 // restartPlace is a deployment in one cluster.
 type restartPlace struct{ key, cluster string }
 
-func (r restartPlace) String() string { return "deployment/" + r.key + " in cluster " + r.cluster }
+func (r restartPlace) String() string {
+	if r.cluster == "" {
+		return "deployment/" + r.key
+	}
+	return "deployment/" + r.key + " in cluster " + r.cluster
+}
 
 // functionRestart follows the restart of the functions of some deployments.
 type functionRestart struct {

@@ -5,73 +5,117 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/many"
-	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
 
-// restartPoll is the time between two reads of a unit whose data grid restarts.
-const restartPoll = 500 * time.Millisecond
+// checkPause is the time between two calls of a check.
+const checkPause = 2 * time.Second
 
-// restartMany restarts a deployment in one cluster after the other. limit is the time that each cluster may take.
-func (p commands) restartMany(ctx context.Context, c *client.Client, key string, functions, yes bool, limit time.Duration, choice *many.Choice) error {
-	g, err := choice.Of(ctx, p.Env, c, key)
+// restartMany restarts a deployment in waves of clusters.
+func (p commands) restartMany(ctx context.Context, c *client.Client, key string, o restartOptions) error {
+	g, err := o.choice.Of(ctx, p.Env, c, key)
 	if err != nil {
 		return err
 	}
-	forced, err := p.confirmRestart(ctx, c, key, yes || functions, func(name string) bool { return slices.Contains(g.Clusters, name) })
+	d, err := c.GetDeployment(ctx, key)
+	if err != nil {
+		return fmt.Errorf("restart deployment/%s: %w", key, err)
+	}
+	forced, err := p.confirmRestart(ctx, c, key, o.yes || o.functions, func(name string) bool { return slices.Contains(g.Clusters, name) })
 	if err != nil {
 		return err
 	}
-	limit = cmp.Or(limit, cli.DefaultWait)
-	g.OneByOne(ctx, func(env *cli.Env, cluster string) error {
-		if functions {
-			return commands{env}.restartFunctions(ctx, c, []string{key}, cluster, limit)
+	evidence := restartEvidence{check: d.Check()}
+	g.InWaves(ctx, o.wave, func(env *cli.Env, cluster string) error {
+		r := &gridRestart{p: commands{env}, c: c, place: restartPlace{key, cluster}, force: slices.Contains(forced, cluster), limit: o.limit}
+		if o.functions {
+			return evidence.around(ctx, r, func(ctx context.Context) error {
+				return r.p.restartFunctions(ctx, c, []string{key}, cluster, cmp.Or(o.limit, cli.DefaultWait))
+			})
 		}
-		return commands{env}.restartGrid(ctx, c, restartPlace{key, cluster}, slices.Contains(forced, cluster), limit)
+		err := r.prepare(ctx, o.ifDue)
+		if errors.Is(err, many.ErrNotDue) {
+			evidence.addSkipped(ctx, r)
+		}
+		if err != nil {
+			return err
+		}
+		return evidence.around(ctx, r, r.restartAndWait)
 	})
 	return g.Result(ctx)
 }
 
-// restartGrid restarts a data grid, and waits until the leader has seen its next process run.
-func (p commands) restartGrid(ctx context.Context, c *client.Client, place restartPlace, force bool, limit time.Duration) error {
-	before, err := unitsAt(ctx, c, place)
-	if err == nil {
-		_, err = c.ActOnDeployment(ctx, place.key, client.Restart, client.WriteOptions{Cluster: place.cluster, Force: force})
-	}
-	if err != nil {
-		return fmt.Errorf("restart deployment/%s: %w", place.key, err)
-	}
-	hasRestarted := func(u model.UnitStatus) bool {
-		return u.Phase == model.UnitRunning && !slices.ContainsFunc(before, func(old model.UnitStatus) bool { return old.GridPod == u.GridPod })
-	}
-	why := ""
-	for begun := time.Now(); time.Since(begun) < limit; {
-		if !wait.For(ctx, restartPoll) {
-			return ctx.Err()
-		}
-		units, err := unitsAt(ctx, c, place)
-		switch {
-		case err != nil && cli.ExitCode(ctx, err) != cli.ExitUnavailable:
-			return err
-		case slices.ContainsFunc(units, hasRestarted):
-			p.Printf("%s: its data grid has restarted\n", place)
-			return nil
-		case len(units) > 0:
-			why = show.UnitText(units[0])
-		}
-	}
-	return errors.New("the data grid has not restarted within " + limit.String() + ": " + cmp.Or(why, "no reason is given"))
+// restartEvidence is what a deployment's check has shown of a restart. Clusters go one at a time until it has passed,
+// and it does not change afterwards, so it needs no lock.
+type restartEvidence struct {
+	// check may be nil.
+	check     *model.RolloutCheck
+	hasPassed bool
+	// failing has the clusters that fail it, and need no further restart. isDoubtful means that they stop the command.
+	failing    []string
+	isDoubtful bool
 }
 
-func unitsAt(ctx context.Context, c *client.Client, place restartPlace) ([]model.UnitStatus, error) {
-	units, _, err := c.ListClusterUnits(ctx, place.cluster, url.Values{})
-	return slices.DeleteFunc(units, func(u model.UnitStatus) bool { return u.DeploymentKey != place.key }), err
+// mostSick is how many clusters may go on failing their check after their restart, before any has passed.
+const mostSick = 3
+
+// addSkipped looks at a cluster that an earlier run may have broken. Otherwise each run would break one more.
+func (e *restartEvidence) addSkipped(ctx context.Context, r *gridRestart) {
+	if e.check != nil && !e.hasPassed {
+		e.hasPassed = r.call(ctx, e.check) == nil
+		e.failing, e.isDoubtful = append(e.failing, r.place.cluster), !e.hasPassed
+	}
+}
+
+// around calls the check before and after a restart. As in a rollout, a site that was sick before is no evidence
+// against the restart, and none for it.
+func (e *restartEvidence) around(ctx context.Context, r *gridRestart, restart func(context.Context) error) error {
+	switch {
+	case e.check == nil:
+		return restart(ctx)
+	case e.isDoubtful:
+		return fmt.Errorf("not restarted, because the check %s fails in each cluster that is done: %s; mend that, or leave them out", e.check.Method, model.NameList(e.failing))
+	}
+	before := r.call(ctx, e.check)
+	if err := restart(ctx); err != nil {
+		return err
+	}
+	after := r.call(ctx, e.check)
+	if !e.hasPassed {
+		e.hasPassed, e.failing = after == nil, append(e.failing, r.place.cluster)
+		e.isDoubtful = !e.hasPassed && len(e.failing) >= mostSick
+	}
+	switch {
+	case after == nil:
+		return nil
+	case before == nil:
+		return fmt.Errorf("its check %s fails since the restart: %w", e.check.Method, after)
+	}
+	r.p.Errorf("warning: %s fails its check %s, as it did before the restart: %s\n", r.place, e.check.Method, cli.Cell(after.Error()))
+	return many.ErrNoProof
+}
+
+// call returns nil if one of a few calls of a check succeeds.
+func (r *gridRestart) call(ctx context.Context, check *model.RolloutCheck) error {
+	request := client.InvokeRequest(r.place.key, model.Call{Method: check.Method, Object: check.Object, Cluster: r.place.cluster, Payload: []byte(check.Data)})
+	for tries := 1; ; tries++ {
+		var result model.CallResult
+		response, err := r.c.Do(ctx, request)
+		if err == nil {
+			result, err = response.CallResult()
+		}
+		if err == nil && result.Status != model.CallOkay {
+			err = fmt.Errorf("%s: %.200s", result.Status, result.Message())
+		}
+		if err == nil || tries == model.CheckFailures || !wait.For(ctx, checkPause) {
+			return err
+		}
+	}
 }
