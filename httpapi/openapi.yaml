@@ -869,7 +869,7 @@ paths:
       summary: "Prepare the restart of a data grid"
       description: >-
         Asks the CRM for its present image, and has the data grid's machine pull that while the old pod serves. Repeat the
-        request while `pulling` is true. It is refused with 409 if a restart would be refused, or if the image can't be pulled.
+        request while `waits` is set. It is refused with 409 if a restart would be refused, or if the image can't be pulled.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/restartCluster'
@@ -887,7 +887,7 @@ paths:
                   due: {type: boolean, description: "True if the data grid or its guard would get another image."}
                   image: {type: string, description: "The image that the data grid would get."}
                   former: {type: string, description: "Its present image, if that differs."}
-                  pulling: {type: boolean, description: "True if its machine does not have the image yet."}
+                  waits: {type: string, description: "Why the restart is not prepared yet. `image` may be empty meanwhile."}
         default:
           $ref: '#/components/responses/Error'
   /api/v1/deployments/{key}/restart-functions:

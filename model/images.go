@@ -27,8 +27,8 @@ type RestartPlan struct {
 	// Image is the image that the data grid would get. Former is set if it has another one now.
 	Image  string `json:"image"`
 	Former string `json:"former,omitempty"`
-	// Pulling means that its machine does not have Image yet.
-	Pulling bool `json:"pulling,omitempty"`
+	// Waits says why the restart is not prepared yet, or is empty. The other fields may be empty meanwhile.
+	Waits string `json:"waits,omitempty"`
 }
 
 // Images returns the images that the cluster's agent has last named.

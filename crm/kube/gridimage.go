@@ -111,6 +111,11 @@ func (c *containerStatus) hasLostItsPower() bool {
 // PrepareRestart finds out what Restart would change, and has the data grid's machine pull a new image meanwhile.
 // known is as for Restart.
 func (n *Namespace) PrepareRestart(ctx context.Context, id, known string) (plan model.RestartPlan, _ error) {
+	if known == "" { // helm upgrade --wait returns while the old CRM still writes its old image
+		if crms, err := n.crmPods(ctx); err != nil || slices.ContainsFunc(crms, func(p pod) bool { return p.Metadata.deleting() && p.mayAnswer() }) {
+			return model.RestartPlan{Waits: "waiting until the former CRM has stopped"}, err
+		}
+	}
 	u, err := n.rewritten(ctx, id, known)
 	if err != nil {
 		return plan, err
@@ -122,7 +127,10 @@ func (n *Namespace) PrepareRestart(ctx context.Context, id, known string) (plan 
 	grid, running := u.grid(), gridOf(own)
 	if plan.Image = boundedName(grid.gridImage()); running.Image != "" && running.Image != plan.Image {
 		plan.Due, plan.Former = true, running.Image
-		plan.Pulling, err = n.pull(ctx, u, &own[0])
+		isPulling, err := n.pull(ctx, u, &own[0])
+		if isPulling {
+			plan.Waits = "pulling " + plan.Image + " while " + plan.Former + " serves"
+		}
 		return plan, err
 	}
 	if note := grid.imageNote(); note.Next != "" && note.Next != plan.Image { // the CRM no longer asks for that
@@ -134,6 +142,11 @@ func (n *Namespace) PrepareRestart(ctx context.Context, id, known string) (plan 
 	isDropped := grid.Spec.Template.Metadata.Annotations[droppedAnnotation] != ""
 	plan.Due = guard.Image != "" && guard.Image != running.GuardImage && !isDropped
 	return plan, cmp.Or(err, n.deleteDeployment(ctx, u.pullerName()))
+}
+
+// crmPods finds the CRM by the label of the platform's chart.
+func (n *Namespace) crmPods(ctx context.Context) ([]pod, error) {
+	return list[pod](ctx, n, pods, "app.kubernetes.io/component", "crm")
 }
 
 func (u *unit) pullerName() string { return u.base + "-pull" }

@@ -46,7 +46,7 @@ func (n *Namespace) GatherVitals(ctx context.Context, own *model.SiteDisk) tunne
 	defer cancel()
 	guarded, err := selected[pod](ctx, n, pods, guardLabel)
 	v := tunnel.Vitals{Disk: own, Partial: err != nil, EvictedFor: n.evictedFor(ctx)}
-	if crms, _ := list[pod](ctx, n, pods, "app.kubernetes.io/component", "crm"); len(crms) > 0 && len(crms[0].Spec.Containers) > 0 {
+	if crms, _ := n.crmPods(ctx); len(crms) > 0 && len(crms[0].Spec.Containers) > 0 {
 		v.Images.CRM = crms[0].Spec.Containers[0].Image
 	}
 	for i, report := range n.askGuards(ctx, guarded) {

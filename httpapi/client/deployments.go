@@ -185,7 +185,7 @@ func (s Deployments) RestartIn(ctx context.Context, key, cluster string) (Result
 	return s.restart(ctx, key, InCluster(cluster))
 }
 
-// PrepareRestart tells what RestartIn would change, and has a new image pulled. While the plan says Pulling, call it
+// PrepareRestart tells what RestartIn would change, and has a new image pulled. While the plan has Waits, call it
 // again with the plan's Image as prepared, which is empty at first.
 func (s Deployments) PrepareRestart(ctx context.Context, key, cluster, prepared string) (model.RestartPlan, error) {
 	k := write(http.MethodPost, useCluster, nil, core.Deployments, key, "prepare-restart")

@@ -102,19 +102,19 @@ func (r *gridRestart) prepare(ctx context.Context, ifDue bool) error {
 func (r *gridRestart) awaitPull(ctx context.Context) error {
 	for begun := time.Now(); time.Since(begun) < patienceForPull; {
 		switch plan, err := r.c.PrepareRestart(ctx, r.place.key, r.options()); {
-		case r.plan.Pulling && isUnreached(err): // the pull may fill the link
-		case err != nil || !plan.Pulling:
+		case r.plan.Waits != "" && isUnreached(err): // the pull may fill the link
+		case err != nil || plan.Waits == "":
 			r.plan = plan
 			return err
 		case plan != r.plan:
 			r.plan = plan
-			r.p.Errorf("%s: pulling %s while %s serves\n", r.place, cli.Cell(plan.Image), cli.Cell(plan.Former))
+			r.p.Errorf("%s: %s\n", r.place, cli.Cell(plan.Waits))
 		}
 		if !wait.For(ctx, pullPoll) {
 			return ctx.Err()
 		}
 	}
-	return fmt.Errorf("%s has not arrived within %v; the pull goes on, so run the command again later", r.plan.Image, patienceForPull)
+	return fmt.Errorf("after %v, the site is still %s; run the command again later", patienceForPull, r.plan.Waits)
 }
 
 func (r *gridRestart) options() client.WriteOptions {
