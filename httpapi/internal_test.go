@@ -70,7 +70,8 @@ func TestOpenAPIMatchesRoutes(t *testing.T) {
 			}
 			// What is done to a thing by name (its path ends in a verb) needs no body; a script has no
 			// name when it is tested, and a resume names the revision that it approves.
-			withBody := method == "put" || method == "patch" || method == "post" && (!slices.Contains(verbs, path[strings.LastIndexByte(path, '/')+1:]) || path == "/api/v1/scripts/test" || op.OperationID == "resumeDeployment")
+			postsABody := !slices.Contains(verbs, path[strings.LastIndexByte(path, '/')+1:]) || path == "/api/v1/scripts/test" || op.OperationID == "resumeDeployment"
+			withBody := method == "put" || method == "patch" || method == "post" && postsABody
 			if withBody != (op.RequestBody != nil) {
 				t.Errorf("%s: a body is described for %s: %v", op.OperationID, method, op.RequestBody != nil)
 			}

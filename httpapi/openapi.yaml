@@ -2229,7 +2229,7 @@ paths:
         '200':
           $ref: '#/components/responses/Kubernetes'
         default:
-          $ref: '#/components/responses/Kubernetes'
+          $ref: '#/components/responses/KubernetesStatus'
     post:
       operationId: postToKubernetes
       tags: [clusters]
@@ -2245,7 +2245,7 @@ paths:
         '200':
           $ref: '#/components/responses/Kubernetes'
         default:
-          $ref: '#/components/responses/Kubernetes'
+          $ref: '#/components/responses/KubernetesStatus'
     put:
       operationId: putToKubernetes
       tags: [clusters]
@@ -2261,7 +2261,7 @@ paths:
         '200':
           $ref: '#/components/responses/Kubernetes'
         default:
-          $ref: '#/components/responses/Kubernetes'
+          $ref: '#/components/responses/KubernetesStatus'
     patch:
       operationId: patchAtKubernetes
       tags: [clusters]
@@ -2277,7 +2277,7 @@ paths:
         '200':
           $ref: '#/components/responses/Kubernetes'
         default:
-          $ref: '#/components/responses/Kubernetes'
+          $ref: '#/components/responses/KubernetesStatus'
     delete:
       operationId: deleteAtKubernetes
       tags: [clusters]
@@ -2289,7 +2289,7 @@ paths:
         '200':
           $ref: '#/components/responses/Kubernetes'
         default:
-          $ref: '#/components/responses/Kubernetes'
+          $ref: '#/components/responses/KubernetesStatus'
   /api/v1/tunnel:
     get:
       operationId: openTunnel
@@ -4630,10 +4630,23 @@ components:
         type: string
   responses:
     Kubernetes:
-      description: The answer of the site's API server. The control plane's own errors are a `Status` of Kubernetes.
+      description: The answer of the site's API server, with its status code.
+      content:
+        application/octet-stream:
+          schema: {type: string, format: binary}
+    KubernetesStatus:
+      description: An error of the site or of the control plane, as a `Status` of Kubernetes.
       content:
         application/json:
-          schema: {type: object, additionalProperties: {}}
+          schema:
+            type: object
+            properties:
+              apiVersion: {type: string}
+              kind: {type: string}
+              status: {type: string}
+              code: {type: integer}
+              reason: {type: string}
+              message: {type: string}
     E400:
       description: "The request is invalid. `problems` lists the fields at fault."
       content:
