@@ -165,7 +165,8 @@ func (n *Namespace) pull(ctx context.Context, u *unit, at *pod) (isPulling bool,
 	if err != nil {
 		return false, err
 	}
-	own = slices.DeleteFunc(own, func(p pod) bool { return p.Metadata.deleting() || p.image("pull") != image })
+	// A pod's image does not tell whether it is current, because a policy may rewrite that for a mirror.
+	own = slices.DeleteFunc(own, func(p pod) bool { return p.Metadata.deleting() || !pullers[0].settled() })
 	if anyReady(own) || explain(&pullers[0], own).Reason == model.ReasonContainerFails { // only a pulled image gets that far
 		return false, n.deleteDeployment(ctx, name)
 	}

@@ -15,7 +15,8 @@ import (
 // This file carries an admin's requests to the Kubernetes of a site that has consented to them.
 
 const (
-	// maxKubectlStreams limits those requests to one site at each node. Seven nodes stay below maxStreams.
+	// maxKubectlStreams limits those requests to one site at each node. Each may also ask for the consent, so three
+	// nodes stay below maxStreams.
 	maxKubectlStreams = 32
 	// consentLasts is how long a node relies on a yes. The node with the tunnel asks every consentInterval.
 	consentLasts, consentInterval = 5 * time.Second, 10 * time.Minute
