@@ -74,6 +74,8 @@ type ObjectBackup struct {
 	// Cluster is empty if the deployment's clusters share their objects.
 	Cluster string `json:"cluster,omitempty"`
 	Objects int    `json:"objects"`
+	// Published counts the objects of the publications that the cluster was to have at that time.
+	Published int `json:"published,omitempty"`
 	// Size is that of the compressed file, in bytes.
 	Size int64 `json:"size"`
 	// Requested: a user, a rollout or a restore asked for it. Otherwise it was scheduled.

@@ -69,7 +69,7 @@ func (d *Deployment) Summary() DeploymentSummary {
 	if c := d.BackedUp(); BackupNeedsAttention(c.Reason) && (s.State == StateRunning || s.State == StateUnconfirmed) {
 		s.State, s.Why, s.Since = StateDegraded, strings.TrimSuffix(c.Message+"; "+s.Why, "; "), c.since()
 	}
-	for _, c := range []Condition{d.GatewayReaches(), d.VolumeHasRoom()} {
+	for _, c := range []Condition{d.Delivered(), d.GatewayReaches(), d.VolumeHasRoom()} {
 		if c.Status == ConditionFalse && s.State != StateDown {
 			s.State, s.Why, s.Since = StateDegraded, strings.TrimSuffix(c.Message+"; "+s.Why, "; "), c.since()
 		}

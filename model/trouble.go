@@ -56,6 +56,8 @@ func (u UnitStatus) Ailment() string {
 		return ReasonVolumeWasFull
 	case u.IsCutOff():
 		return ReasonGatewayFailing
+	case u.Delivery.Stuck:
+		return ReasonDeliveryStuck
 	case u.BackupFailure != "":
 		return ReasonObjectBackupFailed
 	}
@@ -66,7 +68,7 @@ func (u UnitStatus) Ailment() string {
 // value means that the cluster is well.
 func WorstTrouble(name string, h ClusterHealth, ailments []string) ClusterTrouble {
 	attention := cmp.Or(h.Vitals, &SiteVitals{}).Attention
-	failing := slices.DeleteFunc(slices.Clone(ailments), func(reason string) bool { return reason == ReasonObjectBackupFailed })
+	failing := slices.DeleteFunc(slices.Clone(ailments), func(reason string) bool { return reason == ReasonObjectBackupFailed || reason == ReasonDeliveryStuck })
 	with := func(state, why string) ClusterTrouble {
 		return ClusterTrouble{state, strings.Trim(why+"; "+attention, "; ")}
 	}
@@ -78,6 +80,8 @@ func WorstTrouble(name string, h ClusterHealth, ailments []string) ClusterTroubl
 	case len(failing) > 0:
 		reasons := slices.Compact(slices.Sorted(slices.Values(failing)))
 		return with(ClusterFailing, fmt.Sprintf("%s not working: %s", Counted(len(failing), "deployment"), strings.Join(reasons, ", ")))
+	case slices.Contains(ailments, ReasonDeliveryStuck):
+		return with(ClusterWarning, "published objects do not arrive")
 	case len(ailments) > 0:
 		return with(ClusterWarning, "the backups of "+Counted(len(ailments), "deployment")+" fail")
 	case attention != "":

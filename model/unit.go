@@ -137,6 +137,8 @@ type UnitStatus struct {
 	WentBack          int64 `json:"went_back,omitempty"`
 	// BackupFailure is why the scheduled backups of this cluster have begun to fail, or "".
 	BackupFailure string `json:"backup_failure,omitempty"`
+	// Delivery is set while a publication does not reach this cluster.
+	Delivery DeliveryTrouble `json:"delivery,omitzero"`
 	// Disk says what a power cut would lose, and whether the volume is full. It changes no phase.
 	Disk UnitDisk `json:"disk,omitzero"`
 	// Served: the unit has run at some point, so its data grid may hold objects.

@@ -38,6 +38,8 @@ type UnitDisk struct {
 	Backup string `json:"backup,omitempty"`
 	// ServesObjects means that the guard reads the objects from the files, for listings, exports and backups.
 	ServesObjects bool `json:"serves_objects,omitempty"`
+	// Published says which publications the volume has, in a form that may change. PublicationStatus is for programs.
+	Published string `json:"published,omitempty"`
 }
 
 // The reasons of a UnitDisk.
