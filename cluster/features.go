@@ -50,6 +50,7 @@ var releases = []release{
 	{name: "0.9", level: 18, maxKind: 36, format: storage.SitesFormat},
 	{name: "0.10", level: 19, maxKind: 38, format: storage.PinnedClassFormat},
 	{name: "0.11", level: 20, maxKind: 42, format: storage.OlderEventsFormat},
+	{name: "0.12", level: 21, maxKind: 44, format: storage.PublicationsFormat},
 }
 
 // ownFeatures is the level of this program.

@@ -235,3 +235,13 @@ func TestTheFormatVouchesForAnUnknownNode(t *testing.T) {
 	}
 	testcluster.Wait(t, "the fields to be accepted", func() error { return c.Node(0).KnowFields("0.9") })
 }
+
+func TestPublicationsNeedEveryNodeUpgraded(t *testing.T) {
+	t.Parallel()
+	node := testcluster.New(t, 1, testcluster.WithConfig(func(_ int, c *cluster.Config) { c.Features = 20 })).Node(0)
+	for _, command := range []storage.Command{storage.PutPublications{Deployment: "d", Document: []byte("{}")}, storage.CommitRestore{ID: "r", Format: storage.PublicationsFormat}} {
+		if err := node.Understood(command); model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "needs release 0.12") {
+			t.Errorf("%T: got %v", command, err)
+		}
+	}
+}

@@ -89,10 +89,13 @@ const (
 	kindKeepOlderEvents kind = 41
 	// kindCommitOlderEventsRestore is a CommitRestore of a backup with older events.
 	kindCommitOlderEventsRestore kind = 42
+	kindPutPublications          kind = 43
+	// kindCommitPublicationsRestore is a CommitRestore of a backup with publications.
+	kindCommitPublicationsRestore kind = 44
 )
 
 // MaxKind is the newest kind of command.
-const MaxKind = byte(kindCommitOlderEventsRestore)
+const MaxKind = byte(kindCommitPublicationsRestore)
 
 // PeekKind returns the kind of an encoded proposal, even one that this program does not know, or 0
 // if there is none. For a wrapped proposal it returns the newer of the two kinds, because a release
@@ -250,6 +253,8 @@ func appendCommand(b []byte, command storage.Command) (k kind, key string, _ []b
 		return kindPutCluster, c.Name, appendCluster(b, c), nil
 	case storage.PutSite:
 		return kindPutSite, c.Cluster, appendText(appendText(b, c.Before), c.Document), nil
+	case storage.PutPublications:
+		return kindPutPublications, c.Deployment, appendEvents(appendText(appendText(b, c.Before), c.Document), c.Events), nil
 	case storage.PutObjectRestore:
 		return kindPutObjectRestore, c.Deployment, appendEvents(appendText(appendText(appendText(b, c.Cluster), c.Before), c.Document), c.Events), nil
 	case storage.DeleteCluster:
@@ -402,6 +407,8 @@ func PeekKey(encoded []byte) string {
 		return storage.ClusterPrefix + key
 	case kindPutObjectRestore:
 		return storage.ObjectRestorePrefix + key
+	case kindPutPublications:
+		return storage.PublicationsPrefix + key
 	case kindRecordAuditHash:
 		return string(storage.AuditHashesOf(key))
 	default:
@@ -446,9 +453,12 @@ func (d *decoder) command(k kind, key string) storage.Command {
 		return storage.PutSite{Cluster: key, Before: d.text(), Document: d.text()}
 	case kindPutObjectRestore:
 		return storage.PutObjectRestore{Deployment: key, Cluster: string(d.text()), Before: d.text(), Document: d.text(), Events: d.events()}
+	case kindPutPublications:
+		return storage.PutPublications{Deployment: key, Before: d.text(), Document: d.text(), Events: d.events()}
 	case kindDeleteCluster:
 		return storage.DeleteCluster{Name: key, IfMatch: d.uvarint(), Force: d.bool()}
-	case kindStageRestore, kindAbortRestore, kindCommitRestore, kindCommitNewerRestore, kindCommitProjectsRestore, kindCommitSitesRestore, kindCommitPinnedRestore, kindCommitOlderEventsRestore:
+	case kindStageRestore, kindAbortRestore, kindCommitRestore, kindCommitNewerRestore, kindCommitProjectsRestore, kindCommitSitesRestore, kindCommitPinnedRestore, kindCommitOlderEventsRestore,
+		kindCommitPublicationsRestore:
 		return d.restore(k, key)
 	case kindPutAccess, kindDeleteAccess:
 		return d.access(k)

@@ -32,6 +32,9 @@ func appendRestore(b []byte, command storage.Command) (k kind, key string, _ []b
 		if c.Format >= storage.OlderEventsFormat {
 			k = kindCommitOlderEventsRestore
 		}
+		if c.Format >= storage.PublicationsFormat {
+			k = kindCommitPublicationsRestore
+		}
 		return k, c.ID, appendBool(binary.AppendUvarint(b, uint64(c.Format)), c.Access)
 	case storage.AbortRestore:
 		return kindAbortRestore, c.ID, b
@@ -45,7 +48,8 @@ func (d *decoder) restore(k kind, id string) storage.Command {
 	switch k {
 	case kindStageRestore:
 		return storage.StageRestore{ID: id, Part: d.uint32(), Data: d.text()}
-	case kindCommitRestore, kindCommitNewerRestore, kindCommitProjectsRestore, kindCommitSitesRestore, kindCommitPinnedRestore, kindCommitOlderEventsRestore:
+	case kindCommitRestore, kindCommitNewerRestore, kindCommitProjectsRestore, kindCommitSitesRestore, kindCommitPinnedRestore, kindCommitOlderEventsRestore,
+		kindCommitPublicationsRestore:
 		c := storage.CommitRestore{ID: id, Parts: d.uint32(), Sha256: [32]byte(d.bytes(32)), Force: d.bool(), MinIndex: d.uvarint()}
 		if k != kindCommitRestore {
 			c.Format, c.Access = int(d.uint32()), d.bool()

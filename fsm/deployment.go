@@ -167,7 +167,7 @@ func (a *applier) markDeleted(name string, at time.Time) (storage.Result, error)
 	return result, a.put(storage.KindDeployment, name, storage.DeploymentKey(name), document)
 }
 
-// forget removes a deployment with its index entries and its revisions. Its events remain.
+// forget removes a deployment with its index entries, its revisions and its publications. Its events remain.
 func (a *applier) forget(name string, old stored) error {
 	if err := a.countRemoval(storage.KindDeployment, old); err != nil {
 		return err
@@ -176,6 +176,9 @@ func (a *applier) forget(name string, old stored) error {
 		return err
 	}
 	if err := a.removeRevisions(name); err != nil {
+		return err
+	}
+	if err := a.removePublications(name); err != nil {
 		return err
 	}
 	return a.remove(storage.KindDeployment, name, storage.DeploymentKey(name))

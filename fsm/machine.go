@@ -188,6 +188,8 @@ func (a *applier) apply(p storage.Proposal) (storage.Result, error) {
 		return a.putSite(c)
 	case storage.PutObjectRestore:
 		return a.putObjectRestore(c)
+	case storage.PutPublications:
+		return a.putPublications(c)
 	case storage.DeleteCluster:
 		return a.deleteCluster(p, c)
 	case storage.RaiseFormat:

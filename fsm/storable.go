@@ -103,6 +103,9 @@ func (c *storableCheck) ofPlatform(command storage.Command) {
 	case storage.PutSite:
 		c.name("cluster", command.Cluster)
 		c.document(command.Document)
+	case storage.PutPublications:
+		c.name("deployment", command.Deployment)
+		c.document(command.Document)
 	case storage.PutObjectRestore:
 		c.name("deployment", command.Deployment)
 		c.name("cluster", command.Cluster)

@@ -36,6 +36,9 @@ const (
 	// not know it would drop them, and so its replica would differ from the others.
 	// A group raises the state to it too, because such a release would roll out each member by itself.
 	OlderEventsFormat = 7
+	// PublicationsFormat is the format of a state that has had a publication. A release that does not know it would
+	// deliver nothing, and would leave the record to the next deployment with that key.
+	PublicationsFormat = 8
 )
 
 // EverywhereMark is in the document of a deployment if it has placement.everywhere. Quotes are escaped in users'

@@ -27,6 +27,7 @@ import "fmt"
 //	scripts/PACKAGE/CLASS                 document: a source and its build output
 //	sites/CLUSTER                         JSON of Site
 //	object_restores/DEPLOYMENT/CLUSTER    JSON of ObjectRestore
+//	publications/DEPLOYMENT               JSON of Publications
 //	system/cluster_id                     text, minted by the first entry
 //	system/event_sequence                 decimal text: the sequence of the newest event
 //	system/event_sequence_sent            JSON: how far events were sent to each webhook, see EventsSent

@@ -39,7 +39,7 @@ var statePrefixes = []string{
 	storage.ClusterPrefix, storage.ClusterHealthPrefix, storage.RevisionPrefix, storage.StoredEventPrefix, "index/",
 	string(storage.ClusterIDKey), string(storage.EventSequenceKey),
 	string(storage.TermBaseKey), string(storage.RestoredKey), string(storage.FormatKey), storage.RestorePrefix,
-	storage.AccessPrefix, string(storage.AccessIndexKey), storage.ScriptPrefix, storage.SitePrefix, storage.ObjectRestorePrefix,
+	storage.AccessPrefix, string(storage.AccessIndexKey), storage.ScriptPrefix, storage.SitePrefix, storage.ObjectRestorePrefix, storage.PublicationsPrefix,
 	storage.OlderEventPrefix,
 }
 

@@ -155,6 +155,8 @@ func (s *Store) Understood(command storage.Command) error {
 		}
 	case storage.PutObjectRestore:
 		return s.readByAll(storage.PinnedClassFormat)
+	case storage.PutPublications:
+		return s.readByAll(storage.PublicationsFormat)
 	case storage.PutSite:
 		return s.readByAll(storage.SitesFormat)
 	case storage.DeleteAccess, storage.RecordAuditHash:

@@ -176,7 +176,7 @@ func (b *rebuild) dropOrphans(mappings map[string]mapping) error {
 		return storage.ClusterKey(cluster)
 	}
 	return errors.Join(owned(storage.UnitPrefix, deployment), owned(storage.UnitPrefix, unitsCluster),
-		owned(storage.RevisionPrefix, deployment),
+		owned(storage.RevisionPrefix, deployment), owned(storage.PublicationsPrefix, deployment),
 		owned(storage.ClusterHealthPrefix, func(name string) []byte { return storage.ClusterKey(name) }))
 }
 

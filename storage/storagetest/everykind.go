@@ -75,6 +75,7 @@ func EveryKind(t testing.TB) []storage.Command {
 		storage.RecordEvents{Events: []model.Event{event}},
 		storage.RaiseFormat{},
 		storage.KeepOlderEvents{},
+		storage.PutPublications{Deployment: "cart", Document: []byte(`{"stamp":1}`)},
 		storage.PutAccess{Records: []storage.AccessRecord{
 			record(storage.NewGrantRecord(model.Grant{Principal: token.Principal(), Role: model.RoleAdmin, Project: model.AllProjects, CreatedAt: at})),
 			record(storage.NewTokenRecord(token)),

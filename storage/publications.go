@@ -1,0 +1,72 @@
+package storage
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// PublicationsPrefix is the prefix of the records of publications. They are never announced to watchers.
+const PublicationsPrefix = "publications/"
+
+// PublicationsKey is the key of a deployment's Publications. It is removed with the deployment.
+func PublicationsKey(deployment string) []byte { return []byte(PublicationsPrefix + deployment) }
+
+// Publications is the record of all publications of a deployment.
+type Publications struct {
+	// Stamp rises with each change. It is at least the time in milliseconds, because volumes remember it for longer
+	// than the deployment or the control plane may last.
+	Stamp int64 `json:"stamp"`
+	// All are sorted by name.
+	All []Publication `json:"all,omitempty"`
+
+	// stored is the record as it was read.
+	stored []byte
+}
+
+// Publication describes a file that is at the destinations of backups.
+type Publication struct {
+	model.Publication
+	// Stamp is that of the change which made this version. Sum is the SHA-256 of its compressed file.
+	Stamp int64  `json:"stamp"`
+	Sum   string `json:"sum"`
+	// Shares has the stamps of the earlier publications that have some id in common with this one.
+	Shares []int64 `json:"shares,omitempty"`
+	// Restored is Restored.ID at that change. So a version that comes back with a backup of the state is not delivered.
+	Restored string `json:"restored,omitempty"`
+}
+
+// ReadPublications returns a record, or the zero value.
+func ReadPublications(r Reader, deployment string) (record Publications, _ error) {
+	value, err := r.Get(PublicationsKey(deployment))
+	if err != nil || value == nil {
+		return record, err
+	}
+	if err := json.Unmarshal(value, &record); err != nil {
+		return record, fmt.Errorf("read the publications of %s: %w", deployment, err)
+	}
+	record.stored = bytes.Clone(value)
+	return record, nil
+}
+
+// PutPublications replaces the record of a deployment that exists. It is rejected with conflict unless the present
+// record equals Before.
+type PutPublications struct {
+	Deployment       string
+	Before, Document []byte
+	// Events are stored with the change.
+	Events []EncodedEvent
+}
+
+func (PutPublications) command() {}
+
+// Put returns the command that stores a record which was read and then changed. The event names its deployment.
+func (p *Publications) Put(event model.Event) (c PutPublications, err error) {
+	c = PutPublications{Deployment: event.Name, Before: p.stored}
+	if c.Document, err = json.Marshal(p); err == nil {
+		c.Events, err = EncodeEvents([]model.Event{event})
+	}
+	return c, err
+}
