@@ -65,7 +65,7 @@ func Run(ctx context.Context, cfg Config, addr string) {
 	}
 	answer(ctx, cfg, addr, func() tunnel.GuardReport {
 		r := tunnel.GuardReport{Disk: *disk.Load(), VolumeID: id}
-		r.Disk.Full = *full.Load()
+		r.Disk.Full, r.Disk.Published = *full.Load(), source{dir: cfg.Dir}.Ledger()
 		return r
 	})
 	loops.Wait()

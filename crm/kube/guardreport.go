@@ -44,6 +44,7 @@ func boundedReport(r tunnel.GuardReport) tunnel.GuardReport {
 	r.Disk = model.UnitDisk{
 		Sync: oneOf(d.Sync, model.SyncAlways, model.SyncPeriodic), Full: oneOf(d.Full, model.FullNow, model.FullEarlier),
 		Reason: shorten(oneLine(d.Reason)), Message: shorten(oneLine(d.Message)), ServesObjects: d.ServesObjects,
+		Published: d.Published, // maxGuardReport bounds it, and it is parsed, not shown
 	}
 	return r
 }

@@ -54,6 +54,8 @@ func (n *Namespace) GatherVitals(ctx context.Context, own *model.SiteDisk) tunne
 			v.Partial = true
 			continue
 		}
+		// The leader knows of its own deliveries, and a look at each unit would cost more bytes than they do.
+		report.Disk.Published = ""
 		digest := fnv.New64a()
 		_, _ = fmt.Fprint(digest, guarded[i].Metadata.UID, report.Disk) // a hash never fails
 		v.Guards += digest.Sum64()

@@ -76,6 +76,13 @@ type guardSource struct {
 
 func (guardSource) LacksRoom() bool { return false }
 
+func (g guardSource) Ledger() string {
+	disk, _, _, _ := g.grid.Guard() // SetLedger reports that the process has ended
+	return disk.Published
+}
+
+func (g guardSource) SetLedger(text string) error { return asGridError(g.grid.SetLedger(text)) }
+
 func (g guardSource) Open(_ context.Context, of guarded.Shard) (objects.Shard, error) {
 	shard := localShard{g, g.grid.Shard(of.Collection, of.Partition)}
 	_, err := shard.of.GetValue("probe", "probe")

@@ -2,11 +2,12 @@ package unitphase
 
 import "github.com/oprc/oprc-pm/model"
 
-// disk returns what to record about the unit's volume. A full volume concerns only the process that has seen it.
+// disk returns what to record about the unit's volume. A full volume concerns only the process that has seen it, and
+// the next process may find another disk, without the publications.
 func (f *Facts) disk() model.UnitDisk {
 	grid, recorded := &f.Pods.Grid, f.Record.Disk
 	if grid.Process() != f.Record.GridPod {
-		recorded.Full, recorded.Backup = "", ""
+		recorded.Full, recorded.Backup, recorded.Published = "", "", ""
 	}
 	switch {
 	case grid.Process() == "":
@@ -24,5 +25,5 @@ func (f *Facts) disk() model.UnitDisk {
 	case recorded.Sync == model.SyncAlways && grid.Process() == f.Record.GridPod:
 		return recorded // the marks work without the guard
 	}
-	return model.UnitDisk{Reason: model.ReasonGuardSilent, Full: recorded.Full, Backup: recorded.Backup}
+	return model.UnitDisk{Reason: model.ReasonGuardSilent, Full: recorded.Full, Backup: recorded.Backup, Published: recorded.Published}
 }

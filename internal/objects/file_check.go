@@ -23,6 +23,11 @@ type Checked struct {
 // refuses what Reader refuses, an object for which the target has no collection or partition, and
 // two objects that would go to one address.
 func CheckFile(file io.Reader, target []model.ObjectCollection) (Checked, error) {
+	return CheckEach(file, target, func(model.Object) error { return nil })
+}
+
+// CheckEach is CheckFile with a further check, which gets each object with the target's name of its collection.
+func CheckEach(file io.Reader, target []model.ObjectCollection, check func(model.Object) error) (Checked, error) {
 	r, names := NewReader(file), map[string]string{}
 	// Hashes take less memory than ids. Two of a million collide once in 30 million checks, and the
 	// next check has another seed.
@@ -53,6 +58,10 @@ func CheckFile(file io.Reader, target []model.ObjectCollection) (Checked, error)
 			return Checked{}, r.at.errorf("the id %q is already on %s, in the same collection and partition; ids ignore case", o.ID, first)
 		}
 		seen[hash], names[o.Collection] = r.at, target[i].Name
+		o.Collection = target[i].Name
+		if err := check(o); err != nil {
+			return Checked{}, r.at.errorf("%v", err)
+		}
 	}
 }
 

@@ -31,6 +31,9 @@ func NewReader(r io.Reader) *Reader { return &Reader{split: newSplitter(r)} }
 // Line is the line on which the latest object begins.
 func (r *Reader) Line() int { return int(r.at.line) }
 
+// Header returns the first line of an export once Next has passed it, or nil for a plain file.
+func (r *Reader) Header() *Header { return r.header }
+
 // Next returns the next object, with the collection that its line names. It returns io.EOF only at
 // the end of a whole file. A fault of the file has the code invalid, and its message names the line.
 func (r *Reader) Next() (model.Object, error) { return r.next(0) }

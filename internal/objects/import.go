@@ -44,6 +44,11 @@ func Load(ctx context.Context, shard Shard, batch []model.Object) (model.ImportR
 	return (&importer{shard: shard, overwrite: true, isBlind: true}).run(ctx, batch)
 }
 
+// Merge is Import with overwrite, but keeps the other entries and the triggers of each object.
+func Merge(ctx context.Context, shard Shard, batch []model.Object) (model.ImportResult, error) {
+	return (&importer{shard: shard, overwrite: true, keepsRest: true}).run(ctx, batch)
+}
+
 func (im *importer) run(ctx context.Context, batch []model.Object) (model.ImportResult, error) {
 	all, seen := make([]*importing, len(batch)), make(map[string]bool, len(batch))
 	for i, o := range batch {
@@ -123,8 +128,8 @@ func inParallel(ctx context.Context, all []*importing, step func(context.Context
 }
 
 type importer struct {
-	shard              Shard
-	overwrite, isBlind bool
+	shard                         Shard
+	overwrite, isBlind, keepsRest bool
 	// large is held during the read of a large object, which bounds the memory.
 	large sync.Mutex
 }
@@ -234,6 +239,9 @@ func (im *importer) compare(ctx context.Context, o *importing) (difference, erro
 		return difference{}, err
 	}
 	d := differenceOf(o.Object, stored)
+	if im.keepsRest {
+		d = difference{write: d.write}
+	}
 	d.absent = !found
 	return d, nil
 }

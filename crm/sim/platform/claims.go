@@ -53,6 +53,8 @@ type claim struct {
 	// deleted is when its deletion was requested. It remains while a pod uses it.
 	deleted time.Time
 	folders map[string]*folder
+	// ledger is the guard's file about publications.
+	ledger string
 }
 
 func (v *claim) bound() bool { return text(v.body, "spec", "volumeName") != "" }

@@ -52,7 +52,7 @@ func (c *Cluster) showGuard(p *pod, status, state tree) {
 func (g Process) Guard() (disk model.UnitDisk, space model.DiskSpace, volumeID string, err error) {
 	err = g.do(func() error {
 		if v := g.pod.claim; v != nil { // a new platform repeats the uids of an earlier one
-			volumeID = fmt.Sprint(v.uid, "-", v.created.UnixMilli())
+			volumeID, disk.Published = fmt.Sprint(v.uid, "-", v.created.UnixMilli()), v.ledger
 		}
 		disk.Sync, space = model.SyncPeriodic, model.DiskSpace{Used: 10 << 30, Free: 90 << 30}
 		switch inits := g.pod.set.spec.InitContainers; {
@@ -73,6 +73,17 @@ func (g Process) Guard() (disk model.UnitDisk, space model.DiskSpace, volumeID s
 		return nil
 	})
 	return disk, space, volumeID, err
+}
+
+// SetLedger replaces what the guard reports about publications.
+func (g Process) SetLedger(text string) error {
+	return g.do(func() error {
+		if g.pod.claim == nil {
+			return ErrEnded
+		}
+		g.pod.claim.ledger = text
+		return nil
+	})
 }
 
 // Record is what a guard would find of an id in the files. Write grows with each change.

@@ -83,6 +83,7 @@ type savedClaim struct {
 	savedResource
 	Deleted time.Time
 	Folders map[string]savedFolder
+	Ledger  string `json:",omitempty"`
 }
 
 type savedFolder struct {
@@ -193,7 +194,7 @@ func (c *Cluster) save(objects *stores) savedCluster {
 		all.Deployments = append(all.Deployments, one)
 	}
 	for _, v := range c.claims {
-		one := savedClaim{savedResource: v.save(), Deleted: v.deleted, Folders: map[string]savedFolder{}}
+		one := savedClaim{savedResource: v.save(), Deleted: v.deleted, Ledger: v.ledger, Folders: map[string]savedFolder{}}
 		for name, f := range v.folders {
 			one.Folders[name] = savedFolder{f.collection, objects.add(f.objects), f.locked}
 		}

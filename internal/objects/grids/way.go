@@ -22,10 +22,11 @@ const smallVolume = 16 << 20
 // way is how a request reaches one data grid.
 type way struct {
 	isChosen bool
-	// guard is nil if the calls go to the data grid. wasFull and held are from the guard's report.
+	// guard is nil if the calls go to the data grid. The rest is from the guard's report.
 	guard   *guarded.Client
 	wasFull bool
 	held    int64
+	ledger  string
 }
 
 // chooseWay connects to the guard of a data grid, if that serves objects. A guard that is down or silent is an
@@ -45,7 +46,7 @@ func (m *Map) chooseWay(ctx context.Context, g *Grid) error {
 	if g.isChosen = true; !report.Disk.ServesObjects {
 		return conn.Close()
 	}
-	g.wasFull, g.held = report.Disk.Full != "", report.Held
+	g.wasFull, g.held, g.ledger = report.Disk.Full != "", report.Held, report.Disk.Published
 	g.guard = guarded.Connect(conn, guarded.Config{
 		Slow: func() {
 			if m.output.Slow != nil {

@@ -13,9 +13,10 @@ import (
 type job struct {
 	*wire
 	request
-	source Source
-	grid   objects.Shard
-	files  Snapshot
+	source     Source
+	deliveries *deliveries
+	grid       objects.Shard
+	files      Snapshot
 	// drawn has some of the ids that were read.
 	drawn sample
 }
@@ -106,9 +107,12 @@ func (j *job) write(ctx context.Context) (err error) {
 		batch = append(batch, o)
 	}
 	var result model.ImportResult
-	if j.Op == opLoad {
+	switch j.Op {
+	case opLoad:
 		result, err = objects.Load(ctx, j.grid, batch)
-	} else {
+	case opMerge:
+		result, err = j.merge(ctx, batch)
+	default:
 		result, err = objects.Import(ctx, j.grid, batch, j.Overwrite)
 	}
 	if err != nil {

@@ -35,6 +35,9 @@ const (
 // The operations of a request.
 const opList, opExport, opDigest, opImport, opLoad = "list", "export", "digest", "import", "load"
 
+// These are the steps of a delivery.
+const opBegin, opCompare, opMerge, opFinish = "begin", "compare", "merge", "finish"
+
 const (
 	sessionIDBytes = 16
 	// shortHashBytes of a line's salted SHA-256 stand for it within its range. The range's sum notices a collision.
@@ -89,6 +92,7 @@ type request struct {
 	Named  string    `json:"named,omitempty"`
 	Ranges []idRange `json:"ranges,omitempty"`
 	Salt   string    `json:"salt,omitempty"`
+	delivery
 }
 
 // idRange has the ids after those of its predecessor, up to Last. The last range has no Last.

@@ -1,6 +1,7 @@
 package guarded
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -31,6 +32,10 @@ type Source interface {
 	Snapshot(ctx context.Context, shard Shard) (Snapshot, error)
 	// LacksRoom reports whether the files that snapshots keep open are in the way.
 	LacksRoom() bool
+	// Ledger returns the text of the volume's Ledger, or "". SetLedger replaces it on the disk, after all writes that
+	// the data grid has acknowledged.
+	Ledger() string
+	SetLedger(text string) error
 }
 
 // Snapshot is what the files of a shard hold at one moment.
@@ -56,10 +61,11 @@ type Stored struct {
 
 // Server serves the objects of one data grid.
 type Server struct {
-	source  Source
-	ctx     context.Context
-	stop    context.CancelFunc
-	running sync.WaitGroup
+	source     Source
+	ctx        context.Context
+	stop       context.CancelFunc
+	running    sync.WaitGroup
+	deliveries deliveries
 
 	// mu guards the fields below.
 	mu       sync.Mutex
@@ -71,6 +77,7 @@ type Server struct {
 func NewServer(source Source) *Server {
 	s := &Server{source: source, sessions: map[[sessionIDBytes]byte]*resumable.Stream{}, busyAt: time.Now()}
 	s.ctx, s.stop = context.WithCancel(context.Background())
+	s.deliveries.busy = make(chan struct{}, 1)
 	return s
 }
 
@@ -155,7 +162,7 @@ func (s *Server) answerAll(ctx context.Context, stream *resumable.Stream) {
 }
 
 func (s *Server) answer(ctx context.Context, w *wire) error {
-	j := &job{wire: w, source: s.source}
+	j := &job{wire: w, source: s.source, deliveries: &s.deliveries}
 	payload, err := w.expect(kindRequest, maxRequest)
 	if err != nil {
 		return err
@@ -163,12 +170,22 @@ func (s *Server) answer(ctx context.Context, w *wire) error {
 	if err := json.Unmarshal(payload, &j.request); err != nil {
 		return err
 	}
+	if j.Op == opBegin || j.Op == opFinish {
+		ledger, err := j.changeLedger()
+		if err != nil {
+			return err
+		}
+		return cmp.Or(j.send(kindAnswer, []byte(ledger)), j.flush())
+	}
 	if j.grid, err = s.source.Open(ctx, j.Shard); err != nil {
 		return err
 	}
 	defer j.grid.Close()
-	if j.Op == opImport || j.Op == opLoad {
+	switch j.Op {
+	case opImport, opLoad, opMerge:
 		return j.write(ctx)
+	case opCompare:
+		return j.compareGroups(ctx)
 	}
 	read := map[string]func(context.Context) error{opList: j.list, opDigest: j.digest, opExport: j.export}[j.Op]
 	if read == nil {

@@ -32,6 +32,7 @@ type world struct {
 	isOffline, isShort atomic.Bool
 	// onLine is called before each line of an export.
 	onLine func(count int)
+	ledger string
 
 	mu            sync.Mutex
 	files, served map[string]contents
@@ -86,7 +87,7 @@ func (w *world) Open(_ context.Context, s Shard) (objects.Shard, error) {
 	return grid{w: w, folder: s.Folder}, nil
 }
 
-// grid takes only reads.
+// grid takes reads, and writes to objects that exist.
 type grid struct {
 	objects.Shard
 	w      *world

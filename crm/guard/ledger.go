@@ -1,0 +1,40 @@
+package guard
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// ledgerName is the file that says which publications the volume has. It shares the fate of the objects.
+const ledgerName = ".oprc-pm-published"
+
+// Ledger implements guarded.Source.
+func (s source) Ledger() string {
+	text, _ := os.ReadFile(filepath.Join(s.dir, ledgerName)) // then all is delivered again
+	return string(text)
+}
+
+// SetLedger implements guarded.Source.
+func (s source) SetLedger(text string) error {
+	cfg, path := Config{Dir: s.dir, Sync: model.SyncPeriodic}, filepath.Join(s.dir, ledgerName)
+	if newRoomWatch(cfg).incident != (incident{}) {
+		return errors.New("the volume has been full, so a restart may delete the newest writes")
+	}
+	if disk := syncJournals(cfg); disk.Sync == "" {
+		return errors.New(disk.Message)
+	}
+	err := os.WriteFile(path+".new", []byte(text), 0o644) //nolint:gosec // the next guard may run as another user
+	if err == nil {
+		err = withFile(path+".new", (*os.File).Sync)
+	}
+	if err == nil {
+		err = os.Rename(path+".new", path)
+	}
+	if err != nil {
+		return err
+	}
+	return withFile(s.dir, (*os.File).Sync)
+}
