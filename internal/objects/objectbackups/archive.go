@@ -28,6 +28,8 @@ type Archive struct {
 	// Spare returns how many bytes the disk of a directory can take before the node's disk alarm.
 	Spare  func(dir string) (int64, error)
 	Logger *slog.Logger
+	// Published is publications.At. It may be nil.
+	Published func(r storage.Reader, key, cluster string) (names []string, objects int, _ error)
 
 	partials partials
 }
@@ -87,10 +89,10 @@ func Latest(list []Backup) (Backup, error) {
 		return Backup{}, err
 	}
 	// A class that went from memory to a volume has left a folder. Nothing rotates there, so it has no pins.
-	if at := slices.IndexFunc(list[1:], func(b Backup) bool { return (b.Pinned || b.folder != newest.folder) && b.Objects > 2*newest.Objects }); at >= 0 {
+	if at := slices.IndexFunc(list[1:], func(b Backup) bool { return (b.Pinned || b.folder != newest.folder) && newest.mayLackMostOf(&b) }); at >= 0 {
 		pinned := list[1+at]
-		return Backup{}, model.Errorf(model.CodeConflict, "most objects vanished after backup %s, which has %s. The latest backup, %s, has %d. Name one of them by its id",
-			pinned.ID, model.Counted(pinned.Objects, "object"), newest.ID, newest.Objects).Because(model.ReasonObjectBackupPinned)
+		return Backup{}, model.Errorf(model.CodeConflict, "most objects vanished after backup %s, which has %s. The latest backup, %s, has %d%s. Name one of them by its id",
+			pinned.ID, model.Counted(pinned.Objects, "object"), newest.ID, newest.Objects, newest.publishedText()).Because(model.ReasonObjectBackupPinned)
 	}
 	return newest, nil
 }

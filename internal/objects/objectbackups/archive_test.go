@@ -41,7 +41,7 @@ func TestToPin(t *testing.T) {
 		for i, n := range c.kept {
 			kept[i].ID, kept[i].Objects, kept[i].Pinned = strconv.Itoa(i), max(n, -n), n < 0
 		}
-		for _, b := range toPin(kept, c.next) {
+		for _, b := range toPin(kept, sized(c.next, 0)) {
 			got += b.ID
 		}
 		if got != c.want {
@@ -150,4 +150,31 @@ func TestLatestRefusesAFallFromMemoryToAVolume(t *testing.T) {
 			w.Errorf("got %v, want a refusal", err)
 		}
 	})
+}
+
+func sized(objects, published int) Backup {
+	return Backup{ObjectBackup: model.ObjectBackup{Objects: objects, Published: published}}
+}
+
+func TestPublishedObjectsDoNotCount(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		old, next Backup
+		// refuses means that latest is refused if the old one is pinned.
+		pins, refuses bool
+	}{
+		"the sales are gone":                 {sized(1050, 1000), sized(1002, 1000), true, true},
+		"they are restored":                  {sized(1050, 1000), sized(1050, 1000), false, false},
+		"imported prices become published":   {sized(1050, 0), sized(1050, 1000), false, false},
+		"more prices replace the sales":      {sized(1050, 1000), sized(1100, 1100), false, true},
+		"the prices have yet to arrive":      {sized(50, 0), sized(50, 1000), false, true},
+		"prices take the place of the sales": {sized(50, 1000), sized(1000, 1000), false, true},
+		"the publication is removed":         {sized(1050, 1000), sized(1050, 0), false, false},
+	} {
+		pins := len(toPin([]Backup{c.old}, c.next)) > 0
+		c.old.Pinned = true
+		if _, err := Latest([]Backup{c.next, c.old}); pins != c.pins || (err != nil) != c.refuses {
+			t.Errorf("%s: got a pin: %t, and %v", name, pins, err)
+		}
+	}
 }

@@ -117,7 +117,7 @@ func (b *base) fetch(ctx context.Context) objects.Base {
 // download copies the newest backup of a destination, because the export reads it three times, and may take hours.
 func (b *base) download(ctx context.Context, d Destination) error {
 	found, _, err := d.scan(ctx, b.folder)
-	if found = slices.DeleteFunc(found, func(old Backup) bool { return old.Damaged || old.Replaced }); len(found) == 0 {
+	if found = slices.DeleteFunc(found, Backup.isAside); len(found) == 0 {
 		return err
 	}
 	newest := found[len(found)-1]
@@ -167,10 +167,10 @@ func (a *Archive) spool(write func(io.Writer) error) (s spooled, _ error) {
 	return s, cmp.Or(failed, err)
 }
 
-// spoolLine implements objects.Output.Spool.
-func (a *Archive) spoolLine(line io.Reader) (io.ReadCloser, error) {
+// Spool copies a text to a file without a name, which the caller must close.
+func (a *Archive) Spool(text io.Reader) (io.ReadCloser, error) {
 	s, err := a.spool(func(w io.Writer) error {
-		_, err := io.Copy(w, line)
+		_, err := io.Copy(w, text)
 		return err
 	})
 	if err == nil {

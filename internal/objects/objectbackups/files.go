@@ -27,6 +27,7 @@ import (
 //	ID.rejected-CONTENT            exists if the revision that followed was rejected; CONTENT is its template, or its group's
 //	ID.replaced                    exists if it has the objects that a restore replaced
 //	ID.rescued                     exists if it was made because the volume had been full
+//	ID.published-OBJECTS           exists if publications with so many objects matched the cluster
 //	ID.damaged                     exists if a read has found that the export differs from its checksum
 //
 // The receipt is written last, and a backup without one does not exist. Its name has all that a list shows, so
@@ -36,15 +37,16 @@ import (
 const (
 	rootFolder = "objects"
 	// sharedFolder stands for CLUSTER if the clusters share their objects. No cluster can have this name.
-	sharedFolder   = "@all"
-	pinSuffix      = ".pinned"
-	damagedSuffix  = ".damaged"
-	replacedSuffix = ".replaced"
-	rescuedSuffix  = ".rescued"
-	leftSuffix     = ".left-%d"
-	returnedSuffix = ".returned-%d-%d"
-	rejectedSuffix = ".rejected-"
-	idTime         = "20060102T150405Z"
+	sharedFolder    = "@all"
+	pinSuffix       = ".pinned"
+	damagedSuffix   = ".damaged"
+	replacedSuffix  = ".replaced"
+	rescuedSuffix   = ".rescued"
+	leftSuffix      = ".left-%d"
+	publishedSuffix = ".published-%d"
+	returnedSuffix  = ".returned-%d-%d"
+	rejectedSuffix  = ".rejected-"
+	idTime          = "20060102T150405Z"
 
 	kindScheduled, kindRequested = "scheduled", "requested"
 )
@@ -88,7 +90,7 @@ type Backup struct {
 	returnedTo int64
 	// rejected is the content of the revision Before, if that was rejected.
 	rejected string
-	// marks has the names of the files that Archive.mark has written.
+	// marks has the names of the files that Archive.mark has written, and of that with publishedSuffix.
 	marks []string
 	// folder is below rootFolder, at each of the destinations.
 	folder       string
@@ -217,6 +219,7 @@ func (b *Backup) readMark(suffix string) bool {
 	}
 	var revision uint64
 	var created int64
+	var count int
 	switch {
 	case suffix == damagedSuffix:
 		b.Damaged, b.marked = true, true
@@ -230,6 +233,8 @@ func (b *Backup) readMark(suffix string) bool {
 		b.Before = model.BackupBefore(suffix[1:])
 	case strings.HasPrefix(suffix, rejectedSuffix):
 		b.rejected, b.marks = suffix[len(rejectedSuffix):], append(b.marks, b.ID+suffix)
+	case scans(publishedSuffix, &count):
+		b.Published, b.marks = count, append(b.marks, b.ID+suffix)
 	case scans(leftSuffix, &revision):
 		b.Left, b.leftWith = true, revision
 	case scans(returnedSuffix, &revision, &created):

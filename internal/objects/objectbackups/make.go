@@ -66,10 +66,13 @@ func (a *Archive) backUp(ctx context.Context, s *Subject, like model.ObjectBacku
 	}
 	var fellBack error
 	earlier := &base{archive: a, folder: b.folder}
-	own, sum, err := a.pack(ctx, &b, export, objects.Output{Base: earlier.fetch, Spool: a.spoolLine, FellBack: func(why error) { fellBack = why }})
+	own, sum, err := a.pack(ctx, &b, export, objects.Output{Base: earlier.fetch, Spool: a.Spool, FellBack: func(why error) { fellBack = why }})
 	earlier.newest.close() // a destination on this disk may need its room
 	defer func() { earlier.end(own, len(b.destinations) > 0, failed) }()
 	if err != nil {
+		return b, "", err
+	}
+	if b.Published, err = a.countPublished(ctx, s.Key, b.Cluster); err != nil {
 		return b, "", err
 	}
 	for _, d := range to {
@@ -131,14 +134,12 @@ func (a *Archive) store(ctx context.Context, d Destination, b Backup, file io.Re
 	if err == nil && !b.Replaced {
 		earlier, _, err = d.scan(ctx, b.folder)
 	}
-	earlier = slices.DeleteFunc(earlier, func(old Backup) bool { return old.Damaged || old.Replaced })
-	pins := append(toPin(earlier, b.Objects), lastBefore(earlier, wentBack)...)
-	slices.SortFunc(pins, oldestFirst)
-	for _, old := range slices.CompactFunc(pins, func(a, b Backup) bool { return a.ID == b.ID }) {
-		if err = note(old.ID+pinSuffix, "Retention keeps this backup until you remove this file.\n"); err != nil {
-			break
-		}
-		pinned = append(pinned, old)
+	earlier = slices.DeleteFunc(earlier, Backup.isAside)
+	if err == nil {
+		pinned, err = a.pin(ctx, d, append(toPin(earlier, b), lastBefore(earlier, wentBack)...))
+	}
+	if err == nil && b.Published > 0 {
+		err = note(b.ID+fmt.Sprintf(publishedSuffix, b.Published), "The name of this file says how many objects were published to the cluster.\n")
 	}
 	if err == nil && b.kindName() != "" {
 		err = note(b.kindName(), "The name of this file says why the backup was made.\n")

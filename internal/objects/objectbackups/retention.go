@@ -1,6 +1,7 @@
 package objectbackups
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -11,17 +12,57 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// toPin returns the backups to pin if the next one has this many objects. kept are in one folder, the oldest first.
+// isAside reports whether a backup says nothing about the objects that were served.
+func (b Backup) isAside() bool { return b.Damaged || b.Replaced }
+
+// lacksMostOf reports whether a backup has under half the objects of an earlier one, with or without the published
+// ones. Both lose the same number, because the earlier one may have had those objects from an import.
+func (b *Backup) lacksMostOf(old *Backup) bool {
+	published := max(b.Published, old.Published)
+	return 2*b.Objects < old.Objects || 2*max(0, b.Objects-published) < old.Objects-published
+}
+
+// mayLackMostOf is lacksMostOf for an earlier backup that is known to precede a loss. The publications may have grown
+// since, and one with fewer objects than they have precedes their delivery.
+func (b *Backup) mayLackMostOf(old *Backup) bool {
+	own := old.Objects
+	if published := cmp.Or(old.Published, b.Published); own >= published {
+		own -= published
+	}
+	return b.lacksMostOf(old) || 2*max(0, b.Objects-b.Published) < own
+}
+
+func (b *Backup) publishedText() string {
+	if b.Published == 0 || b.Objects == 0 {
+		return ""
+	}
+	return fmt.Sprintf(", of which up to %d are published", min(b.Published, b.Objects))
+}
+
+// pin returns the backups that it has pinned, the oldest first.
+func (a *Archive) pin(ctx context.Context, d Destination, pins []Backup) ([]Backup, error) {
+	const text = "Retention keeps this backup until you remove this file.\n"
+	slices.SortFunc(pins, oldestFirst)
+	pins = slices.CompactFunc(pins, func(a, b Backup) bool { return a.ID == b.ID })
+	for i, old := range pins {
+		if err := a.put(ctx, d, old.folder, old.ID+pinSuffix, int64(len(text)), strings.NewReader(text)); err != nil {
+			return pins[:i], err
+		}
+	}
+	return pins, nil
+}
+
+// toPin returns the backups to pin before the next one. kept are in one folder, the oldest first.
 //
 // A fall is a count under half of the largest one since the previous fall. It pins that largest backup. It also
 // pins the last one that had over twice the objects, because that one has the newest values.
-func toPin(kept []Backup, objects int) []Backup {
+func toPin(kept []Backup, next Backup) []Backup {
 	largest, last := -1, -1
 	for i, b := range kept {
-		if largest < 0 || b.Objects >= kept[largest].Objects || 2*b.Objects < kept[largest].Objects {
+		if largest < 0 || b.Objects >= kept[largest].Objects || b.lacksMostOf(&kept[largest]) {
 			largest = i
 		}
-		if 2*objects < b.Objects {
+		if next.lacksMostOf(&b) {
 			last = i
 		}
 	}
@@ -74,8 +115,8 @@ func pinWarning(b Backup, pinned []Backup) string {
 		names[i] = fmt.Sprintf("%s (%s)", old.ID, model.Counted(old.Objects, "object"))
 	}
 	cause := "is from an old disk"
-	if slices.ContainsFunc(pinned, func(old Backup) bool { return 2*b.Objects < old.Objects }) {
-		cause = "has only " + model.Counted(b.Objects, "object")
+	if slices.ContainsFunc(pinned, func(old Backup) bool { return b.lacksMostOf(&old) }) {
+		cause = "has only " + model.Counted(b.Objects, "object") + b.publishedText()
 	}
 	return fmt.Sprintf("backup %s%s %s, so %s will be kept until an admin removes the pin", b.ID, ofCluster(b.Cluster), cause, strings.Join(names, " and "))
 }
