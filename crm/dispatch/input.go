@@ -45,6 +45,9 @@ func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision
 	r.inspector.AddFindings(units)
 	r.rescues.addTo(s.Deployment.Key, units)
 	r.backups.addFailures(&s.Deployment, units)
+	if r.deps.AddDeliveries != nil {
+		r.deps.AddDeliveries(s.Deployment.Key, units)
+	}
 	pending.PlaceFound(&s.Deployment)
 	in := decision.Input{
 		Stored: s, Units: units, Defaults: r.cfg.rolloutDefaults(), CalmPeriod: r.cfg.CalmPeriod, Now: now, KnowFields: r.deps.KnowFields,

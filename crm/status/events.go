@@ -41,6 +41,7 @@ func Events(in Input, observed model.DeploymentObserved) []model.Event {
 	events = append(events, in.replicationEvents(observed)...)
 	events = append(events, in.troubleEvents(events)...)
 	events = append(events, in.backupEvents()...)
+	events = append(events, in.deliveryEvents()...)
 	events = append(events, in.rolloutEvents(observed.RolloutStatus, in.RevisionName)...)
 	events = append(events, in.missedEvents(observed.RolloutStatus)...)
 	events = append(events, in.turnEvents(observed.RolloutStatus)...)

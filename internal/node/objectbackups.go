@@ -12,6 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/crm/relay"
 	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
 	"github.com/oprc/oprc-pm/internal/objects/objectrestores"
+	"github.com/oprc/oprc-pm/internal/objects/publications"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -20,7 +21,8 @@ import (
 func (s *Service) newArchive(destinations []objectbackups.Destination) *objectbackups.Archive {
 	archive := &objectbackups.Archive{
 		Destinations: destinations, Store: s.backend.store, TempDir: s.backend.tempDir, Logger: s.logger.With("component", "backup"),
-		Spare: func(dir string) (int64, error) { return cluster.SpareOn(dir, s.live.Load().Disk) },
+		Spare:     func(dir string) (int64, error) { return cluster.SpareOn(dir, s.live.Load().Disk) },
+		Published: publications.At,
 	}
 	if archive.TempDir == nil {
 		archive.TempDir = func() (string, error) { return os.TempDir(), nil }

@@ -32,6 +32,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
 	"github.com/oprc/oprc-pm/internal/objects/objectrestores"
+	"github.com/oprc/oprc-pm/internal/objects/publications"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
 	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
@@ -72,6 +73,7 @@ type Service struct {
 	grids         *grids.Service
 	objectBackups *objectbackups.Scheduler
 	restorer      *objectrestores.Restorer
+	courier       *publications.Courier
 	webhooks      *webhooks.Manager
 	trends        *trend.Recorder
 	api           *httpapi.Server
@@ -198,6 +200,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 		KnowVolumes: s.backend.knowVolumes, KnowFields: s.backend.knowFields, MissingModule: s.modules.Missing, Agent: hub.Agent, Lag: &lag.Meter{},
 		Backups:        func(d *model.Deployment) (model.BackupStatus, model.Condition) { return s.objectBackups.Report(d) },
 		BackupFailures: func(key string) map[string]string { return s.objectBackups.Failures(key) },
+		AddDeliveries:  func(key string, units []model.UnitStatus) { s.courier.AddTo(key, units) },
 		Rescue: func(ctx context.Context, key, cluster string) (string, error) {
 			return s.objectBackups.Rescue(ctx, key, cluster)
 		},
@@ -234,6 +237,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 		Version: s.deps.Build.Version, NodeName: s.cfg.Cluster.NodeName, Audit: s.audit, Tracer: s.tracer, Issuers: believed,
 	})
 	s.objectBackups, s.restorer = s.newScheduler(archive, inv, orchestrator, set), s.newRestorer(archive, inv, orchestrator, asking)
+	s.courier = publications.NewCourier(publications.Deps{Archive: archive, Grids: s.grids, Changed: orchestrator.Wake, Metrics: set})
 	s.monitor = orchestrator.Monitor()
 	s.probes.attach(s.api)
 
@@ -353,6 +357,7 @@ func (s *Service) lead(orchestrator *control.Control) func(ctx context.Context, 
 		parts.Go(func() { s.backups.Lead(ctx, term) })
 		parts.Go(func() { s.objectBackups.Lead(ctx) })
 		parts.Go(func() { s.restorer.Lead(ctx, term) })
+		parts.Go(func() { s.courier.Lead(ctx) })
 		parts.Go(func() { s.keepGrants(ctx, term) })
 		parts.Go(func() { s.webhooks.Lead(ctx, term) })
 		orchestrator.Run(ctx, term)

@@ -105,7 +105,7 @@ func (in *Input) inheritVolumes(units []model.UnitStatus) {
 
 func inherit(u, old *model.UnitStatus) {
 	u.InheritsClaim, u.Claim, u.VolumeID = true, old.Claim, old.VolumeID
-	u.SiteReplaced, u.WentBack, u.BackupFailure = old.SiteReplaced, old.WentBack, old.BackupFailure
+	u.SiteReplaced, u.WentBack, u.BackupFailure, u.Delivery = old.SiteReplaced, old.WentBack, old.BackupFailure, old.Delivery
 }
 
 // firstTrial returns the writes that record how the first site has fared with an untried member.

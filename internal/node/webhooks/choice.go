@@ -33,6 +33,7 @@ var troubles = map[string]trouble{
 	model.ReasonVolumeFull:          {model.EventWarning, "VolumeHasRoom"},
 	model.ReasonObjectBackupFailed:  {model.EventWarning, model.ReasonObjectBackupRecovered},
 	model.ReasonObjectBackupOverdue: {model.EventWarning, model.ReasonObjectBackupRecovered},
+	model.ReasonDeliveryStuck:       {model.EventWarning, model.ReasonDeliveryRecovered},
 	model.EventFailoverBraked:       {model.EventAlarm, model.EventFailoverResumed},
 	model.EventBackupFailed:         {model.EventAlarm, model.EventBackupRecovered},
 }

@@ -1,0 +1,179 @@
+package publications
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/grids"
+	"github.com/oprc/oprc-pm/internal/objects/guarded"
+	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+const (
+	// askTimeout limits the steps that move no objects. A session with a guard has limits of its own.
+	askTimeout = 2 * time.Minute
+	// mostPlaces is how many skipped objects a mark identifies.
+	mostPlaces = 10
+)
+
+// errOutdated ends a delivery that is no longer wanted. It is no failure.
+var errOutdated = errors.New("the publication or the site has changed")
+
+// delivery is one attempt to bring one version to one site.
+type delivery struct {
+	Deps
+	key string
+	p   *storage.Publication
+	at  site
+	// passed is told how many objects of the file the site has, and heard of each ledger that its guard reports.
+	passed func(objects int)
+	heard  func(ledger string)
+
+	subject objectbackups.Subject
+	guard   *grids.Guard
+}
+
+func (d *delivery) run(ctx context.Context) error {
+	if err := d.connect(ctx); err != nil {
+		return err
+	}
+	defer d.guard.Close()
+	d.heard(d.guard.Ledger)
+	if d.at.ledger = guarded.ParseLedger(d.guard.Ledger); d.at.has(d.p) || d.at.isAhead(d.p) {
+		return nil // only the unit's record was behind, and the class's later writes must stay
+	}
+	mark := guarded.Mark{ID: d.at.markID(d.p), Stamp: d.p.Stamp, Name: d.p.Name, Version: d.p.Version}
+	if d.at.ledger.Fence == 0 {
+		if err := d.Archive.PinIfEmptied(ctx, &d.subject, d.at.Cluster, sync.OnceValues(func() (int, error) { return d.count(ctx) })); err != nil {
+			return err
+		}
+	}
+	if err := d.Archive.ReadPublished(ctx, d.key, d.p, func(export io.Reader) error {
+		if err := d.begin(ctx); err != nil {
+			return err
+		}
+		return d.write(ctx, export, &mark)
+	}); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	if err := d.guard.Confirm(ctx); err != nil { // a data grid that has restarted may have lost a batch
+		return err
+	}
+	return d.note(d.guard.Client.Finish(ctx, mark))
+}
+
+func (d *delivery) note(ledger string, err error) error {
+	if err == nil {
+		d.heard(ledger)
+	}
+	return err
+}
+
+func (d *delivery) connect(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	_, err := d.Archive.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
+		document, err := r.Get(storage.DeploymentKey(d.key))
+		if document == nil {
+			return cmp.Or(err, errOutdated)
+		}
+		if d.subject.Deployment, err = model.ParseDeployment(bytes.Clone(document)); err == nil {
+			d.subject.Owner, err = objectbackups.OwnerOf(r, d.subject.Project)
+		}
+		return err
+	})
+	if err == nil {
+		d.guard, err = d.Grids.ReachGuard(ctx, &d.subject.Deployment, d.at.UnitStatus)
+	}
+	return err
+}
+
+// count returns the number of objects on the volume. It has a session of its own, because unreadable files end that,
+// and must not keep the prices away. The next backup then decides about pins.
+func (d *delivery) count(ctx context.Context) (all int, _ error) {
+	own := *d
+	if err := own.connect(ctx); err != nil {
+		return 0, err
+	}
+	defer own.guard.Close()
+	for _, shard := range own.guard.Shards {
+		digest, err := own.guard.Client.Digest(ctx, shard, guarded.Span{}, func(int) {})
+		if errors.Is(err, guarded.ErrUnreadable) {
+			return math.MaxInt / 2, nil
+		}
+		if all += digest.Count; err != nil {
+			return 0, err
+		}
+	}
+	return all, nil
+}
+
+// begin reads the newest state after the session has got its volume, because a new volume has no fence against a
+// deposed leader. It keeps only the marks that are wanted: a publication that no longer matches may have the same ids.
+func (d *delivery) begin(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	var s *State
+	if _, err := d.Archive.Store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) (err error) {
+		s, err = Read(r, d.key, d.at.Cluster)
+		return err
+	}); err != nil || len(s.sites) == 0 {
+		return cmp.Or(err, errOutdated)
+	}
+	var keep []string
+	var reason model.DeliveryReason
+	for _, p := range s.wantedAt(s.sites[0]) {
+		switch {
+		case p.Stamp == d.p.Stamp:
+			reason, _ = s.cause(p, s.sites[0])
+		case d.at.isAhead(p):
+			keep = append(keep, d.at.ledger.Mark(p.Name).ID)
+		case !s.isSuspended(p): // the ids of a suspended one were not compared
+			keep = append(keep, d.at.markID(p))
+		}
+	}
+	if reason != model.DeliveryUnderway {
+		return errOutdated
+	}
+	return d.note(d.guard.Client.Begin(ctx, s.record.Stamp, keep))
+}
+
+// write notes the skipped objects in the mark. An object that the data grid refuses keeps none of the others away.
+func (d *delivery) write(ctx context.Context, export io.Reader, mark *guarded.Mark) (refused error) {
+	passed := 0
+	_, err := objects.Fill(export, func(batch []model.Object, _ objects.Digest) (none model.ImportResult, _ error) {
+		name := grids.ShardName{Collection: batch[0].Collection, Partition: batch[0].Partition}
+		shard, exists := d.guard.Shards[name]
+		if !exists {
+			return none, model.Errorf(model.CodeConflict, "the data grid lacks partition %d of collection %s; wait for the rollout that adds it, or publish the file again", name.Partition, name.Collection)
+		}
+		result, err := d.guard.Client.Deliver(ctx, shard, batch)
+		for _, f := range result.Failed {
+			switch {
+			case f.Reason == model.ImportHidden:
+				if mark.Skipped++; mark.Skipped <= mostPlaces {
+					mark.Places = append(mark.Places, passed+slices.IndexFunc(batch, func(o model.Object) bool { return o.ID == f.ID }))
+				}
+			case refused == nil: // the message names no object, because viewers read it
+				refused = &model.Error{Code: model.CodeConflict, Message: "the data grid refuses an object, or the class has overwritten it at once; the leader's log names it", Err: errors.New(f.ID + ": " + f.Message)}
+			}
+		}
+		if passed += len(batch); err == nil && refused == nil {
+			d.passed(passed)
+		}
+		return none, err
+	})
+	return cmp.Or(err, refused)
+}

@@ -1,0 +1,118 @@
+package publications
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/klauspost/compress/gzip"
+
+	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// file has the objects of a publication, sorted as a guard reads them.
+type file struct {
+	collections []string
+	lines       []line
+}
+
+// line is one object. Its text leaves out the name of the first collection, as an export does.
+type line struct {
+	collection, id string
+	partition      uint32
+	text           []byte
+}
+
+func byAddress(a, b line) int {
+	return cmp.Or(strings.Compare(a.collection, b.collection), cmp.Compare(a.partition, b.partition), strings.Compare(a.id, b.id))
+}
+
+func (f *file) lineOf(o model.Object) line {
+	l := line{collection: o.Collection, partition: o.Partition, id: o.ID}
+	if o.Collection == f.collections[0] {
+		o.Collection = ""
+	}
+	l.text = append(o.AppendJSON(nil), '\n')
+	return l
+}
+
+// readFile checks a user's whole file. It goes by the document, because all sites may be offline.
+func readFile(text io.Reader, d *model.Deployment) (*file, error) {
+	f, partitions := &file{collections: d.Collections()}, uint32(1)
+	if d.ODGM != nil && d.ODGM.PartitionCount != nil {
+		partitions = *d.ODGM.PartitionCount
+	}
+	var target []model.ObjectCollection
+	for _, name := range f.collections {
+		target = append(target, model.ObjectCollection{Name: name, Partitions: partitions})
+	}
+	_, err := objects.CheckEach(text, target, func(o model.Object) error {
+		switch {
+		case o.Triggers != nil:
+			return fmt.Errorf("the object %q has triggers, and a publication writes only entries; remove them", o.ID)
+		case o.Size() > objects.MaxEntryBytes:
+			return fmt.Errorf("the object %q has %d bytes, and a published one may have %d", o.ID, o.Size(), objects.MaxEntryBytes)
+		case len(f.lines) == model.MaxPublicationObjects:
+			return fmt.Errorf("the file has more than %d objects; split it into several publications", model.MaxPublicationObjects)
+		}
+		f.lines = append(f.lines, f.lineOf(o))
+		return nil
+	})
+	if err == nil && len(f.lines) == 0 {
+		err = model.Errorf(model.CodeInvalid, "the file has no objects")
+	}
+	slices.SortFunc(f.lines, byAddress)
+	return f, err
+}
+
+// pack returns the file as a compressed export.
+func (f *file) pack(key string) ([]byte, error) {
+	var packed bytes.Buffer
+	packing := gzip.NewWriter(&packed)
+	export := objects.NewWriter(packing, key, f.collections)
+	for _, l := range f.lines {
+		_ = export.WriteLine(func(w io.Writer) error { // Finish returns the error
+			_, err := w.Write(l.text)
+			return err
+		})
+	}
+	err := errors.Join(export.Finish(), packing.Close())
+	return packed.Bytes(), err
+}
+
+// mostDropped is how many dropped ids an answer names.
+const mostDropped = 1000
+
+// compare counts how the file differs from another one.
+func (f *file) compare(export io.Reader) (model.PublishResult, error) {
+	result := model.PublishResult{New: len(f.lines)}
+	_, err := objects.Fill(export, func(batch []model.Object, _ objects.Digest) (none model.ImportResult, _ error) {
+		for _, o := range batch {
+			theirs := f.lineOf(o)
+			if i, isCommon := slices.BinarySearchFunc(f.lines, theirs, byAddress); !isCommon {
+				if result.Dropped++; result.Dropped <= mostDropped {
+					result.DroppedIDs = append(result.DroppedIDs, o.ID)
+				}
+			} else if result.New--; !bytes.Equal(f.lines[i].text, theirs.text) {
+				result.Changed++
+			}
+		}
+		return none, nil
+	})
+	return result, err
+}
+
+// idsAt returns the ids at the places that a site has reported. f may be nil.
+func (f *file) idsAt(places []int) (ids []string) {
+	for _, place := range places[:min(len(places), mostPlaces)] {
+		if f != nil && place >= 0 && place < len(f.lines) {
+			ids = append(ids, f.lines[place].id)
+		}
+	}
+	return ids
+}

@@ -1,0 +1,222 @@
+// Package publications brings named files of objects to the sites of a deployment, and keeps them there. Any node
+// checks and stores a file ([State.Publish]), and the leader's [Courier] delivers it. ../DESIGN.md has the steps.
+//
+// What it promises: no delivery takes a volume back to an older version. A site counts as having a version only if its
+// guard has reported that version's mark. A delivery deletes nothing.
+//
+// Goroutines: Courier.Lead owns them, and waits for them before it returns.
+package publications
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/internal/objects/grids"
+	"github.com/oprc/oprc-pm/internal/objects/guarded"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// State is what the control plane knows of a deployment's publications and sites. The API and the leader both decide
+// by it, so the cause that a user reads is the one that holds the delivery.
+type State struct {
+	key    string
+	record storage.Publications
+	// restored is storage.Restored.ID.
+	restored string
+	// sites are sorted by their names.
+	sites []*site
+}
+
+// site is a cluster in which the deployment has a unit.
+type site struct {
+	model.UnitStatus
+	labels labels.Set
+	// ledger is empty if the unit's record may describe another volume than the one that serves.
+	ledger                 guarded.Ledger
+	isOffline, isRestoring bool
+}
+
+// Read returns the state of one cluster, or of all if cluster is "". r must show all projects.
+func Read(r storage.Reader, key, cluster string) (*State, error) {
+	record, unread := storage.ReadPublications(r, key)
+	restored, _, err := storage.ReadRestored(r)
+	prefix := storage.UnitsOf(key)
+	if cluster != "" {
+		prefix = storage.UnitKey(key, cluster, "")
+	}
+	var units []model.UnitStatus
+	err = cmp.Or(err, unread, storage.ScanPrefix(r, prefix, func(_, value []byte) (bool, error) {
+		unit, err := model.ParseUnit(bytes.Clone(value))
+		units = append(units, unit)
+		return true, err
+	}))
+	s, serving := &State{key: key, record: record, restored: restored.ID}, grids.ServingUnits(units)
+	for _, name := range slices.Sorted(maps.Keys(serving)) {
+		at := &site{UnitStatus: serving[name]}
+		s.sites, err = append(s.sites, at), cmp.Or(err, at.read(r, key))
+	}
+	return s, err
+}
+
+// switchNotice is how long a unit's record may name the old claim after a restore. Later, the site has been replaced.
+const switchNotice = 5 * time.Minute
+
+func (at *site) read(r storage.Reader, key string) error {
+	var cluster struct {
+		Labels labels.Set `json:"labels"`
+	}
+	var health model.ClusterHealth
+	restore, err := storage.ReadObjectRestore(r, key, at.Cluster)
+	err = cmp.Or(err, decode(r, storage.ClusterKey(at.Cluster), &cluster), decode(r, storage.ClusterHealthKey(at.Cluster), &health))
+	at.labels, at.isOffline = cluster.Labels, !plan.Reachable(health)
+	hasSwitched := restore.Step == model.RestoreSaving || restore.Step == model.RestoreDone && time.Since(restore.EndedAt) < switchNotice
+	isMoving := restore.Step == model.RestoreSwitching || hasSwitched && at.Volume != nil && at.LiveClaim() != restore.Claim
+	at.isRestoring = isMoving || restore.Step == model.RestoreFilling
+	if !isMoving && at.Verification.State != model.Unverified {
+		at.ledger = guarded.ParseLedger(at.Disk.Published)
+	}
+	return err
+}
+
+func decode(r storage.Reader, key []byte, into any) error {
+	value, err := r.Get(key)
+	if value == nil {
+		return err
+	}
+	return json.Unmarshal(value, into)
+}
+
+func (at *site) matches(p *storage.Publication) bool {
+	selector, err := labels.Parse(p.Selector)
+	return err == nil && selector.Matches(at.labels)
+}
+
+// markID identifies a version on the site's volume. Other collections or partitions are other folders, without it.
+func (at *site) markID(p *storage.Publication) string {
+	v := cmp.Or(at.Volume, &model.UnitVolume{})
+	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendln(nil, p.Stamp, v.Path, v.Collections, v.Partitions)))
+}
+
+func (at *site) has(p *storage.Publication) bool { return at.ledger.Mark(p.Name).ID == at.markID(p) }
+
+// isAhead reports whether the site has a later version than the state, as after a restore of etcd itself.
+func (at *site) isAhead(p *storage.Publication) bool { return at.ledger.Mark(p.Name).Stamp > p.Stamp }
+
+// wantedAt returns the publications that a site shall have.
+func (s *State) wantedAt(at *site) (wanted []*storage.Publication) {
+	for i := range s.record.All {
+		if at.matches(&s.record.All[i]) {
+			wanted = append(wanted, &s.record.All[i])
+		}
+	}
+	return wanted
+}
+
+// find returns nil if there is no such publication.
+func (s *State) find(name string) *storage.Publication {
+	if i := slices.IndexFunc(s.record.All, func(p storage.Publication) bool { return p.Name == name }); i >= 0 {
+		return &s.record.All[i]
+	}
+	return nil
+}
+
+func (s *State) isSuspended(p *storage.Publication) bool { return p.Restored != s.restored }
+
+// rival returns the name of another publication that would write some of the same objects at a site, or "".
+func (s *State) rival(p *storage.Publication, at *site) string {
+	for i := range s.record.All {
+		other := &s.record.All[i]
+		shares := slices.Contains(p.Shares, other.Stamp) || slices.Contains(other.Shares, p.Stamp)
+		if shares && at.matches(p) && at.matches(other) {
+			return other.Name
+		}
+	}
+	return ""
+}
+
+// cause says why a matching site lacks a publication. DeliveryUnderway means that nothing holds the delivery.
+func (s *State) cause(p *storage.Publication, at *site) (_ model.DeliveryReason, message string) {
+	switch rival := s.rival(p, at); {
+	case at.isOffline:
+		return model.DeliveryOffline, "the site is offline"
+	case s.isSuspended(p) || at.isAhead(p):
+		return model.DeliverySuspended, "the control plane was restored, so this version may be old; publish the newest file again"
+	case rival != "":
+		return model.DeliveryOverlaps, "the site also matches publication " + rival + ", which has some of the same ids; change its labels, or one of the publications"
+	case at.isRestoring:
+		return model.DeliveryRestoring, "the delivery waits for a restore of the site's objects"
+	case at.Fullness() != "":
+		return model.DeliveryVolumeFull, at.FullnessText()
+	case at.Disk.ServesObjects: // the data grid may run although a function does not
+		return model.DeliveryUnderway, "the delivery is under way, or waits for its turn"
+	case at.Phase != model.UnitRunning || at.Disk.Reason == model.ReasonGuardSilent:
+		return model.DeliveryNotRunning, "the data grid or its guard does not run; see oprc-pm describe cluster " + at.Cluster
+	}
+	return model.DeliveryNoGuard, fmt.Sprintf("the data grid has no guard that takes deliveries; give the site an agent of release 0.12 or later "+
+		"(oprc-pm clusters upgrade, or clusters join), and run oprc-pm rollout restart %s --cluster %s", s.key, at.Cluster)
+}
+
+// List describes the publications of a deployment. r must show all projects.
+func List(r storage.Reader, key string) (all []model.PublicationStatus, _ error) {
+	if record, err := storage.ReadPublications(r, key); len(record.All) == 0 {
+		return nil, err // most deployments have none, and may have a thousand sites
+	}
+	s, err := Read(r, key, "")
+	for i := range s.record.All {
+		all = append(all, s.status(&s.record.All[i], nil))
+	}
+	return all, err
+}
+
+// status names the skipped objects if it gets the publication's file.
+func (s *State) status(p *storage.Publication, f *file) model.PublicationStatus {
+	status := model.PublicationStatus{Publication: p.Publication, Suspended: s.isSuspended(p)}
+	for _, at := range s.sites {
+		if !at.matches(p) {
+			continue
+		}
+		status.Sites++
+		if mark := at.ledger.Mark(p.Name); !at.has(p) {
+			status.Lacking = append(status.Lacking, s.lack(p, at))
+		} else if mark.Skipped > 0 {
+			status.Skipping = append(status.Skipping, model.SkippingSite{Cluster: at.Cluster, Objects: mark.Skipped, IDs: f.idsAt(mark.Places)})
+		}
+	}
+	return status
+}
+
+func (s *State) lack(p *storage.Publication, at *site) model.LackingSite {
+	lack := model.LackingSite{Cluster: at.Cluster}
+	if had := at.ledger.Mark(p.Name).Version; had < p.Version { // a publication that was removed has counted by itself
+		lack.Version = had
+	}
+	lack.Reason, lack.Message = s.cause(p, at)
+	if trouble := at.Delivery; trouble.Publication == p.Name {
+		if lack.Stuck = trouble.Stuck; lack.Reason == model.DeliveryUnderway && trouble.Failed {
+			lack.Reason, lack.Message = model.DeliveryFailed, trouble.Message
+		}
+	}
+	return lack
+}
+
+// At returns the names of the publications that a cluster shall have, and the number of their objects.
+func At(r storage.Reader, key, cluster string) (names []string, objects int, _ error) {
+	s, err := Read(r, key, cluster)
+	if err != nil || len(s.sites) != 1 {
+		return nil, 0, err
+	}
+	for _, p := range s.wantedAt(s.sites[0]) {
+		names, objects = append(names, p.Name), objects+p.Objects
+	}
+	return names, objects, nil
+}
