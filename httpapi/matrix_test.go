@@ -35,7 +35,7 @@ var leastRoles = map[model.Role][]string{
 	public: {"listDoors", "login", "logout", "beginLogin", "finishLogin", "health", "livez", "readyz", "openapi", "schema", "ui", "console", "getArtifact", "openTunnel"},
 	model.RoleViewer: {
 		"listPackages", "getPackage", "listDeployments", "getDeployment", "getDeploymentPlan", "getDeploymentTree", "getPackageTree", "getTrends", "listRevisions", "getRevision", "diffRevisions",
-		"listDeploymentEvents", "listUnits", "listObjectBackups", "listObjectRestores", "getClusterMappings", "getEnvMappings", "listClasses", "listFunctions", "listRecords",
+		"listDeploymentEvents", "listUnits", "listObjectBackups", "listObjectRestores", "listPublications", "getClusterMappings", "getEnvMappings", "listClasses", "listFunctions", "listRecords",
 		"getRecord", "listClassRuntimes", "getClassRuntime", "getDeploymentStatus", "getTopology", "listEvents", "listClusters",
 		"getCluster", "listClusterUnits", "listClusterEvents", "getClusterHealth", "listEnvs", "listEnvHealth", "getEnvHealth",
 		"listRuntimeStates", "getRuntimeState", "watch", "listMembers", "getSummary", "getSession", "listProjects", "getControlPlaneHealth", "metrics", "listAuditHashes", "listWebhooks", "getFromGateway", "listArtifacts", "getArtifactStatus", "getScript",
@@ -44,7 +44,7 @@ var leastRoles = map[model.Role][]string{
 		"createPackage", "updatePackage", "putPackage", "deletePackage", "postDeployment", "putDeployment", "deleteDeployment",
 		"rollbackDeployment", "endUnit", "pauseDeployment", "resumeDeployment", "loseObjects", "putRuntimeState", "apply", "rehearse",
 		"restartDeployment", "restartFunctions", "getFunctionRestart", "getLogs", "invoke", "listObjects", "getObject", "exportObjects", "importObjects", "backUpObjects", "exportObjectBackup",
-		"prepareRestart", "restoreObjects", "cancelObjectRestore",
+		"prepareRestart", "restoreObjects", "cancelObjectRestore", "publishObjects", "removePublication",
 		"postToGateway", "putToGateway", "deleteAtGateway",
 		"putArtifact", "compileScript", "buildScript", "testScript", "deployScript",
 	},

@@ -37,6 +37,8 @@ var narrowings = map[string]web.Narrowing{
 	"exportObjectBackup":  {Tempting: toObjects, Offered: []string{"cluster"}},
 	"restoreObjects":      {Tempting: toObjects, Offered: []string{"cluster", "backup"}},
 	"cancelObjectRestore": {Tempting: toClusters, Offered: []string{"cluster"}},
+	"publishObjects":      {Tempting: toObjects, Offered: []string{"selector"}},
+	"removePublication":   {Tempting: toObjects},
 	"drainCluster":        {Tempting: []string{"deployment", "unit", "node"}},
 	"createGrant":         {Tempting: toProject},
 	"createToken":         {Tempting: toProject},

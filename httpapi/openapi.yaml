@@ -1173,6 +1173,84 @@ paths:
           $ref: '#/components/responses/E409'
         default:
           $ref: '#/components/responses/Error'
+  /api/v1/deployments/{key}/publications:
+    get:
+      operationId: listPublications
+      tags: [deployments]
+      summary: "List the publications of a deployment"
+      description: Lists each publication with the sites that lack its present version, by the last report of each site.
+      parameters:
+        - $ref: '#/components/parameters/key'
+      responses:
+        '200':
+          description: "The publications, sorted by name."
+          content:
+            application/json:
+              schema: {type: array, items: {$ref: '#/components/schemas/PublicationStatus'}}
+        '400':
+          $ref: '#/components/responses/E400'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
+  /api/v1/deployments/{key}/publications/{publication}:
+    put:
+      operationId: publishObjects
+      tags: [deployments]
+      summary: "Give a file of objects to each matching site"
+      description: >-
+        Checks the whole file, stores it at the destinations of backups, and answers. The leader then delivers it, also to sites that
+        come or return later. The body has one `Object` per line, without triggers, and up to 64 MiB. The same objects change nothing,
+        so it is safe to repeat the request. The status is 409 if the class has no volume, or if another publication has a common id
+        and a common site. It is 412 if the nodes have no destination, or if one of them runs release 0.11.
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/publication'
+        - $ref: '#/components/parameters/publicationSelector'
+        - $ref: '#/components/parameters/dryRun'
+      requestBody:
+        required: true
+        content:
+          application/x-ndjson:
+            schema: {type: string, format: binary}
+      responses:
+        '200':
+          description: "The version, and how it differs from the former one."
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/PublishResult'}
+        '400':
+          $ref: '#/components/responses/E400'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
+    delete:
+      operationId: removePublication
+      tags: [deployments]
+      summary: "Stop delivering a publication"
+      description: Removes the publication and its file. Its objects stay at the sites.
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/publication'
+      responses:
+        '200':
+          description: "The publication that was removed."
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Publication'}
+        '400':
+          $ref: '#/components/responses/E400'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
   /api/v1/deployments/{key}/restores:
     get:
       operationId: listObjectRestores
@@ -4060,6 +4138,8 @@ components:
     backupId: {name: id, in: path, required: true, schema: {type: string}, description: "The ID of a backup, `latest`, or a name such as `before-7` for the backup that was made just before that revision. After a restore, `latest` is the restored backup until the cluster has a newer one."}
     restoreCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster whose objects are restored. A deployment that runs everywhere needs it for a change."}
     restoredBackup: {name: backup, in: query, required: true, schema: {type: string}, description: "The ID of a backup, `latest`, or a name such as `before-7`."}
+    publication: {name: publication, in: path, required: true, schema: {type: string}, description: "The name of the publication: up to 63 characters of `a-z0-9._-`."}
+    publicationSelector: {name: selector, in: query, schema: {type: string}, description: "A label selector of Kubernetes, such as `region=north`. Without it, a publication keeps its selector, and a new one goes to all sites."}
     backupCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster whose backups are meant, if each cluster has its own objects."}
     objectId: {name: id, in: query, required: true, schema: {type: string, pattern: '^[A-Za-z0-9._:-]{1,160}$'}, description: "The ID of the object, case-insensitive."}
     objectCollection: {name: collection, in: query, schema: {type: string}, description: "The collection that holds the object. Defaults to the deployment's first collection."}
@@ -5712,7 +5792,7 @@ components:
             properties:
               type:
                 type: string
-                description: 'The name of the condition: `Planned`, `Dispatched`, `Ready`, `Progressing`, `Reachable`, `Persistent` for a persistent class, `BackedUp` with `backup`, `GatewayReaches` while calls through a gateway fail, `VolumeHasRoom` while a volume is or was full, or `Replicated` if data grids should copy objects to each other.'
+                description: 'The name of the condition: `Planned`, `Dispatched`, `Ready`, `Progressing`, `Reachable`, `Persistent` for a persistent class, `BackedUp` with `backup`, `GatewayReaches` while calls through a gateway fail, `VolumeHasRoom` while a volume is or was full, `Delivered` while a publication is stuck, or `Replicated` if data grids should copy objects to each other.'
               status:
                 type: string
                 enum: ['True', 'False', Unknown]
@@ -6163,9 +6243,71 @@ components:
         left: {type: boolean, description: 'True if the deployment was about to leave the cluster, as in a drain. If it returns with a newer revision, that becomes `before`.'}
         replaced: {type: boolean, description: 'True if it has the objects that a restore replaced. Retention never removes it, and `latest` passes over it.'}
         rescued: {type: boolean, description: "True if the leader made the backup because the volume had been full. Retention never removes it."}
+        published: {type: integer, description: "The number of objects in the publications that the cluster was to have at that time."}
         pinned: {type: boolean, description: 'True if a later backup had less than half of its objects. Retention never removes it.'}
         damaged: {type: boolean, description: 'True if each of its copies has an empty file, or was found to differ from its checksum. It does not count towards `keep`.'}
         files: {type: array, items: {type: string}, description: 'The location of its copy at each destination. Only operators and admins get it.'}
+    Publication:
+      type: object
+      description: "A named file of objects that each matching site of a deployment shall have."
+      required: [name, version, objects, published_at]
+      properties:
+        name: {type: string, description: "The name of the publication."}
+        version: {type: integer, description: "Counts the changes of the file and of the selector."}
+        objects: {type: integer, description: "The number of objects in the file."}
+        selector: {type: string, description: "Chooses the sites by their labels. Without it, all sites match."}
+        published_at: {type: string, format: date-time, description: "When this version was published."}
+    PublicationStatus:
+      type: object
+      description: "A publication with its sites."
+      required: [name, version, objects, published_at, sites]
+      properties:
+        name: {type: string, description: "The name of the publication."}
+        version: {type: integer, description: "Counts the changes of the file and of the selector."}
+        objects: {type: integer, description: "The number of objects in the file."}
+        selector: {type: string, description: "Chooses the sites by their labels. Without it, all sites match."}
+        published_at: {type: string, format: date-time, description: "When this version was published."}
+        suspended: {type: boolean, description: "True if the control plane was restored. Nothing is delivered until a file is published again."}
+        sites: {type: integer, description: "The number of matching sites. All have the version, except those in `lacking`."}
+        lacking: {type: array, items: {$ref: '#/components/schemas/LackingSite'}, description: "The sites that are not known to have the version."}
+        skipping: {type: array, items: {$ref: '#/components/schemas/SkippingSite'}, description: "The sites whose class has deleted some of the objects."}
+    PublishResult:
+      type: object
+      description: "A publication with its sites, and with the differences from its former version."
+      required: [name, version, objects, published_at, sites, new, changed, dropped]
+      properties:
+        name: {type: string, description: "The name of the publication."}
+        version: {type: integer, description: "Counts the changes of the file and of the selector."}
+        objects: {type: integer, description: "The number of objects in the file."}
+        selector: {type: string, description: "Chooses the sites by their labels. Without it, all sites match."}
+        published_at: {type: string, format: date-time, description: "When this version was published."}
+        suspended: {type: boolean, description: "True if the control plane was restored. Nothing is delivered until a file is published again."}
+        sites: {type: integer, description: "The number of matching sites. All have the version, except those in `lacking`."}
+        lacking: {type: array, items: {$ref: '#/components/schemas/LackingSite'}, description: "The sites that are not known to have the version."}
+        skipping: {type: array, items: {$ref: '#/components/schemas/SkippingSite'}, description: "The sites whose class has deleted some of the objects."}
+        unchanged: {type: boolean, description: "True if the publication had these objects and this selector already."}
+        new: {type: integer, description: "The number of objects that the former version lacked."}
+        changed: {type: integer, description: "The number of objects that had other entries in the former version."}
+        dropped: {type: integer, description: "The number of objects that only the former version had. They stay at the sites."}
+        dropped_ids: {type: array, items: {type: string}, description: "The first 1,000 of their IDs."}
+    LackingSite:
+      type: object
+      description: "A site that is not known to have the present version of a publication."
+      required: [cluster, reason, message]
+      properties:
+        cluster: {type: string, description: "The name of the site."}
+        version: {type: integer, description: "The last version that the site has reported as whole."}
+        reason: {type: string, description: "`Underway`, `Failed`, `Offline`, `Suspended`, `Overlaps`, `Restoring`, `VolumeFull`, `NotRunning` or `NoGuard`."}
+        message: {type: string, description: "The cause and its remedy, for people."}
+        stuck: {type: boolean, description: "True if the site was online for ten minutes without progress."}
+    SkippingSite:
+      type: object
+      description: "A site that has a publication without the objects that its class has deleted."
+      required: [cluster, objects]
+      properties:
+        cluster: {type: string, description: "The name of the site."}
+        objects: {type: integer, description: "The number of those objects."}
+        ids: {type: array, items: {type: string}, description: "The first ten of their IDs. Only `publishObjects` returns them."}
     ObjectRestore:
       type: object
       description: 'A request to replace the objects on a volume with those of a backup, and how far the leader has come with it.'
@@ -6900,6 +7042,7 @@ components:
             full: {type: string, enum: [now, earlier], description: "`now` means that the volume is full, and writes fail. `earlier` means that the data grid has run on after room returned, so its next start may delete the writes since then."}
             backup: {type: string, description: "The id of the backup that the leader has made because `full` is `earlier`."}
             serves_objects: {type: boolean, description: "True if the guard reads the objects from the files, for listings, exports and backups."}
+            published: {type: string, description: "The publications on the volume, in a form that may change. Programs should use `listPublications`."}
         gateway_failure: {type: string, description: "Why calls through the cluster's gateway do not reach the unit. It does not change the phase."}
         needs_uplink: {type: array, items: {$ref: '#/components/schemas/OfflineObstacle'}, description: "At a site, the first ten containers of the unit that could not start offline."}
         unchecked: {type: boolean, description: "True if the unit has caught up with the good revision, and has yet to pass its check."}
@@ -6910,6 +7053,14 @@ components:
         runtime_generation: {type: integer, description: "A generation that the unit's ClassRuntime has had. A lower one means that the site has started from an old disk."}
         went_back: {type: integer, description: "When the site was last seen to have started from an old disk, in milliseconds since 1970."}
         backup_failure: {type: string, description: "Why the scheduled backups of this cluster have begun to fail."}
+        delivery:
+          type: object
+          description: "A publication that does not reach this cluster."
+          properties:
+            publication: {type: string, description: "Its name."}
+            message: {type: string, description: "The cause."}
+            failed: {type: boolean, description: "True if the cause is the error of the last attempt."}
+            stuck: {type: boolean, description: "True if the site was online for ten minutes without progress."}
         old_pods: {type: boolean, description: "True if the unit runs, but a stopping pod of its previous content may still answer calls."}
         claim: {type: string, description: "Present if a restore has moved the data grid to another claim than `volume.claim`: the name of that claim."}
         old_revision: {type: integer, description: "Present if the unit's change is taken back when the window of its cluster closes before it has begun: the revision that serves until then."}

@@ -21,15 +21,18 @@ import (
 // client waits for 100 Continue. detachUpload replaces whatever a client sends in it.
 const headerUpload = "X-Oprc-Upload"
 
-// isUpload reports whether a request uploads a module or imports objects.
+// isUpload reports whether a request uploads a module, or imports or publishes objects.
 func (s *Server) isUpload(header *fasthttp.RequestHeader) bool {
+	if !header.IsPost() && !header.IsPut() {
+		return false
+	}
+	path, _, _ := bytes.Cut(s.node.OwnPath(header.RequestURI()), []byte("?"))
+	rest, ours := bytes.CutPrefix(path, []byte("/api/v1/deployments/"))
+	_, operation, _ := bytes.Cut(rest, []byte("/"))
 	if header.IsPost() {
-		path, _, _ := bytes.Cut(s.node.OwnPath(header.RequestURI()), []byte("?"))
-		rest, ours := bytes.CutPrefix(path, []byte("/api/v1/deployments/"))
-		_, operation, _ := bytes.Cut(rest, []byte("/"))
 		return ours && string(operation) == "import"
 	}
-	return header.IsPut() && bytes.HasPrefix(s.node.OwnPath(header.RequestURI()), []byte(classes.ArtifactPath))
+	return ours && bytes.HasPrefix(operation, []byte("publications/")) || bytes.HasPrefix(path, []byte(classes.ArtifactPath))
 }
 
 // detachUpload keeps fasthttp from reading the body of an upload.

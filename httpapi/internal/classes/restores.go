@@ -12,6 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
 	"github.com/oprc/oprc-pm/internal/objects/objectrestores/records"
+	"github.com/oprc/oprc-pm/internal/objects/publications"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -125,6 +126,13 @@ func planRestore(rq web.Request, d *model.Deployment, there []model.UnitStatus, 
 		rq.Warn("backup " + b.ID + " has the objects of cluster " + b.Cluster + ", not those of " + unit.Cluster)
 	}
 	err = viewAll(rq, func(r storage.Reader) (err error) {
+		names, _, err := publications.At(r, d.Key, unit.Cluster)
+		if err != nil {
+			return err
+		}
+		if len(names) > 0 {
+			rq.Warn("the site then serves the backup's values until the newest version of " + model.NameList(names) + " is delivered again; oprc-pm objects publish " + shell.Quote(d.Key) + " shows that")
+		}
 		record, err = records.New(r, d, unit, b, claims)
 		return err
 	})

@@ -16,11 +16,13 @@ type Room struct {
 
 	callSlots, readSlots, transferSlots, backupSlots gridSlots
 	grids                                            *grids.Service
+	// publishing has an element while a publication is changed.
+	publishing chan struct{}
 }
 
 // NewRoom returns a Room with all slots free. It opens no connection.
 func NewRoom(cfg web.Config, service *grids.Service) *Room {
-	room := &Room{gateway: newGateway(cfg.Gateway), scripts: newScripting(cfg), grids: service}
+	room := &Room{gateway: newGateway(cfg.Gateway), scripts: newScripting(cfg), grids: service, publishing: make(chan struct{}, 1)}
 	room.callSlots.gridLimits, room.readSlots.gridLimits, room.transferSlots.gridLimits = callLimits, readLimits, TransferLimits
 	room.backupSlots.gridLimits = readLimits
 	return room

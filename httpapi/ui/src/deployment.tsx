@@ -18,6 +18,7 @@ import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title
 import { clusterHref, deploymentHref, href, packageHref, route } from "./route";
 import { useRead } from "./read";
 import { Removal } from "./remove";
+import { Publications } from "./publications";
 import { ObjectBackups, RunningRestores } from "./restores";
 import { asksForApproval } from "./rollout";
 import { Sites } from "./sites";
@@ -262,6 +263,7 @@ function Now({ document, said, units, version }: { document: Deployment; said: s
   return (
     <>
       <RunningRestores document={document} />
+      <Publications document={document} />
       <LastBackup document={document} />
       {sites && <Sites of={sites}>{versions}</Sites>}
       <Resources path={deploymentPath(document.key)} versions={[version, known]} said={said} drawn={!!sites} />

@@ -529,3 +529,16 @@ export interface ObjectRestore {
   saved_as?: string;
   requested_at: string;
 }
+
+/** A named file of objects, with the sites that lack its present version. */
+export interface Publication {
+  name: string;
+  version: number;
+  objects: number;
+  selector?: string;
+  published_at: string;
+  suspended?: boolean;
+  sites: number;
+  lacking?: { cluster: string; version?: number; reason: string; message: string; stuck?: boolean }[];
+  skipping?: { cluster: string; objects: number }[];
+}

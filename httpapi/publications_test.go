@@ -1,0 +1,53 @@
+package httpapi
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+const secretPrices = `{"id":"hidden-product","entries":{"price":1}}`
+
+// withClaim records that the deployment has a volume.
+func (w *objectOwners) withClaim() {
+	w.Helper()
+	command := storage.RecordUnitStatus{Deployment: ownWord + "-d", Generation: 1, Observed: &model.DeploymentObserved{VolumeClaim: "c"}}
+	if _, err := w.store.Apply(w.Context(), storage.Request{Command: command}); err != nil {
+		w.Fatal(err)
+	}
+}
+
+// Fault: A viewer and a developer of another project want to learn what a publication holds.
+// Expected: Only a dry run names its ids, and both are refused that.
+func TestAPublishedFileIsPrivate(t *testing.T) {
+	t.Parallel()
+	w := newObjectOwners(t, nil, withBackups(t))
+	own, viewer := w.developer[ownWord], w.viewer[ownWord]
+	w.send(own, "PUT", "publications/prices", secretPrices, 409, "needs a class on a volume")
+	w.withClaim()
+	w.send(own, "PUT", "publications/prices?cluster=east", secretPrices, 400)
+	w.send(own, "PUT", "publications/prices", secretPrices, 200, `"version":1`)
+	w.send(own, "PUT", "publications/prices?dry_run=true", `{"id":1}`, 200, `"dropped_ids":["hidden-product"]`)
+	for who, status := range map[string]int{viewer: 403, w.developer[foreignWord]: 404} {
+		w.send(who, "PUT", "publications/prices?dry_run=true", `{"id":1}`, status)
+		w.send(who, "DELETE", "publications/prices", "", status)
+	}
+	w.send(w.developer[foreignWord], "GET", "publications", "", 404)
+	w.send(own, "GET", "backups", "", 200, "[]")
+	seen := w.send(viewer, "GET", "publications", "", 200, `"version":1`) + w.send(viewer, "GET", "events", "", 200, model.ReasonObjectsPublished)
+	if strings.Contains(seen, "hidden") || strings.Contains(seen, `"sum"`) {
+		t.Errorf("a viewer sees too much: %s", seen)
+	}
+	w.send(own, "DELETE", "publications/prices", "", 200)
+	hasAll(t, w.audited(), `publishObjects","name":"`+ownWord+`-d/prices"`, `removePublication","name":"`+ownWord+`-d/prices"`)
+}
+
+func TestAPublicationNeedsADestination(t *testing.T) {
+	t.Parallel()
+	w := newObjectOwners(t, nil)
+	w.withClaim()
+	w.send(w.admin, "PUT", "publications/prices", secretPrices, 412, "must set backup.s3 or backup.directory")
+	w.send(w.admin, "GET", "publications", "", 200, "[]")
+}
