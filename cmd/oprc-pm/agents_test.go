@@ -46,7 +46,7 @@ func startAgentSites(t *testing.T, count int) (*shops, []*agentSite) {
 	t.Helper()
 	backups := t.TempDir()
 	node, _ := startNodeWith(t, func(c *config.Config) { c.Agents.Image, c.Backup.Directory = "pm:2", backups })
-	s, sites := &shops{T: t, server: "http://" + node.Addresses().HTTPAddr}, make([]*agentSite, count)
+	s, sites := &shops{T: t, server: "http://" + node.Addresses().HTTPAddr, node: node}, make([]*agentSite, count)
 	for i := range sites {
 		name, dir := fmt.Sprintf("s%03d", i), t.TempDir()
 		a := &agentSite{Server: startSim(t, sim.Config{Name: name, Platform: sim.NewPlatform(sim.PlatformConfig{})}), t: t, kubeconfig: filepath.Join(dir, "kubeconfig")}

@@ -14,6 +14,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/node"
 )
 
 const tillFile = `name: shops
@@ -31,13 +32,14 @@ type shops struct {
 	*testing.T
 	server string
 	sites  map[string]*sim.Server
+	node   *node.Service
 }
 
 func startShops(t *testing.T) *shops {
 	t.Helper()
 	secrets, backups := t.TempDir(), t.TempDir()
 	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir, c.Backup.Directory = secrets, backups })
-	s := &shops{t, "http://" + node.Addresses().HTTPAddr, map[string]*sim.Server{}}
+	s := &shops{t, "http://" + node.Addresses().HTTPAddr, map[string]*sim.Server{}, node}
 	for _, name := range []string{"a", "b", "c"} {
 		site := startSim(t, sim.Config{Name: name, Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
 		if err := errors.Join(os.Mkdir(filepath.Join(secrets, name), 0o700), site.WriteKubeconfig(filepath.Join(secrets, name, "kubeconfig"))); err != nil {

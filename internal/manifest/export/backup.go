@@ -1,6 +1,7 @@
 package export
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"strings"
@@ -94,10 +95,18 @@ func asked(kind storage.Kind, document []byte) (a Asked, keep bool, err error) {
 // be stored. With inProjects, each document names its project, and the projects are included.
 func ReadBackup(source io.Reader, inProjects bool) (*Documents, backup.Header, error) {
 	documents, found := &Documents{}, projects{}
-	see := func(string, []byte) error { return nil }
 	if inProjects {
 		found.of("")
-		see = found.see
+	}
+	see := func(key string, value []byte) error {
+		var record storage.Publications
+		if name, is := strings.CutPrefix(key, storage.PublicationsPrefix); is && json.Unmarshal(value, &record) == nil && len(record.All) > 0 {
+			documents.Publishing = append(documents.Publishing, name)
+		}
+		if inProjects {
+			return found.see(key, value)
+		}
+		return nil
 	}
 	h, err := eachAsked(source, func(a Asked) error {
 		if inProjects && a.Kind != storage.KindCluster {

@@ -18,6 +18,8 @@ type Documents struct {
 	Projects []model.DescribedProject
 	// Unfinished lists the deployments of a backup whose rollouts are not complete.
 	Unfinished []string
+	// Publishing has the keys of the deployments with publications, which an export lacks.
+	Publishing []string
 
 	lists map[storage.Kind][]entry
 	text  spool

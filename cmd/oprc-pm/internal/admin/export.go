@@ -32,8 +32,8 @@ projects with their limits and grants, but never tokens. Only import can load su
 stream; it restores each document to its project.
 
 The export omits clusters from the nodes' settings, deployments that are being deleted,
-unit records, revisions, events and uploaded modules. To keep those, use cluster snapshot
-save. Neither holds the objects of classes: objects export saves them.
+unit records, revisions, events, publications and uploaded modules. To keep those, use
+cluster snapshot save. Neither holds the objects of classes: objects export saves them.
 
 If a rollout is unfinished, the export holds the version that is being rolled out, and a
 warning names the deployment. See import --help for what an import does with it.`,
@@ -62,6 +62,9 @@ func (p commands) export(ctx context.Context, file, from string, projects bool) 
 	if len(documents.Unfinished) > 0 {
 		p.Errorf("warning: the rollout of %s is unfinished, so the export holds a version that not all clusters run; "+
 			"after an import, a deployment with a rollout policy or with objects pauses until rollout resume\n", model.NameList(documents.Unfinished))
+	}
+	if len(documents.Publishing) > 0 {
+		p.Errorf("warning: the export lacks the publications of %s; in another control plane, publish their files again\n", model.NameList(documents.Publishing))
 	}
 	err = p.writeExport(file, h, documents)
 	return errors.Join(err, p.WarnOfModules(documents, nil), p.warnOfSites(documents), documents.Close())

@@ -15,7 +15,7 @@ import (
 func (p commands) objectsCommand() *cobra.Command {
 	cmd := cli.Group(&cobra.Command{
 		Use:   "objects",
-		Short: "Show, back up, restore and move the objects of a deployment",
+		Short: "Show, publish, back up, restore and move the objects of a deployment",
 		Long: `Show, back up, restore and move the objects of a deployment. You need the developer role in its
 project, and the control plane needs access to Kubernetes (see clusters access).
 
@@ -29,10 +29,11 @@ To move a class from memory to a volume, under the same name:
   oprc-pm objects get cart ann
   oprc-pm objects export cart -f cart.jsonl
   oprc-pm objects import cart -f cart.jsonl
+  oprc-pm objects publish till prices -f prices.jsonl
   oprc-pm objects backups cart
   oprc-pm objects restore cart --from-backup latest`,
 	})
-	cmd.AddCommand(p.objectsListCommand(), p.objectsGetCommand(), p.objectsExportCommand(), p.objectsImportCommand(), p.objectsBackupsCommand(), p.objectsRestoreCommand(), p.objectsCopyCommand())
+	cmd.AddCommand(p.objectsListCommand(), p.objectsGetCommand(), p.objectsExportCommand(), p.objectsImportCommand(), p.objectsPublishCommand(), p.objectsBackupsCommand(), p.objectsRestoreCommand(), p.objectsCopyCommand())
 	return cmd
 }
 

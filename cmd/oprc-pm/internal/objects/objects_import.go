@@ -62,6 +62,7 @@ If the deployment has none of the collections that an export names, they are pai
 
 With many clusters, each gets the same file. If -f names a directory, each gets its own file
 from there: CLUSTER.jsonl, or else CLUSTER.jsonl.gz. With --from-backup, each gets its own backup.
+An offline cluster gets nothing; objects publish also reaches it when it returns.
 
 ` + many.Help
 
@@ -75,7 +76,7 @@ func (p commands) objectsImportCommand() *cobra.Command {
 		Long:  importHelp,
 		Example: `  oprc-pm objects import cart -f cart.jsonl
   oprc-pm objects import cart --from-backup latest
-  oprc-pm objects import prices --all-clusters -f prices.jsonl.gz --overwrite
+  oprc-pm objects import stock --all-clusters -f opening.jsonl.gz --overwrite
   oprc-pm objects import till --cluster shop-1,shop-2 -f tills/`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {

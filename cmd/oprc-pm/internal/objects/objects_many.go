@@ -3,6 +3,7 @@ package objects
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -11,6 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/many"
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -103,6 +106,9 @@ func (p commands) importMany(ctx context.Context, c *client.Client, asked *objec
 		if err := checkOnce(ctx, c, asked, shared, g.Clusters); err != nil {
 			return p.importStopped(ctx, asked, "written", err)
 		}
+		if err := p.confirmSpreading(ctx, c, asked, shared, g.Clusters); err != nil {
+			return err
+		}
 	}
 	g.Each(ctx, atOnce, func(env *cli.Env, cluster string) error {
 		im := &objectImport{key: asked.key, cluster: cluster, overwrite: asked.overwrite, backup: asked.backup, source: asked.source, isOneOfMany: true}
@@ -111,7 +117,27 @@ func (p commands) importMany(ctx context.Context, c *client.Client, asked *objec
 		}
 		return commands{env}.importObjects(ctx, c, im, path)
 	})
+	if shared != nil && len(g.Offline) > 0 {
+		p.Errorf("An import does not reach a site later. For a class on a volume, this does: oprc-pm objects publish %s NAME -f FILE\n", shell.Quote(asked.key))
+	}
 	return g.Result(ctx)
+}
+
+// confirmSpreading asks before one site's export goes into other sites. A script only gets the warning.
+func (p commands) confirmSpreading(ctx context.Context, c *client.Client, im *objectImport, file *os.File, clusters []string) error {
+	export := objects.NewReader(fromStart(ctx, file))
+	_, _ = export.Next() // the import reports a fault
+	if header := export.Header(); header == nil || header.Deployment != im.key || len(clusters) < 2 {
+		return nil
+	}
+	if d, err := c.GetDeployment(ctx, im.key); err != nil || !d.Everywhere() {
+		return err
+	}
+	p.Warn("deployment/"+im.key, fmt.Sprintf("%s is the export of one site, and %d sites get all its objects; to give each site its own file, name their directory", im.source, len(clusters)))
+	if p.IsInteractive() && !p.SaysYes() {
+		return cli.Usagef("nothing was imported")
+	}
+	return nil
 }
 
 // checkOnce checks a file against the first of the clusters, so that a fault is not reported for each of them.

@@ -104,6 +104,8 @@ func ConditionText(d model.Deployment) string {
 		return string(d.Condition) + " (gateway fails)"
 	case d.RolledBack() != nil:
 		return string(d.Condition) + " (rolled back)"
+	case d.Condition == model.DeploymentRunning && d.Delivered().Status == model.ConditionFalse:
+		return string(d.Condition) + " (delivery stuck)"
 	case d.Summary().State == model.StateUnconfirmed:
 		return string(d.Condition) + " (unconfirmed)"
 	case d.Condition == model.DeploymentRunning && model.BackupNeedsAttention(d.BackedUp().Reason):

@@ -39,7 +39,11 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 		return err
 	}
 	var restores []model.ObjectRestore
+	var published []model.PublicationStatus
 	if dep.VolumeClaim != "" {
+		if published, err = d.c.Publications(ctx, dep.Key); err != nil && !client.NotFound(err) { // release 0.11 has no such route
+			return err
+		}
 		if restores, err = d.c.ObjectRestores(ctx, dep.Key, ""); err != nil && !client.NotFound(err) { // release 0.9 has no such route
 			return err
 		}
@@ -51,6 +55,12 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 	d.deploymentFields(withLiveClaim(dep, units), units, revision.Cause, planned, methods)
 	if t := revisiontext.Rejections(revisions, d.now); len(t.Rows) > 0 {
 		d.section(revisiontext.RejectedTitle, t)
+	}
+	if len(published) > 0 {
+		d.section("Publications", sitetext.Publications(published, d.now))
+	}
+	if t := sitetext.Deliveries(published, 10); len(t.Rows) > 0 {
+		d.section("Sites that lack published objects", t)
 	}
 	if t := sitetext.Restores(restores, d.now); len(t.Rows) > 0 {
 		d.section("Restores", t)

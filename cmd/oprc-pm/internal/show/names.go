@@ -17,7 +17,7 @@ var argumentKinds = map[string][]string{
 	"rollout pause": {"deployment"}, "rollout resume": {"deployment"}, "rollout restart": {"deployment"},
 	"plan": {"deployment"}, "logs": {"deployment"}, "invoke": {"deployment", "method"}, "objects copy": {"deployment"},
 	"objects list": {"deployment"}, "objects get": {"deployment", "object"}, "objects export": {"deployment"}, "objects import": {"deployment"},
-	"objects backups": {"deployment"}, "objects restore": {"deployment"},
+	"objects backups": {"deployment"}, "objects restore": {"deployment"}, "objects publish": {"deployment", "publication"},
 	"cordon": {"cluster"}, "uncordon": {"cluster"}, "drain": {"cluster"}, "create cluster": {"cluster"}, "clusters access": {"cluster"},
 	"cluster remove": {"node"}, "cluster transfer-leader": {"node"},
 	"project create": {"project"}, "project set": {"project"}, "project delete": {"project"}, "project move": {"package"},
