@@ -144,6 +144,11 @@ func fleetPromises() []promiseRow {
 			atMost("CPU", 3, "s", ofFigure("sales", salesCPU)).shownWith("%s a site", ofFigure("sales", salesBytes)),
 			atMost("memory", 1024, "MiB", ofFigure("sales", salesMemory)),
 		}},
+		{"1 node, 200 prices for 1,000 sites with agents", "all have them in 5 minutes; 1 GiB; no writes at rest", []promisePart{
+			atMost("time", 300, "s", ofFigure("prices", pricesTime)),
+			atMost("memory", 1024, "MiB", ofFigure("prices", pricesMemory)),
+			atMost("writes at rest", 0, "times", ofFigure("prices", pricesWrites)),
+		}},
 		{"1 node, backups of objects", "12 × the time and 1.5 × the memory for 10 × the objects; 1.5 × to RUNNING", []promisePart{
 			atMost("100,000 objects, time", 12, "× of 10,000", ofFigure("backups", backupTime)),
 			atMost("100,000 objects, memory", 1.5, "× of 10,000", ofFigure("backups", backupMemory)),
