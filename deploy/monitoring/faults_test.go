@@ -49,6 +49,7 @@ oprc_crm_calls_queued{instance="a",priority="begin"} 0x180
 oprc_failover_braked{instance="a"} 0x180
 oprc_backup_overdue{instance="a"} 0x180
 oprc_object_backups_overdue{instance="a"} 0x180
+oprc_object_deliveries_stuck{instance="a"} 0x180
 oprc_modules_missing{instance="b"} 0x180
 oprc_modules_bytes{instance="b"} 700x180
 oprc_modules_limit_bytes{instance="b"} 1000x180
@@ -118,6 +119,7 @@ var faults = []struct {
 	{"modules fill their room", []string{`oprc_modules_bytes{instance="b"} 700x59 850x120`}, []string{"OprcModuleRoomLow"}},
 	{"no backup is made", []string{`oprc_backup_overdue{instance="a"} 0x59 1x120`}, []string{"OprcBackupOverdue"}},
 	{"objects are not backed up", []string{`oprc_object_backups_overdue{instance="a"} 0x59 2x120`}, []string{"OprcObjectBackupOverdue"}},
+	{"prices do not reach a site", []string{`oprc_object_deliveries_stuck{instance="a"} 0x59 1x120`}, []string{"OprcDeliveryStuck"}},
 	{"a receiver of events is gone", []string{`oprc_webhook_waiting_seconds{instance="a",webhook="chat"} 0x59 960+60x120`}, []string{"OprcWebhookWaits"}},
 	{"a receiver of events is away for ten minutes", []string{`oprc_webhook_waiting_seconds{instance="a",webhook="chat"} 0x59 0+60x10 0x109`}, nil},
 	{"a certificate ends soon", []string{`oprc_tls_expiry_seconds{instance="b",use="api"} 1213200-60x180`}, []string{"OprcCertificateEnds"}},

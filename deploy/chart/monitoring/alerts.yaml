@@ -224,6 +224,14 @@ groups:
           summary: The objects of {{ $value }} deployments of {{ $labels.job }} were not backed up in time.
           runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcobjectbackupoverdue
 
+      - alert: OprcDeliveryStuck
+        expr: max by (namespace, job) (oprc_object_deliveries_stuck) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Published objects do not reach {{ $value }} sites of {{ $labels.job }}.
+          runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcdeliverystuck
+
       - alert: OprcModulesMissing
         expr: oprc_modules_missing > 0
         for: 5m
