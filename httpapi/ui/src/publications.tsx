@@ -9,11 +9,11 @@ import type { Deployment, Publication } from "./types";
 /** How many sites are named for each publication. */
 const mostSites = 5;
 
-function lookOf({ suspended, lacking = [] }: Publication): Look {
+function lookOf({ suspended, sites, lacking = [] }: Publication): Look {
   if (suspended) return { word: "Suspended", sign: "warning", tone: "warn" };
   if (lacking.some((site) => site.stuck)) return { word: "Stuck", sign: "warning", tone: "warn" };
   if (lacking.some((site) => site.reason === "Underway")) return { word: "Delivering", sign: "moving", tone: "busy" };
-  return lacking.length > 0 ? { word: "Waiting", sign: "moving", tone: "calm" } : { word: "Delivered", sign: "check", tone: "good" };
+  return lacking.length > 0 || sites === 0 ? { word: "Waiting", sign: "moving", tone: "calm" } : { word: "Delivered", sign: "check", tone: "good" };
 }
 
 /** The sites that lack some of a publication. Those that need a person come first, and the offline ones last. */

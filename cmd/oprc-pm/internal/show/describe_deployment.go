@@ -53,18 +53,15 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 		return err
 	}
 	d.deploymentFields(withLiveClaim(dep, units), units, revision.Cause, planned, methods)
-	if t := revisiontext.Rejections(revisions, d.now); len(t.Rows) > 0 {
-		d.section(revisiontext.RejectedTitle, t)
+	unlessEmpty := func(title string, t cli.Table) {
+		if len(t.Rows) > 0 {
+			d.section(title, t)
+		}
 	}
-	if len(published) > 0 {
-		d.section("Publications", sitetext.Publications(published, d.now))
-	}
-	if t := sitetext.Deliveries(published, 10); len(t.Rows) > 0 {
-		d.section("Sites that lack published objects", t)
-	}
-	if t := sitetext.Restores(restores, d.now); len(t.Rows) > 0 {
-		d.section("Restores", t)
-	}
+	unlessEmpty(revisiontext.RejectedTitle, revisiontext.Rejections(revisions, d.now))
+	unlessEmpty("Publications", sitetext.Publications(published, d.now))
+	unlessEmpty("Sites that lack published objects", sitetext.Deliveries(published, 10))
+	unlessEmpty("Restores", sitetext.Restores(restores, d.now))
 	d.damageSection(ctx, units)
 	if dep.Sites() != nil {
 		d.sitesSection(dep)
