@@ -172,6 +172,8 @@ func testPublicationsFollowLabels(t *testing.T) {
 	contains(t, s.publish(cli.ExitFailure, "north --wait", priceList(2, 3)), "2 sites with north", "also matches publication south")
 	sites[0].wantPrice("p0", 1)
 	sites[1].wantPrice("p0", 3)
+	contains(t, s.run(cli.ExitOK, "objects publish till south --remove"), "add -l south")
+	s.run(cli.ExitOK, "objects publish till north --wait")
 }
 
 // Fault: One volume is full, and the file vanishes from the destination meanwhile. Another site is offline.
@@ -239,4 +241,19 @@ func testARestoredStateDeliversNothing(t *testing.T) {
 	sites[0].wantPrice("p0", 2)
 	s.publish(cli.ExitOK, "prices --wait", priceList(1, 3))
 	sites[0].wantPrice("p0", 3)
+}
+
+// Fault: Each version comes before a slow site has got more than the first partition of the last one.
+// Expected: The site needs attention.
+func TestAnOvertakenSiteIsStuck(t *testing.T) { inBubble(t, testAnOvertakenSiteIsStuck) }
+
+func testAnOvertakenSiteIsStuck(t *testing.T) {
+	s, sites := startAgentSites(t, 1)
+	s.release(cli.ExitOK, "1", "odgm: {partition_count: 2}")
+	sites[0].SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "Set", Latency: sim.Duration(90 * time.Second)}})
+	for price := range 6 {
+		s.publish(cli.ExitOK, "prices", priceList(1, price)+`{"id":"last","partition":1}`)
+		wait.For(t.Context(), 2*time.Minute)
+	}
+	contains(t, s.run(cli.ExitOK, "objects publish till"), "STUCK")
 }

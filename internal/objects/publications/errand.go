@@ -35,8 +35,8 @@ type errand struct {
 	pause   time.Duration
 	retryAt time.Time
 	failure string
-	// furthest is how many objects of this version some attempt has passed. So an attempt that fails at the same
-	// object each time is no progress.
+	// furthest is how many objects some attempt has passed since the last whole one. So attempts that fail, or are
+	// overtaken by a new version, at the same object each time are no progress.
 	furthest   int
 	progressAt time.Time
 }
@@ -91,9 +91,6 @@ func newErrand(p *storage.Publication, at *site) *errand {
 // update ends an attempt that is outdated or held. One that waits keeps its place, or frequent versions would never
 // reach the last sites.
 func (e *errand) update(p *storage.Publication, at *site, reason model.DeliveryReason) {
-	if e.p.Stamp != p.Stamp {
-		e.furthest = 0
-	}
 	if isHeld := reason != model.DeliveryUnderway; isHeld || e.p.Stamp != p.Stamp || e.at.GridPod != at.GridPod {
 		e.pause, e.retryAt, e.failure = 0, time.Time{}, ""
 		if isHeld || e.hasTurn {
@@ -118,7 +115,9 @@ func (r *run) start(ctx context.Context, key string, e *errand) {
 		}
 		e.pause, e.failure = min(max(firstPause, 2*e.pause), longestPause), ""
 		e.retryAt = time.Now().Add(e.pause)
-		if err != nil && !errors.Is(err, errOutdated) {
+		if err == nil {
+			e.furthest = 0
+		} else if !errors.Is(err, errOutdated) {
 			e.failure = failureText(err, e.at.Cluster)
 			r.Archive.Logger.Warn("a delivery failed, will retry", "deployment", key, "publication", e.p.Name, "cluster", e.at.Cluster, "after", e.pause, "err", err)
 		}

@@ -108,6 +108,9 @@ func (p commands) runPublish(ctx context.Context, c *client.Client, o *publishin
 		}
 		return p.PrintReport(o.output, removed, func() {
 			p.Printf("deployment/%s: %s is no longer delivered; its objects stay at the sites\n", o.key, o.name)
+			if removed.Selector != "" {
+				p.Printf("  to publish it to the same sites again, add -l %s\n", shell.Quote(cli.Cell(removed.Selector)))
+			}
 		})
 	case o.wait != 0:
 		err = p.awaitDeliveries(ctx, c, o, &all[0])
