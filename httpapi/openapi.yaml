@@ -1207,7 +1207,7 @@ paths:
         and a common site. It is 412 if the nodes have no destination, or if one of them runs release 0.11.
       parameters:
         - $ref: '#/components/parameters/key'
-        - $ref: '#/components/parameters/publication'
+        - $ref: '#/components/parameters/publicationName'
         - $ref: '#/components/parameters/publicationSelector'
         - $ref: '#/components/parameters/dryRun'
       requestBody:
@@ -1236,7 +1236,7 @@ paths:
       description: Removes the publication and its file. Its objects stay at the sites.
       parameters:
         - $ref: '#/components/parameters/key'
-        - $ref: '#/components/parameters/publication'
+        - $ref: '#/components/parameters/publicationName'
       responses:
         '200':
           description: "The publication that was removed."
@@ -4138,7 +4138,7 @@ components:
     backupId: {name: id, in: path, required: true, schema: {type: string}, description: "The ID of a backup, `latest`, or a name such as `before-7` for the backup that was made just before that revision. After a restore, `latest` is the restored backup until the cluster has a newer one."}
     restoreCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster whose objects are restored. A deployment that runs everywhere needs it for a change."}
     restoredBackup: {name: backup, in: query, required: true, schema: {type: string}, description: "The ID of a backup, `latest`, or a name such as `before-7`."}
-    publication: {name: publication, in: path, required: true, schema: {type: string}, description: "The name of the publication: up to 63 characters of `a-z0-9._-`."}
+    publicationName: {name: publication, in: path, required: true, schema: {type: string}, description: "The name of the publication: up to 63 characters of `a-z0-9._-`."}
     publicationSelector: {name: selector, in: query, schema: {type: string}, description: "A label selector of Kubernetes, such as `region=north`. Without it, a publication keeps its selector, and a new one goes to all sites."}
     backupCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster whose backups are meant, if each cluster has its own objects."}
     objectId: {name: id, in: query, required: true, schema: {type: string, pattern: '^[A-Za-z0-9._:-]{1,160}$'}, description: "The ID of the object, case-insensitive."}
