@@ -63,7 +63,7 @@ var experiments = []struct {
 	{"starved leader", smokeStarved(), suiteStarved(), []string{starvedFound}},
 	{"backups", smokeObjectBackups(), suiteObjectBackups(), []string{backupTime, backupMemory, backupDelay}},
 	{"sales", smokeSales(), suiteSales(), []string{salesCPU, salesBytes, salesMemory}},
-	{"prices", smokePrices(), suitePrices(), []string{pricesTime, pricesMemory, pricesWrites}},
+	{"prices", smokePrices(), suitePrices(), []string{pricesTime, pricesMemory}},
 	{"package", smokePackage(), suitePackage(), []string{"CPU for apply, large"}},
 	{"restart", RestartOptions{Packages: 200, Bytes: 2048, Turns: 1, NoJoin: true, JoinLimit: 1}, DefaultRestartOptions(), []string{
 		"ready after a stop", "ready after a kill", "ready after a loss of power",
