@@ -135,8 +135,7 @@ func testDrainOfARedundantClassNamesTheWayOn(t *testing.T) {
 
 // Fault: Every round trip to a cluster's CRM and to its Kubernetes takes at least 600 ms.
 // Expected: The access is detected, and a persistent class with a module gets its volume and answers.
-func TestFarCluster(t *testing.T) {
-	t.Parallel()
+func TestFarCluster(t *testing.T) { // not parallel: its calls have real deadlines, and the tests in bubbles take both processors
 	far := startSim(t, sim.Config{Name: "far", Platform: sim.NewPlatform(sim.PlatformConfig{Second: 10 * time.Millisecond})})
 	relay := func(url string) string {
 		p := testetcd.NewProxy(t, strings.TrimPrefix(url, "http://"))
