@@ -257,3 +257,28 @@ func testAnOvertakenSiteIsStuck(t *testing.T) {
 	}
 	contains(t, s.run(cli.ExitOK, "objects publish till"), "STUCK")
 }
+
+// Fault: Prices are published while a release waits for an approval, is paused, is undone, and waits for a window.
+// Expected: Each version reaches both sites.
+func TestNoRolloutHoldsPrices(t *testing.T) { inBubble(t, testNoRolloutHoldsPrices) }
+
+func testNoRolloutHoldsPrices(t *testing.T) {
+	s, sites := startTills(t, 2)
+	deliver := func(price int) {
+		t.Helper()
+		s.publish(cli.ExitOK, "prices --wait", priceList(1, price))
+		for _, a := range sites {
+			a.wantPrice("p0", price)
+		}
+	}
+	s.release(cli.ExitApproval, "2", "rollout: {canary: [s000]}")
+	deliver(1)
+	s.run(cli.ExitOK, "rollout pause till")
+	deliver(2)
+	s.run(cli.ExitOK, "rollout undo till")
+	deliver(3)
+	s.run(cli.ExitOK, "rollout status till --wait")
+	oprc(t, s.server, "", "clusters", "window", "Wed 03:00-04:00 UTC", "--all-clusters").want(t, cli.ExitOK)
+	s.release(cli.ExitUnavailable, "3", "")
+	deliver(4)
+}
