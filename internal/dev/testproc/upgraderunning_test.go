@@ -406,33 +406,53 @@ func TestSitesOf010(t *testing.T) {
 func TestSitesOf011(t *testing.T) {
 	t.Parallel()
 	r := openSites(t, "95720c1f-running/sites", "shop-1", "shop-2", "shop-3")
-	wantOutput := func(command, want string) {
-		t.Helper()
-		waitFor(t, time.Minute, command, func() error {
-			if _, got := oprcPM(t, append(strings.Fields(command), "--server", r.Nodes[0].URL(""))...); !strings.Contains(got, want) {
-				return fmt.Errorf("it lacks %s:\n%s", want, got)
-			}
-			return nil
-		})
-	}
 	for _, member := range []string{"desk", "stock"} {
-		wantOutput("invoke "+member+" ping --data 1 --cluster shop-1", member+":2")
-		wantOutput("invoke "+member+" ping --data 1 --cluster shop-3", member+":1")
-		wantOutput("rollout history "+member, "revision 3 of group shop was given up")
-		wantOutput("objects export "+member+" --cluster shop-1", "o1 of shop-1")
-		wantOutput("objects export "+member+" --cluster shop-1 --from-backup before-3", "o1 of shop-1")
+		r.wantOutput(t, "invoke "+member+" ping --data 1 --cluster shop-1", member+":2")
+		r.wantOutput(t, "invoke "+member+" ping --data 1 --cluster shop-3", member+":1")
+		r.wantOutput(t, "rollout history "+member, "revision 3 of group shop was given up")
+		r.wantOutput(t, "objects export "+member+" --cluster shop-1", "o1 of shop-1")
+		r.wantOutput(t, "objects export "+member+" --cluster shop-1 --from-backup before-3", "o1 of shop-1")
 	}
-	wantOutput("describe deployment desk", "run an agent of release 0.12 or later there, and then oprc-pm rollout restart desk --cluster shop-1")
+	r.wantOutput(t, "describe deployment desk", "run an agent of release 0.12 or later there, and then oprc-pm rollout restart desk --cluster shop-1")
 	r.wantChanged(t, "after the start")
 
 	r.run(t, "clusters", "window", "always", "--cluster", "shop-3")
-	wantOutput("invoke desk ping --data 1 --cluster shop-3", "desk:2")
-	wantOutput("invoke stock ping --data 1 --cluster shop-3", "stock:2")
+	r.wantOutput(t, "invoke desk ping --data 1 --cluster shop-3", "desk:2")
+	r.wantOutput(t, "invoke stock ping --data 1 --cluster shop-3", "stock:2")
 	r.wantChanged(t, "after the end of the freeze", "shop-3 store", "shop-3 store")
 
 	r.Cluster = notStarted(t, 1)
 	r.Start(t, 0)
 	r.WaitReady(t, 0, 30*time.Second)
 	r.run(t, "cluster", "snapshot", "restore", r.path("files", "events.backup"))
-	wantOutput("get events --cluster shop-1", "RolledBack")
+	r.wantOutput(t, "get events --cluster shop-1", "RolledBack")
+}
+
+// wantOutput waits until a command prints a text.
+func (r *running) wantOutput(t *testing.T, command, want string) {
+	t.Helper()
+	waitFor(t, time.Minute, command, func() error {
+		if _, got := oprcPM(t, append(strings.Fields(command), "--server", r.Nodes[0].URL(""))...); !strings.Contains(got, want) {
+			return fmt.Errorf("it lacks %s:\n%s", want, got)
+		}
+		return nil
+	})
+}
+
+// TestSitesOf012 opens a state of format 8. No unit changes. The site that missed a version gets it from the
+// published file of that release, and the other site gets no second delivery.
+func TestSitesOf012(t *testing.T) {
+	t.Parallel()
+	r := openSites(t, "8024bc3c-running/sites", "shop-1", "shop-2")
+	r.wantOutput(t, "objects get desk coffee --cluster shop-2", `"price":379`)
+	r.wantOutput(t, "objects publish desk", "2 of 2")
+	r.wantOutput(t, "objects publish desk", "1 of 1")
+	r.wantOutput(t, "objects get desk cake --cluster shop-1", `"price":50`)
+	r.wantChanged(t, "after the start")
+
+	r.Cluster = notStarted(t, 1)
+	r.Start(t, 0)
+	r.WaitReady(t, 0, 30*time.Second)
+	r.run(t, "cluster", "snapshot", "restore", r.path("files", "state.backup"))
+	r.wantOutput(t, "objects publish desk", "town=shop-1")
 }
