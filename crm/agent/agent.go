@@ -64,7 +64,7 @@ type agent struct {
 }
 
 // Run keeps the site connected and serves its modules, until ctx ends. It fails only at the start, and if it can't
-// serve the modules any more. It closes Kubernetes and Modules.
+// serve the modules any more. It closes Kubernetes and Modules, and returns when all its requests have ended.
 //
 // Nobody can walk to an agent, so a panic must end the process, and Kubernetes then starts another. That is why no
 // deferred call here waits for a goroutine.
@@ -81,7 +81,8 @@ func Run(ctx context.Context, cfg Config) error {
 		return err
 	}
 	a.trust = openTrust(cfg.Dir, cfg.Authorities, cfg.Logger)
-	server := &http.Server{Handler: a.cache, ReadHeaderTimeout: time.Minute, IdleTimeout: time.Minute}
+	downloads, joinDownloads := tunnel.Joinable(a.cache)
+	server := &http.Server{Handler: downloads, ReadHeaderTimeout: time.Minute, IdleTimeout: time.Minute}
 	parts.Go(func() error {
 		if err := server.Serve(cfg.Modules); !errors.Is(err, http.ErrServerClosed) {
 			return fmt.Errorf("serve the modules: %w", err)
@@ -94,22 +95,25 @@ func Run(ctx context.Context, cfg Config) error {
 	})
 	a.stayConnected(ctx, proxy)
 	_ = server.Close() // Serve reports what matters
+	joinDownloads()
 	return parts.Wait()
 }
 
-// stayConnected opens one tunnel after the other, until ctx ends.
+// stayConnected opens one tunnel after the other, until ctx ends. Only then does it wait for their requests: one that
+// hangs on a dying disk must not keep the site offline.
 func (a *agent) stayConnected(ctx context.Context, proxy http.Handler) {
+	var tunnels sync.WaitGroup
 	for pause := minPause; ctx.Err() == nil; pause = min(maxPause, pause*3/2) {
 		began, token := time.Now(), a.givenToken()
 		if conn, at, err := a.connect(ctx); err == nil {
 			a.Logger.Info("connected to the control plane", "server", a.server(), "cluster", a.Cluster)
 			wait.Wake(a.cache.wake)
 			connected, end := context.WithCancel(ctx)
-			var following sync.WaitGroup
-			following.Go(func() { a.followToken(connected, token, end) })
-			tunnel.Serve(connected, conn, a.routes(proxy, at))
+			watched := tunnel.Watch(conn)
+			tunnels.Go(func() { a.followToken(connected, token, end) })
+			tunnels.Go(func() { tunnel.Serve(connected, watched, a.routes(proxy, at)) })
+			<-watched.Closed
 			end()
-			following.Wait()
 			a.Logger.Info("the connection to the control plane has ended", "dur", time.Since(began))
 			if a.turn.Add(1); time.Since(began) > steady {
 				began, pause = time.Now(), minPause
@@ -121,6 +125,7 @@ func (a *agent) stayConnected(ctx context.Context, proxy http.Handler) {
 		}
 		wait.For(ctx, wait.Jitter(pause, jitter)-time.Since(began))
 	}
+	tunnels.Wait()
 }
 
 func (a *agent) server() string { return a.Servers[a.turn.Load()%int64(len(a.Servers))] }

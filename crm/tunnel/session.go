@@ -45,8 +45,12 @@ func NewTransport(dial func(ctx context.Context, host string) (net.Conn, error))
 	return t
 }
 
-// Serve answers the requests of one connection, in HTTP/2 or HTTP/1.1, until it or ctx ends.
+// Serve answers the requests of one connection, in HTTP/2 or HTTP/1.1, until it or ctx ends. It then cancels the
+// requests, and waits for their handlers.
 func Serve(ctx context.Context, conn net.Conn, handler http.Handler) {
+	handler, join := Joinable(handler)
+	// The requests end only after the connection, so that the peer never takes a canceled one for an answer.
+	requests, cancel := context.WithCancel(context.Background())
 	watched := Watch(conn)
 	defer context.AfterFunc(ctx, func() { _ = watched.Close() })()
 	// Pings begin only with HTTP/2, so a peer that never sends a request needs a limit of its own.
@@ -57,9 +61,39 @@ func Serve(ctx context.Context, conn net.Conn, handler http.Handler) {
 		silent.Stop()
 		handler.ServeHTTP(w, r)
 	})
+	server.BaseContext = func(net.Listener) context.Context { return requests }
 	server.Protocols, server.HTTP2 = settings()
 	server.Protocols.SetHTTP1(true)
 	_ = server.Serve(&oneConn{Watched: watched}) // its error only says that the connection has ended
+	cancel()
+	join()
+}
+
+// Joinable wraps a handler, because a closed http.Server does not wait for its requests. join waits for those that
+// have begun, and aborts all later ones.
+func Joinable(handler http.Handler) (_ http.Handler, join func()) {
+	var mu sync.Mutex // guards isClosed, and the start of a request
+	var isClosed bool
+	var running sync.WaitGroup
+	begin := func() {
+		mu.Lock()
+		defer mu.Unlock()
+		if isClosed {
+			panic(http.ErrAbortHandler)
+		}
+		running.Add(1)
+	}
+	join = func() {
+		mu.Lock()
+		isClosed = true
+		mu.Unlock()
+		running.Wait()
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		begin()
+		defer running.Done()
+		handler.ServeHTTP(w, r)
+	}), join
 }
 
 // Watched is a connection that tells when it is closed. A failed write closes it, because the rest of a
