@@ -108,6 +108,9 @@ func (s *Sim) CrashGrid(id string) error { return s.platform.CrashGrid(id) }
 // EvictGrid evicts the pod of a unit's data grid, which stays in phase Failed.
 func (s *Sim) EvictGrid(id string) error { return s.platform.EvictGrid(id) }
 
+// ReplaceDisk empties all volumes, and restarts their data grids.
+func (s *Sim) ReplaceDisk() { s.platform.ReplaceDisk() }
+
 // RotateSecret gives a Secret new values, which only containers that start later see.
 func (s *Sim) RotateSecret(name string) { s.platform.RotateSecret(name) }
 

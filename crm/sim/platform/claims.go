@@ -3,6 +3,7 @@ package platform
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"time"
@@ -55,6 +56,8 @@ type claim struct {
 	folders map[string]*folder
 	// ledger is the guard's file about publications.
 	ledger string
+	// replaced counts how often its disk was replaced.
+	replaced int
 }
 
 func (v *claim) bound() bool { return text(v.body, "spec", "volumeName") != "" }
@@ -135,6 +138,27 @@ func (c *Cluster) collect(v *claim) {
 		return
 	}
 	delete(c.claims, v.name)
+	c.empty(v)
+}
+
+// ReplaceDisk empties all volumes, as if the machine had started again with a new disk for them. The claims stay.
+func (c *Cluster) ReplaceDisk() {
+	c.platform.enter()
+	defer c.platform.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(c.pods)) {
+		if p := c.pods[name]; p.claim != nil && !p.ended {
+			c.restartContainer(p, "Unknown")
+		}
+	}
+	for _, v := range c.claims {
+		c.empty(v)
+		v.replaced++
+		c.touch(&v.resource)
+	}
+}
+
+// empty removes the files of a volume that no data grid has open, and counts its objects as lost.
+func (c *Cluster) empty(v *claim) {
 	for _, f := range v.folders {
 		lost := c.platform.lost[f.collection]
 		for _, state := range f.objects {
@@ -144,4 +168,5 @@ func (c *Cluster) collect(v *claim) {
 		}
 		c.platform.lost[f.collection] = lost
 	}
+	v.folders, v.ledger = map[string]*folder{}, ""
 }

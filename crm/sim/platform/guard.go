@@ -52,7 +52,7 @@ func (c *Cluster) showGuard(p *pod, status, state tree) {
 func (g Process) Guard() (disk model.UnitDisk, space model.DiskSpace, volumeID string, err error) {
 	err = g.do(func() error {
 		if v := g.pod.claim; v != nil { // a new platform repeats the uids of an earlier one
-			volumeID, disk.Published = fmt.Sprint(v.uid, "-", v.created.UnixMilli()), v.ledger
+			volumeID, disk.Published = fmt.Sprint(v.uid, "-", v.created.UnixMilli()+int64(v.replaced)), v.ledger
 		}
 		disk.Sync, space = model.SyncPeriodic, model.DiskSpace{Used: 10 << 30, Free: 90 << 30}
 		switch inits := g.pod.set.spec.InitContainers; {

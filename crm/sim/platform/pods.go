@@ -277,17 +277,22 @@ func (c *Cluster) CrashGrid(unit string) error {
 		return notFound("unit %q has no data grid", unit)
 	}
 	for _, p := range podsOf(d) {
-		if p.started.IsZero() {
-			continue
-		}
-		c.endGrid(p)
-		c.crash(p, "OOMKilled")
-		c.touch(&p.resource)
-		p.started, p.answers, p.ready = time.Time{}, time.Time{}, time.Time{}
-		p.waiting, p.message = crashLoop, "back-off restarting failed container"
-		c.platform.in(c.platform.cfg.Delays.Start, func() { c.startContainer(p) })
+		c.restartContainer(p, "OOMKilled")
 	}
 	return nil
+}
+
+// restartContainer ends the container of a data grid, if it runs, and starts it again later.
+func (c *Cluster) restartContainer(p *pod, reason string) {
+	if p.started.IsZero() {
+		return
+	}
+	c.endGrid(p)
+	c.crash(p, reason)
+	c.touch(&p.resource)
+	p.started, p.answers, p.ready = time.Time{}, time.Time{}, time.Time{}
+	p.waiting, p.message = crashLoop, "back-off restarting failed container"
+	c.platform.in(c.platform.cfg.Delays.Start, func() { c.startContainer(p) })
 }
 
 // EvictGrid evicts the pod of a unit's data grid, as a kubelet does when memory or disk runs short.

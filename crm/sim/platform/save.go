@@ -81,9 +81,10 @@ type savedSet struct {
 
 type savedClaim struct {
 	savedResource
-	Deleted time.Time
-	Folders map[string]savedFolder
-	Ledger  string `json:",omitempty"`
+	Replaced int `json:",omitzero"`
+	Deleted  time.Time
+	Folders  map[string]savedFolder
+	Ledger   string `json:",omitempty"`
 }
 
 type savedFolder struct {
@@ -194,7 +195,7 @@ func (c *Cluster) save(objects *stores) savedCluster {
 		all.Deployments = append(all.Deployments, one)
 	}
 	for _, v := range c.claims {
-		one := savedClaim{savedResource: v.save(), Deleted: v.deleted, Ledger: v.ledger, Folders: map[string]savedFolder{}}
+		one := savedClaim{savedResource: v.save(), Deleted: v.deleted, Ledger: v.ledger, Replaced: v.replaced, Folders: map[string]savedFolder{}}
 		for name, f := range v.folders {
 			one.Folders[name] = savedFolder{f.collection, objects.add(f.objects), f.locked}
 		}
