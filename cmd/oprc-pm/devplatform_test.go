@@ -2,6 +2,8 @@ package main
 
 import (
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
@@ -27,4 +29,45 @@ func TestDevKeepsTheKindOfItsDirectory(t *testing.T) {
 		}
 	}
 	contains(t, oprc(t, "", "", "dev", "--as", "real").want(t, cli.ExitUsage).err, "--as must be platform")
+}
+
+func TestDevChecksItsSites(t *testing.T) {
+	t.Parallel()
+	for _, count := range []string{"-1", "31"} {
+		contains(t, oprc(t, "", "", "dev", "--sites", count).want(t, cli.ExitUsage).err, "--sites must be from 0 to 30")
+	}
+	contains(t, oprc(t, "", "", "dev", "--sites", "1", "--print-example").want(t, cli.ExitOK).out, "key: till")
+}
+
+// Fault: the directory has a cluster that the user has named shop-1. Later the user changes the till and its prices,
+// and asks for one more shop.
+// Expected: dev overwrites none of that, and the new shop gets the user's till and prices.
+func TestDevSitesKeepWhatTheUserMade(t *testing.T) {
+	t.Parallel()
+	dir, server := t.TempDir(), ""
+	start := func(sites string) *background {
+		dev := inBackground(t, nil, "dev", "--as", "platform", "--data-dir", dir, "--http-addr", "127.0.0.1:0", "--sites", sites)
+		waitForText(t, &dev.out, "/metrics")
+		server = regexp.MustCompile(`http://[\d.:]+`).FindString(dev.out.String())
+		return dev
+	}
+	run := func(stdin, line string) string {
+		t.Helper()
+		return oprc(t, server, stdin, strings.Fields(line)...).want(t, cli.ExitOK).out
+	}
+	dev := start("0")
+	run("", "clusters join shop-1 --namespace mine --image pm --public-url "+server)
+	dev.end(t)
+
+	dev = start("2")
+	run("", "apply -f ../../deploy/examples/shops/till.yml --strict --image till:2 --wait")
+	run(`{"id": "p-tea", "entries": {"price": 5}}`, "objects publish till prices -f -")
+	dev.end(t)
+
+	dev = start("3")
+	equal(t, dev.err.String(), "note: you have added cluster/shop-1 yourself, so it is not simulated; another --data-dir gives a whole chain\n")
+	contains(t, run("", "get cluster shop-1 -o yaml"), "mine")
+	contains(t, run("", "invoke till ping --cluster shop-3"), "till:2")
+	contains(t, run("", "objects export till --cluster shop-3 --from-backup latest"), "p-tea", "r-5", `{"count":6}`)
+	contains(t, run("", "objects get till r-1 --cluster shop-2"), `"calls":1`)
 }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=http://127.0.0.1:8080/schema.json
 # A class at every site, each with its own objects on its own volume.
-# make run EXAMPLE=deploy/examples/everywhere.yml shows it; docs/fleet.md is its guide.
+# docs/fleet.md is its guide.
 name: shops
 classes:
   - key: Till

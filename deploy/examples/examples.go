@@ -1,5 +1,5 @@
-// Package examples holds the example that goes with the program, for where there is no
-// checkout. The files beside it are for reading and applying.
+// Package examples holds the examples that go with the program, for where there is no
+// checkout. The files beside them are for reading and applying.
 package examples
 
 import _ "embed"
@@ -8,3 +8,13 @@ import _ "embed"
 //
 //go:embed echo.yml
 var Echo string
+
+// Till is the class that runs at each simulated shop, and its deployment.
+//
+//go:embed shops/till.yml
+var Till string
+
+// Prices are the objects that are published to those shops.
+//
+//go:embed prices.jsonl
+var Prices string

@@ -21,6 +21,7 @@ import (
 	"github.com/oprc/oprc-pm/cluster/datadir"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/apply"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/devshops"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/deploy/examples"
@@ -52,6 +53,7 @@ type DevOptions struct {
 	DataDir  string
 	HTTPAddr string
 	apply    []string
+	sites    int
 	// example applies the built-in example; printExample only prints it.
 	example, printExample bool
 	LogLevel              string
@@ -71,15 +73,27 @@ With --as platform the clusters simulate the real platform and its Kubernetes: t
 pods, logs, volumes and objects, and answer calls. They run no code. Without it they only
 accept units. A data directory belongs to the kind that made it.
 
+--sites adds a chain of simulated shops, and implies --as platform. Each shop is behind a
+real agent. When it first opens, it gets the deployment till, published prices, some
+receipts and a backup; later runs keep your changes to them. The node prints how to cut a
+shop's uplink, and how to take its disk away. A run with fewer sites leaves the others offline.
+
 The program has a built-in example. --example applies it. --print-example prints it, so
-that you can edit and apply it.`,
-		Example: `  oprc-pm dev --as platform --example
+that you can edit and apply it; with --sites, it prints the shops' till.`,
+		Example: `  oprc-pm dev --sites 6 --example
+  oprc-pm dev --as platform --example
   oprc-pm dev --print-example > echo.yml
   oprc-pm dev --apply deploy/examples/echo.yml
   oprc-pm dev --data-dir data/other --http-addr 127.0.0.1:9090`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if o.printExample {
+			switch {
+			case o.sites < 0 || o.sites > devshops.Max:
+				return cli.Usagef("--sites must be from 0 to %d", devshops.Max)
+			case o.printExample && o.sites > 0:
+				p.Printf("%s", examples.Till)
+				return nil
+			case o.printExample:
 				p.Printf("%s", examples.Echo)
 				return nil
 			}
@@ -91,6 +105,7 @@ that you can edit and apply it.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.as, "as", "", "platform: the clusters behave like the real platform; empty: ideal CRMs")
+	flags.IntVar(&o.sites, "sites", 0, "`NUMBER` of simulated shops behind agents, named shop-1, shop-2 and so on")
 	flags.StringVar(&o.DataDir, "data-dir", idealDataDir, "`DIR` that holds all state; with --as platform the default is "+platformDataDir)
 	flags.StringVar(&o.HTTPAddr, "http-addr", "127.0.0.1:8080", "`HOST:PORT` of the API")
 	flags.StringArrayVar(&o.apply, "apply", nil, "`FILE` or directory to apply once the node is ready; may be repeated")
@@ -148,11 +163,16 @@ func (p commands) dev(ctx context.Context, o DevOptions) error {
 	if err := cfg.Validate(); err != nil {
 		return cli.Usagef("the configuration is invalid:\n%w", err)
 	}
+	shops := devshops.New(p.Env, devshops.Config{
+		Count: o.sites, Dir: filepath.Join(o.DataDir, "shops"), Second: devSecond, ControlAddr: controlAddr(o.HTTPAddr, -1), Logger: logger.Logger,
+	})
+	// Closed after the node, which would otherwise record that they went offline.
+	defer shops.Close()
 	s, err := StartService(ctx, nil, cfg, logger)
 	if err != nil {
 		return err
 	}
-	return Run(ctx, p.Env, s, o.readyFile, func(ctx context.Context) error { return p.devReady(ctx, s, sims, o, set) })
+	return Run(ctx, p.Env, s, o.readyFile, func(ctx context.Context) error { return p.devReady(ctx, s, sims, shops, o, set) })
 }
 
 // DevConfig configures a single node on loopback. Only the API port is fixed, because nothing else
@@ -182,7 +202,7 @@ func DevConfig(o DevOptions) config.Config {
 }
 
 // devReady applies the requested files and prints the addresses.
-func (p commands) devReady(ctx context.Context, s *node.Service, sims *Simulators, o DevOptions, set apply.Manifests) error {
+func (p commands) devReady(ctx context.Context, s *node.Service, sims *Simulators, shops *devshops.Chain, o DevOptions, set apply.Manifests) error {
 	url := "http://" + s.Addresses().HTTPAddr
 	cfg := client.DefaultConfig()
 	cfg.Servers = []string{url}
@@ -196,6 +216,11 @@ func (p commands) devReady(ctx context.Context, s *node.Service, sims *Simulator
 	if err != nil {
 		return fmt.Errorf("wait for the node: %w", err)
 	}
+	if o.sites > 0 {
+		if err := shops.Open(ctx, c); err != nil {
+			return err
+		}
+	}
 	if len(set.Packages)+len(set.Deployments) > 0 {
 		if err := p.devApply(ctx, c, set); err != nil {
 			return err
@@ -207,8 +232,9 @@ func (p commands) devReady(ctx context.Context, s *node.Service, sims *Simulator
 	p.Printf("  UI       %s/\n", url)
 	p.Printf("  metrics  %s/metrics\n", url)
 	p.Printf("  stop     ^C\n")
-	p.devGoOn(url, len(stored.Items)+len(set.Packages) == 0)
+	p.devGoOn(url, len(stored.Items)+len(set.Packages)+o.sites == 0)
 	p.devTry(url, sims)
+	shops.PrintHints(invoked(), serverFlag(url))
 	return nil
 }
 
@@ -329,7 +355,7 @@ func (s *Simulators) serve(run context.Context, name string, simulated *sim.Sim,
 }
 
 // controlAddr returns a cluster's address for fault injection. It is the same in each run: 8181 and
-// 8182 for an API at 8080.
+// 8182 for an API at 8080. The shops share the port before those.
 func controlAddr(httpAddr string, i int) string {
 	_, text, err := net.SplitHostPort(httpAddr)
 	port, bad := strconv.Atoi(text)

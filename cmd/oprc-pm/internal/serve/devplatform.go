@@ -30,10 +30,13 @@ const devSecond = 100 * time.Millisecond
 // It refuses a directory of the other kind: the node would find its units missing and deploy them
 // again, without their objects.
 func (o *DevOptions) chooseKind(dirNamed bool) error {
+	if o.sites > 0 && o.as == "" {
+		o.as = "platform"
+	}
 	other, advice := platformFolder, "was made with --as platform: add that flag"
 	switch {
 	case isPlatform(o.as):
-		other, advice = idealFolder, "was made without --as platform: leave that flag out"
+		other, advice = idealFolder, "was made without --as platform: leave out that flag and --sites"
 		if !dirNamed {
 			o.DataDir = platformDataDir
 		}
