@@ -43,8 +43,8 @@ build: ## build bin/oprc-pm, a static binary
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/oprc-pm
 
 .PHONY: run
-run: build ## one node with two simulated clusters and the example, until ^C
-	@$(BIN) dev --as platform --apply $(EXAMPLE)
+run: build ## one node with two simulated clusters, the example and six simulated shops, until ^C
+	@$(BIN) dev --sites 6 --apply $(EXAMPLE)
 
 .PHONY: cluster
 cluster: build ## three nodes and two simulated clusters on loopback, until ^C

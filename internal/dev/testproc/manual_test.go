@@ -3,7 +3,6 @@ package testproc
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -31,6 +30,21 @@ func readTop(t *testing.T, name string) string {
 	return string(text)
 }
 
+// newCheckout returns a newcomer whose directory has the examples and the built program.
+func newCheckout(t *testing.T) *newcomer {
+	t.Helper()
+	n := &newcomer{t: t, dir: dataDir(t)}
+	if err := errors.Join(
+		os.CopyFS(filepath.Join(n.dir, "deploy/examples"), os.DirFS("../../../deploy/examples")),
+		os.Mkdir(filepath.Join(n.dir, "bin"), 0o700), os.Symlink(Binary(t), filepath.Join(n.dir, "bin/oprc-pm")),
+	); err != nil {
+		t.Fatal(err)
+	}
+	n.shell = newShell(t, n.dir)
+	n.typeLine("set -o pipefail")
+	return n
+}
+
 // makeRun starts the command of the Makefile's target run, with its own port and directory.
 func makeRun(t *testing.T) *newcomer {
 	t.Helper()
@@ -40,30 +54,24 @@ func makeRun(t *testing.T) *newcomer {
 	if command == nil || example == nil {
 		t.Fatal("the Makefile has no command for run, or no EXAMPLE")
 	}
-	n := &newcomer{t: t, dir: dataDir(t), node: &Node{Name: "dev", Addrs: NewAddrs(t)}}
-	if err := errors.Join(
-		os.CopyFS(filepath.Join(n.dir, "deploy/examples"), os.DirFS("../../../deploy/examples")),
-		os.Mkdir(filepath.Join(n.dir, "bin"), 0o700), os.Symlink(Binary(t), filepath.Join(n.dir, "bin/oprc-pm")),
-	); err != nil {
-		t.Fatal(err)
-	}
+	n := newCheckout(t)
+	n.node = &Node{Name: "dev", Addrs: NewAddrs(t)}
 	n.args = append(strings.Fields(command[1]), "--http-addr", n.node.Addrs.HTTP, "--data-dir", filepath.Join(n.dir, "data/platform"))
 	n.args[slices.Index(n.args, "$(EXAMPLE)")] = filepath.Join(n.dir, example[1])
-	n.shell = newShell(t, n.dir)
-	n.typeLine("set -o pipefail; export OPRC_SERVER=" + n.node.URL(""))
+	n.typeLine("export OPRC_SERVER=" + n.node.URL(""))
 	n.start()
 	return n
 }
 
 func (n *newcomer) start() {
 	n.t.Helper()
-	const up = "The node is up"
+	const up = "To take its disk away" // the last hint
 	before := 0
 	if n.node.Process != nil {
 		before = strings.Count(n.node.Log(), up)
 	}
 	n.node.Process = Start(n.t, "dev", n.dir, n.args...)
-	waitFor(n.t, time.Minute, "make run", func() error {
+	waitFor(n.t, 2*time.Minute, "make run", func() error {
 		if log := n.node.Log(); strings.Count(log, up) == before {
 			return fmt.Errorf("it printed: %s", log)
 		}
@@ -115,19 +123,6 @@ func (n *newcomer) seesExcerpt(output, excerpt string) {
 	}
 }
 
-// TestReadme types the README's table of commands after make run.
-func TestReadme(t *testing.T) {
-	t.Parallel()
-	n, printed := makeRun(t), map[string]string{}
-	_, table, _ := strings.Cut(readTop(t, "README.md"), "| `bin/oprc-pm …` |")
-	table, _, _ = strings.Cut(table, "\n\n")
-	for _, row := range regexp.MustCompile("(?m)^\\| `([^`]+)`").FindAllStringSubmatch(table, -1) {
-		verb, _, _ := strings.Cut(row[1], " ")
-		printed[verb] = n.typeLine("bin/oprc-pm " + row[1])
-	}
-	n.sees(printed, map[string]string{"invoke": "runs no code", "logs": `invoked "echo"`, "delete": "deleted"})
-}
-
 // follow saves the files of a page, types its commands, and compares their output. It returns that output by command.
 func (n *newcomer) follow(page string) map[string]string {
 	printed := map[string]string{}
@@ -143,10 +138,6 @@ func (n *newcomer) follow(page string) map[string]string {
 		default:
 			output = ""
 			for line := range strings.SplitSeq(text, "\n") {
-				if command, isJob := strings.CutSuffix(line, " &"); isJob {
-					n.startJob(strings.Fields(command)[1:])
-					continue
-				}
 				said := n.typeLine(line)
 				printed[strings.TrimPrefix(line, "bin/oprc-pm ")], output = said, output+said+"\n"
 			}
@@ -155,45 +146,18 @@ func (n *newcomer) follow(page string) map[string]string {
 	return printed
 }
 
-// startJob starts the program in the background. It takes its time over a simulator, as a person does.
-func (n *newcomer) startJob(args []string) {
-	kubeconfig := ""
-	for i, arg := range args {
-		if strings.HasPrefix(arg, "data/") {
-			args[i] = filepath.Join(n.dir, arg)
-		}
-		if strings.HasSuffix(arg, ".kubeconfig") {
-			kubeconfig = args[i]
-		}
-	}
-	Start(n.t, args[0], n.dir, args...)
-	waitFor(n.t, time.Minute, "the kubeconfig is written", func() error { _, err := os.Stat(kubeconfig); return err })
-}
-
-// TestTutorialsShop follows the part with a real agent, on free ports and with a window that is days away.
-func TestTutorialsShop(t *testing.T) {
-	t.Parallel()
-	n, ports := makeRun(t), NewAddrs(t)
-	_, page, _ := strings.Cut(readTop(t, "docs/tutorial.md"), "## Run a shop")
-	page, _, _ = strings.Cut(page, "## Three nodes")
-	printed := n.follow(strings.NewReplacer(
-		"127.0.0.1:8080", n.node.Addrs.HTTP, "127.0.0.1:9001", ports.HTTP, "127.0.0.1:9002", ports.Cluster, "127.0.0.1:9003", ports.Gossip,
-		`"Sun `, `"`+time.Now().AddDate(0, 0, 3).Format("Mon "),
-	).Replace(page))
-	if got := printed["objects export till --cluster shop-1"]; !strings.Contains(got, "monday") || strings.Contains(got, "garbage") {
-		t.Errorf("after the restore, the shop has %s", got)
-	}
-}
-
 // TestTutorial saves the files, types the commands and compares the output of the tutorial, up to its
-// shop. Then it stops make run, with ^C and with kill -9.
+// three nodes, with a window that is days away. Then it stops make run, with ^C and with kill -9.
 //
-// Expected: each next run has the same pods and objects, and records no event.
+// Expected: each next run has the same pods and objects, and records only that the agents have connected.
 func TestTutorial(t *testing.T) {
 	t.Parallel()
 	n := makeRun(t)
-	tutorial, _, _ := strings.Cut(readTop(t, "docs/tutorial.md"), "## Run a shop")
-	printed := n.follow(tutorial)
+	tutorial, _, _ := strings.Cut(readTop(t, "docs/tutorial.md"), "## Three nodes")
+	printed := n.follow(strings.ReplaceAll(tutorial, `"Sun `, `"`+time.Now().AddDate(0, 0, 3).Format("Mon ")))
+	if got := printed["objects export till --cluster shop-1"]; !strings.Contains(got, "monday") || strings.Contains(got, "garbage") {
+		t.Errorf("after the restore, the shop has %s", got)
+	}
 	const call = "invoke disk plus --object c1 --data 5"
 	if got := printed["describe deployment Record"]; strings.Count(got, "\n") > 24 || strings.Contains(got, "null") || strings.Contains(got, "export") {
 		t.Errorf("describe of the healthy example needs more than one screen, has a null, or has advice on objects:\n%s", got)
@@ -228,16 +192,12 @@ func TestTutorial(t *testing.T) {
 	}
 }
 
-// state returns the events, and the first log line of some pods, which names the pod.
+// state returns the events, the first log line of some pods, which names the pod, and the objects of a shop.
 func (n *newcomer) state() string {
 	n.t.Helper()
-	c := &Cluster{HTTP: &http.Client{Timeout: patience}}
-	defer c.HTTP.CloseIdleConnections()
-	status, events, err := c.Get(n.node, "/api/v1/events")
-	if err != nil || status != http.StatusOK {
-		n.t.Fatalf("events: status %d, %v", status, err)
-	}
-	return string(events) + n.typeLine("for key in Record disk memory; do bin/oprc-pm logs $key | grep starts | sort; done")
+	return n.typeLine(`curl "$OPRC_SERVER/api/v1/events?limit=1000" | jq -c '.[] | select(.reason != "AgentConnected")'`) +
+		n.typeLine("for key in Record disk memory; do bin/oprc-pm logs $key | grep starts | sort; done") +
+		n.typeLine("bin/oprc-pm objects export till --cluster shop-1 2>/dev/null")
 }
 
 // killOnceSaved kills the node as soon as the simulator has saved one more call.

@@ -34,7 +34,7 @@ func await(name, command, want string) requirement {
 	return requirement{name: name, command: command, want: want, inTime: true}
 }
 
-// but records a deliberate deviation from the specification.
+// but records a deliberate deviation from the specification. docs/comparison.md lists them for users.
 func (r requirement) but(differs string) requirement {
 	r.differs = differs
 	return r
