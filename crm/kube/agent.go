@@ -109,6 +109,9 @@ func (n *Namespace) Proxy(ctx context.Context) (http.Handler, error) {
 	if err != nil {
 		return nil, fmt.Errorf("use the credentials for Kubernetes: %w", err)
 	}
+	if config.ExecProvider != nil {
+		transport = boundPlugin(config.ExecProvider.Command, transport)
+	}
 	context.AfterFunc(ctx, func() { utilnet.CloseIdleConnectionsFor(transport) })
 	return &httputil.ReverseProxy{Transport: transport, ModifyResponse: readingExecAhead(), ErrorLog: log.New(io.Discard, "", 0), Rewrite: func(r *httputil.ProxyRequest) {
 		r.SetURL(server)

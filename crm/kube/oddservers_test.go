@@ -108,6 +108,18 @@ func TestExecPluginsThatGiveNothing(t *testing.T) {
 				t.Errorf("got %v, want %q", err, want)
 			}
 		}
+		// An agent waits for the requests of its proxy before it stops.
+		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+		proxy, err := n.Proxy(ctx)
+		if err != nil {
+			t.Fatal(err)
+		}
+		answer := httptest.NewRecorder()
+		proxy.ServeHTTP(answer, httptest.NewRequestWithContext(ctx, http.MethodGet, "/api", nil))
+		cancel()
+		if answer.Code != http.StatusBadGateway {
+			t.Errorf("got status %d from the proxy, want 502", answer.Code)
+		}
 		n.Close()
 	}
 }
