@@ -45,7 +45,12 @@ func check(t *testing.T, err error) {
 func startAgentSites(t *testing.T, count int) (*shops, []*agentSite) {
 	t.Helper()
 	backups := t.TempDir()
-	node, _ := startNodeWith(t, func(c *config.Config) { c.Agents.Image, c.Backup.Directory = "pm:2", backups })
+	node, _ := startNodeWith(t, func(c *config.Config) {
+		c.Agents.Image, c.Backup.Directory = "pm:2", backups
+		if networkOf(t.Context()) != nil { // the haste of a development node would only cost processor time
+			c.CRM.HealthCheckInterval, c.CRM.Drift.Interval = 10*time.Second, config.DefaultConfig().CRM.Drift.Interval
+		}
+	})
 	s, sites := &shops{T: t, server: "http://" + node.Addresses().HTTPAddr, node: node}, make([]*agentSite, count)
 	for i := range sites {
 		name, dir := fmt.Sprintf("s%03d", i), t.TempDir()

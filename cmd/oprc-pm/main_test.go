@@ -201,7 +201,7 @@ func waitFor(t *testing.T, what string, cond func() error) {
 		if networkOf(t.Context()) != nil {
 			// In a bubble cond seems to take no time, and the polls of a long wait would cost more
 			// than the rest of the test.
-			pause = max(pause, time.Since(first)/10)
+			pause = max(50*time.Millisecond, time.Since(first)/5)
 		}
 		select {
 		case <-time.After(pause):

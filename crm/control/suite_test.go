@@ -150,6 +150,8 @@ type suite struct {
 func newSuite(t *testing.T, protocol model.ClusterProtocol) *suite {
 	t.Helper()
 	s := &suite{world: newWorld(t, 5)}
+	// It has many units, and waits out calls that hang for seconds.
+	s.cfg.Dispatch.SettledPollInterval, s.cfg.Drift.Interval, s.cfg.Runtimes.Interval = time.Second, time.Second, time.Second
 	if protocol == model.ProtocolGRPC {
 		s.overGRPC(broken)
 	}

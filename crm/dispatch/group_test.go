@@ -395,6 +395,9 @@ func TestAClosingWindowRevokesAllMembersOrNone(t *testing.T) {
 	for after := 5 * time.Millisecond; after < 10*time.Second; after *= 3 {
 		t.Run(after.String(), func(t *testing.T) {
 			withGroup(t, func(t *testing.T, w *world) {
+				w.stopLeader()
+				w.cfg.SettledPollInterval = pollOverDays
+				w.lead(2)
 				w.edit("a", func(c *model.Cluster) { c.Window, c.MaxConcurrency = "01:00-01:30 UTC", new(uint32(1)) })
 				w.setWindow("b", model.WindowNever)
 				w.setWindow("c", model.WindowNever)

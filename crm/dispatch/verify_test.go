@@ -334,6 +334,7 @@ func TestSiteReturnsAfterRestore(t *testing.T) {
 	} {
 		t.Run(leftWith, func(t *testing.T) {
 			withRecovery(t, persistent("img:1"), inThree(true, canaryFirst()), func(_ *testing.T, w *recovery) {
+				w.cfg.SettledPollInterval = pollOverDays // for the next leaders
 				old := w.save()
 				for _, image := range []string{"img:1", "img:2", "img:3"} {
 					if w.release(persistent(image)); image == leftWith {

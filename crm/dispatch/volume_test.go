@@ -35,7 +35,7 @@ func persistent(image string, bindings ...string) model.Package {
 const pastPatience = 130 * time.Second
 
 // rarePolls makes such a wait cheap.
-var rarePolls = withConfig(func(c *Config) { c.PollMax, c.SettledPollInterval = time.Second, time.Second })
+var rarePolls = withConfig(func(c *Config) { c.PollMax, c.SettledPollInterval = 3*time.Second, 3*time.Second })
 
 const volumeObjects = 30
 

@@ -30,12 +30,17 @@ func (w *world) passUntil(clock string) {
 	w.pass((at.Sub(at.Truncate(day)) - time.Since(time.Now().Truncate(day)) + day) % day)
 }
 
+// pollOverDays is the SettledPollInterval of tests that let days pass. Most of their work would be polls that find
+// nothing new.
+const pollOverDays = 4 * time.Minute
+
 // withNights is withSites. The windows of a, b and c last half an hour, and open at one, two and three o'clock.
 func withNights(t *testing.T, p model.Package, rollout *model.Rollout, test func(t *testing.T, w *world)) {
 	withFleet(t, p, func(t *testing.T, w *world) {
 		w.setWindow("a", "01:00-01:30 UTC")
 		w.setWindow("b", "02:00-02:30 UTC")
 		w.setWindow("c", "03:00-03:30 UTC")
+		w.cfg.SettledPollInterval = pollOverDays
 		w.stopLeader = w.lead(1)
 		w.runWithObjects(atEdge("edge", rollout))
 		test(t, w)
