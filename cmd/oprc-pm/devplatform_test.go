@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -48,7 +49,7 @@ func TestDevSitesKeepWhatTheUserMade(t *testing.T) {
 	start := func(sites string) *background {
 		dev := inBackground(t, nil, "dev", "--as", "platform", "--data-dir", dir, "--http-addr", "127.0.0.1:0", "--sites", sites)
 		waitForText(t, &dev.out, "/metrics")
-		server = regexp.MustCompile(`http://[\d.:]+`).FindString(dev.out.String())
+		server = devURL.FindString(dev.out.String())
 		return dev
 	}
 	run := func(stdin, line string) string {
@@ -65,9 +66,33 @@ func TestDevSitesKeepWhatTheUserMade(t *testing.T) {
 	dev.end(t)
 
 	dev = start("3")
-	equal(t, dev.err.String(), "note: you have added cluster/shop-1 yourself, so it is not simulated; another --data-dir gives a whole chain\n")
+	contains(t, dev.err.String(), "cluster/shop-1 exists and is no simulated shop")
 	contains(t, run("", "get cluster shop-1 -o yaml"), "mine")
 	contains(t, run("", "invoke till ping --cluster shop-3"), "till:2")
 	contains(t, run("", "objects export till --cluster shop-3 --from-backup latest"), "p-tea", "r-5", `{"count":6}`)
 	contains(t, run("", "objects get till r-1 --cluster shop-2"), `"calls":1`)
+	run("", "apply -f ../../deploy/examples/everywhere.yml")
+	dev.end(t)
+
+	contains(t, start("4").err.String(), "your deployment/till has no method sell")
 }
+
+// Fault: a shop's backup is due when the node starts, as after a day without it.
+// Expected: the leader waits for the shop's agent, so the backup succeeds without a Warning.
+func TestDevSitesReturnWithoutAWarning(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for range 2 {
+		dev := inBackground(t, nil, "dev", "--data-dir", dir, "--http-addr", "127.0.0.1:0", "--sites", "2")
+		waitForText(t, &dev.out, "/metrics")
+		s := &shops{T: t, server: devURL.FindString(dev.out.String())}
+		for _, shop := range []string{"shop-1", "shop-2"} {
+			s.await("objects backups till", shop)
+		}
+		equal(t, s.run(cli.ExitOK, "get events --reason ObjectBackupFailed"), "no events found\n")
+		dev.end(t)
+		check(t, os.RemoveAll(filepath.Join(dir, "backups", "objects")))
+	}
+}
+
+var devURL = regexp.MustCompile(`http://[\d.:]+`)

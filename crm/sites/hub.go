@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -230,6 +231,22 @@ func (h *Hub) tunnelOf(cluster string) (*held, string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.held[cluster], h.epoch
+}
+
+// Await waits until this node holds the tunnels of some clusters, for askTimeout at most. It returns false if ctx has
+// ended.
+func (h *Hub) Await(ctx context.Context, clusters []string) bool {
+	const interval = 20 * time.Millisecond
+	patient, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	isMissing := func(cluster string) bool {
+		t, _ := h.tunnelOf(cluster)
+		return t == nil
+	}
+	for patient.Err() == nil && slices.ContainsFunc(clusters, isMissing) {
+		wait.For(patient, interval)
+	}
+	return ctx.Err() == nil
 }
 
 // record reads a site's record from this node's copy of the state.

@@ -51,6 +51,9 @@ type Deps struct {
 	// Network carries the plain port of the API and the calls to clusters. If it is nil, they use
 	// the machine's network, as all other ports and calls do.
 	Network Network
+	// OwnSites are the clusters whose agents start with the node, in its process. The leader's work waits a moment for
+	// them, or else a backup or a check that is due would fail with a Warning.
+	OwnSites []string
 }
 
 // Service is a running node: the store, the leader's work and the API. Start starts it, and Run
@@ -349,7 +352,7 @@ func (s *Service) startOrchestration(work context.Context, inv *inventory.Invent
 // lead returns the leader's work. The work begins once the control plane holds its initial state.
 func (s *Service) lead(orchestrator *control.Control) func(ctx context.Context, term uint64) {
 	return func(ctx context.Context, term uint64) {
-		if !s.backups.Hold(ctx) {
+		if !s.backups.Hold(ctx) || !s.hub.Await(ctx, s.deps.OwnSites) {
 			return
 		}
 		var parts sync.WaitGroup

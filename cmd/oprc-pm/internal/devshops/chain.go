@@ -24,6 +24,9 @@ import (
 // Max is the largest number of shops. They share one process with the node; oprc-pm bench has larger fleets.
 const Max = 30
 
+// startAnew is the advice if something of the user is in the way.
+const startAnew = "an empty data directory gives the whole chain"
+
 // Config describes a chain.
 type Config struct {
 	Count int
@@ -50,6 +53,18 @@ type Chain struct {
 // New returns a chain whose shops are closed.
 func New(env *cli.Env, cfg Config) *Chain { return &Chain{env: env, cfg: cfg, stop: func() {}} }
 
+func shopName(i int) string { return fmt.Sprint("shop-", i+1) }
+
+// Returning returns the names of the shops that an earlier run has opened.
+func (c *Chain) Returning() (names []string) {
+	for i := range c.cfg.Count {
+		if exists(filepath.Join(c.cfg.Dir, shopName(i))) {
+			names = append(names, shopName(i))
+		}
+	}
+	return names
+}
+
 // Open starts the shops, which run until Close, and stocks the new ones. It only warns of a shop that does not get
 // ready, so that the node stays up for inspection.
 func (c *Chain) Open(ctx context.Context, api *client.Client) error {
@@ -60,11 +75,11 @@ func (c *Chain) Open(ctx context.Context, api *client.Client) error {
 	life, stop := context.WithCancel(context.WithoutCancel(ctx))
 	c.stop = stop
 	for i := range c.cfg.Count {
-		name := fmt.Sprint("shop-", i+1)
+		name := shopName(i)
 		s := &shop{name: name, dir: filepath.Join(c.cfg.Dir, name), uplink: newUplink()}
 		isKnown := slices.ContainsFunc(clusters, func(known model.ClusterInfo) bool { return known.Name == name })
 		if isKnown && !exists(s.dir) {
-			c.env.Errorf("note: you have added cluster/%s yourself, so it is not simulated; another --data-dir gives a whole chain\n", name)
+			c.env.Errorf("note: cluster/%s exists and is no simulated shop, so it stays as it is; %s\n", name, startAnew)
 			continue
 		}
 		if err := c.start(life, api, s, isKnown); err != nil {

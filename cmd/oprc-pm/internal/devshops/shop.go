@@ -51,6 +51,9 @@ func (c *Chain) start(life context.Context, api *client.Client, s *shop, isKnown
 			return fmt.Errorf("join: %w", err)
 		}
 		cfg.Token = ticket.Token
+		if err := os.RemoveAll(s.path(stockedFile)); err != nil { // the node may have lost the till too
+			return err
+		}
 	}
 	if cfg.Modules, err = s.listenForModules(life); err != nil {
 		return err

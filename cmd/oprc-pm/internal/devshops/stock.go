@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// till is the deployment of examples.Till, and prices is its publication.
-	till, prices = "till", "prices"
+	// till is the deployment of examples.Till, sale is its method, and prices is its publication.
+	till, sale, prices = "till", "sell", "prices"
 	// receipts outnumber the prices, as in a real shop.
 	receipts = 5
 	// stockedFile marks a shop whose first backup is made. An interrupted start repeats the steps before that.
@@ -39,10 +39,18 @@ func (c *Chain) prepare(ctx context.Context, api *client.Client) error {
 	if len(fresh) == 0 {
 		return nil
 	}
-	c.env.Printf("The agents have connected. Each new shop gets a till, prices, %d receipts and a backup.\n", receipts)
 	if err := deployTill(ctx, api); err != nil {
 		return fmt.Errorf("deploy the till: %w", err)
 	}
+	methods, err := api.Methods(ctx, till)
+	if err != nil {
+		return fmt.Errorf("read the till: %w", err)
+	}
+	if !slices.ContainsFunc(methods, func(m model.Method) bool { return m.Name == sale }) {
+		c.env.Errorf("note: your deployment/%s has no method %s, so the shops get no receipts and no prices; %s\n", till, sale, startAnew)
+		return nil
+	}
+	c.env.Printf("The agents have connected. Each new shop gets a till, prices, %d receipts and a backup.\n", receipts)
 	if err := atEach(ctx, api, fresh, sell); err != nil {
 		return err
 	}
@@ -111,7 +119,7 @@ func deployTill(ctx context.Context, api *client.Client) error {
 
 func sell(ctx context.Context, api *client.Client, s *shop) error {
 	for i := range receipts {
-		response, err := api.Do(ctx, client.InvokeRequest(till, model.Call{Cluster: s.name, Method: "sell", Object: fmt.Sprint("r-", i+1)}))
+		response, err := api.Do(ctx, client.InvokeRequest(till, model.Call{Cluster: s.name, Method: sale, Object: fmt.Sprint("r-", i+1)}))
 		if err != nil {
 			return err
 		}

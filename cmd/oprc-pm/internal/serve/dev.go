@@ -168,7 +168,7 @@ func (p commands) dev(ctx context.Context, o DevOptions) error {
 	})
 	// Closed after the node, which would otherwise record that they went offline.
 	defer shops.Close()
-	s, err := StartService(ctx, nil, cfg, logger)
+	s, err := StartService(ctx, nil, cfg, logger, shops.Returning()...)
 	if err != nil {
 		return err
 	}
@@ -196,6 +196,9 @@ func DevConfig(o DevOptions) config.Config {
 	cfg.CRM.Drift.Interval = 5 * devProbe
 	cfg.CRM.Failover.Toleration = 15 * time.Second
 	cfg.CRM.Failover.Recovery = 5 * time.Second
+	if o.sites > 0 { // the console warns of a fleet whose control plane has no backups
+		cfg.Backup.Interval = 24 * time.Hour
+	}
 	cfg.CRM.Clusters = map[string]config.CRMCluster{}
 	cfg.Observability.LogLevel = config.LogLevel(strings.ToLower(o.LogLevel))
 	return cfg
