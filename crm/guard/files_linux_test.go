@@ -63,6 +63,37 @@ func TestMarksOnRealFiles(t *testing.T) {
 	}
 }
 
+// Fault: with sync: periodic, the data grid writes a list of tables, which it never syncs.
+// Expected: after either container of the guard has looked, old and new lists are synchronous where the file system
+// allows it. Journals and tables are not.
+func TestTableListsAreSynchronous(t *testing.T) {
+	t.Parallel()
+	for container, look := range map[string]func(Config){
+		"init": func(cfg Config) { Prepare(t.Context(), cfg, "") },
+		"side": func(cfg Config) {
+			if got := syncJournals(cfg); got != (model.UnitDisk{Sync: model.SyncPeriodic}) {
+				t.Errorf("got %+v, want a periodic sync", got)
+			}
+		},
+	} {
+		cfg := configFor(t.TempDir(), model.SyncPeriodic)
+		system, err := fileSystemOf(cfg.Dir)
+		must(t, err)
+		shard := cfg.Dir + "/odgm/1/"
+		for _, name := range []string{"0.jnl", "keyspaces/0/v0", "keyspaces/1/v0", "keyspaces/1/tables/0"} {
+			write(t, shard+name, "old")
+			look(cfg)
+		}
+		for name, isList := range map[string]bool{
+			"keyspaces/0/v0": true, "keyspaces/1/v0": true, "keyspaces/1/v1": true, "keyspaces/1/tables/1": false, "0.jnl": false, "1.jnl": false,
+		} {
+			if got, want := withFile(write(t, shard+name, "new"), requireMark) == nil, isList && system.honoursMarks; got != want {
+				t.Errorf("after the %s container, %s is marked: got %v, want %v", container, name, got, want)
+			}
+		}
+	}
+}
+
 func TestAGuardReports(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -2,7 +2,6 @@ package guard
 
 import (
 	"cmp"
-	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -12,7 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// journalSuffix ends the names of the files that take each write first. The data grid syncs all other files itself.
+// journalSuffix ends the names of the files that take each write first. The data grid syncs its tables itself.
 const journalSuffix = ".jnl"
 
 // findJournals returns the journals below a folder, and the first error. It looks no deeper than the folder of a shard.
@@ -36,8 +35,11 @@ func findJournals(dir string) (journals []string, _ error) {
 }
 
 // syncJournals syncs the journals, unless Linux syncs each write to them anyway. It returns which of the two holds.
+// It also protects the lists of tables.
 func syncJournals(cfg Config) model.UnitDisk {
 	journals, failure := findJournals(cfg.Dir)
+	unprotected := protectTableLists(cfg, journals)
+	failure = cmp.Or(failure, unprotected)
 	disk := model.UnitDisk{Sync: model.SyncPeriodic}
 	switch system, _ := fileSystemOf(cfg.Dir); {
 	case cfg.Sync == model.SyncPeriodic:
@@ -49,9 +51,8 @@ func syncJournals(cfg Config) model.UnitDisk {
 		return model.UnitDisk{Sync: model.SyncAlways}
 	}
 	for _, journal := range journals {
-		if err := withFile(journal, (*os.File).Sync); !errors.Is(err, fs.ErrNotExist) { // the data grid removes old journals
-			failure = cmp.Or(failure, err)
-		}
+		err := withFile(journal, (*os.File).Sync)
+		failure = cmp.Or(failure, unlessGone(err))
 	}
 	if failure != nil {
 		return model.UnitDisk{Reason: model.ReasonSyncFails, Message: failure.Error()}
@@ -63,7 +64,7 @@ func syncJournals(cfg Config) model.UnitDisk {
 func areMarked(dir string, journals []string) bool {
 	for _, journal := range journals {
 		err := cmp.Or(withFile(filepath.Dir(journal), requireMark), withFile(journal, requireMark))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if unlessGone(err) != nil {
 			return false
 		}
 	}

@@ -18,11 +18,14 @@ import (
 const routerPatience = 2 * time.Minute
 
 // Prepare runs before the data grid starts. It marks the volume's folders and files as synchronous, or clears the marks
-// for model.SyncPeriodic. It then waits for a router among peers, which is the data grid's OPRC_ZENOH_PEERS.
+// that model.SyncPeriodic does not need. It then waits for a router among peers, which is the data grid's OPRC_ZENOH_PEERS.
 func Prepare(ctx context.Context, cfg Config, peers string) {
 	if err := markAll(cfg.Dir, cfg.Sync == model.SyncAlways); err != nil {
 		cfg.Logger.Warn("cannot mark all files; the guard syncs unmarked journals every second", "err", err)
 	}
+	// The data grid may flush as it starts, before the side container has looked. That container reports the errors.
+	journals, _ := findJournals(cfg.Dir)
+	_ = protectTableLists(cfg, journals)
 	if err := awaitRouter(ctx, peers, (&net.Dialer{Timeout: 2 * time.Second}).DialContext); err != nil {
 		cfg.Logger.Warn("no router answers; the data grid starts anyway", "err", err)
 	}

@@ -1,0 +1,67 @@
+package guard
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// After each flush and compaction, the data grid writes a new list of its tables, keyspaces/N/vM. It syncs the file
+// that names this list, but not the list. If a power cut leaves the list empty, the shard never opens again.
+
+// protectTableLists makes those lists reach the disk, in the shards that have these journals. It returns the first error.
+func protectTableLists(cfg Config, journals []string) (first error) {
+	system, _ := fileSystemOf(cfg.Dir) // an unknown one honours no marks
+	var shards []string
+	for _, journal := range journals {
+		shards = append(shards, filepath.Dir(journal))
+	}
+	for _, shard := range slices.Compact(shards) {
+		keyspaces, err := os.ReadDir(filepath.Join(shard, "keyspaces"))
+		first = cmp.Or(first, unlessGone(err))
+		for _, keyspace := range keyspaces {
+			if keyspace.IsDir() {
+				err := protectKeyspace(filepath.Join(shard, "keyspaces", keyspace.Name()), cfg.Sync, system.honoursMarks)
+				first = cmp.Or(first, err)
+			}
+		}
+	}
+	return first
+}
+
+// protectKeyspace marks the folder, so that new lists are synchronous from their first byte. It syncs each list that it
+// can't mark.
+func protectKeyspace(dir string, mode model.VolumeSync, honoursMarks bool) error {
+	tryMark := func(path string, synchronous bool) bool {
+		return honoursMarks && withFile(path, func(f *os.File) error { return mark(f, synchronous) }) == nil
+	}
+	tryMark(dir, true)
+	entries, err := os.ReadDir(dir)
+	first := unlessGone(err)
+	for _, entry := range entries {
+		path := filepath.Join(dir, entry.Name())
+		isList := entry.Type().IsRegular() && strings.HasPrefix(entry.Name(), "v")
+		switch {
+		case entry.IsDir() && mode == model.SyncPeriodic:
+			tryMark(path, false) // a new folder of tables inherits the mark, which would slow each compaction
+		case isList && !tryMark(path, true):
+			err := withFile(path, (*os.File).Sync)
+			first = cmp.Or(first, unlessGone(err))
+		}
+	}
+	return first
+}
+
+// unlessGone drops the error about a file that the data grid has removed, or has not created yet.
+func unlessGone(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
