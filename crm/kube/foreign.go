@@ -60,8 +60,9 @@ func shardFailure(line string) string {
 // blamesLock reports whether such a cause is that another process has the files.
 func blamesLock(cause string) bool { return strings.Contains(cause, "Locked") }
 
-// damage matches the errors with which fjall refuses its files.
-var damage = regexp.MustCompile(`JournalRecovery\(\w+\)|ChecksumMismatch|Unrecoverable|Decompress|Invalid(Trailer|Header|Tag)`)
+// damage matches the errors with which fjall refuses its files. Code 22 comes from a seek to the trailer of a file that was
+// cut short.
+var damage = regexp.MustCompile(`JournalRecovery\(\w+\)|ChecksumMismatch|Unrecoverable|Decompress|Invalid(Trailer|Header|Tag)|Io\(Os \{ code: 22,[^}]*\}\)`)
 
 // stopsAnyPod reports whether a pod fails for a cause that has nothing to do with its containers: a full disk, a webhook
 // that is down, or a quota of pods.
