@@ -7,9 +7,10 @@ import (
 )
 
 const (
-	// drainIdle stops a drain when no more data arrives. drainTotal stops it in any case.
-	drainIdle  = 100 * time.Millisecond
-	drainTotal = 2 * time.Second
+	// drainIdle stops a drain when no more data arrives. A sender may pause for a round trip of a
+	// slow link, or wait for a processor. drainTotal stops the drain in any case.
+	drainIdle  = time.Second
+	drainTotal = 5 * time.Second
 )
 
 // Drain reads and discards the rest of a refused request. The connection is closed after the
