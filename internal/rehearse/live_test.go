@@ -8,7 +8,10 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -34,7 +37,14 @@ type platform struct {
 	t     *testing.T
 	store *memory.Store
 	farm  *sim.Farm
-	addr  string
+	// addr is that of the farm, which only the leader knows. The documents of the clusters name trap, where any
+	// call fails the test. A count of the farm's calls would include late ones of a leader that has stopped.
+	addr, trap string
+}
+
+// DialContext takes the leader's calls to the farm.
+func (p *platform) DialContext(ctx context.Context, network, _ string) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, network, p.addr)
 }
 
 func newPlatform(t *testing.T) *platform {
@@ -43,8 +53,14 @@ func newPlatform(t *testing.T) *platform {
 	if err != nil {
 		t.Fatal(err)
 	}
+	trap := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/c/edge-") { // another test may still call the former owner of this port
+			t.Errorf("the rehearsal called a cluster: %s %s", r.Method, r.URL)
+		}
+	}))
+	t.Cleanup(trap.Close)
 	p := &platform{
-		t: t, store: memory.New(fsm.NewMachine()), addr: listener.Addr().String(),
+		t: t, store: memory.New(fsm.NewMachine()), addr: listener.Addr().String(), trap: trap.Listener.Addr().String(),
 		farm: sim.NewFarm(sim.Config{TimeToRunning: 20 * time.Millisecond}),
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -80,7 +96,9 @@ func inOrder(cfg control.Config) control.Config {
 func (p *platform) lead() (stop func()) {
 	p.t.Helper()
 	set, logger := metrics.NewSet(), slog.New(slog.DiscardHandler)
-	clients, err := crm.NewFleet(crm.DefaultConfig(), set, logger)
+	cfg := crm.DefaultConfig()
+	cfg.Defaults.Dialer = p
+	clients, err := crm.NewFleet(cfg, set, logger)
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -103,7 +121,7 @@ func (p *platform) apply(d Documents) {
 	p.t.Helper()
 	for i := range d.Clusters {
 		p.farm.Add(d.Clusters[i].Name)
-		d.Clusters[i].BaseURL = sim.BaseURL(p.addr, d.Clusters[i].Name)
+		d.Clusters[i].BaseURL = sim.BaseURL(p.trap, d.Clusters[i].Name)
 	}
 	if err := d.apply(p.t.Context(), p.store); err != nil {
 		p.t.Fatal(err)
@@ -279,7 +297,7 @@ func TestForetoldIsWhatHappens(t *testing.T) {
 				Deployments: []model.Deployment{moved, deployment("new", "Page", func(d *model.Deployment) { d.TargetEnvs = []string{"edge-1"} })},
 			}
 			lost := fmt.Sprintf("edge-%d", r.IntN(n))
-			state, digest, calls := p.state(), p.digest(), p.farm.Counts()
+			state, digest := p.state(), p.digest()
 			cfg := DefaultConfig()
 			cfg.Control = inOrder(cfg.Control)
 			report, err := Run(t.Context(), state, cfg, Plan{Apply: change, Lose: []string{lost}})
@@ -288,9 +306,6 @@ func TestForetoldIsWhatHappens(t *testing.T) {
 			}
 			if now := p.digest(); now != digest {
 				t.Errorf("the rehearsal changed the store: digest %s, was %s", now, digest)
-			}
-			if diff := gocmp.Diff(calls, p.farm.Counts()); diff != "" {
-				t.Errorf("the rehearsal called clusters:\n%s", diff)
 			}
 
 			p.lead()
