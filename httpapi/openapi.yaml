@@ -5544,6 +5544,8 @@ components:
         text: {type: object, additionalProperties: {type: string}, description: "The entries whose values are other readable text."}
         base64: {type: object, additionalProperties: {type: string, format: byte}, description: "The entries whose values are binary data, encoded in base64."}
         crdt_maps: {type: object, additionalProperties: {type: string, format: byte}, description: "The entries whose values have the platform's type `CRDT_MAP`, encoded in base64."}
+        exact_id: {type: boolean, description: "True if a module has used an id that the data grid's API would refuse or put in lower case. An import skips the object, and a restore writes it."}
+        hidden: {type: boolean, description: "True if the id was deleted and has entries again. A module reads them, but the gateway does not. An import skips the object, and a restore writes it."}
         triggers:
           type: object
           description: "The calls that the data grid makes when something happens to the object. Absent if none are stored."

@@ -1,11 +1,18 @@
 package model
 
+import (
+	"strings"
+	"unicode/utf8"
+)
+
 const (
 	// MaxObjectBytes is the Size of the largest object that the control plane reads or writes.
 	MaxObjectBytes = 64 << 20
 	// ObjectItemBytes is what each entry, and each item of the triggers, adds to an object's Size. Even
 	// an empty one takes memory, so a limit on keys and values alone would limit nothing.
 	ObjectItemBytes = 64
+	// MaxExactIDBytes limits the id of an object with ExactID.
+	MaxExactIDBytes = 1024
 )
 
 // Object is an object of a data grid. Its JSON form is one line of an export.
@@ -18,6 +25,21 @@ type Object struct {
 	Entries map[string]ObjectValue
 	// Triggers is nil if the data grid has stored none for the object.
 	Triggers *ObjectTriggers
+	// ExactID marks an id that the data grid's API would refuse or put in lower case. Only a module can use it.
+	ExactID bool
+	// Hidden marks an id that was deleted, and has entries again. The data grid's API hides it, but a module reads them.
+	Hidden bool
+}
+
+// IsMarked reports whether the data grid's API can't show the object.
+func (o Object) IsMarked() bool { return o.ExactID || o.Hidden }
+
+// CheckExactID refuses an id that no line of an export can have.
+func CheckExactID(id string) error {
+	if id == "" || len(id) > MaxExactIDBytes || strings.ContainsRune(id, 0) || !utf8.ValidString(id) {
+		return Errorf(CodeInvalid, "the id of an object must have 1 to %d bytes of UTF-8, and no zero byte", MaxExactIDBytes)
+	}
+	return nil
 }
 
 // Size is the length of the object's keys and values, and ObjectItemBytes for each entry, trigger,

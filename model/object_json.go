@@ -40,7 +40,7 @@ const (
 
 var (
 	formNames     = [...]string{formJSON: "entries", formText: "text", formBase64: "base64", formCRDTMap: "crdt_maps"}
-	objectMembers = slices.Concat([]string{"id", "collection", "partition", "triggers"}, formNames[:])
+	objectMembers = slices.Concat([]string{"id", "collection", "partition", "triggers", "exact_id", "hidden"}, formNames[:])
 )
 
 // AppendJSON appends the object as one line, without the newline. Equal objects give equal bytes,
@@ -88,6 +88,12 @@ func (o Object) appendJSON(line []byte, asText bool) []byte {
 		// Only invalid UTF-8 could make this fail.
 		triggers, _ := json.Marshal(o.Triggers, json.Deterministic(true), jsontext.AllowInvalidUTF8(true))
 		line = append(append(line, `,"triggers":`...), triggers...)
+	}
+	if o.ExactID {
+		line = append(line, `,"exact_id":true`...)
+	}
+	if o.Hidden {
+		line = append(line, `,"hidden":true`...)
 	}
 	return append(line, '}')
 }
@@ -157,8 +163,8 @@ func newLineDecoder(data []byte) *jsontext.Decoder {
 }
 
 // UnmarshalJSON reads one object. It stores a value of "entries" in its compact form, normalizes the
-// id, and takes a member that is null as absent. The result shares no memory with data. An error is
-// an *Error whose one problem has the line within data.
+// id unless it is marked as exact, and takes a member that is null as absent. The result shares no memory with data.
+// An error is an *Error whose one problem has the line within data.
 func (o *Object) UnmarshalJSON(data []byte) error {
 	*o = Object{}
 	d := newLineDecoder(data)
@@ -193,7 +199,7 @@ func (o *Object) UnmarshalJSON(data []byte) error {
 func givenTwice(key string) error { return fmt.Errorf("the key %.80q is given twice", key) }
 
 func (o *Object) read(d *jsontext.Decoder) error {
-	seen := make([]string, 0, 8)
+	seen, hasID := make([]string, 0, 8), false
 	err := readMembers(d, `expected an object such as {"id":"c1","entries":{"count":5}}`, func(name string) error {
 		if slices.Contains(seen, name) {
 			return givenTwice(name)
@@ -214,16 +220,30 @@ func (o *Object) read(d *jsontext.Decoder) error {
 		if err != nil {
 			return err
 		}
+		hasID = hasID || name == "id"
 		return o.setMember(name, value)
 	})
 	switch {
 	case err != nil:
 		return err
-	case o.ID == "":
+	case !hasID:
 		return errors.New(`the object has no "id"`)
 	case o.Size() > MaxObjectBytes:
 		return errObjectTooLarge
 	}
+	return o.settleID()
+}
+
+// settleID checks the id once its mark is known. It drops a mark that the id does not need.
+func (o *Object) settleID() error {
+	id, err := ObjectID(o.ID)
+	if o.ExactID = o.ExactID && id != o.ID; o.ExactID {
+		id, err = o.ID, CheckExactID(o.ID)
+	}
+	if err != nil {
+		return fmt.Errorf("the id %.200q is not valid: %w", o.ID, err)
+	}
+	o.ID = id
 	return nil
 }
 
@@ -251,10 +271,11 @@ func (o *Object) setMember(name string, value jsontext.Value) error {
 				return fmt.Errorf(`"id" must be a string or an integer, not %.40q`, text)
 			}
 		}
-		var err error
-		if o.ID, err = ObjectID(text); err != nil {
-			return fmt.Errorf("the id %.200q is not valid: %w", text, err)
-		}
+		o.ID = text
+	case "exact_id":
+		return readMark(name, value, &o.ExactID)
+	case "hidden":
+		return readMark(name, value, &o.Hidden)
 	case "collection":
 		if json.Unmarshal(value, &o.Collection) != nil {
 			return errors.New(`"collection" must be a string`)
@@ -273,6 +294,13 @@ func (o *Object) setMember(name string, value jsontext.Value) error {
 			return fmt.Errorf("%.200q is unknown or has the wrong type", "triggers"+string(wrong.JSONPointer))
 		}
 		return err
+	}
+	return nil
+}
+
+func readMark(name string, value jsontext.Value, mark *bool) error {
+	if json.Unmarshal(value, mark) != nil {
+		return fmt.Errorf(`%q must be true or false; the entries of an object belong in "entries"`, name)
 	}
 	return nil
 }

@@ -154,6 +154,8 @@ const (
 	ReasonObjectBackupVanished = "ObjectBackupVanished"
 	// ReasonFilesUnreadable: a guard could not read the files of a small volume, so a backup asked the data grid.
 	ReasonFilesUnreadable = "FilesUnreadable"
+	// ReasonObjectsLeftOut: a backup lacks objects that no further attempt could read.
+	ReasonObjectsLeftOut = "ObjectsLeftOut"
 )
 
 // BackedUp returns the deployment's ConditionBackedUp, or an empty condition.

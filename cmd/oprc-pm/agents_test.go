@@ -61,14 +61,18 @@ func startAgentSites(t *testing.T, count int) (*shops, []*agentSite) {
 			Cluster: name, Version: "test", Servers: []string{s.server}, Token: agentToken.FindString(ticket), Dir: dir,
 			CRM: strings.TrimPrefix(a.GRPCURL(), "http://"), Dial: dialOf(t.Context()), Logger: slog.New(slog.DiscardHandler),
 		}
-		a.applyDeployment("agent", `{"metadata": {"labels": {"app.kubernetes.io/name": "oprc-pm-agent"}, "annotations": {"oprc-pm/cluster": "`+name+`"}},
-			"spec": {"strategy": {"type": "Recreate"}, "selector": {"matchLabels": {"run": "agent"}},
-			"template": {"metadata": {"labels": {"run": "agent"}}, "spec": {"containers": [{"name": "agent", "image": "pm:1"}]}}}}`)
+		a.applyAgent("pm:1")
 		a.start()
 		sites[i] = a
 	}
 	s.awaitConnected(count)
 	return s, sites
+}
+
+func (a *agentSite) applyAgent(image string) {
+	a.applyDeployment("agent", `{"metadata": {"labels": {"app.kubernetes.io/name": "oprc-pm-agent"}, "annotations": {"oprc-pm/cluster": "`+a.cfg.Cluster+`"}},
+			"spec": {"strategy": {"type": "Recreate"}, "selector": {"matchLabels": {"run": "agent"}},
+			"template": {"metadata": {"labels": {"run": "agent"}}, "spec": {"containers": [{"name": "agent", "image": "`+image+`"}]}}}}`)
 }
 
 var agentToken = regexp.MustCompile(`oprc_\w{40,}`)

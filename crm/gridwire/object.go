@@ -23,14 +23,7 @@ const crdtMapType = 1
 // EncodeObject returns the entries and triggers of an object.
 func EncodeObject(o model.Object) (message []byte) {
 	if o.Triggers != nil {
-		var triggers []byte
-		for name, t := range o.Triggers.Functions {
-			triggers = appendItem(triggers, 1, name, encodeTargets(t.OnComplete, t.OnError))
-		}
-		for key, t := range o.Triggers.Data {
-			triggers = appendItem(triggers, 3, key, encodeTargets(t.OnCreate, t.OnUpdate, t.OnDelete))
-		}
-		message = AppendText(message, 3, triggers)
+		message = AppendText(message, 3, EncodeTriggers(o.Triggers))
 	}
 	var value []byte
 	for key, v := range o.Entries {
@@ -39,6 +32,17 @@ func EncodeObject(o model.Object) (message []byte) {
 			value = AppendNumber(value, 2, crdtMapType)
 		}
 		message = appendItem(message, 4, key, value)
+	}
+	return message
+}
+
+// EncodeTriggers returns the message that ReadTriggers reads.
+func EncodeTriggers(all *model.ObjectTriggers) (message []byte) {
+	for name, t := range all.Functions {
+		message = appendItem(message, 1, name, encodeTargets(t.OnComplete, t.OnError))
+	}
+	for key, t := range all.Data {
+		message = appendItem(message, 3, key, encodeTargets(t.OnCreate, t.OnUpdate, t.OnDelete))
 	}
 	return message
 }

@@ -71,18 +71,13 @@ func Run(ctx context.Context, cfg Config, addr string) {
 	loops.Wait()
 }
 
-// ServeObjects is Run without the watch, for the isolated data grid of a restore.
-func ServeObjects(ctx context.Context, cfg Config, addr string) {
-	answer(ctx, cfg, addr, func() tunnel.GuardReport { return tunnel.GuardReport{} })
-}
-
 // answer reports what the watch has found, and serves objects, until ctx ends.
 func answer(ctx context.Context, cfg Config, addr string, watched func() tunnel.GuardReport) {
 	objects := &worker{Config: cfg}
 	defer objects.waiting.Wait()
 	report := func() tunnel.GuardReport {
 		r := watched()
-		r.Held, r.Disk.ServesObjects = heldBytes(cfg.Dir), mayRead(cfg.Dir)
+		r.Held, r.Disk.ServesObjects, r.KnowsMarks = heldBytes(cfg.Dir), mayRead(cfg.Dir), true
 		r.Space, _ = SpaceOf(cfg.Dir) // zero means unknown
 		return r
 	}

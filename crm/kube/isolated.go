@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -21,6 +22,9 @@ import (
 // isolatedLabel holds the name of the volume on the Deployment of an isolated data grid, and on its pod.
 const isolatedLabel = "oprc-pm/isolated"
 
+// unspoolContainer is the init container that writes the objects which no call can write.
+const unspoolContainer = "unspool"
+
 // patienceForServer is how long a restore waits for the container that serves objects. It then calls the data grid.
 const patienceForServer = time.Minute
 
@@ -30,7 +34,8 @@ func (r *Restoration) volume() string { return model.BaseClaim(r.Claim) }
 func (r *Restoration) isolatedName() string { return r.volume() + "-isolated" }
 
 // Open starts the isolated data grid on a claim that is set aside, and returns it once it has opened all shards.
-func (r *Restoration) Open(ctx context.Context, claim string) (none model.RunningGrid, _ error) {
+// With unspool, its pod first adds the guard's spool to the files. Never set that for a claim that has served.
+func (r *Restoration) Open(ctx context.Context, claim string, unspool bool) (none model.RunningGrid, _ error) {
 	pair, err := r.n.claimsOf(ctx, claim)
 	if err != nil {
 		return none, err
@@ -39,20 +44,21 @@ func (r *Restoration) Open(ctx context.Context, claim string) (none model.Runnin
 	if c == nil || c.Metadata.deleting() || pair.aside(c) == "" {
 		return none, notYet("claim %s is gone, or is no longer set aside", claim)
 	}
+	fits := func(s *podSpec) bool { return s.claim() == claim && (!unspool || s.named(unspoolContainer) != nil) }
 	d, err := get[deployment](ctx, r.n, deployments, r.isolatedName())
 	switch {
 	case errors.Is(err, ErrNotFound):
-		return none, cmp.Or(r.startIsolated(ctx, claim), errIsolatedStarts)
+		return none, cmp.Or(r.startIsolated(ctx, claim, unspool), errIsolatedStarts)
 	case err != nil:
 		return none, err
-	case d.Metadata.deleting() || d.Spec.Template.Spec.claim() != claim:
+	case d.Metadata.deleting() || !fits(&d.Spec.Template.Spec):
 		return none, cmp.Or(r.stopIsolated(ctx), errIsolatedStarts)
 	}
 	own, err := list[pod](ctx, r.n, pods, isolatedLabel, r.volume())
 	if err != nil {
 		return none, err
 	}
-	own = slices.DeleteFunc(own, func(p pod) bool { return p.Spec.claim() != claim })
+	own = slices.DeleteFunc(own, func(p pod) bool { return !fits(&p.Spec) })
 	if !anyReady(own) {
 		return none, isolatedTrouble(&d, own, c)
 	}
@@ -105,7 +111,7 @@ func (r *Restoration) awaitShards(ctx context.Context, own []pod, grid model.Run
 }
 
 // startIsolated creates the Deployment of the isolated data grid. Kubernetes deletes it with the unit.
-func (r *Restoration) startIsolated(ctx context.Context, claim string) error {
+func (r *Restoration) startIsolated(ctx context.Context, claim string, unspool bool) error {
 	u, err := r.n.changeable(ctx, r.Unit.ID)
 	if err != nil {
 		return err
@@ -127,6 +133,14 @@ func (r *Restoration) startIsolated(ctx context.Context, claim string) error {
 	}
 	if err := isolate(pod, claim, agent); err != nil {
 		return err
+	}
+	if unspool {
+		first := maps.Clone(itemNamed(pod["containers"], guardContainer))
+		if first == nil {
+			return notYet("the data grid has lost its guard, which must write some of the objects")
+		}
+		first["name"], first["args"] = unspoolContainer, []any{"unspool", string(model.SyncPeriodic), model.VolumeMount}
+		pod["initContainers"] = []any{first}
 	}
 	// The unit's data grid will read the files that this one writes.
 	itemNamed(pod["containers"], gridContainer)["image"] = cmp.Or(gridOf(own).Image, u.grid().gridImage())
@@ -160,13 +174,17 @@ func isolate(pod map[string]any, claim string, agent tunnel.GuardImage) error {
 	}
 	container["env"], container["imagePullPolicy"] = env, "IfNotPresent"
 	delete(container, "envFrom")
+	// It reads a whole spool into its memory, which the limit for the class's daily work need not allow.
+	resources, _ := container["resources"].(map[string]any)
+	limits, _ := resources["limits"].(map[string]any)
+	delete(limits, "memory")
 	containers := []any{container}
 	// The cluster has admitted the unit's guard, so it admits this copy, which only serves objects.
 	if server := itemNamed(pod["containers"], guardContainer); server != nil && agent.ServesObjects {
 		server["image"], server["args"] = agent.Image, []any{"objects", string(model.SyncPeriodic), model.VolumeMount}
 		containers = append(containers, server)
 	}
-	// Nothing marks a new claim, so it is filled without a sync for each write.
+	// Nothing marks the journals of a new claim, so it is filled without a sync for each write.
 	delete(pod, "initContainers")
 	delete(pod, "shareProcessNamespace")
 	volume["persistentVolumeClaim"] = map[string]any{"claimName": claim}

@@ -33,7 +33,7 @@ func (s *Sim) serveGuard(ctx context.Context, grid platform.Process, conn io.Rea
 		return
 	}
 	disk, space, id, err := grid.Guard()
-	if err != nil || json.NewEncoder(conn).Encode(tunnel.GuardReport{Disk: disk, Space: space, VolumeID: id}) != nil {
+	if err != nil || json.NewEncoder(conn).Encode(tunnel.GuardReport{Disk: disk, Space: space, VolumeID: id, KnowsMarks: grid.GuardKnowsMarks()}) != nil {
 		return
 	}
 	if question[0] != tunnel.AskObjects || !disk.ServesObjects {
@@ -82,6 +82,14 @@ func (g guardSource) Ledger() string {
 }
 
 func (g guardSource) SetLedger(text string) error { return asGridError(g.grid.SetLedger(text)) }
+
+func (g guardSource) Spool(of guarded.Shard, batch []model.Object) error {
+	records := make([]platform.Record, len(batch))
+	for i, o := range batch {
+		records[i] = platform.Record{ID: o.ID, Deleted: o.Hidden, Contents: contentsOf(o)}
+	}
+	return asGridError(g.grid.Shard(of.Collection, of.Partition).Spool(records))
+}
 
 func (g guardSource) Open(_ context.Context, of guarded.Shard) (objects.Shard, error) {
 	shard := localShard{g, g.grid.Shard(of.Collection, of.Partition)}
@@ -139,7 +147,7 @@ func (l localShard) Get(ctx context.Context, id string, _ int) (o model.Object, 
 }
 
 func (l localShard) Set(ctx context.Context, o model.Object) error {
-	return l.call(ctx, "Set", func() error { return l.of.Set(o.ID, fields{gridwire.EncodeObject(o), new(error)}.contents()) })
+	return l.call(ctx, "Set", func() error { return l.of.Set(o.ID, contentsOf(o)) })
 }
 
 func (l localShard) DeleteEntries(ctx context.Context, id string, keys []string) error {
@@ -164,6 +172,10 @@ func asGridError(err error) error {
 		return model.Errorf(model.CodeClusterUnavailable, "the connection to the data grid ended")
 	}
 	return nil
+}
+
+func contentsOf(o model.Object) platform.Contents {
+	return fields{gridwire.EncodeObject(o), new(error)}.contents()
 }
 
 func objectOf(id string, c platform.Contents) model.Object {

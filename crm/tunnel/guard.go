@@ -36,6 +36,8 @@ type GuardReport struct {
 	Held  int64           `json:"held"`
 	// VolumeID is random, and changes only if the volume has lost its files. It is empty if it is unknown.
 	VolumeID string `json:"volume_id,omitempty"`
+	// KnowsMarks means that the guard serves and restores the objects of model.Object.IsMarked. That of release 0.12 does not.
+	KnowsMarks bool `json:"knows_marks,omitempty"`
 }
 
 // VitalsPath answers a GET with Vitals, in less than 1 KB. An agent of release 0.10 or earlier answers 404.

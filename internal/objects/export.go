@@ -25,7 +25,19 @@ type Exporter struct {
 	emit    func(model.Object) error
 	missing int
 	named   []string
+	// mayPass means that the data grid has failed to return some object, which a later attempt may get.
+	mayPass bool
 }
+
+// LeftOutError is the result of Exporter.Err if each attempt would lack the same objects, for their ids or their sizes.
+type LeftOutError struct {
+	error
+	Count int
+	// Names has the first ones, with their reasons.
+	Names string
+}
+
+func (e *LeftOutError) Unwrap() error { return e.error }
 
 // NewExporter returns an Exporter that calls emit for each object, on the goroutine that calls
 // Partition.
@@ -47,7 +59,11 @@ func (e *Exporter) Err() error {
 	if more := e.missing - len(e.named); more > 0 {
 		list += fmt.Sprintf("; and %d more", more)
 	}
-	return model.Errorf(model.CodeClusterFailed, "the export lacks %s that cannot be read: %s", model.Counted(e.missing, "object"), list)
+	err := model.Errorf(model.CodeClusterFailed, "the export lacks %s that cannot be read: %s", model.Counted(e.missing, "object"), list)
+	if e.mayPass {
+		return err
+	}
+	return &LeftOutError{err, e.missing, list}
 }
 
 // Partition emits the objects of a partition in the order of their ids, with the collection and the
@@ -81,6 +97,7 @@ func (e *Exporter) Partition(ctx context.Context, collection string, partition u
 			}
 		case why != "":
 			e.Lacks(collection, partition, r.id, why)
+			e.mayPass = e.mayPass || Addressable(r.id) && !r.isTooLarge
 		}
 	}
 	return group.Wait()
@@ -190,6 +207,8 @@ type reading struct {
 	object model.Object
 	found  bool
 	err    error
+	// isTooLarge is set by finish.
+	isTooLarge bool
 }
 
 // start reads the object in the usual case: it is small, and the first holder has it.
@@ -212,7 +231,7 @@ func (r *reading) finish(ctx context.Context) (why string, err error) {
 	for _, at := range r.listed {
 		r.object, r.found, err = at.shard.Get(ctx, r.id, model.MaxObjectBytes)
 		if message, refused := refusal(err); refused {
-			why = message
+			why, r.isTooLarge = message, model.CodeOf(err) == model.CodeTooLarge
 			continue
 		}
 		if r.found || err != nil {

@@ -99,9 +99,9 @@ func targetOf(name string, header *Header, target []model.ObjectCollection) (int
 }
 
 // CheckExport reads an export as a node sends it, to its end, and fails unless it is whole. It keeps
-// count at the number of objects so far. It parses only lines of more than MaxEntryBytes, and calls
-// tooLarge for each entry that an import could not write.
-func CheckExport(export io.Reader, count *atomic.Int64, tooLarge func(id, key string, size int)) error {
+// count at the number of objects so far. It parses only marked lines and those of more than MaxEntryBytes. It
+// calls marked for each object, and tooLarge for each entry, that an import could not write.
+func CheckExport(export io.Reader, count *atomic.Int64, marked func(id string), tooLarge func(id, key string, size int)) error {
 	r := NewReader(export)
 	for {
 		o, err := r.next(MaxEntryBytes)
@@ -114,6 +114,9 @@ func CheckExport(export io.Reader, count *atomic.Int64, tooLarge func(id, key st
 			return err
 		}
 		count.Store(int64(r.count))
+		if o.IsMarked() {
+			marked(o.ID)
+		}
 		for key, value := range o.Entries {
 			if size := len(key) + len(value.Data); size > MaxEntryBytes {
 				tooLarge(o.ID, key, size)

@@ -38,7 +38,7 @@ func (r *Reader) Header() *Header { return r.header }
 // the end of a whole file. A fault of the file has the code invalid, and its message names the line.
 func (r *Reader) Next() (model.Object, error) { return r.next(0) }
 
-// next returns an empty object for each one that a Writer has written with fewer than skipBelow bytes.
+// next returns an empty object for each one that a Writer has written without a mark, and with fewer than skipBelow bytes.
 func (r *Reader) next(skipBelow int) (model.Object, error) {
 	for {
 		text, at, err := r.split.next()
@@ -49,7 +49,7 @@ func (r *Reader) next(skipBelow int) (model.Object, error) {
 			return model.Object{}, err
 		}
 		var o model.Object
-		if len(text) >= skipBelow || !bytes.HasPrefix(text, []byte(`{"id":`)) {
+		if len(text) >= skipBelow || !bytes.HasPrefix(text, []byte(`{"id":`)) || bytes.HasSuffix(bytes.TrimSpace(text), []byte(`:true}`)) {
 			err = o.UnmarshalJSON(text)
 		}
 		if err != nil {

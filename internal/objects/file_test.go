@@ -139,13 +139,13 @@ func TestExportCutOffAnywhereIsRefused(t *testing.T) {
 	for n := range len(wholeExport) - 1 {
 		part := wholeExport[:n]
 		_, fileErr := CheckFile(strings.NewReader(part), collectionsNamed("a", "b"))
-		exportErr := CheckExport(strings.NewReader(part), new(atomic.Int64), nil)
+		exportErr := CheckExport(strings.NewReader(part), new(atomic.Int64), nil, nil)
 		for _, err := range []error{fileErr, exportErr} {
 			if err == nil || n > 0 && !strings.Contains(err.Error(), "cut off") {
 				t.Errorf("%q: got %v", part, err)
 			}
 		}
-		if err := CheckExport(io.MultiReader(strings.NewReader(part), iotest.ErrReader(io.ErrClosedPipe)), new(atomic.Int64), nil); !errors.Is(err, io.ErrClosedPipe) {
+		if err := CheckExport(io.MultiReader(strings.NewReader(part), iotest.ErrReader(io.ErrClosedPipe)), new(atomic.Int64), nil, nil); !errors.Is(err, io.ErrClosedPipe) {
 			t.Errorf("%q, then a broken connection: got %v", part, err)
 		}
 	}
@@ -192,7 +192,7 @@ func TestCheckExport(t *testing.T) {
 	}
 	var told []any
 	var count atomic.Int64
-	err := CheckExport(&export, &count, func(id, key string, size int) { told = append(told, id, key, size) })
+	err := CheckExport(&export, &count, nil, func(id, key string, size int) { told = append(told, id, key, size) })
 	if diff := cmp.Diff(told, []any{"large", "k", MaxEntryBytes + 1}); diff != "" || count.Load() != 3 || err != nil {
 		t.Errorf("got %d, %v (-got +want)\n%s", count.Load(), err, diff)
 	}
@@ -201,7 +201,7 @@ func TestCheckExport(t *testing.T) {
 		t.Fatal(err)
 	}
 	for file, want := range map[string]string{export.String(): "the pod is gone", plainLines: "the first line of the export is missing"} {
-		if err := CheckExport(strings.NewReader(file), &count, nil); err == nil || !strings.Contains(err.Error(), want) {
+		if err := CheckExport(strings.NewReader(file), &count, nil, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", file, err, want)
 		}
 	}

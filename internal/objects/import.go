@@ -38,6 +38,24 @@ func Import(ctx context.Context, shard Shard, batch []model.Object, overwrite bo
 	return (&importer{shard: shard, overwrite: overwrite}).run(ctx, batch)
 }
 
+// SkipMarked splits a batch into the objects for Import, and the failures of those that no call can write.
+func SkipMarked(batch []model.Object) (rest []model.Object, skipped []model.ImportFailure) {
+	for _, o := range batch {
+		f := model.ImportFailure{ID: o.ID, Collection: o.Collection, Partition: o.Partition}
+		switch {
+		case o.ExactID:
+			f.Reason, f.Message = model.ImportRefused, "an import can write only ids of 1 to 160 characters of a-z0-9._:-; objects restore brings this object back"
+		case o.Hidden:
+			f.Reason, f.Message = model.ImportHidden, `the id was deleted and then written again; use objects restore, or remove "hidden" from the line to import it as an ordinary object`
+		default:
+			rest = append(rest, o)
+			continue
+		}
+		skipped = append(skipped, f)
+	}
+	return rest, skipped
+}
+
 // Load is Import for a shard that has nothing but these objects, or parts of them, and is compared afterwards. It
 // writes a small object with one call, and does not read it.
 func Load(ctx context.Context, shard Shard, batch []model.Object) (model.ImportResult, error) {

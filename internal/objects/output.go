@@ -20,4 +20,6 @@ type Output struct {
 	Slow func()
 	// FellBack is told why the export has to list the objects through the data grid, although that has a guard.
 	FellBack func(why error)
+	// LeftOut is told of objects that no attempt could read. If it is nil, they fail the export.
+	LeftOut func(*LeftOutError)
 }

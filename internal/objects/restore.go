@@ -16,6 +16,9 @@ const fillBytes = 1 << 20
 // ErrNotWritten is the cause of Fill's error if the data grid did not take some object.
 var ErrNotWritten = errors.New("an object was not written")
 
+// NeedsSpool reports whether no call can write an object, so that a restore must add it to the data grid's files.
+func NeedsSpool(o model.Object) bool { return o.IsMarked() || (&importing{Object: o}).measure() != nil }
+
 // Digest identifies a set of objects with their places and contents, whatever their order.
 type Digest struct {
 	Count int                     `json:"count"`

@@ -11,6 +11,8 @@ type folder struct {
 	collection string
 	objects    map[address]object
 	locked     bool
+	// spool is not saved, so the end of the simulator is like a power cut before its sync.
+	spool []Record
 }
 
 // openDisk reads the shards of a starting data grid from its volume. If another data grid has
@@ -41,6 +43,7 @@ func (c *Cluster) openDisk(s *share) {
 			c.platform.store(s, at, state)
 		}
 		f.locked, f.objects = true, map[address]object{}
+		c.unspool(s, partition)
 	}
 }
 

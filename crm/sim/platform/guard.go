@@ -9,7 +9,7 @@ import (
 )
 
 // The simulator runs only the first container of a pod. A second one is the guard of a volume, which runs whenever the
-// first one does. An init container can only keep the pod from starting.
+// first one does. An init container can keep the pod from starting, and can add the spool of a restore to the volume.
 
 // initContainer is the part of an init container that the simulator uses.
 type initContainer struct {
@@ -47,8 +47,7 @@ func (c *Cluster) showGuard(p *pod, status, state tree) {
 	}
 }
 
-// Guard returns what the guard beside the process reports. All volumes share a disk of 100 GiB. An image with the tag
-// 0.11 has the guard of that release.
+// Guard returns what the guard beside the process reports. All volumes share a disk of 100 GiB.
 func (g Process) Guard() (disk model.UnitDisk, space model.DiskSpace, volumeID string, err error) {
 	err = g.do(func() error {
 		if v := g.pod.claim; v != nil { // a new platform repeats the uids of an earlier one
@@ -62,8 +61,7 @@ func (g Process) Guard() (disk model.UnitDisk, space model.DiskSpace, volumeID s
 		default:
 			disk.Reason = model.ReasonNotMarked
 		}
-		containers := g.pod.set.spec.Containers
-		disk.ServesObjects = !strings.HasSuffix(containers[len(containers)-1].Image, ":0.11")
+		disk.ServesObjects = !g.hasGuardOf("0.11")
 		switch g.cluster.volumes() {
 		case DiskFull:
 			disk.Full, space = model.FullNow, model.DiskSpace{Used: 100 << 30}
@@ -74,6 +72,15 @@ func (g Process) Guard() (disk model.UnitDisk, space model.DiskSpace, volumeID s
 	})
 	return disk, space, volumeID, err
 }
+
+// hasGuardOf reports whether the guard has an earlier release. The tag of its image says so.
+func (g Process) hasGuardOf(release string) bool {
+	containers := g.pod.set.spec.Containers
+	return strings.HasSuffix(containers[len(containers)-1].Image, ":"+release)
+}
+
+// GuardKnowsMarks reports whether the guard is newer than release 0.12.
+func (g Process) GuardKnowsMarks() bool { return !g.hasGuardOf("0.11") && !g.hasGuardOf("0.12") }
 
 // SetLedger replaces what the guard reports about publications.
 func (g Process) SetLedger(text string) error {
@@ -107,4 +114,29 @@ func (h Shard) Records(first string) (page []Record, _ error) {
 		return nil
 	})
 	return page, err
+}
+
+// Spool keeps records beside the shard's folder, until a pod with the right init container starts.
+func (h Shard) Spool(records []Record) error {
+	return h.do(func(s *share) error {
+		f := s.folders[h.partition]
+		if f == nil {
+			return notFound("the shard has no folder")
+		}
+		f.spool = append(f.spool, records...)
+		return nil
+	})
+}
+
+// unspool does the work of that init container, if the pod has it.
+func (c *Cluster) unspool(s *share, partition uint32) {
+	if inits := s.pod.set.spec.InitContainers; len(inits) == 0 || !slices.Contains(inits[0].Args, "unspool") {
+		return
+	}
+	f := s.folders[partition]
+	for _, r := range f.spool {
+		state := object{Contents: Contents{Triggers: r.Triggers}, deleted: r.Deleted}
+		_ = c.platform.write(s, address{partition, r.ID}, state.with(r.Entries...)) // the restore's comparison notices it
+	}
+	f.spool = nil
 }

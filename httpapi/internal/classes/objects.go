@@ -51,7 +51,7 @@ func idPrefix(rq web.Request) (string, error) {
 		return "", err
 	}
 	if prefix, err = model.ObjectID(prefix); err != nil {
-		return "", web.InvalidField("prefix", "no id begins with this prefix: ids have up to 160 letters, digits or characters of ._:-, and there are no wildcards")
+		return "", web.InvalidField("prefix", "a prefix has up to 160 letters, digits or characters of ._:-, and there are no wildcards")
 	}
 	return prefix, nil
 }
@@ -197,7 +197,7 @@ func objectRef(rq web.Request) (ref model.ObjectRef, asText bool, err error) {
 	if ref.ID, _, err = rq.Query("id"); err != nil {
 		return ref, false, err
 	}
-	if ref.ID, err = model.ObjectID(ref.ID); err != nil {
+	if err := model.CheckExactID(ref.ID); err != nil {
 		return ref, false, web.InvalidField("id", "%v", err)
 	}
 	return ref, asText, rq.CheckSpelling()
@@ -255,16 +255,15 @@ func readObject(ctx context.Context, rq web.Request, m *grids.Map, ref model.Obj
 	if err := plans.CheckCollections(rq, &m.Deployment, c.Name); err != nil {
 		return o, err
 	}
-	shard, err := m.OpenOne(ctx, c.Name, ref.Partition)
-	if err != nil {
-		return o, err
-	}
-	o, found, err := shard.Get(ctx, ref.ID, model.MaxObjectBytes)
+	o, found, err := m.Get(ctx, grids.ShardName{Collection: c.Name, Partition: ref.Partition}, ref.ID)
 	switch {
 	case err != nil:
 		return o, m.Cause(ctx, err)
 	case !found && (len(m.Collections) > 1 || c.Partitions > 1):
-		list := "oprc-pm objects list " + shell.Quote(m.Deployment.Key) + " --prefix " + ref.ID
+		list := "oprc-pm objects list " + shell.Quote(m.Deployment.Key)
+		if prefix, err := model.ObjectID(ref.ID); err == nil {
+			list += " --prefix " + prefix
+		}
 		if m.Cluster != "" {
 			list += " --cluster " + shell.Quote(m.Cluster)
 		}

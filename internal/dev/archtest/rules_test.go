@@ -104,7 +104,7 @@ var rooms = []room{
 	{path: "internal/objects/fjall", about: "reads the files of the storage engine fjall", mayImport: []string{"internal/wait"}},
 	{path: "internal/objects/resumable", about: "a stream that outlasts its connections, and leaves room on a thin link"},
 	{path: "internal/objects/guarded", about: "the protocol in which a guard serves objects, and sends only differences", mayImport: []string{"internal/objects", "internal/objects/resumable", "internal/wait", "model"}},
-	{path: "internal/objects/shardfiles", about: "turns the records in a data grid's files into objects", mayImport: []string{"crm/gridwire", "internal/objects/fjall", "internal/objects/guarded", "internal/wait", "model"}, testsMayImport: []string{"internal/objects"}},
+	{path: "internal/objects/shardfiles", about: "turns the records in a data grid's files into objects", mayImport: []string{"crm/gridwire", "internal/objects/fjall", "internal/objects/guarded", "internal/objects", "internal/namedfile", "internal/wait", "model"}},
 	{path: "internal/manifest", about: "the documents of a file as one set, and how they differ from the stored ones", mayImport: []string{"internal/manifest/export", "model"}},
 	{path: "internal/namedfile", about: "writing the files that people name: links, pipes and permissions stay"},
 	{path: "internal/auth/pki", about: "the certificates and keys by which nodes and clients know each other", mayImport: []string{"internal/namedfile", "internal/auth/secretfile", "internal/shell"}},

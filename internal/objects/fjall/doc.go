@@ -1,5 +1,5 @@
 // Package fjall reads a database of the storage engine fjall, in its format 3, while another process writes to it.
-// It never writes, takes no lock, and knows nothing of objects.
+// It knows nothing of objects. Only [Append] writes and takes the lock, so it needs a database that no process has open.
 //
 // A database is a folder:
 //

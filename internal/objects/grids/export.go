@@ -126,12 +126,7 @@ func (m *Map) WriteExport(ctx context.Context, shards []*HeldShard, file *object
 
 // guardedExport describes shards to their guards. It fetches the base only if one of them has a guard.
 func (m *Map) guardedExport(ctx context.Context, shards []*HeldShard) *guarded.Export {
-	e := &guarded.Export{Spool: m.output.Spool, Admit: func(ctx context.Context, bytes int) error {
-		if bytes > SmallObjectBytes {
-			return m.Large.Take(ctx)
-		}
-		return nil
-	}}
+	e := &guarded.Export{Spool: m.output.Spool, Admit: m.Large.admit}
 	for _, h := range shards {
 		e.Shards, e.Unnamed = append(e.Shards, h.grids[0].locate(h.ShardName)), m.Collections[0].Name
 		if h.grids[0].guard != nil && e.Base == nil && m.output.Base != nil {
@@ -149,7 +144,9 @@ func (m *Map) ExportAll(ctx context.Context, to objects.Output, before func() er
 	if err == nil {
 		err = m.WriteExport(ctx, shards, file, before)
 	}
-	if err != nil {
+	if left, is := errors.AsType[*objects.LeftOutError](err); is && to.LeftOut != nil {
+		to.LeftOut(left)
+	} else if err != nil {
 		_ = file.Flush() // the next attempt can use these lines
 		return 0, WithoutOffer(m.Cause(ctx, err))
 	}

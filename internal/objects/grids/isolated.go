@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"slices"
 
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/guarded"
@@ -27,11 +28,11 @@ func (s *Service) Isolated(ctx context.Context, key string, grid model.RunningGr
 
 // Fill writes the objects of an export to an isolated data grid, and returns their digest. It tells written of each
 // batch. If it is repeated, a guard gets only the batches that differ. The code invalid means that the export does not
-// fit the data grid.
-func (m *Map) Fill(ctx context.Context, export io.Reader, written func(count int)) (objects.Digest, error) {
+// fit the data grid. spools means that some objects wait in the guard's spool.
+func (m *Map) Fill(ctx context.Context, export io.Reader, written func(count int)) (_ objects.Digest, spools bool, _ error) {
 	var h *HeldShard
 	mayHave := false
-	return objects.Fill(export, func(batch []model.Object, want objects.Digest) (result model.ImportResult, err error) {
+	all, err := objects.Fill(export, func(batch []model.Object, want objects.Digest) (result model.ImportResult, err error) {
 		defer m.Large.End()
 		if name := (ShardName{batch[0].Collection, batch[0].Partition}); h == nil || h.ShardName != name {
 			if !m.grids[0].holds(name) {
@@ -42,10 +43,16 @@ func (m *Map) Fill(ctx context.Context, export io.Reader, written func(count int
 			}
 			mayHave = true
 		}
+		needsSpool := slices.ContainsFunc(batch, objects.NeedsSpool)
+		if needsSpool {
+			if err := m.RequireMarks(ctx); err != nil {
+				return result, err
+			}
+		}
 		err = h.either(ctx, func(guard *guarded.Client, shard guarded.Shard) (err error) {
 			if mayHave { // an earlier attempt has written the batches in the same order
 				has, err := guard.Digest(ctx, shard, guarded.Span{First: batch[0].ID, Last: batch[len(batch)-1].ID}, func(int) {})
-				if mayHave = has.Count > 0; err != nil || has == want {
+				if mayHave = has.Count > 0 || needsSpool; err != nil || has == want {
 					return err
 				}
 			}
@@ -60,7 +67,24 @@ func (m *Map) Fill(ctx context.Context, export io.Reader, written func(count int
 		}
 		return result, err
 	})
+	return all, m.needsMarks, err
 }
+
+// RequireMarks keeps an isolated data grid to the way through its guard, because no other way reaches spooled objects.
+func (m *Map) RequireMarks(ctx context.Context) error {
+	g := m.grids[0]
+	m.needsMarks = true
+	switch err := m.chooseWay(ctx, g); {
+	case err != nil, g.guard != nil && g.knowsMarks:
+		return err
+	case g.GuardIsDown, g.knowsMarks:
+		return model.Errorf(model.CodeClusterUnavailable, "the guard of the isolated data grid does not serve its objects")
+	}
+	return errNoSpool
+}
+
+var errNoSpool = model.Errorf(model.CodeInvalid, "the backup has ids or large entries that only a guard of release 0.13 or later can write, and none serves this volume; "+
+	"upgrade the agent and run oprc-pm rollout restart, or bring the other objects back with oprc-pm objects import --from-backup")
 
 // Digest returns the digest of all objects of an isolated data grid. It tells counted of its progress.
 func (m *Map) Digest(ctx context.Context, counted func(count int)) (all objects.Digest, _ error) {

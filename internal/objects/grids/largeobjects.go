@@ -68,6 +68,14 @@ func (t *LargeTurn) Take(ctx context.Context) error {
 	return nil
 }
 
+// admit takes the turn if so many bytes need it.
+func (t *LargeTurn) admit(ctx context.Context, bytes int) error {
+	if bytes > SmallObjectBytes {
+		return t.Take(ctx)
+	}
+	return nil
+}
+
 func leavePlaces(places []chan struct{}) {
 	for _, place := range places {
 		<-place

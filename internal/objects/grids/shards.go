@@ -30,6 +30,8 @@ type Map struct {
 	resumes bool
 	// isIsolated means that it has the data grid of a restore. That may restart, because its objects are compared in the end.
 	isIsolated bool
+	// needsMarks is set by RequireMarks.
+	needsMarks bool
 	// output is that of a backup.
 	output objects.Output
 	// units are those that may hold shards, one in each cluster.
@@ -219,15 +221,6 @@ func (m *Map) outlast(ctx context.Context, call func() error) error {
 		return objects.Outlast(ctx, call)
 	}
 	return call()
-}
-
-// OpenOne opens a shard in the preferred one of its holders, for calls about single objects.
-func (m *Map) OpenOne(ctx context.Context, collection string, partition uint32) (objects.Shard, error) {
-	holders, err := m.holders(collection, partition)
-	if err != nil {
-		return nil, err
-	}
-	return m.open(ctx, holders[0], collection, partition)
 }
 
 // Confirm checks that the data grids that were used are still the ones that serve. A pod that was

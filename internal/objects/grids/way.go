@@ -23,10 +23,10 @@ const smallVolume = 16 << 20
 type way struct {
 	isChosen bool
 	// guard is nil if the calls go to the data grid. The rest is from the guard's report.
-	guard   *guarded.Client
-	wasFull bool
-	held    int64
-	ledger  string
+	guard               *guarded.Client
+	wasFull, knowsMarks bool
+	held                int64
+	ledger              string
 }
 
 // chooseWay connects to the guard of a data grid, if that serves objects. A guard that is down or silent is an
@@ -46,7 +46,7 @@ func (m *Map) chooseWay(ctx context.Context, g *Grid) error {
 	if g.isChosen = true; !report.Disk.ServesObjects {
 		return conn.Close()
 	}
-	g.wasFull, g.held, g.ledger = report.Disk.Full != "", report.Held, report.Disk.Published
+	g.wasFull, g.knowsMarks, g.held, g.ledger = report.Disk.Full != "", report.KnowsMarks, report.Held, report.Disk.Published
 	g.guard = guarded.Connect(conn, guarded.Config{
 		Slow: func() {
 			if m.output.Slow != nil {
@@ -68,7 +68,7 @@ func (m *Map) chooseWay(ctx context.Context, g *Grid) error {
 // calls take its place, and the error is dropped.
 func (m *Map) fallBack(g *Grid, err error) error {
 	switch unreadable, _ := errors.AsType[*model.Error](err); {
-	case !errors.Is(err, guarded.ErrUnreadable):
+	case !errors.Is(err, guarded.ErrUnreadable), m.needsMarks:
 		return err
 	case g.held > smallVolume && !m.isIsolated: // an isolated data grid has no callers to hold up
 		return model.Errorf(model.CodeClusterFailed, "%s; the volume is too large to list through the data grid, see \"What can go wrong\" in docs/objects.md", unreadable.Message)
@@ -90,7 +90,7 @@ func (m *Map) closeGuard(g *Grid) {
 
 // locate describes a shard to the guard.
 func (g *Grid) locate(name ShardName) guarded.Shard {
-	shard := guarded.Shard{Collection: name.Collection, Partition: name.Partition, Port: g.Port, Process: g.Process, WasFull: g.wasFull}
+	shard := guarded.Shard{Collection: name.Collection, Partition: name.Partition, Port: g.Port, Process: g.Process, WasFull: g.wasFull, Marks: g.knowsMarks}
 	for _, c := range g.Collections {
 		if c.Name == name.Collection {
 			shard.Folder = c.Folders[name.Partition]
@@ -161,8 +161,9 @@ func (h *HeldShard) List(ctx context.Context, prefix string, cursor []byte, limi
 	return page, next, err
 }
 
-// Import is objects.Import.
+// Import is objects.Import for the objects without a mark. The others fail.
 func (h *HeldShard) Import(ctx context.Context, batch []model.Object, overwrite bool) (result model.ImportResult, _ error) {
+	batch, skipped := objects.SkipMarked(batch)
 	err := h.either(ctx, func(guard *guarded.Client, shard guarded.Shard) (err error) {
 		result, err = guard.Import(ctx, shard, batch, overwrite)
 		return err
@@ -170,5 +171,6 @@ func (h *HeldShard) Import(ctx context.Context, batch []model.Object, overwrite 
 		result, err = objects.Import(ctx, h.opened[0], batch, overwrite)
 		return err
 	})
+	result.Failed = append(result.Failed, skipped...)
 	return result, err
 }

@@ -4,22 +4,33 @@ import (
 	"bufio"
 	"bytes"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"io"
+	"strings"
 
-	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 )
 
 // rangeLines is the size of a range. headBytes of a line hold its id, its collection and its partition.
-const rangeLines, headBytes = 1000, 2048
+const rangeLines, headBytes = 1000, maxQuotedID + 2048
 
 // splitHead returns the id of a line, and the members after it that name its shard. It parses nothing else.
-func splitHead(line []byte) (id, place []byte, ok bool) {
-	line, isObject := bytes.CutPrefix(line[:min(len(line), headBytes)], []byte(`{"id":"`))
-	head, _, hasEntries := bytes.Cut(line, []byte(`,"entries":{`))
-	id, place, _ = bytes.Cut(head, []byte(`"`))
-	return id, place, isObject && hasEntries && len(id) > 0
+func splitHead(line []byte) (id string, place []byte, ok bool) {
+	line, isObject := bytes.CutPrefix(line[:min(len(line), headBytes)], []byte(`{"id":`))
+	head, _, hasEntries := bytes.Cut(line, []byte(`,"entries":{`)) // an id has its quotes escaped
+	if !isObject || !hasEntries || !bytes.HasPrefix(head, []byte(`"`)) {
+		return "", nil, false
+	}
+	plain, place, _ := bytes.Cut(head[1:], []byte(`"`))
+	if id = string(plain); strings.Contains(id, `\`) {
+		quoted := json.NewDecoder(bytes.NewReader(head))
+		if quoted.Decode(&id) != nil {
+			return "", nil, false
+		}
+		place = head[quoted.InputOffset():]
+	}
+	return id, place, model.CheckExactID(id) == nil
 }
 
 // placeOf returns the members that name a shard in its lines.
@@ -62,9 +73,9 @@ func (c *baseCursor) fits() bool {
 	head, _, _ = bytes.Cut(head, []byte("\n"))
 	id, place, ok := splitHead(head)
 	shard, isKnown := c.order[string(place)]
-	isLater := shard > c.shard || shard == c.shard && string(id) > c.id
-	if ok && isKnown && isLater && objects.Addressable(string(id)) {
-		c.shard, c.id, c.isPending = shard, string(id), true
+	isLater := shard > c.shard || shard == c.shard && id > c.id
+	if ok && isKnown && isLater {
+		c.shard, c.id, c.isPending = shard, id, true
 	}
 	return c.isPending
 }

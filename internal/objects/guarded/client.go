@@ -117,10 +117,37 @@ func (c *Client) do(ctx context.Context, call func() error) error {
 	return err
 }
 
+// ask sends a request, and waits for a message of one kind.
+func (c *Client) ask(r request, kind byte) (message, error) {
+	if err := c.wire.tell(kindRequest, r); err != nil {
+		return message{}, err
+	}
+	return c.wire.next(kind)
+}
+
+// Get returns the object with exactly this id. The shard must have Marks. admit is that of Export.
+func (c *Client) Get(ctx context.Context, shard Shard, id string, admit func(context.Context, int) error) (o model.Object, found bool, _ error) {
+	err := c.do(ctx, func() error {
+		m, err := c.ask(request{Op: opGet, Shard: shard, Span: Span{First: id, Last: id}}, kindLine)
+		if found = err == nil && m.size > 0; !found {
+			return err
+		}
+		line, err := (&Export{Admit: admit}).readLine(ctx, m)
+		if err == nil && (o.UnmarshalJSON(line) != nil || o.ID != id || o.Collection != "") {
+			return violation("another object than was asked for")
+		}
+		return err
+	})
+	return o, found && err == nil, err
+}
+
 // List returns the first objects of a span. It leaves their collection and their partition empty.
 func (c *Client) List(ctx context.Context, shard Shard, span Span, limit int) (page []model.ObjectSummary, _ error) {
 	err := c.do(ctx, func() error {
-		err := cmp.Or(c.wire.tell(kindRequest, request{Op: opList, Shard: shard, Span: span, Count: limit}), c.wire.expectJSON(kindAnswer, &page))
+		m, err := c.ask(request{Op: opList, Shard: shard, Span: span, Count: limit}, kindAnswer)
+		if err == nil {
+			err = m.decodeUpTo(maxPage, &page)
+		}
 		for i, o := range page {
 			if i >= limit || !span.has(o.ID) {
 				return violation("a page with other objects than were asked for")
@@ -158,7 +185,7 @@ func (c *Client) Import(ctx context.Context, shard Shard, batch []model.Object, 
 	return c.write(ctx, request{Op: opImport, Shard: shard, Count: len(batch), Overwrite: overwrite}, batch)
 }
 
-// Load has the guard run objects.Load.
+// Load has the guard run objects.Load. If the shard has Marks, the guard spools the objects that need it.
 func (c *Client) Load(ctx context.Context, shard Shard, batch []model.Object) (model.ImportResult, error) {
 	return c.write(ctx, request{Op: opLoad, Shard: shard, Count: len(batch)}, batch)
 }

@@ -171,7 +171,8 @@ func (r *receiver) receiveChanges(ctx context.Context, i int) ([]byte, error) {
 				r.e.Lacks(r.Shard.Collection, r.Shard.Partition, o.ID, printable(o.Why))
 			}
 			if r.missing++; r.missing > mostMissing {
-				err = model.Errorf(model.CodeClusterFailed, "more than %d objects cannot be read, such as %.200q (%s)", mostMissing, o.ID, printable(o.Why))
+				err = model.Errorf(model.CodeClusterFailed, "more than %d objects cannot be read, such as %.200q (%s); "+
+					"if the guard is older than release 0.13, upgrade the agent and run oprc-pm rollout restart", mostMissing, o.ID, printable(o.Why))
 			}
 		}
 		if err != nil {
@@ -183,7 +184,7 @@ func (r *receiver) receiveChanges(ctx context.Context, i int) ([]byte, error) {
 // drop passes over the lines of the base before a place in the range. With the id of a new line, it stops after that id.
 func (r *receiver) drop(before int, id string) {
 	for base := r.e.copying; r.passed < before && base.peek(r.at) && (id == "" || base.id <= id); r.passed++ {
-		if base.id != id {
+		if base.id != id && objects.Addressable(base.id) {
 			r.vanished.add(base.id)
 		}
 		_ = base.copyLine(io.Discard) // half a line is dropped as well
@@ -207,13 +208,13 @@ func (r *receiver) keep(i int, kept stretch) error {
 
 // receiveLine takes a new line of a range that has so many in the base.
 func (r *receiver) receiveLine(ctx context.Context, m message, span Span, inBase int) error {
-	line, err := r.readLine(ctx, m)
+	line, err := r.e.readLine(ctx, m)
 	if err != nil {
 		return err
 	}
 	var o model.Object
 	switch id, place, ok := splitHead(line); {
-	case !ok, bytes.IndexByte(line, '\n') != len(line)-1, o.UnmarshalJSON(line) != nil, o.ID != string(id):
+	case !ok, bytes.IndexByte(line, '\n') != len(line)-1, o.UnmarshalJSON(line) != nil, o.ID != id:
 		return violation("a line that is no object")
 	case string(place) != r.place, o.Collection != r.Named, o.Partition != r.Shard.Partition:
 		return violation("an object of another shard")
@@ -227,22 +228,22 @@ func (r *receiver) receiveLine(ctx context.Context, m message, span Span, inBase
 }
 
 // readLine asks for the memory of a large line only once all of it has arrived, if it can.
-func (r *receiver) readLine(ctx context.Context, m message) ([]byte, error) {
+func (e *Export) readLine(ctx context.Context, m message) ([]byte, error) {
 	size := min(m.size, model.MaxObjectLineBytes)
-	if size > maxMessage && r.e.Spool != nil {
-		arrived, err := r.e.Spool(io.LimitReader(m.in, int64(size)))
+	if size > maxMessage && e.Spool != nil {
+		arrived, err := e.Spool(io.LimitReader(m.in, int64(size)))
 		if err != nil {
 			return nil, err
 		}
 		defer arrived.Close()
 		m.in = arrived
 	}
-	if err := r.e.Admit(ctx, int(size)); err != nil {
+	if err := e.Admit(ctx, int(size)); err != nil {
 		return nil, err
 	}
 	line, err := m.read(size)
 	if err != nil {
 		return nil, err
 	}
-	return line, r.e.Admit(ctx, model.EstimateObjectSize(line))
+	return line, e.Admit(ctx, model.EstimateObjectSize(line))
 }

@@ -101,6 +101,31 @@ func TestUnreadableObjectsAreNamed(t *testing.T) {
 	})
 }
 
+// Fault: A module has written an id with escapes, is just writing to a deleted id, and uses ids that no line can have.
+// Expected: Only a node that asks gets the marked lines, and they cross the link once. The other ids are named.
+func TestMarkedLines(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.put("b0", `"A\`+strings.Repeat("\x01", model.MaxExactIDBytes-3), 10_000)
+		reused := Stored{Object: model.Object{ID: "cart", Entries: map[string]model.ObjectValue{"n": {Data: []byte("1")}}}, EntryCount: 1, InDoubt: true}
+		w.files["a0"]["cart"], w.files["b0"]["cart"] = reused, reused
+		first := w.export()
+		if !strings.HasSuffix(first.text, `"exact_id":true}`+"\n"+`{"id":"cart","collection":"b","entries":{"n":1},"hidden":true}`+"\n"+`{"count":2}`+"\n") {
+			w.Errorf("got %v, and %s", first.err, first.text)
+		}
+		if next := w.export(first.text); next.err != nil || next.text != first.text || next.up > 1000 {
+			w.Errorf("without a change: got %v, and the guard sent %d bytes", next.err, next.up)
+		}
+		for _, id := range []string{"", strings.Repeat("x", model.MaxExactIDBytes+1)} {
+			w.files["b0"][id] = Stored{Object: model.Object{ID: id}, Exists: true, EntryCount: 1}
+		}
+		w.files["b0"]["before-zero"] = Stored{Object: model.Object{ID: "before-zero"}, IsContinued: true}
+		last := w.export(first.text)
+		if left, is := errors.AsType[*objects.LeftOutError](last.err); !is || left.Count != 3 || last.text != first.text {
+			w.Errorf("got %v", last.err)
+		}
+	})
+}
+
 // Fault: The uplink is cut during an export: for two minutes, while the disk lacks room, and for good.
 // Expected: The first one goes on with its snapshot. The others fail, and the guard drops their sessions.
 func TestOutages(t *testing.T) {

@@ -1,9 +1,11 @@
 package guarded
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
@@ -21,26 +23,23 @@ type job struct {
 	drawn sample
 }
 
-var errEnough = errors.New("the scan has passed its last id")
+// isObject reports whether the node counts what the files hold under an id as an object.
+func (j *job) isObject(o Stored) bool { return o.Exists || j.Shard.Marks && o.EntryCount > 0 }
 
-// scan visits the ids of a span. visit may end it with errEnough.
-func scan(ctx context.Context, files Snapshot, span Span, visit func(Stored) error) error {
-	err := files.Scan(max(span.First, span.Prefix), func(o Stored) error {
-		if !span.has(o.ID) || ctx.Err() != nil {
-			return errEnough
+// scan visits the ids of a span that the node expects. Release 0.12 matches a prefix only as it is written.
+func (j *job) scan(ctx context.Context, span Span, visit func(Stored) error) error {
+	return scan(ctx, j.files, span, func(o Stored) error {
+		if !j.Shard.Marks && !strings.HasPrefix(o.ID, span.Prefix) {
+			return nil
 		}
 		return visit(o)
 	})
-	if errors.Is(err, errEnough) {
-		return ctx.Err()
-	}
-	return err
 }
 
 func (j *job) list(ctx context.Context) error {
 	var page []model.ObjectSummary
-	if err := scan(ctx, j.files, j.Span, func(o Stored) error {
-		if o.Exists {
+	if err := j.scan(ctx, j.Span, func(o Stored) error {
+		if j.isObject(o) && model.CheckExactID(o.ID) == nil {
 			page = append(page, model.ObjectSummary{ID: o.ID, Version: o.Version, Entries: o.EntryCount})
 		}
 		if len(page) >= j.Count {
@@ -53,27 +52,64 @@ func (j *job) list(ctx context.Context) error {
 	return j.tell(kindAnswer, page)
 }
 
+// get answers with the line of the only id in the span, or with nothing.
+func (j *job) get(ctx context.Context) error {
+	var line []byte
+	if err := j.each(ctx, j.Span, func(o model.Object, why string) error {
+		if why != "" {
+			return errors.New(why)
+		}
+		line = o.AppendJSON(nil)
+		return errEnough
+	}); err != nil {
+		return err
+	}
+	return cmp.Or(j.send(kindLine, line), j.flush())
+}
+
 // each visits the objects of a span. For one that can't be read, it passes only the id, and says why.
 func (j *job) each(ctx context.Context, span Span, visit func(o model.Object, why string) error) error {
-	return scan(ctx, j.files, span, func(o Stored) (err error) {
-		switch {
-		case !o.Exists && !(o.IsSalvaged && objects.Addressable(o.ID)):
-		case !objects.Addressable(o.ID):
-			return visit(o.Object, objects.Unaddressable)
-		case o.IsTooLarge:
-			return visit(o.Object, fmt.Sprintf("the object has more than %d bytes", model.MaxObjectBytes))
-		case o.InDoubt:
-			o.Object, o.Exists, err = j.grid.Get(ctx, o.ID, model.MaxObjectBytes)
-		case j.drawn.add(o.ID) == 1:
-			// Another encoding shows here, before the node has taken any line.
-			err = j.verify(ctx, []string{o.ID})
+	return j.scan(ctx, span, func(o Stored) error {
+		err := j.read(ctx, o, visit)
+		if err == nil && o.IsContinued && j.Shard.Marks {
+			return visit(model.Object{ID: o.ID}, "a longer id has a zero byte at this place")
 		}
-		if err != nil || !o.Exists {
+		return err
+	})
+}
+
+// read is each for one id.
+func (j *job) read(ctx context.Context, o Stored, visit func(o model.Object, why string) error) error {
+	isAddressable, isObject := objects.Addressable(o.ID), j.isObject(o)
+	o.ExactID, o.Hidden = !isAddressable, isObject && !o.Exists
+	switch badID := model.CheckExactID(o.ID); {
+	case !isObject && !(o.IsSalvaged && isAddressable):
+		return nil
+	case badID != nil && o.EntryCount == 0: // nothing can delete such an id, but a module can delete its entries
+		return nil
+	case badID != nil:
+		return visit(o.Object, badID.Error())
+	case o.ExactID && !j.Shard.Marks:
+		return visit(o.Object, objects.Unaddressable)
+	case o.IsTooLarge:
+		return visit(o.Object, fmt.Sprintf("the object has more than %d bytes", model.MaxObjectBytes))
+	case o.ExactID: // the data grid would answer for another id
+	case o.InDoubt:
+		served, isServed, err := j.grid.Get(ctx, o.ID, model.MaxObjectBytes)
+		if err != nil || !isServed && !o.Hidden {
 			return err
 		}
-		o.Collection, o.Partition = j.Named, j.Shard.Partition
-		return visit(o.Object, "")
-	})
+		if isServed {
+			o.Object = served
+		}
+	case j.drawn.add(o.ID) == 1:
+		// Another encoding shows here, before the node has taken any line.
+		if err := j.verify(ctx, []string{o.ID}); err != nil {
+			return err
+		}
+	}
+	o.Collection, o.Partition = j.Named, j.Shard.Partition
+	return visit(o.Object, "")
 }
 
 func (j *job) digest(ctx context.Context) error {
@@ -109,7 +145,7 @@ func (j *job) write(ctx context.Context) (err error) {
 	var result model.ImportResult
 	switch j.Op {
 	case opLoad:
-		result, err = objects.Load(ctx, j.grid, batch)
+		result, err = j.load(ctx, batch)
 	case opMerge:
 		result, err = j.merge(ctx, batch)
 	default:
@@ -119,4 +155,21 @@ func (j *job) write(ctx context.Context) (err error) {
 		return err
 	}
 	return j.tell(kindAnswer, result)
+}
+
+// load writes a batch of a restore. It spools the objects that no call can write.
+func (j *job) load(ctx context.Context, batch []model.Object) (model.ImportResult, error) {
+	var called, spooled []model.Object
+	for _, o := range batch {
+		if j.Shard.Marks && objects.NeedsSpool(o) {
+			spooled = append(spooled, o)
+		} else {
+			called = append(called, o)
+		}
+	}
+	result, err := objects.Load(ctx, j.grid, called)
+	if err == nil && len(spooled) > 0 {
+		result.Written, err = result.Written+len(spooled), j.source.Spool(j.Shard, spooled)
+	}
+	return result, err
 }

@@ -11,7 +11,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/oprc/oprc-pm/model"
@@ -33,7 +32,7 @@ const (
 )
 
 // The operations of a request.
-const opList, opExport, opDigest, opImport, opLoad = "list", "export", "digest", "import", "load"
+const opList, opGet, opExport, opDigest, opImport, opLoad = "list", "get", "export", "digest", "import", "load"
 
 // These are the steps of a delivery.
 const opBegin, opCompare, opMerge, opFinish = "begin", "compare", "merge", "finish"
@@ -42,8 +41,11 @@ const (
 	sessionIDBytes = 16
 	// shortHashBytes of a line's salted SHA-256 stand for it within its range. The range's sum notices a collision.
 	shortHashBytes = 6
-	// maxMessage limits all messages but lines and requests.
+	// maxMessage limits all messages but lines, pages and requests.
 	maxMessage = 1 << 20
+	// maxQuotedID is the length of the longest id with the longest escapes. maxPage has room for a listing of such ids.
+	maxQuotedID = 6 * model.MaxExactIDBytes
+	maxPage     = maxMessage + model.MaxObjectsPerRequest*maxQuotedID
 	// history is how far the compression looks back.
 	history = 512 << 10
 	// flushEvery is how long a message may wait for further ones.
@@ -65,20 +67,8 @@ type Shard struct {
 	Process string `json:"process"`
 	// WasFull means that the volume has been full, so a journal may be torn.
 	WasFull bool `json:"was_full,omitempty"`
-}
-
-// Span selects the ids with a prefix, from First to Last. Each may be empty.
-type Span struct {
-	Prefix string `json:"prefix,omitempty"`
-	First  string `json:"first,omitempty"`
-	Last   string `json:"last,omitempty"`
-}
-
-// Following returns the first possible id after an id.
-func Following(id string) string { return id + "\x01" }
-
-func (s Span) has(id string) bool {
-	return strings.HasPrefix(id, s.Prefix) && id >= s.First && (s.Last == "" || id <= s.Last)
+	// Marks means that both ends know the lines of model.Object.IsMarked, the request get and the spool. Release 0.12 does not.
+	Marks bool `json:"marks,omitempty"`
 }
 
 type request struct {

@@ -30,6 +30,8 @@ type Source interface {
 	Open(ctx context.Context, shard Shard) (objects.Shard, error)
 	// Snapshot has each write that the data grid has acknowledged before. The caller must close it.
 	Snapshot(ctx context.Context, shard Shard) (Snapshot, error)
+	// Spool keeps objects on the volume, until a restore has them added to the files before the data grid starts.
+	Spool(shard Shard, batch []model.Object) error
 	// LacksRoom reports whether the files that snapshots keep open are in the way.
 	LacksRoom() bool
 	// Ledger returns the text of the volume's Ledger, or "". SetLedger replaces it on the disk, after all writes that
@@ -48,8 +50,10 @@ type Snapshot interface {
 // Stored is what the files hold under one id.
 type Stored struct {
 	model.Object
-	// Exists is false for an object that is deleted, or not yet created.
+	// Exists is false for an object that is deleted, or not yet created. A deleted one may have entries again.
 	Exists bool
+	// IsContinued means that the files also have entries of an id that continues this one with a zero byte.
+	IsContinued bool
 	// InDoubt means that only the data grid knows the content, as in the middle of a write. IsSalvaged means that
 	// the same holds for Exists, because a torn journal may have writes that failed.
 	InDoubt, IsSalvaged bool
@@ -187,7 +191,7 @@ func (s *Server) answer(ctx context.Context, w *wire) error {
 	case opCompare:
 		return j.compareGroups(ctx)
 	}
-	read := map[string]func(context.Context) error{opList: j.list, opDigest: j.digest, opExport: j.export}[j.Op]
+	read := map[string]func(context.Context) error{opList: j.list, opGet: j.get, opDigest: j.digest, opExport: j.export}[j.Op]
 	if read == nil {
 		return violation("the unknown request %q", j.Op)
 	}

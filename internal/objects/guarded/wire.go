@@ -109,8 +109,10 @@ func (m message) read(most uint64) ([]byte, error) {
 	return payload, err
 }
 
-func (m message) decode(into any) error {
-	payload, err := m.read(maxMessage)
+func (m message) decode(into any) error { return m.decodeUpTo(maxMessage, into) }
+
+func (m message) decodeUpTo(most uint64, into any) error {
+	payload, err := m.read(most)
 	if err == nil && json.Unmarshal(payload, into) != nil {
 		return violation("an unreadable message of kind %q", m.kind)
 	}

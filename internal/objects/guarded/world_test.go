@@ -3,6 +3,7 @@ package guarded
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -19,8 +20,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// shards are those of each export. Their folders are the keys of world.files and world.served.
-var shards = []Shard{{Collection: "a", Folder: "a0"}, {Collection: "a", Partition: 1, Folder: "a1"}, {Collection: "b", Folder: "b0"}}
+// shards are those of each export. Their folders are the keys of world.files and world.served. Only the last one
+// asks for marks.
+var shards = []Shard{{Collection: "a", Folder: "a0"}, {Collection: "a", Partition: 1, Folder: "a1"}, {Collection: "b", Folder: "b0", Marks: true}}
 
 // world is a guard in synthetic time, whose files and data grid a test can set apart.
 type world struct {
@@ -76,6 +78,8 @@ func inWorld(t *testing.T, test func(*world)) {
 }
 
 func (w *world) LacksRoom() bool { return w.isShort.Load() }
+
+func (*world) Spool(Shard, []model.Object) error { return errors.ErrUnsupported }
 
 func (w *world) Snapshot(_ context.Context, s Shard) (Snapshot, error) {
 	w.mu.Lock()

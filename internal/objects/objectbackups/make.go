@@ -28,7 +28,8 @@ const packingLevel = 2
 // storeTimeout limits a call to the store, or a removal after a failure.
 const storeTimeout = 10 * time.Second
 
-// Request backs up one of the subject's Clusters now, to all destinations. The warning tells of pinned backups.
+// Request backs up one of the subject's Clusters now, to all destinations. The warning tells of pinned backups,
+// and of objects that were left out.
 func (a *Archive) Request(ctx context.Context, s *Subject, cluster string, export Export) (_ model.ObjectBackup, warning string, _ error) {
 	b, warning, err := a.backUp(ctx, s, model.ObjectBackup{Cluster: cluster, Requested: true}, a.Destinations, export)
 	if len(b.destinations) > 0 {
@@ -65,8 +66,11 @@ func (a *Archive) backUp(ctx context.Context, s *Subject, like model.ObjectBacku
 		b.leftWith = s.servedIn(b.Cluster)
 	}
 	var fellBack error
+	var leftOut *objects.LeftOutError
 	earlier := &base{archive: a, folder: b.folder}
-	own, sum, err := a.pack(ctx, &b, export, objects.Output{Base: earlier.fetch, Spool: a.Spool, FellBack: func(why error) { fellBack = why }})
+	own, sum, err := a.pack(ctx, &b, export, objects.Output{
+		Base: earlier.fetch, Spool: a.Spool, FellBack: func(why error) { fellBack = why }, LeftOut: func(left *objects.LeftOutError) { leftOut = left },
+	})
 	earlier.newest.close() // a destination on this disk may need its room
 	defer func() { earlier.end(own, len(b.destinations) > 0, failed) }()
 	if err != nil {
@@ -98,10 +102,16 @@ func (a *Archive) backUp(ctx context.Context, s *Subject, like model.ObjectBacku
 		a.tell(ctx, s.Key, b.Cluster, model.EventWarning, model.ReasonObjectBackupPinned, warning)
 	}
 	if fellBack != nil {
-		text := fmt.Sprintf("backup %s%s was read through the data grid, which works only while the volume is small: %s; "+
+		text := fmt.Sprintf("backup %s%s was read through the data grid, which hides reused ids, and works only while the volume is small: %s; "+
 			"if the platform is newer than the agent, upgrade the agent and run oprc-pm rollout restart", b.ID, ofCluster(b.Cluster), MessageOf(fellBack))
 		a.tell(ctx, s.Key, b.Cluster, model.EventWarning, model.ReasonFilesUnreadable, text)
 		warning = cmp.Or(warning, text)
+	}
+	if leftOut != nil && len(b.destinations) > 0 {
+		text := fmt.Sprintf("backup %s%s lacks %s that cannot be read", b.ID, ofCluster(b.Cluster), model.Counted(leftOut.Count, "object"))
+		// The event names no object, because viewers read it.
+		a.tell(ctx, s.Key, b.Cluster, model.EventWarning, model.ReasonObjectsLeftOut, text+"; oprc-pm objects backups --now gives the ids and the causes")
+		warning = strings.TrimPrefix(warning+"; "+text+": "+leftOut.Names, "; ")
 	}
 	return b, warning, failed
 }

@@ -28,6 +28,8 @@ type filling struct {
 	// writtenBy is the process of the data grid that has taken all objects, and digest is theirs.
 	writtenBy string
 	digest    objects.Digest
+	// spools means that some objects reach the files only when the data grid's pod starts anew.
+	spools bool
 	// isCompared means that a later process has returned the same objects.
 	isCompared bool
 	spoilt     int
@@ -74,7 +76,7 @@ func (w *worker) fillClaim(ctx context.Context, f *facts, site *kube.Restoration
 	if err := site.CreateClaim(ctx); err != nil {
 		return err
 	}
-	grid, err := site.Open(ctx, f.Claim)
+	grid, err := site.Open(ctx, f.Claim, w.filling.spools && w.filling.writtenBy != "")
 	if err != nil {
 		return err
 	}
@@ -164,13 +166,18 @@ func (w *worker) write(ctx context.Context, g *grids.Map) (err error) {
 	export, pipe := io.Pipe()
 	defer func() { _ = export.Close() }() // it ends the reading
 	reading.Go(func() { pipe.CloseWithError(w.filling.export(ctx, pipe)) })
-	if w.filling.digest, err = g.Fill(ctx, export, w.progress.add); model.CodeOf(err) == model.CodeInvalid {
+	if w.filling.digest, w.filling.spools, err = g.Fill(ctx, export, w.progress.add); model.CodeOf(err) == model.CodeInvalid {
 		return finalError{err}
 	}
 	return err
 }
 
 func (w *worker) compare(ctx context.Context, g *grids.Map) error {
+	if w.filling.spools {
+		if err := g.RequireMarks(ctx); err != nil {
+			return err
+		}
+	}
 	found, err := g.Digest(ctx, w.progress.add)
 	if err != nil {
 		return err

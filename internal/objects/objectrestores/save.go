@@ -64,7 +64,7 @@ func (w *worker) isUnreadable(f *facts, err error) bool {
 // save backs up the objects on a replaced claim, and notes the backup on the claim.
 func (w *worker) save(ctx context.Context, f *facts, site *kube.Restoration, claim string) error {
 	if w.saved == "" {
-		grid, err := site.Open(ctx, claim)
+		grid, err := site.Open(ctx, claim, false)
 		if err != nil {
 			return err
 		}
@@ -81,6 +81,7 @@ func (w *worker) backUp(ctx context.Context, f *facts, g *grids.Map) error {
 	}
 	b, err := w.Archive.SaveReplaced(ctx, &f.ObjectRestore, func(ctx context.Context, to objects.Output) (int, error) {
 		to.Slow = w.stepAside()
+		to.LeftOut = nil // the next restore deletes a claim that counts as saved
 		return g.ExportAll(ctx, to, func() error { w.progress.add(1); return nil })
 	})
 	if err == nil {

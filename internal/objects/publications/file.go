@@ -55,6 +55,8 @@ func readFile(text io.Reader, d *model.Deployment) (*file, error) {
 		switch {
 		case o.Triggers != nil:
 			return fmt.Errorf("the object %q has triggers, and a publication writes only entries; remove them", o.ID)
+		case o.IsMarked():
+			return fmt.Errorf(`the object %.200q has "exact_id" or "hidden", and only a restore can write such objects`, o.ID)
 		case o.Size() > objects.MaxEntryBytes:
 			return fmt.Errorf("the object %q has %d bytes, and a published one may have %d", o.ID, o.Size(), objects.MaxEntryBytes)
 		case len(f.lines) == model.MaxPublicationObjects:

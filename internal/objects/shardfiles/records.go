@@ -5,7 +5,7 @@
 //	0x01                  triggers, as in a call
 //	0x11, length, name    an entry: length, data, type
 //
-// Anything else is an error, because it may be an object in a newer form.
+// Anything else is an error, because it may be an object in a newer form. A restore also writes such records (spool.go).
 package shardfiles
 
 import (
@@ -21,7 +21,7 @@ import (
 
 const (
 	metadataKey, triggersKey, entryKind = "\x00", "\x01", "\x11"
-	metadataBytes                       = 11
+	metadataBytes, deletedAt            = 11, 8
 	// The types of values.
 	byteType, crdtMapType = "\x00", "\x01"
 )
@@ -42,9 +42,14 @@ func scan(files *fjall.Snapshot, first string, visit func(guarded.Stored) error)
 		if r.InJournal && files.IsTorn() {
 			o.InDoubt, o.IsSalvaged = true, true
 		}
-		if !o.add(key, r) && !continuesID(key) {
+		if o.add(key, r) {
+			return nil
+		}
+		continues, isEntry := continuesID(key)
+		if !continues {
 			return fmt.Errorf("%w: a record of kind %#.1x", fjall.ErrUnknown, key)
 		}
+		o.IsContinued = o.IsContinued || isEntry
 		return nil
 	})
 	switch {
@@ -58,18 +63,18 @@ func scan(files *fjall.Snapshot, first string, visit func(guarded.Stored) error)
 	return nil
 }
 
-// continuesID reports whether a key belongs to an id with a zero byte in it. A module can write such ids, but no call
-// lists, reads or deletes them, so they are no objects.
-func continuesID(key []byte) bool {
+// continuesID reports whether a key belongs to an id with a zero byte in it, and whether it is that of an entry.
+// A module can write such ids, but their keys are ambiguous.
+func continuesID(key []byte) (continues, isOfEntry bool) {
 	for _, rest, more := bytes.Cut(key, []byte{0}); more; _, rest, more = bytes.Cut(rest, []byte{0}) {
 		name, isEntry := bytes.CutPrefix(rest, []byte(entryKind))
 		_, behind, hasName := cutCounted(name)
 		isWholeEntry := isEntry && hasName && len(behind) == 0
 		if isWholeEntry || string(rest) == metadataKey || string(rest) == triggersKey {
-			return true
+			return true, isWholeEntry
 		}
 	}
-	return false
+	return false, false
 }
 
 func unreadable(err error) error { return fmt.Errorf("%w: %w", guarded.ErrUnreadable, err) }
@@ -98,8 +103,8 @@ func (o *object) add(key []byte, r fjall.Record) bool {
 	case r.Deleted:
 		return true
 	case string(key) == metadataKey && len(r.Value) >= metadataBytes:
-		o.Version, o.Exists, o.settled = binary.LittleEndian.Uint64(r.Value), r.Value[8] == 0, r.Sequence+1
-		return r.Value[8] <= 1
+		o.Version, o.Exists, o.settled = binary.LittleEndian.Uint64(r.Value), r.Value[deletedAt] == 0, r.Sequence+1
+		return r.Value[deletedAt] <= 1
 	case string(key) == triggersKey:
 		var triggers model.ObjectTriggers
 		err := gridwire.ReadTriggers(r.Value, &triggers)
@@ -116,6 +121,7 @@ func (o *object) addEntry(key, value []byte) bool {
 	name, rest, hasName := cutCounted(key)
 	data, kind, _ := cutCounted(value)
 	o.EntryCount++
+	o.Exists = o.Exists || o.settled == 0 // a power cut may have come before the first metadata
 	o.size += len(name) + len(data) + model.ObjectItemBytes
 	if o.IsTooLarge = o.size > model.MaxObjectBytes; o.IsTooLarge {
 		clear(o.Entries)

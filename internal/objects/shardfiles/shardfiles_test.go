@@ -18,7 +18,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/objects/guarded"
 )
 
-// The platform's data grid (commit 0c06175) has written the two shards in testdata, and release 0.11 has exported them
+// The platform's data grid (commit 0c06175) has written the two shards in volume.zip, and release 0.11 has exported them
 // through its calls. They have triggers, binary and large values, and deleted entries and objects. fjall has then
 // compacted the second shard into a table.
 
@@ -30,7 +30,12 @@ func must(t *testing.T, err error) {
 
 func unzip(t *testing.T) string {
 	t.Helper()
-	archive, err := zip.OpenReader("testdata/volume.zip")
+	return unzipFile(t, "testdata/volume.zip")
+}
+
+func unzipFile(t *testing.T, name string) string {
+	t.Helper()
+	archive, err := zip.OpenReader(name)
 	must(t, err)
 	defer archive.Close()
 	dir := t.TempDir()
@@ -110,7 +115,8 @@ func TestRecords(t *testing.T) {
 	} {
 		o, got := newObject("o"), "known"
 		o.add([]byte(metadataKey), fjall.Record{Value: []byte(zeros + "\x00\x00\x00"), Sequence: 5})
-		if !o.add([]byte(c.key), fjall.Record{Value: []byte(c.value), Sequence: c.sequence}) && !continuesID([]byte(c.key)) {
+		continues, _ := continuesID([]byte(c.key))
+		if !o.add([]byte(c.key), fjall.Record{Value: []byte(c.value), Sequence: c.sequence}) && !continues {
 			got = "unknown"
 		} else if o.InDoubt {
 			got = "in doubt"

@@ -37,8 +37,8 @@ func NewVolume(dir string, budget int) *Volume {
 
 // Snapshot implements a method of guarded.Source.
 func (v *Volume) Snapshot(ctx context.Context, of guarded.Shard) (guarded.Snapshot, error) {
-	if below, err := filepath.Rel(v.dir, of.Folder); err != nil || !filepath.IsLocal(below) {
-		return nil, unreadable(fmt.Errorf("the folder %q is not on the volume", of.Folder))
+	if err := v.requireOwn(of); err != nil {
+		return nil, err
 	}
 	for {
 		if s, err := v.tryOpen(ctx, of); s != nil || err != nil {
@@ -48,6 +48,13 @@ func (v *Volume) Snapshot(ctx context.Context, of guarded.Shard) (guarded.Snapsh
 			return nil, ctx.Err()
 		}
 	}
+}
+
+func (v *Volume) requireOwn(of guarded.Shard) error {
+	if below, err := filepath.Rel(v.dir, of.Folder); err != nil || !filepath.IsLocal(below) {
+		return unreadable(fmt.Errorf("the folder %q is not on the volume", of.Folder))
+	}
+	return nil
 }
 
 // tryOpen returns nil if other shards have the memory.

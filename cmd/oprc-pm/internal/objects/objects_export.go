@@ -113,6 +113,10 @@ func (p commands) exportObjects(ctx context.Context, c *client.Client, export *o
 	for _, text := range export.warnings {
 		p.Warn("deployment/"+key, text)
 	}
+	if export.marked > 0 {
+		p.Warn("deployment/"+key, fmt.Sprintf(`the export is whole, but an import skips %s with "exact_id" or "hidden", such as %.100q. `+
+			"Only objects restore brings those back, from a backup", model.Counted(export.marked, "object"), export.lastMarked))
+	}
 	if len(export.tooLarge) > 0 {
 		p.Warn("deployment/"+key, fmt.Sprintf("the export is whole, but an import cannot bring back an object with an entry of more than %d bytes. "+
 			"Have the class split these entries before you give up the objects: %s", objects.MaxEntryBytes, model.NameList(export.tooLarge)))
@@ -148,6 +152,9 @@ type objectExport struct {
 	count atomic.Int64
 	// tooLarge names the entries that an import would refuse.
 	tooLarge []string
+	// marked counts the objects that an import would skip.
+	marked     int
+	lastMarked string
 	// warnings are those of the node.
 	warnings []string
 }
@@ -178,8 +185,10 @@ func (p commands) receiveExport(ctx context.Context, c *client.Client, e *object
 			n, writing = w.Write(b)
 		}
 		return n, writing
-	})), &e.count, func(id, key string, size int) {
-		e.tooLarge = append(e.tooLarge, fmt.Sprintf("%.100q of object %s (%s)", key, id, humanize.IBytes(uint64(size))))
+	})), &e.count, func(id string) {
+		e.marked, e.lastMarked = e.marked+1, id
+	}, func(id, key string, size int) {
+		e.tooLarge = append(e.tooLarge, fmt.Sprintf("%.100q of object %s (%s)", key, cli.Cell(id), humanize.IBytes(uint64(size))))
 	})
 	switch {
 	case writing != nil:

@@ -57,6 +57,9 @@ A line is one object, and needs only the id:
   triggers    {"data_trigger": {"KEY": {"on_create": [CALL], "on_update": …, "on_delete": …}},
                "func_trigger": {"METHOD": {"on_complete": [CALL], "on_error": …}}}
               A CALL has cls_id and fn_id, and may have partition_id, object_id and req_options.
+  exact_id    an export sets it if a module has used any other id, such as one with capitals
+  hidden      an export sets it if the id was deleted, and has entries again
+              An import skips and names the objects with either mark; objects restore writes them.
 
 If the deployment has none of the collections that an export names, they are paired in order.
 

@@ -94,15 +94,16 @@ func (p commands) objectsGetCommand() *cobra.Command {
 		Short: "Print one object",
 		Long: `Print one object with its entries and triggers. A pipe or file gets the exact line that
 an export has for it, and a terminal gets it indented. objects import --help explains
-the members.
+the members. If no object has exactly this id, it is read in lower case.
 
 Nothing derives the partition from the id. To find the partition and the collection of an
 object, use objects list --prefix ID.`,
 		Example: `  oprc-pm objects get cart ann
   oprc-pm objects get cart ann --partition 3 | oprc-pm objects import cart-test -f -`,
 		Args: cli.UsageArgs(cobra.ExactArgs(2)),
-		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if ref.ID, err = model.ObjectID(args[1]); err != nil {
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ref.ID = args[1]
+			if err := model.CheckExactID(ref.ID); err != nil {
 				return cli.Usagef("%v", err)
 			}
 			return p.WithClient(func(c *client.Client) error { return p.getObject(cmd.Context(), c, args[0], ref) })

@@ -47,7 +47,7 @@ func (p commands) awaitModules(ctx context.Context, urls []string) error {
 
 func (p commands) guardCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:   "guard prepare|watch|objects|work always|periodic DIR [URL...]",
+		Use:   "guard prepare|watch|objects|work|unspool always|periodic DIR [URL...]",
 		Short: "Protect the writes on a volume; the pods of data grids run this",
 		Long: `The control plane puts this command into the pod of each data grid on a volume at a site.
 You never need to run it.
@@ -57,7 +57,9 @@ waits for the router in OPRC_ZENOH_PEERS, and for the modules at the URLs.
 
 watch syncs unmarked journals every second, and restarts the data grid when its full
 volume has room again. It also serves the objects in DIR to the control plane, and
-objects does only that. Both start work for it, as a child process.`,
+objects does only that. Both start work for it, as a child process.
+
+unspool is a step of a restore. It adds the objects that no call can write to the files.`,
 		Example: `  oprc-pm agent guard prepare always /data
   oprc-pm agent guard watch always /data`,
 		Args: cli.UsageArgs(cobra.MinimumNArgs(3)),
@@ -73,6 +75,9 @@ objects does only that. Both start work for it, as a child process.`,
 			case args[0] == "prepare":
 				guard.Prepare(cmd.Context(), cfg, p.Getenv("OPRC_ZENOH_PEERS"))
 				return p.awaitModules(cmd.Context(), args[3:])
+			case args[0] == "unspool":
+				guard.Unspool(cmd.Context(), cfg)
+				return nil
 			case args[0] == "work":
 				return work(cmd.Context(), cfg.Dir)
 			case run != nil:
@@ -80,7 +85,7 @@ objects does only that. Both start work for it, as a child process.`,
 				run(cmd.Context(), cfg, fmt.Sprint("127.0.0.1:", tunnel.GuardPort))
 				return nil
 			}
-			return cli.Usagef("the first argument must be prepare, watch, objects or work, got %q", args[0])
+			return cli.Usagef("the first argument must be prepare, watch, objects, work or unspool, got %q", args[0])
 		},
 	}
 }

@@ -1,0 +1,46 @@
+package grids
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Get reads one object from the preferred holder of its shard: the one with exactly this id, or else the one with the id
+// in lower case. An ordinary object needs no guard, so it can be read while that is down, or while a file is damaged.
+func (m *Map) Get(ctx context.Context, name ShardName, id string) (o model.Object, found bool, err error) {
+	holders, err := m.holders(name.Collection, name.Partition)
+	if err != nil {
+		return o, false, err
+	}
+	g := holders[0]
+	shard, err := m.open(ctx, g, name.Collection, name.Partition)
+	if err != nil {
+		return o, false, err
+	}
+	normal, invalid := model.ObjectID(id)
+	if normal != id {
+		if o, found, err = m.getFromFiles(ctx, g, name, id); invalid != nil && !g.knowsMarks {
+			return o, false, cmp.Or(err, model.Invalid([]model.Problem{{Path: "id", Message: invalid.Error()}}))
+		}
+		if found || invalid != nil {
+			return o, found, err
+		}
+	}
+	if o, found, err := shard.Get(ctx, normal, model.MaxObjectBytes); found || err != nil {
+		return o, found, err
+	}
+	if err == nil {
+		o, found, _ = m.getFromFiles(ctx, g, name, normal) // after an error, the data grid's answer stands
+	}
+	return o, found, err
+}
+
+// getFromFiles finds nothing unless the data grid has a guard that knows marks.
+func (m *Map) getFromFiles(ctx context.Context, g *Grid, name ShardName, id string) (model.Object, bool, error) {
+	if err := m.chooseWay(ctx, g); err != nil || !g.knowsMarks {
+		return model.Object{}, false, err
+	}
+	return g.guard.Get(ctx, g.locate(name), id, m.Large.admit)
+}
