@@ -73,6 +73,7 @@ export function ObjectView({ document, clusters, place, command }: {
       <div class="object">
         <div>
           {reading.error && <Refusal error={reading.error} />}
+          {object?.hidden && <p class="soft">This object was deleted, and then written again. A module reads these entries, but the gateway hides them.</p>}
           {entries && <Entries of={entries} />}
           {object && <Triggers of={object} />}
           {object && (
@@ -90,7 +91,9 @@ export function ObjectView({ document, clusters, place, command }: {
         {found && (
           <section aria-label="Call a method">
             <h3>Call a method</h3>
-            {found.collection ? (
+            {found.exact_id ? (
+              <p class="soft">Only a module can use this id. A call from outside would be refused, or would go to the id in lower case.</p>
+            ) : found.collection ? (
               <p class="soft">The console and oprc-pm invoke call only objects of the first collection. To call this one, use the platform's gateway.</p>
             ) : (
               <Invoke document={document} clusters={[]} only={{ object: id, ...(cluster && { cluster }), ...(parted && { partition }) }} called={reading.again} />

@@ -139,6 +139,10 @@ export interface StoredObject {
   text?: Record<string, string>;
   base64?: Record<string, string>;
   crdt_maps?: Record<string, string>;
+  /** Only a module can use this id. */
+  exact_id?: boolean;
+  /** The id was deleted, and has entries again. */
+  hidden?: boolean;
   /** The calls, by the method or the entry's key, and then by the event. */
   triggers?: Partial<Record<"func_trigger" | "data_trigger", Record<string, Record<string, TriggerTarget[]>>>>;
 }
