@@ -51,6 +51,7 @@ var releases = []release{
 	{name: "0.10", level: 19, maxKind: 38, format: storage.PinnedClassFormat},
 	{name: "0.11", level: 20, maxKind: 42, format: storage.OlderEventsFormat},
 	{name: "0.12", level: 21, maxKind: 44, format: storage.PublicationsFormat},
+	{name: "0.13", level: 22, maxKind: 44},
 }
 
 // ownFeatures is the level of this program.

@@ -63,7 +63,7 @@ func TestEveryFieldReachesTheCRM(t *testing.T) {
 	}
 	for part := range reflect.TypeFor[fields]().Fields() {
 		for field := range part.Type.Fields() {
-			if field.Name == "Volume" {
+			if part.Name == "Grid" && (field.Name == "Volume" || field.Type == reflect.TypeFor[*model.Quantity]()) {
 				continue // it goes to Kubernetes
 			}
 			var given fields

@@ -100,7 +100,7 @@ func (c *platformClient) Deploy(ctx context.Context, from Origin, unit model.Dep
 		if err := c.prepareSecrets(ctx, &unit); err != nil {
 			return err
 		}
-		if err := c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, "", unit.Functions...); !errors.Is(err, kube.ErrForbidden) {
+		if err := c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, "", unit.ODGM, unit.Functions...); unit.ODGM.HasLimits() || !errors.Is(err, kube.ErrForbidden) {
 			return err
 		}
 		return nil

@@ -64,7 +64,7 @@ func (c *platformClient) take(ctx context.Context, step unitphase.Step, f *unitp
 	case unitphase.Begin:
 		err = n.Begin(ctx, &f.Pods, f.Volume())
 	case unitphase.Restore:
-		err = n.Restore(ctx, f.ID, f.Wanted.Functions, f.Volume())
+		err = n.Restore(ctx, f.ID, f.Wanted.Functions, f.Volume(), f.Wanted.ODGM)
 	case unitphase.Protect:
 		err = n.Protect(ctx, &f.Pods)
 	case unitphase.WriteNote:

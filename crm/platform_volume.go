@@ -62,7 +62,7 @@ func (c *platformClient) prepareOnVolume(ctx context.Context, unit *model.Deploy
 	if err != nil {
 		return err
 	}
-	return c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, claim, unit.Functions...)
+	return c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, claim, unit.ODGM, unit.Functions...)
 }
 
 // fitClaim creates or expands the live claim of a unit, and returns its name. refusal is why the claim cannot get

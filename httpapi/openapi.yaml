@@ -4141,7 +4141,7 @@ components:
     publicationName: {name: publication, in: path, required: true, schema: {type: string}, description: "The name of the publication: up to 63 characters of `a-z0-9._-`."}
     publicationSelector: {name: selector, in: query, schema: {type: string}, description: "A label selector of Kubernetes, such as `region=north`. Without it, a publication keeps its selector, and a new one goes to all sites."}
     backupCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster whose backups are meant, if each cluster has its own objects."}
-    objectId: {name: id, in: query, required: true, schema: {type: string, pattern: '^[A-Za-z0-9._:-]{1,160}$'}, description: "The ID of the object, case-insensitive."}
+    objectId: {name: id, in: query, required: true, schema: {type: string, minLength: 1, maxLength: 1024}, description: "The ID of the object. If no object has exactly this ID, it is read in lower case. Without a guard, it must have 1 to 160 letters, digits or characters of `._:-`."}
     objectCollection: {name: collection, in: query, schema: {type: string}, description: "The collection that holds the object. Defaults to the deployment's first collection."}
     objectAsText: {name: as_text, in: query, schema: {type: boolean}, description: "If true, JSON values are returned as strings in `text` instead of in `entries`. Use this if your JSON parser would round numbers."}
     objectsPrefix: {name: prefix, in: query, schema: {type: string}, description: "Return only objects whose ID starts with this prefix, case-insensitive."}
@@ -5698,6 +5698,16 @@ components:
           description: 'Settings for the data grid, as names and text values, such as `{offload_max_pool_size: "32"}`. They override the class''s `options` by name. On a volume, `storage_path` must be below `/data` and `storage_backend` must be `fjall`, and changing either makes the stored objects unreachable.'
           x-change: grid
           additionalProperties: {type: string}
+        cpu_limit:
+          type: string
+          description: 'The most processor time that the data grid may use, in cores, such as `"1"` or `500m`. With at most one core, the data grid has a single thread, so calls of a module that wait for nothing run one after the other. Otherwise two calls to one object can lose an update. It has no effect without access to the cluster''s Kubernetes.'
+          x-default: 'no limit'
+          x-change: grid
+        memory_limit:
+          type: string
+          description: 'The most memory that the data grid and its modules may use, such as `2Gi`. Above that, Kubernetes restarts the data grid, which loses objects that are only in memory. It has no effect without access to the cluster''s Kubernetes.'
+          x-default: 'no limit'
+          x-change: grid
         zenoh_mode:
           type: string
           enum: [peer, client, router]

@@ -222,6 +222,11 @@ type FunctionDeploymentSpec struct {
 
 // ODGMDataSpec configures the object data grid of a deployment.
 type ODGMDataSpec struct {
+	// CPULimit and MemoryLimit are applied directly in Kubernetes. They must stay first, because a node finds them in an
+	// encoded document by that place.
+	CPULimit    *Quantity `json:"cpu_limit,omitempty" since:"0.13"`
+	MemoryLimit *Quantity `json:"memory_limit,omitempty" since:"0.13"`
+
 	Collections    []string            `json:"collections,omitempty"`
 	PartitionCount *uint32             `json:"partition_count,omitempty"`
 	ReplicaCount   *uint32             `json:"replica_count,omitempty"`

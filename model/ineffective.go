@@ -116,6 +116,35 @@ func (l *ineffective) addFunction(provision *ProvisionConfig, config map[string]
 		"wasm_module_url with file:// names a file in the data grid's pod: to upload a file of yours, give oprc-pm apply its path without file://")
 	l.add(len(config) > 0, "config of a WASM function"+noEffect+": a module gets no variables")
 	l.add(room, "max_scale of a WASM function"+noEffect+": a module runs in the data grid")
+	const useGrid = " of a WASM function" + noEffect + ": a module runs in the data grid, which has odgm.cpu_limit and odgm.memory_limit"
+	l.add(provision.CPURequest != nil, "cpu_request"+useGrid)
+	l.add(provision.CPULimit != nil, "cpu_limit"+useGrid)
+	l.add(provision.MemoryRequest != nil, "memory_request"+useGrid)
+	l.add(provision.MemoryLimit != nil, "memory_limit"+useGrid)
+}
+
+// IgnoredByModules returns warnings about the parts of an override that reach only modules among these functions.
+func (o *EnvOverride) IgnoredByModules(functions []FunctionDeploymentSpec) []string {
+	var found ineffective
+	judge := func(given *ProvisionConfig, config map[string]string) {
+		if given == nil || given.WasmModuleURL == nil { // Ineffective reports an override with a module of its own
+			found.addFunction((&ProvisionConfig{WasmModuleURL: new("")}).with(given), config, true)
+		}
+	}
+	isModule, areAllModules := map[string]bool{}, len(functions) > 0
+	for _, f := range o.Apply(functions) {
+		isModule[f.FunctionKey] = f.ProvisionConfig != nil && f.ProvisionConfig.WasmModuleURL != nil
+		areAllModules = areAllModules && isModule[f.FunctionKey]
+	}
+	if areAllModules {
+		judge(o.ProvisionConfig, o.Config)
+	}
+	for _, f := range o.Functions {
+		if isModule[f.FunctionKey] {
+			judge(f.ProvisionConfig, f.Config)
+		}
+	}
+	return found
 }
 
 // leavesRoom reports whether a range of replicas suggests that something scales within it.

@@ -53,7 +53,13 @@ type UnitODGM struct {
 	// Options are the class's options, overridden by the deployment's.
 	Options   map[string]string `json:"options,omitempty"`
 	ZenohMode *string           `json:"zenoh_mode,omitempty"`
+	// CPULimit and MemoryLimit are those of the data grid's container.
+	CPULimit    *Quantity `json:"cpu_limit,omitempty"`
+	MemoryLimit *Quantity `json:"memory_limit,omitempty"`
 }
+
+// HasLimits reports whether the data grid's container has a limit. g may be nil.
+func (g *UnitODGM) HasLimits() bool { return g != nil && (g.CPULimit != nil || g.MemoryLimit != nil) }
 
 // ShardAssignment lists the data grid nodes that hold one partition. Replica holds their ids,
 // Shards the ids of their shards in the same order, and Primary the first of the shard ids.

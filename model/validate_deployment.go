@@ -127,6 +127,18 @@ func (c *checker) odgm(o *ODGMDataSpec) {
 		c.oneOf("zenoh_mode", *o.ZenohMode, []string{"peer", "client", "router"})
 	}
 	c.nodeIDs(o.EnvNodeIDs)
+	c.gridLimit("cpu_limit", o.CPULimit, cpuProblem)
+	c.gridLimit("memory_limit", o.MemoryLimit, memoryProblem)
+}
+
+func (c *checker) gridLimit(member string, limit *Quantity, problem func(q Quantity, milli int64, isLimit bool) string) {
+	switch milli, ok := c.quantity(member, limit); {
+	case !ok:
+	case milli == 0:
+		c.reportAt(member, "must be above 0; leave it out for no limit")
+	case problem(*limit, milli, true) != "":
+		c.reportAt(member, "%s", problem(*limit, milli, true))
+	}
 }
 
 func collectionProblem(name string) string {

@@ -43,7 +43,7 @@ deployments: [{key: D, class_key: C, target_envs: [edge], odgm: {zenoh_mode: cli
 	contains(t, apply(cli.ExitFailure, "file:///c.wasm", ""), "deployment/D in edge is down: module file:///c.wasm did not load: failed to read")
 	contains(t, apply(cli.ExitOK, "oci://registry.example/c:2", ", log: error"), "warning: deployment/D: in edge, its modules are not verified")
 
-	const pause = "does not answer while its new data grid compiles"
+	const pause = "class fail while its new data grid compiles"
 	for _, step := range []struct {
 		module string
 		pauses bool

@@ -76,6 +76,8 @@ type Grid struct {
 	Guard GuardState
 	// Image is that of the data grid. GuardImage is empty without a guard.
 	Image, GuardImage string
+	// OutOfMemory says that the pod's last process has passed its limit, or is empty. Kubernetes starts the next one at once.
+	OutOfMemory string
 }
 
 // Process identifies the process of a data grid, or returns "" if none runs.
@@ -233,6 +235,9 @@ func gridOf(pods []pod) Grid {
 	c := best.statusOf(gridContainer)
 	g := Grid{Pod: boundedName(best.Metadata.Name), Ready: best.ready(), Claim: boundedName(best.Spec.claim()), Restarts: c.RestartCount, Guard: best.guardState()}
 	g.Image, g.GuardImage = boundedName(best.image(gridContainer)), boundedName(best.image(guardContainer))
+	if advice := best.exceededMemory(); advice != "" {
+		g.OutOfMemory = "its data grid ran out of memory, and has restarted; " + advice
+	}
 	if c.State.Running != nil {
 		g.Started = c.State.Running.StartedAt
 	}

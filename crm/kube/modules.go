@@ -50,7 +50,7 @@ func (n *Namespace) VerifyModules(ctx context.Context, q ModuleQuestion) (r Modu
 	open, err := n.openShards(ctx, q.Unit, held)
 	switch {
 	case errors.Is(err, ErrNotYet):
-		return r, notYet("its data grid downloads or compiles modules, and does not answer yet%s", loadingText(p, loading))
+		return r, notYet("its data grid downloads or compiles modules, and calls fail meanwhile%s", loadingText(p, loading))
 	case err != nil:
 		return undecided(err), nil
 	case open < len(held):

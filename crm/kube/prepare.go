@@ -36,16 +36,17 @@ const (
 //   - get a 30-second grace period, ignore the stop signal, and keep serving for that long.
 //
 // The Deployment itself has no labels, or the CRM would mistake it for its own and create nothing.
-// claim is the live claim, or "" for objects in memory. functions matter only if their modules are cached.
-func (n *Namespace) Prepare(ctx context.Context, id, class, claim string, functions ...model.FunctionDeploymentSpec) error {
+// claim is the live claim, or "" for objects in memory. settings matter only for their limits, and functions only if
+// their modules are cached.
+func (n *Namespace) Prepare(ctx context.Context, id, class, claim string, settings *model.UnitODGM, functions ...model.FunctionDeploymentSpec) error {
 	_, err := n.unit(ctx, id)
 	if !errors.Is(err, ErrNotFound) {
 		return err // leave an existing Deployment unchanged
 	}
-	return n.prepare(ctx, runtimeName(id), class, claim, functions)
+	return n.prepare(ctx, runtimeName(id), class, claim, settings, functions)
 }
 
-func (n *Namespace) prepare(ctx context.Context, runtime, class, claim string, functions []model.FunctionDeploymentSpec) error {
+func (n *Namespace) prepare(ctx context.Context, runtime, class, claim string, settings *model.UnitODGM, functions []model.FunctionDeploymentSpec) error {
 	base := baseName(runtime)
 	labels := map[string]any{"app": gridName(base), classLabel: class, ownerLabel: runtime}
 	container := map[string]any{"name": gridContainer, "image": placeholder + placeholderTag}
@@ -69,6 +70,9 @@ func (n *Namespace) prepare(ctx context.Context, runtime, class, claim string, f
 		return err
 	}
 	if err := n.awaitCache(ctx, gridName(base), functions); err != nil {
+		return err
+	}
+	if err := n.limitGrid(ctx, gridName(base), settings); err != nil {
 		return err
 	}
 	// manager would lose these fields with its next apply to the Deployment.

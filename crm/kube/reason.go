@@ -12,6 +12,9 @@ import (
 // maxReason bounds a reason, in bytes.
 const maxReason = 200
 
+// outOfMemory is the reason of a container that the kernel has ended for its memory.
+const outOfMemory = "OOMKilled"
+
 // Trouble says why a unit does not run.
 type Trouble struct {
 	// Reason is one of those in package model, and Message is one line.
@@ -104,6 +107,9 @@ func (p *pod) trouble() Trouble {
 	}
 	for _, c := range p.Status.ContainerStatuses {
 		if t := c.trouble(p.image(c.Name)); t.Reason != "" && c.Name != guardContainer {
+			if advice := p.exceededMemory(); advice != "" {
+				t.Message += "; " + advice
+			}
 			return t
 		}
 	}
@@ -134,7 +140,7 @@ func (c *containerStatus) trouble(image string) Trouble {
 	switch {
 	case waiting != nil && strings.Contains(waiting.Reason, "Image"):
 		return troubled(model.ReasonImagePullFailed, fmt.Sprintf("image %s cannot be pulled%s", image, pullCause(waiting.Message)))
-	case ended != nil && ended.Reason == "OOMKilled":
+	case ended != nil && ended.Reason == outOfMemory:
 		return troubled(model.ReasonOutOfMemory, "container ran out of memory"+times(c.RestartCount))
 	case ended != nil && (ended.ExitCode != 0 || c.RestartCount > 0):
 		return troubled(model.ReasonContainerFails, fmt.Sprintf("container crashed with exit code %d%s", ended.ExitCode, times(c.RestartCount)))

@@ -21,8 +21,8 @@ const (
 //
 // The CRM reconciles a resource whenever it changes. But if some of its objects exist, the CRM
 // creates nothing unless the spec changed. In that case Restore changes a value in the spec that
-// the CRM ignores. functions are as for Look.
-func (n *Namespace) Restore(ctx context.Context, id string, functions []model.FunctionDeploymentSpec, volume *model.UnitVolume) error {
+// the CRM ignores. functions are as for Look, and settings as for Prepare.
+func (n *Namespace) Restore(ctx context.Context, id string, functions []model.FunctionDeploymentSpec, volume *model.UnitVolume, settings *model.UnitODGM) error {
 	u, err := n.changeable(ctx, id)
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (n *Namespace) Restore(ctx context.Context, id string, functions []model.Fu
 	} else if err := n.awaitEnd(ctx, u); err != nil {
 		return err
 	} else if u.wantsGrid() && u.runtime.Spec.Class != "" {
-		if err := n.prepareAgain(ctx, u, volume, known); err != nil {
+		if err := n.prepareAgain(ctx, u, volume, settings, known); err != nil {
 			return err
 		}
 	}
@@ -72,7 +72,7 @@ func (n *Namespace) Restore(ctx context.Context, id string, functions []model.Fu
 }
 
 // prepareAgain prepares the data grid of a unit that has lost it. If the claim is gone too, its pod says so.
-func (n *Namespace) prepareAgain(ctx context.Context, u *unit, volume *model.UnitVolume, functions []model.FunctionDeploymentSpec) error {
+func (n *Namespace) prepareAgain(ctx context.Context, u *unit, volume *model.UnitVolume, settings *model.UnitODGM, functions []model.FunctionDeploymentSpec) error {
 	name := ""
 	if volume != nil {
 		c, err := n.findClaim(ctx, volume.Claim)
@@ -81,7 +81,7 @@ func (n *Namespace) prepareAgain(ctx context.Context, u *unit, volume *model.Uni
 		}
 		name = cmp.Or(c.Metadata.Name, volume.Claim)
 	}
-	if err := n.prepare(ctx, u.runtime.Metadata.Name, u.runtime.Spec.Class, name, functions); volume != nil || !errors.Is(err, ErrForbidden) {
+	if err := n.prepare(ctx, u.runtime.Metadata.Name, u.runtime.Spec.Class, name, settings, functions); volume != nil || settings.HasLimits() || !errors.Is(err, ErrForbidden) {
 		return err
 	}
 	return nil

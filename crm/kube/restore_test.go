@@ -30,7 +30,7 @@ func TestRestore(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			s, n := newAPIServer(t, test.unit)
-			if err := n.Restore(t.Context(), "u", nil, nil); err != nil {
+			if err := n.Restore(t.Context(), "u", nil, nil, nil); err != nil {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(s.written(), test.want); diff != "" {

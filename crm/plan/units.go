@@ -101,6 +101,7 @@ func requestedGrid(d *model.Deployment, class model.Class) model.UnitODGM {
 		grid = model.UnitODGM{
 			PartitionCount: odgm.PartitionCount, ReplicaCount: odgm.ReplicaCount,
 			ShardType: odgm.ShardType, Log: odgm.Log, Options: odgm.Options, ZenohMode: odgm.ZenohMode,
+			CPULimit: odgm.CPULimit, MemoryLimit: odgm.MemoryLimit,
 		}
 	}
 	if len(class.Options) > 0 {

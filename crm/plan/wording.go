@@ -179,6 +179,12 @@ func rewordGrid(grid, before *model.ODGMDataSpec) *model.ODGMDataSpec {
 	was := valueOr(before, model.ODGMDataSpec{})
 	worded.Collections = inOrder(worded.Collections, was.Collections, func(name string) string { return name })
 	worded.PartitionCount = rewordDefault(worded.PartitionCount, was.PartitionCount, 1)
+	if sameAmount(worded.CPULimit, was.CPULimit) {
+		worded.CPULimit = was.CPULimit
+	}
+	if sameAmount(worded.MemoryLimit, was.MemoryLimit) {
+		worded.MemoryLimit = was.MemoryLimit
+	}
 	if grid == nil && reflect.DeepEqual(worded, model.ODGMDataSpec{}) {
 		return nil
 	}

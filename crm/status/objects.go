@@ -26,7 +26,11 @@ func (in Input) objectEvents(observed model.DeploymentObserved) []model.Event {
 		if old, exists := storage.FindUnit(in.Units, storage.RefOf(unit)); exists && unit.Phase == model.UnitDeleting && plan.HoldsObjects(*in.Desired.PlanIn(old.Cluster), old, in.Capabilities(old.Cluster)) {
 			events = append(events, in.gridEnds(unit))
 		}
-		switch old, exists := storage.FindUnit(in.Stored, storage.RefOf(unit)); {
+		old, exists := storage.FindUnit(in.Stored, storage.RefOf(unit))
+		if unit.Phase == model.UnitRunning && unit.Reason == model.ReasonOutOfMemory && (old.Reason != unit.Reason || old.GridPod != unit.GridPod) {
+			events = append(events, in.unitEvent(unit, model.ReasonOutOfMemory, "unit %s runs again: %s", unit.ID, unit.Message))
+		}
+		switch {
 		case !exists, unit.Reason == model.ReasonHandedOver:
 		case in.emptyStart(unit, old) != "":
 			events = append(events, in.unitEvent(unit, model.ReasonStartedEmpty, "%s; if objects are missing, run %s", in.emptyStart(unit, old), unit.RestoreCommand()))

@@ -86,7 +86,7 @@ func (f *Facts) phase(modules model.UnitModules, aboutProcess bool) (model.UnitP
 	case f.reported() == down:
 		return down, kube.Trouble{Message: f.Report.Message}
 	case aboutProcess && modules.State == model.ModulesCompiling:
-		return deploying, kube.Trouble{Reason: model.ReasonLoadingModules, Message: modules.Message}
+		return deploying, kube.Trouble{Reason: model.ReasonLoadingModules, Message: strings.Trim(modules.Message+"; "+p.Grid.OutOfMemory, "; ")}
 	case isPassing(f.GridObstacle):
 		return deploying, kube.Trouble{Reason: model.ReasonAwaitingDataGrid, Message: f.GridObstacle.Message}
 	case isPassing(f.VolumeObstacle):
@@ -110,7 +110,12 @@ func (f *Facts) phase(modules model.UnitModules, aboutProcess bool) (model.UnitP
 // reservation returns what there is to say about a unit that runs.
 func (f *Facts) reservation(modules model.UnitModules, aboutProcess bool) kube.Trouble {
 	switch {
+	case f.Pods.Grid.OutOfMemory != "":
+		return kube.Trouble{Reason: model.ReasonOutOfMemory, Message: f.Pods.Grid.OutOfMemory}
 	case aboutProcess && modules.State == model.ModulesUnverified:
+		if f.NoAccess && f.Wanted.ODGM.HasLimits() {
+			modules.Message += "; odgm.cpu_limit and odgm.memory_limit need that access too"
+		}
 		return kube.Trouble{Reason: model.ReasonNotVerified, Message: modules.Message}
 	case f.gridUnchecked():
 		return kube.Trouble{Reason: model.ReasonNotVerified, Message: "its data grid is not verified: " + f.GridObstacle.Message}

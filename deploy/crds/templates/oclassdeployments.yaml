@@ -743,6 +743,15 @@ spec:
                     items:
                       type: string
                     type: array
+                  cpu_limit:
+                    description: 'The most processor time that the data grid may use,
+                      in cores, such as `"1"` or `500m`. With at most one core, the
+                      data grid has a single thread, so calls of a module that wait
+                      for nothing run one after the other. Otherwise two calls to
+                      one object can lose an update. It has no effect without access
+                      to the cluster''s Kubernetes. Default: no limit. A change ends
+                      the data grid. Write a string or a number.'
+                    x-kubernetes-preserve-unknown-fields: true
                   env_node_ids:
                     additionalProperties:
                       items:
@@ -766,6 +775,13 @@ spec:
                       modules have loaded. Default: `warn`. A change ends the data
                       grid.'
                     type: string
+                  memory_limit:
+                    description: 'The most memory that the data grid and its modules
+                      may use, such as `2Gi`. Above that, Kubernetes restarts the
+                      data grid, which loses objects that are only in memory. It has
+                      no effect without access to the cluster''s Kubernetes. Default:
+                      no limit. A change ends the data grid. Write a string or a number.'
+                    x-kubernetes-preserve-unknown-fields: true
                   options:
                     additionalProperties:
                       x-kubernetes-preserve-unknown-fields: true

@@ -95,7 +95,7 @@ func compilePause(made plan.Plan, have []model.UnitStatus) string {
 	}) {
 		return ""
 	}
-	return "the class does not answer while its new data grid compiles the modules, which can take minutes for each shard"
+	return "all calls of the class fail while its new data grid compiles the modules, which can take minutes for each shard"
 }
 
 // MissingModule returns an error if a function names a module of this control plane that no node has.

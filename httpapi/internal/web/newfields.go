@@ -45,6 +45,8 @@ func newFieldsOf(t reflect.Type, found []newField) []newField {
 					mark += `{"key":`
 				case reflect.TypeFor[model.VolumeSync]():
 					mark += `"` + string(model.SyncPeriodic) + `"}`
+				case reflect.TypeFor[*model.Quantity](): // functions have limits of the same names
+					mark = `"odgm":{` + mark
 				case reflect.TypeFor[bool]():
 					mark += `true`
 				}

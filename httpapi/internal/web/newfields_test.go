@@ -77,6 +77,9 @@ func TestSecretsWaitForNodesOfRelease07(t *testing.T) {
 		`functions: [{function_key: f, secrets: [], pull_secrets: null}]`:         "<nil>",
 		`functions: [{function_key: f, config: {secrets: '["db"]'}}]`:             "<nil>",
 		`env_overrides: {secrets: {config: {pull_secrets: db}}}`:                  "<nil>",
+		`odgm: {log: warn, cpu_limit: 1, memory_limit: 1Gi}`:                      "cpu_limit: n3 needs 0.13",
+		`odgm: {collections: [c], memory_limit: 1Gi}`:                             "memory_limit: n3 needs 0.13",
+		`functions: [{function_key: f, provision_config: {cpu_limit: 1}}]`:        "<nil>",
 		`odgm: {volume: {sync: periodic, size: 1Gi}}`:                             "sync: n3 needs 0.11",
 		`odgm: {env_node_ids: {secrets: [1]}, options: {a: b}, zenoh_mode: peer}`: "<nil>",
 	} {

@@ -120,6 +120,7 @@ func (p commands) apply(ctx context.Context, o applyOptions) error {
 		if err := TellNamed(ctx, p.Env, c, set.Functions, o.Strict); err != nil {
 			return err
 		}
+		p.adviseOnModules(ctx, c, set)
 		set.switches = newSwitches(set.Set)
 		if err := KeepSwitches(ctx, p.Env, c, &set); err != nil {
 			return err
