@@ -1,0 +1,123 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// A till waits so long for one answer, between two attempts, and for a shop that is down.
+const callTimeout, pause, patience = 15 * time.Second, 500 * time.Millisecond, 15 * time.Minute
+
+// skus are those of deploy/examples/prices.jsonl.
+var skus = []string{"coffee", "bread", "milk"}
+
+type receipt struct {
+	ID    string `json:"id"`
+	At    string `json:"at"`
+	Cents int    `json:"cents"`
+}
+
+type takings struct {
+	Sales int `json:"sales"`
+	Cents int `json:"cents"`
+	Last  int `json:"last"`
+}
+
+// till sends one sale at a time. No other program may use its name meanwhile.
+type till struct {
+	gateway   *url.URL
+	name, day string
+}
+
+// work makes so many sales, and compares the shop's books with its own.
+func (t till) work(ctx context.Context, sales int) error {
+	var own takings
+	if err := t.call(ctx, "day-"+t.day, "takings", t.name, "sales", &own); err != nil {
+		return err
+	}
+	var receipts []receipt
+	var longest time.Duration
+	for range sales {
+		number, began := own.Last+1, time.Now()
+		items := []map[string]any{{"sku": skus[number%len(skus)], "count": 1 + number%4}}
+		var r receipt
+		if err := t.call(ctx, t.name, "sell", map[string]any{"day": t.day, "number": number, "items": items}, "cents", &r); err != nil {
+			return err
+		}
+		own = takings{Sales: own.Sales + 1, Cents: own.Cents + r.Cents, Last: number}
+		receipts, longest = append(receipts, r), max(longest, time.Since(began))
+	}
+	log.Printf("%s has made %d sales; the longest took %v", t.name, sales, longest.Round(time.Millisecond))
+	return t.audit(ctx, own, receipts)
+}
+
+func (t till) audit(ctx context.Context, own takings, receipts []receipt) error {
+	var booked takings
+	if err := t.call(ctx, "day-"+t.day, "takings", t.name, "sales", &booked); err != nil {
+		return err
+	}
+	if booked != own {
+		return fmt.Errorf("the shop has booked %+v, and the till %+v", booked, own)
+	}
+	for _, r := range receipts {
+		var stored struct {
+			Receipt receipt `json:"receipt"`
+		}
+		if err := t.call(ctx, r.ID, "receipt", nil, "receipt", &stored); err != nil {
+			return err
+		}
+		if stored.Receipt != r {
+			return fmt.Errorf("the receipt %s is lost or changed", r.ID)
+		}
+	}
+	return nil
+}
+
+// call repeats a call until its answer has the member proof. The status says nothing, because the gateway also
+// answers failures with 200.
+func (t till) call(ctx context.Context, object, method string, data any, proof string, answer any) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for told := ""; ; {
+		body, err := post(ctx, t.gateway.JoinPath("api/class/retail.Checkout/0/objects", object, "invokes", method), data)
+		var members map[string]json.RawMessage
+		if err == nil && json.Unmarshal(body, &members) == nil && members[proof] != nil {
+			return json.Unmarshal(body, answer)
+		}
+		if err == nil {
+			err = fmt.Errorf("the answer is %.200q", body)
+		}
+		if told != err.Error() {
+			told = err.Error()
+			log.Printf("%s repeats %s: %s", t.name, method, told)
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return fmt.Errorf("%s has failed for %v: %w", method, patience, err)
+		}
+	}
+}
+
+func post(ctx context.Context, to *url.URL, data any) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	payload, _ := json.Marshal(data) // it has only texts and numbers
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, to.String(), bytes.NewReader(payload))
+	if err != nil {
+		return nil, err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	return io.ReadAll(response.Body)
+}
