@@ -64,6 +64,8 @@ type Node struct {
 	Rollouts bool `json:"rollouts,omitempty"`
 	// Guards is true if the node knows the fields tagged since:"0.11". The store fills it in.
 	Guards bool `json:"guards,omitempty"`
+	// Limits is true if the node knows the fields tagged since:"0.13". The store fills it in.
+	Limits bool `json:"limits,omitempty"`
 	// PeerKey is the public key with which the node identifies itself to other nodes.
 	PeerKey string `json:"peer_key,omitempty"`
 }

@@ -49,6 +49,9 @@ func TestRaiseFormatOverEtcd(t *testing.T) {
 	if got := head(); !strings.Contains(got, `"format":2`) {
 		t.Errorf("head: got %s, want format 2", got)
 	}
+	if err := node.KnowFields("0.13"); err != nil {
+		t.Errorf("the newest fields: %v", err)
+	}
 	if err := node.KnowFields("0.7"); err != nil {
 		t.Errorf("new fields without the older release: %v", err)
 	}

@@ -50,7 +50,7 @@ func decodeNode(value []byte) Node {
 }
 
 func encodeNode(n Node) string {
-	n.Format, n.NewFields, n.Modules, n.Rollouts, n.Guards = storage.EtcdFormat, true, true, true, true
+	n.Format, n.NewFields, n.Modules, n.Rollouts, n.Guards, n.Limits = storage.EtcdFormat, true, true, true, true, true
 	b, err := json.Marshal(n)
 	if err != nil {
 		// Strings can always be encoded as JSON.
