@@ -15,7 +15,10 @@ import (
 // A till waits so long for one answer, between two attempts, and for a shop that is down.
 const callTimeout, pause, patience = 15 * time.Second, 500 * time.Millisecond, 15 * time.Minute
 
-// skus are those of deploy/examples/prices.jsonl.
+// nextCustomer is the time between two sales. A data grid whose only thread never rests takes no new prices.
+const nextCustomer = 250 * time.Millisecond
+
+// skus are those of deploy/examples/prices.csv.
 var skus = []string{"coffee", "bread", "milk"}
 
 type receipt struct {
@@ -53,6 +56,7 @@ func (t till) work(ctx context.Context, sales int) error {
 		}
 		own = takings{Sales: own.Sales + 1, Cents: own.Cents + r.Cents, Last: number}
 		receipts, longest = append(receipts, r), max(longest, time.Since(began))
+		<-time.After(nextCustomer)
 	}
 	log.Printf("%s has made %d sales; the longest took %v", t.name, sales, longest.Round(time.Millisecond))
 	return t.audit(ctx, own, receipts)
@@ -94,6 +98,7 @@ func (t till) call(ctx context.Context, object, method string, data any, proof s
 		if err == nil {
 			err = fmt.Errorf("the answer is %.200q", body)
 		}
+		http.DefaultClient.CloseIdleConnections() // after a power cut, the connection may lead to another pod
 		if told != err.Error() {
 			told = err.Error()
 			log.Printf("%s repeats %s: %s", t.name, method, told)
