@@ -179,7 +179,7 @@ func skipTo(cursor string, shards []grids.ShardName, prefix string) ([]grids.Sha
 }
 
 func objectRef(rq web.Request) (ref model.ObjectRef, asText bool, err error) {
-	if err := rq.RefuseEmpty("cluster", "collection"); err != nil {
+	if err := rq.RefuseEmpty("cluster", "collection", "id"); err != nil {
 		return ref, false, err
 	}
 	if ref.Cluster, err = rq.QueryName("cluster"); err != nil {

@@ -55,6 +55,9 @@ func TestTheShardOfAModule(t *testing.T) {
 	if diff := cmp.Diff(linesOf(written), want); diff != "" {
 		t.Errorf("(-got +want)\n%s", diff)
 	}
+	for i := range written {
+		written[i].ID += "-copy" // the other shard has an object large too
+	}
 	wantSpooled(t, 0, written)
 }
 
