@@ -1,0 +1,176 @@
+package sheet
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// This file finds the encoding, the separator, the header and the rows.
+
+// mostTitleRows may stand above the header. mostColumns is the limit of Excel.
+const mostTitleRows, mostColumns = 50, 16384
+
+// grid is a text with the way to cut it into cells.
+type grid struct {
+	text      []byte
+	separator rune
+	// hasBareQuotes means that cells such as 12" pizza are not quoted, as in the TSV of Google Sheets.
+	hasBareQuotes bool
+}
+
+var separatorLine = regexp.MustCompile(`^(?i)"?sep=([,;|\t])"?[,;\t]*\r?\n`)
+
+func (t *table) decode(file []byte) (err error) {
+	switch {
+	case len(file) > MaxBytes:
+		return errTooLarge
+	case bytes.HasPrefix(file, []byte("PK\x03\x04")), bytes.HasPrefix(file, []byte("\xd0\xcf\x11\xe0")):
+		return refusal(`this is a workbook; open it, and choose File, Save As or Download, and the type "CSV UTF-8" or "Text CSV"`)
+	}
+	if t.text, err = io.ReadAll(model.NewTextReader(bytes.NewReader(file))); err != nil {
+		return refusal("%v", err)
+	}
+	if !utf8.Valid(t.text) {
+		if bytes.ContainsFunc(t.text, func(r rune) bool { return r >= utf8.RuneSelf && r != utf8.RuneError }) {
+			return refusal("the file is neither UTF-8 nor Windows-1252, or mixes both; save it as UTF-8")
+		}
+		t.text, _ = charmap.Windows1252.NewDecoder().Bytes(t.text) // it takes every byte
+		t.notes = append(t.notes, "it is not UTF-8, and was read as Windows-1252")
+	}
+	if t.text = bytes.Trim(t.text, "\uFEFF\x1a"); !bytes.ContainsRune(t.text, '\n') {
+		t.text = bytes.ReplaceAll(t.text, []byte("\r"), []byte("\n"))
+	}
+	if found := separatorLine.FindSubmatch(t.text); found != nil { // a spreadsheet shows no row for it
+		t.text, t.separator = t.text[len(found[0]):], rune(found[1][0])
+	}
+	return nil
+}
+
+// each visits the rows that have some content, until visit returns an error. It trims their cells.
+func (g grid) each(visit func(row int, cells []string) error) error {
+	r := csv.NewReader(bytes.NewReader(g.text))
+	r.Comma, r.LazyQuotes, r.TrimLeadingSpace, r.FieldsPerRecord, r.ReuseRecord = g.separator, g.hasBareQuotes, g.separator != '\t', -1, true
+	for breaks := 0; ; {
+		cells, err := r.Read()
+		if broken, is := errors.AsType[*csv.ParseError](err); is {
+			return quoteError(broken.StartLine-breaks, broken.Err)
+		} else if err != nil {
+			return nil //nolint:nilerr // A text in memory can only end.
+		}
+		line, _ := r.FieldPos(0)
+		row := line - breaks
+		for i, text := range cells {
+			breaks, cells[i] = breaks+strings.Count(text, "\n"), strings.TrimSpace(text)
+		}
+		if g.hasBareQuotes && breaks > 0 { // an open quote has swallowed the next rows
+			return quoteError(row, csv.ErrQuote)
+		}
+		if slices.ContainsFunc(cells, func(text string) bool { return text != "" }) {
+			if err := visit(row, cells); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func quoteError(row int, cause error) error {
+	return &model.Error{Code: model.CodeInvalid, Message: fmt.Sprintf("row %d has a wrong quote, or the file is cut off; save it again as CSV", row), Err: cause}
+}
+
+// read is each for a visit that may be repeated from the first row. It allows bare quotes once it has met one.
+func (g *grid) read(visit func(row int, cells []string) error) error {
+	err := g.each(visit)
+	if errors.Is(err, csv.ErrBareQuote) {
+		g.hasBareQuotes = true
+		return g.each(visit)
+	}
+	return err
+}
+
+// findHeader takes the first row that names the columns of the id, with the separator that gives it the most cells.
+func (t *table) findHeader() error {
+	separators := []rune(",;\t")
+	if t.separator != 0 {
+		separators = []rune{t.separator}
+	}
+	var header, widest []string
+	for _, separator := range separators {
+		g := grid{text: t.text, separator: separator}
+		_ = g.read(func(row int, cells []string) error { // a wrong separator gives errors
+			if row > mostTitleRows || len(cells) > mostColumns {
+				return io.EOF
+			}
+			if named := slices.DeleteFunc(slices.Clone(cells), func(text string) bool { return text == "" }); len(named) > len(widest) && (len(widest) < 2 || row == 1) {
+				widest = named
+			}
+			places := t.placesIn(cells)
+			if slices.Contains(places, -1) {
+				return nil
+			}
+			if len(cells) > len(header) {
+				header, t.grid, t.headerRow, t.idPlaces = slices.Clone(cells), g, row, places
+			}
+			return io.EOF
+		})
+	}
+	if header == nil {
+		return refusal("no header has the column %.200q, between commas, semicolons or tabs; name the column with the ids, as in --id 'p-{SKU}'. The columns seem to be %.40q",
+			strings.Join(t.idNames, " and "), widest[:min(len(widest), 30)])
+	}
+	return cmp.Or(t.readColumns(header), t.read(func(int, []string) error { return nil }))
+}
+
+// placesIn returns the places of the id's columns in a header, with -1 for a missing one.
+func (t *table) placesIn(header []string) (places []int) {
+	for _, name := range t.idNames {
+		places = append(places, slices.IndexFunc(header, func(title string) bool { return strings.EqualFold(columnOf(title).name, name) }))
+	}
+	return places
+}
+
+func (t *table) readColumns(header []string) error {
+	for header[len(header)-1] == "" && len(header) > slices.Max(t.idPlaces)+1 {
+		header = header[:len(header)-1]
+	}
+	seen := map[string]bool{}
+	for _, title := range header {
+		c := columnOf(title)
+		if seen[c.name] {
+			return refusal("row %d names the column %.80q twice; rename or delete one", t.headerRow, c.name)
+		}
+		seen[c.name], t.columns = c.name != "", append(t.columns, c)
+	}
+	return nil
+}
+
+// eachRow visits the rows below the header, with one cell for each column.
+func (t *table) eachRow(visit func(row int, cells []string) error) error {
+	return t.each(func(row int, cells []string) error {
+		switch {
+		case row <= t.headerRow:
+			return nil
+		case len(cells) < len(t.columns):
+			return refusal("row %d has %s, and the header has %d; complete or delete the row, and check that the file is not cut off", row, model.Counted(len(cells), "cell"), len(t.columns))
+		case slices.Equal(t.placesIn(cells), t.idPlaces):
+			return refusal("row %d repeats the header; delete it", row)
+		}
+		for i, text := range cells {
+			if text != "" && (i >= len(t.columns) || t.columns[i].name == "") {
+				return refusal("row %d has %.80q in column %d, which has no name; name or delete that column, or put quotes around a cell with %q", row, text, i+1, t.separator)
+			}
+		}
+		return visit(row, cells[:len(t.columns)])
+	})
+}
