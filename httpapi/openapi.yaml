@@ -1204,7 +1204,7 @@ paths:
         Checks the whole file, stores it at the destinations of backups, and answers. The leader then delivers it, also to sites that
         come or return later. The body has one `Object` per line, without triggers, and up to 64 MiB. The same objects change nothing,
         so it is safe to repeat the request. The status is 409 if the class has no volume, or if another publication has a common id
-        and a common site. It is 412 if the nodes have no destination, or if one of them runs release 0.11.
+        and a common site. It is 412 if the nodes have no destination that takes the file, or if one of them runs release 0.11.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/publicationName'
@@ -6283,6 +6283,8 @@ components:
         sites: {type: integer, description: "The number of matching sites. All have the version, except those in `lacking`."}
         lacking: {type: array, items: {$ref: '#/components/schemas/LackingSite'}, description: "The sites that are not known to have the version."}
         skipping: {type: array, items: {$ref: '#/components/schemas/SkippingSite'}, description: "The sites whose class has deleted some of the objects."}
+        lost: {type: boolean, description: "True if no destination has the file. Publish it again."}
+        unmatched: {type: array, items: {type: string}, description: "The sites that no publication with a selector matches. Only a publication with a selector has this member."}
     PublishResult:
       type: object
       description: "A publication with its sites, and with the differences from its former version."
@@ -6302,6 +6304,19 @@ components:
         changed: {type: integer, description: "The number of objects that had other entries in the former version."}
         dropped: {type: integer, description: "The number of objects that only the former version had. They stay at the sites."}
         dropped_ids: {type: array, items: {type: string}, description: "The first 1,000 of their IDs."}
+        entries: {type: array, items: {$ref: '#/components/schemas/EntryChanges'}, description: "The entries whose values differ, by name. Names beyond 200 share one item."}
+        warnings: {type: array, items: {type: string}, description: "The signs that the file is wrong. They stop nothing, so check them in a dry run."}
+    EntryChanges:
+      type: object
+      description: "How the values of one entry differ from the former version of a publication."
+      required: [name, new, changed, dropped, retyped, example]
+      properties:
+        name: {type: string, description: "The name of the entry."}
+        new: {type: integer, description: "The number of objects that lacked the entry, or are new."}
+        changed: {type: integer, description: "The number of objects that had another value."}
+        dropped: {type: integer, description: "The number of objects that stay in the file without the entry. The sites keep its value."}
+        retyped: {type: integer, description: "The number of new and changed values that have another JSON type."}
+        example: {type: string, description: "One of the changes, for people."}
     LackingSite:
       type: object
       description: "A site that is not known to have the present version of a publication."
@@ -6309,7 +6324,7 @@ components:
       properties:
         cluster: {type: string, description: "The name of the site."}
         version: {type: integer, description: "The last version that the site has reported as whole."}
-        reason: {type: string, description: "`Underway`, `Failed`, `Offline`, `Suspended`, `Overlaps`, `Restoring`, `VolumeFull`, `NotRunning` or `NoGuard`."}
+        reason: {type: string, description: "`Underway`, `Failed`, `Offline`, `Suspended`, `Overlaps`, `Restoring` (also for an import that overwrites), `VolumeFull`, `NotRunning` or `NoGuard`."}
         message: {type: string, description: "The cause and its remedy, for people."}
         stuck: {type: boolean, description: "True if the site was online for ten minutes without progress."}
     SkippingSite:
@@ -7063,6 +7078,7 @@ components:
         excuse: {type: string, description: "How the site was sick before its change. A failure there then does not count against the revision."}
         inherits_claim: {type: boolean, description: "True if an earlier unit has served from the same claim."}
         runtime_generation: {type: integer, description: "A generation that the unit's ClassRuntime has had. A lower one means that the site has started from an old disk."}
+        emptied_at: {type: integer, description: "When the leader last saw that the volume had lost its files, in milliseconds since 1970. A restore clears it."}
         went_back: {type: integer, description: "When the site was last seen to have started from an old disk, in milliseconds since 1970."}
         backup_failure: {type: string, description: "Why the scheduled backups of this cluster have begun to fail."}
         delivery:
@@ -7453,7 +7469,7 @@ components:
         id: {type: string}
         principal: {type: string, description: "The principal that has the role, as `token:ID` or `ISSUER:SUBJECT`. Absent if `group` is set."}
         group: {type: string, description: "The group that has the role, as `ISSUER:GROUP`. Absent if `principal` is set."}
-        role: {type: string, enum: [viewer, developer, operator, admin]}
+        role: {type: string, enum: [viewer, publisher, developer, operator, admin]}
         project: {type: string, description: "The project in which the role applies. `*` means all projects."}
         managed_by: {type: string, description: "Set to `config` if the grant comes from the file named by the setting `auth.grants_file`."}
         created_at: {type: string, format: date-time}
@@ -7595,7 +7611,7 @@ components:
       properties:
         principal: {type: string, description: "The principal that gets the role, as `token:ID` or `ISSUER:SUBJECT`. Set either `principal` or `group`."}
         group: {type: string, description: "The group that gets the role, as `ISSUER:GROUP`."}
-        role: {type: string, enum: [viewer, developer, operator, admin]}
+        role: {type: string, enum: [viewer, publisher, developer, operator, admin]}
         project: {type: string, description: "The project in which the role applies, or `*` for all projects. Defaults to all projects. For a caller who is an admin of only one project, it defaults to that project. The role `operator` cannot be limited to one project."}
     WebhookStatus:
       type: object
@@ -7660,7 +7676,7 @@ components:
       type: object
       properties:
         name: {type: string, description: "A display name of at most 128 bytes."}
-        role: {type: string, enum: [viewer, developer, operator, admin], description: "The role to grant to the token. If absent, the token gets no role."}
+        role: {type: string, enum: [viewer, publisher, developer, operator, admin], description: "The role to grant to the token. If absent, the token gets no role."}
         ttl: {type: string, description: "How long the token is valid, such as `720h`. Defaults to 90 days."}
         first: {type: boolean, description: "If true, create the token only if no permissions have been set up yet."}
         project: {type: string, description: "The project in which the role applies. Defaults to all projects. For a caller who is an admin of only one project, it defaults to that project."}

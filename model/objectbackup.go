@@ -165,3 +165,19 @@ func (d *Deployment) BackedUp() Condition { return d.condition(ConditionBackedUp
 func BackupNeedsAttention(reason string) bool {
 	return slices.Contains([]string{ReasonObjectBackupOverdue, ReasonNoBackupDestination}, reason)
 }
+
+// LastBackupBefore returns the id of the last intact backup before a time, if a later one has become the latest. Otherwise
+// it returns LatestBackup. The backups are those of one cluster, the newest first.
+func LastBackupBefore(backups []ObjectBackup, at time.Time) string {
+	hasLater := false
+	for _, b := range backups {
+		switch {
+		case b.Replaced, b.Damaged:
+		case !b.CreatedAt.Before(at.Truncate(time.Second)): // a backup has no finer time
+			hasLater = true
+		case hasLater:
+			return b.ID
+		}
+	}
+	return LatestBackup
+}

@@ -135,6 +135,8 @@ type UnitStatus struct {
 	Claim string `json:"claim,omitempty"`
 	// VolumeID is the id that a guard last found on the live claim. Another one there means that the files were lost.
 	VolumeID string `json:"volume_id,omitempty"`
+	// EmptiedAt is when the leader last saw that, in milliseconds since 1970. A restore clears it.
+	EmptiedAt int64 `json:"emptied_at,omitempty"`
 	// InheritsClaim: an earlier unit has served from the claim. Until this one does, the facts about the claim are from that one.
 	InheritsClaim bool `json:"inherits_claim,omitempty"`
 	// RuntimeGeneration is a generation that the unit's ClassRuntime has had. WentBack is when the site last returned

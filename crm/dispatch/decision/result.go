@@ -199,6 +199,7 @@ func applyCondition(record model.UnitStatus, o Result, now time.Time) model.Unit
 		if o.VolumeID != "" || record.Claim != before.Claim || record.SiteReplaced != before.SiteReplaced {
 			record.VolumeID = o.VolumeID
 		}
+		record.EmptiedAt = emptiedAt(&before, &record, now)
 	}
 	// A restart is reported at once, although the modules may take minutes to load, or never do.
 	if o.Process != "" && (o.Phase == model.UnitRunning || record.GridPod != "" && o.Modules.GridPod == o.Process) {
@@ -285,4 +286,15 @@ func applySighting(record model.UnitStatus, seen *Sighting, now time.Time) (next
 		record.Verification = model.Verification{State: model.Differs, Functions: seen.Functions}
 	}
 	return record, false
+}
+
+// emptiedAt returns model.UnitStatus.EmptiedAt for a record whose claim and volume were just seen.
+func emptiedAt(before, record *model.UnitStatus, now time.Time) int64 {
+	switch {
+	case record.Claim != before.Claim && record.SiteReplaced == before.SiteReplaced: // a restore has switched the claims
+		return 0
+	case before.VolumeID != "" && record.VolumeID != before.VolumeID:
+		return now.UnixMilli()
+	}
+	return before.EmptiedAt
 }

@@ -104,7 +104,7 @@ func (in *Input) inheritVolumes(units []model.UnitStatus) {
 }
 
 func inherit(u, old *model.UnitStatus) {
-	u.InheritsClaim, u.Claim, u.VolumeID = true, old.Claim, old.VolumeID
+	u.InheritsClaim, u.Claim, u.VolumeID, u.EmptiedAt = true, old.Claim, old.VolumeID, old.EmptiedAt
 	u.SiteReplaced, u.WentBack, u.BackupFailure, u.Delivery = old.SiteReplaced, old.WentBack, old.BackupFailure, old.Delivery
 }
 

@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/auth/access"
@@ -37,6 +38,8 @@ type reachableBackups struct {
 	revision *model.Revision
 	// restore is the last one in the cluster whose latest backup the caller wants, or the zero value.
 	restore model.RestoreSwitch
+	// toRestore means that the chosen backup will replace objects.
+	toRestore bool
 }
 
 // ofCluster returns the backups that hold the objects of the chosen cluster.
@@ -281,7 +284,28 @@ func (r *reachableBackups) latest(rq web.Request, own []objectbackups.Backup) (o
 	if warning := objectbackups.PassedOver(own); warning != "" {
 		rq.Warn(warning)
 	}
-	return objectbackups.Latest(own)
+	latest, err := objectbackups.Latest(own)
+	if err == nil && r.toRestore && r.deployment != nil {
+		err = viewAll(rq, func(view storage.Reader) error { return r.refuseEmptied(view, own) })
+	}
+	return latest, err
+}
+
+// refuseEmptied keeps a restore from the latest backup if that was made after its volume had lost its files. Counts can't
+// tell, because publications may bring all ids back.
+func (r *reachableBackups) refuseEmptied(view storage.Reader, own []objectbackups.Backup) error {
+	list := make([]model.ObjectBackup, len(own))
+	for i := range own {
+		list[i] = own[i].ObjectBackup
+	}
+	return storage.ScanPrefix(view, storage.UnitKey(r.key, own[0].Cluster, ""), func(_, record []byte) (bool, error) {
+		unit, err := model.ParseUnit(record)
+		if id := model.LastBackupBefore(list, time.UnixMilli(unit.EmptiedAt)); id != model.LatestBackup {
+			err = model.Errorf(model.CodeConflict, "the volume lost its files after backup %s, and the latest backup, %s, was made after that. Name one of them by its id",
+				id, own[0].ID).Because(model.ReasonObjectBackupPinned)
+		}
+		return true, err
+	})
 }
 
 // ExportBackup streams the export in a backup.

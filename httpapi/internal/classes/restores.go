@@ -90,6 +90,7 @@ func (room *Room) backupToRestore(rq web.Request, key, id string) (objectbackups
 		return objectbackups.Backup{}, err
 	}
 	defer leave()
+	r.toRestore = true
 	b, err := r.choose(rq, id)
 	if err == nil && b.Damaged {
 		err = model.Errorf(model.CodeConflict, "backup %s is damaged; choose another one", b.ID)

@@ -10,8 +10,9 @@ import (
 
 func TestEmptyStartsShareACommand(t *testing.T) {
 	t.Parallel()
-	replaced, merged := model.Event{Unit: "u", Message: "the site was replaced; run this"}, model.Event{Message: "in b, c; in b: any cause"}
-	got := emptyStartNotes(map[string]map[string]model.Event{
+	replaced := emptyStart{model.Event{Unit: "u", Message: "the site was replaced; run this"}, model.LatestBackup}
+	merged := emptyStart{model.Event{Message: "in b, c; in b: any cause"}, model.LatestBackup}
+	got := emptyStartNotes(map[string]map[string]emptyStart{
 		"stock": {"a": replaced}, "till": {"a": replaced, "b": merged, "c": merged}, "restored": {},
 	})
 	want := []string{
