@@ -129,6 +129,16 @@ func (v ObjectValue) form() valueForm {
 	return formBase64
 }
 
+// Type returns null, boolean, number, string, array or object for a value in "entries", and else the member that holds it.
+func (v ObjectValue) Type() string {
+	if form := v.form(); form != formJSON {
+		return formNames[form]
+	}
+	return jsonTypes[jsontext.Value(v.Data).Kind()]
+}
+
+var jsonTypes = map[jsontext.Kind]string{'n': "null", 't': "boolean", 'f': "boolean", '0': "number", '"': "string", '[': "array", '{': "object"}
+
 // compactAndShallow reports whether data, if it is JSON, has no white space between its tokens and
 // is nested no deeper than maxInlineDepth.
 func compactAndShallow(data []byte) bool {

@@ -32,6 +32,10 @@ type PublicationStatus struct {
 	Sites    int            `json:"sites"`
 	Lacking  []LackingSite  `json:"lacking,omitempty"`
 	Skipping []SkippingSite `json:"skipping,omitempty"`
+	// Only a list has the rest. Lost means that no destination has the file. If the publication has a selector, Unmatched
+	// names the sites that no publication with a selector matches.
+	Lost      bool     `json:"lost,omitempty"`
+	Unmatched []string `json:"unmatched,omitempty"`
 }
 
 // LackingSite is a site that is not known to have the present version of a publication.
@@ -80,6 +84,22 @@ type PublishResult struct {
 	// Dropped counts the objects that only the former version had. They stay at the sites. DroppedIDs has the first 1,000.
 	Dropped    int      `json:"dropped"`
 	DroppedIDs []string `json:"dropped_ids,omitempty"`
+	// Entries has the names whose values differ. It is nil only in an answer of release 0.12.
+	Entries []EntryChanges `json:"entries"`
+	// Warnings are the signs that the file is wrong.
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// EntryChanges counts how the values of one name differ from the former version of a publication.
+type EntryChanges struct {
+	Name    string `json:"name"`
+	New     int    `json:"new"`
+	Changed int    `json:"changed"`
+	// Dropped counts the objects that stay in the file without this entry.
+	Dropped int `json:"dropped"`
+	// Retyped counts the new and changed values that have another JSON type.
+	Retyped int    `json:"retyped"`
+	Example string `json:"example"`
 }
 
 // DeliveryTrouble is a publication that does not reach a unit. The zero value means that there is none.

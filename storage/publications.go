@@ -21,6 +21,8 @@ type Publications struct {
 	Stamp int64 `json:"stamp"`
 	// All are sorted by name.
 	All []Publication `json:"all,omitempty"`
+	// Imports has, by cluster, the end of the last import that has overwritten objects, in milliseconds since 1970.
+	Imports map[string]int64 `json:"imports,omitempty"`
 
 	// stored is the record as it was read.
 	stored []byte
@@ -62,11 +64,11 @@ type PutPublications struct {
 
 func (PutPublications) command() {}
 
-// Put returns the command that stores a record which was read and then changed. The event names its deployment.
-func (p *Publications) Put(event model.Event) (c PutPublications, err error) {
-	c = PutPublications{Deployment: event.Name, Before: p.stored}
+// Put returns the command that stores a record which was read and then changed.
+func (p *Publications) Put(deployment string, events ...model.Event) (c PutPublications, err error) {
+	c = PutPublications{Deployment: deployment, Before: p.stored}
 	if c.Document, err = json.Marshal(p); err == nil {
-		c.Events, err = EncodeEvents([]model.Event{event})
+		c.Events, err = EncodeEvents(events)
 	}
 	return c, err
 }

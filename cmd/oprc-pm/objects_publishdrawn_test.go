@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -32,17 +33,21 @@ import (
 // drawnPrices are written in two rounds, because a guard writes 16 at a time. Each price is the number of its version.
 const drawnPrices = 20
 
+// importedPrice is below those of all versions.
+const importedPrice = -1
+
 // priceHistory is a node with two sites, to which drawn things happen.
 type priceHistory struct {
 	*shops
-	agents  []*agentSite
-	random  *rand.Rand
-	version int
-	running sync.WaitGroup
+	agents    []*agentSite
+	random    *rand.Rand
+	version   int
+	running   sync.WaitGroup
+	sawImport atomic.Bool
 }
 
-// Fault: Versions are published amid outages, restores, and deposed leaders whose messages arrive late.
-// Expected: No price on a volume ever falls, no site is shown with a version that it lacks, and all end with the last.
+// Fault: Versions are published amid outages, restores, imports of old prices, and deposed leaders whose messages arrive late.
+// Expected: No delivery lowers a price, no site is shown with a version that it lacks, and all end with the last.
 func TestDrawnDeliveries(t *testing.T) {
 	t.Parallel()
 	seeds, _ := strconv.Atoi(os.Getenv("OPRC_HISTORIES"))
@@ -63,8 +68,8 @@ func playDeliveries(t *testing.T, seed uint64) {
 		a.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "Set", Latency: sim.Duration(2 * time.Second)}})
 		h.running.Go(func() { h.observe(ctx, a) })
 	}
-	for _, step := range h.random.Perm(24) {
-		switch a := h.agents[h.random.IntN(len(h.agents))]; step % 6 {
+	for _, step := range h.random.Perm(28) {
+		switch a := h.agents[h.random.IntN(len(h.agents))]; step % 7 {
 		case 0:
 			h.next()
 			h.pass(4 * time.Second)
@@ -77,6 +82,10 @@ func playDeliveries(t *testing.T, seed uint64) {
 			h.next()
 			h.pass(10 * time.Second)
 			oprc(t, h.server, "", "objects", "restore", "till", "--yes", "--from-backup", "latest", "--cluster", a.cfg.Cluster)
+		case 2: // the import meets a delivery, or a site that has the version
+			h.next()
+			h.pass(10 * time.Second)
+			oprc(t, h.server, priceList(drawnPrices, importedPrice), "objects", "import", "till", "--overwrite", "-f", "-", "--cluster", a.cfg.Cluster)
 		default:
 			h.next()
 			h.depose(ctx, a)
@@ -91,6 +100,9 @@ func playDeliveries(t *testing.T, seed uint64) {
 		a.wantPrice("p0", h.version)
 	}
 	contains(t, h.run(cli.ExitOK, "get events --reason ObjectRestoreDone"), "till")
+	if !h.sawImport.Load() {
+		t.Error("no import has replaced a price")
+	}
 }
 
 func (h *priceHistory) next() {
@@ -116,6 +128,10 @@ func (h *priceHistory) observe(ctx context.Context, a *agentSite) {
 		for n := range highest {
 			data, err := a.Gateway().Get(tillClass, fmt.Sprint("p", n))
 			price, _ := strconv.Atoi(string(data))
+			if price == importedPrice && (shown == 0 || h.shownAt(a.cfg.Cluster) == 0) {
+				h.sawImport.Store(true)
+				continue
+			}
 			if err == nil && price < max(highest[n], shown) {
 				h.Errorf("%s serves version %d; it has served version %d, and is shown with version %d", a.cfg.Cluster, price, highest[n], shown)
 				return

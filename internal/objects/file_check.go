@@ -17,6 +17,8 @@ type Checked struct {
 	Count int
 	// Collections gives the target's name for the Collection of each object, also for the empty one.
 	Collections map[string]string
+	// Header is nil unless the file is an export.
+	Header *Header
 }
 
 // CheckFile reads a whole file before an import into a deployment with the collections target. It
@@ -40,7 +42,7 @@ func CheckEach(file io.Reader, target []model.ObjectCollection, check func(model
 	for {
 		o, err := r.Next()
 		if errors.Is(err, io.EOF) {
-			return Checked{Count: r.count, Collections: names}, nil
+			return Checked{Count: r.count, Collections: names, Header: r.header}, nil
 		}
 		if err != nil {
 			return Checked{}, err
@@ -55,7 +57,7 @@ func CheckEach(file io.Reader, target []model.ObjectCollection, check func(model
 		}
 		hash := maphash.Comparable(seed, address{i, o.Partition, o.ID})
 		if first, twice := seen[hash]; twice {
-			return Checked{}, r.at.errorf("the id %q is already on %s, in the same collection and partition; ids ignore case", o.ID, first)
+			return Checked{}, r.at.errorf("the id %q is already on %s, in the same collection and partition; ids ignore case. Give each object an id of its own, or remove one", o.ID, first)
 		}
 		seen[hash], names[o.Collection] = r.at, target[i].Name
 		o.Collection = target[i].Name

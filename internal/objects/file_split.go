@@ -76,7 +76,7 @@ func (s *splitter) foreign() error {
 		return s.at.errorf("the file is compressed: unpack it with gunzip")
 	}
 	head, _, _ = bytes.Cut(head, []byte("\n"))
-	return place{line: s.at.line}.errorf(`found %q in place of an object such as {"id":"c1","entries":{"count":5}}; the file must be JSON Lines, not CSV or YAML`, bytes.TrimSpace(head))
+	return place{line: s.at.line}.errorf(`found %q in place of an object such as {"id":"c1","entries":{"count":5}}; the file must be JSON Lines; the command line also reads CSV, from a file named *.csv or with --id`, bytes.TrimSpace(head))
 }
 
 // readObject reads the rest of an object into s.text. Where a line lacks a closing quote or brace,

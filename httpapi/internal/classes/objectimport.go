@@ -11,6 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
+	"github.com/oprc/oprc-pm/internal/objects/publications"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -55,20 +56,38 @@ func (room *Room) ImportObjects(rq web.Request) error {
 		return err
 	}
 	result := model.ImportResult{Failed: []model.ImportFailure{}, DataGrids: m.Processes()}
-	for _, b := range batches {
-		rq.CountObjects(result.Written + len(b.objects)) // after an error, any of them may be written
-		part, err := b.shard.Import(ctx, b.objects, overwrite)
-		if err != nil {
-			return m.Cause(ctx, err)
+	if err := apartFromDeliveries(ctx, rq, m, overwrite, func(ctx context.Context) error {
+		for _, b := range batches {
+			rq.CountObjects(result.Written + len(b.objects)) // after an error, any of them may be written
+			part, err := b.shard.Import(ctx, b.objects, overwrite)
+			if err != nil {
+				return m.Cause(ctx, err)
+			}
+			result.Written, result.Unchanged = result.Written+part.Written, result.Unchanged+part.Unchanged
+			result.Failed = append(result.Failed, part.Failed...)
 		}
-		result.Written, result.Unchanged = result.Written+part.Written, result.Unchanged+part.Unchanged
-		result.Failed = append(result.Failed, part.Failed...)
+		return nil
+	}); err != nil {
+		return err
 	}
 	rq.CountObjects(result.Written)
 	if err := cmp.Or(m.Confirm(ctx), confirmStaying(rq, m)); err != nil {
 		return err
 	}
 	return rq.AnswerValue(result)
+}
+
+// apartFromDeliveries runs write. If that may replace published values, the sites get their publications again.
+func apartFromDeliveries(ctx context.Context, rq web.Request, m *grids.Map, overwrite bool, write func(context.Context) error) error {
+	// A leader of release 0.12 would set marks that never count.
+	if !overwrite || m.Deployment.VolumeClaim == "" || rq.Node.KnowFields != nil && rq.Node.KnowFields("0.13") != nil {
+		return write(ctx)
+	}
+	var clusters []string
+	for _, g := range m.Used {
+		clusters = append(clusters, g.Unit.Cluster)
+	}
+	return publications.Overwrite(ctx, rq.Node.Store, m.Deployment.Key, clusters, write)
 }
 
 // readBatch reads the body. It reads a large one only when the request has its turn.

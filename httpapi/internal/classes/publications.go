@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"time"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
@@ -15,6 +16,9 @@ import (
 
 // This file stores, lists and removes publications. No route returns their files.
 
+// patienceForFiles keeps a silent destination from holding up a list.
+const patienceForFiles = 2 * time.Second
+
 // ListPublications lists the publications of a deployment, with the sites that lack them.
 func ListPublications(rq web.Request, key string) error {
 	if _, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
@@ -24,10 +28,18 @@ func ListPublications(rq web.Request, key string) error {
 		return err
 	}
 	var list []model.PublicationStatus
+	var record storage.Publications
 	err := viewAll(rq, func(r storage.Reader) (err error) {
-		list, err = publications.List(r, key)
+		if record, err = storage.ReadPublications(r, key); err == nil {
+			list, err = publications.List(r, key)
+		}
 		return err
 	})
+	ctx, cancel := context.WithTimeout(rq.Node.Base, patienceForFiles)
+	defer cancel()
+	for i := range list {
+		list[i].Lost = rq.Node.ObjectBackups.HasLostPublished(ctx, key, &record.All[i])
+	}
 	return rq.AnswerResult(list, err)
 }
 

@@ -51,6 +51,15 @@ func (j *job) merge(ctx context.Context, batch []model.Object) (model.ImportResu
 	return objects.Merge(ctx, j.grid, batch)
 }
 
+// importBatch keeps deliveries out while it overwrites, because it goes on after its node has died.
+func (j *job) importBatch(ctx context.Context, batch []model.Object) (model.ImportResult, error) {
+	if j.Overwrite && j.source.Ledger() != "" {
+		defer j.deliveries.lock()()
+		j.deliveries.session = nil
+	}
+	return objects.Import(ctx, j.grid, batch, j.Overwrite)
+}
+
 // compareGroups drops the errors of the files. The node then sends those objects, which only costs bytes.
 func (j *job) compareGroups(ctx context.Context) error {
 	answers := make([]groupAnswer, len(j.Groups))

@@ -149,7 +149,7 @@ func (j *job) write(ctx context.Context) (err error) {
 	case opMerge:
 		result, err = j.merge(ctx, batch)
 	default:
-		result, err = objects.Import(ctx, j.grid, batch, j.Overwrite)
+		result, err = j.importBatch(ctx, batch)
 	}
 	if err != nil {
 		return err

@@ -22,8 +22,9 @@ func placeOfPublished(key string, p *storage.Publication) (folder, name string) 
 	return path.Join("..", "publications", key, p.Name), fmt.Sprintf("%016d-%s%s", p.Stamp, p.Sum, backups.ExportSuffix)
 }
 
-// PutPublished stores the compressed file of a publication, and reads it back. One destination is enough.
-func (a *Archive) PutPublished(ctx context.Context, key string, p *storage.Publication, packed []byte) error {
+// PutPublished stores the compressed file of a publication, and reads it back. One destination is enough, and warn is
+// told if the other one fails.
+func (a *Archive) PutPublished(ctx context.Context, key string, p *storage.Publication, packed []byte, warn func(string)) error {
 	folder, name := placeOfPublished(key, p)
 	failed, isStored := a.Configured(), false
 	for _, d := range a.Destinations {
@@ -36,10 +37,30 @@ func (a *Archive) PutPublished(ctx context.Context, key string, p *storage.Publi
 			failed = d.failure(err)
 		}
 	}
-	if isStored {
-		return nil
+	if !isStored { // with the code unavailable, a client would send the file again and again
+		return model.Errorf(model.CodeFailedPrecondition, "the file cannot be stored, so nothing was published: %s", MessageOf(failed))
 	}
-	return failed
+	if failed != nil {
+		warn("one destination lacks the file: " + MessageOf(failed))
+	}
+	return nil
+}
+
+// HasLostPublished reports whether all destinations answer, and have neither a publication's file nor a later one.
+func (a *Archive) HasLostPublished(ctx context.Context, key string, p *storage.Publication) bool {
+	folder, name := placeOfPublished(key, p)
+	for _, d := range a.Destinations {
+		files, err := d.in(folder).Walk(ctx)
+		if err != nil {
+			return false
+		}
+		for _, f := range files {
+			if f.Name >= name {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // ReadPublished calls use with the export in a publication's file, once a copy of all of it has passed its checksum.

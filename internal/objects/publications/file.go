@@ -19,6 +19,8 @@ import (
 type file struct {
 	collections []string
 	lines       []line
+	// isExport means that the user has given an export of the same deployment.
+	isExport bool
 }
 
 // line is one object. Its text leaves out the name of the first collection, as an export does.
@@ -51,7 +53,7 @@ func readFile(text io.Reader, d *model.Deployment) (*file, error) {
 	for _, name := range f.collections {
 		target = append(target, model.ObjectCollection{Name: name, Partitions: partitions})
 	}
-	_, err := objects.CheckEach(text, target, func(o model.Object) error {
+	checked, err := objects.CheckEach(text, target, func(o model.Object) error {
 		switch {
 		case o.Triggers != nil:
 			return fmt.Errorf("the object %q has triggers, and a publication writes only entries; remove them", o.ID)
@@ -68,6 +70,7 @@ func readFile(text io.Reader, d *model.Deployment) (*file, error) {
 	if err == nil && len(f.lines) == 0 {
 		err = model.Errorf(model.CodeInvalid, "the file has no objects")
 	}
+	f.isExport = checked.Header != nil && checked.Header.Deployment == d.Key
 	slices.SortFunc(f.lines, byAddress)
 	return f, err
 }
@@ -85,28 +88,6 @@ func (f *file) pack(key string) ([]byte, error) {
 	}
 	err := errors.Join(export.Finish(), packing.Close())
 	return packed.Bytes(), err
-}
-
-// mostDropped is how many dropped ids an answer names.
-const mostDropped = 1000
-
-// compare counts how the file differs from another one.
-func (f *file) compare(export io.Reader) (model.PublishResult, error) {
-	result := model.PublishResult{New: len(f.lines)}
-	_, err := objects.Fill(export, func(batch []model.Object, _ objects.Digest) (none model.ImportResult, _ error) {
-		for _, o := range batch {
-			theirs := f.lineOf(o)
-			if i, isCommon := slices.BinarySearchFunc(f.lines, theirs, byAddress); !isCommon {
-				if result.Dropped++; result.Dropped <= mostDropped {
-					result.DroppedIDs = append(result.DroppedIDs, o.ID)
-				}
-			} else if result.New--; !bytes.Equal(f.lines[i].text, theirs.text) {
-				result.Changed++
-			}
-		}
-		return none, nil
-	})
-	return result, err
 }
 
 // idsAt returns the ids at the places that a site has reported. f may be nil.

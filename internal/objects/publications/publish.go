@@ -13,6 +13,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -72,23 +73,23 @@ func (s *State) Publish(ctx context.Context, rq *Request, text io.Reader) (none 
 	if err != nil {
 		return none, err
 	}
-	next, result := s.without(rq.Name), model.PublishResult{New: len(f.lines)}
+	next := s.without(rq.Name)
 	p := storage.Publication{
 		Publication: model.Publication{Name: rq.Name, Version: 1, Objects: len(f.lines), Selector: rq.Selector, PublishedAt: time.Now().UTC()},
 		Stamp:       next.record.Stamp, Restored: s.restored,
 	}
 	if former != nil {
 		p.Version, p.Selector = former.Version+1, cmp.Or(p.Selector, former.Selector)
-		if result, err = rq.compare(ctx, f, former); err != nil {
-			rq.Warn("the file of the former version cannot be read, so all objects count as new")
-		}
+	}
+	result := s.compare(ctx, rq, f, &p, former)
+	if former != nil {
 		isHeld := s.isSuspended(former) || slices.ContainsFunc(s.sites, func(at *site) bool { return at.ledger.Fence > s.record.Stamp || at.isAhead(former) })
 		if result.Unchanged = result.New+result.Changed+result.Dropped == 0 && p.Selector == former.Selector && !isHeld; result.Unchanged {
 			result.PublicationStatus = s.status(former, f)
 			return result, nil
 		}
 	}
-	if p.Shares, err = next.sharing(ctx, rq, f); err != nil {
+	if p.Shares, err = next.sharing(ctx, rq, f, former); err != nil {
 		return none, err
 	}
 	for _, at := range s.sites {
@@ -103,29 +104,56 @@ func (s *State) Publish(ctx context.Context, rq *Request, text io.Reader) (none 
 	return result, next.add(ctx, rq, &p, f)
 }
 
-// compare counts all objects as new if it fails.
-func (rq *Request) compare(ctx context.Context, f *file, other *storage.Publication) (result model.PublishResult, _ error) {
-	if err := rq.Archive.ReadPublished(ctx, rq.Deployment.Key, other, func(export io.Reader) (err error) {
-		result, err = f.compare(export)
+// read visits the objects of a stored publication.
+func (rq *Request) read(ctx context.Context, p *storage.Publication, visit func(model.Object)) error {
+	return rq.Archive.ReadPublished(ctx, rq.Deployment.Key, p, func(export io.Reader) error {
+		_, err := objects.Fill(export, func(batch []model.Object, _ objects.Digest) (none model.ImportResult, _ error) {
+			for _, o := range batch {
+				visit(o)
+			}
+			return none, nil
+		})
 		return err
-	}); err != nil {
-		return model.PublishResult{New: len(f.lines)}, err
-	}
-	return result, nil
+	})
 }
 
-// sharing returns the stamps of the publications that have some id of a file. A suspended one is compared when it is
-// published again.
-func (s *State) sharing(ctx context.Context, rq *Request, f *file) (stamps []int64, _ error) {
+// compare says how the file of p differs from the former version, which may be nil.
+func (s *State) compare(ctx context.Context, rq *Request, f *file, p, former *storage.Publication) model.PublishResult {
+	view := newPreview(f)
+	if former != nil && rq.read(ctx, former, view.addFormer) != nil {
+		const text = "the file of the former version cannot be read, so all objects count as new"
+		rq.Warn(text) // clients of release 0.12 read only this
+		view = newPreview(f)
+		view.warn(text)
+	}
+	if f.isExport {
+		view.warn(`the file is an export, so each site would get one site's own values, such as its stock; keep only the entries to publish, as with jq -c 'select(.id) | .entries |= {price}'`)
+	}
+	if p.Selector != "" && s.status(p, nil).Sites == 0 {
+		view.warn("the selector %s matches no site", p.Selector)
+	}
+	return view.finish(former == nil || len(s.status(former, nil).Lacking) == 0)
+}
+
+// sharing returns the stamps of the publications that have some id of a file. One that is suspended or lost is compared
+// when it is published again. Until then, a lost one shares what it has shared with the former version, which may be nil.
+func (s *State) sharing(ctx context.Context, rq *Request, f *file, former *storage.Publication) (stamps []int64, _ error) {
 	for _, other := range s.record.All {
 		if s.isSuspended(&other) {
 			continue
 		}
-		result, err := rq.compare(ctx, f, &other)
-		if err != nil {
-			return nil, model.Errorf(model.CodeConflict, "the ids must be compared with those of the other publications, unless you remove these: %s", objectbackups.MessageOf(err))
+		isShared := false
+		if err := rq.read(ctx, &other, func(o model.Object) {
+			_, isCommon := slices.BinarySearchFunc(f.lines, line{collection: o.Collection, partition: o.Partition, id: o.ID}, byAddress)
+			isShared = isShared || isCommon
+		}); err != nil {
+			if !rq.Archive.HasLostPublished(ctx, s.key, &other) {
+				return nil, model.Errorf(model.CodeConflict, "the ids must be compared with those of the other publications, unless you remove these: %s", objectbackups.MessageOf(err))
+			}
+			rq.Warn("the ids were not compared with all other publications: " + objectbackups.MessageOf(err))
+			isShared = former != nil && shareIDs(former, &other)
 		}
-		if result.New < len(f.lines) {
+		if isShared {
 			stamps = append(stamps, other.Stamp)
 		}
 	}
@@ -146,7 +174,7 @@ func (s *State) add(ctx context.Context, rq *Request, p *storage.Publication, f 
 	if p.Sum = fmt.Sprintf("%x", sha256.Sum256(packed)); err != nil {
 		return err
 	}
-	if err := rq.Archive.PutPublished(ctx, s.key, p, packed); err != nil {
+	if err := rq.Archive.PutPublished(ctx, s.key, p, packed, rq.Warn); err != nil {
 		return err
 	}
 	s.record.All = append(s.record.All, *p)
@@ -163,15 +191,25 @@ func (s *State) Remove(ctx context.Context, rq *Request) (model.Publication, err
 	return p.Publication, s.without(p.Name).commit(ctx, rq, model.ReasonPublicationRemoved, "publication "+p.Name+" was removed; its objects stay at the sites")
 }
 
+// commit reads the record again, because imports may have renewed their leases in it while the file was checked.
 func (s *State) commit(ctx context.Context, rq *Request, reason, message string) error {
-	command, err := s.record.Put(model.Event{
-		At: time.Now().UTC(), Type: model.EventNormal, Kind: model.EventAboutDeployment, Name: s.key, Reason: reason, Message: message, RequestID: rq.ID,
-	})
-	if err == nil {
-		err = rq.Apply(command)
+	const attempts = 5
+	event := model.Event{At: time.Now().UTC(), Type: model.EventNormal, Kind: model.EventAboutDeployment, Name: s.key, Reason: reason, Message: message, RequestID: rq.ID}
+	for attempt := 1; ; attempt++ {
+		record, err := readRecord(ctx, rq.Archive.Store, s.key)
+		if err != nil || record.Stamp != s.readStamp {
+			return cmp.Or(err, error(model.Errorf(model.CodeConflict, "another request has changed the publications meanwhile; try again")))
+		}
+		record.Stamp, record.All = s.record.Stamp, s.record.All
+		command, err := record.Put(s.key, event)
+		if err == nil {
+			err = rq.Apply(command)
+		}
+		if err == nil {
+			rq.Archive.PrunePublished(ctx, s.key, rq.Name, s.record.Stamp)
+		}
+		if model.CodeOf(err) != model.CodeConflict || attempt == attempts {
+			return err
+		}
 	}
-	if err == nil {
-		rq.Archive.PrunePublished(ctx, s.key, rq.Name, s.record.Stamp)
-	}
-	return err
 }

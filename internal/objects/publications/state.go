@@ -31,6 +31,8 @@ import (
 type State struct {
 	key    string
 	record storage.Publications
+	// readStamp is that of the record before any change.
+	readStamp int64
 	// restored is storage.Restored.ID.
 	restored string
 	// sites are sorted by their names.
@@ -44,6 +46,8 @@ type site struct {
 	// ledger is empty if the unit's record may describe another volume than the one that serves.
 	ledger                 guarded.Ledger
 	isOffline, isRestoring bool
+	// importEnd is from storage.Publications.Imports, see imports.go.
+	importEnd int64
 }
 
 // Read returns the state of one cluster, or of all if cluster is "". r must show all projects.
@@ -60,9 +64,9 @@ func Read(r storage.Reader, key, cluster string) (*State, error) {
 		units = append(units, unit)
 		return true, err
 	}))
-	s, serving := &State{key: key, record: record, restored: restored.ID}, grids.ServingUnits(units)
+	s, serving := &State{key: key, record: record, readStamp: record.Stamp, restored: restored.ID}, grids.ServingUnits(units)
 	for _, name := range slices.Sorted(maps.Keys(serving)) {
-		at := &site{UnitStatus: serving[name]}
+		at := &site{UnitStatus: serving[name], importEnd: record.Imports[name]}
 		s.sites, err = append(s.sites, at), cmp.Or(err, at.read(r, key))
 	}
 	return s, err
@@ -104,7 +108,11 @@ func (at *site) matches(p *storage.Publication) bool {
 // markID identifies a version on the site's volume. Other collections or partitions are other folders, without it.
 func (at *site) markID(p *storage.Publication) string {
 	v := cmp.Or(at.Volume, &model.UnitVolume{})
-	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendln(nil, p.Stamp, v.Path, v.Collections, v.Partitions)))
+	text := fmt.Appendln(nil, p.Stamp, v.Path, v.Collections, v.Partitions)
+	if at.importEnd != 0 {
+		text = fmt.Append(text, at.importEnd)
+	}
+	return fmt.Sprintf("%.8x", sha256.Sum256(text))
 }
 
 func (at *site) has(p *storage.Publication) bool { return at.ledger.Mark(p.Name).ID == at.markID(p) }
@@ -132,12 +140,15 @@ func (s *State) find(name string) *storage.Publication {
 
 func (s *State) isSuspended(p *storage.Publication) bool { return p.Restored != s.restored }
 
+func shareIDs(a, b *storage.Publication) bool {
+	return slices.Contains(a.Shares, b.Stamp) || slices.Contains(b.Shares, a.Stamp)
+}
+
 // rival returns the name of another publication that would write some of the same objects at a site, or "".
 func (s *State) rival(p *storage.Publication, at *site) string {
 	for i := range s.record.All {
 		other := &s.record.All[i]
-		shares := slices.Contains(p.Shares, other.Stamp) || slices.Contains(other.Shares, p.Stamp)
-		if shares && at.matches(p) && at.matches(other) {
+		if shareIDs(p, other) && at.matches(p) && at.matches(other) {
 			return other.Name
 		}
 	}
@@ -155,6 +166,8 @@ func (s *State) cause(p *storage.Publication, at *site) (_ model.DeliveryReason,
 		return model.DeliveryOverlaps, "the site also matches publication " + rival + ", which has some of the same ids; change its labels, or one of the publications"
 	case at.isRestoring:
 		return model.DeliveryRestoring, "the delivery waits for a restore of the site's objects"
+	case time.Now().UnixMilli() <= at.importEnd:
+		return model.DeliveryRestoring, "an import has overwritten objects, and the delivery follows within half a minute of its end"
 	case at.Fullness() != "":
 		return model.DeliveryVolumeFull, at.FullnessText()
 	case at.Disk.ServesObjects: // the data grid may run although a function does not
@@ -172,8 +185,16 @@ func List(r storage.Reader, key string) (all []model.PublicationStatus, _ error)
 		return nil, err // most deployments have none, and may have a thousand sites
 	}
 	s, err := Read(r, key, "")
+	var unmatched []string
+	for _, at := range s.sites {
+		if !slices.ContainsFunc(s.wantedAt(at), func(p *storage.Publication) bool { return p.Selector != "" }) {
+			unmatched = append(unmatched, at.Cluster)
+		}
+	}
 	for i := range s.record.All {
-		all = append(all, s.status(&s.record.All[i], nil))
+		if all = append(all, s.status(&s.record.All[i], nil)); all[i].Selector != "" {
+			all[i].Unmatched = unmatched
+		}
 	}
 	return all, err
 }
@@ -197,8 +218,9 @@ func (s *State) status(p *storage.Publication, f *file) model.PublicationStatus 
 
 func (s *State) lack(p *storage.Publication, at *site) model.LackingSite {
 	lack := model.LackingSite{Cluster: at.Cluster}
-	if had := at.ledger.Mark(p.Name).Version; had < p.Version { // a publication that was removed has counted by itself
-		lack.Version = had
+	had := at.ledger.Mark(p.Name)
+	if had.Version < p.Version && had.ID == at.markID(&storage.Publication{Stamp: had.Stamp}) { // a publication that was removed has counted by itself
+		lack.Version = had.Version
 	}
 	lack.Reason, lack.Message = s.cause(p, at)
 	if trouble := at.Delivery; trouble.Publication == p.Name {

@@ -19,6 +19,9 @@ func Publications(all []model.PublicationStatus, now time.Time) cli.Table {
 		if p.Suspended {
 			sites += "; suspended by a restore of the control plane, so publish it again"
 		}
+		if p.Lost {
+			sites += "; its file is lost, so publish it again"
+		}
 		t.Rows = append(t.Rows, []string{cli.Cell(p.Name), cli.UintText(p.Version), fmt.Sprint(p.Objects), cli.Age(now, &p.PublishedAt), cli.Cell(cmp.Or(p.Selector, "-")), sites})
 	}
 	return t
@@ -48,6 +51,11 @@ func Deliveries(all []model.PublicationStatus, mostRows int) cli.Table {
 				which = ": " + SomeIDs(site.IDs, site.Objects)
 			}
 			others = append(others, row(site.Cluster, p.Version, "skipped "+model.Counted(site.Objects, "object")+" that the class has deleted"+which))
+		}
+	}
+	if at := slices.IndexFunc(all, func(p model.PublicationStatus) bool { return len(p.Unmatched) > 0 }); at >= 0 {
+		for _, site := range all[at].Unmatched {
+			others = append(others, []string{cli.Cell(site), "-", "-", "no publication with a selector matches its labels"})
 		}
 	}
 	rows := slices.Concat(stuck, others)

@@ -1,0 +1,77 @@
+package publications
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// An import that overwrites may replace published values. So it first takes a lease on its site, in the state. The end
+// of that lease is a part of each mark's id. All earlier marks are therefore void at once, also that of a delivery which
+// still runs, and the next delivery begins only after the import.
+
+// leaseTime leaves ten seconds for a late renewal, or for the difference between two clocks.
+const leaseTime, renewEvery = 20 * time.Second, 5 * time.Second
+
+// Overwrite runs one batch of such an import into some clusters.
+func Overwrite(ctx context.Context, store objectbackups.Store, key string, clusters []string, batch func(context.Context) error) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	var renewing sync.WaitGroup
+	defer renewing.Wait()
+	defer stop(nil)
+	renew := func() error { return lease(ctx, store, key, clusters) }
+	if err := renew(); err != nil {
+		return err
+	}
+	renewing.Go(func() {
+		for wait.For(ctx, renewEvery) {
+			if err := renew(); err != nil {
+				stop(err)
+			}
+		}
+	})
+	return cmp.Or(batch(ctx), renew()) // the first publication may have come meanwhile
+}
+
+// lease writes nothing if the deployment has no publication, or if the leases are fresh.
+func lease(ctx context.Context, store objectbackups.Store, key string, clusters []string) error {
+	for {
+		record, err := readRecord(ctx, store, key)
+		if err != nil || len(record.All) == 0 {
+			return err
+		}
+		if record.Imports == nil {
+			record.Imports = map[string]int64{}
+		}
+		end, isDue := time.Now().Add(leaseTime), false
+		for _, cluster := range clusters {
+			if record.Imports[cluster] <= end.Add(-renewEvery).UnixMilli() {
+				record.Imports[cluster], isDue = end.UnixMilli(), true
+			}
+		}
+		if !isDue {
+			return nil
+		}
+		command, err := record.Put(key)
+		if err == nil {
+			_, err = store.Apply(ctx, storage.Request{Command: command})
+		}
+		if model.CodeOf(err) != model.CodeConflict || !wait.For(ctx, 10*time.Millisecond) {
+			return err
+		}
+	}
+}
+
+func readRecord(ctx context.Context, store objectbackups.Store, key string) (record storage.Publications, _ error) {
+	_, err := store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) (err error) {
+		record, err = storage.ReadPublications(r, key)
+		return err
+	})
+	return record, err
+}

@@ -1,0 +1,185 @@
+package publications
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// A preview compares a file with its former version, entry by entry. It reads only published files, and never the
+// objects of a site, so the role publisher learns nothing else from it.
+
+const (
+	// mostDropped is how many dropped ids an answer names.
+	mostDropped = 1000
+	// The names of entries beyond mostNames share one count, which bounds the memory and the answer.
+	mostNames, otherNames = 200, "(other entries)"
+	null                  = "null"
+)
+
+type preview struct {
+	file   *file
+	result model.PublishResult
+	// isCommon marks the lines whose id the former version has. former counts its objects.
+	isCommon []bool
+	former   int
+	entries  map[string]*entryTally
+}
+
+// entryTally is what has happened to the values of one name.
+type entryTally struct {
+	added, changed, retyped, lost, lostNull instances
+	// had counts the former values by type. fresh has, by type, the values that replace null or nothing, or that are null.
+	had   map[string]int
+	fresh map[string]instances
+}
+
+// instances counts some changes, and describes the first one.
+type instances struct {
+	count   int
+	example string
+}
+
+func (i instances) and(more instances) instances {
+	return instances{i.count + more.count, cmp.Or(i.example, more.example)}
+}
+
+// change is that of one value. A missing value is nil.
+type change struct {
+	id      string
+	was, is *model.ObjectValue
+}
+
+func (i instances) with(c change) instances {
+	shown := func(v *model.ObjectValue) string {
+		if v == nil {
+			return "nothing"
+		}
+		return fmt.Sprintf("%.40s", bytes.ToValidUTF8(v.Data, []byte("?")))
+	}
+	if i.count++; i.count == 1 {
+		i.example = fmt.Sprintf("%s from %s to %s", c.id, shown(c.was), shown(c.is))
+	}
+	return i
+}
+
+func newPreview(f *file) *preview {
+	return &preview{file: f, isCommon: make([]bool, len(f.lines)), entries: map[string]*entryTally{}}
+}
+
+func (p *preview) tally(name string) *entryTally {
+	if p.entries[name] == nil && len(p.entries) >= mostNames {
+		name = otherNames
+	}
+	if p.entries[name] == nil {
+		p.entries[name] = &entryTally{had: map[string]int{}, fresh: map[string]instances{}}
+	}
+	return p.entries[name]
+}
+
+// addFormer takes an object of the former version.
+func (p *preview) addFormer(o model.Object) {
+	p.former++
+	for name, value := range o.Entries {
+		p.tally(name).had[value.Type()]++
+	}
+	theirs := p.file.lineOf(o)
+	at, isCommon := slices.BinarySearchFunc(p.file.lines, theirs, byAddress)
+	if !isCommon {
+		if p.result.Dropped++; p.result.Dropped <= mostDropped {
+			p.result.DroppedIDs = append(p.result.DroppedIDs, o.ID)
+		}
+	} else if p.isCommon[at] = true; !bytes.Equal(p.file.lines[at].text, theirs.text) {
+		p.result.Changed++
+		p.compare(o.Entries, p.file.lines[at])
+	}
+}
+
+func (p *preview) compare(former map[string]model.ObjectValue, l line) {
+	var o model.Object
+	_ = o.UnmarshalJSON(l.text) // we have encoded it
+	for name, is := range o.Entries {
+		t, c, kind := p.tally(name), change{id: l.id, is: &is}, is.Type()
+		switch was, had := former[name]; {
+		case !had:
+			t.added = t.added.with(c)
+		case was.CRDTMap == is.CRDTMap && bytes.Equal(was.Data, is.Data):
+			continue
+		default:
+			c.was = &was
+			t.changed = t.changed.with(c)
+		}
+		if c.was == nil || c.was.Type() == null || kind == null {
+			t.fresh[kind] = t.fresh[kind].with(c)
+		} else if c.was.Type() != kind {
+			t.retyped = t.retyped.with(c)
+		}
+	}
+	for name, was := range former {
+		t, c := p.tally(name), change{id: l.id, was: &was}
+		if _, stays := o.Entries[name]; !stays && was.Type() == null {
+			t.lostNull = t.lostNull.with(c)
+		} else if !stays {
+			t.lost = t.lost.with(c)
+		}
+	}
+}
+
+// finish returns the result, without its status. isEverywhere means that all sites have the former version.
+func (p *preview) finish(isEverywhere bool) model.PublishResult {
+	for i, l := range p.file.lines {
+		if !p.isCommon[i] {
+			p.result.New++
+			p.compare(nil, l)
+		}
+	}
+	p.result.Entries = []model.EntryChanges{}
+	for _, name := range slices.Sorted(maps.Keys(p.entries)) {
+		p.judge(name, p.entries[name], isEverywhere)
+	}
+	if 10*p.result.Dropped > p.former {
+		p.warn("the file lacks %d of the %d former objects, such as %s; check that it is not cut off", p.result.Dropped, p.former, p.result.DroppedIDs[0])
+	}
+	return p.result
+}
+
+func (p *preview) judge(name string, t *entryTally, isEverywhere bool) {
+	values := -t.had[null]
+	for _, count := range t.had {
+		values += count
+	}
+	for _, kind := range slices.Sorted(maps.Keys(t.fresh)) {
+		if kind != null && values > 0 && t.had[kind] == 0 {
+			t.retyped = t.retyped.and(t.fresh[kind])
+		}
+	}
+	tell := func(i instances, what, advice string) {
+		if i.count > 0 {
+			p.warn("the entry %.100q %s in %s, such as %s%s", name, what, model.Counted(i.count, "object"), i.example, advice)
+		}
+	}
+	tell(t.retyped, "has another type", "; in CSV, a header such as ean:text or price:number keeps the type")
+	if values > 0 && values == p.former {
+		tell(t.fresh[null], "is null", "; every object had a value for it")
+	} else if nulls := t.fresh[null]; 10*values > 9*p.former && 10*nulls.count > p.former { // one product without a price must not hide an empty column
+		tell(nulls, "is null", "; nearly every object had a value for it")
+	}
+	tell(t.lost, "is missing", "; the sites keep the old value. To end that value, publish the entry as null, or as an empty cell")
+	if !isEverywhere {
+		tell(t.lostNull, "is missing", "; some site may still have an older value, so keep the null until all sites have it")
+	}
+	dropped := t.lost.and(t.lostNull)
+	if all := t.retyped.and(t.changed).and(dropped).and(t.added); all.count > 0 {
+		p.result.Entries = append(p.result.Entries, model.EntryChanges{
+			Name: fmt.Sprintf("%.200s", name), New: t.added.count, Changed: t.changed.count, Dropped: dropped.count, Retyped: t.retyped.count, Example: all.example,
+		})
+	}
+}
+
+func (p *preview) warn(format string, args ...any) {
+	p.result.Warnings = append(p.result.Warnings, fmt.Sprintf(format, args...))
+}
