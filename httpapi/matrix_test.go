@@ -40,11 +40,12 @@ var leastRoles = map[model.Role][]string{
 		"getCluster", "listClusterUnits", "listClusterEvents", "getClusterHealth", "listEnvs", "listEnvHealth", "getEnvHealth",
 		"listRuntimeStates", "getRuntimeState", "watch", "listMembers", "getSummary", "getSession", "listProjects", "getControlPlaneHealth", "metrics", "listAuditHashes", "listWebhooks", "getFromGateway", "listArtifacts", "getArtifactStatus", "getScript",
 	},
+	model.RolePublisher: {"publishObjects"},
 	model.RoleDeveloper: {
 		"createPackage", "updatePackage", "putPackage", "deletePackage", "postDeployment", "putDeployment", "deleteDeployment",
 		"rollbackDeployment", "endUnit", "pauseDeployment", "resumeDeployment", "loseObjects", "putRuntimeState", "apply", "rehearse",
 		"restartDeployment", "restartFunctions", "getFunctionRestart", "getLogs", "invoke", "listObjects", "getObject", "exportObjects", "importObjects", "backUpObjects", "exportObjectBackup",
-		"prepareRestart", "restoreObjects", "cancelObjectRestore", "publishObjects", "removePublication",
+		"prepareRestart", "restoreObjects", "cancelObjectRestore", "removePublication",
 		"postToGateway", "putToGateway", "deleteAtGateway",
 		"putArtifact", "compileScript", "buildScript", "testScript", "deployScript",
 	},
@@ -223,7 +224,8 @@ func TestCVE202633413AndCVE202633343EveryRouteAndRole(t *testing.T) {
 			check(who, authorization, nearby, 401)
 		}
 		for i, role := range append([]model.Role{""}, model.Roles...) {
-			if i > slices.Index(model.Roles, least) {
+			readsSales := role == model.RolePublisher && r.Name == "getFromGateway"
+			if i > slices.Index(model.Roles, least) && !readsSales {
 				check("role "+string(role), "Bearer "+tokens[role], nearby)
 			} else {
 				check("role "+string(role), "Bearer "+tokens[role], nearby, 403, 404)

@@ -51,3 +51,29 @@ func TestAPublicationNeedsADestination(t *testing.T) {
 	w.send(w.admin, "PUT", "publications/prices", secretPrices, 412, "must set backup.s3 or backup.directory")
 	w.send(w.admin, "GET", "publications", "", 200, "[]")
 }
+
+// Fault: A publisher looks for the objects of a site, also by naming one in a preview.
+// Expected: It can only publish, and the preview compares published files alone.
+func TestAPublisherOnlyPublishes(t *testing.T) {
+	t.Parallel()
+	w := newObjectOwners(t, nil, withBackups(t))
+	w.withClaim()
+	publisher := w.member(ownWord, model.RolePublisher)
+	w.send(w.admin, "POST", "import", `{"id":"sale","entries":{"cents":698}}`, 200, `"written":1`)
+	w.send(publisher, "PUT", "publications/prices", secretPrices, 200)
+	w.send(publisher, "PUT", "publications/prices?dry_run=true", `{"id":"sale","entries":{"cents":698}}`, 200, `"new":1`, "sale from nothing to 698")
+	for _, path := range []string{"object?id=sale", "objects"} {
+		w.send(publisher, "GET", path, "", 403)
+	}
+	w.send(publisher, "POST", "export", "", 403)
+	w.send(publisher, "DELETE", "publications/prices", "", 403)
+	w.send(w.member(foreignWord, model.RolePublisher), "PUT", "publications/prices", secretPrices, 404)
+}
+
+func TestAPublisherWaitsForOlderNodes(t *testing.T) {
+	t.Parallel()
+	w := newTenants(t, func(d *Deps) {
+		d.KnowFields = func(since string) error { return model.Errorf(model.CodeFailedPrecondition, "n3 needs %s", since) }
+	})
+	hasAll(t, w.do(w.admin, "POST", "/api/v1/access/tokens", `{"name":"feed","role":"publisher","project":"*"}`, 412), "n3 needs 0.13")
+}

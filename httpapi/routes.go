@@ -152,7 +152,7 @@ func (s *Server) classRoutes() []route {
 		{post, "/api/v1/deployments/{key}/restores", "restoreObjects", s.classes.Restore, access.Objects, access.Write, access.One, web.ForTenants | web.Relayed | web.AuditBackup | web.TakesDryRun},
 		{post, "/api/v1/deployments/{key}/restores/cancel", "cancelObjectRestore", classes.CancelRestore, access.Objects, access.Write, access.One, web.ForTenants | web.AuditBackup},
 		{get, "/api/v1/deployments/{key}/publications", "listPublications", web.Understood(by("key", classes.ListPublications)), access.Deployments, access.Read, access.One, web.ForTenants},
-		{put, "/api/v1/deployments/{key}/publications/{publication}", "publishObjects", by("publication", s.classes.Publish), access.Objects, access.Write, access.One, web.ForTenants | web.Relayed | web.TakesDryRun},
+		{put, "/api/v1/deployments/{key}/publications/{publication}", "publishObjects", by("publication", s.classes.Publish), access.Publications, access.Write, access.One, web.ForTenants | web.Relayed | web.TakesDryRun},
 		{del, "/api/v1/deployments/{key}/publications/{publication}", "removePublication", by("publication", s.classes.RemovePublication), access.Objects, access.Write, access.One, web.ForTenants | web.Relayed},
 
 		{post, "/api/v1/cluster/prune-modules", "pruneModules", classes.PruneModules, access.Nodes, access.Write, access.Everywhere, 0},
@@ -166,7 +166,7 @@ func (s *Server) classRoutes() []route {
 		{post, "/api/v1/scripts/test", "testScript", s.classes.TestScript, access.Packages, access.Write, access.Many, web.ForTenants | web.Relayed | web.PassesQuery},
 		{post, "/api/v1/scripts/deploy", "deployScript", s.classes.DeployScript, access.Packages, access.Write, access.Many, web.ForTenants | web.Relayed},
 		{get, "/api/v1/scripts/{name}/{function}", "getScript", s.classes.GetScript, access.Packages, access.Read, access.One, web.ForTenants},
-		{get, classes.GatewayRoute, "getFromGateway", s.classes.Gateway, access.Deployments, access.Read, access.Everywhere, web.Relayed},
+		{get, classes.GatewayRoute, "getFromGateway", s.classes.Gateway, access.Gateway, access.Read, access.Everywhere, web.Relayed},
 		{post, classes.GatewayRoute, "postToGateway", s.classes.Gateway, access.Deployments, access.Write, access.Everywhere, web.Relayed | web.PassesQuery},
 		{put, classes.GatewayRoute, "putToGateway", s.classes.Gateway, access.Deployments, access.Write, access.Everywhere, web.Relayed | web.PassesQuery},
 		{del, classes.GatewayRoute, "deleteAtGateway", s.classes.Gateway, access.Deployments, access.Write, access.Everywhere, web.Relayed | web.PassesQuery},

@@ -16,16 +16,17 @@ import (
 // each role.
 type Role string
 
-// The roles. Each includes all rights of the roles before it.
+// The roles. Each includes all rights of the roles before it, except that a publisher can't read through the gateway.
 const (
 	RoleViewer    Role = "viewer"
+	RolePublisher Role = "publisher"
 	RoleDeveloper Role = "developer"
 	RoleOperator  Role = "operator"
 	RoleAdmin     Role = "admin"
 )
 
 // Roles lists all roles, from the least to the most privileged.
-var Roles = []Role{RoleViewer, RoleDeveloper, RoleOperator, RoleAdmin}
+var Roles = []Role{RoleViewer, RolePublisher, RoleDeveloper, RoleOperator, RoleAdmin}
 
 // AllProjects is the project of a grant that applies to all projects.
 const AllProjects = "*"
@@ -87,7 +88,7 @@ func (g Grant) Validate() []Problem {
 	case !ValidProject(g.Project):
 		add("project", "%.80q must be * or the name of a project", g.Project)
 	case g.Role == RoleOperator:
-		add("role", "%s holds for all projects only; in one there are %s, %s and %s", g.Role, RoleViewer, RoleDeveloper, RoleAdmin)
+		add("role", "%s holds for all projects only; in one there are %s, %s, %s and %s", g.Role, RoleViewer, RolePublisher, RoleDeveloper, RoleAdmin)
 	}
 	return problems
 }

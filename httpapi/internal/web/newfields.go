@@ -77,6 +77,8 @@ func (n *Node) CheckNewFields(cmd storage.Command) error {
 		}
 	case storage.PutCluster:
 		return n.checkWindow(c.Document)
+	case storage.PutAccess:
+		return n.checkRoles(c.Records)
 	case storage.PutPackage:
 		document = c.Document
 	case storage.PutDeployment:
@@ -95,6 +97,19 @@ func (n *Node) CheckNewFields(cmd storage.Command) error {
 		}
 		if err := n.KnowFields(f.since); err != nil {
 			return model.Errorf(model.CodeOf(err), "%s: %v", f.name, err)
+		}
+	}
+	return nil
+}
+
+// checkRoles refuses a grant of the role publisher while some node would give it no rights.
+func (n *Node) checkRoles(records []storage.AccessRecord) error {
+	for _, record := range records {
+		if g, _ := model.ParseGrant(record.Document); g.Role != model.RolePublisher || n.KnowFields == nil { // other records have no role
+			continue
+		}
+		if err := n.KnowFields("0.13"); err != nil {
+			return model.Errorf(model.CodeOf(err), "the role publisher: %v", err)
 		}
 	}
 	return nil

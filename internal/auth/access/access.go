@@ -40,6 +40,10 @@ const (
 	Objects
 	// Kubernetes is the whole API of each site that has consented.
 	Kubernetes
+	// Publications are the files of objects that go to sites.
+	Publications
+	// Gateway is the route to the platform's gateway, through which a caller reads any object.
+	Gateway
 	resources
 )
 
@@ -86,11 +90,18 @@ const Everything = ^Set(0)
 var roles = []struct {
 	role                  model.Role
 	inProject, everywhere Set
+	// without are rights of earlier roles that only this role lacks.
+	without Set
 }{
 	{
 		role:       model.RoleViewer,
 		inProject:  right(Packages, Read) | right(Deployments, Read) | right(RuntimeStates, Read) | right(Clusters, Read),
-		everywhere: right(Nodes, Read) | right(Metrics, Read),
+		everywhere: right(Nodes, Read) | right(Metrics, Read) | right(Gateway, Read),
+	},
+	{
+		role:      model.RolePublisher,
+		inProject: right(Publications, Write),
+		without:   right(Gateway, Read),
 	},
 	{
 		role:      model.RoleDeveloper,
@@ -113,7 +124,7 @@ func RightsOf(role model.Role) Set {
 	for _, r := range roles {
 		all |= r.inProject | r.everywhere
 		if r.role == role {
-			return all
+			return all &^ r.without
 		}
 	}
 	return 0
@@ -177,10 +188,8 @@ func Holds(grants []model.Grant, principal string, groups ...string) Holder {
 		if g.Project != model.AllProjects || !means(g, principal, groups) {
 			continue
 		}
-		if rights := RightsOf(g.Role); rights&^h.Rights != 0 {
-			// Each role includes the rights of the earlier roles, so the role with more rights is
-			// higher.
-			h.Role, h.Rights = g.Role, h.Rights|rights
+		if h.Rights |= RightsOf(g.Role); slices.Index(model.Roles, g.Role) > slices.Index(model.Roles, h.Role) {
+			h.Role = g.Role
 		}
 	}
 	return h
