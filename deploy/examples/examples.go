@@ -14,7 +14,7 @@ var Echo string
 //go:embed shops/till.yml
 var Till string
 
-// Prices are the objects that are published to those shops.
+// Prices is the table that is published to those shops.
 //
-//go:embed prices.jsonl
+//go:embed prices.csv
 var Prices string

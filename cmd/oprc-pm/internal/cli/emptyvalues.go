@@ -36,6 +36,7 @@ var NeverEmpty = map[string][]string{
 	"join": nil, "kube-context": nil, "kube-namespace": nil, "namespace": nil, "profile": nil, "server": nil,
 	"service-account": nil, "storage": nil, "to": nil, "crm-url": {"agent", "clusters"}, "modules-addr": nil, "modules-dir": nil, "public-url": nil,
 	"image":      {"clusters"},
+	"id":         {"objects"},
 	"collection": {"objects"},
 	"prefix":     {"objects export"},
 	"dir":        {"tls"},

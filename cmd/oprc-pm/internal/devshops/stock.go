@@ -13,6 +13,7 @@ import (
 
 	"github.com/oprc/oprc-pm/deploy/examples"
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/objects/sheet"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -137,8 +138,12 @@ func sell(ctx context.Context, api *client.Client, s *shop) error {
 // publishPrices publishes the example, unless the till has a publication.
 func publishPrices(ctx context.Context, api *client.Client) error {
 	published, err := api.Publications(ctx, till)
-	if err == nil && len(published) == 0 {
-		_, _, err = api.PublishObjects(ctx, till, prices, "", []byte(examples.Prices), false)
+	if err != nil || len(published) > 0 {
+		return err
+	}
+	lines, _, err := sheet.Convert([]byte(examples.Prices), sheet.Options{ID: "p-{sku}"})
+	if err == nil {
+		_, _, err = api.PublishObjects(ctx, till, prices, "", lines, false)
 	}
 	return err
 }

@@ -61,6 +61,10 @@ A line is one object, and needs only the id:
   hidden      an export sets it if the id was deleted, and has entries again
               An import skips and names the objects with either mark; objects restore writes them.
 
+` + tableHelp + ` With --overwrite, an empty cell is refused.
+
+After --overwrite, a site gets its publications again, within half a minute.
+
 If the deployment has none of the collections that an export names, they are paired in order.
 
 With many clusters, each gets the same file. If -f names a directory, each gets its own file
@@ -94,6 +98,9 @@ func (p commands) objectsImportCommand() *cobra.Command {
 			case len(files) == 1:
 				path = files[0]
 			}
+			if im.idPattern != "" && (path == "" || isDirectory(path)) {
+				return cli.Usagef("--id needs -f with one file")
+			}
 			im.key, im.cluster = args[0], choice.Cluster
 			return p.WithClient(func(c *client.Client) error {
 				if choice.IsMany() {
@@ -106,6 +113,7 @@ func (p commands) objectsImportCommand() *cobra.Command {
 	cmd.Flags().StringArrayVarP(&files, "filename", "f", nil, "`FILE` or directory to read, or - for standard input")
 	cmd.Flags().StringVar(&im.backup, "from-backup", "", "read the backup with this `ID`, or latest")
 	cmd.Flags().BoolVar(&im.overwrite, "overwrite", false, "replace objects that exist with other contents, and delete their entries that the file lacks")
+	idFlag(cmd, &im.idPattern)
 	choice.Flags(cmd)
 	return cmd
 }
@@ -120,7 +128,16 @@ func (p commands) importObjects(ctx context.Context, c *client.Client, im *objec
 }
 
 // openImport opens the backup or the file of an import, and sets its source.
-func (p commands) openImport(ctx context.Context, c *client.Client, im *objectImport, path string) (_ *os.File, err error) {
+func (p commands) openImport(ctx context.Context, c *client.Client, im *objectImport, path string) (*os.File, error) {
+	file, err := p.openSource(ctx, c, im, path)
+	if err != nil || !isTable(im.source, im.idPattern, fromStart(ctx, file)) {
+		return file, err
+	}
+	defer func() { _ = file.Close() }() // only read
+	return p.spoolTable(im, fromStart(ctx, file))
+}
+
+func (p commands) openSource(ctx context.Context, c *client.Client, im *objectImport, path string) (_ *os.File, err error) {
 	switch {
 	case im.backup != "":
 		im.source = "backup " + im.backup
@@ -158,6 +175,8 @@ type objectImport struct {
 	overwrite    bool
 	// backup is the id of the backup to read, or "" for a file.
 	backup string
+	// idPattern is the value of --id.
+	idPattern string
 	// source names the file in messages.
 	source string
 	// isOneOfMany: the command also imports into other clusters.

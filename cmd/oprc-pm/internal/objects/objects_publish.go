@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/sitetext"
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/objects/sheet"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
@@ -24,11 +26,19 @@ import (
 
 const publishHelp = `Give a named file of objects, such as a price list, to each site of a class on a volume.
 The leader delivers it now, and again to a site that returns, is new, was restored, or has
-another disk. The newest version wins; to go back, publish the former file. Without -f,
-the command shows which sites lack a publication, and why.
+another disk. The newest version wins. To go back, publish the former file, with null
+for each entry that the wrong one has added. Without -f, the command shows which sites
+lack a publication, and why.
 
 The file is like that of objects import, without triggers, and has up to 64 MiB:
   {"id": "p-1001", "entries": {"price": 249}}
+
+` + tableHelp + `
+
+The command compares each entry with the former version, and warns if the file looks wrong:
+a value has another type, a required one is null, an entry or over a tenth of the objects
+are missing, the file is an export, or the selector matches no site. A terminal then asks,
+and a script goes on. With --strict, it stores nothing, and exits with 2.
 
 A delivery writes only the entries in the file, and deletes nothing. It is not atomic, so
 callers can see old and new values side by side. The nodes keep the file with the backups,
@@ -39,10 +49,10 @@ sites. It exits with 0 if all sites have the version, and with 5 if only offline
 
 // publishing is one call of objects publish.
 type publishing struct {
-	key, name, output   string
-	files, selectors    []string
-	remove, dryRun, yes bool
-	wait                time.Duration
+	key, name, output, idPattern string
+	files, selectors             []string
+	remove, dryRun, yes, strict  bool
+	wait                         time.Duration
 }
 
 func (p commands) objectsPublishCommand() *cobra.Command {
@@ -51,7 +61,7 @@ func (p commands) objectsPublishCommand() *cobra.Command {
 		Use:   "publish DEPLOYMENT [NAME [-f FILE | --remove]]",
 		Short: "Give a file of objects to every site, also to those that are offline now",
 		Long:  publishHelp,
-		Example: `  oprc-pm objects publish till prices -f prices.jsonl --wait
+		Example: `  oprc-pm objects publish till prices -f prices.csv --id 'p-{SKU}' --strict --wait
   oprc-pm objects publish till north-offers -f offers.jsonl -l region=north --dry-run
   oprc-pm objects publish till                   # which sites lack what?
   oprc-pm objects publish till prices --remove   # deletes no object`,
@@ -70,6 +80,8 @@ func (p commands) objectsPublishCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&o.remove, "remove", false, "stop delivering; the objects stay at the sites")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "check the file, and only say what would change")
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask on a terminal")
+	cmd.Flags().BoolVar(&o.strict, "strict", false, "refuse a file that gets a warning")
+	idFlag(cmd, &o.idPattern)
 	cli.WaitFlag(cmd, &o.wait, "wait until the sites that are online have the version; --wait=`DURATION` sets the limit")
 	p.OutputFlag(cmd, &o.output)
 	return cmd
@@ -83,8 +95,8 @@ func (o *publishing) check() error {
 		return cli.Usagef("name the publication after the deployment, as in: oprc-pm objects publish %s prices", shell.Quote(o.key))
 	case o.remove && (hasFile || waits):
 		return cli.Usagef("--remove goes with neither -f nor --wait")
-	case !hasFile && (o.dryRun || len(o.selectors) > 0):
-		return cli.Usagef("--dry-run and --selector need -f FILE")
+	case !hasFile && (o.dryRun || o.strict || o.idPattern != "" || len(o.selectors) > 0):
+		return cli.Usagef("--strict, --id, --dry-run and --selector need -f FILE")
 	case o.dryRun && waits:
 		return cli.Usagef("use either --dry-run or --wait")
 	}
@@ -149,27 +161,31 @@ func (p commands) printDeliveries(all ...model.PublicationStatus) {
 
 func (p commands) publishFile(ctx context.Context, c *client.Client, o *publishing) error {
 	text, err := p.readPublished(o.files[0])
+	if err == nil && isTable(o.files[0], o.idPattern, bytes.NewReader(text)) {
+		name := o.files[0]
+		if name == "-" {
+			name = "standard input"
+		}
+		text, err = p.convertTable(name, text, sheet.Options{ID: o.idPattern})
+	}
 	if err != nil {
 		return err
 	}
+	told := map[string]bool{} // the file may be sent three times
 	send := func(dryRun bool) (model.PublishResult, error) {
 		result, warnings, err := c.PublishObjects(ctx, o.key, o.name, strings.Join(o.selectors, ","), text, dryRun)
-		for _, warning := range warnings {
-			p.Warn("deployment/"+o.key, warning)
+		for _, warning := range append(warnings, result.Warnings...) {
+			if !told[warning] {
+				told[warning] = true
+				p.Warn("deployment/"+o.key, warning)
+			}
 		}
 		if err != nil {
 			err = fmt.Errorf("publish %s: %w", o.files[0], err)
 		}
 		return result, err
 	}
-	asks := !o.dryRun && !o.yes && p.IsInteractive()
-	result, err := send(o.dryRun || asks)
-	if err == nil && asks && !result.Unchanged {
-		p.Errorf("%s", publishedText(o.key, &result, true))
-		if err = p.Confirm("nothing was published"); err == nil {
-			result, err = send(false)
-		}
-	}
+	result, err := p.previewAndSend(o, send)
 	if err != nil {
 		return err
 	}
@@ -183,6 +199,29 @@ func (p commands) publishFile(ctx context.Context, c *client.Client, o *publishi
 		}
 	}
 	return cmp.Or(p.PrintReport(o.output, result, func() { p.printDeliveries(result.PublicationStatus) }), err)
+}
+
+// previewAndSend sends a dry run first, if --strict or a person must judge it.
+func (p commands) previewAndSend(o *publishing, send func(dryRun bool) (model.PublishResult, error)) (model.PublishResult, error) {
+	asks := !o.yes && p.IsInteractive()
+	previews := asks || o.strict
+	result, err := send(o.dryRun || previews)
+	switch {
+	case err != nil:
+		return result, err
+	case o.strict && result.Entries == nil:
+		return result, model.Errorf(model.CodeFailedPrecondition, "--strict needs release 0.13 or a later one on the node; nothing was published")
+	case o.strict && len(result.Warnings) > 0:
+		return result, cli.Usagef("nothing was published, because of %s; correct the file, or publish it once without --strict", model.Counted(len(result.Warnings), "warning"))
+	case o.dryRun, !previews, result.Unchanged:
+		return result, nil
+	case asks:
+		p.Errorf("%s", publishedText(o.key, &result, true))
+		if err := p.Confirm("nothing was published"); err != nil {
+			return result, err
+		}
+	}
+	return send(false)
 }
 
 func withoutUnderway(p model.PublicationStatus) model.PublicationStatus {
@@ -226,6 +265,9 @@ func publishedText(key string, r *model.PublishResult, isPreview bool) string {
 	}
 	text := fmt.Sprintf("deployment/%s: version %d of %s %s to %s: %s, %d new, %d changed\n",
 		key, r.Version, cli.Cell(r.Name), verb, sites, model.Counted(r.Objects, "object"), r.New, r.Changed)
+	for _, e := range r.Entries {
+		text += fmt.Sprintf("  %s: %d new, %d changed, %d dropped, %d of another type; such as %s\n", cli.Cell(e.Name), e.New, e.Changed, e.Dropped, e.Retyped, cli.Cell(e.Example))
+	}
 	if r.Dropped > 0 {
 		text += fmt.Sprintf("  no longer in the file, and left as they are at the sites: %s\n", cli.Cell(sitetext.SomeIDs(r.DroppedIDs, r.Dropped)))
 	}
@@ -249,7 +291,7 @@ func (p commands) awaitDeliveries(ctx context.Context, c *client.Client, o *publ
 			return nil
 		case len(status.Lacking) == count[model.DeliveryOffline]:
 			return cli.ExitWith(cli.ExitUnavailable, fmt.Errorf("%s; the offline ones get it when they return", text))
-		case awaited == 0:
+		case awaited == 0, status.Lost && count[model.DeliveryFailed] > 0:
 			return cli.ExitWith(cli.ExitFailure, fmt.Errorf("%s; some need your help", text))
 		case time.Now().After(deadline):
 			return cli.ExitWith(cli.ExitFailure, fmt.Errorf("%s after %s; the deliveries go on", text, o.wait))
@@ -266,5 +308,6 @@ func (p commands) awaitDeliveries(ctx context.Context, c *client.Client, o *publ
 			return model.Errorf(model.CodeConflict, "%s, and version %d has replaced it", text, now[0].Version)
 		}
 		*status = now[0]
+		status.Unmatched = nil // those sites are not awaited
 	}
 }
