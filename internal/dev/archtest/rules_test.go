@@ -284,7 +284,7 @@ var bans = []ban{
 	{symbol: "os.Getenv", notIn: []string{"cmd/oprc-pm", "internal/config", "internal/dev/testcluster", "internal/dev/testproc", "internal/dev/faults/clock"}, why: "the environment is read in one place; pass the value in"},
 	{symbol: "os.LookupEnv", notIn: []string{"cmd/oprc-pm", "internal/config"}, why: "the environment is read in one place; pass the value in"},
 	{symbol: "os.Environ", notIn: []string{"cmd/oprc-pm", "internal/config", "internal/dev/testproc"}, why: "the environment is read in one place; pass the value in"},
-	{symbol: "os.Exit", notIn: []string{"cmd/oprc-pm", "internal/dev/citool", "internal/dev/faults"}, why: "only the composition root may end the process; return an error"},
+	{symbol: "os.Exit", notIn: []string{"cmd/oprc-pm", "deploy/examples/checkout/tills", "internal/dev/citool", "internal/dev/faults"}, why: "only the composition root may end the process; return an error"},
 	// A *log.Logger for a library that wants one is fine, the global one is not.
 	{symbol: "log.Print*", tests: true, why: whyLog},
 	{symbol: "log.Fatal*", tests: true, why: whyLog},

@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"net/http"
 	"net/url"
 	"os"
 	"sync"
@@ -15,12 +16,12 @@ import (
 )
 
 func main() {
+	out := log.New(os.Stderr, "", 0)
 	tills, sales := flag.Uint("tills", 3, "the number of tills that sell at once"), flag.Uint("sales", 50, "the number of sales at each till")
 	flag.Usage = func() {
-		log.Print("usage: tills [-tills N] [-sales N] GATEWAY, such as http://127.0.0.1:8081")
+		out.Print("usage: tills [-tills N] [-sales N] GATEWAY, such as http://127.0.0.1:8081")
 		flag.PrintDefaults()
 	}
-	log.SetFlags(0)
 	flag.Parse()
 	gateway, err := url.Parse(flag.Arg(0))
 	if err != nil || gateway.Host == "" || flag.NArg() != 1 || *tills < 1 || *tills > 999 {
@@ -30,7 +31,7 @@ func main() {
 	failures := make([]error, *tills)
 	var selling sync.WaitGroup
 	for i := range failures {
-		t := till{gateway: gateway, name: fmt.Sprint("till-", i+1), day: time.Now().Format("20060102")}
+		t := till{client: &http.Client{Timeout: callTimeout, Transport: &http.Transport{}}, out: out, gateway: gateway, name: fmt.Sprint("till-", i+1), day: time.Now().Format("20060102")}
 		selling.Go(func() {
 			if err := t.work(context.Background(), int(*sales)); err != nil {
 				failures[i] = fmt.Errorf("%s: %w", t.name, err)
@@ -39,7 +40,7 @@ func main() {
 	}
 	selling.Wait()
 	if err := errors.Join(failures...); err != nil {
-		log.Fatal(err)
+		out.Fatal(err)
 	}
-	log.Printf("the books are exact: %d sales", *tills**sales)
+	out.Printf("the books are exact: %d sales", *tills**sales)
 }

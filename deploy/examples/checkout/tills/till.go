@@ -35,6 +35,8 @@ type takings struct {
 
 // till sends one sale at a time. No other program may use its name meanwhile.
 type till struct {
+	client    *http.Client
+	out       *log.Logger
 	gateway   *url.URL
 	name, day string
 }
@@ -58,7 +60,7 @@ func (t till) work(ctx context.Context, sales int) error {
 		receipts, longest = append(receipts, r), max(longest, time.Since(began))
 		<-time.After(nextCustomer)
 	}
-	log.Printf("%s has made %d sales; the longest took %v", t.name, sales, longest.Round(time.Millisecond))
+	t.out.Printf("%s has made %d sales; the longest took %v", t.name, sales, longest.Round(time.Millisecond))
 	return t.audit(ctx, own, receipts)
 }
 
@@ -90,7 +92,7 @@ func (t till) call(ctx context.Context, object, method string, data any, proof s
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for told := ""; ; {
-		body, err := post(ctx, t.gateway.JoinPath("api/class/retail.Checkout/0/objects", object, "invokes", method), data)
+		body, err := t.post(ctx, t.gateway.JoinPath("api/class/retail.Checkout/0/objects", object, "invokes", method), data)
 		var members map[string]json.RawMessage
 		if err == nil && json.Unmarshal(body, &members) == nil && members[proof] != nil {
 			return json.Unmarshal(body, answer)
@@ -98,10 +100,10 @@ func (t till) call(ctx context.Context, object, method string, data any, proof s
 		if err == nil {
 			err = fmt.Errorf("the answer is %.200q", body)
 		}
-		http.DefaultClient.CloseIdleConnections() // after a power cut, the connection may lead to another pod
+		t.client.CloseIdleConnections() // after a power cut, the connection may lead to another pod
 		if told != err.Error() {
 			told = err.Error()
-			log.Printf("%s repeats %s: %s", t.name, method, told)
+			t.out.Printf("%s repeats %s: %s", t.name, method, told)
 		}
 		select {
 		case <-time.After(pause):
@@ -111,15 +113,13 @@ func (t till) call(ctx context.Context, object, method string, data any, proof s
 	}
 }
 
-func post(ctx context.Context, to *url.URL, data any) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
+func (t till) post(ctx context.Context, to *url.URL, data any) ([]byte, error) {
 	payload, _ := json.Marshal(data) // it has only texts and numbers
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, to.String(), bytes.NewReader(payload))
 	if err != nil {
 		return nil, err
 	}
-	response, err := http.DefaultClient.Do(request)
+	response, err := t.client.Do(request)
 	if err != nil {
 		return nil, err
 	}

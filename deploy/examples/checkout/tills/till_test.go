@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -25,7 +26,7 @@ func TestTheAuditNoticesWrongBooks(t *testing.T) {
 		var calls atomic.Int32
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, answers[calls.Add(1)-1]) }))
 		t.Cleanup(server.Close)
-		err := till{gateway: &url.URL{Scheme: "http", Host: server.Listener.Addr().String()}}.work(t.Context(), 1)
+		err := till{client: server.Client(), out: log.New(t.Output(), "", 0), gateway: &url.URL{Scheme: "http", Host: server.Listener.Addr().String()}}.work(t.Context(), 1)
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
