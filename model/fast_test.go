@@ -74,11 +74,11 @@ func TestFastAgrees(t *testing.T) {
 				t.Parallel()
 				m := documentMaker{random: rand.New(rand.NewPCG(7, uint64(faults))), faults: faults}
 				taken := 0
-				for range 300 {
+				for range 600 {
 					taken += compareAll(t, []byte(m.document(of)))
 				}
 				if taken < 10 {
-					t.Errorf("the fast path took %d documents of 300: it is not tested", taken)
+					t.Errorf("the fast path took %d documents of 600: it is not tested", taken)
 				}
 			})
 		}
