@@ -127,7 +127,7 @@ func testLostFilesAndUnmatchedSites(t *testing.T) {
 	equal(t, lost(), "2")
 	contains(t, s.publish(cli.ExitOK, "prices --wait", `{"id":"b"}`), "publication north cannot be read")
 	equal(t, lost(), "1")
-	check(t, os.RemoveAll(folder))
-	check(t, os.WriteFile(folder, nil, 0o600))
+	check(t, os.WriteFile(filepath.Join(folder, "till", "north"), nil, 0o600))
+	contains(t, s.publish(cli.ExitConflict, "other", `{"id":"a"}`), "must be compared") // that file may still exist
 	contains(t, s.publish(cli.ExitConflict, "north", `{"id":"a"}`), "cannot be stored", "backup.directory")
 }
