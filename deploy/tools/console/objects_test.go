@@ -166,7 +166,7 @@ func pageThroughObjects(b *tab, p *program) {
 	b.see("No id starts with x")
 	b.sound("objects-no-match")
 	b.find("<b>")
-	b.see("no id begins with this prefix")
+	b.see("a prefix has up to 160")
 	b.sound("objects-refused")
 }
 
