@@ -99,7 +99,7 @@ func TestBackupDuringLoad(t *testing.T) {
 		wantContent(t, c, result.Index, h)
 	})
 	t.Run("fresh", func(t *testing.T) {
-		c := testcluster.New(t, 3, noAlarms)
+		c := testcluster.New(t, 3, noAlarms, calm)
 		follower := c.Node((c.Leader(t) + 1) % 3)
 		id := follower.Status().ClusterID
 		_, result, err := backup.Restore(t.Context(), follower, bytes.NewReader(file), backup.RestoreOptions{})
@@ -203,7 +203,7 @@ func TestRestoreSurvivesTheLeader(t *testing.T) {
 	if len(file) < 2*storage.RestorePartBytes {
 		t.Fatalf("the backup has %d bytes only", len(file))
 	}
-	c := testcluster.New(t, 3, noAlarms)
+	c := testcluster.New(t, 3, noAlarms, calm) // a leader that loses its lease during the raise stops
 	leader := c.Leader(t)
 	node := c.Node((leader + 1) % 3)
 	crash := c.Take(leader)
@@ -264,7 +264,7 @@ func incompressible(seed, size int) string {
 // Expected: Refused, nothing changes.
 func TestRaiseNeedsEveryVoter(t *testing.T) {
 	t.Parallel()
-	c := testcluster.New(t, 3)
+	c := testcluster.New(t, 3, calm)
 	var file bytes.Buffer
 	_, err := c.Node(0).View(t.Context(), storage.ReadOptions{}, func(r storage.Reader) error {
 		file.Reset()
