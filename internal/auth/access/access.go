@@ -188,7 +188,8 @@ func Holds(grants []model.Grant, principal string, groups ...string) Holder {
 		if g.Project != model.AllProjects || !means(g, principal, groups) {
 			continue
 		}
-		if h.Rights |= RightsOf(g.Role); slices.Index(model.Roles, g.Role) > slices.Index(model.Roles, h.Role) {
+		h.Rights |= RightsOf(g.Role)
+		if slices.Index(model.Roles, g.Role) > slices.Index(model.Roles, h.Role) {
 			h.Role = g.Role
 		}
 	}

@@ -166,7 +166,8 @@ func (w *worker) write(ctx context.Context, g *grids.Map) (err error) {
 	export, pipe := io.Pipe()
 	defer func() { _ = export.Close() }() // it ends the reading
 	reading.Go(func() { pipe.CloseWithError(w.filling.export(ctx, pipe)) })
-	if w.filling.digest, w.filling.spools, err = g.Fill(ctx, export, w.progress.add); model.CodeOf(err) == model.CodeInvalid {
+	w.filling.digest, w.filling.spools, err = g.Fill(ctx, export, w.progress.add)
+	if model.CodeOf(err) == model.CodeInvalid {
 		return finalError{err}
 	}
 	return err

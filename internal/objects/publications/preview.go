@@ -61,7 +61,8 @@ func (i instances) with(c change) instances {
 		}
 		return fmt.Sprintf("%.40s", bytes.ToValidUTF8(v.Data, []byte("?")))
 	}
-	if i.count++; i.count == 1 {
+	i.count++
+	if i.count == 1 {
 		i.example = fmt.Sprintf("%s from %s to %s", c.id, shown(c.was), shown(c.is))
 	}
 	return i
@@ -90,10 +91,14 @@ func (p *preview) addFormer(o model.Object) {
 	theirs := p.file.lineOf(o)
 	at, isCommon := slices.BinarySearchFunc(p.file.lines, theirs, byAddress)
 	if !isCommon {
-		if p.result.Dropped++; p.result.Dropped <= mostDropped {
+		p.result.Dropped++
+		if p.result.Dropped <= mostDropped {
 			p.result.DroppedIDs = append(p.result.DroppedIDs, o.ID)
 		}
-	} else if p.isCommon[at] = true; !bytes.Equal(p.file.lines[at].text, theirs.text) {
+		return
+	}
+	p.isCommon[at] = true
+	if !bytes.Equal(p.file.lines[at].text, theirs.text) {
 		p.result.Changed++
 		p.compare(o.Entries, p.file.lines[at])
 	}

@@ -44,7 +44,8 @@ func (p commands) adviseOnModules(ctx context.Context, c *client.Client, set Man
 			}
 		}
 	}
-	if p.EndWarnings(); len(unlimited) > 0 {
+	p.EndWarnings()
+	if len(unlimited) > 0 {
 		p.Errorf("hint: calls of a module overlap, so two calls to one object can lose an update. Give %s odgm: {cpu_limit: \"1\"} (see docs/classes.md)\n",
 			cli.Cell(model.NameList(unlimited)))
 	}
