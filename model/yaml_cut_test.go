@@ -23,7 +23,7 @@ var cutSeeds = []string{
 	"%TAG !e! tag:yaml.org,2002:\n---\n- !e!str 1\n- !<tag:yaml.org,2002:str> 2\n...\n%TAG !f! tag:yaml.org,2002:\n--- [!f!str 1, !f!str 2]\n",
 	"a: #fff\n# b\n# c\n# d\ne:\n- f: #g\n  # h\n #i\n  #j\n- k\n... # l\n--- # m\n---\n", "[a, b]: c", "[a,, b]", "- a\n- b\nc: d", "- [a,\n- b]\n- c",
 	"- &a [b, &c [d], e]\n- [*a, *c]\n- &a\n  f: &a [g]\n  h: i\n- *a\n- &a j: [k]\n  l: m\n- *a\n- n: &a\n  o: [p]\n- [&c , [q], *a, *c]\n",
-	"-\ta\n- b:\tc\n\t# d\n- \"e\": f\n  'g':\n    h\n    - i\n",
+	"-\ta\n- b:\tc\n\t# d\n- \"e\": f\n  'g':\n    h\n    - i\n", "[a,? 0, #0\n]",
 }
 
 // parsedValues lists every value that next yields, with its document, position and content. The
@@ -64,9 +64,12 @@ func parsedValues(next func() (*yaml.Node, bool, error), lines []string, each bo
 				text += fmt.Sprintf(" of %d:%d", y.Alias.Line, y.Alias.Column)
 			}
 			for i := 0; y.Kind == yaml.MappingNode && i < len(y.Content); i += 2 {
-				// The library may also attach a comment that stands far above a name.
+				// The library may also attach a comment that stands far above a name, or after the comma that ends its element.
 				name, value := y.Content[i], y.Content[i+1]
-				if comment := swallowed(name); comment != "" && value.Kind == yaml.ScalarNode && value.Value == "" && strings.HasSuffix(lines[name.Line-1], comment) {
+				comment, isEmpty := swallowed(name), value.Kind == yaml.ScalarNode && value.Value == ""
+				before, endsLine := strings.CutSuffix(lines[name.Line-1], comment)
+				replacesValue := endsLine && strings.HasSuffix(strings.TrimRight(before, " \t"), ":")
+				if comment != "" && isEmpty && replacesValue {
 					text += " " + comment
 				}
 			}
