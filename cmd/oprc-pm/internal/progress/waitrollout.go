@@ -47,7 +47,12 @@ func (r *rollout) askForApproval(ctx context.Context, rel release) error {
 	slices.Sort(canaries)
 	for _, d := range rel {
 		revision, _ := revisiontext.CurrentRevision(ctx, r.c, d) // only the images are lost
-		if own := revisiontext.Images(revision, canaries[0]); own != "" && takesPart(d) {
+		units := r.sorted(d.Key)
+		at := slices.IndexFunc(units, func(u model.UnitStatus) bool { return slices.Contains(canaries, u.Cluster) })
+		if at < 0 { // no canary runs this member
+			continue
+		}
+		if own := revisiontext.Images(revision, units[at].Cluster); own != "" && takesPart(d) {
 			images = append(images, own)
 		}
 	}
