@@ -6023,7 +6023,7 @@ components:
               items: {type: string}
             unprepared:
               type: array
-              description: 'The clusters that lack the revision, because their modules or their backups take longer than `progress_deadline`. They catch up.'
+              description: 'The clusters that lack the revision, because their modules, backups or new pods take longer than `progress_deadline`. They catch up.'
               items: {type: string}
             excused:
               type: array
@@ -7076,6 +7076,15 @@ components:
         fails_check: {type: boolean, description: "True if the last call of the rollout's check that reached the unit failed."}
         trouble: {type: string, description: "Why the deployment does not work in this cluster. It lasts until a unit runs there again."}
         excuse: {type: string, description: "How the site was sick before its change. A failure there then does not count against the revision."}
+        changed_from: {type: integer, description: "The revision that served before a change, until the site's units run again."}
+        setback:
+          type: object
+          description: The last change was taken back, because the site could not pull an image or lacked room.
+          properties:
+            revision: {type: integer, description: "With `generation`, the rollout that goes on without the site."}
+            generation: {type: integer}
+            at: {type: integer, description: "In milliseconds since 1970."}
+            why: {type: string}
         inherits_claim: {type: boolean, description: "True if an earlier unit has served from the same claim."}
         runtime_generation: {type: integer, description: "A generation that the unit's ClassRuntime has had. A lower one means that the site has started from an old disk."}
         emptied_at: {type: integer, description: "When the leader last saw that the volume had lost its files, in milliseconds since 1970. A restore clears it."}

@@ -102,7 +102,7 @@ type RolloutStatus struct {
 	Missed *[]string `json:"missed,omitempty"`
 	// BackupFailed lists the clusters that lack the revision, because their backup before the change has failed.
 	BackupFailed *[]string `json:"backup_failed,omitempty"`
-	// Unprepared lists the clusters that lack the revision, because their modules or their backups take longer than the deadline.
+	// Unprepared lists the clusters that lack the revision, because their modules, backups or new pods take longer than the deadline.
 	Unprepared *[]string `json:"unprepared,omitempty"`
 	// Excused lists the clusters that were sick before the revision, so that their failure does not count.
 	Excused *[]string `json:"excused,omitempty"`
@@ -226,7 +226,7 @@ const (
 	CausePreparing RolloutCause = "Preparing"
 	// CauseModules: the site fetches the modules of the change.
 	CauseModules RolloutCause = "Modules"
-	// CauseUnprepared: the modules or the backups take longer than the deadline, so the cluster changes later.
+	// CauseUnprepared: the modules, the backups or the new pods take longer than the deadline, so the cluster changes later.
 	CauseUnprepared RolloutCause = "Unprepared"
 	// CauseWave: an earlier wave has yet to pass.
 	CauseWave RolloutCause = "Wave"

@@ -168,6 +168,10 @@ type UnitStatus struct {
 	Trouble string `json:"trouble,omitempty"`
 	// Excuse says how the site was sick before its change, so that a failure there does not count against the revision.
 	Excuse string `json:"excuse,omitempty"`
+	// ChangedFrom is the revision that served before a change, until the site's units run again. A Setback returns to it.
+	ChangedFrom uint64 `json:"changed_from,omitempty"`
+	// Setback is set until the site's next change begins.
+	Setback Setback `json:"setback,omitzero"`
 	// OldPods: the unit runs, but a stopping pod of its previous content may still answer calls.
 	OldPods bool `json:"old_pods,omitempty"`
 	// Stuck: the unit is DEPLOYING, and a pod can't start without help. Message says why.
@@ -192,6 +196,16 @@ type UnitStatus struct {
 	Verification Verification `json:"verification,omitzero"`
 	// Adoption is set only on units that are still being taken over.
 	Adoption Adoption `json:"adoption,omitempty"`
+}
+
+// Setback describes a change that was taken back, because its site could not pull an image or lacked room.
+type Setback struct {
+	// Revision and Generation identify the rollout that goes on without the site, if there is one.
+	Revision   uint64 `json:"revision,omitempty"`
+	Generation uint64 `json:"generation,omitempty"`
+	// At is in milliseconds since 1970.
+	At  int64  `json:"at"`
+	Why string `json:"why"`
 }
 
 // Content identifies the desired content of the unit. Equal content gives an equal result.

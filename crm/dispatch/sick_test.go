@@ -193,3 +193,42 @@ func TestTheFactsOfAClaimOutliveItsUnit(t *testing.T) {
 		}
 	})
 }
+
+// Fault: The check fails at two sites for an outside cause, and the third is frozen or well.
+// Expected: A bad release reaches one site. That is the well one, if there is one.
+func TestASickSiteWaitsForAJudge(t *testing.T) {
+	t.Parallel()
+	for window, spared := range map[string][]string{"always": {"a", "b"}, model.WindowNever: {"b", "c"}} {
+		t.Run(window, func(t *testing.T) {
+			withSites(t, persistent("img:1"), func(t *testing.T, w *world) {
+				w.runWithObjects(atEdge("edge", failsAtFirstSite()))
+				w.setWindow("c", window)
+				w.throwsIn("c")
+				sicknesses["throws"](w, "a")
+				sicknesses["throws"](w, "b")
+				before := w.changesAt(spared[0]) + w.changesAt(spared[1])
+				w.release("img:bad")
+				if w.changesAt(spared[0])+w.changesAt(spared[1]) != before || w.countEvents("RolledBack") != 1 {
+					t.Errorf("got the events %v, want a rollback that spares %v", w.events("cart"), spared)
+				}
+			})
+		})
+	}
+}
+
+// Fault: A class goes down at one site while a release waits for the night.
+// Expected: The release counts as its fix only after ten minutes.
+func TestAFreshTroubleLiftsNoWindow(t *testing.T) {
+	withSites(t, persistent("img:1"), func(t *testing.T, w *world) {
+		w.runWithObjects(atEdge("edge", failsAtFirstSite()))
+		w.setWindow("a", "Fri 03:00-03:30 UTC")
+		w.release("img:2")
+		sicknesses["crashes"](w, "a")
+		for _, want := range []uint64{1, 2} {
+			w.pass(8 * time.Minute)
+			if got := w.unitIn("a").Revision; got != want {
+				t.Errorf("got revision %d, want %d", got, want)
+			}
+		}
+	})
+}

@@ -3,6 +3,7 @@ package rollout
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
@@ -25,7 +26,7 @@ func (s *Subject) clusters(found *Situation, noGood Hold) []Cluster {
 			Untried: selection.Everywhere() && plan.IsUntried(s.Units, name) && plan.IsUntried(s.Stored, name), GoodHold: noGood,
 		}
 		s.classify(c, found)
-		c.Health = s.healthOf(c, found)
+		c.Health, c.Attempt = s.healthOf(c, found), s.attemptIn(c)
 		hasGood := c.Has == HasGood || c.Has == HasUpdate && c.Unchanged
 		c.Misnumbered = hasGood && s.History.Rejects(c.Revision)
 	}
@@ -39,7 +40,10 @@ func (s *Subject) classify(c *Cluster, found *Situation) {
 		wasRevoked := there[i].Phase == model.UnitDeploying && there[i].Reason == model.ReasonWindowClosed
 		c.Serves = c.Serves || there[i].Phase == model.UnitRunning || wasRevoked
 		c.MayHoldObjects = c.MayHoldObjects || mayHoldObjects(&there[i])
-		c.Down = c.Down || needsFix(&there[i], found.Policy.Good)
+		if needsFix(&there[i], found.Policy.Good) {
+			c.DownIn = s.timeToRecover(&there[i], found)
+			c.Down = c.Down || c.DownIn == 0
+		}
 		if full := there[i].Fullness(); full != "" {
 			c.Full, c.Link = full, Offline
 		}
@@ -102,6 +106,18 @@ func (s *Subject) formerOf(c *Cluster, found *Situation) Content {
 func needsFix(u *model.UnitStatus, good uint64) bool {
 	lacksRoom := u.Reason == model.ReasonUnschedulable || u.Reason == model.ReasonPodsRefused || u.Reason == model.ReasonScaledToZero
 	return u.Failing() && u.OldRevision == 0 && (!lacksRoom || u.Revision > good)
+}
+
+// recoveryTime is how long a unit on a good revision may fail before a release that was already waiting counts as its fix.
+const recoveryTime = 10 * time.Minute
+
+// timeToRecover returns the rest of that time for a unit that fails. An update without a time is being stored now.
+func (s *Subject) timeToRecover(u *model.UnitStatus, found *Situation) time.Duration {
+	released := found.Update.CreatedAt
+	if u.Revision > found.Policy.Good || released.IsZero() || !u.LastTransitionTime.After(released) {
+		return 0
+	}
+	return max(0, u.LastTransitionTime.Add(recoveryTime).Sub(s.Now))
 }
 
 // isBroken reports whether a unit is down for a reason that no release causes or mends.

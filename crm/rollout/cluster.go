@@ -28,12 +28,15 @@ type Cluster struct {
 	Serves bool
 	// Down means that a unit there can't run without help, and that a release may be that help.
 	Down bool
+	// DownIn is the time until a fresh trouble counts as Down, or 0.
+	DownIn time.Duration
 	// Older means that it runs a revision from before the good one, if its record's number is right.
 	Older bool
 	// Window is nil if the cluster may always change. Decide sets shutter from it.
 	Window *model.Window
 	shutter
 	Health
+	Attempt
 	Turn      Turn
 	Restoring Restoring
 	// Decide sets unsaved from Backup: the cluster lacks the update, because its backup has failed.

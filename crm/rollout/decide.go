@@ -50,6 +50,10 @@ type Step struct {
 	Prepares, FetchesModules, FetchesGood bool
 	// BacksUp is the revision before which the cluster is to have a backup now, or 0.
 	BacksUp uint64
+	// ChangedFrom and Setback are new marks of the cluster's units. GoesBack is set while a setback restores a revision.
+	ChangedFrom uint64
+	Setback     model.Setback
+	GoesBack    *Earlier
 }
 
 // Hold returns the objection that matters most: a cluster that can't even get the good revision may have no unit.
@@ -125,6 +129,9 @@ func Decide(policy Policy, previous *model.RolloutStatus, clusters []Cluster, cl
 
 func decide(policy Policy, previous *model.RolloutStatus, clusters []Cluster, clock Clock) (*round, Decision) {
 	r := assess(policy, previous, clusters, clock)
+	if r.setBackObstructed() {
+		r = assess(policy, previous, clusters, clock)
+	}
 	r.admit()
 	if r.reopensWave() {
 		r = assess(policy, previous, clusters, clock)
@@ -137,6 +144,7 @@ func decide(policy Policy, previous *model.RolloutStatus, clusters []Cluster, cl
 		step.FailsCheck = r.failsInWave(c, *step)
 		r.checkCatchUp(c, step)
 		r.recordExcuse(c, step)
+		r.recordAttempt(c, c, step)
 		step.Revocable, step.FetchesModules = r.isRevocable(c, step.Begins), step.FetchesModules || r.fetchesModules(c, *step)
 	}
 	hasFailed := status.Phase == model.RolloutFailed && r.previous.Phase != model.RolloutFailed
@@ -171,6 +179,7 @@ func assess(policy Policy, previous *model.RolloutStatus, clusters []Cluster, cl
 		r.needsApproval = r.findsApprovalNeeded()
 		r.absence = r.findAbsence()
 		r.wave = r.judgeWave()
+		r.findUnjudged()
 		r.failure = r.findFailure()
 		r.completes = r.hasPassed()
 	}
@@ -325,6 +334,12 @@ func (r *round) again(status model.RolloutStatus) time.Duration {
 	for i, c := range r.all {
 		if r.steps[i].Prepares {
 			waits = append(waits, r.Deadline-c.Turn.For)
+		}
+		if r.isObstructed(c) {
+			waits = append(waits, r.Deadline-c.ObstacleFor)
+		}
+		if c.Has != HasUpdate {
+			waits = append(waits, c.DownIn, r.pauseLeft(c))
 		}
 	}
 	if !r.open {

@@ -151,7 +151,8 @@ func (r *round) hasFailed() bool {
 	case !r.continues(), r.failure.old, r.failure.reason == model.RolloutCheckFailed:
 		return true
 	}
-	ended := r.isLastWave() && len(r.wave.blockers) == 0 && r.wave.done
+	goesOn := r.needsApproval || r.members.any(func(c *Cluster) bool { return c.waits() && !c.awaitsJudge })
+	ended := !goesOn && len(r.wave.blockers) == 0 && r.wave.done
 	lostForGood := slices.ContainsFunc(r.wave.blockers, (*Cluster).offline) && r.stalled(model.RolloutClustersOffline) >= r.Deadline
 	return ended || lostForGood
 }

@@ -11,8 +11,8 @@ type gate func(r *round, c *Cluster, change Change) Hold
 
 // gates are asked in this order, and the first objection is the one that users see.
 var gates = []gate{
-	unverified, planned, offline, paused, stopped, discord, approval, restoring, backupFailed, unprepared, window, catchUpFails,
-	unproven, previousWave, maxUnavailable, prepared,
+	unverified, planned, offline, paused, stopped, discord, approval, restoring, setBack, backupFailed, unprepared, window,
+	catchUpFails, unjudged, previousWave, maxUnavailable, prepared,
 }
 
 // Hold is the objection of a gate.

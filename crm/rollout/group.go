@@ -128,6 +128,7 @@ func (r *round) share(c *Cluster, site Step, p part) Step {
 	if !p.backsUp {
 		step.BacksUp = 0
 	}
+	r.recordAttempt(c, p.Cluster, &step)
 	return step
 }
 
@@ -177,7 +178,7 @@ func (s *Situation) isNew() bool { return s.Good != nil && s.Good.Withdrawn }
 
 // withdrawals returns Decision.Withdraws for a member. It leaves each site when the others go back there.
 func (r *round) withdrawals(s *Situation) func(cluster string) bool {
-	if !s.Withdrawn && !s.isNew() {
+	if !s.Withdrawn && !s.isNew() && !r.all.any((*Cluster).isGoingBack) {
 		return nil
 	}
 	return func(cluster string) bool {
@@ -185,9 +186,16 @@ func (r *round) withdrawals(s *Situation) func(cluster string) bool {
 		switch {
 		case !isSite:
 			return s.Withdrawn
+		case r.all[at].isGoingBack() && r.steps[at].Begins == 0:
+			return s.cameAfter(r.all[at].ChangedFrom) && !r.all[at].ranBeforeChange(s)
 		case r.steps[at].Due == DueGood:
 			return s.isNew() && (s.Withdrawn || r.steps[at].Begins == Return)
 		}
 		return s.Withdrawn && r.steps[at].Due == DueUpdate
 	}
+}
+
+// ranBeforeChange reports whether a member served at a site when the present change began.
+func (c *Cluster) ranBeforeChange(member *Situation) bool {
+	return slices.ContainsFunc(c.parts, func(p part) bool { return p.of == member && p.ChangedFrom != 0 })
 }

@@ -107,6 +107,7 @@ func (h History) Unused(units []model.UnitStatus, pinned uint64) (numbers []uint
 	for i := range units {
 		keep(units[i].Revision)
 		keep(units[i].OldRevision)
+		keep(units[i].ChangedFrom)
 	}
 	var good []*model.Revision
 	hasTried := false

@@ -86,6 +86,7 @@ func mergeSite(policy *Policy, parts []part) Cluster {
 		}
 		c.mergeHealth(p)
 		c.Turn.merge(p)
+		c.Attempt.merge(p)
 		if p.isKeptOut {
 			c.refused, c.Window = p.of.Key, neverOpen
 		}
@@ -230,7 +231,7 @@ func (c *Cluster) only(is func(part) bool) []part {
 func (c *Cluster) mergeServing() {
 	c.Down = true
 	for _, p := range c.only(func(p part) bool { return !p.hasUpdate && (p.Has != HasNone || p.Down) }) {
-		c.Serves, c.Down = c.Serves || p.Serves, c.Down && p.Down
+		c.Serves, c.Down, c.DownIn = c.Serves || p.Serves, c.Down && p.Down, max(c.DownIn, p.DownIn)
 	}
 	if c.Has == HasUpdate {
 		c.Serves = !slices.ContainsFunc(c.only(isAffected), func(p part) bool { return !p.Serves })

@@ -11,8 +11,6 @@ type pace struct {
 	begun [CatchUp + 1]int
 	// isUnprepared means that some cluster of the next wave of that kind is not prepared yet.
 	isUnprepared [CatchUp + 1]bool
-	// hasRiskedAWave means that a wave of sick clusters has failed with the update, and that a well one has yet to pass.
-	hasRiskedAWave bool
 	// down counts the clusters without a running unit, and mostDown is the limit.
 	down, mostDown int
 	// left is how long the returns and catch-ups that are under way may still hold up the next ones.
@@ -38,9 +36,6 @@ func (r *round) findPace() pace {
 	if needsFirst {
 		p.size = 1
 	}
-	isRisked := func(c *Cluster) bool { return c.aside && c.Has == HasUpdate && !c.Unchanged }
-	willJudge := func(c *Cluster) bool { return !c.excused && !c.behind() && !c.held() && !c.SameAsGood }
-	p.hasRiskedAWave = r.all.count(isRisked) >= p.size && !r.members.any(hasPassed) && r.members.any(willJudge)
 	p.awaitsCheck = r.Check != nil && r.members.any(func(c *Cluster) bool { return isTested(c) && !c.Check.Okay })
 	p.allAtOnce = !r.needsApproval && (r.parallel() && !needsFirst || r.protectsNothing())
 	return p

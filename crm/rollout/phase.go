@@ -74,7 +74,7 @@ func (r *round) verdict() verdict {
 		return verdict{model.RolloutProgressing, model.RolloutWaiting, model.CauseUnverified, "waiting for the first look at the units in " + unverified.String()}
 	case tooManyDown.Cause != "":
 		return verdict{model.RolloutProgressing, model.RolloutChanging, tooManyDown.Cause, "held: " + tooManyDown.Text}
-	case r.needsApproval && !r.all.any(isAwaitedCanary):
+	case r.needsApproval && !r.all.any(r.isAwaitedCanary):
 		return r.askForApproval()
 	case forUser.Cause != "":
 		return pausedFor(model.RolloutHeld, forUser.Cause, forUser.Text)
@@ -103,8 +103,9 @@ func (r *round) remainingVerdict() verdict {
 }
 
 // isAwaitedCanary reports whether a canary answers, and has yet to get the update in its wave or its window.
-func isAwaitedCanary(c *Cluster) bool {
-	return c.Canary && c.online() && c.Has != HasUpdate && !c.frozen()
+func (r *round) isAwaitedCanary(c *Cluster) bool {
+	isLeftOut := c.frozen() || c.awaitsJudge || r.isSetBack(c)
+	return c.Canary && c.online() && c.Has != HasUpdate && !isLeftOut
 }
 
 // firstWait returns the first hold of a kind that keeps the update from a member, and all members that have

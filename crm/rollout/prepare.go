@@ -77,7 +77,8 @@ func (r *round) readTurns() {
 		wasLate := r.previous.Revision == r.Revision && slices.Contains(r.previous.UnpreparedClusters(), c.Name)
 		c.Turn.isLate = wasLate || c.Turn.Begun && c.Turn.For >= r.Deadline
 		c.unsaved = c.Has != HasUpdate && r.anyBackup(c, Release, func(b Backup) bool { return b.Failure != "" })
-		c.Turn.unprepared = c.Has != HasUpdate && !c.unsaved && !c.frozen() && r.isSlow(c, Release)
+		follows := r.isSlow(c, Release) || r.isSetBack(c)
+		c.Turn.unprepared = c.Has != HasUpdate && !c.unsaved && !c.frozen() && follows
 		c.skipped = c.skipped || c.unsaved || c.Turn.unprepared
 	}
 }
@@ -120,7 +121,7 @@ func (r *round) prepare(c *Cluster, step *Step, change Change, hold Hold) {
 	mayChange := !c.closed || change == Return
 	goesOn := hold.Cause == model.CauseUnprepared && mayChange || r.completes && c.Turn.Begun
 	switch {
-	case step.BacksUp != 0:
+	case step.BacksUp != 0, setBack(r, c, change) != Hold{}:
 		return
 	case hold.isPreparation():
 		r.pace.begun[change]++ // it keeps its place in the wave

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
@@ -24,6 +25,7 @@ type Subject struct {
 	Units, Stored []model.UnitStatus
 	Site          func(cluster string) Site
 	Defaults      Defaults
+	Now           time.Time
 	// KnowFields returns an error that names a node that is older than a release. It may be nil.
 	KnowFields func(since string) error
 	// Cluster is as in AtTodaysSites. Only Restored needs it, so it may be nil.
@@ -90,6 +92,7 @@ func ReadGroup(members []Subject) Group {
 		}
 		found[i] = s.read(updates[i], asksReturn, all)
 	}
+	all.findWaysBack(found)
 	if all[0].Deployment.Group() != "" {
 		all.agree(found)
 	}

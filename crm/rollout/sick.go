@@ -25,8 +25,8 @@ type Health struct {
 	Exam         Check
 
 	// Decide sets the rest. excused means that the cluster is sick, and that another one can judge the update. aside
-	// means that it has had its chance, so the rollout goes on without it.
-	excused, aside bool
+	// means that it has had its chance, so the rollout goes on without it. awaitsJudge means that R15 holds it.
+	excused, aside, awaitsJudge bool
 }
 
 // healthOf returns the health of a cluster that is classified.
@@ -118,23 +118,25 @@ func (c *Cluster) works() bool {
 	return !c.anyMember(func(own *Cluster) bool { return own.Serving == nil || own.ServingCheck != nil && !own.Exam.Okay })
 }
 
-// excuseSick sets excused and aside. Without a well cluster to judge the update, all clusters count.
+// excuseSick sets excused and aside. If a changed member has no judge, all its sites count.
 func (r *round) excuseSick() {
 	isLate := r.stalled(model.RolloutChanging) >= r.Deadline
 	wasAside := func(c *Cluster) bool { return r.wasBehind[c.Name] && r.previous.Revision == r.Revision }
 	for _, c := range r.all {
-		c.excused, c.aside = false, false
+		c.excused, c.aside, c.awaitsJudge = false, false, false
 		if isBehind := c.Excuse != "" && wasAside(c); c.sickness() == "" || !r.open && !isBehind {
 			continue
 		}
 		c.aside = c.Broken || c.Has == HasUpdate && c.staysSick(wasAside(c), isLate)
 		c.excused = c.aside || !c.runsUpdate() || c.InWave
 	}
-	isWitness := func(c *Cluster) bool { return !c.excused && !c.Untried && !c.frozen() }
-	hasWitness := !r.AllOrNone && r.all.any(isWitness)
-	seesAChange := r.Passed || r.all.any(func(c *Cluster) bool { return isWitness(c) && !c.SameAsGood })
+	var judges fleet
+	if !r.AllOrNone && r.all.any(isExcused) {
+		judges = r.all.where(isJudge)
+	}
+	hasJudge := judges.speaksFor()
 	for _, c := range r.all {
-		if !hasWitness || !seesAChange && !c.SameAsGood {
+		if len(judges) == 0 || !r.Passed && !hasJudge(c) {
 			c.excused, c.aside = false, false
 		}
 		if rejoins := c.Excuse != "" && c.runsUpdate() && wasAside(c); rejoins || c.aside {
@@ -167,23 +169,13 @@ func (r *round) recordExcuse(c *Cluster, step *Step) {
 	}
 }
 
-// unproven lets only one wave of sick sites that serve have an update, until that has passed somewhere. Their failures
-// stop nothing, so it would otherwise reach them all.
-func unproven(r *round, c *Cluster, change Change) Hold {
-	risksAServingSite := change == Release && c.excused && c.Serves
-	if !risksAServingSite || r.isCanary(c) || !r.pace.hasRiskedAWave {
-		return Hold{}
-	}
-	return Hold{model.CauseWave, "it is sick, and waits until a well cluster has passed", UntilItsTurn}
-}
-
 // urgency orders the clusters of a release. It may be the fix for a sick one that is down. Any other sick one would
-// prove nothing, so it comes last, unless its turn has begun.
+// prove nothing, so it comes last, unless its turn has begun. So does one that could not start its last change.
 func (c *Cluster) urgency() int {
 	switch {
-	case c.excused && !c.Serves:
+	case c.excused && c.needsFix():
 		return 1
-	case c.excused && !c.Turn.Begun:
+	case c.excused && !c.Turn.Begun, c.hasSetback():
 		return -1
 	}
 	return 0

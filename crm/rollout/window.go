@@ -126,7 +126,7 @@ func (r *round) nextOpening(counts func(*Cluster) bool) (waiting fleet, first ti
 func (r *round) holdingUp() map[*Cluster]bool {
 	needsMore, holding := !r.absence.excused || r.ranNowhere(), map[*Cluster]bool{}
 	for _, c := range r.members {
-		holdsApproval := r.needsApproval && isAwaitedCanary(c)
+		holdsApproval := r.needsApproval && r.isAwaitedCanary(c)
 		holding[c] = c.waits() || c.behind() && needsMore || holdsApproval
 	}
 	return holding

@@ -1,9 +1,11 @@
 package status
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -15,11 +17,9 @@ type Desired struct {
 	// failed plan must not tear down running units.
 	Unplanned bool
 	PlanErr   *plan.Error
-	// Plan is the update's. Good is that of the good revision, which governs the clusters in OnGood.
-	// The rollout sets those two, if the revisions differ.
-	Plan   plan.Plan
-	Good   *plan.Plan
-	OnGood map[string]bool
+	// Plan is the update's. Earlier has the clusters that another revision governs, which is usually the good one.
+	Plan    plan.Plan
+	Earlier map[string]*rollout.Earlier
 	// Avoided is the value to record as the deployment's AvoidedClusters.
 	Avoided []model.AvoidedCluster
 	// Left holds the new entries of Avoided. Stuck lists the clusters that the deployment was asked
@@ -44,21 +44,21 @@ func (desired Desired) MayRepair() bool {
 
 // PlanIn returns the plan that governs the units of a cluster.
 func (desired *Desired) PlanIn(cluster string) *plan.Plan {
-	if desired.OnGood[cluster] {
-		return desired.Good
+	if earlier := desired.Earlier[cluster]; earlier != nil {
+		return earlier.Plan
 	}
 	return &desired.Plan
 }
 
 // DueUnits returns the unit of each selected cluster, from the plan that governs it.
 func (desired Desired) DueUnits() []model.DeploymentUnit {
-	if desired.Good == nil {
+	if len(desired.Earlier) == 0 {
 		return desired.Plan.Units
 	}
-	units := slices.DeleteFunc(slices.Clone(desired.Plan.Units), func(u model.DeploymentUnit) bool { return desired.OnGood[u.TargetCluster] })
-	for _, unit := range desired.Good.Units {
-		if desired.OnGood[unit.TargetCluster] {
-			units = append(units, unit)
+	units := slices.DeleteFunc(slices.Clone(desired.Plan.Units), func(u model.DeploymentUnit) bool { return desired.Earlier[u.TargetCluster] != nil })
+	for _, cluster := range slices.Sorted(maps.Keys(desired.Earlier)) {
+		if unit := desired.PlanIn(cluster).UnitIn(cluster); unit != nil {
+			units = append(units, *unit)
 		}
 	}
 	return units
@@ -66,12 +66,15 @@ func (desired Desired) DueUnits() []model.DeploymentUnit {
 
 // Leaving returns the units that stay until others have their objects, by the plans that govern them.
 func (desired Desired) Leaving() []plan.Stake {
-	if desired.Good == nil {
-		return desired.Plan.Leaving
+	leaving := slices.DeleteFunc(slices.Clone(desired.Plan.Leaving), func(s plan.Stake) bool { return desired.Earlier[s.Cluster] != nil })
+	for cluster, earlier := range desired.Earlier {
+		for _, stake := range earlier.Plan.Leaving {
+			if stake.Cluster == cluster {
+				leaving = append(leaving, stake)
+			}
+		}
 	}
-	isOnGood := func(s plan.Stake) bool { return desired.OnGood[s.Cluster] }
-	ofGood := slices.DeleteFunc(slices.Clone(desired.Good.Leaving), func(s plan.Stake) bool { return !isOnGood(s) })
-	return append(slices.DeleteFunc(slices.Clone(desired.Plan.Leaving), isOnGood), ofGood...)
+	return leaving
 }
 
 // Selected returns the clusters of the plan, in order.

@@ -91,8 +91,11 @@ func (in Input) turnEvents(now *model.RolloutStatus) (events []model.Event) {
 	}
 	isTold := func(name string) bool { return slices.Contains(in.Deployment.RolloutStatus.UnpreparedClusters(), name) }
 	if late := slices.DeleteFunc(slices.Clone(now.UnpreparedClusters()), isTold); len(late) > 0 {
-		add(in.event(model.EventWarning, "ClusterUnprepared", "%s reaches %s later, because the modules or the backups there take longer than progress_deadline",
-			in.Deployment.RevisionText(now.Revision), model.NameList(late)), late)
+		why := "the modules or the backups there take longer than progress_deadline"
+		if there := plan.UnitsIn(in.Records, late[0]); len(there) > 0 && there[0].Setback.Revision == now.Revision {
+			why = "its pods did not start in " + late[0] + ": " + there[0].Setback.Why
+		}
+		add(in.event(model.EventWarning, "ClusterUnprepared", "%s reaches %s later, because %s", in.Deployment.RevisionText(now.Revision), model.NameList(late), why), late)
 	}
 	return events
 }

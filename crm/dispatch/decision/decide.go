@@ -132,10 +132,10 @@ func (in *Input) markSites(d *Decision, roll rolled) {
 func (in Input) step(roll rolled, places []model.PlacedCluster) desiredStep {
 	s := desiredStep{
 		Desired: in.Desired, start: make(map[string]bool, len(roll.Steps)), places: places, known: in.Known, open: in.Open, capabilities: in.Capabilities,
-		revision: roll.Policy.Revision, goodRevision: roll.Policy.Good, hold: in.Doubts.holdsAll(), withdraws: roll.Withdraws,
+		revision: roll.Policy.Revision, hold: in.Doubts.holdsAll(), withdraws: roll.Withdraws,
 	}
 	for i, step := range roll.Steps {
-		s.start[roll.Clusters[i].Name] = step.Due != rollout.DueNeither
+		s.start[roll.Clusters[i].Name] = step.Due != rollout.DueNeither || step.GoesBack != nil
 	}
 	return s
 }
@@ -208,7 +208,7 @@ func (d *Decision) MendsIn(cluster string) bool {
 	s := d.Observed.RolloutStatus
 	isRolledOut := s != nil && s.Phase == model.RolloutComplete
 	isRollingBack := s != nil && (s.Phase == model.RolloutRolledBack || s.Return)
-	getsGoodRevision := isRolledOut || isRollingBack || d.Desired.OnGood[cluster]
+	getsGoodRevision := isRolledOut || isRollingBack || d.Desired.Earlier[cluster] != nil
 	takesOver := slices.ContainsFunc(d.Observed.PlacedOn, func(p model.PlacedCluster) bool { return p.Cluster == cluster && p.Replaces != "" })
 	return !d.Desired.Deleting && (getsGoodRevision || takesOver)
 }

@@ -27,8 +27,8 @@ type desiredStep struct {
 	places []model.PlacedCluster
 	// known reports whether a cluster exists, and open whether it may be called.
 	known, open func(cluster string) bool
-	// revision and goodRevision are the numbers of the two plans.
-	revision, goodRevision uint64
+	// revision is the number of the update.
+	revision uint64
 	// capabilities returns how a cluster's CRM handles units.
 	capabilities func(cluster string) plan.Capabilities
 }
@@ -119,7 +119,7 @@ func (s desiredStep) move(record model.UnitStatus, wanted map[storage.UnitRef]*m
 		return record
 	case s.withdraws != nil && s.withdraws(record.Cluster) && !s.holdsObjects(record):
 		return enter(record, model.UnitDeleting, "its group goes back to a revision without it", now)
-	case s.Unplanned && !s.OnGood[record.Cluster]:
+	case s.Unplanned && s.Earlier[record.Cluster] == nil:
 		return record
 	case s.withdraw:
 		isWanted = isWanted && record.Content() == unit.Content()

@@ -19,8 +19,8 @@ func (s desiredStep) newRecord(unit model.DeploymentUnit, now time.Time) model.U
 
 // revisionIn returns the number of the revision whose plan governs a cluster.
 func (s desiredStep) revisionIn(cluster string) uint64 {
-	if s.OnGood[cluster] {
-		return s.goodRevision
+	if earlier := s.Earlier[cluster]; earlier != nil {
+		return earlier.Revision
 	}
 	return s.revision
 }

@@ -52,7 +52,7 @@ func (g Group) roll() []rolled {
 func (in *Input) subject(places []model.PlacedCluster) rollout.Subject {
 	s := rollout.Subject{
 		Deployment: &in.Stored.Deployment, Package: in.Stored.Package, History: in.History, Places: places, Units: in.Units, Stored: in.Stored.Units,
-		Site: in.Site, Defaults: in.Defaults, KnowFields: in.KnowFields, Cluster: in.Cluster,
+		Site: in.Site, Defaults: in.Defaults, KnowFields: in.KnowFields, Cluster: in.Cluster, Now: in.Now,
 	}
 	if !in.Desired.Unplanned {
 		s.Plan = &in.Desired.Plan
@@ -109,19 +109,23 @@ func (r rolled) returnTo() *model.Deployment {
 	return r.Restored
 }
 
-// assign returns the desired state in which the good revision's plan governs the clusters that are due it, and
+// assign returns the desired state in which earlier revisions govern the clusters that are due them, and
 // the places that those replace.
 func (r rolled) assign(desired status.Desired, places []model.PlacedCluster) status.Desired {
-	if r.GoodPlan == nil || !desired.Unplanned && r.Policy.Good == r.Policy.Revision {
-		return desired
-	}
-	desired.Good, desired.OnGood = r.GoodPlan, map[string]bool{}
+	good := &rollout.Earlier{Revision: r.Policy.Good, Plan: r.GoodPlan}
+	goodDiffers := r.GoodPlan != nil && (desired.Unplanned || r.Policy.Good != r.Policy.Revision)
+	desired.Earlier = map[string]*rollout.Earlier{}
 	for i, step := range r.Steps {
-		desired.OnGood[r.Clusters[i].Name] = step.Due == rollout.DueGood
+		switch name := r.Clusters[i].Name; {
+		case step.GoesBack != nil:
+			desired.Earlier[name] = step.GoesBack
+		case step.Due == rollout.DueGood && goodDiffers:
+			desired.Earlier[name] = good
+		}
 	}
 	for _, place := range places {
-		if place.Replaces != "" && desired.OnGood[place.Cluster] {
-			desired.OnGood[place.Replaces] = true
+		if earlier := desired.Earlier[place.Cluster]; place.Replaces != "" && earlier != nil {
+			desired.Earlier[place.Replaces] = earlier
 		}
 	}
 	return desired
@@ -138,7 +142,7 @@ func (r rolled) markChecks(desired status.Desired, units []model.UnitStatus) (ch
 			switch {
 			case isDue:
 				unit.InWave, unit.FailsCheck = step.InWave, step.FailsCheck
-			case step.Due == rollout.DueGood, unit.Unchecked:
+			case step.Due == rollout.DueGood, step.GoesBack != nil, unit.Unchecked:
 				unit.InWave, unit.FailsCheck = false, false
 			}
 			unit.Unchecked = step.Unchecked // a unit that makes room passes the mark on to its successor
@@ -212,7 +216,7 @@ func (in Input) isRolledOut() bool {
 	}
 	unwanted := func(u model.UnitStatus) bool {
 		planned := p.UnitIn(u.Cluster)
-		return planned != nil && planned.Content() != u.Content()
+		return planned != nil && planned.Content() != u.Content() || u.ChangedFrom != 0
 	}
 	isNewest := newest.IsPlannedAs(p.Template, p.ClassSpec) && status.Generation == d.Generation
 	return isNewest && !slices.ContainsFunc(in.Units, unwanted)

@@ -65,14 +65,14 @@ func (in *Input) formerTrouble(u *model.UnitStatus) string {
 	return plan.TroubleOf(plan.UnitsIn(in.Stored.Units, u.Cluster))
 }
 
-// markExcuses records the excuses in sorted units, and returns the exams that are due.
+// markExcuses records the excuses and setbacks in sorted units, and returns the exams that are due.
 func (r rolled) markExcuses(units []model.UnitStatus) (exams []CheckCall) {
 	for i, step := range r.Steps {
 		c := &r.Clusters[i]
 		there := plan.UnitsIn(units, c.Name)
 		for j := range there {
 			u := &there[j]
-			u.Excuse = step.Excuse
+			u.Excuse, u.ChangedFrom, u.Setback = step.Excuse, step.ChangedFrom, step.Setback
 			if c.Serving == nil || u.ID != c.Serving.ID || step.Begins != 0 {
 				continue
 			}

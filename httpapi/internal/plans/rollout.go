@@ -23,6 +23,7 @@ func rolloutSubject(node *web.Node, s Subject, in plan.Input, made *plan.Plan) r
 	windows := map[string]*model.Window{}
 	return rollout.Subject{
 		Deployment: &s.Deployment, Package: &s.pkg, History: s.history, Plan: made, Places: cmp.Or(made, &plan.Plan{}).Placed, Units: s.Have, Stored: s.Have,
+		Now:      time.Now(),
 		Defaults: rollout.Defaults{Deadline: time.Hour}, // no time passes in a preview
 		PlanGood: func(good model.Revision) (plan.Plan, error) {
 			again, err := plan.MakeAgain(in, good, made, func(names []string) []plan.Cluster { return named(in.Clusters, names) })

@@ -9,6 +9,7 @@ import (
 // groupStories are played besides the stories of one class.
 var groupStories = []story{
 	{"a window closes during a change", people.mergeAtClosingTime},
+	{"a release breaks a member whose only site is sick", people.breakPharmacy},
 	{"a window closes during a change, and the leader changes", func(p people) {
 		p.after(untilHour(earlyEnd), p.elect)
 		p.mergeAtClosingTime()

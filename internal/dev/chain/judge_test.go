@@ -21,6 +21,8 @@ type judge struct {
 	readAt time.Time
 	index  uint64
 	status string
+	// lacksJudge means that the check fails at all sites, so that all of them count.
+	lacksJudge bool
 	counts
 }
 
@@ -66,6 +68,7 @@ func (j *judge) watch() {
 		t := j.shops[s]
 		if t.wasSick = s.state == sick || t.wasSick && !s.isReachable(); s.state == sick {
 			t.isEmpty, t.shelves[till].clean, t.shelves[stock].clean = true, nil, nil
+			j.judgeSick(t)
 			continue
 		}
 		j.look(t)
@@ -75,13 +78,28 @@ func (j *judge) watch() {
 	}
 }
 
-// look calls each member at a site.
-func (j *judge) look(t *shop) {
-	var answers content
+// call calls each member at a site.
+func (j *judge) call(t *shop) (answers content) {
 	for _, m := range j.members {
 		if answer, err := t.Gateway().Invoke("shop."+m.class(), salesObject, "ping"); err == nil {
 			answers[m] = numberOf(answer.Image)
 		}
+	}
+	return answers
+}
+
+// judgeSick holds a sick site to R15. A class that is down does not answer, so its fix is not seen.
+func (j *judge) judgeSick(t *shop) {
+	if v := j.versionOf(j.call(t)); v != nil && !v.ran && !j.lacksJudge {
+		j.failf("R15: the sick %s got %v before any well site", t.name, v)
+	}
+}
+
+// look judges the answers of a well site.
+func (j *judge) look(t *shop) {
+	answers, longestChange := j.call(t), turnTime
+	if t.lacksImage() {
+		longestChange = 2 * turnTime // there and back
 	}
 	v, isSteady := j.versionOf(answers), answers == t.answers
 	t.answers = answers
@@ -95,7 +113,7 @@ func (j *judge) look(t *shop) {
 		}
 	case t.mixedSince.IsZero():
 		t.mixedSince = time.Now()
-	case t.isReachable() && time.Since(t.mixedSince) > turnTime:
+	case t.isReachable() && time.Since(t.mixedSince) > longestChange:
 		// R13 also excuses a hold that the status names, but nothing holds a single member here.
 		j.failf("R13: %s runs %v, which are not the members of one revision", t.name, answers)
 	}
@@ -215,7 +233,7 @@ func (j *judge) judgeProgress(t *shop) {
 		j.failf("R10: %s still runs the rejected %v", t.name, v)
 	case v.throws() && t.changedAt.After(v.throwsSince) && t.changedAt.Before(begun):
 		j.failf("R4: %s still runs %v, which has failed its check", t.name, v)
-	case v == j.wanted, j.wantedAt.After(begun), t.window.IsFrozen():
+	case v == j.wanted, j.wantedAt.After(begun), t.window.IsFrozen(), t.lacksImage():
 	case j.hurried && t.since.Add(noticeTime).Before(j.wantedAt), t.window.IsOpen(begun) && t.window.IsOpen(time.Now()):
 		j.failf("R8: %s still runs %v, although nothing keeps %v from it", t.name, v, j.wanted)
 	}

@@ -39,6 +39,9 @@ func (w *world) slowConfig() control.Config {
 	if time.Since(w.machineChangedAt) < noticeTime {
 		d.SettledPollInterval = noticeTime / 2
 	}
+	if w.pollsEachTick {
+		d.SettledPollInterval = 2 * tick
+	}
 	// No step of a rollout is shorter than a tick, so the judge sees each version that answers.
 	d.PollMin, d.PollMax, d.CheckInterval = 2*tick, 2*tick, tick
 	d.BackoffLong, d.RefusedRetryInterval, d.InspectDelay, d.CoalesceDelay = time.Hour, noticeTime/2, 0, 10*time.Second

@@ -103,10 +103,18 @@ var stories = []story{
 		p.resume()
 	}},
 	{"another site falls sick", func(p people) {
-		p.openAllTonight()
-		p.release()
+		p.releaseToAll()
 		p.passSicknessOn()
 		p.work()
+	}},
+	{"a site crashes for a moment while a bad release waits, and another is offline", people.crashBriefly},
+	{"the check fails everywhere, a site is offline, and the fix is bad", people.failEverywhere},
+	{"a site can't pull", func(p people) { p.failToPull(p.anySite()) }},
+	{"the first wave can't pull", func(p people) {
+		p.releaseToAll()
+		isLater := func(s *site) bool { return !s.isReachable() || !s.window.IsOpen(time.Now().Add(untilHour(earlyHour))) }
+		early := slices.DeleteFunc(slices.Clone(p.sites), isLater)
+		p.failToPull(early[:min(wave, len(early))]...)
 	}},
 	{"a machine dies before its window", func(p people) {
 		p.work()
@@ -171,6 +179,12 @@ func (p people) release() *version {
 	v := p.work()
 	p.night()
 	return v
+}
+
+// releaseToAll is release with an extra window for the weekly sites.
+func (p people) releaseToAll() {
+	p.openAllTonight()
+	p.release()
 }
 
 // openRelease is release for a version that the weekly sites still wait for.

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -40,6 +41,7 @@ type world struct {
 	mishaps     mishaps
 	// machineChangedAt is when a site last died, fell sick or came back.
 	machineChangedAt time.Time
+	pollsEachTick    bool
 	// watchers are called after each tick.
 	watchers []func()
 
@@ -60,6 +62,8 @@ type site struct {
 	state  state
 	// ailment counts while the state is sick.
 	ailment ailment
+	// passing has the faults that a story adds for a while.
+	passing sim.Faults
 	// since is when its state or its window last changed.
 	since time.Time
 }
@@ -138,6 +142,7 @@ func (w *world) setFaults() {
 		if s.state == sick {
 			s.ailment.addTo(&faults)
 		}
+		faults.Images, faults.Units = slices.Concat(s.passing.Images, faults.Images), slices.Concat(s.passing.Units, faults.Units)
 		s.SetFaults(faults)
 	}
 }

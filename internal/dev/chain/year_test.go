@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"testing"
@@ -25,7 +26,8 @@ const (
 
 // Fault: A pipeline applies several merges a day to thirteen sites with nightly or weekly windows. Some merges fail
 // their check, and others are found out a day later. People undo, revert, pause, hurry a fix, or apply again. Sites
-// freeze, close, die, drain and are replaced, and leaders change. One site is always sick.
+// freeze, close, die, drain and are replaced, and leaders change. One site is always sick. Others crash for a moment
+// or can't pull, and sometimes the check fails everywhere.
 // Expected: The rules of rollouts hold, except R7, which needs the preview, and approvals.
 // Revisions and backups stay bounded.
 //
@@ -115,6 +117,9 @@ func (p people) openChain() {
 }
 
 func (p people) playFor(run time.Duration, stories, once []story) {
+	if words := os.Getenv("OPRC_CHAIN_STORIES"); words != "" {
+		stories, once = slices.DeleteFunc(slices.Clone(stories), func(s story) bool { return !regexp.MustCompile(words).MatchString(s.name) }), nil
+	}
 	var deck []int
 	met := map[string]bool{}
 	begun := time.Now()
