@@ -7085,6 +7085,15 @@ components:
             generation: {type: integer}
             at: {type: integer, description: "In milliseconds since 1970."}
             why: {type: string}
+        verdict:
+          type: object
+          description: Whether the unit works, by the last report of its cluster. The lists of units have it, and watches do not.
+          properties:
+            level: {type: string, enum: [Well, Changing, Warning, Failing]}
+            reason: {type: string, description: "The cause of a warning or a failure, such as `GatewayFailing` or `CallFailed`."}
+            message: {type: string}
+            next: {type: string, description: "The command for the next step, unless `message` has that step."}
+        started_empty: {type: boolean, description: "True for four days after `emptied_at`."}
         inherits_claim: {type: boolean, description: "True if an earlier unit has served from the same claim."}
         runtime_generation: {type: integer, description: "A generation that the unit's ClassRuntime has had. A lower one means that the site has started from an old disk."}
         emptied_at: {type: integer, description: "When the leader last saw that the volume had lost its files, in milliseconds since 1970. A restore clears it."}

@@ -39,36 +39,11 @@ type ClusterTrouble struct {
 	Why string `json:"why"`
 }
 
-// Ailment returns the reason for which the unit needs attention, or "".
-func (u UnitStatus) Ailment() string {
-	switch {
-	case u.Phase == UnitDeleting && u.Successor == "":
-		return ""
-	case u.Trouble != "" && u.FailsCheck:
-		return string(RolloutCheckFailed)
-	case u.Trouble != "" && u.Failing():
-		return cmp.Or(u.Reason, string(RolloutNotRunning))
-	case u.Trouble != "":
-		return string(RolloutNotRunning)
-	case u.Fullness() == FullNow:
-		return ReasonVolumeFull
-	case u.Fullness() == FullEarlier:
-		return ReasonVolumeWasFull
-	case u.IsCutOff():
-		return ReasonGatewayFailing
-	case u.Delivery.Stuck:
-		return ReasonDeliveryStuck
-	case u.BackupFailure != "":
-		return ReasonObjectBackupFailed
-	}
-	return ""
-}
-
 // WorstTrouble decides the state of a cluster. ailments has the Ailment of each deployment that has one there. The zero
 // value means that the cluster is well.
 func WorstTrouble(name string, h ClusterHealth, ailments []string) ClusterTrouble {
 	attention := cmp.Or(h.Vitals, &SiteVitals{}).Attention
-	failing := slices.DeleteFunc(slices.Clone(ailments), func(reason string) bool { return reason == ReasonObjectBackupFailed || reason == ReasonDeliveryStuck })
+	failing := slices.DeleteFunc(slices.Clone(ailments), func(reason string) bool { return causeOf(reason).level != VerdictFailing })
 	with := func(state, why string) ClusterTrouble {
 		return ClusterTrouble{state, strings.Trim(why+"; "+attention, "; ")}
 	}
@@ -80,10 +55,10 @@ func WorstTrouble(name string, h ClusterHealth, ailments []string) ClusterTroubl
 	case len(failing) > 0:
 		reasons := slices.Compact(slices.Sorted(slices.Values(failing)))
 		return with(ClusterFailing, fmt.Sprintf("%s not working: %s", Counted(len(failing), "deployment"), strings.Join(reasons, ", ")))
-	case slices.Contains(ailments, ReasonDeliveryStuck):
-		return with(ClusterWarning, "published objects do not arrive")
 	case len(ailments) > 0:
-		return with(ClusterWarning, "the backups of "+Counted(len(ailments), "deployment")+" fail")
+		worst := causes[slices.IndexFunc(causes, func(c cause) bool { return slices.Contains(ailments, c.reason) })]
+		alike := slices.DeleteFunc(slices.Clone(ailments), func(reason string) bool { return reason != worst.reason })
+		return with(ClusterWarning, strings.Replace(worst.atCluster, "DEPLOYMENTS", Counted(len(alike), "deployment"), 1))
 	case attention != "":
 		return with(ClusterWarning, "")
 	case h.OfflineStart.NeedsUplink():

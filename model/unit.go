@@ -137,6 +137,8 @@ type UnitStatus struct {
 	VolumeID string `json:"volume_id,omitempty"`
 	// EmptiedAt is when the leader last saw that, in milliseconds since 1970. A restore clears it.
 	EmptiedAt int64 `json:"emptied_at,omitempty"`
+	// StartedEmpty: that was less than EmptyStartPeriod ago.
+	StartedEmpty bool `json:"started_empty,omitempty"`
 	// InheritsClaim: an earlier unit has served from the claim. Until this one does, the facts about the claim are from that one.
 	InheritsClaim bool `json:"inherits_claim,omitempty"`
 	// RuntimeGeneration is a generation that the unit's ClassRuntime has had. WentBack is when the site last returned
@@ -197,6 +199,10 @@ type UnitStatus struct {
 	// Adoption is set only on units that are still being taken over.
 	Adoption Adoption `json:"adoption,omitempty"`
 }
+
+// EmptyStartPeriod is how long a start on an empty volume is told: it outlasts a long weekend. It must end, because
+// nothing records that a user has accepted one.
+const EmptyStartPeriod = 4 * 24 * time.Hour
 
 // Setback describes a change that was taken back, because its site could not pull an image or lacked room.
 type Setback struct {

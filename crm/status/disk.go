@@ -30,19 +30,6 @@ func (o observer) volumeHasRoom() []model.Condition {
 		"%sin %s, %s", others, worst.Cluster, worst.FullnessText())}
 }
 
-// diskTrouble returns how a lack of room keeps a site from serving, or "". No revision is to blame for that.
-func (o observer) diskTrouble(cluster string) string {
-	if o.isOffline(cluster) {
-		return o.Site(cluster).Eviction
-	}
-	for _, unit := range plan.UnitsIn(o.Records, cluster) {
-		if text := unit.FullnessText(); text != "" {
-			return text
-		}
-	}
-	return ""
-}
-
 // diskEvents returns events about volumes that fill up, and about guards that were dropped.
 func (in Input) diskEvents() (events []model.Event) {
 	for _, unit := range in.Records {

@@ -47,8 +47,8 @@ type Input struct {
 	BackedUp                  []model.Condition
 	ShardType, DefaultCluster string
 	RestoreIndex              uint64
-	// CalmPeriod is how long a cluster must answer to end an outage. ProgressDeadline is the default.
-	CalmPeriod, ProgressDeadline time.Duration
+	// CalmPeriod is how long a cluster must answer to end an outage.
+	CalmPeriod time.Duration
 	// Now is the time to record. By and TraceID mark the events.
 	Now     time.Time
 	By      model.ChangedBy

@@ -22,10 +22,10 @@ func (o observer) countSites(observed *model.DeploymentObserved) {
 	var serves, down bool
 	for _, cluster := range slices.Compact(clusters) {
 		state, why := o.siteState(cluster)
-		broke := state == model.SiteFailing && !plan.IsUntried(o.Records, cluster)
-		if trouble := o.diskTrouble(cluster); trouble != "" && !o.Desired.Deleting {
-			state, why, broke = model.SiteFailing, trouble, false
+		if eviction := o.Site(cluster).Eviction; eviction != "" && !o.Desired.Deleting {
+			state, why = model.SiteFailing, eviction
 		}
+		broke := state == model.SiteFailing && o.failsToRun(cluster)
 		counts.Total++
 		*counts.Of(state)++
 		if state == model.SiteChanging && o.Delays[cluster].Queued {
@@ -78,11 +78,14 @@ func (o observer) siteState(cluster string) (state model.SiteState, why string) 
 	at := slices.IndexFunc(there, func(u model.UnitStatus) bool {
 		return planned != nil && u.ID == planned.ID && u.Content() == planned.Content()
 	})
+	failing := slices.IndexFunc(there, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning && u.Verdict().Fails() })
 	switch {
 	case o.isOffline(cluster):
 		return model.SiteOffline, cmp.Or(o.Outage(cluster), &Outage{}).text(o.CalmPeriod)
 	case o.Desired.Deleting:
 		return model.SiteChanging, ""
+	case failing >= 0:
+		return o.unitState(there[failing], there)
 	case planned == nil && !o.Desired.Unplanned && len(p.Stakes) == 0:
 		return model.SiteWaiting, ""
 	case planned == nil && !o.Desired.Unplanned:
@@ -116,18 +119,26 @@ func isClosed(hold rollout.Hold) bool {
 
 // unitState is siteState for a site that answers, by one of its units.
 func (o observer) unitState(u model.UnitStatus, there []model.UnitStatus) (model.SiteState, string) {
-	deadline := cmp.Or(o.Deployment.Rollout, &model.Rollout{}).ProgressDeadline.Or(o.ProgressDeadline)
-	switch {
-	case u.FailsCheck:
-		return model.SiteFailing, "it fails the rollout's check"
-	case u.Phase == model.UnitRunning && u.Runs == "" && !o.Desired.Plan.OldAnswers(u, there):
-		return model.SiteRunning, ""
+	switch v := u.Verdict(); {
 	case u.Reason == model.ReasonObjectsAtStake:
 		return model.SiteHeld, u.Message
-	case u.Failing(), plan.IsRefused(u), o.Now.Sub(u.LastTransitionTime)-o.Delays[u.Cluster].InPhase >= deadline:
-		return model.SiteFailing, cmp.Or(u.LastError, u.Message, "its unit does not run")
+	case v.Fails():
+		return model.SiteFailing, v.Text()
+	case u.Phase == model.UnitRunning && u.Runs == "" && !o.Desired.Plan.OldAnswers(u, there):
+		return model.SiteRunning, ""
 	}
 	return model.SiteChanging, ""
+}
+
+// failsToRun reports whether a failing site counts against the deployment's condition. Programs wait for that, so it is
+// only about the start of units and the rollout's check.
+func (o observer) failsToRun(cluster string) bool {
+	there := plan.UnitsIn(o.Records, cluster)
+	isFull := slices.ContainsFunc(there, func(u model.UnitStatus) bool { return u.Fullness() != "" })
+	if isFull || o.isOffline(cluster) || plan.IsUntried(o.Records, cluster) {
+		return false
+	}
+	return slices.ContainsFunc(there, func(u model.UnitStatus) bool { return u.Phase != model.UnitRunning || u.FailsCheck })
 }
 
 func (in Input) isOffline(cluster string) bool {

@@ -184,8 +184,8 @@ func (in Input) statusInput(records []model.UnitStatus, by model.ChangedBy) stat
 		Known: in.Known, Outage: in.Outage, Site: in.Site, Capabilities: in.Capabilities, Delays: in.Insight.Delays,
 		Replicated: in.Insight.Replicated, Missing: in.Insight.Missing, Backups: in.Backups, BackedUp: in.BackedUp,
 		ShardType: in.ShardType, DefaultCluster: in.DefaultCluster, RestoreIndex: in.Stored.Restore,
-		CalmPeriod: in.CalmPeriod, ProgressDeadline: in.Defaults.Deadline,
-		Now: in.Now, By: by, TraceID: tracing.IDOf(d.MadeBy().TraceParent),
+		CalmPeriod: in.CalmPeriod,
+		Now:        in.Now, By: by, TraceID: tracing.IDOf(d.MadeBy().TraceParent),
 	}
 }
 

@@ -12,18 +12,23 @@ import (
 
 // Some facts belong to a deployment at a site, and outlive each unit there. So each record passes them on to its successor.
 
-// markTroubles sets Trouble in sorted records. It returns the time until a unit that does not run is overdue, or 0.
+// markTroubles sets Trouble and StartedEmpty in sorted records. It returns the time until the clock changes either, or 0.
 func (in *Input) markTroubles(units []model.UnitStatus, rollout *model.RolloutStatus) (again time.Duration) {
 	hasStopped := rollout != nil && rollout.Phase == model.RolloutFailed
 	for i := range units {
 		u := &units[i]
+		warnsFor := time.UnixMilli(u.EmptiedAt).Add(model.EmptyStartPeriod).Sub(in.Now)
+		u.StartedEmpty = u.EmptiedAt != 0 && warnsFor > 0
+		if u.StartedEmpty {
+			again = Sooner(again, warnsFor)
+		}
 		if u.Phase == model.UnitRunning && !u.FailsCheck {
 			if !in.awaitsProof(u) {
 				u.Trouble = ""
 			}
 			continue
 		}
-		switch newest, left := plan.NewestWanted(plan.UnitsIn(units, u.Cluster)), in.timeToStart(u); {
+		switch newest, left := plan.NewestWanted(plan.UnitsIn(units, u.Cluster)), in.timeToStart(u, hasStopped); {
 		case newest == nil: // it keeps the mark for its successor
 		case newest != u:
 			u.Trouble = ""
@@ -46,9 +51,9 @@ func (in *Input) awaitsProof(u *model.UnitStatus) bool {
 
 // timeToStart is negative if a unit is overdue, and 0 if it has no deadline of its own. No rollout waits for a site that
 // joins, nor for a data grid that restarts.
-func (in *Input) timeToStart(u *model.UnitStatus) time.Duration {
+func (in *Input) timeToStart(u *model.UnitStatus, rolloutHasFailed bool) time.Duration {
 	d := &in.Stored.Deployment
-	hasDeadline := d.Everywhere() || d.Rollout != nil || plan.ServedOnVolume(*u)
+	hasDeadline := d.Everywhere() || d.Rollout != nil || plan.ServedOnVolume(*u) || rolloutHasFailed
 	isStarting := u.Phase != model.UnitRunning && u.Reason != model.ReasonObjectsAtStake
 	if !hasDeadline || !isStarting || in.Outage(u.Cluster) != nil {
 		return 0

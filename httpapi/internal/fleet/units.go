@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"bytes"
+	"encoding/json"
 	"slices"
 
 	"github.com/valyala/fasthttp"
@@ -27,7 +28,7 @@ func ListUnits(rq web.Request, key string) error {
 			if len(body) > 1 {
 				body = append(body, ",\n"...)
 			}
-			body = append(body, record...)
+			body = appendJudged(body, record)
 			return true, nil
 		})
 		body = append(body, ']')
@@ -42,6 +43,18 @@ func ListUnits(rq web.Request, key string) error {
 	return rq.AnswerJSON(fasthttp.StatusOK, body)
 }
 
+// appendJudged appends a stored record with its verdict. It keeps the members that only a later release knows.
+func appendJudged(body, record []byte) []byte {
+	unit, err := model.ParseUnit(record)
+	end := bytes.LastIndexByte(record, '}')
+	if err != nil || end < 0 {
+		return append(body, record...)
+	}
+	verdict, _ := json.Marshal(unit.Verdict()) // texts always encode
+	body = append(append(body, record[:end]...), `,"verdict":`...)
+	return append(append(body, verdict...), '}')
+}
+
 // ListClusterUnits returns the unit records of all deployments in one cluster.
 func ListClusterUnits(rq web.Request, name string) error {
 	var docs [][]byte
@@ -51,7 +64,7 @@ func ListClusterUnits(rq web.Request, name string) error {
 		err := storage.UnitsOnCluster(r, name, func(deployment, unit string) (bool, error) {
 			record, err := r.Get(storage.UnitKey(deployment, name, unit))
 			if err == nil && record != nil {
-				docs = append(docs, bytes.Clone(record))
+				docs = append(docs, appendJudged(nil, record))
 			}
 			return true, err
 		})

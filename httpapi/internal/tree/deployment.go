@@ -61,7 +61,7 @@ func OfDeployment(d Deployment, clusters Clusters) model.ResourceNode {
 			cluster.State, cluster.Why, cluster.Since = degraded, why, nil
 		}
 		for _, unit := range here {
-			branch := unitNode(unit, exists && plan.Reachable(info.Health), d.Document.RolloutStatus)
+			branch := unitNode(unit, exists && plan.Reachable(info.Health))
 			branch.Children = d.partsOf(unit, branch, d.functionsOf(unit, standsFor[name], info.Environments))
 			cluster.Children = append(cluster.Children, marked(branch))
 		}
@@ -100,17 +100,11 @@ func clusterNode(name string, info model.ClusterInfo, exists bool) model.Resourc
 	return node
 }
 
-// isFailing reports whether a unit cannot run what it should. After a change in place the old pods go
-// on serving, so a unit with a bad image is DEPLOYING for ever.
-func isFailing(unit model.UnitStatus, rollout *model.RolloutStatus) bool {
-	overdue := rollout != nil && rollout.Phase == model.RolloutFailed && unit.Revision == rollout.Revision
-	return unit.Failing() || unit.LastError != "" || unit.Phase == model.UnitDeploying && overdue
-}
-
-// unitNode returns the node of a unit, without its parts. rollout may be nil.
-func unitNode(unit model.UnitStatus, reachable bool, rollout *model.RolloutStatus) model.ResourceNode {
+// unitNode returns the node of a unit, without its parts.
+func unitNode(unit model.UnitStatus, reachable bool) model.ResourceNode {
+	verdict := unit.Verdict()
 	node := model.ResourceNode{
-		Kind: model.ResourceUnit, Name: unit.ID, State: moving, Why: cmp.Or(unit.LastError, unit.Message), Detail: revisionText(unit.Revision),
+		Kind: model.ResourceUnit, Name: unit.ID, State: moving, Why: verdict.Text(), Detail: revisionText(unit.Revision),
 	}
 	if !unit.LastTransitionTime.IsZero() {
 		node.Since = &unit.LastTransitionTime
@@ -120,16 +114,12 @@ func unitNode(unit model.UnitStatus, reachable bool, rollout *model.RolloutStatu
 		node.State = down
 	case unit.Phase == model.UnitRunning && !reachable:
 		node.State, node.Why, node.Since = unconfirmed, "it was running when its cluster last answered", nil
-	case unit.FailsCheck:
-		node.State, node.Why = degraded, "it fails the rollout's check"
-	case unit.Fullness() != "":
-		node.State, node.Why, node.Since = degraded, unit.FullnessText(), nil
-	case unit.IsCutOff():
-		node.State, node.Why = degraded, "calls through the gateway fail: "+unit.GatewayFailure
-	case isFailing(unit, rollout):
+	case verdict.Fails(), verdict.Level == model.VerdictWarning:
 		node.State = degraded
-	case unit.Reason == model.ReasonAwaitingCopies:
-	case unit.Phase == model.UnitRunning:
+		if unit.Phase == model.UnitRunning {
+			node.Since = nil // the phase is older than the cause
+		}
+	case verdict.Level == model.VerdictWell:
 		node.State, node.Why = running, ""
 	case unit.Phase == model.UnitDeleting:
 		node.Why = strings.TrimSuffix("being deleted: "+node.Why, ": ")

@@ -40,7 +40,7 @@ func RolloutOf(s rollout.Situation, now time.Time) *model.ResourceRollout {
 	}
 	for i, decided := range rollout.Decide(s.Policy, status, s.Clusters, clock).Steps {
 		c := &s.Clusters[i]
-		step := model.RolloutStep{Cluster: c.Name, Stage: stageOf(c, status), Wave: turns[c.Name], Canary: c.Canary}
+		step := model.RolloutStep{Cluster: c.Name, Stage: stageOf(c), Wave: turns[c.Name], Canary: c.Canary}
 		switch {
 		case c.Link == rollout.Offline && slices.Contains(status.BehindClusters(), c.Name):
 			step.Stage = model.StageBehind
@@ -55,7 +55,7 @@ func RolloutOf(s rollout.Situation, now time.Time) *model.ResourceRollout {
 	return shown
 }
 
-func stageOf(c *rollout.Cluster, status *model.RolloutStatus) model.RolloutStage {
+func stageOf(c *rollout.Cluster) model.RolloutStage {
 	switch unit := c.Unit; {
 	case c.Has == rollout.HasNone:
 		return model.StageEmpty
@@ -63,7 +63,7 @@ func stageOf(c *rollout.Cluster, status *model.RolloutStatus) model.RolloutStage
 		return model.StageOld
 	case unit == nil, unit.Successor != "": // a member of a group may have lost its unit
 		return model.StageMoving
-	case unit.FailsCheck, unit.Phase != model.UnitRunning && isFailing(*unit, status):
+	case unit.Verdict().Fails():
 		return model.StageFailed
 	case c.State != rollout.Running:
 		return model.StageMoving

@@ -161,7 +161,10 @@ function Attention() {
   if ((state === "loading" && byKey.size === 0) || !(day.events || day.error)) return <Loading />;
   const list = [...byKey.values()];
   const tally = tallyOf(list);
-  const ofClusters = [[...siteNeeds(all, list), ...clusterNeeds(all)], emptyNeeds(day, all, byKey), [...warningNeeds(all), ...drainNeeds(all, list)]];
+  const emptied = emptyNeeds(day, all, byKey);
+  // An empty start is also its site's warning.
+  const others = all.filter((c) => c.health.vitals?.attention || !emptied.some((n) => n.name === c.name));
+  const ofClusters = [[...siteNeeds(all, list), ...clusterNeeds(all)], emptied, [...warningNeeds(others), ...drainNeeds(all, list)]];
   const ofDeployments = deploymentNeeds(list, all);
   const kinds = [platformNeeds(plane, told), ...ofClusters.map((some) => some.sort((a, b) => byName(a.name, b.name))), ofDeployments];
   const needs = kinds.flat();

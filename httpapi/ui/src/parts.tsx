@@ -41,12 +41,10 @@ export const awaiting: Look = { word: "Needs approval", sign: "pause", tone: "bu
 /** A wait for an approval needs a user, but is no fault. */
 export const lookOfDeployment = (d: Summary): Look => (d.awaits_approval ? awaiting : d.rolled_back && d.state === "degraded" ? rolledBack : stateLooks[d.state]);
 
-/** A unit that can't start, fails its check or is cut off from the gateway has the word that its rollout uses. */
-export const lookOfUnit = (u: Unit): Look => (u.stuck || u.fails_check || ((u.gateway_failure || u.disk?.full) && u.phase === "RUNNING") ? failing : lookOf(u.phase));
+/** The node judges a unit. One of release 0.12 sends only the phase. */
+export const lookOfUnit = ({ phase, verdict }: Unit): Look => lookOf(verdict?.reason && phase !== "DOWN" ? verdict.level : phase);
 
-const fullness = { now: "the volume is full, so writes fail", earlier: "the volume was full, and a restart may delete the writes since then" };
-
-export const messageOf = (u: Unit): string => u.last_error || (u.disk?.full && fullness[u.disk.full]) || u.message || u.gateway_failure || u.trouble || "";
+export const messageOf = (u: Unit): string => [u.verdict?.message || u.last_error || u.message, u.verdict?.next].filter(Boolean).join("; run ");
 
 /** The look of a cluster's health, of a unit's phase, of a condition, of an event. */
 export function lookOf(word: string): Look {

@@ -93,12 +93,7 @@ export interface Unit {
   message?: string;
   last_error?: string;
   attempts?: number;
-  /** A pod can't start without help. */
-  stuck?: boolean;
-  fails_check?: boolean;
-  trouble?: string;
-  /** Why calls through the gateway don't reach it. */
-  gateway_failure?: string;
+  verdict?: { level: "Well" | "Changing" | "Warning" | "Failing"; reason?: string; message?: string; next?: string };
   volume?: { request?: { sync?: string } };
   served?: boolean;
   /** What the guard of its volume has reported. */

@@ -15,10 +15,6 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// emptyStartsFor is how long a start on an empty volume is told: it outlasts a long weekend. It must end, because
-// nothing records that a user has accepted one.
-const emptyStartsFor = 4 * 24 * time.Hour
-
 // mostLookups is for how many sites of a deployment the backups are read. A restore of latest at any other names the id.
 const mostLookups = 5
 
@@ -38,7 +34,7 @@ func (n *Notes) emptyStarts(ctx context.Context, c *client.Client, now time.Time
 	}
 	starts := map[string]map[string]emptyStart{}
 	for _, e := range events {
-		if !n.onVolumes[e.Name] || now.Sub(e.At) > emptyStartsFor {
+		if !n.onVolumes[e.Name] || now.Sub(e.At) > model.EmptyStartPeriod {
 			continue
 		}
 		if starts[e.Name] == nil {

@@ -8,9 +8,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// UnitText returns a unit's last error, or else its message.
+// UnitText returns a unit's last error, or else the text of its verdict.
 func UnitText(u model.UnitStatus) string {
-	return cmp.Or(u.LastError, u.FullnessText(), u.Message, u.GatewayFailure)
+	return cmp.Or(u.LastError, u.Verdict().Text())
 }
 
 // UnitPhaseText returns a unit's phase, and says if the unit is failing although it is not down.
@@ -18,10 +18,8 @@ func UnitPhaseText(u model.UnitStatus) string { return phaseText(u, nil) }
 
 // phaseText is UnitPhaseText with further marks.
 func phaseText(u model.UnitStatus, marks []string) string {
-	if u.Stuck || u.FailsCheck || u.Fullness() != "" {
+	if u.Phase != model.UnitDown && u.Verdict().Fails() {
 		marks = append(marks, "failing")
-	} else if u.IsCutOff() {
-		marks = append(marks, "gateway fails")
 	}
 	if len(marks) == 0 {
 		return cli.Cell(string(u.Phase))

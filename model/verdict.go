@@ -1,0 +1,140 @@
+package model
+
+import (
+	"cmp"
+	"slices"
+)
+
+// UnitVerdict says whether a unit works, by the last report of its cluster. All views show it.
+type UnitVerdict struct {
+	Level   VerdictLevel `json:"level"`
+	Reason  string       `json:"reason,omitempty"`
+	Message string       `json:"message,omitempty"`
+	// Next is the command for the next step, unless Message has that step.
+	Next string `json:"next,omitempty"`
+}
+
+// VerdictLevel is how bad a UnitVerdict is.
+type VerdictLevel string
+
+const (
+	// VerdictWell means that the unit runs, and that nothing is known against it.
+	VerdictWell VerdictLevel = "Well"
+	// VerdictChanging means that it starts or ends, and needs no help.
+	VerdictChanging VerdictLevel = "Changing"
+	// VerdictWarning means that it needs attention, but is not known to fail.
+	VerdictWarning VerdictLevel = "Warning"
+	// VerdictFailing means that it does not do what it should.
+	VerdictFailing VerdictLevel = "Failing"
+)
+
+// ReasonCallFailed is the reason of a verdict on a unit whose last call to its cluster has failed.
+const ReasonCallFailed = "CallFailed"
+
+// cause is one row of the table of verdicts.
+type cause struct {
+	level VerdictLevel
+	// reason is "" if the record has it.
+	reason string
+	// find returns the message, or "" if the unit does not have this cause.
+	find func(u *UnitStatus) string
+	// next may be nil.
+	next func(u *UnitStatus) string
+	// atCluster is what a cluster says of a warning; DEPLOYMENTS becomes their count. Without it, the cluster says nothing.
+	atCluster string
+}
+
+// causes are in the order of their weight, and the first one that a unit has decides.
+var causes = []cause{
+	{level: VerdictFailing, reason: ReasonVolumeFull, find: fullness(FullNow)},
+	{level: VerdictFailing, reason: ReasonVolumeWasFull, find: fullness(FullEarlier)},
+	{
+		level: VerdictFailing, reason: string(RolloutCheckFailed),
+		find: func(u *UnitStatus) string { return textIf(u.FailsCheck, "it fails the rollout's check") },
+	},
+	{level: VerdictFailing, find: func(u *UnitStatus) string {
+		return textIf(u.Failing() || u.Reason == ReasonRefused, cmp.Or(u.LastError, u.Message, "its unit does not run"))
+	}},
+	{
+		level: VerdictFailing, reason: string(RolloutNotRunning),
+		find: func(u *UnitStatus) string { return textIf(u.Trouble != "", cmp.Or(u.LastError, u.Message, u.Trouble)) },
+	},
+	{
+		level: VerdictFailing, reason: ReasonGatewayFailing,
+		find: func(u *UnitStatus) string {
+			return textIf(u.IsCutOff(), "calls through the gateway fail: "+u.GatewayFailure)
+		},
+	},
+	{
+		level: VerdictWarning, reason: ReasonStartedEmpty, atCluster: "DEPLOYMENTS started on an empty volume",
+		find: func(u *UnitStatus) string {
+			return textIf(u.StartedEmpty, "the data grid has started on an empty volume, so objects may be missing")
+		},
+		next: (*UnitStatus).RestoreCommand,
+	},
+	{
+		level: VerdictWarning, reason: ReasonDeliveryStuck, atCluster: "published objects do not arrive",
+		find: func(u *UnitStatus) string {
+			if !u.Delivery.Stuck {
+				return ""
+			}
+			return "it lacks publication " + u.Delivery.Publication + ": " + u.Delivery.Message
+		},
+	},
+	{
+		level: VerdictWarning, reason: ReasonObjectBackupFailed, atCluster: "the backups of DEPLOYMENTS fail",
+		find: func(u *UnitStatus) string { return textIf(u.BackupFailure != "", "its backups fail: "+u.BackupFailure) },
+	},
+	{level: VerdictWarning, reason: ReasonCallFailed, find: func(u *UnitStatus) string { return u.LastError }},
+}
+
+func textIf(holds bool, text string) string {
+	if !holds {
+		return ""
+	}
+	return text
+}
+
+func fullness(f Fullness) func(*UnitStatus) string {
+	return func(u *UnitStatus) string { return textIf(u.Disk.Full == f, u.FullnessText()) }
+}
+
+// causeOf returns the row of a reason. Any other reason is that of a unit that does not run.
+func causeOf(reason string) cause {
+	if at := slices.IndexFunc(causes, func(c cause) bool { return c.reason == reason }); at >= 0 {
+		return causes[at]
+	}
+	return cause{level: VerdictFailing}
+}
+
+// Verdict judges the unit.
+func (u UnitStatus) Verdict() UnitVerdict {
+	if u.Phase == UnitDeleting && u.Successor == "" { // only its deletion still matters
+		u = UnitStatus{Phase: u.Phase, Message: u.Message, LastError: u.LastError}
+	}
+	for _, c := range causes {
+		if message := c.find(&u); message != "" {
+			v := UnitVerdict{Level: c.level, Reason: cmp.Or(c.reason, u.Reason, string(RolloutNotRunning)), Message: message}
+			if c.next != nil {
+				v.Next = c.next(&u)
+			}
+			return v
+		}
+	}
+	if u.Phase == UnitRunning && u.Reason != ReasonAwaitingCopies {
+		return UnitVerdict{Level: VerdictWell, Message: u.Message}
+	}
+	return UnitVerdict{Level: VerdictChanging, Message: u.Message}
+}
+
+// Fails reports whether the level is VerdictFailing.
+func (v UnitVerdict) Fails() bool { return v.Level == VerdictFailing }
+
+// Text returns the message with the next step.
+func (v UnitVerdict) Text() string { return v.Message + textIf(v.Next != "", "; run "+v.Next) }
+
+// Ailment returns the reason of the unit's verdict if its cluster needs attention for that, or "".
+func (u UnitStatus) Ailment() string {
+	v := u.Verdict()
+	return textIf(v.Fails() || causeOf(v.Reason).atCluster != "", v.Reason)
+}
