@@ -5804,7 +5804,7 @@ components:
             properties:
               type:
                 type: string
-                description: 'The name of the condition: `Planned`, `Dispatched`, `Ready`, `Progressing`, `Reachable`, `Persistent` for a persistent class, `BackedUp` with `backup`, `GatewayReaches` while calls through a gateway fail, `VolumeHasRoom` while a volume is or was full, `Delivered` while a publication is stuck, or `Replicated` if data grids should copy objects to each other.'
+                description: 'The name of the condition: `Planned`, `Dispatched`, `Ready`, `Progressing`, `Reachable`, `Persistent` for a persistent class, `BackedUp` with `backup`, `GatewayReaches` while calls through a gateway fail, `Answers` while a data grid hangs or a check fails between releases, `VolumeHasRoom` while a volume is or was full, `Delivered` while a publication is stuck, or `Replicated` if data grids should copy objects to each other.'
               status:
                 type: string
                 enum: ['True', 'False', Unknown]
@@ -7068,6 +7068,7 @@ components:
             message: {type: string, description: "The cause of `SyncFails` or `GuardDropped`."}
             full: {type: string, enum: [now, earlier], description: "`now` means that the volume is full, and writes fail. `earlier` means that the data grid has run on after room returned, so its next start may delete the writes since then."}
             backup: {type: string, description: "The id of the backup that the leader has made because `full` is `earlier`."}
+            grid_hangs: {type: boolean, description: "True if the data grid has neither answered its guard nor written for a minute."}
             serves_objects: {type: boolean, description: "True if the guard reads the objects from the files, for listings, exports and backups."}
             published: {type: string, description: "The publications on the volume, in a form that may change. Programs should use `listPublications`."}
         gateway_failure: {type: string, description: "Why calls through the cluster's gateway do not reach the unit. It does not change the phase."}
@@ -7090,9 +7091,15 @@ components:
           description: Whether the unit works, by the last report of its cluster. The lists of units have it, and watches do not.
           properties:
             level: {type: string, enum: [Well, Changing, Warning, Failing]}
-            reason: {type: string, description: "The cause of a warning or a failure, such as `GatewayFailing` or `CallFailed`."}
+            reason: {type: string, description: "The cause of a warning or a failure, such as `DataGridHangs`, `CheckFails`, `GatewayFailing` or `CallFailed`."}
             message: {type: string}
             next: {type: string, description: "The command for the next step, unless `message` has that step."}
+        check_failure:
+          type: object
+          description: The check has failed three times between releases, and has not passed since. The deployment then has the condition `Answers`.
+          properties:
+            message: {type: string}
+            command: {type: string, description: "It repeats the call."}
         started_empty: {type: boolean, description: "True for four days after `emptied_at`."}
         inherits_claim: {type: boolean, description: "True if an earlier unit has served from the same claim."}
         runtime_generation: {type: integer, description: "A generation that the unit's ClassRuntime has had. A lower one means that the site has started from an old disk."}

@@ -69,7 +69,7 @@ func (d *Deployment) Summary() DeploymentSummary {
 	if c := d.BackedUp(); BackupNeedsAttention(c.Reason) && (s.State == StateRunning || s.State == StateUnconfirmed) {
 		s.State, s.Why, s.Since = StateDegraded, strings.TrimSuffix(c.Message+"; "+s.Why, "; "), c.since()
 	}
-	for _, c := range []Condition{d.Delivered(), d.GatewayReaches(), d.VolumeHasRoom()} {
+	for _, c := range []Condition{d.Delivered(), d.GatewayReaches(), d.Answers(), d.VolumeHasRoom()} {
 		if c.Status == ConditionFalse && s.State != StateDown {
 			s.State, s.Why, s.Since = StateDegraded, strings.TrimSuffix(c.Message+"; "+s.Why, "; "), c.since()
 		}
@@ -188,7 +188,7 @@ func (d *Deployment) judgeSites(sites *SiteCounts) (state DeploymentState, why s
 		return StateDegraded, progressing.Message, progressing.since()
 	case unmet(planned) != "":
 		return StateDegraded, planned.Message, planned.since()
-	case d.VolumeHasRoom().Status == ConditionFalse: // Summary adds the cause
+	case slices.Contains([]ConditionStatus{d.VolumeHasRoom().Status, d.Answers().Status, d.GatewayReaches().Status}, ConditionFalse): // Summary adds the cause
 		return StateDegraded, sites.String(), nil
 	case sites.Failing+sites.Held > 0 && len(sites.Worst) > 0:
 		return StateDegraded, fmt.Sprintf("%s; %s: %s", sites, sites.Worst[0].Cluster, sites.Worst[0].Why), nil

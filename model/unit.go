@@ -166,6 +166,8 @@ type UnitStatus struct {
 	Unchecked bool `json:"unchecked,omitempty"`
 	// FailsCheck: the unit is in the wave, unchecked or excused, and the last call of the check that reached it failed.
 	FailsCheck bool `json:"fails_check,omitempty"`
+	// CheckFailure changes no phase, and no rollout reads it.
+	CheckFailure CheckFailure `json:"check_failure,omitzero"`
 	// Trouble says why the deployment does not work in this cluster. It lasts until a unit runs there again.
 	Trouble string `json:"trouble,omitempty"`
 	// Excuse says how the site was sick before its change, so that a failure there does not count against the revision.

@@ -36,6 +36,8 @@ type UnitDisk struct {
 	Full    Fullness `json:"full,omitempty"`
 	// Backup is the id of the backup that the leader has made because of FullEarlier.
 	Backup string `json:"backup,omitempty"`
+	// GridHangs means that the data grid has neither answered its guard nor written for a minute.
+	GridHangs bool `json:"grid_hangs,omitempty"`
 	// ServesObjects means that the guard reads the objects from the files, for listings, exports and backups.
 	ServesObjects bool `json:"serves_objects,omitempty"`
 	// Published says which publications the volume has, in a form that may change. PublicationStatus is for programs.

@@ -28,8 +28,28 @@ const (
 	VerdictFailing VerdictLevel = "Failing"
 )
 
-// ReasonCallFailed is the reason of a verdict on a unit whose last call to its cluster has failed.
-const ReasonCallFailed = "CallFailed"
+// Reasons that only verdicts have.
+const (
+	// ReasonCallFailed: the leader's last call to the cluster about this unit has failed.
+	ReasonCallFailed = "CallFailed"
+	// ReasonDataGridHangs: see UnitDisk.GridHangs.
+	ReasonDataGridHangs = "DataGridHangs"
+	// ReasonCheckFails: see UnitStatus.CheckFailure.
+	ReasonCheckFails = "CheckFails"
+)
+
+// ConditionAnswers is False while the verdict on some unit IsSilent. Otherwise the deployment does not have it.
+const ConditionAnswers = "Answers"
+
+// Answers returns the condition of that name, or an empty one.
+func (d *Deployment) Answers() Condition { return d.condition(ConditionAnswers) }
+
+// CheckFailure describes a check that has failed between releases, and has not passed since.
+type CheckFailure struct {
+	Message string `json:"message"`
+	// Command repeats the call.
+	Command string `json:"command"`
+}
 
 // cause is one row of the table of verdicts.
 type cause struct {
@@ -42,12 +62,22 @@ type cause struct {
 	next func(u *UnitStatus) string
 	// atCluster is what a cluster says of a warning; DEPLOYMENTS becomes their count. Without it, the cluster says nothing.
 	atCluster string
+	isSilent  bool
 }
 
 // causes are in the order of their weight, and the first one that a unit has decides.
 var causes = []cause{
 	{level: VerdictFailing, reason: ReasonVolumeFull, find: fullness(FullNow)},
 	{level: VerdictFailing, reason: ReasonVolumeWasFull, find: fullness(FullEarlier)},
+	{
+		level: VerdictFailing, reason: ReasonDataGridHangs, isSilent: true,
+		find: func(u *UnitStatus) string {
+			return textIf(u.Disk.GridHangs, "the data grid has not answered for over a minute")
+		},
+		next: func(u *UnitStatus) string {
+			return "oprc-pm rollout restart " + u.DeploymentKey + " --cluster " + u.Cluster
+		},
+	},
 	{
 		level: VerdictFailing, reason: string(RolloutCheckFailed),
 		find: func(u *UnitStatus) string { return textIf(u.FailsCheck, "it fails the rollout's check") },
@@ -58,6 +88,11 @@ var causes = []cause{
 	{
 		level: VerdictFailing, reason: string(RolloutNotRunning),
 		find: func(u *UnitStatus) string { return textIf(u.Trouble != "", cmp.Or(u.LastError, u.Message, u.Trouble)) },
+	},
+	{
+		level: VerdictFailing, reason: ReasonCheckFails, isSilent: true,
+		find: func(u *UnitStatus) string { return u.CheckFailure.Message },
+		next: func(u *UnitStatus) string { return u.CheckFailure.Command },
 	},
 	{
 		level: VerdictFailing, reason: ReasonGatewayFailing,
@@ -129,6 +164,10 @@ func (u UnitStatus) Verdict() UnitVerdict {
 
 // Fails reports whether the level is VerdictFailing.
 func (v UnitVerdict) Fails() bool { return v.Level == VerdictFailing }
+
+// IsSilent reports whether the cause has no condition and no event of its own. ConditionAnswers and ReasonUnitFailing then
+// tell of it.
+func (v UnitVerdict) IsSilent() bool { return v.Fails() && causeOf(v.Reason).isSilent }
 
 // Text returns the message with the next step.
 func (v UnitVerdict) Text() string { return v.Message + textIf(v.Next != "", "; run "+v.Next) }

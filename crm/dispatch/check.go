@@ -23,6 +23,8 @@ import (
 // calls again.
 type checks struct {
 	*scope
+	// isRoutine gives the calls the lowest priority.
+	isRoutine bool
 
 	// mu guards the maps, which are keyed by deployment, and everything in them.
 	mu    sync.Mutex
@@ -30,9 +32,6 @@ type checks struct {
 	// last has an entry while a release waits to replace a proven revision, see replaced.go.
 	last map[string]*lastCheck
 }
-
-// hopelessCheckIntervals is the pause after a catch-up or a sick site has failed its check, which may go on for days.
-const hopelessCheckIntervals = 6
 
 // unitCheck is the in-memory state of the check of one unit.
 type unitCheck struct {
@@ -42,8 +41,11 @@ type unitCheck struct {
 	content string
 	// began is when the unit's phase began that Okay is about.
 	began time.Time
-	// due is the time of the next call.
-	due time.Time
+	// due is the earliest time of the next call. calls counts those since the last success, occasion or revision.
+	due      time.Time
+	calls    int
+	occasion occasion
+	revision uint64
 	// runs means that the unit was RUNNING at the last reconcile.
 	runs bool
 }
@@ -67,6 +69,9 @@ func (c *unitCheck) renewed(now attempt, unit *model.UnitStatus) *unitCheck {
 	}
 	if !c.began.Equal(unit.LastTransitionTime) {
 		c.began, c.Okay = unit.LastTransitionTime, false
+	}
+	if latest := occasionOf(unit); latest != c.occasion {
+		c.occasion, c.calls = latest, 0
 	}
 	c.runs = unit.Phase == model.UnitRunning
 	return c
@@ -101,12 +106,8 @@ func (x *checks) start(ctx context.Context, d *model.Deployment, decided *decisi
 		ref := storage.RefOf(call.Unit)
 		state := states[ref].renewed(now, &call.Unit)
 		states[ref] = state
-		switch left := time.Until(state.due); {
-		case state.Busy:
-		case left > 0:
-			again = decision.Sooner(again, left)
-		case state.Failures < model.CheckFailures || call.Unit.Unchecked:
-			x.enqueue(ctx, d.Key, call, state)
+		if state.Failures < model.CheckFailures || call.Unit.Unchecked {
+			again = decision.Sooner(again, x.callIfDue(ctx, decided, call, state))
 		}
 	}
 	keep(x.units, d.Key, states)
@@ -122,22 +123,40 @@ func (x *checks) examine(ctx context.Context, d *model.Deployment, decided *deci
 		ref := storage.RefOf(call.Unit)
 		state := x.units[d.Key][ref].renewed(now, &call.Unit)
 		states[ref] = state
-		switch left := time.Until(state.due); {
-		case state.Busy, state.Okay:
-		case left > 0:
-			again = decision.Sooner(again, left)
-		default:
-			x.enqueue(ctx, d.Key, call, state)
+		if !state.Okay {
+			again = decision.Sooner(again, x.callIfDue(ctx, decided, call, state))
 		}
 	}
 	keep(x.units, d.Key, states)
 	return again
 }
 
+// callIfDue starts a call, or returns the time until it is due. The caller holds mu.
+func (x *checks) callIfDue(ctx context.Context, decided *decision.Decision, call decision.CheckCall, state *unitCheck) time.Duration {
+	if state.Busy {
+		return 0
+	}
+	if state.revision != decided.Observed.Revision && !state.Okay {
+		state.calls = 0
+	}
+	state.revision = decided.Observed.Revision
+	if left := x.untilNext(state, &call.Unit); left > 0 {
+		return left
+	}
+	if state.Okay {
+		state.calls = 0
+	}
+	state.calls++
+	x.enqueue(ctx, call.Unit.DeploymentKey, call, state)
+	return 0
+}
+
 // enqueue queues a call for its turn. The caller holds mu.
 func (x *checks) enqueue(ctx context.Context, key string, call decision.CheckCall, state *unitCheck) {
 	priority := queue.Begins // the repeated calls of a long soak must not keep other releases from beginning
-	if state.due.IsZero() {
+	if x.isRoutine {
+		priority = queue.Routine
+	} else if state.due.IsZero() {
 		priority = queue.Finishes
 	}
 	state.Busy = true
@@ -162,9 +181,6 @@ var (
 // check makes one call, and adds its result to state.
 func (x *checks) check(ctx context.Context, check model.RolloutCheck, unit model.UnitStatus, state *unitCheck) {
 	next := time.Now().Add(x.cfg.CheckInterval)
-	if !unit.InWave && unit.FailsCheck {
-		next = time.Now().Add(hopelessCheckIntervals * x.cfg.CheckInterval)
-	}
 	outcome, partition, err := x.invoke(ctx, check, unit)
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -55,7 +55,7 @@ func (r *run) insight(d model.Deployment, units []model.UnitStatus) decision.Ins
 		return known
 	}
 	known.InPhase, known.Checks = map[storage.UnitRef]time.Duration{}, r.checks.results(&d, units)
-	known.Exams = r.exams.results(&d, units)
+	known.Exams, known.SpotChecks = r.exams.results(&d, units), r.spotChecks.results(&d, units)
 	for _, unit := range units {
 		known.InPhase[storage.RefOf(unit)] = now.Sub(r.firstSeen(k, d.Key, unit, now).seen)
 	}

@@ -39,6 +39,9 @@ func (d *Dispatcher) VolumesChanged(cluster string) {
 // takeHint has a unit looked at soon.
 func (r *run) takeHint(unit inspection.UnitKey) {
 	r.notify(unit, schedule.Hinted{Interval: r.pollInterval(unit.Cluster)})
+	for _, x := range []*checks{r.checks, r.exams, r.spotChecks} {
+		x.askAgain(unit)
+	}
 }
 
 // watchChanged has the units of a cluster polled again.

@@ -108,6 +108,7 @@ func (r *run) startWork(ctx context.Context, in decision.Input, d decision.Decis
 	again = decision.Sooner(d.Again, r.dispatch(ctx, &in, &d))
 	again = decision.Sooner(again, r.checks.start(ctx, &in.Stored.Deployment, &d))
 	again = decision.Sooner(again, r.exams.examine(ctx, &in.Stored.Deployment, &d))
+	again = decision.Sooner(again, r.spotChecks.spotCheck(ctx, &in.Stored.Deployment, &d))
 	r.fetches.start(ctx, key, d.Fetches)
 	r.preparations.note(key, &d)
 	again = decision.Sooner(again, r.replications.start(ctx, in, d))

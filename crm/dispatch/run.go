@@ -29,6 +29,7 @@ type run struct {
 	searches     *searches
 	checks       *checks
 	exams        *checks
+	spotChecks   *checks
 	preparations *preparations
 	backups      *backups
 	rescues      *rescues
@@ -75,6 +76,7 @@ func (d *Dispatcher) newRun(ctx context.Context, term uint64) *run {
 		notes:        newNoteIndex(s),
 		checks:       &checks{scope: s, units: map[string]map[storage.UnitRef]*unitCheck{}, last: map[string]*lastCheck{}},
 		exams:        &checks{scope: s, units: map[string]map[storage.UnitRef]*unitCheck{}},
+		spotChecks:   &checks{scope: s, units: map[string]map[storage.UnitRef]*unitCheck{}, isRoutine: true},
 		preparations: &preparations{scope: s, byKey: map[string]map[string]preparation{}},
 		backups:      &backups{scope: s, byKey: map[string]map[string]*backupBefore{}},
 		rescues:      &rescues{scope: s, byKey: map[string]map[string]*rescue{}},
@@ -103,6 +105,7 @@ func (r *run) forget(key string) {
 	r.searches.forget(key)
 	r.checks.forget(key)
 	r.exams.forget(key)
+	r.spotChecks.forget(key)
 	r.preparations.forget(key)
 	r.backups.forget(key)
 	r.rescues.forget(key)

@@ -69,7 +69,7 @@ func TestASickSiteIsNoEvidence(t *testing.T) {
 			t.Errorf("the sick site has cost %d writes in an hour", w.written()-written)
 		}
 		w.sims["a"].SetFaults(sim.Faults{})
-		w.pass(time.Hour)
+		w.pass(90 * time.Minute) // a failing check rests for about as long as it has failed
 		w.rolloutIs(4, model.RolloutComplete, "")
 		w.serve("2 2 2")
 		isTold := slices.ContainsFunc(w.eventList("cart"), func(e model.Event) bool { return e.Cluster == "a" && slices.Contains(model.UnitTroubles(), e.Reason) })

@@ -35,6 +35,8 @@ type Config struct {
 	Logger *slog.Logger
 	// Worker is the command line that runs Work. Its standard input is the listener.
 	Worker []string
+	// Probe returns when the data grid replies or refuses the connection, or when its context ends.
+	Probe func(context.Context)
 }
 
 // Run watches the volume, and reports on addr, until ctx ends.
@@ -59,13 +61,16 @@ func Run(ctx context.Context, cfg Config, addr string) {
 			cfg.Logger.Info("checked how the writes reach the disk", "sync", now.Sync, "reason", now.Reason, "message", now.Message)
 		}
 	})
+	var hangs atomic.Bool
+	hang := hangWatch{Config: cfg}
+	loops.Go(func() { every(probeInterval, func() { hangs.Store(hang.look(ctx)) }) })
 	id, err := identify(cfg.Dir)
 	if err != nil {
 		cfg.Logger.Warn("cannot give the volume an id, so its loss may go unnoticed", "err", err)
 	}
 	answer(ctx, cfg, addr, func() tunnel.GuardReport {
 		r := tunnel.GuardReport{Disk: *disk.Load(), VolumeID: id}
-		r.Disk.Full, r.Disk.Published = *full.Load(), source{dir: cfg.Dir}.Ledger()
+		r.Disk.Full, r.Disk.GridHangs, r.Disk.Published = *full.Load(), hangs.Load(), source{dir: cfg.Dir}.Ledger()
 		return r
 	})
 	loops.Wait()

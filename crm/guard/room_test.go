@@ -30,7 +30,7 @@ func write(t *testing.T, path, content string) string {
 }
 
 func configFor(dir string, sync model.VolumeSync) Config {
-	return Config{Dir: dir, Sync: sync, Logger: slog.New(slog.DiscardHandler)}
+	return Config{Dir: dir, Sync: sync, Logger: slog.New(slog.DiscardHandler), Probe: func(context.Context) {}}
 }
 
 // TestWhenADataGridRestarts plays stories. The guard looks after the words full, room and later.

@@ -123,16 +123,18 @@ func (c guardChoice) template(grid *podSpec) map[string]any {
 	if c.level == guardAsOwner { // the platform's image runs as root
 		user = cmp.Or(grid.grid().SecurityContext.RunAsUser, grid.SecurityContext.RunAsUser, new(int64(0)))
 	}
-	container := func(name, verb, variable, value string, urls ...string) map[string]any {
+	container := func(name, verb string, env []any, urls ...string) map[string]any {
 		fields := ourContainer(name, c.Image, user, "guard", append([]string{verb, string(c.sync), model.VolumeMount}, urls...))
 		fields["volumeMounts"] = []any{map[string]any{"name": "data", "mountPath": model.VolumeMount}}
-		fields["env"] = []any{map[string]any{"name": variable, "value": value}}
+		fields["env"] = env
 		return fields
 	}
+	variable := func(name, value string) any { return map[string]any{"name": name, "value": value} }
 	peers, _ := grid.grid().variable(peersVariable)
-	spec := podWithInit(c.GuardImage, container(prepareContainer, "prepare", peersVariable, peers, modules...))
+	spec := podWithInit(c.GuardImage, container(prepareContainer, "prepare", []any{variable(peersVariable, peers)}, modules...))
 	// The data grid is named so that it stays first. Go keeps memory for each processor that it may use.
-	spec["containers"] = []any{map[string]any{"name": gridContainer}, container(guardContainer, "watch", "GOMAXPROCS", "1")}
+	env := []any{variable("GOMAXPROCS", "1"), variable(ProbeVariable, grid.probedShard())}
+	spec["containers"] = []any{map[string]any{"name": gridContainer}, container(guardContainer, "watch", env)}
 	spec["shareProcessNamespace"] = true
 	return map[string]any{"metadata": map[string]any{"labels": map[string]any{guardLabel: "true"}}, "spec": spec}
 }

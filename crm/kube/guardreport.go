@@ -2,6 +2,7 @@ package kube
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/oprc/oprc-pm/crm/tunnel"
@@ -43,7 +44,7 @@ func boundedReport(r tunnel.GuardReport) tunnel.GuardReport {
 	r.VolumeID = shorten(oneLine(r.VolumeID))
 	r.Disk = model.UnitDisk{
 		Sync: oneOf(d.Sync, model.SyncAlways, model.SyncPeriodic), Full: oneOf(d.Full, model.FullNow, model.FullEarlier),
-		Reason: shorten(oneLine(d.Reason)), Message: shorten(oneLine(d.Message)), ServesObjects: d.ServesObjects,
+		Reason: shorten(oneLine(d.Reason)), Message: shorten(oneLine(d.Message)), ServesObjects: d.ServesObjects, GridHangs: d.GridHangs,
 		Published: d.Published, // maxGuardReport bounds it, and it is parsed, not shown
 	}
 	return r
@@ -70,4 +71,28 @@ func oneOf[T comparable](value T, known ...T) (none T) {
 		return value
 	}
 	return none
+}
+
+// ProbeVariable tells a guard which shard to ask for a sign of life.
+const ProbeVariable = "GUARDED_SHARD"
+
+// probedShard returns the value of ProbeVariable for the pod of a data grid.
+func (s *podSpec) probedShard() string {
+	collections, err := s.collections()
+	if err != nil || len(collections[0].Held) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d %d %q", s.gridPort(), collections[0].Held[0], collections[0].Name)
+}
+
+// ProbeLocalShard asks the shard in a value of ProbeVariable for a missing object. It returns at any reply, or when ctx ends.
+func ProbeLocalShard(ctx context.Context, value string) {
+	var port int64
+	var of Shard
+	if _, err := fmt.Sscanf(value, "%d %d %q", &port, &of.Partition, &of.Collection); err != nil {
+		return // a leader of release 0.12 sets none
+	}
+	if opened, err := OpenLocalShard(ctx, port, of); err == nil {
+		opened.Close()
+	}
 }

@@ -61,7 +61,8 @@ func serveWatch(w http.ResponseWriter, r *http.Request) {
 	_, _ = control.SetWriteDeadline(time.Time{}), control.SetReadDeadline(time.Time{}) // otherwise the caller resumes sooner
 	for before := s.faults.get(); ctx.Err() == nil; {
 		now := s.faults.watch()
-		if now.Volumes != before.Volumes && now.Volumes != platform.DiskFull && now.Volumes != platform.DiskWasFull { // Kubernetes does not notice those
+		onlyGuardsNotice := now.Volumes == platform.DiskFull || now.Volumes == platform.DiskWasFull || now.Volumes == platform.GridHangs
+		if now.Volumes != before.Volumes && !onlyGuardsNotice {
 			s.platform.TouchPods()
 		}
 		if !slices.Equal(now.Images, before.Images) {

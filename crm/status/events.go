@@ -40,6 +40,7 @@ func Events(in Input, observed model.DeploymentObserved) []model.Event {
 	events = append(events, in.objectEvents(observed)...)
 	events = append(events, in.replicationEvents(observed)...)
 	events = append(events, in.troubleEvents(events)...)
+	events = append(events, in.answerEvents()...)
 	events = append(events, in.backupEvents()...)
 	events = append(events, in.deliveryEvents()...)
 	events = append(events, in.rolloutEvents(observed.RolloutStatus, in.RevisionName)...)

@@ -7,7 +7,7 @@ import "github.com/oprc/oprc-pm/model"
 func (f *Facts) disk() model.UnitDisk {
 	grid, recorded := &f.Pods.Grid, f.Record.Disk
 	if grid.Process() != f.Record.GridPod {
-		recorded.Full, recorded.Backup, recorded.Published = "", "", ""
+		recorded.Full, recorded.Backup, recorded.Published, recorded.GridHangs = "", "", "", false
 	}
 	switch {
 	case grid.Process() == "":
@@ -17,6 +17,9 @@ func (f *Facts) disk() model.UnitDisk {
 		if reported.Full != "" {
 			reported.Backup = recorded.Backup
 		}
+		// The guard can't tell a hang from a start: a data grid with one thread answers nothing while it compiles.
+		hasStarted := f.Record.Phase == model.UnitRunning && grid.Process() == f.Record.GridPod
+		reported.GridHangs = reported.GridHangs && hasStarted
 		return reported
 	case grid.Guard.Dropped != "":
 		return model.UnitDisk{Reason: model.ReasonGuardDropped, Message: grid.Guard.Dropped}
@@ -25,5 +28,5 @@ func (f *Facts) disk() model.UnitDisk {
 	case recorded.Sync == model.SyncAlways && grid.Process() == f.Record.GridPod:
 		return recorded // the marks work without the guard
 	}
-	return model.UnitDisk{Reason: model.ReasonGuardSilent, Full: recorded.Full, Backup: recorded.Backup, Published: recorded.Published}
+	return model.UnitDisk{Reason: model.ReasonGuardSilent, Full: recorded.Full, Backup: recorded.Backup, Published: recorded.Published, GridHangs: recorded.GridHangs}
 }

@@ -30,6 +30,8 @@ type Decision struct {
 	Events  []model.Event
 	// Checks are the calls in waves and after catch-ups, and Exams those that tell whether a site is sick.
 	Checks, Exams []CheckCall
+	// SpotChecks are those between releases.
+	SpotChecks []CheckCall
 	// Prepares are the clusters that are being prepared. Fetches are the units whose modules should reach their sites.
 	Prepares []string
 	Fetches  []model.DeploymentUnit
@@ -111,6 +113,7 @@ func (in *Input) prepare(d *Decision, roll rolled) {
 	d.Fetches, d.Backups = roll.unitsToFetch(&in.Desired.Plan), roll.backupsWanted()
 	d.Checks = roll.markChecks(in.Desired, d.Units)
 	d.Exams = roll.markExcuses(d.Units)
+	d.SpotChecks = in.markSpotChecks(roll, d.Units)
 	for i, step := range roll.Steps {
 		if step.Prepares {
 			d.Prepares = append(d.Prepares, roll.Clusters[i].Name)

@@ -86,8 +86,8 @@ type Insight struct {
 	// those waits since the rollout's last progress.
 	Delays       map[string]status.Delay
 	LongestDelay time.Duration
-	// Checks and Exams hold the results of the calls that a Decision has asked for.
-	Checks, Exams map[storage.UnitRef]rollout.Check
+	// Checks, Exams and SpotChecks hold the results of the calls that a Decision has asked for.
+	Checks, Exams, SpotChecks map[storage.UnitRef]rollout.Check
 	// Preparing is how long each cluster has been prepared, and Fetches has their downloads.
 	Preparing map[string]time.Duration
 	Fetches   map[string]Fetch

@@ -29,9 +29,10 @@ const (
 	OpenShift VolumeFault = "openshift"
 	// TornJournal damages the files of each shard that a data grid opens again.
 	TornJournal VolumeFault = "torn-journal"
-	// DiskFull and DiskWasFull are what the guards of volumes report. The data grids don't notice them.
+	// DiskFull, DiskWasFull and GridHangs are what the guards of volumes report. The data grids don't notice them.
 	DiskFull    VolumeFault = "disk-full"
 	DiskWasFull VolumeFault = "disk-was-full"
+	GridHangs   VolumeFault = "grid-hangs"
 	// NoRoot refuses pods whose init container asks for user 0, and NoInit all pods that have one.
 	NoRoot VolumeFault = "no-root"
 	NoInit VolumeFault = "no-init"
@@ -39,7 +40,7 @@ const (
 
 // Validate refuses an unknown fault.
 func (f VolumeFault) Validate() error {
-	if known := []VolumeFault{OldRelease, OldDataGrid, OldRole, NoDefaultClass, NeverBinds, LostMachine, NoGrowth, OpenShift, TornJournal, DiskFull, DiskWasFull, NoRoot, NoInit}; f != "" && !slices.Contains(known, f) {
+	if known := []VolumeFault{OldRelease, OldDataGrid, OldRole, NoDefaultClass, NeverBinds, LostMachine, NoGrowth, OpenShift, TornJournal, DiskFull, DiskWasFull, GridHangs, NoRoot, NoInit}; f != "" && !slices.Contains(known, f) {
 		return fmt.Errorf("volumes must be one of %v", known)
 	}
 	return nil

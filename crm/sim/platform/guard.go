@@ -65,6 +65,8 @@ func (g Process) Guard() (disk model.UnitDisk, space model.DiskSpace, volumeID s
 		switch g.cluster.volumes() {
 		case DiskFull:
 			disk.Full, space = model.FullNow, model.DiskSpace{Used: 100 << 30}
+		case GridHangs:
+			disk.GridHangs = true
 		case DiskWasFull:
 			disk.Full = model.FullEarlier
 		}

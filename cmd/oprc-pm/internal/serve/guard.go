@@ -14,6 +14,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/agent"
 	"github.com/oprc/oprc-pm/crm/guard"
+	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -56,8 +57,9 @@ prepare marks the files in DIR as synchronous, or clears the marks for periodic.
 waits for the router in OPRC_ZENOH_PEERS, and for the modules at the URLs.
 
 watch syncs unmarked journals every second, and restarts the data grid when its full
-volume has room again. It also serves the objects in DIR to the control plane, and
-objects does only that. Both start work for it, as a child process.
+volume has room again. It reports a data grid that hangs. It also serves the objects in
+DIR to the control plane, and objects does only that. Both start work for it, as a
+child process.
 
 unspool is a step of a restore. It adds the objects that no call can write to the files.`,
 		Example: `  oprc-pm agent guard prepare always /data
@@ -66,6 +68,7 @@ unspool is a step of a restore. It adds the objects that no call can write to th
 		RunE: func(cmd *cobra.Command, args []string) error {
 			self, _ := os.Executable() // the start of the worker then fails, and the watch must go on
 			cfg := guard.Config{Sync: model.VolumeSync(args[1]), Dir: args[2], Logger: p.textLogger(), Worker: []string{self, "agent", "guard", "work", args[1], args[2]}}
+			cfg.Probe = func(ctx context.Context) { kube.ProbeLocalShard(ctx, p.Getenv(kube.ProbeVariable)) }
 			run := map[string]func(context.Context, guard.Config, string){"watch": guard.Run, "objects": guard.ServeObjects}[args[0]]
 			switch {
 			case cfg.Sync != model.SyncAlways && cfg.Sync != model.SyncPeriodic:

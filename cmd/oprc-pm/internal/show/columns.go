@@ -100,6 +100,8 @@ func ConditionText(d model.Deployment) string {
 		return string(d.Condition) + " (volume full)"
 	case d.VolumeHasRoom().Reason == model.ReasonVolumeWasFull:
 		return string(d.Condition) + " (volume was full)"
+	case d.Answers().Status == model.ConditionFalse:
+		return string(d.Condition) + " (failing)"
 	case d.GatewayReaches().Status == model.ConditionFalse:
 		return string(d.Condition) + " (gateway fails)"
 	case d.RolledBack() != nil:

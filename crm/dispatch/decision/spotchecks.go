@@ -1,0 +1,40 @@
+package decision
+
+import (
+	"fmt"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/crm/rollout"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// A spot check calls the check of the running revision between releases. Its mark is only for people: no rollout reads it.
+
+// markSpotChecks sets CheckFailure in sorted records, and returns the units that may be called.
+func (in *Input) markSpotChecks(roll rolled, units []model.UnitStatus) (calls []CheckCall) {
+	for i := range roll.Clusters {
+		c := &roll.Clusters[i]
+		there := plan.UnitsIn(units, c.Name)
+		for j := range there {
+			u := &there[j]
+			serves := c.Serving != nil && u.ID == c.Serving.ID && u.Phase == model.UnitRunning
+			rolloutChecks := u.InWave || u.Unchecked || u.FailsCheck
+			switch result := in.Insight.SpotChecks[storage.RefOf(*u)]; {
+			case rolloutChecks, serves && c.ServingCheck == nil:
+				u.CheckFailure = model.CheckFailure{}
+				continue
+			case !serves:
+				continue
+			case result.Okay:
+				u.CheckFailure = model.CheckFailure{}
+			case result.Failures >= model.CheckFailures:
+				u.CheckFailure = model.CheckFailure{Message: fmt.Sprintf("its check fails: method %s %s", c.ServingCheck.Method, result.Outcome), Command: result.Command}
+			}
+			if c.Link == rollout.Online {
+				calls = append(calls, CheckCall{*u, *c.ServingCheck})
+			}
+		}
+	}
+	return calls
+}

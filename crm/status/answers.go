@@ -1,0 +1,69 @@
+package status
+
+import (
+	"slices"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Some failures change no phase, and have no condition or event of their own; see model.UnitVerdict.IsSilent.
+
+func failingSilently(units []model.UnitStatus) (found []model.UnitStatus) {
+	for i := range units {
+		if units[i].Verdict().IsSilent() {
+			found = append(found, units[i])
+		}
+	}
+	return found
+}
+
+// answers returns the condition Answers, which a deployment has only while it is False.
+func (o observer) answers() []model.Condition {
+	failing := failingSilently(o.Records)
+	if len(failing) == 0 {
+		return nil
+	}
+	first, others := failing[0].Verdict(), ""
+	if clusters := plan.ClustersOf(failing); len(clusters) > 1 {
+		others = "it fails in " + model.NameList(clusters) + "; "
+	}
+	return []model.Condition{verdict(model.ConditionAnswers, model.ConditionFalse, first.Reason, "%sin %s, %s", others, failing[0].Cluster, first.Text())}
+}
+
+// answerEvents returns the beginnings and the ends of those failures. A central outage can fail the check at all
+// sites, so only its first and its last site have an event.
+func (in Input) answerEvents() (events []model.Event) {
+	before, now := failingSilently(in.Stored), failingSilently(in.Records)
+	for _, u := range unlike(now, before) {
+		text := u.Verdict().Text()
+		if u.Verdict().Reason == model.ReasonCheckFails {
+			text += "; further sites get no event, so see oprc-pm describe deployment " + u.DeploymentKey
+		}
+		events = append(events, in.unitEvent(u, model.ReasonUnitFailing, "%s", text))
+	}
+	for _, u := range unlike(before, now) {
+		if !slices.ContainsFunc(plan.UnitsIn(in.Records, u.Cluster), func(next model.UnitStatus) bool { return next.Verdict().Fails() }) {
+			e := in.unitEvent(u, model.ReasonUnitRecovered, "this failure has ended: %s", u.Verdict().Message)
+			e.Type = model.EventNormal
+			events = append(events, e)
+		}
+	}
+	return events
+}
+
+// unlike returns one unit for each failure that none of the others has.
+func unlike(units, others []model.UnitStatus) (found []model.UnitStatus) {
+	known := map[[2]string]bool{}
+	for i, u := range slices.Concat(others, units) {
+		failure := [2]string{u.Verdict().Reason, u.Cluster}
+		if failure[0] == model.ReasonCheckFails {
+			failure[1] = ""
+		}
+		if i >= len(others) && !known[failure] {
+			found = append(found, u)
+		}
+		known[failure] = true
+	}
+	return found
+}
