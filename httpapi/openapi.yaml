@@ -1181,6 +1181,7 @@ paths:
       description: Lists each publication with the sites that lack its present version, by the last report of each site.
       parameters:
         - $ref: '#/components/parameters/key'
+        - {name: cluster, in: query, description: "Count and name only this site.", schema: {type: string}}
       responses:
         '200':
           description: "The publications, sorted by name."

@@ -214,7 +214,7 @@ func TestWhoMayUseKubectl(t *testing.T) {
 	k.want(200, "GET /mock", admin)
 
 	k.stop()
-	k.await("get clusters", "away for")
+	k.await("get clusters", "offline for")
 	offline := k.want(503, "GET /mock", admin)
 	contains(t, offline, `"kind":"Status"`, "the site's agent is not connected")
 	omits(t, offline, "Retry-After")

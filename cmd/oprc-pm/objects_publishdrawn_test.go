@@ -145,7 +145,7 @@ func (h *priceHistory) observe(ctx context.Context, a *agentSite) {
 func (h *priceHistory) shownAt(cluster string) int {
 	var all []model.PublicationStatus
 	if _, err := h.node.Store().View(h.Context(), storage.ReadOptions{}, func(r storage.Reader) (err error) {
-		all, err = publications.List(r, "till")
+		all, err = publications.List(r, "till", "")
 		return err
 	}); err != nil {
 		h.Error(err)

@@ -38,7 +38,7 @@ func testDescribeTellsOfTrouble(t *testing.T) {
 	})
 	waitFor(t, "rollout status tells that it is unreachable", func() error {
 		r := oprc(t, server, "", "rollout", "status", "D").want(t, cli.ExitOK)
-		if strings.Contains(r.out, "  Reachable is False (ClusterUnreachable): 0 of 1 units confirmed; edge-1 unreachable since ") {
+		if strings.Contains(r.out, "  Reachable is False (ClusterUnreachable): 0 of 1 units confirmed; edge-1 offline since ") {
 			return nil
 		}
 		return fmt.Errorf("%s", r.out)
@@ -46,7 +46,7 @@ func testDescribeTellsOfTrouble(t *testing.T) {
 	// The CLI uses the same word as the console, and a failed wait names the cluster and the cause.
 	contains(t, oprc(t, server, "", "get", "deployments").want(t, cli.ExitOK).out, "RUNNING (unconfirmed)")
 	r = oprc(t, server, strings.ReplaceAll(shopWith("target_envs: [edge-1]"), "img:1", "img:2"), "apply", "-f", "-", "--wait=1s").want(t, cli.ExitUnavailable)
-	contains(t, r.err, "; edge-1 unreachable since ", " ("+cause[1]+")")
+	contains(t, r.err, "; edge-1 offline since ", " ("+cause[1]+")")
 }
 
 // A rollback is a rollout of its own and succeeds, but the requested change has failed.

@@ -36,7 +36,7 @@ func TestLostClusterIsTold(t *testing.T) {
 		w.gate.set("b", true)
 		w.unhealthy("b")
 		w.pass(time.Second)
-		lost := "1 of 2 units confirmed; b unreachable since " + begun
+		lost := "1 of 2 units confirmed; b offline since " + begun
 		expect("when b is lost", model.ConditionFalse, lost)
 		written := w.written()
 		w.pass(24 * time.Hour)
@@ -59,7 +59,7 @@ func TestLostClusterIsTold(t *testing.T) {
 			w.unhealthy("b")
 			w.pass(50 * time.Second)
 		}
-		wavers := "1 of 2 units confirmed; b unreachable at times since " + begun + ", confirmed once it has answered for 1m"
+		wavers := "1 of 2 units confirmed; b offline at times since " + begun + ", confirmed once it has answered for 1m"
 		expect("while b comes and goes", model.ConditionFalse, wavers)
 		if got := w.written() - written; got != 200 {
 			t.Errorf("got %d commands while b came and went, want the 200 of its health", got)

@@ -100,11 +100,11 @@ func (s *Outage) text(calm time.Duration) string {
 	at := func(t *time.Time) string { return t.UTC().Format(time.RFC3339) }
 	switch {
 	case s.Since != nil && s.Wavers:
-		return fmt.Sprintf("unreachable at times since %s, confirmed once it has answered for %s", at(s.Since), rollout.Span(calm))
+		return fmt.Sprintf("offline at times since %s, confirmed once it has answered for %s", at(s.Since), rollout.Span(calm))
 	case s.Back != nil:
 		return fmt.Sprintf("answers again since %s, confirmed after %s", at(s.Back), rollout.Span(calm))
 	}
-	text := "unreachable"
+	text := "offline"
 	if s.Since != nil {
 		text += " since " + at(s.Since)
 	}

@@ -28,23 +28,23 @@ func TestReachable(t *testing.T) {
 	}{
 		"all": {desired: Desired{Plan: planned}, units: all},
 		"one is lost": {desired: Desired{Plan: planned}, units: all, health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "ProbeFailed")},
-			want: "2 of 3 units confirmed; c unreachable" + since + " (cannot connect)"},
+			want: "2 of 3 units confirmed; c offline" + since + " (cannot connect)"},
 		"two, one that flaps and one that nobody may ask": {desired: Desired{Plan: planned}, units: all,
 			health: map[string]model.ClusterHealth{"a": health(model.ClusterUnknown, "CallerRefused"), "c": health(model.ClusterUnhealthy, "Flapping")},
-			want:   "1 of 3 units confirmed; a unreachable" + since + " (cannot connect), c unreachable" + since + " (cannot connect)"},
+			want:   "1 of 3 units confirmed; a offline" + since + " (cannot connect), c offline" + since + " (cannot connect)"},
 		"never probed": {desired: Desired{Plan: planned}, units: all, health: map[string]model.ClusterHealth{"b": {Status: model.ClusterUnknown, Reason: "NotProbed"}},
-			want: "2 of 3 units confirmed; b unreachable"},
+			want: "2 of 3 units confirmed; b offline"},
 		"not registered": {desired: Desired{Plan: planned}, units: all, missing: "b", want: "2 of 3 units confirmed; b is not registered"},
 		"unhealthy by their own word": {desired: Desired{Plan: planned}, units: all, health: map[string]model.ClusterHealth{
 			"a": health(model.ClusterUnhealthy, "NoReadyNodes"), "b": health(model.ClusterUnhealthy, "ReportedUnhealthy"), "c": health(model.ClusterDegraded, "ProbeFailed")}},
 		"nothing was ever heard from there": {desired: Desired{Plan: planned}, units: []model.UnitStatus{all[0], rec("c", "u3", model.UnitPending)},
-			health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "ProbeFailed")}, unknown: "no unit accepted yet; c unreachable" + since + " (cannot connect)"},
+			health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "ProbeFailed")}, unknown: "no unit accepted yet; c offline" + since + " (cannot connect)"},
 		"an old unit does not count": {desired: Desired{Plan: planOf("a", "u1")}, units: all, health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "")}},
 		"all count when there is no plan": {desired: Desired{Unplanned: true}, units: all, health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "")},
-			want: "2 of 3 units confirmed; c unreachable" + since + " (cannot connect)"},
+			want: "2 of 3 units confirmed; c offline" + since + " (cannot connect)"},
 		"or when all are to go": {desired: Desired{Deleting: true}, units: append(all, rec("c", "u4", model.UnitDeleting)),
 			health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "")},
-			want:   "2 of 4 units confirmed; c unreachable" + since + " (cannot connect)"},
+			want:   "2 of 4 units confirmed; c offline" + since + " (cannot connect)"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {

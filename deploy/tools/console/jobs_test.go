@@ -144,7 +144,7 @@ func TestDraining(t *testing.T) {
 
 	b.click("Clusters")
 	b.click(home)
-	b.see("cart", "Record", "Deployments here")
+	b.see("cart", "Record", "Classes here")
 	b.see("URL", "Protocol", "Nodes ready", "Last seen", "Timeline")
 	b.click("Drain…")
 	b.see("1 deployment moves: 1 to "+other+".", "1 deployment can't leave:", "Record", "oprc-pm drain "+home)

@@ -173,9 +173,9 @@ func TestBadNight(t *testing.T) {
 			b.see("2 rolled back")
 			b.seeRow("Disk fills", fullSite, "85 % full", "kubectl edit pvc till")
 			b.seeRow("Empty start", emptySite, "was replaced", "oprc-pm objects restore stock till --cluster "+emptySite)
-			b.seeRow("Was away", "f-7 f-12")
+			b.seeRow("Was offline", "f-7 f-12")
 			told := eval[[]string](b, `[...document.querySelectorAll("[aria-label='The last 24 hours'] td.state")].map(cell => cell.innerText.trim())`)
-			if got, want := strings.Join(told, ", "), "Rolled back, Released, Behind, Frozen, Was away"; got != want {
+			if got, want := strings.Join(told, ", "), "Rolled back, Released, Behind, Frozen, Was offline"; got != want {
 				t.Errorf("got the rows %q, want %q", got, want)
 			}
 			if sites == 30 {
@@ -223,7 +223,7 @@ func TestGoodNight(t *testing.T) {
 	p.tellAway("f-20")
 	b.open(p.url)
 	b.seeRow("Released", "group shop", "revision 2 runs in 30 of 30 sites")
-	b.seeRow("Was away", "f-20")
+	b.seeRow("Was offline", "f-20")
 	if got, want := eval[string](b, `document.querySelector("h1").innerText`), "All is well"; got != want {
 		t.Errorf("got the heading %q, want %q", got, want)
 	}

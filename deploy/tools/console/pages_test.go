@@ -32,7 +32,7 @@ var routes = []struct{ name, route, text string }{
 	{"package-yaml", "#/packages/shop/yaml", "name: shop"},
 	{"clusters", "#/clusters", "connection refused"},
 	{"map", "#/clusters?map=zone", "3 clusters"},
-	{"cluster", "#/clusters/north-02", "Deployments here"},
+	{"cluster", "#/clusters/north-02", "Classes here"},
 	{"events", "#/events", "38 units"},
 	{"control-plane", "#/control-plane", "node-3"},
 	{"apply", "#/apply", "before anything is stored"},

@@ -199,7 +199,7 @@ func observedAs(state model.DeploymentState, homes []string) (model.DeploymentOb
 	case model.StateUnconfirmed:
 		since = ago(12 * time.Minute)
 		reachable = condition(model.ConditionReachable, no, "ClusterUnreachable",
-			fmt.Sprintf("0 of 1 units confirmed; %s unreachable since %s (cannot connect)", homes[0], since.Format(time.RFC3339)))
+			fmt.Sprintf("0 of 1 units confirmed; %s offline since %s (cannot connect)", homes[0], since.Format(time.RFC3339)))
 	}
 	o.RolloutStatus = &rollout
 	o.Conditions = []model.Condition{planned, condition(model.ConditionDispatched, yes, "Accepted", "accepted by "+model.NameList(homes)), ready, progressing, reachable}

@@ -62,6 +62,6 @@ func TestAgents(t *testing.T) {
 	b.goTo("#/clusters/edge-1")
 	stop()
 	p.send(http.MethodDelete, p.url+"/api/v1/clusters/edge-1/agent", "", "")
-	b.see("Went away")
+	b.see("Went offline")
 	b.bothSchemes("agents-away")
 }

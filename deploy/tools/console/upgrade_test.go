@@ -16,7 +16,7 @@ func (b *tab) equalsAPI(token ...string) {
 		headers = `{"Authorization": ` + quoted("Bearer "+token[0]) + `}`
 	}
 	b.wait("the page equals the API", `fetch("api/v1/deployments?view=summary", {headers: `+headers+`}).then(r => r.json()).then(all => {
-		const words = {running: "Running", moving: "Moving", degraded: "Degraded", down: "Down", unconfirmed: "Unconfirmed"};
+		const words = {running: "Running", moving: "Moving", degraded: "Degraded", down: "Down", unconfirmed: "Site offline"};
 		const told = all.map(d => [words[d.state], d.key, String(d.revision ?? "")].join());
 		const shown = [...document.querySelectorAll("tbody tr")].map(r => [0, 1, 4].map(i => r.cells[i].querySelector("a")?.innerText ?? r.cells[i].innerText.trim()).join());
 		return document.querySelector(".connected").innerText.includes("Live") && !document.querySelector(".bar") && told.sort().join("\n") === shown.sort().join("\n");

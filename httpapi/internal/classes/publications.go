@@ -27,11 +27,15 @@ func ListPublications(rq web.Request, key string) error {
 	}); err != nil {
 		return err
 	}
+	cluster, err := rq.QueryName("cluster")
+	if err != nil {
+		return err
+	}
 	var list []model.PublicationStatus
 	var record storage.Publications
-	err := viewAll(rq, func(r storage.Reader) (err error) {
+	err = viewAll(rq, func(r storage.Reader) (err error) {
 		if record, err = storage.ReadPublications(r, key); err == nil {
-			list, err = publications.List(r, key)
+			list, err = publications.List(r, key, cluster)
 		}
 		return err
 	})

@@ -25,7 +25,7 @@ export const labelsOf = (c: Cluster): string[] => Object.entries(c.labels ?? {})
 export const nodesText = ({ health: h }: Cluster): string => (h.node_count == null ? "" : `${h.ready_nodes ?? "?"} of ${h.node_count}`);
 
 /** Whether a cluster's agent is connected, or "" if it has none. */
-export const agentText = ({ health: { agent } }: Cluster): string => (!agent ? "" : agent.connected ? "connected" : agent.revoked ? "revoked" : agent.since ? "away" : "never connected");
+export const agentText = ({ health: { agent } }: Cluster): string => (!agent ? "" : agent.connected ? "connected" : agent.revoked ? "revoked" : agent.since ? "offline" : "never connected");
 
 export const hasWindow = (c: Cluster): boolean => !!c.window && c.window.trim().toLowerCase() !== "always";
 
@@ -84,7 +84,7 @@ export function ClusterFacts({ cluster: c }: { cluster: Cluster }) {
     <Facts
       of={[
         ["Agent", agentText(c)],
-        [h.agent?.connected ? "Connected" : "Went away", h.agent?.since && <Moment at={h.agent.since} />],
+        [h.agent?.connected ? "Connected" : "Went offline", h.agent?.since && <Moment at={h.agent.since} />],
         ["Version of its agent", h.agent?.version, "long"],
         ["Window", hasWindow(c) && <Window of={c} />, "long"],
         ["Starts offline", h.offline_start && (needsUplink(c) ? <>no; for the steps, run <code>oprc-pm describe cluster {c.name}</code></> : "yes"), "long"],

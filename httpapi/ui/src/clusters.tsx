@@ -3,17 +3,17 @@ import { Act, Dialog, Lack, preview, useDoing } from "./actions";
 import { type ApiError, deploymentPath, read, send } from "./api";
 import { ClusterFacts, ClusterUnits, Timeline, Window, agentText, clusterPath, hasWindow, labelsOf, nodesText, readClusterYaml } from "./clusterdetails";
 import { YamlTab } from "./code";
-import { DeploymentTable } from "./deployments";
-import { stateOf } from "./disks";
+import { type ClassHere, ClassesHere, classesOf } from "./classeshere";
+import { stateOf, troubleOf } from "./disks";
 import { Edit, edit } from "./draft";
 import { LabelDialog } from "./labels";
-import { clusters, connection, deployments, session } from "./live";
+import { clusters, connection, session } from "./live";
 import { Named, Names, Why } from "./cells";
 import { FleetMap, GroupBy, byHealth, clusterWhy, unitsText } from "./map";
 import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title, count, counted, lookOf } from "./parts";
 import { useRead } from "./read";
 import { Removal } from "./remove";
-import { clusterHref, deploymentHref, filterHref, href, replace, route } from "./route";
+import { clusterHref, deploymentHref, href, replace, route } from "./route";
 import { useNow, useStore } from "./store";
 import { Table } from "./table";
 import type { Cluster, DrainPlan, Unit } from "./types";
@@ -104,6 +104,9 @@ export function Connect() {
   );
 }
 
+/** Only a change of health has a time. */
+const hasSince = (c: Cluster): boolean => [c.health.status, "Offline"].includes(stateOf(c));
+
 const capacityText = (c: Cluster): string => (c.capacity === undefined ? "" : count(c.capacity));
 
 const clusterColumns = [
@@ -116,11 +119,8 @@ const clusterColumns = [
   { title: "Window", kind: "why", has: hasWindow, cell: (c: Cluster) => <Window of={c} /> },
   { title: "Why", kind: "why", has: clusterWhy, cell: (c: Cluster) => <Why text={clusterWhy(c)} /> },
   { title: "Labels", kind: "class wide", has: (c: Cluster) => labelsOf(c).length, cell: (c: Cluster) => <Names of={labelsOf(c)} /> },
-  { title: "Since", kind: "time", cell: (c: Cluster) => stateOf(c) === c.health.status && <Ago at={c.health.since} /> },
+  { title: "Since", kind: "time", cell: (c: Cluster) => hasSince(c) && <Ago at={c.health.since} /> },
 ];
-
-/** The worst deployments come first, and the events below them must stay within reach. */
-const mostHere = 20;
 
 const tabs = [
   ["", "Now"],
@@ -128,55 +128,70 @@ const tabs = [
   ["yaml", "YAML"],
 ] as const;
 
-/** The revision that serves among the units of a cluster, or else the one that is coming. */
-function revisionIn(units: Unit[], key: string): number {
-  const own = units.filter((u) => u.deployment_key === key);
-  return (own.find((u) => u.phase === "RUNNING") ?? own[0])?.revision ?? 0;
+const mostProblems = 5;
+
+/** One line for each problem of a cluster. The verdicts on its classes say more than the cluster's summary of them. */
+function Problems({ cluster, classes }: { cluster: Cluster; classes: ClassHere[] }) {
+  const state = stateOf(cluster);
+  const troubled = cluster.health.status === "Healthy" ? classes.map((c) => c.unit).filter((u) => u.verdict?.reason) : [];
+  const wish = cluster.draining ? `being drained: ${counted(cluster.units, "unit")} left` : cluster.cordoned && "accepts no new units";
+  const lines = [
+    wish,
+    troubled.length > 0 ? cluster.health.vitals?.attention : troubleOf(cluster),
+    state === "Offline" && classes.length > 0 && "its classes need no uplink to serve; the table shows its last report",
+    troubled.length > mostProblems && `the tab Units has ${counted(troubled.length - mostProblems, "more problem")}`,
+  ].filter((line): line is string => !!line);
+  if (lines.length + troubled.length === 0) return null;
+  return (
+    <p class={"reason lines " + (state === "Healthy" ? "busy" : lookOf(state).tone)}>
+      {troubled.slice(0, mostProblems).map(({ deployment_key: key, verdict }) => (
+        <span key={key}>
+          <strong>{key}</strong>: <Said text={verdict?.message ?? ""} />
+          {verdict?.next && <>. Run <code class="whole">{verdict.next}</code></>}
+        </span>
+      ))}
+      {lines.map((line) => (
+        <span key={line}>
+          <Said text={line} />.
+        </span>
+      ))}
+    </p>
+  );
 }
 
 export function ClusterPage({ name, tab }: { name: string; tab: string }) {
   const user = useStore(session);
   const all = useStore(clusters);
   const { state } = useStore(connection);
-  const { worst } = useStore(deployments);
   const cluster = all.find((c) => c.name === name);
-  // A deployment that runs everywhere lists no clusters, so its units tell. They also have the revision that runs here.
-  const units = useRead(async () => (await read<Unit[]>(clusterPath(name) + "/units")).body, [name, cluster?.units, useNow(10)]).value;
+  const { value: units, error, retry } = useRead(async () => (await read<Unit[]>(clusterPath(name) + "/units")).body, [name, cluster?.units, cluster?.health.trouble?.why, useNow(10)]);
   if (!cluster) return state === "loading" ? <Loading /> : <Missing text={`There is no cluster ${name}`} list="clusters" />;
-  const here = worst.filter((d) => (d.sites ? units?.some((u) => u.deployment_key === d.key) : d.clusters.includes(name)));
-  const why = clusterWhy(cluster);
+  const classes = classesOf(units?.filter((u) => u.cluster === name) ?? []);
   return (
     <>
       <div class="title">
         <Title kind="Cluster" name={name} />
         <Mark look={lookOf(stateOf(cluster))} />
-        {stateOf(cluster) === cluster.health.status && <Lasting since={cluster.health.since} />}
+        {hasSince(cluster) && <Lasting since={cluster.health.since} />}
         <ClusterActions cluster={cluster} />
       </div>
-      {why && (
-        <p class={"reason " + (stateOf(cluster) === "Healthy" ? "busy" : lookOf(stateOf(cluster)).tone)}>
-          <span>
-            <Said text={cluster.draining ? `${why}: ${counted(cluster.units, "unit")} left` : why} />.
-          </span>
-        </p>
-      )}
+      <Problems cluster={cluster} classes={classes} />
       <Tabs label={name} tabs={tabs} chosen={tab} hrefOf={(id) => clusterHref(name, id)} />
       {tab === "" && (
         <>
-          <ClusterFacts cluster={cluster} />
-          <h2>Deployments here</h2>
-          {here.length === 0 ? (
+          <h2>Classes here</h2>
+          {error && <Failure error={error} retry={retry} />}
+          {!units ? (
+            !error && <Loading />
+          ) : classes.length === 0 ? (
             <Empty>
               Nothing is placed here. To change that, name this cluster in a deployment's <code>target_envs</code>.
             </Empty>
           ) : (
-            <DeploymentTable rows={here.slice(0, mostHere).map((d) => ({ ...d, revision: revisionIn(units ?? [], d.key) }))} />
+            <ClassesHere name={name} classes={classes} isOffline={cluster.health.status === "Unhealthy"} />
           )}
-          {here.length > mostHere && (
-            <p class="more">
-              <a href={filterHref("cluster:" + name)}>All {count(here.length)}</a>
-            </p>
-          )}
+          <h2>The cluster</h2>
+          <ClusterFacts cluster={cluster} />
           {/* Only a role in all projects sees the events of clusters. */}
           {user && !user.projects && (
             <>

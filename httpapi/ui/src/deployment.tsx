@@ -98,7 +98,7 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
           Released as one with group {group.name}: <Members group={group} open={name} />. A pause, an approval or a rollback acts on all members.
         </p>
       )}
-      <Reasons summary={summary} units={units} />
+      <Reasons document={document} summary={summary} units={units} />
       {(!!summary.sites?.held || document.conditions?.some((c) => c.reason === "ObjectsAtStake")) && <WaysOn name={name} version={version} />}
       {!!summary.pinned_to && !document.rollout?.withdrawn && (
         <p class="note">
@@ -186,21 +186,28 @@ function Announcer({ word, name }: { word: string; name: string }) {
   );
 }
 
+/** A summary joins the cause of a rollback and the messages of conditions. This gives each a line again. */
+function problemsOf({ why = "", rolled_back: back }: Summary, document: Deployment): string[] {
+  const ends = [back?.cause, ...(document.conditions ?? []).filter((c) => c.status === "False").map((c) => c.message)];
+  return ends.reduce<string>((text, end) => (end ? text.split(end + "; ").join(end + "\n") : text), why).split("\n");
+}
+
 /** The reason for the state, and the time of the next retry. */
-function Reasons({ summary, units }: { summary: Summary; units: Unit[] }) {
+function Reasons({ document, summary, units }: { document: Deployment; summary: Summary; units: Unit[] }) {
   if (!summary.why) return null;
   const next = units.map((u) => u.next_retry_at ?? "").filter(Boolean).sort()[0];
   return (
-    <p class={"reason " + lookOfDeployment(summary).tone}>
-      <span>
-        <Said text={sentence(summary.why)} />
-        {next && (
-          <>
-            {" "}
-            Next try <Until at={next} />.
-          </>
-        )}
-      </span>
+    <p class={"reason lines " + lookOfDeployment(summary).tone}>
+      {problemsOf(summary, document).map((problem) => (
+        <span key={problem}>
+          <Said text={sentence(problem)} />
+        </span>
+      ))}
+      {next && (
+        <span>
+          Next try <Until at={next} />.
+        </span>
+      )}
     </p>
   );
 }

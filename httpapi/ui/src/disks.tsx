@@ -25,7 +25,7 @@ export function clockText({ clock_ahead_seconds: ahead }: Vitals): string {
 }
 
 /** The node decides a cluster's worst trouble. One of release 0.11 tells only of its health. */
-export const stateOf = ({ health: h }: Cluster): string => h.trouble?.state ?? h.status;
+export const stateOf = ({ health: h }: Cluster): string => (h.status === "Unhealthy" && h.agent && !h.agent.connected ? "Offline" : (h.trouble?.state ?? h.status));
 
 /** Why a cluster needs attention, or "". */
 export const troubleOf = ({ health: h }: Cluster): string => h.trouble?.why ?? ((h.status === "Healthy" ? h.vitals?.attention : h.message || h.reason) || "");

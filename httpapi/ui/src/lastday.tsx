@@ -28,7 +28,7 @@ const looks = {
   failed: { ...lookOf("Warning"), word: "Failed" },
   behind: { ...lookOf("Warning"), word: "Behind" },
   frozen: { word: "Frozen", sign: "pause", tone: "busy" },
-  away: { ...lookOf("Normal"), word: "Was away" },
+  away: { ...lookOf("Normal"), word: "Was offline" },
 } satisfies Record<string, Look>;
 
 const setbacks: Record<string, Look> = { RolledBack: rolledBack, RolloutUndone: rolledBack, RevisionRejected: rolledBack, RolloutFailed: looks.failed };
@@ -85,7 +85,7 @@ function behindStories(d: Deployment, known: Map<string, Cluster>): Story[] {
     [sick, "sick before the release"],
     [missed, "offline in the window"],
     [unsaved, "the backup before the change has failed"],
-    [new Set(d.rollout_status?.unprepared), "the modules or the backups take long"],
+    [new Set(d.rollout_status?.unprepared), "the modules, the backups or the new pods take long"],
   ];
   const causeOf = (c: Cluster): string => causes.find(([names]) => names.has(c.name))?.[1] ?? (stateOf(c) === "Failing" ? "failing" : "offline during the release");
   return [...grouped(sites, causeOf)].map(([cause, some]) => ({

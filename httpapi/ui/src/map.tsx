@@ -33,7 +33,7 @@ const describe = (c: Cluster): string => [`${c.name}: ${unitsText(c)}`, stateOf(
 
 /** The shape of a tile. Health counts more than a cordon. */
 const shapeOf = (c: Cluster): string => (stateOf(c) === "Healthy" && (c.cordoned || c.draining) ? "Cordoned" : stateOf(c) in shapes ? stateOf(c) : "Unknown");
-const shapes: Record<string, string> = { Unhealthy: "unhealthy", Failing: "failing", Degraded: "degraded", Warning: "with a warning", Unknown: "unknown", Cordoned: "healthy, but cordoned or draining", Healthy: "healthy" };
+const shapes: Record<string, string> = { Unhealthy: "unhealthy", Offline: "offline", Failing: "failing", Degraded: "degraded", Warning: "with a warning", Unknown: "unknown", Cordoned: "healthy, but cordoned or draining", Healthy: "healthy" };
 
 /** How full a cluster is, in percent: by units if it has a capacity, or else by its reported load. */
 function fillOf(c: Cluster): number {

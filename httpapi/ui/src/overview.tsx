@@ -91,7 +91,7 @@ function clusterNeeds(all: Cluster[]): Need[] {
       const told = troubleOf(c) || "does not answer";
       const silent = c.health.status === "Unhealthy" && c.units > 0;
       const units = silent ? `; it had ${counted(c.units, "unit")} when it last answered` : "";
-      return { id: "c/" + c.name, kind: "Cluster", look: lookOf(c.health.status), name: c.name, href: clusterHref(c.name), why: told + units, since: c.health.since };
+      return { id: "c/" + c.name, kind: "Cluster", look: lookOf(stateOf(c)), name: c.name, href: clusterHref(c.name), why: told + units, since: c.health.since };
     });
 }
 

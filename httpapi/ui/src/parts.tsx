@@ -31,10 +31,11 @@ export const stateLooks: Record<State, Look> = {
   moving: { word: "Moving", sign: "moving", tone: "busy" },
   degraded: { word: "Degraded", sign: "warning", tone: "warn" },
   down: { word: "Down", sign: "cross", tone: "bad" },
-  unconfirmed: { word: "Unconfirmed", sign: "question", tone: "warn" },
+  unconfirmed: { word: "Site offline", sign: "question", tone: "warn" },
 };
 
 export const failing: Look = { word: "Failing", sign: "cross", tone: "bad" };
+export const offline: Look = { word: "Offline", sign: "question", tone: "warn" };
 export const rolledBack: Look = { word: "Rolled back", sign: "warning", tone: "warn" };
 export const awaiting: Look = { word: "Needs approval", sign: "pause", tone: "busy" };
 
@@ -55,6 +56,8 @@ export function lookOf(word: string): Look {
       return { word: word === "RUNNING" ? "Running" : word, sign: "check", tone: "good" };
     case "Failing":
       return failing;
+    case "Offline":
+      return offline;
     case "Normal":
       return { word, sign: "info", tone: "calm" };
     case "Degraded":

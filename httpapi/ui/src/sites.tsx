@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { Named, Why } from "./cells";
 import { inRuns } from "./names";
-import { type Look, Mark, count, counted, failing, stateLooks } from "./parts";
+import { type Look, Mark, count, counted, failing, offline, stateLooks } from "./parts";
 import { clusterHref } from "./route";
 import { Table } from "./table";
 import type { SiteCounts, SiteState } from "./types";
@@ -11,7 +11,7 @@ import type { SiteCounts, SiteState } from "./types";
 export const siteLooks: Record<SiteState, Look> = {
   failing,
   held: { word: "Held", sign: "pause", tone: "warn" },
-  offline: { word: "Offline", sign: "question", tone: "warn" },
+  offline,
   changing: { ...stateLooks.moving, word: "Changing" },
   waiting: { word: "Waiting", sign: "pause", tone: "busy" },
   running: stateLooks.running,

@@ -96,6 +96,7 @@ export interface Unit {
   verdict?: { level: "Well" | "Changing" | "Warning" | "Failing"; reason?: string; message?: string; next?: string };
   volume?: { request?: { sync?: string } };
   served?: boolean;
+  stateful?: boolean;
   /** What the guard of its volume has reported. */
   disk?: { sync?: string; full?: "now" | "earlier" };
   next_retry_at?: string;
@@ -168,7 +169,7 @@ export interface Revision extends ChangedBy {
   withdrawn?: boolean;
   cause?: string;
   changed?: string;
-  deployment?: { functions?: { provision_config?: { container_image?: string | null; wasm_module_url?: string | null } | null }[] | null };
+  deployment?: { env_overrides?: object; functions?: { provision_config?: { container_image?: string | null; wasm_module_url?: string | null } | null }[] | null };
   request_id?: string;
 }
 

@@ -21,13 +21,13 @@ interface Version {
 /** The word for each kind of version, and its pattern, which is that of a rollout's stage. */
 const kinds = { current: ["current", "is-new"], rejected: ["rejected", "is-failed"], earlier: ["earlier", "is-old"], none: ["", "is-empty"] } as const;
 
-function codeOf(r: Revision | undefined): string {
+export function codeOf(r: Revision | undefined): string {
   const code = (r?.deployment?.functions ?? []).flatMap(({ provision_config: p }) => p?.container_image || p?.wasm_module_url || []);
   return [...new Set(code)].sort(byName).join(", ");
 }
 
 /** The revision that serves in a cluster, or 0. A unit that waits to be changed already has the next number. */
-function servedBy(units: Unit[]): number {
+export function servedBy(units: Unit[]): number {
   const unit = units.find((u) => u.phase === "RUNNING") ?? units.find((u) => u.served && u.phase !== "DELETING");
   return unit?.old_revision || unit?.revision || 0;
 }
@@ -53,12 +53,14 @@ export function Versions({ document, units }: { document: Deployment; units: Uni
   if (!history) return error && <Failure error={error} retry={retry} />;
   const versions = versionsOf(units, history, status?.revision ?? 0);
   if (versions.length === 0) return null;
+  const failing = new Set(units.filter((u) => u.verdict?.level === "Failing").map((u) => u.cluster));
+  const patternOf = (site: string) => (known.get(site)?.health.status === "Unhealthy" ? "is-behind" : failing.has(site) ? "is-failed" : undefined);
   return (
     <section class="rollout versions card" aria-label="Versions">
       <div class="segments" aria-hidden="true">
-        {versions.map((v) => (
-          <i key={v.name} class={kinds[v.kind][1]} style={{ flexGrow: v.sites.length }} />
-        ))}
+        {versions.map((v) =>
+          [...grouped(v.sites, (site) => patternOf(site) ?? kinds[v.kind][1])].map(([pattern, some]) => <i key={v.name + pattern} class={pattern} style={{ flexGrow: some.length }} />),
+        )}
       </div>
       <ul class="legend">
         {versions.map((v) => (

@@ -204,7 +204,7 @@ func TestChatTellsGroupsWithOneNameApart(t *testing.T) {
 func TestARecoveryNamesTheSitesThatAreStillAway(t *testing.T) {
 	t.Parallel()
 	back := aboutSite(model.EventNormal, "ClusterRecovered", "f-1", "Healthy")
-	if got := newDigest([]model.Event{back}, "f-2", "f-3").text; !strings.Contains(got, "f-1: Healthy; still away: f-2, f-3") {
+	if got := newDigest([]model.Event{back}, "f-2", "f-3").text; !strings.Contains(got, "f-1: Healthy; still offline: f-2, f-3") {
 		t.Errorf("got %q", got)
 	}
 }

@@ -136,7 +136,7 @@ func (t *topic) line() string {
 		text = subject + " in " + names[0] + ": " + e.Message
 	}
 	if len(t.away) > 0 {
-		text += "; still away: " + model.NameList(t.away)
+		text += "; still offline: " + model.NameList(t.away)
 	}
 	return chatLine(e.Type, e.Reason, text)
 }

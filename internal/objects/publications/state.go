@@ -179,12 +179,12 @@ func (s *State) cause(p *storage.Publication, at *site) (_ model.DeliveryReason,
 		"(oprc-pm clusters upgrade, or clusters join), and run oprc-pm rollout restart %s --cluster %s", s.key, at.Cluster)
 }
 
-// List describes the publications of a deployment. r must show all projects.
-func List(r storage.Reader, key string) (all []model.PublicationStatus, _ error) {
+// List describes the publications of a deployment, at one site or, with "", at all. r must show all projects.
+func List(r storage.Reader, key, cluster string) (all []model.PublicationStatus, _ error) {
 	if record, err := storage.ReadPublications(r, key); len(record.All) == 0 {
 		return nil, err // most deployments have none, and may have a thousand sites
 	}
-	s, err := Read(r, key, "")
+	s, err := Read(r, key, cluster)
 	var unmatched []string
 	for _, at := range s.sites {
 		if !slices.ContainsFunc(s.wantedAt(at), func(p *storage.Publication) bool { return p.Selector != "" }) {

@@ -108,6 +108,8 @@ func ConditionText(d model.Deployment) string {
 		return string(d.Condition) + " (rolled back)"
 	case d.Condition == model.DeploymentRunning && d.Delivered().Status == model.ConditionFalse:
 		return string(d.Condition) + " (delivery stuck)"
+	case d.Summary().State == model.StateUnconfirmed && d.Sites() != nil:
+		return string(d.Condition) + " (site offline)"
 	case d.Summary().State == model.StateUnconfirmed:
 		return string(d.Condition) + " (unconfirmed)"
 	case d.Condition == model.DeploymentRunning && model.BackupNeedsAttention(d.BackedUp().Reason):

@@ -24,8 +24,15 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 	if h.Availability != nil {
 		availability = cli.ShareText(*h.Availability) + " (assumed: its CRM reports it, and nothing measures it)"
 	}
-	d.fields("Cluster", c.Name, "Status", clusterStatus(c), "Reason", h.Reason, "Message", h.Message, "Attention", sitetext.Attention(h),
-		"Since", d.when(h.Since), "Last seen", d.when(&h.LastSeen), "Circuit", h.Circuit, "Agent", sitetext.Agent(h.Agent, d.now),
+	units, _, err := d.c.ListClusterUnits(ctx, c.Name, url.Values{})
+	if err != nil && !client.NotFound(err) {
+		return err
+	}
+	rows := revisiontext.RowsIn(ctx, d.c, c.ClusterInfo, units)
+	d.fields("Cluster", c.Name, "Status", clusterStatus(c), "Reason", h.Reason, "Message", h.Message, "Attention", sitetext.Attention(h))
+	d.classesSection(ctx, c.ClusterInfo, rows)
+	d.p.Printf("\n")
+	d.fields("Since", d.when(h.Since), "Last seen", d.when(&h.LastSeen), "Circuit", h.Circuit, "Agent", sitetext.Agent(h.Agent, d.now),
 		"Kubectl", sitetext.Kubectl(h.Agent), "Window", sitetext.Window(c.Window, d.now), "Starts offline", sitetext.StartsOffline(h), "Polled", polledText(c.Name, h),
 		"Fullest disk", sitetext.Disk(h, d.now), "Clock", sitetext.Clock(h),
 		"Nodes ready", nodesText(h), "Availability", availability, "Load", loadText(h.Load),
@@ -33,11 +40,7 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 		"Environments", strings.Join(c.Environments, ", "), "Weight", weightText(c), "Capacity", capacity,
 		"Managed by", string(c.ManagedBy), "CRM version", cli.Optional(h.CRMVersion), "CRM image", h.Images().CRM, "Name in CRM", h.ClusterName)
 
-	units, _, err := d.c.ListClusterUnits(ctx, c.Name, url.Values{})
-	if err != nil && !client.NotFound(err) {
-		return err
-	}
-	t, err := tableOf(revisiontext.RowsIn(ctx, d.c, c.ClusterInfo, units), unitColumns, d.now)
+	t, err := tableOf(rows, unitColumns, d.now)
 	if err != nil {
 		return err
 	}

@@ -85,7 +85,7 @@ var Kinds = []*Kind{
 		key:     keyOf("key"), Tabulate: Tabulate(functionColumns),
 	},
 	{
-		Name: "clusters", Singular: "cluster", Aliases: []string{"envs", "env", "environments"}, Collection: client.Clusters,
+		Name: "clusters", Singular: "cluster", Aliases: []string{"envs", "env", "environments", "sites", "site"}, Collection: client.Clusters,
 		addressable: true, unpaged: true, event: storage.KindCluster, alsoOn: []storage.Kind{storage.KindClusterHealth},
 		key: keyOf("name"), Tabulate: Tabulate(clusterColumns),
 	},

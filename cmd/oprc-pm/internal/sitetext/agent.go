@@ -20,7 +20,7 @@ func Agent(a *model.AgentStatus, now time.Time) string {
 	case a.Revoked && !a.Connected:
 		return fmt.Sprintf("revoked (%s)", a.Version)
 	}
-	state, lack := "away", ""
+	state, lack := "offline", ""
 	if a.Connected {
 		state = "connected"
 	}

@@ -1,0 +1,86 @@
+package show
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/revisiontext"
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// mostClasses limits the first table of a cluster, because each row costs two requests.
+const mostClasses = 20
+
+// classesSection says for each class in a cluster whether it works, what it runs and when it was saved. The worst come first.
+func (d *description) classesSection(ctx context.Context, c model.ClusterInfo, units []revisiontext.UnitRow) {
+	ctx, cancel := context.WithTimeout(ctx, AskingFor)
+	defer cancel()
+	order := []model.VerdictLevel{model.VerdictFailing, model.VerdictWarning, model.VerdictWell, model.VerdictChanging}
+	units = slices.SortedStableFunc(slices.Values(units), func(a, b revisiontext.UnitRow) int {
+		return slices.Index(order, a.Verdict().Level) - slices.Index(order, b.Verdict().Level)
+	})
+	t, shown := cli.Table{Header: []string{"DEPLOYMENT", "VERDICT", "RUNS", "PUBLICATIONS", "LAST BACKUP"}}, map[string]bool{}
+	var problems []string
+	for _, u := range units {
+		if shown[u.DeploymentKey] || len(shown) == mostClasses {
+			continue
+		}
+		shown[u.DeploymentKey] = true
+		v := u.Verdict()
+		word := string(v.Level)
+		if c.Health.Status == model.ClusterUnhealthy {
+			word = "Offline"
+		} else if v.Reason != "" {
+			problems = append(problems, u.DeploymentKey+": "+v.Text())
+		}
+		t.Rows = append(t.Rows, []string{cli.Cell(u.DeploymentKey), word, cli.Cell(u.Version), cli.Cell(d.publishedAt(ctx, &u.UnitStatus)), d.lastBackupOf(ctx, &u.UnitStatus)})
+	}
+	d.section("Classes here", t)
+	for _, problem := range problems {
+		d.p.Printf("  %s\n", cli.Cell(problem))
+	}
+}
+
+// publishedAt names the publications that a unit should have, with the versions that it has.
+func (d *description) publishedAt(ctx context.Context, u *model.UnitStatus) string {
+	if u.Volume == nil {
+		return "-"
+	}
+	all, err := client.Get[[]model.PublicationStatus](ctx, d.c, client.Resource(client.Deployments, u.DeploymentKey, "publications"), url.Values{"cluster": {u.Cluster}})
+	if err != nil {
+		return "unknown"
+	}
+	var texts []string
+	for _, p := range all {
+		switch at := slices.IndexFunc(p.Lacking, func(site model.LackingSite) bool { return site.Cluster == u.Cluster }); {
+		case p.Sites == 0:
+		case at < 0:
+			texts = append(texts, fmt.Sprintf("%s v%d", p.Name, p.Version))
+		case p.Lacking[at].Version == 0:
+			texts = append(texts, fmt.Sprintf("%s (lacks v%d)", p.Name, p.Version))
+		default:
+			texts = append(texts, fmt.Sprintf("%s v%d (lacks v%d)", p.Name, p.Lacking[at].Version, p.Version))
+		}
+	}
+	return cmp.Or(strings.Join(texts, ", "), "-")
+}
+
+func (d *description) lastBackupOf(ctx context.Context, u *model.UnitStatus) string {
+	if !u.Stateful {
+		return "-"
+	}
+	backups, warnings, err := d.c.ObjectBackups(ctx, u.DeploymentKey, u.Cluster)
+	switch at := slices.IndexFunc(backups, func(b model.ObjectBackup) bool { return !b.Replaced && !b.Damaged }); {
+	case at >= 0:
+		return cli.Age(d.now, &backups[at].CreatedAt) + " ago, " + model.Counted(backups[at].Objects, "object")
+	case err != nil, len(warnings) > 0:
+		return "unknown"
+	}
+	return "none"
+}
