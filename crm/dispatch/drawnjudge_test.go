@@ -393,7 +393,9 @@ func (p *player) hasPassed(a drawnArrival, policy model.Rollout, frame int) bool
 func (p *player) isExcused(a drawnArrival, policy model.Rollout, frame int) bool {
 	mayBeOffline := policy.MaxOffline != nil || p.everywhere
 	continues := a.version.isBad() && policy.OnFailure == model.OnFailureContinue
-	return continues || slices.ContainsFunc(p.frames[a.began:frame+1], func(f drawnFrame) bool {
+	isOverdue := time.Duration(frame-a.began+1)*frameTime >= policy.ProgressDeadline.Or(p.cfg.rolloutDefaults().Deadline)
+	isSetBack := strings.HasPrefix(a.version.image, "stuck") && mayBeOffline && isOverdue
+	return continues || isSetBack || slices.ContainsFunc(p.frames[a.began:frame+1], func(f drawnFrame) bool {
 		return !f.sites[a.site].selected || f.sites[a.site].offline && mayBeOffline
 	})
 }

@@ -27,6 +27,9 @@ func (s *Subject) clusters(found *Situation, noGood Hold) []Cluster {
 		}
 		s.classify(c, found)
 		c.Health, c.Attempt = s.healthOf(c, found), s.attemptIn(c)
+		if c.Obstacle != "" && c.ChangedFrom != 0 && !c.Suspect { // its old pods sell, so it needs no fix
+			c.Serves, c.Down = true, false
+		}
 		hasGood := c.Has == HasGood || c.Has == HasUpdate && c.Unchanged
 		c.Misnumbered = hasGood && s.History.Rejects(c.Revision)
 	}

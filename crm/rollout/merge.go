@@ -86,7 +86,7 @@ func mergeSite(policy *Policy, parts []part) Cluster {
 		}
 		c.mergeHealth(p)
 		c.Turn.merge(p)
-		c.Attempt.merge(p)
+		c.mergeAttempt(p)
 		if p.isKeptOut {
 			c.refused, c.Window = p.of.Key, neverOpen
 		}
@@ -108,6 +108,15 @@ func (c *Cluster) mergeHealth(p part) {
 	if c.Exam.ailment() == "" {
 		c.Exam = p.Exam
 		c.Exam.Method = p.of.Key
+	}
+}
+
+// mergeAttempt adds a member. Any member's obstacle is that of the site.
+func (c *Cluster) mergeAttempt(p part) {
+	c.ChangedFrom, c.Setback = max(c.ChangedFrom, p.ChangedFrom), cmp.Or(c.Setback, p.Setback)
+	c.IsUnsettled = c.IsUnsettled || p.IsUnsettled
+	if c.Obstacle == "" && p.Obstacle != "" {
+		c.Obstacle, c.ObstacleFor = p.of.Key+": "+p.Obstacle, p.ObstacleFor
 	}
 }
 

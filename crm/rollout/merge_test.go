@@ -148,7 +148,7 @@ func TestASiteIsUnavailableIfItsChangedMemberIs(t *testing.T) {
 // mergeSite merges by hand, so a new field needs a rule there, or a reason here.
 func TestEachFieldOfASiteHasARule(t *testing.T) {
 	t.Parallel()
-	onlyOfAMember := strings.Fields("Misnumbered Former MayHoldObjects Serving ServingCheck Backup.Before Backup.Slow Backup.Failures")
+	onlyOfAMember := strings.Fields("Misnumbered WayBack Former MayHoldObjects Serving ServingCheck Backup.Before Backup.Slow Backup.Failures")
 	source, err := os.ReadFile("merge.go")
 	if err != nil {
 		t.Fatal(err)

@@ -29,7 +29,7 @@ type Attempt struct {
 	// Obstacle says why the site can't start the new pods while the old ones serve, or is "". It began ObstacleFor ago.
 	Obstacle    string
 	ObstacleFor time.Duration
-	// IsUnsettled means that some unit is on its way.
+	// IsUnsettled means that some unit is on its way, or has that obstacle.
 	IsUnsettled bool
 	// WayBack is the revision ChangedFrom, if the site may need it and can have it.
 	WayBack *Earlier
@@ -43,10 +43,12 @@ func (s *Subject) attemptIn(c *Cluster) (a Attempt) {
 	for i := range there {
 		u := &there[i]
 		a.ChangedFrom, a.Setback = cmp.Or(a.ChangedFrom, u.ChangedFrom), cmp.Or(a.Setback, u.Setback)
-		a.IsUnsettled = a.IsUnsettled || u.Successor != "" || u.Phase != model.UnitRunning && u.Phase != model.UnitDeleting
-		oldPodsServe := c.Serves || u.Stuck && u.GridPod != ""
-		if lacksImageOrRoom(u) && (oldPodsServe || u.Untried) {
-			a.Obstacle, a.ObstacleFor = cmp.Or(u.Message, u.Reason), s.Now.Sub(u.LastTransitionTime)
+		isChanged, oldPodsServe := u.ChangedFrom != 0 && u.Revision > u.ChangedFrom, c.Serves || u.Stuck && u.GridPod != ""
+		switch {
+		case lacksImageOrRoom(u) && (isChanged && oldPodsServe || u.Untried):
+			a.IsUnsettled, a.Obstacle, a.ObstacleFor = true, cmp.Or(u.Message, u.Reason), s.Now.Sub(u.LastTransitionTime)
+		case u.Successor != "", u.Phase == model.UnitPending, u.Phase == model.UnitDeploying && !u.Stuck:
+			a.IsUnsettled = true
 		}
 	}
 	return a
@@ -55,15 +57,6 @@ func (s *Subject) attemptIn(c *Cluster) (a Attempt) {
 func lacksImageOrRoom(u *model.UnitStatus) bool {
 	reasons := []string{model.ReasonImagePullFailed, model.ReasonPullSecretSuspected, model.ReasonPodsRefused, model.ReasonUnschedulable}
 	return u.Failing() && slices.Contains(reasons, u.Reason)
-}
-
-// merge adds a member.
-func (a *Attempt) merge(p part) {
-	a.ChangedFrom, a.Setback = max(a.ChangedFrom, p.ChangedFrom), cmp.Or(a.Setback, p.Setback)
-	a.IsUnsettled = a.IsUnsettled || p.IsUnsettled
-	if a.Obstacle == "" && p.Obstacle != "" {
-		a.Obstacle, a.ObstacleFor = p.of.Key+": "+p.Obstacle, p.ObstacleFor
-	}
 }
 
 // findWaysBack sets WayBack for all members at the sites where one of them has an obstacle or a setback.
@@ -144,8 +137,10 @@ func (r *round) setBackObstructed() bool {
 // because the name of an image may be wrong.
 func (r *round) maySpare(wave fleet) bool {
 	judges := r.all.where(func(c *Cluster) bool { return isJudge(c) && c.Obstacle == "" })
-	if r.all.any(r.isSetBack) || wave.any(r.isCanary) {
+	if r.all.any(r.isSetBack) {
 		judges = judges.where((*Cluster).runsUpdate)
+	} else if wave.any(r.isCanary) {
+		judges = judges.where(r.isCanary)
 	}
 	counted := r.all.where(func(c *Cluster) bool { return !c.aside && !c.Untried })
 	away := len(wave) + counted.count(func(c *Cluster) bool { return c.behind() && !c.frozen() })
@@ -177,7 +172,7 @@ func (r *round) recordAttempt(site, own *Cluster, step *Step) {
 	switch {
 	case step.Begins != 0:
 		step.Setback = model.Setback{}
-		if step.ChangedFrom == 0 && own.Serves && r.toleratesAbsence() {
+		if step.ChangedFrom == 0 && own.Has != HasNone && r.toleratesAbsence() {
 			step.ChangedFrom = own.Revision
 		}
 	case site.isGoingBack():
