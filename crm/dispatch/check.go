@@ -41,11 +41,9 @@ type unitCheck struct {
 	content string
 	// began is when the unit's phase began that Okay is about.
 	began time.Time
-	// due is the earliest time of the next call. calls counts those since the last success, occasion or revision.
-	due      time.Time
-	calls    int
-	occasion occasion
-	revision uint64
+	// due is the earliest time of the next call.
+	due time.Time
+	rest
 	// runs means that the unit was RUNNING at the last reconcile.
 	runs bool
 }
@@ -68,10 +66,7 @@ func (c *unitCheck) renewed(now attempt, unit *model.UnitStatus) *unitCheck {
 		c = &unitCheck{attempt: now, content: unit.Content()}
 	}
 	if !c.began.Equal(unit.LastTransitionTime) {
-		c.began, c.Okay = unit.LastTransitionTime, false
-	}
-	if latest := occasionOf(unit); latest != c.occasion {
-		c.occasion, c.calls = latest, 0
+		c.began, c.Okay, c.isAsked = unit.LastTransitionTime, false, true
 	}
 	c.runs = unit.Phase == model.UnitRunning
 	return c
@@ -131,26 +126,6 @@ func (x *checks) examine(ctx context.Context, d *model.Deployment, decided *deci
 	return again
 }
 
-// callIfDue starts a call, or returns the time until it is due. The caller holds mu.
-func (x *checks) callIfDue(ctx context.Context, decided *decision.Decision, call decision.CheckCall, state *unitCheck) time.Duration {
-	if state.Busy {
-		return 0
-	}
-	if state.revision != decided.Observed.Revision && !state.Okay {
-		state.calls = 0
-	}
-	state.revision = decided.Observed.Revision
-	if left := x.untilNext(state, &call.Unit); left > 0 {
-		return left
-	}
-	if state.Okay {
-		state.calls = 0
-	}
-	state.calls++
-	x.enqueue(ctx, call.Unit.DeploymentKey, call, state)
-	return 0
-}
-
 // enqueue queues a call for its turn. The caller holds mu.
 func (x *checks) enqueue(ctx context.Context, key string, call decision.CheckCall, state *unitCheck) {
 	priority := queue.Begins // the repeated calls of a long soak must not keep other releases from beginning
@@ -185,6 +160,10 @@ func (x *checks) check(ctx context.Context, check model.RolloutCheck, unit model
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	state.Busy, state.due = false, next
+	state.calls++
+	if outcome != "" && state.Failures == 0 { // the earlier calls did not reach the method
+		state.calls = 1
+	}
 	state.Okay = err == nil && outcome == "" && state.began.Equal(unit.LastTransitionTime)
 	if state.Misses++; err == nil || errors.Is(err, errNoAccess) || errors.Is(err, errLeaderBusy) {
 		state.Misses = 0
@@ -196,7 +175,7 @@ func (x *checks) check(ctx context.Context, check model.RolloutCheck, unit model
 	case outcome != "":
 		state.Failures, state.Outcome, state.Command, state.Unreached = state.Failures+1, outcome, invokeCommand(unit.DeploymentKey, unit.Cluster, check, partition), ""
 	default:
-		state.Failures, state.Unreached = 0, ""
+		state.Failures, state.Unreached, state.calls, state.restarts = 0, "", 0, 0
 	}
 }
 

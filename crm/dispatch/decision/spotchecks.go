@@ -19,12 +19,14 @@ func (in *Input) markSpotChecks(roll rolled, units []model.UnitStatus) (calls []
 		for j := range there {
 			u := &there[j]
 			serves := c.Serving != nil && u.ID == c.Serving.ID && u.Phase == model.UnitRunning
-			rolloutChecks := u.InWave || u.Unchecked || u.FailsCheck
+			isToldOtherwise := u.FailsCheck || u.Trouble != ""
 			switch result := in.Insight.SpotChecks[storage.RefOf(*u)]; {
-			case rolloutChecks, serves && c.ServingCheck == nil:
+			case isToldOtherwise, serves && c.ServingCheck == nil:
 				u.CheckFailure = model.CheckFailure{}
 				continue
-			case !serves:
+			case in.Insight.Checks[storage.RefOf(*u)].Okay && u.CheckFailure != model.CheckFailure{}:
+				u.CheckFailure = model.CheckFailure{}
+			case !serves, u.InWave, u.Unchecked:
 				continue
 			case result.Okay:
 				u.CheckFailure = model.CheckFailure{}
