@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"crypto/tls"
 	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -322,4 +323,46 @@ func TestTheStreamsOfKubectlEnd(t *testing.T) {
 			t.Error("a stream has outlasted its right")
 		}
 	}
+}
+
+// Fault: a link in a site's answer leads kubectl to another site, or to our API.
+// Expected: only the route of the context's site takes its credential.
+func TestAContextReachesOnlyItsSite(t *testing.T) {
+	t.Parallel()
+	k := startKubectlSite(t, config.AuthEnforce)
+	k.await("get clusters", "connected for")
+	contains(t, k.as(k.admin, "clusters kubeconfig").want(t, cli.ExitOK).out, "name: OPRC_KUBECTL_SITE\n        value: shop\n")
+	credential := func(token, site string) string {
+		var printed struct{ Status struct{ Token string } }
+		check(t, json.Unmarshal([]byte(k.as(token, "clusters kubeconfig", "KUBERNETES_EXEC_INFO={}", "OPRC_KUBECTL_SITE="+site).out), &printed))
+		return bearer + printed.Status.Token
+	}
+	own := credential(k.admin, "shop")
+	k.want(401, "GET "+k.server+"/api/v1/clusters/shop", own)
+	k.want(401, "GET /mock", credential(k.admin, "shop-2"))
+	k.want(404, "GET "+k.server+"/api/v1/clusters/other/kubernetes/../../shop/kubernetes/mock", credential(k.admin, "other"))
+	k.want(403, "GET /mock", credential(k.newToken("--role operator"), "shop"))
+	equal(t, k.seen.String(), "")
+	k.want(200, "GET /mock", own)
+	omits(t, k.seen.String(), k.admin)
+}
+
+// Fault: the node is of 0.12, and takes only plain tokens.
+// Expected: the kubeconfig asks for those, and the command warns.
+func TestAKubeconfigForAnOlderNode(t *testing.T) {
+	t.Parallel()
+	k, ca := startKubectlSite(t, config.AuthEnforce), testtls.NewCA(t)
+	k.await("get clusters", "connected for")
+	older := httptest.NewUnstartedServer(&httputil.ReverseProxy{Transport: k.transport, Rewrite: func(r *httputil.ProxyRequest) {
+		r.Out.URL.Scheme, r.Out.URL.Host, _ = strings.Cut(k.server, "://")
+		if r.In.Header.Get("Authorization") != "Bearer "+k.admin {
+			r.Out.Header.Set("Authorization", "Bearer malformed")
+		}
+	}})
+	older.TLS = &tls.Config{Certificates: []tls.Certificate{ca.Server(t, "127.0.0.1")}}
+	older.StartTLS()
+	defer older.Close()
+	written := k.as(k.admin, "clusters kubeconfig --server "+older.URL+" --ca-file "+ca.WriteCA(t, t.TempDir(), "ca")).want(t, cli.ExitOK)
+	contains(t, written.err, "upgrade the nodes")
+	omits(t, written.out, "OPRC_KUBECTL_SITE")
 }

@@ -9,6 +9,9 @@ import (
 
 const credentialVersion = "client.authentication.k8s.io/v1"
 
+// SiteVariable tells the plugin of a kubeconfig which site its credential is for. An older plugin ignores it.
+const SiteVariable = "OPRC_KUBECTL_SITE"
+
 // SitesKubeconfig describes a kubeconfig that reaches sites through the control plane.
 type SitesKubeconfig struct {
 	// Server is the URL of the control plane. Authorities, in PEM form, are empty for those of the system.
@@ -16,22 +19,28 @@ type SitesKubeconfig struct {
 	Authorities []byte
 	// Plugin is the command that prints an ExecCredential.
 	Plugin []string
+	// NamesSites gives the plugin SiteVariable.
+	NamesSites bool
 	// Namespaces has the namespace of each site.
 	Namespaces map[string]string
 }
 
 // YAML returns the file. It has no current context, so that a forgotten --context changes no site.
 func (k SitesKubeconfig) YAML() ([]byte, error) {
-	file, user := api.NewConfig(), "oprc-pm@"+k.Server
-	file.AuthInfos[user] = &api.AuthInfo{Exec: &api.ExecConfig{
-		APIVersion: credentialVersion, Command: k.Plugin[0], Args: k.Plugin[1:], InteractiveMode: api.NeverExecInteractiveMode,
-		InstallHint: "Run oprc-pm clusters kubeconfig again on this machine.",
-	}}
+	file := api.NewConfig()
 	for site, namespace := range k.Namespaces {
+		plugin := &api.ExecConfig{
+			APIVersion: credentialVersion, Command: k.Plugin[0], Args: k.Plugin[1:], InteractiveMode: api.NeverExecInteractiveMode,
+			InstallHint: "Run oprc-pm clusters kubeconfig again on this machine.",
+		}
+		if k.NamesSites {
+			plugin.Env = []api.ExecEnvVar{{Name: SiteVariable, Value: site}}
+		}
 		// kubectl merges files by these names, and a site's own entry must never get the admin's token.
 		cluster := site + "@" + k.Server
 		file.Clusters[cluster] = &api.Cluster{Server: k.Server + "/api/v1/clusters/" + url.PathEscape(site) + "/kubernetes", CertificateAuthorityData: k.Authorities}
-		file.Contexts[site] = &api.Context{Cluster: cluster, AuthInfo: user, Namespace: namespace}
+		file.AuthInfos[cluster] = &api.AuthInfo{Exec: plugin}
+		file.Contexts[site] = &api.Context{Cluster: cluster, AuthInfo: cluster, Namespace: namespace}
 	}
 	return clientcmd.Write(*file)
 }

@@ -102,6 +102,10 @@ func refusalOf(why string, err error) *refusal {
 // recognize returns the owner of the request's credentials, or nil if there are none.
 func (room *Room) recognize(rq web.Request, r *web.ServedRoute) (*identity.Caller, error) {
 	if token, decides := rq.ShownToken(); decides {
+		if r.Resource == access.Kubernetes {
+			site, _ := rq.PathParam("name") // the route refuses a bad name
+			token = identity.AtSite(site, token)
+		}
 		return room.bearer(rq, r, token)
 	}
 	if token := rq.ShownCookie(); token != nil {

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -16,6 +18,7 @@ import (
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
@@ -38,20 +41,24 @@ the control plane.`,
   kubectl --kubeconfig sites.kubeconfig --context shop-1 get pods`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			switch token, err := p.Token(); {
+			token, err := p.Token()
+			switch {
 			case err != nil:
 				return err
 			case token == "":
 				return cli.Usagef("kubectl needs an admin's token, and nodes with auth.mode: enforce; run oprc-pm login, or set OPRC_TOKEN_FILE")
 			case p.Getenv("KUBERNETES_EXEC_INFO") != "": // kubectl sets it for its plugins
+				if site := p.Getenv(kube.SiteVariable); site != "" {
+					token = identity.ForSite(site, token)
+				}
 				return json.NewEncoder(p.Out).Encode(kube.ExecCredential(token))
 			}
-			return p.WithClient(func(c *client.Client) error { return p.printKubeconfig(cmd.Context(), c) })
+			return p.WithClient(func(c *client.Client) error { return p.printKubeconfig(cmd.Context(), c, token) })
 		},
 	})
 }
 
-func (p commands) printKubeconfig(ctx context.Context, c *client.Client) (err error) {
+func (p commands) printKubeconfig(ctx context.Context, c *client.Client, token string) (err error) {
 	k := kube.SitesKubeconfig{Server: cli.ServerName(p.Servers[0])}
 	if !strings.HasPrefix(k.Server, "https://") || strings.Contains(k.Server, "@") {
 		return cli.Usagef("--server must be an https:// URL without a password, because kubectl sends no token in plain HTTP")
@@ -69,11 +76,30 @@ func (p commands) printKubeconfig(ctx context.Context, c *client.Client) (err er
 	if k.Namespaces, err = p.consentingSites(ctx, c); err != nil {
 		return err
 	}
+	k.NamesSites = !refusesSiteCredential(ctx, c, slices.Min(slices.Collect(maps.Keys(k.Namespaces))), token)
+	if !k.NamesSites {
+		p.Errorf("warning: the control plane takes no credential for one site, so a site could lead kubectl to another; upgrade the nodes, and write this file again\n")
+	}
 	text, err := k.YAML()
 	if err == nil {
 		_, err = p.Out.Write(text)
 	}
 	return err
+}
+
+// refusesSiteCredential reports whether the node refuses identity.ForSite, as one of 0.12 does. A site can't fake that,
+// because no node passes its status 401 on. The code in the body may come from the site.
+func refusesSiteCredential(ctx context.Context, c *client.Client, site, token string) bool {
+	request := versionRequest(site)
+	request.Header = http.Header{"Authorization": {"Bearer " + identity.ForSite(site, token)}}
+	_, err := c.Do(ctx, request)
+	refusal, isAnswer := errors.AsType[*client.Error](err)
+	return isAnswer && refusal.Status == http.StatusUnauthorized
+}
+
+// versionRequest is a short question for a site's Kubernetes.
+func versionRequest(site string) client.Request {
+	return client.Request{Method: http.MethodGet, Path: client.Resource(client.Clusters, site, "kubernetes", "version"), Once: true}
 }
 
 // credentialPlugin returns the command that finds the present token again, from any folder.
@@ -105,7 +131,7 @@ func (p commands) consentingSites(ctx context.Context, c *client.Client) (map[st
 	for _, site := range sites {
 		if agent := site.Health.Agent; agent.Connected && !agent.Kubectl { // the record can be minutes old
 			asking.Go(func() error {
-				_, err := c.Do(ctx, client.Request{Method: http.MethodGet, Path: client.Resource(client.Clusters, site.Name, "kubernetes", "version"), Once: true})
+				_, err := c.Do(ctx, versionRequest(site.Name))
 				agent.Kubectl = err == nil
 				return ctx.Err()
 			})
