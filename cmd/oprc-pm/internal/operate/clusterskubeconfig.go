@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -104,7 +105,7 @@ func versionRequest(site string) client.Request {
 
 // credentialPlugin returns the command that finds the present token again, from any folder.
 func (p commands) credentialPlugin(server string) ([]string, error) {
-	self, err := os.Executable()
+	self, err := programPath(os.Args[0])
 	if err != nil {
 		return nil, err
 	}
@@ -117,6 +118,16 @@ func (p commands) credentialPlugin(server string) ([]string, error) {
 	}
 	file, err = filepath.Abs(file)
 	return append(plugin, "--token-file", file), err
+}
+
+// programPath returns where PATH finds the name by which this program was called. It keeps links, because package
+// managers point them at a folder that the next version removes.
+func programPath(called string) (string, error) {
+	found, err := exec.LookPath(called)
+	if err != nil {
+		return os.Executable()
+	}
+	return filepath.Abs(found)
 }
 
 // consentingSites returns the namespace of each site that has consented, and names the other sites.
