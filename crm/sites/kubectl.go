@@ -5,6 +5,8 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/tunnel"
@@ -18,6 +20,8 @@ const (
 	// maxKubectlStreams limits those requests to one site at each node. Each may also ask for the consent, so three
 	// nodes stay below maxStreams.
 	maxKubectlStreams = 32
+	// maxLongStreams of them may be long, which leaves the rest for short requests.
+	maxLongStreams = 24
 	// consentLasts is how long a node relies on a yes. The node with the tunnel asks every consentInterval.
 	consentLasts, consentInterval = 5 * time.Second, 10 * time.Minute
 	// reviewTimeout leaves room for a thin link that a transfer has filled.
@@ -29,7 +33,8 @@ const (
 
 // kubectlUse is what a node knows of the admins' requests to one site.
 type kubectlUse struct {
-	open int
+	// open counts all requests, and long those among them that isLong names.
+	open, long int
 	// consentedAt is when the agent of this tunnel last had all rights.
 	tunnel      string
 	consentedAt time.Time
@@ -121,15 +126,10 @@ func (h *Hub) followConsent(ctx context.Context, admitted Admission) time.Durati
 // Kubectl sends an admin's request to a site that has consented. Its path must begin with tunnel.KubernetesPath. The
 // request counts as open until its context ends. After status 101, the body of the answer is an io.ReadWriteCloser.
 func (h *Hub) Kubectl(cluster string, r *http.Request) (*http.Response, error) {
-	ctx, isCrowded := r.Context(), false
-	h.withKubectlUse(cluster, func(use *kubectlUse) {
-		use.open++
-		isCrowded = use.open > maxKubectlStreams
-	})
-	context.AfterFunc(ctx, func() { h.withKubectlUse(cluster, func(use *kubectlUse) { use.open-- }) })
-	if isCrowded {
-		return nil, model.Errorf(model.CodeThrottled, "%d requests to the Kubernetes of cluster %s are open at this node; end some watches or port-forwards", maxKubectlStreams, cluster)
+	if err := h.takeSlot(cluster, r); err != nil {
+		return nil, err
 	}
+	ctx := r.Context()
 	record, err := h.record(ctx, cluster)
 	if err := cmp.Or(err, h.requireConsent(ctx, cluster, record)); err != nil {
 		return nil, err
@@ -149,6 +149,38 @@ func (h *Hub) Kubectl(cluster string, r *http.Request) (*http.Response, error) {
 		return nil, model.Errorf(model.CodeUnavailable, "the Kubernetes of cluster %s has not answered: %v", cluster, err)
 	}
 	return response, nil
+}
+
+// takeSlot counts a request until its context ends, or refuses it.
+func (h *Hub) takeSlot(cluster string, r *http.Request) (err error) {
+	const crowded = "%d %s to the Kubernetes of cluster %s are open at this node; end some watches or port-forwards"
+	long := 0
+	if isLong(r) {
+		long = 1
+	}
+	release := func(use *kubectlUse) {
+		use.open--
+		use.long -= long
+	}
+	h.withKubectlUse(cluster, func(use *kubectlUse) {
+		switch {
+		case use.open >= maxKubectlStreams:
+			err = model.Errorf(model.CodeThrottled, crowded, use.open, "requests", cluster)
+		case use.long+long > maxLongStreams:
+			err = model.Errorf(model.CodeThrottled, crowded, use.long, "long requests", cluster)
+		default:
+			use.open++
+			use.long += long
+			context.AfterFunc(r.Context(), func() { h.withKubectlUse(cluster, release) })
+		}
+	})
+	return err
+}
+
+// isLong reports whether a request is a watch, reads a log, or switches the protocol.
+func isLong(r *http.Request) bool {
+	watches, _ := strconv.ParseBool(r.URL.Query().Get("watch")) // most requests lack it
+	return watches || strings.HasSuffix(r.URL.Path, "/log") || r.Header.Get("Upgrade") != ""
 }
 
 // onlyTunnel sends requests through one tunnel, and not through an older one that a node has yet to drop.

@@ -1,12 +1,16 @@
 package sites
 
 import (
+	"context"
 	"errors"
 	"net/http"
+	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 
 	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
@@ -33,5 +37,29 @@ func TestOnlyKubectlLeavesTheNamespace(t *testing.T) {
 		response, err := p.leader.Kubectl("shop", request)
 		p.must(err)
 		p.must(response.Body.Close())
+	})
+}
+
+// Fault: an admin opens as many watches, logs or shells as a node allows.
+// Expected: eight slots remain for short requests, and all are free again afterwards.
+func TestShortRequestsKeepSomeSlots(t *testing.T) {
+	withPair(t, func(p *pair) {
+		for long, upgrade := range map[string]string{"/pods?watch=true": "", "/pods/a/log": "", "/pods/a/exec": "websocket"} {
+			ctx, end := context.WithCancel(p.Context())
+			fill := func(path, upgrade string, want int) {
+				request := httptest.NewRequestWithContext(ctx, http.MethodGet, path, nil)
+				request.Header.Set("Upgrade", upgrade)
+				for range want {
+					p.must(p.leader.takeSlot("shop", request))
+				}
+				if err := p.leader.takeSlot("shop", request); model.CodeOf(err) != model.CodeThrottled {
+					p.Errorf("%s after %d others: got %v, want a refusal", path, want, err)
+				}
+			}
+			fill(long, upgrade, 24)
+			fill("/pods?watch=false", "", 8)
+			end()
+			synctest.Wait()
+		}
 	})
 }
