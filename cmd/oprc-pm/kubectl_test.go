@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"compress/gzip"
 	"crypto/tls"
 	"encoding/base64"
 	"encoding/json"
@@ -79,6 +80,9 @@ func (k *kubectlSite) serve(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set(name, value)
 		}
 		_, _ = io.WriteString(w, "<script>alert(1)</script>")
+	case "/mock/packed":
+		w.Header().Set("Content-Encoding", "gzip")
+		_ = gzip.NewWriter(w).Close()
 	case "/mock/cached":
 		w.WriteHeader(http.StatusNotModified)
 	case "/mock/redirect":
@@ -365,4 +369,10 @@ func TestAKubeconfigForAnOlderNode(t *testing.T) {
 	written := k.as(k.admin, "clusters kubeconfig --server "+older.URL+" --ca-file "+ca.WriteCA(t, t.TempDir(), "ca")).want(t, cli.ExitOK)
 	contains(t, written.err, "upgrade the nodes")
 	omits(t, written.out, "OPRC_KUBECTL_SITE")
+}
+
+func TestKubectlGetsCompressedAnswers(t *testing.T) {
+	t.Parallel()
+	k := startKubectlSite(t, config.AuthEnforce)
+	contains(t, k.want(200, "GET /mock/packed", bearer+k.admin, "Accept-Encoding: gzip"), "Content-Encoding:[gzip]", "\x1f\x8b")
 }

@@ -111,7 +111,7 @@ func (a *agent) stayConnected(ctx context.Context, proxy http.Handler) {
 			connected, end := context.WithCancel(ctx)
 			watched := tunnel.Watch(conn)
 			tunnels.Go(func() { a.followToken(connected, token, end) })
-			tunnels.Go(func() { tunnel.Serve(connected, watched, a.routes(proxy, at)) })
+			tunnels.Go(func() { tunnel.Serve(connected, watched, conn.Pace(connected, a.routes(proxy, at))) })
 			<-watched.Closed
 			end()
 			a.Logger.Info("the connection to the control plane has ended", "dur", time.Since(began))
@@ -142,7 +142,7 @@ type place struct {
 }
 
 // connect opens a tunnel.
-func (a *agent) connect(ctx context.Context) (_ net.Conn, at place, _ error) {
+func (a *agent) connect(ctx context.Context) (_ *tunnel.Socket, at place, _ error) {
 	namespace := a.Kubernetes.Name()
 	found, err := a.Kubernetes.Survey(ctx)
 	switch {
@@ -157,7 +157,7 @@ func (a *agent) connect(ctx context.Context) (_ net.Conn, at place, _ error) {
 	}
 	at.image.ServesObjects, at.image.WatchesUpgrades = at.image.Image != "", at.name != ""
 	hello := tunnel.Hello{NamespaceUID: found.UID, Units: found.Runtimes[:min(len(found.Runtimes), tunnel.MaxHelloUnits)]}
-	conn, token, err := a.withFallback(func(token string) (net.Conn, error) { return a.dial(ctx, tunnel.AgentProtocol, token, hello) })
+	conn, token, err := a.withFallback(func(token string) (*tunnel.Socket, error) { return a.dial(ctx, tunnel.AgentProtocol, token, hello) })
 	if err == nil {
 		a.keepToken(token)
 	}
@@ -167,7 +167,7 @@ func (a *agent) connect(ctx context.Context) (_ net.Conn, at place, _ error) {
 // report shows a node the token without opening a tunnel. trouble may be empty.
 func (a *agent) report(ctx context.Context, trouble string) error {
 	hello := tunnel.Hello{Trouble: fmt.Sprintf("%.200s", trouble)}
-	conn, _, err := a.withFallback(func(token string) (net.Conn, error) { return a.dial(ctx, tunnel.ReportProtocol, token, hello) })
+	conn, _, err := a.withFallback(func(token string) (*tunnel.Socket, error) { return a.dial(ctx, tunnel.ReportProtocol, token, hello) })
 	if err == nil {
 		_ = conn.Close() // the node has closed it too
 	}
@@ -175,7 +175,7 @@ func (a *agent) report(ctx context.Context, trouble string) error {
 }
 
 // dial completes a Hello, and opens a WebSocket with it.
-func (a *agent) dial(ctx context.Context, protocol, token string, hello tunnel.Hello) (net.Conn, error) {
+func (a *agent) dial(ctx context.Context, protocol, token string, hello tunnel.Hello) (*tunnel.Socket, error) {
 	hello.Cluster, hello.Version, hello.Process, hello.Namespace = a.Cluster, a.Version, a.process, a.Kubernetes.Name()
 	text, err := json.Marshal(hello)
 	if err != nil {

@@ -3,11 +3,11 @@ package agent
 import (
 	"cmp"
 	"context"
-	"net"
 	"os"
 	"path/filepath"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/internal/namedfile"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
@@ -45,7 +45,7 @@ func LastToken(dir string) string {
 }
 
 // withFallback dials with the given token, and then with the last one that worked.
-func (a *agent) withFallback(dial func(token string) (net.Conn, error)) (net.Conn, string, error) {
+func (a *agent) withFallback(dial func(token string) (*tunnel.Socket, error)) (*tunnel.Socket, string, error) {
 	token := a.givenToken()
 	conn, err := dial(token)
 	if former := a.workingToken(); model.CodeOf(err) == model.CodeUnauthenticated && former != token {

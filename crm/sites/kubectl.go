@@ -27,8 +27,6 @@ const (
 	// reviewTimeout leaves room for a thin link that a transfer has filled.
 	reviewTimeout = 15 * time.Second
 	reviewPath    = tunnel.KubernetesPath + "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
-	// kubectlHeader marks an admin's request, and names the tunnel whose record has allowed it.
-	kubectlHeader = "X-Oprc-Kubectl"
 )
 
 // kubectlUse is what a node knows of the admins' requests to one site.
@@ -194,6 +192,6 @@ func (o onlyTunnel) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, tunnel.ErrNoAgent
 	}
 	r = r.Clone(r.Context())
-	r.Header.Set(kubectlHeader, o.id)
+	r.Header.Set(tunnel.KubectlHeader, o.id)
 	return o.hub.RoundTrip(r)
 }

@@ -39,7 +39,7 @@ func (h *Hub) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (t *held) roundTrip(r *http.Request) (*http.Response, error) {
-	switch checked := r.Header.Get(kubectlHeader); {
+	switch checked := r.Header.Get(tunnel.KubectlHeader); {
 	case t == nil, checked != "" && checked != t.id:
 		return nil, tunnel.ErrNoAgent
 	case checked == "" && t.isOutside(r.URL.Path):

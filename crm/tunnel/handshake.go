@@ -22,7 +22,7 @@ const handshakeTimeout = 20 * time.Second
 
 // Dial opens a WebSocket to the API at a URL, with the dialer, proxy and TLS settings of a transport. A node's
 // refusal is a *model.Error.
-func Dial(ctx context.Context, like *http.Transport, server, protocol string, header http.Header) (net.Conn, error) {
+func Dial(ctx context.Context, like *http.Transport, server, protocol string, header http.Header) (*Socket, error) {
 	// The library heeds only the deadline of a context once it is connected.
 	keep := func() bool { return false }
 	defer func() { keep() }()
@@ -63,6 +63,10 @@ func Accept(conn net.Conn, protocol, key string) (net.Conn, error) {
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
+	// The library gives a pong only a second, and would break a connection whose downlink is full.
+	socket.SetPingHandler(func(data string) error {
+		return socket.WriteControl(websocket.PongMessage, []byte(data), time.Now().Add(pingAfter+pingTimeout))
+	})
 	return &Socket{Conn: socket}, nil
 }
 

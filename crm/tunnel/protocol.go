@@ -19,6 +19,9 @@ const (
 	RelayProtocol = "relay.v1.oprc-pm"
 	// HelloHeader holds the agent's Hello, as JSON.
 	HelloHeader = "X-Oprc-Agent"
+	// KubectlHeader marks an admin's request, and names the tunnel whose record has allowed it. The agent paces its
+	// answer with pings of the WebSocket, which the node must answer.
+	KubectlHeader = "X-Oprc-Kubectl"
 )
 
 // The requests of a node.

@@ -59,7 +59,7 @@ var rooms = []room{
 	{path: "crm/crmpb", about: "the messages and services of the gRPC CRM, generated from `crm/proto`"},
 	{path: "crm/kube", about: "the namespace in which a platform's CRM makes its units: changing them in place, seeing their pods and objects", mayImport: []string{"crm/gridwire", "crm/tunnel", "model", "internal/wait", "internal/shell"}, testsMayImport: []string{"crm/sim", "crm/crmpb"}},
 	{path: "crm/gridwire", about: "the protobuf form of a data grid's objects", mayImport: []string{"model"}},
-	{path: "crm/tunnel", about: "the protocol between a site's agent and the nodes", mayImport: []string{"model"}},
+	{path: "crm/tunnel", about: "the protocol between a site's agent and the nodes", mayImport: []string{"model", "internal/wait"}},
 	{path: "crm/sites", about: "the nodes' side of the tunnels: admission, limits, and the way from node to node", mayImport: []string{"model", "storage", "crm/tunnel", "internal/wait"}},
 	{path: "crm/agent", about: "what runs at a site: a pipe to its CRM and Kubernetes, and a cache of modules", mayImport: []string{"model", "crm/guard", "crm/kube", "crm/tunnel", "internal/classes/modules", "internal/namedfile", "internal/wait"}, testsMayImport: []string{"crm/sim"}},
 	{path: "crm/guard", about: "what runs beside a data grid on a volume: it makes writes reach the disk, and notices a full one", mayImport: []string{"crm/kube", "internal/objects", "internal/objects/guarded", "internal/objects/shardfiles", "internal/objects/fjall", "model", "crm/tunnel", "internal/wait"}},
