@@ -2287,6 +2287,7 @@ paths:
                 properties:
                   state: {type: string, enum: [due, proving, switched, done, failed], description: "A dry run answers `due` or `done`. After `failed`, the site has its former agent, and the next request begins again."}
                   image: {type: string}
+                  former: {type: string, description: "The agent's last confirmed image before this step."}
                   message: {type: string, description: "What the upgrade waits for, or why it has failed."}
                   log: {type: array, items: {type: string}, description: "The end of the failed container's log."}
                   lacks_priority: {type: boolean, description: "True if the kubelet would evict the agent when the disk fills."}

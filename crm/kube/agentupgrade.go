@@ -79,6 +79,7 @@ func (n *Namespace) UpgradeAgent(ctx context.Context, image string, dryRun bool)
 		result, err = u.step(ctx, image, watchers)
 	}
 	result.Image, result.LacksPriority = image, agent.Spec.Template.Spec.PriorityClassName == ""
+	result.Former = boundedName(cmp.Or(u.Former, agent.agentContainer().Image))
 	return result, err
 }
 
@@ -118,7 +119,7 @@ func (u *agentUpgrade) step(ctx context.Context, image string, watchers []deploy
 	case u.Image != image:
 		return u.begin(ctx, image)
 	case watcher == nil:
-		return u.waitsFor(pullsText, image), u.createWatcher(ctx)
+		return u.waitsFor(pullsText, image), u.applyWatcher(ctx, false)
 	}
 	return u.awaitProof(ctx, watcher)
 }
@@ -160,6 +161,8 @@ func (u *agentUpgrade) awaitProof(ctx context.Context, watcher *deployment) (mod
 		return u.waitsFor("the new image has passed, and replaces the agent"), u.store(ctx, u.Image)
 	case why != "", uptime > patienceForProof:
 		return u.fail(ctx, "the agent was not changed: "+cmp.Or(why, "the new image starts, but does not connect"), u.n.endOfLog(ctx, own, proofContainer))
+	case explain(watcher, own).Reason == model.ReasonPodsRefused: // a LimitRange may ask for requests, and the agent may not read it
+		return u.waitsFor(pullsText, u.Image), u.applyWatcher(ctx, true)
 	}
 	return u.waitsFor(pullsText, u.Image), nil
 }

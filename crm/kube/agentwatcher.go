@@ -24,8 +24,9 @@ const (
 	watcherInterval         = 5 * time.Second
 )
 
-// createWatcher creates the watcher as a copy of the agent's pod, so that it has the same account, files and network.
-func (u *agentUpgrade) createWatcher(ctx context.Context) error {
+// applyWatcher writes the watcher as a copy of the agent's pod, so that it has the same account, files and network.
+// It has either the agent's priority or the agent's requests. With both, it could displace the pod of a class.
+func (u *agentUpgrade) applyWatcher(ctx context.Context, withRequests bool) error {
 	own, err := u.n.podsOfDeployment(ctx, u.agent)
 	if err != nil {
 		return err
@@ -44,8 +45,9 @@ func (u *agentUpgrade) createWatcher(ctx context.Context) error {
 			delete(c, field)
 		}
 		c["name"], c["image"], c["command"] = name, image, []any{"oprc-pm", "agent", "upgrade", verb, u.Watcher}
-		// With the agent's priority, any request could displace the pod of a class.
-		c["resources"] = map[string]any{"requests": map[string]any{"cpu": "0", "memory": "0"}, "limits": u.agent.agentContainer().Resources.Limits}
+		if !withRequests {
+			c["resources"] = map[string]any{"requests": map[string]any{"cpu": "0", "memory": "0"}, "limits": u.agent.agentContainer().Resources.Limits}
+		}
 		c["imagePullPolicy"] = "IfNotPresent"
 		return c
 	}
@@ -53,6 +55,9 @@ func (u *agentUpgrade) createWatcher(ctx context.Context) error {
 	proof["readinessProbe"] = map[string]any{"tcpSocket": map[string]any{"port": ProofPort}, "periodSeconds": 2}
 	if !u.Guard.WatchesUpgrades { // it waits for ever, so the kubelet keeps its image
 		former["command"], former["args"] = []any{"oprc-pm", "agent", "await"}, []any{"http://127.0.0.1:1"}
+	}
+	if withRequests {
+		delete(spec, "priorityClassName")
 	}
 	spec["containers"] = []any{proof, former}
 	owner := map[string]any{"apiVersion": "apps/v1", "kind": "Deployment", "name": u.agent.Metadata.Name, "uid": u.agent.Metadata.UID}
