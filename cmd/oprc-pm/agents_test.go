@@ -42,13 +42,16 @@ func check(t *testing.T, err error) {
 }
 
 // startAgentSites connects the sites s000 and so on, whose agents have the image pm:1. agents.image is pm:2.
-func startAgentSites(t *testing.T, count int) (*shops, []*agentSite) {
+func startAgentSites(t *testing.T, count int, changes ...func(*config.Config)) (*shops, []*agentSite) {
 	t.Helper()
 	backups := t.TempDir()
 	node, _ := startNodeWith(t, func(c *config.Config) {
 		c.Agents.Image, c.Backup.Directory = "pm:2", backups
 		if networkOf(t.Context()) != nil { // the haste of a development node would only cost processor time
 			c.CRM.HealthCheckInterval, c.CRM.Drift.Interval = 10*time.Second, config.DefaultConfig().CRM.Drift.Interval
+		}
+		for _, change := range changes {
+			change(c)
 		}
 	})
 	s, sites := &shops{T: t, server: "http://" + node.Addresses().HTTPAddr, node: node}, make([]*agentSite, count)

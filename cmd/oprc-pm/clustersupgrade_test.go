@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"regexp"
 	"strings"
 	"testing"
@@ -11,6 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/internal/config"
 )
 
 const upgradeAll = "clusters upgrade --all-clusters"
@@ -65,7 +68,7 @@ func testAnUpgradeOfManyAgents(t *testing.T) {
 		a.stop()
 	}
 	begun := time.Now()
-	contains(t, s.run(cli.ExitUnavailable, upgradeAll), "190 agents to upgrade; 10 offline", "cluster/s010 upgraded to pm:2 (1 of 190)", "(190 of 190)",
+	contains(t, s.run(cli.ExitUnavailable, upgradeAll), "190 agents to upgrade; 10 offline", "cluster/s010 upgraded to pm:2 (1 of 190); it had pm:1", "(190 of 190)",
 		"done in 190 of 200 clusters", "offline: s000,s001,s002,s003,s004,s005,s006,s007,s008,s009", "have no priority")
 	if took := time.Since(begun); took < 11*time.Minute || took > 22*time.Minute {
 		t.Errorf("it took %v, want eleven waves of over a minute", took)
@@ -86,19 +89,22 @@ func testAnUpgradeOfManyAgents(t *testing.T) {
 }
 
 // Fault: the new image is missing, crashes, or never shows that it could connect.
-// Expected: no agent changes, and the command says why.
+// Expected: no agent changes, and the command says why. It stops after three sites.
 func TestABadImageReplacesNoAgent(t *testing.T) { inBubble(t, testABadImageReplacesNoAgent) }
 
 func testABadImageReplacesNoAgent(t *testing.T) {
-	s, sites := startAgentSites(t, 2)
+	s, sites := startAgentSites(t, 4)
 	for why, fault := range map[string]sim.ImageFault{
 		"cannot be pulled": {Waiting: "ImagePullBackOff"}, "crashed": {Waiting: "CrashLoopBackOff"}, "does not connect": {Boot: sim.Duration(time.Hour)},
 	} {
 		fault.Image = "pm:2"
-		sites[0].SetFaults(sim.Faults{Images: []sim.ImageFault{fault}})
-		contains(t, s.run(cli.ExitFailure, upgradeAll), "the agent was not changed", why, "not tried: s001")
-		sites[0].wantAgent("pm:1")
-		sites[1].wantAgent("pm:1")
+		for _, a := range sites {
+			a.SetFaults(sim.Faults{Images: []sim.ImageFault{fault}})
+		}
+		contains(t, s.run(cli.ExitFailure, upgradeAll), "the agent was not changed", why, "3 well clusters have failed", "not tried: s003")
+		for _, a := range sites {
+			a.wantAgent("pm:1")
+		}
 	}
 }
 
@@ -166,4 +172,77 @@ func testGuardsGetOnlyAConfirmedImage(t *testing.T) {
 	s.await("describe cluster s000", "pm:1 due: pm:2")
 	contains(t, s.run(cli.ExitOK, restartIfDue), "has restarted")
 	contains(t, s.run(cli.ExitOK, restartIfDue), "no restart is due")
+}
+
+// Fault: three sites can't pull an image that the last site has already.
+// Expected: that site counts as passed, so the command goes on.
+func TestAnUpgradedAgentCountsAsPassed(t *testing.T) { inBubble(t, testAnUpgradedAgentCountsAsPassed) }
+
+func testAnUpgradedAgentCountsAsPassed(t *testing.T) {
+	s, sites := startAgentSites(t, 5)
+	for _, a := range sites[:3] {
+		a.refusePulls("pm:2")
+	}
+	sites[4].applyAgent("pm:2")
+	contains(t, s.run(cli.ExitFailure, upgradeAll), "done in 2 of 5 clusters", "failed: s000,s001,s002\n")
+	sites[3].wantAgent("pm:2")
+}
+
+// Fault: two agents are newer than agents.image. The image of one has no version in its name.
+// Expected: only --image replaces them.
+func TestNoAgentIsDowngradedUnasked(t *testing.T) { inBubble(t, testNoAgentIsDowngradedUnasked) }
+
+func testNoAgentIsDowngradedUnasked(t *testing.T) {
+	s, sites := startAgentSites(t, 3, func(c *config.Config) { c.Agents.Image = "pm:0.12.2" })
+	sites[0].applyAgent("registry:5000/pm:v0.12.10")
+	sites[1].applyAgent("pm:0.12.2-rc.1")
+	sites[2].stop()
+	s.awaitConnected(2)
+	sites[2].cfg.Version = "0.13.0"
+	sites[2].start()
+	s.awaitConnected(3)
+	contains(t, s.run(cli.ExitOK, upgradeAll), "s000 keeps registry:5000/pm:v0.12.10", "(1 of 1); it had pm:0.12.2-rc.1", "s002 keeps pm:1")
+	contains(t, s.run(cli.ExitOK, upgradeAll+" --image pm:0.12.2"), "(1 of 2); it had registry:5000/pm:v0.12.10")
+	sites[0].wantAgent("pm:0.12.2")
+}
+
+// Fault: a GitOps tool puts the former image of an agent back.
+// Expected: that site fails without a second try, and the next one is upgraded.
+func TestARevertedImageFailsItsSite(t *testing.T) { inBubble(t, testARevertedImageFailsItsSite) }
+
+func testARevertedImageFailsItsSite(t *testing.T) {
+	s, sites := startAgentSites(t, 2)
+	end, _ := s.beginUpgrade()
+	sites[0].awaitAgent("pm:2")
+	sites[0].applyAgent("pm:1")
+	contains(t, end().want(t, cli.ExitFailure).out, "has taken pm:2 from the agent again", "failed: s000\n")
+	if all := sites[0].deployments(); !sites[0].hasAgent("pm:1") || strings.Contains(all, "candidate") {
+		t.Errorf("got %s, want the former agent, and no watcher", all)
+	}
+	sites[1].wantAgent("pm:2")
+	s.run(cli.ExitOK, upgradeAll)
+	sites[0].wantAgent("pm:2")
+}
+
+// Fault: a LimitRange refuses a watcher that requests less than the agent.
+// Expected: the watcher gets the agent's requests in place of its priority, and the upgrade succeeds.
+func TestAWatcherFitsALimitRange(t *testing.T) { inBubble(t, testAWatcherFitsALimitRange) }
+
+func testAWatcherFitsALimitRange(t *testing.T) {
+	s, sites := startAgentSites(t, 1)
+	a := sites[0]
+	exchange(t, http.MethodPatch, a.deploymentsURL()+"/agent?fieldManager=admin", "application/apply-patch+yaml", `{"spec": {"template": {"spec": {
+		"priorityClassName": "critical", "containers": [{"name": "agent", "resources": {"requests": {"memory": "64Mi"}}}]}}}}`)
+	a.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "pm:2", Waiting: "FailedCreate", Message: "minimum memory usage per Container is 64Mi"}}})
+	<-time.After(time.Minute) // the agent's pod is replaced
+	end, _ := s.beginUpgrade()
+	waitFor(t, "two more containers with the agent's requests, and without its priority", func() error {
+		if all := a.deployments(); strings.Count(all, `"requests":{"memory":"64Mi"}`) != 3 || strings.Count(all, `"critical"`) != 1 {
+			return errors.New(all)
+		}
+		return nil
+	})
+	a.SetFaults(sim.Faults{})
+	end().want(t, cli.ExitOK)
+	a.wantAgent("pm:2")
 }

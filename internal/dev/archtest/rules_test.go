@@ -216,7 +216,7 @@ var libraries = []library{
 	{module: "google.golang.org/grpc", rooms: []string{"crm", "crm/crmpb", "crm/kube", "crm/sim", "storage/etcd"}, inTests: true},
 	{module: "google.golang.org/protobuf", rooms: []string{"crm", "crm/gridwire", "crm/crmpb", "crm/kube", "crm/sim", "internal/dev/testotlp"}, inTests: true},
 	{module: "k8s.io/client-go", rooms: []string{"crm/kube", "internal/gitops", "cmd/oprc-pm/internal/show"}},
-	{module: "k8s.io/apimachinery", rooms: []string{"internal/objects/publications", "crm/kube", "internal/gitops", "cmd/oprc-pm/internal/cli", "cmd/oprc-pm/internal/show", "cmd/oprc-pm/internal/many"}},
+	{module: "k8s.io/apimachinery", rooms: []string{"internal/objects/publications", "crm/kube", "internal/gitops", "cmd/oprc-pm/internal/cli", "cmd/oprc-pm/internal/show", "cmd/oprc-pm/internal/many", "cmd/oprc-pm/internal/operate"}},
 	{module: "k8s.io/api", inTests: true},
 	{module: "github.com/gorilla/websocket", rooms: []string{"crm/kube", "crm/tunnel"}},
 	{module: "k8s.io/streaming", rooms: []string{"crm/kube", "crm/sim"}},

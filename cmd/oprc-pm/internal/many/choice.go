@@ -111,7 +111,7 @@ func (c *Choice) Of(ctx context.Context, env *cli.Env, server *client.Client, ke
 	if err != nil {
 		return nil, err
 	}
-	g := &Group{env: env, keys: keys, keysIn: map[string][]string{}}
+	g := &Group{env: env, chosen: clusters, keys: keys, keysIn: map[string][]string{}}
 	for _, key := range keys {
 		names, err := c.withUnitOf(ctx, server, key, clusters)
 		if err != nil {
@@ -137,7 +137,7 @@ func (c *Choice) Of(ctx context.Context, env *cli.Env, server *client.Client, ke
 func (c *Choice) Sites(ctx context.Context, env *cli.Env, server *client.Client) (*Group, error) {
 	env.OutliveOutput()
 	clusters, err := c.Clusters(ctx, server)
-	g := &Group{env: env}
+	g := &Group{env: env, chosen: clusters}
 	for _, cluster := range clusters {
 		switch agent := cluster.Health.Agent; {
 		case agent == nil && c.Cluster != "":

@@ -20,10 +20,18 @@ type Group struct {
 	Clusters, Offline []string
 
 	env    *cli.Env
+	chosen []model.ClusterInfo
 	keys   []string
 	keysIn map[string][]string
 	// finished are those that have succeeded, and get no more work.
 	finished, failed, skipped []string
+	// evidence changes only between waves, so Work may read it.
+	evidence
+}
+
+// Info returns a cluster of the group, as it was when the command began.
+func (g *Group) Info(cluster string) model.ClusterInfo {
+	return g.chosen[slices.IndexFunc(g.chosen, func(c model.ClusterInfo) bool { return c.Name == cluster })]
 }
 
 // KeysIn returns the deployments that have a unit in a cluster, in the order in which they were named.
@@ -42,56 +50,48 @@ type Work func(env *cli.Env, cluster string) error
 var (
 	// ErrOffline: the cluster has turned out to be offline, and nothing was done there.
 	ErrOffline = errors.New("offline")
-	// ErrNotDue: the cluster needs no work.
+	// ErrNotDue: the cluster has the change already, and the change is known to work. That counts as a pass.
 	ErrNotDue = errors.New("not due")
 	// ErrNoProof: the work is done, but the cluster can't show that it does no harm.
 	ErrNoProof = errors.New("no proof")
+	// ErrSuspect: the cluster has the change already, and fails. An earlier run may have harmed it.
+	ErrSuspect = errors.New("suspect")
 )
 
 // Each does the work for all Clusters, some at a time. It prints the error of a cluster that fails. Only the clusters
-// without an error stay in Clusters.
+// without an error stay in Clusters. Of its results, only ErrNotDue counts for a later InWaves.
 func (g *Group) Each(ctx context.Context, atOnce int, work Work) {
-	g.Clusters = g.run(ctx, g.Clusters, atOnce, work)
+	succeeded, errs := g.run(ctx, g.Clusters, atOnce, work)
+	g.Clusters = succeeded
+	g.hasPassed = errors.Is(errors.Join(errs...), ErrNotDue)
 }
 
-// InWaves is like Each, but stops after a wave with a failure. It takes one cluster at a time until one has succeeded.
-func (g *Group) InWaves(ctx context.Context, size int, work Work) {
-	rest, failures := g.Clusters, len(g.failed)
-	for g.Clusters = nil; len(rest) > 0 && len(g.failed) == failures; {
-		wave := rest[:1]
-		if len(g.Clusters) > 0 {
-			wave = rest[:min(size, len(rest))]
-		}
-		g.Clusters, rest = append(g.Clusters, g.run(ctx, wave, size, work)...), rest[len(wave):]
-	}
-	g.skipped = append(g.skipped, rest...)
-}
-
-func (g *Group) run(ctx context.Context, clusters []string, atOnce int, work Work) (succeeded []string) {
+// run returns the clusters that have succeeded, and the error of each cluster.
+func (g *Group) run(ctx context.Context, clusters []string, atOnce int, work Work) (succeeded []string, _ []error) {
 	var printing sync.Mutex
 	var workers errgroup.Group
 	workers.SetLimit(atOnce)
-	outcomes := make([]*[]string, len(clusters))
-	outcomeOf := func(cluster string) *[]string {
+	outcomes, errs := make([]*[]string, len(clusters)), make([]error, len(clusters))
+	outcomeOf := func(cluster string) (*[]string, error) {
 		if ctx.Err() != nil {
-			return &g.skipped
+			return &g.skipped, ctx.Err()
 		}
 		env := g.env.Sharing(&printing)
 		switch err := work(env, cluster); {
 		case err == nil:
-			return &succeeded
+			return &succeeded, nil
 		case errors.Is(err, ErrOffline):
-			return &g.Offline
-		case errors.Is(err, ErrNotDue), errors.Is(err, ErrNoProof):
-			return &g.finished
+			return &g.Offline, err
+		case errors.Is(err, ErrNotDue), errors.Is(err, ErrNoProof), errors.Is(err, ErrSuspect):
+			return &g.finished, err
 		default:
 			env.Finish(ctx, fmt.Errorf("%s: %w", cluster, err))
-			return &g.failed
+			return &g.failed, err
 		}
 	}
 	for i, cluster := range clusters {
 		workers.Go(func() error {
-			outcomes[i] = outcomeOf(cluster)
+			outcomes[i], errs[i] = outcomeOf(cluster)
 			return nil
 		})
 	}
@@ -99,7 +99,7 @@ func (g *Group) run(ctx context.Context, clusters []string, atOnce int, work Wor
 	for i, outcome := range outcomes {
 		*outcome = append(*outcome, clusters[i])
 	}
-	return succeeded
+	return succeeded, errs
 }
 
 // Result prints how many clusters have succeeded. If some have not, it returns an error that names them all.

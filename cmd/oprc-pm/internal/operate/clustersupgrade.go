@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/many"
@@ -26,6 +28,8 @@ const (
 	// patienceForSite outlasts a site's way back to its former agent. patienceForUpgrade also covers a slow pull.
 	patienceForSite, patienceForUpgrade = 15 * time.Minute, time.Hour
 	upgradeWaves                        = 10
+	// shortSilence is too short for a site to replace its agent and go back.
+	shortSilence = 5 * time.Minute
 )
 
 func (p commands) clustersUpgradeCommand() *cobra.Command {
@@ -35,14 +39,14 @@ func (p commands) clustersUpgradeCommand() *cobra.Command {
 		Use:   "upgrade",
 		Short: "Upgrade the agents of sites, with a way back",
 		Long: `Give the agents of sites another image: first one site, then a tenth at a time. The command
-stops at a failure. It restarts no class, and needs no consent to kubectl.
+restarts no class, and needs no consent to kubectl. Without --image, it downgrades no agent.
 
 The new image first shows that it could connect, while the old agent serves. It then replaces
 the agent, and the command confirms it after a minute. Without that, the site goes back to
 its former image after ten minutes, by itself. So you can interrupt the command, and run it
 again at any time. It skips the sites that have the image.
 
-` + many.Help,
+` + many.WavesHelp + many.Help,
 		Example: `  oprc-pm clusters upgrade --all-clusters
   oprc-pm clusters upgrade --cluster shop-1 --image registry.example.com/oprc-pm:0.12.0`,
 		Args: cli.UsageArgs(cobra.NoArgs),
@@ -69,10 +73,18 @@ func (p commands) upgradeAgents(ctx context.Context, c *client.Client, image str
 	due := len(g.Clusters)
 	p.Errorf("%s to upgrade; %d offline\n", model.Counted(due, "agent"), len(g.Offline))
 	g.InWaves(ctx, wave, func(env *cli.Env, cluster string) error {
-		if err := (commands{env}).upgradeAgent(ctx, c, cluster, image, wave == 1 || done.Load() == 0); err != nil {
+		health := g.Info(cluster).Health
+		if health.Trouble.State == model.ClusterFailing { // its agent works, so the site still counts
+			env.Errorf("warning: cluster/%s fails before its upgrade: %s\n", cluster, cli.Cell(health.Trouble.Why))
+		}
+		u := siteUpgrade{cluster: cluster, image: image, tells: min(wave, due) == 1 || !g.HasPassed()}
+		switch err := u.run(ctx, env, c); {
+		case err != nil && u.isUnchanged():
+			return many.Unchanged(err)
+		case err != nil:
 			return err
 		}
-		env.Printf("cluster/%s upgraded to %s (%d of %d)\n", cluster, image, done.Add(1), due)
+		env.Printf("cluster/%s upgraded to %s (%d of %d); it had %s\n", cluster, image, done.Add(1), due, cli.Cell(cmp.Or(u.former, health.Agent.Version)))
 		return nil
 	})
 	return g.Result(ctx)
@@ -82,7 +94,7 @@ func (p commands) upgradeAgents(ctx context.Context, c *client.Client, image str
 func (p commands) surveyAgents(ctx context.Context, c *client.Client, g *many.Group, asked string) (image string, refusal error) {
 	var mu sync.Mutex // it guards the results, and evictable
 	var evictable []string
-	g.Each(ctx, sitesAtOnce, func(_ *cli.Env, cluster string) error {
+	g.Each(ctx, sitesAtOnce, func(env *cli.Env, cluster string) error {
 		found, err := c.UpgradeAgent(ctx, cluster, asked, true)
 		if isUnreached(err) && wait.For(ctx, agentRestart) { // an interrupted run may have just replaced the agent
 			found, err = c.UpgradeAgent(ctx, cluster, asked, true)
@@ -100,15 +112,34 @@ func (p commands) surveyAgents(ctx context.Context, c *client.Client, g *many.Gr
 		case found.LacksPriority:
 			evictable = append(evictable, cluster)
 		}
-		if image = found.Image; found.State == model.AgentUpgradeDone {
+		image = found.Image
+		switch release := g.Info(cluster).Health.Agent.Version; {
+		case found.State == model.AgentUpgradeDone:
 			return many.ErrNotDue
+		case asked == "" && isDowngrade(found, release):
+			env.Printf("cluster/%s keeps %s, which is newer than %s; --image would downgrade it\n", cluster, cli.Cell(cmp.Or(found.Former, release)), image)
+			return many.ErrNoProof
 		}
 		return nil
 	})
-	if slices.Sort(evictable); len(evictable) > 0 {
+	slices.Sort(evictable)
+	if len(evictable) > 0 {
 		p.Errorf("warning: these agents have no priority, so a full disk evicts them (see docs/maintenance.md): %s\n", strings.Join(evictable, ","))
 	}
 	return image, refusal
+}
+
+// isDowngrade compares the tags of an upgrade's images. If the former has no version, it takes the agent's release.
+func isDowngrade(u model.AgentUpgrade, release string) bool {
+	from, to := cmp.Or(versionOf(u.Former), versionOf(release)), versionOf(u.Image)
+	return from != nil && to != nil && to.LessThan(from)
+}
+
+// versionOf returns the version of a release, or that in an image's tag, or nil.
+func versionOf(image string) *version.Version {
+	name, _, _ := strings.Cut(image, "@")
+	v, _ := version.Parse(name[strings.LastIndexAny(name, ":/")+1:]) // a tag need not be a version
+	return v
 }
 
 // isUnreached reports whether a node or a site has not answered.
@@ -118,16 +149,34 @@ func isUnreached(err error) bool {
 	}, model.CodeOf(err))
 }
 
-// upgradeAgent takes the steps of one site. With tells it prints each of them, and otherwise only long waits.
-func (p commands) upgradeAgent(ctx context.Context, c *client.Client, cluster, image string, tells bool) error {
-	var answeredAt time.Time
+// siteUpgrade is the upgrade of one site's agent.
+type siteUpgrade struct {
+	cluster, image string
+	// tells makes it print each step, and not only long waits.
+	tells bool
+
+	// The rest is from the site's last answer.
+	answeredAt time.Time
+	former     string
+	isSwitched bool
+}
+
+// isUnchanged reports whether a failed upgrade has done the agent no harm. A long silence may hide a switch, because
+// that can cut off its own answer.
+func (u *siteUpgrade) isUnchanged() bool {
+	return u.answeredAt.IsZero() || !u.isSwitched && time.Since(u.answeredAt) < shortSilence
+}
+
+// run takes the steps.
+func (u *siteUpgrade) run(ctx context.Context, env *cli.Env, c *client.Client) error {
 	said := ""
 	for begun := time.Now(); time.Since(begun) < patienceForUpgrade; {
-		step, err := c.UpgradeAgent(ctx, cluster, image, false)
-		switch isFirst := answeredAt.IsZero(); {
+		step, err := c.UpgradeAgent(ctx, u.cluster, u.image, false)
+		u.former = cmp.Or(step.Former, u.former)
+		switch isFirst := u.answeredAt.IsZero(); {
 		case isUnreached(err) && isFirst:
 			return many.ErrOffline
-		case isUnreached(err) && time.Since(answeredAt) > patienceForSite:
+		case isUnreached(err) && time.Since(u.answeredAt) > patienceForSite:
 			return fmt.Errorf("the site has not answered for %v; it keeps no agent that was not confirmed, so run the command again when it is back: %w", patienceForSite, err)
 		case isUnreached(err):
 			step.Message = "waiting for the agent; if a new one fails, the former one returns in ten minutes"
@@ -135,18 +184,21 @@ func (p commands) upgradeAgent(ctx context.Context, c *client.Client, cluster, i
 			return err
 		case step.State == model.AgentUpgradeDone:
 			return nil
+		case step.State == model.AgentUpgradeProving && u.isSwitched:
+			return many.Unchanged(fmt.Errorf("something else, such as a GitOps tool, has taken %s from the agent again; set the image there", u.image))
 		case step.State == model.AgentUpgradeFailed && !isFirst:
 			return errors.New(upgradeFailure(step))
 		case step.State == model.AgentUpgradeFailed:
-			p.Errorf("warning: an earlier upgrade of cluster/%s has failed: %s\n", cluster, upgradeFailure(step))
+			env.Errorf("warning: an earlier upgrade of cluster/%s has failed: %s\n", u.cluster, upgradeFailure(step))
 			step.Message = "trying again"
 		}
 		if err == nil {
-			answeredAt = time.Now()
+			u.answeredAt = time.Now()
+			u.isSwitched = step.State == model.AgentUpgradeSwitched
 		}
-		if isSlow := time.Since(begun) > cli.DefaultWait; step.Message != said && (tells || isSlow) {
+		if isSlow := time.Since(begun) > cli.DefaultWait; step.Message != said && (u.tells || isSlow) {
 			said = step.Message
-			p.Errorf("cluster/%s: %s\n", cluster, cli.Cell(said))
+			env.Errorf("cluster/%s: %s\n", u.cluster, cli.Cell(said))
 		}
 		if !wait.For(ctx, upgradePoll) {
 			return ctx.Err()

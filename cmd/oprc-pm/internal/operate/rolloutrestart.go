@@ -49,11 +49,11 @@ A new image of the data grid is pulled while the old pod serves, and backup.befo
 applies. If the data grid does not start with it, it gets its former image back.
 
 With many clusters, the command restarts one after the other, or one and then a --wave at a
-time. It waits until each one runs again, calls the deployment's rollout.check there, and
-stops at a failure. A cluster has failed after five minutes, fifteen with a new image, or
-the time of --wait. The exit code is then 1.
+time. It waits until each one runs again, and calls the deployment's rollout.check there.
+A cluster has failed after five minutes, fifteen with a new image, or the time of --wait.
+The exit code is then 1. The command names frozen clusters, and asks first on a terminal.
 
-` + many.Help
+` + many.WavesHelp + many.Help
 	cmd.Example = `  # Rotate a password: change the Secret in each cluster, restart, then revoke the old one.
   kubectl -n oaas-1 create secret generic oaas.default.db --from-file=PASSWORD=new.txt --dry-run=client -o yaml | kubectl apply -f -
   oprc-pm rollout restart Record --functions --wait
@@ -96,7 +96,7 @@ the time of --wait. The exit code is then 1.
 	o.choice.Flags(cmd)
 	cmd.Flags().BoolVar(&o.functions, "functions", false, "replace the pods of the functions, and leave the data grids alone")
 	cli.WaitFlag(cmd, &o.limit, "with --functions or --cluster, wait up to this long until the new pods run")
-	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask if a volume has been full")
+	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask if a volume has been full, or if clusters are frozen")
 	return cmd
 }
 
@@ -150,7 +150,7 @@ func (p commands) restartFunctions(ctx context.Context, c *client.Client, keys [
 	if err != nil {
 		failures = append(failures, err.Error())
 	}
-	return errors.New("not all functions were restarted: " + strings.Join(failures, "; "))
+	return many.Unchanged(errors.New("not all functions were restarted: " + strings.Join(failures, "; ")))
 }
 
 // requireOneCluster refuses a node of release 0.9, which would ignore the cluster and restart the functions in all.

@@ -132,10 +132,13 @@ func (r *gridRestart) restart(ctx context.Context) (client.WriteResult, error) {
 // restartAndWait waits until the leader has seen the data grid's next process run.
 func (r *gridRestart) restartAndWait(ctx context.Context) error {
 	before, err := r.units(ctx)
-	if err == nil {
-		_, err = r.restart(ctx)
-	}
 	if err != nil {
+		return many.Unchanged(err)
+	}
+	switch _, err := r.restart(ctx); {
+	case model.CodeOf(err) == model.CodeConflict: // a refusal
+		return many.Unchanged(err)
+	case err != nil:
 		return err
 	}
 	hasRestarted := func(u model.UnitStatus) bool {

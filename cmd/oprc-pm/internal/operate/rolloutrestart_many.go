@@ -32,78 +32,116 @@ func (p commands) restartMany(ctx context.Context, c *client.Client, key string,
 	if err != nil {
 		return err
 	}
-	evidence := restartEvidence{check: d.Check()}
+	if err := p.confirmFrozen(g, o.yes); err != nil {
+		return err
+	}
+	m := manyRestarts{restartOptions: o, g: g, check: d.Check()}
 	g.InWaves(ctx, o.wave, func(env *cli.Env, cluster string) error {
-		r := &gridRestart{p: commands{env}, c: c, place: restartPlace{key, cluster}, force: slices.Contains(forced, cluster), limit: o.limit}
-		if o.functions {
-			return evidence.around(ctx, r, func(ctx context.Context) error {
-				return r.p.restartFunctions(ctx, c, []string{key}, cluster, cmp.Or(o.limit, cli.DefaultWait))
-			})
-		}
-		err := r.prepare(ctx, o.ifDue)
-		if errors.Is(err, many.ErrNotDue) {
-			evidence.addSkipped(ctx, r)
-		}
-		if err != nil {
-			return err
-		}
-		return evidence.around(ctx, r, r.restartAndWait)
+		return m.restart(ctx, &gridRestart{p: commands{env}, c: c, place: restartPlace{key, cluster}, force: slices.Contains(forced, cluster), limit: o.limit})
 	})
 	return g.Result(ctx)
 }
 
-// restartEvidence is what a deployment's check has shown of a restart. Clusters go one at a time until it has passed,
-// and it does not change afterwards, so it needs no lock.
-type restartEvidence struct {
+// manyRestarts tells a group how each restart has ended. The group decides whether to go on.
+type manyRestarts struct {
+	restartOptions
+	g *many.Group
 	// check may be nil.
-	check     *model.RolloutCheck
-	hasPassed bool
-	// failing has the clusters that fail it, and need no further restart. isDoubtful means that they stop the command.
-	failing    []string
-	isDoubtful bool
+	check *model.RolloutCheck
 }
 
-// mostSick is how many clusters may go on failing their check after their restart, before any has passed.
-const mostSick = 3
-
-// addSkipped looks at a cluster that an earlier run may have broken. Otherwise each run would break one more.
-func (e *restartEvidence) addSkipped(ctx context.Context, r *gridRestart) {
-	if e.check != nil && !e.hasPassed {
-		e.hasPassed = r.call(ctx, e.check) == nil
-		e.failing, e.isDoubtful = append(e.failing, r.place.cluster), !e.hasPassed
+// restart looks at a site before and after its restart.
+func (m manyRestarts) restart(ctx context.Context, r *gridRestart) error {
+	var unprepared error
+	if !m.functions {
+		unprepared = r.prepare(ctx, m.ifDue)
 	}
-}
-
-// around calls the check before and after a restart. As in a rollout, a site that was sick before is no evidence
-// against the restart, and none for it.
-func (e *restartEvidence) around(ctx context.Context, r *gridRestart, restart func(context.Context) error) error {
+	if errors.Is(unprepared, many.ErrNotDue) {
+		return m.judgeSkipped(ctx, r)
+	}
+	if err := m.g.EarlierHarm(); err != nil {
+		return fmt.Errorf("not restarted, because %w", err)
+	}
+	units, err := r.units(ctx)
+	if err != nil {
+		return many.Unchanged(cmp.Or(unprepared, err))
+	}
+	before := m.sickness(ctx, r, units)
 	switch {
-	case e.check == nil:
-		return restart(ctx)
-	case e.isDoubtful:
-		return fmt.Errorf("not restarted, because the check %s fails in each cluster that is done: %s; mend that, or leave them out", e.check.Method, model.NameList(e.failing))
+	case unprepared != nil && before != nil:
+		return many.WasSick(unprepared)
+	case unprepared != nil:
+		return many.Unchanged(unprepared)
+	case m.functions:
+		err = r.p.restartFunctions(ctx, r.c, []string{r.place.key}, r.place.cluster, cmp.Or(m.limit, cli.DefaultWait))
+	default:
+		err = r.restartAndWait(ctx)
 	}
-	before := r.call(ctx, e.check)
-	if err := restart(ctx); err != nil {
+	switch {
+	case err != nil && errors.Is(before, errNotRunning): // a failed check does not excuse a unit that stops running
+		return many.WasSick(fmt.Errorf("it was not running before, either: %w", err))
+	case err != nil:
 		return err
 	}
-	after := r.call(ctx, e.check)
-	if !e.hasPassed {
-		e.hasPassed, e.failing = after == nil, append(e.failing, r.place.cluster)
-		e.isDoubtful = !e.hasPassed && len(e.failing) >= mostSick
-	}
+	after := r.call(ctx, m.check)
 	switch {
 	case after == nil:
 		return nil
 	case before == nil:
-		return fmt.Errorf("its check %s fails since the restart: %w", e.check.Method, after)
+		return fmt.Errorf("its check %s fails since the restart: %w", m.check.Method, after)
 	}
-	r.p.Errorf("warning: %s fails its check %s, as it did before the restart: %s\n", r.place, e.check.Method, cli.Cell(after.Error()))
+	r.p.Errorf("warning: %s fails its check %s, as it did before the restart: %s\n", r.place, m.check.Method, cli.Cell(after.Error()))
 	return many.ErrNoProof
 }
 
-// call returns nil if one of a few calls of a check succeeds.
+// errNotRunning is the sickness of a site without a running unit.
+var errNotRunning = errors.New("it is not running")
+
+// sickness returns why the class does not work at a site with these units, or nil.
+func (m manyRestarts) sickness(ctx context.Context, r *gridRestart, units []model.UnitStatus) error {
+	if !slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning }) {
+		return errNotRunning
+	}
+	return r.call(ctx, m.check)
+}
+
+// judgeSkipped looks at a site that has the images already. Nothing records whether it was sick before it got them. So
+// if it fails, they are suspect, unless they work at another site.
+func (m manyRestarts) judgeSkipped(ctx context.Context, r *gridRestart) error {
+	if m.g.HasPassed() {
+		return many.ErrNotDue
+	}
+	units, err := r.units(ctx)
+	if err != nil {
+		return err
+	}
+	sickness := m.sickness(ctx, r, units)
+	if sickness == nil {
+		return many.ErrNotDue
+	}
+	r.p.Errorf("warning: %s fails: %s\n", r.place, cli.Cell(sickness.Error()))
+	if isFirst := m.g.EarlierHarm() == nil; isFirst && len(units) > 0 && m.workElsewhere(ctx, *r, units[0].Images) {
+		return many.ErrNotDue
+	}
+	return many.ErrSuspect
+}
+
+// workElsewhere reports whether another site is known to work with these images.
+func (m manyRestarts) workElsewhere(ctx context.Context, r gridRestart, images model.UnitImages) bool {
+	units, err := r.c.ListUnits(ctx, r.place.key)
+	return err == nil && slices.ContainsFunc(units, func(u model.UnitStatus) bool {
+		other := r
+		other.place.cluster = u.Cluster
+		hasImages := u.Images == images && images.DataGrid == r.plan.Image
+		return hasImages && other.place != r.place && m.sickness(ctx, &other, []model.UnitStatus{u}) == nil
+	})
+}
+
+// call returns nil if one of a few calls of a check succeeds, or if there is no check.
 func (r *gridRestart) call(ctx context.Context, check *model.RolloutCheck) error {
+	if check == nil {
+		return nil
+	}
 	request := client.InvokeRequest(r.place.key, model.Call{Method: check.Method, Object: check.Object, Cluster: r.place.cluster, Payload: []byte(check.Data)})
 	for tries := 1; ; tries++ {
 		var result model.CallResult
