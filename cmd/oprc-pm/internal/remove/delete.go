@@ -27,6 +27,7 @@ type deleteOptions struct {
 	cluster        string
 	force          bool
 	cascade        bool
+	yes            bool
 	ignoreNotFound bool
 	dryRun         string
 	wait           time.Duration
@@ -44,6 +45,7 @@ gone. A deployment that now belongs to a different package than its file says is
 Deleting a deployment is accepted at once, and its units are then removed from every
 cluster. With --wait the command first says what is lost, and says "deleted" when the last
 unit is gone. With --cluster the deployment is removed from that cluster only.
+On a terminal, the command asks before it stops a class at several sites.
 
 You can't delete a package that other packages depend on, or that has deployments.
 --cascade deletes its deployments with it.
@@ -69,6 +71,7 @@ there are then forgotten, not stopped.
 	cmd.Flags().StringVar(&o.cluster, "cluster", "", "delete deployments from this cluster only")
 	cmd.Flags().BoolVar(&o.force, "force", false, "delete a cluster even if it has recorded units or deployments name it")
 	cmd.Flags().BoolVar(&o.ignoreNotFound, "ignore-not-found", false, "do not fail if a resource does not exist")
+	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask on a terminal")
 	cli.FlagCompletion(cmd, "cluster", show.CompleteNames(p.Env, client.Clusters))
 	cmd.Flags().StringVar(&o.dryRun, "dry-run", "none", "server or client (both show what would be deleted, and delete nothing), or none")
 	cmd.Flags().Lookup("dry-run").NoOptDefVal = "server"
@@ -95,6 +98,9 @@ func (p commands) delete(ctx context.Context, args []string, o deleteOptions) er
 		d := &deletion{p: p, c: c, o: o, owners: owners}
 		if o.dryRun != "none" {
 			return d.preview(ctx, targets)
+		}
+		if err := d.confirm(ctx, targets); err != nil {
+			return err
 		}
 		for i, t := range targets {
 			if t.Kind.Collection != client.Deployments && len(o.files) > 0 && i > 0 {
