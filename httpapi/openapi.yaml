@@ -7191,6 +7191,7 @@ components:
           items: {type: string}
         weight: {type: integer, description: "The cluster's relative share of the load. A cluster of weight 200 gets twice as many units as one of weight 100. With 0, it gets only deployments that target it by name."}
         window: {type: string, description: "When the serving units of the cluster may change."}
+        previous_window: {type: string, description: "The window that a freeze has replaced."}
         next_window:
           type: object
           description: "The present or the next period in which the window is open. Absent if the cluster has no window, or is frozen."
@@ -7345,6 +7346,10 @@ components:
           description: 'Lists which of the fields `protocol` and `kubernetes` you left out, so that the control plane detects their values. The control plane maintains this list, so you do not need to write it. To set such a field yourself in an exported file, also remove it from this list.'
           x-change: nothing
           items: {type: string, enum: [protocol, kubernetes]}
+        previous_window:
+          type: string
+          readOnly: true
+          description: 'The window that a freeze has replaced. `oprc-pm clusters window previous` brings it back.'
         managed_by:
           type: string
           enum: [config, api]

@@ -35,6 +35,8 @@ type Cluster struct {
 	// Window is when the serving units of the cluster may change; see ParseWindow. A write that omits it keeps the
 	// stored one.
 	Window string `json:"window,omitempty"`
+	// PreviousWindow is the window that a freeze has replaced. It is ignored in input. A node before 0.13 drops it.
+	PreviousWindow string `json:"previous_window,omitempty" bind:"ignored"`
 
 	// Timeout applies to one call, RetryAttempts to a read, and MaxConcurrency to the calls in
 	// flight. If unset, the node's defaults apply.
@@ -94,8 +96,19 @@ func (c *Cluster) KeepDetected(stored Cluster) {
 	}
 }
 
-// KeepWindow copies the window of the stored cluster into its replacement c, if c has none.
-func (c *Cluster) KeepWindow(stored Cluster) { c.Window = cmp.Or(c.Window, stored.Window) }
+// KeepWindow copies the window of the stored cluster into its replacement c, if c has none. If c is frozen, it
+// keeps the window from before the freeze. stored is the zero value for a new cluster.
+func (c *Cluster) KeepWindow(stored Cluster) {
+	c.Window = cmp.Or(c.Window, stored.Window)
+	switch {
+	case stored.Name == "", !WindowOf(c.Window).IsFrozen():
+		c.PreviousWindow = ""
+	case WindowOf(stored.Window).IsFrozen():
+		c.PreviousWindow = stored.PreviousWindow
+	default:
+		c.PreviousWindow = cmp.Or(stored.Window, WindowAlways)
+	}
+}
 
 // ClusterProtocol is the protocol used to call a CRM. If unset, it is ProtocolHTTP until the CRM is
 // found to speak gRPC.

@@ -101,6 +101,8 @@ type ClusterInfo struct {
 	// Window is that of the Cluster. NextWindow is its present or next period, by the clock of the node that answers.
 	Window     string      `json:"window,omitempty"`
 	NextWindow *WindowSpan `json:"next_window,omitempty"`
+	// PreviousWindow is that of the Cluster.
+	PreviousWindow string `json:"previous_window,omitempty"`
 	// Units is the number of units recorded in the cluster, and Capacity the maximum; nil means no
 	// limit.
 	Units    int     `json:"units"`

@@ -59,5 +59,5 @@ func testTheMorningShowsSitesThatAreBehind(t *testing.T) {
 	s.await("get deployments", "offline in their window: b A cluster that was offline catches up in its next window.")
 	s.await("get events --cluster b", "WindowMissed")
 	saysOnce(t, s.run(cli.ExitOK, "get events --type Warning"), "WindowMissed", "rollout resume till --now")
-	saysOnce(t, s.run(cli.ExitOK, "get clusters"), "never (frozen)", "oprc-pm clusters window WINDOW --cluster c")
+	saysOnce(t, s.run(cli.ExitOK, "get clusters"), "never (frozen)", "oprc-pm clusters window previous --cluster c")
 }

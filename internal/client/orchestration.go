@@ -78,6 +78,7 @@ func (c *Client) GetCluster(ctx context.Context, name string) (model.Cluster, er
 // defaults.
 func ClusterObject(cluster model.Cluster) ([]byte, error) {
 	cluster.SetDefaults()
+	cluster.PreviousWindow = "" // the node decides it, and an older one does not know the field
 	return ObjectOf(model.EncodeCluster(cluster))
 }
 

@@ -16,8 +16,8 @@ func Text[T any](v T, encode func(T) ([]byte, error)) (string, error) {
 	return string(text), err
 }
 
-// EncodeCluster omits the cluster's manager, which the server decides.
+// EncodeCluster omits the cluster's manager and previous window, which the server decides.
 func EncodeCluster(c model.Cluster) ([]byte, error) {
-	c.ManagedBy = ""
+	c.ManagedBy, c.PreviousWindow = "", ""
 	return model.EncodeCluster(c)
 }

@@ -423,7 +423,8 @@ func (c change) refused(err error) error {
 func OnlySwitched(present model.Cluster, c *model.Cluster) error {
 	// Omitting these fields from the document is not a change.
 	c.ManagedBy, c.Detected = model.ManagedByConfig, present.Detected
-	present.Cordoned, present.Draining, present.Window = c.Cordoned, c.Draining, c.Window
+	present.Cordoned, present.Draining = c.Cordoned, c.Draining
+	present.Window, present.PreviousWindow = c.Window, c.PreviousWindow
 	before, err := model.EncodeCluster(present)
 	if err != nil {
 		return fmt.Errorf("encode cluster: %w", err)

@@ -107,7 +107,8 @@ func joinedCluster(rq web.Request, name string, asked model.JoinRequest) (c mode
 	case !found:
 		c = site
 	case !model.WindowOf(c.Window).IsFrozen(): // users repeat a join, with its flags, to upgrade the agent
-		c.Window = site.Window
+		site.KeepWindow(c)
+		c.Window, c.PreviousWindow = site.Window, site.PreviousWindow
 	}
 	return c, namespace, nil
 }

@@ -2,6 +2,7 @@ package operate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -13,6 +14,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
+// previousWindow is the argument that gives each frozen cluster its own window back.
+const previousWindow = "previous"
+
 func (p commands) clustersWindowCommand() *cobra.Command {
 	var choice many.Choice
 	cmd := p.ClientFlags(&cobra.Command{
@@ -20,17 +24,19 @@ func (p commands) clustersWindowCommand() *cobra.Command {
 		Short: "Set when releases may change clusters",
 		Long: `Set the window of clusters: the times at which a release may change their running classes.
 A window has days, times and a zone. The word always removes the window, and the word never
-freezes the clusters. Any other window ends a freeze, and the command names those clusters.
+freezes the clusters. The word previous gives each frozen cluster the window that it had
+before. Any other window also ends a freeze, and the command names those clusters.
 get clusters shows each window, and when it next opens.`,
 		Example: `  oprc-pm clusters window "` + model.WindowExample + `" -l country=no
   oprc-pm clusters window never --cluster shop-1,shop-2
+  oprc-pm clusters window previous --all-clusters
   oprc-pm clusters window always --all-clusters`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if strings.TrimSpace(args[0]) == "" {
 				return cli.Usagef("the window is empty; to remove it, write always")
 			}
-			if _, err := model.ParseWindow(args[0]); err != nil {
+			if _, err := model.ParseWindow(args[0]); err != nil && !strings.EqualFold(args[0], previousWindow) {
 				return cli.Usagef("the window %v", err)
 			}
 			return p.WithClient(func(c *client.Client) error { return p.setWindows(cmd.Context(), c, args[0], &choice) })
@@ -48,16 +54,37 @@ func (p commands) setWindows(ctx context.Context, c *client.Client, window strin
 	}
 	writes := p.NewClusterWrites()
 	defer writes.End()
+	var unknown []string
 	for _, chosen := range clusters {
-		var result client.WriteResult
-		cluster, err := c.GetCluster(ctx, chosen.Name)
-		if cluster.Window = window; err == nil {
-			result, err = c.PutCluster(ctx, cluster, client.WriteOptions{IfMatch: cluster.ResourceVersion})
-		}
-		if err != nil {
+		switch result, err := setWindow(ctx, c, chosen.Name, window); {
+		case errors.Is(err, errNoPrevious):
+			unknown = append(unknown, chosen.Name)
+		case err != nil:
 			return fmt.Errorf("set the window of cluster/%s: %w\nrepeat the command for the remaining clusters", chosen.Name, err)
+		default:
+			writes.Print(chosen.Name, result)
 		}
-		writes.Print(chosen.Name, result)
+	}
+	if len(unknown) > 0 {
+		return fmt.Errorf("some clusters stay frozen, because %w; run oprc-pm clusters window WINDOW --cluster %s", errNoPrevious, strings.Join(unknown, ","))
 	}
 	return nil
+}
+
+// errNoPrevious means that a cluster was frozen from its start, or that a node before 0.13 has written it.
+var errNoPrevious = errors.New("their previous window is not known")
+
+func setWindow(ctx context.Context, c *client.Client, name, window string) (none client.WriteResult, _ error) {
+	cluster, err := c.GetCluster(ctx, name)
+	switch {
+	case err != nil:
+		return none, err
+	case !strings.EqualFold(window, previousWindow):
+		cluster.Window = window
+	case cluster.PreviousWindow != "":
+		cluster.Window = cluster.PreviousWindow
+	case model.WindowOf(cluster.Window).IsFrozen():
+		return none, errNoPrevious
+	}
+	return c.PutCluster(ctx, cluster, client.WriteOptions{IfMatch: cluster.ResourceVersion})
 }

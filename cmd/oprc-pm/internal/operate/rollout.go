@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/model"
 )
 
 func (p commands) rolloutCommand() *cobra.Command {
@@ -211,7 +213,35 @@ func (p commands) liftWindows(ctx context.Context, c *client.Client, key string)
 	default:
 		p.Printf("%s revision %d changes clusters outside their windows, until its rollout ends\n", subject, result.Revision)
 	}
+	switch frozen, err := frozenClustersOf(ctx, c, coveredBy(key, result)); {
+	case err != nil: // the emergency must go on
+		p.Errorf("warning: frozen clusters get no release, and it is not known which are frozen: %s\n", cli.Cell(err.Error()))
+	case len(frozen) > 0:
+		p.Errorf("warning: --now does not reach %s; to end the freeze, run oprc-pm clusters window previous --cluster %s\n",
+			model.Counted(len(frozen), "frozen cluster"), strings.Join(frozen, ","))
+	}
 	return nil
+}
+
+// frozenClustersOf returns the frozen clusters in which one of the deployments has a unit.
+func frozenClustersOf(ctx context.Context, c *client.Client, keys []string) (frozen []string, _ error) {
+	hasUnit := map[string]bool{}
+	for _, key := range keys {
+		units, err := c.ListUnits(ctx, key)
+		if err != nil {
+			return nil, err
+		}
+		for _, u := range units {
+			hasUnit[u.Cluster] = true
+		}
+	}
+	clusters, err := c.ListClusters(ctx)
+	for _, cluster := range clusters {
+		if hasUnit[cluster.Name] && model.WindowOf(cluster.Window).IsFrozen() {
+			frozen = append(frozen, cluster.Name)
+		}
+	}
+	return frozen, err
 }
 
 // loseObjects allows the currently planned change of a deployment to lose objects. It prints a

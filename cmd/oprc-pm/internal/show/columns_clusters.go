@@ -51,7 +51,7 @@ var clusterColumns = []Column[clusterRow]{
 		return cli.HumanDuration(now.Sub(c.Health.LastSeen)) + " ago"
 	}},
 	{agentTitle, true, func(c clusterRow, now time.Time) string { return sitetext.Agent(c.Health.Agent, now) }},
-	{windowTitle, true, func(c clusterRow, now time.Time) string { return sitetext.Window(c.Window, now) }},
+	{windowTitle, true, func(c clusterRow, now time.Time) string { return sitetext.Window(c.ClusterInfo, now) }},
 	{"REASON", false, func(c clusterRow, _ time.Time) string { return sitetext.Reason(c.ClusterInfo) }},
 	{"PROTOCOL", true, func(c clusterRow, _ time.Time) string { return string(c.Protocol) }},
 	{"URL", true, func(c clusterRow, _ time.Time) string { return c.BaseURL }},

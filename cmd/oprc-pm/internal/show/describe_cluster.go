@@ -33,7 +33,7 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 	d.classesSection(ctx, c.ClusterInfo, rows)
 	d.p.Printf("\n")
 	d.fields("Since", d.when(h.Since), "Last seen", d.when(&h.LastSeen), "Circuit", h.Circuit, "Agent", sitetext.Agent(h.Agent, d.now),
-		"Kubectl", sitetext.Kubectl(h.Agent), "Window", sitetext.Window(c.Window, d.now), "Starts offline", sitetext.StartsOffline(h), "Polled", polledText(c.Name, h),
+		"Kubectl", sitetext.Kubectl(h.Agent), "Window", sitetext.Window(c.ClusterInfo, d.now), "Starts offline", sitetext.StartsOffline(h), "Polled", polledText(c.Name, h),
 		"Fullest disk", sitetext.Disk(h, d.now), "Clock", sitetext.Clock(h),
 		"Nodes ready", nodesText(h), "Availability", availability, "Load", loadText(h.Load),
 		"URL", c.BaseURL, "Protocol", string(c.Protocol), "Labels", labelsText(c.Labels),

@@ -24,6 +24,8 @@ func Reason(c model.ClusterInfo) string {
 		return strings.TrimPrefix(reason+"; "+trouble.Why, "; ")
 	case trouble.Why != "":
 		return strings.TrimPrefix(h.Reason+": "+trouble.Why, ": ")
+	case reason == "" && c.PreviousWindow != "":
+		return "it gets no release; to end that: oprc-pm clusters window previous --cluster " + c.Name
 	case reason == "" && model.WindowOf(c.Window).IsFrozen():
 		return "it gets no release; to end that: oprc-pm clusters window WINDOW --cluster " + c.Name
 	}

@@ -7,11 +7,14 @@ import (
 )
 
 // Window returns a cluster's window, and when it next opens or closes. It returns "" if the cluster has none.
-func Window(text string, now time.Time) string {
+func Window(c model.ClusterInfo, now time.Time) string {
+	text := c.Window
 	w := model.WindowOf(text)
 	switch span := w.Span(now); {
 	case w == nil:
 		return ""
+	case span == nil && c.PreviousWindow != "":
+		return "never (frozen), previous: " + c.PreviousWindow
 	case span == nil:
 		return "never (frozen)"
 	case !span.Opens.IsZero():
