@@ -49,7 +49,7 @@ export function Window({ of: c }: { of: Cluster }) {
   const isOver = closes !== undefined && Date.parse(closes) <= now;
   useEffect(() => void (isOver && readClustersSoon()), [isOver, now]); // no change announces the next period
   if (!hasWindow(c)) return null;
-  if (!c.next_window) return <>never (frozen)</>;
+  if (!c.next_window) return <>never (frozen{c.previous_window && `; before that ${c.previous_window}`})</>;
   const isOpen = !opens || Date.parse(opens) <= now;
   return (
     <>
@@ -154,7 +154,7 @@ export function ClusterUnits({ name }: { name: string }) {
 }
 
 /** The fields of a cluster that the control plane writes. */
-const observed = ["health", "units", "resource_version", "generation", "created_at", "updated_at"];
+const observed = ["health", "units", "previous_window", "resource_version", "generation", "created_at", "updated_at"];
 
 /** The settings of a cluster as YAML. */
 export async function readClusterYaml(name: string): Promise<string> {

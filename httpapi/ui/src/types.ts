@@ -237,6 +237,7 @@ export interface Cluster {
   labels?: Record<string, string>;
   /** next_window is absent if the cluster is frozen, and lacks opens while the window is open. */
   window?: string;
+  previous_window?: string;
   next_window?: { opens?: string; closes?: string };
   cordoned?: boolean;
   draining?: boolean;

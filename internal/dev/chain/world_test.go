@@ -142,7 +142,7 @@ func (w *world) setFaults() {
 		if s.state == sick {
 			s.ailment.addTo(&faults)
 		}
-		faults.Images, faults.Units = slices.Concat(s.passing.Images, faults.Images), slices.Concat(s.passing.Units, faults.Units)
+		faults.Images, faults.Units = slices.Concat(faults.Images, s.passing.Images), slices.Concat(faults.Units, s.passing.Units)
 		s.SetFaults(faults)
 	}
 }
