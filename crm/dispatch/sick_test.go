@@ -232,3 +232,17 @@ func TestAFreshTroubleLiftsNoWindow(t *testing.T) {
 		}
 	})
 }
+
+// Fault: The backup of a site is late, and ends while the rollout waits for another site's window.
+// Expected: The site keeps that backup while the first site is checked again, and then changes.
+func TestALateSiteOutlastsARecheck(t *testing.T) {
+	policy := failsAtFirstSite()
+	policy.ProgressDeadline = new(model.Duration("45m"))
+	withBackupsFirst(t, policy, func(_ *testing.T, w *world, _ *backupLog) {
+		w.addGuard("c")
+		w.setWindow("b", "Fri 03:00-03:30 UTC")
+		w.release("img:2")
+		w.pass(3 * time.Hour)
+		w.serve("2 1 2")
+	})
+}

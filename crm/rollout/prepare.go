@@ -75,7 +75,7 @@ func (p *Policy) isSlow(c *Cluster, change Change) bool {
 func (r *round) readTurns() {
 	for _, c := range r.all {
 		wasLate := r.previous.Revision == r.Revision && slices.Contains(r.previous.UnpreparedClusters(), c.Name)
-		c.Turn.isLate = wasLate || c.Turn.Begun && c.Turn.For >= r.Deadline
+		c.Turn.isLate = wasLate && !r.isSetBack(c) || c.Turn.Begun && c.Turn.For >= r.Deadline
 		c.unsaved = c.Has != HasUpdate && r.anyBackup(c, Release, func(b Backup) bool { return b.Failure != "" })
 		follows := r.isSlow(c, Release) || r.isSetBack(c)
 		c.Turn.unprepared = c.Has != HasUpdate && !c.unsaved && !c.frozen() && follows
@@ -119,7 +119,9 @@ func (r *round) goesInWaves(c *Cluster, change Change) bool {
 func (r *round) prepare(c *Cluster, step *Step, change Change, hold Hold) {
 	repeats := hold.Cause == model.CauseBackupFailed && !c.closed
 	mayChange := !c.closed || change == Return
-	goesOn := hold.Cause == model.CauseUnprepared && mayChange || r.completes && c.Turn.Begun
+	// A late cluster that is ready may reopen the wave. If it lost its backup for that, it would never be ready.
+	awaitsRecheck := c.Turn.isLate && hold.Cause == model.CauseWave && r.wave.soaked && !r.wave.passed
+	goesOn := hold.Cause == model.CauseUnprepared && mayChange || (r.completes || awaitsRecheck) && c.Turn.Begun
 	switch {
 	case step.BacksUp != 0, setBack(r, c, change) != Hold{}:
 		return

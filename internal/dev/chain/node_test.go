@@ -68,6 +68,7 @@ func (w *world) elect() {
 		Store: mortalStore{w.store, &w.mishaps, die}, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set,
 		Backups: func(d *model.Deployment) (model.BackupStatus, model.Condition) { return keeper.Report(d) },
 		BackUpBefore: func(ctx context.Context, key, cluster string, revision uint64) error {
+			w.backupsToday.Add(1)
 			return keeper.BackUpBefore(ctx, key, cluster, revision)
 		},
 	})

@@ -172,6 +172,7 @@ func (p people) night() {
 	p.maybeElect(untilHour([]int{earlyHour, lateHour}[p.random.IntN(2)]))
 	p.pass(time.Hour)
 	p.pass(untilHour(8))
+	p.backupsToday.Store(0)
 	for _, m := range p.members {
 		p.judgeRetention(m)
 	}

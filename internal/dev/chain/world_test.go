@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -42,6 +43,8 @@ type world struct {
 	// machineChangedAt is when a site last died, fell sick or came back.
 	machineChangedAt time.Time
 	pollsEachTick    bool
+	// backupsToday counts those before changes.
+	backupsToday atomic.Int32
 	// watchers are called after each tick.
 	watchers []func()
 
@@ -155,6 +158,9 @@ func (w *world) pass(d time.Duration) {
 		if w.mishaps.hasDied.Load() {
 			w.notef("the leader has died in a write")
 			w.elect()
+		}
+		if count := w.backupsToday.Load(); count > 20*allSites {
+			w.failf("the leader has made %d backups since the last night, so some preparation repeats itself", count)
 		}
 		for _, watch := range w.watchers {
 			watch()
