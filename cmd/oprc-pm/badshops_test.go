@@ -51,7 +51,7 @@ func testThreeBadShopsStopNoOther(t *testing.T) {
 	well := slices.Concat(sites[2:9], sites[10:])
 
 	next := strings.Replace(tillFile, "till:1", "till:2", 1) + "    rollout: {check: {method: total}, on_failure: rollback, progress_deadline: 30s}\n"
-	contains(t, s.feed(cli.ExitOK, "apply --wait=5m", next), "held in s001, s009: it keeps its version", "not counted: s000")
+	contains(t, s.feed(cli.ExitOK, "apply --wait=5m", next), "s000 is failing", "s001 is waiting: it keeps its version", "s009 is waiting: it keeps its version")
 	for _, a := range well {
 		contains(t, s.run(cli.ExitOK, "invoke till total --data 1 --cluster "+a.cfg.Cluster), "till:2")
 	}

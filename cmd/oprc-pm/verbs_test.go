@@ -60,7 +60,7 @@ Record.echo   CUSTOM   ghcr.io/pawissanutt/oaas-rs/echo-fn:dev-alpha
 	r = oprc(t, server, "", "describe", "package", "example").want(t, cli.ExitOK)
 	contains(t, r.out, "Package:     example\n", "Classes:\n", "  Record   echo      Record.echo   PUBLIC   yes\n", "Deployments:\n", "  Record   example")
 	r = oprc(t, server, "", "describe", "cluster", "oaas-1").want(t, cli.ExitOK)
-	contains(t, r.out, "Cluster:       oaas-1\n", "Status:        Healthy\n", "  Record   example")
+	contains(t, r.out, "Cluster:  oaas-1\n", "Status:   Healthy\n", "  Record   example")
 
 	r = oprc(t, server, "", "delete", "package", "example").want(t, cli.ExitConflict)
 	contains(t, r.err, "error: delete package/example: ")

@@ -115,7 +115,7 @@ func TestASiteTellsOfItself(t *testing.T) {
 		s, sites := startAgentSites(t, 2)
 		s.release(cli.ExitOK, "1", "rollout: {check: {method: total}}")
 		s.publish(cli.ExitOK, "prices --wait", priceList(3, 1))
-		s.await("describe site s001", "till Well example.com/till:1 (revision 1) prices v1")
+		s.await("describe site s001", "till Well till:1 (revision 1) prices v1")
 		sites[1].stop()
 		<-time.After(10 * time.Minute)
 		sites[0].SetFaults(sim.Faults{Units: []sim.UnitFault{{MethodsThrow: "no such price"}}})
@@ -124,8 +124,8 @@ func TestASiteTellsOfItself(t *testing.T) {
 		describe := func(site string) string {
 			return strings.Join(strings.Fields(s.run(cli.ExitOK, "describe site "+site)), " ")
 		}
-		contains(t, describe("s000"), "till Failing example.com/till:1 (revision 1) prices v2", " ago, ", "; run oprc-pm invoke till total --cluster s000")
-		contains(t, describe("s001"), "till Offline example.com/till:1 (revision 1) prices v1 (lacks v2)")
+		contains(t, describe("s000"), "till Failing till:1 (revision 1) prices v2", " ago, ", "; run oprc-pm invoke till total --cluster s000")
+		contains(t, describe("s001"), "till Offline till:1 (revision 1) prices v1 (lacks v2)")
 		if got := describe("s001"); strings.Contains(got, "check fails") {
 			t.Errorf("s001 tells of the other site: %s", got)
 		}

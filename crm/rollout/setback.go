@@ -160,7 +160,12 @@ func setBack(r *round, c *Cluster, change Change) Hold {
 	if r.pauseLeft(c) <= 0 || change == Repair || c.Has == HasRejected {
 		return Hold{}
 	}
-	return Hold{model.CauseUnprepared, "it keeps its version, and tries again later: " + c.Setback.Why, UntilFactsChange}
+	return Hold{model.CauseUnprepared, SetbackText(c.Setback), UntilFactsChange}
+}
+
+// SetbackText says why a site waits after a setback.
+func SetbackText(s model.Setback) string {
+	return "it keeps its version, and tries again later: " + s.Why
 }
 
 // recordAttempt completes the step of a site's member with its marks. Outside a group, both are the same cluster.

@@ -103,7 +103,11 @@ func (o observer) siteState(cluster string) (state model.SiteState, why string) 
 	}
 	// Only other units are there.
 	old := there[max(0, slices.IndexFunc(there, func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning }))]
-	if state, why = o.unitState(old, nil); state == model.SiteRunning && !o.Desired.Unplanned {
+	state, why = o.unitState(old, nil)
+	if state != model.SiteFailing && old.Setback.At != 0 && slices.Contains(o.Progress.UnpreparedClusters(), cluster) {
+		return model.SiteWaiting, rollout.SetbackText(old.Setback)
+	}
+	if state == model.SiteRunning && !o.Desired.Unplanned {
 		if state = model.SiteWaiting; slices.Contains(o.Progress.MissedClusters(), cluster) || hold.LeavesBehind() {
 			why = hold.Text
 		}

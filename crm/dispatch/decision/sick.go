@@ -36,6 +36,8 @@ func (in *Input) markTroubles(units []model.UnitStatus, rollout *model.RolloutSt
 			u.Trouble = cmp.Or(u.LastError, u.Message, "its unit does not run")
 		case u.FailsCheck && (!u.InWave || hasStopped):
 			u.Trouble = "it fails its check"
+		case u.Setback.At != 0 && u.ChangedFrom != 0 && u.Excuse == "": // it goes back to pods that still serve
+			u.Trouble, again = "", Sooner(again, left)
 		case u.Trouble == "":
 			u.Trouble, again = in.formerTrouble(u), Sooner(again, left)
 		}

@@ -86,8 +86,17 @@ function Published({ at: { deployment_key: key, cluster } }: { at: Unit }) {
   );
 }
 
+/** A node lists only a few deployments' backups at a time, so the rows take turns. */
+let lastListing: Promise<unknown> = Promise.resolve();
+
+function listBackups(key: string, cluster: string): Promise<ObjectBackup[]> {
+  const listing = lastListing.then(async () => (await read<ObjectBackup[]>(deploymentPath(key, "backups") + search({ cluster }))).body);
+  lastListing = listing.catch(() => null);
+  return listing;
+}
+
 function LastBackup({ of: { deployment_key: key, cluster } }: { of: Unit }) {
-  const { value, error } = useRead(async () => (await read<ObjectBackup[]>(deploymentPath(key, "backups") + search({ cluster }))).body, [cluster, useNow(60)]);
+  const { value, error } = useRead(() => listBackups(key, cluster), [cluster, useNow(60)]);
   if (!value) return unread(error);
   const last = value.find((b) => !b.replaced && !b.damaged);
   if (!last) return <span class="soft">none</span>;

@@ -121,7 +121,7 @@ func (r *rollout) news(key string) (news, text string) {
 		return show.ConditionText(d), text
 	}
 	for _, u := range units {
-		if why := cli.Cell(model.WithoutSecretCommands(show.UnitText(u))); show.UnitText(u) != "" && u.Phase != model.UnitRunning {
+		if why := cli.Cell(model.WithoutSecretCommands(show.UnitText(u))); u.LastError+u.Message != "" && u.Phase != model.UnitRunning {
 			return why, ": " + u.Cluster + ": " + why
 		}
 	}
