@@ -58,8 +58,8 @@ const unread = (error: unknown) => <span class="soft">{error ? "unknown" : "…"
 function Version({ of: { unit, revision } }: { of: ClassHere }) {
   const { value } = useRead(() => readRevisions(unit.deployment_key), [revision]);
   const own = value?.find((r) => r.revision === revision);
-  // An override may give this cluster another image. A module's URL ends with its digest.
-  const code = own?.deployment?.env_overrides ? "" : codeOf(own).replace(/\S+\/([0-9a-f]{12})[0-9a-f]{52}/g, "module $1");
+  // An override may give this cluster another image.
+  const code = own?.deployment?.env_overrides ? "" : codeOf(own);
   return (
     <>
       Revision {revision} <span class="soft">{code}</span>

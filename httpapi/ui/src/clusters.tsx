@@ -143,7 +143,7 @@ function Problems({ cluster, classes }: { cluster: Cluster; classes: ClassHere[]
   ].filter((line): line is string => !!line);
   if (lines.length + troubled.length === 0) return null;
   return (
-    <p class={"reason lines " + (state === "Healthy" ? "busy" : lookOf(state).tone)}>
+    <p class={"reason each " + (state === "Healthy" ? "busy" : lookOf(state).tone)}>
       {troubled.slice(0, mostProblems).map(({ deployment_key: key, verdict }) => (
         <span key={key}>
           <strong>{key}</strong>: <Said text={verdict?.message ?? ""} />

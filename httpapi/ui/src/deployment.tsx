@@ -197,7 +197,7 @@ function Reasons({ document, summary, units }: { document: Deployment; summary: 
   if (!summary.why) return null;
   const next = units.map((u) => u.next_retry_at ?? "").filter(Boolean).sort()[0];
   return (
-    <p class={"reason lines " + lookOfDeployment(summary).tone}>
+    <p class={"reason each " + lookOfDeployment(summary).tone}>
       {problemsOf(summary, document).map((problem) => (
         <span key={problem}>
           <Said text={sentence(problem)} />

@@ -21,9 +21,10 @@ interface Version {
 /** The word for each kind of version, and its pattern, which is that of a rollout's stage. */
 const kinds = { current: ["current", "is-new"], rejected: ["rejected", "is-failed"], earlier: ["earlier", "is-old"], none: ["", "is-empty"] } as const;
 
+/** The images and modules of a revision. The URL of an uploaded module ends with its digest. */
 export function codeOf(r: Revision | undefined): string {
   const code = (r?.deployment?.functions ?? []).flatMap(({ provision_config: p }) => p?.container_image || p?.wasm_module_url || []);
-  return [...new Set(code)].sort(byName).join(", ");
+  return [...new Set(code)].sort(byName).join(", ").replace(/\S+\/([0-9a-f]{12})[0-9a-f]{52}/g, "module $1");
 }
 
 /** The revision that serves in a cluster, or 0. A unit that waits to be changed already has the next number. */
