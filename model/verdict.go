@@ -72,10 +72,13 @@ var causes = []cause{
 	{
 		level: VerdictFailing, reason: ReasonDataGridHangs, isSilent: true,
 		find: func(u *UnitStatus) string {
+			if u.Phase != UnitRunning {
+				return textIf(u.Disk.GridHangs && u.Trouble == "", "the data grid hung, and does not serve again yet")
+			}
 			return textIf(u.Disk.GridHangs, "the data grid has not answered for over a minute")
 		},
 		next: func(u *UnitStatus) string {
-			return "oprc-pm rollout restart " + u.DeploymentKey + " --cluster " + u.Cluster
+			return textIf(u.Phase == UnitRunning, "oprc-pm rollout restart "+u.DeploymentKey+" --cluster "+u.Cluster)
 		},
 	},
 	{

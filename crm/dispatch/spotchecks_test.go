@@ -45,10 +45,31 @@ func TestAHangingDataGridIsReported(t *testing.T) {
 		if d := w.deployment(); !strings.Contains(d.Summary().Why, "run oprc-pm rollout restart cart --cluster b") {
 			t.Errorf("got %q", d.Summary().Why)
 		}
-		w.guardsReport("b", "")
+		w.sims["b"].SetFaults(sim.Faults{})
+		pod, _, _ := strings.Cut(w.unitIn("b").GridPod, "/")
+		w.must(w.sims["b"].DeleteObject("pods", pod))
+		for range 600 {
+			w.pass(100 * time.Millisecond)
+			if u := w.unitIn("b"); u.Phase != model.UnitRunning && (!u.Verdict().Fails() || u.Verdict().Next != "") {
+				t.Fatalf("during the restart: got %+v, want a failure without a command", u.Verdict())
+			}
+		}
+		if w.countEvents("UnitIncomplete") == 0 {
+			t.Error("the leader has not seen the restart, so the test proves nothing")
+		}
 		w.settlesAt("RUNNING Complete 3 of 3 sites")
 		if w.countEvents(model.ReasonUnitFailing) != 1 || w.countEvents(model.ReasonUnitRecovered) != 1 {
 			t.Errorf("got the events %v", w.events("cart"))
 		}
+	})
+}
+
+func TestANewCheckIsCalledWithoutARelease(t *testing.T) {
+	withSites(t, persistent("img:1"), func(_ *testing.T, w *world) {
+		w.runWithObjects(atEdge("edge", nil))
+		sicknesses["throws"](w, "a")
+		w.pass(time.Hour)
+		w.put(atEdge("edge", failsAtFirstSite()))
+		w.settlesAt("RUNNING Complete 2 of 3 sites; 1 failing")
 	})
 }

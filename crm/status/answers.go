@@ -44,7 +44,7 @@ func (in Input) answerEvents() (events []model.Event) {
 	}
 	for _, u := range unlike(before, now) {
 		if !slices.ContainsFunc(plan.UnitsIn(in.Records, u.Cluster), func(next model.UnitStatus) bool { return next.Verdict().Fails() }) {
-			e := in.unitEvent(u, model.ReasonUnitRecovered, "this failure has ended: %s", u.Verdict().Message)
+			e := in.unitEvent(u, model.ReasonUnitRecovered, "the failure %s has ended", u.Verdict().Reason)
 			e.Type = model.EventNormal
 			events = append(events, e)
 		}

@@ -46,6 +46,9 @@ func Decide(f Facts) Verdict {
 	v.Phase, v.Trouble = f.phase(modules, aboutProcess)
 	if f.Report == nil && f.Record.Volume != nil {
 		v.Disk = new(f.disk())
+		if v.Phase != model.UnitRunning { // a restart ends a hang only when the next process serves
+			v.Disk.GridHangs = f.Record.Disk.GridHangs
+		}
 	}
 	v.Echo = f.Report != nil && strings.EqualFold(v.Message, f.Report.Condition)
 	for _, obstacle := range []*kube.Error{f.VolumeObstacle, f.GridObstacle} {

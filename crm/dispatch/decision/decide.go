@@ -114,6 +114,9 @@ func (in *Input) prepare(d *Decision, roll rolled) {
 	d.Checks = roll.markChecks(in.Desired, d.Units)
 	d.Exams = roll.markExcuses(d.Units)
 	d.SpotChecks = in.markSpotChecks(roll, d.Units)
+	if d.revision != nil && roll.Policy.Passed && roll.Policy.Check != nil { // the good revision may just be getting its check
+		d.Again = time.Millisecond
+	}
 	for i, step := range roll.Steps {
 		if step.Prepares {
 			d.Prepares = append(d.Prepares, roll.Clusters[i].Name)

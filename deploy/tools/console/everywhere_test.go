@@ -25,5 +25,5 @@ func TestAClassAtEverySite(t *testing.T) {
 	b.goTo("#/")
 	b.see("Failing", "till: deploy")
 	b.goTo("#/clusters/oaas-1")
-	b.see("Classes here", "1 of 2 sites")
+	b.see("Classes here", "Revision 1")
 }
