@@ -121,7 +121,8 @@ func (r *round) prepare(c *Cluster, step *Step, change Change, hold Hold) {
 	mayChange := !c.closed || change == Return
 	// A late cluster that is ready may reopen the wave. If it lost its backup for that, it would never be ready.
 	awaitsRecheck := c.Turn.isLate && hold.Cause == model.CauseWave && r.wave.soaked && !r.wave.passed
-	goesOn := hold.Cause == model.CauseUnprepared && mayChange || (r.completes || awaitsRecheck) && c.Turn.Begun
+	keepsItsTurn := c.Turn.Begun && (r.completes || awaitsRecheck)
+	goesOn := hold.Cause == model.CauseUnprepared && mayChange || keepsItsTurn
 	switch {
 	case step.BacksUp != 0, setBack(r, c, change) != Hold{}:
 		return
