@@ -146,7 +146,7 @@ func scan(t testing.TB, s Store) (truth, uint64) {
 		return each(storage.UnitPrefix, func(name string, document []byte) error {
 			u, err := model.ParseUnit(document)
 			parts := strings.Split(name, "/")
-			units = append(units, UnitRef{Deployment: parts[0], Cluster: parts[1], Unit: parts[2], CRMID: u.CRMID, Phase: u.Phase})
+			units = append(units, UnitRef{Deployment: parts[0], Cluster: parts[1], Unit: parts[2], CRMID: u.CRMID, Phase: u.Phase, Ailment: u.Ailment()})
 			return err
 		})
 	})
