@@ -1181,7 +1181,7 @@ paths:
       description: Lists each publication with the sites that lack its present version, by the last report of each site.
       parameters:
         - $ref: '#/components/parameters/key'
-        - {name: cluster, in: query, description: "Count and name only this site.", schema: {type: string}}
+        - $ref: '#/components/parameters/publicationCluster'
       responses:
         '200':
           description: "The publications, sorted by name."
@@ -4141,6 +4141,7 @@ components:
     restoreCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster whose objects are restored. A deployment that runs everywhere needs it for a change."}
     restoredBackup: {name: backup, in: query, required: true, schema: {type: string}, description: "The ID of a backup, `latest`, or a name such as `before-7`."}
     publicationName: {name: publication, in: path, required: true, schema: {type: string}, description: "The name of the publication: up to 63 characters of `a-z0-9._-`."}
+    publicationCluster: {name: cluster, in: query, schema: {type: string}, description: "Count and name only this site."}
     publicationSelector: {name: selector, in: query, schema: {type: string}, description: "A label selector of Kubernetes, such as `region=north`. Without it, a publication keeps its selector, and a new one goes to all sites."}
     backupCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster whose backups are meant, if each cluster has its own objects."}
     objectId: {name: id, in: query, required: true, schema: {type: string, minLength: 1, maxLength: 1024}, description: "The ID of the object. If no object has exactly this ID, it is read in lower case. Without a guard, it must have 1 to 160 letters, digits or characters of `._:-`."}
