@@ -125,7 +125,9 @@ var operations = map[string]calls{
 	"restoreObjects": {func(ctx context.Context, c pm) error {
 		return only(c.Objects.Restore(ctx, "x", "latest", client.InCluster("a")))
 	}},
-	"listPublications": {func(ctx context.Context, c pm) error { return only(c.Objects.Publications(ctx, "x")) }},
+	"listPublications": {func(ctx context.Context, c pm) error {
+		return only(c.Objects.Publications(ctx, "x", client.InCluster("a")))
+	}},
 	"publishObjects": {func(ctx context.Context, c pm) error {
 		return only(c.Objects.Publish(ctx, "x", "x", client.Publishing{File: []byte(`{"id":1}`), Selector: "a=b", DryRun: true}))
 	}},

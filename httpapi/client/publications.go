@@ -32,9 +32,10 @@ func (s Objects) Publish(ctx context.Context, key, name string, p Publishing) (r
 	return result, nil
 }
 
-// Publications lists those of a deployment, with the sites that lack them. A viewer may call it.
+// Publications lists those of a deployment, with the sites that lack them. A viewer may call it. With [InCluster],
+// it counts and names only that site.
 func (s Objects) Publications(ctx context.Context, key string, opts ...Option) ([]model.PublicationStatus, error) {
-	return get[[]model.PublicationStatus](ctx, s.c, write(http.MethodGet, 0, nil, core.Deployments, key, "publications"), opts)
+	return get[[]model.PublicationStatus](ctx, s.c, write(http.MethodGet, useCluster, nil, core.Deployments, key, "publications"), opts)
 }
 
 // RemovePublication ends the deliveries of a publication, and returns what it was. It deletes no object.
