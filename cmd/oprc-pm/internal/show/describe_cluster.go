@@ -30,7 +30,13 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 	}
 	rows := revisiontext.RowsIn(ctx, d.c, c.ClusterInfo, units)
 	d.fields("Cluster", c.Name, "Status", clusterStatus(c), "Reason", h.Reason, "Message", h.Message, "Attention", sitetext.Attention(h))
-	d.classesSection(ctx, c.ClusterInfo, rows)
+	asking, cancel := context.WithTimeout(ctx, AskingFor)
+	defer cancel()
+	classes, problems := sitetext.Classes(asking, d.c, c.ClusterInfo, rows, d.now)
+	d.section("Classes here", classes)
+	for _, problem := range problems {
+		d.p.Printf("  %s\n", cli.Cell(problem))
+	}
 	d.p.Printf("\n")
 	d.fields("Since", d.when(h.Since), "Last seen", d.when(&h.LastSeen), "Circuit", h.Circuit, "Agent", sitetext.Agent(h.Agent, d.now),
 		"Kubectl", sitetext.Kubectl(h.Agent), "Window", sitetext.Window(c.ClusterInfo, d.now), "Starts offline", sitetext.StartsOffline(h), "Polled", polledText(c.Name, h),

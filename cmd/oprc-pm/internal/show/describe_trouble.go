@@ -2,7 +2,6 @@ package show
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
@@ -33,30 +32,13 @@ func (d *description) troubleSection(ctx context.Context, dep model.Deployment, 
 		if status := OrUnknown(c.Health.Status); at[c.Name] && status != model.ClusterHealthy {
 			reason := sitetext.Reason(c)
 			t.Rows = append(t.Rows, []string{cli.Cell(c.Name), cli.Cell(status), cli.Cell(cli.Age(d.now, c.Health.Since)), cli.Cell(reason),
-				consequence(dep, units, c.Name, status)})
+				sitetext.Consequence(dep, units, c.Name, status)})
 		}
 	}
 	if len(t.Rows) > 0 {
 		d.section("Clusters in trouble (their units are shown as last seen)", t)
 	}
 	return nil
-}
-
-// consequence describes what the control plane will do about an unhealthy cluster.
-func consequence(dep model.Deployment, units []model.UnitStatus, cluster, status string) string {
-	placed := slices.ContainsFunc(dep.PlacedOn, func(p model.PlacedCluster) bool { return p.Cluster == cluster })
-	on := dep.Failover != nil && dep.Failover.Enabled
-	switch {
-	case !placed && slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Cluster == cluster }):
-		return "units have moved; leftovers are removed when the cluster is back"
-	case status != model.ClusterUnhealthy:
-		return "nothing, unless it gets worse"
-	case !on:
-		return "stays: failover is not enabled"
-	case dep.Failover.Toleration != nil:
-		return fmt.Sprintf("units move away after %v in this state", *dep.Failover.Toleration)
-	}
-	return "units move away after crm.failover.toleration in this state"
 }
 
 // sitesSection lists the worst sites of a deployment that runs everywhere, if any is in trouble.

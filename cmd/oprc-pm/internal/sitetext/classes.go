@@ -1,4 +1,4 @@
-package show
+package sitetext
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/revisiontext"
@@ -17,16 +18,14 @@ import (
 // mostClasses limits the first table of a cluster, because each row costs two requests.
 const mostClasses = 20
 
-// classesSection says for each class in a cluster whether it works, what it runs and when it was saved. The worst come first.
-func (d *description) classesSection(ctx context.Context, c model.ClusterInfo, units []revisiontext.UnitRow) {
-	ctx, cancel := context.WithTimeout(ctx, AskingFor)
-	defer cancel()
+// Classes says for each class in a cluster whether it works, what it runs and when it was saved. The worst come first.
+// problems has a line for each class whose verdict has a cause.
+func Classes(ctx context.Context, api *client.Client, c model.ClusterInfo, units []revisiontext.UnitRow, now time.Time) (_ cli.Table, problems []string) {
 	order := []model.VerdictLevel{model.VerdictFailing, model.VerdictWarning, model.VerdictWell, model.VerdictChanging}
 	units = slices.SortedStableFunc(slices.Values(units), func(a, b revisiontext.UnitRow) int {
 		return slices.Index(order, a.Verdict().Level) - slices.Index(order, b.Verdict().Level)
 	})
 	t, shown := cli.Table{Header: []string{"DEPLOYMENT", "VERDICT", "RUNS", "PUBLICATIONS", "LAST BACKUP"}}, map[string]bool{}
-	var problems []string
 	for _, u := range units {
 		if shown[u.DeploymentKey] || len(shown) == mostClasses {
 			continue
@@ -39,20 +38,17 @@ func (d *description) classesSection(ctx context.Context, c model.ClusterInfo, u
 		} else if v.Reason != "" {
 			problems = append(problems, u.DeploymentKey+": "+v.Text())
 		}
-		t.Rows = append(t.Rows, []string{cli.Cell(u.DeploymentKey), word, cli.Cell(u.Version), cli.Cell(d.publishedAt(ctx, &u.UnitStatus)), d.lastBackupOf(ctx, &u.UnitStatus)})
+		t.Rows = append(t.Rows, []string{cli.Cell(u.DeploymentKey), word, cli.Cell(u.Version), cli.Cell(publishedAt(ctx, api, &u.UnitStatus)), lastBackupOf(ctx, api, &u.UnitStatus, now)})
 	}
-	d.section("Classes here", t)
-	for _, problem := range problems {
-		d.p.Printf("  %s\n", cli.Cell(problem))
-	}
+	return t, problems
 }
 
 // publishedAt names the publications that a unit should have, with the versions that it has.
-func (d *description) publishedAt(ctx context.Context, u *model.UnitStatus) string {
+func publishedAt(ctx context.Context, api *client.Client, u *model.UnitStatus) string {
 	if u.Volume == nil {
 		return "-"
 	}
-	all, err := client.Get[[]model.PublicationStatus](ctx, d.c, client.Resource(client.Deployments, u.DeploymentKey, "publications"), url.Values{"cluster": {u.Cluster}})
+	all, err := client.Get[[]model.PublicationStatus](ctx, api, client.Resource(client.Deployments, u.DeploymentKey, "publications"), url.Values{"cluster": {u.Cluster}})
 	if err != nil {
 		return "unknown"
 	}
@@ -71,14 +67,14 @@ func (d *description) publishedAt(ctx context.Context, u *model.UnitStatus) stri
 	return cmp.Or(strings.Join(texts, ", "), "-")
 }
 
-func (d *description) lastBackupOf(ctx context.Context, u *model.UnitStatus) string {
+func lastBackupOf(ctx context.Context, api *client.Client, u *model.UnitStatus, now time.Time) string {
 	if !u.Stateful {
 		return "-"
 	}
-	backups, warnings, err := d.c.ObjectBackups(ctx, u.DeploymentKey, u.Cluster)
+	backups, warnings, err := api.ObjectBackups(ctx, u.DeploymentKey, u.Cluster)
 	switch at := slices.IndexFunc(backups, func(b model.ObjectBackup) bool { return !b.Replaced && !b.Damaged }); {
 	case at >= 0:
-		return cli.Age(d.now, &backups[at].CreatedAt) + " ago, " + model.Counted(backups[at].Objects, "object")
+		return cli.Age(now, &backups[at].CreatedAt) + " ago, " + model.Counted(backups[at].Objects, "object")
 	case err != nil, len(warnings) > 0:
 		return "unknown"
 	}
