@@ -14,7 +14,7 @@ func TestLabels(t *testing.T) {
 	p.send(http.MethodPost, p.url+"/api/v1/clusters", "application/json", `{"name":"shop",`+crm+`,"labels":{"tier":"edge","zone":"a"}}`)
 	p.send(http.MethodPost, p.url+"/api/v1/apply", "application/yaml", `{name: shop, classes: [{key: C}], deployments: [{key: till, class_key: C, placement: {everywhere: true, selector: {tier: edge}}}]}`)
 	b.open(p.url + "/#/clusters/shop")
-	b.see("1 of 1 site")
+	b.see("Running", "till", "Revision 1")
 	b.click("Labels…")
 	b.click("Labels")
 	b.paste("zone b")

@@ -87,7 +87,7 @@ func TestFailingCheck(t *testing.T) {
 	b.wait("the way back is the main button", `document.querySelector(".actions .main")?.innerText === "Roll back…"`)
 	b.sound("check-deployment")
 	b.goTo("#/clusters/oaas-2")
-	b.wait("the revision that runs there", `[...document.querySelectorAll("table[aria-label=Deployments] tr")].some(r => r.innerText.includes("cart") && r.querySelector("td.number").innerText === "1")`)
+	b.wait("the revision that runs there", `[...document.querySelectorAll("table[aria-label='Classes here'] tr")].some(r => /Revision 1\s+cart:1/.test(r.innerText))`)
 	b.goTo("#/")
 	b.see("Backups of the control plane")
 	b.sound("check-overview")

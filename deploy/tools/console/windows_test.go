@@ -39,7 +39,7 @@ func TestWindows(t *testing.T) {
 	p.setWindow("oaas-1", window)
 	p.setWindow("oaas-2", model.WindowNever)
 	b.goTo("#/clusters")
-	b.see(window, "opens in", "never (frozen)")
+	b.see(window, "opens in", "never (frozen; before that always)")
 	b.bothSchemes("windows-list")
 	b.goTo("#/clusters/oaas-1")
 	b.see("Window", window, "opens in")
