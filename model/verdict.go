@@ -90,7 +90,10 @@ var causes = []cause{
 	}},
 	{
 		level: VerdictFailing, reason: string(RolloutNotRunning),
-		find: func(u *UnitStatus) string { return textIf(u.Trouble != "", cmp.Or(u.LastError, u.Message, u.Trouble)) },
+		find: func(u *UnitStatus) string {
+			now := cmp.Or(u.LastError, u.Message, u.Trouble) // a restart may take minutes, and must not hide its cause
+			return textIf(u.Trouble != "", now+textIf(now != u.Trouble, "; before that, "+u.Trouble))
+		},
 	},
 	{
 		level: VerdictFailing, reason: ReasonCheckFails, isSilent: true,
