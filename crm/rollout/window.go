@@ -217,9 +217,10 @@ func (r *round) isProven() bool {
 	if !mayBecomeGood || !r.members.any(func(c *Cluster) bool { return c.closed && c.waits() }) {
 		return false
 	}
-	lacking := r.members.count(func(c *Cluster) bool { return !c.frozen() && (c.behind() || c.waits()) })
+	counted := r.members.where(func(c *Cluster) bool { return !c.excused }) // a sick site comes last, and may miss its window
+	lacking := counted.count(func(c *Cluster) bool { return !c.frozen() && (c.behind() || c.waits()) })
 	hasPassed := r.wave.passed && r.failure.reason == "" && !r.members.any((*Cluster).changing) && len(r.beginning()) == 0
-	return r.members.any((*Cluster).hasTried) && hasPassed && lacking <= r.MaxOffline.AtMost(len(r.members))
+	return r.members.any((*Cluster).hasTried) && hasPassed && lacking <= r.MaxOffline.AtMost(len(counted))
 }
 
 // windowChange returns the time until the first window opens or closes that matters to the decision, or 0.
