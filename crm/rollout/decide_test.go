@@ -255,3 +255,15 @@ func TestAGivenUpRevisionSaysWhatFollows(t *testing.T) {
 		}
 	}
 }
+
+func TestASickSiteKeepsNoRevisionFromBeingProven(t *testing.T) {
+	t.Parallel()
+	for trouble, want := range map[string]bool{"": false, "it crashes": true} {
+		clusters := placesFrom("a:fresh b:stale c:stale")
+		clusters[1].Window, clusters[2].Window, clusters[2].Trouble = model.WindowOf("00:00-01:00 UTC"), model.WindowOf("00:00-01:00 UTC"), trouble
+		policy := Policy{Rollout: model.Rollout{MaxOffline: share("50%")}, Update: Update{Revision: 2, Good: 1}, Deadline: time.Hour}
+		if got := Decide(policy, &model.RolloutStatus{Phase: model.RolloutProgressing, Revision: 2}, clusters, Clock{Now: before}).Status; got.Proven != want {
+			t.Errorf("with the trouble %q: got %+v, want proven %t", trouble, got, want)
+		}
+	}
+}
