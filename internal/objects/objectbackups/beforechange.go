@@ -78,15 +78,11 @@ func (s *Scheduler) backUpNow(ctx context.Context, turn *objects.Turn, subject *
 	}
 	s.succeeded.Inc()
 	s.deps.Made(subject.Key, b.ObjectBackup)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch k := s.keepers[subject.Key]; {
-	case k == nil:
-	case b.Left:
-		wait.Wake(k.requested) // the keeper must know the backup when the site returns
-	default:
-		wait.Wake(k.madeBefore)
+	pause := lookEvery // a release makes a backup for each site, and each listing costs a write of the status
+	if b.Left {
+		pause = 0 // the keeper must know the backup when the site returns
 	}
+	s.listAgain(subject.Key, b.Cluster, pause)
 	return b.ID, nil
 }
 

@@ -17,8 +17,6 @@ const (
 	// lookEvery is how often a keeper looks for what no change announces: a time that has come, or a site that
 	// has returned. Such a look reads only memory.
 	lookEvery = 15 * time.Second
-	// listEvery is how soon a keeper notices that a person has removed files.
-	listEvery = time.Hour
 	// The pause after a failure doubles from lookEvery up to this share of the interval, because each attempt may
 	// carry all objects over a slow link.
 	attemptsPerInterval = 24
@@ -30,9 +28,8 @@ type keeper struct {
 	key   string
 	began time.Time
 	stop  context.CancelFunc
-	// changed announces a change of the deployment, and requested asks for a listing at once.
-	// madeBefore announces a backup before a change.
-	changed, requested, madeBefore chan struct{}
+	// changed announces a change of the deployment, and wasTouched one of touched.
+	changed, wasTouched chan struct{}
 	// results gets one result from each of the running attempts.
 	results chan result
 	// working counts the attempts that have a turn or wait for one. steppedAside announces that one has given it up.
@@ -47,6 +44,12 @@ type keeper struct {
 	listed   bool
 	unlisted error
 	marking  marking
+	// listAt is the time of the next listing of all clusters.
+	listAt time.Time
+	// touched has the clusters whose files have changed outside the schedule, and touchedAt is when to list them.
+	// Scheduler.mu guards both.
+	touched   map[string]bool
+	touchedAt time.Time
 	// quietUntil holds back a report that differs only in its figures.
 	quietUntil time.Time
 	// expected has the indexes of the destinations that should have backups, until this leader has listed them.
@@ -72,16 +75,18 @@ func (k *keeper) run(ctx context.Context) {
 	defer work.Wait()
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
-	listings, listAt, lists := make(chan listing, 1), time.Time{}, false
+	listings, lists := make(chan listing, 1), false
 	for stale := true; ; {
-		listDue := !lists && !time.Now().Before(listAt)
-		if stale || listDue {
+		if stale || !lists && k.isListingDue() {
 			stale = !k.read(ctx)
 		}
 		if !stale {
-			if listDue || !lists && k.marking.isBehind(k.subject.Load()) {
-				lists, listAt = true, time.Now().Add(wait.Jitter(listEvery, 0.1))
-				work.Go(func() { inTurn(ctx, k.listing, func(*objects.Turn) { listings <- k.list(ctx) }) })
+			if !lists {
+				var next listing
+				next, lists = k.nextListing()
+				if lists {
+					work.Go(func() { inTurn(ctx, k.listing, func(*objects.Turn) { listings <- k.list(ctx, next) }) })
+				}
 			}
 			if k.listed {
 				k.start(ctx, &work)
@@ -94,19 +99,11 @@ func (k *keeper) run(ctx context.Context) {
 		case <-k.steppedAside:
 		case <-k.changed:
 			stale = true
-		case <-k.requested:
-			listAt = time.Time{}
-		case <-k.madeBefore:
-			// A release makes one for each site, so many share one listing.
-			if soon := time.Now().Add(lookEvery); soon.Before(listAt) {
-				listAt = soon
-			}
+		case <-k.wasTouched:
 		case r := <-k.results:
 			k.finish(ctx, r)
 		case l := <-listings:
-			if lists = false; l.err != nil {
-				listAt = time.Now().Add(time.Minute)
-			}
+			lists = false
 			k.learn(ctx, l)
 		}
 		if ctx.Err() != nil {
@@ -150,55 +147,6 @@ func (k *keeper) read(ctx context.Context) bool {
 		k.series = append(k.series, known[cluster])
 	}
 	return true
-}
-
-// listing is what the destinations hold for a deployment.
-type listing struct {
-	began time.Time
-	// found has the backups by the index of each destination that has answered, and by folder.
-	found   map[int]map[string][]Backup
-	marking marking
-	err     error
-}
-
-// list also marks the backups that it finds.
-func (k *keeper) list(ctx context.Context) listing {
-	s := k.subject.Load()
-	l, folder := listing{began: time.Now(), found: map[int]map[string][]Backup{}, marking: marking{rejected: s.rejected}}, s.folder()
-	for i, d := range k.deps.Archive.Destinations {
-		found, _, err := d.scan(ctx, folder)
-		if err != nil {
-			k.deps.Archive.Logger.Warn("cannot list the backups of objects", "destination", d.in(folder).String(), "err", err)
-			l.err = d.failure(err)
-			continue
-		}
-		l.found[i] = map[string][]Backup{}
-		for _, b := range found {
-			l.found[i][b.folder] = append(l.found[i][b.folder], b)
-		}
-		for folder, own := range l.found[i] {
-			if err := k.deps.Archive.mark(ctx, d, s, own); err != nil {
-				k.deps.Archive.Logger.Warn("cannot mark a backup of objects, will retry", "destination", d.in(folder).String(), "err", err)
-				l.err = d.failure(err)
-				break
-			}
-			if last := own[len(own)-1]; last.awaitsReturn() {
-				l.marking.away = append(l.marking.away, last)
-			}
-		}
-	}
-	return l
-}
-
-func (k *keeper) learn(ctx context.Context, l listing) {
-	s := k.subject.Load()
-	k.listed, k.unlisted, k.marking, k.quietUntil = true, l.err, l.marking, time.Time{}
-	for i, byFolder := range l.found {
-		k.compareWithRecord(ctx, i, byFolder)
-		for _, one := range k.series {
-			k.shelve(ctx, one, i, shelfOf(s, l.began, byFolder[s.folderOf(one.cluster)]))
-		}
-	}
 }
 
 // start begins the attempts that are due, first for the series that has waited longest for one. A deployment never

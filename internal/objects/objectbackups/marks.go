@@ -74,7 +74,16 @@ type marking struct {
 	away []Backup
 }
 
-func (m marking) isBehind(s *Subject) bool {
-	return slices.ContainsFunc(s.rejected, func(number uint64) bool { return !slices.Contains(m.rejected, number) }) ||
-		slices.ContainsFunc(m.away, func(b Backup) bool { return s.returnAfter(&b) != nil })
+func (m marking) lacksRejections(s *Subject) bool {
+	return slices.ContainsFunc(s.rejected, func(number uint64) bool { return !slices.Contains(m.rejected, number) })
+}
+
+// returned returns the sites that were away, and now serve a newer revision.
+func (m marking) returned(s *Subject) (clusters []string) {
+	for i := range m.away {
+		if s.returnAfter(&m.away[i]) != nil {
+			clusters = append(clusters, m.away[i].Cluster)
+		}
+	}
+	return clusters
 }

@@ -141,12 +141,22 @@ func (s *Scheduler) follow(ctx context.Context, keepers *sync.WaitGroup) error {
 			var event model.Event
 			if c.Kind == storage.KindDeployment {
 				wanted[c.Key] = storage.AsksForBackups(c.Document)
-			} else if changesFiles(c.Document) && json.Unmarshal(c.Document, &event) == nil && s.keepers[event.Name] != nil {
-				wait.Wake(s.keepers[event.Name].requested)
+			} else if changesFiles(c.Document) && json.Unmarshal(c.Document, &event) == nil {
+				s.listAgain(event.Name, event.Cluster, 0)
 			}
 		}
 	}
 	return err
+}
+
+// listAgain has a deployment's keeper list the folder of a cluster, after a pause at most.
+func (s *Scheduler) listAgain(key, cluster string, pause time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if k := s.keepers[key]; k != nil {
+		k.touched[cluster], k.touchedAt = true, earlier(k.touchedAt, time.Now().Add(pause))
+		wait.Wake(k.wasTouched)
+	}
 }
 
 func (s *Scheduler) update(ctx context.Context, keepers *sync.WaitGroup, key string, want bool) {
@@ -157,7 +167,7 @@ func (s *Scheduler) update(ctx context.Context, keepers *sync.WaitGroup, key str
 		ctx, stop := context.WithCancel(ctx)
 		k = &keeper{
 			Scheduler: s, key: key, began: time.Now(), stop: stop, results: make(chan result), steppedAside: make(chan struct{}, 1),
-			changed: make(chan struct{}, 1), requested: make(chan struct{}, 1), madeBefore: make(chan struct{}, 1),
+			changed: make(chan struct{}, 1), wasTouched: make(chan struct{}, 1), touched: map[string]bool{},
 		}
 		s.keepers[key] = k
 		keepers.Go(func() { k.run(ctx) })

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -306,6 +307,31 @@ func TestSlowSitesHoldUpNoOthers(t *testing.T) {
 		w.pass(time.Hour)
 		if w.holds(slow[4], "777"); w.most != len(slow)+atOnce-1 {
 			w.Errorf("%d exports ran at once", w.most)
+		}
+	})
+}
+
+func TestWorkForOneSiteListsNoOther(t *testing.T) {
+	inWorld(t, 3, 1, func(w *world) {
+		w.elect()
+		w.pass(10 * time.Minute)
+		var walked []string
+		w.set(func() {
+			w.objects["s1"] = 150
+			w.fault = func(_ context.Context, call, name string) error {
+				if call == "walk" {
+					w.set(func() { walked = append(walked, filepath.Base(name)) })
+				}
+				return nil
+			}
+		})
+		_, err := w.request("s1")
+		w.must(err)
+		w.set(func() { w.objects["s1"] = 170 })
+		w.must(w.scheduler.BackUpBefore(w.Context(), "till", "s1", 2))
+		w.pass(2 * lookEvery)
+		if got := slices.Compact(walked); !slices.Equal(got, []string{"s1"}) || w.subject().BackupStatus.Objects != 370 {
+			w.Errorf("got listings of %q and %d objects, want only s1 and 370", got, w.subject().BackupStatus.Objects)
 		}
 	})
 }

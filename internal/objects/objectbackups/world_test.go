@@ -51,7 +51,7 @@ func (d *faultyDirectory) Put(ctx context.Context, name string, size int64, writ
 }
 
 func (d *faultyDirectory) Walk(ctx context.Context) ([]backups.File, error) {
-	if err := d.fault(ctx, "walk", ""); err != nil {
+	if err := d.fault(ctx, "walk", d.String()); err != nil {
 		return nil, err
 	}
 	return d.Destination.Walk(ctx)
