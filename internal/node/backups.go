@@ -25,6 +25,7 @@ func backupDestinations(cfg config.Backup) (all []objectbackups.Destination, _ e
 		}
 		all = append(all, objectbackups.Destination{Destination: d, Setting: "backup.s3"})
 	}
+	objectbackups.KeepApart(all)
 	return all, nil
 }
 

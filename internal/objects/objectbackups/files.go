@@ -132,10 +132,22 @@ type Destination struct {
 	Setting string
 	// Directory is its path, if it is a directory.
 	Directory string
+	// silence is set by KeepApart.
+	silence *silence
 }
 
 func (d Destination) in(folder string) backups.Destination {
 	return d.Folder(path.Join(rootFolder, folder))
+}
+
+// walk returns the files in a folder and below it.
+func (d Destination) walk(ctx context.Context, folder string) ([]backups.File, error) {
+	if err := d.probe(ctx); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	return d.in(folder).Walk(ctx)
 }
 
 // scanCluster returns the backups of a key that hold the objects of a cluster, or all if cluster is "".
@@ -143,6 +155,9 @@ func (d Destination) scanCluster(ctx context.Context, key, cluster string) (all 
 	if cluster == "" {
 		all, _, err := d.scan(ctx, key)
 		return all, err
+	}
+	if err := d.probe(ctx); err != nil {
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
@@ -162,9 +177,7 @@ func (d Destination) scanCluster(ctx context.Context, key, cluster string) (all 
 // scan returns the backups in a folder and below it, the oldest first. leftovers are the files that an
 // interrupted backup or removal has left there more than a day ago, unless they are pinned.
 func (d Destination) scan(ctx context.Context, folder string) (found []Backup, leftovers []string, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
-	files, err := d.in(folder).Walk(ctx)
+	files, err := d.walk(ctx, folder)
 	if err != nil {
 		return nil, nil, err
 	}

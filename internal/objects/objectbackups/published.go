@@ -50,7 +50,7 @@ func (a *Archive) PutPublished(ctx context.Context, key string, p *storage.Publi
 func (a *Archive) HasLostPublished(ctx context.Context, key string, p *storage.Publication) bool {
 	folder, name := placeOfPublished(key, p)
 	for _, d := range a.Destinations {
-		files, err := d.in(folder).Walk(ctx)
+		files, err := d.walk(ctx, folder)
 		if err != nil {
 			return false
 		}
@@ -68,6 +68,10 @@ func (a *Archive) ReadPublished(ctx context.Context, key string, p *storage.Publ
 	folder, name := placeOfPublished(key, p)
 	failed := a.Configured()
 	for _, d := range a.Destinations {
+		if err := d.probe(ctx); err != nil {
+			failed = d.failure(err)
+			continue
+		}
 		copied, err := a.spool(func(w io.Writer) error { return verify(ctx, d.in(folder), name, p.Sum, w) })
 		if err == nil {
 			return copied.consume(use)
@@ -90,16 +94,16 @@ func (s spooled) consume(use func(export io.Reader) error) error {
 
 // PrunePublished removes the files of a publication that are older than a stamp.
 func (a *Archive) PrunePublished(ctx context.Context, key, name string, stamp int64) {
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
-	defer cancel()
 	folder, bound := placeOfPublished(key, &storage.Publication{Publication: model.Publication{Name: name}, Stamp: stamp})
 	for _, d := range a.Destinations {
-		files, err := d.in(folder).Walk(ctx)
+		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+		files, err := d.walk(ctx, folder)
 		for _, f := range files {
 			if f.Name < bound {
 				err = cmp.Or(err, d.in(folder).Remove(ctx, f.Name))
 			}
 		}
+		cancel()
 		if err != nil {
 			a.Logger.Warn("old files of a publication were not removed", "destination", d.in(folder).String(), "err", err)
 		}

@@ -48,6 +48,9 @@ func unlessStalled(ctx context.Context, transfer func(ctx context.Context, moved
 
 // put stores a file.
 func (a *Archive) put(ctx context.Context, d Destination, folder, name string, size int64, content io.Reader) error {
+	if err := d.probe(ctx); err != nil {
+		return err
+	}
 	return unlessStalled(ctx, func(ctx context.Context, moved io.Writer) error {
 		return d.in(folder).Put(ctx, name, size, func(w io.Writer) error {
 			if d.Directory != "" {

@@ -107,6 +107,7 @@ func inWorld(t *testing.T, sites, destinations int, test func(w *world)) {
 				},
 			}})
 		}
+		KeepApart(w.Destinations)
 		w.apply(storage.PutPackage{Name: "p", Classes: []string{"C"}, Document: []byte(`"name":"p","classes":[{"key":"C"}]`)})
 		for i := range sites {
 			name := fmt.Sprint("s", i)
