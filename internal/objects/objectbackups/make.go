@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -87,12 +86,10 @@ func (a *Archive) backUp(ctx context.Context, s *Subject, like model.ObjectBacku
 		if err != nil {
 			a.Logger.Warn("cannot store a backup of objects", "destination", d.in(b.folder).String(), "err", err)
 			failed = d.failure(err)
-			if !errors.Is(err, errNoRoom) {
-				continue // a full disk is pruned, so that a lower keep makes room
-			}
 		} else {
 			b.destinations = append(b.destinations, d)
 		}
+		// Also after a failure, so that a lower keep makes room. Each store has its own words for being full.
 		if err := a.prune(ctx, d, s, b); err != nil {
 			// Some stores allow no deletes, and expire files by their own rules.
 			a.Logger.Warn("old backups of objects were not removed", "destination", d.in(b.folder).String(), "err", err)

@@ -2,6 +2,7 @@ package objectbackups
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -333,5 +335,33 @@ func TestWorkForOneSiteListsNoOther(t *testing.T) {
 		if got := slices.Compact(walked); !slices.Equal(got, []string{"s1"}) || w.subject().BackupStatus.Objects != 370 {
 			w.Errorf("got listings of %q and %d objects, want only s1 and 370", got, w.subject().BackupStatus.Objects)
 		}
+	})
+}
+
+// Fault: A bucket has four backups and is full, and keep is lowered to one.
+// Expected: The next backup fails and makes room, and the one after it succeeds.
+func TestALowerKeepMakesRoomInAFullBucket(t *testing.T) {
+	inWorld(t, 1, 1, func(w *world) {
+		s := w.subject()
+		request := func() error {
+			_, _, err := w.Request(w.Context(), s, "s0", func(ctx context.Context, to objects.Output) (int, error) { return w.export(ctx, nil, nil, "s0", to) })
+			return err
+		}
+		s.Backup.Keep = new(uint32(7))
+		for range 4 {
+			w.must(request())
+		}
+		w.fault = func(_ context.Context, call, _ string) error {
+			if call == "put" && len(w.files("s0/*.gz")) >= 4 {
+				return errors.New("bucket quota exceeded")
+			}
+			return nil
+		}
+		s.Backup.Keep = new(uint32(1))
+		if request() == nil {
+			w.Error("the bucket was not full")
+		}
+		w.holds("s0", "100r")
+		w.must(request())
 	})
 }
