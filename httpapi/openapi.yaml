@@ -1162,6 +1162,11 @@ paths:
       responses:
         '200':
           description: "The export, as `exportObjects` sends it. It is complete only if it ends with its count."
+          headers:
+            X-Oprc-Backup:
+              $ref: '#/components/headers/Backup'
+            Last-Modified:
+              $ref: '#/components/headers/BackedUpAt'
           content:
             application/x-ndjson:
               schema: {type: string, format: binary}
@@ -4115,6 +4120,12 @@ paths:
           $ref: '#/components/responses/Error'
 components:
   headers:
+    BackedUpAt:
+      description: "The time at which the backup began."
+      schema: {type: string}
+    Backup:
+      description: "The ID of the backup, also if the request has named it as `latest` or `before-7`."
+      schema: {type: string}
     CallStatus:
       description: "The outcome of the method call."
       schema: {type: string, enum: [OKAY, INVALID_REQUEST, APP_ERROR, SYSTEM_ERROR]}

@@ -63,6 +63,9 @@ func BackupBefore(name string) uint64 {
 	return 0
 }
 
+// HeaderBackup comes with the export of a backup, and has that backup's id.
+const HeaderBackup = "X-Oprc-Backup"
+
 // ObjectBackup is a backup of a deployment's objects that is whole, and was read back.
 type ObjectBackup struct {
 	// ID begins with the time, so ids sort from old to new.

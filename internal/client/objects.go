@@ -53,16 +53,25 @@ func (c *Client) ObjectLine(ctx context.Context, key string, ref model.ObjectRef
 
 // OpenExport starts the export of a deployment's objects, or of one of its backups. All but key may be "".
 // The caller checks that the last line is the right count, and closes the export. The warnings say what it leaves out.
-func (c *Client) OpenExport(ctx context.Context, key, cluster, backup, prefix string) (export io.ReadCloser, warnings []string, _ error) {
+func (c *Client) OpenExport(ctx context.Context, key, cluster, backup, prefix string) (io.ReadCloser, ExportInfo, error) {
 	r := Request{Method: http.MethodPost, Path: Resource(Deployments, key, "export"), Query: given(url.Values{"cluster": {cluster}, "prefix": {prefix}}), onlyReads: true}
 	if backup != "" {
 		r.Path = Resource(Deployments, key, "backups", backup, "export")
 	}
 	response, err := c.Stream(ctx, r, exportStall)
 	if err != nil {
-		return nil, nil, err
+		return nil, ExportInfo{}, err
 	}
-	return response.Body, MetaOf(response.Header).Warnings, nil
+	at, _ := http.ParseTime(response.Header.Get("Last-Modified")) // only a backup has one
+	return response.Body, ExportInfo{MetaOf(response.Header).Warnings, response.Header.Get(model.HeaderBackup), at}, nil
+}
+
+// ExportInfo is what a node says before an export.
+type ExportInfo struct {
+	Warnings []string
+	// BackupID and BackedUpAt describe the backup that is read. A node of release 0.12 sends neither.
+	BackupID   string
+	BackedUpAt time.Time
 }
 
 // ImportObjects writes a batch of objects, which are lines without the first and last line of an

@@ -334,6 +334,8 @@ func (room *Room) ExportBackup(rq web.Request, key string) error {
 		rq.Warn(fmt.Sprintf("backup %s has the objects of cluster %s, not those of %s", b.ID, b.Cluster, r.cluster))
 	}
 	rq.CountObjects(b.Objects)
+	rq.Ctx.Response.Header.Set(model.HeaderBackup, b.ID)
+	rq.Ctx.Response.Header.SetLastModified(b.CreatedAt)
 	body, allowed, owner := startExport(rq, &grids.LargeTurn{}, cancel), rq.Standing(), &model.Deployment{Key: key, Meta: model.Meta{Project: b.Project}}
 	err = export(ctx, guardedWriter{body, func() error { return rq.StillDeveloper(ctx, &allowed, owner) }})
 	body.finish(err == nil)

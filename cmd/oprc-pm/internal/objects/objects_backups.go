@@ -219,7 +219,10 @@ func (p commands) fetchBackup(ctx context.Context, c *client.Client, im *objectI
 	if err := p.receiveExport(ctx, c, export, file); err != nil {
 		return nil, errors.Join(p.importStopped(ctx, im, "written", err), file.Close())
 	}
-	for _, text := range export.warnings {
+	if export.BackupID != "" && export.BackupID != im.backup {
+		p.Errorf("deployment/%s: %s fetched%s\n", im.key, model.Counted(int(export.count.Load()), "object"), export.origin(p.Now()))
+	}
+	for _, text := range export.Warnings {
 		p.Warn("deployment/"+im.key, text)
 	}
 	return file, nil

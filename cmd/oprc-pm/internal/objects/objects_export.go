@@ -32,8 +32,9 @@ the deployment and its collections, and the last line counts the objects. Equal 
 give equal files. objects import --help explains the lines.
 
 The command exits with 0 only if the export is whole, and only then does FILE appear or
-change. An export without objects does not replace a file that has some. A new file is
-private to you. Prefer -f to >, which empties the file first.
+change. An export without objects does not replace a file that has some, unless that is
+the export of another --prefix. A new file is private to you. Prefer -f to >, which
+empties the file first.
 
 An export is no snapshot while writers run: each object is read at another time, and a
 new one may be missing. Stop the writers before you move or delete the deployment.
@@ -42,6 +43,7 @@ An export may take any time, but fails if the node is silent for 10 minutes.
 
 If -f names a directory, as it must with many clusters, each cluster gets a file
 CLUSTER.jsonl there. With one cluster, end the name of a new directory with a slash.
+If one of many clusters is not exported, its file of another --prefix gets the suffix .old.
 
 ` + many.Help,
 		Example: `  oprc-pm objects export cart -f cart.jsonl
@@ -97,7 +99,7 @@ func (p commands) exportObjects(ctx context.Context, c *client.Client, export *o
 		err = namedfile.Write(file, 0o600, func(w io.Writer) error {
 			err := p.receiveExport(ctx, c, export, w)
 			// After a change with --lose-objects, the file has the only copy.
-			if err == nil && export.count.Load() == 0 && missing == nil && info.Mode().IsRegular() && hasObjects(file) {
+			if err == nil && export.count.Load() == 0 && fileAt(file).outranksEmpty(export.prefix) {
 				return fmt.Errorf("the export has no objects, but %s has some, so the file is unchanged\n"+
 					"to bring them back, use objects import; to export anyway, remove the file or choose another name", file)
 			}
@@ -107,10 +109,10 @@ func (p commands) exportObjects(ctx context.Context, c *client.Client, export *o
 	if err != nil {
 		return fmt.Errorf("export the objects of deployment/%s: %w", key, err)
 	}
-	p.Errorf("deployment/%s: %s exported%s (%s in %s)\n", key, model.Counted(int(export.count.Load()), "object"), where,
-		humanize.IBytes(export.bytes.Load()), p.Now().Sub(begun).Round(10*time.Millisecond))
+	p.Errorf("deployment/%s: %s exported%s (%s in %s)%s\n", key, model.Counted(int(export.count.Load()), "object"), where,
+		humanize.IBytes(export.bytes.Load()), p.Now().Sub(begun).Round(10*time.Millisecond), export.origin(p.Now()))
 	p.WarnOfSuffix(file)
-	for _, text := range export.warnings {
+	for _, text := range export.Warnings {
 		p.Warn("deployment/"+key, text)
 	}
 	if export.marked > 0 {
@@ -122,20 +124,6 @@ func (p commands) exportObjects(ctx context.Context, c *client.Client, export *o
 			"Have the class split these entries before you give up the objects: %s", objects.MaxEntryBytes, model.NameList(export.tooLarge)))
 	}
 	return nil
-}
-
-// hasObjects reports whether a file begins with an object that an import would take.
-func hasObjects(path string) bool {
-	file, err := os.Open(path)
-	if err != nil {
-		return false
-	}
-	defer func() { _ = file.Close() }() // only read
-	text, err := unpacking(file)
-	if err == nil {
-		_, err = objects.NewReader(text).Next()
-	}
-	return err == nil
 }
 
 // objectExport is one export, and what has arrived of it.
@@ -155,8 +143,16 @@ type objectExport struct {
 	// marked counts the objects that an import would skip.
 	marked     int
 	lastMarked string
-	// warnings are those of the node.
-	warnings []string
+	// ExportInfo is what the node has said about it.
+	client.ExportInfo
+}
+
+// origin names the backup that was read, because a name such as latest may stand for an old one.
+func (e *objectExport) origin(now time.Time) string {
+	if e.BackupID == "" {
+		return ""
+	}
+	return fmt.Sprintf(", from backup %s, made %s ago", cli.Cell(e.BackupID), cli.Age(now, &e.BackedUpAt))
 }
 
 // receiveExport copies an export to w, and fails unless it is whole. An export that breaks is not
@@ -172,11 +168,11 @@ func (p commands) receiveExport(ctx context.Context, c *client.Client, e *object
 	if err := findServer(ctx, c, e.key); err != nil && (e.backup == "" || !client.NotFound(err)) {
 		return err
 	}
-	body, warnings, err := c.OpenExport(ctx, e.key, e.cluster, e.backup, e.prefix)
+	body, info, err := c.OpenExport(ctx, e.key, e.cluster, e.backup, e.prefix)
 	if err != nil {
 		return err
 	}
-	e.warnings = warnings
+	e.ExportInfo = info
 	defer func() { _ = body.Close() }() // only read
 	var writing error
 	err = objects.CheckExport(io.TeeReader(body, cli.WriterFunc(func(b []byte) (n int, _ error) {

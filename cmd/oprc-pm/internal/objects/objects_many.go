@@ -78,9 +78,15 @@ func (p commands) exportMany(ctx context.Context, c *client.Client, asked *objec
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
+	chosen := slices.Concat(g.Clusters, g.Offline)
 	g.Each(ctx, transfersAtOnce, func(env *cli.Env, cluster string) error {
 		return commands{env}.exportInto(ctx, c, &objectExport{key: asked.key, cluster: cluster, backup: asked.backup, prefix: asked.prefix}, dir)
 	})
+	for _, cluster := range chosen {
+		if file, err := fileOfCluster(dir, cluster); err == nil && !slices.Contains(g.Clusters, cluster) {
+			p.tellOfEarlierFile(asked, file)
+		}
+	}
 	return g.Result(ctx)
 }
 
