@@ -83,6 +83,7 @@ func answer(ctx context.Context, cfg Config, addr string, watched func() tunnel.
 	report := func() tunnel.GuardReport {
 		r := watched()
 		r.Held, r.Disk.ServesObjects, r.KnowsMarks = heldBytes(cfg.Dir), mayRead(cfg.Dir), true
+		r.KnowsChanges, r.Written = true, written(cfg.Dir)
 		r.Space, _ = SpaceOf(cfg.Dir) // zero means unknown
 		return r
 	}

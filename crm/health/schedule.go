@@ -37,6 +37,9 @@ type entry struct {
 	// vitalsAsked is when a site was last asked for its vitals, and guards is the digest in the last answer.
 	vitalsAsked time.Time
 	guards      uint64
+	// written is that of the last answer, which was asked for at writtenAt.
+	written   map[string]string
+	writtenAt time.Time
 }
 
 // queue holds entries by when they are due.

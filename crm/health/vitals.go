@@ -125,6 +125,7 @@ func (r *run) takeVitals(e *entry, found kube.Vitals) (guardsChanged bool) {
 		return false
 	}
 	before := s.health.Vitals
+	e.written, e.writtenAt = found.Written, e.vitalsAsked
 	s.health.Vitals = judgeVitals(before, found, r.m.now())
 	if events := vitalEvents(before, s.health.Vitals, s.name); len(events) > 0 {
 		r.events, r.dirty[s.name] = append(r.events, events...), true
@@ -148,6 +149,19 @@ func (m *Monitor) Vitals() map[string]*model.SiteVitals {
 		}
 	}
 	return all
+}
+
+// Written returns what a site has last reported about writes to a claim (tunnel.GuardReport.Written), and a time before
+// that report. Only the leader knows it.
+func (m *Monitor) Written(cluster, claim string) (written string, at time.Time) {
+	if r := m.running.Load(); r != nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if e := r.entries[cluster]; e != nil {
+			return e.written[claim], e.writtenAt
+		}
+	}
+	return "", time.Time{}
 }
 
 // LearnVitals gives View the leader's Vitals, on a node that does not lead.

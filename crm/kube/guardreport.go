@@ -41,7 +41,7 @@ func (n *Namespace) AskGuard(ctx context.Context, pod string) (tunnel.GuardRepor
 // boundedReport bounds the texts of a report, because a site may lie.
 func boundedReport(r tunnel.GuardReport) tunnel.GuardReport {
 	d := r.Disk
-	r.VolumeID = shorten(oneLine(r.VolumeID))
+	r.VolumeID, r.Written = shorten(oneLine(r.VolumeID)), shorten(oneLine(r.Written))
 	r.Disk = model.UnitDisk{
 		Sync: oneOf(d.Sync, model.SyncAlways, model.SyncPeriodic), Full: oneOf(d.Full, model.FullNow, model.FullEarlier),
 		Reason: shorten(oneLine(d.Reason)), Message: shorten(oneLine(d.Message)), ServesObjects: d.ServesObjects, GridHangs: d.GridHangs,

@@ -45,7 +45,7 @@ func (n *Namespace) GatherVitals(ctx context.Context, own *model.SiteDisk) tunne
 	ctx, cancel := context.WithTimeout(ctx, gatherTimeout)
 	defer cancel()
 	guarded, err := selected[pod](ctx, n, pods, guardLabel)
-	v := tunnel.Vitals{Disk: own, Partial: err != nil, EvictedFor: n.evictedFor(ctx)}
+	v := tunnel.Vitals{Disk: own, Partial: err != nil, EvictedFor: n.evictedFor(ctx), Written: map[string]string{}}
 	if crms, _ := n.crmPods(ctx); len(crms) > 0 && len(crms[0].Spec.Containers) > 0 {
 		v.Images.CRM = crms[0].Spec.Containers[0].Image
 	}
@@ -53,6 +53,9 @@ func (n *Namespace) GatherVitals(ctx context.Context, own *model.SiteDisk) tunne
 		if report == nil {
 			v.Partial = true
 			continue
+		}
+		if report.Written != "" {
+			v.Written[guarded[i].Spec.claim()] = report.Written
 		}
 		// The leader knows of its own deliveries, and a look at each unit would cost more bytes than they do.
 		report.Disk.Published = ""

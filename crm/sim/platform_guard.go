@@ -33,7 +33,11 @@ func (s *Sim) serveGuard(ctx context.Context, grid platform.Process, conn io.Rea
 		return
 	}
 	disk, space, id, err := grid.Guard()
-	if err != nil || json.NewEncoder(conn).Encode(tunnel.GuardReport{Disk: disk, Space: space, VolumeID: id, KnowsMarks: grid.GuardKnowsMarks()}) != nil {
+	report := tunnel.GuardReport{Disk: disk, Space: space, VolumeID: id, KnowsMarks: grid.GuardKnowsMarks(), KnowsChanges: grid.GuardKnowsMarks()}
+	if note, written := grid.Note(); note != "" {
+		report.Written = fmt.Sprint(written)
+	}
+	if err != nil || json.NewEncoder(conn).Encode(report) != nil {
 		return
 	}
 	if question[0] != tunnel.AskObjects || !disk.ServesObjects {
@@ -83,6 +87,17 @@ func (g guardSource) Ledger() string {
 
 func (g guardSource) SetLedger(text string) error { return asGridError(g.grid.SetLedger(text)) }
 
+func (g guardSource) Note() string {
+	text, _ := g.grid.Note()
+	return text
+}
+
+func (g guardSource) SetNote(text string) error { return asGridError(g.grid.SetNote(text)) }
+
+func (g guardSource) Changes(ctx context.Context, of guarded.Shard, _ uint64) (guarded.Snapshot, error) {
+	return g.Snapshot(ctx, of)
+}
+
 func (g guardSource) Spool(of guarded.Shard, batch []model.Object) error {
 	records := make([]platform.Record, len(batch))
 	for i, o := range batch {
@@ -92,7 +107,7 @@ func (g guardSource) Spool(of guarded.Shard, batch []model.Object) error {
 }
 
 func (g guardSource) Open(_ context.Context, of guarded.Shard) (objects.Shard, error) {
-	shard := localShard{g, g.grid.Shard(of.Collection, of.Partition)}
+	shard := localShard{guardSource: g, of: g.grid.Shard(of.Collection, of.Partition)}
 	_, err := shard.of.GetValue("probe", "probe")
 	return shard, asGridError(err)
 }
@@ -101,14 +116,20 @@ func (g guardSource) Snapshot(_ context.Context, of guarded.Shard) (guarded.Snap
 	if g.sim.faults.get().UnknownFiles {
 		return nil, fmt.Errorf("%w: %s has an unknown format", guarded.ErrUnreadable, of.Folder)
 	}
-	return localShard{g, g.grid.Shard(of.Collection, of.Partition)}, nil
+	shard := g.grid.Shard(of.Collection, of.Partition)
+	last, err := shard.LastWrite()
+	return localShard{g, shard, last}, asGridError(err)
 }
 
 // localShard implements objects.Shard and guarded.Snapshot. Unlike a real snapshot, it shows later writes too.
 type localShard struct {
 	guardSource
 	of platform.Shard
+	// last is the number of the last write before the snapshot.
+	last uint64
 }
+
+func (l localShard) Position() (uint64, bool) { return l.last, false }
 
 func (localShard) Close() {}
 
@@ -121,7 +142,7 @@ func (l localShard) Scan(first string, visit func(guarded.Stored) error) error {
 		for _, r := range page {
 			o := objectOf(r.ID, r.Contents)
 			if err := visit(guarded.Stored{
-				Object: o, Exists: !r.Deleted, IsTooLarge: o.Size() > model.MaxObjectBytes, Version: uint64(r.Version), EntryCount: uint64(len(o.Entries)), Sequence: r.Write,
+				Object: o, Exists: !r.Deleted, IsDeleted: r.Deleted, IsTooLarge: o.Size() > model.MaxObjectBytes, Version: uint64(r.Version), EntryCount: uint64(len(o.Entries)), Sequence: r.Write,
 			}); err != nil {
 				return err
 			}

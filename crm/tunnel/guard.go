@@ -38,6 +38,11 @@ type GuardReport struct {
 	VolumeID string `json:"volume_id,omitempty"`
 	// KnowsMarks means that the guard serves and restores the objects of model.Object.IsMarked. That of release 0.12 does not.
 	KnowsMarks bool `json:"knows_marks,omitempty"`
+	// KnowsChanges means that it reads changes, as it does from release 0.13 on.
+	KnowsChanges bool `json:"knows_changes,omitempty"`
+	// Written stays the same only while the data grid writes nothing. It is empty just after a write, and on a volume
+	// whose changes were never collected.
+	Written string `json:"written,omitempty"`
 }
 
 // VitalsPath answers a GET with Vitals, in less than 1 KB. An agent of release 0.10 or earlier answers 404.
@@ -53,4 +58,6 @@ type Vitals struct {
 	Images model.SiteImages `json:"images,omitzero"`
 	// Guards is a digest of the Disk in all reports, or 0 without guards. So its size does not grow with the units.
 	Guards uint64 `json:"guards,omitempty"`
+	// Written has GuardReport.Written by claim, unless that is empty. So an idle site is not asked for its changes.
+	Written map[string]string `json:"written,omitempty"`
 }

@@ -20,6 +20,8 @@ type Output struct {
 	Slow func()
 	// FellBack is told why the export has to list the objects through the data grid, although that has a guard.
 	FellBack func(why error)
+	// Reached is told the position of the export. Its epoch is empty if no changes are collected from the volume.
+	Reached func(Position)
 	// LeftOut is told of objects that no attempt could read. If it is nil, they fail the export.
 	LeftOut func(*LeftOutError)
 }

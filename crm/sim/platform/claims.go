@@ -57,6 +57,8 @@ type claim struct {
 	folders map[string]*folder
 	// ledger is the guard's file about publications.
 	ledger string
+	// note is its file about changes.
+	note string
 	// replaced counts how often its disk was replaced.
 	replaced int
 }
@@ -169,5 +171,5 @@ func (c *Cluster) empty(v *claim) {
 		}
 		c.platform.lost[f.collection] = lost
 	}
-	v.folders, v.ledger = map[string]*folder{}, ""
+	v.folders, v.ledger, v.note = map[string]*folder{}, "", ""
 }

@@ -95,6 +95,49 @@ func (g Process) SetLedger(text string) error {
 	})
 }
 
+// Note returns the guard's file about changes. If there is one, written is the number of the data grid's last write.
+func (g Process) Note() (text string, written uint64) {
+	_ = g.do(func() error { // SetNote reports that the process has ended
+		if g.pod.claim != nil && g.pod.claim.note != "" {
+			text = g.pod.claim.note
+			for _, s := range g.pod.grid {
+				written = max(written, s.lastWrite(func(address) bool { return true }))
+			}
+		}
+		return nil
+	})
+	return text, written
+}
+
+// SetNote replaces that file.
+func (g Process) SetNote(text string) error {
+	return g.do(func() error {
+		if g.pod.claim == nil {
+			return ErrEnded
+		}
+		g.pod.claim.note = text
+		return nil
+	})
+}
+
+// LastWrite returns the highest Record.Write of a shard.
+func (h Shard) LastWrite() (last uint64, _ error) {
+	err := h.do(func(s *share) error {
+		last = s.lastWrite(func(at address) bool { return at.partition == h.partition })
+		return nil
+	})
+	return last, err
+}
+
+func (s *share) lastWrite(counts func(address) bool) (last uint64) {
+	for at, o := range s.objects {
+		if counts(at) {
+			last = max(last, o.last)
+		}
+	}
+	return last
+}
+
 // Record is what a guard would find of an id in the files. Write grows with each change.
 type Record struct {
 	Contents

@@ -85,6 +85,7 @@ type savedClaim struct {
 	Deleted  time.Time
 	Folders  map[string]savedFolder
 	Ledger   string `json:",omitempty"`
+	Note     string `json:",omitempty"`
 }
 
 type savedFolder struct {
@@ -195,7 +196,7 @@ func (c *Cluster) save(objects *stores) savedCluster {
 		all.Deployments = append(all.Deployments, one)
 	}
 	for _, v := range c.claims {
-		one := savedClaim{savedResource: v.save(), Deleted: v.deleted, Ledger: v.ledger, Replaced: v.replaced, Folders: map[string]savedFolder{}}
+		one := savedClaim{savedResource: v.save(), Deleted: v.deleted, Ledger: v.ledger, Note: v.note, Replaced: v.replaced, Folders: map[string]savedFolder{}}
 		for name, f := range v.folders {
 			one.Folders[name] = savedFolder{f.collection, objects.add(f.objects), f.locked}
 		}

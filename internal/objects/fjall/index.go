@@ -43,11 +43,14 @@ func (r *run) key(e entry) []byte {
 
 func (r *run) bytes() int { return len(r.entries)*entryBytes + len(r.keys) }
 
-// add adds the batch that was just read.
-func (r *run) add(j *journalReader) error {
+// add adds the batch that was just read. keep is Options.Keep.
+func (r *run) add(j *journalReader, keep func([]byte, uint64) bool) error {
 	for _, it := range j.items {
 		if it.keyspace != ownKeyspace || it.kind > kindTombstone {
 			return unknown("a record of kind %d in keyspace %d", it.kind, it.keyspace)
+		}
+		if keep != nil && !keep(it.key, j.sequence) {
+			continue
 		}
 		r.entries = append(r.entries, entry{
 			sequence: j.sequence, at: it.at, size: uint32(len(it.whole)), sum: uint32(xxh3.Hash(it.whole)),
@@ -80,15 +83,20 @@ func (x *indexer) index(ctx context.Context, j *journal) error {
 		x.keep(j, r)
 		reader.at, x.least = r.end, r.last+1
 	}
-	for more := true; more; {
+	for more, batches := true, 0; more; batches++ {
+		keep := x.Keep
+		if batches < 2 { // sorted needs the first two
+			keep = nil
+		}
 		var err error
 		if more, err = reader.next(ctx); more {
 			// No checksum covers a sequence number, so its neighbours must vouch for it.
 			if reader.sequence < x.least && !(x.Salvage && reader.isTorn) {
 				return damaged("the batch before offset %d is out of order", reader.at)
 			}
-			x.least, err = reader.sequence+1, open.add(&reader)
+			x.least, err = reader.sequence+1, open.add(&reader, keep)
 		}
+		x.next = max(x.next, x.least)
 		if x.IndexBytes < x.indexBytes+open.bytes() {
 			err = ErrBudget
 		}

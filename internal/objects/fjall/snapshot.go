@@ -24,6 +24,9 @@ type Options struct {
 	// Earlier may be a snapshot of the same database, even a closed one, if the writer has not restarted since. The
 	// new snapshot shares its index.
 	Earlier *Snapshot
+	// Keep may choose the records of the journals that are indexed. Scan is then right only for the keys whose
+	// records it has all kept, and the snapshot can't be an Earlier one.
+	Keep func(key []byte, sequence uint64) bool
 }
 
 // Snapshot is a database at one moment. It keeps its files open, so it outlasts flushes and compactions. It is safe
@@ -33,7 +36,9 @@ type Snapshot struct {
 	journals []*journal
 	tables   []*table
 	// unflushed is the lowest sequence number above all those in the tables.
-	unflushed  uint64
+	unflushed uint64
+	// next is the same for the journals.
+	next       uint64
 	indexBytes int
 	isTorn     bool
 }

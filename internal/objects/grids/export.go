@@ -121,6 +121,9 @@ func (m *Map) WriteExport(ctx context.Context, shards []*HeldShard, file *object
 			return err
 		}
 	}
+	if m.output.Reached != nil {
+		m.output.Reached(differences.Position())
+	}
 	return cmp.Or(m.Confirm(ctx), exporter.Err())
 }
 

@@ -23,10 +23,10 @@ const smallVolume = 16 << 20
 type way struct {
 	isChosen bool
 	// guard is nil if the calls go to the data grid. The rest is from the guard's report.
-	guard               *guarded.Client
-	wasFull, knowsMarks bool
-	held                int64
-	ledger              string
+	guard                             *guarded.Client
+	wasFull, knowsMarks, knowsChanges bool
+	held                              int64
+	ledger, written                   string
 }
 
 // chooseWay connects to the guard of a data grid, if that serves objects. A guard that is down or silent is an
@@ -47,6 +47,7 @@ func (m *Map) chooseWay(ctx context.Context, g *Grid) error {
 		return conn.Close()
 	}
 	g.wasFull, g.knowsMarks, g.held, g.ledger = report.Disk.Full != "", report.KnowsMarks, report.Held, report.Disk.Published
+	g.knowsChanges, g.written = report.KnowsChanges, report.Written
 	g.guard = guarded.Connect(conn, guarded.Config{
 		Slow: func() {
 			if m.output.Slow != nil {

@@ -14,6 +14,7 @@ func (j *job) export(ctx context.Context) error {
 	if len(j.Ranges) == 0 || j.Ranges[len(j.Ranges)-1].Last != "" {
 		return violation("the ranges do not cover all ids")
 	}
+	position := j.positionOfExport()
 	differing, err := j.compareRanges(ctx)
 	if err := cmp.Or(err, j.flush()); err != nil {
 		return err
@@ -30,7 +31,7 @@ func (j *job) export(ctx context.Context) error {
 	if err := j.verify(ctx, append(vanished, j.drawn.ids...)); err != nil {
 		return err
 	}
-	return j.tell(kindAnswer, nil)
+	return j.tell(kindAnswer, position)
 }
 
 // compareRanges says of each range whether it differs, and returns those that do.

@@ -33,6 +33,7 @@ type Export struct {
 
 	// Each step reads the base at its own pace.
 	summing, hashing, copying *baseCursor
+	position                  objects.Position
 }
 
 func (e *Export) named(shard Shard) string {
@@ -76,8 +77,30 @@ func (c *Client) Export(ctx context.Context, e *Export, shard int) error {
 			}
 		}
 		hashing.Wait()
-		return cmp.Or(r.tell(kindVanished, r.vanished.ids), r.expectJSON(kindAnswer, new(any)))
+		var at reached // a guard of release 0.12 sends null
+		if err := cmp.Or(r.tell(kindVanished, r.vanished.ids), r.expectJSON(kindAnswer, &at)); err != nil {
+			return err
+		}
+		e.reach(r.Shard, at)
+		return nil
 	})
+}
+
+func (e *Export) reach(shard Shard, at reached) {
+	if e.position.Shards == nil {
+		e.position.Epoch = printable(at.Epoch)
+	}
+	if at.Epoch == e.position.Epoch {
+		e.position.Shards = with(e.position.Shards, objects.ShardKey(shard.Collection, shard.Partition), at.Next)
+	}
+}
+
+// Position returns that of a whole export. Its epoch is empty unless all shards were in the same one.
+func (e *Export) Position() objects.Position {
+	if len(e.position.Shards) != len(e.Shards) {
+		return objects.Position{}
+	}
+	return e.position
 }
 
 // receiver builds the lines of one shard from the base and from what the guard sends.

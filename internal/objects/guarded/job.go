@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
@@ -17,6 +18,7 @@ type job struct {
 	request
 	source     Source
 	deliveries *deliveries
+	noting     *sync.Mutex
 	grid       objects.Shard
 	files      Snapshot
 	// drawn has some of the ids that were read.

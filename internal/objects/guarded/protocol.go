@@ -29,10 +29,15 @@ const (
 	kindKeep, kindMissing, kindCounted = 'K', 'M', 'C'
 	// In both directions: the line of an object.
 	kindLine = 'L'
+	// From the guard, among changes: the line of an object that is deleted.
+	kindDeleted = 'D'
 )
 
 // The operations of a request.
 const opList, opGet, opExport, opDigest, opImport, opLoad = "list", "get", "export", "digest", "import", "load"
+
+// opChanges needs a guard whose report has KnowsChanges.
+const opChanges = "changes"
 
 // These are the steps of a delivery.
 const opBegin, opCompare, opMerge, opFinish = "begin", "compare", "merge", "finish"
@@ -82,6 +87,10 @@ type request struct {
 	Named  string    `json:"named,omitempty"`
 	Ranges []idRange `json:"ranges,omitempty"`
 	Salt   string    `json:"salt,omitempty"`
+	// These are of an objects.ChangeRead.
+	Epoch  string `json:"epoch,omitempty"`
+	After  uint64 `json:"after,omitempty"`
+	Begins bool   `json:"begins,omitempty"`
 	delivery
 }
 

@@ -30,6 +30,8 @@ type Source interface {
 	Open(ctx context.Context, shard Shard) (objects.Shard, error)
 	// Snapshot has each write that the data grid has acknowledged before. The caller must close it.
 	Snapshot(ctx context.Context, shard Shard) (Snapshot, error)
+	// Changes is Snapshot for a reader that needs only the ids with a record from a sequence number on.
+	Changes(ctx context.Context, shard Shard, since uint64) (Snapshot, error)
 	// Spool keeps objects on the volume, until a restore has them added to the files before the data grid starts.
 	Spool(shard Shard, batch []model.Object) error
 	// LacksRoom reports whether the files that snapshots keep open are in the way.
@@ -38,12 +40,17 @@ type Source interface {
 	// the data grid has acknowledged.
 	Ledger() string
 	SetLedger(text string) error
+	// Note and SetNote do the same for the note about changes, also on a full disk.
+	Note() string
+	SetNote(text string) error
 }
 
 // Snapshot is what the files of a shard hold at one moment.
 type Snapshot interface {
 	// Scan calls visit for each id that the files know, in order from an id on, until visit returns an error.
 	Scan(first string, visit func(Stored) error) error
+	// Position returns the lowest sequence number above all its writes. isTorn means that a restart drops some of them.
+	Position() (next uint64, isTorn bool)
 	Close()
 }
 
@@ -52,6 +59,8 @@ type Stored struct {
 	model.Object
 	// Exists is false for an object that is deleted, or not yet created. A deleted one may have entries again.
 	Exists bool
+	// IsDeleted means that its metadata says so.
+	IsDeleted bool
 	// IsContinued means that the files also have entries of an id that continues this one with a zero byte.
 	IsContinued bool
 	// InDoubt means that only the data grid knows the content, as in the middle of a write. IsSalvaged means that
@@ -59,7 +68,7 @@ type Stored struct {
 	InDoubt, IsSalvaged bool
 	// IsTooLarge means that it exceeds model.MaxObjectBytes, and that Object lacks entries.
 	IsTooLarge bool
-	// Version and EntryCount are those of a listing. Sequence grows with each write to the id.
+	// Version and EntryCount are those of a listing. Sequence is the lowest number above all writes to the id.
 	Version, EntryCount, Sequence uint64
 }
 
@@ -70,6 +79,8 @@ type Server struct {
 	stop       context.CancelFunc
 	running    sync.WaitGroup
 	deliveries deliveries
+	// noting is held from reading the note to writing it.
+	noting sync.Mutex
 
 	// mu guards the fields below.
 	mu       sync.Mutex
@@ -166,7 +177,7 @@ func (s *Server) answerAll(ctx context.Context, stream *resumable.Stream) {
 }
 
 func (s *Server) answer(ctx context.Context, w *wire) error {
-	j := &job{wire: w, source: s.source, deliveries: &s.deliveries}
+	j := &job{wire: w, source: s.source, deliveries: &s.deliveries, noting: &s.noting}
 	payload, err := w.expect(kindRequest, maxRequest)
 	if err != nil {
 		return err
@@ -190,6 +201,8 @@ func (s *Server) answer(ctx context.Context, w *wire) error {
 		return j.write(ctx)
 	case opCompare:
 		return j.compareGroups(ctx)
+	case opChanges:
+		return j.changes(ctx)
 	}
 	read := map[string]func(context.Context) error{opList: j.list, opGet: j.get, opDigest: j.digest, opExport: j.export}[j.Op]
 	if read == nil {

@@ -33,8 +33,8 @@ type world struct {
 	conn               atomic.Value
 	isOffline, isShort atomic.Bool
 	// onLine is called before each line of an export.
-	onLine func(count int)
-	ledger string
+	onLine       func(count int)
+	ledger, note string
 
 	mu            sync.Mutex
 	files, served map[string]contents
@@ -46,6 +46,13 @@ type world struct {
 type contents map[string]Stored
 
 func (contents) Close() {}
+
+func (c contents) Position() (next uint64, isTorn bool) {
+	for _, o := range c {
+		next, isTorn = max(next, o.Sequence), isTorn || o.IsSalvaged
+	}
+	return next, isTorn
+}
 
 func (c contents) Scan(first string, visit func(Stored) error) error {
 	if o, is := c[first]; is { // most scans end here, and need no sorting
@@ -118,7 +125,7 @@ func (w *world) put(folder, id string, size int) {
 		data[i] = byte(w.random.Uint32())
 	}
 	w.writes++
-	o := Stored{Object: model.Object{ID: id, Entries: map[string]model.ObjectValue{"v": {Data: data}}}, Exists: size > 0, Sequence: w.writes}
+	o := Stored{Object: model.Object{ID: id, Entries: map[string]model.ObjectValue{"v": {Data: data}}}, Exists: size > 0, IsDeleted: size == 0, Sequence: w.writes}
 	w.files[folder][id], w.served[folder][id] = o, o
 }
 

@@ -104,6 +104,7 @@ func (o *object) add(key []byte, r fjall.Record) bool {
 		return true
 	case string(key) == metadataKey && len(r.Value) >= metadataBytes:
 		o.Version, o.Exists, o.settled = binary.LittleEndian.Uint64(r.Value), r.Value[deletedAt] == 0, r.Sequence+1
+		o.IsDeleted = !o.Exists
 		return r.Value[deletedAt] <= 1
 	case string(key) == triggersKey:
 		var triggers model.ObjectTriggers

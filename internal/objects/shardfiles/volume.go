@@ -91,6 +91,9 @@ func (s snapshot) Scan(first string, visit func(guarded.Stored) error) error {
 	return scan(s.files, first, visit)
 }
 
+// Position implements guarded.Snapshot.
+func (s snapshot) Position() (next uint64, isTorn bool) { return s.files.Next(), s.files.IsTorn() }
+
 // Close implements guarded.Snapshot. The index stays for the next page, until another shard is opened.
 func (s snapshot) Close() {
 	s.files.Close()
