@@ -4148,9 +4148,9 @@ components:
     restartForce: {name: force, in: query, schema: {type: boolean}, description: "Restarts the data grid although it has run on after its volume was full. That may delete the writes since then, so the request is otherwise refused with 409."}
     callPartition: {name: partition, in: query, schema: {type: integer, minimum: 0, default: 0}, description: "The partition number, as in the path of a request to the platform's gateway."}
     objectCluster: {name: cluster, in: query, schema: {type: string}, description: "If this cluster holds a partition, use its copy and no other. Required if several clusters hold the same partition and do not replicate it to each other."}
-    backupId: {name: id, in: path, required: true, schema: {type: string}, description: "The ID of a backup, `latest`, or a name such as `before-7` for the backup that was made just before that revision. After a restore, `latest` is the restored backup until the cluster has a newer one."}
+    backupId: {name: id, in: path, required: true, schema: {type: string}, description: "The ID of a backup, or a name: `latest`, which includes the collected changes; a time in RFC 3339; `replaced`; or `before-7` for the backup that was made just before that revision. After a restore, `latest` is the restored backup until the cluster has a newer one."}
     restoreCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster whose objects are restored. A deployment that runs everywhere needs it for a change."}
-    restoredBackup: {name: backup, in: query, required: true, schema: {type: string}, description: "The ID of a backup, `latest`, or a name such as `before-7`."}
+    restoredBackup: {name: backup, in: query, required: true, schema: {type: string}, description: "The ID of a backup, `latest`, a time in RFC 3339, `replaced`, or a name such as `before-7`."}
     publicationName: {name: publication, in: path, required: true, schema: {type: string}, description: "The name of the publication: up to 63 characters of `a-z0-9._-`."}
     publicationCluster: {name: cluster, in: query, schema: {type: string}, description: "Count and name only this site."}
     publicationSelector: {name: selector, in: query, schema: {type: string}, description: "A label selector of Kubernetes, such as `region=north`. Without it, a publication keeps its selector, and a new one goes to all sites."}
@@ -6253,6 +6253,14 @@ components:
           type: boolean
           description: 'If true, each cluster is backed up just before a release or a catch-up changes it. A cluster whose backup fails is left behind until one succeeds. A unit that is down gets its change without one. A backup is also tried before the deployment leaves a cluster.'
           x-default: 'false'
+        changes:
+          type: boolean
+          description: 'If true, the leader collects the changed objects of each site every minute. A warehouse can read them at the destination, and a restore includes them. It needs a class on a volume, with a guard.'
+          x-default: 'false'
+        keep_changes:
+          type: string
+          description: 'How far back a restore to a time can go, and at least `1h`. The changes stay for one `interval` longer, and so does one backup of each day.'
+          x-default: '168h'
     ObjectBackup:
       type: object
       description: 'A backup of a deployment''s objects that is whole, and was read back.'
@@ -6269,6 +6277,8 @@ components:
         left: {type: boolean, description: 'True if the deployment was about to leave the cluster, as in a drain. If it returns with a newer revision, that becomes `before`.'}
         replaced: {type: boolean, description: 'True if it has the objects that a restore replaced. Retention never removes it, and `latest` passes over it.'}
         rescued: {type: boolean, description: "True if the leader made the backup because the volume had been full. Retention never removes it."}
+        merged: {type: boolean, description: "True if a node has made it of an earlier backup and the changes since then. `created_at` is the time of the last change."}
+        changes_until: {type: string, format: date-time, description: "How far the collected changes reach. Only the newest backup of a cluster has it, in a list."}
         published: {type: integer, description: "The number of objects in the publications that the cluster was to have at that time."}
         pinned: {type: boolean, description: 'True if a later backup had less than half of its objects. Retention never removes it.'}
         damaged: {type: boolean, description: 'True if each of its copies has an empty file, or was found to differ from its checksum. It does not count towards `keep`.'}

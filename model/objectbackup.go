@@ -15,13 +15,17 @@ type BackupPolicy struct {
 	Keep *uint32 `json:"keep,omitempty"`
 	// BeforeChange backs up each cluster just before a release or a catch-up changes it.
 	BeforeChange bool `json:"before_change,omitempty" since:"0.10"`
+	// Changes collects the changed objects of each site every minute. KeepChanges is for how long they are kept.
+	Changes     bool      `json:"changes,omitempty" since:"0.13"`
+	KeepChanges *Duration `json:"keep_changes,omitempty" since:"0.13"`
 }
 
 // Limits and defaults of a BackupPolicy.
 const (
-	MinBackupInterval = time.Hour
-	MaxBackupsKept    = 60
-	defaultKept       = 7
+	MinBackupInterval  = time.Hour
+	MaxBackupsKept     = 60
+	defaultKept        = 7
+	defaultChangesKept = 7 * 24 * time.Hour
 )
 
 // Kept returns Keep or its default. p may be nil.
@@ -31,6 +35,9 @@ func (p *BackupPolicy) Kept() int {
 	}
 	return int(*p.Keep)
 }
+
+// ChangesKept returns KeepChanges or its default.
+func (p *BackupPolicy) ChangesKept() time.Duration { return p.KeepChanges.Or(defaultChangesKept) }
 
 func (c *checker) backup(p *BackupPolicy) {
 	if p == nil {
@@ -48,10 +55,28 @@ func (c *checker) backup(p *BackupPolicy) {
 	if p.Kept() < 1 || p.Kept() > MaxBackupsKept {
 		c.reportAt("keep", "must be from 1 to %d, got %d", MaxBackupsKept, p.Kept())
 	}
+	if length, ok := c.duration("keep_changes", p.KeepChanges); ok && length < MinBackupInterval {
+		c.reportAt("keep_changes", "must be at least 1h, got %s", *p.KeepChanges)
+	}
 }
 
 // LatestBackup stands for the id of the newest ObjectBackup.
 const LatestBackup = "latest"
+
+// ReplacedBackup stands for the id of the newest ObjectBackup with Replaced.
+const ReplacedBackup = "replaced"
+
+// BackupTime returns the time in a name such as 2027-01-02T14:05:00Z, which stands for the objects as they were then.
+// It returns the zero time for any other name.
+func BackupTime(name string) time.Time {
+	at, _ := time.Parse(time.RFC3339, name)
+	return at
+}
+
+// IsBackupName reports whether a text stands for another backup in each cluster, and so is no id.
+func IsBackupName(text string) bool {
+	return text == LatestBackup || text == ReplacedBackup || BackupBefore(text) != 0 || !BackupTime(text).IsZero()
+}
 
 // BackupBefore returns the revision in a name such as before-7, which stands for the id of the newest ObjectBackup
 // with that Before. It returns 0 for any other name.
@@ -91,6 +116,10 @@ type ObjectBackup struct {
 	Replaced bool `json:"replaced,omitempty"`
 	// Rescued: the leader made it because the volume had been full, see FullEarlier. Retention never removes it.
 	Rescued bool `json:"rescued,omitempty"`
+	// Merged: a node has made it of an earlier backup and the changes since then. CreatedAt is the time of the last one.
+	Merged bool `json:"merged,omitempty"`
+	// ChangesUntil is how far the collected changes reach. Only the newest backup of a cluster has it, in a list.
+	ChangesUntil time.Time `json:"changes_until,omitzero"`
 	// Pinned: a later backup had less than half of its objects, so retention never removes it.
 	Pinned bool `json:"pinned,omitempty"`
 	// Damaged: each of its copies has an empty file, or was found to differ from its checksum.
@@ -106,6 +135,8 @@ func (b *ObjectBackup) Kind() string {
 		return "replaced"
 	case b.Rescued:
 		return "rescued"
+	case b.Merged:
+		return "merged"
 	case b.Before != 0:
 		return "before"
 	case b.Left:
@@ -157,6 +188,8 @@ const (
 	ReasonObjectBackupVanished = "ObjectBackupVanished"
 	// ReasonFilesUnreadable: a guard could not read the files of a small volume, so a backup asked the data grid.
 	ReasonFilesUnreadable = "FilesUnreadable"
+	// ReasonVolumeHistoryEnded: the changes of a site do not continue, because its volume is new or has gone back in time.
+	ReasonVolumeHistoryEnded = "VolumeHistoryEnded"
 	// ReasonObjectsLeftOut: a backup lacks objects that no further attempt could read.
 	ReasonObjectsLeftOut = "ObjectsLeftOut"
 )

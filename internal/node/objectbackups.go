@@ -34,7 +34,7 @@ func (s *Service) newArchive(destinations []objectbackups.Destination) *objectba
 func (s *Service) newScheduler(archive *objectbackups.Archive, inv *inventory.Inventory, orchestrator *control.Control, set *metrics.Set) *objectbackups.Scheduler {
 	return objectbackups.NewScheduler(objectbackups.Deps{
 		Archive: archive, Export: s.grids.ExportScheduled, Changed: orchestrator.Wake, Metrics: set,
-		Offline: offlineIn(inv), Made: s.noteObjectBackup,
+		Changes: s.grids.ReadChanges, Written: orchestrator.Monitor().Written, Offline: offlineIn(inv), Made: s.noteObjectBackup,
 	})
 }
 

@@ -231,6 +231,13 @@ spec:
                             before the deployment leaves a cluster. Default: false.
                             A change restarts nothing.'
                           type: boolean
+                        changes:
+                          description: 'If true, the leader collects the changed objects
+                            of each site every minute. A warehouse can read them at
+                            the destination, and a restore includes them. It needs
+                            a class on a volume, with a guard. Default: false. A change
+                            restarts nothing.'
+                          type: boolean
                         interval:
                           description: The time between two backups, such as `24h`,
                             and at least `1h`. The control plane chooses the time
@@ -247,6 +254,12 @@ spec:
                           maximum: 4294967295
                           minimum: 0
                           type: integer
+                        keep_changes:
+                          description: 'How far back a restore to a time can go, and
+                            at least `1h`. The changes stay for one `interval` longer,
+                            and so does one backup of each day. Default: 168h. A change
+                            restarts nothing. Write a string or a number.'
+                          x-kubernetes-preserve-unknown-fields: true
                       type: object
                     class_key:
                       description: The `key` of the class to run. The full name, `PACKAGE.CLASS`,

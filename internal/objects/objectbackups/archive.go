@@ -60,6 +60,7 @@ func (a *Archive) List(ctx context.Context, key, cluster string) (all []Backup, 
 				first := &all[i]
 				first.destinations, first.Files, first.Pinned = append(first.destinations, d), append(first.Files, b.Files...), first.Pinned || b.Pinned
 				first.Damaged, first.marked = first.Damaged && b.Damaged, first.marked || b.marked
+				first.marks = append(first.marks, b.marks...)
 				if first.awaitsReturn() { // that destination may have missed the return
 					first.Before, first.returnedTo = b.Before, b.returnedTo
 				}

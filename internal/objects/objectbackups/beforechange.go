@@ -71,7 +71,7 @@ func (s *Scheduler) tryBefore(ctx context.Context, turn *objects.Turn, key, clus
 
 // backUpNow makes a backup outside the schedule, and returns its id. One destination is enough.
 func (s *Scheduler) backUpNow(ctx context.Context, turn *objects.Turn, subject *Subject, like model.ObjectBackup) (string, error) {
-	export := s.export(subject, like.Cluster, func() { turn.StepAside() })
+	export := s.deps.export(subject, like.Cluster, func() { turn.StepAside() })
 	b, _, err := s.deps.Archive.backUp(ctx, subject, like, s.deps.Archive.Destinations, export)
 	if len(b.destinations) == 0 {
 		return "", err

@@ -25,18 +25,22 @@ func (a *Archive) Check(ctx context.Context, b Backup) (export func(context.Cont
 			}
 			return func(ctx context.Context, w io.Writer) error { return unpack(ctx, folder, b.dataName(), w) }, nil
 		}
-		a.Logger.Warn("cannot read a backup of objects", "destination", folder.String(), "id", b.ID, "err", err)
-		switch {
-		case errors.Is(err, errDiffers):
-			err = model.Errorf(model.CodeConflict, "backup %s is damaged: its file at %s does not match its checksum; choose another backup", b.ID, d.Setting)
-			a.markDamaged(ctx, d, b)
-		case backups.IsArchived(err):
-			err = model.Errorf(model.CodeConflict, "backup %s is in an archive of %s, such as Glacier; an operator must restore its files there first", b.ID, d.Setting)
-		default:
-			err = d.failure(err)
-		}
+		err = a.explainCopy(ctx, d, b, err)
 	}
 	return nil, err
+}
+
+// explainCopy returns the error for users after checkCopy has failed, and marks a damaged copy.
+func (a *Archive) explainCopy(ctx context.Context, d Destination, b Backup, err error) error {
+	a.Logger.Warn("cannot read a backup of objects", "destination", d.in(b.folder).String(), "id", b.ID, "err", err)
+	switch {
+	case errors.Is(err, errDiffers):
+		a.markDamaged(ctx, d, b)
+		return model.Errorf(model.CodeConflict, "backup %s is damaged: its file at %s does not match its checksum; choose another backup", b.ID, d.Setting)
+	case backups.IsArchived(err):
+		return model.Errorf(model.CodeConflict, "backup %s is in an archive of %s, such as Glacier; an operator must restore its files there first", b.ID, d.Setting)
+	}
+	return d.failure(err)
 }
 
 // checkCopy copies the compressed export, and returns errDiffers if that or its receipt is damaged.

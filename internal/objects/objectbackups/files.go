@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -27,6 +28,10 @@ import (
 //	ID.rejected-CONTENT            exists if the revision that followed was rejected; CONTENT is its template, or its group's
 //	ID.replaced                    exists if it has the objects that a restore replaced
 //	ID.rescued                     exists if it was made because the volume had been full
+//	ID.merged                      exists if it was made of an earlier backup and the changes since then
+//	ID.position                    exists if changes were collected from its volume, and has its objects.Position
+//	ID.first                       exists if an epoch of changes began with it
+//	ID.lost                        exists if it has the last objects that were collected before its volume was lost
 //	ID.published-OBJECTS           exists if publications with so many objects matched the cluster
 //	ID.damaged                     exists if a read has found that the export differs from its checksum
 //
@@ -42,6 +47,10 @@ const (
 	damagedSuffix   = ".damaged"
 	replacedSuffix  = ".replaced"
 	rescuedSuffix   = ".rescued"
+	mergedSuffix    = ".merged"
+	positionSuffix  = ".position"
+	firstSuffix     = ".first"
+	lostSuffix      = ".lost"
 	leftSuffix      = ".left-%d"
 	publishedSuffix = ".published-%d"
 	returnedSuffix  = ".returned-%d-%d"
@@ -90,8 +99,10 @@ type Backup struct {
 	returnedTo int64
 	// rejected is the content of the revision Before, if that was rejected.
 	rejected string
-	// marks has the names of the files that Archive.mark has written, and of that with publishedSuffix.
+	// marks has the names of the files that Archive.mark has written, and of the other files that no field shows.
 	marks []string
+	// position is set while the backup is made, or once its file was read.
+	position objects.Position
 	// folder is below rootFolder, at each of the destinations.
 	folder       string
 	destinations []Destination
@@ -100,6 +111,11 @@ type Backup struct {
 // Folder returns the place of the backup's files at each destination. It identifies the backup, together with its ID.
 func (b *Backup) Folder() string { return b.folder }
 
+// PrecedesLoss reports whether a backup is pinned as the last state of a volume that was lost, or went back in time.
+func (b *Backup) PrecedesLoss() bool { return b.Pinned && b.has(lostSuffix) }
+
+func (b *Backup) has(suffix string) bool { return slices.Contains(b.marks, b.ID+suffix) }
+
 // kindName returns the name of the file that marks the kind of a backup, or "" if the receipt says it all.
 func (b *Backup) kindName() string {
 	switch {
@@ -107,6 +123,8 @@ func (b *Backup) kindName() string {
 		return b.ID + replacedSuffix
 	case b.Rescued:
 		return b.ID + rescuedSuffix
+	case b.Merged:
+		return b.ID + mergedSuffix
 	case b.Left:
 		return b.ID + fmt.Sprintf(leftSuffix, b.leftWith)
 	case b.Before != 0:
@@ -242,6 +260,10 @@ func (b *Backup) readMark(suffix string) bool {
 		b.Replaced = true
 	case suffix == rescuedSuffix:
 		b.Rescued = true
+	case suffix == mergedSuffix:
+		b.Merged = true
+	case suffix == positionSuffix, suffix == firstSuffix, suffix == lostSuffix:
+		b.marks = append(b.marks, b.ID+suffix)
 	case model.BackupBefore(suffix[1:]) != 0:
 		b.Before = model.BackupBefore(suffix[1:])
 	case strings.HasPrefix(suffix, rejectedSuffix):

@@ -59,6 +59,10 @@ type keeper struct {
 	// report and failures are replaced under Scheduler.mu.
 	report   report
 	failures map[string]string
+	// The collector shares these under Scheduler.mu. behind says why sites need attention, and lag is the longest one.
+	mayHaveLast map[string]bool
+	behind      map[string]string
+	lag         time.Duration
 }
 
 // result is the outcome of an attempt.
@@ -76,6 +80,7 @@ func (k *keeper) run(ctx context.Context) {
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
 	listings, lists := make(chan listing, 1), false
+	startCollector := sync.OnceFunc(func() { work.Go(func() { k.collect(ctx) }) })
 	for stale := true; ; {
 		if stale || !lists && k.isListingDue() {
 			stale = !k.read(ctx)
@@ -87,6 +92,9 @@ func (k *keeper) run(ctx context.Context) {
 				if lists {
 					work.Go(func() { inTurn(ctx, k.listing, func(*objects.Turn) { listings <- k.list(ctx, next) }) })
 				}
+			}
+			if k.subject.Load().Backup.Changes {
+				startCollector()
 			}
 			if k.listed {
 				k.start(ctx, &work)
@@ -214,7 +222,7 @@ func (k *keeper) attempt(ctx context.Context, cluster string, slow func()) (shel
 	if len(due) == 0 {
 		return shelves, failed
 	}
-	b, _, err := archive.backUp(ctx, &pruning, model.ObjectBackup{Cluster: cluster}, due, k.export(s, cluster, slow))
+	b, _, err := archive.backUp(ctx, &pruning, model.ObjectBackup{Cluster: cluster}, due, k.deps.export(s, cluster, slow))
 	for _, d := range b.destinations {
 		list(slices.Index(archive.Destinations, d))
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -57,18 +58,24 @@ func (a *Archive) SaveReplaced(ctx context.Context, restore *storage.ObjectResto
 
 // backUp exports once, and stores the export at each destination. A failure at one does not affect the others. like
 // has the cluster and the kind of the backup.
-func (a *Archive) backUp(ctx context.Context, s *Subject, like model.ObjectBackup, to []Destination, export Export) (b Backup, warning string, failed error) {
+func (a *Archive) backUp(ctx context.Context, s *Subject, like model.ObjectBackup, to []Destination, export Export) (Backup, string, error) {
 	now := time.Now()
-	b = Backup{Owner: s.Owner, life: lifeOf(&s.Deployment), folder: s.folderOf(like.Cluster), ObjectBackup: like}
+	b := Backup{Owner: s.Owner, life: lifeOf(&s.Deployment), folder: s.folderOf(like.Cluster), ObjectBackup: like}
 	b.ID, b.CreatedAt, b.Project = newID(now), now.UTC().Truncate(time.Second), cmp.Or(s.Project, model.DefaultProject)
 	if b.Left {
 		b.leftWith = s.servedIn(b.Cluster)
 	}
+	return a.fill(ctx, s, b, to, export)
+}
+
+// fill is backUp for a backup that has its id and its place.
+func (a *Archive) fill(ctx context.Context, s *Subject, b Backup, to []Destination, export Export) (_ Backup, warning string, failed error) {
 	var fellBack error
 	var leftOut *objects.LeftOutError
 	earlier := &base{archive: a, folder: b.folder}
 	own, sum, err := a.pack(ctx, &b, export, objects.Output{
 		Base: earlier.fetch, Spool: a.Spool, FellBack: func(why error) { fellBack = why }, LeftOut: func(left *objects.LeftOutError) { leftOut = left },
+		Reached: func(at objects.Position) { b.position = at },
 	})
 	earlier.newest.close() // a destination on this disk may need its room
 	defer func() { earlier.end(own, len(b.destinations) > 0, failed) }()
@@ -77,6 +84,9 @@ func (a *Archive) backUp(ctx context.Context, s *Subject, like model.ObjectBacku
 	}
 	if b.Published, err = a.countPublished(ctx, s.Key, b.Cluster); err != nil {
 		return b, "", err
+	}
+	if b.position.Epoch != "" {
+		b.marks = append(b.marks, b.ID+positionSuffix)
 	}
 	for _, d := range to {
 		pinned, err := a.store(ctx, d, b, own.file, sum, s.wentBack(b.Cluster))
@@ -116,15 +126,29 @@ func (a *Archive) backUp(ctx context.Context, s *Subject, like model.ObjectBacku
 // pack compresses an export into a file, because S3 must know the size in advance. It fills in the size and the count
 // of b, and returns the file's SHA-256. After an error, the file has what has arrived.
 func (a *Archive) pack(ctx context.Context, b *Backup, export Export, to objects.Output) (_ spooled, sum string, _ error) {
-	hash := sha256.New()
-	own, err := a.spool(func(file io.Writer) (err error) {
-		packed, _ := gzip.NewWriterLevel(io.MultiWriter(file, hash), packingLevel) // the level is valid
+	own, sum, err := a.spoolPacked("", func(packed io.Writer) (err error) {
 		to.Writer = packed
 		b.Objects, err = export(ctx, to)
-		return cmp.Or(err, packed.Close())
+		return err
 	})
 	b.Size = own.size
+	return own, sum, err
+}
+
+// spoolPacked is spool for a text that is compressed, with a name in its header. It also returns the file's SHA-256.
+func (a *Archive) spoolPacked(name string, write func(io.Writer) error) (_ spooled, sum string, _ error) {
+	hash := sha256.New()
+	own, err := a.spool(func(file io.Writer) error {
+		packed, _ := gzip.NewWriterLevel(io.MultiWriter(file, hash), packingLevel) // the level is valid
+		packed.Name = name
+		return cmp.Or(write(packed), packed.Close())
+	})
 	return own, hex.EncodeToString(hash.Sum(nil)), err
+}
+
+// note stores a further file of a backup.
+func (a *Archive) note(ctx context.Context, d Destination, b Backup, suffix, text string) error {
+	return a.put(ctx, d, b.folder, b.ID+suffix, int64(len(text)), strings.NewReader(text))
 }
 
 // store uploads a backup, reads it back, and writes its receipt. The pins and marks precede the receipt, so that no
@@ -133,12 +157,10 @@ func (a *Archive) store(ctx context.Context, d Destination, b Backup, file io.Re
 	if err := a.put(ctx, d, b.folder, b.dataName(), b.Size, io.NewSectionReader(file, 0, b.Size)); err != nil {
 		return nil, err
 	}
-	note := func(name, text string) error {
-		return a.put(ctx, d, b.folder, name, int64(len(text)), strings.NewReader(text))
-	}
+	note := func(name, text string) error { return a.note(ctx, d, b, strings.TrimPrefix(name, b.ID), text) }
 	var earlier []Backup
 	err := verify(ctx, d.in(b.folder), b.dataName(), sum, io.Discard)
-	if err == nil && !b.Replaced {
+	if err == nil && !b.Replaced && !b.Merged {
 		earlier, _, err = d.scan(ctx, b.folder)
 	}
 	earlier = slices.DeleteFunc(earlier, Backup.isAside)
@@ -147,6 +169,10 @@ func (a *Archive) store(ctx context.Context, d Destination, b Backup, file io.Re
 	}
 	if err == nil && b.Published > 0 {
 		err = note(b.ID+fmt.Sprintf(publishedSuffix, b.Published), "The name of this file says how many objects were published to the cluster.\n")
+	}
+	if err == nil && b.position.Epoch != "" {
+		text, _ := json.Marshal(b.position) // it always encodes
+		err = note(b.ID+positionSuffix, string(text)+"\n")
 	}
 	if err == nil && b.kindName() != "" {
 		err = note(b.kindName(), "The name of this file says why the backup was made.\n")

@@ -48,10 +48,15 @@ func (k *keeper) publish() {
 // publishFailures passes the state of each cluster on, if its unit's record says something else.
 func (k *keeper) publishFailures(s *Subject) {
 	failures, isNews := map[string]string{}, false
+	k.mu.Lock()
+	behind := k.behind
+	k.mu.Unlock()
 	for _, one := range k.series {
 		switch {
 		case one.failure != nil:
 			failures[one.cluster] = withoutCluster(MessageOf(one.failure), one.cluster)
+		case behind[one.cluster] != "":
+			failures[one.cluster] = behind[one.cluster]
 		case !one.due(s):
 			failures[one.cluster] = ""
 		}

@@ -141,7 +141,7 @@ func beforeRejections(found []Backup, life string) map[string]Backup {
 
 // prune keeps as many intact backups up to newest as the policy says, and removes the older ones. It counts only those
 // of the same kind and deployment. Without a policy, it removes nothing. It spares a backup that is being restored,
-// and those of beforeRejections.
+// and those of beforeRejections and basesOf.
 func (a *Archive) prune(ctx context.Context, d Destination, s *Subject, newest Backup) error {
 	if s.Backup == nil {
 		return nil
@@ -158,12 +158,12 @@ func (a *Archive) prune(ctx context.Context, d Destination, s *Subject, newest B
 	}
 	earlier, _ := slices.BinarySearchFunc(found, newest, oldestFirst)
 	_ = a.mark(ctx, d, s, found[:earlier]) // a full disk must be pruned, and the keeper tries again
-	keep, clean := s.Backup.Kept(), beforeRejections(found, newest.life)
+	keep, clean, bases := s.Backup.Kept(), beforeRejections(found, newest.life), basesOf(s, found)
 	for _, b := range slices.Backward(found) {
 		switch {
 		case b.Pinned, b.Rescued, clean[b.rejected].ID == b.ID:
 		case b.ID > newest.ID || b.Kind() != newest.Kind() || b.life != newest.life:
-		case keep == 0 && slices.Contains(restored, b.ID):
+		case keep == 0 && (slices.Contains(restored, b.ID) || bases[b.ID]):
 		case keep == 0:
 			names = append(names, b.fileNames()...)
 		case !b.Damaged:

@@ -23,6 +23,9 @@ type Deps struct {
 	Archive *Archive
 	// Export exports one of a Subject's Clusters. The code throttled means that another transfer goes first.
 	Export func(ctx context.Context, d *model.Deployment, units []model.UnitStatus, cluster string, to objects.Output) (int, error)
+	// Changes reads the changes of one of those clusters. Written is health.Monitor.Written.
+	Changes func(ctx context.Context, d *model.Deployment, units []model.UnitStatus, cluster string, read *objects.ChangeRead) error
+	Written func(cluster, claim string) (written string, at time.Time)
 	// Offline reports whether a cluster is known not to answer.
 	Offline func(cluster string) bool
 	// Changed is told of a deployment whose Report has changed. Made is told of each backup.
@@ -33,8 +36,8 @@ type Deps struct {
 
 // Scheduler makes the backups that deployments ask for, while its node leads.
 type Scheduler struct {
-	deps                             Deps
-	backingUp, beforeChange, listing objects.Turns
+	deps                                      Deps
+	backingUp, beforeChange, listing, reading objects.Turns
 	// sharedBefore has the keys of the deployments whose shared objects are being backed up before a change.
 	sharedBefore      sync.Map
 	succeeded, failed *metrics.Counter
@@ -47,10 +50,11 @@ type Scheduler struct {
 func NewScheduler(deps Deps) *Scheduler {
 	s := &Scheduler{
 		deps: deps, backingUp: objects.NewTurns(atOnce), listing: objects.NewTurns(atOnce), keepers: map[string]*keeper{},
-		beforeChange: objects.NewTurns(beforeChangeAtOnce),
-		succeeded:    deps.Metrics.NewCounter(metricRuns + `{result="ok"}`), failed: deps.Metrics.NewCounter(metricRuns + `{result="failed"}`),
+		beforeChange: objects.NewTurns(beforeChangeAtOnce), reading: objects.NewTurns(readsAtOnce),
+		succeeded: deps.Metrics.NewCounter(metricRuns + `{result="ok"}`), failed: deps.Metrics.NewCounter(metricRuns + `{result="failed"}`),
 	}
 	deps.Metrics.NewGauge(metricOverdue, s.overdue)
+	deps.Metrics.NewGauge(metricLag, s.longestLag)
 	return s
 }
 
@@ -84,6 +88,15 @@ func (s *Scheduler) overdue() (count float64) {
 		}
 	}
 	return count
+}
+
+func (s *Scheduler) longestLag() (seconds float64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, k := range s.keepers {
+		seconds = max(seconds, k.lag.Seconds())
+	}
+	return seconds
 }
 
 // Lead runs a keeper for each deployment that asks for backups, until ctx ends.
@@ -155,6 +168,9 @@ func (s *Scheduler) listAgain(key, cluster string, pause time.Duration) {
 	defer s.mu.Unlock()
 	if k := s.keepers[key]; k != nil {
 		k.touched[cluster], k.touchedAt = true, earlier(k.touchedAt, time.Now().Add(pause))
+		if pause == 0 {
+			k.mayHaveLast[cluster] = true
+		}
 		wait.Wake(k.wasTouched)
 	}
 }
@@ -167,7 +183,7 @@ func (s *Scheduler) update(ctx context.Context, keepers *sync.WaitGroup, key str
 		ctx, stop := context.WithCancel(ctx)
 		k = &keeper{
 			Scheduler: s, key: key, began: time.Now(), stop: stop, results: make(chan result), steppedAside: make(chan struct{}, 1),
-			changed: make(chan struct{}, 1), wasTouched: make(chan struct{}, 1), touched: map[string]bool{},
+			changed: make(chan struct{}, 1), wasTouched: make(chan struct{}, 1), touched: map[string]bool{}, mayHaveLast: map[string]bool{},
 		}
 		s.keepers[key] = k
 		keepers.Go(func() { k.run(ctx) })
@@ -189,10 +205,10 @@ func inTurn(ctx context.Context, turns objects.Turns, work func(*objects.Turn)) 
 }
 
 // export returns the export of one of a subject's Clusters. slow is objects.Output.Slow.
-func (s *Scheduler) export(subject *Subject, cluster string, slow func()) Export {
+func (d *Deps) export(subject *Subject, cluster string, slow func()) Export {
 	return func(ctx context.Context, to objects.Output) (int, error) {
 		to.Slow = slow
-		return s.deps.Export(ctx, &subject.Deployment, subject.Units, cluster, to)
+		return d.Export(ctx, &subject.Deployment, subject.Units, cluster, to)
 	}
 }
 
@@ -200,4 +216,5 @@ func (s *Scheduler) export(subject *Subject, cluster string, slow func()) Export
 const (
 	metricRuns    = "oprc_object_backup_runs_total"
 	metricOverdue = "oprc_object_backups_overdue"
+	metricLag     = "oprc_object_changes_lag_seconds"
 )

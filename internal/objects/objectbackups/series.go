@@ -58,6 +58,8 @@ func shelfOf(s *Subject, listed time.Time, found []Backup) shelf {
 			// No backup would be due until that time has come.
 		case b.Replaced:
 			// Its objects are no longer served.
+		case b.Merged:
+			// It says nothing about whole backups.
 		case b.Damaged:
 			sum.scheduled = time.Time{} // a new one is due, unless a later one is there
 		case b.Requested:

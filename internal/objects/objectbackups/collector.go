@@ -1,0 +1,327 @@
+package objectbackups
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/grids"
+	"github.com/oprc/oprc-pm/model"
+)
+
+const (
+	// collectEvery is how often a collector looks for sites that have reported writes. Such a look reads only memory.
+	collectEvery = 5 * time.Second
+	// fileEvery is the time between two files of the feed.
+	fileEvery = time.Minute
+	// readsAtOnce is how many reads of changes work at a time, for all deployments.
+	readsAtOnce = 32
+	// A read of up to mostSharedBytes goes into the minute's file. No read begins while that has mostPendingBytes.
+	mostSharedBytes, mostPendingBytes = 256 << 10, 32 << 20
+	// behindAfter is how long an online site may lack a read before it needs attention.
+	behindAfter = 10 * time.Minute
+	// The pause after a failure doubles from collectEvery to longestPause, and to longestRefusal without a guard.
+	longestPause, longestRefusal = 5 * time.Minute, time.Hour
+)
+
+// collector writes the feed of one deployment. Only run uses its fields, unless they say otherwise. It changes a
+// site's record together with pending, so sites.json never claims more than the files have.
+type collector struct {
+	*keeper
+	// folder is Subject.folder of the feed that sites and pending belong to.
+	folder  string
+	sites   map[string]*source
+	pending [][]byte
+	size    int
+	// fileAt is the time of the next file. unwritten is why the last one has failed, or nil.
+	fileAt, wroteAt, pruneAt time.Time
+	unwritten                error
+	writing                  bool
+	// done gets what is to be done here when some work has ended.
+	done chan func()
+	work sync.WaitGroup
+}
+
+// source is a site of the feed.
+type source struct {
+	siteRecord
+	// written is the guard's report before the last read, and readAt is when that read began.
+	written string
+	readAt  time.Time
+	grid    model.RunningGrid
+	// awaitsFile means that the next step needs the files to have all reads.
+	busy, awaitsFile bool
+	// tidyAt is the time for siteJob.tidy, or zero. Its failures have their own pause, so that they hold up no read.
+	tidyAt               time.Time
+	failures             int
+	retryAt, onlineSince time.Time
+	// refusedBy is the unit that lacked a guard for changes.
+	refusedBy string
+}
+
+// collect runs the collector of a keeper until ctx ends.
+func (k *keeper) collect(ctx context.Context) {
+	c := &collector{keeper: k, done: make(chan func())}
+	defer c.work.Wait()
+	tick := time.NewTicker(collectEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case finish := <-c.done:
+			finish()
+		case <-tick.C:
+			c.look(ctx)
+		}
+	}
+}
+
+// aside runs work, and then what that returns, in the collector's own goroutine.
+func (c *collector) aside(ctx context.Context, work func() (finish func())) {
+	c.work.Go(func() {
+		finish := work()
+		select {
+		case c.done <- finish:
+		case <-ctx.Done():
+		}
+	})
+}
+
+func (c *collector) look(ctx context.Context) {
+	s := c.subject.Load()
+	if !s.Backup.Changes || c.deps.Archive.Configured() != nil {
+		c.judgeLag(nil)
+		return
+	}
+	if c.folder != s.folder() && !c.writing { // a project move begins another feed
+		c.folder, c.sites, c.pending, c.size, c.fileAt = s.folder(), map[string]*source{}, nil, 0, time.Time{}
+		c.unwritten = errUnread
+	}
+	f, clusters := c.deps.Archive.feedOf(c.folder), s.Clusters()
+	for _, cluster := range clusters {
+		if c.sites[cluster] == nil {
+			c.sites[cluster] = &source{}
+		}
+	}
+	isDue := !c.writing && !time.Now().Before(c.fileAt)
+	switch {
+	case errors.Is(c.unwritten, errUnread) && isDue:
+		c.readIndex(ctx, f)
+	case isDue:
+		c.writeFile(ctx, f)
+	}
+	if c.unwritten == nil && c.folder == s.folder() {
+		c.startSteps(ctx, s, f, clusters)
+	}
+	c.judgeLag(clusters)
+}
+
+// errUnread is in collector.unwritten until the collector knows where to go on.
+var errUnread = errors.New("the feed is not read yet")
+
+func (c *collector) readIndex(ctx context.Context, f feed) {
+	c.writing = true
+	c.aside(ctx, func() func() {
+		index, err := f.readIndex(ctx)
+		if err != nil {
+			f.Logger.Warn("cannot read how far the changes reach", "deployment", c.key, "err", err)
+		}
+		return func() {
+			c.writing, c.fileAt, c.pruneAt = false, time.Now().Add(fileEvery), time.Now().Add(longestPause)
+			if err != nil && !errors.Is(err, errDamagedIndex) { // then each site begins a new epoch
+				c.unwritten = errors.Join(err, errUnread)
+				return
+			}
+			c.unwritten = nil
+			for cluster, record := range index.Sites {
+				c.sites[cluster] = &source{siteRecord: record}
+				if slices.ContainsFunc(record.Ended, endedEpoch.mayNeedTidying) {
+					c.sites[cluster].tidyAt = time.Now()
+				}
+			}
+		}
+	})
+}
+
+// writeFile stores the pending reads, and then the records as they were with those reads.
+func (c *collector) writeFile(ctx context.Context, f feed) {
+	index, reads := feedIndex{feedFormat, map[string]siteRecord{}}, c.pending
+	var waiting []*source
+	for cluster, site := range c.sites {
+		index.Sites[cluster] = site.siteRecord
+		if site.awaitsFile {
+			waiting = append(waiting, site)
+		}
+	}
+	text, _ := json.Marshal(index) // it always encodes
+	c.writing, c.fileAt = true, time.Now().Add(fileEvery-collectEvery/2)
+	c.aside(ctx, func() func() {
+		var err error
+		if len(reads) > 0 {
+			err = f.putFile(ctx, "", func(w io.Writer) error {
+				_, err := w.Write(slices.Concat(reads...))
+				return err
+			})
+		}
+		hasFile := err == nil
+		if hasFile {
+			err = f.putIndex(ctx, append(text, '\n'))
+		}
+		if err != nil && ctx.Err() == nil {
+			f.Logger.Warn("cannot store changes, will retry", "deployment", c.key, "err", err)
+		}
+		return func() {
+			c.writing, c.unwritten = false, err
+			if err == nil {
+				c.wroteAt = time.Now()
+			}
+			for i := 0; hasFile && i < len(reads); i++ {
+				c.size, c.pending[0], c.pending = c.size-len(c.pending[0]), nil, c.pending[1:]
+			}
+			for i := 0; err == nil && i < len(waiting); i++ {
+				waiting[i].awaitsFile = false
+			}
+		}
+	})
+}
+
+func (c *collector) startSteps(ctx context.Context, s *Subject, f feed, clusters []string) {
+	for _, cluster := range c.takeLastBackups() {
+		if site := c.sites[cluster]; site != nil {
+			site.tidyAt = time.Now()
+		}
+	}
+	units := grids.ServingUnits(s.Units)
+	for cluster, site := range c.sites {
+		unit, claim := units[cluster], ""
+		if unit.Volume != nil {
+			claim = unit.LiveClaim()
+		}
+		if site.refusedBy != "" && site.refusedBy != unit.ID+unit.GridPod {
+			site.refusedBy, site.retryAt = "", time.Time{}
+		}
+		if site.busy || site.awaitsFile {
+			continue
+		}
+		_, runs := slices.BinarySearch(clusters, cluster)
+		job := &siteJob{feed: f, deps: &c.deps, subject: s, cluster: cluster, record: site.siteRecord, grid: site.grid}
+		job.record.Ended = slices.Clone(site.Ended)
+		switch {
+		case !site.tidyAt.IsZero() && !time.Now().Before(site.tidyAt):
+			site.tidyAt = time.Time{}
+			c.startStep(ctx, site, job, c.backingUp, job.tidy)
+		case !runs || c.deps.Offline(cluster) || time.Now().Before(site.retryAt):
+		case site.Epoch == "":
+			c.startStep(ctx, site, job, c.backingUp, job.begin)
+		case site.hasNews(c.deps.Written(cluster, claim)) && c.size < mostPendingBytes:
+			c.startStep(ctx, site, job, c.reading, job.read)
+		}
+	}
+	if time.Now().After(c.pruneAt) {
+		c.pruneAt = time.Now().Add(listEvery)
+		c.prune(ctx, s, f)
+	}
+}
+
+// hasNews takes a site's last report, and says whether the site must be read. Otherwise the feed is whole until then.
+func (site *source) hasNews(written string, at time.Time) bool {
+	switch {
+	case site.readAt.IsZero(), site.failures > 0:
+		return true
+	case !at.After(site.readAt):
+		return false
+	case written == "" || written != site.written:
+		return true
+	}
+	site.CompleteUntil = at.UTC().Truncate(time.Second)
+	return false
+}
+
+func (c *collector) startStep(ctx context.Context, site *source, job *siteJob, turns objects.Turns, step func(context.Context) error) {
+	site.busy = true
+	c.aside(ctx, func() func() {
+		err := context.Canceled
+		inTurn(ctx, turns, func(turn *objects.Turn) {
+			job.slow = func() { turn.StepAside() }
+			err = step(ctx)
+		})
+		return func() {
+			site.busy, site.grid = false, job.grid
+			if c.sites[job.cluster] == site && ctx.Err() == nil {
+				c.finishStep(site, job, err)
+			}
+		}
+	})
+}
+
+func (c *collector) finishStep(site *source, job *siteJob, err error) {
+	if err != nil && job.isTidying {
+		site.tidyAt = time.Now().Add(longestPause)
+		job.Logger.Warn("cannot save the end of a volume's changes, will retry", "deployment", c.key, "cluster", job.cluster, "err", err)
+		return
+	}
+	if err != nil {
+		pause := min(collectEvery<<min(site.failures, 10), longestPause)
+		if unit := grids.ServingUnits(job.subject.Units)[job.cluster]; errors.Is(err, objects.ErrNoChanges) {
+			pause, site.refusedBy = longestRefusal, unit.ID+unit.GridPod
+		}
+		site.failures, site.retryAt, site.NotCollected = site.failures+1, time.Now().Add(pause), withoutCluster(MessageOf(err), job.cluster)
+		job.Logger.Warn("cannot collect changes, will retry", "deployment", c.key, "cluster", job.cluster, "after", pause, "err", err)
+		return
+	}
+	hasEnded := site.Epoch != "" && job.record.Epoch == ""
+	if site.Epoch != job.record.Epoch { // a merge reads the files and sites.json, and a person may wait for it
+		c.fileAt = time.Time{}
+	}
+	if hasEnded || job.tidiesOn {
+		site.tidyAt = time.Now()
+	}
+	site.siteRecord, site.awaitsFile = job.record, hasEnded
+	if !job.isTidying {
+		site.readAt, site.written, site.failures, site.NotCollected = job.readAt, job.written, 0, ""
+	}
+	if len(job.lines) > 0 {
+		c.pending, c.size = append(c.pending, job.lines), c.size+len(job.lines)
+	}
+}
+
+// judgeLag passes on which online sites are behind.
+func (c *collector) judgeLag(clusters []string) {
+	var longest time.Duration
+	behind := map[string]string{}
+	for cluster, site := range c.sites {
+		_, runs := slices.BinarySearch(clusters, cluster)
+		if site.onlineSince.IsZero() || !runs || cluster != "" && c.deps.Offline(cluster) {
+			site.onlineSince = time.Now()
+		}
+		lag, why := time.Since(site.onlineSince), site.NotCollected
+		if c.unwritten != nil {
+			lag, why = min(lag, time.Since(c.wroteAt)), MessageOf(c.unwritten)
+		} else {
+			lag = min(lag, time.Since(site.CompleteUntil))
+		}
+		longest = max(longest, lag)
+		if lag >= behindAfter {
+			behind[cluster] = "its changes are not collected: " + cmp.Or(why, "the transfer takes long, or waits for its turn")
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.lag, c.behind = longest, behind
+}
+
+// takeLastBackups returns the clusters that may have got a backup of the kind replaced or left.
+func (c *collector) takeLastBackups() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	defer clear(c.mayHaveLast)
+	return slices.Collect(maps.Keys(c.mayHaveLast))
+}

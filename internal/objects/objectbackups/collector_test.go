@@ -1,0 +1,350 @@
+package objectbackups
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+const tillShard = "C/0"
+
+// sale is one write. An empty value deletes the object.
+type sale struct {
+	id, value string
+	at        time.Time
+}
+
+func (s sale) object() model.Object {
+	o := model.Object{Collection: "C", ID: s.id}
+	if s.value != "" {
+		o.Entries = map[string]model.ObjectValue{"v": {Data: []byte(s.value)}}
+	}
+	return o
+}
+
+// disk is a volume with a guard. A sale's sequence number is its index.
+type disk struct {
+	sales []sale
+	epoch string
+	given uint64
+}
+
+// between returns the last sale of each id in a span of numbers, by id.
+func (d *disk) between(after, upTo uint64) (last []sale) {
+	byID := map[string]sale{}
+	for _, s := range d.sales[after:upTo] {
+		byID[s.id] = s
+	}
+	for _, id := range slices.Sorted(maps.Keys(byID)) {
+		last = append(last, byID[id])
+	}
+	return last
+}
+
+func (d *disk) export(to io.Writer, upTo uint64) (int, error) {
+	file := objects.NewWriter(to, "till", []string{"C"})
+	for _, s := range d.between(0, upTo) {
+		if s.value != "" {
+			_ = file.Write(s.object()) // Finish returns the error
+		}
+	}
+	return file.Count(), file.Finish()
+}
+
+// chain is a world whose sites sell. Its mu guards the fields.
+type chain struct {
+	*world
+	random *rand.Rand
+	disks  map[string]*disk
+	// histories has the disk on which each epoch has begun.
+	histories map[string]*disk
+	sold      int
+	leaders   sync.WaitGroup
+}
+
+func inChain(t *testing.T, seed uint64, keepChanges model.Duration, test func(*chain)) {
+	inWorld(t, 2, 1, func(w *world) {
+		c := &chain{world: w, random: rand.New(rand.NewPCG(seed, 105)), disks: map[string]*disk{"s0": {}, "s1": {}}, histories: map[string]*disk{}}
+		policy := &model.BackupPolicy{Interval: "2h", Keep: new(uint32(1)), Changes: true, KeepChanges: &keepChanges}
+		document, err := model.EncodeDeployment(model.Deployment{Key: "till", PackageName: "p", ClassKey: "C", Backup: policy})
+		w.must(err)
+		w.apply(storage.PutDeployment{Key: "till", Package: "p", Class: "C", Document: document})
+		defer c.leaders.Wait()
+		defer func() { c.depose() }()
+		c.elect(0)
+		test(c)
+	})
+}
+
+// elect starts a new leader. The former one goes on for a time.
+func (c *chain) elect(overlap time.Duration) {
+	time.AfterFunc(overlap, c.depose)
+	c.scheduler = NewScheduler(Deps{
+		Archive: c.Archive, Export: c.export, Changes: c.changes, Changed: func(string) {}, Made: func(string, model.ObjectBackup) {}, Metrics: metrics.NewSet(),
+		Offline: func(site string) (is bool) { c.set(func() { is = site == c.offline }); return is },
+		Written: func(site, _ string) (written string, at time.Time) {
+			c.set(func() {
+				if site != c.offline {
+					written, at = c.disks[site].written(), time.Now()
+				}
+			})
+			return written, at
+		},
+	})
+	ctx, cancel := context.WithCancel(c.Context())
+	c.depose = cancel
+	scheduler := c.scheduler
+	c.leaders.Go(func() { scheduler.Lead(ctx) })
+}
+
+func (d *disk) written() string { return fmt.Sprintf("%p %d", d, len(d.sales)) }
+
+// reach runs work at a site, and takes a second for the answer.
+func (c *chain) reach(ctx context.Context, site string, work func(*disk) error) (err error) {
+	c.set(func() {
+		if err = model.Errorf(model.CodeClusterUnavailable, "offline"); site != c.offline {
+			err = work(c.disks[site])
+		}
+	})
+	wait.For(ctx, time.Second)
+	return errors.Join(err, ctx.Err())
+}
+
+func (c *chain) export(ctx context.Context, _ *model.Deployment, _ []model.UnitStatus, site string, to objects.Output) (count int, _ error) {
+	err := c.reach(ctx, site, func(d *disk) (err error) {
+		next := uint64(len(d.sales))
+		to.Reached(objects.Position{Epoch: d.epoch, Shards: map[string]uint64{tillShard: next}})
+		count, err = d.export(to, next)
+		return err
+	})
+	return count, err
+}
+
+func (c *chain) changes(ctx context.Context, _ *model.Deployment, _ []model.UnitStatus, site string, read *objects.ChangeRead) error {
+	return c.reach(ctx, site, func(d *disk) error {
+		after, next := read.From.Shards[tillShard], uint64(len(d.sales))
+		if read.Begins {
+			d.epoch, after, c.histories[read.From.Epoch] = read.From.Epoch, next, d
+		} else if d.epoch != read.From.Epoch || after > d.given {
+			return objects.ErrEpochEnded
+		}
+		d.given, read.Written, read.Reached = next, d.written(), objects.Position{Epoch: d.epoch, Shards: map[string]uint64{tillShard: next}}
+		for _, s := range d.between(after, next) {
+			if err := read.Each(objects.Change{Object: s.object(), Deleted: s.value == "", After: after, UpTo: next, At: time.Now()}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// sellFor writes and deletes objects at drawn sites, for some minutes.
+func (c *chain) sellFor(minutes int) {
+	for range 3 * minutes {
+		c.set(func() {
+			c.sold++
+			d, s := c.disks[c.sites[c.random.IntN(len(c.sites))]], sale{fmt.Sprint("r", c.random.IntN(40)), strconv.Itoa(c.sold), time.Now()}
+			if c.random.IntN(5) == 0 {
+				s.value = ""
+			}
+			d.sales = append(d.sales, s)
+		})
+		c.pass(20 * time.Second)
+	}
+}
+
+// judgeIndex checks that the files have each sale before the times in sites.json.
+func (c *chain) judgeIndex() {
+	f := c.feedOf("till/default")
+	index, err := f.readIndex(c.Context())
+	c.must(err)
+	names, err := filepath.Glob(filepath.Join(f.to.Directory, "changes/till/default/*/*.gz"))
+	c.must(err)
+	for site, record := range index.Sites {
+		for _, e := range append(record.Ended, endedEpoch{epochRecord: record.epochRecord}) {
+			d := c.histories[e.Epoch]
+			if d == nil {
+				continue
+			}
+			newest := map[string]objects.Change{}
+			for _, name := range names {
+				changes, err := f.readFile(c.Context(), path.Join(filepath.Base(filepath.Dir(name)), filepath.Base(name)), site, e.Epoch)
+				c.must(err)
+				for _, change := range changes {
+					if change.UpTo >= newest[change.ID].UpTo {
+						newest[change.ID] = change
+					}
+				}
+			}
+			due, _ := slices.BinarySearchFunc(d.sales, e.CompleteUntil, func(s sale, at time.Time) int { return s.at.Compare(at) })
+			for _, s := range d.between(0, uint64(due)) {
+				got := string(newest[s.id].Entries["v"].Data)
+				isLater := slices.ContainsFunc(d.sales[due:], func(later sale) bool { return later.id == s.id && later.value == got })
+				if got != s.value && !isLater {
+					c.Fatalf("%s is whole until %v, but %s is %q and not %q", site, e.CompleteUntil, s.id, got, s.value)
+				}
+			}
+		}
+	}
+}
+
+// judgeMerge merges a site's newest backup before a time, and returns the sales that it lacks.
+func (c *chain) judgeMerge(site string, until time.Time) (lacks []sale) {
+	list := c.list(site)
+	base := list[slices.IndexFunc(list, func(b Backup) bool { return !b.CreatedAt.After(until) })]
+	b, err := c.Merge(c.Context(), nil, base, until)
+	if errors.Is(err, ErrNoFeed) { // a deposed leader has set sites.json back
+		return nil
+	}
+	c.must(err)
+	at, err := c.positionOf(c.Context(), b)
+	c.must(err)
+	d, next := c.histories[at.Epoch], at.Shards[tillShard]
+	if !b.Merged {
+		return nil
+	}
+	var got, want bytes.Buffer
+	export, err := c.Check(c.Context(), b)
+	c.must(err)
+	c.must(export(c.Context(), &got))
+	_, err = d.export(&want, next)
+	c.must(err)
+	if got.String() != want.String() || d.sales[next-1].at.After(until) {
+		c.Fatalf("the merge %s of %s until %v:\ngot\n%swant\n%s", b.ID, site, until, &got, &want)
+	}
+	return d.sales[next:]
+}
+
+// Fault: Sites sell amid outages, deposed leaders, a destination that refuses files, and disks that are lost or old.
+// Expected: sites.json claims no sale that the files lack, and each merge equals its site at its position.
+func TestDrawnChanges(t *testing.T) {
+	t.Parallel()
+	seeds, _ := strconv.Atoi(os.Getenv("OPRC_HISTORIES"))
+	for seed := range max(seeds, 2) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { inChain(t, uint64(seed), "168h", playChanges) })
+	}
+}
+
+func playChanges(c *chain) {
+	c.sellFor(3)
+	began := time.Now()
+	for _, step := range c.random.Perm(14) {
+		site := c.sites[c.random.IntN(len(c.sites))]
+		switch step % 7 {
+		case 0:
+			c.set(func() { c.offline = site })
+		case 1:
+			c.elect(0)
+		case 2:
+			c.elect(2 * time.Minute)
+		case 3, 4:
+			refusedName := []string{".gz", indexName}[step%7-3]
+			c.set(func() {
+				c.fault = func(ctx context.Context, call, name string) error {
+					if call == "put" && path.Ext(name) == path.Ext(refusedName) {
+						return refused(ctx, call, name)
+					}
+					return nil
+				}
+			})
+		case 5:
+			c.set(func() { c.disks[site] = &disk{} })
+		case 6:
+			var image disk
+			c.set(func() { image = *c.disks[site] })
+			image.sales = slices.Clone(image.sales)
+			c.sellFor(10)
+			c.set(func() { c.disks[site], c.offline = &image, site })
+		}
+		c.sellFor(1 + c.random.IntN(6))
+		c.judgeIndex()
+		if c.random.IntN(2) == 0 {
+			c.elect(0) // it must not depend on what the last leader had in its memory
+		}
+		c.set(func() { c.offline, c.fault = "", nil })
+		c.sellFor(7)
+		c.judgeMerge(site, began.Add(time.Duration(c.random.Int64N(int64(time.Since(began))))))
+	}
+	c.pass(3 * time.Minute)
+	c.judgeIndex()
+	for _, site := range c.sites {
+		if lacks := c.judgeMerge(site, time.Now()); len(lacks) > 0 {
+			c.Errorf("the latest merge of %s lacks %v", site, lacks)
+		}
+		if !slices.ContainsFunc(c.list(site), func(b Backup) bool { return b.Merged }) {
+			c.Errorf("%s has no merge, so the test proves nothing", site)
+		}
+	}
+}
+
+// Fault: Only one backup and one day of changes are to be kept. One site dies soon after its backup.
+// Expected: Old files go. A restore to the start of that day still works, and the dead site keeps its last sales.
+func TestRetentionOfChanges(t *testing.T) {
+	inChain(t, 1, "24h", func(c *chain) {
+		c.sellFor(20)
+		c.pass(3 * time.Minute)
+		c.set(func() { c.offline = "s1" })
+		c.sites = c.sites[:1]
+		for range 20 {
+			c.sellFor(1)
+			c.pass(3 * time.Hour)
+		}
+		days, err := c.feedOf("till/default").days(c.Context())
+		if err != nil || slices.Contains(days, "2000-01-01") {
+			c.Errorf("got the days %v (%v), want not the first one", days, err)
+		}
+		for _, s := range c.judgeMerge("s0", time.Now().Add(-day)) {
+			if time.Since(s.at) > day+2*time.Minute {
+				c.Errorf("the merge lacks %v", s)
+			}
+		}
+		if lacks := c.judgeMerge("s1", time.Now()); len(lacks) > 0 || !c.list("s1")[0].Merged {
+			c.Errorf("the dead site lacks %v", lacks)
+		}
+	})
+}
+
+// Fault: A disk is lost, and a file of its changes is gone. Later backups of the new disk rotate.
+// Expected: The last backup of the old disk is pinned all the same. The new epoch keeps its first backup.
+func TestALostDiskIsPinnedWithoutAMerge(t *testing.T) {
+	inChain(t, 1, "24h", func(c *chain) {
+		c.sellFor(10)
+		files, err := filepath.Glob(filepath.Join(c.Destinations[0].Directory, "changes/till/default/*/*Z-????????.jsonl.gz"))
+		c.must(err)
+		for _, name := range files[1:6] {
+			c.must(os.Remove(name))
+		}
+		c.set(func() { c.disks["s0"] = &disk{} })
+		lost := time.Now()
+		c.sellFor(10)
+		sold := time.Now()
+		c.pass(7 * time.Hour)
+		list := c.list("s0")
+		if !slices.ContainsFunc(list, func(b Backup) bool { return b.PrecedesLoss() && !b.Merged && b.CreatedAt.Before(lost) }) {
+			c.Errorf("got %+v, want a pinned backup from before the loss", list)
+		}
+		c.judgeMerge("s0", sold)
+		if !slices.ContainsFunc(c.list("s0"), func(b Backup) bool { return b.Merged && b.CreatedAt.After(lost) }) {
+			c.Error("a restore to a time in the new epoch has no base")
+		}
+	})
+}

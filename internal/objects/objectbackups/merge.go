@@ -1,0 +1,264 @@
+package objectbackups
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// A merge is an ordinary backup, made of a base and the later changes of its epoch.
+
+const (
+	// filesAtOnce hides the round trips to S3: a day has 1,440 files.
+	filesAtOnce = 8
+	// mostMergedBytes limits the memory of a merge, which holds each changed object.
+	mostMergedBytes = 256 << 20
+)
+
+// ErrNoFeed means that a backup's changes were collected, and that the feed does not know them.
+var ErrNoFeed = model.Errorf(model.CodeNotFound, "the destination has no record of its changes")
+
+// Merge returns a backup with the changes after base, up to a time unless that is zero. It returns base itself if there
+// are none. It fails rather than leave a change out. d is nil if the deployment is gone.
+func (a *Archive) Merge(ctx context.Context, d *model.Deployment, base Backup, until time.Time) (Backup, error) {
+	from, err := a.positionOf(ctx, base)
+	if from.Epoch == "" {
+		return base, err
+	}
+	f := a.feedOf(path.Dir(base.folder))
+	index, err := f.readIndex(ctx)
+	if err != nil {
+		return base, err
+	}
+	record, isKnown := index.Sites[base.Cluster].epoch(from.Epoch)
+	if !isKnown {
+		return base, ErrNoFeed
+	}
+	if !record.vouchesFor(base) || !record.IsBeyond(from) {
+		return base, nil
+	}
+	m := &merge{base: base, until: until, from: from, spans: map[string]map[span]time.Time{}, changes: map[address]objects.Change{}}
+	if err := m.gather(ctx, f); err != nil {
+		return base, err
+	}
+	reached, err := m.reach(record.Position)
+	if err != nil || len(m.changes) == 0 {
+		return base, err
+	}
+	return m.store(ctx, a, d, reached)
+}
+
+// positionOf returns an empty position if a backup has none.
+func (a *Archive) positionOf(ctx context.Context, b Backup) (p objects.Position, failed error) {
+	if !b.has(positionSuffix) {
+		return p, nil
+	}
+	for _, d := range b.destinations {
+		err := read(ctx, d.in(b.folder), b.ID+positionSuffix, func(r io.Reader) error { return json.NewDecoder(r).Decode(&p) })
+		if err == nil {
+			return p, nil
+		}
+		failed = model.Errorf(model.CodeFailedPrecondition, "the position of backup %s cannot be read (%s); name a backup by its id", b.ID, MessageOf(d.failure(err)))
+	}
+	return objects.Position{}, failed
+}
+
+// span is the numbers of one read of a shard.
+type span struct{ after, upTo uint64 }
+
+type address struct {
+	collection string
+	partition  uint32
+	id         string
+}
+
+type merge struct {
+	base  Backup
+	from  objects.Position
+	until time.Time
+
+	// mu guards the rest while the files are read.
+	mu sync.Mutex
+	// spans has the time of each read beyond the base, by shard, also of those after until.
+	spans   map[string]map[span]time.Time
+	changes map[address]objects.Change
+	bytes   int
+	damaged []string
+}
+
+func (m *merge) admits(at time.Time) bool { return m.until.IsZero() || !at.After(m.until) }
+
+func (m *merge) gather(ctx context.Context, f feed) error {
+	names, err := f.filesSince(ctx, m.base.Cluster, m.base.CreatedAt)
+	if err != nil {
+		return f.to.failure(err)
+	}
+	reading, ctx := errgroup.WithContext(ctx)
+	reading.SetLimit(filesAtOnce)
+	for _, name := range names {
+		reading.Go(func() error {
+			changes, err := f.readFile(ctx, name, m.base.Cluster, m.from.Epoch)
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			if errors.Is(err, errDamagedFile) { // it matters only if it leaves a hole
+				m.damaged = append(m.damaged, name)
+				return nil
+			}
+			return cmp.Or(err, m.add(changes))
+		})
+	}
+	return reading.Wait()
+}
+
+func (m *merge) add(changes []objects.Change) error {
+	for _, c := range changes {
+		shard, at := objects.ShardKey(c.Collection, c.Partition), address{c.Collection, c.Partition, c.ID}
+		if c.UpTo <= m.from.Shards[shard] {
+			continue
+		}
+		if m.spans[shard] == nil {
+			m.spans[shard] = map[span]time.Time{}
+		}
+		own := span{c.After, c.UpTo} // two leaders may have made the same read
+		m.spans[shard][own] = earlier(m.spans[shard][own], c.At)
+		if former := m.changes[at]; m.admits(c.At) && c.UpTo > former.UpTo {
+			m.changes[at], m.bytes = c, m.bytes+c.Size()-former.Size()
+		}
+	}
+	if m.bytes > mostMergedBytes {
+		return model.Errorf(model.CodeConflict, "the changes after backup %s exceed %d MiB; name an earlier time, or a backup by its id", m.base.ID, mostMergedBytes>>20)
+	}
+	return nil
+}
+
+// reach returns the position of the merge, or an error if a read that it needs is missing. recorded is the feed's.
+func (m *merge) reach(recorded objects.Position) (objects.Position, error) {
+	reached := objects.Position{Epoch: m.from.Epoch, Shards: map[string]uint64{}}
+	maps.Copy(reached.Shards, m.from.Shards)
+	var holeAfter time.Time
+	for shard, want := range recorded.Shards {
+		next, last, hasHole := m.from.Shards[shard], m.base.CreatedAt, false
+		for _, s := range slices.SortedFunc(maps.Keys(m.spans[shard]), func(a, b span) int { return cmp.Compare(a.after, b.after) }) {
+			at := m.spans[shard][s]
+			if hasHole = s.after > next; hasHole {
+				break
+			}
+			if s.upTo > next {
+				next, last = s.upTo, at
+			}
+			if m.admits(at) {
+				reached.Shards[shard] = max(reached.Shards[shard], s.upTo)
+			}
+		}
+		if hasHole || next < want {
+			holeAfter = earlier(holeAfter, last)
+		}
+	}
+	if holeAfter.IsZero() || !m.until.IsZero() && !m.until.After(holeAfter) {
+		return reached, nil
+	}
+	cause := "a file is missing"
+	if len(m.damaged) > 0 {
+		slices.Sort(m.damaged)
+		cause = "the file " + model.NameList(m.damaged) + " is damaged"
+	}
+	return reached, model.Errorf(model.CodeConflict, "the changes%s are whole only until %[2]s, because %[3]s. To take those, use --from-backup %[2]s",
+		ofCluster(m.base.Cluster), holeAfter.UTC().Format(time.RFC3339), cause)
+}
+
+// store makes the backup, unless an earlier merge has. Its id follows from its content.
+func (m *merge) store(ctx context.Context, a *Archive, d *model.Deployment, reached objects.Position) (Backup, error) {
+	b := Backup{Owner: m.base.Owner, life: m.base.life, folder: m.base.folder}
+	b.Project, b.Cluster, b.Requested, b.Merged = m.base.Project, m.base.Cluster, true, true
+	b.CreatedAt = m.base.CreatedAt.Add(time.Second) // the clocks of nodes may differ, and it must sort after its base
+	for _, c := range m.changes {
+		if c.At.After(b.CreatedAt) {
+			b.CreatedAt = c.At
+		}
+	}
+	b.ID = fmt.Sprintf("%s%.3x", idPrefix(b.CreatedAt), sha256.Sum256(fmt.Append(nil, reached)))[:len(m.base.ID)]
+	key, _, _ := strings.Cut(b.folder, "/")
+	if made, err := a.Find(ctx, key, b.folder, b.ObjectBackup); err == nil && !made.Damaged {
+		return made, nil
+	}
+	s := &Subject{}
+	if s.Key = key; d != nil {
+		s.Deployment = *d
+	}
+	b, _, err := a.fill(ctx, s, b, a.Destinations, func(ctx context.Context, to objects.Output) (int, error) {
+		to.Reached(reached)
+		return m.write(ctx, a, to)
+	})
+	if len(b.destinations) == 0 {
+		return m.base, err
+	}
+	return b, nil
+}
+
+// write writes the objects of the base and the changes, in the order of an export.
+func (m *merge) write(ctx context.Context, a *Archive, to io.Writer) (int, error) {
+	var file *objects.Writer
+	var order func(a, b address) int
+	var waiting []address
+	begin := func(h *objects.Header) {
+		file = objects.NewWriter(to, h.Deployment, h.Collections)
+		order = func(a, b address) int {
+			return cmp.Or(slices.Index(h.Collections, a.collection)-slices.Index(h.Collections, b.collection), cmp.Compare(a.partition, b.partition), strings.Compare(a.id, b.id))
+		}
+		waiting = slices.SortedFunc(maps.Keys(m.changes), order)
+	}
+	writeChanges := func(isDue func(address) bool) (err error) {
+		for ; err == nil && len(waiting) > 0 && isDue(waiting[0]); waiting = waiting[1:] {
+			if c := m.changes[waiting[0]]; !c.Deleted {
+				err = file.Write(c.Object)
+			}
+		}
+		return err
+	}
+	err := a.eachObject(ctx, m.base, begin, func(o model.Object) error {
+		at := address{o.Collection, o.Partition, o.ID}
+		if _, isChanged := m.changes[at]; isChanged {
+			return nil
+		}
+		return cmp.Or(writeChanges(func(next address) bool { return order(next, at) < 0 }), file.Write(o))
+	})
+	if err != nil {
+		return 0, err
+	}
+	err = cmp.Or(writeChanges(func(address) bool { return true }), file.Finish())
+	return file.Count(), err
+}
+
+// NoteChanges sets ChangesUntil in the newest backup that a project has of each cluster. list is as List returns it.
+func (a *Archive) NoteChanges(ctx context.Context, owner string, list []Backup) error {
+	own := slices.IndexFunc(list, func(b Backup) bool { return b.Owner == owner })
+	if own < 0 {
+		return nil
+	}
+	index, err := a.feedOf(path.Dir(list[own].folder)).readIndex(ctx)
+	for i := range list {
+		b := &list[i]
+		if record := index.Sites[b.Cluster]; b.Owner == owner && !b.isAside() {
+			delete(index.Sites, b.Cluster)
+			if b.has(positionSuffix) && record.CompleteUntil.After(b.CreatedAt) {
+				b.ChangesUntil = record.CompleteUntil
+			}
+		}
+	}
+	return err
+}
