@@ -55,7 +55,7 @@ func (c *Client) RestoreObjects(ctx context.Context, key, cluster, backup string
 	if dryRun {
 		query.Set("dry_run", "true")
 	}
-	response, err := c.Do(ctx, Request{Method: http.MethodPost, Path: Resource(Deployments, key, "restores"), Query: query, onlyReads: dryRun})
+	response, err := c.Do(ctx, Request{Method: http.MethodPost, Path: Resource(Deployments, key, "restores"), Query: query, onlyReads: dryRun, Wait: model.MaxObjectsTime})
 	if err != nil {
 		return restore, nil, err
 	}

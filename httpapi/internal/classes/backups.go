@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -85,7 +86,7 @@ func (r *reachableBackups) answers(id string) bool {
 	if id == model.LatestBackup && r.isRestoredLatest() {
 		id = r.restore.Backup
 	}
-	if id == model.LatestBackup || model.BackupBefore(id) != 0 {
+	if model.IsBackupName(id) {
 		return r.owner != "" || len(r.all) > 0
 	}
 	return slices.ContainsFunc(r.all, func(b objectbackups.Backup) bool { return b.ID == id })
@@ -183,8 +184,14 @@ func (room *Room) ListBackups(rq web.Request, key string) error {
 	if r.unlisted != nil {
 		rq.Warn("the list may lack backups: " + web.AsModelError(r.unlisted).Message)
 	}
+	found := r.ofCluster()
+	if r.collectsChanges() && r.unlisted == nil {
+		if err := rq.Node.ObjectBackups.NoteChanges(rq.Node.Closing, r.owner, found); err != nil {
+			rq.Warn("it is not known how far the changes reach: " + web.AsModelError(err).Message)
+		}
+	}
 	list, c := []model.ObjectBackup{}, rq.Standing().Caller
-	for _, b := range r.ofCluster() {
+	for _, b := range found {
 		if c != nil && !c.Rights.Has(access.Backups, access.Read) {
 			b.Files = nil
 		}
@@ -194,11 +201,11 @@ func (room *Room) ListBackups(rq web.Request, key string) error {
 }
 
 // choose returns the backup with an id. That may be from any cluster, so that another site can take the objects.
-func (r *reachableBackups) choose(rq web.Request, id string) (objectbackups.Backup, error) {
+func (r *reachableBackups) choose(ctx context.Context, rq web.Request, id string) (objectbackups.Backup, error) {
 	if at := slices.IndexFunc(r.all, func(b objectbackups.Backup) bool { return b.ID == id }); at >= 0 {
 		return r.all[at], nil
 	}
-	own := r.own()
+	own, until := r.own(), model.BackupTime(id)
 	switch revision := model.BackupBefore(id); {
 	case r.unlisted != nil:
 		return objectbackups.Backup{}, r.unlisted
@@ -218,11 +225,44 @@ func (r *reachableBackups) choose(rq web.Request, id string) (objectbackups.Back
 		}
 	case id == model.LatestBackup && r.isRestoredLatest():
 		rq.Warn("latest is backup " + r.restore.Backup + ", because it was restored, and the cluster has had no backup since")
-		return r.choose(rq, r.restore.Backup)
+		return r.choose(ctx, rq, r.restore.Backup)
 	case id == model.LatestBackup && slices.ContainsFunc(own, func(b objectbackups.Backup) bool { return !b.Replaced }):
-		return r.latest(rq, own)
+		latest, err := r.latest(rq, own)
+		if err != nil {
+			return latest, err
+		}
+		return r.withChanges(ctx, rq, latest, time.Time{})
+	case id == model.ReplacedBackup:
+		if own = slices.DeleteFunc(own, func(b objectbackups.Backup) bool { return !b.Replaced }); len(own) > 0 {
+			return objectbackups.Newest(own)
+		}
+	case !until.IsZero():
+		if own = slices.DeleteFunc(own, func(b objectbackups.Backup) bool { return b.Replaced || b.Damaged || b.CreatedAt.After(until) }); len(own) > 0 {
+			base, err := objectbackups.Newest(own)
+			if err != nil {
+				return base, err
+			}
+			return r.withChanges(ctx, rq, base, until)
+		}
+		return objectbackups.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup from before %s; oprc-pm objects backups %s lists them", id, shell.Quote(r.key))
 	}
 	return objectbackups.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup %.100q; oprc-pm objects backups %s lists them", id, shell.Quote(r.key))
+}
+
+// withChanges merges a backup with the changes up to a time, or with all if that is zero.
+func (r *reachableBackups) withChanges(ctx context.Context, rq web.Request, base objectbackups.Backup, until time.Time) (objectbackups.Backup, error) {
+	merged, err := rq.Node.ObjectBackups.Merge(ctx, r.deployment, base, until)
+	if !errors.Is(err, objectbackups.ErrNoFeed) {
+		return merged, err
+	}
+	if r.collectsChanges() {
+		rq.Warn("backup " + base.ID + " comes without later changes, because " + err.Error())
+	}
+	return base, nil
+}
+
+func (r *reachableBackups) collectsChanges() bool {
+	return r.deployment != nil && r.deployment.Backup != nil && r.deployment.Backup.Changes
 }
 
 // offerLater returns an error that names the cluster's next backup before a change, if that change had the content which
@@ -294,15 +334,21 @@ func (r *reachableBackups) latest(rq web.Request, own []objectbackups.Backup) (o
 // refuseEmptied keeps a restore from the latest backup if that was made after its volume had lost its files. Counts can't
 // tell, because publications may bring all ids back.
 func (r *reachableBackups) refuseEmptied(view storage.Reader, own []objectbackups.Backup) error {
+	refuse := func(id string) error {
+		return model.Errorf(model.CodeConflict, "the volume lost its files after backup %s, and the latest backup, %s, was made after that. Name one of them by its id",
+			id, own[0].ID).Because(model.ReasonObjectBackupPinned)
+	}
 	list := make([]model.ObjectBackup, len(own))
-	for i := range own {
-		list[i] = own[i].ObjectBackup
+	for i, b := range own {
+		if i > 0 && b.PrecedesLoss() && !objectbackups.Supersedes(r.restore, b.ID) {
+			return refuse(b.ID)
+		}
+		list[i] = b.ObjectBackup
 	}
 	return storage.ScanPrefix(view, storage.UnitKey(r.key, own[0].Cluster, ""), func(_, record []byte) (bool, error) {
 		unit, err := model.ParseUnit(record)
 		if id := model.LastBackupBefore(list, time.UnixMilli(unit.EmptiedAt)); id != model.LatestBackup {
-			err = model.Errorf(model.CodeConflict, "the volume lost its files after backup %s, and the latest backup, %s, was made after that. Name one of them by its id",
-				id, own[0].ID).Because(model.ReasonObjectBackupPinned)
+			err = refuse(id)
 		}
 		return true, err
 	})
@@ -321,7 +367,7 @@ func (room *Room) ExportBackup(rq web.Request, key string) error {
 		return err
 	}
 	defer leave()
-	b, err := r.choose(rq, id)
+	b, err := r.choose(ctx, rq, id)
 	if err := cmp.Or(rq.CheckSpelling(), err); err != nil {
 		return err
 	}

@@ -31,7 +31,7 @@ func (room *Room) Restore(rq web.Request) error {
 		return err
 	}
 	if strings.TrimSpace(id) == "" {
-		return web.InvalidField("backup", "must be the id of a backup, latest, or a name such as before-7")
+		return web.InvalidField("backup", "must be the id of a backup, latest, replaced, a time, or a name such as before-7")
 	}
 	d, units, err := rq.DeveloperDeploymentIn(cluster)
 	if err != nil {
@@ -55,7 +55,7 @@ func (room *Room) Restore(rq web.Request) error {
 	}
 	isOwn := last.Created.Equal(*d.CreatedAt)
 	switch isSame := isOwn && last.Backup.ID == b.ID; {
-	case key != "" && key == last.RequestKey && (isSame || isOwn && id == model.LatestBackup): // a new latest follows each restore
+	case key != "" && key == last.RequestKey && (isSame || isOwn && model.IsBackupName(id)): // a restore changes what a name means
 		return rq.AnswerValue(last.ObjectRestore) // a second restore would replace what callers have written since
 	case last.ID == "" || last.Step.HasEnded():
 	case isSame && last.Step != model.RestoreCanceling:
@@ -91,7 +91,7 @@ func (room *Room) backupToRestore(rq web.Request, key, id string) (objectbackups
 	}
 	defer leave()
 	r.toRestore = true
-	b, err := r.choose(rq, id)
+	b, err := r.choose(rq.Node.Closing, rq, id)
 	if err == nil && b.Damaged {
 		err = model.Errorf(model.CodeConflict, "backup %s is damaged; choose another one", b.ID)
 	}

@@ -103,6 +103,11 @@ function LastBackup({ of: { deployment_key: key, cluster } }: { of: Unit }) {
   return (
     <>
       <Ago at={last.created_at} /> ago <span class="soft">({counted(last.objects, "object")})</span>
+      {last.changes_until && (
+        <div>
+          changes until <Ago at={last.changes_until} /> ago
+        </div>
+      )}
     </>
   );
 }

@@ -60,7 +60,7 @@ export function RunningRestores({ document }: { document: Deployment }) {
   return running.length > 0 ? <RestoreList restores={running} changed={again} /> : null;
 }
 
-const kindOf = (b: ObjectBackup): string => (b.replaced ? "replaced" : b.rescued ? "rescued" : b.before ? `before-${b.before}` : b.left ? "left" : b.requested ? "requested" : "scheduled") + (b.pinned ? ", pinned" : "") + (b.damaged ? ", damaged" : "");
+const kindOf = (b: ObjectBackup): string => (b.replaced ? "replaced" : b.rescued ? "rescued" : b.merged ? "merged" : b.before ? `before-${b.before}` : b.left ? "left" : b.requested ? "requested" : "scheduled") + (b.pinned ? ", pinned" : "") + (b.damaged ? ", damaged" : "");
 
 /** The backups of a deployment's objects in one of its clusters, and the way to restore one. */
 export function ObjectBackups({ document, clusters }: { document: Deployment; clusters: string[] }) {

@@ -511,6 +511,8 @@ export interface ObjectBackup {
   before?: number;
   replaced?: boolean;
   rescued?: boolean;
+  merged?: boolean;
+  changes_until?: string;
   left?: boolean;
   pinned?: boolean;
   damaged?: boolean;

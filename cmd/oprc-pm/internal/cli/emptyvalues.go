@@ -38,7 +38,7 @@ var NeverEmpty = map[string][]string{
 	"image":      {"clusters"},
 	"id":         {"objects"},
 	"collection": {"objects"},
-	"prefix":     {"objects export"},
+	"prefix":     {"objects export", "objects import"},
 	"dir":        {"tls"},
 	"kubeconfig": {"agent", "cluster", "gitops", "tls"},
 	"node":       {"cluster"},

@@ -32,7 +32,8 @@ To have backups made, give the deployment this field:
   backup: {interval: 24h, keep: 7, before_change: true}
 
 With before_change, each cluster is also backed up just before a release changes it,
-and before the deployment leaves it.
+and before the deployment leaves it. With changes: true, the leader also collects the
+changed objects of each site every minute, and the table says how far those reach.
 The nodes need a destination (backup.s3 or backup.directory). Backups made with --now
 rotate among themselves, and only if the deployment has that field.
 If a backup has under half of the objects of an earlier one,
@@ -185,6 +186,7 @@ func fewerBackups(all []model.ObjectBackup) (few []model.ObjectBackup) {
 func backupColumns(all []model.ObjectBackup) []show.Column[model.ObjectBackup] {
 	type backup = model.ObjectBackup
 	oneProject := !slices.ContainsFunc(all, func(b backup) bool { return b.Project != all[0].Project })
+	hasChanges := slices.ContainsFunc(all, func(b backup) bool { return !b.ChangesUntil.IsZero() })
 	return []show.Column[backup]{
 		{Title: "ID", Value: func(b backup, _ time.Time) string { return b.ID }},
 		{Title: "CLUSTER", Value: func(b backup, _ time.Time) string { return cmp.Or(b.Cluster, "(all)") }},
@@ -201,6 +203,12 @@ func backupColumns(all []model.ObjectBackup) []show.Column[model.ObjectBackup] {
 			}
 			return kind
 		}},
+		{Title: "CHANGES UNTIL", Wide: !hasChanges, Value: func(b backup, now time.Time) string {
+			if b.ChangesUntil.IsZero() {
+				return ""
+			}
+			return cli.Age(now, &b.ChangesUntil) + " ago"
+		}},
 		{Title: "PROJECT", Wide: oneProject, Value: func(b backup, _ time.Time) string { return b.Project }},
 		{Title: "FILES", Wide: true, Value: func(b backup, _ time.Time) string { return strings.Join(b.Files, " ") }},
 	}
@@ -215,7 +223,7 @@ func (p commands) fetchBackup(ctx context.Context, c *client.Client, im *objectI
 	if err != nil {
 		return nil, err
 	}
-	export := &objectExport{key: im.key, cluster: im.cluster, backup: im.backup}
+	export := &objectExport{key: im.key, cluster: im.cluster, backup: im.backup, prefix: im.prefix}
 	if err := p.receiveExport(ctx, c, export, file); err != nil {
 		return nil, errors.Join(p.importStopped(ctx, im, "written", err), file.Close())
 	}

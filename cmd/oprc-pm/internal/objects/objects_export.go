@@ -3,6 +3,7 @@ package objects
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -45,7 +46,7 @@ If -f names a directory, as it must with many clusters, each cluster gets a file
 CLUSTER.jsonl there. With one cluster, end the name of a new directory with a slash.
 If one of many clusters is not exported, its file of another --prefix gets the suffix .old.
 
-` + many.Help,
+` + backupNamesHelp + "\n\n" + many.Help,
 		Example: `  oprc-pm objects export cart -f cart.jsonl
   oprc-pm objects export cart --from-backup latest -f yesterday.jsonl
   oprc-pm objects export till --all-clusters -f tills/
@@ -53,9 +54,6 @@ If one of many clusters is not exported, its file of another --prefix gets the s
   oprc-pm objects export cart | jq 'select(.entries.total > 100)'`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if export.prefix != "" && export.backup != "" {
-				return cli.Usagef(`--prefix does not work with --from-backup; filter the backup with jq -c 'select(.id // "" | startswith("TEXT"))'`)
-			}
 			export.key, export.cluster = args[0], choice.Cluster
 			return p.WithClient(func(c *client.Client) error {
 				switch {
@@ -69,7 +67,7 @@ If one of many clusters is not exported, its file of another --prefix gets the s
 		},
 	})
 	cmd.Flags().StringVarP(&file, "filename", "f", "-", "`FILE` or directory to write, or - for standard output")
-	cmd.Flags().StringVar(&export.backup, "from-backup", "", "write the objects in the backup with this `ID`, or latest (see objects backups)")
+	backupFlag(cmd, &export.backup, "write the objects in the backup with")
 	cmd.Flags().StringVar(&export.prefix, "prefix", "", "write only the objects whose ids begin with `TEXT`")
 	choice.Flags(cmd)
 	return cmd
@@ -155,6 +153,27 @@ func (e *objectExport) origin(now time.Time) string {
 	return fmt.Sprintf(", from backup %s, made %s ago", cli.Cell(e.BackupID), cli.Age(now, &e.BackedUpAt))
 }
 
+// open asks for the export. A node sends a backup whole, so the prefix is applied here.
+func (e *objectExport) open(ctx context.Context, c *client.Client) (_ io.ReadCloser, err error) {
+	asked, filter := e.prefix, ""
+	if e.backup != "" && e.prefix != "" {
+		asked = ""
+		if filter, err = checkPrefix(e.prefix); err != nil {
+			return nil, err
+		}
+	}
+	body, info, err := c.OpenExport(ctx, e.key, e.cluster, e.backup, asked)
+	e.ExportInfo = info
+	if err != nil || filter == "" {
+		return body, err
+	}
+	filtered, w := io.Pipe()
+	go func() { // it ends with the body, or when the caller closes the result
+		_ = w.CloseWithError(errors.Join(objects.FilterExport(w, body, filter), body.Close()))
+	}()
+	return filtered, nil
+}
+
 // receiveExport copies an export to w, and fails unless it is whole. An export that breaks is not
 // resumed, because no node could tell whether the data grid has restarted meanwhile.
 func (p commands) receiveExport(ctx context.Context, c *client.Client, e *objectExport, w io.Writer) error {
@@ -168,11 +187,10 @@ func (p commands) receiveExport(ctx context.Context, c *client.Client, e *object
 	if err := findServer(ctx, c, e.key); err != nil && (e.backup == "" || !client.NotFound(err)) {
 		return err
 	}
-	body, info, err := c.OpenExport(ctx, e.key, e.cluster, e.backup, e.prefix)
+	body, err := e.open(ctx, c)
 	if err != nil {
 		return err
 	}
-	e.ExportInfo = info
 	defer func() { _ = body.Close() }() // only read
 	var writing error
 	err = objects.CheckExport(io.TeeReader(body, cli.WriterFunc(func(b []byte) (n int, _ error) {

@@ -40,9 +40,10 @@ left alone; --overwrite replaces it, and deletes its entries that the file lacks
 object is ever deleted. An import may fire triggers. The command names the objects that
 fail, imports the rest, and exits with 1.
 
---from-backup takes a backup in place of a file; objects backups lists them. An import
-does not turn the time back: newer objects stay, and a data grid never takes a deleted id
-again. For that, use objects restore.
+` + backupNamesHelp + `
+
+An import does not turn the time back: newer objects stay, and a data grid never takes a
+deleted id again. For that, use objects restore.
 
 A line is one object, and needs only the id:
   {"id": "c1", "entries": {"count": 5, "name": "Ann"}}
@@ -83,6 +84,7 @@ func (p commands) objectsImportCommand() *cobra.Command {
 		Long:  importHelp,
 		Example: `  oprc-pm objects import cart -f cart.jsonl
   oprc-pm objects import cart --from-backup latest
+  oprc-pm objects import till --all-clusters --from-backup replaced --prefix r-
   oprc-pm objects import stock --all-clusters -f opening.jsonl.gz --overwrite
   oprc-pm objects import till --cluster shop-1,shop-2 -f tills/`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
@@ -93,6 +95,8 @@ func (p commands) objectsImportCommand() *cobra.Command {
 				return cli.Usagef("use either -f or --from-backup")
 			case im.backup == "" && len(files) == 0:
 				return cli.Usagef("name the file with -f FILE, or standard input with -f -, or a backup with --from-backup ID")
+			case im.backup == "" && im.prefix != "":
+				return cli.Usagef("--prefix needs --from-backup")
 			case len(files) > 1:
 				return cli.Usagef("-f is given %d times; import each file by itself", len(files))
 			case len(files) == 1:
@@ -111,7 +115,8 @@ func (p commands) objectsImportCommand() *cobra.Command {
 		},
 	})
 	cmd.Flags().StringArrayVarP(&files, "filename", "f", nil, "`FILE` or directory to read, or - for standard input")
-	cmd.Flags().StringVar(&im.backup, "from-backup", "", "read the backup with this `ID`, or latest")
+	backupFlag(cmd, &im.backup, "read the backup with")
+	cmd.Flags().StringVar(&im.prefix, "prefix", "", "take only the objects of the backup whose ids begin with `TEXT`")
 	cmd.Flags().BoolVar(&im.overwrite, "overwrite", false, "replace objects that exist with other contents, and delete their entries that the file lacks")
 	idFlag(cmd, &im.idPattern)
 	choice.Flags(cmd)
@@ -175,6 +180,8 @@ type objectImport struct {
 	overwrite    bool
 	// backup is the id of the backup to read, or "" for a file.
 	backup string
+	// prefix chooses among its objects.
+	prefix string
 	// idPattern is the value of --id.
 	idPattern string
 	// source names the file in messages.

@@ -54,7 +54,7 @@ func (b *byCluster[T]) sorted() []T {
 
 // refuseBackupID refuses the id of a backup, because that would give one cluster's objects to all of them.
 func refuseBackupID(backup string) error {
-	if backup == "" || backup == model.LatestBackup || model.BackupBefore(backup) != 0 {
+	if backup == "" || model.IsBackupName(backup) {
 		return nil
 	}
 	return cli.Usagef("an ID names the backup of one cluster; for many clusters, use --from-backup latest, or a name such as before-7")
@@ -117,7 +117,7 @@ func (p commands) importMany(ctx context.Context, c *client.Client, asked *objec
 		}
 	}
 	g.Each(ctx, atOnce, func(env *cli.Env, cluster string) error {
-		im := &objectImport{key: asked.key, cluster: cluster, overwrite: asked.overwrite, backup: asked.backup, source: asked.source, isOneOfMany: true}
+		im := &objectImport{key: asked.key, cluster: cluster, overwrite: asked.overwrite, backup: asked.backup, prefix: asked.prefix, source: asked.source, isOneOfMany: true}
 		if shared != nil {
 			return commands{env}.importFile(ctx, c, im, shared)
 		}

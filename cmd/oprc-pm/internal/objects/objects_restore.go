@@ -22,13 +22,14 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-const restoreHelp = `Replace all objects of a class on a volume, in one cluster, with those of a backup. Name
-the backup by its ID, as latest, or as before-7 for the one made just before revision 7.
+const restoreHelp = `Replace all objects of a class on a volume, in one cluster, with those of a backup.
 The command shows what it will replace, and asks. The leader then takes three steps:
 
   1. Filling    It writes the backup to a second claim, and compares it. The class serves on.
   2. Switching  The data grid moves to that claim. Calls fail for some seconds, as at a restart.
   3. Saving     It backs up the replaced objects, with all writes up to the switch.
+
+` + backupNamesHelp + `
 
 To undo a restore, restore the backup of step 3. Until the switch, --cancel ends a restore.
 After the switch, it only gives up a step 3 that is stuck; the replaced claim then stays.
@@ -68,6 +69,7 @@ func (p commands) objectsRestoreCommand() *cobra.Command {
 		Example: `  oprc-pm rollout undo till --wait
   oprc-pm objects restore till --cluster shop-1 --from-backup before-7
   oprc-pm objects restore till --cluster shop-1,shop-2 --from-backup before-7 --yes
+  oprc-pm objects restore till --cluster shop-1 --from-backup "2027-01-02 14:05"
   oprc-pm objects restore till stock --all-clusters --from-backup before-7
   oprc-pm objects restore till --cluster shop-1            # follow it again
   oprc-pm objects restore till --cluster shop-1 --cancel`,
@@ -78,7 +80,7 @@ func (p commands) objectsRestoreCommand() *cobra.Command {
 		},
 	})
 	cmd.ValidArgsFunction = show.CompleteNames(p.Env, client.Deployments)
-	cmd.Flags().StringVar(&o.backup, "from-backup", "", "restore the backup with this `ID`, or latest, or before-REVISION")
+	backupFlag(cmd, &o.backup, "restore the backup with")
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&o.cancel, "cancel", false, "cancel the restore, unless it has switched")
 	choice.Flags(cmd)
@@ -177,6 +179,9 @@ func restorePreview(r model.ObjectRestore, now time.Time) string {
 	b, claim := r.Backup, cli.Cell(r.Claim)
 	fmt.Fprintf(&text, "This replaces all objects of deployment/%s in %s with backup %s\n(%s, %s, made %s ago).\n",
 		r.Deployment, cli.Cell(r.Cluster), cli.Cell(b.ID), sitetext.BackupKind(b), model.Counted(b.Objects, "object"), cli.Age(now, &b.CreatedAt))
+	if b.Merged {
+		fmt.Fprintf(&text, "  Its last change was collected at %s.\n", b.CreatedAt.Local().Format("2006-01-02 15:04:05 MST"))
+	}
 	if r.Replaces == "" {
 		text.WriteString("  The present claim is gone or is being deleted, so its objects can't be saved.\n")
 	} else {
@@ -273,5 +278,6 @@ func (p commands) printRestored(r model.ObjectRestore) {
 		cli.Cell(r.Backup.ID), cli.HumanDuration(r.EndedAt.Sub(r.RequestedAt)), cli.Cell(r.Message))
 	if r.SavedAs != "" {
 		p.Printf("  to undo this: %s --from-backup %s\n", restoreCommand(r.Cluster, r.Deployment), cli.Cell(r.SavedAs))
+		p.Printf("  to take over newer objects, such as sales: oprc-pm objects import %s --cluster %s --from-backup replaced --prefix TEXT\n", shell.Quote(r.Deployment), cli.Cell(r.Cluster))
 	}
 }

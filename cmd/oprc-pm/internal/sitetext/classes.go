@@ -73,6 +73,8 @@ func lastBackupOf(ctx context.Context, api *client.Client, u *model.UnitStatus, 
 	}
 	backups, warnings, err := api.ObjectBackups(ctx, u.DeploymentKey, u.Cluster)
 	switch at := slices.IndexFunc(backups, func(b model.ObjectBackup) bool { return !b.Replaced && !b.Damaged }); {
+	case at >= 0 && !backups[at].ChangesUntil.IsZero():
+		return cli.Age(now, &backups[at].CreatedAt) + " ago, with changes until " + cli.Age(now, &backups[at].ChangesUntil) + " ago"
 	case at >= 0:
 		return cli.Age(now, &backups[at].CreatedAt) + " ago, " + model.Counted(backups[at].Objects, "object")
 	case err != nil, len(warnings) > 0:

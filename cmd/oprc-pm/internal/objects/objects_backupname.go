@@ -1,0 +1,48 @@
+package objects
+
+import (
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// backupNamesHelp is the same for restores, exports and imports.
+const backupNamesHelp = `--from-backup takes an ID, which objects backups lists, or one of these names:
+
+  latest              the newest backup, with the changes that were collected since
+  "2027-01-02 14:05"  the objects at that time of this computer's zone, or as shortly before as is known
+  before-7            the backup that was made just before revision 7
+  replaced            the objects that the last restore has replaced`
+
+// backupName is the value of --from-backup. It gives a time its zone, because the node may have another one.
+type backupName struct{ name *string }
+
+func backupFlag(cmd *cobra.Command, name *string, usage string) {
+	cmd.Flags().Var(backupName{name}, "from-backup", usage+" this `ID`, or latest, a time, before-REVISION or replaced")
+}
+
+func (b backupName) String() string { return *b.name }
+
+func (backupName) Type() string { return "string" }
+
+func (b backupName) Set(text string) error {
+	*b.name = text
+	for _, layout := range []string{"2006-01-02 15:04", time.DateTime, "2006-01-02T15:04", "2006-01-02T15:04:05", time.RFC3339} {
+		if at, err := time.ParseInLocation(layout, text, time.Local); err == nil {
+			*b.name = at.UTC().Format(time.RFC3339)
+		}
+	}
+	return nil
+}
+
+// checkPrefix returns the value of --prefix for a backup, which the command line filters itself.
+func checkPrefix(prefix string) (string, error) {
+	id, err := model.ObjectID(prefix)
+	if err != nil {
+		return "", cli.Usagef("--prefix has up to 160 letters, digits or characters of ._:-, and there are no wildcards")
+	}
+	return id, nil
+}

@@ -1,0 +1,149 @@
+package main
+
+import (
+	"compress/gzip"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/wait"
+)
+
+// collectTime is how soon a sale is in a file.
+const collectTime = 3 * time.Minute
+
+// startCollecting has one site whose changes are collected. Its vitals come once a minute, as by default.
+func startCollecting(t *testing.T) (*shops, *agentSite) {
+	s, sites := startAgentSites(t, 1, func(c *config.Config) { c.CRM.HealthCheckInterval = config.DefaultConfig().CRM.HealthCheckInterval })
+	s.feed(cli.ExitOK, "apply --wait", strings.Replace(tillFile, "before_change: true", "changes: true", 1))
+	wait.For(t.Context(), collectTime)
+	return s, sites[0]
+}
+
+// sell makes some receipts, and waits until they are collected.
+func (a *agentSite) sell(numbers ...int) {
+	for _, n := range numbers {
+		check(a.t, a.Gateway().Put(tillClass, fmt.Sprint("r-", n), fmt.Append(nil, n)))
+	}
+	wait.For(a.t.Context(), collectTime)
+}
+
+// feedFiles returns the files of the changes, the oldest first, and their text.
+func (s *shops) feedFiles() (paths []string, text string) {
+	paths, err := filepath.Glob(filepath.Join(s.node.Settings().Backup.Directory, "changes/till/default/*/*.jsonl.gz"))
+	check(s.T, err)
+	for _, path := range paths {
+		packed, err := os.ReadFile(path)
+		check(s.T, err)
+		lines, err := gzip.NewReader(strings.NewReader(string(packed)))
+		check(s.T, err)
+		own, err := io.ReadAll(lines)
+		check(s.T, err)
+		text += string(own)
+	}
+	return paths, text
+}
+
+// wantReceipts checks the ids in an export, with further arguments.
+func (s *shops) wantReceipts(arguments, want string) {
+	s.Helper()
+	ids := regexp.MustCompile(`r-\d+`).FindAllString(s.run(cli.ExitOK, "objects export till --cluster s000 "+arguments), -1)
+	if got := strings.Join(ids, " "); got != want {
+		s.Errorf("export %s: got %q, want %q", arguments, got, want)
+	}
+}
+
+// Fault: A shop loses its disk long after its last backup, and sells on the empty one.
+// Expected: The printed commands bring back the sales of both disks. The feed has each sale, and no deletion but the real one.
+func TestALostDiskLosesNoCollectedSale(t *testing.T) { inBubble(t, testALostDiskLosesNoCollectedSale) }
+
+func testALostDiskLosesNoCollectedSale(t *testing.T) {
+	s, a := startCollecting(t)
+	a.sell(1, 2)
+	check(t, a.Gateway().Delete(tillClass, "r-2"))
+	a.sell(3)
+	contains(t, s.run(cli.ExitOK, "objects backups till"), "CHANGES UNTIL")
+	contains(t, s.run(cli.ExitOK, "describe site s000"), "with changes until")
+
+	a.replaceDisk()
+	s.await("get deployments", "1 of 1 site")
+	a.sell(4)
+	warning := s.run(cli.ExitOK, "get events --reason VolumeHistoryEnded -o json")
+	contains(t, s.run(cli.ExitConflict, "objects restore till --cluster s000 --from-backup latest --yes"), "the volume lost its files")
+	restore := regexp.MustCompile(`objects restore [^"]+`).FindString(warning)
+	contains(t, s.run(cli.ExitOK, restore+" --yes"), "merged, 2 objects", "--from-backup replaced --prefix")
+	s.wantReceipts("", "r-1 r-3")
+	contains(t, s.run(cli.ExitOK, "objects import till --all-clusters --from-backup replaced --prefix R-"), "1 object written")
+	a.sell(5)
+	s.wantReceipts("--from-backup latest", "r-1 r-3 r-4 r-5")
+	s.wantReceipts("--from-backup latest --prefix r-5", "r-5 r-5") // the header names the prefix
+
+	_, feed := s.feedFiles()
+	contains(t, feed, `"id":"r-1"`, `"deleted":true,"id":"r-2"`, `"id":"r-4"`, `"id":"r-5"`)
+	deletions, warnings := strings.Count(feed, `"deleted":true`), strings.Count(s.run(cli.ExitOK, "get events"), "VolumeHistoryEnded")
+	if deletions != 1 || warnings != 1 {
+		t.Errorf("got %d deletions and %d warnings, want one of each", deletions, warnings)
+	}
+}
+
+// Fault: A file of the changes is damaged, and then deleted.
+// Expected: latest is refused, with a time that works. So does any time before it.
+func TestChangesAreNeverShortInSilence(t *testing.T) { inBubble(t, testChangesAreNeverShortInSilence) }
+
+func testChangesAreNeverShortInSilence(t *testing.T) {
+	s, a := startCollecting(t)
+	a.sell(1)
+	afterFirst := time.Now().Format("2006-01-02T15:04:05")
+	a.sell(2)
+	a.sell(3)
+	a.sell(4)
+	files, _ := s.feedFiles()
+	third := files[len(files)-2]
+	check(t, os.Truncate(third, 60))
+	latest := "objects export till --cluster s000 --from-backup latest"
+	contains(t, s.run(cli.ExitConflict, latest), filepath.Base(third)+" is damaged")
+	check(t, os.Remove(third))
+	refusal := s.run(cli.ExitConflict, latest)
+	contains(t, refusal, "a file is missing")
+	s.wantReceipts("--from-backup "+afterFirst, "r-1")
+	s.wantReceipts(regexp.MustCompile(`--from-backup \S+Z`).FindString(refusal), "r-1 r-2")
+	contains(t, s.run(cli.ExitNotFound, "objects export till --cluster s000 --from-backup 1999-01-01T00:00"), "no backup from before")
+}
+
+func TestAnIdleSiteIsNotRead(t *testing.T) { inBubble(t, testAnIdleSiteIsNotRead) }
+
+func testAnIdleSiteIsNotRead(t *testing.T) {
+	s, a := startCollecting(t)
+	a.sell(1)
+	received := func() string {
+		return regexp.MustCompile(`oprc_object_transfer_bytes_total{direction="up"} \d+`).FindString(exchange(t, "GET", s.server+"/metrics", "", ""))
+	}
+	before := received()
+	wait.For(t.Context(), 15*time.Minute)
+	if got := received(); got != before || got == "" {
+		t.Errorf("got %q, want %q", got, before)
+	}
+	if got := s.run(cli.ExitOK, "objects backups till"); !regexp.MustCompile(` (\d+s|2m) ago`).MatchString(got) {
+		t.Errorf("the feed is not known to be whole:\n%s", got)
+	}
+}
+
+func TestAnOlderGuardIsNotTakenForIdle(t *testing.T) { inBubble(t, testAnOlderGuardIsNotTakenForIdle) }
+
+func testAnOlderGuardIsNotTakenForIdle(t *testing.T) {
+	s, sites := startAgentSites(t, 1)
+	sites[0].stop()
+	sites[0].applyAgent("pm:0.12")
+	sites[0].start()
+	s.awaitConnected(1)
+	s.feed(cli.ExitOK, "apply --wait", strings.Replace(tillFile, "before_change: true", "changes: true", 1))
+	wait.For(t.Context(), 11*time.Minute)
+	contains(t, s.run(cli.ExitOK, "describe site s000"), "its changes are not collected", "guard of release 0.13")
+}
