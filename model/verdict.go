@@ -92,7 +92,7 @@ var causes = []cause{
 		level: VerdictFailing, reason: string(RolloutNotRunning),
 		find: func(u *UnitStatus) string {
 			now := cmp.Or(u.LastError, u.Message, u.Trouble) // a restart may take minutes, and must not hide its cause
-			return textIf(u.Trouble != "", now+textIf(now != u.Trouble, "; before that, "+u.Trouble))
+			return textIf(u.Trouble != "", now+textIf(u.Served && now != u.Trouble, "; before that, "+u.Trouble))
 		},
 	},
 	{

@@ -82,7 +82,7 @@ func TestAllViewsShowOneVerdict(t *testing.T) {
 		{"Failing", "fails the rollout", model.UnitStatus{FailsCheck: true}},
 		{"Failing", "no image", model.UnitStatus{Phase: model.UnitDeploying, Stuck: true, Message: "no image"}},
 		{"Failing", "it is lost", model.UnitStatus{Phase: model.UnitPending, Trouble: "it is lost"}},
-		{"Failing", "it compiles; before that, out of memory", model.UnitStatus{Phase: model.UnitDeploying, Message: "it compiles", Trouble: "out of memory"}},
+		{"Failing", "it compiles; before that, out of memory", model.UnitStatus{Phase: model.UnitDeploying, Served: true, Message: "it compiles", Trouble: "out of memory"}},
 		{"Failing", "ping fails", model.UnitStatus{CheckFailure: model.CheckFailure{Message: "ping fails"}}},
 		{"Failing", "no route", model.UnitStatus{GatewayFailure: "no route"}},
 		{"Warning", "empty volume", model.UnitStatus{StartedEmpty: true}},
