@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -49,16 +50,22 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
+// usedPorts counts the ports that freeAddr has tried.
+var usedPorts atomic.Int32
+
+// freeAddr returns an address that stays free until a program listens there. Its port is below those that the system
+// gives to other sockets, and no other test gets it.
 func freeAddr(t testing.TB) string {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err == nil {
-		err = listener.Close()
+	const firstPort, ports = 20000, 10000
+	for n := usedPorts.Add(1); n < ports; n = usedPorts.Add(1) {
+		addr := fmt.Sprint("127.0.0.1:", firstPort+n)
+		if listener, err := net.Listen("tcp", addr); err == nil && listener.Close() == nil {
+			return addr
+		}
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return listener.Addr().String()
+	t.Fatal("no port is free")
+	return ""
 }
 
 // newProgram starts the program with the example in it, and with further flags of dev.
