@@ -190,6 +190,8 @@ const (
 	ReasonFilesUnreadable = "FilesUnreadable"
 	// ReasonVolumeHistoryEnded: the changes of a site do not continue, because its volume is new or has gone back in time.
 	ReasonVolumeHistoryEnded = "VolumeHistoryEnded"
+	// ReasonChangesIncomplete: the daily comparison has found that the changes of a site lack a file or a write.
+	ReasonChangesIncomplete = "ChangesIncomplete"
 	// ReasonObjectsLeftOut: a backup lacks objects that no further attempt could read.
 	ReasonObjectsLeftOut = "ObjectsLeftOut"
 )

@@ -35,6 +35,7 @@ func (s *Service) newScheduler(archive *objectbackups.Archive, inv *inventory.In
 	return objectbackups.NewScheduler(objectbackups.Deps{
 		Archive: archive, Export: s.grids.ExportScheduled, Changed: orchestrator.Wake, Metrics: set,
 		Changes: s.grids.ReadChanges, Written: orchestrator.Monitor().Written, Offline: offlineIn(inv), Made: s.noteObjectBackup,
+		ProbeEvery: s.Settings().CRM.HealthCheckInterval,
 	})
 }
 

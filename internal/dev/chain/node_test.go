@@ -89,7 +89,7 @@ func (w *world) elect() {
 	})
 	keeper = objectbackups.NewScheduler(objectbackups.Deps{
 		Archive: archive, Export: exports.ExportScheduled, Changed: leader.Wake, Metrics: set, Made: func(string, model.ObjectBackup) {},
-		Changes: exports.ReadChanges, Written: leader.Monitor().Written,
+		Changes: exports.ReadChanges, Written: leader.Monitor().Written, ProbeEvery: 3 * time.Second,
 		Offline: func(name string) bool {
 			view, exists := inv.Cluster(name)
 			return !exists || !plan.Reachable(view.Health)

@@ -49,7 +49,8 @@ func (j *job) advance(before note) (reached, error) {
 	tornIn, wasTorn := n.TornIn[shard]
 	// Another session may have raised the note since our snapshot, so the files are compared with the one before that.
 	wentBack := j.After > n.Shards[shard] || next < before.Shards[shard]
-	if n.Epoch != j.Epoch || wentBack || wasTorn && (!isTorn || tornIn != j.Shard.Process) {
+	wasCut := wasTorn && (!isTorn || tornIn != j.Shard.Process)
+	if n.Epoch != j.Epoch || wentBack || wasCut {
 		return reached{}, nil
 	}
 	n.Shards = with(n.Shards, shard, max(next, n.Shards[shard]))

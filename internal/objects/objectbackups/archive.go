@@ -32,6 +32,7 @@ type Archive struct {
 	Published func(r storage.Reader, key, cluster string) (names []string, objects int, _ error)
 
 	partials partials
+	splits   splits
 }
 
 // Configured returns an error if there is no destination.

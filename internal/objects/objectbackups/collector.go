@@ -17,17 +17,15 @@ import (
 )
 
 const (
-	// collectEvery is how often a collector looks for sites that have reported writes. Such a look reads only memory.
-	collectEvery = 5 * time.Second
-	// fileEvery is the time between two files of the feed.
-	fileEvery = time.Minute
+	// looksPerFile is how often a collector looks for sites that have reported writes. Such a look reads only memory.
+	looksPerFile = 12
 	// readsAtOnce is how many reads of changes work at a time, for all deployments.
 	readsAtOnce = 32
 	// A read of up to mostSharedBytes goes into the minute's file. No read begins while that has mostPendingBytes.
 	mostSharedBytes, mostPendingBytes = 256 << 10, 32 << 20
 	// behindAfter is how long an online site may lack a read before it needs attention.
 	behindAfter = 10 * time.Minute
-	// The pause after a failure doubles from collectEvery to longestPause, and to longestRefusal without a guard.
+	// The pause after a failure doubles from one look to longestPause, and to longestRefusal without a guard.
 	longestPause, longestRefusal = 5 * time.Minute, time.Hour
 )
 
@@ -41,9 +39,9 @@ type collector struct {
 	pending [][]byte
 	size    int
 	// fileAt is the time of the next file. unwritten is why the last one has failed, or nil.
-	fileAt, wroteAt, pruneAt time.Time
-	unwritten                error
-	writing                  bool
+	fileAt, pruneAt, compareAt time.Time
+	unwritten                  error
+	writing                    bool
 	// done gets what is to be done here when some work has ended.
 	done chan func()
 	work sync.WaitGroup
@@ -62,15 +60,23 @@ type source struct {
 	tidyAt               time.Time
 	failures             int
 	retryAt, onlineSince time.Time
+	// savedAt is how far the stored files reach, or when the collector met a site of which they have nothing.
+	savedAt time.Time
 	// refusedBy is the unit that lacked a guard for changes.
 	refusedBy string
 }
+
+// fileEvery returns the time between two files of the feed. Like the reports of the sites, it follows the probes, so
+// it is a minute by default, and less in a dev node.
+func (d *Deps) fileEvery() time.Duration { return min(time.Minute, 20*d.ProbeEvery) }
+
+func (d *Deps) collectEvery() time.Duration { return d.fileEvery() / looksPerFile }
 
 // collect runs the collector of a keeper until ctx ends.
 func (k *keeper) collect(ctx context.Context) {
 	c := &collector{keeper: k, done: make(chan func())}
 	defer c.work.Wait()
-	tick := time.NewTicker(collectEvery)
+	tick := time.NewTicker(c.deps.collectEvery())
 	defer tick.Stop()
 	for {
 		select {
@@ -105,10 +111,13 @@ func (c *collector) look(ctx context.Context) {
 		c.folder, c.sites, c.pending, c.size, c.fileAt = s.folder(), map[string]*source{}, nil, 0, time.Time{}
 		c.unwritten = errUnread
 	}
+	if c.folder != s.folder() {
+		return
+	}
 	f, clusters := c.deps.Archive.feedOf(c.folder), s.Clusters()
 	for _, cluster := range clusters {
 		if c.sites[cluster] == nil {
-			c.sites[cluster] = &source{}
+			c.sites[cluster] = &source{savedAt: time.Now()}
 		}
 	}
 	isDue := !c.writing && !time.Now().Before(c.fileAt)
@@ -118,7 +127,7 @@ func (c *collector) look(ctx context.Context) {
 	case isDue:
 		c.writeFile(ctx, f)
 	}
-	if c.unwritten == nil && c.folder == s.folder() {
+	if c.unwritten == nil {
 		c.startSteps(ctx, s, f, clusters)
 	}
 	c.judgeLag(clusters)
@@ -135,14 +144,15 @@ func (c *collector) readIndex(ctx context.Context, f feed) {
 			f.Logger.Warn("cannot read how far the changes reach", "deployment", c.key, "err", err)
 		}
 		return func() {
-			c.writing, c.fileAt, c.pruneAt = false, time.Now().Add(fileEvery), time.Now().Add(longestPause)
+			c.writing, c.fileAt = false, time.Now().Add(c.deps.fileEvery())
+			c.pruneAt, c.compareAt = time.Now().Add(longestPause), time.Now().Add(listEvery)
 			if err != nil && !errors.Is(err, errDamagedIndex) { // then each site begins a new epoch
 				c.unwritten = errors.Join(err, errUnread)
 				return
 			}
 			c.unwritten = nil
 			for cluster, record := range index.Sites {
-				c.sites[cluster] = &source{siteRecord: record}
+				c.sites[cluster] = &source{siteRecord: record, savedAt: cmp.Or(record.CompleteUntil, time.Now())}
 				if slices.ContainsFunc(record.Ended, endedEpoch.mayNeedTidying) {
 					c.sites[cluster].tidyAt = time.Now()
 				}
@@ -162,7 +172,7 @@ func (c *collector) writeFile(ctx context.Context, f feed) {
 		}
 	}
 	text, _ := json.Marshal(index) // it always encodes
-	c.writing, c.fileAt = true, time.Now().Add(fileEvery-collectEvery/2)
+	c.writing, c.fileAt = true, time.Now().Add(c.deps.fileEvery()-c.deps.collectEvery()/2)
 	c.aside(ctx, func() func() {
 		var err error
 		if len(reads) > 0 {
@@ -180,8 +190,10 @@ func (c *collector) writeFile(ctx context.Context, f feed) {
 		}
 		return func() {
 			c.writing, c.unwritten = false, err
-			if err == nil {
-				c.wroteAt = time.Now()
+			for cluster, record := range index.Sites {
+				if err == nil && !record.CompleteUntil.IsZero() {
+					c.sites[cluster].savedAt = record.CompleteUntil
+				}
 			}
 			for i := 0; hasFile && i < len(reads); i++ {
 				c.size, c.pending[0], c.pending = c.size-len(c.pending[0]), nil, c.pending[1:]
@@ -229,6 +241,10 @@ func (c *collector) startSteps(ctx context.Context, s *Subject, f feed, clusters
 		c.pruneAt = time.Now().Add(listEvery)
 		c.prune(ctx, s, f)
 	}
+	if time.Now().After(c.compareAt) && len(clusters) > 0 {
+		c.compareAt = time.Now().Add(compareEvery)
+		c.compareDrawn(ctx, s, f, clusters)
+	}
 }
 
 // hasNews takes a site's last report, and says whether the site must be read. Otherwise the feed is whole until then.
@@ -269,7 +285,7 @@ func (c *collector) finishStep(site *source, job *siteJob, err error) {
 		return
 	}
 	if err != nil {
-		pause := min(collectEvery<<min(site.failures, 10), longestPause)
+		pause := min(c.deps.collectEvery()<<min(site.failures, 10), longestPause)
 		if unit := grids.ServingUnits(job.subject.Units)[job.cluster]; errors.Is(err, objects.ErrNoChanges) {
 			pause, site.refusedBy = longestRefusal, unit.ID+unit.GridPod
 		}
@@ -293,29 +309,28 @@ func (c *collector) finishStep(site *source, job *siteJob, err error) {
 	}
 }
 
-// judgeLag passes on which online sites are behind.
+// judgeLag passes on how far each site is saved, and which online sites are behind.
 func (c *collector) judgeLag(clusters []string) {
-	var longest time.Duration
-	behind := map[string]string{}
+	saved, behind := map[string]time.Time{}, map[string]string{}
 	for cluster, site := range c.sites {
 		_, runs := slices.BinarySearch(clusters, cluster)
 		if site.onlineSince.IsZero() || !runs || cluster != "" && c.deps.Offline(cluster) {
 			site.onlineSince = time.Now()
 		}
-		lag, why := time.Since(site.onlineSince), site.NotCollected
-		if c.unwritten != nil {
-			lag, why = min(lag, time.Since(c.wroteAt)), MessageOf(c.unwritten)
-		} else {
-			lag = min(lag, time.Since(site.CompleteUntil))
+		if runs {
+			saved[cluster] = site.savedAt
 		}
-		longest = max(longest, lag)
-		if lag >= behindAfter {
+		why := site.NotCollected
+		if c.unwritten != nil {
+			why = MessageOf(c.unwritten)
+		}
+		if min(time.Since(site.onlineSince), time.Since(site.savedAt)) >= behindAfter {
 			behind[cluster] = "its changes are not collected: " + cmp.Or(why, "the transfer takes long, or waits for its turn")
 		}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.lag, c.behind = longest, behind
+	c.saved, c.behind = saved, behind
 }
 
 // takeLastBackups returns the clusters that may have got a backup of the kind replaced or left.

@@ -64,6 +64,9 @@ func (j *siteJob) begin(ctx context.Context) error {
 		return err
 	}
 	j.record.epochRecord = epochRecord{reached, b.CreatedAt}
+	if last := len(j.record.Ended) - 1; last >= 0 && !j.record.Ended[last].GapUntil.IsZero() {
+		j.record.Ended[last].GapUntil = b.CreatedAt // the site may have lost another disk meanwhile
+	}
 	return j.putBackup(ctx, b, reached)
 }
 

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strconv"
 	"sync"
@@ -46,6 +47,9 @@ type disk struct {
 	sales []sale
 	epoch string
 	given uint64
+	// isFull refuses sales and notes. forgets is the id of an object whose writes get no new number.
+	isFull  bool
+	forgets string
 }
 
 // between returns the last sale of each id in a span of numbers, by id.
@@ -99,7 +103,7 @@ func inChain(t *testing.T, seed uint64, keepChanges model.Duration, test func(*c
 func (c *chain) elect(overlap time.Duration) {
 	time.AfterFunc(overlap, c.depose)
 	c.scheduler = NewScheduler(Deps{
-		Archive: c.Archive, Export: c.export, Changes: c.changes, Changed: func(string) {}, Made: func(string, model.ObjectBackup) {}, Metrics: metrics.NewSet(),
+		Archive: c.Archive, Export: c.export, Changes: c.changes, Changed: func(string) {}, Made: func(string, model.ObjectBackup) {}, Metrics: metrics.NewSet(), ProbeEvery: 3 * time.Second,
 		Offline: func(site string) (is bool) { c.set(func() { is = site == c.offline }); return is },
 		Written: func(site, _ string) (written string, at time.Time) {
 			c.set(func() {
@@ -142,6 +146,9 @@ func (c *chain) export(ctx context.Context, _ *model.Deployment, _ []model.UnitS
 func (c *chain) changes(ctx context.Context, _ *model.Deployment, _ []model.UnitStatus, site string, read *objects.ChangeRead) error {
 	return c.reach(ctx, site, func(d *disk) error {
 		after, next := read.From.Shards[tillShard], uint64(len(d.sales))
+		if d.isFull {
+			return model.Errorf(model.CodeClusterFailed, "no space left on device")
+		}
 		if read.Begins {
 			d.epoch, after, c.histories[read.From.Epoch] = read.From.Epoch, next, d
 		} else if d.epoch != read.From.Epoch || after > d.given {
@@ -149,6 +156,9 @@ func (c *chain) changes(ctx context.Context, _ *model.Deployment, _ []model.Unit
 		}
 		d.given, read.Written, read.Reached = next, d.written(), objects.Position{Epoch: d.epoch, Shards: map[string]uint64{tillShard: next}}
 		for _, s := range d.between(after, next) {
+			if s.id == d.forgets {
+				continue
+			}
 			if err := read.Each(objects.Change{Object: s.object(), Deleted: s.value == "", After: after, UpTo: next, At: time.Now()}); err != nil {
 				return err
 			}
@@ -166,7 +176,9 @@ func (c *chain) sellFor(minutes int) {
 			if c.random.IntN(5) == 0 {
 				s.value = ""
 			}
-			d.sales = append(d.sales, s)
+			if !d.isFull {
+				d.sales = append(d.sales, s)
+			}
 		})
 		c.pass(20 * time.Second)
 	}
@@ -177,6 +189,7 @@ func (c *chain) judgeIndex() {
 	f := c.feedOf("till/default")
 	index, err := f.readIndex(c.Context())
 	c.must(err)
+	keptFrom := c.subject().firstKeptDay()
 	names, err := filepath.Glob(filepath.Join(f.to.Directory, "changes/till/default/*/*.gz"))
 	c.must(err)
 	for site, record := range index.Sites {
@@ -187,7 +200,7 @@ func (c *chain) judgeIndex() {
 			}
 			newest := map[string]objects.Change{}
 			for _, name := range names {
-				changes, err := f.readFile(c.Context(), path.Join(filepath.Base(filepath.Dir(name)), filepath.Base(name)), site, e.Epoch)
+				changes, err := f.readFile(c.Context(), nil, path.Join(filepath.Base(filepath.Dir(name)), filepath.Base(name)), site, e.Epoch)
 				c.must(err)
 				for _, change := range changes {
 					if change.UpTo >= newest[change.ID].UpTo {
@@ -199,7 +212,7 @@ func (c *chain) judgeIndex() {
 			for _, s := range d.between(0, uint64(due)) {
 				got := string(newest[s.id].Entries["v"].Data)
 				isLater := slices.ContainsFunc(d.sales[due:], func(later sale) bool { return later.id == s.id && later.value == got })
-				if got != s.value && !isLater {
+				if got != s.value && !isLater && s.at.After(keptFrom) {
 					c.Fatalf("%s is whole until %v, but %s is %q and not %q", site, e.CompleteUntil, s.id, got, s.value)
 				}
 			}
@@ -234,22 +247,23 @@ func (c *chain) judgeMerge(site string, until time.Time) (lacks []sale) {
 	return d.sales[next:]
 }
 
-// Fault: Sites sell amid outages, deposed leaders, a destination that refuses files, and disks that are lost or old.
-// Expected: sites.json claims no sale that the files lack, and each merge equals its site at its position.
+// Fault: Sites sell amid outages, deposed leaders, a destination that refuses files, retention, and disks that are full, lost or old.
+// Expected: sites.json claims no sale that the files lack, each merge equals its site at its position, and the daily
+// comparison raises no alarm. TestDrawnSales of the command line adds restores and drains.
 func TestDrawnChanges(t *testing.T) {
 	t.Parallel()
 	seeds, _ := strconv.Atoi(os.Getenv("OPRC_HISTORIES"))
 	for seed := range max(seeds, 2) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { inChain(t, uint64(seed), "168h", playChanges) })
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { inChain(t, uint64(seed), "1h", playChanges) })
 	}
 }
 
 func playChanges(c *chain) {
 	c.sellFor(3)
 	began := time.Now()
-	for _, step := range c.random.Perm(14) {
+	for _, step := range c.random.Perm(18) {
 		site := c.sites[c.random.IntN(len(c.sites))]
-		switch step % 7 {
+		switch step % 9 {
 		case 0:
 			c.set(func() { c.offline = site })
 		case 1:
@@ -257,7 +271,7 @@ func playChanges(c *chain) {
 		case 2:
 			c.elect(2 * time.Minute)
 		case 3, 4:
-			refusedName := []string{".gz", indexName}[step%7-3]
+			refusedName := []string{".gz", indexName}[step%9-3]
 			c.set(func() {
 				c.fault = func(ctx context.Context, call, name string) error {
 					if call == "put" && path.Ext(name) == path.Ext(refusedName) {
@@ -274,18 +288,23 @@ func playChanges(c *chain) {
 			image.sales = slices.Clone(image.sales)
 			c.sellFor(10)
 			c.set(func() { c.disks[site], c.offline = &image, site })
+		case 7:
+			c.set(func() { c.disks[site].isFull = true })
+		case 8:
+			c.pass(14 * time.Hour)
 		}
 		c.sellFor(1 + c.random.IntN(6))
 		c.judgeIndex()
 		if c.random.IntN(2) == 0 {
 			c.elect(0) // it must not depend on what the last leader had in its memory
 		}
-		c.set(func() { c.offline, c.fault = "", nil })
+		c.set(func() { c.offline, c.fault, c.disks[site].isFull = "", nil, false })
 		c.sellFor(7)
-		c.judgeMerge(site, began.Add(time.Duration(c.random.Int64N(int64(time.Since(began))))))
+		c.judgeMerge(site, time.Now().Add(-time.Duration(c.random.Int64N(int64(min(time.Since(began), time.Hour))))))
 	}
 	c.pass(3 * time.Minute)
 	c.judgeIndex()
+	c.warns(model.ReasonChangesIncomplete, 0)
 	for _, site := range c.sites {
 		if lacks := c.judgeMerge(site, time.Now()); len(lacks) > 0 {
 			c.Errorf("the latest merge of %s lacks %v", site, lacks)
@@ -345,6 +364,66 @@ func TestALostDiskIsPinnedWithoutAMerge(t *testing.T) {
 		c.judgeMerge("s0", sold)
 		if !slices.ContainsFunc(c.list("s0"), func(b Backup) bool { return b.Merged && b.CreatedAt.After(lost) }) {
 			c.Error("a restore to a time in the new epoch has no base")
+		}
+	})
+}
+
+// Fault: The platform changes an object without a new number, so no change has that write.
+// Expected: The comparison fails once two backups enclose the write, and the leader then warns within a day.
+func TestTheComparisonNoticesALostWrite(t *testing.T) {
+	inChain(t, 1, "24h", func(c *chain) {
+		c.sellFor(5)
+		job := &siteJob{feed: c.feedOf("till/default"), subject: c.subject(), cluster: "s0"}
+		for range 2 {
+			c.sellFor(121)
+			c.must(job.compare(c.Context()))
+		}
+		for hour := range 26 {
+			c.set(func() {
+				for _, d := range c.disks {
+					d.forgets, d.sales = "lost", append(d.sales, sale{"lost", fmt.Sprint(hour), time.Now()}, sale{"kept", fmt.Sprint(hour), time.Now()})
+				}
+			})
+			c.pass(time.Hour)
+		}
+		if err := job.compare(c.Context()); model.CodeOf(err) != model.CodeConflict {
+			c.Errorf("got %v, want a conflict", err)
+		}
+		c.warns(model.ReasonChangesIncomplete, 1)
+	})
+}
+
+// Expected: From the second site on, merges need no shared file again. Without room for that, they read the files.
+func TestMergesOfAFleetShareTheFiles(t *testing.T) {
+	inChain(t, 1, "24h", func(c *chain) {
+		c.sellFor(10)
+		c.pass(3 * time.Minute)
+		c.depose()
+		f := c.feedOf("till/default")
+		names, err := f.filesSince(c.Context(), "", time.Now().Add(-time.Hour))
+		c.must(err)
+		index, err := f.readIndex(c.Context())
+		c.must(err)
+		read := func(shared *split, site string) (all []objects.Change) {
+			for _, name := range names {
+				changes, err := f.readFile(c.Context(), shared, name, site, index.Sites[site].Epoch)
+				c.must(err)
+				all = append(all, changes...)
+			}
+			return all
+		}
+		want := read(c.splits.of(f.folder, "first"), "s1")
+		ended := &split{files: map[string]*splitFile{}, hasEnded: true}
+		if got := read(ended, "s1"); len(want) == 0 || !reflect.DeepEqual(got, want) {
+			c.Errorf("without room: got %v, want %v", got, want)
+		}
+		read(c.splits.of(f.folder, "s0"), "s0")
+		c.must(os.RemoveAll(filepath.Join(f.to.Directory, "changes")))
+		if got := read(c.splits.of(f.folder, "s1"), "s1"); !reflect.DeepEqual(got, want) {
+			c.Errorf("got %v, want %v", got, want)
+		}
+		if c.pass(splitLife); len(c.splits.byFolder) > 0 {
+			c.Error("the split outlives its use")
 		}
 	})
 }

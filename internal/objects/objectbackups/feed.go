@@ -7,11 +7,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"path"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/klauspost/compress/gzip"
@@ -68,7 +68,8 @@ func (e epochRecord) vouchesFor(b Backup) bool {
 
 type endedEpoch struct {
 	epochRecord
-	// GapUntil is when the end was noticed. Writes between the two times may be missing. It is zero after a last read.
+	// GapUntil is when the next epoch began, or until then when the end was noticed. Writes between the two times may
+	// be missing. It is zero after a last read.
 	GapUntil time.Time `json:"gap_until,omitzero"`
 	// Unsaved means that the leader has yet to look whether the disk was lost, and to save the epoch.
 	Unsaved bool `json:"unsaved,omitempty"`
@@ -211,8 +212,8 @@ func writeLine(w io.Writer, site, epoch string, c objects.Change, isWhole bool) 
 // errDamagedFile is the cause if a file of the feed has other bytes than were written.
 var errDamagedFile = errors.New("damaged")
 
-// readFile returns the changes of a site's epoch in a file.
-func (f feed) readFile(ctx context.Context, name, site, epoch string) (changes []objects.Change, _ error) {
+// eachLine passes each line of a file to visit, with its site.
+func (f feed) eachLine(ctx context.Context, name string, visit func(site string, line []byte) error) error {
 	// The copy tells a failing destination from a damaged file.
 	copied, err := f.spool(func(w io.Writer) error {
 		return read(ctx, f.to.in(f.folder), name, func(r io.Reader) error {
@@ -222,32 +223,52 @@ func (f feed) readFile(ctx context.Context, name, site, epoch string) (changes [
 	})
 	defer copied.close()
 	if err != nil {
-		return nil, f.to.failure(err)
+		return f.to.failure(err)
 	}
 	text, err := gzip.NewReader(io.NewSectionReader(copied.file, 0, copied.size))
 	if err != nil || text.Name != feedName {
-		return nil, errDamagedFile
+		return errDamagedFile
 	}
-	start, _ := json.Marshal(site) // it always encodes
-	start = fmt.Appendf(nil, `{"site":%s,`, start)
 	lines := bufio.NewScanner(text)
 	lines.Buffer(nil, 2*model.MaxObjectLineBytes)
 	for lines.Scan() {
-		if !bytes.HasPrefix(lines.Bytes(), start) {
-			continue
+		rest, _ := bytes.CutPrefix(lines.Bytes(), []byte(`{"site":"`))
+		site, _, _ := bytes.Cut(rest, []byte(`"`)) // the name of a cluster needs no escapes
+		if err := visit(string(site), lines.Bytes()); err != nil {
+			return err
 		}
-		head, change, err := parseLine(lines.Bytes())
+	}
+	if lines.Err() != nil {
+		return errDamagedFile
+	}
+	return nil
+}
+
+// readFile returns the changes of a site's epoch in a file. shared may be nil.
+func (f feed) readFile(ctx context.Context, shared *split, name, site, epoch string) (changes []objects.Change, _ error) {
+	add := func(of string, line []byte) error {
+		if of != site {
+			return nil
+		}
+		head, change, err := parseLine(line)
 		if err != nil {
-			return nil, errDamagedFile
+			return errDamagedFile
 		}
 		if head.Epoch == epoch {
 			changes = append(changes, change)
 		}
+		return nil
 	}
-	if lines.Err() != nil {
-		return nil, errDamagedFile
+	if isOwn := strings.Contains(name, "@"); shared != nil && !isOwn {
+		if lines, err := shared.linesOf(ctx, f, name, site); err == nil {
+			for line := range bytes.Lines(lines) {
+				err = cmp.Or(err, add(site, line))
+			}
+			return changes, err
+		}
 	}
-	return changes, nil
+	err := f.eachLine(ctx, name, add)
+	return changes, err
 }
 
 func parseLine(line []byte) (head lineHead, c objects.Change, _ error) {

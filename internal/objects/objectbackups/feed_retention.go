@@ -10,10 +10,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// changesKeptFrom returns the time of the oldest change that must stay. A restore to the start of keep_changes needs
+// firstKeptDay returns the start of the oldest day whose changes must stay. A restore to the start of keep_changes needs
 // the backup before that time, and the changes since that backup.
-func (s *Subject) changesKeptFrom() time.Time {
-	return time.Now().Add(-s.Backup.ChangesKept() - s.interval())
+func (s *Subject) firstKeptDay() time.Time {
+	return time.Now().Add(-s.Backup.ChangesKept() - s.interval()).UTC().Truncate(24 * time.Hour)
 }
 
 // basesOf returns the ids of the backups that restores to a time need: the first scheduled one of each day, and the first of
@@ -21,7 +21,7 @@ func (s *Subject) changesKeptFrom() time.Time {
 func basesOf(s *Subject, found []Backup) map[string]bool {
 	bases, day := map[string]bool{}, ""
 	for _, b := range found {
-		isKept := s.Backup.Changes && !b.CreatedAt.Before(s.changesKeptFrom().Truncate(24*time.Hour))
+		isKept := s.Backup.Changes && !b.CreatedAt.Before(s.firstKeptDay())
 		own := b.CreatedAt.Format(time.DateOnly)
 		isFirst := own != day && !b.Requested || b.has(firstSuffix)
 		if isKept && isFirst && !b.Damaged {
@@ -33,7 +33,7 @@ func basesOf(s *Subject, found []Backup) map[string]bool {
 
 // prune forgets old epochs, and has the days of the feed removed that have expired.
 func (c *collector) prune(ctx context.Context, s *Subject, f feed) {
-	from := s.changesKeptFrom().UTC().Truncate(24 * time.Hour)
+	from := s.firstKeptDay()
 	for _, site := range c.sites {
 		if !site.busy {
 			site.Ended = slices.DeleteFunc(site.Ended, func(e endedEpoch) bool {

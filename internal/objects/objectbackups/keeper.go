@@ -59,10 +59,10 @@ type keeper struct {
 	// report and failures are replaced under Scheduler.mu.
 	report   report
 	failures map[string]string
-	// The collector shares these under Scheduler.mu. behind says why sites need attention, and lag is the longest one.
+	// The collector shares these under Scheduler.mu. behind says why sites need attention, and saved is source.savedAt.
 	mayHaveLast map[string]bool
 	behind      map[string]string
-	lag         time.Duration
+	saved       map[string]time.Time
 }
 
 // result is the outcome of an attempt.

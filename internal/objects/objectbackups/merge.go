@@ -52,7 +52,7 @@ func (a *Archive) Merge(ctx context.Context, d *model.Deployment, base Backup, u
 	if !record.vouchesFor(base) || !record.IsBeyond(from) {
 		return base, nil
 	}
-	m := &merge{base: base, until: until, from: from, spans: map[string]map[span]time.Time{}, changes: map[address]objects.Change{}}
+	m := newMerge(base, from, until)
 	if err := m.gather(ctx, f); err != nil {
 		return base, err
 	}
@@ -87,6 +87,8 @@ type address struct {
 	id         string
 }
 
+func addressOf(o model.Object) address { return address{o.Collection, o.Partition, o.ID} }
+
 type merge struct {
 	base  Backup
 	from  objects.Position
@@ -101,6 +103,10 @@ type merge struct {
 	damaged []string
 }
 
+func newMerge(base Backup, from objects.Position, until time.Time) *merge {
+	return &merge{base: base, until: until, from: from, spans: map[string]map[span]time.Time{}, changes: map[address]objects.Change{}}
+}
+
 func (m *merge) admits(at time.Time) bool { return m.until.IsZero() || !at.After(m.until) }
 
 func (m *merge) gather(ctx context.Context, f feed) error {
@@ -108,11 +114,12 @@ func (m *merge) gather(ctx context.Context, f feed) error {
 	if err != nil {
 		return f.to.failure(err)
 	}
+	shared := f.splits.of(f.folder, m.base.Cluster)
 	reading, ctx := errgroup.WithContext(ctx)
 	reading.SetLimit(filesAtOnce)
 	for _, name := range names {
 		reading.Go(func() error {
-			changes, err := f.readFile(ctx, name, m.base.Cluster, m.from.Epoch)
+			changes, err := f.readFile(ctx, shared, name, m.base.Cluster, m.from.Epoch)
 			m.mu.Lock()
 			defer m.mu.Unlock()
 			if errors.Is(err, errDamagedFile) { // it matters only if it leaves a hole
@@ -127,7 +134,7 @@ func (m *merge) gather(ctx context.Context, f feed) error {
 
 func (m *merge) add(changes []objects.Change) error {
 	for _, c := range changes {
-		shard, at := objects.ShardKey(c.Collection, c.Partition), address{c.Collection, c.Partition, c.ID}
+		shard, at := objects.ShardKey(c.Collection, c.Partition), addressOf(c.Object)
 		if c.UpTo <= m.from.Shards[shard] {
 			continue
 		}
@@ -197,7 +204,8 @@ func (m *merge) store(ctx context.Context, a *Archive, d *model.Deployment, reac
 		return made, nil
 	}
 	s := &Subject{}
-	if s.Key = key; d != nil {
+	s.Key = key
+	if d != nil {
 		s.Deployment = *d
 	}
 	b, _, err := a.fill(ctx, s, b, a.Destinations, func(ctx context.Context, to objects.Output) (int, error) {
@@ -231,7 +239,7 @@ func (m *merge) write(ctx context.Context, a *Archive, to io.Writer) (int, error
 		return err
 	}
 	err := a.eachObject(ctx, m.base, begin, func(o model.Object) error {
-		at := address{o.Collection, o.Partition, o.ID}
+		at := addressOf(o)
 		if _, isChanged := m.changes[at]; isChanged {
 			return nil
 		}

@@ -4,6 +4,10 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -26,6 +30,8 @@ type Deps struct {
 	// Changes reads the changes of one of those clusters. Written is health.Monitor.Written.
 	Changes func(ctx context.Context, d *model.Deployment, units []model.UnitStatus, cluster string, read *objects.ChangeRead) error
 	Written func(cluster, claim string) (written string, at time.Time)
+	// ProbeEvery is crm.health_check_interval.
+	ProbeEvery time.Duration
 	// Offline reports whether a cluster is known not to answer.
 	Offline func(cluster string) bool
 	// Changed is told of a deployment whose Report has changed. Made is told of each backup.
@@ -54,7 +60,7 @@ func NewScheduler(deps Deps) *Scheduler {
 		succeeded: deps.Metrics.NewCounter(metricRuns + `{result="ok"}`), failed: deps.Metrics.NewCounter(metricRuns + `{result="failed"}`),
 	}
 	deps.Metrics.NewGauge(metricOverdue, s.overdue)
-	deps.Metrics.NewGauge(metricLag, s.longestLag)
+	deps.Metrics.RegisterMetricsWriter(s.writeLags)
 	return s
 }
 
@@ -90,13 +96,19 @@ func (s *Scheduler) overdue() (count float64) {
 	return count
 }
 
-func (s *Scheduler) longestLag() (seconds float64) {
+// writeLags writes the longest lag of each site's deployments.
+func (s *Scheduler) writeLags(w io.Writer) {
+	oldest := map[string]time.Time{}
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	for _, k := range s.keepers {
-		seconds = max(seconds, k.lag.Seconds())
+		for cluster, at := range k.saved {
+			oldest[cluster] = earlier(oldest[cluster], at)
+		}
 	}
-	return seconds
+	s.mu.Unlock()
+	for _, cluster := range slices.Sorted(maps.Keys(oldest)) {
+		metrics.WriteGaugeFloat64(w, fmt.Sprintf("%s{cluster=%q}", metricLag, cluster), time.Since(oldest[cluster]).Round(time.Second).Seconds())
+	}
 }
 
 // Lead runs a keeper for each deployment that asks for backups, until ctx ends.

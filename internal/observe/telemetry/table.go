@@ -146,7 +146,7 @@ var table = []Metric{
 	{"oprc_modules_missing", Gauge, "", "Modules that deployments need and this node lacks."},
 	{"oprc_object_backup_runs_total", Counter, "`result`: ok, failed", "Attempts at scheduled backups of objects."},
 	{"oprc_object_backups_overdue", Gauge, "", "Deployments whose backup of objects is overdue or has no destination; 0 on a follower."},
-	{"oprc_object_changes_lag_seconds", Gauge, "", "Longest time for which the changes of an online site have not been collected; 0 on a follower."},
+	{"oprc_object_changes_lag_seconds", Gauge, "`cluster`", "How long ago the collected changes of a site end, also if it is offline; of its deployments, the one that is furthest behind. Only the leader has it."},
 	{"oprc_object_deliveries_stuck", Gauge, "", "Sites that were online for ten minutes without progress with a publication, counted for each deployment; 0 on a follower."},
 	{"oprc_object_transfer_bytes_total", Counter, "`direction`: up, down", "Compressed bytes that ended transfers of objects have taken from guards, and sent to them."},
 	{"oprc_runtime_states_written_total", Counter, "", "Runtime states written by the leader."},

@@ -1,0 +1,182 @@
+package objectbackups
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"os"
+	"sync"
+	"time"
+	"unique"
+
+	"github.com/oprc/oprc-pm/internal/node/backups"
+)
+
+// A minute's file has the lines of all sites. If each merge of a fleet unpacked all files, the work would grow with the
+// square of the sites. So from the second site on, the node keeps the lines of those files, and notes where each site's are.
+
+// splitLife is how long a node keeps them after their last use.
+const splitLife = 5 * time.Minute
+
+// splits has the split of each feed that was merged lately. The zero value is ready for use.
+type splits struct {
+	// mu guards byFolder.
+	mu       sync.Mutex
+	byFolder map[string]*split
+}
+
+// split only saves work: after any failure, a merge reads the file itself.
+type split struct {
+	firstSite string
+	expiry    *time.Timer
+
+	// mu guards the rest. lines is nil until the first of them, and stays closed once the split has ended.
+	mu       sync.Mutex
+	lines    *os.File
+	writer   io.Writer
+	size     int64
+	hasEnded bool
+	files    map[string]*splitFile
+}
+
+// splitFile is one file of the feed. Its other fields are set when done is closed.
+type splitFile struct {
+	done    chan struct{}
+	extents []extent
+	err     error
+}
+
+// extent is the place of one read in split.lines.
+type extent struct {
+	site         unique.Handle[string]
+	offset, size int64
+}
+
+// of returns the split that a site's merge shall use, or nil.
+func (all *splits) of(folder, site string) *split {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	s := all.byFolder[folder]
+	if s == nil || !s.expiry.Reset(splitLife) {
+		s = &split{firstSite: site, files: map[string]*splitFile{}}
+		s.expiry = time.AfterFunc(splitLife, func() { all.end(folder, s) })
+		if all.byFolder == nil {
+			all.byFolder = map[string]*split{}
+		}
+		all.byFolder[folder] = s
+	}
+	if s.firstSite == site {
+		return nil
+	}
+	return s
+}
+
+func (all *splits) end(folder string, s *split) {
+	all.mu.Lock()
+	if all.byFolder[folder] == s {
+		delete(all.byFolder, folder)
+	}
+	all.mu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.end()
+}
+
+// end gives the room on the disk back. The caller holds mu.
+func (s *split) end() {
+	s.hasEnded = true
+	spooled{file: s.lines}.close()
+}
+
+// linesOf returns a site's lines in a file that all sites share.
+func (s *split) linesOf(ctx context.Context, f feed, name, site string) (lines []byte, _ error) {
+	s.mu.Lock()
+	file, isKnown := s.files[name]
+	if !isKnown {
+		file = &splitFile{done: make(chan struct{})}
+		s.files[name] = file
+	}
+	hasEnded := s.hasEnded
+	s.mu.Unlock()
+	if !isKnown {
+		file.err = os.ErrClosed
+		if !hasEnded {
+			file.extents, file.err = s.add(ctx, f, name)
+		}
+		close(file.done)
+	}
+	select {
+	case <-file.done:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	own := unique.Make(site)
+	for _, e := range file.extents {
+		if e.site == own {
+			read := make([]byte, e.size)
+			if _, err := s.lines.ReadAt(read, e.offset); err != nil {
+				return nil, err
+			}
+			lines = append(lines, read...)
+		}
+	}
+	return lines, file.err
+}
+
+// add reads a file, and keeps its lines.
+func (s *split) add(ctx context.Context, f feed, name string) (extents []extent, _ error) {
+	var read bytes.Buffer
+	var site string
+	flush := func() error {
+		defer read.Reset()
+		offset, err := s.append(f.Archive, read.Bytes())
+		extents = append(extents, extent{unique.Make(site), offset, int64(read.Len())})
+		return err
+	}
+	err := f.eachLine(ctx, name, func(of string, line []byte) (err error) {
+		if of != site && read.Len() > 0 {
+			err = flush()
+		}
+		site = of
+		read.Write(line)
+		read.WriteByte('\n')
+		return err
+	})
+	if err == nil {
+		err = flush()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return extents, nil
+}
+
+// append ends the split if the disk has no room for it, because backups need that room more.
+func (s *split) append(a *Archive, text []byte) (offset int64, _ error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.hasEnded {
+		return 0, os.ErrClosed
+	}
+	err := s.open(a)
+	if err == nil {
+		_, err = s.writer.Write(text)
+	}
+	if err != nil {
+		s.end()
+	}
+	offset, s.size = s.size, s.size+int64(len(text))
+	return offset, err
+}
+
+func (s *split) open(a *Archive) error {
+	if s.lines != nil {
+		return nil
+	}
+	dir, err := a.TempDir()
+	if err == nil {
+		s.lines, err = backups.NamelessFile(dir)
+	}
+	s.writer = a.withinRoom(dir, s.lines)
+	return err
+}
