@@ -54,8 +54,9 @@ func (room *Room) Restore(rq web.Request) error {
 		return err
 	}
 	isOwn := last.Created.Equal(*d.CreatedAt)
-	switch isSame := isOwn && last.Backup.ID == b.ID; {
-	case key != "" && key == last.RequestKey && (isSame || isOwn && model.IsBackupName(id)): // a restore changes what a name means
+	isSame, isRepeat := isOwn && last.Backup.ID == b.ID, isOwn && key != "" && key == last.RequestKey
+	switch {
+	case isRepeat && (isSame || model.IsBackupName(id)): // a restore changes what a name means
 		return rq.AnswerValue(last.ObjectRestore) // a second restore would replace what callers have written since
 	case last.ID == "" || last.Step.HasEnded():
 	case isSame && last.Step != model.RestoreCanceling:
@@ -69,6 +70,9 @@ func (room *Room) Restore(rq web.Request) error {
 	}
 	if next.Previous.Backup == b.ID {
 		rq.Warn("cluster " + last.Cluster + " got this backup already, at " + next.Previous.At.Format(time.RFC3339) + "; another restore takes back the writes since then")
+	}
+	if isBare := id == b.ID && !b.Merged && !b.Replaced; dryRun && isBare && d.Backup != nil && d.Backup.Changes {
+		rq.Warn("backup " + id + " comes without the changes that were collected after it; to include them, name a time instead")
 	}
 	if err != nil || dryRun {
 		return rq.AnswerResult(next.ObjectRestore, err)

@@ -70,9 +70,10 @@ export function ObjectBackups({ document, clusters }: { document: Deployment; cl
   const here = restores.filter((r) => r.cluster === cluster);
   const { value, error, retry } = useRead(async () => ({ cluster, list: (await read<ObjectBackup[]>(deploymentPath(key, "backups") + search({ cluster }))).body }), [key, cluster, here[0]?.saved_as]);
   const backups = value?.cluster === cluster ? value.list : null;
-  const [chosen, setChosen] = useState<ObjectBackup | null>(null);
+  const [chosen, setChosen] = useState<string | null>(null);
+  const changesUntil = backups?.find((b) => b.changes_until)?.changes_until;
   const restore = (b: ObjectBackup) => (
-    <Act kind="deployments" busy={b.damaged === true} about={b.id} onClick={() => setChosen(b)}>
+    <Act kind="deployments" busy={b.damaged === true} about={b.id} onClick={() => setChosen(b.id)}>
       Restore…
     </Act>
   );
@@ -97,6 +98,16 @@ export function ObjectBackups({ document, clusters }: { document: Deployment; cl
       )}
       {!!backups?.length && (
         <>
+          {changesUntil && (
+            <p class="tools">
+              <span>
+                The collected changes reach until <Ago at={changesUntil} /> ago. The backups below come without the later ones.
+              </span>
+              <Act kind="deployments" onClick={() => setChosen("latest")}>
+                Restore the latest…
+              </Act>
+            </p>
+          )}
           <Table
             label="Backups of objects"
             wraps
@@ -132,17 +143,19 @@ export function ObjectBackups({ document, clusters }: { document: Deployment; cl
   );
 }
 
-function RestoreDialog({ name, cluster, backup, close }: { name: string; cluster: string; backup: ObjectBackup; close: () => void }) {
-  const path = deploymentPath(name, "restores") + search({ cluster, backup: backup.id });
+/** backup is an id, or a name such as latest. The restore takes the backup that the preview has shown. */
+function RestoreDialog({ name, cluster, backup, close }: { name: string; cluster: string; backup: string; close: () => void }) {
+  const pathFor = (id: string): string => deploymentPath(name, "restores") + search({ cluster, backup: id });
+  const path = pathFor(backup);
   const [warnings, warn] = useState<string[]>([]);
   const { value, error, retry } = useRead(() => preview<ObjectRestore>("POST", path, undefined, warn), [path]);
   return (
     <Dialog
       title={`Restore the objects of ${name} in ${cluster}`}
-      command={`oprc-pm objects restore ${name} --cluster ${cluster} --from-backup ${backup.id}`}
+      command={`oprc-pm objects restore ${name} --cluster ${cluster} --from-backup ${backup}`}
       close={close}
       ready={value !== null}
-      act={{ name: "Replace the objects", kind: "deployments", destroys: true, run: async () => void (await send(path, { method: "POST" })) }}
+      act={{ name: "Replace the objects", kind: "deployments", destroys: true, run: async () => void (await send(pathFor(value?.backup.id ?? backup), { method: "POST" })) }}
     >
       {error && (error.status === 409 ? <p class="note">{capital(error.message)}</p> : <Failure error={error} retry={retry} />)}
       {!value && !error && <Loading />}
@@ -150,7 +163,7 @@ function RestoreDialog({ name, cluster, backup, close }: { name: string; cluster
       {value && (
         <ul>
           <li>
-            All objects are replaced by the {counted(backup.objects, "object")} of a backup that was made <Ago at={backup.created_at} /> ago.
+            All objects are replaced by the {counted(value.backup.objects, "object")} of a backup that was made <Ago at={value.backup.created_at} /> ago.
           </li>
           <li>{value.replaces ? `Calls fail for some seconds. The present objects go into a backup, and stay on claim ${value.replaces}.` : "The present claim is gone or is being deleted, so its objects can't be saved."}</li>
           {value.deletes && (
