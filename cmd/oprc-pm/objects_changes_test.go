@@ -19,10 +19,15 @@ import (
 // collectTime is how soon a sale is in a file.
 const collectTime = 3 * time.Minute
 
+var (
+	receiptID     = regexp.MustCompile(`r-\d+`)
+	collectedTill = strings.Replace(tillFile, "before_change: true", "before_change: true, changes: true", 1)
+)
+
 // startCollecting has one site whose changes are collected. Its vitals come once a minute, as by default.
 func startCollecting(t *testing.T) (*shops, *agentSite) {
 	s, sites := startAgentSites(t, 1, func(c *config.Config) { c.CRM.HealthCheckInterval = config.DefaultConfig().CRM.HealthCheckInterval })
-	s.feed(cli.ExitOK, "apply --wait", strings.Replace(tillFile, "before_change: true", "changes: true", 1))
+	s.feed(cli.ExitOK, "apply --wait", collectedTill)
 	wait.For(t.Context(), collectTime)
 	return s, sites[0]
 }
@@ -54,7 +59,7 @@ func (s *shops) feedFiles() (paths []string, text string) {
 // wantReceipts checks the ids in an export, with further arguments.
 func (s *shops) wantReceipts(arguments, want string) {
 	s.Helper()
-	ids := regexp.MustCompile(`r-\d+`).FindAllString(s.run(cli.ExitOK, "objects export till --cluster s000 "+arguments), -1)
+	ids := receiptID.FindAllString(s.run(cli.ExitOK, "objects export till --cluster s000 "+arguments), -1)
 	if got := strings.Join(ids, " "); got != want {
 		s.Errorf("export %s: got %q, want %q", arguments, got, want)
 	}
@@ -71,6 +76,9 @@ func testALostDiskLosesNoCollectedSale(t *testing.T) {
 	a.sell(3)
 	contains(t, s.run(cli.ExitOK, "objects backups till"), "CHANGES UNTIL")
 	contains(t, s.run(cli.ExitOK, "describe site s000"), "with changes until")
+	contains(t, exchange(t, "GET", s.server+"/metrics", "", ""), `oprc_object_changes_lag_seconds{cluster="s000"}`)
+	first := regexp.MustCompile(`\d{8}T\S+`).FindString(s.run(cli.ExitOK, "objects backups till"))
+	contains(t, s.run(cli.ExitUsage, "objects restore till --cluster s000 --from-backup "+first), "comes without the changes")
 
 	a.replaceDisk()
 	s.await("get deployments", "1 of 1 site")
@@ -143,7 +151,7 @@ func testAnOlderGuardIsNotTakenForIdle(t *testing.T) {
 	sites[0].applyAgent("pm:0.12")
 	sites[0].start()
 	s.awaitConnected(1)
-	s.feed(cli.ExitOK, "apply --wait", strings.Replace(tillFile, "before_change: true", "changes: true", 1))
+	s.feed(cli.ExitOK, "apply --wait", collectedTill)
 	wait.For(t.Context(), 11*time.Minute)
 	contains(t, s.run(cli.ExitOK, "describe site s000"), "its changes are not collected", "guard of release 0.13")
 }
