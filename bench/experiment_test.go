@@ -64,6 +64,7 @@ var experiments = []struct {
 	{"backups", smokeObjectBackups(), suiteObjectBackups(), []string{backupTime, backupMemory, backupDelay}},
 	{"sales", smokeSales(), suiteSales(), []string{salesCPU, salesBytes, salesMemory}},
 	{"prices", smokePrices(), suitePrices(), []string{pricesTime, pricesMemory}},
+	{"changes", smokeChanges(), suiteChanges(), []string{changesDelay, changesCPU, changesCost}},
 	{"package", smokePackage(), suitePackage(), []string{"CPU for apply, large"}},
 	{"restart", RestartOptions{Packages: 200, Bytes: 2048, Turns: 1, NoJoin: true, JoinLimit: 1}, DefaultRestartOptions(), []string{
 		"ready after a stop", "ready after a kill", "ready after a loss of power",

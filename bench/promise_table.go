@@ -149,6 +149,13 @@ func fleetPromises() []promiseRow {
 			atMost("memory", 1024, "MiB", ofFigure("prices", pricesMemory)),
 			atMost("writes at rest", 0, "times", ofFigure("prices", pricesWrites)),
 		}},
+		{"1 node, 1,000 sites that sell once a minute", "99 % in a file within 3 minutes; half a processor, 200 MiB, no writes; 12 × at 100 sites", []promisePart{
+			atMost("p99", 180, "s", ofFigure("changes", changesDelay)),
+			atMost("more CPU", 0.5, "s/s", ofFigure("changes", changesCPU)),
+			atMost("more memory", 200, "MiB", ofFigure("changes", changesMemory)),
+			atMost("writes", 0, "times", ofFigure("changes", changesWrites)),
+			atMost("CPU", 12, "× of 100", ofFigure("changes", changesCost)),
+		}},
 		{"1 node, backups of objects", "12 × the time and 1.5 × the memory for 10 × the objects; 1.5 × to RUNNING", []promisePart{
 			atMost("100,000 objects, time", 12, "× of 10,000", ofFigure("backups", backupTime)),
 			atMost("100,000 objects, memory", 1.5, "× of 10,000", ofFigure("backups", backupMemory)),

@@ -1,0 +1,183 @@
+package bench
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// changesOptions describes shops behind agents, each of which sells once a minute.
+type changesOptions struct {
+	whole OrchestrateOptions
+	// minute is shorter in a smoke run. The sites sell for one without collection, and then for minutes with it.
+	minute  time.Duration
+	minutes int
+}
+
+func suiteChanges() changesOptions {
+	return changesOptions{whole: suitePrices().whole, minute: time.Minute, minutes: 2}
+}
+
+func smokeChanges() changesOptions {
+	return changesOptions{whole: smokePrices().whole, minute: time.Second, minutes: 1}
+}
+
+const (
+	changesDelay  = "p99 of the time until a sale is in a file"
+	changesCPU    = "more leader CPU while changes are collected"
+	changesMemory = "more leader memory while changes are collected"
+	changesWrites = "writes through Raft while changes are collected"
+	changesCost   = "more leader CPU, large over small"
+)
+
+// Validate implements Experiment.
+func (o changesOptions) Validate() error { return o.whole.Validate() }
+
+func (o changesOptions) describe() Run { return o.whole.describe("changes", 1) }
+
+// selling is what some minutes of sales have cost the leader. The sales go through it, with or without collection.
+type selling struct {
+	processors, peak, writes float64
+	// soldAt has the time of each sale, by its number.
+	soldAt []time.Time
+}
+
+func (o changesOptions) measure(ctx context.Context, x *experiment) error {
+	small, _, err := o.collectAt(ctx, x, max(1, o.whole.Clusters/10))
+	if err != nil {
+		return err
+	}
+	large, figures, err := o.collectAt(ctx, x, o.whole.Clusters)
+	for _, f := range append(figures, against(changesCost, 1000*large, 1000*small, "ms/s")) {
+		x.figure(f)
+	}
+	return err
+}
+
+// collectAt measures with a new node, and also returns the processors that the collection adds.
+func (o changesOptions) collectAt(ctx context.Context, x *experiment, sites int) (processors float64, figures []Figure, _ error) {
+	_, err := x.host.conduct(Run{Name: x.run.Name}, func(turn *experiment) error {
+		fleet, dir := o.whole, filepath.Join(turn.dir, "backups")
+		fleet.Clusters = sites
+		turn.host.Env = append(slices.Clone(turn.host.Env), "OPRC_BACKUP_DIRECTORY="+dir, "CRM_HEALTH_CHECK_INTERVAL="+(o.minute/20).String())
+		b, err := turn.openShops(ctx, fleet, true)
+		if err != nil {
+			return err
+		}
+		var without, with selling
+		var delays []float64
+		err = inOrder(ctx, b.applyShops(1, `{}`),
+			func(ctx context.Context) error { return b.awaitShops(ctx, 1, sites) },
+			func(ctx context.Context) (err error) { without, err = o.sell(ctx, b, "before", 1); return err },
+			func(ctx context.Context) error { return o.beginCollection(ctx, b) },
+			func(ctx context.Context) (err error) { with, err = o.sell(ctx, b, "sale", o.minutes); return err },
+			func(ctx context.Context) (err error) { delays, err = awaitSales(ctx, b, dir, with.soldAt); return err })
+		if err != nil {
+			return err
+		}
+		processors = max(with.processors-without.processors, 0.001)
+		figures = []Figure{
+			{Name: changesDelay, Value: delays[len(delays)*99/100], Unit: "s", Note: fmt.Sprintf("%d sales; the median is %.0f s", len(delays), delays[len(delays)/2])},
+			{Name: changesCPU, Value: processors, Unit: "s/s", Note: fmt.Sprintf("%.2f against %.2f", with.processors, without.processors)},
+			{Name: changesMemory, Value: with.peak - without.peak, Unit: "MiB", Note: fmt.Sprintf("peaks of %.0f against %.0f", with.peak, without.peak)},
+			{Name: changesWrites, Value: with.writes, Unit: "times"},
+		}
+		return nil
+	})
+	return processors, figures, err
+}
+
+// beginCollection waits until each site has the backup with which its changes begin.
+func (o changesOptions) beginCollection(ctx context.Context, b *orchestration) error {
+	const fields = `"placement":{"everywhere":true},"rollout":{},"backup":{"interval":"24h","changes":true}`
+	if err := b.post(ctx, applyPath, persistentPackage("shops", []string{shopClass(0)}, 1, fields)); err != nil {
+		return err
+	}
+	return b.until(ctx, "all sites are collected", o.minute/20, func(c *connection) (bool, string, error) {
+		var all []model.ObjectBackup
+		err := c.getJSON(ctx, firstShopPath+"/backups", &all)
+		done := len(slices.DeleteFunc(all, func(b model.ObjectBackup) bool { return b.ChangesUntil.IsZero() }))
+		return done == b.options.Clusters, countText(done, "site"), err
+	})
+}
+
+// sell spreads the sales of all sites evenly over each minute. Each sale makes the object PREFIX-NUMBER.
+func (o changesOptions) sell(ctx context.Context, b *orchestration, prefix string, minutes int) (s selling, _ error) {
+	node, sites := b.local.Addrs()[0], b.options.Clusters
+	if err := b.host.settle(ctx, node, b.options.Settle, b.options.Limit); err != nil {
+		return s, err
+	}
+	before, err := b.host.appliedIndex(ctx, node)
+	if err != nil {
+		return s, err
+	}
+	began := time.Now()
+	s.soldAt = make([]time.Time, minutes*sites)
+	one := func(c *connection, n int) error {
+		site, _ := b.farm.cluster(n % sites)
+		if err := pause(ctx, time.Until(began.Add(o.minute*time.Duration(n+1)/time.Duration(sites)))); err != nil {
+			return err
+		}
+		s.soldAt[n] = time.Now()
+		_, err := c.call(ctx, fasthttp.MethodPost, fmt.Sprintf("%s/invoke/add?cluster=%s&object=%s-%d", firstShopPath, site, prefix, n), nil)
+		return err
+	}
+	cpu, err := b.cpuDuring(func() (err error) {
+		s.peak, err = peakMemory(ctx, b.local.Processes(), func() error { return forEach(ctx, b.local.Addrs(), b.host.opTimeout(), len(s.soldAt), one) })
+		return err
+	})
+	after, unknown := b.host.appliedIndex(ctx, node)
+	s.processors, s.writes = cpu/time.Since(began).Seconds(), float64(after-before)
+	return s, cmp.Or(err, unknown)
+}
+
+var soldID = regexp.MustCompile(`"id":"sale-(\d+)"`)
+
+// awaitSales returns the seconds that each sale took to its first file, sorted.
+func awaitSales(ctx context.Context, b *orchestration, dir string, soldAt []time.Time) (delays []float64, _ error) {
+	isRead, hasArrived := map[string]bool{}, map[int]bool{}
+	err := b.until(ctx, "all sales are in a file", time.Second/4, func(*connection) (bool, string, error) {
+		names, _ := filepath.Glob(filepath.Join(dir, "changes/*/*/*/*.jsonl.gz")) // the pattern is valid
+		for _, name := range slices.DeleteFunc(names, func(name string) bool { return isRead[name] }) {
+			lines, writtenAt, err := readChanges(name)
+			if err != nil {
+				return false, "", err
+			}
+			isRead[name] = true
+			for _, match := range soldID.FindAllSubmatch(lines, -1) {
+				if n, _ := strconv.Atoi(string(match[1])); !hasArrived[n] {
+					hasArrived[n], delays = true, append(delays, writtenAt.Sub(soldAt[n]).Seconds())
+				}
+			}
+		}
+		return len(delays) == len(soldAt), countText(len(delays), "sale"), nil
+	})
+	slices.Sort(delays)
+	return delays, err
+}
+
+func readChanges(name string) (lines []byte, writtenAt time.Time, _ error) {
+	info, err := os.Stat(name)
+	if err != nil {
+		return nil, writtenAt, err
+	}
+	packed, unread := os.ReadFile(name)
+	text, err := gzip.NewReader(bytes.NewReader(packed))
+	if err = cmp.Or(unread, err); err == nil {
+		lines, err = io.ReadAll(text)
+	}
+	return lines, info.ModTime(), err
+}
