@@ -19,6 +19,7 @@ func (l *load) judgeFleet(ctx context.Context) error {
 	for _, s := range c.sites {
 		wanted[s.name], units[s.name] = true, 1 // site.judge has called that unit
 		wanted[everywhereKey], units[everywhereKey] = true, len(c.sites)
+		wanted[salesKey], units[salesKey] = true, len(c.sites)
 		wanted[ledgerKey], units[ledgerKey] = true, 1
 	}
 	for _, d := range l.deployments {

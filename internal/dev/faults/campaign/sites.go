@@ -10,6 +10,8 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -24,6 +26,8 @@ import (
 const (
 	siteCount, httpsPort = 2, 8443
 	everywhereKey        = "everywhere"
+	// salesKey is a deployment at all sites whose changes are collected.
+	salesKey = "sales"
 	// siteLimit allows an agent to notice a dead tunnel and to wait out its longest pause, and the leader to
 	// carry out the last change.
 	siteLimit = 90 * time.Second
@@ -103,6 +107,9 @@ func (s *site) deploy(ctx context.Context, l *load, id int, random *rand.Rand) {
 	if first && s.fault == nil {
 		_, s.fault = l.insist(ctx, random, http.MethodPut, "/api/v1/packages/till", everywhereKey, persistentPackage("till"))
 	}
+	if first && s.fault == nil {
+		s.fault = deploySales(ctx, l, random)
+	}
 	l.open.RUnlock()
 	for ctx.Err() == nil && s.fault == nil {
 		l.open.RLock()
@@ -113,10 +120,26 @@ func (s *site) deploy(ctx context.Context, l *load, id int, random *rand.Rand) {
 			d.do(ctx, http.MethodPost, "", fmt.Sprintf(`{"key":%q,"package_name":"till","class_key":"A","placement":{"everywhere":true,"selector":{"kind":"site"}},`+
 				`"functions":[{"function_key":"A.f","provision_config":{"container_image":%q}}]}`, everywhereKey, s.image), 0)
 		}
+		// The judge needs no count of these sales, because its own follows them.
+		_ = l.cluster.postJSON(ctx, l.cluster.servers[random.IntN(len(l.cluster.servers))], s.counterPath(salesKey), "", new(any))
 		s.fault = errors.Join(d.faults...)
 		l.open.RUnlock()
 		wait.For(ctx, time.Duration(500+random.IntN(3000))*time.Millisecond)
 	}
+}
+
+func deploySales(ctx context.Context, l *load, random *rand.Rand) error {
+	_, err := l.insist(ctx, random, http.MethodPut, "/api/v1/packages/"+salesKey, salesKey, persistentPackage(salesKey))
+	if err == nil {
+		_, err = l.insist(ctx, random, http.MethodPost, "/api/v1/deployments", salesKey+"-deployment", fmt.Sprintf(
+			`{"key":%[1]q,"package_name":%[1]q,"class_key":"A","placement":{"everywhere":true,"selector":{"kind":"site"}},"backup":{"interval":"24h","changes":true},`+
+				`"functions":[{"function_key":"A.f","provision_config":{"container_image":"example.com/f:1"}}]}`, salesKey))
+	}
+	return err
+}
+
+func (s *site) counterPath(key string) string {
+	return "/api/v1/deployments/" + key + "/invoke/f?object=counter&cluster=" + s.name
 }
 
 // persistentPackage is packageOf with objects on a volume.
@@ -129,7 +152,27 @@ func (s *site) judge(ctx context.Context, c *cluster) error {
 	if s.fault != nil {
 		return s.fault
 	}
-	return errors.Join(s.judgeClass(ctx, c, s.name, s.image), s.judgeClass(ctx, c, everywhereKey, c.sites[0].image))
+	counted := s.calls[salesKey]
+	return errors.Join(s.judgeClass(ctx, c, s.name, s.image), s.judgeClass(ctx, c, everywhereKey, c.sites[0].image),
+		s.judgeClass(ctx, c, salesKey, "example.com/f:1"), s.judgeChanges(ctx, c, counted))
+}
+
+var countedCalls = regexp.MustCompile(`"calls":(\d+)`)
+
+// judgeChanges checks that the collected changes have a count from before the last faults.
+func (s *site) judgeChanges(ctx context.Context, c *cluster, counted int) error {
+	if counted == 0 {
+		return nil
+	}
+	return until(ctx, siteLimit, "the changes of "+s.name+" are collected", func() error {
+		a, err := c.send(ctx, c.servers[0], http.MethodPost, "/api/v1/deployments/"+salesKey+"/backups/latest/export?cluster="+s.name, "", "")
+		if match := countedCalls.FindSubmatch(a.body); match != nil {
+			if got, _ := strconv.Atoi(string(match[1])); got >= counted {
+				return nil
+			}
+		}
+		return errors.Join(err, fmt.Errorf("status %d: %s; want at least %d calls", a.status, a.body, counted))
+	})
 }
 
 func (s *site) judgeClass(ctx context.Context, c *cluster, key, image string) (err error) {
@@ -143,7 +186,7 @@ func (s *site) judgeClass(ctx context.Context, c *cluster, key, image string) (e
 				Image string `json:"image"`
 				Calls int    `json:"calls"`
 			}
-			if err := c.postJSON(ctx, server, "/api/v1/deployments/"+key+"/invoke/f?object=counter&cluster="+s.name, "", &answer); err != nil {
+			if err := c.postJSON(ctx, server, s.counterPath(key), "", &answer); err != nil {
 				return err
 			}
 			if answer.Calls <= s.calls[key] {
