@@ -21,4 +21,4 @@ deployments:
     # With one core, a repeated call can't overlap the call that timed out.
     odgm: {cpu_limit: "1", memory_limit: 2Gi}
     rollout: {wave: 1, check: {method: ping}, on_failure: rollback}
-    backup: {interval: 24h}
+    backup: {interval: 24h, changes: true}

@@ -16,4 +16,4 @@ deployments:
     class_key: Till
     placement: {everywhere: true, selector: {tier: edge}}    # at each site with this label
     rollout: {wave: 1, check: {method: ping}, on_failure: rollback}
-    backup: {interval: 24h, before_change: true}
+    backup: {interval: 24h, before_change: true, changes: true}

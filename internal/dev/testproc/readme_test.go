@@ -49,6 +49,7 @@ func TestReadme(t *testing.T) {
 	// Each line prints one of these patterns: at once, or soon.
 	promises := []struct{ atOnce, soon string }{
 		{soon: `"condition":"RUNNING"`},
+		{atOnce: `"calls":1`},
 		{atOnce: "shop-6 has no uplink"},
 		{atOnce: "1 changed"},
 		{atOnce: "5 of 6 sites; 1 offline"},
@@ -56,9 +57,10 @@ func TestReadme(t *testing.T) {
 		{soon: `"price":379`},
 		{soon: `"image":"till:2"`},
 		{atOnce: "is being rolled back.* the check failed in shop-1"},
+		{soon: `"site":"shop-3".*"whole":false`},
 		{atOnce: "shop-3 has lost its objects"},
-		{atOnce: "shop-3 has the 8 objects"},
-		{atOnce: "(?s)p-coffee.*r-1.*r-5"},
+		{atOnce: "shop-3 has the 9 objects"},
+		{atOnce: "(?s)p-coffee.*r-1.*r-6"},
 	}
 	if len(lines) != len(promises) {
 		t.Fatalf("the README has %d commands, and the test knows %d", len(lines), len(promises))

@@ -51,7 +51,7 @@ To cut a shop's uplink, and to mend it:
   curl -X DELETE %[1]s/%[2]s/uplink
   curl -X PUT %[1]s/%[2]s/uplink
 To take its disk away, and to restore its objects:
-  curl -X DELETE %[1]s/%[2]s/disk
-  %[3]s objects restore till --cluster %[2]s --from-backup latest%[4]s
+  before=$(date '+%%F %%T'); curl -X DELETE %[1]s/%[2]s/disk
+  %[3]s objects restore till --cluster %[2]s --from-backup "$before"%[4]s
 `, c.controlURL, c.shops[len(c.shops)-1].name, program, serverFlag)
 }

@@ -43,6 +43,8 @@ const (
 	// devProbe is the interval between probes of a cluster. A stopped cluster is detected after two
 	// or three probes.
 	devProbe = 2 * time.Second
+	// shopsProbe replaces devProbe beside shops, so that their sales are collected within about 20 s.
+	shopsProbe = 500 * time.Millisecond
 	// devTimeToRunning is long enough for the user to see the phases before RUNNING.
 	devTimeToRunning = 500 * time.Millisecond
 )
@@ -196,8 +198,9 @@ func DevConfig(o DevOptions) config.Config {
 	cfg.CRM.Drift.Interval = 5 * devProbe
 	cfg.CRM.Failover.Toleration = 15 * time.Second
 	cfg.CRM.Failover.Recovery = 5 * time.Second
-	if o.sites > 0 { // the console warns of a fleet whose control plane has no backups
-		cfg.Backup.Interval = 24 * time.Hour
+	if o.sites > 0 {
+		cfg.Backup.Interval = 24 * time.Hour // the console warns of a fleet whose control plane has no backups
+		cfg.CRM.HealthCheckInterval = shopsProbe
 	}
 	cfg.CRM.Clusters = map[string]config.CRMCluster{}
 	cfg.Observability.LogLevel = config.LogLevel(strings.ToLower(o.LogLevel))
