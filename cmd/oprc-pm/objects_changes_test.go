@@ -155,3 +155,21 @@ func testAnOlderGuardIsNotTakenForIdle(t *testing.T) {
 	wait.For(t.Context(), 11*time.Minute)
 	contains(t, s.run(cli.ExitOK, "describe site s000"), "its changes are not collected", "guard of release 0.13")
 }
+
+// Expected: Only the first read looks for the pod, because its description is three times the size of a whole read.
+func TestAReadNeedsNoListOfPods(t *testing.T) { inBubble(t, testAReadNeedsNoListOfPods) }
+
+func testAReadNeedsNoListOfPods(t *testing.T) {
+	_, a := startCollecting(t)
+	const rounds = 8
+	listsWith := func(numbers ...int) uint64 {
+		before := a.Counts()["kube-list"]
+		for range rounds {
+			a.sell(numbers...)
+		}
+		return a.Counts()["kube-list"] - before
+	}
+	if idle, selling := listsWith(), listsWith(1); selling >= idle+rounds/2 {
+		t.Errorf("got %d lists with sales, and %d without", selling, idle)
+	}
+}

@@ -49,11 +49,17 @@ type ChangeRead struct {
 	Each func(Change) error
 	Slow func()
 	// Grid spares the site a look at its pods, if an earlier read has set it.
-	Grid model.RunningGrid
+	Grid KnownGrid
 
 	// The read sets the rest. Written is the guard's tunnel.GuardReport.Written before it.
 	Reached Position
 	Written string
+}
+
+// KnownGrid is a data grid that a read has found. It holds as long as its unit's record has the same GridPod.
+type KnownGrid struct {
+	model.RunningGrid
+	GridPod string
 }
 
 // The errors of a ChangeRead that a repeat does not mend.

@@ -1,7 +1,6 @@
 package grids
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/oprc/oprc-pm/internal/objects"
@@ -20,9 +19,9 @@ func (s *Service) ReadChanges(ctx context.Context, d *model.Deployment, all []mo
 	}
 	defer m.Close()
 	known := read.Grid
-	read.Grid = model.RunningGrid{}
-	if known.Process != "" && known.Process == cmp.Or(unit.GridPod, known.Process) {
-		m.add(&Grid{RunningGrid: known, Deployment: *d, Unit: unit})
+	read.Grid = objects.KnownGrid{}
+	if known.GridPod != "" && known.GridPod == unit.GridPod {
+		m.add(&Grid{RunningGrid: known.RunningGrid, Deployment: *d, Unit: unit})
 	} else if err := m.find(ctx); err != nil {
 		return err
 	}
@@ -50,6 +49,6 @@ func (s *Service) ReadChanges(ctx context.Context, d *model.Deployment, all []mo
 			return err
 		}
 	}
-	read.Grid = g.RunningGrid
+	read.Grid = objects.KnownGrid{RunningGrid: g.RunningGrid, GridPod: unit.GridPod}
 	return nil
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
-	"github.com/oprc/oprc-pm/model"
 )
 
 const (
@@ -53,7 +52,7 @@ type source struct {
 	// written is the guard's report before the last read, and readAt is when that read began.
 	written string
 	readAt  time.Time
-	grid    model.RunningGrid
+	grid    objects.KnownGrid
 	// awaitsFile means that the next step needs the files to have all reads.
 	busy, awaitsFile bool
 	// tidyAt is the time for siteJob.tidy, or zero. Its failures have their own pause, so that they hold up no read.

@@ -24,7 +24,7 @@ type siteJob struct {
 	slow    func()
 
 	record siteRecord
-	grid   model.RunningGrid
+	grid   objects.KnownGrid
 	// lines are for the minute's file. readAt and written are those of source, after a step that has asked the guard.
 	lines   []byte
 	readAt  time.Time
