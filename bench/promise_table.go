@@ -66,13 +66,13 @@ func (p promisePart) besideText(r *Report) string {
 	return fmt.Sprintf(p.beside, values...)
 }
 
-// Sections of docs/performance.md.
+// Sections of bench/DESIGN.md.
 const (
-	boundPut   = `bound mostly by the processors: docs/performance.md, "Where a put goes"`
-	boundRead  = `bound by the processors: docs/performance.md, "Where a read goes"`
-	boundHuge  = `bound by pages: each put reaches one of its own; docs/performance.md, "What bounds puts with many packages"`
-	boundWatch = `bound by two processors for servers, clients and watchers: docs/performance.md, "What bounds watching"`
-	boundIdle  = `bound by heartbeats, each of which wakes threads: docs/performance.md, "How cost grows"`
+	boundPut   = `bound mostly by the processors: bench/DESIGN.md, "Where a put goes"`
+	boundRead  = `bound by the processors: bench/DESIGN.md, "Where a read goes"`
+	boundHuge  = `bound by pages: each put reaches one of its own; bench/DESIGN.md, "What bounds puts with many packages"`
+	boundWatch = `bound by two processors for servers, clients and watchers: bench/DESIGN.md, "What bounds watching"`
+	boundIdle  = `bound by heartbeats, each of which wakes threads: bench/DESIGN.md, "How cost grows"`
 )
 
 // promiseTable returns all performance promises of the project, in display order.

@@ -35,7 +35,7 @@ func TestPromiseMeasured(t *testing.T) {
 // TestBoundsAreExplained: the documentation that a missed promise refers to exists.
 func TestBoundsAreExplained(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../docs/performance.md")
+	text, err := os.ReadFile("DESIGN.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +46,7 @@ func TestBoundsAreExplained(t *testing.T) {
 				continue
 			}
 			explained++
-			_, section, _ := strings.Cut(part.bound, `docs/performance.md, "`)
+			_, section, _ := strings.Cut(part.bound, `bench/DESIGN.md, "`)
 			section, _, found := strings.Cut(section, `"`)
 			if !found || !strings.Contains(string(text), "\n## "+section+"\n") {
 				t.Errorf("%s: no such section: %s", row.work, part.bound)

@@ -30,7 +30,7 @@ func kubernetesRequests(calls []sim.Call) map[string]int {
 }
 
 // TestRequestsForANewUnitOnAVolume pins what a new unit costs: these requests take most of the leader's time
-// when a fleet starts. If the counts change, correct "Where a new unit goes" in docs/performance.md.
+// when a fleet starts. If the counts change, correct "Where a new unit goes" in bench/DESIGN.md.
 //
 // The pods start within one poll, so the jitter of the polls changes no count. The leader looks at the unit
 // twice: once to begin its data grid, and once to protect and verify it.
