@@ -63,14 +63,23 @@ type cause struct {
 	// atCluster is what a cluster says of a warning; DEPLOYMENTS becomes their count. Without it, the cluster says nothing.
 	atCluster string
 	isSilent  bool
+	// advice is the row's text in docs/troubleshooting.md.
+	advice string
 }
 
 // causes are in the order of their weight, and the first one that a unit has decides.
 var causes = []cause{
-	{level: VerdictFailing, reason: ReasonVolumeFull, find: fullness(FullNow)},
-	{level: VerdictFailing, reason: ReasonVolumeWasFull, find: fullness(FullEarlier)},
+	{
+		level: VerdictFailing, reason: ReasonVolumeFull, find: fullness(FullNow),
+		advice: "Writes fail. [Make room](disks.md#a-volume-that-has-been-full), and the guard restarts the data grid.",
+	},
+	{
+		level: VerdictFailing, reason: ReasonVolumeWasFull, find: fullness(FullEarlier),
+		advice: "A restart may delete writes, so first [save the objects](disks.md#a-volume-that-has-been-full).",
+	},
 	{
 		level: VerdictFailing, reason: ReasonDataGridHangs, isSilent: true,
+		advice: "The data grid neither answers nor writes. Run the printed `rollout restart`. If it happens again, examine the site's disk.",
 		find: func(u *UnitStatus) string {
 			if u.Phase != UnitRunning {
 				return textIf(u.Disk.GridHangs && u.Trouble == "", "the data grid hung, and does not serve again yet")
@@ -83,13 +92,20 @@ var causes = []cause{
 	},
 	{
 		level: VerdictFailing, reason: string(RolloutCheckFailed),
-		find: func(u *UnitStatus) string { return textIf(u.FailsCheck, "it fails the rollout's check") },
+		advice: "The new version fails its check. `rollout status` has the call that repeats it, and `rollout undo` goes back.",
+		find:   func(u *UnitStatus) string { return textIf(u.FailsCheck, "it fails the rollout's check") },
 	},
-	{level: VerdictFailing, find: func(u *UnitStatus) string {
-		return textIf(u.Failing() || u.Reason == ReasonRefused, cmp.Or(u.LastError, u.Message, "its unit does not run"))
-	}},
+	{
+		level: VerdictFailing,
+		find: func(u *UnitStatus) string {
+			return textIf(u.Failing() || u.Reason == ReasonRefused, cmp.Or(u.LastError, u.Message, "its unit does not run"))
+		},
+		advice: "The unit is down, and has a reason of its own, such as `SecretMissing`. `tree KEY` shows the broken part, and `logs KEY --previous` a crash. " +
+			"`ShardDamaged` needs a [restore](objects.md#restore).",
+	},
 	{
 		level: VerdictFailing, reason: string(RolloutNotRunning),
+		advice: "The unit has failed, and does not run again yet. The message has the cause.",
 		find: func(u *UnitStatus) string {
 			now := cmp.Or(u.LastError, u.Message, u.Trouble) // a restart may take minutes, and must not hide its cause
 			return textIf(u.Trouble != "", now+textIf(u.Served && now != u.Trouble, "; before that, "+u.Trouble))
@@ -97,17 +113,20 @@ var causes = []cause{
 	},
 	{
 		level: VerdictFailing, reason: ReasonCheckFails, isSilent: true,
-		find: func(u *UnitStatus) string { return u.CheckFailure.Message },
-		next: func(u *UnitStatus) string { return u.CheckFailure.Command },
+		advice: "The check fails between releases, perhaps because of new prices. The printed `invoke` shows its answer.",
+		find:   func(u *UnitStatus) string { return u.CheckFailure.Message },
+		next:   func(u *UnitStatus) string { return u.CheckFailure.Command },
 	},
 	{
 		level: VerdictFailing, reason: ReasonGatewayFailing,
+		advice: "The unit runs, but the gateway does not reach it. The event of that name says what to restart.",
 		find: func(u *UnitStatus) string {
 			return textIf(u.IsCutOff(), "calls through the gateway fail: "+u.GatewayFailure)
 		},
 	},
 	{
 		level: VerdictWarning, reason: ReasonStartedEmpty, atCluster: "DEPLOYMENTS started on an empty volume",
+		advice: "Mount the disk, or [restore the objects](objects.md#a-site-whose-disk-is-gone). The Warning ends with a restore, or after four days.",
 		find: func(u *UnitStatus) string {
 			return textIf(u.StartedEmpty, "the data grid has started on an empty volume, so objects may be missing")
 		},
@@ -115,6 +134,7 @@ var causes = []cause{
 	},
 	{
 		level: VerdictWarning, reason: ReasonDeliveryStuck, atCluster: "published objects do not arrive",
+		advice: "The site has been online for ten minutes without progress. See [prices do not arrive](#prices-do-not-arrive).",
 		find: func(u *UnitStatus) string {
 			if !u.Delivery.Stuck {
 				return ""
@@ -124,9 +144,13 @@ var causes = []cause{
 	},
 	{
 		level: VerdictWarning, reason: ReasonObjectBackupFailed, atCluster: "the backups of DEPLOYMENTS fail",
-		find: func(u *UnitStatus) string { return textIf(u.BackupFailure != "", "its backups fail: "+u.BackupFailure) },
+		advice: "A backup has failed, or the changes are ten minutes behind. `objects backups KEY --cluster SITE --now` tries again, and says more.",
+		find:   func(u *UnitStatus) string { return textIf(u.BackupFailure != "", "its backups fail: "+u.BackupFailure) },
 	},
-	{level: VerdictWarning, reason: ReasonCallFailed, find: func(u *UnitStatus) string { return u.LastError }},
+	{
+		level: VerdictWarning, reason: ReasonCallFailed, find: func(u *UnitStatus) string { return u.LastError },
+		advice: "The leader's last call to the cluster has failed, and is repeated.",
+	},
 }
 
 func textIf(holds bool, text string) string {

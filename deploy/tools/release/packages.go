@@ -38,6 +38,7 @@ func (r release) info(format, binary, arch string) *nfpm.Info {
 		{Source: filepath.Join(r.top, "deploy/config/reference.yaml"), Destination: "/usr/share/doc/oprc-pm/reference.yaml", FileInfo: plain(0o644)},
 		{Source: filepath.Join(r.top, "docs/operations.md"), Destination: "/usr/share/doc/oprc-pm/operations.md", FileInfo: plain(0o644)},
 		{Source: filepath.Join(r.top, "docs/machines.md"), Destination: "/usr/share/doc/oprc-pm/machines.md", FileInfo: plain(0o644)},
+		{Source: filepath.Join(r.top, "docs/troubleshooting.md"), Destination: "/usr/share/doc/oprc-pm/troubleshooting.md", FileInfo: plain(0o644)},
 		{Source: filepath.Join(r.top, "docs/recovery.md"), Destination: "/usr/share/doc/oprc-pm/recovery.md", FileInfo: plain(0o644)},
 		{Source: filepath.Join(r.top, notes), Destination: "/usr/share/doc/oprc-pm/release-notes.md", FileInfo: plain(0o644)},
 		{Source: filepath.Join(r.top, "LICENSE"), Destination: "/usr/share/doc/oprc-pm/copyright", FileInfo: plain(0o644)},

@@ -88,6 +88,26 @@ func TestDocumentLinks(t *testing.T) {
 	}
 }
 
+var pagePattern = regexp.MustCompile(`(?:see ([A-Z][\w ,]+) in )?(docs/[a-z]+\.md)`)
+
+// TestMessagesNamePagesThatExist looks up each page and heading that a text of the program names.
+func TestMessagesNamePagesThatExist(t *testing.T) {
+	t.Parallel()
+	tr, docs := workingCopy(t), documents(t)
+	for _, f := range tr.files {
+		ast.Inspect(f.ast, func(n ast.Node) bool {
+			if lit, is := n.(*ast.BasicLit); is && !f.test {
+				for _, m := range pagePattern.FindAllStringSubmatch(lit.Value, -1) {
+					if !strings.Contains(docs[m[2]], "# "+m[1]) {
+						t.Errorf("%s: the manual has nothing for %q", tr.at(lit.Pos()), m[0])
+					}
+				}
+			}
+			return true
+		})
+	}
+}
+
 var sourcePathPattern = regexp.MustCompile("`([\\w.*-]+(?:/[\\w.*-]+)+\\.go)`")
 
 // TestDocumentsNameFilesThatExist looks up every source file that a document names with

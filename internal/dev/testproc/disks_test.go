@@ -70,7 +70,7 @@ func TestAUnitGetsItsGuard(t *testing.T) {
 	s.applyTill(t, "")
 	before := s.unit(t)
 	s.run(t, "loses up to 35 s of writes; for the steps", "describe", "deployment", "D")
-	s.run(t, "Upgrade an agent", "describe", "cluster", "edge")
+	s.run(t, "Upgrade the agents", "describe", "cluster", "edge")
 	unable.Stop(t, sitePatience)
 	s.startAgentInPod(t, token)
 	s.run(t, "oprc-pm rollout restart D --cluster edge", "describe", "cluster", "edge")

@@ -72,7 +72,7 @@ func (m *Map) fallBack(g *Grid, err error) error {
 	case !errors.Is(err, guarded.ErrUnreadable), m.needsMarks:
 		return err
 	case g.held > smallVolume && !m.isIsolated: // an isolated data grid has no callers to hold up
-		return model.Errorf(model.CodeClusterFailed, "%s; the volume is too large to list through the data grid, see \"What can go wrong\" in docs/objects.md", unreadable.Message)
+		return model.Errorf(model.CodeClusterFailed, "%s; the volume is too large to list through the data grid, see Backups, changes and restores in docs/troubleshooting.md", unreadable.Message)
 	case m.output.FellBack != nil:
 		m.output.FellBack(err)
 	}

@@ -118,7 +118,7 @@ func volumeAdvice(h model.ClusterHealth, u model.UnitStatus) (why string, steps 
 	case h.Agent == nil:
 		return "only an agent can give it a guard", []string{"# run oprc-pm clusters join " + u.Cluster + ", and apply the output", restart}
 	case h.Vitals == nil || h.Vitals.Disk == nil:
-		return "it has no guard", []string{"# unless the agent runs release 0.11 or later in a pod, upgrade it; see Upgrade an agent in docs/sites.md", restart}
+		return "it has no guard", []string{"# unless the agent runs release 0.11 or later in a pod, upgrade it; see Upgrade the agents in docs/maintenance.md", restart}
 	case h.Vitals.DiskLow:
 		return "it has no guard, and its volume may have been full", RescueSteps(u)
 	}
