@@ -138,7 +138,7 @@ export function ObjectBackups({ document, clusters }: { document: Deployment; cl
           </p>
         </>
       )}
-      {chosen && <RestoreDialog name={key} cluster={cluster} backup={chosen} close={() => (setChosen(null), again())} />}
+      {chosen && <RestoreDialog key={cluster} name={key} cluster={cluster} backup={chosen} close={() => (setChosen(null), again())} />}
     </>
   );
 }

@@ -49,6 +49,8 @@ func (s *Service) ReadChanges(ctx context.Context, d *model.Deployment, all []mo
 			return err
 		}
 	}
-	read.Grid = objects.KnownGrid{RunningGrid: g.RunningGrid, GridPod: unit.GridPod}
+	if !g.wasFull { // a torn journal makes the exact process matter
+		read.Grid = objects.KnownGrid{RunningGrid: g.RunningGrid, GridPod: unit.GridPod}
+	}
 	return nil
 }

@@ -22,6 +22,8 @@ const (
 	readsAtOnce = 32
 	// A read of up to mostSharedBytes goes into the minute's file. No read begins while that has mostPendingBytes.
 	mostSharedBytes, mostPendingBytes = 256 << 10, 32 << 20
+	// longestUnread is how long a site may go without a report before it is read all the same.
+	longestUnread = 2 * time.Minute
 	// behindAfter is how long an online site may lack a read before it needs attention.
 	behindAfter = 10 * time.Minute
 	// The pause after a failure doubles from one look to longestPause, and to longestRefusal without a guard.
@@ -251,8 +253,8 @@ func (site *source) hasNews(written string, at time.Time) bool {
 	switch {
 	case site.readAt.IsZero(), site.failures > 0:
 		return true
-	case !at.After(site.readAt):
-		return false
+	case !at.After(site.readAt): // no report has come since
+		return time.Since(site.readAt) > longestUnread
 	case written == "" || written != site.written:
 		return true
 	}

@@ -14,6 +14,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -85,10 +86,10 @@ type chain struct {
 	leaders   sync.WaitGroup
 }
 
-func inChain(t *testing.T, seed uint64, keepChanges model.Duration, test func(*chain)) {
+func inChain(t *testing.T, seed uint64, keep uint32, keepChanges model.Duration, test func(*chain)) {
 	inWorld(t, 2, 1, func(w *world) {
 		c := &chain{world: w, random: rand.New(rand.NewPCG(seed, 105)), disks: map[string]*disk{"s0": {}, "s1": {}}, histories: map[string]*disk{}}
-		policy := &model.BackupPolicy{Interval: "2h", Keep: new(uint32(1)), Changes: true, KeepChanges: &keepChanges}
+		policy := &model.BackupPolicy{Interval: "2h", Keep: &keep, Changes: true, KeepChanges: &keepChanges}
 		document, err := model.EncodeDeployment(model.Deployment{Key: "till", PackageName: "p", ClassKey: "C", Backup: policy})
 		w.must(err)
 		w.apply(storage.PutDeployment{Key: "till", Package: "p", Class: "C", Document: document})
@@ -155,10 +156,11 @@ func (c *chain) changes(ctx context.Context, _ *model.Deployment, _ []model.Unit
 			return objects.ErrEpochEnded
 		}
 		d.given, read.Written, read.Reached = next, d.written(), objects.Position{Epoch: d.epoch, Shards: map[string]uint64{tillShard: next}}
-		for _, s := range d.between(after, next) {
-			if s.id == d.forgets {
-				continue
-			}
+		changed := slices.DeleteFunc(d.between(after, next), func(s sale) bool { return s.id == d.forgets })
+		if len(changed) == 0 { // as with a real guard
+			read.Reached.Shards[tillShard] = after
+		}
+		for _, s := range changed {
 			if err := read.Each(objects.Change{Object: s.object(), Deleted: s.value == "", After: after, UpTo: next, At: time.Now()}); err != nil {
 				return err
 			}
@@ -254,7 +256,7 @@ func TestDrawnChanges(t *testing.T) {
 	t.Parallel()
 	seeds, _ := strconv.Atoi(os.Getenv("OPRC_HISTORIES"))
 	for seed := range max(seeds, 2) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { inChain(t, uint64(seed), "1h", playChanges) })
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { inChain(t, uint64(seed), 3, "1h", playChanges) })
 	}
 }
 
@@ -318,7 +320,7 @@ func playChanges(c *chain) {
 // Fault: Only one backup and one day of changes are to be kept. One site dies soon after its backup.
 // Expected: Old files go. A restore to the start of that day still works, and the dead site keeps its last sales.
 func TestRetentionOfChanges(t *testing.T) {
-	inChain(t, 1, "24h", func(c *chain) {
+	inChain(t, 1, 1, "24h", func(c *chain) {
 		c.sellFor(20)
 		c.pass(3 * time.Minute)
 		c.set(func() { c.offline = "s1" })
@@ -345,7 +347,7 @@ func TestRetentionOfChanges(t *testing.T) {
 // Fault: A disk is lost, and a file of its changes is gone. Later backups of the new disk rotate.
 // Expected: The last backup of the old disk is pinned all the same. The new epoch keeps its first backup.
 func TestALostDiskIsPinnedWithoutAMerge(t *testing.T) {
-	inChain(t, 1, "24h", func(c *chain) {
+	inChain(t, 1, 1, "24h", func(c *chain) {
 		c.sellFor(10)
 		files, err := filepath.Glob(filepath.Join(c.Destinations[0].Directory, "changes/till/default/*/*Z-????????.jsonl.gz"))
 		c.must(err)
@@ -371,23 +373,25 @@ func TestALostDiskIsPinnedWithoutAMerge(t *testing.T) {
 // Fault: The platform changes an object without a new number, so no change has that write.
 // Expected: The comparison fails once two backups enclose the write, and the leader then warns within a day.
 func TestTheComparisonNoticesALostWrite(t *testing.T) {
-	inChain(t, 1, "24h", func(c *chain) {
+	inChain(t, 1, 3, "24h", func(c *chain) {
 		c.sellFor(5)
 		job := &siteJob{feed: c.feedOf("till/default"), subject: c.subject(), cluster: "s0"}
 		for range 2 {
-			c.sellFor(121)
-			c.must(job.compare(c.Context()))
+			c.sellFor(131)
+			if finding, err := job.compare(c.Context()); finding != "" || err != nil {
+				c.Fatalf("got %q (%v), want nothing", finding, err)
+			}
 		}
 		for hour := range 26 {
 			c.set(func() {
 				for _, d := range c.disks {
-					d.forgets, d.sales = "lost", append(d.sales, sale{"lost", fmt.Sprint(hour), time.Now()}, sale{"kept", fmt.Sprint(hour), time.Now()})
+					d.forgets, d.sales = "lost", append(d.sales, sale{"lost", fmt.Sprint(hour), time.Now()})
 				}
 			})
 			c.pass(time.Hour)
 		}
-		if err := job.compare(c.Context()); model.CodeOf(err) != model.CodeConflict {
-			c.Errorf("got %v, want a conflict", err)
+		if finding, err := job.compare(c.Context()); !strings.Contains(finding, "do not lead") {
+			c.Errorf("got %q (%v), want a difference", finding, err)
 		}
 		c.warns(model.ReasonChangesIncomplete, 1)
 	})
@@ -395,10 +399,11 @@ func TestTheComparisonNoticesALostWrite(t *testing.T) {
 
 // Expected: From the second site on, merges need no shared file again. Without room for that, they read the files.
 func TestMergesOfAFleetShareTheFiles(t *testing.T) {
-	inChain(t, 1, "24h", func(c *chain) {
+	inChain(t, 1, 1, "24h", func(c *chain) {
 		c.sellFor(10)
 		c.pass(3 * time.Minute)
 		c.depose()
+		c.leaders.Wait()
 		f := c.feedOf("till/default")
 		names, err := f.filesSince(c.Context(), "", time.Now().Add(-time.Hour))
 		c.must(err)
@@ -413,10 +418,15 @@ func TestMergesOfAFleetShareTheFiles(t *testing.T) {
 			return all
 		}
 		want := read(c.splits.of(f.folder, "first"), "s1")
-		ended := &split{files: map[string]*splitFile{}, hasEnded: true}
-		if got := read(ended, "s1"); len(want) == 0 || !reflect.DeepEqual(got, want) {
+		spare := c.Spare
+		c.Spare = func(string) (int64, error) { return roomMargin + 1000, nil }
+		small := c.splits.of(f.folder, "s1")
+		if got := read(small, "s1"); len(want) == 0 || !reflect.DeepEqual(got, want) || !small.hasEnded {
 			c.Errorf("without room: got %v, want %v", got, want)
 		}
+		c.Spare = spare
+		c.pass(splitLife)
+		c.splits.of(f.folder, "first")
 		read(c.splits.of(f.folder, "s0"), "s0")
 		c.must(os.RemoveAll(filepath.Join(f.to.Directory, "changes")))
 		if got := read(c.splits.of(f.folder, "s1"), "s1"); !reflect.DeepEqual(got, want) {

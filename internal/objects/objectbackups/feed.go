@@ -244,8 +244,12 @@ func (f feed) eachLine(ctx context.Context, name string, visit func(site string,
 	return nil
 }
 
+// isShared reports whether a file has the small reads of all sites.
+func isShared(name string) bool { return !strings.Contains(name, "@") }
+
 // readFile returns the changes of a site's epoch in a file. shared may be nil.
 func (f feed) readFile(ctx context.Context, shared *split, name, site, epoch string) (changes []objects.Change, _ error) {
+	size := 0
 	add := func(of string, line []byte) error {
 		if of != site {
 			return nil
@@ -255,11 +259,14 @@ func (f feed) readFile(ctx context.Context, shared *split, name, site, epoch str
 			return errDamagedFile
 		}
 		if head.Epoch == epoch {
-			changes = append(changes, change)
+			changes, size = append(changes, change), size+change.Size()
+		}
+		if size > mostMergedBytes {
+			return errTooManyChanges
 		}
 		return nil
 	}
-	if isOwn := strings.Contains(name, "@"); shared != nil && !isOwn {
+	if shared != nil && isShared(name) {
 		if lines, err := shared.linesOf(ctx, f, name, site); err == nil {
 			for line := range bytes.Lines(lines) {
 				err = cmp.Or(err, add(site, line))

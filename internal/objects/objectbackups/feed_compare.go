@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -15,32 +16,34 @@ import (
 // The changes rest on how the platform numbers its writes, and no release of it promises that. So the leader checks
 // each day that one site's changes lead from one of its backups to the next.
 
-const compareEvery = 24 * time.Hour
+// compareAfter is longer than a backup takes to reach its snapshot.
+const compareEvery, compareAfter = 24 * time.Hour, time.Hour
 
 // compareDrawn has the changes of a drawn site compared with its backups.
 func (c *collector) compareDrawn(ctx context.Context, s *Subject, f feed, clusters []string) {
 	job := &siteJob{feed: f, subject: s, cluster: clusters[rand.N(len(clusters))]} //nolint:gosec // no secret
 	c.work.Go(func() {
-		err := job.compare(ctx)
-		if model.CodeOf(err) == model.CodeConflict {
-			f.tell(ctx, s.Key, job.cluster, model.EventWarning, model.ReasonChangesIncomplete, MessageOf(err))
+		finding, err := job.compare(ctx)
+		if finding != "" {
+			f.tell(ctx, s.Key, job.cluster, model.EventWarning, model.ReasonChangesIncomplete, finding)
 		} else if err != nil && ctx.Err() == nil {
 			f.Logger.Warn("cannot compare the changes with a backup", "deployment", s.Key, "cluster", job.cluster, "err", err)
 		}
 	})
 }
 
-// compare takes the last two whole backups of the site's epoch. An error with the code conflict says what differs.
-func (j *siteJob) compare(ctx context.Context) error {
+// compare takes the last two whole backups of the site's epoch. finding is empty if nothing is known to be wrong.
+func (j *siteJob) compare(ctx context.Context) (finding string, _ error) {
 	index, err := j.readIndex(ctx)
-	if err != nil {
-		return err
-	}
 	record := index.Sites[j.cluster].epochRecord
+	if err != nil || record.Epoch == "" {
+		return "", err
+	}
 	var later Backup
 	base, err := j.newestOf(ctx, func(b Backup) bool {
-		isCovered := b.position.Epoch == record.Epoch && record.Epoch != "" && record.vouchesFor(b) && !b.position.IsBeyond(record.Position)
-		if b.Merged || !isCovered || b.CreatedAt.Before(j.subject.firstKeptDay()) {
+		// The time decides, because the numbers are what the comparison doubts.
+		isCovered := b.CreatedAt.After(j.subject.firstKeptDay()) && record.CompleteUntil.Sub(b.CreatedAt) > compareAfter
+		if b.Merged || b.position.Epoch != record.Epoch || !isCovered {
 			return false
 		}
 		if later.ID == "" {
@@ -49,20 +52,20 @@ func (j *siteJob) compare(ctx context.Context) error {
 		return b.ID != later.ID
 	})
 	if base.ID == "" {
-		return err
+		return "", err
 	}
 	m := newMerge(base, base.position, time.Time{})
 	if err := m.gather(ctx, j.feed); err != nil {
-		return err
+		return "", err
 	}
-	if _, err := m.reach(record.Position); err != nil {
-		return err
+	if _, hole := m.reach(record.Position); hole != nil {
+		return MessageOf(hole), nil
 	}
 	if isEqual, err := m.leadsTo(ctx, j.Archive, later); err != nil || isEqual {
-		return err
+		return "", err
 	}
-	return model.Errorf(model.CodeConflict, "the changes%s do not lead from backup %s to backup %s, so they may lack writes, also at other sites. "+
-		"If you have upgraded the platform, rely on whole backups, and report this", ofCluster(j.cluster), base.ID, later.ID)
+	return fmt.Sprintf("the changes%s do not lead from backup %s to backup %s, so they may lack writes, also at other sites. "+
+		"If you have upgraded the platform, rely on whole backups, and report this", ofCluster(j.cluster), base.ID, later.ID), nil
 }
 
 // leadsTo reports whether the merge has the objects of a later backup. It leaves out those that have changed since then,

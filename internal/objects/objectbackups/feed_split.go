@@ -3,7 +3,6 @@ package objectbackups
 import (
 	"bytes"
 	"context"
-	"io"
 	"os"
 	"sync"
 	"time"
@@ -31,12 +30,11 @@ type split struct {
 	expiry    *time.Timer
 
 	// mu guards the rest. lines is nil until the first of them, and stays closed once the split has ended.
-	mu       sync.Mutex
-	lines    *os.File
-	writer   io.Writer
-	size     int64
-	hasEnded bool
-	files    map[string]*splitFile
+	mu         sync.Mutex
+	lines      *os.File
+	size, room int64
+	hasEnded   bool
+	files      map[string]*splitFile
 }
 
 // splitFile is one file of the feed. Its other fields are set when done is closed.
@@ -90,6 +88,7 @@ func (s *split) end() {
 
 // linesOf returns a site's lines in a file that all sites share.
 func (s *split) linesOf(ctx context.Context, f feed, name, site string) (lines []byte, _ error) {
+	s.expiry.Reset(splitLife)
 	s.mu.Lock()
 	file, isKnown := s.files[name]
 	if !isKnown {
@@ -151,32 +150,41 @@ func (s *split) add(ctx context.Context, f feed, name string) (extents []extent,
 	return extents, nil
 }
 
-// append ends the split if the disk has no room for it, because backups need that room more.
+// append ends the split if it would take more than its room.
 func (s *split) append(a *Archive, text []byte) (offset int64, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.hasEnded {
 		return 0, os.ErrClosed
 	}
+	offset, s.size = s.size, s.size+int64(len(text))
 	err := s.open(a)
+	if err == nil && s.size > s.room {
+		err = errNoRoom
+	}
 	if err == nil {
-		_, err = s.writer.Write(text)
+		_, err = s.lines.Write(text)
 	}
 	if err != nil {
 		s.end()
 	}
-	offset, s.size = s.size, s.size+int64(len(text))
 	return offset, err
 }
 
+// open leaves half of the spare room to backups, which need it more.
 func (s *split) open(a *Archive) error {
 	if s.lines != nil {
 		return nil
 	}
 	dir, err := a.TempDir()
-	if err == nil {
-		s.lines, err = backups.NamelessFile(dir)
+	if err != nil {
+		return err
 	}
-	s.writer = a.withinRoom(dir, s.lines)
+	spare, err := a.Spare(dir)
+	if err != nil {
+		return err
+	}
+	s.room = (spare - roomMargin) / 2
+	s.lines, err = backups.NamelessFile(dir)
 	return err
 }

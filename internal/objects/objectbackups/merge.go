@@ -30,7 +30,9 @@ const (
 	mostMergedBytes = 256 << 20
 )
 
-// ErrNoFeed means that a backup's changes were collected, and that the feed does not know them.
+var errTooManyChanges = model.Errorf(model.CodeConflict, "the changes after the backup exceed %d MiB; name an earlier time, or a backup by its id", mostMergedBytes>>20)
+
+// ErrNoFeed means that the feed does not know the changes after a backup.
 var ErrNoFeed = model.Errorf(model.CodeNotFound, "the destination has no record of its changes")
 
 // Merge returns a backup with the changes after base, up to a time unless that is zero. It returns base itself if there
@@ -38,7 +40,7 @@ var ErrNoFeed = model.Errorf(model.CodeNotFound, "the destination has no record 
 func (a *Archive) Merge(ctx context.Context, d *model.Deployment, base Backup, until time.Time) (Backup, error) {
 	from, err := a.positionOf(ctx, base)
 	if from.Epoch == "" {
-		return base, err
+		return base, cmp.Or(err, error(ErrNoFeed))
 	}
 	f := a.feedOf(path.Dir(base.folder))
 	index, err := f.readIndex(ctx)
@@ -117,8 +119,16 @@ func (m *merge) gather(ctx context.Context, f feed) error {
 	shared := f.splits.of(f.folder, m.base.Cluster)
 	reading, ctx := errgroup.WithContext(ctx)
 	reading.SetLimit(filesAtOnce)
+	large := objects.NewTurns(1) // each may have as many changes as a merge holds
 	for _, name := range names {
 		reading.Go(func() error {
+			if !isShared(name) {
+				turn := large.Take(ctx)
+				if turn == nil {
+					return ctx.Err()
+				}
+				defer turn.End()
+			}
 			changes, err := f.readFile(ctx, shared, name, m.base.Cluster, m.from.Epoch)
 			m.mu.Lock()
 			defer m.mu.Unlock()
@@ -148,7 +158,7 @@ func (m *merge) add(changes []objects.Change) error {
 		}
 	}
 	if m.bytes > mostMergedBytes {
-		return model.Errorf(model.CodeConflict, "the changes after backup %s exceed %d MiB; name an earlier time, or a backup by its id", m.base.ID, mostMergedBytes>>20)
+		return errTooManyChanges
 	}
 	return nil
 }
