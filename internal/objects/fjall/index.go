@@ -45,7 +45,8 @@ func (r *run) bytes() int { return len(r.entries)*entryBytes + len(r.keys) }
 
 // add adds the batch that was just read. keep is Options.Keep.
 func (r *run) add(j *journalReader, keep func([]byte, uint64) bool) error {
-	for _, it := range j.items {
+	for i := range j.items {
+		it := &j.items[i]
 		if it.keyspace != ownKeyspace || it.kind > kindTombstone {
 			return unknown("a record of kind %d in keyspace %d", it.kind, it.keyspace)
 		}
@@ -190,6 +191,7 @@ func (c *runCursor) value() ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", c.file.Name(), err)
 	}
-	it, _ := takeItem(&fields{rest: data}) // the same bytes were an item before
+	var it item
+	it.take(data) // the same bytes were an item before
 	return unpack(it.stored, it.compression, it.size)
 }

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/zeebo/xxh3"
@@ -21,6 +23,8 @@ import (
 const (
 	tagStart, tagItem, tagEnd = 1, 2, 3
 	formatMark                = "FJL\x03"
+	// These are the sizes of a start, of an item before its key, and of an end before its mark.
+	startBytes, itemHeadBytes, sumBytes = 13, 21, 9
 	// ownKeyspace is the first keyspace that an application creates.
 	ownKeyspace = 1
 
@@ -37,23 +41,32 @@ type item struct {
 	at                                int64
 }
 
-// takeItem returns false if the bytes begin with something else.
-func takeItem(f *fields) (it item, ok bool) {
-	start := f.rest
-	if f.number(1) != tagItem {
-		return it, false
+// take reads the item with which b begins. Without one, isShort says whether more bytes may complete it.
+func (it *item) take(b []byte) (ok, isShort bool) {
+	if ok, isShort = beginsWith(b, tagItem, itemHeadBytes); !ok {
+		return false, isShort
 	}
-	it.kind, it.compression, it.keyspace = f.number(1), f.number(1), f.number(8)
-	keySize := f.number(2)
-	it.size = f.number(4)
-	storedSize := f.number(4)
+	le := binary.LittleEndian
+	it.kind, it.compression, it.keyspace, it.size = uint64(b[1]), uint64(b[2]), le.Uint64(b[3:]), uint64(le.Uint32(b[13:]))
+	keyEnd, storedSize := itemHeadBytes+uint64(le.Uint16(b[11:])), uint64(le.Uint32(b[17:]))
 	// The lengths vouch for each other, so that damage rarely makes us read far.
 	if it.size > maxPiece || storedSize > it.size+it.size/128+32 {
-		return it, false
+		return false, false
 	}
-	it.key, it.stored = f.bytes(keySize), f.bytes(storedSize)
-	it.whole = start[:len(start)-len(f.rest)]
-	return it, !f.short
+	end := keyEnd + storedSize
+	if end > uint64(len(b)) {
+		return false, true
+	}
+	it.key, it.stored, it.whole = b[itemHeadBytes:keyEnd:keyEnd], b[keyEnd:end:end], b[:end]
+	return true, false
+}
+
+// beginsWith reports whether b begins with a tag, and has at least size bytes. isShort means that more bytes may make that true.
+func beginsWith(b []byte, tag byte, size int) (ok, isShort bool) {
+	if len(b) > 0 && b[0] != tag {
+		return false, false
+	}
+	return len(b) >= size, len(b) < size
 }
 
 // journalReader reads the batches of a journal that may grow meanwhile.
@@ -126,13 +139,9 @@ func (j *journalReader) awaitEnd(ctx context.Context) (bool, error) {
 // take reads the batch at the present offset, if a whole one is there.
 func (j *journalReader) take() (bool, error) {
 	for {
-		f, had := fields{rest: j.unread}, len(j.unread)
-		if j.parse(&f) {
-			j.skip(had - len(f.rest))
-			return true, nil
-		}
-		if !f.short || had >= maxPiece {
-			return false, nil
+		had := len(j.unread)
+		if ok, isShort := j.parse(); !isShort || had >= maxPiece {
+			return ok, nil
 		}
 		if err := j.fill(max(readAhead, 2*had)); err != nil || len(j.unread) <= had {
 			return false, err
@@ -140,24 +149,37 @@ func (j *journalReader) take() (bool, error) {
 	}
 }
 
-func (j *journalReader) parse(f *fields) bool {
-	if j.hasSum = false; f.number(1) != tagStart {
-		return false
+// parse passes over the batch with which the unread bytes begin. Each read of changes runs it for every batch, so it
+// uses fixed offsets and copies no item.
+func (j *journalReader) parse() (ok, isShort bool) {
+	b, le := j.unread, binary.LittleEndian
+	j.hasSum = false
+	if ok, isShort = beginsWith(b, tagStart, startBytes); !ok {
+		return false, isShort
 	}
-	count := f.number(4)
-	j.sequence, j.items = f.number(8), j.items[:0]
-	items := f.rest
-	for range count {
-		it, ok := takeItem(f)
-		if !ok {
-			return false
+	j.sequence, j.items = le.Uint64(b[5:]), j.items[:0]
+	at := startBytes
+	for n := range int(le.Uint32(b[1:])) {
+		j.items = slices.Grow(j.items, 1)[:n+1]
+		it := &j.items[n]
+		if ok, isShort = it.take(b[at:]); !ok {
+			j.items = j.items[:n]
+			return false, isShort
 		}
-		it.at = j.at + int64(len(j.unread)-len(f.rest)-len(it.whole))
-		j.items = append(j.items, it)
+		it.at, at = j.at+int64(at), at+len(it.whole)
 	}
-	sum := xxh3.Hash(items[:len(items)-len(f.rest)])
-	j.hasSum = f.number(1) == tagEnd && f.number(8) == sum
-	return j.hasSum && string(f.bytes(4)) == formatMark
+	if ok, isShort = beginsWith(b[at:], tagEnd, sumBytes); !ok {
+		return false, isShort
+	}
+	end := at + sumBytes + len(formatMark)
+	if j.hasSum = le.Uint64(b[at+1:]) == xxh3.Hash(b[startBytes:at]); !j.hasSum || end > len(b) {
+		return false, j.hasSum
+	}
+	if string(b[at+sumBytes:end]) != formatMark {
+		return false, false
+	}
+	j.skip(end)
+	return true, false
 }
 
 func (j *journalReader) skip(n int) { j.at, j.unread = j.at+int64(n), j.unread[n:] }

@@ -22,18 +22,18 @@ import (
 // through its calls. They have triggers, binary and large values, and deleted entries and objects. fjall has then
 // compacted the second shard into a table.
 
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	if t.Helper(); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func unzip(t *testing.T) string {
+func unzip(t testing.TB) string {
 	t.Helper()
 	return unzipFile(t, "testdata/volume.zip")
 }
 
-func unzipFile(t *testing.T, name string) string {
+func unzipFile(t testing.TB, name string) string {
 	t.Helper()
 	archive, err := zip.OpenReader(name)
 	must(t, err)
