@@ -421,8 +421,11 @@ func TestMergesOfAFleetShareTheFiles(t *testing.T) {
 		spare := c.Spare
 		c.Spare = func(string) (int64, error) { return roomMargin + 1000, nil }
 		small := c.splits.of(f.folder, "s1")
-		if got := read(small, "s1"); len(want) == 0 || !reflect.DeepEqual(got, want) || !small.hasEnded {
+		if got := read(small, "s1"); len(want) == 0 || !reflect.DeepEqual(got, want) {
 			c.Errorf("without room: got %v, want %v", got, want)
+		}
+		if _, err := small.append(f.Archive, nil); !errors.Is(err, os.ErrClosed) {
+			c.Errorf("without room, the split has not ended: %v", err)
 		}
 		c.Spare = spare
 		c.pass(splitLife)
@@ -432,7 +435,10 @@ func TestMergesOfAFleetShareTheFiles(t *testing.T) {
 		if got := read(c.splits.of(f.folder, "s1"), "s1"); !reflect.DeepEqual(got, want) {
 			c.Errorf("got %v, want %v", got, want)
 		}
-		if c.pass(splitLife); len(c.splits.byFolder) > 0 {
+		c.pass(splitLife)
+		c.splits.mu.Lock()
+		defer c.splits.mu.Unlock()
+		if len(c.splits.byFolder) > 0 {
 			c.Error("the split outlives its use")
 		}
 	})
