@@ -43,14 +43,14 @@ func (r *run) key(e entry) []byte {
 
 func (r *run) bytes() int { return len(r.entries)*entryBytes + len(r.keys) }
 
-// add adds the batch that was just read. keep is Options.Keep.
-func (r *run) add(j *journalReader, keep func([]byte, uint64) bool) error {
+// add adds the batch that was just read. keep may choose among its records.
+func (r *run) add(j *journalReader, keep func(key []byte) bool) error {
 	for i := range j.items {
 		it := &j.items[i]
 		if it.keyspace != ownKeyspace || it.kind > kindTombstone {
 			return unknown("a record of kind %d in keyspace %d", it.kind, it.keyspace)
 		}
-		if keep != nil && !keep(it.key, j.sequence) {
+		if keep != nil && !keep(it.key) {
 			continue
 		}
 		r.entries = append(r.entries, entry{
@@ -68,6 +68,8 @@ type journal struct {
 	file *os.File
 	info os.FileInfo
 	runs []run
+	// older has the records that Options.Since has left out of runs.
+	older []trace
 }
 
 // indexer builds the index of a snapshot's journals, one journal after the other.
@@ -84,10 +86,10 @@ func (x *indexer) index(ctx context.Context, j *journal) error {
 		x.keep(j, r)
 		reader.at, x.least = r.end, r.last+1
 	}
+	var keep func([]byte) bool
 	for more, batches := true, 0; more; batches++ {
-		keep := x.Keep
-		if batches < 2 { // sorted needs the first two
-			keep = nil
+		if batches == 2 && x.Since != nil { // sorted needs the first two
+			keep = x.keepNewer(j, &reader)
 		}
 		var err error
 		if more, err = reader.next(ctx); more {

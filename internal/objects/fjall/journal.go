@@ -77,8 +77,9 @@ type journalReader struct {
 	// unread is a part of buffer, and has the bytes of the file from the offset at on.
 	at             int64
 	buffer, unread []byte
-	// sequence and items are those of the last batch. The items point into buffer.
+	// sequence, began and items are those of the last batch. began is its offset, and the items point into buffer.
 	sequence uint64
+	began    int64
 	items    []item
 	// hasSum means that the last bytes to be parsed had items with their checksum.
 	hasSum bool
@@ -157,7 +158,7 @@ func (j *journalReader) parse() (ok, isShort bool) {
 	if ok, isShort = beginsWith(b, tagStart, startBytes); !ok {
 		return false, isShort
 	}
-	j.sequence, j.items = le.Uint64(b[5:]), j.items[:0]
+	j.sequence, j.began, j.items = le.Uint64(b[5:]), j.at, j.items[:0]
 	at := startBytes
 	for n := range int(le.Uint32(b[1:])) {
 		j.items = slices.Grow(j.items, 1)[:n+1]
@@ -183,6 +184,11 @@ func (j *journalReader) parse() (ok, isShort bool) {
 }
 
 func (j *journalReader) skip(n int) { j.at, j.unread = j.at+int64(n), j.unread[n:] }
+
+// seek moves forward to an offset.
+func (j *journalReader) seek(at int64) {
+	j.at, j.unread = at, j.unread[min(at-j.at, int64(len(j.unread))):]
+}
 
 // fill reads up to so many bytes anew.
 func (j *journalReader) fill(size int) error {

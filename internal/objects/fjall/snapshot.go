@@ -24,9 +24,8 @@ type Options struct {
 	// Earlier may be a snapshot of the same database, even a closed one, if the writer has not restarted since. The
 	// new snapshot shares its index.
 	Earlier *Snapshot
-	// Keep may choose the records of the journals that are indexed. Scan is then right only for the keys whose
-	// records it has all kept, and the snapshot can't be an Earlier one.
-	Keep func(key []byte, sequence uint64) bool
+	// Since may limit the index to the newer records. The snapshot then can't be an Earlier one.
+	Since *Since
 }
 
 // Snapshot is a database at one moment. It keeps its files open, so it outlasts flushes and compactions. It is safe
@@ -41,12 +40,13 @@ type Snapshot struct {
 	next       uint64
 	indexBytes int
 	isTorn     bool
+	options    Options
 }
 
 // Open takes a snapshot of the database in a folder. The caller must close it.
 func Open(ctx context.Context, dir string, options Options) (s *Snapshot, err error) {
 	for range openAttempts {
-		s = &Snapshot{}
+		s = &Snapshot{options: options}
 		if err = s.openFiles(dir); !errors.Is(err, fs.ErrNotExist) {
 			break
 		}

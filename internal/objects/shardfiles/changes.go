@@ -15,53 +15,45 @@ import (
 // mostLookups is how many changed ids are looked up one by one. For more, a scan of the whole shard is quicker.
 const mostLookups = 10_000
 
-// Changes implements a method of guarded.Source. It passes over the journals twice, first for the ids and then for
-// their records, and so needs no index of the other objects.
+// Changes implements a method of guarded.Source. It indexes only the objects that have changed.
 func (v *Volume) Changes(ctx context.Context, of guarded.Shard, since uint64) (guarded.Snapshot, error) {
 	if err := v.requireOwn(of); err != nil {
 		return nil, err
 	}
-	open := func(keep func(key []byte, sequence uint64) bool) (*fjall.Snapshot, error) {
-		files, err := fjall.Open(ctx, of.Folder, fjall.Options{IndexBytes: v.budget, Salvage: of.WasFull, Keep: keep})
-		if err != nil {
-			return nil, cmp.Or(ctx.Err(), unreadable(err))
-		}
-		return files, nil
-	}
-	newer, err := open(func(_ []byte, sequence uint64) bool { return sequence >= since })
+	files, err := fjall.Open(ctx, of.Folder, fjall.Options{IndexBytes: v.budget, Salvage: of.WasFull, Since: &fjall.Since{Sequence: since, GroupOf: idOf}})
 	if err != nil {
-		return nil, err
+		return nil, cmp.Or(ctx.Err(), unreadable(err))
 	}
 	ids := map[string]bool{}
-	err = newer.KeysSince(since, func(key []byte) bool {
+	err = files.KeysSince(since, func(key []byte) bool {
 		ids[string(idOf(key))] = true
 		return len(ids) <= mostLookups
 	})
-	next := newer.Next()
-	newer.Close()
-	if err != nil {
-		return nil, unreadable(err)
-	}
 	if len(ids) > mostLookups {
+		files.Close()
 		return v.Snapshot(ctx, of)
 	}
-	files, err := open(func(key []byte, _ uint64) bool { return ids[string(idOf(key))] })
-	if err != nil {
-		return nil, err
+	if err == nil {
+		err = files.Complete(ctx, ids)
 	}
-	return changed{files, slices.Sorted(maps.Keys(ids)), next}, nil
+	if err != nil {
+		files.Close()
+		return nil, cmp.Or(ctx.Err(), unreadable(err))
+	}
+	return changed{files, slices.Sorted(maps.Keys(ids))}, nil
 }
 
 func idOf(key []byte) []byte {
-	id, _, _ := bytes.Cut(key, []byte{0})
-	return id
+	if end := bytes.IndexByte(key, 0); end >= 0 { // bytes.Cut takes twice as long, for each record of a journal
+		return key[:end]
+	}
+	return key
 }
 
-// changed is a snapshot of some ids. They have all changes before next, and may have later ones too.
+// changed is a snapshot of some ids.
 type changed struct {
 	*fjall.Snapshot
-	ids  []string
-	next uint64
+	ids []string
 }
 
 var errLookedUp = errors.New("the scan has passed its id")
@@ -83,4 +75,4 @@ func (c changed) Scan(first string, visit func(guarded.Stored) error) error {
 }
 
 // Position implements guarded.Snapshot.
-func (c changed) Position() (next uint64, isTorn bool) { return c.next, c.IsTorn() }
+func (c changed) Position() (next uint64, isTorn bool) { return c.Next(), c.IsTorn() }

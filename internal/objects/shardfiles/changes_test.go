@@ -49,7 +49,7 @@ func TestChangesAgreeWithAWholeScan(t *testing.T) {
 func BenchmarkOneSale(b *testing.B) {
 	const receipts = 100_000
 	dir := unzip(b)
-	shard, volume := guarded.Shard{Folder: filepath.Join(dir, "0")}, NewVolume(dir, 1<<20)
+	shard, volume := guarded.Shard{Folder: filepath.Join(dir, "0")}, NewVolume(dir, 2<<20)
 	value := bytes.Repeat([]byte("x"), 250)
 	must(b, fjall.Append(b.Context(), shard.Folder, func(put func(key, value []byte) error) (err error) {
 		for n := 0; err == nil && n < receipts; n++ {
