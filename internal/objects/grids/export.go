@@ -184,8 +184,13 @@ func (s *Service) ExportScheduled(ctx context.Context, d *model.Deployment, all 
 }
 
 // UnitsToBackUp returns the units of a cluster, or for "" those with the shared objects. One that has never run holds none.
-func UnitsToBackUp(all []model.UnitStatus, cluster string) []model.UnitStatus {
-	return slices.DeleteFunc(slices.Clone(all), func(u model.UnitStatus) bool { return u.Cluster != cluster && (cluster != "" || !HasRun(u)) })
+func UnitsToBackUp(all []model.UnitStatus, cluster string) (units []model.UnitStatus) {
+	for i := range all { // this runs for each site of a fleet, so it copies no other unit
+		if all[i].Cluster == cluster || cluster == "" && HasRun(all[i]) {
+			units = append(units, all[i])
+		}
+	}
+	return units
 }
 
 // WithoutOffer undoes Map.offerOther, because a backup must have the objects of all clusters.
