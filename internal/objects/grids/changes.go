@@ -15,7 +15,7 @@ func (s *Service) ReadChanges(ctx context.Context, d *model.Deployment, all []mo
 	}
 	m := &Map{
 		service: s, Deployment: *d, Cluster: cluster, units: []model.UnitStatus{unit}, output: objects.Output{Slow: read.Slow},
-		Large: &LargeTurn{places: []chan struct{}{s.largeBackup}}, leave: func() {},
+		Large: &LargeTurn{places: []chan struct{}{s.largeBackup}}, leave: func() {}, readsChanges: true,
 	}
 	defer m.Close()
 	known := read.Grid

@@ -32,6 +32,8 @@ type Map struct {
 	isIsolated bool
 	// needsMarks is set by RequireMarks.
 	needsMarks bool
+	// readsChanges means that it is one of the many short reads of a fleet.
+	readsChanges bool
 	// output is that of a backup.
 	output objects.Output
 	// units are those that may hold shards, one in each cluster.

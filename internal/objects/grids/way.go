@@ -49,6 +49,7 @@ func (m *Map) chooseWay(ctx context.Context, g *Grid) error {
 	g.wasFull, g.knowsMarks, g.held, g.ledger = report.Disk.Full != "", report.KnowsMarks, report.Held, report.Disk.Published
 	g.knowsChanges, g.written = report.KnowsChanges, report.Written
 	g.guard = guarded.Connect(conn, guarded.Config{
+		SendsLittle: m.readsChanges,
 		Slow: func() {
 			if m.output.Slow != nil {
 				m.output.Slow()

@@ -18,12 +18,14 @@ import (
 // A client has become slow once it has waited so long for its guard, in all.
 const slowAfter = 2 * time.Second
 
-// Config holds what a Client needs. All fields are required.
+// Config holds what a Client needs. Both functions are required.
 type Config struct {
 	// Redial connects again. The client retries while the code is cluster_unavailable or cluster_timeout.
 	Redial func(context.Context) (io.ReadWriteCloser, error)
 	// Slow is called once, from any goroutine, when the client mostly waits for its site.
 	Slow func()
+	// SendsLittle means that the session sends only short requests. It then saves 1.5 MiB, and compresses them less.
+	SendsLittle bool
 }
 
 // Client is one session with a guard. It takes one call at a time, and none after a call has failed.
@@ -43,7 +45,7 @@ type Client struct {
 func Connect(conn io.ReadWriteCloser, cfg Config) *Client {
 	ctx, stop := context.WithCancel(context.Background())
 	c := &Client{cfg: cfg, stream: resumable.New(), stop: stop}
-	c.wire = newWire(readerFunc(c.read), c.stream)
+	c.wire = newWire(readerFunc(c.read), c.stream, cfg.SendsLittle)
 	c.running.Go(func() { c.carry(ctx, conn) })
 	c.running.Go(func() { c.watch(ctx) })
 	return c

@@ -166,7 +166,7 @@ func (s *Server) Close() {
 
 // answerAll answers the requests of a session until one fails.
 func (s *Server) answerAll(ctx context.Context, stream *resumable.Stream) {
-	w := newWire(stream, stream)
+	w := newWire(stream, stream, false)
 	var err error
 	for err == nil {
 		err = s.answer(ctx, w)

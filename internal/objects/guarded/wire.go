@@ -23,10 +23,15 @@ type wire struct {
 	in        *bufio.Reader
 }
 
-func newWire(from io.Reader, to io.Writer) *wire {
+// newWire takes Config.SendsLittle.
+func newWire(from io.Reader, to io.Writer, sendsLittle bool) *wire {
+	level, window := zstd.SpeedDefault, history
+	if sendsLittle {
+		level, window = zstd.SpeedFastest, zstd.MinWindowSize
+	}
 	// The options are valid. Without concurrency, neither has a goroutine, or needs to be closed.
-	out, _ := zstd.NewWriter(to, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(history), zstd.WithLowerEncoderMem(true), zstd.WithEncoderCRC(false),
-		zstd.WithAllLitEntropyCompression(true)) // base64 has no repeats, and yet shrinks by a quarter
+	out, _ := zstd.NewWriter(to, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(level), zstd.WithWindowSize(window), zstd.WithLowerEncoderMem(true),
+		zstd.WithEncoderCRC(false), zstd.WithAllLitEntropyCompression(true)) // base64 has no repeats, and yet shrinks by a quarter
 	in, _ := zstd.NewReader(bufio.NewReaderSize(from, 32<<10), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(history))
 	return &wire{out: out, flushedAt: time.Now(), in: bufio.NewReader(in)}
 }
