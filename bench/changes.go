@@ -22,7 +22,7 @@ import (
 // changesOptions describes shops behind agents, each of which sells once a minute.
 type changesOptions struct {
 	whole OrchestrateOptions
-	// minute is shorter in a smoke run. The sites sell for one without collection, and then for minutes with it.
+	// minute is shorter in a smoke run. The sites sell for some minutes without collection, and then as long with it.
 	minute  time.Duration
 	minutes int
 }
@@ -81,9 +81,13 @@ func (o changesOptions) collectAt(ctx context.Context, x *experiment, sites int)
 		var delays []float64
 		err = inOrder(ctx, b.applyShops(1, `{}`),
 			func(ctx context.Context) error { return b.awaitShops(ctx, 1, sites) },
-			func(ctx context.Context) (err error) { without, err = o.sell(ctx, b, "before", 1); return err },
+			// A rollout keeps the leader busy for another minute, which would hide the cost of the collection.
+			func(ctx context.Context) error {
+				return b.host.settle(ctx, b.local.Addrs()[0], o.minute, b.options.Limit)
+			},
+			func(ctx context.Context) (err error) { without, err = o.sell(ctx, b, "before"); return err },
 			func(ctx context.Context) error { return o.beginCollection(ctx, b) },
-			func(ctx context.Context) (err error) { with, err = o.sell(ctx, b, "sale", o.minutes); return err },
+			func(ctx context.Context) (err error) { with, err = o.sell(ctx, b, "sale"); return err },
 			func(ctx context.Context) (err error) { delays, err = awaitSales(ctx, b, dir, with.soldAt); return err })
 		if err != nil {
 			return err
@@ -91,7 +95,7 @@ func (o changesOptions) collectAt(ctx context.Context, x *experiment, sites int)
 		processors = max(with.processors-without.processors, 0.001)
 		figures = []Figure{
 			{Name: changesDelay, Value: delays[len(delays)*99/100], Unit: "s", Note: fmt.Sprintf("%d sales; the median is %.0f s", len(delays), delays[len(delays)/2])},
-			{Name: changesCPU, Value: processors, Unit: "s/s", Note: fmt.Sprintf("%.2f against %.2f", with.processors, without.processors)},
+			{Name: changesCPU, Value: processors, Unit: "s/s", Note: fmt.Sprintf("%.3f against %.3f", with.processors, without.processors)},
 			{Name: changesMemory, Value: with.peak - without.peak, Unit: "MiB", Note: fmt.Sprintf("peaks of %.0f against %.0f", with.peak, without.peak)},
 			{Name: changesWrites, Value: with.writes, Unit: "times"},
 		}
@@ -115,7 +119,7 @@ func (o changesOptions) beginCollection(ctx context.Context, b *orchestration) e
 }
 
 // sell spreads the sales of all sites evenly over each minute. Each sale makes the object PREFIX-NUMBER.
-func (o changesOptions) sell(ctx context.Context, b *orchestration, prefix string, minutes int) (s selling, _ error) {
+func (o changesOptions) sell(ctx context.Context, b *orchestration, prefix string) (s selling, _ error) {
 	node, sites := b.local.Addrs()[0], b.options.Clusters
 	if err := b.host.settle(ctx, node, b.options.Settle, b.options.Limit); err != nil {
 		return s, err
@@ -125,7 +129,7 @@ func (o changesOptions) sell(ctx context.Context, b *orchestration, prefix strin
 		return s, err
 	}
 	began := time.Now()
-	s.soldAt = make([]time.Time, minutes*sites)
+	s.soldAt = make([]time.Time, o.minutes*sites)
 	one := func(c *connection, n int) error {
 		site, _ := b.farm.cluster(n % sites)
 		if err := pause(ctx, time.Until(began.Add(o.minute*time.Duration(n+1)/time.Duration(sites)))); err != nil {
