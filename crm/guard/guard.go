@@ -45,11 +45,13 @@ func Run(ctx context.Context, cfg Config, addr string) {
 	var full atomic.Pointer[model.Fullness]
 	var loops sync.WaitGroup
 	// A slow sync must not delay the look at the free space, so each has a loop of its own.
+	// Waking costs more than looking, so the loops keep in step.
+	start := time.Now()
 	every := func(interval time.Duration, look func()) {
 		look()
 		loops.Go(func() {
-			for began := time.Now(); wait.For(ctx, interval-time.Since(began)); look() {
-				began = time.Now()
+			for began := time.Since(start); wait.For(ctx, began.Truncate(interval)+interval-time.Since(start)); look() {
+				began = time.Since(start)
 			}
 		})
 	}
