@@ -43,7 +43,7 @@ func Work(ctx context.Context, dir string, memory int64, listener net.Listener) 
 			serving.Go(func() { server.Serve(conn) })
 		}
 	})
-	for server.Idle() < workerIdle && wait.For(ctx, time.Second) {
+	for server.Idle() < workerIdle && wait.For(ctx, workerIdle-server.Idle()) {
 	}
 }
 

@@ -24,7 +24,8 @@ import (
 // guardGCPercent keeps the heap of a guard small, because a site has one guard for each class.
 const guardGCPercent = 25
 
-// workerGCPercent does the same for its worker, whose heap is mostly an index that is cheap to collect.
+// workerGCPercent does the same for its worker, whose heap is mostly an index that is cheap to collect. It
+// applies after the first collection, so a short job needs none.
 const workerGCPercent = 40
 
 func (p commands) awaitCommand() *cobra.Command {
@@ -99,7 +100,10 @@ func work(ctx context.Context, dir string) error {
 	if err != nil {
 		return cli.Usagef("only a guard can start work, because its standard input must be a listening socket")
 	}
-	debug.SetGCPercent(workerGCPercent)
+	go func() {
+		<-nextCollection()
+		debug.SetGCPercent(workerGCPercent)
+	}()
 	if most, err := memlimit.FromCgroup(); err == nil {
 		debug.SetMemoryLimit(int64(min(most, math.MaxInt64) / 3 * 2))
 	}
