@@ -13,6 +13,7 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 const (
@@ -213,6 +214,7 @@ func (c *collector) startSteps(ctx context.Context, s *Subject, f feed, clusters
 		}
 	}
 	units := grids.ServingUnits(s.Units)
+	var toRead []*siteJob
 	for cluster, site := range c.sites {
 		unit, claim := units[cluster], ""
 		if unit.Volume != nil {
@@ -230,13 +232,17 @@ func (c *collector) startSteps(ctx context.Context, s *Subject, f feed, clusters
 		switch {
 		case !site.tidyAt.IsZero() && !time.Now().Before(site.tidyAt):
 			site.tidyAt = time.Time{}
-			c.startStep(ctx, site, job, c.backingUp, job.tidy)
+			c.startStep(ctx, site, job, c.backingUp, 0, job.tidy)
 		case !runs || c.deps.Offline(cluster) || time.Now().Before(site.retryAt):
 		case site.Epoch == "":
-			c.startStep(ctx, site, job, c.backingUp, job.begin)
+			c.startStep(ctx, site, job, c.backingUp, 0, job.begin)
 		case site.hasNews(c.deps.Written(cluster, claim)) && c.size < mostPendingBytes:
-			c.startStep(ctx, site, job, c.reading, job.read)
+			toRead = append(toRead, job)
 		}
+	}
+	// Each running read holds 2 MiB, so they begin evenly until the next look.
+	for i, job := range toRead {
+		c.startStep(ctx, c.sites[job.cluster], job, c.reading, c.deps.collectEvery()*time.Duration(i)/time.Duration(len(toRead)), job.read)
 	}
 	if time.Now().After(c.pruneAt) {
 		c.pruneAt = time.Now().Add(listEvery)
@@ -262,14 +268,16 @@ func (site *source) hasNews(written string, at time.Time) bool {
 	return false
 }
 
-func (c *collector) startStep(ctx context.Context, site *source, job *siteJob, turns objects.Turns, step func(context.Context) error) {
+func (c *collector) startStep(ctx context.Context, site *source, job *siteJob, turns objects.Turns, after time.Duration, step func(context.Context) error) {
 	site.busy = true
 	c.aside(ctx, func() func() {
 		err := context.Canceled
-		inTurn(ctx, turns, func(turn *objects.Turn) {
-			job.slow = func() { turn.StepAside() }
-			err = step(ctx)
-		})
+		if wait.For(ctx, after) {
+			inTurn(ctx, turns, func(turn *objects.Turn) {
+				job.slow = func() { turn.StepAside() }
+				err = step(ctx)
+			})
+		}
 		return func() {
 			site.busy, site.grid = false, job.grid
 			if c.sites[job.cluster] == site && ctx.Err() == nil {

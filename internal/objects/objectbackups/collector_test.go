@@ -83,6 +83,7 @@ type chain struct {
 	// histories has the disk on which each epoch has begun.
 	histories map[string]*disk
 	sold      int
+	readsAt   []time.Time
 	leaders   sync.WaitGroup
 }
 
@@ -145,6 +146,7 @@ func (c *chain) export(ctx context.Context, _ *model.Deployment, _ []model.UnitS
 }
 
 func (c *chain) changes(ctx context.Context, _ *model.Deployment, _ []model.UnitStatus, site string, read *objects.ChangeRead) error {
+	c.set(func() { c.readsAt = append(c.readsAt, time.Now()) })
 	return c.reach(ctx, site, func(d *disk) error {
 		after, next := read.From.Shards[tillShard], uint64(len(d.sales))
 		if d.isFull {
@@ -441,5 +443,24 @@ func TestMergesOfAFleetShareTheFiles(t *testing.T) {
 		if len(c.splits.byFolder) > 0 {
 			c.Error("the split outlives its use")
 		}
+	})
+}
+
+// Reads that run together each hold their buffers, which the leader of a fleet can't afford.
+func TestTheReadsOfOneLookBeginApart(t *testing.T) {
+	inChain(t, 1, 1, "24h", func(c *chain) {
+		c.pass(5 * time.Minute)
+		c.set(func() {
+			c.readsAt = nil
+			for _, d := range c.disks {
+				d.sales = append(d.sales, sale{"r1", "1", time.Now()})
+			}
+		})
+		c.pass(time.Minute)
+		c.set(func() {
+			if want := c.scheduler.deps.collectEvery() / 2; len(c.readsAt) != 2 || c.readsAt[1].Sub(c.readsAt[0]) != want {
+				c.Errorf("the reads began at %v, want two that are %v apart", c.readsAt, want)
+			}
+		})
 	})
 }
