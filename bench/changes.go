@@ -25,14 +25,18 @@ type changesOptions struct {
 	// minute is shorter in a smoke run. The sites sell for some minutes without collection, and then as long with it.
 	minute  time.Duration
 	minutes int
+	// hurry is how much faster the minutes pass for a tenth of the sites.
+	hurry int
+	// rest is the time without writes before the first sale.
+	rest time.Duration
 }
 
 func suiteChanges() changesOptions {
-	return changesOptions{whole: suitePrices().whole, minute: time.Minute, minutes: 2}
+	return changesOptions{whole: suitePrices().whole, minute: time.Minute, minutes: 2, hurry: 10, rest: time.Minute}
 }
 
 func smokeChanges() changesOptions {
-	return changesOptions{whole: smokePrices().whole, minute: time.Second, minutes: 1}
+	return changesOptions{whole: smokePrices().whole, minute: time.Second, minutes: 1, hurry: 1}
 }
 
 const (
@@ -56,12 +60,16 @@ type selling struct {
 }
 
 func (o changesOptions) measure(ctx context.Context, x *experiment) error {
-	small, _, err := o.collectAt(ctx, x, max(1, o.whole.Clusters/10))
+	// With few sites, the collection costs less than the node's own noise. So their clock runs faster, until they
+	// sell as often as the whole fleet does, and the cost is scaled back.
+	few, hurried := max(1, o.whole.Clusters/10), o
+	hurried.minute, hurried.minutes = o.minute/time.Duration(o.hurry), o.minutes*o.hurry
+	small, _, err := hurried.collectAt(ctx, x, few)
 	if err != nil {
 		return err
 	}
 	large, figures, err := o.collectAt(ctx, x, o.whole.Clusters)
-	for _, f := range append(figures, against(changesCost, 1000*large, 1000*small, "ms/s")) {
+	for _, f := range append(figures, against(changesCost, 1000*large, 1000*small/float64(o.hurry), "ms/s")) {
 		x.figure(f)
 	}
 	return err
@@ -83,7 +91,7 @@ func (o changesOptions) collectAt(ctx context.Context, x *experiment, sites int)
 			func(ctx context.Context) error { return b.awaitShops(ctx, 1, sites) },
 			// A rollout keeps the leader busy for another minute, which would hide the cost of the collection.
 			func(ctx context.Context) error {
-				return b.host.settle(ctx, b.local.Addrs()[0], o.minute, b.options.Limit)
+				return b.host.settle(ctx, b.local.Addrs()[0], o.rest, b.options.Limit)
 			},
 			func(ctx context.Context) (err error) { without, err = o.sell(ctx, b, "before"); return err },
 			func(ctx context.Context) error { return o.beginCollection(ctx, b) },

@@ -37,7 +37,7 @@ func suiteSteps() []suiteStep {
 		experimentStep("backups", 190, 6, suiteObjectBackups(), smokeObjectBackups()),
 		experimentStep("sales", 700, 4, suiteSales(), smokeSales()),
 		experimentStep("prices", 300, 4, suitePrices(), smokePrices()),
-		experimentStep("changes", 1000, 10, suiteChanges(), smokeChanges()),
+		experimentStep("changes", 1200, 10, suiteChanges(), smokeChanges()),
 		experimentStep("package", 40, 4, suitePackage(), smokePackage()),
 		experimentStep("binary", 1, 1, BinaryOptions{}, BinaryOptions{}),
 		experimentStep("scale", 235, 5, puts, smokePuts),
