@@ -33,8 +33,8 @@ type Config struct {
 	Dir    string
 	Sync   model.VolumeSync
 	Logger *slog.Logger
-	// Worker is the command line that runs Work. Its standard input is the listener.
-	Worker []string
+	// Worker is the command line that runs Work, with WorkerEnviron. Its standard input is the listener.
+	Worker, WorkerEnviron []string
 	// Probe returns when the data grid replies or refuses the connection, or when its context ends.
 	Probe func(context.Context)
 }

@@ -14,9 +14,6 @@ import (
 // lowestPriority is the niceness of the worker.
 const lowestPriority = 19
 
-// firstCollection lets the worker's heap reach 16 MiB before it collects garbage. A read of changes ends below that.
-const firstCollection = "GOGC=400"
-
 // worker is the child process that serves objects. It has a process of its own so that the guard's watch goes on, and
 // so that its memory returns: it starts on demand, and exits when it is idle.
 type worker struct {
@@ -67,7 +64,7 @@ func (w *worker) start(ctx context.Context) (string, error) {
 	}
 	defer func() { _ = socket.Close() }()
 	child := exec.CommandContext(ctx, w.Worker[0], w.Worker[1:]...)
-	child.Env = append(os.Environ(), firstCollection)
+	child.Env = w.WorkerEnviron
 	child.Stdin, child.Stderr, child.SysProcAttr = socket, os.Stderr, &syscall.SysProcAttr{Setpgid: true}
 	if err := child.Start(); err != nil {
 		return "", err

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"runtime/debug"
+	"slices"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/spf13/cobra"
@@ -24,9 +25,11 @@ import (
 // guardGCPercent keeps the heap of a guard small, because a site has one guard for each class.
 const guardGCPercent = 25
 
-// workerGCPercent does the same for its worker, whose heap is mostly an index that is cheap to collect. It
-// applies after the first collection, so a short job needs none.
+// workerGCPercent does the same for its worker, whose heap is mostly an index that is cheap to collect.
 const workerGCPercent = 40
+
+// firstCollection applies before that, and lets the worker's heap reach 16 MiB. A read of changes ends below it.
+const firstCollection = "GOGC=400"
 
 func (p commands) awaitCommand() *cobra.Command {
 	return &cobra.Command{
@@ -69,6 +72,7 @@ unspool is a step of a restore. It adds the objects that no call can write to th
 		RunE: func(cmd *cobra.Command, args []string) error {
 			self, _ := os.Executable() // the start of the worker then fails, and the watch must go on
 			cfg := guard.Config{Sync: model.VolumeSync(args[1]), Dir: args[2], Logger: p.textLogger(), Worker: []string{self, "agent", "guard", "work", args[1], args[2]}}
+			cfg.WorkerEnviron = append(slices.Clone(p.Environ), firstCollection)
 			cfg.Probe = func(ctx context.Context) { kube.ProbeLocalShard(ctx, p.Getenv(kube.ProbeVariable)) }
 			run := map[string]func(context.Context, guard.Config, string){"watch": guard.Run, "objects": guard.ServeObjects}[args[0]]
 			switch {
