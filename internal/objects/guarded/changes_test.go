@@ -1,11 +1,14 @@
 package guarded
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"maps"
 	"strings"
 	"testing"
+
+	"github.com/klauspost/compress/zstd"
 
 	"github.com/oprc/oprc-pm/internal/objects"
 )
@@ -66,6 +69,25 @@ func TestChangesAreSentUntilTheNodeHasThem(t *testing.T) {
 		f.want("")
 		f.at = earlier // a new leader
 		f.want("new -old")
+	})
+}
+
+// The leader holds the window of each running read, so a large one costs it hundreds of MiB in a large fleet.
+func TestChangesNeedOnlyASmallWindow(t *testing.T) {
+	inWorld(t, func(w *world) {
+		f := follow(w)
+		w.put("b0", "new", 1)
+		c := w.connect()
+		narrow, err := zstd.NewReader(readerFunc(c.read), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(32<<10))
+		if err != nil {
+			w.Fatal(err)
+		}
+		c.wire.in = bufio.NewReader(narrow)
+		count := 0
+		read := objects.ChangeRead{From: f.at, Each: func(objects.Change) error { count++; return nil }}
+		if _, err := c.Changes(w.Context(), f.shard, &read, func(context.Context, int) error { return nil }); count != 1 || err != nil {
+			w.Fatalf("got %d changes (%v), want 1", count, err)
+		}
 	})
 }
 

@@ -45,7 +45,10 @@ type Client struct {
 func Connect(conn io.ReadWriteCloser, cfg Config) *Client {
 	ctx, stop := context.WithCancel(context.Background())
 	c := &Client{cfg: cfg, stream: resumable.New(), stop: stop}
-	c.wire = newWire(readerFunc(c.read), c.stream, cfg.SendsLittle)
+	c.wire = newWire(readerFunc(c.read), c.stream)
+	if cfg.SendsLittle {
+		c.wire.compression = forRequests
+	}
 	c.running.Go(func() { c.carry(ctx, conn) })
 	c.running.Go(func() { c.watch(ctx) })
 	return c

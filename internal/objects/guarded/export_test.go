@@ -175,7 +175,7 @@ func TestASiteMayLie(t *testing.T) {
 				stream, sum := resumable.New(), sha256.New()
 				_, _ = io.ReadFull(conn, make([]byte, sessionIDBytes))
 				go stream.Carry(conn)
-				liar := newWire(stream, stream, false)
+				liar := newWire(stream, stream)
 				for range shards {
 					_ = liar.send(kindDiffers, nil)
 					for sum.Reset(); len(messages) > 0; messages = messages[1:] {

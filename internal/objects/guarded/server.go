@@ -166,7 +166,7 @@ func (s *Server) Close() {
 
 // answerAll answers the requests of a session until one fails.
 func (s *Server) answerAll(ctx context.Context, stream *resumable.Stream) {
-	w := newWire(stream, stream, false)
+	w := newWire(stream, stream)
 	var err error
 	for err == nil {
 		err = s.answer(ctx, w)
@@ -184,6 +184,9 @@ func (s *Server) answer(ctx context.Context, w *wire) error {
 	}
 	if err := json.Unmarshal(payload, &j.request); err != nil {
 		return err
+	}
+	if j.Op == opChanges {
+		w.compression = forChanges
 	}
 	if j.Op == opBegin || j.Op == opFinish {
 		ledger, err := j.changeLedger()

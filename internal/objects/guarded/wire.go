@@ -16,31 +16,50 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// wire sends and receives messages. One goroutine may send while another one receives.
-type wire struct {
-	out       *zstd.Encoder
-	flushedAt time.Time
-	in        *bufio.Reader
+// compression trades bytes on the link for memory. The receiver holds the window too.
+type compression struct {
+	level  zstd.EncoderLevel
+	window int
 }
 
-// newWire takes Config.SendsLittle.
-func newWire(from io.Reader, to io.Writer, sendsLittle bool) *wire {
-	level, window := zstd.SpeedDefault, history
-	if sendsLittle {
-		level, window = zstd.SpeedFastest, zstd.MinWindowSize
-	}
-	// The options are valid. Without concurrency, neither has a goroutine, or needs to be closed.
-	out, _ := zstd.NewWriter(to, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(level), zstd.WithWindowSize(window), zstd.WithLowerEncoderMem(true),
-		zstd.WithEncoderCRC(false), zstd.WithAllLitEntropyCompression(true)) // base64 has no repeats, and yet shrinks by a quarter
+var (
+	forTransfers = compression{zstd.SpeedDefault, history}
+	// forChanges spares the leader, which reads changes from hundreds of sites at once.
+	forChanges = compression{zstd.SpeedDefault, 32 << 10}
+	// forRequests serves Config.SendsLittle.
+	forRequests = compression{zstd.SpeedFastest, zstd.MinWindowSize}
+)
+
+// wire sends and receives messages. One goroutine may send while another one receives.
+type wire struct {
+	to io.Writer
+	// compression can be changed until the first message is sent.
+	compression compression
+	out         *zstd.Encoder
+	flushedAt   time.Time
+	in          *bufio.Reader
+}
+
+func newWire(from io.Reader, to io.Writer) *wire {
+	// The options are valid. Without concurrency, the decoder has no goroutine, and does not need to be closed.
 	in, _ := zstd.NewReader(bufio.NewReaderSize(from, 32<<10), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(history))
-	return &wire{out: out, flushedAt: time.Now(), in: bufio.NewReader(in)}
+	return &wire{to: to, compression: forTransfers, flushedAt: time.Now(), in: bufio.NewReader(in)}
+}
+
+// encoder makes the encoder at its first use. Like the decoder, it does not need to be closed.
+func (w *wire) encoder() *zstd.Encoder {
+	if w.out == nil {
+		w.out, _ = zstd.NewWriter(w.to, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(w.compression.level), zstd.WithWindowSize(w.compression.window),
+			zstd.WithLowerEncoderMem(true), zstd.WithEncoderCRC(false), zstd.WithAllLitEntropyCompression(true)) // base64 has no repeats, and yet shrinks by a quarter
+	}
+	return w.out
 }
 
 // send may keep a message until flush.
 func (w *wire) send(kind byte, payload []byte) error {
-	_, err := w.out.Write(binary.AppendUvarint([]byte{kind}, uint64(len(payload))))
+	_, err := w.encoder().Write(binary.AppendUvarint([]byte{kind}, uint64(len(payload))))
 	if err == nil {
-		_, err = w.out.Write(payload)
+		_, err = w.encoder().Write(payload)
 	}
 	if err == nil && time.Since(w.flushedAt) >= flushEvery {
 		return w.flush()
@@ -57,7 +76,7 @@ func (w *wire) sendJSON(kind byte, value any) error {
 func (w *wire) tell(kind byte, value any) error { return cmp.Or(w.sendJSON(kind, value), w.flush()) }
 
 func (w *wire) flush() error {
-	err := w.out.Flush()
+	err := w.encoder().Flush()
 	w.flushedAt = time.Now()
 	return err
 }

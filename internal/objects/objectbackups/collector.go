@@ -240,7 +240,7 @@ func (c *collector) startSteps(ctx context.Context, s *Subject, f feed, clusters
 			toRead = append(toRead, job)
 		}
 	}
-	// Each running read holds 2 MiB, so they begin evenly until the next look.
+	// Each running read holds 1 MiB, so they begin evenly until the next look.
 	for i, job := range toRead {
 		c.startStep(ctx, c.sites[job.cluster], job, c.reading, c.deps.collectEvery()*time.Duration(i)/time.Duration(len(toRead)), job.read)
 	}
