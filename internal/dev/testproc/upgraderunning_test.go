@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -456,3 +457,37 @@ func TestSitesOf012(t *testing.T) {
 	r.run(t, "cluster", "snapshot", "restore", r.path("files", "state.backup"))
 	r.wantOutput(t, "objects publish desk", "town=shop-1")
 }
+
+// TestSitesOf013 merges the files of changes that release 0.13 wrote, and goes on with their epochs. shop-2 had lost
+// its disk and sold on, and shop-3 had lost its disk and was restored.
+func TestSitesOf013(t *testing.T) {
+	t.Parallel()
+	r := openSites(t, "9523b213-running/sites", "shop-1", "shop-2", "shop-3")
+	r.wantChanged(t, "after the start")
+	large := "large" + strings.Repeat("x", 300000)
+	for _, c := range []struct {
+		site, time string
+		want       []string
+	}{
+		{"shop-1", "early", []string{"r-1 of shop-1", "r-2 of shop-1"}},
+		{"shop-1", "late", []string{"r-1 again", large}},
+		{"shop-2", "early", []string{"r-1 of shop-2", "r-2 of shop-2"}},
+		{"shop-2", "restored", []string{"r-3 of shop-2"}},
+		{"shop-3", "restored", []string{"r-1 of shop-3", "r-2 of shop-3", "r-3 of shop-3"}},
+	} {
+		at := strings.TrimSpace(r.read(t, "files", c.time+".time"))
+		export := r.run(t, "objects", "export", "till", "--cluster", c.site, "--from-backup", at)
+		if got := receiptText.FindAllString(export, -1); !slices.Equal(got, c.want) {
+			t.Errorf("%s at the time %s: got %.40q, want %.40q", c.site, c.time, got, c.want)
+		}
+	}
+
+	noError(t, r.sims[0].control(http.MethodPut, "/sim/objects/till.C/r-4", "r-4 of shop-1", nil))
+	r.wantOutput(t, "objects export till --cluster shop-1 --from-backup latest", "r-4 of shop-1")
+	if ended := r.run(t, "get", "events", "--reason", "VolumeHistoryEnded", "--cluster", "shop-1"); strings.Contains(ended, "shop-1") {
+		t.Errorf("the upgrade has ended an epoch:\n%s", ended)
+	}
+}
+
+// receiptText matches the values of the receipts in the archive of release 0.13.
+var receiptText = regexp.MustCompile(`r-\d (of shop-\d|again)|largex+`)
