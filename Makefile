@@ -22,15 +22,18 @@ export GORACE := clear_shadow_mmap_threshold=1073741824 atexit_sleep_ms=50 $(GOR
 GOTESTFLAGS ?=
 QUICK        = $(shell go list ./... | awk 'FNR == NR { if ($$1 == "*") slow[$$2]; next } \
   { name = $$0; sub("^[^/]*/[^/]*/[^/]*/", "", name); if (!(name in slow)) print }' .ci/slow-tests -)
-WITH_PLAIN   = $(sort $(shell awk '/^Test/ && $$4 == "plain" { print "./" $$2 }' .ci/slow-tests))
+WITH_PLAIN   = $(sort $(shell awk '/^Test/ { print "./" $$2 }' .ci/plain-tests))
 FUZZTIME    ?= 30s
 EXAMPLE     ?= deploy/examples/echo.yml
 
 # Tests that wait more than they compute go first: the others run meanwhile.
 FIRST := ./cluster ./storage/etcd ./cmd/oprc-pm ./cluster/datadir ./bench
-# This package runs alone. Beside its many processes, the tests of one process get almost no processor time.
-ALONE := internal/dev/testproc
-RACE   = $(call go_test,race) -trimpath -race -p 3 -shuffle=on -timeout 40m $(GOTESTFLAGS)
+# This package comes last. Beside its many processes, a test in real time would get almost no processor time.
+LAST := internal/dev/testproc
+# Given on the command line, instead of all: make test-race PACKAGES='./crm/dispatch ./crm/sites'
+PACKAGES =
+RACE     = -trimpath -race -p 3 -shuffle=on -timeout 90m $(GOTESTFLAGS) \
+  $(or $(PACKAGES),$(FIRST) $$(go list ./... | grep -v '/$(LAST)$$') ./$(LAST))
 
 .DEFAULT_GOAL := help
 
@@ -68,11 +71,18 @@ endif
 check: ## format, lint and quick tests of the packages that differ from origin/main, with archtest and the tutorial
 	@.ci/check
 
+# The plain tests use the processor time that the others leave while they wait. Their output follows at the end.
 .PHONY: test-all
-test-all: ## every test in random order, nearly all with the race detector; needs a C compiler
-	CGO_ENABLED=0 $(call go_test,plain) $(PLAIN) -shuffle=on -timeout 40m $(GOTESTFLAGS) $(WITH_PLAIN)
-	$(RACE) $(FIRST) $$(go list ./... | grep -v '/$(ALONE)$$')
-	$(RACE) ./$(ALONE)
+test-all: ## every test in random order, with the race detector unless .ci/plain-tests names it; needs a C compiler
+	@out=$$(mktemp); trap 'rm -f "$$out"' EXIT; \
+	  CGO_ENABLED=0 $(call go_test,plain) $(PLAIN) -shuffle=on -timeout 90m $(GOTESTFLAGS) $(or $(PACKAGES),$(WITH_PLAIN)) >"$$out" 2>&1 & \
+	  $(call go_test,race) $(RACE); status=$$?; \
+	  wait $$! || status=$$?; cat "$$out"; exit $$status
+
+# The search of rollouts has no goroutine of its own. With a disturbance it would take a quarter of an hour here.
+.PHONY: test-race
+test-race: ## every test in random order, all with the race detector; needs a C compiler
+	OPRC_DISTURBANCES=0 $(call go_test,all) $(RACE)
 
 .PHONY: specification
 specification: ## check each requirement of internal/dev/testproc/specification_*_test.go, as one table: command and answer

@@ -1,4 +1,4 @@
-# The gate, with its steps side by side. .ci/run holds all the logic.
+# The gate, with its steps side by side, and make test-race. .ci/run holds all the logic.
 name: gate
 
 on:
@@ -14,7 +14,7 @@ jobs:
   gate:
     name: ${{ matrix.steps }}
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     # The gate installs a browser as root on Debian, and its faults need FUSE and network namespaces.
     container:
       image: golang:1.26
@@ -23,9 +23,10 @@ jobs:
       fail-fast: false
       matrix:
         steps:
-          - build format tidy tracked vet lint
+          - archtest build format tidy tracked vet lint
           - test
           - test_all
+          - test_race
           - console
           - image deploy
           - faults
