@@ -109,7 +109,13 @@ func (s *Sim) CrashGrid(id string) error { return s.platform.CrashGrid(id) }
 func (s *Sim) EvictGrid(id string) error { return s.platform.EvictGrid(id) }
 
 // ReplaceDisk empties all volumes, and restarts their data grids.
-func (s *Sim) ReplaceDisk() { s.platform.ReplaceDisk() }
+func (s *Sim) ReplaceDisk() { s.platform.MountDisk(nil) }
+
+// CopyDisk restarts the data grids on volumes, and returns the files that they had in between.
+func (s *Sim) CopyDisk() platform.DiskImage { return s.platform.CopyDisk() }
+
+// MountDisk is ReplaceDisk for a disk that has some files.
+func (s *Sim) MountDisk(image platform.DiskImage) { s.platform.MountDisk(image) }
 
 // RotateSecret gives a Secret new values, which only containers that start later see.
 func (s *Sim) RotateSecret(name string) { s.platform.RotateSecret(name) }

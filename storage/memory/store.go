@@ -116,10 +116,21 @@ func (s *Store) apply(p storage.Proposal) (storage.Result, error) {
 	close(s.advanced)
 	s.advanced = make(chan struct{})
 	if storage.RestoreCommitted(proposals, results) {
-		close(s.restored)
-		s.restored = make(chan struct{})
+		s.endLeaderRun()
 	}
 	return results[0], nil
+}
+
+// Depose stops the leader run and starts a new one, as a change of leader does.
+func (s *Store) Depose() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.endLeaderRun()
+}
+
+func (s *Store) endLeaderRun() {
+	close(s.restored)
+	s.restored = make(chan struct{})
 }
 
 // View calls fn with the newest version. Every consistency is linearizable here.

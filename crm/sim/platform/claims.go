@@ -3,7 +3,6 @@ package platform
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"time"
@@ -54,13 +53,7 @@ type claim struct {
 	resource
 	// deleted is when its deletion was requested. It remains while a pod uses it.
 	deleted time.Time
-	folders map[string]*folder
-	// ledger is the guard's file about publications.
-	ledger string
-	// note is its file about changes.
-	note string
-	// replaced counts how often its disk was replaced.
-	replaced int
+	volumeFiles
 }
 
 func (v *claim) bound() bool { return text(v.body, "spec", "volumeName") != "" }
@@ -81,7 +74,7 @@ func (c *Cluster) createClaim(r Request) (Result, error) {
 		setDefault(body, storageClass, "spec", "storageClassName")
 	}
 	setDefault(body, []any{tree{"manager": r.Manager, "operation": "Update"}}, "metadata", "managedFields")
-	v := &claim{resource: c.platform.newResource(claims, name, body), folders: map[string]*folder{}}
+	v := &claim{resource: c.platform.newResource(claims, name, body), volumeFiles: volumeFiles{folders: map[string]*folder{}}}
 	if !r.DryRun {
 		c.claims[name] = v
 	}
@@ -144,22 +137,6 @@ func (c *Cluster) collect(v *claim) {
 	c.empty(v)
 }
 
-// ReplaceDisk empties all volumes, as if the machine had started again with a new disk for them. The claims stay.
-func (c *Cluster) ReplaceDisk() {
-	c.platform.enter()
-	defer c.platform.mu.Unlock()
-	for _, name := range slices.Sorted(maps.Keys(c.pods)) {
-		if p := c.pods[name]; p.claim != nil && !p.ended {
-			c.restartContainer(p, "Unknown")
-		}
-	}
-	for _, v := range c.claims {
-		c.empty(v)
-		v.replaced++
-		c.touch(&v.resource)
-	}
-}
-
 // empty removes the files of a volume that no data grid has open, and counts its objects as lost.
 func (c *Cluster) empty(v *claim) {
 	for _, f := range v.folders {
@@ -171,5 +148,5 @@ func (c *Cluster) empty(v *claim) {
 		}
 		c.platform.lost[f.collection] = lost
 	}
-	v.folders, v.ledger, v.note = map[string]*folder{}, "", ""
+	v.volumeFiles = volumeFiles{folders: map[string]*folder{}, replaced: v.replaced}
 }

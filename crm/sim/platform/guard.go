@@ -1,7 +1,6 @@
 package platform
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -50,8 +49,8 @@ func (c *Cluster) showGuard(p *pod, status, state tree) {
 // Guard returns what the guard beside the process reports. All volumes share a disk of 100 GiB.
 func (g Process) Guard() (disk model.UnitDisk, space model.DiskSpace, volumeID string, err error) {
 	err = g.do(func() error {
-		if v := g.pod.claim; v != nil { // a new platform repeats the uids of an earlier one
-			volumeID, disk.Published = fmt.Sprint(v.uid, "-", v.created.UnixMilli()+int64(v.replaced)), v.ledger
+		if v := g.pod.claim; v != nil {
+			volumeID, disk.Published = v.volumeID(), v.ledger
 		}
 		disk.Sync, space = model.SyncPeriodic, model.DiskSpace{Used: 10 << 30, Free: 90 << 30}
 		switch inits := g.pod.set.spec.InitContainers; {

@@ -80,7 +80,7 @@ func (c *Cluster) loadCluster(all savedCluster, objects stores) error {
 		c.platform.in(0, func() { c.roll(d) })
 	}
 	for _, one := range all.Claims {
-		v := &claim{resource: one.load(claims), ledger: one.Ledger, note: one.Note, replaced: one.Replaced, deleted: one.Deleted, folders: map[string]*folder{}}
+		v := &claim{resource: one.load(claims), deleted: one.Deleted, volumeFiles: volumeFiles{folders: map[string]*folder{}, ledger: one.Ledger, note: one.Note, replaced: one.Replaced}}
 		for name, f := range one.Folders {
 			held, err := objects.load(f.savedObjects, func(string) uint32 { return 0 })
 			v.folders[name], errs = &folder{collection: f.Collection, objects: held, locked: f.Locked}, append(errs, err)
