@@ -177,6 +177,9 @@ func (x *checks) check(ctx context.Context, check model.RolloutCheck, unit model
 	default:
 		state.Failures, state.Unreached, state.calls, state.restarts = 0, "", 0, 0
 	}
+	if x.isRoutine {
+		state.Again = next.Add(x.restOf(state, &unit)).Unix()
+	}
 }
 
 // invoke calls the check's method as oprc-pm invoke does. outcome says how the method failed, and is ""

@@ -133,6 +133,8 @@ type Check struct {
 	// if the cluster was their cause.
 	Unreached string
 	Misses    int
+	// Again is when a spot check that has not passed is called next, in seconds since 1970.
+	Again int64
 	// Method names the method and its member, if the check is that of a group's site.
 	Method string
 }

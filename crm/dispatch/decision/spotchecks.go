@@ -2,6 +2,7 @@ package decision
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/rollout"
@@ -31,7 +32,9 @@ func (in *Input) markSpotChecks(roll rolled, units []model.UnitStatus) (calls []
 			case result.Okay:
 				u.CheckFailure = model.CheckFailure{}
 			case result.Failures >= model.CheckFailures:
-				u.CheckFailure = model.CheckFailure{Message: fmt.Sprintf("its check fails: method %s %s", c.ServingCheck.Method, result.Outcome), Command: result.Command}
+				again := time.Unix(result.Again, 0).UTC().Format(time.RFC3339)
+				message := fmt.Sprintf("its check fails: method %s %s, and is called again at %s", c.ServingCheck.Method, result.Outcome, again)
+				u.CheckFailure = model.CheckFailure{Message: message, Command: result.Command}
 			}
 			if c.Link == rollout.Online {
 				calls = append(calls, CheckCall{*u, *c.ServingCheck})
