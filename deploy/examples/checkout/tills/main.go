@@ -31,7 +31,7 @@ func main() {
 	failures := make([]error, *tills)
 	var selling sync.WaitGroup
 	for i := range failures {
-		t := till{client: &http.Client{Timeout: callTimeout, Transport: &http.Transport{}}, out: out, gateway: gateway, name: fmt.Sprint("till-", i+1), day: time.Now().Format("20060102")}
+		t := till{client: &http.Client{Timeout: callTimeout, Transport: &http.Transport{}}, out: out, gateway: gateway, name: fmt.Sprint("till-", i+1), day: time.Now().Format(dayLayout)}
 		selling.Go(func() {
 			if err := t.work(context.Background(), int(*sales)); err != nil {
 				failures[i] = fmt.Errorf("%s: %w", t.name, err)

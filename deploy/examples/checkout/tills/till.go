@@ -3,12 +3,14 @@ package main
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"io"
 	"log"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 )
 
@@ -17,6 +19,8 @@ const callTimeout, pause, patience = 15 * time.Second, 500 * time.Millisecond, 1
 
 // nextCustomer is the time between two sales. A data grid whose only thread never rests takes no new prices.
 const nextCustomer = 250 * time.Millisecond
+
+const dayLayout = "20060102"
 
 // skus are those of deploy/examples/prices.csv.
 var skus = []string{"coffee", "bread", "milk"}
@@ -30,7 +34,6 @@ type receipt struct {
 type takings struct {
 	Sales int `json:"sales"`
 	Cents int `json:"cents"`
-	Last  int `json:"last"`
 }
 
 // till sends one sale at a time. No other program may use its name meanwhile.
@@ -44,19 +47,22 @@ type till struct {
 // work makes so many sales, and compares the shop's books with its own.
 func (t till) work(ctx context.Context, sales int) error {
 	var own takings
-	if err := t.call(ctx, "day-"+t.day, "takings", t.name, "sales", &own); err != nil {
+	if err := t.call(ctx, t.name, "takings", t.day, "sales", &own); err != nil {
 		return err
 	}
 	var receipts []receipt
 	var longest time.Duration
-	for range sales {
-		number, began := own.Last+1, time.Now()
+	for number := range sales {
+		began := time.Now()
 		items := []map[string]any{{"sku": skus[number%len(skus)], "count": 1 + number%4}}
+		sale := map[string]any{"id": strings.ToLower(rand.Text()[:16]), "at": began.Format("2006-01-02T15:04:05"), "items": items}
 		var r receipt
-		if err := t.call(ctx, t.name, "sell", map[string]any{"day": t.day, "number": number, "items": items}, "cents", &r); err != nil {
+		if err := t.call(ctx, t.name, "sell", sale, "cents", &r); err != nil {
 			return err
 		}
-		own = takings{Sales: own.Sales + 1, Cents: own.Cents + r.Cents, Last: number}
+		if began.Format(dayLayout) == t.day { // the audit is about one day
+			own = takings{Sales: own.Sales + 1, Cents: own.Cents + r.Cents}
+		}
 		receipts, longest = append(receipts, r), max(longest, time.Since(began))
 		<-time.After(nextCustomer)
 	}
@@ -66,7 +72,7 @@ func (t till) work(ctx context.Context, sales int) error {
 
 func (t till) audit(ctx context.Context, own takings, receipts []receipt) error {
 	var booked takings
-	if err := t.call(ctx, "day-"+t.day, "takings", t.name, "sales", &booked); err != nil {
+	if err := t.call(ctx, t.name, "takings", t.day, "sales", &booked); err != nil {
 		return err
 	}
 	if booked != own {
