@@ -52,6 +52,7 @@ var releases = []release{
 	{name: "0.11", level: 20, maxKind: 42, format: storage.OlderEventsFormat},
 	{name: "0.12", level: 21, maxKind: 44, format: storage.PublicationsFormat},
 	{name: "0.13", level: 22, maxKind: 44},
+	{name: "0.14", level: 23, maxKind: 44},
 }
 
 // ownFeatures is the level of this program.

@@ -45,7 +45,7 @@ var leastRoles = map[model.Role][]string{
 		"createPackage", "updatePackage", "putPackage", "deletePackage", "postDeployment", "putDeployment", "deleteDeployment",
 		"rollbackDeployment", "endUnit", "pauseDeployment", "resumeDeployment", "loseObjects", "putRuntimeState", "apply", "rehearse",
 		"restartDeployment", "restartFunctions", "getFunctionRestart", "getLogs", "invoke", "listObjects", "getObject", "exportObjects", "importObjects", "backUpObjects", "exportObjectBackup",
-		"prepareRestart", "restoreObjects", "cancelObjectRestore", "removePublication",
+		"prepareRestart", "restoreObjects", "cancelObjectRestore", "dismissLoss", "removePublication",
 		"postToGateway", "putToGateway", "deleteAtGateway",
 		"putArtifact", "compileScript", "buildScript", "testScript", "deployScript",
 	},

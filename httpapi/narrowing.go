@@ -35,6 +35,7 @@ var narrowings = map[string]web.Narrowing{
 	"importObjects":       {Tempting: toObjects, Offered: []string{"cluster"}},
 	"backUpObjects":       {Tempting: toObjects, Offered: []string{"cluster"}},
 	"exportObjectBackup":  {Tempting: toObjects, Offered: []string{"cluster"}},
+	"dismissLoss":         {Tempting: toObjects, Offered: []string{"cluster"}},
 	"restoreObjects":      {Tempting: toObjects, Offered: []string{"cluster", "backup"}},
 	"cancelObjectRestore": {Tempting: toClusters, Offered: []string{"cluster"}},
 	"publishObjects":      {Tempting: toObjects, Offered: []string{"selector"}},

@@ -1178,6 +1178,30 @@ paths:
           $ref: '#/components/responses/E409'
         default:
           $ref: '#/components/responses/Error'
+  /api/v1/deployments/{key}/backups/{id}/dismiss:
+    post:
+      operationId: dismissLoss
+      tags: [deployments]
+      summary: "Close a loss without mending it"
+      description: The site's Warning ends, and the backup stays pinned. The status is 404 unless `id` is that of a backup with `loss`.
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/backupCluster'
+        - $ref: '#/components/parameters/backupId'
+      responses:
+        '200':
+          description: "The backup."
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ObjectBackup'}
+        '400':
+          $ref: '#/components/responses/E400'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
   /api/v1/deployments/{key}/publications:
     get:
       operationId: listPublications
@@ -1290,6 +1314,8 @@ paths:
         Stores the request and answers. The leader then fills a second claim while the class serves, moves the data grid there, and
         backs up the replaced objects. If that backup is being restored already, the answer is that restore. The status is 409 if the
         objects are in memory, the unit is changing, or another restore in the cluster has not ended. The cluster must be online.
+        With `backup=lost`, the leader mends the site's open losses instead, and changes no entry that the site has. If there is
+        none, nothing is stored, and the answer has the step `Done` and no `id`.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/restoreCluster'
@@ -2229,6 +2255,7 @@ paths:
                 environments: {type: array, items: {type: string}, description: "Environments to add to the cluster."}
                 window: {type: string, description: "The cluster's new `window`. If it is absent, or the cluster is frozen, the present one stays."}
                 replace: {type: boolean, description: "Admits the agent although the cluster's units run in another namespace or Kubernetes."}
+                restore: {type: boolean, description: "With `replace`: mends the losses of each class on a volume, before the site gets its publications. The status is 412 while a node runs release 0.13."}
                 kubectl: {type: boolean, description: "Opens the route to the site's Kubernetes, once its agent is a cluster-admin. From then on, only an admin may join the site."}
       responses:
         '200':
@@ -2246,6 +2273,15 @@ paths:
                   authorities: {type: string, description: "The certificates that the agent should trust, in PEM form."}
                   ends_waiting_token: {type: boolean, description: "True if this join ends the token of an earlier one, with which no agent has connected."}
                   keeps_freeze: {type: boolean, description: "True if the cluster stays frozen, although the request has another `window`."}
+                  restores:
+                    type: array
+                    description: "With `restore`: what each class on a volume would get."
+                    items:
+                      type: object
+                      required: [deployment]
+                      properties:
+                        deployment: {type: string, description: "The key of the deployment."}
+                        until: {type: string, format: date-time, description: "How far its backups and changes reach. It is absent if the class starts empty."}
                   has_consented: {type: boolean, description: "True if the site has consented to kubectl."}
                   effects:
                     $ref: '#/components/schemas/ClusterEffects'
@@ -4150,7 +4186,7 @@ components:
     objectCluster: {name: cluster, in: query, schema: {type: string}, description: "If this cluster holds a partition, use its copy and no other. Required if several clusters hold the same partition and do not replicate it to each other."}
     backupId: {name: id, in: path, required: true, schema: {type: string}, description: "The ID of a backup, or a name: `latest`, which includes the collected changes; a time in RFC 3339; `replaced`; or `before-7` for the backup that was made just before that revision. After a restore, `latest` is the restored backup until the cluster has a newer one."}
     restoreCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster whose objects are restored. A deployment that runs everywhere needs it for a change."}
-    restoredBackup: {name: backup, in: query, required: true, schema: {type: string}, description: "The ID of a backup, `latest`, a time in RFC 3339, `replaced`, or a name such as `before-7`."}
+    restoredBackup: {name: backup, in: query, required: true, schema: {type: string}, description: "The ID of a backup, `latest`, `lost`, a time in RFC 3339, `replaced`, or a name such as `before-7`."}
     publicationName: {name: publication, in: path, required: true, schema: {type: string}, description: "The name of the publication: up to 63 characters of `a-z0-9._-`."}
     publicationCluster: {name: cluster, in: query, schema: {type: string}, description: "Count and name only this site."}
     publicationSelector: {name: selector, in: query, schema: {type: string}, description: "A label selector of Kubernetes, such as `region=north`. Without it, a publication keeps its selector, and a new one goes to all sites."}
@@ -5818,7 +5854,7 @@ components:
             properties:
               type:
                 type: string
-                description: 'The name of the condition: `Planned`, `Dispatched`, `Ready`, `Progressing`, `Reachable`, `Persistent` for a persistent class, `BackedUp` with `backup`, `GatewayReaches` while calls through a gateway fail, `Answers` while a data grid hangs or a check fails between releases, `VolumeHasRoom` while a volume is or was full, `Delivered` while a publication is stuck, or `Replicated` if data grids should copy objects to each other.'
+                description: 'The name of the condition: `Planned`, `Dispatched`, `Ready`, `Progressing`, `Reachable`, `Persistent` for a persistent class, `BackedUp` with `backup`, `GatewayReaches` while calls through a gateway fail, `Answers` while a data grid hangs or a check fails between releases, `VolumeHasRoom` while a volume is or was full, `Delivered` while a publication is stuck, `ObjectsKept` while a site has lost objects or may have, or `Replicated` if data grids should copy objects to each other.'
               status:
                 type: string
                 enum: ['True', 'False', Unknown]
@@ -6281,6 +6317,28 @@ components:
         changes_until: {type: string, format: date-time, description: "How far the collected changes reach. Only the newest backup of a cluster has it, in a list."}
         published: {type: integer, description: "The number of objects in the publications that the cluster was to have at that time."}
         pinned: {type: boolean, description: 'True if a later backup had less than half of its objects. Retention never removes it.'}
+        loss:
+          type: object
+          description: "Present if the backup has the last known objects of a volume, and the site's next volume lacked some of them."
+          required: [until, known_from]
+          properties:
+            until: {type: string, format: date-time, description: 'How far the backup reaches.'}
+            known_from: {type: string, format: date-time, description: "From when the site's writes are known again."}
+            closed: {type: boolean, description: 'True if the site has the objects again, or if a user has dismissed the loss.'}
+            conflicts: {type: integer, description: 'The number of entries that the last mend could not bring back.'}
+            examples:
+              type: array
+              description: 'The first 100 of those entries, with up to 200 bytes of each value. Only a list of backups has them, and only for a developer.'
+              items:
+                type: object
+                required: [collection, partition, id, key, lost]
+                properties:
+                  collection: {type: string, description: 'The collection of the object.'}
+                  partition: {type: integer, description: 'Its partition.'}
+                  id: {type: string, description: 'Its id.'}
+                  key: {type: string, description: 'The key of the entry.'}
+                  lost: {type: string, description: 'The value in the backup.'}
+                  present: {type: string, description: 'The value at the site. It is absent if no import can write the object.'}
         damaged: {type: boolean, description: 'True if each of its copies has an empty file, or was found to differ from its checksum. It does not count towards `keep`.'}
         files: {type: array, items: {type: string}, description: 'The location of its copy at each destination. Only operators and admins get it.'}
     Publication:
@@ -6369,14 +6427,18 @@ components:
         cluster: {type: string, description: 'The cluster whose objects are replaced.'}
         backup:
           $ref: '#/components/schemas/ObjectBackup'
+        mends: {type: boolean, description: 'True if the request was for `lost`. The members of `backup` and `claim` are then empty, unless a loss is restored.'}
+        losses: {type: array, items: {$ref: '#/components/schemas/ObjectBackup'}, description: 'The losses that a mend has found. Once it is `Done`, each says whether it is closed.'}
+        added: {type: integer, description: 'The number of objects that got entries from a mend by an import.'}
         claim: {type: string, description: 'The claim that gets the objects of the backup.'}
+        volume_id: {type: string, description: 'The id that a guard has found on that claim, once it is filled.'}
         replaces: {type: string, description: 'The claim that serves until the switch. It is absent if that claim was gone at the request.'}
         deletes:
           type: object
           description: 'Present if `claim` has objects that an earlier restore replaced, and is deleted first. Without `saved_as`, they are backed up before that.'
           properties:
             saved_as: {type: string, description: 'The id of the backup that has those objects.'}
-        step: {type: string, enum: [Filling, Switching, Saving, Done, Canceling, Canceled], description: 'The stage of the restore. A restore that fails before its switch is canceled too.'}
+        step: {type: string, enum: [Mending, Filling, Switching, Saving, Done, Canceling, Canceled], description: 'The stage of the restore. A restore that fails before its switch is canceled too.'}
         message: {type: string, description: 'What the step does or waits for, or how the restore has ended.'}
         objects: {type: integer, description: 'The number of objects that are written, compared or saved so far, as `message` says.'}
         stuck: {type: boolean, description: 'True if the step has made no progress for a minute. The leader keeps trying.'}
@@ -6391,6 +6453,8 @@ components:
           properties:
             backup: {type: string, description: 'The id of its backup.'}
             at: {type: string, format: date-time, description: 'When it switched.'}
+            of_loss: {type: boolean, description: 'True if its backup was an open loss of this cluster.'}
+            volume_id: {type: string, description: 'The id of the volume that it has filled.'}
     Failover:
       type: object
       description: 'What happens when one of the deployment''s clusters is lost. By default, the deployment waits for the cluster to return. If a cluster is already lost, a change here can start a move at once.'
@@ -7127,7 +7191,8 @@ components:
         started_empty: {type: boolean, description: "True for four days after `emptied_at`."}
         inherits_claim: {type: boolean, description: "True if an earlier unit has served from the same claim."}
         runtime_generation: {type: integer, description: "A generation that the unit's ClassRuntime has had. A lower one means that the site has started from an old disk."}
-        emptied_at: {type: integer, description: "When the leader last saw that the volume had lost its files, in milliseconds since 1970. A restore clears it."}
+        emptied_at: {type: integer, description: "When the leader last saw that the volume had lost its files, in milliseconds since 1970. A restore clears it, and so does the decision whether objects are lost."}
+        losses: {type: integer, description: "The number of the site's open losses."}
         went_back: {type: integer, description: "When the site was last seen to have started from an old disk, in milliseconds since 1970."}
         backup_failure: {type: string, description: "Why the scheduled backups of this cluster have begun to fail."}
         delivery:
@@ -7138,6 +7203,7 @@ components:
             message: {type: string, description: "The cause."}
             failed: {type: boolean, description: "True if the cause is the error of the last attempt."}
             stuck: {type: boolean, description: "True if the site was online for ten minutes without progress."}
+            behind_restore: {type: boolean, description: "True if the delivery waits for a restore that is stuck."}
         old_pods: {type: boolean, description: "True if the unit runs, but a stopping pod of its previous content may still answer calls."}
         claim: {type: string, description: "Present if a restore has moved the data grid to another claim than `volume.claim`: the name of that claim."}
         old_revision: {type: integer, description: "Present if the unit's change is taken back when the window of its cluster closes before it has begun: the revision that serves until then."}

@@ -148,6 +148,7 @@ func (s *Server) classRoutes() []route {
 		{get, "/api/v1/deployments/{key}/backups", "listObjectBackups", web.Understood(by("key", s.classes.ListBackups)), access.Deployments, access.Read, access.One, web.ForTenants | web.Relayed | web.AuditBackup},
 		{post, "/api/v1/deployments/{key}/backups", "backUpObjects", s.classes.BackUp, access.Objects, access.Write, access.One, web.ForTenants | web.Relayed | web.AuditBackup},
 		{post, "/api/v1/deployments/{key}/backups/{id}/export", "exportObjectBackup", by("key", s.classes.ExportBackup), access.Objects, access.Write, access.One, web.ForTenants | web.Relayed | web.AuditBackup},
+		{post, "/api/v1/deployments/{key}/backups/{id}/dismiss", "dismissLoss", by("key", s.classes.DismissLoss), access.Objects, access.Write, access.One, web.ForTenants | web.Relayed | web.AuditBackup},
 		{get, "/api/v1/deployments/{key}/restores", "listObjectRestores", web.Understood(by("key", classes.ListRestores)), access.Deployments, access.Read, access.One, web.ForTenants},
 		{post, "/api/v1/deployments/{key}/restores", "restoreObjects", s.classes.Restore, access.Objects, access.Write, access.One, web.ForTenants | web.Relayed | web.AuditBackup | web.TakesDryRun},
 		{post, "/api/v1/deployments/{key}/restores/cancel", "cancelObjectRestore", classes.CancelRestore, access.Objects, access.Write, access.One, web.ForTenants | web.AuditBackup},

@@ -75,7 +75,7 @@ func BackupTime(name string) time.Time {
 
 // IsBackupName reports whether a text stands for another backup in each cluster, and so is no id.
 func IsBackupName(text string) bool {
-	return text == LatestBackup || text == ReplacedBackup || BackupBefore(text) != 0 || !BackupTime(text).IsZero()
+	return text == LatestBackup || text == ReplacedBackup || text == LostBackup || BackupBefore(text) != 0 || !BackupTime(text).IsZero()
 }
 
 // BackupBefore returns the revision in a name such as before-7, which stands for the id of the newest ObjectBackup
@@ -122,6 +122,8 @@ type ObjectBackup struct {
 	ChangesUntil time.Time `json:"changes_until,omitzero"`
 	// Pinned: a later backup had less than half of its objects, so retention never removes it.
 	Pinned bool `json:"pinned,omitempty"`
+	// Loss is set if the site's next volume lacked some of its objects.
+	Loss *Loss `json:"loss,omitempty"`
 	// Damaged: each of its copies has an empty file, or was found to differ from its checksum.
 	Damaged bool `json:"damaged,omitempty"`
 	// Files locates its copy at each destination. Only operators get it.
@@ -188,7 +190,7 @@ const (
 	ReasonObjectBackupVanished = "ObjectBackupVanished"
 	// ReasonFilesUnreadable: a guard could not read the files of a small volume, so a backup asked the data grid.
 	ReasonFilesUnreadable = "FilesUnreadable"
-	// ReasonVolumeHistoryEnded: the changes of a site do not continue, because its volume is new or has gone back in time.
+	// ReasonVolumeHistoryEnded: a site's volume is new or has gone back in time, and that has left a Loss.
 	ReasonVolumeHistoryEnded = "VolumeHistoryEnded"
 	// ReasonChangesIncomplete: the daily comparison has found that the changes of a site lack a file or a write.
 	ReasonChangesIncomplete = "ChangesIncomplete"

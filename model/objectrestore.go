@@ -10,6 +10,11 @@ type ObjectRestore struct {
 	Deployment string       `json:"deployment"`
 	Cluster    string       `json:"cluster"`
 	Backup     ObjectBackup `json:"backup"`
+	// Mends means that the request was for LostBackup. Backup and the claims are then empty, unless a loss is restored.
+	// Losses are those that it has found, and Added counts the objects that got entries from them by an import.
+	Mends  bool           `json:"mends,omitempty"`
+	Losses []ObjectBackup `json:"losses,omitempty"`
+	Added  int            `json:"added,omitempty"`
 	RestoreClaims
 	Step RestoreStep `json:"step"`
 	// Message is for people: what the step does or waits for, or how the restore has ended.
@@ -23,6 +28,8 @@ type ObjectRestore struct {
 	RequestedAt time.Time `json:"requested_at"`
 	SwitchedAt  time.Time `json:"switched_at,omitzero"`
 	EndedAt     time.Time `json:"ended_at,omitzero"`
+	// VolumeID is the id that a guard has found on Claim, once that is filled.
+	VolumeID string `json:"volume_id,omitempty"`
 	// Previous is the last earlier restore that has switched in the cluster, or the zero value.
 	Previous RestoreSwitch `json:"previous,omitzero"`
 }
@@ -32,6 +39,10 @@ type RestoreSwitch struct {
 	// Backup is the id of that backup.
 	Backup string    `json:"backup"`
 	At     time.Time `json:"at"`
+	// OfLoss means that the backup was an open loss of the cluster. Otherwise a person has gone back.
+	OfLoss bool `json:"of_loss,omitempty"`
+	// VolumeID is that of the ObjectRestore.
+	VolumeID string `json:"volume_id,omitempty"`
 }
 
 // LastSwitch returns the switch of this restore, or Previous if it has not switched.
@@ -39,7 +50,12 @@ func (r *ObjectRestore) LastSwitch() RestoreSwitch {
 	if r.SwitchedAt.IsZero() {
 		return r.Previous
 	}
-	return RestoreSwitch{Backup: r.Backup.ID, At: r.SwitchedAt}
+	return RestoreSwitch{Backup: r.Backup.ID, At: r.SwitchedAt, OfLoss: r.RestoresLoss(), VolumeID: r.VolumeID}
+}
+
+// RestoresLoss reports whether Backup was an open loss of the cluster when it was chosen.
+func (r *ObjectRestore) RestoresLoss() bool {
+	return r.Backup.IsOpenLoss() && r.Backup.Cluster == r.Cluster
 }
 
 // RestoreClaims names the claims of an ObjectRestore, as they were at its request.
@@ -67,17 +83,20 @@ type ReplacedClaim struct {
 type RestoreStep string
 
 const (
+	// RestoreMending compares the open losses with the site, and imports them. If it restores one instead, it also
+	// follows RestoreSaving. It can be canceled.
+	RestoreMending RestoreStep = "Mending"
 	// RestoreFilling writes the backup to the new claim, while the class serves. It can still be canceled.
 	RestoreFilling RestoreStep = "Filling"
 	// RestoreSwitching moves the data grid to the new claim.
 	RestoreSwitching RestoreStep = "Switching"
 	// RestoreSaving backs up the objects that were replaced.
 	RestoreSaving RestoreStep = "Saving"
-	// RestoreDone is the end after a switch.
+	// RestoreDone is the end after a switch, or after RestoreMending.
 	RestoreDone RestoreStep = "Done"
 	// RestoreCanceling cleans up, after a user's request or a failure.
 	RestoreCanceling RestoreStep = "Canceling"
-	// RestoreCanceled is the end without a switch.
+	// RestoreCanceled is the end without a switch, or in the middle of RestoreMending.
 	RestoreCanceled RestoreStep = "Canceled"
 )
 
@@ -88,6 +107,11 @@ func (s RestoreStep) HasEnded() bool { return s == RestoreDone || s == RestoreCa
 // because it can go on with the next unit.
 func (r *ObjectRestore) HoldsReleases() bool {
 	return r.Step == RestoreFilling || r.Step == RestoreSwitching || r.Step == RestoreSaving && !r.Stuck
+}
+
+// MayBeCanceled reports whether a user can end the restore. After the switch, that only gives up a save that is stuck.
+func (r *ObjectRestore) MayBeCanceled() bool {
+	return r.Step == RestoreMending || r.Step == RestoreFilling || r.Step == RestoreSaving && r.Stuck
 }
 
 // Reasons of the events about an ObjectRestore.

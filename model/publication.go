@@ -109,6 +109,8 @@ type DeliveryTrouble struct {
 	// Failed means that Message is the error of the last attempt. Stuck is that of a LackingSite.
 	Failed bool `json:"failed,omitempty"`
 	Stuck  bool `json:"stuck,omitempty"`
+	// BehindRestore means that the delivery waits for a restore that is stuck. Message is then that of the restore.
+	BehindRestore bool `json:"behind_restore,omitempty"`
 }
 
 // ConditionDelivered is a condition that a deployment has only while it is False, because some delivery is stuck.

@@ -62,6 +62,8 @@ type JoinRequest struct {
 	Window string `json:"window,omitempty"`
 	// Replace admits an agent from another namespace than the one that runs the cluster's units.
 	Replace bool `json:"replace,omitzero"`
+	// Restore needs Replace. It mends the losses of each class on a volume, before the site gets its publications.
+	Restore bool `json:"restore,omitzero"`
 	// Kubectl opens the site's Kubernetes to admins, once its agent has all rights there. Only an admin may set it.
 	Kubectl bool `json:"kubectl,omitzero"`
 }
@@ -83,4 +85,13 @@ type JoinTicket struct {
 	HasConsented bool `json:"has_consented,omitzero"`
 	// Effects is what the join causes. It is a pointer so that JoinTicket stays comparable. Release 0.10 omits it.
 	Effects *ClusterEffects `json:"effects,omitzero"`
+	// Restores is set with JoinRequest.Restore.
+	Restores *[]JoinRestore `json:"restores,omitzero"`
+}
+
+// JoinRestore says what a class on a volume would get on a new machine.
+type JoinRestore struct {
+	Deployment string `json:"deployment"`
+	// Until is how far its backups and changes reach. It is unset if the class starts empty.
+	Until time.Time `json:"until,omitzero"`
 }

@@ -74,6 +74,9 @@ func (d *Deployment) Summary() DeploymentSummary {
 			s.State, s.Why, s.Since = StateDegraded, strings.TrimSuffix(c.Message+"; "+s.Why, "; "), c.since()
 		}
 	}
+	if c := d.ObjectsKept(); c.Reason == ReasonObjectsLost && s.State != StateDown {
+		s.State, s.Why, s.Since = StateDegraded, strings.TrimSuffix(c.Message+"; "+s.Why, "; "), c.since()
+	}
 	if s.RolledBack = d.RolledBack(); s.RolledBack != nil && s.State != StateDown {
 		why := fmt.Sprintf("rolled back to revision %d, because %s", s.PinnedTo, WithoutSecretCommands(s.RolledBack.Cause))
 		s.State, s.Why, s.Since = StateDegraded, strings.TrimSuffix(why+"; "+s.Why, "; "), &s.RolledBack.At

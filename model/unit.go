@@ -135,10 +135,13 @@ type UnitStatus struct {
 	Claim string `json:"claim,omitempty"`
 	// VolumeID is the id that a guard last found on the live claim. Another one there means that the files were lost.
 	VolumeID string `json:"volume_id,omitempty"`
-	// EmptiedAt is when the leader last saw that, in milliseconds since 1970. A restore clears it.
+	// EmptiedAt is when the leader last saw that, in milliseconds since 1970. A restore clears it, and so does the
+	// decision whether that has left a Loss.
 	EmptiedAt int64 `json:"emptied_at,omitempty"`
 	// StartedEmpty: that was less than EmptyStartPeriod ago.
 	StartedEmpty bool `json:"started_empty,omitempty"`
+	// Losses counts the open losses of the unit's site.
+	Losses int `json:"losses,omitempty"`
 	// InheritsClaim: an earlier unit has served from the claim. Until this one does, the facts about the claim are from that one.
 	InheritsClaim bool `json:"inherits_claim,omitempty"`
 	// RuntimeGeneration is a generation that the unit's ClassRuntime has had. WentBack is when the site last returned
@@ -203,7 +206,7 @@ type UnitStatus struct {
 }
 
 // EmptyStartPeriod is how long a start on an empty volume is told: it outlasts a long weekend. It must end, because
-// nothing records that a user has accepted one.
+// nothing decides it for a class without backups.
 const EmptyStartPeriod = 4 * 24 * time.Hour
 
 // Setback describes a change that was taken back, because its site could not pull an image or lacked room.

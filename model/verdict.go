@@ -125,12 +125,25 @@ var causes = []cause{
 		},
 	},
 	{
-		level: VerdictWarning, reason: ReasonStartedEmpty, atCluster: "DEPLOYMENTS started on an empty volume",
-		advice: "Mount the disk, or [restore the objects](objects.md#a-site-whose-disk-is-gone). The Warning ends with a restore, or after four days.",
+		level: VerdictFailing, reason: ReasonRestoreStuck,
+		advice: "Published objects wait for a restore that makes no progress. Remove the cause, or cancel the restore with the printed command.",
 		find: func(u *UnitStatus) string {
-			return textIf(u.StartedEmpty, "the data grid has started on an empty volume, so objects may be missing")
+			return textIf(u.Delivery.BehindRestore, "publication "+u.Delivery.Publication+" waits for a restore that is stuck: "+u.Delivery.Message)
 		},
-		next: (*UnitStatus).RestoreCommand,
+		next: func(u *UnitStatus) string {
+			return "oprc-pm objects restore " + u.DeploymentKey + " --cluster " + u.Cluster + " --cancel"
+		},
+	},
+	{
+		level: VerdictWarning, reason: ReasonObjectsLost, atCluster: "DEPLOYMENTS lost objects",
+		advice: "The printed command [brings the objects back](objects.md#a-site-whose-disk-is-gone), and keeps the newer ones. If the disk is only not mounted, mount it first.",
+		find:   func(u *UnitStatus) string { return textIf(u.Losses > 0, ObjectsLostText) },
+		next:   func(u *UnitStatus) string { return MendCommand(u.DeploymentKey, u.Cluster) },
+	},
+	{
+		level: VerdictWarning, reason: ReasonStartedEmpty, atCluster: "DEPLOYMENTS started on an empty volume",
+		advice: "With `backup`, the leader decides within minutes whether objects are lost. Otherwise the Warning ends with a [restore](objects.md#restore), or after four days.",
+		find:   func(u *UnitStatus) string { return textIf(u.StartedEmpty, StartedEmptyText) },
 	},
 	{
 		level: VerdictWarning, reason: ReasonDeliveryStuck, atCluster: "published objects do not arrive",

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -36,5 +37,25 @@ func TestVerdictsInTheManual(t *testing.T) {
 		}
 	} else if string(page) != want {
 		t.Errorf("%s differs from the table of causes; write it with -update", path)
+	}
+}
+
+// TestEachAdviceIsTested asks for a test that runs the command of each cause as it is printed.
+func TestEachAdviceIsTested(t *testing.T) {
+	t.Parallel()
+	paths, err := filepath.Glob("../cmd/oprc-pm/*_test.go")
+	var tests strings.Builder
+	for i := 0; err == nil && i < len(paths); i++ {
+		var text []byte
+		text, err = os.ReadFile(paths[i])
+		tests.Write(text)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range causes {
+		if name := "TestAdviceFor" + c.reason; c.next != nil && !strings.Contains(tests.String(), "\nfunc "+name+"(") {
+			t.Errorf("a verdict prints a command, and cmd/oprc-pm lacks %s; see advice_test.go there", name)
+		}
 	}
 }

@@ -33,6 +33,10 @@ type Site struct {
 	// Replaced is when an agent was last admitted with Replace, in milliseconds since 1970. A count would start
 	// over, because release 0.9 drops the member.
 	Replaced int64 `json:"replaced,omitempty"`
+	// NextRestore has the keys of the deployments to mend after that admission. Restore has them from then on, until each
+	// has its ObjectRestore.
+	NextRestore []string `json:"next_restore,omitempty"`
+	Restore     []string `json:"restore,omitempty"`
 	// Authorities is a digest of the certificate authorities that the agent has confirmed to have stored.
 	Authorities string `json:"authorities,omitempty"`
 	// NamespaceUID identifies the namespace of the last agent, Process its process, and Version its release.
@@ -70,6 +74,29 @@ func SiteNames(r Reader) (names []string, _ error) {
 		return true, nil
 	})
 	return names, err
+}
+
+// wishMark is in the record of a site with Restore. Quotes are escaped in text, so it never matches there.
+var wishMark = []byte(`"restore":[`)
+
+// SitesWithWishes returns the clusters whose records have Restore.
+func SitesWithWishes(r Reader) (names []string, _ error) {
+	err := ScanPrefix(r, []byte(SitePrefix), func(key, value []byte) (bool, error) {
+		if bytes.Contains(value, wishMark) {
+			names = append(names, string(key[len(SitePrefix):]))
+		}
+		return true, nil
+	})
+	return names, err
+}
+
+// WishesAt returns Site.Restore. It decodes no other record, because callers ask for each site of a fleet.
+func WishesAt(r Reader, cluster string) ([]string, error) {
+	if value, err := r.Get(SiteKey(cluster)); !bytes.Contains(value, wishMark) {
+		return nil, err
+	}
+	site, err := ReadSite(r, cluster)
+	return site.Restore, err
 }
 
 // PutSite replaces the record of a registered cluster's site. It is rejected with failed_precondition unless

@@ -27,7 +27,7 @@ var (
 		"invoke cluster", "invoke object", "getObject id", "getObject collection", "getObject cluster", "exportObjects cluster", "importObjects cluster",
 		"restartDeployment cluster", "restartFunctions cluster", "getFunctionRestart cluster", "listObjectBackups cluster", "backUpObjects cluster", "exportObjectBackup cluster",
 		"prepareRestart cluster", "prepared", "exportObjects prefix", "importObjects overwrite", "restoreObjects cluster", "restoreObjects backup", "cancelObjectRestore cluster",
-		"publishObjects selector",
+		"publishObjects selector", "dismissLoss cluster",
 	}
 	// switchParameters are true when they are present, with or without "=".
 	switchParameters = []string{

@@ -66,7 +66,7 @@ func (s *shops) wantReceipts(arguments, want string) {
 }
 
 // Fault: A shop loses its disk long after its last backup, and sells on the empty one.
-// Expected: The printed commands bring back the sales of both disks. The feed has each sale, and no deletion but the real one.
+// Expected: A restore by its id and an import bring back the sales of both disks. The feed has each sale, and no deletion but the real one.
 func TestALostDiskLosesNoCollectedSale(t *testing.T) { inBubble(t, testALostDiskLosesNoCollectedSale) }
 
 func testALostDiskLosesNoCollectedSale(t *testing.T) {
@@ -83,12 +83,13 @@ func testALostDiskLosesNoCollectedSale(t *testing.T) {
 	a.replaceDisk()
 	s.await("get deployments", "1 of 1 site")
 	a.sell(4)
-	warning := s.run(cli.ExitOK, "get events --reason VolumeHistoryEnded -o json")
-	contains(t, s.run(cli.ExitConflict, "objects restore till --cluster s000 --from-backup latest --yes"), "the volume lost its files")
-	restore := regexp.MustCompile(`objects restore [^"]+`).FindString(warning)
+	refusal := s.run(cli.ExitConflict, "objects restore till --cluster s000 --from-backup latest --yes")
+	contains(t, refusal, "the volume lost its files", "--from-backup lost")
+	restore := "objects restore till --cluster s000 --from-backup " + regexp.MustCompile(`\d{8}T[^,]+`).FindString(refusal)
 	contains(t, s.run(cli.ExitOK, restore+" --yes"), "merged, 2 objects", "--from-backup replaced --prefix")
 	s.wantReceipts("", "r-1 r-3")
 	contains(t, s.run(cli.ExitOK, "objects import till --all-clusters --from-backup replaced --prefix R-"), "1 object written")
+	s.awaitVerdict("s000", "")
 	a.sell(5)
 	s.wantReceipts("--from-backup latest", "r-1 r-3 r-4 r-5")
 	s.wantReceipts("--from-backup latest --prefix r-5", "r-5 r-5") // the header names the prefix
@@ -96,8 +97,8 @@ func testALostDiskLosesNoCollectedSale(t *testing.T) {
 	_, feed := s.feedFiles()
 	contains(t, feed, `"id":"r-1"`, `"deleted":true,"id":"r-2"`, `"id":"r-4"`, `"id":"r-5"`)
 	deletions, warnings := strings.Count(feed, `"deleted":true`), strings.Count(s.run(cli.ExitOK, "get events"), "VolumeHistoryEnded")
-	if deletions != 1 || warnings != 1 {
-		t.Errorf("got %d deletions and %d warnings, want one of each", deletions, warnings)
+	if deletions != 1 || warnings != 2 {
+		t.Errorf("got %d deletions and %d warnings, want one, and one for each disk", deletions, warnings)
 	}
 }
 

@@ -95,15 +95,14 @@ func testTheStockBesidePublishedPrices(t *testing.T) {
 	}
 	wait.For(t.Context(), time.Minute)
 	withStock := backUp()
+	const restore = "objects restore till --cluster s000 --from-backup "
 	sites[0].ReplaceDisk()
-	s.await("get deployments", "--from-backup latest")
+	s.await("get deployments", restore+"lost")
 	s.run(cli.ExitOK, "objects publish till prices --wait")
 	backUp()
-	const restore = "objects restore till --cluster s000 --from-backup "
 	contains(t, s.run(cli.ExitConflict, restore+"latest --yes"), "lost its files after backup "+withStock)
 	s.run(cli.ExitOK, "objects export till --cluster s000 --from-backup latest")
-	contains(t, s.run(cli.ExitOK, "get deployments"), restore+withStock)
-	s.run(cli.ExitOK, restore+withStock+" --yes")
+	contains(t, s.run(cli.ExitOK, restore+"lost --yes"), "mended: backup "+withStock)
 	backUp()
 	s.run(cli.ExitOK, restore+"latest --yes")
 	contains(t, s.run(cli.ExitOK, "objects get till p0 --cluster s000"), `"data":5,"stock":40`)

@@ -92,8 +92,8 @@ type Deps struct {
 	Backups func(d *model.Deployment) (model.BackupStatus, model.Condition)
 	// BackupFailures is dispatch.Deps.BackupFailures.
 	BackupFailures func(deployment string) map[string]string
-	// AddDeliveries is dispatch.Deps.AddDeliveries.
-	AddDeliveries func(deployment string, units []model.UnitStatus)
+	// AddLosses and AddDeliveries are those of dispatch.Deps.
+	AddLosses, AddDeliveries func(deployment string, units []model.UnitStatus)
 	// BackUpBefore is dispatch.Deps.BackUpBefore.
 	BackUpBefore func(ctx context.Context, deployment, cluster string, revision uint64) error
 	// Rescue is dispatch.Deps.Rescue.
@@ -154,7 +154,7 @@ func New(cfg Config, deps Deps) (*Control, error) {
 		Policy: cfg.Policy, Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, Heard: c.monitor.Heard,
 		Tracer: deps.Tracer, KnowVolumes: deps.KnowVolumes, MissingModule: deps.MissingModule, Suspect: c.monitor.Suspect, Backups: deps.Backups,
 		KnowFields: deps.KnowFields, BackUpBefore: deps.BackUpBefore, Rescue: deps.Rescue, BackupFailures: deps.BackupFailures, Lag: lagged,
-		AddDeliveries: deps.AddDeliveries,
+		AddLosses: deps.AddLosses, AddDeliveries: deps.AddDeliveries,
 	}); err != nil {
 		return nil, fmt.Errorf("create dispatcher: %w", err)
 	}

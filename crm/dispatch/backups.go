@@ -43,14 +43,20 @@ func (x *backups) statusOf(d *model.Deployment) (model.BackupStatus, []model.Con
 	return model.BackupStatus{}, nil
 }
 
-// addFailures notes in a deployment's records where its scheduled backups fail.
+// addFailures notes in a deployment's records where its scheduled backups fail, and where they have found losses.
 func (x *backups) addFailures(d *model.Deployment, units []model.UnitStatus) {
 	var failures map[string]string
 	if d.Backup != nil && x.deps.BackupFailures != nil {
 		failures = x.deps.BackupFailures(d.Key)
 	}
+	if d.Backup != nil && x.deps.AddLosses != nil {
+		x.deps.AddLosses(d.Key, units)
+	}
 	for i := range units {
 		u := &units[i]
+		if d.Backup == nil {
+			u.Losses = 0
+		}
 		if failure, isKnown := failures[u.Cluster]; failure != "" {
 			u.BackupFailure = cmp.Or(u.BackupFailure, failure) // a text that changes would be written each time
 		} else if isKnown || d.Backup == nil {

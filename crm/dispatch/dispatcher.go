@@ -79,6 +79,8 @@ type Deps struct {
 	// BackupFailures returns why the last scheduled backup of each cluster has failed, or "" if it has succeeded. It
 	// leaves out the clusters that it knows nothing about. It must not block, and may be nil.
 	BackupFailures func(deployment string) map[string]string
+	// AddLosses notes the open losses in a deployment's records, and clears each EmptiedAt that is decided. It may be nil.
+	AddLosses func(deployment string, units []model.UnitStatus)
 	// AddDeliveries notes in a deployment's records how far its publications have come. It may be nil.
 	AddDeliveries func(deployment string, units []model.UnitStatus)
 	// BackUpBefore backs up the objects of a cluster that is about to get a revision. Viewers see the text of its

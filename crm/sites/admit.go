@@ -80,11 +80,12 @@ func (h *Hub) Admit(ctx context.Context, hello tunnel.Hello, tokenHash string) (
 	}
 	site := a.site
 	if a.fresh && site.Replace {
-		site.Replaced = time.Now().UnixMilli()
+		site.Replaced, site.Restore = time.Now().UnixMilli(), site.NextRestore
 	}
 	if a.fresh {
 		site.Token, site.NextToken, site.Replace = tokenHash, "", false
 		site.ByOperator, site.NextByOperator = site.NextByOperator, false
+		site.NextRestore = nil
 	}
 	site.Namespace, site.NamespaceUID, site.Process, site.Version, site.Trouble = a.Namespace, a.NamespaceUID, a.Process, a.Version, ""
 	site.Tunnel, site.ConnectedAt, site.Node, site.Epoch = rand.Text(), time.Now().UTC(), h.deps.Node, h.holding(a.Cluster).Epoch

@@ -33,7 +33,7 @@ func (in Input) objectEvents(observed model.DeploymentObserved) []model.Event {
 		switch {
 		case !exists, unit.Reason == model.ReasonHandedOver:
 		case in.emptyStart(unit, old) != "":
-			events = append(events, in.unitEvent(unit, model.ReasonStartedEmpty, "%s; if objects are missing, run %s", in.emptyStart(unit, old), unit.RestoreCommand()))
+			events = append(events, in.unitEvent(unit, model.ReasonStartedEmpty, "%s", in.emptyStart(unit, old)))
 		case old.GridPod != "" && unit.GridPod != old.GridPod && unit.Volume != nil:
 			e := in.unitEvent(unit, "DataGridResumed", "the data grid of unit %s has restarted on claim %s", unit.ID, unit.LiveClaim())
 			e.Type = model.EventNormal

@@ -19,7 +19,7 @@ func Observe(in Input) model.DeploymentObserved {
 	d := in.Deployment
 	claim, persistent := o.persistence()
 	replicated := o.replicated()
-	verdicts := slices.Concat([]model.Condition{o.planned(), o.dispatched(), o.ready(), o.progressing(), o.reachable()}, persistent, replicated, in.BackedUp, o.gatewayReaches(), o.volumeHasRoom(), o.delivered(), o.answers())
+	verdicts := slices.Concat([]model.Condition{o.planned(), o.dispatched(), o.ready(), o.progressing(), o.reachable()}, persistent, replicated, in.BackedUp, o.gatewayReaches(), o.volumeHasRoom(), o.delivered(), o.objectsKept(), o.answers())
 	for i := range verdicts {
 		verdicts[i].LastTransitionTime = transitionTime(d.Conditions, verdicts[i], in.Now)
 	}

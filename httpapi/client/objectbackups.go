@@ -47,7 +47,7 @@ func (s Objects) ExportBackup(ctx context.Context, key, id string, w io.Writer, 
 }
 
 // Restore has the leader replace the objects on a deployment's volume with those of a backup. id may be
-// model.LatestBackup, or a name such as before-7. It returns once the request is stored; Restores tells the rest.
+// model.LatestBackup, a name such as before-7, or model.LostBackup to mend the open losses. It returns once the request is stored; Restores tells the rest.
 // It takes [InCluster].
 func (s Objects) Restore(ctx context.Context, key, id string, opts ...Option) (model.ObjectRestore, error) {
 	k := write(http.MethodPost, useCluster, nil, core.Deployments, key, "restores")
@@ -63,4 +63,12 @@ func (s Objects) Restores(ctx context.Context, key string, opts ...Option) ([]mo
 // CancelRestore cancels a restore that has yet to switch. It takes [InCluster].
 func (s Objects) CancelRestore(ctx context.Context, key string, opts ...Option) (model.ObjectRestore, error) {
 	return get[model.ObjectRestore](ctx, s.c, write(http.MethodPost, useCluster, nil, core.Deployments, key, "restores", "cancel"), opts)
+}
+
+// DismissLoss closes the loss in the backup with an id, although its site lacks some of those objects. It takes [InCluster].
+func (s Objects) DismissLoss(ctx context.Context, key, id string, opts ...Option) (model.ObjectBackup, error) {
+	if id == "" {
+		return model.ObjectBackup{}, &Error{Code: model.CodeInvalid, Message: "the id of the backup is empty"}
+	}
+	return get[model.ObjectBackup](ctx, s.c, write(http.MethodPost, useCluster, nil, core.Deployments, key, "backups", id, "dismiss"), opts)
 }

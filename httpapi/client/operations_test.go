@@ -135,6 +135,9 @@ var operations = map[string]calls{
 	"cancelObjectRestore": {func(ctx context.Context, c pm) error {
 		return only(c.Objects.CancelRestore(ctx, "x", client.InCluster("a")))
 	}},
+	"dismissLoss": {func(ctx context.Context, c pm) error {
+		return only(c.Objects.DismissLoss(ctx, "x", "x", client.InCluster("a")))
+	}},
 	"exportObjectBackup": {func(ctx context.Context, c pm) error {
 		return only(c.Objects.ExportBackup(ctx, "x", "x", io.Discard, client.InCluster("a")))
 	}},

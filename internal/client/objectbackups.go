@@ -79,3 +79,14 @@ func (c *Client) ObjectRestores(ctx context.Context, key, cluster string) (list 
 	}
 	return list, response.Decode(&list)
 }
+
+// DismissLoss closes the loss in the backup with an id, and returns that backup.
+func (c *Client) DismissLoss(ctx context.Context, key, cluster, id string) (b model.ObjectBackup, _ error) {
+	response, err := c.Do(ctx, Request{
+		Method: http.MethodPost, Path: Resource(Deployments, key, "backups", id, "dismiss"), Query: given(url.Values{"cluster": {cluster}}), Wait: model.MaxObjectsTime,
+	})
+	if err != nil {
+		return b, err
+	}
+	return b, response.Decode(&b)
+}

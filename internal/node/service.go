@@ -203,6 +203,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 		KnowVolumes: s.backend.knowVolumes, KnowFields: s.backend.knowFields, MissingModule: s.modules.Missing, Agent: hub.Agent, Lag: &lag.Meter{},
 		Backups:        func(d *model.Deployment) (model.BackupStatus, model.Condition) { return s.objectBackups.Report(d) },
 		BackupFailures: func(key string) map[string]string { return s.objectBackups.Failures(key) },
+		AddLosses:      func(key string, units []model.UnitStatus) { s.objectBackups.AddLosses(key, units) },
 		AddDeliveries:  func(key string, units []model.UnitStatus) { s.courier.AddTo(key, units) },
 		Rescue: func(ctx context.Context, key, cluster string) (string, error) {
 			return s.objectBackups.Rescue(ctx, key, cluster)

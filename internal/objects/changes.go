@@ -51,9 +51,9 @@ type ChangeRead struct {
 	// Grid spares the site a look at its pods, if an earlier read has set it.
 	Grid KnownGrid
 
-	// The read sets the rest. Written is the guard's tunnel.GuardReport.Written before it.
-	Reached Position
-	Written string
+	// The read sets the rest. Written and VolumeID are from the guard's tunnel.GuardReport before it.
+	Reached           Position
+	Written, VolumeID string
 }
 
 // KnownGrid is a data grid that a read has found. It holds as long as its unit's record has the same GridPod.

@@ -67,6 +67,11 @@ func Merge(ctx context.Context, shard Shard, batch []model.Object) (model.Import
 	return (&importer{shard: shard, overwrite: true, keepsRest: true}).run(ctx, batch)
 }
 
+// Add is Import that writes only the entries that an object lacks, and leaves all others as they are.
+func Add(ctx context.Context, shard Shard, batch []model.Object) (model.ImportResult, error) {
+	return (&importer{shard: shard, keepsRest: true}).run(ctx, batch)
+}
+
 func (im *importer) run(ctx context.Context, batch []model.Object) (model.ImportResult, error) {
 	all, seen := make([]*importing, len(batch)), make(map[string]bool, len(batch))
 	for i, o := range batch {
@@ -258,7 +263,10 @@ func (im *importer) compare(ctx context.Context, o *importing) (difference, erro
 	}
 	d := differenceOf(o.Object, stored)
 	if im.keepsRest {
-		d = difference{write: d.write}
+		d = difference{write: slices.DeleteFunc(d.write, func(key string) bool {
+			_, has := stored.Entries[key]
+			return has && !im.overwrite
+		})}
 	}
 	d.absent = !found
 	return d, nil

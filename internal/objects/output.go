@@ -22,6 +22,8 @@ type Output struct {
 	FellBack func(why error)
 	// Reached is told the position of the export. Its epoch is empty if no changes are collected from the volume.
 	Reached func(Position)
+	// OnVolume is told the guard's id of the volume, if there is one.
+	OnVolume func(id string)
 	// LeftOut is told of objects that no attempt could read. If it is nil, they fail the export.
 	LeftOut func(*LeftOutError)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// fillBytes is the size of the objects that Fill holds at a time. A larger object goes alone.
+// fillBytes is the size of the objects that a Batcher holds at a time. A larger object goes alone.
 const fillBytes = 1 << 20
 
 // ErrNotWritten is the cause of Fill's error if the data grid did not take some object.
@@ -42,34 +42,64 @@ func (d *Digest) Join(other Digest) {
 	d.Count += other.Count
 }
 
-// Fill passes the objects of an export to write, in batches that each belong to one shard, and returns their digest.
+// Batcher passes objects that name their collections to Write, in batches that each belong to one shard.
+type Batcher struct {
+	Write func(batch []model.Object) error
+	batch []model.Object
+	size  int
+}
+
+// Add writes the present batch first, if the object does not fit in.
+func (b *Batcher) Add(o model.Object) error {
+	isFull := b.size+o.Size() > fillBytes || len(b.batch) == fullPage
+	if len(b.batch) > 0 && (isFull || !inOneShard(b.batch[0], o)) {
+		if err := b.Flush(); err != nil {
+			return err
+		}
+	}
+	b.batch, b.size = append(b.batch, o), b.size+o.Size()
+	return nil
+}
+
+// Flush writes the present batch, unless that is empty.
+func (b *Batcher) Flush() error {
+	batch := b.batch
+	b.batch, b.size = nil, 0
+	if len(batch) == 0 {
+		return nil
+	}
+	return b.Write(batch)
+}
+
+// Fill passes the objects of an export to write, in the batches of a Batcher, and returns their digest.
 func Fill(export io.Reader, write func(batch []model.Object, digest Digest) (model.ImportResult, error)) (all Digest, _ error) {
-	var digest Digest
-	var batch []model.Object
-	file, size := NewReader(export), 0
-	for {
+	batches := Batcher{Write: func(batch []model.Object) error {
+		var digest Digest
+		for _, o := range batch {
+			digest.Add(o)
+		}
+		result, err := write(batch, digest)
+		if err := cmp.Or(err, notWritten(result)); err != nil {
+			return err
+		}
+		all.Join(digest)
+		return nil
+	}}
+	for file := NewReader(export); ; {
 		o, err := file.Next()
-		isEnd := errors.Is(err, io.EOF)
-		if err != nil && !isEnd {
+		if errors.Is(err, io.EOF) {
+			err = batches.Flush()
 			return all, err
 		}
 		if file.header != nil && len(file.header.Collections) > 0 {
 			o.Collection = cmp.Or(o.Collection, file.header.Collections[0])
 		}
-		isFull := size+o.Size() > fillBytes || len(batch) == fullPage
-		if len(batch) > 0 && (isEnd || isFull || !inOneShard(batch[0], o)) {
-			result, err := write(batch, digest)
-			if err := cmp.Or(err, notWritten(result)); err != nil {
-				return all, err
-			}
-			all.Join(digest)
-			batch, size, digest = nil, 0, Digest{}
+		if err == nil {
+			err = batches.Add(o)
 		}
-		if isEnd {
-			return all, nil
+		if err != nil {
+			return all, err
 		}
-		digest.Add(o)
-		batch, size = append(batch, o), size+o.Size()
 	}
 }
 

@@ -66,6 +66,8 @@ type Node struct {
 	Guards bool `json:"guards,omitempty"`
 	// Limits is true if the node knows the fields tagged since:"0.13". The store fills it in.
 	Limits bool `json:"limits,omitempty"`
+	// Mends is true if the node knows the mends of release 0.14. The store fills it in.
+	Mends bool `json:"mends,omitempty"`
 	// PeerKey is the public key with which the node identifies itself to other nodes.
 	PeerKey string `json:"peer_key,omitempty"`
 }

@@ -113,6 +113,7 @@ func (in *Input) inheritVolumes(units []model.UnitStatus) {
 func inherit(u, old *model.UnitStatus) {
 	u.InheritsClaim, u.Claim, u.VolumeID, u.EmptiedAt = true, old.Claim, old.VolumeID, old.EmptiedAt
 	u.SiteReplaced, u.WentBack, u.BackupFailure, u.Delivery = old.SiteReplaced, old.WentBack, old.BackupFailure, old.Delivery
+	u.Losses = old.Losses
 }
 
 // firstTrial returns the writes that record how the first site has fared with an untried member.

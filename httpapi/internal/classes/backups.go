@@ -195,6 +195,10 @@ func (room *Room) ListBackups(rq web.Request, key string) error {
 		if c != nil && !c.Rights.Has(access.Backups, access.Read) {
 			b.Files = nil
 		}
+		rq.Node.ObjectBackups.ReadConflicts(rq.Node.Closing, &b)
+		if c != nil && b.Loss != nil && !(c.Rights|c.Projects[b.Project]).Has(access.Objects, access.Read) {
+			b.Loss.Examples = nil
+		}
 		list = append(list, b.ObjectBackup)
 	}
 	return rq.AnswerValue(list)
@@ -232,6 +236,8 @@ func (r *reachableBackups) choose(ctx context.Context, rq web.Request, id string
 			return latest, err
 		}
 		return r.withChanges(ctx, rq, latest, time.Time{})
+	case id == model.LostBackup:
+		return objectbackups.Backup{}, model.Errorf(model.CodeInvalid, "only a restore takes the name lost, because a site may have several losses; oprc-pm objects backups %s lists their ids", shell.Quote(r.key))
 	case id == model.ReplacedBackup:
 		if own = slices.DeleteFunc(own, func(b objectbackups.Backup) bool { return !b.Replaced }); len(own) > 0 {
 			return objectbackups.Newest(own)
@@ -321,6 +327,9 @@ func (r *reachableBackups) latest(rq web.Request, own []objectbackups.Backup) (o
 		rq.Warn("latest passes over backup " + own[0].ID + ", which has the objects that a restore replaced; to undo that restore, name it by its id")
 	}
 	own = slices.DeleteFunc(own, func(b objectbackups.Backup) bool { return b.Replaced })
+	if len(own) > 1 && own[0].OnlyDecides() && own[1].IsOpenLoss() { // no schedule and no user has asked for it
+		own = own[1:]
+	}
 	if warning := objectbackups.PassedOver(own); warning != "" {
 		rq.Warn(warning)
 	}
@@ -334,21 +343,21 @@ func (r *reachableBackups) latest(rq web.Request, own []objectbackups.Backup) (o
 // refuseEmptied keeps a restore from the latest backup if that was made after its volume had lost its files. Counts can't
 // tell, because publications may bring all ids back.
 func (r *reachableBackups) refuseEmptied(view storage.Reader, own []objectbackups.Backup) error {
-	refuse := func(id string) error {
-		return model.Errorf(model.CodeConflict, "the volume lost its files after backup %s, and the latest backup, %s, was made after that. Name one of them by its id",
-			id, own[0].ID).Because(model.ReasonObjectBackupPinned)
+	refuse := func(id, other string) error {
+		return model.Errorf(model.CodeConflict, "the volume lost its files after backup %s, and the latest backup, %s, was made after that. Name one of them by its id%s",
+			id, own[0].ID, other).Because(model.ReasonObjectBackupPinned)
 	}
 	list := make([]model.ObjectBackup, len(own))
 	for i, b := range own {
 		if i > 0 && b.PrecedesLoss() && !objectbackups.Supersedes(r.restore, b.ID) {
-			return refuse(b.ID)
+			return refuse(b.ID, ", or keep both with "+model.MendCommand(r.key, b.Cluster))
 		}
 		list[i] = b.ObjectBackup
 	}
 	return storage.ScanPrefix(view, storage.UnitKey(r.key, own[0].Cluster, ""), func(_, record []byte) (bool, error) {
 		unit, err := model.ParseUnit(record)
 		if id := model.LastBackupBefore(list, time.UnixMilli(unit.EmptiedAt)); id != model.LatestBackup {
-			err = refuse(id)
+			err = refuse(id, "")
 		}
 		return true, err
 	})

@@ -31,7 +31,7 @@ func (room *Room) Restore(rq web.Request) error {
 		return err
 	}
 	if strings.TrimSpace(id) == "" {
-		return web.InvalidField("backup", "must be the id of a backup, latest, replaced, a time, or a name such as before-7")
+		return web.InvalidField("backup", "must be the id of a backup, latest, lost, replaced, a time, or a name such as before-7")
 	}
 	d, units, err := rq.DeveloperDeploymentIn(cluster)
 	if err != nil {
@@ -42,9 +42,11 @@ func (room *Room) Restore(rq web.Request) error {
 		return err
 	}
 	rq.ActsOn(serving.Cluster)
-	b, err := room.backupToRestore(rq, d.Key, id)
-	if err != nil {
-		return err
+	var b objectbackups.Backup
+	if id != model.LostBackup {
+		if b, err = room.backupToRestore(rq, d.Key, serving.Cluster, id); err != nil {
+			return err
+		}
 	}
 	var last storage.ObjectRestore
 	if err := viewAll(rq, func(r storage.Reader) (err error) {
@@ -55,6 +57,9 @@ func (room *Room) Restore(rq web.Request) error {
 	}
 	isOwn := last.Created.Equal(*d.CreatedAt)
 	isSame, isRepeat := isOwn && last.Backup.ID == b.ID, isOwn && key != "" && key == last.RequestKey
+	if id == model.LostBackup {
+		isSame = isOwn && last.Mends
+	}
 	switch {
 	case isRepeat && (isSame || model.IsBackupName(id)): // a restore changes what a name means
 		return rq.AnswerValue(last.ObjectRestore) // a second restore would replace what callers have written since
@@ -64,17 +69,16 @@ func (room *Room) Restore(rq web.Request) error {
 	default:
 		return model.Errorf(model.CodeConflict, "another restore in cluster %[1]s has not ended; to follow it, run oprc-pm objects restore %[2]s --cluster %[1]s", last.Cluster, shell.Quote(d.Key))
 	}
-	next, err := planRestore(rq, &d, plan.UnitsIn(units, serving.Cluster), b)
-	if isOwn {
-		next.Previous = last.LastSwitch()
-	}
-	if next.Previous.Backup == b.ID {
-		rq.Warn("cluster " + last.Cluster + " got this backup already, at " + next.Previous.At.Format(time.RFC3339) + "; another restore takes back the writes since then")
+	var next storage.ObjectRestore
+	if id == model.LostBackup {
+		next, err = room.planMend(rq, &d, serving)
+	} else {
+		next, err = planRestore(rq, &d, plan.UnitsIn(units, serving.Cluster), b)
 	}
 	if isBare := id == b.ID && !b.Merged && !b.Replaced; dryRun && isBare && d.Backup != nil && d.Backup.Changes {
 		rq.Warn("backup " + id + " comes without the changes that were collected after it; to include them, name a time instead")
 	}
-	if err != nil || dryRun {
+	if err != nil || dryRun || next.Step.HasEnded() {
 		return rq.AnswerResult(next.ObjectRestore, err)
 	}
 	next.RequestKey = key
@@ -82,13 +86,13 @@ func (room *Room) Restore(rq web.Request) error {
 	if err == nil {
 		_, err = rq.Apply(command, "")
 	}
-	rq.IsAbout(d.Key + "/" + next.Cluster + "/" + b.ID)
+	rq.IsAbout(d.Key + "/" + next.Cluster + "/" + cmp.Or(b.ID, id))
 	rq.CountObjects(b.Objects)
 	return rq.AnswerResult(next.ObjectRestore, err)
 }
 
 // backupToRestore returns the backup that a caller means by an id or a name.
-func (room *Room) backupToRestore(rq web.Request, key, id string) (objectbackups.Backup, error) {
+func (room *Room) backupToRestore(rq web.Request, key, cluster, id string) (objectbackups.Backup, error) {
 	r, leave, err := room.reachBackups(rq.Node.Closing, rq, key, id)
 	if err != nil {
 		return objectbackups.Backup{}, err
@@ -98,6 +102,9 @@ func (room *Room) backupToRestore(rq web.Request, key, id string) (objectbackups
 	b, err := r.choose(rq.Node.Closing, rq, id)
 	if err == nil && b.Damaged {
 		err = model.Errorf(model.CodeConflict, "backup %s is damaged; choose another one", b.ID)
+	}
+	if open := r.openLosses(cluster); err == nil && slices.ContainsFunc(open, func(loss objectbackups.Backup) bool { return loss.ID != b.ID }) {
+		rq.Warn("the site has an open loss that this restore does not mend; to keep the objects of all its volumes, run " + model.MendCommand(key, cluster))
 	}
 	return b, err
 }
@@ -141,6 +148,9 @@ func planRestore(rq web.Request, d *model.Deployment, there []model.UnitStatus, 
 		record, err = records.New(r, d, unit, b, claims)
 		return err
 	})
+	if record.Previous.Backup == b.ID {
+		rq.Warn("cluster " + unit.Cluster + " got this backup already, at " + record.Previous.At.Format(time.RFC3339) + "; another restore takes back the writes since then")
+	}
 	return record, err
 }
 

@@ -34,8 +34,12 @@ func JoinCluster(rq web.Request, name string) error {
 			return err
 		}
 	}
+	restores, err := planRestores(rq, name, asked)
+	if err != nil {
+		return err
+	}
 	cfg := rq.Node.Live.Load()
-	ticket := model.JoinTicket{Namespace: namespace, URL: cmp.Or(cfg.Agents.URL, cfg.PublicURL), Image: cfg.Agents.Image}
+	ticket := model.JoinTicket{Namespace: namespace, URL: cmp.Or(cfg.Agents.URL, cfg.PublicURL), Image: cfg.Agents.Image, Restores: restores}
 	ticket.KeepsFreeze = asked.Window != "" && model.WindowOf(c.Window).IsFrozen() && !model.WindowOf(asked.Window).IsFrozen()
 	if rq.Node.Sites != nil {
 		ticket.Authorities = rq.Node.Sites.Authorities()
@@ -60,7 +64,7 @@ func JoinCluster(rq web.Request, name string) error {
 		return refuseSecondName(r, name)
 	})
 	if err == nil && !dryRun {
-		ticket.Token, err = issueToken(rq, c, asked, *ticket.Effects)
+		ticket.Token, err = issueToken(rq, c, asked, ticket)
 	}
 	rq.Ctx.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
 	return rq.AnswerResult(ticket, err)
@@ -129,7 +133,7 @@ func refuseSecondName(r storage.Reader, name string) error {
 	return err
 }
 
-func issueToken(rq web.Request, c model.Cluster, asked model.JoinRequest, effects model.ClusterEffects) (string, error) {
+func issueToken(rq web.Request, c model.Cluster, asked model.JoinRequest, ticket model.JoinTicket) (string, error) {
 	mode := storage.Update
 	if c.ResourceVersion == 0 {
 		mode = storage.Create
@@ -146,9 +150,10 @@ func issueToken(rq web.Request, c model.Cluster, asked model.JoinRequest, effect
 	if err != nil {
 		return "", err
 	}
-	plans.RecordFreeze(rq, c.Name, effects, res)
+	plans.RecordFreeze(rq, c.Name, *ticket.Effects, res)
 	return token, changeSite(rq, c.Name, func(site *storage.Site) bool {
 		site.NextToken, site.Replace, site.NextByOperator = identity.HashOf([]byte(token)).String(), asked.Replace, isBelowAdmin(rq)
+		site.NextRestore = wishedKeys(ticket)
 		site.KubectlAsked = site.KubectlAsked || asked.Kubectl
 		return true
 	})

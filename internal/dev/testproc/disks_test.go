@@ -118,7 +118,7 @@ func TestALostVolumeIsTold(t *testing.T) {
 		return s.edge.ask(s.edge.HTTP, http.MethodPost, claims, `{"metadata": {"name": "`+unit.LiveClaim()+`"},
 			"spec": {"accessModes": ["ReadWriteOncePod"], "resources": {"requests": {"storage": "10Gi"}}}}`, nil)
 	})
-	s.await(t, "has lost its files", "get deployments")
+	s.await(t, "has started on an empty volume", "get deployments")
 	s.run(t, "", "objects", "restore", "D", "--from-backup", "latest", "--yes")
 	s.await(t, model.OtherClaim(unit.LiveClaim()), "describe cluster edge")
 	if got := strings.Count(s.run(t, "", "get", "events"), model.ReasonStartedEmpty); got != 1 {

@@ -59,7 +59,8 @@ func TestReadme(t *testing.T) {
 		{atOnce: "is being rolled back.* the check failed in shop-1"},
 		{soon: `"site":"shop-3".*"whole":false`},
 		{atOnce: "shop-3 has lost its objects"},
-		{atOnce: "shop-3 has the 9 objects"},
+		{soon: "objects lost(?s).*oprc-pm objects restore till --cluster shop-3 --from-backup lost"},
+		{atOnce: "shop-3 got the 9 objects"},
 		{atOnce: "(?s)p-coffee.*r-1.*r-6"},
 	}
 	if len(lines) != len(promises) {

@@ -266,13 +266,15 @@ func TestJoinRefusesMistakes(t *testing.T) {
 	c := NewCluster(t, 1)
 	server := c.Nodes[0].URL("")
 	for flags, want := range map[string]string{
-		"edge":                    "--namespace",
-		"edge --namespace O_o":    "name of a namespace",
-		"ed.ge --namespace o":     "name",
-		"edge --namespace o":      "--public-url",
-		"edge --crm-url crm:8088": "http://HOST:PORT",
-		"edge --revoke":           "edge",
-		"edge --revoke --replace": "none of their flags",
+		"edge":                      "--namespace",
+		"edge --namespace O_o":      "name of a namespace",
+		"ed.ge --namespace o":       "name",
+		"edge --namespace o":        "--public-url",
+		"edge --crm-url crm:8088":   "http://HOST:PORT",
+		"edge --revoke":             "edge",
+		"edge --revoke --replace":   "none of their flags",
+		"edge --restore":            "needs --replace",
+		"edge --replace --restore=": "invalid argument",
 		"edge --namespace o --public-url http://pm.example": "https://",
 		"edge --namespace o --public-url " + server:         "--image",
 	} {

@@ -487,6 +487,16 @@ func TestSitesOf013(t *testing.T) {
 	if ended := r.run(t, "get", "events", "--reason", "VolumeHistoryEnded", "--cluster", "shop-1"); strings.Contains(ended, "shop-1") {
 		t.Errorf("the upgrade has ended an epoch:\n%s", ended)
 	}
+
+	// The loss of shop-2 is open, and release 0.13 has restored that of shop-3.
+	const mend = "objects restore till --cluster shop-2 --from-backup lost"
+	r.wantOutput(t, "objects backups till", mend)
+	r.run(t, strings.Fields(mend+" --yes")...)
+	export := r.run(t, "objects", "export", "till", "--cluster", "shop-2")
+	if got, want := receiptText.FindAllString(export, -1), []string{"r-1 of shop-2", "r-2 of shop-2", "r-3 of shop-2"}; !slices.Equal(got, want) {
+		t.Errorf("after the mend: got %q, want %q", got, want)
+	}
+	r.wantOutput(t, "objects restore till --cluster shop-3 --from-backup lost", "no open loss")
 }
 
 // receiptText matches the values of the receipts in the archive of release 0.13.

@@ -34,6 +34,7 @@ var troubles = map[string]trouble{
 	model.ReasonObjectBackupFailed:  {model.EventWarning, model.ReasonObjectBackupRecovered},
 	model.ReasonObjectBackupOverdue: {model.EventWarning, model.ReasonObjectBackupRecovered},
 	model.ReasonDeliveryStuck:       {model.EventWarning, model.ReasonDeliveryRecovered},
+	model.ReasonVolumeHistoryEnded:  {model.EventWarning, model.ReasonLossClosed},
 	model.EventFailoverBraked:       {model.EventAlarm, model.EventFailoverResumed},
 	model.EventBackupFailed:         {model.EventAlarm, model.EventBackupRecovered},
 }

@@ -44,6 +44,7 @@ func (s *Service) ReadChanges(ctx context.Context, d *model.Deployment, all []mo
 		}
 	}
 	read.Reached, read.Written = objects.Position{Epoch: read.From.Epoch, Shards: map[string]uint64{}}, g.written
+	read.VolumeID = g.volumeID
 	for _, name := range m.ownShards() {
 		if read.Reached.Shards[objects.ShardKey(name.Collection, name.Partition)], err = g.guard.Changes(ctx, g.locate(name), read, m.Large.admit); err != nil {
 			return err

@@ -153,8 +153,14 @@ func (m *Map) ExportAll(ctx context.Context, to objects.Output, before func() er
 		_ = file.Flush() // the next attempt can use these lines
 		return 0, WithoutOffer(m.Cause(ctx, err))
 	}
+	if id := m.VolumeID(); id != "" && to.OnVolume != nil {
+		to.OnVolume(id)
+	}
 	return file.Count(), file.Finish()
 }
+
+// VolumeID returns the id that the guard of the chosen cluster has reported for its volume, or "".
+func (m *Map) VolumeID() string { return m.grids[0].volumeID }
 
 // ExportScheduled exports objects for a scheduled backup, and returns their number. It uses none of the requests'
 // slots and turns. Without a guard, it gives up a site when a request wants it.

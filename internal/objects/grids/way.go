@@ -27,6 +27,8 @@ type way struct {
 	wasFull, knowsMarks, knowsChanges bool
 	held                              int64
 	ledger, written                   string
+	// volumeID is also set if the guard serves no objects.
+	volumeID string
 }
 
 // chooseWay connects to the guard of a data grid, if that serves objects. A guard that is down or silent is an
@@ -43,7 +45,8 @@ func (m *Map) chooseWay(ctx context.Context, g *Grid) error {
 	if err != nil {
 		return m.offerOther(g.failure(err), g)
 	}
-	if g.isChosen = true; !report.Disk.ServesObjects {
+	g.isChosen, g.volumeID = true, report.VolumeID
+	if !report.Disk.ServesObjects {
 		return conn.Close()
 	}
 	g.wasFull, g.knowsMarks, g.held, g.ledger = report.Disk.Full != "", report.KnowsMarks, report.Held, report.Disk.Published

@@ -31,6 +31,7 @@ type Archive struct {
 	// Published is publications.At. It may be nil.
 	Published func(r storage.Reader, key, cluster string) (names []string, objects int, _ error)
 
+	ids      idSource
 	partials partials
 	splits   splits
 }
@@ -62,6 +63,7 @@ func (a *Archive) List(ctx context.Context, key, cluster string) (all []Backup, 
 				first.destinations, first.Files, first.Pinned = append(first.destinations, d), append(first.Files, b.Files...), first.Pinned || b.Pinned
 				first.Damaged, first.marked = first.Damaged && b.Damaged, first.marked || b.marked
 				first.marks = append(first.marks, b.marks...)
+				first.readLoss()
 				if first.awaitsReturn() { // that destination may have missed the return
 					first.Before, first.returnedTo = b.Before, b.returnedTo
 				}

@@ -52,10 +52,10 @@ type collector struct {
 // source is a site of the feed.
 type source struct {
 	siteRecord
-	// written is the guard's report before the last read, and readAt is when that read began.
-	written string
-	readAt  time.Time
-	grid    objects.KnownGrid
+	// written and volumeID are from the guard's report before the last read, and readAt is when that read began.
+	written, volumeID string
+	readAt            time.Time
+	grid              objects.KnownGrid
 	// awaitsFile means that the next step needs the files to have all reads.
 	busy, awaitsFile bool
 	// tidyAt is the time for siteJob.tidy, or zero. Its failures have their own pause, so that they hold up no read.
@@ -64,8 +64,9 @@ type source struct {
 	retryAt, onlineSince time.Time
 	// savedAt is how far the stored files reach, or when the collector met a site of which they have nothing.
 	savedAt time.Time
-	// refusedBy is the unit that lacked a guard for changes.
-	refusedBy string
+	// seenWith is the data grid that the unit's record named at the last look. isRefused means that it lacks a guard for changes.
+	seenWith  string
+	isRefused bool
 }
 
 // fileEvery returns the time between two files of the feed. Like the reports of the sites, it follows the probes, so
@@ -220,11 +221,12 @@ func (c *collector) startSteps(ctx context.Context, s *Subject, f feed, clusters
 		if unit.Volume != nil {
 			claim = unit.LiveClaim()
 		}
-		if site.refusedBy != "" && site.refusedBy != unit.ID+unit.GridPod {
-			site.refusedBy, site.retryAt = "", time.Time{}
-		}
 		if site.busy || site.awaitsFile {
 			continue
+		}
+		if grid := unit.ID + unit.GridPod + unit.VolumeID; grid != site.seenWith { // it may have another disk, or another guard
+			site.seenWith, site.isRefused = grid, false
+			site.retryAt, site.readAt = time.Time{}, time.Time{}
 		}
 		_, runs := slices.BinarySearch(clusters, cluster)
 		job := &siteJob{feed: f, deps: &c.deps, subject: s, cluster: cluster, record: site.siteRecord, grid: site.grid}
@@ -295,8 +297,8 @@ func (c *collector) finishStep(site *source, job *siteJob, err error) {
 	}
 	if err != nil {
 		pause := min(c.deps.collectEvery()<<min(site.failures, 10), longestPause)
-		if unit := grids.ServingUnits(job.subject.Units)[job.cluster]; errors.Is(err, objects.ErrNoChanges) {
-			pause, site.refusedBy = longestRefusal, unit.ID+unit.GridPod
+		if errors.Is(err, objects.ErrNoChanges) {
+			pause, site.isRefused = longestRefusal, true
 		}
 		site.failures, site.retryAt, site.NotCollected = site.failures+1, time.Now().Add(pause), withoutCluster(MessageOf(err), job.cluster)
 		job.Logger.Warn("cannot collect changes, will retry", "deployment", c.key, "cluster", job.cluster, "after", pause, "err", err)
@@ -306,22 +308,33 @@ func (c *collector) finishStep(site *source, job *siteJob, err error) {
 	if site.Epoch != job.record.Epoch { // a merge reads the files and sites.json, and a person may wait for it
 		c.fileAt = time.Time{}
 	}
-	if hasEnded || job.tidiesOn {
+	switch {
+	case job.awaitsRestore:
+		site.tidyAt = time.Now().Add(2 * c.deps.collectEvery()) // the look between the two may read
+	case hasEnded, job.tidiesOn:
 		site.tidyAt = time.Now()
+	}
+	if site.isUndecided() && !job.record.isUndecided() {
+		c.listAgain(c.key, job.cluster, 0) // the keeper must know the losses before it learns of the decision
 	}
 	site.siteRecord, site.awaitsFile = job.record, hasEnded
 	if !job.isTidying {
 		site.readAt, site.written, site.failures, site.NotCollected = job.readAt, job.written, 0, ""
+		site.volumeID = job.volumeID
 	}
 	if len(job.lines) > 0 {
 		c.pending, c.size = append(c.pending, job.lines), c.size+len(job.lines)
 	}
 }
 
-// judgeLag passes on how far each site is saved, and which online sites are behind.
+// judgeLag passes on how far each site is saved and decided, and which online sites are behind.
 func (c *collector) judgeLag(clusters []string) {
 	saved, behind := map[string]time.Time{}, map[string]string{}
+	decided := make(map[string]string, len(c.sites))
 	for cluster, site := range c.sites {
+		if !site.isRefused {
+			decided[cluster] = site.decidedVolume()
+		}
 		_, runs := slices.BinarySearch(clusters, cluster)
 		if site.onlineSince.IsZero() || !runs || cluster != "" && c.deps.Offline(cluster) {
 			site.onlineSince = time.Now()
@@ -340,6 +353,18 @@ func (c *collector) judgeLag(clusters []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.saved, c.behind = saved, behind
+	if !maps.Equal(decided, c.decided) {
+		c.decided = decided
+		wait.Wake(c.wasTouched)
+	}
+}
+
+// decidedVolume returns the volume that was read last, or "" if it is not known yet whether that follows a loss.
+func (site *source) decidedVolume() string {
+	if site.Epoch == "" || site.isUndecided() {
+		return ""
+	}
+	return site.volumeID
 }
 
 // takeLastBackups returns the clusters that may have got a backup of the kind replaced or left.

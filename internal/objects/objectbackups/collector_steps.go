@@ -4,15 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/objects"
-	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
-	"github.com/oprc/oprc-pm/storage"
 )
 
 // siteJob is one step of a collector for one site. If the step succeeds, record replaces the site's.
@@ -25,34 +22,38 @@ type siteJob struct {
 
 	record siteRecord
 	grid   objects.KnownGrid
-	// lines are for the minute's file. readAt and written are those of source, after a step that has asked the guard.
-	lines   []byte
-	readAt  time.Time
-	written string
-	// isTidying is set by tidy, and tidiesOn means that it has more to do.
-	isTidying, tidiesOn bool
+	// lines are for the minute's file. The next fields are those of source, after a step that has asked the guard.
+	lines             []byte
+	readAt            time.Time
+	written, volumeID string
+	// isTidying is set by tidy. tidiesOn means that tidy has more to do, and awaitsRestore that it must wait first.
+	isTidying, tidiesOn, awaitsRestore bool
 }
 
 func (j *siteJob) ask(ctx context.Context, read objects.ChangeRead) (objects.Position, error) {
 	read.Grid, read.Slow, j.readAt = j.grid, j.slow, time.Now()
 	err := j.deps.Changes(ctx, &j.subject.Deployment, j.subject.Units, j.cluster, &read)
-	j.grid, j.written = read.Grid, read.Written
+	j.grid, j.written, j.volumeID = read.Grid, read.Written, read.VolumeID
 	return read.Reached, err
 }
 
 // begin starts an epoch, whose id is like that of a backup, with a whole backup.
 // The backup follows the position, so the first changes may repeat some of it.
 func (j *siteJob) begin(ctx context.Context) error {
-	if restore, err := j.lastRestore(ctx); err != nil || restore.Step == model.RestoreSwitching { // the epoch must be younger than the switch
+	if restore, err := j.lastRestore(ctx, j.subject.Key, j.cluster); err != nil || restore.Step == model.RestoreSwitching { // the epoch must be younger than the switch
 		return cmp.Or(err, error(model.Errorf(model.CodeConflict, "a restore is switching the claim")))
 	}
+	returned, err := j.findReturned(ctx)
+	if err != nil {
+		return err
+	}
+	returnedVolume := j.volumeID
 	reached, err := j.ask(ctx, objects.ChangeRead{From: objects.Position{Epoch: newID(time.Now())}, Begins: true})
 	if err != nil {
 		return err
 	}
-	keeping := *j.subject
-	keeping.Backup = nil // after a restore, the user may want to try an older backup next
-	b, _, err := j.backUp(ctx, &keeping, model.ObjectBackup{Cluster: j.cluster}, j.Destinations, j.deps.export(j.subject, j.cluster, j.slow))
+	// After a restore, the user may want to try an older backup next.
+	b, _, err := j.backUp(ctx, j.subject.keepingAll(), model.ObjectBackup{Cluster: j.cluster}, j.Destinations, j.deps.export(j.subject, j.cluster, j.slow))
 	if len(b.destinations) == 0 {
 		return err
 	}
@@ -63,126 +64,152 @@ func (j *siteJob) begin(ctx context.Context) error {
 	if err := j.keep(ctx, b, firstSuffix); err != nil {
 		return err
 	}
+	if returned != nil && returnedVolume == j.volumeID {
+		returned.Unsaved = false
+		if err := j.closeReturned(ctx, returned.epochRecord); err != nil {
+			return err
+		}
+	}
 	j.record.epochRecord = epochRecord{reached, b.CreatedAt}
 	if last := len(j.record.Ended) - 1; last >= 0 && !j.record.Ended[last].GapUntil.IsZero() {
 		j.record.Ended[last].GapUntil = b.CreatedAt // the site may have lost another disk meanwhile
 	}
+	j.tidiesOn = j.record.isUndecided()
 	return j.putBackup(ctx, b, reached)
+}
+
+// findReturned returns the ended epoch that the volume continues, or nil. It reads the unsent changes of that epoch.
+func (j *siteJob) findReturned(ctx context.Context) (*endedEpoch, error) {
+	for at := range slices.Backward(j.record.Ended) {
+		e := &j.record.Ended[at]
+		if e.GapUntil.IsZero() { // a restore has set its claim aside
+			continue
+		}
+		reached, err := j.readFrom(ctx, e.Position)
+		if err == nil {
+			e.Position = reached
+			return e, nil
+		}
+		if !errors.Is(err, objects.ErrEpochEnded) {
+			return nil, err
+		}
+	}
+	return nil, nil //nolint:nilnil // most volumes continue no epoch
+}
+
+// closeReturned closes the loss of an epoch whose disk is back. Values may have changed since, so no comparison shows that.
+func (j *siteJob) closeReturned(ctx context.Context, e epochRecord) error {
+	loss, err := j.newestOf(ctx, func(b Backup) bool { return b.IsOpenLoss() && b.position.Epoch == e.Epoch && e.vouchesFor(b) })
+	if loss.ID == "" {
+		return err
+	}
+	return j.closeLoss(ctx, j.subject.Key, loss, "its disk is back")
 }
 
 // read takes the changes since the last read.
 func (j *siteJob) read(ctx context.Context) error {
-	var reached objects.Position
-	text, err := j.spool(func(w io.Writer) (err error) {
-		reached, err = j.ask(ctx, objects.ChangeRead{From: j.record.Position, Each: func(c objects.Change) error {
-			return writeLine(w, j.cluster, j.record.Epoch, c, false)
-		}})
-		return err
-	})
-	defer text.close()
+	reached, err := j.readFrom(ctx, j.record.Position)
 	if errors.Is(err, objects.ErrEpochEnded) {
 		j.record.Ended = append(j.record.Ended, endedEpoch{j.record.epochRecord, time.Now().UTC().Truncate(time.Second), true})
 		j.record.epochRecord = epochRecord{}
 		return nil
 	}
-	if err != nil {
-		return err
-	}
 	j.record.epochRecord = epochRecord{reached, j.readAt.UTC().Truncate(time.Second)}
+	return err
+}
+
+// readFrom puts the changes since a position into lines, or into a file of their own.
+func (j *siteJob) readFrom(ctx context.Context, from objects.Position) (reached objects.Position, _ error) {
+	text, err := j.spool(func(w io.Writer) (err error) {
+		reached, err = j.ask(ctx, objects.ChangeRead{From: from, Each: func(c objects.Change) error {
+			return writeLine(w, j.cluster, from.Epoch, c, false)
+		}})
+		return err
+	})
+	defer text.close()
+	if err != nil {
+		return reached, err
+	}
 	lines := io.NewSectionReader(text.file, 0, text.size)
 	if text.size <= mostSharedBytes {
 		j.lines, err = io.ReadAll(lines)
-		return err
+		return reached, err
 	}
-	return j.putFile(ctx, "@"+j.cluster, func(w io.Writer) error {
+	return reached, j.putFile(ctx, "@"+j.cluster, func(w io.Writer) error {
 		_, err := io.Copy(w, lines)
 		return err
 	})
 }
 
-func (j *siteJob) lastRestore(ctx context.Context) (restore storage.ObjectRestore, _ error) {
-	_, err := j.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
-		restore, err = storage.ReadObjectRestore(r, j.subject.Key, j.cluster)
-		return err
-	})
-	return restore, err
-}
-
 // tidy does the work that follows the end of an epoch. It needs only the destinations.
 func (j *siteJob) tidy(ctx context.Context) error {
 	j.isTidying = true
-	if at := slices.IndexFunc(j.record.Ended, func(e endedEpoch) bool { return e.Unsaved }); at >= 0 {
-		j.record.Ended[at].Unsaved, j.tidiesOn = false, true
-		return j.saveEnded(ctx, j.record.Ended[at].epochRecord)
+	for at, e := range j.record.Ended {
+		next := j.record.Epoch
+		if at+1 < len(j.record.Ended) {
+			next = j.record.Ended[at+1].Epoch
+		}
+		if !e.Unsaved || next == "" {
+			continue
+		}
+		restore, err := j.lastRestore(ctx, j.subject.Key, j.cluster)
+		j.tidiesOn = true
+		// The backup of the replaced objects has the epoch's last writes.
+		j.awaitsRestore = restore.Step == model.RestoreSwitching || restore.Step == model.RestoreSaving && restore.RestoresLoss() && !restore.Stuck
+		if err != nil || j.awaitsRestore {
+			return err
+		}
+		j.record.Ended[at].Unsaved = false
+		return j.decideEnded(ctx, e.epochRecord, next, restore.LastSwitch())
 	}
 	return j.addLastBackup(ctx)
 }
 
-// saveEnded merges and pins an epoch that has ended without a restore, and warns of that.
-func (j *siteJob) saveEnded(ctx context.Context, e epochRecord) error {
-	restore, err := j.lastRestore(ctx)
-	if err != nil || restore.Step == model.RestoreSwitching || Supersedes(restore.LastSwitch(), e.Epoch) {
-		return err
-	}
-	var later Backup
-	saved, err := j.newestOf(ctx, func(b Backup) bool {
+// decideEnded judges the merge of an epoch against the first backup of the next one. Before that, it judges each backup
+// that is newer than the changes, because those may be from the same disk or from an old one.
+func (j *siteJob) decideEnded(ctx context.Context, e epochRecord, next string, restore model.RestoreSwitch) error {
+	end := &ending{began: e.Epoch, restore: restore}
+	var newer []Backup
+	base, err := j.newestOf(ctx, func(b Backup) bool {
 		isOwn := b.position.Epoch == e.Epoch && !b.Replaced
-		if isOwn && !e.vouchesFor(b) && later.ID == "" {
-			later = b
+		if b.position.Epoch == next && !b.Replaced {
+			end.next = b
+		} else if isOwn && !e.vouchesFor(b) {
+			newer = append(newer, b)
 		}
 		return isOwn && e.vouchesFor(b)
 	})
 	if err != nil {
 		return err
 	}
-	text := "the volume in " + j.cluster + " is new, or has gone back in time"
-	if later.ID != "" {
-		text += ". Backup " + later.ID + " is pinned: it is newer than the changes, but may be from an old disk"
-		err = j.keep(ctx, later, pinSuffix)
-	}
-	if saved.ID != "" && err == nil {
-		var outcome string
-		outcome, err = j.saveMerge(ctx, saved, e)
-		text += ". " + outcome
-	}
-	if err == nil {
-		j.tell(ctx, j.subject.Key, j.cluster, model.EventWarning, model.ReasonVolumeHistoryEnded, text)
-	}
-	return err
-}
-
-// saveMerge pins the merge of an epoch, or its base if no merge is possible. It returns a sentence about that.
-func (j *siteJob) saveMerge(ctx context.Context, base Backup, e epochRecord) (outcome string, _ error) {
-	saved, err := j.Merge(ctx, &j.subject.Deployment, base, time.Time{})
-	switch {
-	case err == nil:
-		outcome = fmt.Sprintf("Backup %s has its objects until %s, and is pinned; to bring them back, run oprc-pm objects restore %s --cluster %s --from-backup %[1]s",
-			saved.ID, e.CompleteUntil.Format(time.RFC3339), shell.Quote(j.subject.Key), j.cluster)
-	case model.CodeOf(err) == model.CodeConflict, errors.Is(err, ErrNoFeed):
-		outcome = "Backup " + base.ID + " is pinned, but lacks the later changes: " + MessageOf(err)
-	default:
-		return "", err
-	}
-	return outcome, j.keep(ctx, saved, lostSuffix, pinSuffix)
-}
-
-// keep writes marks that keep a backup from retention. One destination is enough.
-func (j *siteJob) keep(ctx context.Context, b Backup, suffixes ...string) (failed error) {
-	isKept := false
-	for _, d := range b.destinations {
-		var err error
-		for _, suffix := range suffixes {
-			err = cmp.Or(err, j.note(ctx, d, b, suffix, "The name of this file says why retention keeps the backup.\n"))
+	for _, b := range newer {
+		end.last, end.until = b, b.CreatedAt
+		if err := j.decideAnew(ctx, end, nil); err != nil {
+			return err
 		}
-		if err != nil {
-			failed = d.failure(err)
-		}
-		isKept = isKept || err == nil
 	}
-	if isKept {
+	if base.ID == "" {
 		return nil
 	}
-	return failed
+	if end.last = base; end.isWanted() { // that spares the merge
+		return nil
+	}
+	end.last, err = j.Merge(ctx, &j.subject.Deployment, base, time.Time{})
+	end.until = e.CompleteUntil
+	if err != nil && model.CodeOf(err) != model.CodeConflict && !errors.Is(err, ErrNoFeed) {
+		return err
+	}
+	return j.decideAnew(ctx, end, err)
+}
+
+// decideAnew decides an ending with the present list of backups. unmerged is why its last one lacks changes, or nil.
+func (j *siteJob) decideAnew(ctx context.Context, end *ending, unmerged error) error {
+	end.all, _ = j.List(ctx, j.subject.Key, j.cluster) // a destination that has answered before is enough
+	if unmerged != nil && !end.isWanted() {
+		end.until = end.last.CreatedAt
+		return j.openLoss(ctx, j.subject.Key, end, ", but lacks the later changes ("+MessageOf(unmerged)+")")
+	}
+	return j.decide(ctx, j.subject, end, j.objectsOf(ctx, end.next))
 }
 
 // newestOf returns the site's newest intact backup that matches, or an empty one. Each has its position by then.

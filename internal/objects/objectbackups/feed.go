@@ -71,8 +71,13 @@ type endedEpoch struct {
 	// GapUntil is when the next epoch began, or until then when the end was noticed. Writes between the two times may
 	// be missing. It is zero after a last read.
 	GapUntil time.Time `json:"gap_until,omitzero"`
-	// Unsaved means that the leader has yet to look whether the disk was lost, and to save the epoch.
+	// Unsaved means that the leader has yet to decide whether the epoch has left a loss.
 	Unsaved bool `json:"unsaved,omitempty"`
+}
+
+// isUndecided reports whether the leader has yet to decide if an epoch has left a loss.
+func (r siteRecord) isUndecided() bool {
+	return slices.ContainsFunc(r.Ended, func(e endedEpoch) bool { return e.Unsaved })
 }
 
 // epoch returns the record of the present epoch or an earlier one.
@@ -304,24 +309,27 @@ func (a *Archive) eachObject(ctx context.Context, b Backup, begin func(*objects.
 	if err != nil {
 		return err
 	}
-	return copied.consume(func(export io.Reader) error {
-		r := objects.NewReader(export)
-		o, err := r.Next()
-		if r.Header() == nil || len(r.Header().Collections) == 0 {
-			return model.Errorf(model.CodeConflict, "backup %s is no export", b.ID)
+	return copied.consume(func(export io.Reader) error { return readExport(export, begin, visit) })
+}
+
+// readExport is eachObject for the text of an export.
+func readExport(export io.Reader, begin func(*objects.Header), visit func(model.Object) error) error {
+	r := objects.NewReader(export)
+	o, err := r.Next()
+	if r.Header() == nil || len(r.Header().Collections) == 0 {
+		return model.Errorf(model.CodeConflict, "the file of a backup is no export")
+	}
+	begin(r.Header())
+	for ; err == nil; o, err = r.Next() {
+		o.Collection = cmp.Or(o.Collection, r.Header().Collections[0])
+		if err := visit(o); err != nil {
+			return err
 		}
-		begin(r.Header())
-		for ; err == nil; o, err = r.Next() {
-			o.Collection = cmp.Or(o.Collection, r.Header().Collections[0])
-			if err := visit(o); err != nil {
-				return err
-			}
-		}
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		return err
-	})
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
 }
 
 // copyOf returns an intact copy of a backup's compressed export.

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/node/backups"
@@ -30,8 +31,12 @@ import (
 //	ID.rescued                     exists if it was made because the volume had been full
 //	ID.merged                      exists if it was made of an earlier backup and the changes since then
 //	ID.position                    exists if changes were collected from its volume, and has its objects.Position
-//	ID.first                       exists if an epoch of changes began with it
+//	ID.first                       exists if an epoch of changes began with it, or if it was made to decide a loss
+//	ID.volume-VOLUME-PLACE         exists if a guard has told the id of its volume; see volumeMark
 //	ID.lost                        exists if it has the last objects that were collected before its volume was lost
+//	ID.gap-FROM-TO                 exists beside that, with the Unix times between which writes may be missing
+//	ID.conflicts                   exists if a mend could not bring back all its entries, and names some
+//	ID.closed                      exists if that loss was mended or dismissed
 //	ID.published-OBJECTS           exists if publications with so many objects matched the cluster
 //	ID.damaged                     exists if a read has found that the export differs from its checksum
 //
@@ -51,6 +56,10 @@ const (
 	positionSuffix  = ".position"
 	firstSuffix     = ".first"
 	lostSuffix      = ".lost"
+	gapSuffix       = ".gap-%d-%d"
+	conflictsSuffix = ".conflicts"
+	closedSuffix    = ".closed"
+	volumeSuffix    = ".volume-"
 	leftSuffix      = ".left-%d"
 	publishedSuffix = ".published-%d"
 	returnedSuffix  = ".returned-%d-%d"
@@ -68,9 +77,30 @@ var (
 // listTimeout limits the listing of a folder.
 const listTimeout = 2 * time.Minute
 
+// idNumbers is how many ids one millisecond has.
+const idNumbers = 1 << 20
+
 // newID returns the id of a backup that begins at a time.
 func newID(at time.Time) string {
-	return fmt.Sprintf("%s%05x", idPrefix(at), rand.N(1<<20)) //nolint:gosec // no secret
+	return fmt.Sprintf("%s%05x", idPrefix(at), rand.N(idNumbers)) //nolint:gosec // no secret
+}
+
+// idSource gives out ids that sort in their order, also within one millisecond. A mend makes two backups in a row.
+type idSource struct {
+	mu   sync.Mutex
+	last string
+}
+
+func (s *idSource) next(at time.Time) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	id, prefix := newID(at), idPrefix(at)
+	if rest, isSame := strings.CutPrefix(s.last, prefix); isSame {
+		number, _ := strconv.ParseUint(rest, 16, 32) // newID has written it
+		id = fmt.Sprintf("%s%05x", prefix, (number+1)%idNumbers)
+	}
+	s.last = id
+	return id
 }
 
 // idPrefix is the time in an id. The milliseconds keep ids in order.
@@ -111,8 +141,22 @@ type Backup struct {
 // Folder returns the place of the backup's files at each destination. It identifies the backup, together with its ID.
 func (b *Backup) Folder() string { return b.folder }
 
-// PrecedesLoss reports whether a backup is pinned as the last state of a volume that was lost, or went back in time.
-func (b *Backup) PrecedesLoss() bool { return b.Pinned && b.has(lostSuffix) }
+// PrecedesLoss reports whether a backup is pinned as the last state of a volume that was lost, or went back in time,
+// and is not closed. Unlike IsOpenLoss, it also holds for the marks of release 0.13.
+func (b *Backup) PrecedesLoss() bool { return b.Pinned && b.has(lostSuffix) && !b.has(closedSuffix) }
+
+// OnlyDecides reports whether the leader has made a backup only to compare a new volume with the former one.
+func (b *Backup) OnlyDecides() bool { return b.has(firstSuffix) && !b.has(positionSuffix) }
+
+// scanMark reads the numbers in the name of a mark, and reports whether the backup has such a mark.
+func (b *Backup) scanMark(format string, numbers ...any) bool {
+	return slices.ContainsFunc(b.marks, func(name string) bool { return scans(strings.TrimPrefix(name, b.ID), format, numbers...) })
+}
+
+func scans(suffix, format string, numbers ...any) bool {
+	_, err := fmt.Sscanf(suffix, format+"\n", numbers...) // the newline refuses a longer name
+	return err == nil
+}
 
 func (b *Backup) has(suffix string) bool { return slices.Contains(b.marks, b.ID+suffix) }
 
@@ -233,6 +277,7 @@ func (d Destination) scan(ctx context.Context, folder string) (found []Backup, l
 	}
 	for _, g := range groups {
 		if g.hasData && g.life != "" {
+			g.readLoss()
 			found = append(found, g.Backup)
 		} else if !g.Pinned && time.Since(g.CreatedAt) > 24*time.Hour {
 			leftovers = append(leftovers, g.names...)
@@ -244,10 +289,6 @@ func (d Destination) scan(ctx context.Context, folder string) (found []Backup, l
 
 // readMark notes what the name of a further file says about the backup, and reports whether it is a mark.
 func (b *Backup) readMark(suffix string) bool {
-	scans := func(format string, numbers ...any) bool {
-		_, err := fmt.Sscanf(suffix, format+"\n", numbers...) // the newline refuses a longer name
-		return err == nil
-	}
 	var revision uint64
 	var created int64
 	var count int
@@ -262,17 +303,18 @@ func (b *Backup) readMark(suffix string) bool {
 		b.Rescued = true
 	case suffix == mergedSuffix:
 		b.Merged = true
-	case suffix == positionSuffix, suffix == firstSuffix, suffix == lostSuffix:
+	case suffix == positionSuffix, suffix == firstSuffix, suffix == lostSuffix, suffix == conflictsSuffix, suffix == closedSuffix,
+		strings.HasPrefix(suffix, volumeSuffix), scans(suffix, gapSuffix, new(int64), new(int64)):
 		b.marks = append(b.marks, b.ID+suffix)
 	case model.BackupBefore(suffix[1:]) != 0:
 		b.Before = model.BackupBefore(suffix[1:])
 	case strings.HasPrefix(suffix, rejectedSuffix):
 		b.rejected, b.marks = suffix[len(rejectedSuffix):], append(b.marks, b.ID+suffix)
-	case scans(publishedSuffix, &count):
+	case scans(suffix, publishedSuffix, &count):
 		b.Published, b.marks = count, append(b.marks, b.ID+suffix)
-	case scans(leftSuffix, &revision):
+	case scans(suffix, leftSuffix, &revision):
 		b.Left, b.leftWith = true, revision
-	case scans(returnedSuffix, &revision, &created):
+	case scans(suffix, returnedSuffix, &revision, &created):
 		b.Before, b.returnedTo, b.marks = revision, created, append(b.marks, b.ID+suffix)
 	default:
 		return false

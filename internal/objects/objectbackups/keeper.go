@@ -56,13 +56,16 @@ type keeper struct {
 	expected map[int]bool
 	// warnedAt is the time of the last event about a backup that is gone.
 	warnedAt time.Time
-	// report and failures are replaced under Scheduler.mu.
+	// report, failures and losses are replaced under Scheduler.mu.
 	report   report
 	failures map[string]string
+	losses   map[string]siteLosses
 	// The collector shares these under Scheduler.mu. behind says why sites need attention, and saved is source.savedAt.
 	mayHaveLast map[string]bool
 	behind      map[string]string
 	saved       map[string]time.Time
+	// decided has source.decidedVolume for each site whose changes can be collected. It is nil before the first look.
+	decided map[string]string
 }
 
 // result is the outcome of an attempt.
@@ -71,6 +74,8 @@ type result struct {
 	// shelves has those that the attempt has listed, by the index of their destination.
 	shelves map[int]shelf
 	err     error
+	// triedFor is series.toDecide at its start.
+	triedFor int64
 }
 
 // run never waits for a destination or a cluster, so that a hung one is reported as overdue.
@@ -97,6 +102,7 @@ func (k *keeper) run(ctx context.Context) {
 				startCollector()
 			}
 			if k.listed {
+				k.publishLosses(lists)
 				k.start(ctx, &work)
 			}
 			k.publish()
@@ -104,6 +110,8 @@ func (k *keeper) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-tick.C:
+			// No change of the deployment announces the id of a new volume.
+			stale = stale || slices.ContainsFunc(k.subject.Load().Units, func(u model.UnitStatus) bool { return u.StartedEmpty })
 		case <-k.steppedAside:
 		case <-k.changed:
 			stale = true
@@ -162,20 +170,23 @@ func (k *keeper) read(ctx context.Context) bool {
 func (k *keeper) start(ctx context.Context, attempts *sync.WaitGroup) {
 	s := k.subject.Load()
 	due := slices.DeleteFunc(slices.Clone(k.series), func(one *series) bool {
-		return one.running || time.Now().Before(one.retryAt) || !one.due(s) && one.failure == nil || k.offline(one)
+		isWanted := one.due(s) || one.failure != nil || one.needsDecision()
+		return one.running || time.Now().Before(one.retryAt) || !isWanted || k.offline(one)
 	})
 	slices.SortStableFunc(due, func(a, b *series) int { return a.retryAt.Compare(b.retryAt) })
 	for _, one := range due[:min(len(due), atOnce-1-int(k.working.Load()))] {
 		one.running = true
 		k.working.Add(1)
-		attempts.Go(func() { inTurn(ctx, k.backingUp, func(turn *objects.Turn) { k.work(ctx, one, turn) }) })
+		r := result{series: one, triedFor: one.toDecide}
+		decides := one.needsDecision()
+		attempts.Go(func() { inTurn(ctx, k.backingUp, func(turn *objects.Turn) { k.work(ctx, r, decides, turn) }) })
 	}
 }
 
 // work makes an attempt, and passes its result to run.
-func (k *keeper) work(ctx context.Context, one *series, turn *objects.Turn) {
+func (k *keeper) work(ctx context.Context, r result, decides bool, turn *objects.Turn) {
 	leave := sync.OnceFunc(func() { k.working.Add(-1) })
-	shelves, err := k.attempt(ctx, one.cluster, func() {
+	r.shelves, r.err = k.attempt(ctx, r.series.cluster, decides, func() {
 		if turn.StepAside() {
 			leave()
 			wait.Wake(k.steppedAside)
@@ -185,7 +196,7 @@ func (k *keeper) work(ctx context.Context, one *series, turn *objects.Turn) {
 		return
 	}
 	select {
-	case k.results <- result{one, shelves, err}:
+	case k.results <- r:
 	case <-ctx.Done():
 	}
 }
@@ -193,8 +204,8 @@ func (k *keeper) work(ctx context.Context, one *series, turn *objects.Turn) {
 func (k *keeper) offline(one *series) bool { return one.cluster != "" && k.deps.Offline(one.cluster) }
 
 // attempt backs a cluster up to the destinations that answer and are due. If it wrote to all, the retries for a
-// failing destination would push the older backups out of the others.
-func (k *keeper) attempt(ctx context.Context, cluster string, slow func()) (shelves map[int]shelf, failed error) {
+// failing destination would push the older backups out of the others. With decides, all are due.
+func (k *keeper) attempt(ctx context.Context, cluster string, decides bool, slow func()) (shelves map[int]shelf, failed error) {
 	s, archive := k.subject.Load(), k.deps.Archive
 	shelves = map[int]shelf{}
 	list := func(i int) bool {
@@ -209,20 +220,22 @@ func (k *keeper) attempt(ctx context.Context, cluster string, slow func()) (shel
 	}
 	var due []Destination
 	// The backup after a restore removes none, because the user may want to try an older one next.
-	pruning := *s
-	pruning.Backup = nil
+	pruning := s.keepingAll()
 	for i, d := range archive.Destinations {
-		if list(i) && shelves[i].due(s, cluster) {
+		if list(i) && (decides || shelves[i].due(s, cluster)) {
 			due = append(due, d)
 			if shelves[i].lacksPeriod(s, cluster) {
-				pruning.Backup = s.Backup
+				pruning = s
 			}
 		}
 	}
 	if len(due) == 0 {
 		return shelves, failed
 	}
-	b, _, err := archive.backUp(ctx, &pruning, model.ObjectBackup{Cluster: cluster}, due, k.deps.export(s, cluster, slow))
+	b, _, err := archive.backUp(ctx, pruning, model.ObjectBackup{Cluster: cluster}, due, k.deps.export(s, cluster, slow))
+	if decides && len(b.destinations) > 0 {
+		_ = archive.keep(ctx, b, firstSuffix) // without the mark, latest is refused
+	}
 	for _, d := range b.destinations {
 		list(slices.Index(archive.Destinations, d))
 	}
@@ -242,6 +255,7 @@ func (k *keeper) finish(ctx context.Context, r result) {
 	switch {
 	case r.err == nil:
 		one.failures, one.failure = 0, nil
+		one.triedFor = r.triedFor
 	case model.CodeOf(r.err) != model.CodeThrottled:
 		pause = min(lookEvery<<min(one.failures, 20), k.subject.Load().interval()/attemptsPerInterval)
 		one.failures, one.failure = one.failures+1, r.err

@@ -2,6 +2,7 @@ package objectbackups
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -78,7 +79,7 @@ func (k *keeper) list(ctx context.Context, l listing) listing {
 		}
 		l.found[i] = byFolder
 		for folder, own := range byFolder {
-			if err := archive.mark(ctx, d, s, own); err != nil {
+			if err := errors.Join(archive.adoptLosses(ctx, s.Key, own), archive.mark(ctx, d, s, own)); err != nil {
 				archive.Logger.Warn("cannot mark a backup of objects, will retry", "destination", d.in(folder).String(), "err", err)
 				l.err = d.failure(err)
 				break

@@ -43,15 +43,16 @@ func (a *Archive) Request(ctx context.Context, s *Subject, cluster string, expor
 }
 
 // SaveReplaced backs up the objects that a restore has replaced, for the project that had them. One destination is enough.
-func (a *Archive) SaveReplaced(ctx context.Context, restore *storage.ObjectRestore, export Export) (model.ObjectBackup, error) {
+// The backup is a loss if it has own entries that the backup with the id heir lacks. With "", a person has given them up.
+func (a *Archive) SaveReplaced(ctx context.Context, restore *storage.ObjectRestore, heir string, export Export) (model.ObjectBackup, error) {
 	if err := a.Configured(); err != nil {
 		return model.ObjectBackup{}, err
 	}
-	s := &Subject{Owner: restore.Owner}
+	s := &Subject{Owner: restore.Owner, Units: []model.UnitStatus{{Cluster: restore.Cluster, Volume: &restore.Volume}}}
 	s.Key, s.Project, s.CreatedAt = restore.Deployment, restore.Project, &restore.Created
 	b, _, err := a.backUp(ctx, s, model.ObjectBackup{Cluster: restore.Cluster, Requested: true, Replaced: true}, a.Destinations, export)
 	if len(b.destinations) > 0 {
-		err = nil
+		err = a.decideReplaced(ctx, s, b, heir)
 	}
 	return b.ObjectBackup, err
 }
@@ -61,7 +62,7 @@ func (a *Archive) SaveReplaced(ctx context.Context, restore *storage.ObjectResto
 func (a *Archive) backUp(ctx context.Context, s *Subject, like model.ObjectBackup, to []Destination, export Export) (Backup, string, error) {
 	now := time.Now()
 	b := Backup{Owner: s.Owner, life: lifeOf(&s.Deployment), folder: s.folderOf(like.Cluster), ObjectBackup: like}
-	b.ID, b.CreatedAt, b.Project = newID(now), now.UTC().Truncate(time.Second), cmp.Or(s.Project, model.DefaultProject)
+	b.ID, b.CreatedAt, b.Project = a.ids.next(now), now.UTC().Truncate(time.Second), cmp.Or(s.Project, model.DefaultProject)
 	if b.Left {
 		b.leftWith = s.servedIn(b.Cluster)
 	}
@@ -75,7 +76,8 @@ func (a *Archive) fill(ctx context.Context, s *Subject, b Backup, to []Destinati
 	earlier := &base{archive: a, folder: b.folder}
 	own, sum, err := a.pack(ctx, &b, export, objects.Output{
 		Base: earlier.fetch, Spool: a.Spool, FellBack: func(why error) { fellBack = why }, LeftOut: func(left *objects.LeftOutError) { leftOut = left },
-		Reached: func(at objects.Position) { b.position = at },
+		Reached:  func(at objects.Position) { b.position = at },
+		OnVolume: func(id string) { b.marks = append(b.marks, b.ID+volumeMarkOf(id, s.unitIn(b.Cluster).Volume).suffix()) },
 	})
 	earlier.newest.close() // a destination on this disk may need its room
 	defer func() { earlier.end(own, len(b.destinations) > 0, failed) }()
@@ -87,6 +89,14 @@ func (a *Archive) fill(ctx context.Context, s *Subject, b Backup, to []Destinati
 	}
 	if b.position.Epoch != "" {
 		b.marks = append(b.marks, b.ID+positionSuffix)
+	}
+	var before []Backup
+	if !b.Replaced && !b.Merged && s.unitIn(b.Cluster).Volume != nil {
+		before, _ = a.List(ctx, s.Key, b.Cluster) // a destination that fails gets no backup either
+	}
+	// Once this backup is stored, the former volume's last one is no longer the newest.
+	if err := a.decideFormer(ctx, s, b, before, own.objects); err != nil {
+		return b, "", err
 	}
 	for _, d := range to {
 		pinned, err := a.store(ctx, d, b, own.file, sum, s.wentBack(b.Cluster))
@@ -104,6 +114,9 @@ func (a *Archive) fill(ctx context.Context, s *Subject, b Backup, to []Destinati
 			// Some stores allow no deletes, and expire files by their own rules.
 			a.Logger.Warn("old backups of objects were not removed", "destination", d.in(b.folder).String(), "err", err)
 		}
+	}
+	if len(b.destinations) > 0 && slices.ContainsFunc(before, func(old Backup) bool { return old.IsOpenLoss() }) {
+		a.closeMended(ctx, s, b, own.objects)
 	}
 	if warning != "" {
 		a.tell(ctx, s.Key, b.Cluster, model.EventWarning, model.ReasonObjectBackupPinned, warning)
@@ -151,6 +164,30 @@ func (a *Archive) note(ctx context.Context, d Destination, b Backup, suffix, tex
 	return a.put(ctx, d, b.folder, b.ID+suffix, int64(len(text)), strings.NewReader(text))
 }
 
+// keep writes marks that keep a backup from retention, or say what became of it.
+func (a *Archive) keep(ctx context.Context, b Backup, suffixes ...string) error {
+	return a.noteAtAny(ctx, b, "The name of this file says why retention keeps the backup.\n", suffixes...)
+}
+
+// noteAtAny is note for all destinations of a backup, and for several files in their order. One destination is enough.
+func (a *Archive) noteAtAny(ctx context.Context, b Backup, text string, suffixes ...string) (failed error) {
+	isStored := false
+	for _, d := range b.destinations {
+		var err error
+		for i := 0; err == nil && i < len(suffixes); i++ {
+			err = a.note(ctx, d, b, suffixes[i], text)
+		}
+		if err != nil {
+			failed = d.failure(err)
+		}
+		isStored = isStored || err == nil
+	}
+	if isStored {
+		return nil
+	}
+	return failed
+}
+
 // store uploads a backup, reads it back, and writes its receipt. The pins and marks precede the receipt, so that no
 // crash leaves a backup without them.
 func (a *Archive) store(ctx context.Context, d Destination, b Backup, file io.ReaderAt, sum string, wentBack time.Time) (pinned []Backup, _ error) {
@@ -173,6 +210,9 @@ func (a *Archive) store(ctx context.Context, d Destination, b Backup, file io.Re
 	if err == nil && b.position.Epoch != "" {
 		text, _ := json.Marshal(b.position) // it always encodes
 		err = note(b.ID+positionSuffix, string(text)+"\n")
+	}
+	if volume := b.volume(); err == nil && volume.id != "" {
+		err = note(b.ID+volume.suffix(), "The name of this file says which volume had the objects.\n")
 	}
 	if err == nil && b.kindName() != "" {
 		err = note(b.kindName(), "The name of this file says why the backup was made.\n")

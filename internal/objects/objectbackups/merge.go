@@ -209,6 +209,9 @@ func (m *merge) store(ctx context.Context, a *Archive, d *model.Deployment, reac
 		}
 	}
 	b.ID = fmt.Sprintf("%s%.3x", idPrefix(b.CreatedAt), sha256.Sum256(fmt.Append(nil, reached)))[:len(m.base.ID)]
+	if volume := m.base.volume(); volume.id != "" {
+		b.marks = []string{b.ID + volume.suffix()}
+	}
 	key, _, _ := strings.Cut(b.folder, "/")
 	if made, err := a.Find(ctx, key, b.folder, b.ObjectBackup); err == nil && !made.Damaged {
 		return made, nil

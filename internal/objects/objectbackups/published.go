@@ -12,6 +12,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 
 	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -85,6 +86,15 @@ func (a *Archive) ReadPublished(ctx context.Context, key string, p *storage.Publ
 // consume passes the export to use, and closes the file.
 func (s spooled) consume(use func(export io.Reader) error) error {
 	defer s.close()
+	return s.unpack(use)
+}
+
+// objects implements objectSource.
+func (s spooled) objects(visit func(model.Object) error) error {
+	return s.unpack(func(export io.Reader) error { return readExport(export, func(*objects.Header) {}, visit) })
+}
+
+func (s spooled) unpack(use func(export io.Reader) error) error {
 	export, err := gzip.NewReader(io.NewSectionReader(s.file, 0, s.size))
 	if err != nil {
 		return err

@@ -86,7 +86,7 @@ func (k *keeper) status(s *Subject) model.BackupStatus {
 	for _, one := range k.series {
 		sum.OverdueAt = earlier(sum.OverdueAt, one.deadline(s))
 		listed = listed || slices.ContainsFunc(one.shelves, func(f shelf) bool { return !f.listed.IsZero() })
-		if b := slices.MaxFunc(one.shelves, func(a, b shelf) int { return strings.Compare(a.newest.ID, b.newest.ID) }).newest; b.ID == "" {
+		if b := one.newest(); b.ID == "" {
 			sum.Missing++
 		} else {
 			sum.At, sum.Objects, sum.Size = earlier(sum.At, b.CreatedAt), sum.Objects+b.Objects, sum.Size+b.Size

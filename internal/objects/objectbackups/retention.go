@@ -143,7 +143,7 @@ func beforeRejections(found []Backup, life string) map[string]Backup {
 // of the same kind and deployment. Without a policy, it removes nothing. It spares a backup that is being restored,
 // and those of beforeRejections and basesOf.
 func (a *Archive) prune(ctx context.Context, d Destination, s *Subject, newest Backup) error {
-	if s.Backup == nil {
+	if s.Backup == nil || s.keepsAll {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, stallTimeout)

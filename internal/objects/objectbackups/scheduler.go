@@ -126,13 +126,16 @@ func (s *Scheduler) Lead(ctx context.Context) {
 	clear(s.keepers)
 }
 
-// These are in the stored events of Archive.Request, of Archive.Check, and of the end of a restore.
-var requestedMark, damagedMark, restoredMark = reasonMark(model.ReasonObjectsBackedUp), reasonMark(model.ReasonObjectBackupDamaged), reasonMark(model.ReasonRestoreDone)
-
-func reasonMark(reason string) []byte { return []byte(`"reason":"` + reason + `"`) }
+// fileReasons are those of the events that follow a change of the files by any node, or ask for a look at them.
+var fileReasons = []string{
+	model.ReasonObjectsBackedUp, model.ReasonObjectBackupDamaged, model.ReasonRestoreDone, model.ReasonVolumeHistoryEnded, model.ReasonLossClosed,
+	model.ReasonStartedEmpty,
+}
 
 func changesFiles(event []byte) bool {
-	return bytes.Contains(event, requestedMark) || bytes.Contains(event, damagedMark) || bytes.Contains(event, restoredMark)
+	_, rest, _ := bytes.Cut(event, []byte(`"reason":"`))
+	reason, _, _ := bytes.Cut(rest, []byte(`"`))
+	return slices.Contains(fileReasons, string(reason))
 }
 
 // follow starts, wakes and stops the keepers as the deployments change. It decodes no deployment.

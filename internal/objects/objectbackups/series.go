@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/oprc/oprc-pm/model"
@@ -26,6 +27,8 @@ type series struct {
 	// failures counts the failed attempts since the last success, and failure is the last one's cause.
 	failures int
 	failure  error
+	// toDecide is the unit's EmptiedAt if only a new backup can decide that, or 0. triedFor is its value at the last success.
+	toDecide, triedFor int64
 }
 
 // shelf sums up the backups of a series at one destination. The zero value has not been listed.
@@ -37,8 +40,11 @@ type shelf struct {
 	scheduled time.Time
 	// notBefore delays the first backup.
 	notBefore time.Time
-	// pinned is the id of the newest pinned backup, or "".
+	// pinned is the id of the newest pinned backup after the last loss, or "".
 	pinned string
+	// volume is volumeMark.id of newest. isOpen says that of each loss, by its id.
+	volume string
+	isOpen map[string]bool
 	// found is the listing. It is dropped when the keeper has compared it with the previous shelf.
 	found []Backup
 }
@@ -47,7 +53,12 @@ type shelf struct {
 func shelfOf(s *Subject, listed time.Time, found []Backup) shelf {
 	sum := shelf{listed: listed, found: found}
 	for _, b := range found {
-		if b.Pinned {
+		if b.Loss != nil {
+			if sum.isOpen == nil {
+				sum.isOpen = map[string]bool{}
+			}
+			sum.isOpen[b.ID], sum.pinned = b.IsOpenLoss(), "" // the loss explains why the earlier objects have vanished
+		} else if b.Pinned {
 			sum.pinned = b.ID
 		}
 		switch {
@@ -63,9 +74,10 @@ func shelfOf(s *Subject, listed time.Time, found []Backup) shelf {
 		case b.Damaged:
 			sum.scheduled = time.Time{} // a new one is due, unless a later one is there
 		case b.Requested:
-			sum.newest = b.ObjectBackup
+			sum.newest, sum.volume = b.ObjectBackup, b.volume().id
 		default:
 			sum.newest, sum.scheduled = b.ObjectBackup, b.CreatedAt
+			sum.volume = b.volume().id
 		}
 	}
 	return sum
@@ -119,3 +131,10 @@ func earlier(a, b time.Time) time.Time {
 }
 
 func (one *series) isRunning() bool { return one.running }
+
+func (one *series) needsDecision() bool { return one.toDecide != 0 && one.toDecide != one.triedFor }
+
+// newest returns the newest backup at any destination. It is empty if there is none.
+func (one *series) newest() model.ObjectBackup {
+	return slices.MaxFunc(one.shelves, func(a, b shelf) int { return strings.Compare(a.newest.ID, b.newest.ID) }).newest
+}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/oprc/oprc-pm/crm/rollout"
+	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -20,7 +21,9 @@ type Subject struct {
 	// Owner identifies its project, see OwnerOf.
 	Owner string
 
-	// Only the leader reads the rest. rejected has the numbers of the rejected revisions in history.
+	// Only the leader reads the rest. keepsAll means that a new backup removes no old one.
+	keepsAll bool
+	// rejected has the numbers of the rejected revisions in history.
 	history  rollout.History
 	rejected []uint64
 	// restored has the last restore of each cluster that serves the restored objects.
@@ -38,6 +41,18 @@ func OwnerOf(r storage.Reader, project string) (string, error) {
 		return "", err
 	}
 	return project + "@" + p.CreatedAt.UTC().Format("20060102T150405.000000Z"), nil
+}
+
+// keepingAll returns a copy of the subject whose backups remove no old one.
+func (s *Subject) keepingAll() *Subject {
+	keeping := *s
+	keeping.keepsAll = true
+	return &keeping
+}
+
+// unitIn returns the unit that serves in a cluster, or the zero value.
+func (s *Subject) unitIn(cluster string) model.UnitStatus {
+	return grids.ServingUnits(grids.UnitsToBackUp(s.Units, cluster))[cluster]
 }
 
 // subject is readSubject on this node's copy of the state.

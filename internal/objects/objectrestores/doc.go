@@ -5,6 +5,8 @@
 //  2. Switching: that claim becomes the live one, and the unit's data grid moves there.
 //  3. Saving: an isolated data grid reads the replaced claim into a backup (save.go).
 //
+// A mend has a further step before and after those, and may need no other (mend.go, wishes.go).
+//
 // What it promises: no caller sees a part of a backup. A restore never fills again after its switch. A claim with
 // replaced objects is deleted only by a later restore, and only once a backup has them. Each
 // step is recorded before it begins and may be repeated, so any leader can go on.

@@ -58,10 +58,15 @@ func (f *facts) ending() string {
 		return "the deployment was deleted"
 	case f.presentRestored != f.Restored:
 		return "the control plane was restored from a backup"
-	case !slices.ContainsFunc(f.units, func(u model.UnitStatus) bool { return u.Phase != model.UnitDeleting }):
+	case !slices.ContainsFunc(f.units, f.stays):
 		return "the deployment has left the cluster"
 	}
 	return ""
+}
+
+// stays reports whether the restore can go on with a unit. A mend can also wait for its successor.
+func (f *facts) stays(u model.UnitStatus) bool {
+	return u.Phase != model.UnitDeleting || f.Step == model.RestoreMending && u.Successor != ""
 }
 
 // objection returns why the restore must not switch, or "".

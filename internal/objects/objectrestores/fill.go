@@ -30,8 +30,11 @@ type filling struct {
 	digest    objects.Digest
 	// spools means that some objects reach the files only when the data grid's pod starts anew.
 	spools bool
-	// isCompared means that a later process has returned the same objects.
+	// isCleared means that the claim which was in the way is saved, or was given up.
+	isCleared bool
+	// isCompared means that a later process has returned the same objects, from the volume with volumeID.
 	isCompared bool
+	volumeID   string
 	spoilt     int
 }
 
@@ -122,18 +125,28 @@ type unsavedError struct {
 
 func (e unsavedError) Unwrap() error { return e.error }
 
-// clearName saves the objects on a claim that is about to be deleted, if the restore that replaced them could not.
-// Only a person may give them up.
+// clearName saves the objects on a claim that is about to be deleted. It does that even if an earlier restore has, because
+// a missing disk may have returned under that claim. Only a person may give up objects that were never saved.
 func (w *worker) clearName(ctx context.Context, f *facts, site *kube.Restoration) error {
 	old, err := site.Replaced(ctx, f.Claim)
-	if err != nil || old == nil || old.SavedAs != "" {
+	if err != nil || old == nil || w.filling.isCleared {
 		w.saved = ""
 		return err
 	}
-	if err := w.save(ctx, f, site, f.Claim); err != nil {
-		return unsavedError{err, fmt.Sprintf("no backup has the objects on claim %[1]s; to go on without them, run kubectl -n %[2]s delete pvc %[1]s", f.Claim, site.Namespace())}
+	heir := old.SavedAs
+	if heir == "" && f.Previous.OfLoss {
+		heir = f.Previous.Backup
 	}
-	w.saved = ""
+	w.unreadableSince = cmp.Or(w.unreadableSince, time.Now())
+	kubectl := fmt.Sprintf("kubectl -n %s delete pvc %s", site.Namespace(), f.Claim)
+	switch err := w.save(ctx, f, site, f.Claim, heir); {
+	case err == nil:
+	case old.SavedAs == "":
+		return unsavedError{err, fmt.Sprintf("no backup has the objects on claim %s; to go on without them, run %s", f.Claim, kubectl)}
+	case time.Since(w.unreadableSince) < patienceForDisk:
+		return unsavedError{err, fmt.Sprintf("claim %s was saved before, so the restore goes on after ten minutes, or after %s", f.Claim, kubectl)}
+	}
+	w.saved, w.filling.isCleared = "", true
 	return nil
 }
 
@@ -183,6 +196,7 @@ func (w *worker) compare(ctx context.Context, g *grids.Map) error {
 	if err != nil {
 		return err
 	}
+	w.filling.volumeID = g.VolumeID()
 	if w.filling.isCompared = found == w.filling.digest; !w.filling.isCompared {
 		return &model.Error{Code: model.CodeConflict, Message: "the objects on the new claim differ from the backup after a restart", Err: objects.ErrNotWritten}
 	}

@@ -114,34 +114,46 @@ func (w *worker) report(ctx context.Context, began *facts) (goesOn bool) {
 	return true
 }
 
-// record moves the restore from the step that an attempt began with to the next one.
-func (w *worker) record(ctx context.Context, began *facts, step model.RestoreStep, message string) error {
+// advance changes the record, if that still has the step that an attempt began with. change returns the events.
+func (w *worker) advance(ctx context.Context, began *facts, change func(now *facts, next *storage.ObjectRestore) ([]model.Event, error)) error {
 	f, err := w.read(ctx, storage.ReadOptions{Consistency: storage.Stale})
 	if err != nil || f.ID != w.id || f.Step != began.Step {
 		return err // a user has canceled it meanwhile
 	}
 	next := f.ObjectRestore
-	records.Enter(&next, step, message)
-	var events []model.Event
-	switch step {
-	case model.RestoreSaving:
-		next.SwitchedAt = time.Now().UTC()
-		if f.presentRestored != f.Restored {
-			// The switch may be long ago, and the backups since then must stay the latest.
-			next.SwitchedAt = f.RequestedAt
-		}
-		events = append(events, records.EventOf(&next, model.EventNormal, model.ReasonRestoreSwitched, "the data grid moves to claim "+f.Claim+", which has the objects of backup "+f.Backup.ID))
-	case model.RestoreDone:
-		kind := model.EventNormal
-		if next.SavedAs = w.saved; w.saved == "" {
-			kind = model.EventWarning
-		}
-		events = append(events, records.EventOf(&next, kind, model.ReasonRestoreDone, "backup "+f.Backup.ID+" is restored; "+message))
-	case model.RestoreCanceled:
-		events = append(events, records.EventOf(&next, model.EventWarning, model.ReasonRestoreCanceled, "the restore of backup "+f.Backup.ID+" was canceled: "+cmp.Or(message, f.Message)))
-	default:
+	events, err := change(&f, &next)
+	if err != nil {
+		return err
 	}
 	return w.store(ctx, &f.ObjectRestore, next, events...)
+}
+
+// record moves the restore to its next step.
+func (w *worker) record(ctx context.Context, began *facts, step model.RestoreStep, message string) error {
+	return w.advance(ctx, began, func(f *facts, next *storage.ObjectRestore) (events []model.Event, _ error) {
+		records.Enter(next, step, message)
+		switch step {
+		case model.RestoreSwitching:
+			next.VolumeID = w.filling.volumeID
+		case model.RestoreSaving:
+			next.SwitchedAt = time.Now().UTC()
+			if f.presentRestored != f.Restored {
+				// The switch may be long ago, and the backups since then must stay the latest.
+				next.SwitchedAt = f.RequestedAt
+			}
+			events = append(events, records.EventOf(next, model.EventNormal, model.ReasonRestoreSwitched, "the data grid moves to claim "+f.Claim+", which has the objects of backup "+f.Backup.ID))
+		case model.RestoreDone, model.RestoreMending:
+			kind := model.EventNormal
+			if next.SavedAs = w.saved; w.saved == "" {
+				kind = model.EventWarning
+			}
+			events = append(events, records.EventOf(next, kind, model.ReasonRestoreDone, "backup "+f.Backup.ID+" is restored; "+message))
+		case model.RestoreCanceled:
+			events = append(events, records.CanceledEvent(next, cmp.Or(message, f.Message)))
+		default:
+		}
+		return events, nil
+	})
 }
 
 func (w *worker) store(ctx context.Context, old *storage.ObjectRestore, next storage.ObjectRestore, events ...model.Event) error {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/crm/sites"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
@@ -25,6 +26,7 @@ const (
 // Clusters is the part of relay.Relay that a Restorer uses.
 type Clusters interface {
 	Restoration(cluster string, target kube.RestoreTarget) (*kube.Restoration, error)
+	ClaimsForRestore(ctx context.Context, unit model.UnitStatus) (model.RestoreClaims, error)
 }
 
 // Restorer carries out the restores that users have requested, while its node leads. All fields are required.
@@ -57,6 +59,7 @@ func (r *Restorer) Lead(ctx context.Context, term uint64) {
 		case <-tick.C:
 			r.removeOrphans(ctx, term)
 		}
+		r.grantWishes(ctx, term)
 		for _, record := range r.records(ctx, false) {
 			place := [2]string{record.Deployment, record.Cluster}
 			if _, runs := running.LoadOrStore(place, true); runs {
@@ -72,7 +75,8 @@ func (r *Restorer) Lead(ctx context.Context, term uint64) {
 	}
 }
 
-var requestedMark = []byte(`"reason":"` + model.ReasonRestoreRequested + `"`)
+// These are in the events of a request, and of an agent that may have brought a wish.
+var requestedMark, admittedMark = []byte(`"reason":"` + model.ReasonRestoreRequested + `"`), []byte(`"reason":"` + sites.EventConnected + `"`)
 
 // followRequests signals wake whenever there may be a new request, which stores an event.
 func (r *Restorer) followRequests(ctx context.Context, wake chan struct{}) {
@@ -85,7 +89,7 @@ func (r *Restorer) followRequests(ctx context.Context, wake chan struct{}) {
 			var changes []storage.Event
 			changes, _, err = watcher.Next(ctx)
 			for _, c := range changes {
-				if bytes.Contains(c.Document, requestedMark) {
+				if bytes.Contains(c.Document, requestedMark) || bytes.Contains(c.Document, admittedMark) {
 					wait.Wake(wake)
 				}
 			}
@@ -96,7 +100,7 @@ func (r *Restorer) followRequests(ctx context.Context, wake chan struct{}) {
 
 // records returns the records of all deployments, or none if they can't be read now.
 func (r *Restorer) records(ctx context.Context, withEnded bool) (all []storage.ObjectRestore) {
-	if _, err := r.Archive.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) (err error) {
+	if err := r.view(ctx, func(reader storage.Reader) (err error) {
 		all, err = storage.ObjectRestores(reader, "", withEnded)
 		return err
 	}); err != nil && ctx.Err() == nil {
@@ -109,7 +113,7 @@ func (r *Restorer) records(ctx context.Context, withEnded bool) (all []storage.O
 func (r *Restorer) removeOrphans(ctx context.Context, term uint64) {
 	for _, record := range r.records(ctx, true) {
 		isOrphan := false
-		_, err := r.Archive.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) error {
+		err := r.view(ctx, func(reader storage.Reader) error {
 			for _, key := range [][]byte{storage.DeploymentKey(record.Deployment), storage.ClusterKey(record.Cluster)} {
 				document, err := reader.Get(key)
 				if isOrphan = isOrphan || document == nil; err != nil {
@@ -124,10 +128,16 @@ func (r *Restorer) removeOrphans(ctx context.Context, term uint64) {
 	}
 }
 
+// view reads this node's copy of the state.
+func (r *Restorer) view(ctx context.Context, read func(storage.Reader) error) error {
+	_, err := r.Archive.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, read)
+	return err
+}
+
 // storeTimeout limits a call to the store.
 const storeTimeout = 10 * time.Second
 
-func (r *Restorer) apply(ctx context.Context, term uint64, command storage.PutObjectRestore) error {
+func (r *Restorer) apply(ctx context.Context, term uint64, command storage.Command) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	_, err := r.Archive.Store.Apply(ctx, storage.Request{Command: command, LeaderTerm: term})

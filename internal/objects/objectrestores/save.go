@@ -31,13 +31,20 @@ func (w *worker) finish(ctx context.Context, f *facts, site *kube.Restoration) e
 	case f.ending() != "" && w.saved == "":
 		message = notSaved(f, f.ending())
 	default:
-		if err = w.save(ctx, f, site, claim); !w.isUnreadable(f, err) {
+		heir := ""
+		if f.RestoresLoss() {
+			heir = f.Backup.ID
+		}
+		if err = w.save(ctx, f, site, claim, heir); !w.isUnreadable(f, err) {
 			return err // the next attempt finds the backup on the claim
 		}
 		message = notSaved(f, "they can't be read ("+w.explain(err)+")")
 	}
 	if err := site.Close(ctx); err != nil && !errors.Is(err, kube.ErrNotYet) {
 		return err
+	}
+	if f.Mends && f.ending() == "" {
+		return w.record(ctx, f, model.RestoreMending, message)
 	}
 	return w.record(ctx, f, model.RestoreDone, message)
 }
@@ -61,25 +68,25 @@ func (w *worker) isUnreadable(f *facts, err error) bool {
 	return !w.unreadableSince.IsZero() && time.Since(w.unreadableSince) >= patienceForDisk
 }
 
-// save backs up the objects on a replaced claim, and notes the backup on the claim.
-func (w *worker) save(ctx context.Context, f *facts, site *kube.Restoration, claim string) error {
+// save backs up the objects on a replaced claim, and notes the backup on the claim. heir is that of Archive.SaveReplaced.
+func (w *worker) save(ctx context.Context, f *facts, site *kube.Restoration, claim, heir string) error {
 	if w.saved == "" {
 		grid, err := site.Open(ctx, claim, false)
 		if err != nil {
 			return err
 		}
-		if err := w.transfer(ctx, grid, "saving the replaced objects from claim "+claim, func(g *grids.Map) error { return w.backUp(ctx, f, g) }); err != nil {
+		if err := w.transfer(ctx, grid, "saving the replaced objects from claim "+claim, func(g *grids.Map) error { return w.backUp(ctx, f, g, heir) }); err != nil {
 			return err
 		}
 	}
 	return site.MarkSaved(ctx, claim, w.saved)
 }
 
-func (w *worker) backUp(ctx context.Context, f *facts, g *grids.Map) error {
+func (w *worker) backUp(ctx context.Context, f *facts, g *grids.Map, heir string) error {
 	if w.transferPause == 0 { // a large backup compares for a minute before its first object; a repeated one only repeats that
 		ctx = wait.OnProgress(ctx, w.progress.move)
 	}
-	b, err := w.Archive.SaveReplaced(ctx, &f.ObjectRestore, func(ctx context.Context, to objects.Output) (int, error) {
+	b, err := w.Archive.SaveReplaced(ctx, &f.ObjectRestore, heir, func(ctx context.Context, to objects.Output) (int, error) {
 		to.Slow = w.stepAside()
 		to.LeftOut = nil // the next restore deletes a claim that counts as saved
 		return g.ExportAll(ctx, to, func() error { w.progress.add(1); return nil })

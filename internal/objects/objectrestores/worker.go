@@ -42,6 +42,7 @@ type worker struct {
 	transferPause time.Duration
 	hasMoved      bool
 	filling       filling
+	mending       mending
 	// saved is a backup of replaced objects that their claim does not name yet. unreadableSince is when the
 	// attempts to read them began to fail.
 	saved           string
@@ -62,6 +63,7 @@ func (w *worker) run(ctx context.Context) {
 		}
 		if f.Step != step {
 			step, w.transferPause = f.Step, 0
+			w.mending, w.unreadableSince = mending{}, time.Time{}
 			w.progress.begin()
 		}
 		w.attempt(ctx, &f)
@@ -119,6 +121,8 @@ func (w *worker) attempt(ctx context.Context, f *facts) {
 // take works on the recorded step until it has recorded the next one, or returns why it can't.
 func (w *worker) take(ctx context.Context, f *facts) error {
 	switch objection := f.objection(); {
+	case f.Step == model.RestoreMending && f.ending() != "":
+		return w.record(ctx, f, model.RestoreCanceled, f.ending())
 	case !f.hasCluster && !f.SwitchedAt.IsZero():
 		return w.record(ctx, f, model.RestoreDone, "the replaced objects were not saved, because the cluster was deleted")
 	case !f.hasCluster:
@@ -129,6 +133,8 @@ func (w *worker) take(ctx context.Context, f *facts) error {
 		w.endTurn()
 		w.unreadableSince = time.Time{}
 		return errOffline
+	case f.Step == model.RestoreMending:
+		return w.mend(ctx, f)
 	}
 	unit := model.DeploymentUnit{ID: f.Unit, DeploymentKey: w.key, PackageName: f.deployment.PackageName, ClassKey: f.deployment.ClassKey, Volume: &f.Volume}
 	if f.Step == model.RestoreSaving {

@@ -70,7 +70,10 @@ func (r *run) tend(ctx context.Context, s *State, at *site, errands map[errandKe
 			next = cmp.Or(next, e)
 		}
 		trouble := model.DeliveryTrouble{Publication: p.Name, Message: cmp.Or(e.failure, message), Failed: e.failure != "", Stuck: time.Since(e.progressAt) >= stuckAfter}
-		if !worst.Stuck && (trouble.Stuck || trouble.Failed) {
+		if at.stuckRestore != "" {
+			trouble.Message, trouble.BehindRestore = at.stuckRestore, true
+		}
+		if !worst.Stuck && (trouble.Stuck || trouble.Failed || trouble.BehindRestore) {
 			worst = trouble
 		}
 	}

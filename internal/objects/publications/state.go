@@ -46,6 +46,8 @@ type site struct {
 	// ledger is empty if the unit's record may describe another volume than the one that serves.
 	ledger                 guarded.Ledger
 	isOffline, isRestoring bool
+	// stuckRestore is the message of a restore that holds the deliveries and is stuck, or "".
+	stuckRestore string
 	// importEnd is from storage.Publications.Imports, see imports.go.
 	importEnd int64
 }
@@ -81,11 +83,17 @@ func (at *site) read(r storage.Reader, key string) error {
 	}
 	var health model.ClusterHealth
 	restore, err := storage.ReadObjectRestore(r, key, at.Cluster)
-	err = cmp.Or(err, decode(r, storage.ClusterKey(at.Cluster), &cluster), decode(r, storage.ClusterHealthKey(at.Cluster), &health))
+	wishes, unread := storage.WishesAt(r, at.Cluster)
+	err = cmp.Or(err, unread, decode(r, storage.ClusterKey(at.Cluster), &cluster), decode(r, storage.ClusterHealthKey(at.Cluster), &health))
 	at.labels, at.isOffline = cluster.Labels, !plan.Reachable(health)
-	hasSwitched := restore.Step == model.RestoreSaving || restore.Step == model.RestoreDone && time.Since(restore.EndedAt) < switchNotice
+	hasSwitched := !restore.SwitchedAt.IsZero() && (!restore.Step.HasEnded() || time.Since(restore.EndedAt) < switchNotice)
 	isMoving := restore.Step == model.RestoreSwitching || hasSwitched && at.Volume != nil && at.LiveClaim() != restore.Claim
-	at.isRestoring = isMoving || restore.Step == model.RestoreFilling
+	// A checkout without prices sells nothing, so a new machine begins no history of its own.
+	isWished := slices.Contains(wishes, key) || restore.Wish != 0 && restore.Step == model.RestoreMending && !hasSwitched
+	at.isRestoring = isMoving || isWished || restore.Step == model.RestoreFilling
+	if restore.Stuck && restore.MayBeCanceled() && at.isRestoring {
+		at.stuckRestore = restore.Message
+	}
 	if !isMoving && at.Verification.State != model.Unverified {
 		at.ledger = guarded.ParseLedger(at.Disk.Published)
 	}

@@ -17,7 +17,8 @@ import (
 func TestWhenAMarkCounts(t *testing.T) {
 	t.Parallel()
 	done := func(claim string, ago time.Duration) model.ObjectRestore {
-		return model.ObjectRestore{Step: model.RestoreDone, RestoreClaims: model.RestoreClaims{Claim: claim}, EndedAt: time.Now().Add(-ago)}
+		at := time.Now().Add(-ago)
+		return model.ObjectRestore{Step: model.RestoreDone, RestoreClaims: model.RestoreClaims{Claim: claim}, SwitchedAt: at, EndedAt: at}
 	}
 	for name, c := range map[string]struct {
 		restore model.ObjectRestore
@@ -29,6 +30,7 @@ func TestWhenAMarkCounts(t *testing.T) {
 		"the record lacks the switch": {restore: done("c-b", 0), want: model.DeliveryRestoring},
 		"the record has the switch":   {restore: done("c", 0)},
 		"the site was replaced later": {restore: done("c-b", time.Hour)},
+		"a mend has only imported":    {restore: model.ObjectRestore{Step: model.RestoreDone, EndedAt: time.Now()}},
 		"other partitions":            {change: func(at *site, _ *storage.Publication) { at.Volume.Partitions++ }, want: model.DeliveryUnderway},
 		"etcd has lost a version":     {change: func(_ *site, p *storage.Publication) { p.Stamp-- }, want: model.DeliverySuspended},
 	} {

@@ -37,6 +37,7 @@ var NeverEmpty = map[string][]string{
 	"service-account": nil, "storage": nil, "to": nil, "crm-url": {"agent", "clusters"}, "modules-addr": nil, "modules-dir": nil, "public-url": nil,
 	"image":      {"clusters"},
 	"id":         {"objects"},
+	"dismiss":    {"objects"},
 	"collection": {"objects"},
 	"prefix":     {"objects export", "objects import"},
 	"dir":        {"tls"},

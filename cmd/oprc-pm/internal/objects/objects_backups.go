@@ -39,6 +39,9 @@ rotate among themselves, and only if the deployment has that field.
 If a backup has under half of the objects of an earlier one,
 the earlier one is pinned: it stays until an admin removes the pin.
 
+A backup with LOST has objects of a former volume that its site lacks. objects restore
+--from-backup lost brings them back. --dismiss gives them up, and keeps the backup.
+
 A backup is no snapshot while writers run: each object is read at another time.
 
 ` + many.Help
@@ -47,21 +50,27 @@ A backup is no snapshot while writers run: each object is read at another time.
 const listedClusters = 10
 
 func (p commands) objectsBackupsCommand() *cobra.Command {
-	var output string
+	var output, dismissed string
 	var now bool
 	var choice many.Choice
 	cmd := p.objectsFlags(&choice.Cluster, &cobra.Command{
-		Use:   "backups DEPLOYMENT [--now]",
+		Use:   "backups DEPLOYMENT [--now | --dismiss ID]",
 		Short: "List the backups of a deployment's objects, or make one",
 		Long:  backupsHelp,
 		Example: `  oprc-pm objects backups cart
   oprc-pm objects backups till --cluster shop-1 --now
   oprc-pm objects backups till -l region=north --now
+  oprc-pm objects backups till --dismiss 20270102T140500Z-0f3a91c2
   oprc-pm objects restore till --cluster shop-1 --from-backup latest`,
 		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if dismissed != "" && (now || choice.IsMany()) {
+				return cli.Usagef("--dismiss names one backup, and takes neither --now nor many clusters")
+			}
 			return p.WithClient(func(c *client.Client) error {
 				switch {
+				case dismissed != "":
+					return p.dismissLoss(cmd.Context(), c, args[0], choice.Cluster, dismissed, output)
 				case !now:
 					return p.listBackups(cmd.Context(), c, args[0], output, &choice)
 				case choice.IsMany():
@@ -76,6 +85,7 @@ func (p commands) objectsBackupsCommand() *cobra.Command {
 		},
 	})
 	cmd.Flags().BoolVar(&now, "now", false, "make a backup, and wait until it was read back")
+	cmd.Flags().StringVar(&dismissed, "dismiss", "", "close the loss in the backup with this `ID`, although its site lacks some of those objects")
 	choice.Flags(cmd)
 	p.OutputFlag(cmd, &output)
 	return cmd
@@ -141,6 +151,9 @@ func (p commands) listBackups(ctx context.Context, c *client.Client, key, output
 	} else if d.Key != "" && d.Backup == nil {
 		warnings = append(warnings, "no backups are scheduled; to have them made, add backup: {interval: 24h} to the deployment")
 	}
+	if state := d.ObjectsKept(); state.Status == model.ConditionFalse {
+		warnings = append(warnings, state.Message)
+	}
 	for _, text := range append(warnings, slowBackups(ctx, c, key, backups)...) {
 		p.Warn("deployment/"+key, text)
 	}
@@ -197,6 +210,9 @@ func backupColumns(all []model.ObjectBackup) []show.Column[model.ObjectBackup] {
 			kind := sitetext.BackupKind(b)
 			if b.Pinned {
 				kind += ", pinned"
+			}
+			if b.IsOpenLoss() {
+				kind += ", LOST"
 			}
 			if b.Damaged {
 				kind += ", DAMAGED"

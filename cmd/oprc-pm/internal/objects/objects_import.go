@@ -171,6 +171,9 @@ func (p commands) importFile(ctx context.Context, c *client.Client, im *objectIm
 	}
 	p.Printf("%s: %s written, %d unchanged (in %s)\n", target, model.Counted(im.tally.written, "object"), im.tally.unchanged,
 		p.Now().Sub(begun).Round(10*time.Millisecond))
+	if im.backup != "" {
+		p.closeImported(ctx, c, im)
+	}
 	return im.tally.failures("imported")
 }
 

@@ -31,6 +31,10 @@ The command shows what it will replace, and asks. The leader then takes three st
 
 ` + backupNamesHelp + `
 
+After a lost disk, use --from-backup lost. It replaces nothing that the site has written. It brings
+back the objects of each former volume, and leaves a site without a loss alone. If an entry has
+two values, the site keeps its own, and the command names the entry and exits with 1.
+
 To undo a restore, restore the backup of step 3. Until the switch, --cancel ends a restore.
 After the switch, it only gives up a step 3 that is stuck; the replaced claim then stays.
 
@@ -66,7 +70,8 @@ func (p commands) objectsRestoreCommand() *cobra.Command {
 		Use:   "restore DEPLOYMENT... [--from-backup ID | --cancel]",
 		Short: "Replace the objects on a volume with those of a backup",
 		Long:  restoreHelp,
-		Example: `  oprc-pm rollout undo till --wait
+		Example: `  oprc-pm objects restore till --cluster shop-1 --from-backup lost
+  oprc-pm rollout undo till --wait
   oprc-pm objects restore till --cluster shop-1 --from-backup before-7
   oprc-pm objects restore till --cluster shop-1,shop-2 --from-backup before-7 --yes
   oprc-pm objects restore till --cluster shop-1 --from-backup "2027-01-02 14:05"
@@ -129,7 +134,7 @@ func (p commands) restoreObjects(ctx context.Context, c *client.Client, o object
 	case err != nil:
 		return err
 	}
-	return p.PrintReport(o.output, r, func() { p.printRestored(r) })
+	return errors.Join(p.PrintReport(o.output, r, func() { p.printRestored(r) }), openLosses(ctx, c, r))
 }
 
 // awaitRestore follows a restore until the class serves its objects. A cancellation is an error unless it is wanted.
@@ -138,7 +143,9 @@ func (p commands) awaitRestore(ctx context.Context, c *client.Client, r model.Ob
 	r, err := p.followRestore(ctx, c, r, o.label(r.Deployment))
 	switch {
 	case err != nil:
-	case r.Step == model.RestoreDone && isFresh:
+	case r.Mends && r.Step == model.RestoreCanceled && !o.cancel:
+		err = fmt.Errorf("the mend in %s was canceled: %s", cli.Cell(r.Cluster), cli.Cell(r.Message))
+	case r.Step == model.RestoreDone && isFresh && !r.Mends:
 		err = p.awaitNewClaim(ctx, c, r)
 	case r.Step == model.RestoreCanceled && !o.cancel:
 		err = fmt.Errorf("the restore in %s was canceled, and no object has changed: %s", cli.Cell(r.Cluster), cli.Cell(r.Message))
@@ -163,24 +170,34 @@ func (p commands) requestRestore(ctx context.Context, c *client.Client, o object
 	for _, text := range warnings {
 		p.Warn("deployment/"+o.keys[0], text)
 	}
+	if r.Step.HasEnded() { // the site has no loss
+		return r, nil
+	}
 	p.Errorf("%s", restorePreview(r, p.Now()))
 	if !o.yes {
 		if err := p.Confirm("nothing was restored"); err != nil {
 			return r, err
 		}
 	}
-	// The id names the backup that was shown, even if a newer one is the latest by now.
-	r, _, err = c.RestoreObjects(ctx, o.keys[0], r.Cluster, r.Backup.ID, false)
+	return requestShown(ctx, c, r)
+}
+
+// requestShown requests the restore of a preview. The id names its backup, even if a newer one is the latest by now.
+func requestShown(ctx context.Context, c *client.Client, shown model.ObjectRestore) (model.ObjectRestore, error) {
+	r, _, err := c.RestoreObjects(ctx, shown.Deployment, shown.Cluster, cmp.Or(shown.Backup.ID, model.LostBackup), false)
 	return r, err
 }
 
 func restorePreview(r model.ObjectRestore, now time.Time) string {
+	if r.Mends {
+		return mendPreview(r)
+	}
 	var text strings.Builder
 	b, claim := r.Backup, cli.Cell(r.Claim)
 	fmt.Fprintf(&text, "This replaces all objects of deployment/%s in %s with backup %s\n(%s, %s, made %s ago).\n",
 		r.Deployment, cli.Cell(r.Cluster), cli.Cell(b.ID), sitetext.BackupKind(b), model.Counted(b.Objects, "object"), cli.Age(now, &b.CreatedAt))
 	if b.Merged {
-		fmt.Fprintf(&text, "  Its last change was collected at %s.\n", b.CreatedAt.Local().Format("2006-01-02 15:04:05 MST"))
+		fmt.Fprintf(&text, "  Its last change was collected at %s.\n", localTime(b.CreatedAt))
 	}
 	if r.Replaces == "" {
 		text.WriteString("  The present claim is gone or is being deleted, so its objects can't be saved.\n")
@@ -190,7 +207,7 @@ func restorePreview(r model.ObjectRestore, now time.Time) string {
 	switch old := r.Deletes; {
 	case old == nil:
 	case old.SavedAs != "":
-		fmt.Fprintf(&text, "  It deletes claim %s, which an earlier restore replaced. Its objects are in backup %s.\n", claim, cli.Cell(old.SavedAs))
+		fmt.Fprintf(&text, "  It deletes claim %s, which an earlier restore replaced. Its objects are in backup %s, and are saved again.\n", claim, cli.Cell(old.SavedAs))
 	default:
 		fmt.Fprintf(&text, "  It backs up claim %s, which an earlier restore replaced, and then deletes it.\n", claim)
 	}
@@ -242,6 +259,7 @@ func (p commands) followRestore(ctx context.Context, c *client.Client, r model.O
 
 func stepLine(r model.ObjectRestore) string {
 	line := cmp.Or(map[model.RestoreStep]string{
+		model.RestoreMending:   sitetext.RestoreState(model.ObjectRestore{Step: r.Step, Message: r.Message}),
 		model.RestoreFilling:   "step 1 of 3: filling claim " + r.Claim + ", while the class serves",
 		model.RestoreSwitching: "step 2 of 3: switching to the new claim",
 		model.RestoreSaving:    "step 3 of 3: switched; saving the replaced objects",
@@ -270,6 +288,10 @@ func (p commands) awaitNewClaim(ctx context.Context, c *client.Client, r model.O
 }
 
 func (p commands) printRestored(r model.ObjectRestore) {
+	if r.Mends {
+		p.printMended(r)
+		return
+	}
 	if r.Step == model.RestoreCanceled {
 		p.Printf("deployment/%s: the restore in %s is canceled, and no object has changed\n", r.Deployment, cli.Cell(r.Cluster))
 		return

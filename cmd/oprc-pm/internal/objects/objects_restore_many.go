@@ -99,6 +99,7 @@ func (p commands) awaitRestores(ctx context.Context, c *client.Client, o objectR
 		r, err := p.awaitRestore(ctx, c, restores[i], o)
 		if restores[i] = r; err == nil {
 			p.PrintText(o.output, func() { p.printRestored(r) })
+			err = openLosses(ctx, c, r)
 		}
 		failures = errors.Join(failures, o.blame(r.Deployment, err))
 	}
@@ -107,9 +108,16 @@ func (p commands) awaitRestores(ctx context.Context, c *client.Client, o objectR
 
 // requestRestores checks all restores, shows what they would do, asks once, and requests them.
 func (p commands) requestRestores(ctx context.Context, c *client.Client, o objectRestore, g *many.Group, restores *restoreSet) error {
+	if o.backup == model.LostBackup {
+		keepOfflineLosses(ctx, c, g)
+	}
 	var previews restoreSet
 	g.Each(ctx, restoresAtOnce, func(env *cli.Env, cluster string) error {
 		checked, err := commands{env}.checkRestores(ctx, c, o, cluster, g.KeysIn(cluster))
+		checked = slices.DeleteFunc(checked, func(r model.ObjectRestore) bool { return r.ID == "" && r.Step.HasEnded() })
+		if err == nil && len(checked) == 0 { // it has no loss
+			return many.ErrNotDue
+		}
 		if err == nil {
 			previews.set(cluster, checked)
 		}
@@ -118,7 +126,11 @@ func (p commands) requestRestores(ctx context.Context, c *client.Client, o objec
 	if len(g.Clusters) == 0 || ctx.Err() != nil {
 		return ctx.Err() // otherwise the group's result says why
 	}
-	p.previewRestores(o, g, previews.all())
+	if o.backup == model.LostBackup {
+		p.previewMends(g, previews.all())
+	} else {
+		p.previewRestores(o, g, previews.all())
+	}
 	if !o.yes {
 		if err := p.Confirm("nothing was restored"); err != nil {
 			return err
@@ -155,7 +167,7 @@ func beginRestores(ctx context.Context, c *client.Client, o objectRestore, previ
 	for _, shown := range previews {
 		r := shown
 		if r.ID == "" { // otherwise it runs already
-			r, _, err = c.RestoreObjects(ctx, shown.Deployment, shown.Cluster, shown.Backup.ID, false)
+			r, err = requestShown(ctx, c, shown)
 		}
 		if err != nil && len(begun) > 0 {
 			err = fmt.Errorf("%w\nthe restore of %s has begun there; to follow it: %s", err, model.NameList(keys), restoreCommand(shown.Cluster, keys...))

@@ -43,16 +43,19 @@ can join such a site. Replace a token with --token-only, and an agent with clust
 		Example: `  oprc-pm clusters join edge-1 --namespace oaas | kubectl --context edge-1 apply -f -
   oprc-pm clusters join edge-2 --namespace oaas --label tier=edge --public-url https://pm.example.com > edge-2.yaml
   oprc-pm clusters join shop-1 --namespace oaas --window "Mon-Fri 01:00-05:00 Europe/Oslo" > shop-1.yaml
+  oprc-pm clusters join shop-1 --replace --restore | kubectl --context shop-1 apply -f -    # a new machine
   oprc-pm clusters join edge-1 --token-only | kubectl --context edge-1 apply -f -
   oprc-pm clusters join edge-1 --revoke`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: show.CompleteNames(p.Env, client.Clusters),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			isGiven := func(flags ...string) bool { return slices.ContainsFunc(flags, cmd.Flags().Changed) }
-			shapesAgent := isGiven("namespace", "crm-url", "image", "public-url", "no-volume", "no-priority", "replace")
+			shapesAgent := isGiven("namespace", "crm-url", "image", "public-url", "no-volume", "no-priority", "replace", "restore")
 			switch {
 			case revoke && (shapesAgent || isGiven("label", "environment", "window", "kubectl", "token-only")):
 				return cli.Usagef("--revoke prints no manifests, and takes none of their flags")
+			case asked.Restore && !asked.Replace:
+				return cli.Usagef("--restore is for a new machine, and needs --replace; for a lost disk, use oprc-pm objects restore --from-backup lost")
 			case m.TokenOnly && shapesAgent:
 				return cli.Usagef("--token-only leaves the agent as it is, and takes none of the flags that describe it")
 			}
@@ -76,6 +79,7 @@ can join such a site. Replace a token with --token-only, and an agent with clust
 	f.BoolVar(&m.NoVolume, "no-volume", false, "keep the agent's cache in an emptyDir, for a site without storage")
 	f.BoolVar(&m.NoPriority, "no-priority", false, "omit the priority system-cluster-critical and its ResourceQuota; the kubelet then evicts the agent when the disk fills")
 	f.BoolVar(&asked.Replace, "replace", false, "admit the agent although the cluster's units ran in another namespace or Kubernetes, and replace lost claims by empty ones")
+	f.BoolVar(&asked.Restore, "restore", false, "with --replace: bring back the objects of each class on a volume, before the site gets its publications")
 	f.BoolVar(&asked.Kubectl, "kubectl", false, "consent to the admins' kubectl and Helm, by binding the agent to cluster-admin")
 	f.BoolVar(&m.TokenOnly, "token-only", false, "print only the Secret with a new token, and the consent of --kubectl")
 	f.BoolVar(&revoke, "revoke", false, "end the agent's token and its connection; the units keep running. On a terminal, it asks first")
@@ -171,7 +175,26 @@ func (p commands) tellJoined(cluster string, asked model.JoinRequest, ticket mod
 	if ticket.KeepsFreeze {
 		p.Errorf("cluster/%s stays frozen; to end that, run oprc-pm clusters window %s --cluster %[1]s\n", cluster, shell.Quote(asked.Window))
 	}
+	p.tellRestores(cluster, asked, ticket.Restores)
 	if ticket.Effects != nil {
 		p.Tell(manifest.EffectLines(cluster, *ticket.Effects, true))
+	}
+}
+
+// tellRestores says what the classes on volumes will have on a new machine.
+func (p commands) tellRestores(cluster string, asked model.JoinRequest, restores *[]model.JoinRestore) {
+	if restores == nil {
+		if asked.Replace {
+			p.Errorf("classes on volumes start empty on a new machine; to bring their objects back first, add --restore\n")
+		}
+		return
+	}
+	for _, r := range *restores {
+		if r.Until.IsZero() {
+			p.Errorf("warning: deployment/%s starts empty, because it has no scheduled backup of %s, or no guard there\n", cli.Cell(r.Deployment), cluster)
+			continue
+		}
+		p.Errorf("deployment/%s gets its objects until %s (%s ago); once the agent has connected, this follows the restore: oprc-pm objects restore %s --cluster %s\n",
+			cli.Cell(r.Deployment), r.Until.Local().Format("2006-01-02 15:04:05 MST"), cli.Age(p.Now(), &r.Until), cli.Cell(shell.Quote(r.Deployment)), cluster)
 	}
 }

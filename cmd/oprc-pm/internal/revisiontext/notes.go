@@ -1,15 +1,12 @@
 package revisiontext
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -19,14 +16,12 @@ import (
 type Notes struct {
 	// byRelease has the lines about each group, and about each deployment that is in none.
 	byRelease map[string][]string
-	onVolumes map[string]bool
-	query     url.Values
+	// lost has the lines about the deployments that have lost objects, or may have.
+	lost []string
 }
 
-// NewNotes returns the notes of an empty table. query has the consistency of that table, if the user chose one.
-func NewNotes(query url.Values) *Notes {
-	return &Notes{map[string][]string{}, map[string]bool{}, query}
-}
+// NewNotes returns the notes of an empty table.
+func NewNotes() *Notes { return &Notes{byRelease: map[string][]string{}} }
 
 // Add takes some more deployments of the table.
 func (n *Notes) Add(raws []json.RawMessage) error {
@@ -35,8 +30,8 @@ func (n *Notes) Add(raws []json.RawMessage) error {
 		if err := json.Unmarshal(raw, &d); err != nil {
 			return fmt.Errorf("decode deployment: %w", err)
 		}
-		if d.VolumeClaim != "" {
-			n.onVolumes[d.Key] = true
+		if c := d.ObjectsKept(); c.Status == model.ConditionFalse {
+			n.lost = append(n.lost, cli.Cell("deployment/"+d.Key+": "+c.Message))
 		}
 		if name := releaseName(d); n.byRelease[name] == nil {
 			n.byRelease[name] = notesOn(d)
@@ -46,20 +41,13 @@ func (n *Notes) Add(raws []json.RawMessage) error {
 }
 
 // Print prints the notes to standard error, so that the table stays as programs know it.
-func (n *Notes) Print(ctx context.Context, p *cli.Env, c *client.Client) {
+func (n *Notes) Print(p *cli.Env) {
 	for _, name := range slices.Sorted(maps.Keys(n.byRelease)) {
 		for _, note := range n.byRelease[name] {
 			p.Errorf("warning: %s: %s\n", cli.Cell(name), note)
 		}
 	}
-	if len(n.onVolumes) == 0 {
-		return
-	}
-	empty, err := n.emptyStarts(ctx, c, p.Now())
-	if err != nil {
-		p.Errorf("warning: it is not known whether a site has started on an empty volume: %v\n", err)
-	}
-	for _, note := range emptyStartNotes(empty) {
+	for _, note := range n.lost {
 		p.Errorf("warning: %s\n", note)
 	}
 }

@@ -104,6 +104,8 @@ func ConditionText(d model.Deployment) string {
 		return string(d.Condition) + " (failing)"
 	case d.GatewayReaches().Status == model.ConditionFalse:
 		return string(d.Condition) + " (gateway fails)"
+	case d.ObjectsKept().Reason == model.ReasonObjectsLost:
+		return string(d.Condition) + " (objects lost)"
 	case d.RolledBack() != nil:
 		return string(d.Condition) + " (rolled back)"
 	case d.Condition == model.DeploymentRunning && d.Delivered().Status == model.ConditionFalse:

@@ -150,7 +150,7 @@ func (p commands) getGroup(ctx context.Context, c *client.Client, g targetGroup,
 	g.withPackage = g.kind.Collection == client.Functions && o.output == cli.OutputWide
 	first, count, recap := true, 0, new(sitetext.Recap)
 	facts := revisiontext.NewUnitFacts(c, pick(query, "consistency"))
-	isTable, notes := o.output == cli.OutputTable || o.output == cli.OutputWide, revisiontext.NewNotes(pick(query, "consistency"))
+	isTable, notes := o.output == cli.OutputTable || o.output == cli.OutputWide, revisiontext.NewNotes()
 	more, err = eachFound(ctx, c, g, query, o.limit, func(part client.List) error {
 		if first {
 			p.warnFailed(part.Failed)
@@ -183,7 +183,7 @@ func (p commands) getGroup(ctx context.Context, c *client.Client, g targetGroup,
 	if o.path == nil {
 		list.End()
 	}
-	notes.Print(ctx, p.Env, c)
+	notes.Print(p.Env)
 	if !more && !o.noHeaders {
 		p.Errorf("%s", recap)
 	}

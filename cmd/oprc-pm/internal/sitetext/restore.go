@@ -24,7 +24,7 @@ func BackupKind(b model.ObjectBackup) string {
 // RestoreState says what a restore does or waits for, or how it has ended.
 func RestoreState(r model.ObjectRestore) string {
 	text := cmp.Or(r.Message, map[model.RestoreStep]string{
-		model.RestoreFilling: "checking the backup", model.RestoreSwitching: "moving the data grid to claim " + r.Claim, model.RestoreSaving: "opening the replaced claim",
+		model.RestoreMending: "looking for open losses", model.RestoreFilling: "checking the backup", model.RestoreSwitching: "moving the data grid to claim " + r.Claim, model.RestoreSaving: "opening the replaced claim",
 	}[r.Step])
 	switch {
 	case r.Objects > 0 && r.Step == model.RestoreFilling:
@@ -50,7 +50,7 @@ func Restores(all []model.ObjectRestore, now time.Time) cli.Table {
 	slices.SortStableFunc(all, func(a, b model.ObjectRestore) int { return rank(a) - rank(b) })
 	t := cli.Table{Header: []string{"CLUSTER", "BACKUP", "STEP", "AGE", "MESSAGE"}}
 	for _, r := range all[:min(len(all), mostRestores)] {
-		t.Rows = append(t.Rows, []string{cli.Cell(r.Cluster), cli.Cell(r.Backup.ID), cli.Cell(RestoreStep(r)), cli.Age(now, &r.RequestedAt), cli.Cell(RestoreState(r))})
+		t.Rows = append(t.Rows, []string{cli.Cell(r.Cluster), cli.Cell(cmp.Or(r.Backup.ID, model.LostBackup)), cli.Cell(RestoreStep(r)), cli.Age(now, &r.RequestedAt), cli.Cell(RestoreState(r))})
 	}
 	if more := len(all) - mostRestores; more > 0 {
 		t.Rows = append(t.Rows, []string{fmt.Sprintf("(%d more)", more), "", "", "", ""})

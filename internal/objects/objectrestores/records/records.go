@@ -41,17 +41,18 @@ func UnitToRestore(there []model.UnitStatus) (unit model.UnitStatus, _ error) {
 	return there[0], nil
 }
 
-// New returns the record of a restore that is yet to be requested. r must show all projects.
-func New(r storage.Reader, d *model.Deployment, unit model.UnitStatus, b objectbackups.Backup, claims model.RestoreClaims) (record storage.ObjectRestore, err error) {
-	record = storage.ObjectRestore{
-		ObjectRestore: model.ObjectRestore{
-			Deployment: d.Key, Cluster: unit.Cluster, Backup: b.ObjectBackup, RestoreClaims: claims, Step: model.RestoreFilling, RequestedAt: time.Now().UTC(),
-		},
-		Folder: b.Folder(), Created: *d.CreatedAt, Project: cmp.Or(d.Project, model.DefaultProject), Unit: unit.CRMID, Content: unit.Content(), Volume: *unit.Volume,
+// NewMend returns the record of a mend that is yet to be requested. r must show all projects.
+func NewMend(r storage.Reader, d *model.Deployment, cluster string) (storage.ObjectRestore, error) {
+	record := storage.ObjectRestore{
+		ObjectRestore: model.ObjectRestore{Deployment: d.Key, Cluster: cluster, Mends: true, Step: model.RestoreMending, RequestedAt: time.Now().UTC()},
+		Created:       *d.CreatedAt, Project: cmp.Or(d.Project, model.DefaultProject),
 	}
-	record.Backup.Files = nil // only operators may see them
-	if model.BaseClaim(claims.Claim) != unit.Volume.Claim {
-		return record, model.Errorf(model.CodeConflict, "the data grid in cluster %s runs without its volume; see oprc-pm describe deployment %s", unit.Cluster, shell.Quote(d.Key))
+	last, err := storage.ReadObjectRestore(r, d.Key, cluster)
+	if err != nil {
+		return record, err
+	}
+	if last.Created.Equal(*d.CreatedAt) {
+		record.Previous = last.LastSwitch()
 	}
 	restored, _, err := storage.ReadRestored(r)
 	if record.Restored = restored.ID; err == nil {
@@ -60,23 +61,70 @@ func New(r storage.Reader, d *model.Deployment, unit model.UnitStatus, b objectb
 	return record, err
 }
 
+// New is NewMend for the restore of one backup.
+func New(r storage.Reader, d *model.Deployment, unit model.UnitStatus, b objectbackups.Backup, claims model.RestoreClaims) (storage.ObjectRestore, error) {
+	record, err := NewMend(r, d, unit.Cluster)
+	if err != nil {
+		return record, err
+	}
+	record.Mends, record.Step = false, model.RestoreFilling
+	err = Aim(&record, unit, b, claims)
+	return record, err
+}
+
+// Aim gives a record the backup to restore, and the unit and the claims for that.
+func Aim(record *storage.ObjectRestore, unit model.UnitStatus, b objectbackups.Backup, claims model.RestoreClaims) error {
+	record.Backup, record.Folder, record.RestoreClaims = Described(b), b.Folder(), claims
+	record.Unit, record.Content, record.Volume = unit.CRMID, unit.Content(), *unit.Volume
+	if model.BaseClaim(claims.Claim) != unit.Volume.Claim {
+		return model.Errorf(model.CodeConflict, "the data grid in cluster %s runs without its volume; see oprc-pm describe deployment %s", unit.Cluster, shell.Quote(record.Deployment))
+	}
+	return nil
+}
+
+// Described returns a backup as viewers may see it.
+func Described(b objectbackups.Backup) model.ObjectBackup {
+	if b.Files = nil; b.Loss != nil {
+		b.Loss = new(*b.Loss)
+		b.Loss.Examples = nil
+	}
+	return b.ObjectBackup
+}
+
 // Request gives a new record its id, and returns the command that stores it in place of the last one.
 func Request(last storage.ObjectRestore, next *storage.ObjectRestore, requestID string) (storage.PutObjectRestore, error) {
 	next.ID = strings.ToLower(rand.Text()[:12])
-	event := EventOf(next, model.EventNormal, model.ReasonRestoreRequested, fmt.Sprintf("backup %s with %s is to replace the objects", next.Backup.ID, model.Counted(next.Backup.Objects, "object")))
+	text := fmt.Sprintf("backup %s with %s is to replace the objects", next.Backup.ID, model.Counted(next.Backup.Objects, "object"))
+	if next.Mends {
+		text = "the open losses are to be mended"
+	}
+	event := EventOf(next, model.EventNormal, model.ReasonRestoreRequested, text)
 	event.RequestID = requestID
 	return last.Replace(*next, event)
 }
 
-// Cancel changes a record so that its restore ends, and returns the command that stores it. After the switch, it
-// only gives up a save that is stuck.
+// Cancel changes a record so that its restore ends, and returns the command that stores it.
 func Cancel(record *storage.ObjectRestore) (storage.PutObjectRestore, error) {
-	if isStuckSaving := record.Step == model.RestoreSaving && record.Stuck; record.Step != model.RestoreFilling && !isStuckSaving {
+	const userAsked = "a user asked for that"
+	switch {
+	case !record.MayBeCanceled():
 		return storage.PutObjectRestore{}, model.Errorf(model.CodeConflict,
 			"it is too late to cancel the restore in cluster %s; when it is done, restore the backup of the replaced objects", record.Cluster)
+	case record.Step == model.RestoreMending: // it has left nothing in the cluster
+		Enter(record, model.RestoreCanceled, userAsked)
+		return record.Replace(*record, CanceledEvent(record, userAsked))
 	}
-	Enter(record, model.RestoreCanceling, "a user asked for that")
+	Enter(record, model.RestoreCanceling, userAsked)
 	return record.Replace(*record)
+}
+
+// CanceledEvent returns the event that ends a restore that was canceled.
+func CanceledEvent(record *storage.ObjectRestore, why string) model.Event {
+	what := "the restore of backup " + record.Backup.ID
+	if record.Mends {
+		what = "the mend"
+	}
+	return EventOf(record, model.EventWarning, model.ReasonRestoreCanceled, what+" was canceled: "+why)
 }
 
 // Enter moves a record to a step.

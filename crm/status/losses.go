@@ -1,0 +1,30 @@
+package status
+
+import (
+	"slices"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// objectsKept returns the condition ObjectsKept, which a deployment has only while it is False.
+func (o observer) objectsKept() []model.Condition {
+	var lost, emptied []string
+	for i := range o.Records {
+		switch u := &o.Records[i]; {
+		case u.Phase == model.UnitDeleting && u.Successor == "":
+		case u.Losses > 0:
+			lost = append(lost, u.Cluster)
+		case u.StartedEmpty:
+			emptied = append(emptied, u.Cluster)
+		}
+	}
+	lost, emptied = slices.Compact(lost), slices.Compact(emptied)
+	switch {
+	case len(lost) > 0:
+		return []model.Condition{verdict(model.ConditionObjectsKept, model.ConditionFalse, model.ReasonObjectsLost,
+			"in %s, %s; run %s", model.NameList(lost), model.ObjectsLostText, model.MendCommand(o.Deployment.Key, lost...))}
+	case len(emptied) > 0:
+		return []model.Condition{verdict(model.ConditionObjectsKept, model.ConditionFalse, model.ReasonStartedEmpty, "in %s, %s", model.NameList(emptied), model.StartedEmptyText)}
+	}
+	return nil
+}
