@@ -123,16 +123,20 @@ func newBadNight(t testing.TB, sites int) *platform {
 	p.tellOf(6, model.Event{Type: model.EventWarning, Reason: "RolledBack", Message: checkFailure}, members...)
 	p.tellComplete(3, sites, members...)
 	p.tellComplete(2, sites-2, "prices")
-	restore := model.UnitStatus{DeploymentKey: "till", Cluster: emptySite}.RestoreCommand()
-	p.tellOf(60, model.Event{ // before the weekend
-		Type: model.EventWarning, Reason: model.ReasonStartedEmpty, Cluster: emptySite, Unit: "u",
-		Message: "the site was replaced, so the data grid has started on an empty volume; if objects are missing, run " + restore,
-	}, members...)
+	p.loseObjects()
 	p.tellAway(missedSite)
 	for i := 12; i <= sites; i += 3 {
 		p.tellAway(fmt.Sprintf("f-%d", i))
 	}
 	return p
+}
+
+// loseObjects records an open loss of till at emptySite.
+func (p *platform) loseObjects() {
+	p.Helper()
+	p.site(emptySite).Health.Trouble = model.ClusterTrouble{State: model.ClusterWarning, Why: "1 deployment lost objects"}
+	unit := model.UnitStatus{ID: "till-" + emptySite, DeploymentKey: "till", Cluster: emptySite, Generation: 1, Revision: 3, Phase: model.UnitRunning, LastTransitionTime: ago(6 * time.Hour), Losses: 1}
+	p.apply(storage.RecordUnitStatus{Deployment: "till", Generation: 1, Put: []model.UnitStatus{unit}}, nil)
 }
 
 // seeRow waits for a row of a table, or an item of a list, that has all the texts in their order.
@@ -172,7 +176,7 @@ func TestBadNight(t *testing.T) {
 			b.seeRow("Frozen", frozenSite, "revision 2 of prices", "oprc-pm clusters window HOURS --cluster "+frozenSite)
 			b.see("2 rolled back")
 			b.seeRow("Disk fills", fullSite, "85 % full", "kubectl edit pvc till")
-			b.seeRow("Empty start", emptySite, "was replaced", "oprc-pm objects restore stock till --cluster "+emptySite)
+			b.seeRow("Warning", emptySite, "1 deployment lost objects")
 			b.seeRow("Was offline", "f-7 f-12")
 			told := eval[[]string](b, `[...document.querySelectorAll("[aria-label='The last 24 hours'] td.state")].map(cell => cell.innerText.trim())`)
 			if got, want := strings.Join(told, ", "), "Rolled back, Released, Behind, Frozen, Was offline"; got != want {
@@ -193,7 +197,7 @@ func TestBadNight(t *testing.T) {
 			b.goTo("#/deployments/till")
 			b.seeRow("till:1.4 in ", "current; revisions 1, 3", "f-2 f-4 f-6 f-8 f-10")
 			b.goTo("#/clusters/" + emptySite)
-			b.seeRow("Warning", "till", "has started on an empty volume")
+			b.see(model.ObjectsLostText, model.MendCommand("till", emptySite))
 			b.fits(name + "site")
 			for page, row := range map[string][]string{"deployments": {"Rolled back", "stock"}, "clusters": {"Healthy", "f-2"}, "events": {"Normal", "was Unhealthy"}} {
 				b.goTo("#/" + page)
@@ -202,9 +206,7 @@ func TestBadNight(t *testing.T) {
 			}
 
 			b.goTo("#/")
-			b.see("4 items need attention")
 			p.tellOf(0, model.Event{Type: model.EventNormal, Reason: model.ReasonRestoreDone, Cluster: emptySite, Message: "backup b-1 is restored"}, "stock", "till")
-			b.see("3 items need attention")
 			b.seeRow("Restored", emptySite)
 		})
 	}

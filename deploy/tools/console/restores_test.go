@@ -1,8 +1,11 @@
 package main
 
 import (
+	"errors"
 	"net/http"
+	"os"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -40,4 +43,46 @@ func TestRestore(t *testing.T) {
 	b.click("Replace the objects")
 	b.see("Done", "The replaced objects are in backup", "replaced")
 	b.sound("restore-done")
+}
+
+// Fault: A shop's disk dies, and the shop uses the id of a receipt again.
+// Expected: The pages of the deployment and of the site have the same command. The mend names the conflict, and a dismissal
+// ends the Warning.
+func TestALossIsMendedAndDismissed(t *testing.T) {
+	t.Parallel()
+	b, p := newTab(t), newProgram(t, "--sites", "1")
+	const site, command = "?cluster=shop-1", "oprc-pm objects restore till --cluster shop-1 --from-backup lost"
+	b.open(p.url + "/#/deployments/till/backups" + site)
+	p.until("a sale is collected", func() error {
+		if !strings.Contains(p.send(http.MethodGet, p.url+"/api/v1/deployments/till/backups"+site, "", ""), "changes_until") {
+			return errors.New("the changes have not begun")
+		}
+		return nil
+	})
+	p.importObjects("till/import"+site, `{"id":"r-9","entries":{"cents":349}}`)
+	p.send(http.MethodPost, p.url+"/api/v1/deployments/till/backups"+site, "", "")
+	log, err := os.ReadFile(p.log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.send(http.MethodDelete, regexp.MustCompile(`http://\S+/shop-1/`).FindString(string(log))+"disk", "", "")
+	b.goTo("#/clusters/shop-1")
+	b.see("former volume had objects that the site lacks", command)
+	b.sound("loss-site")
+	p.importObjects("till/import"+site, `{"id":"r-9","entries":{"cents":120}}`)
+	b.goTo("#/deployments/till")
+	b.see("In shop-1, a former volume had objects that the site lacks", command)
+	b.sound("loss-deployment")
+
+	b.goTo("#/deployments/till/backups" + site)
+	b.click("Bring the objects back…")
+	b.see("The site keeps all entries", command)
+	b.sound("loss-dialog")
+	b.click("Bring them back")
+	b.see("Conflicts", "has left 1 conflict", "lost 349, and the site has 120")
+	b.sound("loss-conflict")
+	b.click("Dismiss…\n" + regexp.MustCompile(`Backup (\S+) has`).FindStringSubmatch(eval[string](b, "document.body.innerText"))[1])
+	b.click("Dismiss the loss")
+	b.goTo("#/clusters/shop-1")
+	b.seeRow("Well", "till")
 }

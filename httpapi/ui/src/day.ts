@@ -12,28 +12,22 @@ import type { Deployment, PlatformEvent, Summary } from "./types";
 
 const dayMillis = 86_400_000;
 
-/** An empty start is told for so long that it outlasts a long weekend. Nothing records that a user has accepted one. */
-const emptyStartDays = 4;
-const startedEmpty = "DataGridStartedEmpty";
-const startsAndRestores = [startedEmpty, "ObjectRestoreDone"];
-
 /** Each kind has its own request and limit, so that a thousand connections don't crowd out a rollback. */
 const questions = [
-  ...["kind=deployment&type=Warning,Alarm", ...["RolloutStarted", "RolloutComplete", "RolloutUndone"].map((reason) => "kind=deployment&reason=" + reason), "kind=cluster&reason=ClusterUnhealthy"].map((question) => "since=24h&" + question),
-  ...startsAndRestores.map((reason) => `since=${24 * emptyStartDays}h&kind=deployment&reason=${reason}`),
+  "kind=deployment&type=Warning,Alarm",
+  ...["RolloutStarted", "RolloutComplete", "RolloutUndone", "ObjectRestoreDone"].map((reason) => "kind=deployment&reason=" + reason),
+  "kind=cluster&reason=ClusterUnhealthy",
 ];
 const mostOfAKind = 2000;
 
 async function readDay(): Promise<PlatformEvent[]> {
-  const answers = await Promise.all(questions.map((question) => fresh<PlatformEvent[]>(`/api/v1/events?limit=${mostOfAKind}&${question}`)));
+  const answers = await Promise.all(questions.map((question) => fresh<PlatformEvent[]>(`/api/v1/events?limit=${mostOfAKind}&since=24h&${question}`)));
   return answers.flatMap((answer) => answer.body);
 }
 
 export interface Day {
   /** The oldest comes first. It is null until the events are read. */
   events: PlatformEvent[] | null;
-  /** The events about data grids that have started empty in the last days, without those that a restore has followed. */
-  emptyStarts: PlatformEvent[];
   error: ApiError | null;
   retry: () => void;
 }
@@ -46,12 +40,11 @@ export function useDay(): Day {
   useEffect(() => void (state === "live" && error && retry()), [state]);
   const news = useStore(events);
   const found = useMemo(() => {
-    if (!value) return { events: null, emptyStarts: [] };
+    if (!value) return null;
     const all = [...new Map([...value, ...news].map((e) => [e.sequence, e])).values()].sort((a, b) => a.sequence - b.sequence);
-    const ofLast = (days: number) => all.filter((e) => Date.parse(e.at) > now - days * dayMillis);
-    return { events: ofLast(1), emptyStarts: unrestored(ofLast(emptyStartDays)) };
+    return all.filter((e) => Date.parse(e.at) > now - dayMillis);
   }, [value, news, now]);
-  return { ...found, error, retry };
+  return { events: found, error, retry };
 }
 
 const mostReleases = 12;
@@ -68,9 +61,3 @@ export function useUnfinished(worst: Summary[]): Deployment[] {
 
 /** Gives each cluster of an event its own copy. */
 export const bySite = (told: PlatformEvent[]): PlatformEvent[] => told.flatMap((e) => whereOf(e).map((cluster) => ({ ...e, cluster })));
-
-function unrestored(days: PlatformEvent[]): PlatformEvent[] {
-  const told = bySite(days.filter((e) => startsAndRestores.includes(e.reason)));
-  const latest = [...grouped(told, (e) => `${e.cluster} ${e.name}`).values()].map((some) => some.at(-1)!);
-  return latest.filter((e) => e.reason === startedEmpty);
-}

@@ -19,6 +19,7 @@ import { clusterHref, deploymentHref, href, packageHref, route } from "./route";
 import { useRead } from "./read";
 import { Removal } from "./remove";
 import { Publications } from "./publications";
+import { LostObjects } from "./losses";
 import { ObjectBackups, RunningRestores } from "./restores";
 import { asksForApproval } from "./rollout";
 import { Sites } from "./sites";
@@ -269,6 +270,7 @@ function Now({ document, said, units, version }: { document: Deployment; said: s
   const versions = <Versions document={document} units={units} />;
   return (
     <>
+      <LostObjects document={document} units={units} />
       <RunningRestores document={document} />
       <Publications document={document} />
       <LastBackup document={document} />

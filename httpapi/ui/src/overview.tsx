@@ -18,7 +18,7 @@ import { Approve } from "./rollout";
 import { clusterHref, deploymentHref, filterHref, href, replace, route } from "./route";
 import { useStore } from "./store";
 import { Table } from "./table";
-import type { Cluster, ControlPlane, Group, Platform, PlatformEvent, State, Summary } from "./types";
+import type { Cluster, ControlPlane, Group, Platform, State, Summary } from "./types";
 import { worstFirst } from "./filter";
 
 /** Something that needs a person. */
@@ -102,24 +102,6 @@ function warningNeeds(all: Cluster[]): Need[] {
     .map((c) => ({ id: "vitals/" + c.name, kind: "Cluster", look: c.health.vitals?.disk_low ? { ...unwell, word: "Disk fills" } : unwell, name: c.name, href: clusterHref(c.name), why: troubleOf(c) }));
 }
 
-/** The message of an empty start, without its advice. An event without a unit stands for many sites, whose causes may differ. */
-const causeOf = (e: PlatformEvent): string => (e.unit && e.message?.split("; ")[0]) || "the data grid has started on an empty volume";
-
-/** Sites whose objects may be gone, each with one command for all its deployments. */
-function emptyNeeds(day: Day, all: Cluster[], byKey: Map<string, Summary>): Need[] {
-  const starts = day.emptyStarts.filter((e) => byKey.has(e.name) && all.some((c) => c.name === e.cluster));
-  return [...grouped(starts, (e) => e.cluster!)].map(([name, some]) => {
-    const keys = some.sort((a, b) => byName(a.name, b.name)).map((e) => e.name);
-    const why = [...grouped(some, causeOf)].map(([cause, alike]) => `${alike.map((e) => e.name).join(", ")}: ${cause}`).join("; ");
-    const next = (
-      <>
-        If objects are missing, run <code class="whole">{`oprc-pm objects restore ${keys.join(" ")} --cluster ${name} --from-backup latest`}</code>
-      </>
-    );
-    return { id: "empty/" + name, kind: "Cluster", look: { ...unwell, word: "Empty start" }, name, href: clusterHref(name), why, next, since: some[0]!.at };
-  });
-}
-
 /** Drains that can't end by themselves: all that is left there has nowhere to go. */
 function drainNeeds(all: Cluster[], deployments: Summary[]): Need[] {
   return all.filter((c) => c.draining && c.health.status === "Healthy").flatMap((c) => {
@@ -161,10 +143,7 @@ function Attention() {
   if ((state === "loading" && byKey.size === 0) || !(day.events || day.error)) return <Loading />;
   const list = [...byKey.values()];
   const tally = tallyOf(list);
-  const emptied = emptyNeeds(day, all, byKey);
-  // An empty start is also its site's warning.
-  const others = all.filter((c) => c.health.vitals?.attention || !emptied.some((n) => n.name === c.name));
-  const ofClusters = [[...siteNeeds(all, list), ...clusterNeeds(all)], emptied, [...warningNeeds(others), ...drainNeeds(all, list)]];
+  const ofClusters = [[...siteNeeds(all, list), ...clusterNeeds(all)], [...warningNeeds(all), ...drainNeeds(all, list)]];
   const ofDeployments = deploymentNeeds(list, all);
   const kinds = [platformNeeds(plane, told), ...ofClusters.map((some) => some.sort((a, b) => byName(a.name, b.name))), ofDeployments];
   const needs = kinds.flat();

@@ -2,6 +2,7 @@ import { useEffect, useState } from "preact/hooks";
 import { Act, Dialog, Lack, preview, useDoing } from "./actions";
 import { deploymentPath, read, send } from "./api";
 import { quote } from "./invoke";
+import { Losses, isOpenLoss } from "./losses";
 import { Ago, Empty, Failure, type Look, Loading, Mark, Moment, Said, bytes, capital, count, counted } from "./parts";
 import { useRead } from "./read";
 import { href, route, search } from "./route";
@@ -25,6 +26,7 @@ function useRestores(document: Deployment): { restores: ObjectRestore[]; again: 
 
 function lookOfRestore(r: ObjectRestore): Look {
   if (r.stuck) return { word: "Stuck", sign: "warning", tone: "warn" };
+  if (r.step === "Done" && r.losses?.some(isOpenLoss)) return { word: "Conflicts", sign: "warning", tone: "warn" };
   if (r.step === "Done") return { word: "Done", sign: "check", tone: "good" };
   return r.step === "Canceled" ? { word: "Canceled", sign: "cross", tone: "calm" } : { word: r.step, sign: "moving", tone: "busy" };
 }
@@ -38,10 +40,10 @@ function RestoreList({ restores, changed }: { restores: ObjectRestore[]; changed
         <p class={r.stuck ? "note progress" : "progress"} key={r.cluster}>
           <Mark look={lookOfRestore(r)} />
           <span>
-            Restore of backup {r.backup.id} in <strong>{r.cluster}</strong>, requested <Ago at={r.requested_at} /> ago.{" "}
+            {r.mends ? "Mend of the losses" : "Restore of backup " + r.backup.id} in <strong>{r.cluster}</strong>, requested <Ago at={r.requested_at} /> ago.{" "}
             {r.message && <Said text={capital(r.message) + (r.objects ? ` (${count(r.objects)}${r.step === "Filling" ? " of " + count(r.backup.objects) : ""}).` : ".")} />}
           </span>
-          {r.step === "Filling" && (
+          {(r.step === "Filling" || r.step === "Mending") && (
             <Act kind="deployments" busy={busy} about={"in " + r.cluster} onClick={cancel(r)}>
               Cancel restore
             </Act>
@@ -60,7 +62,7 @@ export function RunningRestores({ document }: { document: Deployment }) {
   return running.length > 0 ? <RestoreList restores={running} changed={again} /> : null;
 }
 
-const kindOf = (b: ObjectBackup): string => (b.replaced ? "replaced" : b.rescued ? "rescued" : b.merged ? "merged" : b.before ? `before-${b.before}` : b.left ? "left" : b.requested ? "requested" : "scheduled") + (b.pinned ? ", pinned" : "") + (b.damaged ? ", damaged" : "");
+const kindOf = (b: ObjectBackup): string => (b.replaced ? "replaced" : b.rescued ? "rescued" : b.merged ? "merged" : b.before ? `before-${b.before}` : b.left ? "left" : b.requested ? "requested" : "scheduled") + (b.pinned ? ", pinned" : "") + (isOpenLoss(b) ? ", lost" : "") + (b.damaged ? ", damaged" : "");
 
 /** The backups of a deployment's objects in one of its clusters, and the way to restore one. */
 export function ObjectBackups({ document, clusters }: { document: Deployment; clusters: string[] }) {
@@ -68,7 +70,7 @@ export function ObjectBackups({ document, clusters }: { document: Deployment; cl
   const cluster = useStore(route).query.get("cluster") ?? clusters[0] ?? "";
   const { restores, again } = useRestores(document);
   const here = restores.filter((r) => r.cluster === cluster);
-  const { value, error, retry } = useRead(async () => ({ cluster, list: (await read<ObjectBackup[]>(deploymentPath(key, "backups") + search({ cluster }))).body }), [key, cluster, here[0]?.saved_as]);
+  const { value, error, retry } = useRead(async () => ({ cluster, list: (await read<ObjectBackup[]>(deploymentPath(key, "backups") + search({ cluster }))).body }), [key, cluster, here[0]?.saved_as, here[0]?.ended_at, document.conditions?.find((c) => c.type === "ObjectsKept")?.message]);
   const backups = value?.cluster === cluster ? value.list : null;
   const [chosen, setChosen] = useState<string | null>(null);
   const changesUntil = backups?.find((b) => b.changes_until)?.changes_until;
@@ -98,6 +100,7 @@ export function ObjectBackups({ document, clusters }: { document: Deployment; cl
       )}
       {!!backups?.length && (
         <>
+          <Losses name={key} cluster={cluster} backups={backups} changed={() => (retry(), again())} />
           {changesUntil && (
             <p class="tools">
               <span>
@@ -169,7 +172,7 @@ function RestoreDialog({ name, cluster, backup, close }: { name: string; cluster
           {value.deletes && (
             <li>
               Claim {value.claim}, which an earlier restore replaced, is deleted.{" "}
-              {value.deletes.saved_as ? `Its objects are in backup ${value.deletes.saved_as}.` : "It is backed up first."}
+              {value.deletes.saved_as ? `Its objects are in backup ${value.deletes.saved_as}, and are saved again.` : "It is backed up first."}
             </li>
           )}
         </ul>

@@ -516,6 +516,8 @@ export interface ObjectBackup {
   left?: boolean;
   pinned?: boolean;
   damaged?: boolean;
+  /** It is set if the site's next volume lacked some of its objects. */
+  loss?: { until: string; known_from: string; closed?: boolean; conflicts?: number; examples?: { id: string; key: string; lost: string; present?: string }[] };
 }
 
 export interface ObjectRestore {
@@ -525,7 +527,11 @@ export interface ObjectRestore {
   claim: string;
   replaces?: string;
   deletes?: { saved_as?: string };
-  step: "Filling" | "Switching" | "Saving" | "Done" | "Canceling" | "Canceled";
+  /** A mend has a backup only if it restores one of its losses. */
+  mends?: boolean;
+  losses?: ObjectBackup[];
+  ended_at?: string;
+  step: "Mending" | "Filling" | "Switching" | "Saving" | "Done" | "Canceling" | "Canceled";
   message?: string;
   objects?: number;
   stuck?: boolean;
