@@ -84,5 +84,5 @@ func TestALossIsMendedAndDismissed(t *testing.T) {
 	b.click("Dismiss…\n" + regexp.MustCompile(`Backup (\S+) has`).FindStringSubmatch(eval[string](b, "document.body.innerText"))[1])
 	b.click("Dismiss the loss")
 	b.goTo("#/clusters/shop-1")
-	b.seeRow("Well", "till")
+	b.seeRow("Running", "till")
 }

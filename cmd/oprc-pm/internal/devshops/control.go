@@ -50,8 +50,8 @@ func (c *Chain) PrintHints(program, serverFlag string) {
 To cut a shop's uplink, and to mend it:
   curl -X DELETE %[1]s/%[2]s/uplink
   curl -X PUT %[1]s/%[2]s/uplink
-To take its disk away, and to restore its objects:
-  before=$(date '+%%F %%T'); curl -X DELETE %[1]s/%[2]s/disk
-  %[3]s objects restore till --cluster %[2]s --from-backup "$before"%[4]s
+To take its disk away, and to bring its objects back:
+  curl -X DELETE %[1]s/%[2]s/disk; sleep 20
+  %[3]s objects restore till --cluster %[2]s --from-backup lost%[4]s
 `, c.controlURL, c.shops[len(c.shops)-1].name, program, serverFlag)
 }
