@@ -4979,6 +4979,7 @@ components:
           properties:
             ready: {type: integer}
             desired: {type: integer}
+        warns: {type: boolean, description: "True if the resource is a degraded unit whose verdict is `Warning`."}
         in_data_grid: {type: boolean, description: "True if the resource is a function that runs as a module in the data grid."}
         broken: {type: boolean, description: "True if the resource or one of its descendants needs attention."}
         rollout:

@@ -17,6 +17,8 @@ type ResourceNode struct {
 	Why    string     `json:"why,omitempty"`
 	Detail string     `json:"detail,omitempty"`
 	Since  *time.Time `json:"since,omitempty"`
+	// Warns is set on a degraded unit whose verdict is a Warning, so that it still serves.
+	Warns bool `json:"warns,omitzero"`
 	// InDataGrid is set on a function that is a module.
 	InDataGrid bool `json:"in_data_grid,omitzero"`
 	// Replicas is set on a function if the request asked for it and its Kubernetes answered.

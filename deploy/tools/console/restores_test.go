@@ -71,7 +71,7 @@ func TestALossIsMendedAndDismissed(t *testing.T) {
 	b.sound("loss-site")
 	p.importObjects("till/import"+site, `{"id":"r-9","entries":{"cents":120}}`)
 	b.goTo("#/deployments/till")
-	b.see("In shop-1, a former volume had objects that the site lacks", command)
+	b.see("In shop-1, a former volume had objects that the site lacks", command, "Unit warning")
 	b.sound("loss-deployment")
 
 	b.goTo("#/deployments/till/backups" + site)

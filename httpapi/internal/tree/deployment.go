@@ -115,7 +115,7 @@ func unitNode(unit model.UnitStatus, reachable bool) model.ResourceNode {
 	case unit.Phase == model.UnitRunning && !reachable:
 		node.State, node.Why, node.Since = unconfirmed, "it was running when its cluster last answered", nil
 	case verdict.Fails(), verdict.Level == model.VerdictWarning:
-		node.State = degraded
+		node.State, node.Warns = degraded, !verdict.Fails()
 		if unit.Phase == model.UnitRunning {
 			node.Since = nil // the phase is older than the cause
 		}

@@ -14,7 +14,7 @@ import { clusters, watchDeployment } from "./live";
 import { Logs } from "./logs";
 import { byName } from "./names";
 import { Objects } from "./objects";
-import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title, Until, bytes, capital, counted, isSaid, lookOf, lookOfDeployment, lookOfUnit, messageOf, secretCommand } from "./parts";
+import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title, Until, bytes, capital, counted, isSaid, lookOf, lookOfDeployment, lookOfUnit, messageOf, commandInText } from "./parts";
 import { clusterHref, deploymentHref, href, packageHref, route } from "./route";
 import { useRead } from "./read";
 import { Removal } from "./remove";
@@ -220,7 +220,7 @@ function WaysOn({ name, version }: { name: string; version: number }) {
 }
 
 /** A full stop after a command would be pasted with it. */
-const sentence = (text: string): string => (/[.!?]$/.test(text) || secretCommand.test(text) ? text : text + ".");
+const sentence = (text: string): string => (/[.!?]$/.test(text) || commandInText.test(text) ? text : text + ".");
 
 /** Where the objects are, and what ends them. */
 function ObjectPlaces({ document }: { document: Deployment }) {

@@ -51,9 +51,8 @@ export function Losses({ name, cluster, backups, changed }: { name: string; clus
       {open.map((b) => (
         <div key={b.id}>
           <p class="note progress">
-            <Mark look={{ ...lookOf("Warning"), word: "Lost" }} />
             <span>
-              <Reach backup={b} /> {!!b.loss?.conflicts && `The last mend has left ${counted(b.loss.conflicts, "conflict")}.`}
+              <Mark look={{ ...lookOf("Warning"), word: "Lost" }} /> <Reach backup={b} /> {!!b.loss?.conflicts && `The last mend has left ${counted(b.loss.conflicts, "conflict")}.`}
             </span>
             <Act kind="deployments" about={b.id} onClick={() => ask(b)}>
               Dismiss…

@@ -161,15 +161,15 @@ export function Sender({ of }: { of: ChangedBy }) {
 
 const instants = /(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d))/;
 
-/** The command in a message about a missing Secret, as model.CutSecretCommand finds it. */
-export const secretCommand = /(kubectl [^;]*create secret [^;]*)/;
+/** The command in a message about a missing Secret, as model.CutSecretCommand finds it, or about a loss. */
+export const commandInText = /(kubectl [^;]*create secret [^;]*|oprc-pm objects restore [^;]*--from-backup lost)/;
 
 /** A sentence of the server, with its times as the reader's clock shows them. One click selects a command in it. */
 export function Said({ text }: { text: string }) {
   const withTimes = (words: string) => words.split(instants).map((part, i) => (i % 2 ? <Moment at={part} key={i} /> : part));
   return (
     <>
-      {text.split(secretCommand).map((part, i) =>
+      {text.split(commandInText).map((part, i) =>
         i % 2 ? (
           <code class="whole" key={i}>
             {part}

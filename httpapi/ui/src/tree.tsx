@@ -155,8 +155,9 @@ const unitWord = (unit: ResourceNode): string => (unit.state === "moving" ? "in 
 const unreported: Look = { word: "Not reported", sign: "question", tone: "calm" };
 
 /** A cluster has its own health; everything else has the state of a deployment. */
-function lookOfNode({ kind, state, rollout }: ResourceNode): Look | undefined {
+function lookOfNode({ kind, state, warns, rollout }: ResourceNode): Look | undefined {
   if (!state) return ["function", "data grid", "volume"].includes(kind) ? unreported : undefined;
+  if (warns) return lookOf("Warning");
   if (state === "degraded" && (kind === "unit" || kind === "function")) return failing;
   if (state === "degraded" && asksForApproval(rollout?.reason)) return awaiting;
   return kind === "cluster" ? lookOf(capital(state)) : stateLooks[state as State];

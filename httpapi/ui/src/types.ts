@@ -256,6 +256,8 @@ export interface ResourceNode {
   since?: string;
   /** The pods of a function, if the request asked for them and its Kubernetes answered. */
   replicas?: { ready: number; desired: number } | undefined;
+  /** The verdict on the degraded unit is a Warning. */
+  warns?: boolean;
   /** The function is a module. */
   in_data_grid?: boolean;
   /** It needs attention, or a node below it does. */
