@@ -70,7 +70,7 @@ func (in Input) emptyStart(unit, old model.UnitStatus) string {
 	case former != unit.VolumeID && isReplaced:
 		return "the site was replaced, so the data grid has started on an empty volume"
 	case former != unit.VolumeID:
-		return "the claim has lost its files, so the data grid has started on an empty volume"
+		return "the claim has lost its files, so the data grid has started on an empty volume, or on a former one that is back"
 	}
 	return ""
 }
