@@ -299,7 +299,9 @@ func (s *shops) newMachine(old *agentSite) *agentSite {
 
 // Fault: A shop gets a new machine, and its till sells as soon as it finds a price.
 // Expected: The join is the only command. The first price comes with the receipts.
-func TestANewMachineGetsItsObjectsFirst(t *testing.T) { inBubble(t, testANewMachineGetsItsObjectsFirst) }
+func TestANewMachineGetsItsObjectsFirst(t *testing.T) {
+	inBubble(t, testANewMachineGetsItsObjectsFirst)
+}
 
 func testANewMachineGetsItsObjectsFirst(t *testing.T) {
 	s, old := startCollecting(t)

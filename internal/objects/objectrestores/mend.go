@@ -74,7 +74,7 @@ func (f *facts) unitToMend() (unit model.UnitStatus, awaited string, _ error) {
 	unit, err := records.UnitToRestore(f.units)
 	switch {
 	case err != nil, unit.Phase != model.UnitRunning && !unit.Disk.ServesObjects, unit.SiteReplaced < f.Wish:
-		return unit, "waiting for the unit to run", nil
+		return unit, "waiting for the unit to run", nil //nolint:nilerr // The error only says that no unit is there yet.
 	case f.SwitchedAt.After(time.UnixMilli(unit.SiteReplaced)) && unit.LiveClaim() != f.Claim:
 		return unit, "waiting for the data grid on the new claim", nil
 	case !unit.StartedEmpty || f.deployment.Backup == nil:
