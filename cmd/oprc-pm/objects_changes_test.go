@@ -124,6 +124,8 @@ func testChangesAreNeverShortInSilence(t *testing.T) {
 	s.wantReceipts("--from-backup "+afterFirst, "r-1")
 	s.wantReceipts(regexp.MustCompile(`--from-backup \S+Z`).FindString(refusal), "r-1 r-2")
 	contains(t, s.run(cli.ExitNotFound, "objects export till --cluster s000 --from-backup 1999-01-01T00:00"), "no backup from before")
+	contains(t, s.run(cli.ExitUsage, "objects export till --cluster s000 --from-backup 2999-01-01T00:00"), "is in the future")
+	contains(t, s.run(cli.ExitNotFound, "objects export till --cluster s000 --from-backup yesterday"), "14:05 and 2h")
 }
 
 func TestAnIdleSiteIsNotRead(t *testing.T) { inBubble(t, testAnIdleSiteIsNotRead) }

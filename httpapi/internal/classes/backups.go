@@ -204,6 +204,9 @@ func (room *Room) ListBackups(rq web.Request, key string) error {
 	return rq.AnswerValue(list)
 }
 
+// futureLeeway is how far the caller's clock may be ahead of the node's.
+const futureLeeway = time.Minute
+
 // choose returns the backup with an id. That may be from any cluster, so that another site can take the objects.
 func (r *reachableBackups) choose(ctx context.Context, rq web.Request, id string) (objectbackups.Backup, error) {
 	if at := slices.IndexFunc(r.all, func(b objectbackups.Backup) bool { return b.ID == id }); at >= 0 {
@@ -242,6 +245,9 @@ func (r *reachableBackups) choose(ctx context.Context, rq web.Request, id string
 		if own = slices.DeleteFunc(own, func(b objectbackups.Backup) bool { return !b.Replaced }); len(own) > 0 {
 			return objectbackups.Newest(own)
 		}
+	case time.Until(until) > futureLeeway:
+		return objectbackups.Backup{}, model.Errorf(model.CodeInvalid, "%s is in the future, because the node's time is %s; for the newest objects, use latest",
+			id, time.Now().UTC().Format(time.RFC3339))
 	case !until.IsZero():
 		if own = slices.DeleteFunc(own, func(b objectbackups.Backup) bool { return b.Replaced || b.Damaged || b.CreatedAt.After(until) }); len(own) > 0 {
 			base, err := objectbackups.Newest(own)
@@ -251,6 +257,9 @@ func (r *reachableBackups) choose(ctx context.Context, rq web.Request, id string
 			return r.withChanges(ctx, rq, base, until)
 		}
 		return objectbackups.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup from before %s; oprc-pm objects backups %s lists them", id, shell.Quote(r.key))
+	case !model.IsBackupName(id) && !objectbackups.IsID(id):
+		return objectbackups.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup %.100q; name an id, latest, before-REVISION, replaced, or a time such as "+
+			`2027-01-02T14:05:00+01:00. The command line also takes "2027-01-02 14:05", 14:05 and 2h`, id)
 	}
 	return objectbackups.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup %.100q; oprc-pm objects backups %s lists them", id, shell.Quote(r.key))
 }

@@ -71,8 +71,12 @@ const (
 
 var (
 	filePattern    = regexp.MustCompile(`^([^/]+/([^/@]+)(?:@[^/]+)?/([^/]+))/((\d{8}T\d{6}Z)-[0-9a-f]{8})(\.[^/]+)$`)
+	idPattern      = regexp.MustCompile(`^\d{8}T\d{6}Z-[0-9a-f]{8}$`)
 	receiptPattern = regexp.MustCompile(`^\.(scheduled|requested)-(\d{1,15})-([0-9a-z]+)\.sha256$`)
 )
+
+// IsID reports whether a text has the shape of a backup's id.
+func IsID(text string) bool { return idPattern.MatchString(text) }
 
 // listTimeout limits the listing of a folder.
 const listTimeout = 2 * time.Minute

@@ -14,6 +14,7 @@ const backupNamesHelp = `--from-backup takes an ID, which objects backups lists,
 
   latest              the newest backup, with the changes that were collected since
   "2027-01-02 14:05"  the objects at that time of this computer's zone, or as shortly before as is known
+  14:05, 2h           the same for today, and for two hours ago; a zone may follow a time, such as +01:00
   before-7            the backup that was made just before revision 7
   replaced            the objects that the last restore has replaced`
 
@@ -29,13 +30,12 @@ func (b backupName) String() string { return *b.name }
 func (backupName) Type() string { return "string" }
 
 func (b backupName) Set(text string) error {
+	at, err := parseTime(text, time.Now())
 	*b.name = text
-	for _, layout := range []string{"2006-01-02 15:04", time.DateTime, "2006-01-02T15:04", "2006-01-02T15:04:05", time.RFC3339} {
-		if at, err := time.ParseInLocation(layout, text, time.Local); err == nil {
-			*b.name = at.UTC().Format(time.RFC3339)
-		}
+	if !at.IsZero() {
+		*b.name = at.UTC().Format(time.RFC3339)
 	}
-	return nil
+	return err
 }
 
 // checkPrefix returns the value of --prefix for a backup, which the command line filters itself.

@@ -57,7 +57,7 @@ func refuseBackupID(backup string) error {
 	if backup == "" || model.IsBackupName(backup) {
 		return nil
 	}
-	return cli.Usagef("an ID names the backup of one cluster; for many clusters, use --from-backup latest, or a name such as before-7")
+	return cli.Usagef("an ID names the backup of one cluster; for many clusters, use --from-backup latest, a name such as before-7, or a time such as \"2027-01-02 14:05\"")
 }
 
 // exportMany writes one file for each cluster into a directory.
