@@ -204,7 +204,7 @@ func (c *chain) judgeIndex() {
 			}
 			newest := map[string]objects.Change{}
 			for _, name := range names {
-				changes, err := f.readFile(c.Context(), nil, path.Join(filepath.Base(filepath.Dir(name)), filepath.Base(name)), site, e.Epoch)
+				changes, err := f.readFile(c.Context(), nil, path.Join(filepath.Base(filepath.Dir(name)), filepath.Base(name)), site, e.Epoch, time.Time{})
 				c.must(err)
 				for _, change := range changes {
 					if change.UpTo >= newest[change.ID].UpTo {
@@ -413,7 +413,7 @@ func TestMergesOfAFleetShareTheFiles(t *testing.T) {
 		c.must(err)
 		read := func(shared *split, site string) (all []objects.Change) {
 			for _, name := range names {
-				changes, err := f.readFile(c.Context(), shared, name, site, index.Sites[site].Epoch)
+				changes, err := f.readFile(c.Context(), shared, name, site, index.Sites[site].Epoch, time.Time{})
 				c.must(err)
 				all = append(all, changes...)
 			}

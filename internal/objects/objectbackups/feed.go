@@ -252,8 +252,9 @@ func (f feed) eachLine(ctx context.Context, name string, visit func(site string,
 // isShared reports whether a file has the small reads of all sites.
 func isShared(name string) bool { return !strings.Contains(name, "@") }
 
-// readFile returns the changes of a site's epoch in a file. shared may be nil.
-func (f feed) readFile(ctx context.Context, shared *split, name, site, epoch string) (changes []objects.Change, _ error) {
+// readFile returns the changes of a site's epoch in a file. Of a read after until, it keeps only the numbers, unless until
+// is zero. shared may be nil.
+func (f feed) readFile(ctx context.Context, shared *split, name, site, epoch string, until time.Time) (changes []objects.Change, _ error) {
 	size := 0
 	add := func(of string, line []byte) error {
 		if of != site {
@@ -263,9 +264,16 @@ func (f feed) readFile(ctx context.Context, shared *split, name, site, epoch str
 		if err != nil {
 			return errDamagedFile
 		}
-		if head.Epoch == epoch {
-			changes, size = append(changes, change), size+change.Size()
+		if head.Epoch != epoch {
+			return nil
 		}
+		if !until.IsZero() && change.At.After(until) {
+			change.Object = model.Object{Collection: change.Collection, Partition: change.Partition}
+			if len(changes) > 0 && isSameRead(changes[len(changes)-1], change) {
+				return nil
+			}
+		}
+		changes, size = append(changes, change), size+change.Size()
 		if size > mostMergedBytes {
 			return errTooManyChanges
 		}
@@ -281,6 +289,10 @@ func (f feed) readFile(ctx context.Context, shared *split, name, site, epoch str
 	}
 	err := f.eachLine(ctx, name, add)
 	return changes, err
+}
+
+func isSameRead(a, b objects.Change) bool {
+	return a.Collection == b.Collection && a.Partition == b.Partition && a.After == b.After && a.UpTo == b.UpTo
 }
 
 func parseLine(line []byte) (head lineHead, c objects.Change, _ error) {

@@ -55,7 +55,7 @@ func (j *siteJob) compare(ctx context.Context) (finding string, _ error) {
 		return "", err
 	}
 	m := newMerge(base, base.position, time.Time{})
-	if err := m.gather(ctx, j.feed); err != nil {
+	if err := m.gather(ctx, j.feed, record); err != nil {
 		return "", err
 	}
 	if _, hole := m.reach(record.Position); hole != nil {

@@ -55,7 +55,7 @@ func (a *Archive) Merge(ctx context.Context, d *model.Deployment, base Backup, u
 		return base, nil
 	}
 	m := newMerge(base, from, until)
-	if err := m.gather(ctx, f); err != nil {
+	if err := m.gather(ctx, f, record); err != nil {
 		return base, err
 	}
 	reached, err := m.reach(record.Position)
@@ -111,11 +111,46 @@ func newMerge(base Backup, from objects.Position, until time.Time) *merge {
 
 func (m *merge) admits(at time.Time) bool { return m.until.IsZero() || !at.After(m.until) }
 
-func (m *merge) gather(ctx context.Context, f feed) error {
+// gather reads the files that the merge needs. Their names have the time of the writing, so only a later read, or the
+// feed's record, proves that none is missing.
+func (m *merge) gather(ctx context.Context, f feed, record epochRecord) error {
+	isWhole := func() bool {
+		_, hole := m.reach(record.Position)
+		return hole == nil
+	}
 	names, err := f.filesSince(ctx, m.base.Cluster, m.base.CreatedAt)
 	if err != nil {
 		return f.to.failure(err)
 	}
+	// Otherwise the newest files may have more than the record says.
+	endsEarly := !m.until.IsZero() && !m.until.After(record.CompleteUntil)
+	if err := m.readUntil(ctx, f, names, func() bool { return endsEarly && isWhole() }); err != nil || isWhole() {
+		return err
+	}
+	// A leader with a slow clock gives its files too early a name.
+	all, err := f.filesSince(ctx, m.base.Cluster, time.Time{})
+	if err != nil {
+		return f.to.failure(err)
+	}
+	all = slices.DeleteFunc(all, func(name string) bool {
+		_, isRead := slices.BinarySearch(names, name)
+		return isRead
+	})
+	slices.Reverse(all)
+	return m.readUntil(ctx, f, all, isWhole)
+}
+
+// readUntil reads files in their order, until it has enough.
+func (m *merge) readUntil(ctx context.Context, f feed, names []string, hasEnough func() bool) error {
+	for some := range slices.Chunk(names, 2*filesAtOnce) {
+		if err := m.read(ctx, f, some); err != nil || hasEnough() {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *merge) read(ctx context.Context, f feed, names []string) error {
 	shared := f.splits.of(f.folder, m.base.Cluster)
 	reading, ctx := errgroup.WithContext(ctx)
 	reading.SetLimit(filesAtOnce)
@@ -129,7 +164,7 @@ func (m *merge) gather(ctx context.Context, f feed) error {
 				}
 				defer turn.End()
 			}
-			changes, err := f.readFile(ctx, shared, name, m.base.Cluster, m.from.Epoch)
+			changes, err := f.readFile(ctx, shared, name, m.base.Cluster, m.from.Epoch, m.until)
 			m.mu.Lock()
 			defer m.mu.Unlock()
 			if errors.Is(err, errDamagedFile) { // it matters only if it leaves a hole

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -32,10 +33,12 @@ const day = 24 * time.Hour
 type faultyDirectory struct {
 	backups.Destination
 	fault func(ctx context.Context, call, name string) error
+	// opened counts the files that were read. It may be nil.
+	opened *atomic.Int64
 }
 
 func (d *faultyDirectory) Folder(name string) backups.Destination {
-	return &faultyDirectory{d.Destination.Folder(name), d.fault}
+	return &faultyDirectory{d.Destination.Folder(name), d.fault, d.opened}
 }
 
 // errGarble, as the fault of a put, stores other bytes without an error.
@@ -57,6 +60,13 @@ func (d *faultyDirectory) Walk(ctx context.Context) ([]backups.File, error) {
 	return d.Destination.Walk(ctx)
 }
 
+func (d *faultyDirectory) Open(ctx context.Context, name string) (io.ReadCloser, error) {
+	if d.opened != nil {
+		d.opened.Add(1)
+	}
+	return d.Destination.Open(ctx, name)
+}
+
 func (d *faultyDirectory) Remove(ctx context.Context, name string) error {
 	if err := d.fault(ctx, "remove", name); err != nil {
 		return err
@@ -71,6 +81,7 @@ type world struct {
 	sites     []string
 	scheduler *Scheduler
 	depose    func()
+	opened    atomic.Int64
 
 	// mu guards the fields below.
 	mu sync.Mutex
@@ -104,7 +115,7 @@ func inWorld(t *testing.T, sites, destinations int, test func(w *world)) {
 						return ctx.Err()
 					}
 					return fault(ctx, call, name)
-				},
+				}, &w.opened,
 			}})
 		}
 		KeepApart(w.Destinations)
