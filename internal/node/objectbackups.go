@@ -22,7 +22,7 @@ func (s *Service) newArchive(destinations []objectbackups.Destination) *objectba
 	archive := &objectbackups.Archive{
 		Destinations: destinations, Store: s.backend.store, TempDir: s.backend.tempDir, Logger: s.logger.With("component", "backup"),
 		Spare:     func(dir string) (int64, error) { return cluster.SpareOn(dir, s.live.Load().Disk) },
-		Published: publications.At,
+		Published: publications.At, ProbeEvery: s.Settings().CRM.HealthCheckInterval,
 	}
 	if archive.TempDir == nil {
 		archive.TempDir = func() (string, error) { return os.TempDir(), nil }
@@ -35,7 +35,6 @@ func (s *Service) newScheduler(archive *objectbackups.Archive, inv *inventory.In
 	return objectbackups.NewScheduler(objectbackups.Deps{
 		Archive: archive, Export: s.grids.ExportScheduled, Changed: orchestrator.Wake, Metrics: set,
 		Changes: s.grids.ReadChanges, Written: orchestrator.Monitor().Written, Offline: offlineIn(inv), Made: s.noteObjectBackup,
-		ProbeEvery: s.Settings().CRM.HealthCheckInterval,
 	})
 }
 

@@ -38,6 +38,8 @@ type Change struct {
 	After, UpTo uint64
 	// At is a time at which the site had reached UpTo.
 	At time.Time
+	// Since is a time before which an earlier read had all writes, or zero if that is unknown.
+	Since time.Time
 }
 
 // ChangeRead is one read of a site's changes.

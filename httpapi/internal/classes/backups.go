@@ -267,6 +267,15 @@ func (r *reachableBackups) choose(ctx context.Context, rq web.Request, id string
 // withChanges merges a backup with the changes up to a time, or with all if that is zero.
 func (r *reachableBackups) withChanges(ctx context.Context, rq web.Request, base objectbackups.Backup, until time.Time) (objectbackups.Backup, error) {
 	merged, err := rq.Node.ObjectBackups.Merge(ctx, r.deployment, base, until)
+	if outage := merged.Outage; outage != nil && err == nil {
+		text := fmt.Sprintf("%s was not read from %s to %s, so nobody knows which of its writes precede %s", base.Cluster,
+			outage.Began.UTC().Format(time.RFC3339), outage.Ended.UTC().Format(time.RFC3339), until.UTC().Format(time.RFC3339))
+		if r.toRestore {
+			return merged, model.Errorf(model.CodeConflict, "%s. Use --from-backup %s for none of them, or --from-backup %s for all", text,
+				outage.Began.UTC().Format(time.RFC3339), outage.Ended.UTC().Format(time.RFC3339))
+		}
+		rq.Warn(text + "; all of them are missing")
+	}
 	if !errors.Is(err, objectbackups.ErrNoFeed) {
 		return merged, err
 	}

@@ -74,7 +74,7 @@ func (w *world) elect() {
 	})
 	w.must(err)
 	archive := &objectbackups.Archive{
-		Store: w.store, Logger: logger,
+		Store: w.store, Logger: logger, ProbeEvery: 3 * time.Second,
 		Destinations: []objectbackups.Destination{{Destination: backups.NewDirectory(w.backupDir), Setting: "backup.directory", Directory: w.backupDir}},
 		TempDir:      func() (string, error) { return w.spoolDir, nil },
 		Spare:        func(string) (int64, error) { return 1 << 30, nil },
@@ -89,7 +89,7 @@ func (w *world) elect() {
 	})
 	keeper = objectbackups.NewScheduler(objectbackups.Deps{
 		Archive: archive, Export: exports.ExportScheduled, Changed: leader.Wake, Metrics: set, Made: func(string, model.ObjectBackup) {},
-		Changes: exports.ReadChanges, Written: leader.Monitor().Written, ProbeEvery: 3 * time.Second,
+		Changes: exports.ReadChanges, Written: leader.Monitor().Written,
 		Offline: func(name string) bool {
 			view, exists := inv.Cluster(name)
 			return !exists || !plan.Reachable(view.Health)

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -28,6 +29,8 @@ type Archive struct {
 	// Spare returns how many bytes the disk of a directory can take before the node's disk alarm.
 	Spare  func(dir string) (int64, error)
 	Logger *slog.Logger
+	// ProbeEvery is crm.health_check_interval. Only changes need it.
+	ProbeEvery time.Duration
 	// Published is publications.At. It may be nil.
 	Published func(r storage.Reader, key, cluster string) (names []string, objects int, _ error)
 

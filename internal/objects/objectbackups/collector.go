@@ -71,9 +71,9 @@ type source struct {
 
 // fileEvery returns the time between two files of the feed. Like the reports of the sites, it follows the probes, so
 // it is a minute by default, and less in a dev node.
-func (d *Deps) fileEvery() time.Duration { return min(time.Minute, 20*d.ProbeEvery) }
+func (a *Archive) fileEvery() time.Duration { return min(time.Minute, 20*a.ProbeEvery) }
 
-func (d *Deps) collectEvery() time.Duration { return d.fileEvery() / looksPerFile }
+func (d *Deps) collectEvery() time.Duration { return d.Archive.fileEvery() / looksPerFile }
 
 // collect runs the collector of a keeper until ctx ends.
 func (k *keeper) collect(ctx context.Context) {
@@ -147,7 +147,7 @@ func (c *collector) readIndex(ctx context.Context, f feed) {
 			f.Logger.Warn("cannot read how far the changes reach", "deployment", c.key, "err", err)
 		}
 		return func() {
-			c.writing, c.fileAt = false, time.Now().Add(c.deps.fileEvery())
+			c.writing, c.fileAt = false, time.Now().Add(f.fileEvery())
 			c.pruneAt, c.compareAt = time.Now().Add(longestPause), time.Now().Add(listEvery)
 			if err != nil && !errors.Is(err, errDamagedIndex) { // then each site begins a new epoch
 				c.unwritten = errors.Join(err, errUnread)
@@ -175,7 +175,7 @@ func (c *collector) writeFile(ctx context.Context, f feed) {
 		}
 	}
 	text, _ := json.Marshal(index) // it always encodes
-	c.writing, c.fileAt = true, time.Now().Add(c.deps.fileEvery()-c.deps.collectEvery()/2)
+	c.writing, c.fileAt = true, time.Now().Add(f.fileEvery()-c.deps.collectEvery()/2)
 	c.aside(ctx, func() func() {
 		var err error
 		if len(reads) > 0 {

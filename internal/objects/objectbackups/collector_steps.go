@@ -85,7 +85,7 @@ func (j *siteJob) findReturned(ctx context.Context) (*endedEpoch, error) {
 		if e.GapUntil.IsZero() { // a restore has set its claim aside
 			continue
 		}
-		reached, err := j.readFrom(ctx, e.Position)
+		reached, err := j.readFrom(ctx, e.epochRecord)
 		if err == nil {
 			e.Position = reached
 			return e, nil
@@ -108,7 +108,7 @@ func (j *siteJob) closeReturned(ctx context.Context, e epochRecord) error {
 
 // read takes the changes since the last read.
 func (j *siteJob) read(ctx context.Context) error {
-	reached, err := j.readFrom(ctx, j.record.Position)
+	reached, err := j.readFrom(ctx, j.record.epochRecord)
 	if errors.Is(err, objects.ErrEpochEnded) {
 		j.record.Ended = append(j.record.Ended, endedEpoch{j.record.epochRecord, time.Now().UTC().Truncate(time.Second), true})
 		j.record.epochRecord = epochRecord{}
@@ -118,10 +118,11 @@ func (j *siteJob) read(ctx context.Context) error {
 	return err
 }
 
-// readFrom puts the changes since a position into lines, or into a file of their own.
-func (j *siteJob) readFrom(ctx context.Context, from objects.Position) (reached objects.Position, _ error) {
+// readFrom puts the changes since a record into lines, or into a file of their own.
+func (j *siteJob) readFrom(ctx context.Context, from epochRecord) (reached objects.Position, _ error) {
 	text, err := j.spool(func(w io.Writer) (err error) {
-		reached, err = j.ask(ctx, objects.ChangeRead{From: from, Each: func(c objects.Change) error {
+		reached, err = j.ask(ctx, objects.ChangeRead{From: from.Position, Each: func(c objects.Change) error {
+			c.Since = from.CompleteUntil
 			return writeLine(w, j.cluster, from.Epoch, c, false)
 		}})
 		return err

@@ -105,7 +105,7 @@ func inChain(t *testing.T, seed uint64, keep uint32, keepChanges model.Duration,
 func (c *chain) elect(overlap time.Duration) {
 	time.AfterFunc(overlap, c.depose)
 	c.scheduler = NewScheduler(Deps{
-		Archive: c.Archive, Export: c.export, Changes: c.changes, Changed: func(string) {}, Made: func(string, model.ObjectBackup) {}, Metrics: metrics.NewSet(), ProbeEvery: 3 * time.Second,
+		Archive: c.Archive, Export: c.export, Changes: c.changes, Changed: func(string) {}, Made: func(string, model.ObjectBackup) {}, Metrics: metrics.NewSet(),
 		Offline: func(site string) (is bool) { c.set(func() { is = site == c.offline }); return is },
 		Written: func(site, _ string) (written string, at time.Time) {
 			c.set(func() {

@@ -196,6 +196,7 @@ func (f feed) filesSince(ctx context.Context, site string, since time.Time) (nam
 type lineHead struct {
 	Site    string    `json:"site"`
 	Time    time.Time `json:"time"`
+	Since   time.Time `json:"since,omitzero"`
 	Epoch   string    `json:"epoch"`
 	After   uint64    `json:"after"`
 	UpTo    uint64    `json:"up_to"`
@@ -206,7 +207,7 @@ type lineHead struct {
 // writeLine rounds the time up, so that a restore to a time has no later write.
 func writeLine(w io.Writer, site, epoch string, c objects.Change, isWhole bool) error {
 	at := c.At.UTC().Add(time.Second - 1).Truncate(time.Second)
-	line, _ := json.Marshal(lineHead{site, at, epoch, c.After, c.UpTo, isWhole, c.Deleted}) // it always encodes
+	line, _ := json.Marshal(lineHead{site, at, c.Since.UTC(), epoch, c.After, c.UpTo, isWhole, c.Deleted}) // it always encodes
 	headEnd := len(line) - 1
 	line = c.AppendJSON(line[:headEnd])
 	line[headEnd] = ','
@@ -301,7 +302,7 @@ func parseLine(line []byte) (head lineHead, c objects.Change, _ error) {
 	if err := json.Unmarshal(slices.Concat(before, []byte("}")), &head); err != nil {
 		return head, c, err
 	}
-	c = objects.Change{Deleted: head.Deleted, After: head.After, UpTo: head.UpTo, At: head.Time}
+	c = objects.Change{Deleted: head.Deleted, After: head.After, UpTo: head.UpTo, At: head.Time, Since: head.Since}
 	return head, c, c.UnmarshalJSON(slices.Concat([]byte(`{"id":`), object))
 }
 

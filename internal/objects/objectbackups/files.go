@@ -123,6 +123,8 @@ type Backup struct {
 	model.ObjectBackup
 	// Owner identifies its project, see OwnerOf.
 	Owner string
+	// Outage is set by a merge to a time that lies within one.
+	Outage *Outage
 	// life is lifeOf its deployment.
 	life string
 	// marked means that it has a file with damagedSuffix. ahead means that a clock was ahead when it was made.

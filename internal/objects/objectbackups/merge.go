@@ -28,6 +28,8 @@ const (
 	filesAtOnce = 8
 	// mostMergedBytes limits the memory of a merge, which holds each changed object.
 	mostMergedBytes = 256 << 20
+	// outageFiles is for how many intervals of files a merge to a time may lack the writes before that time.
+	outageFiles = 5
 )
 
 var errTooManyChanges = model.Errorf(model.CodeConflict, "the changes after the backup exceed %d MiB; name an earlier time, or a backup by its id", mostMergedBytes>>20)
@@ -58,11 +60,28 @@ func (a *Archive) Merge(ctx context.Context, d *model.Deployment, base Backup, u
 	if err := m.gather(ctx, f, record); err != nil {
 		return base, err
 	}
+	merged := base
 	reached, err := m.reach(record.Position)
-	if err != nil || len(m.changes) == 0 {
-		return base, err
+	if err == nil && len(m.changes) > 0 {
+		merged, err = m.store(ctx, a, d, reached)
 	}
-	return m.store(ctx, a, d, reached)
+	merged.Outage = m.outage(outageFiles * a.fileEvery())
+	return merged, err
+}
+
+// Outage is a long time in which a site has written, and was not read. Nobody knows which writes precede a time within it.
+type Outage struct{ Began, Ended time.Time }
+
+// outage returns the one that includes until, if it began more than a leeway before that.
+func (m *merge) outage(leeway time.Duration) *Outage {
+	began := m.next.Since
+	if m.lastRead.After(began) { // another leader has made that read, or the base is newer
+		began = m.lastRead
+	}
+	if m.next.Since.IsZero() || m.until.Sub(began) <= leeway {
+		return nil
+	}
+	return &Outage{began, m.next.At}
 }
 
 // positionOf returns an empty position if a backup has none.
@@ -103,10 +122,13 @@ type merge struct {
 	changes map[address]objects.Change
 	bytes   int
 	damaged []string
+	// lastRead is the time of the last read up to until, or that of the base. next is from the first read after until.
+	lastRead time.Time
+	next     objects.Change
 }
 
 func newMerge(base Backup, from objects.Position, until time.Time) *merge {
-	return &merge{base: base, until: until, from: from, spans: map[string]map[span]time.Time{}, changes: map[address]objects.Change{}}
+	return &merge{base: base, until: until, from: from, lastRead: base.CreatedAt, spans: map[string]map[span]time.Time{}, changes: map[address]objects.Change{}}
 }
 
 func (m *merge) admits(at time.Time) bool { return m.until.IsZero() || !at.After(m.until) }
@@ -188,7 +210,16 @@ func (m *merge) add(changes []objects.Change) error {
 		}
 		own := span{c.After, c.UpTo} // two leaders may have made the same read
 		m.spans[shard][own] = earlier(m.spans[shard][own], c.At)
-		if former := m.changes[at]; m.admits(c.At) && c.UpTo > former.UpTo {
+		if !m.admits(c.At) {
+			if m.next.At.IsZero() || c.At.Before(m.next.At) {
+				m.next = c
+			}
+			continue
+		}
+		if c.At.After(m.lastRead) {
+			m.lastRead = c.At
+		}
+		if former := m.changes[at]; c.UpTo > former.UpTo {
 			m.changes[at], m.bytes = c, m.bytes+c.Size()-former.Size()
 		}
 	}

@@ -50,3 +50,32 @@ func TestASlowClockHidesNoFile(t *testing.T) {
 		}
 	})
 }
+
+// Fault: A shop sells through an outage of twenty minutes.
+// Expected: A merge names the outage if its time is over five minutes within. Both ends of the outage work.
+func TestAMergeNamesAnOutage(t *testing.T) {
+	inChain(t, 1, 3, "24h", func(c *chain) {
+		c.sites = c.sites[:1]
+		c.sellFor(5)
+		cut := time.Now()
+		c.set(func() { c.offline = "s0" })
+		c.sellFor(20)
+		c.set(func() { c.offline = "" })
+		c.sellFor(10)
+		base := c.list("s0")[0]
+		outageAt := func(until time.Time) *Outage {
+			b, err := c.Merge(c.Context(), nil, base, until)
+			c.must(err)
+			return b.Outage
+		}
+		got := outageAt(cut.Add(6 * time.Minute))
+		if got == nil || cut.Sub(got.Began).Abs() > time.Minute || got.Ended.Sub(cut).Round(time.Minute) != 20*time.Minute {
+			c.Fatalf("got %v, want twenty minutes from %v", got, cut)
+		}
+		for _, until := range []time.Time{got.Began, cut.Add(4 * time.Minute), got.Ended, time.Now(), {}} {
+			if got := outageAt(until); got != nil {
+				c.Errorf("until %v: got %v, want no outage", until, got)
+			}
+		}
+	})
+}

@@ -30,8 +30,6 @@ type Deps struct {
 	// Changes reads the changes of one of those clusters. Written is health.Monitor.Written.
 	Changes func(ctx context.Context, d *model.Deployment, units []model.UnitStatus, cluster string, read *objects.ChangeRead) error
 	Written func(cluster, claim string) (written string, at time.Time)
-	// ProbeEvery is crm.health_check_interval.
-	ProbeEvery time.Duration
 	// Offline reports whether a cluster is known not to answer.
 	Offline func(cluster string) bool
 	// Changed is told of a deployment whose Report has changed. Made is told of each backup.

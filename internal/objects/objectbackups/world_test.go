@@ -100,7 +100,7 @@ func inWorld(t *testing.T, sites, destinations int, test func(w *world)) {
 	synctest.Test(t, func(t *testing.T) {
 		store, spool := memory.New(fsm.NewMachine()), t.TempDir()
 		w := &world{T: t, depose: func() {}, objects: map[string]int{}, made: map[string][]time.Time{}, Archive: &Archive{
-			Store: store, Logger: slog.New(slog.DiscardHandler),
+			Store: store, Logger: slog.New(slog.DiscardHandler), ProbeEvery: 3 * time.Second,
 			TempDir: func() (string, error) { return spool, nil }, Spare: func(string) (int64, error) { return 1 << 30, nil },
 		}}
 		defer func() { w.depose(); _ = store.Close() }()
