@@ -44,14 +44,9 @@ func (a *Archive) Merge(ctx context.Context, d *model.Deployment, base Backup, u
 	if from.Epoch == "" {
 		return base, cmp.Or(err, error(ErrNoFeed))
 	}
-	f := a.feedOf(path.Dir(base.folder))
-	index, err := f.readIndex(ctx)
+	f, record, err := a.findEpoch(ctx, base, from.Epoch)
 	if err != nil {
 		return base, err
-	}
-	record, isKnown := index.Sites[base.Cluster].epoch(from.Epoch)
-	if !isKnown {
-		return base, ErrNoFeed
 	}
 	if !record.vouchesFor(base) || !record.IsBeyond(from) {
 		return base, nil
@@ -82,6 +77,20 @@ func (m *merge) outage(leeway time.Duration) *Outage {
 		return nil
 	}
 	return &Outage{began, m.next.At}
+}
+
+// findEpoch returns the feed that has an epoch of a backup's site. A new destination begins new epochs, so only one has it.
+func (a *Archive) findEpoch(ctx context.Context, b Backup, epoch string) (f feed, _ epochRecord, failed error) {
+	f = a.feedOf(path.Dir(b.folder))
+	for _, d := range slices.Backward(a.Destinations) {
+		f.to = d
+		index, err := f.readIndex(ctx)
+		if record, isKnown := index.Sites[b.Cluster].epoch(epoch); isKnown {
+			return f, record, nil
+		}
+		failed = cmp.Or(failed, err)
+	}
+	return f, epochRecord{}, cmp.Or(failed, error(ErrNoFeed))
 }
 
 // positionOf returns an empty position if a backup has none.

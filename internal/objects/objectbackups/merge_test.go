@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/oprc/oprc-pm/internal/node/backups"
 )
 
 // sharedFiles returns the files with the small reads, the oldest first.
@@ -76,6 +78,24 @@ func TestAMergeNamesAnOutage(t *testing.T) {
 			if got := outageAt(until); got != nil {
 				c.Errorf("until %v: got %v, want no outage", until, got)
 			}
+		}
+	})
+}
+
+// Fault: A shop goes dark, and then the nodes get a second destination, which takes over the feed.
+// Expected: A merge still finds the shop's changes at the first one.
+func TestAnAddedDestinationHidesNoChange(t *testing.T) {
+	inChain(t, 1, 3, "24h", func(c *chain) {
+		c.sellFor(10)
+		c.pass(3 * time.Minute)
+		c.set(func() { c.offline = "s0" })
+		c.depose()
+		c.leaders.Wait()
+		c.Destinations = append(c.Destinations, Destination{Destination: backups.NewDirectory(c.T.TempDir())})
+		c.elect(0)
+		c.pass(5 * time.Minute)
+		if lacks := c.judgeMerge("s0", time.Now()); len(lacks) > 0 || !c.list("s0")[0].Merged {
+			c.Errorf("the merge lacks %v, or was not made", lacks)
 		}
 	})
 }
