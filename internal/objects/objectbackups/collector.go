@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/wait"
@@ -118,11 +119,7 @@ func (c *collector) look(ctx context.Context) {
 		return
 	}
 	f, clusters := c.deps.Archive.feedOf(c.folder), s.Clusters()
-	for _, cluster := range clusters {
-		if c.sites[cluster] == nil {
-			c.sites[cluster] = &source{savedAt: time.Now()}
-		}
-	}
+	c.noteSites(s, clusters)
 	isDue := !c.writing && !time.Now().Before(c.fileAt)
 	switch {
 	case errors.Is(c.unwritten, errUnread) && isDue:
@@ -134,6 +131,32 @@ func (c *collector) look(ctx context.Context) {
 		c.startSteps(ctx, s, f, clusters)
 	}
 	c.judgeLag(clusters)
+}
+
+// noteSites gives each site a record as soon as it may sell, and notes when it has left.
+func (c *collector) noteSites(s *Subject, clusters []string) {
+	now := time.Now().UTC().Truncate(time.Second)
+	for _, cluster := range clusters {
+		if c.sites[cluster] == nil {
+			c.sites[cluster] = &source{savedAt: time.Now()}
+		}
+	}
+	hasUnit := make(map[string]bool, len(c.sites))
+	for i := range s.Units {
+		u := &s.Units[i]
+		hasUnit[u.Cluster] = true
+		if c.sites[u.Cluster] == nil && u.Volume != nil && plan.CouldServe(*u) {
+			c.sites[u.Cluster] = &source{savedAt: time.Now()}
+			c.sites[u.Cluster].Since = earlier(u.LastTransitionTime.UTC().Truncate(time.Second), now)
+		}
+	}
+	for cluster, site := range c.sites {
+		if hasUnit[cluster] || cluster == "" {
+			site.LeftAt = time.Time{}
+		} else if site.LeftAt.IsZero() {
+			site.LeftAt = now
+		}
+	}
 }
 
 // errUnread is in collector.unwritten until the collector knows where to go on.
@@ -317,7 +340,8 @@ func (c *collector) finishStep(site *source, job *siteJob, err error) {
 	if site.isUndecided() && !job.record.isUndecided() {
 		c.listAgain(c.key, job.cluster, 0) // the keeper must know the losses before it learns of the decision
 	}
-	site.siteRecord, site.awaitsFile = job.record, hasEnded
+	site.epochRecord, site.Ended = job.record.epochRecord, job.record.Ended
+	site.awaitsFile = hasEnded
 	if !job.isTidying {
 		site.readAt, site.written, site.failures, site.NotCollected = job.readAt, job.written, 0, ""
 		site.volumeID = job.volumeID

@@ -51,6 +51,9 @@ type siteRecord struct {
 	epochRecord
 	// NotCollected says why the last attempt has failed.
 	NotCollected string `json:"not_collected,omitempty"`
+	// Since is set if the site had no objects before that time. LeftAt is set while it has no unit.
+	Since  time.Time `json:"since,omitzero"`
+	LeftAt time.Time `json:"left_at,omitzero"`
 	// Ended has the earlier epochs, the oldest first.
 	Ended []endedEpoch `json:"ended,omitempty"`
 }
