@@ -20,16 +20,30 @@ const PartialSuffix = ".partial"
 // stalePartial is the age at which a partial file left by a crash is removed.
 const stalePartial = 24 * time.Hour
 
-type directory struct{ path string }
+// ChangesFolder is the only folder of a directory that the node's group may read, as far as the umask allows.
+const ChangesFolder = "changes"
+
+// directory is root, or a folder in it.
+type directory struct{ root, path string }
 
 // NewDirectory stores backups in a directory, which is created when the first backup is written.
-func NewDirectory(path string) Destination { return &directory{path: path} }
+func NewDirectory(path string) Destination { return &directory{path, path} }
 
 func (d *directory) String() string { return d.path }
 
 func (d *directory) Close() {}
 
-func (d *directory) Folder(name string) Destination { return NewDirectory(filepath.Join(d.path, name)) }
+func (d *directory) Folder(name string) Destination {
+	return &directory{d.root, filepath.Join(d.path, name)}
+}
+
+// mode returns the permissions of the folder. Its files have the same ones, but can't be executed.
+func (d *directory) mode() fs.FileMode {
+	if strings.HasPrefix(d.path, filepath.Join(d.root, ChangesFolder)+string(filepath.Separator)) {
+		return 0o750
+	}
+	return 0o700
+}
 
 // partialName returns the name of a file while it is being written. Each writer gets its own,
 // because two nodes may back up the same moment.
@@ -37,12 +51,15 @@ func partialName(path string) string { return path + "." + rand.Text()[:8] + Par
 
 // Put writes a temporary file, syncs it and renames it.
 func (d *directory) Put(ctx context.Context, name string, _ int64, write func(w io.Writer) error) (err error) {
-	if err := os.MkdirAll(d.path, 0o700); err != nil {
+	if err = os.MkdirAll(d.root, 0o700); err == nil {
+		err = os.MkdirAll(d.path, d.mode())
+	}
+	if err != nil {
 		return fmt.Errorf("create directory: %w", err)
 	}
 	path := filepath.Join(d.path, name)
 	partial := partialName(path)
-	file, err := os.OpenFile(partial, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	file, err := os.OpenFile(partial, os.O_CREATE|os.O_EXCL|os.O_WRONLY, d.mode()&^0o111)
 	if err != nil {
 		return fmt.Errorf("write backup: %w", err)
 	}

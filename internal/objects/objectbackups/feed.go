@@ -100,7 +100,7 @@ type feed struct {
 
 // feedOf takes Subject.folder. The last destination is S3, if that is set. The archive must have a destination.
 func (a *Archive) feedOf(folder string) feed {
-	return feed{a, a.Destinations[len(a.Destinations)-1], path.Join("..", "changes", folder)}
+	return feed{a, a.Destinations[len(a.Destinations)-1], path.Join("..", backups.ChangesFolder, folder)}
 }
 
 var errDamagedIndex = model.Errorf(model.CodeConflict, "the file sites.json of the changes is damaged")
