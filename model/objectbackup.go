@@ -194,6 +194,8 @@ const (
 	ReasonVolumeHistoryEnded = "VolumeHistoryEnded"
 	// ReasonChangesIncomplete: the daily comparison has found that the changes of a site lack a file or a write.
 	ReasonChangesIncomplete = "ChangesIncomplete"
+	// ReasonChangesStopped: the destination refuses to replace sites.json, so no site is read.
+	ReasonChangesStopped = "ChangesStopped"
 	// ReasonObjectsLeftOut: a backup lacks objects that no further attempt could read.
 	ReasonObjectsLeftOut = "ObjectsLeftOut"
 )

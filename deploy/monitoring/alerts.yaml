@@ -224,6 +224,14 @@ groups:
           summary: The objects of {{ $value }} deployments of {{ $labels.job }} were not backed up in time.
           runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcobjectbackupoverdue
 
+      - alert: OprcChangesBehind
+        expr: count by (namespace, job) (oprc_object_changes_lag_seconds > 86400) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The changes of {{ $value }} sites of {{ $labels.job }} have not been collected for a day.
+          runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcchangesbehind
+
       - alert: OprcDeliveryStuck
         expr: max by (namespace, job) (oprc_object_deliveries_stuck) > 0
         for: 5m

@@ -119,6 +119,7 @@ var faults = []struct {
 	{"modules fill their room", []string{`oprc_modules_bytes{instance="b"} 700x59 850x120`}, []string{"OprcModuleRoomLow"}},
 	{"no backup is made", []string{`oprc_backup_overdue{instance="a"} 0x59 1x120`}, []string{"OprcBackupOverdue"}},
 	{"objects are not backed up", []string{`oprc_object_backups_overdue{instance="a"} 0x59 2x120`}, []string{"OprcObjectBackupOverdue"}},
+	{"the sales of a site do not arrive", []string{`oprc_object_changes_lag_seconds{instance="a",cluster="s1"} 60x59 90000x120`}, []string{"OprcChangesBehind"}},
 	{"prices do not reach a site", []string{`oprc_object_deliveries_stuck{instance="a"} 0x59 1x120`}, []string{"OprcDeliveryStuck"}},
 	{"a receiver of events is gone", []string{`oprc_webhook_waiting_seconds{instance="a",webhook="chat"} 0x59 960+60x120`}, []string{"OprcWebhookWaits"}},
 	{"a receiver of events is away for ten minutes", []string{`oprc_webhook_waiting_seconds{instance="a",webhook="chat"} 0x59 0+60x10 0x109`}, nil},

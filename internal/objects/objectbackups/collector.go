@@ -15,6 +15,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
 )
 
 const (
@@ -28,6 +29,8 @@ const (
 	longestUnread = 2 * time.Minute
 	// behindAfter is how long an online site may lack a read before it needs attention.
 	behindAfter = 10 * time.Minute
+	// mostVainVisits is how often a site may go offline without a read before the same holds.
+	mostVainVisits = 3
 	// The pause after a failure doubles from one look to longestPause, and to longestRefusal without a guard.
 	longestPause, longestRefusal = 5 * time.Minute, time.Hour
 )
@@ -65,6 +68,9 @@ type source struct {
 	retryAt, onlineSince time.Time
 	// savedAt is how far the stored files reach, or when the collector met a site of which they have nothing.
 	savedAt time.Time
+	// vainVisits counts how often the site has gone offline since savedAt has last moved.
+	vainVisits int
+	isOnline   bool
 	// seenWith is the data grid that the unit's record named at the last look. isRefused means that it lacks a guard for changes.
 	seenWith  string
 	isRefused bool
@@ -199,6 +205,7 @@ func (c *collector) writeFile(ctx context.Context, f feed) {
 	}
 	text, _ := json.Marshal(index) // it always encodes
 	c.writing, c.fileAt = true, time.Now().Add(f.fileEvery()-c.deps.collectEvery()/2)
+	hasWorked := c.unwritten == nil
 	c.aside(ctx, func() func() {
 		var err error
 		if len(reads) > 0 {
@@ -213,12 +220,15 @@ func (c *collector) writeFile(ctx context.Context, f feed) {
 		}
 		if err != nil && ctx.Err() == nil {
 			f.Logger.Warn("cannot store changes, will retry", "deployment", c.key, "err", err)
+			if hasFile && hasWorked {
+				f.tell(ctx, c.key, "", model.EventWarning, model.ReasonChangesStopped, "the sites keep their changes until "+indexName+" can be replaced: "+MessageOf(err))
+			}
 		}
 		return func() {
 			c.writing, c.unwritten = false, err
 			for cluster, record := range index.Sites {
-				if err == nil && !record.CompleteUntil.IsZero() {
-					c.sites[cluster].savedAt = record.CompleteUntil
+				if site := c.sites[cluster]; err == nil && !record.CompleteUntil.IsZero() && !record.CompleteUntil.Equal(site.savedAt) {
+					site.savedAt, site.vainVisits = record.CompleteUntil, 0
 				}
 			}
 			for i := 0; hasFile && i < len(reads); i++ {
@@ -271,7 +281,7 @@ func (c *collector) startSteps(ctx context.Context, s *Subject, f feed, clusters
 	}
 	if time.Now().After(c.pruneAt) {
 		c.pruneAt = time.Now().Add(listEvery)
-		c.prune(ctx, s, f)
+		c.prune(ctx, s)
 	}
 	if time.Now().After(c.compareAt) && len(clusters) > 0 {
 		c.compareAt = time.Now().Add(compareEvery)
@@ -360,9 +370,7 @@ func (c *collector) judgeLag(clusters []string) {
 			decided[cluster] = site.decidedVolume()
 		}
 		_, runs := slices.BinarySearch(clusters, cluster)
-		if site.onlineSince.IsZero() || !runs || cluster != "" && c.deps.Offline(cluster) {
-			site.onlineSince = time.Now()
-		}
+		site.noteLink(runs, cluster == "" || !c.deps.Offline(cluster))
 		if runs {
 			saved[cluster] = site.savedAt
 		}
@@ -370,8 +378,12 @@ func (c *collector) judgeLag(clusters []string) {
 		if c.unwritten != nil {
 			why = MessageOf(c.unwritten)
 		}
-		if min(time.Since(site.onlineSince), time.Since(site.savedAt)) >= behindAfter {
+		switch {
+		case time.Since(site.savedAt) < behindAfter:
+		case time.Since(site.onlineSince) >= behindAfter:
 			behind[cluster] = "its changes are not collected: " + cmp.Or(why, "the transfer takes long, or waits for its turn")
+		case site.vainVisits >= mostVainVisits:
+			behind[cluster] = "its changes are not collected: it is online only for moments"
 		}
 	}
 	c.mu.Lock()
@@ -380,6 +392,19 @@ func (c *collector) judgeLag(clusters []string) {
 	if !maps.Equal(decided, c.decided) {
 		c.decided = decided
 		wait.Wake(c.wasTouched)
+	}
+}
+
+// noteLink notes whether the class runs at the site, and whether that answers.
+func (site *source) noteLink(runs, isOnline bool) {
+	if !runs {
+		site.vainVisits = 0
+	} else if site.isOnline && !isOnline {
+		site.vainVisits++
+	}
+	site.isOnline = runs && isOnline
+	if !site.isOnline || site.onlineSince.IsZero() {
+		site.onlineSince = time.Now()
 	}
 }
 

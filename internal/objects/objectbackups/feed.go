@@ -164,6 +164,9 @@ func (f feed) putFile(ctx context.Context, suffix string, write func(io.Writer) 
 
 // days returns the folders of the feed, the oldest first.
 func (f feed) days(ctx context.Context) ([]string, error) {
+	if err := f.to.probe(ctx); err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	days, err := f.to.in(f.folder).Folders(ctx)

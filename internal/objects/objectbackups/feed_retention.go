@@ -32,7 +32,7 @@ func basesOf(s *Subject, found []Backup) map[string]bool {
 }
 
 // prune forgets old epochs, and has the days of the feed removed that have expired.
-func (c *collector) prune(ctx context.Context, s *Subject, f feed) {
+func (c *collector) prune(ctx context.Context, s *Subject) {
 	from := s.firstKeptDay()
 	for _, site := range c.sites {
 		if !site.busy {
@@ -41,11 +41,18 @@ func (c *collector) prune(ctx context.Context, s *Subject, f feed) {
 			})
 		}
 	}
-	c.work.Go(func() {
-		if err := f.removeBefore(ctx, s, from); err != nil && ctx.Err() == nil {
-			f.Logger.Warn("old changes were not removed", "deployment", s.Key, "err", err)
+	c.work.Go(func() { c.deps.Archive.expireChanges(ctx, s) })
+}
+
+// expireChanges removes the expired days at each destination, because an earlier feed may be at another one.
+func (a *Archive) expireChanges(ctx context.Context, s *Subject) {
+	for _, d := range a.Destinations {
+		f := a.feedOf(s.folder())
+		f.to = d
+		if err := f.removeBefore(ctx, s, s.firstKeptDay()); err != nil && ctx.Err() == nil {
+			a.Logger.Warn("old changes were not removed", "deployment", s.Key, "err", err)
 		}
-	})
+	}
 }
 
 // removeBefore removes the days before a time, once backups have all their changes.

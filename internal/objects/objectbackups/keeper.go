@@ -97,6 +97,9 @@ func (k *keeper) run(ctx context.Context) {
 				if lists {
 					work.Go(func() { inTurn(ctx, k.listing, func(*objects.Turn) { listings <- k.list(ctx, next) }) })
 				}
+				if s := k.subject.Load(); lists && next.only == nil && !s.Backup.Changes { // otherwise the collector prunes
+					work.Go(func() { inTurn(ctx, k.listing, func(*objects.Turn) { k.deps.Archive.expireChanges(ctx, s) }) })
+				}
 			}
 			if k.subject.Load().Backup.Changes {
 				startCollector()
