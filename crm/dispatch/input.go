@@ -59,8 +59,9 @@ func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision
 		Site:   func(cluster string) rollout.Site { return clusters.of(cluster).site },
 	}
 	in.Backups, in.BackedUp = r.backups.statusOf(&s.Deployment)
-	if policy := s.Deployment.Backup; policy != nil && policy.BeforeChange && r.deps.BackUpBefore != nil {
-		in.BacksUpFirst, in.BackupsBefore = true, r.backups.states(s.Deployment.Key)
+	if policy := s.Deployment.Backup; policy != nil && r.deps.BackUpBefore != nil {
+		in.BacksUpFirst, in.CollectsChanges = policy.BeforeChange, policy.Changes
+		in.BackupsBefore = r.backups.states(s.Deployment.Key)
 	}
 	in.Insight = r.insight(s.Deployment, in.Units)
 	in.ShardType = shardType(s.Deployment)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -237,6 +238,35 @@ func TestAUnitIsBackedUpBeforeItLeaves(t *testing.T) {
 		w.settlesAt("RUNNING Complete 1 of 1 site")
 		if len(w.unitsIn("b")) != 0 || w.countEvents("LeftWithoutBackup") != 1 {
 			t.Errorf("b has %v, and the events are %v", w.unitsIn("b"), w.events("cart"))
+		}
+	})
+}
+
+// Fault: A site whose changes are collected leaves the selector while it is offline. A release follows.
+// Expected: The release does not wait for that site. It keeps its unit until it has returned, and was backed up.
+func TestAnOfflineSiteKeepsItsUnitForItsChanges(t *testing.T) {
+	withFleet(t, persistent("img:1"), func(t *testing.T, w *world) {
+		var saved atomic.Int32
+		w.backUpBefore = func(context.Context, string, string, uint64) error {
+			saved.Add(1)
+			return nil
+		}
+		w.lead(1)
+		d := atEdge("edge", nil)
+		d.Backup = &model.BackupPolicy{Interval: "24h", Changes: true}
+		w.runWithObjects(d)
+		w.setOffline("b", true)
+		w.label("closed", "b")
+		w.putPackage(persistent("img:2"))
+		w.pass(time.Hour)
+		w.haveOwnObjects("img:2", "a", "c")
+		if u := w.unitIn("b"); u.Phase == model.UnitDeleting || saved.Load() != 0 {
+			t.Errorf("b has %+v, after %d backups", u, saved.Load())
+		}
+		w.setOffline("b", false)
+		w.settlesAt("RUNNING Complete 2 of 2 sites")
+		if len(w.unitsIn("b")) != 0 || saved.Load() != 1 || w.countEvents("LeftWithoutBackup") != 0 {
+			t.Errorf("b has %v after %d backups, and the events are %v", w.unitsIn("b"), saved.Load(), w.events("cart"))
 		}
 	})
 }

@@ -32,17 +32,24 @@ const BeforeLeaving = math.MaxUint64
 // saveLeaving keeps the units that a decision takes from their sites, until their backups have been tried. It
 // returns a Warning for each unit that leaves without one.
 func (in Input) saveLeaving(d *Decision) (events []model.Event) {
+	if !in.BacksUpFirst && !in.CollectsChanges {
+		return nil
+	}
 	for i, u := range d.Units {
-		if !in.BacksUpFirst || u.Phase != model.UnitDeleting || u.Volume == nil || in.Desired.Plan.UnitIn(u.Cluster) != nil {
+		if u.Phase != model.UnitDeleting || u.Volume == nil || in.Desired.Plan.UnitIn(u.Cluster) != nil {
 			continue
 		}
 		was, _ := storage.FindUnit(in.Units, storage.RefOf(u))
 		backup := in.BackupsBefore[u.Cluster]
+		isOffline := in.Site(u.Cluster).Link == rollout.Offline
 		switch {
 		case was.Phase == model.UnitDeleting, !was.Served:
 			continue
+		case isOffline && in.CollectsChanges: // it sells on, and its unit could not stop before it returns anyway
+			d.Units[i] = was
+			continue
 		case backup.Before == BeforeLeaving:
-		case in.Site(u.Cluster).Link == rollout.Offline:
+		case isOffline:
 			backup.Failure = "the cluster is offline"
 		default:
 			if d.Backups == nil {

@@ -52,6 +52,8 @@ type Input struct {
 	// BacksUpFirst means that changes wait for backups, and BackupsBefore has the state of those.
 	BacksUpFirst  bool
 	BackupsBefore map[string]rollout.Backup
+	// CollectsChanges means that a site may have writes that must reach the feed before its unit leaves.
+	CollectsChanges bool
 	// AsksSites means that changes wait for exams and downloads. A rehearsal has no sites to ask.
 	AsksSites bool
 	// group holds the inputs of all members. Group.Decide sets it.

@@ -34,10 +34,20 @@ func (s *Scheduler) BackUpBefore(ctx context.Context, key, cluster string, revis
 		case model.CodeOf(err) != model.CodeThrottled:
 			s.failed.Inc()
 			s.deps.Archive.Logger.Warn("backup of objects before a change failed, will retry", "deployment", key, "cluster", cluster, "err", err)
-			return errors.New(withoutCluster(MessageOf(err), cluster))
+			return errors.New(withoutCluster(MessageOf(err), cluster) + s.uncollected(key, cluster, revision))
 		}
 		wait.For(ctx, busyPause)
 	}
+}
+
+// uncollected ends the failure of a backup before a unit leaves, if the site's changes are collected.
+func (s *Scheduler) uncollected(key, cluster string, revision uint64) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if k := s.keepers[key]; k != nil && revision == 0 && !k.saved[cluster].IsZero() {
+		return "; its changes since " + k.saved[cluster].UTC().Format(time.RFC3339) + " are not collected, and stay on its claim"
+	}
+	return ""
 }
 
 func (s *Scheduler) tryBefore(ctx context.Context, turn *objects.Turn, key, cluster string, revision uint64, asked time.Time) error {
