@@ -60,7 +60,7 @@ func TestABackupStaysWithItsProject(t *testing.T) {
 	w.do(w.admin, "POST", "/api/v1/projects/"+foreignWord+"/packages", `{"packages":["`+ownWord+`-p"]}`, 200)
 	check(own)
 	w.send(foreign, "GET", "backups", "", 200, "[]")
-	w.send(w.admin, "POST", "backups/latest/export", "", 404) // it would give the objects to the other project
+	w.send(w.admin, "POST", "backups/latest/export", "", 200, fourObjects) // only a caller who may see both projects
 
 	w.do(w.admin, "DELETE", "/api/v1/projects/"+ownWord, "", 200)
 	w.do(w.admin, "POST", "/api/v1/projects", `{"name":"`+ownWord+`"}`, 200)

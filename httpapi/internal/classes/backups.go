@@ -164,6 +164,22 @@ func (r *reachableBackups) own() []objectbackups.Backup {
 	return slices.DeleteFunc(r.ofCluster(), func(b objectbackups.Backup) bool { return r.owner != "" && b.Owner != r.owner })
 }
 
+// orFormer returns own, unless none of them precedes a time, or exists at all for the zero time. It then returns those that
+// the deployment has made in the project that it had at that time, because its objects have moved with it.
+func (r *reachableBackups) orFormer(rq web.Request, own []objectbackups.Backup, until time.Time) []objectbackups.Backup {
+	precedes := func(b objectbackups.Backup) bool { return until.IsZero() || !b.CreatedAt.After(until) }
+	if r.deployment == nil || slices.ContainsFunc(own, precedes) {
+		return own
+	}
+	former := slices.DeleteFunc(r.ofCluster(), func(b objectbackups.Backup) bool { return !precedes(b) || !b.IsOf(r.deployment) })
+	if len(former) == 0 {
+		return own
+	}
+	newest := former[0]
+	rq.Warn("the backup is from project " + newest.Project + ", which had the deployment before")
+	return slices.DeleteFunc(former, func(b objectbackups.Backup) bool { return b.Owner != newest.Owner })
+}
+
 // isRestoredLatest reports whether the cluster has had no backup since its last restore.
 func (r *reachableBackups) isRestoredLatest() bool {
 	for _, b := range r.own() {
@@ -213,6 +229,9 @@ func (r *reachableBackups) choose(ctx context.Context, rq web.Request, id string
 		return r.all[at], nil
 	}
 	own, until := r.own(), model.BackupTime(id)
+	if id == model.LatestBackup || !until.IsZero() {
+		own = r.orFormer(rq, own, until)
+	}
 	switch revision := model.BackupBefore(id); {
 	case r.unlisted != nil:
 		return objectbackups.Backup{}, r.unlisted

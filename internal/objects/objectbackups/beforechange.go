@@ -109,8 +109,11 @@ func (a *Archive) hasBefore(ctx context.Context, s *Subject, revision uint64, at
 // IsBefore reports whether a backup was made just before a revision of a deployment, and not of an earlier one with
 // the same key.
 func (b *Backup) IsBefore(d *model.Deployment, revision uint64) bool {
-	return b.Before == revision && b.life == lifeOf(d)
+	return b.Before == revision && b.IsOf(d)
 }
+
+// IsOf reports whether a backup was made of a deployment, in any project, and not of an earlier one with the same key.
+func (b *Backup) IsOf(d *model.Deployment) bool { return b.life == lifeOf(d) }
 
 // Predates reports whether a backup is older than a revision, which may be nil. It then belongs to another revision
 // with that number, because a restored state uses numbers again.
