@@ -176,3 +176,23 @@ func testAReadNeedsNoListOfPods(t *testing.T) {
 		t.Errorf("got %d lists with sales, and %d without", selling, idle)
 	}
 }
+
+// Expected: The deletion says how far the shop is saved, and offers no command that destroys its later sales.
+func TestADeletionNamesWhatIsNotCollected(t *testing.T) {
+	inBubble(t, testADeletionNamesWhatIsNotCollected)
+}
+
+func testADeletionNamesWhatIsNotCollected(t *testing.T) {
+	s, a := startCollecting(t)
+	a.sell(1)
+	check(t, a.Gateway().Put(tillClass, "r-2", []byte("2")))
+	said := s.run(cli.ExitOK, "delete deployment till --yes --wait")
+	contains(t, said, "apply it again to collect them", "s000 is saved until "+time.Now().UTC().Format("2006-01-02T"))
+	if strings.Contains(said, "kubectl") {
+		t.Errorf("got a command that deletes the claim:\n%s", said)
+	}
+	s.feed(cli.ExitOK, "apply --wait", collectedTill)
+	wait.For(t.Context(), collectTime)
+	_, feed := s.feedFiles()
+	contains(t, feed, `"id":"r-2"`)
+}

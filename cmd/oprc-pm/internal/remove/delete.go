@@ -214,6 +214,12 @@ func (d *deletion) delete(ctx context.Context, t show.Target) error {
 	if err != nil {
 		return fmt.Errorf("delete %s: %w", name, err)
 	}
+	collected := map[string]string{}
+	for _, deployment := range ending {
+		if collectsChanges(deployment) { // afterwards, the list no longer says it
+			collected[deployment.Key] = d.collectedText(ctx, deployment.Key)
+		}
+	}
 	result, err := d.send(ctx, t)
 	var foreign *apply.ForeignError
 	switch {
@@ -245,7 +251,7 @@ func (d *deletion) delete(ctx context.Context, t show.Target) error {
 	}
 	for _, deployment := range ending {
 		d.leaving = append(d.leaving, departure{key: deployment.Key})
-		d.p.Errorf("%s", endText(deployment, t.Kind.Collection == client.Packages))
+		d.p.Errorf("%s%s", endText(deployment, t.Kind.Collection == client.Packages), collected[deployment.Key])
 	}
 	if waits {
 		d.leaving[len(d.leaving)-1].target = name
@@ -291,6 +297,10 @@ func (d *deletion) ending(ctx context.Context, t show.Target) ([]model.Deploymen
 func endText(d model.Deployment, along bool) (text string) {
 	if along {
 		text = "  deployment/" + d.Key + " goes with it\n"
+	}
+	if collectsChanges(d) {
+		return text + "  its objects stay on their claims, and only those have the writes that were not collected:\n" +
+			"  apply it again to collect them, or to keep using them\n"
 	}
 	if d.VolumeClaim != "" {
 		return text + fmt.Sprintf("  its objects stay on their claim: apply it again to keep using them\n"+
