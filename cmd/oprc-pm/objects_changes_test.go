@@ -196,3 +196,13 @@ func testADeletionNamesWhatIsNotCollected(t *testing.T) {
 	_, feed := s.feedFiles()
 	contains(t, feed, `"id":"r-2"`)
 }
+
+// Fault: A user changes the key of the deployment in its file.
+// Expected: apply warns that the new one has none of the objects.
+func TestANewKeyIsWarnedOf(t *testing.T) { inBubble(t, testANewKeyIsWarnedOf) }
+
+func testANewKeyIsWarnedOf(t *testing.T) {
+	s, _ := startCollecting(t)
+	renamed := strings.Replace(collectedTill, "key: till", "key: checkout", 1)
+	contains(t, s.feed(cli.ExitOK, "apply --dry-run", renamed), "deployment till serves this class in cluster s000")
+}

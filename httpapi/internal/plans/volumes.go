@@ -67,6 +67,9 @@ func planWithWarnings(rq web.Request, drafted draft, have []model.UnitStatus) (c
 		}
 		warning = joinWarnings(warning, sizeWarning(claim, v.Request))
 	}
+	if v != nil && !served {
+		warning = joinWarnings(warning, twinWarning(rq, d, made))
+	}
 	switch c := d.Persistent(); {
 	case made.NoVolume == "", c.Status == model.ConditionTrue: // a change that gives up a volume waits, with its own message
 	case made.StartedInMemory && c.Reason == model.ReasonNoVolume:
@@ -79,6 +82,38 @@ func planWithWarnings(rq web.Request, drafted draft, have []model.UnitStatus) (c
 
 func joinWarnings(warnings ...string) string {
 	return strings.Join(slices.DeleteFunc(warnings, func(w string) bool { return w == "" }), "; ")
+}
+
+// twinWarning names another deployment that serves the same class from its own volume in a cluster of a plan, or returns "".
+// That happens if a user changes the key in a file.
+func twinWarning(rq web.Request, d *model.Deployment, made plan.Plan) (warning string) {
+	seen := map[string]bool{d.Key: true}
+	look := func(r storage.Reader, cluster string) error {
+		return storage.UnitsOnCluster(r, cluster, func(key, _ string) (bool, error) {
+			if seen[key] {
+				return true, nil
+			}
+			seen[key] = true
+			document, err := r.Get(storage.DeploymentKey(key))
+			if !bytes.Contains(document, []byte(`"class_key":"`+d.ClassKey+`"`)) {
+				return true, err
+			}
+			other, err := model.ParseDeployment(bytes.Clone(document))
+			if err == nil && other.VolumeClaim != "" && slices.Contains(other.Collections(), d.Collections()[0]) {
+				warning = fmt.Sprintf("deployment %s serves this class in cluster %s at the same path of the gateway, and keeps its objects; "+
+					"this one begins without them, because each key has its own claim", key, cluster)
+			}
+			return warning == "", err
+		})
+	}
+	// On an error, only the warning is lost.
+	_, _ = rq.Look(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
+		for i := 0; i < len(made.Units) && err == nil && warning == ""; i++ {
+			err = look(r, made.Units[i].TargetCluster)
+		}
+		return err
+	})
+	return warning
 }
 
 // sizeWarning says that a claim is larger than the deployment asks for, or returns "".
