@@ -196,6 +196,8 @@ const (
 	ReasonChangesIncomplete = "ChangesIncomplete"
 	// ReasonChangesStopped: the destination refuses to replace sites.json, so no site is read.
 	ReasonChangesStopped = "ChangesStopped"
+	// ReasonVolumeOfAnotherSite: a new site has the volume of another one, or a copy, so the changes have its objects twice.
+	ReasonVolumeOfAnotherSite = "VolumeOfAnotherSite"
 	// ReasonObjectsLeftOut: a backup lacks objects that no further attempt could read.
 	ReasonObjectsLeftOut = "ObjectsLeftOut"
 )

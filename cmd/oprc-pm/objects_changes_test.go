@@ -206,3 +206,22 @@ func testANewKeyIsWarnedOf(t *testing.T) {
 	renamed := strings.Replace(collectedTill, "key: till", "key: checkout", 1)
 	contains(t, s.feed(cli.ExitOK, "apply --dry-run", renamed), "deployment till serves this class in cluster s000")
 }
+
+// Fault: A second shop has opened from a copy of the first one's disk. Then the collection begins.
+// Expected: A Warning names both.
+func TestACopiedDiskIsWarnedOf(t *testing.T) { inBubble(t, testACopiedDiskIsWarnedOf) }
+
+func testACopiedDiskIsWarnedOf(t *testing.T) {
+	s, sites := startAgentSites(t, 3)
+	s.feed(cli.ExitOK, "apply --wait", tillFile)
+	sites[0].sell(1)
+	sites[1].mount(sites[0].copyDisk())
+	wait.For(t.Context(), collectTime)
+	s.feed(cli.ExitOK, "apply --wait", collectedTill)
+	wait.For(t.Context(), collectTime)
+	events := s.run(cli.ExitOK, "get events --type Warning")
+	contains(t, events, "s001 has the volume of s000")
+	if strings.Contains(events, "s002") {
+		t.Errorf("a shop with its own disk has a Warning:\n%s", events)
+	}
+}

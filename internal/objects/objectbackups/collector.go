@@ -40,8 +40,10 @@ const (
 type collector struct {
 	*keeper
 	// folder is Subject.folder of the feed that sites and pending belong to.
-	folder  string
-	sites   map[string]*source
+	folder string
+	sites  map[string]*source
+	// retired has those of sites that have left. It is replaced, never changed.
+	retired []string
 	pending [][]byte
 	size    int
 	// fileAt is the time of the next file. unwritten is why the last one has failed, or nil.
@@ -156,12 +158,13 @@ func (c *collector) noteSites(s *Subject, clusters []string) {
 			c.sites[u.Cluster].Since = earlier(u.LastTransitionTime.UTC().Truncate(time.Second), now)
 		}
 	}
+	c.retired = nil
 	for cluster, site := range c.sites {
 		if hasUnit[cluster] || cluster == "" {
 			site.LeftAt = time.Time{}
-		} else if site.LeftAt.IsZero() {
-			site.LeftAt = now
+			continue
 		}
+		site.LeftAt, c.retired = cmp.Or(site.LeftAt, now), append(c.retired, cluster)
 	}
 }
 
@@ -270,6 +273,7 @@ func (c *collector) startSteps(ctx context.Context, s *Subject, f feed, clusters
 			c.startStep(ctx, site, job, c.backingUp, 0, job.tidy)
 		case !runs || c.deps.Offline(cluster) || time.Now().Before(site.retryAt):
 		case site.Epoch == "":
+			job.retired = c.retired
 			c.startStep(ctx, site, job, c.backingUp, 0, job.begin)
 		case site.hasNews(c.deps.Written(cluster, claim)) && c.size < mostPendingBytes:
 			toRead = append(toRead, job)

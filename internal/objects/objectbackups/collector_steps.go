@@ -22,6 +22,8 @@ type siteJob struct {
 
 	record siteRecord
 	grid   objects.KnownGrid
+	// retired has the sites that have left, for the first epoch of a site.
+	retired []string
 	// lines are for the minute's file. The next fields are those of source, after a step that has asked the guard.
 	lines             []byte
 	readAt            time.Time
@@ -75,7 +77,33 @@ func (j *siteJob) begin(ctx context.Context) error {
 		j.record.Ended[last].GapUntil = b.CreatedAt // the site may have lost another disk meanwhile
 	}
 	j.tidiesOn = j.record.isUndecided()
-	return j.putBackup(ctx, b, reached)
+	if err := j.putBackup(ctx, b, reached); err != nil || len(j.record.Ended) > 0 {
+		return err
+	}
+	if other := j.otherSiteOf(ctx, b.volume()); other != "" {
+		j.tell(ctx, j.subject.Key, j.cluster, model.EventWarning, model.ReasonVolumeOfAnotherSite,
+			j.cluster+" has the volume of "+other+", or a copy of it, so the changes have those objects under both names; see Read the files in docs/changes.md")
+	}
+	return nil
+}
+
+// otherSiteOf returns a present or retired site that has had a volume, or "".
+func (j *siteJob) otherSiteOf(ctx context.Context, volume volumeMark) string {
+	if volume.id == "" {
+		return ""
+	}
+	for i := range j.subject.Units {
+		if u := &j.subject.Units[i]; u.Cluster != j.cluster && u.VolumeID == j.volumeID {
+			return u.Cluster
+		}
+	}
+	for _, site := range j.retired {
+		all, _ := j.List(ctx, j.subject.Key, site) // only the Warning depends on it
+		if slices.ContainsFunc(all, func(b Backup) bool { return b.volume().id == volume.id }) {
+			return site
+		}
+	}
+	return ""
 }
 
 // findReturned returns the ended epoch that the volume continues, or nil. It reads the unsent changes of that epoch.
