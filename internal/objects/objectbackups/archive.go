@@ -6,8 +6,10 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -37,6 +39,9 @@ type Archive struct {
 	ids      idSource
 	partials partials
 	splits   splits
+	// largeMerge admits the one merge that may hold more than smallMergeBytes. initLarge makes it.
+	largeMerge objects.Turns
+	initLarge  sync.Once
 }
 
 // Configured returns an error if there is no destination.

@@ -55,6 +55,7 @@ func (j *siteJob) compare(ctx context.Context) (finding string, _ error) {
 		return "", err
 	}
 	m := newMerge(base, base.position, time.Time{})
+	defer m.end()
 	if err := m.gather(ctx, j.feed, record); err != nil {
 		return "", err
 	}

@@ -26,8 +26,9 @@ import (
 const (
 	// filesAtOnce hides the round trips to S3: a day has 1,440 files.
 	filesAtOnce = 8
-	// mostMergedBytes limits the memory of a merge, which holds each changed object.
-	mostMergedBytes = 256 << 20
+	// mostMergedBytes limits the memory of a merge, which holds each changed object. Only one merge of a node goes beyond
+	// smallMergeBytes, or reads large files.
+	smallMergeBytes, mostMergedBytes = 4 << 20, 256 << 20
 	// outageFiles is for how many intervals of files a merge to a time may lack the writes before that time.
 	outageFiles = 5
 )
@@ -52,6 +53,7 @@ func (a *Archive) Merge(ctx context.Context, d *model.Deployment, base Backup, u
 		return base, nil
 	}
 	m := newMerge(base, from, until)
+	defer m.end()
 	if err := m.gather(ctx, f, record); err != nil {
 		return base, err
 	}
@@ -124,6 +126,9 @@ type merge struct {
 	from  objects.Position
 	until time.Time
 
+	// turn is set once the merge is the node's large one.
+	turn *objects.Turn
+
 	// mu guards the rest while the files are read.
 	mu sync.Mutex
 	// spans has the time of each read beyond the base, by shard, also of those after until.
@@ -174,11 +179,31 @@ func (m *merge) gather(ctx context.Context, f feed, record epochRecord) error {
 // readUntil reads files in their order, until it has enough.
 func (m *merge) readUntil(ctx context.Context, f feed, names []string, hasEnough func() bool) error {
 	for some := range slices.Chunk(names, 2*filesAtOnce) {
+		if m.bytes > smallMergeBytes || slices.ContainsFunc(some, func(name string) bool { return !isShared(name) }) {
+			if err := m.grow(ctx, f.Archive); err != nil {
+				return err
+			}
+		}
 		if err := m.read(ctx, f, some); err != nil || hasEnough() {
 			return err
 		}
 	}
 	return nil
+}
+
+// grow waits until the merge is the node's large one. end gives that up.
+func (m *merge) grow(ctx context.Context, a *Archive) error {
+	a.initLarge.Do(func() { a.largeMerge = objects.NewTurns(1) })
+	if m.turn == nil {
+		m.turn = a.largeMerge.Take(ctx)
+	}
+	return context.Cause(ctx)
+}
+
+func (m *merge) end() {
+	if m.turn != nil {
+		m.turn.End()
+	}
 }
 
 func (m *merge) read(ctx context.Context, f feed, names []string) error {

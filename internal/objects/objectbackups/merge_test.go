@@ -3,6 +3,7 @@ package objectbackups
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -96,6 +97,25 @@ func TestAnAddedDestinationHidesNoChange(t *testing.T) {
 		c.pass(5 * time.Minute)
 		if lacks := c.judgeMerge("s0", time.Now()); len(lacks) > 0 || !c.list("s0")[0].Merged {
 			c.Errorf("the merge lacks %v, or was not made", lacks)
+		}
+	})
+}
+
+// Expected: A merge with a large file waits for the node's other large one, and a small merge does not.
+func TestANodeHasOneLargeMerge(t *testing.T) {
+	inChain(t, 1, 3, "24h", func(c *chain) {
+		c.sellFor(5)
+		c.set(func() {
+			c.disks["s0"].sales = append(c.disks["s0"].sales, sale{"scan", strings.Repeat("x", mostSharedBytes), time.Now()})
+		})
+		c.pass(3 * time.Minute)
+		other, began := &merge{}, time.Now()
+		c.must(other.grow(c.Context(), c.Archive))
+		time.AfterFunc(time.Hour, other.end)
+		for i, site := range []string{"s1", "s0"} {
+			if lacks := c.judgeMerge(site, began); len(lacks) > 0 || time.Since(began) != time.Duration(i)*time.Hour {
+				c.Errorf("the merge of %s has ended after %v, and lacks %v", site, time.Since(began), lacks)
+			}
 		}
 	})
 }
