@@ -3,6 +3,7 @@ package platform
 import (
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"net/http"
 	"slices"
 	"time"
@@ -75,6 +76,8 @@ func (c *Cluster) createClaim(r Request) (Result, error) {
 	}
 	setDefault(body, []any{tree{"manager": r.Manager, "operation": "Update"}}, "metadata", "managedFields")
 	v := &claim{resource: c.platform.newResource(claims, name, body), volumeFiles: volumeFiles{folders: map[string]*folder{}}}
+	// The id of a volume follows from this, and those of two sites must differ.
+	v.uid = uid(c.platform.number + uint64(crc32.ChecksumIEEE([]byte(c.name)))<<16)
 	if !r.DryRun {
 		c.claims[name] = v
 	}
