@@ -198,13 +198,15 @@ func testADeletionNamesWhatIsNotCollected(t *testing.T) {
 }
 
 // Fault: A user changes the key of the deployment in its file.
-// Expected: apply warns that the new one has none of the objects.
+// Expected: plan and apply warn that the new one has none of the objects.
 func TestANewKeyIsWarnedOf(t *testing.T) { inBubble(t, testANewKeyIsWarnedOf) }
 
 func testANewKeyIsWarnedOf(t *testing.T) {
 	s, _ := startCollecting(t)
 	renamed := strings.Replace(collectedTill, "key: till", "key: checkout", 1)
-	contains(t, s.feed(cli.ExitOK, "apply --dry-run", renamed), "deployment till serves this class in cluster s000")
+	const warning = "deployment till serves this class in cluster s000"
+	contains(t, s.feed(cli.ExitFailure, "plan", renamed), warning)
+	contains(t, s.feed(cli.ExitOK, "apply", renamed), warning)
 }
 
 // Fault: A second shop has opened from a copy of the first one's disk. Then the collection begins.
