@@ -126,6 +126,7 @@ func testChangesAreNeverShortInSilence(t *testing.T) {
 	contains(t, s.run(cli.ExitNotFound, "objects export till --cluster s000 --from-backup 1999-01-01T00:00"), "no backup from before")
 	contains(t, s.run(cli.ExitUsage, "objects export till --cluster s000 --from-backup 2999-01-01T00:00"), "is in the future")
 	contains(t, s.run(cli.ExitNotFound, "objects export till --cluster s000 --from-backup yesterday"), "14:05 and 2h")
+	contains(t, s.run(cli.ExitUsage, "objects export till --cluster s000 --from-backup 2027/01/02"), "a time reads")
 }
 
 func TestAnIdleSiteIsNotRead(t *testing.T) { inBubble(t, testAnIdleSiteIsNotRead) }

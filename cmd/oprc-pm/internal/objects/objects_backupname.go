@@ -1,6 +1,8 @@
 package objects
 
 import (
+	"errors"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -30,6 +32,9 @@ func (b backupName) String() string { return *b.name }
 func (backupName) Type() string { return "string" }
 
 func (b backupName) Set(text string) error {
+	if strings.Contains(text, "/") { // no path of the API can carry it
+		return errors.New(`no id has a slash, and a time reads "2027-01-02 14:05"`)
+	}
 	at, err := parseTime(text, time.Now())
 	*b.name = text
 	if !at.IsZero() {
