@@ -6,10 +6,9 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/changefeed"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -38,10 +37,7 @@ type Archive struct {
 
 	ids      idSource
 	partials partials
-	splits   splits
-	// largeMerge admits the one merge that may hold more than smallMergeBytes. initLarge makes it.
-	largeMerge objects.Turns
-	initLarge  sync.Once
+	merges   changefeed.Merges
 }
 
 // Configured returns an error if there is no destination.

@@ -5,12 +5,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/objects/changefeed"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
-func (c *chain) recordOf(site string) siteRecord {
-	index, err := c.feedOf("till/default").readIndex(c.Context())
+func (c *chain) recordOf(site string) changefeed.SiteRecord {
+	index, err := c.feedOf("till/default").ReadIndex(c.Context())
 	c.must(err)
 	return index.Sites[site]
 }
@@ -93,7 +94,7 @@ func TestAFlappingShopIsBehind(t *testing.T) {
 		c.sellFor(60)
 		expect("")
 		c.set(func() { c.disks["s0"].isFull = true })
-		for range mostVainVisits {
+		for range 3 {
 			c.set(func() { c.offline = "" })
 			c.pass(20 * time.Second)
 			c.set(func() { c.offline = "s0" })
@@ -101,7 +102,7 @@ func TestAFlappingShopIsBehind(t *testing.T) {
 		}
 		expect("its changes are not collected: it is online only for moments")
 		c.set(func() { c.offline, c.disks["s0"].isFull = "", false })
-		c.pass(longestPause + 2*time.Minute)
+		c.pass(7 * time.Minute)
 		expect("")
 	})
 }

@@ -3,6 +3,7 @@ package objectbackups
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -11,7 +12,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,8 +20,10 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
+	"github.com/klauspost/compress/gzip"
 
 	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/changefeed"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -188,33 +190,55 @@ func (c *chain) sellFor(minutes int) {
 	}
 }
 
+const indexName = "sites.json"
+
+// feedLine is a line of the feed, as a loader reads it.
+type feedLine struct {
+	Site, Epoch, ID string
+	UpTo            uint64 `json:"up_to"`
+	Entries         map[string]json.RawMessage
+}
+
+// newestLines returns the line that wins for each object, by site and epoch, and then by id.
+func (c *chain) newestLines() map[string]map[string]feedLine {
+	names, err := filepath.Glob(filepath.Join(c.Destinations[0].Directory, "changes/till/default/*/*.gz"))
+	c.must(err)
+	newest := map[string]map[string]feedLine{}
+	for _, name := range names {
+		packed, err := os.ReadFile(name)
+		c.must(err)
+		text, err := gzip.NewReader(bytes.NewReader(packed))
+		c.must(err)
+		for lines := json.NewDecoder(text); lines.More(); {
+			var line feedLine
+			c.must(lines.Decode(&line))
+			key := line.Site + " " + line.Epoch
+			if newest[key] == nil {
+				newest[key] = map[string]feedLine{}
+			}
+			if line.UpTo >= newest[key][line.ID].UpTo {
+				newest[key][line.ID] = line
+			}
+		}
+	}
+	return newest
+}
+
 // judgeIndex checks that the files have each sale before the times in sites.json.
 func (c *chain) judgeIndex() {
-	f := c.feedOf("till/default")
-	index, err := f.readIndex(c.Context())
+	index, err := c.feedOf("till/default").ReadIndex(c.Context())
 	c.must(err)
-	keptFrom := c.subject().firstKeptDay()
-	names, err := filepath.Glob(filepath.Join(f.to.Directory, "changes/till/default/*/*.gz"))
-	c.must(err)
+	keptFrom, lines := c.subject().firstKeptDay(), c.newestLines()
 	for site, record := range index.Sites {
-		for _, e := range append(record.Ended, endedEpoch{epochRecord: record.epochRecord}) {
+		for _, e := range append(record.Ended, changefeed.EndedEpoch{EpochRecord: record.EpochRecord}) {
 			d := c.histories[e.Epoch]
 			if d == nil {
 				continue
 			}
-			newest := map[string]objects.Change{}
-			for _, name := range names {
-				changes, err := f.readFile(c.Context(), nil, path.Join(filepath.Base(filepath.Dir(name)), filepath.Base(name)), site, e.Epoch, time.Time{})
-				c.must(err)
-				for _, change := range changes {
-					if change.UpTo >= newest[change.ID].UpTo {
-						newest[change.ID] = change
-					}
-				}
-			}
+			newest := lines[site+" "+e.Epoch]
 			due, _ := slices.BinarySearchFunc(d.sales, e.CompleteUntil, func(s sale, at time.Time) int { return s.at.Compare(at) })
 			for _, s := range d.between(0, uint64(due)) {
-				got := string(newest[s.id].Entries["v"].Data)
+				got := string(newest[s.id].Entries["v"])
 				isLater := slices.ContainsFunc(d.sales[due:], func(later sale) bool { return later.id == s.id && later.value == got })
 				if got != s.value && !isLater && s.at.After(keptFrom) {
 					c.Fatalf("%s is whole until %v, but %s is %q and not %q", site, e.CompleteUntil, s.id, got, s.value)
@@ -331,7 +355,7 @@ func TestRetentionOfChanges(t *testing.T) {
 			c.sellFor(1)
 			c.pass(3 * time.Hour)
 		}
-		days, err := c.feedOf("till/default").days(c.Context())
+		days, err := c.feedOf("till/default").Days(c.Context())
 		if err != nil || slices.Contains(days, "2000-01-01") {
 			c.Errorf("got the days %v (%v), want not the first one", days, err)
 		}
@@ -377,7 +401,7 @@ func TestALostDiskIsPinnedWithoutAMerge(t *testing.T) {
 func TestTheComparisonNoticesALostWrite(t *testing.T) {
 	inChain(t, 1, 3, "24h", func(c *chain) {
 		c.sellFor(5)
-		job := &siteJob{feed: c.feedOf("till/default"), subject: c.subject(), cluster: "s0"}
+		job := &siteJob{Archive: c.Archive, Step: &changefeed.Step{Cluster: "s0"}, subject: c.subject()}
 		for range 2 {
 			c.sellFor(131)
 			if finding, err := job.compare(c.Context()); finding != "" || err != nil {
@@ -399,53 +423,6 @@ func TestTheComparisonNoticesALostWrite(t *testing.T) {
 	})
 }
 
-// Expected: From the second site on, merges need no shared file again. Without room for that, they read the files.
-func TestMergesOfAFleetShareTheFiles(t *testing.T) {
-	inChain(t, 1, 1, "24h", func(c *chain) {
-		c.sellFor(10)
-		c.pass(3 * time.Minute)
-		c.depose()
-		c.leaders.Wait()
-		f := c.feedOf("till/default")
-		names, err := f.filesSince(c.Context(), "", time.Now().Add(-time.Hour))
-		c.must(err)
-		index, err := f.readIndex(c.Context())
-		c.must(err)
-		read := func(shared *split, site string) (all []objects.Change) {
-			for _, name := range names {
-				changes, err := f.readFile(c.Context(), shared, name, site, index.Sites[site].Epoch, time.Time{})
-				c.must(err)
-				all = append(all, changes...)
-			}
-			return all
-		}
-		want := read(c.splits.of(f.folder, "first"), "s1")
-		spare := c.Spare
-		c.Spare = func(string) (int64, error) { return roomMargin + 1000, nil }
-		small := c.splits.of(f.folder, "s1")
-		if got := read(small, "s1"); len(want) == 0 || !reflect.DeepEqual(got, want) {
-			c.Errorf("without room: got %v, want %v", got, want)
-		}
-		if _, err := small.append(f.Archive, nil); !errors.Is(err, os.ErrClosed) {
-			c.Errorf("without room, the split has not ended: %v", err)
-		}
-		c.Spare = spare
-		c.pass(splitLife)
-		c.splits.of(f.folder, "first")
-		read(c.splits.of(f.folder, "s0"), "s0")
-		c.must(os.RemoveAll(filepath.Join(f.to.Directory, "changes")))
-		if got := read(c.splits.of(f.folder, "s1"), "s1"); !reflect.DeepEqual(got, want) {
-			c.Errorf("got %v, want %v", got, want)
-		}
-		c.pass(splitLife)
-		c.splits.mu.Lock()
-		defer c.splits.mu.Unlock()
-		if len(c.splits.byFolder) > 0 {
-			c.Error("the split outlives its use")
-		}
-	})
-}
-
 // Reads that run together each hold their buffers, which the leader of a fleet can't afford.
 func TestTheReadsOfOneLookBeginApart(t *testing.T) {
 	inChain(t, 1, 1, "24h", func(c *chain) {
@@ -458,7 +435,7 @@ func TestTheReadsOfOneLookBeginApart(t *testing.T) {
 		})
 		c.pass(time.Minute)
 		c.set(func() {
-			if want := c.scheduler.deps.collectEvery() / 2; len(c.readsAt) != 2 || c.readsAt[1].Sub(c.readsAt[0]) != want {
+			if want := 2500 * time.Millisecond; len(c.readsAt) != 2 || c.readsAt[1].Sub(c.readsAt[0]) != want {
 				c.Errorf("the reads began at %v, want two that are %v apart", c.readsAt, want)
 			}
 		})

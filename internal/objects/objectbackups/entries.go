@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/changefeed"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -31,9 +32,9 @@ var entrySeed = maphash.MakeSeed()
 
 func placeOf(o model.Object, key string) uint64 {
 	return maphash.Comparable(entrySeed, struct {
-		address
+		changefeed.Address
 		key string
-	}{addressOf(o), key})
+	}{changefeed.AddressOf(o), key})
 }
 
 func hashOf(v model.ObjectValue) uint64 {

@@ -6,10 +6,10 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
-	"math/rand/v2"
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/changefeed"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -17,25 +17,23 @@ import (
 // each day that one site's changes lead from one of its backups to the next.
 
 // compareAfter is longer than a backup takes to reach its snapshot.
-const compareEvery, compareAfter = 24 * time.Hour, time.Hour
+const compareAfter = time.Hour
 
-// compareDrawn has the changes of a drawn site compared with its backups.
-func (c *collector) compareDrawn(ctx context.Context, s *Subject, f feed, clusters []string) {
-	job := &siteJob{feed: f, subject: s, cluster: clusters[rand.N(len(clusters))]} //nolint:gosec // no secret
-	c.work.Go(func() {
-		finding, err := job.compare(ctx)
-		if finding != "" {
-			f.tell(ctx, s.Key, job.cluster, model.EventWarning, model.ReasonChangesIncomplete, finding)
-		} else if err != nil && ctx.Err() == nil {
-			f.Logger.Warn("cannot compare the changes with a backup", "deployment", s.Key, "cluster", job.cluster, "err", err)
-		}
-	})
+// warnOfDifference compares the changes of the site with its backups.
+func (j *siteJob) warnOfDifference(ctx context.Context) {
+	finding, err := j.compare(ctx)
+	if finding != "" {
+		j.tell(ctx, j.subject.Key, j.Cluster, model.EventWarning, model.ReasonChangesIncomplete, finding)
+	} else if err != nil && ctx.Err() == nil {
+		j.Logger.Warn("cannot compare the changes with a backup", "deployment", j.subject.Key, "cluster", j.Cluster, "err", err)
+	}
 }
 
 // compare takes the last two whole backups of the site's epoch. finding is empty if nothing is known to be wrong.
 func (j *siteJob) compare(ctx context.Context) (finding string, _ error) {
-	index, err := j.readIndex(ctx)
-	record := index.Sites[j.cluster].epochRecord
+	f := j.feedOf(j.subject.folder())
+	index, err := f.ReadIndex(ctx)
+	record := index.Sites[j.Cluster].EpochRecord
 	if err != nil || record.Epoch == "" {
 		return "", err
 	}
@@ -54,19 +52,19 @@ func (j *siteJob) compare(ctx context.Context) (finding string, _ error) {
 	if base.ID == "" {
 		return "", err
 	}
-	m := newMerge(base, base.position, time.Time{})
-	defer m.end()
-	if err := m.gather(ctx, j.feed, record); err != nil {
+	m := j.beginMerge(f, base, record, time.Time{})
+	defer m.End()
+	if err := m.Gather(ctx); err != nil {
 		return "", err
 	}
-	if _, hole := m.reach(record.Position); hole != nil {
+	if _, hole := m.Reach(); hole != nil {
 		return MessageOf(hole), nil
 	}
 	if isEqual, err := m.leadsTo(ctx, j.Archive, later); err != nil || isEqual {
 		return "", err
 	}
 	return fmt.Sprintf("the changes%s do not lead from backup %s to backup %s, so they may lack writes, also at other sites. "+
-		"If you have upgraded the platform, rely on whole backups, and report this", ofCluster(j.cluster), base.ID, later.ID), nil
+		"If you have upgraded the platform, rely on whole backups, and report this", ofCluster(j.Cluster), base.ID, later.ID), nil
 }
 
 // leadsTo reports whether the merge has the objects of a later backup. It leaves out those that have changed since then,
@@ -82,18 +80,18 @@ func (m *merge) leadsTo(ctx context.Context, a *Archive, later Backup) (bool, er
 	isLater := func(c objects.Change) bool {
 		return c.UpTo > later.position.Shards[objects.ShardKey(c.Collection, c.Partition)]
 	}
-	for _, c := range m.changes {
+	for _, c := range m.Changes {
 		if !c.Deleted && !isLater(c) {
 			difference += hash(c.Object)
 		}
 	}
 	err := cmp.Or(a.eachObject(ctx, m.base, func(*objects.Header) {}, func(o model.Object) error {
-		if _, isChanged := m.changes[addressOf(o)]; !isChanged {
+		if _, isChanged := m.Changes[changefeed.AddressOf(o)]; !isChanged {
 			difference += hash(o)
 		}
 		return nil
 	}), a.eachObject(ctx, later, func(*objects.Header) {}, func(o model.Object) error {
-		if !isLater(m.changes[addressOf(o)]) {
+		if !isLater(m.Changes[changefeed.AddressOf(o)]) {
 			difference -= hash(o)
 		}
 		return nil

@@ -15,6 +15,7 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/node/backups"
 	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/changefeed"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -124,7 +125,7 @@ type Backup struct {
 	// Owner identifies its project, see OwnerOf.
 	Owner string
 	// Outage is set by a merge to a time that lies within one.
-	Outage *Outage
+	Outage *changefeed.Outage
 	// life is lifeOf its deployment.
 	life string
 	// marked means that it has a file with damagedSuffix. ahead means that a clock was ahead when it was made.

@@ -60,11 +60,11 @@ type keeper struct {
 	report   report
 	failures map[string]string
 	losses   map[string]siteLosses
-	// The collector shares these under Scheduler.mu. behind says why sites need attention, and saved is source.savedAt.
+	// The collector shares these under Scheduler.mu. behind, saved and decided are from changefeed.Status.
 	mayHaveLast map[string]bool
 	behind      map[string]string
 	saved       map[string]time.Time
-	// decided has source.decidedVolume for each site whose changes can be collected. It is nil before the first look.
+	// decided is nil before the first look.
 	decided map[string]string
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/objects/changefeed"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -151,9 +152,9 @@ func (a *Archive) isCollected(ctx context.Context, s *Subject, b Backup) (bool, 
 		return false, nil
 	}
 	position, _ := a.positionOf(ctx, b) // the collector could not read it either
-	index, _ := a.feedOf(s.folder()).readIndex(ctx)
+	index, _ := a.feedOf(s.folder()).ReadIndex(ctx)
 	record := index.Sites[b.Cluster]
-	isOpen := slices.ContainsFunc(record.Ended, func(e endedEpoch) bool { return e.Epoch == position.Epoch && e.Unsaved })
+	isOpen := slices.ContainsFunc(record.Ended, func(e changefeed.EndedEpoch) bool { return e.Epoch == position.Epoch && e.Unsaved })
 	return position.Epoch != "" && (isOpen || record.Epoch == position.Epoch), context.Cause(ctx)
 }
 

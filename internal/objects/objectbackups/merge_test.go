@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/objects/changefeed"
 )
 
 // sharedFiles returns the files with the small reads, the oldest first.
@@ -66,7 +67,7 @@ func TestAMergeNamesAnOutage(t *testing.T) {
 		c.set(func() { c.offline = "" })
 		c.sellFor(10)
 		base := c.list("s0")[0]
-		outageAt := func(until time.Time) *Outage {
+		outageAt := func(until time.Time) *changefeed.Outage {
 			b, err := c.Merge(c.Context(), nil, base, until)
 			c.must(err)
 			return b.Outage
@@ -106,12 +107,12 @@ func TestANodeHasOneLargeMerge(t *testing.T) {
 	inChain(t, 1, 3, "24h", func(c *chain) {
 		c.sellFor(5)
 		c.set(func() {
-			c.disks["s0"].sales = append(c.disks["s0"].sales, sale{"scan", strings.Repeat("x", mostSharedBytes), time.Now()})
+			c.disks["s0"].sales = append(c.disks["s0"].sales, sale{"scan", strings.Repeat("x", 1<<20), time.Now()})
 		})
 		c.pass(3 * time.Minute)
-		other, began := &merge{}, time.Now()
-		c.must(other.grow(c.Context(), c.Archive))
-		time.AfterFunc(time.Hour, other.end)
+		other, began := c.beginMerge(c.feedOf("till/default"), c.list("s0")[0], changefeed.EpochRecord{}, time.Time{}), time.Now()
+		c.must(other.Gather(c.Context()))
+		time.AfterFunc(time.Hour, other.End)
 		for i, site := range []string{"s1", "s0"} {
 			if lacks := c.judgeMerge(site, began); len(lacks) > 0 || time.Since(began) != time.Duration(i)*time.Hour {
 				c.Errorf("the merge of %s has ended after %v, and lacks %v", site, time.Since(began), lacks)

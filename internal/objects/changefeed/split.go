@@ -1,4 +1,4 @@
-package objectbackups
+package changefeed
 
 import (
 	"bytes"
@@ -7,8 +7,6 @@ import (
 	"sync"
 	"time"
 	"unique"
-
-	"github.com/oprc/oprc-pm/internal/node/backups"
 )
 
 // A minute's file has the lines of all sites. If each merge of a fleet unpacked all files, the work would grow with the
@@ -83,11 +81,13 @@ func (all *splits) end(folder string, s *split) {
 // end gives the room on the disk back. The caller holds mu.
 func (s *split) end() {
 	s.hasEnded = true
-	spooled{file: s.lines}.close()
+	if s.lines != nil {
+		_ = s.lines.Close() // its content is no longer needed
+	}
 }
 
 // linesOf returns a site's lines in a file that all sites share.
-func (s *split) linesOf(ctx context.Context, f feed, name, site string) (lines []byte, _ error) {
+func (s *split) linesOf(ctx context.Context, f Feed, name, site string) (lines []byte, _ error) {
 	s.expiry.Reset(splitLife)
 	s.mu.Lock()
 	file, isKnown := s.files[name]
@@ -123,12 +123,12 @@ func (s *split) linesOf(ctx context.Context, f feed, name, site string) (lines [
 }
 
 // add reads a file, and keeps its lines.
-func (s *split) add(ctx context.Context, f feed, name string) (extents []extent, _ error) {
+func (s *split) add(ctx context.Context, f Feed, name string) (extents []extent, _ error) {
 	var read bytes.Buffer
 	var site string
 	flush := func() error {
 		defer read.Reset()
-		offset, err := s.append(f.Archive, read.Bytes())
+		offset, err := s.append(f.Place, read.Bytes())
 		extents = append(extents, extent{unique.Make(site), offset, int64(read.Len())})
 		return err
 	}
@@ -151,16 +151,19 @@ func (s *split) add(ctx context.Context, f feed, name string) (extents []extent,
 }
 
 // append ends the split if it would take more than its room.
-func (s *split) append(a *Archive, text []byte) (offset int64, _ error) {
+func (s *split) append(p Place, text []byte) (offset int64, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.hasEnded {
 		return 0, os.ErrClosed
 	}
 	offset, s.size = s.size, s.size+int64(len(text))
-	err := s.open(a)
+	var err error
+	if s.lines == nil {
+		s.lines, s.room, err = p.Scratch()
+	}
 	if err == nil && s.size > s.room {
-		err = errNoRoom
+		err = os.ErrClosed
 	}
 	if err == nil {
 		_, err = s.lines.Write(text)
@@ -169,22 +172,4 @@ func (s *split) append(a *Archive, text []byte) (offset int64, _ error) {
 		s.end()
 	}
 	return offset, err
-}
-
-// open leaves half of the spare room to backups, which need it more.
-func (s *split) open(a *Archive) error {
-	if s.lines != nil {
-		return nil
-	}
-	dir, err := a.TempDir()
-	if err != nil {
-		return err
-	}
-	spare, err := a.Spare(dir)
-	if err != nil {
-		return err
-	}
-	s.room = (spare - roomMargin) / 2
-	s.lines, err = backups.NamelessFile(dir)
-	return err
 }
