@@ -1154,7 +1154,9 @@ paths:
       summary: "Export the objects in a backup"
       description: >-
         The node checks the whole backup first, and refuses a damaged one with 409. It also refuses `latest` with 409 and the
-        reason `ObjectBackupPinned` while it has under half as many objects as a pinned backup.
+        reason `ObjectBackupPinned` while it has under half as many objects as a pinned backup. A merge of changes can take
+        minutes. With a header such as `Prefer: wait=10`, the answer comes after those seconds, with 409 and the reason `MergeRuns`.
+        The merge goes on if you repeat the request within half a minute. The same holds for `restoreObjects`.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/backupCluster'

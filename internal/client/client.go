@@ -58,6 +58,8 @@ type Config struct {
 	TrustHint string
 	// WarnOfToken, if set, gets the text of each model.HeaderTokenWarning. Streams don't call it.
 	WarnOfToken func(text string)
+	// Progress, if set, is told every ten seconds how far a node has come with a merge of changes.
+	Progress func(text string)
 	// UserAgent is sent with every request.
 	UserAgent string
 	// Timeout limits one call, including all retries.

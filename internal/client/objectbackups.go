@@ -55,11 +55,27 @@ func (c *Client) RestoreObjects(ctx context.Context, key, cluster, backup string
 	if dryRun {
 		query.Set("dry_run", "true")
 	}
-	response, err := c.Do(ctx, Request{Method: http.MethodPost, Path: Resource(Deployments, key, "restores"), Query: query, onlyReads: dryRun, Wait: model.MaxObjectsTime})
+	r := Request{Method: http.MethodPost, Path: Resource(Deployments, key, "restores"), Query: query, onlyReads: dryRun, Wait: model.MaxObjectsTime}
+	response, err := awaitMerge(c, r, func(r Request) (*Response, error) { return c.Do(ctx, r) })
 	if err != nil {
 		return restore, nil, err
 	}
 	return restore, MetaOf(response.Header).Warnings, response.Decode(&restore)
+}
+
+// awaitMerge sends a request again while the node merges the backup that it names. So no proxy sees a silent minute.
+func awaitMerge[T any](c *Client, r Request, send func(Request) (T, error)) (T, error) {
+	r.Header = http.Header{"Prefer": {"wait=10"}}
+	for {
+		answer, err := send(r)
+		refusal, is := errors.AsType[*Error](err)
+		if !is || model.ReasonOf(err) != model.ReasonMergeRuns {
+			return answer, err
+		}
+		if c.cfg.Progress != nil {
+			c.cfg.Progress(refusal.Message)
+		}
+	}
 }
 
 // CancelObjectRestore cancels the restore in a cluster, which may be "".

@@ -58,7 +58,7 @@ func (c *Client) OpenExport(ctx context.Context, key, cluster, backup, prefix st
 	if backup != "" {
 		r.Path = Resource(Deployments, key, "backups", backup, "export")
 	}
-	response, err := c.Stream(ctx, r, exportStall)
+	response, err := awaitMerge(c, r, func(r Request) (*http.Response, error) { return c.Stream(ctx, r, exportStall) }) //nolint:bodyclose // the caller closes it
 	if err != nil {
 		return nil, ExportInfo{}, err
 	}

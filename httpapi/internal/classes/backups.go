@@ -285,7 +285,7 @@ func (r *reachableBackups) choose(ctx context.Context, rq web.Request, id string
 
 // withChanges merges a backup with the changes up to a time, or with all if that is zero.
 func (r *reachableBackups) withChanges(ctx context.Context, rq web.Request, base objectbackups.Backup, until time.Time) (objectbackups.Backup, error) {
-	merged, err := rq.Node.ObjectBackups.Merge(ctx, r.deployment, base, until)
+	merged, err := r.merge(ctx, rq, base, until)
 	if outage := merged.Outage; outage != nil && err == nil {
 		text := fmt.Sprintf("%s was not read from %s to %s, so nobody knows which of its writes precede %s", base.Cluster,
 			outage.Began.UTC().Format(time.RFC3339), outage.Ended.UTC().Format(time.RFC3339), until.UTC().Format(time.RFC3339))
@@ -302,6 +302,18 @@ func (r *reachableBackups) withChanges(ctx context.Context, rq web.Request, base
 		rq.Warn("backup " + base.ID + " comes without later changes, because " + err.Error())
 	}
 	return base, nil
+}
+
+// longestMergeWait is well below the minute after which proxies end a silent request.
+const longestMergeWait = 30 * time.Second
+
+// merge waits for the end, unless the request has a header such as "Prefer: wait=10".
+func (r *reachableBackups) merge(ctx context.Context, rq web.Request, base objectbackups.Backup, until time.Time) (objectbackups.Backup, error) {
+	var seconds uint16
+	if _, err := fmt.Sscanf(string(rq.Ctx.Request.Header.Peek("Prefer")), "wait=%d", &seconds); err != nil || seconds == 0 {
+		return rq.Node.ObjectBackups.Merge(ctx, r.deployment, base, until)
+	}
+	return rq.Node.ObjectBackups.MergeWithin(rq.Node.Closing, min(time.Duration(seconds)*time.Second, longestMergeWait), r.deployment, base, until)
 }
 
 func (r *reachableBackups) collectsChanges() bool {

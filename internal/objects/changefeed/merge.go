@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -72,6 +73,8 @@ type Merge struct {
 	record EpochRecord
 	until  time.Time
 
+	// filesRead counts for FilesRead.
+	filesRead atomic.Int64
 	// turn is set once the merge is the node's large one.
 	turn *objects.Turn
 
@@ -143,6 +146,9 @@ func (m *Merge) grow(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
+// FilesRead returns how far Gather has come. It may run beside that.
+func (m *Merge) FilesRead() int { return int(m.filesRead.Load()) }
+
 // End lets the next large merge begin.
 func (m *Merge) End() {
 	if m.turn != nil {
@@ -165,6 +171,7 @@ func (m *Merge) read(ctx context.Context, names []string) error {
 				defer turn.End()
 			}
 			changes, err := m.feed.readChanges(ctx, shared, name, m.base.Site, m.base.Epoch, m.until)
+			m.filesRead.Add(1)
 			m.mu.Lock()
 			defer m.mu.Unlock()
 			if errors.Is(err, errDamagedFile) { // it matters only if it leaves a hole

@@ -38,6 +38,7 @@ type Archive struct {
 	ids      idSource
 	partials partials
 	merges   changefeed.Merges
+	long     longMerges
 }
 
 // Configured returns an error if there is no destination.

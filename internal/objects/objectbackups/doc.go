@@ -9,5 +9,5 @@
 // one of the same deployment and cluster is listed at the same destination, and never if it is pinned, or is the
 // first before one of the last rejected contents (retention.go).
 //
-// Only the probe of a destination outlives the call that started it (silence.go).
+// Only the probe of a destination, and a long merge, outlive the call that started them (silence.go, merge_long.go).
 package objectbackups

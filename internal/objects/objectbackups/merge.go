@@ -26,6 +26,11 @@ var ErrNoFeed = model.Errorf(model.CodeNotFound, "the destination has no record 
 // Merge returns a backup with the changes after base, up to a time unless that is zero. It returns base itself if there
 // are none. It fails rather than leave a change out. d is nil if the deployment is gone.
 func (a *Archive) Merge(ctx context.Context, d *model.Deployment, base Backup, until time.Time) (Backup, error) {
+	return a.merge(ctx, d, base, until, func(*changefeed.Merge) {})
+}
+
+// merge is Merge. It calls reads before it reads the files.
+func (a *Archive) merge(ctx context.Context, d *model.Deployment, base Backup, until time.Time, reads func(*changefeed.Merge)) (Backup, error) {
 	from, err := a.positionOf(ctx, base)
 	if from.Epoch == "" {
 		return base, cmp.Or(err, error(ErrNoFeed))
@@ -40,6 +45,7 @@ func (a *Archive) Merge(ctx context.Context, d *model.Deployment, base Backup, u
 	base.position = from
 	m := a.beginMerge(f, base, record, until)
 	defer m.End()
+	reads(m.Merge)
 	if err := m.Gather(ctx); err != nil {
 		return base, err
 	}

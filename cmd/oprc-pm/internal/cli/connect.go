@@ -48,6 +48,7 @@ func (p *Env) Client() (*client.Client, error) {
 	cfg.Project = p.Project
 	cfg.Dial = p.Dial
 	cfg.WarnOfToken = p.warnOfToken
+	cfg.Progress = func(text string) { p.Errorf("%s\n", Cell(text)) }
 	cfg.UserAgent = "oprc-pm/" + Version()
 	var err error
 	if cfg.TLS, err = p.ClientTLS(); err != nil {
