@@ -86,7 +86,7 @@ type Merge struct {
 	Changes map[Address]objects.Change
 	bytes   int
 	damaged []string
-	// lastRead is the time of the last read up to until, or that of the base. next is from the first read after until.
+	// lastRead is the time of the last read up to until, or that of the base. next is from the read after until that began first.
 	lastRead time.Time
 	next     objects.Change
 }
@@ -196,7 +196,7 @@ func (m *Merge) add(changes []objects.Change) error {
 		own := span{c.After, c.UpTo} // two leaders may have made the same read
 		m.spans[shard][own] = earlier(m.spans[shard][own], c.At)
 		if !m.admits(c.At) {
-			if m.next.At.IsZero() || c.At.Before(m.next.At) {
+			if m.next.Since.IsZero() || !c.Since.IsZero() && c.Since.Before(m.next.Since) {
 				m.next = c
 			}
 			continue
@@ -229,7 +229,7 @@ func (m *Merge) Reach() (objects.Position, error) {
 			if s.upTo > next {
 				next, last = s.upTo, at
 			}
-			if m.admits(at) {
+			if m.admits(at) && s.after <= reached.Shards[shard] {
 				reached.Shards[shard] = max(reached.Shards[shard], s.upTo)
 			}
 		}
@@ -238,7 +238,7 @@ func (m *Merge) Reach() (objects.Position, error) {
 		}
 	}
 	if holeAfter.IsZero() || !m.until.IsZero() && !m.until.After(holeAfter) {
-		return reached, nil
+		return reached, m.checkOrder(reached)
 	}
 	cause := "a file is missing"
 	if len(m.damaged) > 0 {
@@ -247,6 +247,18 @@ func (m *Merge) Reach() (objects.Position, error) {
 	}
 	return reached, model.Errorf(model.CodeConflict, "the changes of cluster %s are whole only until %[2]s, because %[3]s. To take those, use --from-backup %[2]s",
 		m.base.Site, holeAfter.UTC().Format(time.RFC3339), cause)
+}
+
+// checkOrder fails if the merge has taken a read, and left an earlier one out. The site never had such a state.
+func (m *Merge) checkOrder(reached objects.Position) error {
+	for shard := range m.record.Shards {
+		for s, at := range m.spans[shard] {
+			if m.admits(at) && s.upTo > reached.Shards[shard] {
+				return model.Errorf(model.CodeConflict, "the reads of cluster %s are out of order around that time, as after a leader with a wrong clock; name another time", m.base.Site)
+			}
+		}
+	}
+	return nil
 }
 
 // Outage is a long time in which a site has written, and was not read. Nobody knows which writes precede a time within it.

@@ -196,29 +196,46 @@ const indexName = "sites.json"
 type feedLine struct {
 	Site, Epoch, ID string
 	UpTo            uint64 `json:"up_to"`
+	Whole           bool
 	Entries         map[string]json.RawMessage
+}
+
+func (c *chain) filesIn(feed string) []string {
+	names, err := filepath.Glob(filepath.Join(feed, "*/*.gz"))
+	c.must(err)
+	return names
+}
+
+func (c *chain) unpacked(name string) []byte {
+	packed, err := os.ReadFile(name)
+	c.must(err)
+	file, err := gzip.NewReader(bytes.NewReader(packed))
+	c.must(err)
+	text, err := io.ReadAll(file)
+	c.must(err)
+	return text
+}
+
+func (c *chain) linesIn(feed string) (lines []feedLine) {
+	for _, name := range c.filesIn(feed) {
+		for text := range bytes.Lines(c.unpacked(name)) {
+			lines = append(lines, feedLine{})
+			c.must(json.Unmarshal(text, &lines[len(lines)-1]))
+		}
+	}
+	return lines
 }
 
 // newestLines returns the line that wins for each object, by site and epoch, and then by id.
 func (c *chain) newestLines() map[string]map[string]feedLine {
-	names, err := filepath.Glob(filepath.Join(c.Destinations[0].Directory, "changes/till/default/*/*.gz"))
-	c.must(err)
 	newest := map[string]map[string]feedLine{}
-	for _, name := range names {
-		packed, err := os.ReadFile(name)
-		c.must(err)
-		text, err := gzip.NewReader(bytes.NewReader(packed))
-		c.must(err)
-		for lines := json.NewDecoder(text); lines.More(); {
-			var line feedLine
-			c.must(lines.Decode(&line))
-			key := line.Site + " " + line.Epoch
-			if newest[key] == nil {
-				newest[key] = map[string]feedLine{}
-			}
-			if line.UpTo >= newest[key][line.ID].UpTo {
-				newest[key][line.ID] = line
-			}
+	for _, line := range c.linesIn(filepath.Join(c.Destinations[0].Directory, "changes/till/default")) {
+		key := line.Site + " " + line.Epoch
+		if newest[key] == nil {
+			newest[key] = map[string]feedLine{}
+		}
+		if line.UpTo >= newest[key][line.ID].UpTo {
+			newest[key][line.ID] = line
 		}
 	}
 	return newest

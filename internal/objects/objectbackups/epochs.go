@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/objects"
@@ -45,7 +46,7 @@ func (j *siteJob) begin(ctx context.Context) error {
 		return err
 	}
 	returnedVolume := j.VolumeID
-	reached, err := j.Ask(ctx, objects.ChangeRead{From: objects.Position{Epoch: newID(time.Now())}, Begins: true})
+	reached, err := j.Ask(ctx, objects.ChangeRead{From: objects.Position{Epoch: nextEpoch(j.Record)}, Begins: true})
 	if err != nil {
 		return err
 	}
@@ -80,6 +81,18 @@ func (j *siteJob) begin(ctx context.Context) error {
 			j.Cluster+" has the volume of "+other+", or a copy of it, so the changes have those objects under both names; see Read the files in docs/changes.md")
 	}
 	return nil
+}
+
+// nextEpoch returns an id that sorts after the site's earlier epochs, also if a clock was wrong.
+func nextEpoch(record changefeed.SiteRecord) string {
+	at := time.Now()
+	for _, e := range record.Ended {
+		text, _, _ := strings.Cut(e.Epoch, "-")
+		if began, err := time.Parse(idTime, text); err == nil && at.Before(began.Add(time.Second)) {
+			at = began.Add(time.Second)
+		}
+	}
+	return newID(at)
 }
 
 // otherSiteOf returns a present or retired site that has had a volume, or "".

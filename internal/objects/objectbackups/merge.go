@@ -39,6 +39,10 @@ func (a *Archive) merge(ctx context.Context, d *model.Deployment, base Backup, u
 	if err != nil {
 		return base, err
 	}
+	if isOutOfOrder(record, base, from) {
+		return base, model.Errorf(model.CodeConflict, "backup %s is dated after the last read%s, which has later writes, so a clock or a disk has gone back; "+
+			"name an earlier time, or a backup by its id", base.ID, ofCluster(base.Cluster))
+	}
 	if !vouchesFor(record, base) || !record.IsBeyond(from) {
 		return base, nil
 	}
@@ -56,6 +60,11 @@ func (a *Archive) merge(ctx context.Context, d *model.Deployment, base Backup, u
 	}
 	merged.Outage = m.Outage()
 	return merged, err
+}
+
+// isOutOfOrder reports whether the times say that a backup is newer than the feed, and the numbers say the opposite.
+func isOutOfOrder(record changefeed.EpochRecord, b Backup, at objects.Position) bool {
+	return !b.Merged && b.CreatedAt.Sub(record.CompleteUntil) > clockSkew && record.IsBeyond(at)
 }
 
 // findEpoch returns the feed that has an epoch of a backup's site. A new destination begins new epochs, so only one has it.

@@ -154,3 +154,11 @@ func TestALongMergeOutlivesItsRequests(t *testing.T) {
 		}
 	})
 }
+
+func TestAnEpochSortsAfterOneFromAFastClock(t *testing.T) {
+	var ended changefeed.EndedEpoch
+	ended.Epoch = newID(time.Now().Add(time.Hour))
+	if got := nextEpoch(changefeed.SiteRecord{Ended: []changefeed.EndedEpoch{ended}}); got <= ended.Epoch || !IsID(got) {
+		t.Errorf("got %s, want an id after %s", got, ended.Epoch)
+	}
+}
