@@ -162,3 +162,20 @@ func TestAnEpochSortsAfterOneFromAFastClock(t *testing.T) {
 		t.Errorf("got %s, want an id after %s", got, ended.Epoch)
 	}
 }
+
+// Fault: A leader with a slow clock has dated the last read before the site's backup.
+// Expected: The merge is refused. It does not return the backup without its later changes.
+func TestASlowClockShortensNoMergeInSilence(t *testing.T) {
+	inChain(t, 1, 3, "24h", func(c *chain) {
+		c.sellFor(10)
+		c.depose()
+		c.leaders.Wait()
+		name := filepath.Join(c.Destinations[0].Directory, "changes/till/default", indexName)
+		index, err := os.ReadFile(name)
+		c.must(err)
+		c.must(os.WriteFile(name, stamp.ReplaceAll(index, []byte("1999-12-31T23:54:00Z")), 0o600))
+		if _, err := c.Merge(c.Context(), nil, c.list("s0")[0], time.Time{}); model.CodeOf(err) != model.CodeConflict {
+			c.Errorf("got %v, want a refusal", err)
+		}
+	})
+}
