@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -149,8 +150,12 @@ func (m *Merge) grow(ctx context.Context) error {
 // FilesRead returns how far Gather has come. It may run beside that.
 func (m *Merge) FilesRead() int { return int(m.filesRead.Load()) }
 
-// End lets the next large merge begin.
+// End drops the changes, and lets the next large merge begin.
 func (m *Merge) End() {
+	m.Changes = nil
+	if m.bytes > mostMergedBytes/4 {
+		runtime.GC() // otherwise the next one would grow on top of this garbage
+	}
 	if m.turn != nil {
 		m.turn.End()
 	}
