@@ -39,6 +39,9 @@ func (p *BackupPolicy) Kept() int {
 // ChangesKept returns KeepChanges or its default.
 func (p *BackupPolicy) ChangesKept() time.Duration { return p.KeepChanges.Or(defaultChangesKept) }
 
+// Collects reports whether the changes are collected. p may be nil.
+func (p *BackupPolicy) Collects() bool { return p != nil && p.Changes }
+
 func (c *checker) backup(p *BackupPolicy) {
 	if p == nil {
 		return

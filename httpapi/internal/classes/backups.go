@@ -257,7 +257,7 @@ func (r *reachableBackups) choose(ctx context.Context, rq web.Request, id string
 		if err != nil {
 			return latest, err
 		}
-		return r.withChanges(ctx, rq, latest, time.Time{})
+		return r.withChanges(ctx, rq, rq.Node.ObjectBackups.BaseOfMerge(ctx, latest, own), time.Time{})
 	case id == model.LostBackup:
 		return objectbackups.Backup{}, model.Errorf(model.CodeInvalid, "only a restore takes the name lost, because a site may have several losses; oprc-pm objects backups %s lists their ids", shell.Quote(r.key))
 	case id == model.ReplacedBackup:
@@ -273,7 +273,7 @@ func (r *reachableBackups) choose(ctx context.Context, rq web.Request, id string
 			if err != nil {
 				return base, err
 			}
-			return r.withChanges(ctx, rq, base, until)
+			return r.withChanges(ctx, rq, rq.Node.ObjectBackups.BaseOfMerge(ctx, base, own), until)
 		}
 		return objectbackups.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup from before %s; oprc-pm objects backups %s lists them", id, shell.Quote(r.key))
 	case !model.IsBackupName(id) && !objectbackups.IsID(id):
@@ -317,7 +317,7 @@ func (r *reachableBackups) merge(ctx context.Context, rq web.Request, base objec
 }
 
 func (r *reachableBackups) collectsChanges() bool {
-	return r.deployment != nil && r.deployment.Backup != nil && r.deployment.Backup.Changes
+	return r.deployment != nil && r.deployment.Backup.Collects()
 }
 
 // offerLater returns an error that names the cluster's next backup before a change, if that change had the content which

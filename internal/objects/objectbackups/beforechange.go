@@ -3,6 +3,7 @@ package objectbackups
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -28,7 +29,7 @@ func (s *Scheduler) BackUpBefore(ctx context.Context, key, cluster string, revis
 		inTurn(ctx, s.beforeChange, func(turn *objects.Turn) { err = s.tryBefore(ctx, turn, key, cluster, revision, began) })
 		switch {
 		case ctx.Err() != nil:
-			return context.Cause(ctx)
+			return fmt.Errorf("%w%s", context.Cause(ctx), s.uncollected(key, cluster, revision))
 		case err == nil:
 			return nil
 		case model.CodeOf(err) != model.CodeThrottled:

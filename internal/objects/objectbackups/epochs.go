@@ -23,9 +23,10 @@ type siteJob struct {
 	subject *Subject
 }
 
-// vouchesFor reports whether a backup with an epoch's id has its history. One after the last read may be from an old disk.
+// vouchesFor reports whether a backup with an epoch's id has its history. One after the last read may be from an old disk,
+// unless the epoch began with it.
 func vouchesFor(e changefeed.EpochRecord, b Backup) bool {
-	return b.Merged || !b.CreatedAt.After(e.CompleteUntil)
+	return b.Merged || b.has(firstSuffix) || !b.CreatedAt.After(e.CompleteUntil)
 }
 
 // putBackup adds the objects of a backup to the feed, with the numbers of a position that it has reached.
@@ -191,7 +192,8 @@ func (j *siteJob) decideEnded(ctx context.Context, e changefeed.EpochRecord, nex
 	if base.ID == "" {
 		return nil
 	}
-	if end.last = base; end.isWanted() { // that spares the merge
+	end.last = base
+	if end.isWanted() { // that spares the merge
 		return nil
 	}
 	end.last, err = j.Merge(ctx, &j.subject.Deployment, base, time.Time{})

@@ -69,7 +69,7 @@ func (a *Archive) mergeSilentSites(ctx context.Context, s *Subject, since time.T
 		}
 		seen[b.folder] = true
 		if b.CreatedAt.Before(since.Add(clockSkew)) {
-			if _, failed := a.Merge(ctx, &s.Deployment, b, time.Time{}); failed != nil && !errors.Is(failed, ErrNoFeed) {
+			if _, failed := a.Merge(ctx, &s.Deployment, a.BaseOfMerge(ctx, b, all), time.Time{}); failed != nil && !errors.Is(failed, ErrNoFeed) {
 				err = model.Errorf(model.CodeOf(failed), "only they have the last writes%s: %s", ofCluster(b.Cluster), MessageOf(failed))
 			}
 		}

@@ -64,7 +64,30 @@ func (a *Archive) merge(ctx context.Context, d *model.Deployment, base Backup, u
 
 // isOutOfOrder reports whether the times say that a backup is newer than the feed, and the numbers say the opposite.
 func isOutOfOrder(record changefeed.EpochRecord, b Backup, at objects.Position) bool {
-	return !b.Merged && b.CreatedAt.Sub(record.CompleteUntil) > clockSkew && record.IsBeyond(at)
+	return !vouchesFor(record, b) && b.CreatedAt.Sub(record.CompleteUntil) > clockSkew && record.IsBeyond(at)
+}
+
+// BaseOfMerge returns the newest of some backups, unless it is not from the epoch that the feed has read since. It then returns
+// the first backup of that epoch, if that is among them. A wrong clock may have dated it too early, or in the future.
+func (a *Archive) BaseOfMerge(ctx context.Context, newest Backup, among []Backup) Backup {
+	own, err := a.positionOf(ctx, newest)
+	if err != nil {
+		return newest // the merge reports that
+	}
+	for _, b := range among {
+		if b.folder != newest.folder || !b.has(firstSuffix) || b.isAside() {
+			continue
+		}
+		at, _ := a.positionOf(ctx, b) // without it, b is no base
+		if at.Epoch <= own.Epoch {
+			continue
+		}
+		index, _ := a.feedOf(path.Dir(b.folder)).ReadIndex(ctx)
+		if record := index.Sites[b.Cluster]; record.Epoch == at.Epoch && record.CompleteUntil.After(newest.CreatedAt) {
+			return b
+		}
+	}
+	return newest
 }
 
 // findEpoch returns the feed that has an epoch of a backup's site. A new destination begins new epochs, so only one has it.

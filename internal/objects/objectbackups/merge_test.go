@@ -1,9 +1,12 @@
 package objectbackups
 
 import (
+	"bytes"
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -176,6 +179,103 @@ func TestASlowClockShortensNoMergeInSilence(t *testing.T) {
 		c.must(os.WriteFile(name, stamp.ReplaceAll(index, []byte("1999-12-31T23:54:00Z")), 0o600))
 		if _, err := c.Merge(c.Context(), nil, c.list("s0")[0], time.Time{}); model.CodeOf(err) != model.CodeConflict {
 			c.Errorf("got %v, want a refusal", err)
+		}
+	})
+}
+
+// withMisdatedEpoch has a shop with a backup from before its collection. The backup that began its epoch is dated wrongly.
+func withMisdatedEpoch(t *testing.T, by time.Duration, test func(*chain)) {
+	inChain(t, 1, 3, "24h", func(c *chain) {
+		c.sites = c.sites[:1]
+		c.sellFor(10)
+		c.pass(3 * time.Minute)
+		c.depose()
+		c.leaders.Wait()
+		for _, b := range c.list("s0") {
+			names, err := filepath.Glob(filepath.Join(c.Destinations[0].Directory, rootFolder, b.folder, b.ID+"*"))
+			c.must(err)
+			for _, name := range names {
+				switch {
+				case b.has(firstSuffix):
+					c.must(os.Rename(name, strings.Replace(name, b.ID[:len(idTime)], b.CreatedAt.Add(by).Format(idTime), 1)))
+				case b.has(positionSuffix) && strings.HasSuffix(name, positionSuffix):
+					c.must(os.Remove(name))
+				}
+			}
+		}
+		test(c)
+	})
+}
+
+// Fault: A leader whose clock is two hours slow or fast begins an epoch, so another backup counts as the newest.
+// Expected: The merge has all sales, and so has the loss after a dead disk.
+func TestAMisdatedEpochKeepsItsChanges(t *testing.T) {
+	for _, by := range []time.Duration{-2 * time.Hour, 2 * time.Hour} {
+		t.Run(fmt.Sprint("merge ", by), func(t *testing.T) {
+			withMisdatedEpoch(t, by, func(c *chain) {
+				list := c.list("s0")
+				b, err := c.Merge(c.Context(), nil, c.BaseOfMerge(c.Context(), list[0], list), time.Time{})
+				c.must(err)
+				c.hasAllSales(b, c.disks["s0"])
+			})
+		})
+		t.Run(fmt.Sprint("loss ", by), func(t *testing.T) {
+			withMisdatedEpoch(t, by, func(c *chain) {
+				dead := c.disks["s0"]
+				c.disks["s0"] = &disk{}
+				c.elect(0)
+				c.pass(10 * time.Minute)
+				list := c.list("s0")
+				at := slices.IndexFunc(list, func(b Backup) bool { return b.IsOpenLoss() })
+				if at < 0 {
+					c.Fatalf("got no loss in %v", list)
+				}
+				c.hasAllSales(list[at], dead)
+			})
+		})
+	}
+}
+
+func (c *chain) hasAllSales(b Backup, d *disk) {
+	c.Helper()
+	var got, want bytes.Buffer
+	export, err := c.Check(c.Context(), b)
+	c.must(err)
+	c.must(export(c.Context(), &got))
+	_, err = d.export(&want, uint64(len(d.sales)))
+	if c.must(err); got.String() != want.String() {
+		c.Errorf("backup %s:\ngot\n%swant\n%s", b.ID, &got, &want)
+	}
+}
+
+// Fault: The clock of a leader is a year ahead, so all changes have expired for it.
+// Expected: A backup has all collected sales before the files are removed.
+func TestAFastClockExpiresNoSale(t *testing.T) {
+	withMisdatedEpoch(t, -2*time.Hour, func(c *chain) {
+		c.must(c.removeBefore(c.Context(), c.feedOf("till/default"), c.subject(), time.Now().AddDate(1, 0, 0)))
+		if files := c.sharedFiles(); len(files) > 0 {
+			c.Fatalf("got %d files, want none", len(files))
+		}
+		c.hasAllSales(c.list("s0")[0], c.disks["s0"])
+	})
+}
+
+// Fault: The backup before a shop leaves fails, or makes no progress.
+// Expected: The failure says since when the changes are not collected.
+func TestAFailedLastBackupNamesTheUncollectedChanges(t *testing.T) {
+	inChain(t, 1, 3, "24h", func(c *chain) {
+		c.sellFor(5)
+		c.set(func() { c.offline = "s0" })
+		c.pass(3 * time.Minute)
+		index, err := c.feedOf("till/default").ReadIndex(c.Context())
+		c.must(err)
+		want := "its changes since " + index.Sites["s0"].CompleteUntil.Format(time.RFC3339) + " are not collected"
+		stalled, cancel := context.WithCancel(c.Context())
+		cancel()
+		for _, ctx := range []context.Context{c.Context(), stalled} {
+			if err := c.scheduler.BackUpBefore(ctx, "till", "s0", 0); err == nil || !strings.Contains(err.Error(), want) {
+				c.Errorf("got %v, want %q", err, want)
+			}
 		}
 	})
 }
