@@ -3,6 +3,7 @@ package dispatch
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -182,14 +183,11 @@ const leavingPatience = 5 * time.Minute
 
 // backUpLeaving makes the attempt. Its result has Before even if it has failed.
 func (x *backups) backUpLeaving(ctx context.Context, key, cluster string, b *backupBefore) {
-	attempt, cancel := wait.UntilStalled(ctx, leavingPatience)
+	attempt, cancel := wait.UntilStalledCause(ctx, leavingPatience, errors.New("it made no progress for "+rollout.Span(leavingPatience)))
 	defer cancel()
 	result := rollout.Backup{Before: decision.BeforeLeaving}
 	if err := x.deps.BackUpBefore(attempt, key, cluster, 0); err != nil {
 		result.Failure = err.Error()
-		if attempt.Err() != nil {
-			result.Failure = "it made no progress for " + rollout.Span(leavingPatience)
-		}
 	}
 	x.mu.Lock()
 	if ctx.Err() == nil {

@@ -223,7 +223,7 @@ func TestAUnitIsBackedUpBeforeItLeaves(t *testing.T) {
 			if cluster == "b" {
 				<-ctx.Done()
 			}
-			return ctx.Err()
+			return context.Cause(ctx)
 		}
 		w.lead(1)
 		d := atEdge("edge", nil)
@@ -236,7 +236,7 @@ func TestAUnitIsBackedUpBeforeItLeaves(t *testing.T) {
 		}
 		w.haveOwnObjects("img:1", "b")
 		w.settlesAt("RUNNING Complete 1 of 1 site")
-		if len(w.unitsIn("b")) != 0 || w.countEvents("LeftWithoutBackup") != 1 {
+		if len(w.unitsIn("b")) != 0 || w.countEvents("LeftWithoutBackup") != 1 || !strings.Contains(fmt.Sprint(w.eventList("cart")), "made no progress") {
 			t.Errorf("b has %v, and the events are %v", w.unitsIn("b"), w.events("cart"))
 		}
 	})

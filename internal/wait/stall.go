@@ -9,9 +9,14 @@ type progressKey struct{}
 
 // UntilStalled returns a context that ends when the work under it has reported no Progress for a time.
 func UntilStalled(parent context.Context, patience time.Duration) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(parent)
-	timer := time.AfterFunc(patience, cancel)
-	return OnProgress(ctx, func() { timer.Reset(patience) }), func() { timer.Stop(); cancel() }
+	return UntilStalledCause(parent, patience, context.Canceled)
+}
+
+// UntilStalledCause is UntilStalled with the context.Cause of a stall.
+func UntilStalledCause(parent context.Context, patience time.Duration, cause error) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(parent)
+	timer := time.AfterFunc(patience, func() { cancel(cause) })
+	return OnProgress(ctx, func() { timer.Reset(patience) }), func() { timer.Stop(); cancel(nil) }
 }
 
 // OnProgress returns a context whose Progress is report.
