@@ -199,7 +199,7 @@ func testADeletionNamesWhatIsNotCollected(t *testing.T) {
 }
 
 // Fault: A user changes the key of the deployment in its file.
-// Expected: plan and apply warn that the new one has none of the objects.
+// Expected: plan and apply warn that the new one has none of the objects. They also say when collecting ends.
 func TestANewKeyIsWarnedOf(t *testing.T) { inBubble(t, testANewKeyIsWarnedOf) }
 
 func testANewKeyIsWarnedOf(t *testing.T) {
@@ -207,7 +207,13 @@ func testANewKeyIsWarnedOf(t *testing.T) {
 	renamed := strings.Replace(collectedTill, "key: till", "key: checkout", 1)
 	const warning = "deployment till serves this class in cluster s000"
 	contains(t, s.feed(cli.ExitFailure, "plan", renamed), warning)
-	contains(t, s.feed(cli.ExitOK, "apply", renamed), warning)
+	contains(t, s.feed(cli.ExitOK, "apply --prune", renamed), warning, "deployment/till: --prune --yes deletes it, so its changes are no longer collected")
+
+	const ends = "deployment/till: these files lack backup.changes, so its changes are no longer collected"
+	contains(t, s.feed(cli.ExitFailure, "plan", tillFile), ends)
+	if said := s.feed(cli.ExitOK, "apply --strict", tillFile); strings.Count(said, ends) != 1 {
+		t.Errorf("got\n%s\nwant once: %s", said, ends)
+	}
 }
 
 // Fault: A second shop has opened from a copy of the first one's disk. Then the collection begins.

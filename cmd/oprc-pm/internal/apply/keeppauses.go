@@ -57,19 +57,26 @@ func (n noting) GetDeployment(ctx context.Context, key string) (model.Deployment
 }
 
 // KeepSwitches copies pauses, cordons and drains from the server into a set, and reports them. It
-// also refuses deployments that belong to other packages, and notes those whose rollback would end.
+// also refuses deployments that belong to other packages, notes those whose rollback would end, and warns of
+// those whose changes would no longer be collected.
 func KeepSwitches(ctx context.Context, env *cli.Env, c manifest.Stored, set *Manifests) error {
 	if set.switches != nil {
 		c = noting{c, set.switches.versions}
 	}
+	var lines []string
 	kept, err := set.KeepSwitches(ctx, c, func(present, wanted model.Deployment) error {
+		if present.Backup.Collects() && !wanted.Backup.Collects() {
+			lines = append(lines, endOfCollecting(present.Key, "these files lack backup.changes"))
+		}
 		if present.PinnedTo() != 0 && wanted.PinnedTo() == 0 {
 			set.unpinned = append(set.unpinned, wanted)
 		}
 		return checkOwner(ctx, c, present, wanted, *set)
 	})
 	for _, k := range kept {
-		line := fmt.Sprintf("%s/%s %s\n", k.Kind, k.Name, k)
+		lines = append(lines, fmt.Sprintf("%s/%s %s\n", k.Kind, k.Name, k))
+	}
+	for _, line := range lines {
 		if set.switches != nil {
 			if set.switches.told[line] {
 				continue
@@ -79,6 +86,11 @@ func KeepSwitches(ctx context.Context, env *cli.Env, c manifest.Stored, set *Man
 		_, _ = fmt.Fprint(env.Err, line)
 	}
 	return err
+}
+
+// endOfCollecting is the line for a deployment whose sales stop reaching the destination.
+func endOfCollecting(key, cause string) string {
+	return fmt.Sprintf("warning: deployment/%s: %s, so its changes are no longer collected; later writes stay at the sites\n", key, cause)
 }
 
 // putCluster stores a cluster of a set.

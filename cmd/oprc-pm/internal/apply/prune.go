@@ -70,6 +70,9 @@ func (p commands) surplusOf(ctx context.Context, c *client.Client, set Manifests
 		for _, d := range present {
 			if !described[d.Key] && d.DeletionRequestedAt == nil {
 				found.deployments[d.Key] = pkg.Name
+				if d.Backup.Collects() {
+					_, _ = fmt.Fprint(p.Err, endOfCollecting(d.Key, "--prune --yes deletes it"))
+				}
 			}
 		}
 	}

@@ -14,9 +14,7 @@ import (
 
 // A deletion waits for no read, so the last writes of each site stay on its claim.
 
-func collectsChanges(d model.Deployment) bool {
-	return d.VolumeClaim != "" && d.Backup != nil && d.Backup.Changes
-}
+func collectsChanges(d model.Deployment) bool { return d.VolumeClaim != "" && d.Backup.Collects() }
 
 // collectedText says how far each site of a deployment is saved, the oldest first. It is "" if that is not known.
 func (d *deletion) collectedText(ctx context.Context, key string) string {
