@@ -237,7 +237,8 @@ func (a *Archive) adoptLosses(ctx context.Context, key string, found []Backup) e
 // readLoss sets Loss from the marks.
 func (b *Backup) readLoss() {
 	var from, to int64
-	if b.Loss = nil; b.Pinned && b.has(lostSuffix) && b.scanMark(gapSuffix, &from, &to) {
+	b.Loss = nil
+	if b.Pinned && b.has(lostSuffix) && b.scanMark(gapSuffix, &from, &to) {
 		b.Loss = &model.Loss{Until: time.Unix(from, 0).UTC(), KnownFrom: time.Unix(to, 0).UTC(), Closed: b.has(closedSuffix)}
 	}
 }

@@ -144,7 +144,8 @@ func (w *worker) record(ctx context.Context, began *facts, step model.RestoreSte
 			events = append(events, records.EventOf(next, model.EventNormal, model.ReasonRestoreSwitched, "the data grid moves to claim "+f.Claim+", which has the objects of backup "+f.Backup.ID))
 		case model.RestoreDone, model.RestoreMending:
 			kind := model.EventNormal
-			if next.SavedAs = w.saved; w.saved == "" {
+			next.SavedAs = w.saved
+			if w.saved == "" {
 				kind = model.EventWarning
 			}
 			events = append(events, records.EventOf(next, kind, model.ReasonRestoreDone, "backup "+f.Backup.ID+" is restored; "+message))

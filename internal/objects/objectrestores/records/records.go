@@ -84,7 +84,8 @@ func Aim(record *storage.ObjectRestore, unit model.UnitStatus, b objectbackups.B
 
 // Described returns a backup as viewers may see it.
 func Described(b objectbackups.Backup) model.ObjectBackup {
-	if b.Files = nil; b.Loss != nil {
+	b.Files = nil
+	if b.Loss != nil {
 		b.Loss = new(*b.Loss)
 		b.Loss.Examples = nil
 	}
