@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/plantable"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/client"
@@ -20,7 +21,7 @@ func (p commands) warnOfStakes(d plans.Plan) {
 	if d.Waits != "" {
 		_, _ = fmt.Fprintf(p.Err, "warning: deployment/%s waits: %s\n", d.ID, cli.Cell(d.Waits))
 		for _, way := range d.Ways {
-			_, _ = fmt.Fprintf(p.Err, "  %s\n", indented(way))
+			_, _ = fmt.Fprintf(p.Err, "  %s\n", plantable.Indented(way))
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -192,7 +191,7 @@ func (p commands) printPlans(found planSet, wide bool) {
 		for _, d := range pkg.Deployments {
 			if d.Changed() || d.Reason != "" {
 				p.Printf("\ndeployment/%s: %s\n", d.ID, wouldText(d.Would))
-				p.printPlanProblems(d)
+				plantable.PrintProblems(p.Env, d)
 				p.printSecrets(d)
 				p.printChanges(d, wide)
 			}
@@ -206,8 +205,8 @@ func (p commands) printPlans(found planSet, wide bool) {
 			p.Printf("\n")
 		}
 		p.Printf("deployment/%s: %s\n", d.ID, wouldText(d.Would))
-		p.printPlanProblems(d)
-		p.printRequirements(d)
+		plantable.PrintProblems(p.Env, d)
+		plantable.PrintRequirements(p.Env, d)
 		p.printSecrets(d)
 		p.printChanges(d, wide)
 	}
@@ -230,59 +229,6 @@ func wouldText(would string) string {
 		return "stays, its units would change"
 	}
 	return "nothing would change"
-}
-
-func (p commands) printPlanProblems(d plans.Plan) {
-	if d.Reason == model.ReasonWithdrawn {
-		p.Printf("  withdrawn: %s\n", cli.Cell(d.Message))
-	} else if d.Reason != "" {
-		p.Printf("  cannot be placed (%s): %s\n", d.Reason, cli.Cell(d.Message))
-	}
-	if d.Shortfall != "" && !strings.Contains(d.Message, d.Shortfall) {
-		p.Printf("  fewer clusters than needed: %s\n", cli.Cell(d.Shortfall))
-	}
-	if len(d.UnknownEnvs) > 0 {
-		p.Printf("  unknown environments: %s\n", strings.Join(d.UnknownEnvs, ", "))
-	}
-	if len(d.Stranded) > 0 {
-		p.Printf("  can't leave %s: %s\n", strings.Join(d.Stranded, ", "), cli.Cell(cmp.Or(d.Stays, "no other cluster fits")))
-	}
-	if d.Objects != "" {
-		p.Printf("  objects: %s\n", cli.Cell(d.Objects))
-	}
-	if d.Warning != "" {
-		p.Printf("  warning: %s\n", cli.Cell(d.Warning))
-	}
-	if d.Waits != "" {
-		p.Printf("  waits: %s\n", cli.Cell(d.Waits))
-		for _, way := range d.Ways {
-			p.Printf("    %s\n", indented(way))
-		}
-	}
-}
-
-// indented returns an option of a plan, with its numbered steps below it.
-func indented(way string) string { return strings.ReplaceAll(cli.Message(way), "\n", "\n     ") }
-
-func (p commands) printRequirements(d plans.Plan) {
-	r := d.Requirements
-	if len(d.Units) == 0 {
-		return
-	}
-	needs := "at least one cluster up"
-	if r.Quorum {
-		needs = "a majority of the clusters up"
-	}
-	if r.Availability > 0 { // a deployment that runs everywhere asks for none
-		p.Printf("  assumed availability %s of %s wanted (%s), %d of %d clusters\n",
-			cli.ShareText(r.AchievedAvailability), cli.ShareText(r.Availability), needs, len(d.Units), r.Clusters)
-	}
-	if r.MinScale > 0 {
-		p.Printf("  at least %s of each function in each cluster\n", model.Counted(int(r.MinScale), "replica"))
-	}
-	for _, note := range r.Notes {
-		p.Printf("  %s\n", cli.Cell(note))
-	}
 }
 
 func (p commands) printChanges(d plans.Plan, wide bool) {
