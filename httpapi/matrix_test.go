@@ -40,7 +40,7 @@ var leastRoles = map[model.Role][]string{
 		"getCluster", "listClusterUnits", "listClusterEvents", "getClusterHealth", "listEnvs", "listEnvHealth", "getEnvHealth",
 		"listRuntimeStates", "getRuntimeState", "watch", "listMembers", "getSummary", "getSession", "listProjects", "getControlPlaneHealth", "metrics", "listAuditHashes", "listWebhooks", "getFromGateway", "listArtifacts", "getArtifactStatus", "getScript",
 	},
-	model.RolePublisher: {"publishObjects"},
+	model.RolePublisher: {"publishObjects", "undoPublication"},
 	model.RoleDeveloper: {
 		"createPackage", "updatePackage", "putPackage", "deletePackage", "postDeployment", "putDeployment", "deleteDeployment",
 		"rollbackDeployment", "endUnit", "pauseDeployment", "resumeDeployment", "loseObjects", "putRuntimeState", "apply", "rehearse",

@@ -1241,6 +1241,8 @@ paths:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/publicationName'
         - $ref: '#/components/parameters/publicationSelector'
+        - $ref: '#/components/parameters/publicationAllClusters'
+        - $ref: '#/components/parameters/publicationMaxChange'
         - $ref: '#/components/parameters/dryRun'
       requestBody:
         required: true
@@ -1265,7 +1267,7 @@ paths:
       operationId: removePublication
       tags: [deployments]
       summary: "Stop delivering a publication"
-      description: Removes the publication and its file. Its objects stay at the sites.
+      description: Removes the publication, with its history and its files. Its objects stay at the sites.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/publicationName'
@@ -1275,6 +1277,33 @@ paths:
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Publication'}
+        '400':
+          $ref: '#/components/responses/E400'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
+  /api/v1/deployments/{key}/publications/{publication}/undo:
+    post:
+      operationId: undoPublication
+      tags: [deployments]
+      summary: "Publish the objects of an earlier version again"
+      description: >-
+        Stores them as a new version, with null for each entry that later versions have added to them. The selector stays, and so do
+        the objects that only later versions had. The status is 409 if no earlier version is kept, or if its file cannot be read.
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/publicationName'
+        - $ref: '#/components/parameters/publicationToVersion'
+        - $ref: '#/components/parameters/dryRun'
+      responses:
+        '200':
+          description: "The new version, and how it differs from the present one. The last item of `history` has `returns_to`."
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/PublishResult'}
         '400':
           $ref: '#/components/responses/E400'
         '404':
@@ -4191,6 +4220,9 @@ components:
     restoredBackup: {name: backup, in: query, required: true, schema: {type: string}, description: "The ID of a backup, `latest`, `lost`, a time in RFC 3339, `replaced`, or a name such as `before-7`."}
     publicationName: {name: publication, in: path, required: true, schema: {type: string}, description: "The name of the publication: up to 63 characters of `a-z0-9._-`."}
     publicationCluster: {name: cluster, in: query, schema: {type: string}, description: "Count and name only this site."}
+    publicationAllClusters: {name: all_clusters, in: query, schema: {type: boolean}, description: "Clears the selector. Release 0.13 ignores it, so begin with a dry run, and check that its answer has `history`."}
+    publicationMaxChange: {name: max_change, in: query, schema: {type: array, items: {type: string}}, description: "With `price=30%`, the status is 400 if a number of that entry changes by more. With `discount=any`, its numbers get no warning. Release 0.13 ignores it, like `all_clusters`."}
+    publicationToVersion: {name: to_version, in: query, schema: {type: integer, minimum: 0}, description: "A version of the history. Without it, or with 0, each request goes back one more, so only a request with a version is safe to repeat."}
     publicationSelector: {name: selector, in: query, schema: {type: string}, description: "A label selector of Kubernetes, such as `region=north`. Without it, a publication keeps its selector, and a new one goes to all sites."}
     backupCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster whose backups are meant, if each cluster has its own objects."}
     objectId: {name: id, in: query, required: true, schema: {type: string, minLength: 1, maxLength: 1024}, description: "The ID of the object. If no object has exactly this ID, it is read in lower case. Without a guard, it must have 1 to 160 letters, digits or characters of `._:-`."}
@@ -6368,6 +6400,7 @@ components:
         sites: {type: integer, description: "The number of matching sites. All have the version, except those in `lacking`."}
         lacking: {type: array, items: {$ref: '#/components/schemas/LackingSite'}, description: "The sites that are not known to have the version."}
         skipping: {type: array, items: {$ref: '#/components/schemas/SkippingSite'}, description: "The sites whose class has deleted some of the objects."}
+        history: {type: array, items: {$ref: '#/components/schemas/PublicationVersion'}, description: "The last ten versions, the present one last."}
         lost: {type: boolean, description: "True if no destination has the file. Publish it again."}
         unmatched: {type: array, items: {type: string}, description: "The sites that no publication with a selector matches. Only a publication with a selector has this member."}
     PublishResult:
@@ -6384,8 +6417,10 @@ components:
         sites: {type: integer, description: "The number of matching sites. All have the version, except those in `lacking`."}
         lacking: {type: array, items: {$ref: '#/components/schemas/LackingSite'}, description: "The sites that are not known to have the version."}
         skipping: {type: array, items: {$ref: '#/components/schemas/SkippingSite'}, description: "The sites whose class has deleted some of the objects."}
+        history: {type: array, items: {$ref: '#/components/schemas/PublicationVersion'}, description: "The last ten versions, this one last."}
         unchanged: {type: boolean, description: "True if the publication had these objects and this selector already."}
         new: {type: integer, description: "The number of objects that the former version lacked."}
+        new_ids: {type: array, items: {type: string}, description: "The first 1,000 of their IDs."}
         changed: {type: integer, description: "The number of objects that had other entries in the former version."}
         dropped: {type: integer, description: "The number of objects that only the former version had. They stay at the sites."}
         dropped_ids: {type: array, items: {type: string}, description: "The first 1,000 of their IDs."}
@@ -6402,6 +6437,29 @@ components:
         dropped: {type: integer, description: "The number of objects that stay in the file without the entry. The sites keep its value."}
         retyped: {type: integer, description: "The number of new and changed values that have another JSON type."}
         example: {type: string, description: "One of the changes, for people."}
+        rises: {$ref: '#/components/schemas/NumberChanges'}
+        falls: {$ref: '#/components/schemas/NumberChanges'}
+    NumberChanges:
+      type: object
+      description: "The numbers of an entry that move in one direction."
+      required: [count, largest]
+      properties:
+        count: {type: integer, description: "The number of objects."}
+        largest: {type: string, description: "The change with the largest percentage, for people."}
+    PublicationVersion:
+      type: object
+      description: "A kept version of a publication. The counts of differences are 0 if release 0.13 has published it."
+      required: [version, objects, published_at, new, changed, dropped]
+      properties:
+        version: {type: integer, description: "Its number."}
+        objects: {type: integer, description: "The number of objects in its file."}
+        selector: {type: string, description: "The selector that it had."}
+        published_at: {type: string, format: date-time, description: "When it was published."}
+        published_by: {type: string, description: "The name of the token or the user."}
+        new: {type: integer, description: "The number of objects that the version before lacked."}
+        changed: {type: integer, description: "The number of objects that had other entries in the version before."}
+        dropped: {type: integer, description: "The number of objects that only the version before had."}
+        returns_to: {type: integer, description: "For an undo, the version whose objects it has."}
     LackingSite:
       type: object
       description: "A site that is not known to have the present version of a publication."

@@ -65,6 +65,10 @@ func TestAPublisherOnlyPublishes(t *testing.T) {
 	for _, path := range []string{"object?id=sale", "objects"} {
 		w.send(publisher, "GET", path, "", 403)
 	}
+	w.send(publisher, "PUT", "publications/prices", `{"id":"other"}`, 200)
+	w.send(w.viewer[ownWord], "POST", "publications/prices/undo?dry_run=true", "", 403)
+	w.send(publisher, "POST", "publications/prices/undo?version=1", "", 400, "nothing was changed")
+	w.send(publisher, "POST", "publications/prices/undo", "", 200, `"returns_to":1`, `"published_by":"`)
 	w.send(publisher, "POST", "export", "", 403)
 	w.send(publisher, "DELETE", "publications/prices", "", 403)
 	w.send(w.member(foreignWord, model.RolePublisher), "PUT", "publications/prices", secretPrices, 404)
@@ -76,4 +80,17 @@ func TestAPublisherWaitsForOlderNodes(t *testing.T) {
 		d.KnowFields = func(since string) error { return model.Errorf(model.CodeFailedPrecondition, "n3 needs %s", since) }
 	})
 	hasAll(t, w.do(w.admin, "POST", "/api/v1/access/tokens", `{"name":"feed","role":"publisher","project":"*"}`, 412), "n3 needs 0.13")
+}
+
+// Fault: The request after a dry run may reach a node that ignores the limit.
+func TestALimitWaitsForOlderNodes(t *testing.T) {
+	t.Parallel()
+	w := newObjectOwners(t, nil, withBackups(t), func(d *Deps) {
+		d.KnowFields = func(since string) error { return model.Errorf(model.CodeFailedPrecondition, "n3 needs %s", since) }
+	})
+	w.withClaim()
+	w.send(w.admin, "PUT", "publications/prices", secretPrices, 200)
+	for _, query := range []string{"max_change=price=any", "all_clusters=true"} {
+		w.send(w.admin, "PUT", "publications/prices?dry_run=true&"+query, secretPrices, 412, "n3 needs 0.14")
+	}
 }

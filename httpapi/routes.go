@@ -154,6 +154,7 @@ func (s *Server) classRoutes() []route {
 		{post, "/api/v1/deployments/{key}/restores/cancel", "cancelObjectRestore", classes.CancelRestore, access.Objects, access.Write, access.One, web.ForTenants | web.AuditBackup},
 		{get, "/api/v1/deployments/{key}/publications", "listPublications", web.Understood(by("key", classes.ListPublications)), access.Deployments, access.Read, access.One, web.ForTenants},
 		{put, "/api/v1/deployments/{key}/publications/{publication}", "publishObjects", by("publication", s.classes.Publish), access.Publications, access.Write, access.One, web.ForTenants | web.Relayed | web.TakesDryRun},
+		{post, "/api/v1/deployments/{key}/publications/{publication}/undo", "undoPublication", by("publication", s.classes.UndoPublication), access.Publications, access.Write, access.One, web.ForTenants | web.Relayed | web.TakesDryRun},
 		{del, "/api/v1/deployments/{key}/publications/{publication}", "removePublication", by("publication", s.classes.RemovePublication), access.Objects, access.Write, access.One, web.ForTenants | web.Relayed},
 
 		{post, "/api/v1/cluster/prune-modules", "pruneModules", classes.PruneModules, access.Nodes, access.Write, access.Everywhere, 0},

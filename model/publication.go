@@ -9,6 +9,9 @@ const (
 	MaxPublicationObjects = 1_000_000
 )
 
+// KeptPublicationVersions is the length of a publication's history.
+const KeptPublicationVersions = 10
+
 // ErrPublicationTooLarge refuses a file beyond MaxPublicationBytes.
 var ErrPublicationTooLarge error = Errorf(CodeTooLarge, "the file has more than %d MiB of text; split it into several publications", MaxPublicationBytes>>20)
 
@@ -23,6 +26,22 @@ type Publication struct {
 	PublishedAt time.Time `json:"published_at"`
 }
 
+// PublicationVersion is an item of a publication's history.
+type PublicationVersion struct {
+	Version     uint64    `json:"version"`
+	Objects     int       `json:"objects"`
+	Selector    string    `json:"selector,omitempty"`
+	PublishedAt time.Time `json:"published_at"`
+	// PublishedBy is the name of the token or the user. It is empty without access control.
+	PublishedBy string `json:"published_by,omitempty"`
+	// New, Changed and Dropped are those of its PublishResult. They are 0 for a version of release 0.13.
+	New     int `json:"new"`
+	Changed int `json:"changed"`
+	Dropped int `json:"dropped"`
+	// ReturnsTo is set by an undo, to the version whose objects it has.
+	ReturnsTo uint64 `json:"returns_to,omitempty"`
+}
+
 // PublicationStatus says which sites have the present version of a publication, by the last report of each.
 type PublicationStatus struct {
 	Publication
@@ -32,6 +51,8 @@ type PublicationStatus struct {
 	Sites    int            `json:"sites"`
 	Lacking  []LackingSite  `json:"lacking,omitempty"`
 	Skipping []SkippingSite `json:"skipping,omitempty"`
+	// History has the kept versions, the present one last. It is nil in an answer of release 0.13.
+	History []PublicationVersion `json:"history,omitempty"`
 	// Only a list has the rest. Lost means that no destination has the file. If the publication has a selector, Unmatched
 	// names the sites that no publication with a selector matches.
 	Lost      bool     `json:"lost,omitempty"`
@@ -78,9 +99,10 @@ type PublishResult struct {
 	PublicationStatus
 	// Unchanged means that the publication had these objects and this selector already.
 	Unchanged bool `json:"unchanged,omitempty"`
-	// New and Changed count objects, in comparison with the former version.
-	New     int `json:"new"`
-	Changed int `json:"changed"`
+	// New and Changed count objects, in comparison with the former version. NewIDs has the first 1,000 new ones.
+	New     int      `json:"new"`
+	Changed int      `json:"changed"`
+	NewIDs  []string `json:"new_ids,omitempty"`
 	// Dropped counts the objects that only the former version had. They stay at the sites. DroppedIDs has the first 1,000.
 	Dropped    int      `json:"dropped"`
 	DroppedIDs []string `json:"dropped_ids,omitempty"`
@@ -100,6 +122,16 @@ type EntryChanges struct {
 	// Retyped counts the new and changed values that have another JSON type.
 	Retyped int    `json:"retyped"`
 	Example string `json:"example"`
+	// Rises and Falls are the changes from one number to another.
+	Rises NumberChanges `json:"rises,omitzero"`
+	Falls NumberChanges `json:"falls,omitzero"`
+}
+
+// NumberChanges counts the numbers of an entry that move in one direction.
+type NumberChanges struct {
+	Count int `json:"count"`
+	// Largest describes the change with the largest percentage.
+	Largest string `json:"largest"`
 }
 
 // DeliveryTrouble is a publication that does not reach a unit. The zero value means that there is none.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -38,6 +39,40 @@ type Publication struct {
 	Shares []int64 `json:"shares,omitempty"`
 	// Restored is Restored.ID at that change. So a version that comes back with a backup of the state is not delivered.
 	Restored string `json:"restored,omitempty"`
+	// Versions is for Kept. A node of release 0.13 drops it.
+	Versions []PublishedVersion `json:"versions,omitempty"`
+}
+
+// PublishedVersion is a version whose file is kept.
+type PublishedVersion struct {
+	model.PublicationVersion
+	Stamp int64  `json:"stamp"`
+	Sum   string `json:"sum"`
+	// Zeros counts each entry's numbers that are zero or negative, if there are any. Its keys are the
+	// CRC-32 of the names, which bounds the record. It is set when the next version is published.
+	Zeros map[uint32]int `json:"zeros,omitempty"`
+}
+
+// Kept returns a copy of the kept versions. The present one is the last.
+func (p *Publication) Kept() []PublishedVersion {
+	if len(p.Versions) > 0 {
+		return slices.Clone(p.Versions)
+	}
+	own := model.PublicationVersion{Version: p.Version, Objects: p.Objects, Selector: p.Selector, PublishedAt: p.PublishedAt}
+	return []PublishedVersion{{PublicationVersion: own, Stamp: p.Stamp, Sum: p.Sum}}
+}
+
+// History is Kept for viewers.
+func (p *Publication) History() (all []model.PublicationVersion) {
+	for _, v := range p.Kept() {
+		all = append(all, v.PublicationVersion)
+	}
+	return all
+}
+
+// At returns a publication that names the file of one version.
+func (p *Publication) At(v PublishedVersion) *Publication {
+	return &Publication{Publication: model.Publication{Name: p.Name}, Stamp: v.Stamp, Sum: v.Sum}
 }
 
 // ReadPublications returns a record, or the zero value.

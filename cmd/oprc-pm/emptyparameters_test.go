@@ -27,7 +27,7 @@ var (
 		"invoke cluster", "invoke object", "getObject id", "getObject collection", "getObject cluster", "exportObjects cluster", "importObjects cluster",
 		"restartDeployment cluster", "restartFunctions cluster", "getFunctionRestart cluster", "listObjectBackups cluster", "backUpObjects cluster", "exportObjectBackup cluster",
 		"prepareRestart cluster", "prepared", "exportObjects prefix", "importObjects overwrite", "restoreObjects cluster", "restoreObjects backup", "cancelObjectRestore cluster",
-		"publishObjects selector", "dismissLoss cluster",
+		"publishObjects selector", "publishObjects all_clusters", "max_change", "dismissLoss cluster",
 	}
 	// switchParameters are true when they are present, with or without "=".
 	switchParameters = []string{

@@ -54,7 +54,7 @@ func testAMonthOfPriceLists(t *testing.T) {
 		`p-a30 from 0.99 to nothing; the sites keep the old value`:                   withoutOffers,
 		"lacks 5 of the 40 former objects, such as p-a65":                            edited("^A6[5-9].*", ""),
 		`row 3, column "price": "n/a"`:                                               edited("34,50", "n/a"),
-		`line 42: the id "p-a30" is already on line 2`:                               good + "a30;1;\n",
+		`row 42 has the id "p-a30", which is already in row 2`:                       good + "a30;1;\n",
 	} {
 		contains(t, s.publish(cli.ExitUsage, strictly, table), want)
 	}
@@ -65,7 +65,7 @@ func testAMonthOfPriceLists(t *testing.T) {
 	equal(t, fmt.Sprint(s.publishedFiles()), files)
 
 	contains(t, s.publish(cli.ExitOK, strictly, edited("0,99", "")), "version 32", "offer: 0 new, 8 changed, 0 dropped")
-	contains(t, s.publish(cli.ExitUsage, strictly, withoutOffers), "keep the null until all sites have it")
+	contains(t, s.publish(cli.ExitOK, strictly, withoutOffers), "version 32 of prices is unchanged") // the offline site needs the nulls
 	sites[1].start()
 	s.await("objects publish till", "2 of 2")
 	s.publish(cli.ExitOK, strictly, withoutOffers)

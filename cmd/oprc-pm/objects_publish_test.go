@@ -111,7 +111,7 @@ func testPricesReachEveryShop(t *testing.T) {
 	check(t, sites[1].Gateway().Put(tillClass, "p0", []byte("99")))
 	s.run(cli.ExitOK, "rollout restart till --cluster s001 --wait")
 	contains(t, s.publish(cli.ExitOK, "prices --wait", "\n"+priceList(3, 4)), "version 4 of prices is unchanged")
-	equal(t, fmt.Sprint(len(s.publishedFiles())), "1")
+	equal(t, fmt.Sprint(len(s.publishedFiles())), "4")
 	s.run(cli.ExitOK, "objects publish till prices --remove")
 	equal(t, fmt.Sprint(s.publishedFiles()), "[]")
 	sites[1].wantPrice("p0", 99)

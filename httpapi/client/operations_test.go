@@ -130,6 +130,11 @@ var operations = map[string]calls{
 	}},
 	"publishObjects": {func(ctx context.Context, c pm) error {
 		return only(c.Objects.Publish(ctx, "x", "x", client.Publishing{File: []byte(`{"id":1}`), Selector: "a=b", DryRun: true}))
+	}, func(ctx context.Context, c pm) error {
+		return only(c.Objects.Publish(ctx, "x", "x", client.Publishing{File: []byte(`{"id":1}`), AllClusters: true, MaxChange: []string{"a=any"}}))
+	}},
+	"undoPublication": {func(ctx context.Context, c pm) error {
+		return only(c.Objects.UndoPublication(ctx, "x", "x", client.Undoing{ToVersion: 1, DryRun: true}))
 	}},
 	"removePublication": {func(ctx context.Context, c pm) error { return only(c.Objects.RemovePublication(ctx, "x", "x")) }},
 	"cancelObjectRestore": {func(ctx context.Context, c pm) error {

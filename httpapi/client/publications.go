@@ -16,6 +16,18 @@ type Publishing struct {
 	Selector string
 	// DryRun only returns what would change.
 	DryRun bool
+	// AllClusters clears the selector. It needs release 0.14, like MaxChange.
+	AllClusters bool
+	// MaxChange refuses a file in which a number changes by more, as in price=30%. With discount=any, an entry gets no warning.
+	MaxChange []string
+}
+
+// Undoing describes the return to an earlier version of a publication.
+type Undoing struct {
+	// ToVersion is one of PublicationStatus.History. With 0, each call goes back one more.
+	ToVersion uint64
+	// DryRun only returns what would change.
+	DryRun bool
 }
 
 // Publish has the leader deliver a file to each matching site, now or when the site returns. It returns once the file
@@ -25,7 +37,27 @@ func (s Objects) Publish(ctx context.Context, key, name string, p Publishing) (r
 	if err := k.with(nil); err != nil {
 		return result, err
 	}
-	result, _, err := s.c.core.PublishObjects(ctx, key, name, p.Selector, p.File, p.DryRun)
+	asked := core.Publishing{File: p.File, Selector: p.Selector, MaxChange: p.MaxChange, AllSites: p.AllClusters}
+	asked.DryRun = p.DryRun || asked.NeedsPreview()
+	result, _, err := s.c.core.PublishObjects(ctx, key, name, asked)
+	if err == nil && asked.DryRun != p.DryRun {
+		asked.DryRun = false
+		result, _, err = s.c.core.PublishObjects(ctx, key, name, asked)
+	}
+	if err != nil {
+		return result, outward(ctx, err)
+	}
+	return result, nil
+}
+
+// UndoPublication publishes the objects of an earlier version as a new one, with null for the entries that were added since.
+// It needs release 0.14.
+func (s Objects) UndoPublication(ctx context.Context, key, name string, u Undoing) (result model.PublishResult, _ error) {
+	k := write(http.MethodPost, 0, nil, core.Deployments, key, "publications", name, "undo")
+	if err := k.with(nil); err != nil {
+		return result, err
+	}
+	result, _, err := s.c.core.UndoPublication(ctx, key, name, u.ToVersion, u.DryRun)
 	if err != nil {
 		return result, outward(ctx, err)
 	}

@@ -4,22 +4,56 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"strconv"
 	"time"
 
 	"github.com/oprc/oprc-pm/model"
 )
 
-// PublishObjects makes a file the next version of a publication. selector may be "". It may be repeated, because the
-// same file changes nothing.
-func (c *Client) PublishObjects(ctx context.Context, key, name, selector string, file []byte, dryRun bool) (result model.PublishResult, warnings []string, _ error) {
-	query := given(url.Values{"selector": {selector}})
-	if dryRun {
-		query.Set("dry_run", "true")
+// Publishing describes a version of a publication. All but File may be empty.
+type Publishing struct {
+	File             []byte
+	Selector         string
+	MaxChange        []string
+	AllSites, DryRun bool
+}
+
+// NeedsPreview reports whether a node of release 0.13 would ignore a part. The caller must then begin with a dry run.
+func (p Publishing) NeedsPreview() bool { return p.AllSites || len(p.MaxChange) > 0 }
+
+// PublishObjects makes a file the next version of a publication. It may be repeated, because the same file changes nothing.
+func (c *Client) PublishObjects(ctx context.Context, key, name string, p Publishing) (result model.PublishResult, warnings []string, _ error) {
+	query := given(url.Values{"selector": {p.Selector}})
+	if len(p.MaxChange) > 0 {
+		query["max_change"] = p.MaxChange
 	}
-	response, err := c.Do(ctx, Request{
-		Method: http.MethodPut, Path: Resource(Deployments, key, "publications", name), Query: query, Body: file, onlyReads: dryRun,
-		Header: http.Header{"Content-Type": {model.ContentTypeObjects}}, Wait: model.MaxObjectsTime + time.Duration(len(file)/slowUpload)*time.Second,
+	if p.AllSites {
+		query.Set("all_clusters", "true")
+	}
+	result, warnings, err := c.changePublication(ctx, p.DryRun, Request{
+		Method: http.MethodPut, Path: Resource(Deployments, key, "publications", name), Query: query, Body: p.File,
+		Header: http.Header{"Content-Type": {model.ContentTypeObjects}}, Wait: time.Duration(len(p.File)/slowUpload) * time.Second,
 	})
+	if err == nil && p.DryRun && p.NeedsPreview() && result.History == nil {
+		return model.PublishResult{}, nil, model.Errorf(model.CodeFailedPrecondition, "--max-change and --all-clusters need release 0.14 or a later one on every node; nothing was published")
+	}
+	return result, warnings, err
+}
+
+// UndoPublication publishes the objects of a kept version again. With 0, the node chooses, and each call goes back one more.
+func (c *Client) UndoPublication(ctx context.Context, key, name string, version uint64, dryRun bool) (model.PublishResult, []string, error) {
+	return c.changePublication(ctx, dryRun, Request{
+		Method: http.MethodPost, Path: Resource(Deployments, key, "publications", name, "undo"),
+		Query: url.Values{"to_version": {strconv.FormatUint(version, 10)}}, NotTwice: version == 0 && !dryRun,
+	})
+}
+
+func (c *Client) changePublication(ctx context.Context, dryRun bool, r Request) (result model.PublishResult, warnings []string, _ error) {
+	r.onlyReads, r.Wait = dryRun, r.Wait+model.MaxObjectsTime
+	if dryRun {
+		r.Query.Set("dry_run", "true")
+	}
+	response, err := c.Do(ctx, r)
 	if err != nil {
 		return result, nil, err
 	}

@@ -27,7 +27,7 @@ type sessionAnswer struct {
 
 // changeable lists the kinds of changes that a session reports on.
 var changeable = map[string]access.Resource{
-	"packages": access.Packages, "deployments": access.Deployments, "clusters": access.Clusters, "nodes": access.Nodes, "backups": access.Backups,
+	"packages": access.Packages, "deployments": access.Deployments, "clusters": access.Clusters, "nodes": access.Nodes, "backups": access.Backups, "publications": access.Publications,
 	"state": access.State,
 }
 

@@ -1,8 +1,10 @@
 package classes
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"time"
 
@@ -14,7 +16,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// This file stores, lists and removes publications. No route returns their files.
+// This file stores, lists, undoes and removes publications. No route returns their files.
 
 // patienceForFiles keeps a silent destination from holding up a list.
 const patienceForFiles = 2 * time.Second
@@ -42,6 +44,7 @@ func ListPublications(rq web.Request, key string) error {
 	ctx, cancel := context.WithTimeout(rq.Node.Base, patienceForFiles)
 	defer cancel()
 	for i := range list {
+		list[i].History = record.All[i].History()
 		list[i].Lost = rq.Node.ObjectBackups.HasLostPublished(ctx, key, &record.All[i])
 	}
 	return rq.AnswerResult(list, err)
@@ -52,16 +55,22 @@ func ListPublications(rq web.Request, key string) error {
 func (room *Room) Publish(rq web.Request, name string) error {
 	selector, _, badSelector := rq.Query("selector")
 	dryRun, _, badSwitch := rq.QueryBool("dry_run")
+	allSites, _, badScope := rq.QueryBool("all_clusters")
+	rq.Asked.Note("max_change")
 	asked, err := publicationRequest(rq, name)
-	if err := cmp.Or(badSelector, rq.RefuseEmpty("selector", "dry_run"), badSwitch, err); err != nil {
+	if err := cmp.Or(badSelector, rq.RefuseEmpty("selector", "dry_run", "all_clusters"), badSwitch, badScope, err); err != nil {
 		return err
 	}
 	d := asked.Deployment
-	asked.Selector, asked.DryRun = selector, dryRun
-	if rq.Node.Understood != nil {
-		err = rq.Node.Understood(storage.PutPublications{Deployment: d.Key, Document: []byte("{}")})
+	asked.Selector, asked.AllSites = selector, allSites
+	asked.DryRun = dryRun
+	for _, limit := range rq.Ctx.QueryArgs().PeekMulti("max_change") {
+		if len(bytes.TrimSpace(limit)) == 0 {
+			return web.InvalidField("max_change", "query parameter max_change is empty: give it a value, or leave it out")
+		}
+		asked.MaxChange = append(asked.MaxChange, string(limit))
 	}
-	if err := cmp.Or(err, asked.Check(), plans.CheckCollections(rq, d, d.Collections()...)); err != nil {
+	if err := checkPublishing(rq, asked); err != nil {
 		return err
 	}
 	leave, err := room.transferSlots.take(cmp.Or(d.Project, model.DefaultProject), d.Key)
@@ -76,6 +85,42 @@ func (room *Room) Publish(rq web.Request, name string) error {
 	defer func() { _ = text.Close() }() // only read
 	return room.changePublications(rq, d.Key, func(ctx context.Context, s *publications.State) error {
 		result, err := s.Publish(ctx, asked, text)
+		rq.CountObjects(result.Objects)
+		return rq.AnswerResult(result, err)
+	})
+}
+
+// checkPublishing refuses a new version for all reasons that need no file.
+func checkPublishing(rq web.Request, asked *publications.Request) error {
+	d := asked.Deployment
+	if rq.Node.Understood != nil {
+		if err := rq.Node.Understood(storage.PutPublications{Deployment: d.Key, Document: []byte("{}")}); err != nil {
+			return err
+		}
+	}
+	// An older node ignores these, and may get the request that follows a dry run.
+	if rq.Node.KnowFields != nil && (asked.AllSites || len(asked.MaxChange) > 0) {
+		if err := rq.Node.KnowFields("0.14"); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(asked.Check(), plans.CheckCollections(rq, d, d.Collections()...))
+}
+
+// UndoPublication publishes the objects of an earlier version again.
+func (room *Room) UndoPublication(rq web.Request, name string) error {
+	version, _, badVersion := rq.QueryCount("to_version")
+	dryRun, _, badSwitch := rq.QueryBool("dry_run")
+	asked, err := publicationRequest(rq, name)
+	if err := cmp.Or(badVersion, rq.RefuseEmpty("dry_run"), badSwitch, err); err != nil {
+		return err
+	}
+	asked.DryRun = dryRun
+	if err := checkPublishing(rq, asked); err != nil {
+		return err
+	}
+	return room.changePublications(rq, asked.Deployment.Key, func(ctx context.Context, s *publications.State) error {
+		result, err := s.Undo(ctx, asked, uint64(version)) //nolint:gosec // a count is not negative
 		rq.CountObjects(result.Objects)
 		return rq.AnswerResult(result, err)
 	})
@@ -120,7 +165,11 @@ func publicationRequest(rq web.Request, name string) (*publications.Request, err
 		rq.IsAbout(d.Key + "/" + name)
 		return err
 	}
-	return &publications.Request{Archive: rq.Node.ObjectBackups, Deployment: &d, Name: name, ID: rq.ID(), Apply: apply, Warn: rq.Warn}, err
+	asked := &publications.Request{Archive: rq.Node.ObjectBackups, Deployment: &d, Name: name, ID: rq.ID(), Apply: apply, Warn: rq.Warn}
+	if caller := web.CallerOf(rq.Ctx); caller != nil {
+		asked.By = fmt.Sprintf("%.100s", cmp.Or(caller.Name, caller.Principal))
+	}
+	return asked, err
 }
 
 // changePublications runs one change at a time on this node, which bounds the memory, and spares callers a conflict.

@@ -3,6 +3,7 @@ package nodes
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -183,9 +184,31 @@ func recordRestore(rq web.Request, h backup.Header) {
 		Type: model.EventWarning, Kind: model.EventAboutNode, Name: rq.Node.NodeName, Reason: model.EventBackupRestored,
 		Message: fmt.Sprintf("the state was replaced with the backup of %s: cluster %s at index %d", h.CreatedAt.Format(time.RFC3339), h.ClusterID, h.Index),
 	}
+	if names := suspendedPublications(rq); len(names) > 0 {
+		const advice = "no site gets them, because the sites may have newer versions; publish their present files again"
+		event.Message += "; the publications are suspended, and " + advice
+		rq.Warn("the publications " + model.NameList(names) + " are suspended, and " + advice)
+	}
 	if !rq.RecordEvent(event) {
 		rq.Warn("the backup is restored, but the event about it may be missing")
 	}
+}
+
+// suspendedPublications returns all of them as DEPLOYMENT/NAME, just after a restore.
+func suspendedPublications(rq web.Request) (names []string) {
+	// After an error, the lists of publications still say it.
+	_, _ = rq.Look(storage.ReadOptions{}, func(r storage.Reader) error {
+		names = nil
+		return storage.ScanPrefix(r, []byte(storage.PublicationsPrefix), func(key, value []byte) (bool, error) {
+			var record storage.Publications
+			err := json.Unmarshal(value, &record)
+			for _, p := range record.All {
+				names = append(names, string(key[len(storage.PublicationsPrefix):])+"/"+p.Name)
+			}
+			return true, err
+		})
+	})
+	return names
 }
 
 // isAdmin reports whether the caller is a real admin, and not merely allowed because access control

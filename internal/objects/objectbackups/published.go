@@ -102,14 +102,34 @@ func (s spooled) unpack(use func(export io.Reader) error) error {
 	return use(export)
 }
 
-// PrunePublished removes the files of a publication that are older than a stamp.
-func (a *Archive) PrunePublished(ctx context.Context, key, name string, stamp int64) {
+// NewestPublished returns p with the newest file that a destination has. Perhaps that one was never published.
+func (a *Archive) NewestPublished(ctx context.Context, key string, p *storage.Publication) *storage.Publication {
+	folder, _ := placeOfPublished(key, p)
+	for _, d := range a.Destinations {
+		files, _ := d.walk(ctx, folder) // the read that follows reports a failure
+		for _, f := range files {
+			var v storage.PublishedVersion
+			if scans(f.Name, "%16d-%64s"+backups.ExportSuffix, &v.Stamp, &v.Sum) && v.Stamp > p.Stamp {
+				p = p.At(v)
+			}
+		}
+	}
+	return p
+}
+
+// PrunePublished removes the files of a publication that are older than a stamp, except those in the history of p, which may be nil.
+func (a *Archive) PrunePublished(ctx context.Context, key, name string, stamp int64, p *storage.Publication) {
 	folder, bound := placeOfPublished(key, &storage.Publication{Publication: model.Publication{Name: name}, Stamp: stamp})
+	isKept := map[string]bool{}
+	for i := 0; p != nil && i < len(p.Versions); i++ {
+		_, file := placeOfPublished(key, p.At(p.Versions[i]))
+		isKept[file] = true
+	}
 	for _, d := range a.Destinations {
 		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 		files, err := d.walk(ctx, folder)
 		for _, f := range files {
-			if f.Name < bound {
+			if f.Name < bound && !isKept[f.Name] {
 				err = cmp.Or(err, d.in(folder).Remove(ctx, f.Name))
 			}
 		}

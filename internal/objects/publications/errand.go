@@ -113,7 +113,8 @@ func (r *run) start(ctx context.Context, key string, e *errand) {
 		err := inTurn(ctx, own, func() error { return inTurn(ctx, r.turns, func() error { return r.attempt(ctx, key, e).run(ctx) }) })
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if e.stop, e.hasTurn = nil, false; ctx.Err() != nil {
+		e.stop, e.hasTurn = nil, false
+		if ctx.Err() != nil {
 			return
 		}
 		e.pause, e.failure = min(max(firstPause, 2*e.pause), longestPause), ""

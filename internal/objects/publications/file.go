@@ -43,6 +43,34 @@ func (f *file) lineOf(o model.Object) line {
 	return l
 }
 
+// find returns the place of the object with the same address.
+func (f *file) find(o model.Object) (at int, isCommon bool) {
+	return slices.BinarySearchFunc(f.lines, line{collection: o.Collection, partition: o.Partition, id: o.ID}, byAddress)
+}
+
+func (f *file) objectAt(at int) (o model.Object) {
+	_ = o.UnmarshalJSON(f.lines[at].text) // we have encoded it
+	o.Collection = f.lines[at].collection
+	return o
+}
+
+// clear gives the object at a place a null for each of some entries that it lacks, if their values are chosen.
+func (f *file) clear(at int, entries map[string]model.ObjectValue, isChosen func(model.ObjectValue) bool) {
+	o, isChanged := f.objectAt(at), false
+	for name, value := range entries {
+		if _, has := o.Entries[name]; has || !isChosen(value) {
+			continue
+		}
+		if o.Entries == nil {
+			o.Entries = map[string]model.ObjectValue{}
+		}
+		o.Entries[name], isChanged = model.ObjectValue{Data: []byte(null)}, true
+	}
+	if isChanged {
+		f.lines[at] = f.lineOf(o)
+	}
+}
+
 // readFile checks a user's whole file. It goes by the document, because all sites may be offline.
 func readFile(text io.Reader, d *model.Deployment) (*file, error) {
 	f, partitions := &file{collections: d.Collections()}, uint32(1)

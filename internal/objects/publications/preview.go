@@ -14,11 +14,11 @@ import (
 // objects of a site, so the role publisher learns nothing else from it.
 
 const (
-	// mostDropped is how many dropped ids an answer names.
-	mostDropped = 1000
+	// mostIDs is how many new ids an answer names, and how many dropped ones.
+	mostIDs = 1000
 	// The names of entries beyond mostNames share one count, which bounds the memory and the answer.
 	mostNames, otherNames = 200, "(other entries)"
-	null                  = "null"
+	null, number          = "null", "number"
 )
 
 type preview struct {
@@ -28,14 +28,21 @@ type preview struct {
 	isCommon []bool
 	former   int
 	entries  map[string]*entryTally
+	// carriesNulls means that some site lacks the former version, so the file must repeat its nulls.
+	carriesNulls bool
+	// dropped has the ids that only the former version has, by their form without leading zeros. rezeroed has the new ones
+	// with such a form.
+	dropped  map[string]string
+	rezeroed instances
 }
 
 // entryTally is what has happened to the values of one name.
 type entryTally struct {
 	added, changed, retyped, lost, lostNull instances
 	// had counts the former values by type. fresh has, by type, the values that replace null or nothing, or that are null.
-	had   map[string]int
-	fresh map[string]instances
+	had     map[string]int
+	fresh   map[string]instances
+	numbers numberTally
 }
 
 // instances counts some changes, and describes the first one.
@@ -68,9 +75,15 @@ func (i instances) with(c change) instances {
 	return i
 }
 
-func newPreview(f *file) *preview {
-	return &preview{file: f, isCommon: make([]bool, len(f.lines)), entries: map[string]*entryTally{}}
+func newPreview(f *file, limits map[string]float64, carriesNulls bool) *preview {
+	p := &preview{file: f, isCommon: make([]bool, len(f.lines)), entries: map[string]*entryTally{}, carriesNulls: carriesNulls, dropped: map[string]string{}}
+	for name, limit := range limits {
+		p.tally(name).numbers = numberTally{limit: limit, hasLimit: true}
+	}
+	return p
 }
+
+func (p *preview) names() []string { return slices.Sorted(maps.Keys(p.entries)) }
 
 func (p *preview) tally(name string) *entryTally {
 	if p.entries[name] == nil && len(p.entries) >= mostNames {
@@ -85,28 +98,37 @@ func (p *preview) tally(name string) *entryTally {
 // addFormer takes an object of the former version.
 func (p *preview) addFormer(o model.Object) {
 	p.former++
+	hasNull := false
 	for name, value := range o.Entries {
-		p.tally(name).had[value.Type()]++
+		t, kind := p.tally(name), value.Type()
+		t.had[kind]++
+		hasNull = hasNull || kind == null
+		if kind == number {
+			t.numbers.addFormer(value)
+		}
 	}
-	theirs := p.file.lineOf(o)
-	at, isCommon := slices.BinarySearchFunc(p.file.lines, theirs, byAddress)
+	at, isCommon := p.file.find(o)
 	if !isCommon {
 		p.result.Dropped++
-		if p.result.Dropped <= mostDropped {
+		p.dropped[withoutLeadingZeros(o.ID)] = o.ID
+		if p.result.Dropped <= mostIDs {
 			p.result.DroppedIDs = append(p.result.DroppedIDs, o.ID)
 		}
 		return
 	}
 	p.isCommon[at] = true
-	if !bytes.Equal(p.file.lines[at].text, theirs.text) {
+	theirs := p.file.lineOf(o).text
+	if p.carriesNulls && hasNull && !bytes.Equal(p.file.lines[at].text, theirs) {
+		p.file.clear(at, o.Entries, func(v model.ObjectValue) bool { return v.Type() == null })
+	}
+	if !bytes.Equal(p.file.lines[at].text, theirs) {
 		p.result.Changed++
-		p.compare(o.Entries, p.file.lines[at])
+		p.compare(o.Entries, at)
 	}
 }
 
-func (p *preview) compare(former map[string]model.ObjectValue, l line) {
-	var o model.Object
-	_ = o.UnmarshalJSON(l.text) // we have encoded it
+func (p *preview) compare(former map[string]model.ObjectValue, at int) {
+	o, l := p.file.objectAt(at), p.file.lines[at]
 	for name, is := range o.Entries {
 		t, c, kind := p.tally(name), change{id: l.id, is: &is}, is.Type()
 		switch was, had := former[name]; {
@@ -117,6 +139,7 @@ func (p *preview) compare(former map[string]model.ObjectValue, l line) {
 		default:
 			c.was = &was
 			t.changed = t.changed.with(c)
+			t.numbers.compare(at, was, is)
 		}
 		if c.was == nil || c.was.Type() == null || kind == null {
 			t.fresh[kind] = t.fresh[kind].with(c)
@@ -134,17 +157,37 @@ func (p *preview) compare(former map[string]model.ObjectValue, l line) {
 	}
 }
 
-// finish returns the result, without its status. isEverywhere means that all sites have the former version.
-func (p *preview) finish(isEverywhere bool) model.PublishResult {
-	for i, l := range p.file.lines {
-		if !p.isCommon[i] {
-			p.result.New++
-			p.compare(nil, l)
+// addNew takes the objects that the former version lacks.
+func (p *preview) addNew() {
+	for at, l := range p.file.lines {
+		if p.isCommon[at] {
+			continue
+		}
+		p.result.New++
+		p.compare(nil, at)
+		if p.result.New <= mostIDs {
+			p.result.NewIDs = append(p.result.NewIDs, l.id)
+		}
+		if len(p.dropped) == 0 {
+			continue
+		}
+		if former := p.dropped[withoutLeadingZeros(l.id)]; former != "" && former != l.id { // that one is in another partition
+			p.rezeroed = p.rezeroed.and(instances{1, former + " to " + l.id})
 		}
 	}
+}
+
+// finish returns the result, without its status.
+func (p *preview) finish() model.PublishResult {
+	if p.file.isExport {
+		p.warn(`the file is an export, so each site would get one site's own values, such as its stock; keep only the entries to publish, as with jq -c 'select(.id) | .entries |= {price}'`)
+	}
 	p.result.Entries = []model.EntryChanges{}
-	for _, name := range slices.Sorted(maps.Keys(p.entries)) {
-		p.judge(name, p.entries[name], isEverywhere)
+	for _, name := range p.names() {
+		p.judge(name, p.entries[name])
+	}
+	if p.rezeroed.count > 0 {
+		p.warn("the leading zeros of %s have changed, such as %s, so the former objects would keep their old values; format that column as text", model.Counted(p.rezeroed.count, "id"), p.rezeroed.example)
 	}
 	if 10*p.result.Dropped > p.former {
 		p.warn("the file lacks %d of the %d former objects, such as %s; check that it is not cut off", p.result.Dropped, p.former, p.result.DroppedIDs[0])
@@ -152,7 +195,7 @@ func (p *preview) finish(isEverywhere bool) model.PublishResult {
 	return p.result
 }
 
-func (p *preview) judge(name string, t *entryTally, isEverywhere bool) {
+func (p *preview) judge(name string, t *entryTally) {
 	values := -t.had[null]
 	for _, count := range t.had {
 		values += count
@@ -174,13 +217,12 @@ func (p *preview) judge(name string, t *entryTally, isEverywhere bool) {
 		tell(nulls, "is null", "; nearly every object had a value for it")
 	}
 	tell(t.lost, "is missing", "; the sites keep the old value. To end that value, publish the entry as null, or as an empty cell")
-	if !isEverywhere {
-		tell(t.lostNull, "is missing", "; some site may still have an older value, so keep the null until all sites have it")
-	}
+	p.judgeNumbers(name, t)
 	dropped := t.lost.and(t.lostNull)
 	if all := t.retyped.and(t.changed).and(dropped).and(t.added); all.count > 0 {
 		p.result.Entries = append(p.result.Entries, model.EntryChanges{
 			Name: fmt.Sprintf("%.200s", name), New: t.added.count, Changed: t.changed.count, Dropped: dropped.count, Retyped: t.retyped.count, Example: all.example,
+			Rises: p.summarize(t.numbers.rises), Falls: p.summarize(t.numbers.falls),
 		})
 	}
 }

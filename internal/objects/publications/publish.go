@@ -25,7 +25,12 @@ type Request struct {
 	Deployment *model.Deployment
 	// Selector may be empty. A publication that exists then keeps its own, so that a forgotten flag reaches no further site.
 	Name, Selector string
-	DryRun         bool
+	// AllSites clears the selector. MaxChange has texts such as price=30% and discount=any, which Check turns into limits.
+	AllSites, DryRun bool
+	MaxChange        []string
+	limits           map[string]float64
+	// By is the caller's name, for the history.
+	By string
 	// ID is that of the HTTP request. Apply commits a change with the caller's rights, and Warn tells the caller.
 	ID    string
 	Apply func(storage.PutPublications) error
@@ -46,6 +51,10 @@ func (rq *Request) Check() error {
 		return model.Errorf(model.CodeInvalid, "the selector has more than %d bytes", maxSelector)
 	case err != nil:
 		return model.Errorf(model.CodeInvalid, "selector: %v", err)
+	case rq.AllSites && rq.Selector != "":
+		return model.Errorf(model.CodeInvalid, "give either a selector or all_clusters")
+	case len(rq.MaxChange) > mostNames:
+		return model.Errorf(model.CodeInvalid, "--max-change may name up to %d entries", mostNames)
 	case rq.Deployment.DeletionRequestedAt != nil:
 		return model.Errorf(model.CodeConflict, "the deployment is being deleted")
 	case rq.Deployment.VolumeClaim == "":
@@ -60,34 +69,70 @@ func (rq *Request) Check() error {
 		}
 	}
 	rq.Selector = selector.String()
-	return nil
+	rq.limits, err = parseLimits(rq.MaxChange)
+	return err
 }
 
 // Publish makes a user's file the next version of a publication, after Request.Check. It holds the whole file in memory.
 func (s *State) Publish(ctx context.Context, rq *Request, text io.Reader) (none model.PublishResult, _ error) {
-	former := s.find(rq.Name)
-	if former == nil && len(s.record.All) >= model.MaxPublications {
+	if s.find(rq.Name) == nil && len(s.record.All) >= model.MaxPublications {
 		return none, model.Errorf(model.CodeConflict, "the deployment has %d publications, which is the limit; remove one, or join their files", model.MaxPublications)
 	}
 	f, err := readFile(text, rq.Deployment)
 	if err != nil {
 		return none, err
 	}
-	next := s.without(rq.Name)
+	return s.publish(ctx, rq, f, 0)
+}
+
+// review compares a file with the former version, which may be nil, and gives p its history.
+func (s *State) review(ctx context.Context, rq *Request, f *file, p, former *storage.Publication, returnsTo uint64) (model.PublishResult, error) {
+	view := s.compare(ctx, rq, f, former)
+	view.addNew()
+	if err := view.checkLimits(); err != nil {
+		return model.PublishResult{}, err
+	}
+	var kept []storage.PublishedVersion
+	if former != nil {
+		kept = former.Kept()
+		kept[len(kept)-1].Zeros = view.zeros()
+	}
+	if former != nil && returnsTo == 0 {
+		view.excuse(ctx, rq, former, kept)
+	}
+	s.judgeSites(view, p, former)
+	result := view.finish()
+	if returnsTo != 0 { // the user has chosen these values before
+		result.Warnings = nil
+	}
+	own := p.Kept()[0]
+	own.PublishedBy, own.ReturnsTo = rq.By, returnsTo
+	own.New, own.Changed, own.Dropped = result.New, result.Changed, result.Dropped
+	p.Versions = withVersion(kept, own)
+	return result, nil
+}
+
+// publish makes a file the next version. returnsTo is 0 unless that is an undo.
+func (s *State) publish(ctx context.Context, rq *Request, f *file, returnsTo uint64) (none model.PublishResult, _ error) {
+	former, next := s.find(rq.Name), s.without(rq.Name)
 	p := storage.Publication{
 		Publication: model.Publication{Name: rq.Name, Version: 1, Objects: len(f.lines), Selector: rq.Selector, PublishedAt: time.Now().UTC()},
 		Stamp:       next.record.Stamp, Restored: s.restored,
 	}
 	if former != nil {
-		p.Version, p.Selector = former.Version+1, cmp.Or(p.Selector, former.Selector)
+		p.Version = former.Version + 1
 	}
-	result := s.compare(ctx, rq, f, &p, former)
-	if former != nil {
-		isHeld := s.isSuspended(former) || slices.ContainsFunc(s.sites, func(at *site) bool { return at.ledger.Fence > s.record.Stamp || at.isAhead(former) })
-		if result.Unchanged = result.New+result.Changed+result.Dropped == 0 && p.Selector == former.Selector && !isHeld; result.Unchanged {
-			result.PublicationStatus = s.status(former, f)
-			return result, nil
-		}
+	if former != nil && !rq.AllSites {
+		p.Selector = cmp.Or(p.Selector, former.Selector)
+	}
+	result, err := s.review(ctx, rq, f, &p, former, returnsTo)
+	if err != nil {
+		return none, err
+	}
+	if former != nil && result.New+result.Changed+result.Dropped == 0 && p.Selector == former.Selector && !s.isHeld(former) {
+		result.Unchanged, result.PublicationStatus = true, s.status(former, f)
+		result.History = former.History()
+		return result, nil
 	}
 	if p.Shares, err = next.sharing(ctx, rq, f, former); err != nil {
 		return none, err
@@ -98,10 +143,17 @@ func (s *State) Publish(ctx context.Context, rq *Request, text io.Reader) (none 
 			return none, model.Errorf(model.CodeConflict, "publication %s has some of the same ids, and also goes to %s; remove those ids from one file, or choose other sites with a selector", rival, at.Cluster)
 		}
 	}
-	if result.PublicationStatus = next.status(&p, nil); rq.DryRun {
+	result.PublicationStatus = next.status(&p, nil)
+	result.History = p.History()
+	if rq.DryRun {
 		return result, nil
 	}
 	return result, next.add(ctx, rq, &p, f)
+}
+
+// isHeld reports whether only a new version can reach some site, as after a restore of the state.
+func (s *State) isHeld(p *storage.Publication) bool {
+	return s.isSuspended(p) || slices.ContainsFunc(s.sites, func(at *site) bool { return at.ledger.Fence > s.record.Stamp || at.isAhead(p) })
 }
 
 // read visits the objects of a stored publication.
@@ -117,24 +169,6 @@ func (rq *Request) read(ctx context.Context, p *storage.Publication, visit func(
 	})
 }
 
-// compare says how the file of p differs from the former version, which may be nil.
-func (s *State) compare(ctx context.Context, rq *Request, f *file, p, former *storage.Publication) model.PublishResult {
-	view := newPreview(f)
-	if former != nil && rq.read(ctx, former, view.addFormer) != nil {
-		const text = "the file of the former version cannot be read, so all objects count as new"
-		rq.Warn(text) // clients of release 0.12 read only this
-		view = newPreview(f)
-		view.warn(text)
-	}
-	if f.isExport {
-		view.warn(`the file is an export, so each site would get one site's own values, such as its stock; keep only the entries to publish, as with jq -c 'select(.id) | .entries |= {price}'`)
-	}
-	if p.Selector != "" && s.status(p, nil).Sites == 0 {
-		view.warn("the selector %s matches no site", p.Selector)
-	}
-	return view.finish(former == nil || len(s.status(former, nil).Lacking) == 0)
-}
-
 // sharing returns the stamps of the publications that have some id of a file. One that is suspended or lost is compared
 // when it is published again. Until then, a lost one shares what it has shared with the former version, which may be nil.
 func (s *State) sharing(ctx context.Context, rq *Request, f *file, former *storage.Publication) (stamps []int64, _ error) {
@@ -144,7 +178,7 @@ func (s *State) sharing(ctx context.Context, rq *Request, f *file, former *stora
 		}
 		isShared := false
 		if err := rq.read(ctx, &other, func(o model.Object) {
-			_, isCommon := slices.BinarySearchFunc(f.lines, line{collection: o.Collection, partition: o.Partition, id: o.ID}, byAddress)
+			_, isCommon := f.find(o)
 			isShared = isShared || isCommon
 		}); err != nil {
 			if !rq.Archive.HasLostPublished(ctx, s.key, &other) {
@@ -171,24 +205,35 @@ func (s *State) without(name string) *State {
 // add stores the file first, so that the record never names a file which is missing.
 func (s *State) add(ctx context.Context, rq *Request, p *storage.Publication, f *file) error {
 	packed, err := f.pack(s.key)
-	if p.Sum = fmt.Sprintf("%x", sha256.Sum256(packed)); err != nil {
+	if err != nil {
 		return err
 	}
+	own := &p.Versions[len(p.Versions)-1]
+	p.Sum = fmt.Sprintf("%x", sha256.Sum256(packed))
+	own.Sum = p.Sum
 	if err := rq.Archive.PutPublished(ctx, s.key, p, packed, rq.Warn); err != nil {
 		return err
 	}
 	s.record.All = append(s.record.All, *p)
 	slices.SortFunc(s.record.All, func(a, b storage.Publication) int { return strings.Compare(a.Name, b.Name) })
-	return s.commit(ctx, rq, model.ReasonObjectsPublished, fmt.Sprintf("version %d of %s was published, with %s", p.Version, p.Name, model.Counted(p.Objects, "object")))
+	message := fmt.Sprintf("version %d of %s was published, with %s", p.Version, p.Name, model.Counted(p.Objects, "object"))
+	if own.ReturnsTo != 0 {
+		message += fmt.Sprintf("; it returns to version %d", own.ReturnsTo)
+	}
+	return s.commit(ctx, rq, model.ReasonObjectsPublished, message)
 }
 
-// Remove ends the deliveries of a publication, removes its file, and returns what it was.
+// Remove ends the deliveries of a publication, removes its files, and returns what it was.
 func (s *State) Remove(ctx context.Context, rq *Request) (model.Publication, error) {
 	p := s.find(rq.Name)
 	if p == nil {
-		return model.Publication{}, model.Errorf(model.CodeNotFound, "the deployment has no publication %.100q", rq.Name)
+		return model.Publication{}, errNoPublication(rq.Name)
 	}
 	return p.Publication, s.without(p.Name).commit(ctx, rq, model.ReasonPublicationRemoved, "publication "+p.Name+" was removed; its objects stay at the sites")
+}
+
+func errNoPublication(name string) error {
+	return model.Errorf(model.CodeNotFound, "the deployment has no publication %.100q", name)
 }
 
 // commit reads the record again, because imports may have renewed their leases in it while the file was checked.
@@ -206,7 +251,7 @@ func (s *State) commit(ctx context.Context, rq *Request, reason, message string)
 			err = rq.Apply(command)
 		}
 		if err == nil {
-			rq.Archive.PrunePublished(ctx, s.key, rq.Name, s.record.Stamp)
+			rq.Archive.PrunePublished(ctx, s.key, rq.Name, s.record.Stamp, s.find(rq.Name))
 		}
 		if model.CodeOf(err) != model.CodeConflict || attempt == attempts {
 			return err

@@ -2,9 +2,7 @@ package sheet
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -23,27 +21,34 @@ type cell struct {
 }
 
 type column struct {
-	name string
-	kind kind
-	// amounts counts the cells that are meant as numbers, and words the other filled ones. hasCodes is set by one like 007.
-	amounts, words int
-	hasCodes       bool
+	// title is the name in the header, and name that of the entry. place counts from 0.
+	title, name string
+	place       int
+	kind        kind
+	// isDeclared means that the user has given the kind.
+	isDeclared, isID, isEntry bool
+	// filled counts the cells that are not empty. amounts counts those that are meant as numbers, and words those that are
+	// not. hasCodes is set by one like 007.
+	filled, amounts, words int
+	hasCodes               bool
 	// point and comma are the first cells that are numbers only with that decimal sign.
 	point, comma cell
+	signs        signs
 }
 
 func columnOf(title string) column {
 	if at := strings.LastIndexByte(title, ':'); at > 0 {
 		if k := kind(strings.ToLower(strings.TrimSpace(title[at+1:]))); k == asText || k == asNumber || k == asBoolean {
-			return column{name: strings.TrimSpace(title[:at]), kind: k}
+			name := strings.TrimSpace(title[:at])
+			return column{title: name, name: name, kind: k, isDeclared: true}
 		}
 	}
-	return column{name: title}
+	return column{title: title, name: title}
 }
 
-func (c *column) refuse(at cell, format string, args ...any) error {
-	return refusal("row %d, column %.80q: %.80q %s", at.row, c.name, at.text, fmt.Sprintf(format, args...))
-}
+const digits = "0123456789"
+
+func isNumber(text string) bool { return withPoint.read(text) != "" || withComma.read(text) != "" }
 
 // notation is a way to write numbers. Its form has the sign, the whole part with or without groups, and the fraction.
 type notation struct{ form *regexp.Regexp }
@@ -78,21 +83,34 @@ var (
 	failed = regexp.MustCompile(`^(#(N/A|NV|[A-Z/0]+[!?]|##+)|(Err|Fehler):\d{3})$`)
 
 	booleans = map[string]string{
-		"true": "true", "yes": "true", "1": "true", "wahr": "true", "ja": "true",
-		"false": "false", "no": "false", "0": "false", "falsch": "false", "nein": "false",
+		"true": "true", "yes": "true", "1": "true", "wahr": "true", "ja": "true", "y": "true", "vrai": "true", "verdadero": "true", "vero": "true", "waar": "true", "prawda": "true",
+		"false": "false", "no": "false", "0": "false", "falsch": "false", "nein": "false", "n": "false", "faux": "false", "falso": "false", "onwaar": "false", "fałsz": "false",
 	}
 )
 
-func (c *column) observe(at cell) error {
-	if rounded.MatchString(at.text) {
-		return c.refuse(at, "is a number that the spreadsheet has rounded; format the column as text or as a plain number, and fetch its values again")
+// checkSpoilt finds a cell whose value the spreadsheet has lost.
+func (c *column) checkSpoilt(at cell) *fault {
+	isText := c.isDeclared && c.kind == asText
+	switch {
+	case strings.Contains(at.text, "E+") && rounded.MatchString(at.text):
+		return c.fault(at, "is a number that the spreadsheet has rounded; format the column as text or as a plain number, and fetch its values again")
+	case !isText && strings.ContainsAny(at.text, "#:") && failed.MatchString(at.text):
+		return c.fault(at, "is an error of the spreadsheet; correct its formula")
 	}
-	if failed.MatchString(at.text) && c.kind != asText {
-		return c.refuse(at, "is an error of the spreadsheet; correct its formula")
+	return nil
+}
+
+func (c *column) observe(at cell) {
+	if at.text == "" {
+		return
+	}
+	c.filled++
+	if c.isID && !c.isDeclared { // it holds text
+		return
 	}
 	byPoint, byComma := withPoint.form.MatchString(at.text), withComma.form.MatchString(at.text)
 	switch {
-	case at.text == "", gap.MatchString(at.text):
+	case gap.MatchString(at.text):
 	case byPoint, byComma, decorated.MatchString(at.text):
 		c.amounts++
 		c.hasCodes = c.hasCodes || code.MatchString(at.text)
@@ -104,34 +122,26 @@ func (c *column) observe(at cell) error {
 	} else if byComma && !byPoint {
 		c.comma = cmp.Or(c.comma, at)
 	}
-	return nil
 }
 
 // chooseTypes takes a column for numbers if half of its cells are meant as such, so that the others are refused.
 func (t *table) chooseTypes() error {
-	if err := t.eachRow(func(row int, cells []string) (err error) {
-		for i, text := range cells {
-			err = cmp.Or(err, t.columns[i].observe(cell{row, text}))
-		}
-		return err
-	}); err != nil {
-		return err
-	}
 	var point, comma cell
 	var titles []string
-	for i := range t.columns {
-		c := &t.columns[i]
-		if c.amounts >= max(1, c.words) && !c.hasCodes && !slices.Contains(t.idPlaces, i) {
+	for i := range t.used {
+		c := &t.used[i]
+		if c.amounts >= max(1, c.words) && !c.hasCodes && !c.isID {
 			c.kind = cmp.Or(c.kind, asNumber)
 		}
-		if c.kind = cmp.Or(c.kind, asText); c.kind == asNumber {
+		c.kind = cmp.Or(c.kind, asText)
+		if c.kind == asNumber {
 			point, comma = cmp.Or(point, c.point), cmp.Or(comma, c.comma)
 		}
 		if point.row > 0 && comma.row > 0 {
 			return refusal("a file has one decimal sign, but row %d has %.80q, and row %d has %.80q; correct one, or name the column %.80q",
 				point.row, point.text, comma.row, comma.text, c.name+":text")
 		}
-		if t.isEntry(i) {
+		if c.isEntry {
 			titles = append(titles, c.name+":"+string(c.kind))
 		}
 	}
@@ -140,33 +150,48 @@ func (t *table) chooseTypes() error {
 	} else if comma.row > 0 {
 		t.decimal = withComma
 	}
-	t.notes = append(t.notes, "the entries are "+cmp.Or(strings.Join(titles, ", "), "none"))
+	t.Notes = append(t.Notes, "the entries are "+cmp.Or(strings.Join(titles, ", "), "none"))
 	return nil
 }
 
 // valueOf returns the JSON value of a cell.
-func (t *table) valueOf(c *column, at cell) ([]byte, error) {
+func (t *table) valueOf(c *column, at cell) ([]byte, *fault) {
 	switch {
 	case at.text == "" && t.RefuseEmpty:
-		return nil, c.refuse(at, "is empty, and --overwrite would replace a value with null; fill it in")
+		return nil, c.fault(at, "is empty, and --overwrite would replace a value with null; fill it in")
 	case at.text == "":
 		return []byte("null"), nil
 	case c.kind == asText:
-		return jsontext.AppendQuote(nil, at.text)
+		t.watchText(c, at)
+		value, _ := jsontext.AppendQuote(nil, at.text) // decode has made it UTF-8
+		return value, nil
 	case c.kind == asBoolean:
 		if value, is := booleans[strings.ToLower(at.text)]; is {
 			return []byte(value), nil
 		}
-		return nil, c.refuse(at, "is neither true nor false; write one of those, or 1 or 0")
+		return nil, c.fault(at, "is neither true nor false; write one of those, or 1 or 0")
 	}
+	return t.numberOf(c, at)
+}
+
+func (t *table) numberOf(c *column, at cell) ([]byte, *fault) {
+	own, other := withPoint, withComma
+	if t.decimal == withComma {
+		own, other = other, own
+	}
+	number := own.read(at.text)
+	if number == "" {
+		return nil, c.fault(at, "is no plain number; write only the number, empty the cell, or name the column %.80q", c.name+":text")
+	}
+	if c.point.row > 0 || c.comma.row > 0 || !strings.ContainsAny(at.text, ".,") {
+		return []byte(number), nil
+	}
+	second := other.read(at.text)
+	isTwofold := second != "" && second != number
 	// Semicolons go with decimal commas, so a point in another column may be that of a version such as 5.3.
-	isSure := t.decimal == withComma || t.decimal == withPoint && (t.separator != ';' || c.point.row > 0)
-	number := cmp.Or(t.decimal, withPoint).read(at.text)
-	switch {
-	case number == "":
-		return nil, c.refuse(at, "is no plain number; write only the number, empty the cell, or name the column %.80q", c.name+":text")
-	case !isSure && withComma.read(at.text) != "" && number != withComma.read(at.text):
-		return nil, c.refuse(at, "can mean %s or %s; save the column without a thousands separator, or with two or four decimals", number, withComma.read(at.text))
+	if isTwofold && (t.decimal == nil || t.decimal == withPoint && t.separator == ';') {
+		return nil, c.fault(at, "can mean %s or %s; save the column without a thousands separator, or with two or four decimals", number, second)
 	}
+	c.signs.twofold.note(at, isTwofold && !c.isDeclared)
 	return []byte(number), nil
 }

@@ -43,11 +43,12 @@ func (t *table) decode(file []byte) (err error) {
 		return refusal("%v", err)
 	}
 	if !utf8.Valid(t.text) {
-		if bytes.ContainsFunc(t.text, func(r rune) bool { return r >= utf8.RuneSelf && r != utf8.RuneError }) {
-			return refusal("the file is neither UTF-8 nor Windows-1252, or mixes both; save it as UTF-8")
+		if at := firstUTF8(t.text); at >= 0 {
+			return refusal("the file is neither UTF-8 nor Windows-1252, or mixes both: line %d looks like UTF-8, and line %d does not; save it as UTF-8",
+				lineAt(t.text, at), lineAt(t.text, bytes.IndexRune(t.text, utf8.RuneError)))
 		}
 		t.text, _ = charmap.Windows1252.NewDecoder().Bytes(t.text) // it takes every byte
-		t.notes = append(t.notes, "it is not UTF-8, and was read as Windows-1252")
+		t.isWindows1252, t.Notes = true, append(t.Notes, "it is not UTF-8, and was read as Windows-1252")
 	}
 	if t.text = bytes.Trim(t.text, "\uFEFF\x1a"); !bytes.ContainsRune(t.text, '\n') {
 		t.text = bytes.ReplaceAll(t.text, []byte("\r"), []byte("\n"))
@@ -57,6 +58,23 @@ func (t *table) decode(file []byte) (err error) {
 	}
 	return nil
 }
+
+// firstUTF8 returns the place of the first character that was surely written as UTF-8, or -1. In Windows-1252, a letter and
+// a sign such as É® are valid UTF-8 by chance, but give a single rare character.
+func firstUTF8(text []byte) int {
+	followsOne := false
+	for at := 0; at < len(text); {
+		r, size := utf8.DecodeRune(text[at:])
+		isCommon := r < 0x180 || r >= 0x2000 && r < 0x2200 || r >= 0xFE00 // Latin, punctuation and signs, emoji
+		if size > 1 && (isCommon || followsOne) {
+			return at
+		}
+		at, followsOne = at+size, size > 1
+	}
+	return -1
+}
+
+func lineAt(text []byte, at int) int { return 1 + bytes.Count(text[:at], []byte("\n")) }
 
 // each visits the rows that have some content, until visit returns an error. It trims their cells.
 func (g grid) each(visit func(row int, cells []string) error) error {
@@ -125,6 +143,9 @@ func (t *table) findHeader() error {
 			return io.EOF
 		})
 	}
+	if header == nil && slices.ContainsFunc(widest, isNumber) {
+		return refusal("the header is missing, because the file begins with the values %.40q; add a first row with the names of the columns, such as id,name,price", widest[:min(len(widest), 30)])
+	}
 	if header == nil {
 		return refusal("no header has the column %.200q, between commas, semicolons or tabs; name the column with the ids, as in --id 'p-{SKU}'. The columns seem to be %.40q",
 			strings.Join(t.idNames, " and "), widest[:min(len(widest), 30)])
@@ -140,37 +161,33 @@ func (t *table) placesIn(header []string) (places []int) {
 	return places
 }
 
-func (t *table) readColumns(header []string) error {
-	for header[len(header)-1] == "" && len(header) > slices.Max(t.idPlaces)+1 {
-		header = header[:len(header)-1]
-	}
-	seen := map[string]bool{}
-	for _, title := range header {
-		c := columnOf(title)
-		if seen[c.name] {
-			return refusal("row %d names the column %.80q twice; rename or delete one", t.headerRow, c.name)
-		}
-		seen[c.name], t.columns = c.name != "", append(t.columns, c)
-	}
-	return nil
-}
-
-// eachRow visits the rows below the header, with one cell for each column.
-func (t *table) eachRow(visit func(row int, cells []string) error) error {
+// eachRow visits the rows below the header, with one cell for each column. The others go to misshapen.
+func (t *table) eachRow(misshapen func(*fault), visit func(row int, cells []string) error) error {
 	return t.each(func(row int, cells []string) error {
-		switch {
-		case row <= t.headerRow:
+		if row <= t.headerRow {
 			return nil
-		case len(cells) < len(t.columns):
-			return refusal("row %d has %s, and the header has %d; complete or delete the row, and check that the file is not cut off", row, model.Counted(len(cells), "cell"), len(t.columns))
-		case slices.Equal(t.placesIn(cells), t.idPlaces):
-			return refusal("row %d repeats the header; delete it", row)
 		}
-		for i, text := range cells {
-			if text != "" && (i >= len(t.columns) || t.columns[i].name == "") {
-				return refusal("row %d has %.80q in column %d, which has no name; name or delete that column, or put quotes around a cell with %q", row, text, i+1, t.separator)
-			}
+		if f := t.checkShape(row, cells); f != nil {
+			misshapen(f)
+			return nil
 		}
 		return visit(row, cells[:len(t.columns)])
 	})
+}
+
+// checkShape counts the cells also if only some columns are read, because a missing quote shifts all later ones.
+func (t *table) checkShape(row int, cells []string) *fault {
+	switch {
+	case len(cells) < len(t.columns):
+		return rowFault(row, "has %s, and the header has %d; complete or delete the row, and check that the file is not cut off", model.Counted(len(cells), "cell"), len(t.columns))
+	case slices.Equal(t.placesIn(cells), t.idPlaces):
+		return rowFault(row, "repeats the header; delete it")
+	}
+	for i, text := range cells {
+		isUnnamed := i >= len(t.columns) || t.columns[i].name == "" && len(t.Columns) == 0
+		if text != "" && isUnnamed {
+			return rowFault(row, "has %.80q in column %d, which has no name; name or delete that column, or put quotes around a cell with %q", text, i+1, t.separator)
+		}
+	}
+	return nil
 }

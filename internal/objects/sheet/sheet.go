@@ -1,12 +1,14 @@
 // Package sheet turns a table that a spreadsheet has saved as CSV into the lines of objects. It does no I/O.
 //
-// What it promises: it guesses no number. It refuses a cell that is ambiguous or spoilt, and names its row. The line of
-// each object has the number of its row, so the messages of later checks fit the table too.
+// What it promises: it guesses no number. It refuses a cell that is ambiguous or spoilt, and names its row. A table
+// gives the same objects in every release. The line of each object has the number of its row, so the messages of later
+// checks fit the table too.
 package sheet
 
 import (
 	"cmp"
 	"fmt"
+	"hash/maphash"
 	"regexp"
 	"slices"
 	"strings"
@@ -27,103 +29,189 @@ func refusal(format string, args ...any) error {
 type Options struct {
 	// ID is a pattern such as p-{SKU}, with the names of columns in any case. Empty means {id}.
 	ID string
+	// Columns chooses the entries, each as price, ean:text or price=Regular price. Without it, each column is an entry.
+	Columns []string
 	// RefuseEmpty refuses an empty cell, which otherwise becomes null.
 	RefuseEmpty bool
 }
 
 var placeholder = regexp.MustCompile(`\{[^{}]+\}`)
 
-// total is the label of a sum, which must not become a product.
 var total = regexp.MustCompile(`^(?i)((sub|grand )?totals?|sum|summe|gesamt):?$`)
 
-// Convert returns JSON Lines. The notes tell the user how it has read the table. Errors have the code invalid.
-func Convert(file []byte, options Options) (lines []byte, notes []string, _ error) {
+// isTotal reports whether a cell is the label of a sum, which must not become a product.
+func isTotal(text string) bool { return !strings.ContainsAny(text, digits) && total.MatchString(text) }
+
+// Converted is a table as objects.
+type Converted struct {
+	// Lines are JSON Lines. Notes tell the user how the table was read.
+	Lines  []byte
+	Notes  []string
+	Doubts []Doubt
+}
+
+// Convert reads a table. Errors have the code invalid.
+func Convert(file []byte, options Options) (Converted, error) {
 	pattern := cmp.Or(options.ID, "{id}")
-	t := &table{Options: options, between: placeholder.Split(pattern, -1)}
+	t := &table{Options: options, between: placeholder.Split(pattern, -1), seed: maphash.MakeSeed(), firstRows: map[string]int{}}
 	for _, name := range placeholder.FindAllString(pattern, -1) {
 		t.idNames = append(t.idNames, strings.TrimSpace(name[1:len(name)-1]))
 	}
 	if len(t.idNames) == 0 {
-		return nil, nil, refusal("--id must name a column in braces, as in --id 'p-{SKU}'")
+		return Converted{}, refusal("--id must name a column in braces, as in --id 'p-{SKU}'")
 	}
 	if err := t.decode(file); err != nil {
-		return nil, nil, err
+		return Converted{}, err
 	}
-	for _, step := range []func() error{t.findHeader, t.chooseTypes, t.writeLines} {
+	for _, step := range []func() error{t.findHeader, t.survey, t.chooseTypes, t.writeLines, t.refuseFaults} {
 		if err := step(); err != nil {
-			return nil, nil, err
+			return Converted{}, err
 		}
 	}
-	return t.lines, t.notes, nil
+	if t.rows == 0 {
+		return Converted{}, refusal("the table has no rows below its header")
+	}
+	t.doubtColumns()
+	return t.Converted, nil
 }
 
 // table is one conversion. It reads the text once for each step, and so holds only one row at a time.
 type table struct {
 	Options
+	Converted
 	grid
+	isWindows1252 bool
 	// The id joins the texts in between with the cells of the columns idNames, which are at idPlaces.
 	between, idNames []string
 	idPlaces         []int
 	headerRow        int
-	columns          []column
+	// columns are those of the header, and used those that are read.
+	columns, used []column
 	// decimal is the file's decimal sign, if some cell shows it.
 	decimal *notation
 
-	lines []byte
-	notes []string
+	// rows counts those below the header, and bareRows those that have only an id.
+	rows, bareRows, lastRow int
+	// repeated has the hashes that several ids have, which takes less memory than all ids. firstRows has those ids.
+	seed      maphash.Seed
+	repeated  map[uint64]bool
+	firstRows map[string]int
+
+	faults faults
+	// badIDs counts the rows without a valid id, and repeats those with the id of an earlier row.
+	badIDs, repeats int
+	hasLowered      bool
 }
 
-func (t *table) writeLines() error {
-	line, lowered := 1, ""
-	err := t.eachRow(func(row int, cells []string) error {
-		given := t.between[0]
-		for i, place := range t.idPlaces {
-			if cells[place] == "" {
-				return t.columns[place].refuse(cell{row, ""}, "is empty, and the id needs it; fill it in, or delete the row")
-			}
-			if total.MatchString(cells[place]) {
-				return t.columns[place].refuse(cell{row, cells[place]}, "seems to begin a row of totals; delete that row")
-			}
-			given += cells[place] + t.between[i+1]
+// survey learns what the whole table says about each row.
+func (t *table) survey() error {
+	var hashes []uint64
+	err := t.eachRow(func(*fault) {}, func(row int, cells []string) error {
+		for i := range t.used {
+			t.used[i].observe(cell{row, cells[t.used[i].place]})
 		}
-		id, err := model.ObjectID(given)
-		if err != nil {
-			return refusal("row %d has the id %.200q, but %v; change it, or choose another column with --id", row, given, err)
+		t.rows, t.lastRow = t.rows+1, row
+		if t.hasOnlyID(cells) {
+			t.bareRows++
 		}
-		if id != given && lowered == "" {
-			lowered = fmt.Sprintf("ids are stored in lower case, such as %s for %s; a module must ask for them in lower case", id, given)
-			t.notes = append(t.notes, lowered)
-		}
-		entries, err := t.entriesOf(row, cells)
-		t.lines = model.Object{ID: id, Entries: entries}.AppendJSON(append(t.lines, strings.Repeat("\n", row-line)...))
-		if line = row; len(t.lines) >= MaxBytes {
-			return errTooLarge
-		}
-		return err
+		hashes = append(hashes, maphash.String(t.seed, strings.ToLower(t.givenID(cells))))
+		return nil
 	})
-	if err == nil && len(t.lines) == 0 {
-		return refusal("the table has no rows below its header")
+	slices.Sort(hashes)
+	t.repeated = map[uint64]bool{}
+	for i := 1; i < len(hashes); i++ {
+		if hashes[i] == hashes[i-1] {
+			t.repeated[hashes[i]] = true
+		}
 	}
-	t.lines = append(t.lines, '\n')
 	return err
 }
 
-func (t *table) entriesOf(row int, cells []string) (map[string]model.ObjectValue, error) {
-	entries := make(map[string]model.ObjectValue, len(t.columns))
-	for i := range t.columns {
-		if c := &t.columns[i]; t.isEntry(i) {
-			value, err := t.valueOf(c, cell{row, cells[i]})
-			if err != nil {
-				return nil, err
-			}
-			entries[c.name] = model.ObjectValue{Data: value}
-		}
+func (t *table) givenID(cells []string) string {
+	given := t.between[0]
+	for i, place := range t.idPlaces {
+		given += cells[place] + t.between[i+1]
 	}
-	return entries, nil
+	return given
 }
 
-// isEntry is false for a column without a name, and for the column id if it gives the id.
-func (t *table) isEntry(place int) bool {
-	name := t.columns[place].name
-	return name != "" && !(strings.EqualFold(name, "id") && slices.Contains(t.idPlaces, place))
+func (t *table) writeLines() error {
+	line, hasIDs := 1, t.emptyIDColumn() == nil
+	err := t.eachRow(t.faults.add, func(row int, cells []string) error {
+		var o model.Object
+		if hasIDs {
+			o.ID = t.idOf(row, cells)
+		}
+		o.Entries = t.entriesOf(row, o.ID, cells)
+		if t.faults.rows > 0 {
+			return nil
+		}
+		t.Lines = o.AppendJSON(append(t.Lines, strings.Repeat("\n", row-line)...))
+		line = row
+		if len(t.Lines) >= MaxBytes {
+			return errTooLarge
+		}
+		return nil
+	})
+	t.Lines = append(t.Lines, '\n')
+	return err
+}
+
+// idOf returns "" after a fault.
+func (t *table) idOf(row int, cells []string) string {
+	refuse := func(count *int, f *fault) string {
+		*count++
+		t.faults.add(f)
+		return ""
+	}
+	for _, place := range t.idPlaces {
+		switch at := (cell{row, cells[place]}); {
+		case at.text == "":
+			return refuse(&t.badIDs, t.columns[place].fault(at, "is empty, and the id needs it; fill it in, or delete the row"))
+		case isTotal(at.text):
+			return refuse(&t.badIDs, t.columns[place].fault(at, "seems to begin a row of totals; delete that row"))
+		}
+	}
+	given := t.givenID(cells)
+	id, err := model.ObjectID(given)
+	if err != nil {
+		return refuse(&t.badIDs, rowFault(row, "has the id %.200q, but %v; change it, or choose another column with --id", given, err))
+	}
+	if first := t.firstRows[id]; first > 0 {
+		return refuse(&t.repeats, rowFault(row, "has the id %q, which is already in row %d; ids ignore case", id, first))
+	}
+	if t.repeated[maphash.String(t.seed, id)] {
+		t.firstRows[id] = row
+	}
+	if id != given && !t.hasLowered {
+		t.hasLowered = true
+		t.Notes = append(t.Notes, fmt.Sprintf("ids are stored in lower case, such as %s for %s; a module must ask for them in lower case", id, given))
+	}
+	return id
+}
+
+func (t *table) entriesOf(row int, id string, cells []string) map[string]model.ObjectValue {
+	entries := make(map[string]model.ObjectValue, len(t.used))
+	mayBeSum, isSum := t.mayBeSum(row, cells), false
+	for i := range t.used {
+		c := &t.used[i]
+		at := cell{row, cells[c.place]}
+		if f := c.checkSpoilt(at); f != nil || !c.isEntry {
+			t.faults.add(f)
+			continue
+		}
+		value, f := t.valueOf(c, at)
+		t.faults.add(f)
+		entries[c.name] = model.ObjectValue{Data: value}
+		if c.kind == asNumber && at.text != "" && c.signs.addUp(string(value), mayBeSum) {
+			isSum = true
+		}
+	}
+	switch {
+	case isSum:
+		t.doubtRow(row, id, "has the sum of the rows above it")
+	case 3*t.bareRows <= t.rows && t.hasOnlyID(cells): // in a list of offers, most rows may be like that
+		t.doubtRow(row, id, "has only an id, as the heading of a section has")
+	}
+	return entries
 }

@@ -48,15 +48,95 @@ var tables = map[string]string{
 	"id,n\na,x\nid,n":                    "row 3 repeats the header",
 	"id,p\n":                             "no rows",
 	"sku;p\na;1":                         `["sku" "p"]`,
-	"id,n\na,é\nb,\xe9":                  "mixes both",
+	"id,n\na,é\nb,\xe9":                  "mixes both: line 2 looks like UTF-8, and line 3 does not",
+	"id,n\na,K\xe4se\nb,CAF\xc9\xae":     `{"n":"CAFÉ®"}`,
+	"id,n\na,\xe4\nb,сыр":                "mixes both",
+	"a,Milk,1.19\nb,Tea,2":               "the header is missing",
+	"id,n,p\n,a b,1\n,c d,1":             "empty in all rows, and the id needs it\n  no column gives each row an id",
 	"PK\x03\x04":                         "Save As",
 }
 
 func TestConvert(t *testing.T) {
 	t.Parallel()
 	for table, want := range tables {
-		if lines, _, err := Convert([]byte(table), Options{}); !strings.Contains(fmt.Sprint(string(lines), err), want) {
-			t.Errorf("%q: got %s, %v; want %s", table, lines, err, want)
+		if got, err := Convert([]byte(table), Options{}); !strings.Contains(fmt.Sprint(string(got.Lines), err), want) {
+			t.Errorf("%q: got %s, %v; want %s", table, got.Lines, err, want)
+		}
+	}
+}
+
+func TestChosenColumns(t *testing.T) {
+	t.Parallel()
+	const table = "ID,SKU,Regular price,EAN,x,x,,On (0 = No)\n7,A,2.50,123,#REF!,1.5E+12,stray,0\n"
+	for columns, want := range map[string]string{
+		"price=Regular price|ean:text": `{"id":"p-a","entries":{"ean":"123","price":2.5}}`,
+		"sku|on:boolean=On (0 = No)":   `{"id":"p-a","entries":{"on":false,"sku":"A"}}`,
+		"On (0 = No)|a=EAN|b=ean":      `{"id":"p-a","entries":{"On (0 = No)":0,"a":123,"b":123}}`,
+		"price":                        `names "price", but the columns are ["ID" "SKU"`,
+		"price=":                       `names "", but`,
+		"=EAN":                         "without a name",
+		"x":                            `names the column "x" twice`,
+		"ean|ean=SKU":                  `the entry "ean" twice`,
+	} {
+		got, err := Convert([]byte(table), Options{ID: "p-{sku}", Columns: strings.Split(columns, "|")})
+		if !strings.Contains(fmt.Sprint(string(got.Lines), err), want) {
+			t.Errorf("%s: got %s, %v; want %s", columns, got.Lines, err, want)
+		}
+	}
+	// A comma without quotes would move a weight into the price.
+	if _, err := Convert([]byte("id,name,kg,price\na,Tea, green,1,2\n"), Options{Columns: []string{"price"}}); err == nil {
+		t.Error("a row with too many cells was read")
+	}
+}
+
+// Expected: One refusal has the first ten bad rows, each further cause, and the number of the other rows.
+func TestARefusalNamesAllThatMustChange(t *testing.T) {
+	t.Parallel()
+	table := "id,sku,price\n"
+	for n := range 15 {
+		table += fmt.Sprintf("shirt,s%d,1\n", n)
+	}
+	_, err := Convert([]byte(table+"hat,h1,n/a\ncap\n"), Options{})
+	for _, want := range []string{
+		`row 12 has the id "shirt", which is already in row 2`, `row 17, column "price": "n/a"`, "row 18 has 1 cell", "and 4 more bad rows",
+		"14 rows repeat an earlier id, as the variants", `could give the ids with --id: ["sku"]`,
+	} {
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v\nwant %s", err, want)
+		}
+	}
+}
+
+func TestDoubts(t *testing.T) {
+	t.Parallel()
+	const list = "id;name;price\na1;Milk;1,19\na2;Butter;2,49\na3;Bread;3,20\n"
+	wants := map[string]string{
+		"id,out\na,TRUE\nb,\nc,FALSE":    `out: row 2, column "out": "TRUE" stays text`,
+		"id,p,kg\na,990,0.5\nb,1.990,1":  `p: row 3, column "p": "1.990" is read as 1.99 only because`,
+		"id;p;kg\na;1.990;0,5":           "is read as 1990",
+		"id;n\na;Mas\xb3o":               `"Mas³o" was read as Windows-1252`,
+		"id;n\na;\xe2\xee\xe4\xe0":       "was read as Windows-1252",
+		list + "BAKERY;;\na4;Rolls;1":    "bakery: row 5 has only an id",
+		list + "Razem;;6,88\na4;Rolls;1": "razem: row 5 has the sum",
+		list + "3;Total;6,88":            "3: row 5 has the sum",
+	}
+	for _, price := range []string{"R$ 1,99", "1 990 Ft", "Rp1.000", "100円", "1,99 лв.", "Rs. 100", "49:-", "S/ 5"} {
+		wants["id;p\na;"+price] = "may be an amount"
+	}
+	for _, sure := range []string{
+		list + "a4;Rolls;6,88\na5;Cake;1", "id,out:text\na,TRUE", "id,p:number,kg\na,1.990,0.5", "id,p\na,1.990\nb,0.5", "id;n\na;K\xe4se s\xfc\xdf",
+		"id,code,size:text\na,A17,500 g", "id,offer\na,\nb,\nc,1", "id,p\na,1\nb,2\nc,3", "id\na\nb\nc",
+	} {
+		wants[sure] = ""
+	}
+	for table, want := range wants {
+		converted, err := Convert([]byte(table), Options{})
+		got := ""
+		for _, d := range converted.Doubts {
+			got += d.Entry + d.ID + ": " + d.Text
+		}
+		if err != nil || !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%q: got %q, %v; want %q", table, got, err, want)
 		}
 	}
 }
@@ -72,8 +152,8 @@ func TestFilesOfLibreOffice(t *testing.T) {
 		return data
 	}
 	for _, name := range []string{"en-US.csv", "de-DE.csv"} {
-		if got, _, err := Convert(read(name), Options{ID: "p-{sku}"}); !bytes.Equal(bytes.TrimLeft(got, "\n"), read("list.jsonl")) {
-			t.Errorf("%s: got %s, %v", name, got, err)
+		if got, err := Convert(read(name), Options{ID: "p-{sku}"}); !bytes.Equal(bytes.TrimLeft(got.Lines, "\n"), read("list.jsonl")) {
+			t.Errorf("%s: got %s, %v", name, got.Lines, err)
 		}
 	}
 }
@@ -83,11 +163,11 @@ func FuzzConvert(f *testing.F) {
 		f.Add([]byte(table), "{id}")
 	}
 	f.Fuzz(func(t *testing.T, table []byte, pattern string) {
-		lines, _, err := Convert(table, Options{ID: pattern})
+		converted, err := Convert(table, Options{ID: pattern})
 		if err != nil && model.CodeOf(err) != model.CodeInvalid {
 			t.Fatal(err)
 		}
-		for line := range bytes.FieldsFuncSeq(lines, func(r rune) bool { return r == '\n' }) {
+		for line := range bytes.FieldsFuncSeq(converted.Lines, func(r rune) bool { return r == '\n' }) {
 			var o model.Object
 			if err := o.UnmarshalJSON(line); err != nil || !bytes.Equal(o.AppendJSON(nil), line) {
 				t.Fatalf("%s: %v", line, err)
@@ -109,7 +189,7 @@ func BenchmarkConvert(b *testing.B) {
 		}
 		b.Run(fmt.Sprint(rows), func(b *testing.B) {
 			for b.Loop() {
-				if _, _, err := Convert(table, Options{}); err != nil {
+				if _, err := Convert(table, Options{}); err != nil {
 					b.Fatal(err)
 				}
 			}

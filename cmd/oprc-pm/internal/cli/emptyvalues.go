@@ -29,7 +29,7 @@ var NeverEmpty = map[string][]string{
 
 	// These turn a protection on.
 	"auth-mode": nil, "basic-file": nil, "ca-file": nil, "client-ca": nil, "compare": nil, "config": nil, "https-addr": nil,
-	"listen": nil, "max-bytes": nil, "max-deployments": nil, "max-packages": nil, "tls-cert": nil, "tls-key": nil, "window": nil,
+	"listen": nil, "max-bytes": nil, "max-change": nil, "max-deployments": nil, "max-packages": nil, "tls-cert": nil, "tls-key": nil, "window": nil,
 
 	// These select the target.
 	"artifacts": nil, "data-dir": nil, "filename": nil, "from": nil, "from-backup": nil, "from-export": nil, "grants-file": nil,
@@ -37,6 +37,7 @@ var NeverEmpty = map[string][]string{
 	"service-account": nil, "storage": nil, "to": nil, "crm-url": {"agent", "clusters"}, "modules-addr": nil, "modules-dir": nil, "public-url": nil,
 	"image":      {"clusters"},
 	"id":         {"objects"},
+	"columns":    {"objects"},
 	"dismiss":    {"objects"},
 	"collection": {"objects"},
 	"prefix":     {"objects export", "objects import"},

@@ -141,9 +141,9 @@ func publishPrices(ctx context.Context, api *client.Client) error {
 	if err != nil || len(published) > 0 {
 		return err
 	}
-	lines, _, err := sheet.Convert([]byte(examples.Prices), sheet.Options{ID: "p-{sku}"})
+	table, err := sheet.Convert([]byte(examples.Prices), sheet.Options{ID: "p-{sku}"})
 	if err == nil {
-		_, _, err = api.PublishObjects(ctx, till, prices, "", lines, false)
+		_, _, err = api.PublishObjects(ctx, till, prices, client.Publishing{File: table.Lines})
 	}
 	return err
 }

@@ -26,42 +26,50 @@ import (
 
 const publishHelp = `Give a named file of objects, such as a price list, to each site of a class on a volume.
 The leader delivers it now, and again to a site that returns, is new, was restored, or has
-another disk. The newest version wins. To go back, publish the former file, with null
-for each entry that the wrong one has added. Without -f, the command shows which sites
-lack a publication, and why.
+another disk. The newest version wins. Without -f, the command shows which sites lack a
+publication, and why.
+
+--history lists the last ten versions. --undo publishes the objects of the one before again,
+with null for each entry that was added to them since. Each further undo goes back one more.
 
 The file is like that of objects import, without triggers, and has up to 64 MiB:
   {"id": "p-1001", "entries": {"price": 249}}
 
-` + tableHelp + `
+` + tableHelp + ` --columns takes only some columns, and can rename them.
 
 The command compares each entry with the former version, and warns if the file looks wrong:
-a value has another type, a required one is null, an entry or over a tenth of the objects
-are missing, the file is an export, or the selector matches no site. A terminal then asks,
-and a script goes on. With --strict, it stores nothing, and exits with 2.
+most numbers of an entry change threefold or become zero, a value has another type, a
+required one is null, an entry or over a tenth of the objects are missing, ids lose their
+leading zeros, a new column or row may be misread, or the selector leaves out sites.
+A terminal then asks, and a script goes on. With --strict, it stores nothing, and exits
+with 2. So does a single number that changes by more than --max-change allows.
 
 A delivery writes only the entries in the file, and deletes nothing. It is not atomic, so
 callers can see old and new values side by side. The nodes keep the file with the backups,
 and so need backup.s3 or backup.directory.
 
-Without -l, a publication keeps the selector that it has. --wait does not wait for offline
+Without -l or --all-clusters, a publication keeps its selector. --wait does not wait for offline
 sites. It exits with 0 if all sites have the version, and with 5 if only offline ones lack it.`
 
 // publishing is one call of objects publish.
 type publishing struct {
-	key, name, output, idPattern string
-	files, selectors             []string
-	remove, dryRun, yes, strict  bool
-	wait                         time.Duration
+	key, name, output, idPattern      string
+	files, selectors, columns, limits []string
+	remove, dryRun, yes, strict       bool
+	history, undo, allSites           bool
+	toVersion                         uint64
+	wait                              time.Duration
 }
 
 func (p commands) objectsPublishCommand() *cobra.Command {
 	var o publishing
 	cmd := p.ClientFlags(&cobra.Command{
-		Use:   "publish DEPLOYMENT [NAME [-f FILE | --remove]]",
+		Use:   "publish DEPLOYMENT [NAME [-f FILE | --history | --undo | --remove]]",
 		Short: "Give a file of objects to every site, also to those that are offline now",
 		Long:  publishHelp,
 		Example: `  oprc-pm objects publish till prices -f prices.csv --id 'p-{SKU}' --strict --wait
+  oprc-pm objects publish till prices -f export.csv --id 'p-{SKU}' --columns 'price=Regular price' --max-change price=30%
+  oprc-pm objects publish till prices --undo --wait
   oprc-pm objects publish till north-offers -f offers.jsonl -l region=north --dry-run
   oprc-pm objects publish till                   # which sites lack what?
   oprc-pm objects publish till prices --remove   # deletes no object`,
@@ -81,6 +89,12 @@ func (p commands) objectsPublishCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "check the file, and only say what would change")
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask on a terminal")
 	cmd.Flags().BoolVar(&o.strict, "strict", false, "refuse a file that gets a warning")
+	cmd.Flags().StringArrayVar(&o.limits, "max-change", nil, "refuse the file if a number exceeds a `LIMIT` such as price=30%; discount=any turns off that entry's warning; may be repeated")
+	cmd.Flags().StringSliceVar(&o.columns, "columns", nil, "read the file as CSV, and take only these `COLUMNS`, as in name,ean:text,price=Regular price")
+	cmd.Flags().BoolVar(&o.allSites, "all-clusters", false, "clear the selector, so that all sites get the file")
+	cmd.Flags().BoolVar(&o.history, "history", false, "list the kept versions")
+	cmd.Flags().BoolVar(&o.undo, "undo", false, "publish the objects of an earlier version again")
+	cmd.Flags().Uint64Var(&o.toVersion, "to-version", 0, "`NUMBER` of the version for --undo (0: the one before)")
 	idFlag(cmd, &o.idPattern)
 	cli.WaitFlag(cmd, &o.wait, "wait until the sites that are online have the version; --wait=`DURATION` sets the limit")
 	p.OutputFlag(cmd, &o.output)
@@ -88,19 +102,32 @@ func (p commands) objectsPublishCommand() *cobra.Command {
 }
 
 func (o *publishing) check() error {
-	switch hasFile, waits := len(o.files) > 0, o.wait != 0; {
+	hasFile, waits := len(o.files) > 0, o.wait != 0
+	deeds := slices.DeleteFunc([]bool{hasFile, o.remove, o.history, o.undo}, func(is bool) bool { return !is })
+	describesFile := o.strict || o.allSites || len(o.idPattern)+len(o.selectors)+len(o.columns)+len(o.limits) > 0
+	switch {
 	case len(o.files) > 1:
 		return cli.Usagef("-f is given %d times; join the files, or publish each under a name of its own", len(o.files))
-	case o.name == "" && (hasFile || o.remove || waits):
+	case o.name == "" && (len(deeds) > 0 || waits):
 		return cli.Usagef("name the publication after the deployment, as in: oprc-pm objects publish %s prices", shell.Quote(o.key))
-	case o.remove && (hasFile || waits):
-		return cli.Usagef("--remove goes with neither -f nor --wait")
-	case !hasFile && (o.dryRun || o.strict || o.idPattern != "" || len(o.selectors) > 0):
-		return cli.Usagef("--strict, --id, --dry-run and --selector need -f FILE")
-	case o.dryRun && waits:
-		return cli.Usagef("use either --dry-run or --wait")
+	case len(deeds) > 1:
+		return cli.Usagef("use only one of -f, --history, --undo and --remove")
+	case waits && (o.remove || o.history || o.dryRun):
+		return cli.Usagef("--wait goes with none of --remove, --history and --dry-run")
+	case describesFile && !hasFile:
+		return cli.Usagef("--strict, --max-change, --id, --columns, --selector and --all-clusters need -f FILE")
+	case o.dryRun && !hasFile && !o.undo:
+		return cli.Usagef("--dry-run needs -f FILE or --undo")
+	case o.toVersion != 0 && !o.undo:
+		return cli.Usagef("--to-version needs --undo")
+	case o.allSites && len(o.selectors) > 0:
+		return cli.Usagef("use either --selector or --all-clusters")
 	}
 	return nil
+}
+
+func (o *publishing) asked(file []byte, dryRun bool) client.Publishing {
+	return client.Publishing{File: file, Selector: strings.Join(o.selectors, ","), MaxChange: o.limits, AllSites: o.allSites, DryRun: dryRun}
 }
 
 func (p commands) runPublish(ctx context.Context, c *client.Client, o *publishing) error {
@@ -113,6 +140,12 @@ func (p commands) runPublish(ctx context.Context, c *client.Client, o *publishin
 		return p.publishFile(ctx, c, o)
 	case o.name != "" && len(all) == 0:
 		return o.notFound()
+	case (o.history || o.undo) && all[0].History == nil:
+		return model.Errorf(model.CodeFailedPrecondition, "--history and --undo need release 0.14 or a later one on the node; nothing was changed")
+	case o.history:
+		return p.PrintReport(o.output, all[0].History, func() { historyTable(all[0].History, p.Now()).Write(p.Out) })
+	case o.undo:
+		return p.undoPublication(ctx, c, o)
 	case o.remove:
 		removed, err := c.RemovePublication(ctx, o.key, o.name)
 		if err != nil {
@@ -160,41 +193,65 @@ func (p commands) printDeliveries(all ...model.PublicationStatus) {
 }
 
 func (p commands) publishFile(ctx context.Context, c *client.Client, o *publishing) error {
-	text, err := p.readPublished(o.files[0])
-	if err == nil && isTable(o.files[0], o.idPattern, bytes.NewReader(text)) {
-		name := o.files[0]
-		if name == "-" {
-			name = "standard input"
-		}
-		text, err = p.convertTable(name, text, sheet.Options{ID: o.idPattern})
+	name := o.files[0]
+	text, err := p.readPublished(name)
+	file := sheet.Converted{Lines: text}
+	if name == "-" {
+		name = "standard input"
+	}
+	if err == nil && (len(o.columns) > 0 || isTable(name, o.idPattern, bytes.NewReader(text))) {
+		file, err = p.convertTable(name, text, sheet.Options{ID: o.idPattern, Columns: o.columns})
 	}
 	if err != nil {
 		return err
 	}
-	told := map[string]bool{} // the file may be sent three times
+	warn, hasNoted := p.warnOnce(o.key), false
 	send := func(dryRun bool) (model.PublishResult, error) {
-		result, warnings, err := c.PublishObjects(ctx, o.key, o.name, strings.Join(o.selectors, ","), text, dryRun)
-		for _, warning := range append(warnings, result.Warnings...) {
-			if !told[warning] {
-				told[warning] = true
-				p.Warn("deployment/"+o.key, warning)
-			}
-		}
+		result, warnings, err := c.PublishObjects(ctx, o.key, o.name, o.asked(file.Lines, dryRun))
 		if err != nil {
-			err = fmt.Errorf("publish %s: %w", o.files[0], err)
+			return result, fmt.Errorf("publish %s: %w", o.files[0], err)
 		}
-		return result, err
+		doubts, notes := sortDoubts(file.Doubts, &result)
+		if !hasNoted {
+			hasNoted = true
+			p.printNotes(name, doubtTexts(notes))
+		}
+		result.Warnings = append(result.Warnings, doubtTexts(doubts)...)
+		warn(append(warnings, result.Warnings...))
+		return result, nil
 	}
 	result, err := p.previewAndSend(o, send)
 	if err != nil {
 		return err
 	}
 	p.PrintText(o.output, func() { p.Printf("%s", publishedText(o.key, &result, o.dryRun)) })
+	return p.followVersion(ctx, c, o, result, func() model.PublishResult {
+		again, _, _ := c.PublishObjects(ctx, o.key, o.name, o.asked(file.Lines, true))
+		return again
+	})
+}
+
+// warnOnce returns a function that prints no warning twice, because a dry run may precede a request.
+func (p commands) warnOnce(key string) func(warnings []string) {
+	told := map[string]bool{}
+	return func(warnings []string) {
+		for _, warning := range warnings {
+			if !told[warning] {
+				told[warning] = true
+				p.Warn("deployment/"+key, warning)
+			}
+		}
+	}
+}
+
+// followVersion waits for the sites if that is wanted, and prints those that lack the version. repeat makes a dry run of it.
+func (p commands) followVersion(ctx context.Context, c *client.Client, o *publishing, result model.PublishResult, repeat func() model.PublishResult) error {
 	if o.wait == 0 {
 		return p.PrintReport(o.output, result, func() { p.printDeliveries(withoutUnderway(result.PublicationStatus)) })
 	}
-	if err = p.awaitDeliveries(ctx, c, o, &result.PublicationStatus); len(result.Skipping) > 0 {
-		if again, _ := send(true); again.Unchanged { // only this answer has the ids
+	err := p.awaitDeliveries(ctx, c, o, &result.PublicationStatus)
+	if len(result.Skipping) > 0 {
+		if again := repeat(); again.Unchanged { // only this answer has the ids
 			result.Skipping = again.Skipping
 		}
 	}
@@ -204,7 +261,7 @@ func (p commands) publishFile(ctx context.Context, c *client.Client, o *publishi
 // previewAndSend sends a dry run first, if --strict or a person must judge it.
 func (p commands) previewAndSend(o *publishing, send func(dryRun bool) (model.PublishResult, error)) (model.PublishResult, error) {
 	asks := !o.yes && p.IsInteractive()
-	previews := asks || o.strict
+	previews := asks || o.strict || o.asked(nil, false).NeedsPreview()
 	result, err := send(o.dryRun || previews)
 	switch {
 	case err != nil:
@@ -263,10 +320,19 @@ func publishedText(key string, r *model.PublishResult, isPreview bool) string {
 	if isPreview {
 		verb = "would go"
 	}
+	if to := returnsTo(r); to != 0 {
+		verb = fmt.Sprintf("has the objects of version %d, and %s", to, verb)
+	}
 	text := fmt.Sprintf("deployment/%s: version %d of %s %s to %s: %s, %d new, %d changed\n",
 		key, r.Version, cli.Cell(r.Name), verb, sites, model.Counted(r.Objects, "object"), r.New, r.Changed)
 	for _, e := range r.Entries {
 		text += fmt.Sprintf("  %s: %d new, %d changed, %d dropped, %d of another type; such as %s\n", cli.Cell(e.Name), e.New, e.Changed, e.Dropped, e.Retyped, cli.Cell(e.Example))
+		if e.Rises.Count > 0 {
+			text += fmt.Sprintf("    %d up, the most at %s\n", e.Rises.Count, cli.Cell(e.Rises.Largest))
+		}
+		if e.Falls.Count > 0 {
+			text += fmt.Sprintf("    %d down, the most at %s\n", e.Falls.Count, cli.Cell(e.Falls.Largest))
+		}
 	}
 	if r.Dropped > 0 {
 		text += fmt.Sprintf("  no longer in the file, and left as they are at the sites: %s\n", cli.Cell(sitetext.SomeIDs(r.DroppedIDs, r.Dropped)))

@@ -13,6 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/sheet"
+	"github.com/oprc/oprc-pm/model"
 )
 
 // This file converts the tables of spreadsheets for publish and import. The routes take only JSON Lines.
@@ -37,16 +38,48 @@ func isTable(name, pattern string, text io.Reader) bool {
 	return err != nil && lines.Header() == nil
 }
 
-// convertTable returns the lines of a table's objects, and says how it has read them.
-func (p commands) convertTable(name string, table []byte, options sheet.Options) ([]byte, error) {
-	lines, notes, err := sheet.Convert(table, options)
+// convertTable returns a table's objects, and says how it has read them.
+func (p commands) convertTable(name string, table []byte, options sheet.Options) (sheet.Converted, error) {
+	converted, err := sheet.Convert(table, options)
 	if err != nil {
-		return nil, cli.Usagef("%s: %v", name, err)
+		return converted, cli.Usagef("%s: %v", name, err)
 	}
+	p.printNotes(name, converted.Notes)
+	return converted, nil
+}
+
+func (p commands) printNotes(name string, notes []string) {
 	for _, note := range notes {
 		p.Errorf("%s: %s\n", cli.Cell(name), cli.Cell(note))
 	}
-	return lines, nil
+}
+
+// sortDoubts makes a warning of each doubt about an entry or an id that is new, and a note of the others. So --strict stops
+// a first mistake, and a job that has run before goes on.
+func sortDoubts(doubts []sheet.Doubt, r *model.PublishResult) (warnings, notes []sheet.Doubt) {
+	isFirst := r.Version == 1 && !r.Unchanged
+	isCompared := r.New < r.Objects || r.Dropped > 0 // otherwise the former file is gone
+	for _, d := range doubts {
+		isNew := slices.Contains(r.NewIDs, d.ID) || slices.ContainsFunc(r.Entries, func(e model.EntryChanges) bool { return e.Name == d.Entry && e.New == r.Objects })
+		if isFirst || isCompared && isNew {
+			warnings = append(warnings, d)
+		} else {
+			notes = append(notes, d)
+		}
+	}
+	return warnings, notes
+}
+
+// doubtTexts describes the first ten, and counts the others.
+func doubtTexts(doubts []sheet.Doubt) (texts []string) {
+	const most = 10
+	for _, d := range doubts[:min(len(doubts), most)] {
+		texts = append(texts, d.Text)
+	}
+	if len(doubts) > most {
+		texts = append(texts, "the table has "+model.Counted(len(doubts)-most, "more doubt"))
+	}
+	return texts
 }
 
 // spoolTable is convertTable for an import, which reads a file.
@@ -55,9 +88,10 @@ func (p commands) spoolTable(im *objectImport, text io.Reader) (*os.File, error)
 	if err != nil {
 		return nil, err
 	}
-	lines, err := p.convertTable(im.source, table, sheet.Options{ID: im.idPattern, RefuseEmpty: im.overwrite})
+	converted, err := p.convertTable(im.source, table, sheet.Options{ID: im.idPattern, RefuseEmpty: im.overwrite})
 	if err != nil {
 		return nil, err
 	}
-	return p.spool(im.source, bytes.NewReader(lines))
+	p.printNotes(im.source, doubtTexts(converted.Doubts))
+	return p.spool(im.source, bytes.NewReader(converted.Lines))
 }

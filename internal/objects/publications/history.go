@@ -1,0 +1,87 @@
+package publications
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// An undo publishes the objects of a kept version again, so guards deliver it like any other version.
+
+// Undo returns to a version, after Request.Check. With 0, that is the one before the present objects.
+func (s *State) Undo(ctx context.Context, rq *Request, number uint64) (none model.PublishResult, _ error) {
+	present := s.find(rq.Name)
+	if present == nil {
+		return none, errNoPublication(rq.Name)
+	}
+	if number == 0 && s.isSuspended(present) {
+		return none, model.Errorf(model.CodeConflict, "the control plane was restored, so the history may lack the last versions; publish the present file, or name a version with --to-version")
+	}
+	kept := present.Kept()
+	at, err := chooseVersion(kept, number)
+	if err != nil {
+		return none, err
+	}
+	var f *file
+	if err := rq.Archive.ReadPublished(ctx, s.key, present.At(kept[at]), func(export io.Reader) (err error) {
+		f, err = readFile(export, rq.Deployment)
+		return err
+	}); err != nil {
+		return none, model.Errorf(model.CodeOf(err), "version %d: %s", kept[at].Version, objectbackups.MessageOf(err))
+	}
+	for _, later := range kept[at+1:] {
+		if err := rq.read(ctx, present.At(later), f.clearOthers); err != nil {
+			rq.Warn(fmt.Sprintf("the entries that version %d has added may stay: %s", later.Version, objectbackups.MessageOf(err)))
+		}
+	}
+	return s.publish(ctx, rq, f, kept[at].Version)
+}
+
+// chooseVersion returns a place in kept. By default, each further undo goes back one more.
+func chooseVersion(kept []storage.PublishedVersion, number uint64) (int, error) {
+	present := len(kept) - 1
+	if at := placeOf(kept, number); at >= 0 {
+		return at, nil
+	}
+	if number != 0 {
+		return 0, model.Errorf(model.CodeNotFound, "version %d is not kept; the history has the versions %d to %d", number, kept[0].Version, kept[present].Version)
+	}
+	origin := present
+	for origin >= 0 && kept[origin].ReturnsTo != 0 {
+		origin = placeOf(kept, kept[origin].ReturnsTo)
+	}
+	for at := origin - 1; at >= 0; at-- {
+		if kept[at].Sum != kept[origin].Sum { // some versions change only the selector
+			return at, nil
+		}
+	}
+	return 0, model.Errorf(model.CodeConflict, "no earlier version with other objects is kept; publish the right file, or see --history")
+}
+
+// placeOf returns -1 for a version that is not kept.
+func placeOf(kept []storage.PublishedVersion, number uint64) int {
+	return slices.IndexFunc(kept, func(v storage.PublishedVersion) bool { return v.Version == number })
+}
+
+// clearOthers gives null to each entry of an object that the file's object with that id lacks.
+func (f *file) clearOthers(o model.Object) {
+	if at, isCommon := f.find(o); isCommon && !bytes.Equal(f.lines[at].text, f.lineOf(o).text) {
+		f.clear(at, o.Entries, func(model.ObjectValue) bool { return true })
+	}
+}
+
+// withVersion returns the history after a further version. The zeros of versions that it takes back excuse no later file.
+func withVersion(kept []storage.PublishedVersion, next storage.PublishedVersion) []storage.PublishedVersion {
+	if at := placeOf(kept, next.ReturnsTo); at >= 0 {
+		for later := at + 1; later < len(kept); later++ {
+			kept[later].Zeros = kept[at].Zeros
+		}
+	}
+	return append(kept[max(0, len(kept)+1-model.KeptPublicationVersions):], next)
+}
