@@ -8,8 +8,10 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -30,7 +32,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// drawnPrices are written in two rounds, because a guard writes 16 at a time. Each price is the number of its version.
+// drawnPrices are written in two rounds, because a guard writes 16 at a time. Each price is the number of the
+// version that had it first.
 const drawnPrices = 20
 
 // importedPrice is below those of all versions.
@@ -39,15 +42,17 @@ const importedPrice = -1
 // priceHistory is a node with two sites, to which drawn things happen.
 type priceHistory struct {
 	*shops
-	agents    []*agentSite
-	random    *rand.Rand
-	version   int
+	agents []*agentSite
+	random *rand.Rand
+	// prices has that of each version, from version 1 on. mu guards it.
+	mu        sync.Mutex
+	prices    []int
 	running   sync.WaitGroup
 	sawImport atomic.Bool
 }
 
-// Fault: Versions are published amid outages, restores, imports of old prices, and deposed leaders whose messages arrive late.
-// Expected: No delivery lowers a price, no site is shown with a version that it lacks, and all end with the last.
+// Fault: Versions are published and undone amid outages, restores, imports of old prices, and deposed leaders whose messages arrive late.
+// Expected: No delivery brings an older version, no site is shown with a version that it lacks, and all end with the last.
 func TestDrawnDeliveries(t *testing.T) {
 	t.Parallel()
 	seeds, _ := strconv.Atoi(os.Getenv("OPRC_HISTORIES"))
@@ -68,8 +73,8 @@ func playDeliveries(t *testing.T, seed uint64) {
 		a.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "Set", Latency: sim.Duration(2 * time.Second)}})
 		h.running.Go(func() { h.observe(ctx, a) })
 	}
-	for _, step := range h.random.Perm(28) {
-		switch a := h.agents[h.random.IntN(len(h.agents))]; step % 7 {
+	for _, step := range h.random.Perm(32) {
+		switch a := h.agents[h.random.IntN(len(h.agents))]; step % 8 {
 		case 0:
 			h.next()
 			h.pass(4 * time.Second)
@@ -86,6 +91,8 @@ func playDeliveries(t *testing.T, seed uint64) {
 			h.next()
 			h.pass(10 * time.Second)
 			oprc(t, h.server, priceList(drawnPrices, importedPrice), "objects", "import", "till", "--overwrite", "-f", "-", "--cluster", a.cfg.Cluster)
+		case 3:
+			h.takeBack(ctx, a)
 		default:
 			h.next()
 			h.depose(ctx, a)
@@ -94,10 +101,14 @@ func playDeliveries(t *testing.T, seed uint64) {
 		}
 		h.pass(40 * time.Second)
 	}
+	h.takeBack(ctx, h.agents[0])
 	wait.For(ctx, 3*time.Minute)
 	h.run(cli.ExitOK, "objects publish till prices --wait")
 	for _, a := range h.agents {
-		a.wantPrice("p0", h.version)
+		export := h.run(cli.ExitOK, "objects export till --prefix p --cluster "+a.cfg.Cluster)
+		if want := regexp.MustCompile(fmt.Sprintf(`"entries":\{"data":%d(,"offer":null)?\}`, h.prices[len(h.prices)-1])); len(want.FindAllString(export, -1)) != drawnPrices {
+			t.Errorf("%s has\n%s\nwant %s", a.cfg.Cluster, export, want)
+		}
 	}
 	contains(t, h.run(cli.ExitOK, "get events --reason ObjectRestoreDone"), "till")
 	if !h.sawImport.Load() {
@@ -105,9 +116,44 @@ func playDeliveries(t *testing.T, seed uint64) {
 	}
 }
 
+// expect notes the price of the next version.
+func (h *priceHistory) expect(price int) int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.prices = append(h.prices, price)
+	return price
+}
+
+// versionWith returns the first version from some one on that has a price, or 0.
+func (h *priceHistory) versionWith(price, from int) int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for version := max(from, 1); version <= len(h.prices); version++ {
+		if h.prices[version-1] == price {
+			return version
+		}
+	}
+	return 0
+}
+
 func (h *priceHistory) next() {
-	h.version++
-	h.publish(cli.ExitOK, "prices", priceList(drawnPrices, h.version))
+	h.publish(cli.ExitOK, "prices", priceList(drawnPrices, h.expect(len(h.prices)+1)))
+}
+
+// takeBack publishes a wrong version with a further entry. A site gets some of it, and misses the undo, and perhaps more.
+func (h *priceHistory) takeBack(ctx context.Context, a *agentSite) {
+	right := h.prices[len(h.prices)-1]
+	h.publish(cli.ExitOK, "prices", strings.ReplaceAll(priceList(drawnPrices, h.expect(len(h.prices)+1)), "}}", `, "offer": 1}}`))
+	h.depose(ctx, h.agents[h.random.IntN(len(h.agents))])
+	h.pass(10 * time.Second)
+	a.stop()
+	h.expect(right)
+	h.run(cli.ExitOK, "objects publish till prices --undo")
+	for range h.random.IntN(3) {
+		h.pass(20 * time.Second)
+		h.next()
+	}
+	a.start()
 }
 
 func (h *priceHistory) pass(atMost time.Duration) {
@@ -132,11 +178,12 @@ func (h *priceHistory) observe(ctx context.Context, a *agentSite) {
 				h.sawImport.Store(true)
 				continue
 			}
-			if err == nil && price < max(highest[n], shown) {
-				h.Errorf("%s serves version %d; it has served version %d, and is shown with version %d", a.cfg.Cluster, price, highest[n], shown)
+			version := h.versionWith(price, max(highest[n], shown))
+			if err == nil && version == 0 && max(highest[n], shown) > 0 {
+				h.Errorf("%s serves the price %d; it has served version %d, and is shown with version %d", a.cfg.Cluster, price, highest[n], shown)
 				return
 			}
-			highest[n] = max(highest[n], price)
+			highest[n] = max(highest[n], version)
 		}
 	}
 }
