@@ -6,7 +6,7 @@ import { Failure } from "./parts";
 import { useStore } from "./store";
 
 /** The kinds of resources for which the session reports permissions. */
-export type Kind = "packages" | "deployments" | "clusters" | "nodes" | "backups" | "state";
+export type Kind = "packages" | "deployments" | "clusters" | "nodes" | "backups" | "publications" | "state";
 
 /** The role that the user lacks for a change, or "" if the change is allowed. */
 export function useLack(kind: Kind): string {

@@ -2,6 +2,7 @@ import { useEffect } from "preact/hooks";
 import { deploymentPath, read } from "./api";
 import { quote } from "./invoke";
 import { Ago, type Look, Mark, Said, capital, count, counted } from "./parts";
+import { Versions } from "./publicationhistory";
 import { useRead } from "./read";
 import { href } from "./route";
 import type { Deployment, Publication } from "./types";
@@ -40,26 +41,29 @@ export function Publications({ document }: { document: Deployment }) {
       {value.map((p) => {
         const gaps = gapsOf(p);
         return (
-          <p class="progress" key={p.name}>
-            <Mark look={lookOf(p)} />
-            <span>
-              Version {p.version} of <strong>{p.name}</strong> is at {count(p.sites - (p.lacking?.length ?? 0))} of {counted(p.sites, "site")}
-              {p.selector && " with " + p.selector}. It has {counted(p.objects, "object")}, and was published <Ago at={p.published_at} /> ago.
-              {p.suspended && " The control plane was restored, so publish the newest file again."}
-              {gaps.slice(0, mostSites).map(({ cluster, text }) => (
-                <span key={cluster}>
-                  <br />
-                  <a href={href(["clusters", cluster])}>{cluster}</a> <Said text={text} />
-                </span>
-              ))}
-              {gaps.length > mostSites && (
-                <>
-                  <br />
-                  <code>oprc-pm objects publish {quote(key)}</code> lists {count(gaps.length - mostSites)} more.
-                </>
-              )}
-            </span>
-          </p>
+          <div key={p.name}>
+            <p class="progress">
+              <Mark look={lookOf(p)} />
+              <span>
+                Version {p.version} of <strong>{p.name}</strong> is at {count(p.sites - (p.lacking?.length ?? 0))} of {counted(p.sites, "site")}
+                {p.selector && " with " + p.selector}. It has {counted(p.objects, "object")}, and was published <Ago at={p.published_at} /> ago.
+                {p.suspended && " The control plane was restored, so publish the newest file again."}
+                {gaps.slice(0, mostSites).map(({ cluster, text }) => (
+                  <span key={cluster}>
+                    <br />
+                    <a href={href(["clusters", cluster])}>{cluster}</a> <Said text={text} />
+                  </span>
+                ))}
+                {gaps.length > mostSites && (
+                  <>
+                    <br />
+                    <code>oprc-pm objects publish {quote(key)}</code> lists {count(gaps.length - mostSites)} more.
+                  </>
+                )}
+              </span>
+            </p>
+            <Versions deployment={key} publication={p} changed={retry} />
+          </div>
         );
       })}
     </section>

@@ -552,4 +552,28 @@ export interface Publication {
   sites: number;
   lacking?: { cluster: string; version?: number; reason: string; message: string; stuck?: boolean }[];
   skipping?: { cluster: string; objects: number }[];
+  history?: PublicationVersion[];
+}
+
+/** A kept version of a publication, with its differences from the one before. */
+export interface PublicationVersion {
+  version: number;
+  objects: number;
+  selector?: string;
+  published_at: string;
+  published_by?: string;
+  new: number;
+  changed: number;
+  dropped: number;
+  returns_to?: number;
+}
+
+/** A new version of a publication, with its differences from the present one. */
+export interface PublishResult extends Publication {
+  unchanged?: boolean;
+  new: number;
+  changed: number;
+  dropped: number;
+  dropped_ids?: string[];
+  entries: { name: string; new: number; changed: number; example: string }[];
 }

@@ -1,0 +1,95 @@
+import { useState } from "preact/hooks";
+import { Act, Dialog, preview } from "./actions";
+import { deploymentPath, send } from "./api";
+import { quote } from "./invoke";
+import { Failure, Loading, Mark, Moment, count, counted } from "./parts";
+import { useRead } from "./read";
+import type { Publication, PublicationVersion, PublishResult } from "./types";
+
+/** How many ids the preview of an undo names. */
+const mostIds = 10;
+
+function whatChanged(v: PublicationVersion): string {
+  const counts = (["new", "changed", "dropped"] as const).filter((kind) => v[kind] > 0).map((kind) => `${count(v[kind])} ${kind}`);
+  return [counted(v.objects, "object"), ...counts].join(", ") + (v.returns_to ? `; returns to version ${v.returns_to}` : "") + (v.selector ? `; for ${v.selector}` : "");
+}
+
+/** The kept versions of a publication, the newest first. `changed` is called after an undo. */
+export function Versions({ deployment, publication, changed }: { deployment: string; publication: Publication; changed: () => void }) {
+  const { name, version, history = [] } = publication;
+  const [wanted, setWanted] = useState(0);
+  if (history.length < 2) return null;
+  return (
+    <details class="versions">
+      <summary>History of {name}</summary>
+      <ol class="revisions">
+        {[...history].reverse().map((v) => (
+          <li key={v.version} class="revision">
+            <strong>Version {v.version}</strong>
+            <Moment at={v.published_at} />
+            {v.published_by && <span>by {v.published_by}</span>}
+            <span class="what">{whatChanged(v)}</span>
+            {v.version === version ? (
+              <Mark look={{ word: "Current", sign: "info", tone: "busy" }} />
+            ) : (
+              <Act kind="publications" about={`to version ${v.version} of ${name}`} onClick={() => setWanted(v.version)}>
+                Go back…
+              </Act>
+            )}
+          </li>
+        ))}
+      </ol>
+      {wanted > 0 && <Undo deployment={deployment} name={name} version={wanted} changed={changed} close={() => setWanted(0)} />}
+    </details>
+  );
+}
+
+/** Shows what the return to a version would change, and makes it. */
+function Undo({ deployment, name, version, changed, close }: { deployment: string; name: string; version: number; changed: () => void; close: () => void }) {
+  const path = `${deploymentPath(deployment, "publications")}/${encodeURIComponent(name)}/undo?to_version=${version}`;
+  const [warnings, setWarnings] = useState<string[]>([]);
+  const { value, error, retry } = useRead(() => preview<PublishResult>("POST", path, undefined, setWarnings), [path]);
+  return (
+    <Dialog
+      title={`Go back to version ${version} of ${name}`}
+      command={`oprc-pm objects publish ${quote(deployment)} ${name} --undo --to-version=${version}`}
+      close={close}
+      ready={value !== null && !value.unchanged}
+      act={{ name: `Publish version ${version} again`, kind: "publications", run: () => send(path, { method: "POST" }).then(changed) }}
+    >
+      {error && <Failure error={error} retry={retry} />}
+      {!value && !error && <Loading />}
+      {value && (value.unchanged ? <p>The present version has the same objects.</p> : <Differences result={value} />)}
+      {warnings.map((text) => (
+        <p class="note" key={text}>
+          {text}
+        </p>
+      ))}
+    </Dialog>
+  );
+}
+
+function Differences({ result }: { result: PublishResult }) {
+  const { version, sites, entries, dropped, dropped_ids = [] } = result;
+  return (
+    <>
+      <p>
+        Version {version} goes to {counted(sites, "site")}, and changes {counted(result.new + result.changed, "object")}.
+      </p>
+      <ul>
+        {entries.map((e) => (
+          <li key={e.name}>
+            <strong>{e.name}</strong> changes in {counted(e.new + e.changed, "object")}, such as {e.example}
+          </li>
+        ))}
+      </ul>
+      {dropped > 0 && (
+        <p class="note">
+          Objects that this version lacks stay as they are: {dropped_ids.slice(0, mostIds).join(", ")}
+          {dropped > mostIds && ` and ${count(dropped - mostIds)} more`}.
+        </p>
+      )}
+      <p class="note">A job that publishes the same source brings the fault back, so correct that source first.</p>
+    </>
+  );
+}
