@@ -56,6 +56,7 @@ func TestReadme(t *testing.T) {
 		{atOnce: "shop-6 has its uplink"},
 		{soon: `"price":379`},
 		{soon: `"image":"till:2"`},
+		{atOnce: "(?s)p-coffee from 379 to 349.*is at 6 of 6 sites"},
 		{atOnce: "is being rolled back.* the check failed in shop-1"},
 		{soon: `"site":"shop-3".*"whole":false`},
 		{atOnce: "shop-3 has lost its objects"},
