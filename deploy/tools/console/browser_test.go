@@ -198,7 +198,7 @@ func (b *tab) see(texts ...string) {
 }
 
 // named finds the first link, button or field in sight that is called so.
-const named = `(name => [...document.querySelectorAll("a, button, input, select, textarea")].find(e =>
+const named = `(name => [...document.querySelectorAll("a, button, input, select, summary, textarea")].find(e =>
 	e.checkVisibility() && !e.disabled && (e.getAttribute("aria-label") ?? e.innerText).trim() === name))`
 
 // aim returns a point in an element, or nothing if there is no element. A live page can change before the

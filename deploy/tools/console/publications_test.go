@@ -23,7 +23,7 @@ func TestPublications(t *testing.T) {
 	b.see("History of prices")
 	b.click("History of prices")
 	b.see("2 objects, 1 new, 1 changed")
-	b.click("Go back… to version 1 of prices")
+	b.click("Go back…\nto version 1 of prices")
 	b.see(`offer changes in 1 object, such as p1 from "<b>" to null`, "stay as they are: p2")
 	b.sound("publication-undo")
 	b.click("Publish version 1 again")
