@@ -40,11 +40,16 @@ func TestTheIndexFollowsTheLifeOfAShop(t *testing.T) {
 		if got := c.recordOf("s0"); !got.Since.IsZero() {
 			c.Errorf("got since %v for a shop that had sold before", got.Since)
 		}
+		leaving := unit
+		leaving.Phase = model.UnitDeleting
+		c.recordUnits(storage.RecordUnitStatus{Put: []model.UnitStatus{leaving}})
 		left := time.Now()
-		c.recordUnits(storage.RecordUnitStatus{Remove: []storage.UnitRef{storage.RefOf(unit)}})
+		// The end of that unit changes nothing in the deployment's status.
+		c.apply(storage.RecordUnitStatus{Deployment: "till", Generation: c.subject().Generation, Remove: []storage.UnitRef{storage.RefOf(unit)}})
+		c.pass(2 * time.Minute)
 		c.elect(0)
 		c.pass(3 * time.Minute)
-		if got := c.recordOf("new"); got.LeftAt.Sub(left).Abs() > 10*time.Second || got.Since.IsZero() {
+		if got := c.recordOf("new"); got.LeftAt.Sub(left).Abs() > 20*time.Second || got.Since.IsZero() {
 			c.Errorf("got %+v, want left_at %v", got, left)
 		}
 		c.recordUnits(storage.RecordUnitStatus{Put: []model.UnitStatus{unit}})

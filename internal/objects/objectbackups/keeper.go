@@ -113,8 +113,8 @@ func (k *keeper) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-tick.C:
-			// No change of the deployment announces the id of a new volume.
-			stale = stale || slices.ContainsFunc(k.subject.Load().Units, func(u model.UnitStatus) bool { return u.StartedEmpty })
+			// No change of the deployment announces the id of a new volume, or that a unit is gone.
+			stale = stale || slices.ContainsFunc(k.subject.Load().Units, func(u model.UnitStatus) bool { return u.StartedEmpty || u.Phase == model.UnitDeleting })
 		case <-k.steppedAside:
 		case <-k.changed:
 			stale = true
