@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -130,7 +131,27 @@ func (x *experiment) startOrchestration(ctx context.Context, o OrchestrateOption
 	if err != nil {
 		return nil, err
 	}
-	return &orchestration{experiment: x, options: o, farm: farm, local: local, secrets: secrets}, nil
+	b, own := &orchestration{experiment: x, options: o, farm: farm, local: local, secrets: secrets}, selfCPU()
+	x.atEnd(func() error {
+		b.reportShares(own)
+		return nil
+	})
+	return b, nil
+}
+
+// reportShares says how the processes have shared the machine, because a busy simulator makes the nodes look slow. own is
+// the processor time of this process at the start.
+func (b *orchestration) reportShares(own time.Duration) {
+	sample := sampleUsage(append(b.local.Processes(), b.farm.child.process()))
+	all := sample.self - own
+	shares := []string{fmt.Sprintf("load and agents %.1f s", all.Seconds())}
+	for _, p := range sample.processes {
+		all += p.cpu
+		shares = append(shares, fmt.Sprintf("%s %.1f s and %d MiB", p.name, p.cpu.Seconds(), p.anon>>20))
+	}
+	note := strings.Join(shares, ", ")
+	b.host.progress("processor time with %s: %s", countText(b.options.Clusters, "cluster"), note)
+	b.figure(Figure{Name: "processor time of all processes, " + countText(b.options.Clusters, "cluster"), Value: all.Seconds(), Unit: "s", Note: note})
 }
 
 // deploy registers the clusters, creates the deployments, and checks that they run there.

@@ -89,7 +89,9 @@ func Suite(ctx context.Context, h Host, o SuiteOptions) (*Report, error) {
 	others, took, err := during(func() error { return s.all(ctx) })
 	s.report.Seconds, s.report.OthersShare = took.Seconds(), others
 	s.report.Promises = promisesOf(s.report)
-	if err == nil && len(o.Only) == 0 {
+	if len(o.Only) > 0 { // the error names a step that has failed
+		s.report.Promises = slices.DeleteFunc(s.report.Promises, func(p Promise) bool { return p.Value == nil })
+	} else if err == nil {
 		err = unmeasured(s.report.Promises)
 	}
 	return s.report, err
