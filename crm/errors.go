@@ -81,6 +81,8 @@ const (
 	ReasonTimedOut Reason = "TimedOut"
 	// ReasonNotListening: the machine was reached, or its network says that it can't be.
 	ReasonNotListening Reason = "NotListening"
+	// ReasonNoCRM: a site's agent says that it can't reach the CRM.
+	ReasonNoCRM Reason = "NoCRM"
 	// ReasonNoSlot: this node has too many calls to the cluster in flight.
 	ReasonNoSlot Reason = "NoSlot"
 	// ReasonSpeaksGRPC: the CRM was called over HTTP, and the call had no effect.
@@ -185,6 +187,8 @@ func (e *CallError) describeTransport(err error) {
 	switch {
 	case errors.Is(err, errNoSlot):
 		e.Reason, e.Message = ReasonNoSlot, errNoSlot.Error()
+	case errors.Is(err, tunnel.ErrNoCRM):
+		e.Reason, e.Message = ReasonNoCRM, string(tunnel.ErrNoCRM)
 	case errors.As(err, &notSent):
 		e.Message = string(notSent)
 	case errors.As(err, new(*net.DNSError)):

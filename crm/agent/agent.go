@@ -22,8 +22,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// The time between the starts of two attempts grows by half, from minPause to maxPause. With its jitter, it
-// stays below 30 s.
+// The time between the starts of two attempts grows by a quarter, from minPause to maxPause. So after an outage of 30 s, the
+// agent is back within the leader's patience. With its jitter, the time stays below 30 s.
 const minPause, maxPause, jitter = 250 * time.Millisecond, 24 * time.Second, 0.25
 
 // steady is how long a connection must last for the pause to start over.
@@ -103,7 +103,7 @@ func Run(ctx context.Context, cfg Config) error {
 // hangs on a dying disk must not keep the site offline.
 func (a *agent) stayConnected(ctx context.Context, proxy http.Handler) {
 	var tunnels sync.WaitGroup
-	for pause := minPause; ctx.Err() == nil; pause = min(maxPause, pause*3/2) {
+	for pause := minPause; ctx.Err() == nil; pause = min(maxPause, pause*5/4) {
 		began, token := time.Now(), a.givenToken()
 		if conn, at, err := a.connect(ctx); err == nil {
 			a.Logger.Info("connected to the control plane", "server", a.server(), "cluster", a.Cluster)

@@ -154,7 +154,7 @@ func New(cfg Config, deps Deps) (*Control, error) {
 		Policy: cfg.Policy, Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, Heard: c.monitor.Heard,
 		Tracer: deps.Tracer, KnowVolumes: deps.KnowVolumes, MissingModule: deps.MissingModule, Suspect: c.monitor.Suspect, Backups: deps.Backups,
 		KnowFields: deps.KnowFields, BackUpBefore: deps.BackUpBefore, Rescue: deps.Rescue, BackupFailures: deps.BackupFailures, Lag: lagged,
-		AddLosses: deps.AddLosses, AddDeliveries: deps.AddDeliveries,
+		AddLosses: deps.AddLosses, AddDeliveries: deps.AddDeliveries, Silence: c.monitor.Silence,
 	}); err != nil {
 		return nil, fmt.Errorf("create dispatcher: %w", err)
 	}

@@ -151,21 +151,48 @@ func (x *checks) enqueue(ctx context.Context, key string, call decision.CheckCal
 var (
 	errNoAccess   = errors.New(model.NoAccessText)
 	errLeaderBusy = errors.New("the leader is too busy to wait for the answer")
+	errSiteAway   = errors.New("the site does not answer")
 )
+
+// unanswered is the outcome of a call that has timed out.
+const unanswered = "gave no answer"
+
+// isAway reports whether a site behind an agent gives no health report either. Its next probe may be far off.
+func (x *checks) isAway(ctx context.Context, cluster string) bool {
+	view, _ := x.deps.Inventory.Cluster(cluster)
+	client, isKnown := x.deps.Fleet.Client(cluster)
+	if view.Health.Agent == nil || !isKnown {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, x.cfg.CheckTimeout)
+	defer cancel()
+	_, err := client.Health(ctx)
+	return err != nil
+}
 
 // check makes one call, and adds its result to state.
 func (x *checks) check(ctx context.Context, check model.RolloutCheck, unit model.UnitStatus, state *unitCheck) {
 	next := time.Now().Add(x.cfg.CheckInterval)
 	outcome, partition, err := x.invoke(ctx, check, unit)
+	isAway := (err != nil || outcome == unanswered) && x.isAway(ctx, unit.Cluster)
+	if isAway {
+		outcome, err = "", errSiteAway
+		x.deps.Suspect(unit.Cluster)
+	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	if state.Away {
+		state.Unreached = ""
+	}
+	state.Away = isAway
 	state.Busy, state.due = false, next
 	state.calls++
 	if outcome != "" && state.Failures == 0 { // the earlier calls did not reach the method
 		state.calls = 1
 	}
 	state.Okay = err == nil && outcome == "" && state.began.Equal(unit.LastTransitionTime)
-	if state.Misses++; err == nil || errors.Is(err, errNoAccess) || errors.Is(err, errLeaderBusy) {
+	state.Misses++
+	if err == nil || isAway || errors.Is(err, errNoAccess) || errors.Is(err, errLeaderBusy) {
 		state.Misses = 0
 	}
 	switch {
@@ -217,7 +244,7 @@ func (x *checks) invoke(ctx context.Context, check model.RolloutCheck, unit mode
 	case err != nil && lagExplains():
 		return "", 0, errLeaderBusy
 	case model.CodeOf(err) == model.CodeUnknownOutcome && !errors.Is(err, model.ErrCallCut):
-		return "gave no answer", call.Partition, nil
+		return unanswered, call.Partition, nil
 	case err != nil:
 		return "", 0, err
 	case result.Status != model.CallOkay:

@@ -88,6 +88,8 @@ type Deps struct {
 	BackUpBefore func(ctx context.Context, deployment, cluster string, revision uint64) error
 	// Rescue backs up a cluster whose volume was full, and returns the id of the backup. It may be nil.
 	Rescue func(ctx context.Context, deployment, cluster string) (string, error)
+	// Silence is health.Monitor.Silence. It may be nil.
+	Silence func(cluster string) time.Duration
 	// Tracer creates spans for calls caused by traced requests. If it is nil, no spans are created.
 	Tracer *tracing.Tracer
 	// Now is the clock for recorded times. Waits use a monotonic clock.

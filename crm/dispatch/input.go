@@ -153,8 +153,10 @@ func (c clusterFacts) of(cluster string) *clusterFact {
 	case exists && !plan.Reachable(view.Health):
 		f.site.Link, f.outage = rollout.Offline, cmp.Or(f.outage, status.OutageOf(view.Health))
 		f.site.Eviction = view.Health.Eviction()
-	case !f.open:
+	case !f.open, view.Health.IsSilent():
 		f.site.Link = rollout.Faltering
+	case view.Health.Agent != nil && c.r.deps.Silence != nil:
+		f.site.Silence = c.r.deps.Silence(cluster)
 	}
 	f.site.Lost, f.site.Environments = f.outage != nil, view.Spec.Environments
 	if text := view.Spec.Window; text != "" {

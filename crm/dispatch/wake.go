@@ -59,7 +59,7 @@ func usable(h model.ClusterHealth) bool {
 }
 
 func reachDiffers(a, b model.ClusterHealth) bool {
-	return plan.Reachable(a) != plan.Reachable(b) || a.Eviction() != b.Eviction()
+	return plan.Reachable(a) != plan.Reachable(b) || a.IsSilent() != b.IsSilent() || a.Eviction() != b.Eviction()
 }
 
 // clusterChanged receives a change to a cluster. It is called by the inventory and does not block.

@@ -265,14 +265,11 @@ func (r *run) since(view inventory.ClusterView) time.Time {
 	return known.local
 }
 
-// reasonProbeFailed is the reason of a cluster whose last probes failed.
-const reasonProbeFailed = "ProbeFailed"
-
 // summarize reduces a cluster to the fields that decisions use.
 func summarize(view inventory.ClusterView) Cluster {
 	cluster := Cluster{
 		Status:   view.Health.Status,
-		Suspect:  view.Health.Status == model.ClusterDegraded && view.Health.Reason == reasonProbeFailed,
+		Suspect:  view.Health.Status == model.ClusterDegraded && view.Health.Reason == model.ReasonProbeFailed,
 		Seen:     !view.Health.LastSeen.IsZero(),
 		Cordoned: view.Spec.Cordoned,
 		Draining: view.Spec.Draining,

@@ -23,6 +23,7 @@ func (m *Monitor) addAgent(ctx context.Context, cluster string, o *observation) 
 	switch {
 	case status.Connected:
 	case status.Trouble != "" && !status.Revoked:
+		o.definite = true
 		o.message = "the agent last said that it can't read its Kubernetes: " + status.Trouble
 	case status.Since.IsZero():
 		o.outcome, o.reason = unusable, ReasonNoAgent

@@ -59,7 +59,11 @@ func DefaultConfig() Config {
 // SiteInterval is the time between probes of a site that answers. Its uplink may be metered.
 func (c Config) SiteInterval() time.Duration { return 5 * c.Interval }
 
-// SiteLag is how much later than other clusters a site may be found lost.
+// Patience is how long a silent site stays Degraded, from its first failed probe. Agents need up to 30 s to notice a
+// silent node.
+func (c Config) Patience() time.Duration { return min(15*c.Interval, 45*time.Second) }
+
+// SiteLag is how much later than other clusters a site may be found silent.
 func (c Config) SiteLag() time.Duration { return (c.SiteInterval() - c.Interval) * 11 / 10 }
 
 // retryAfter returns the delay before a failed probe is retried.

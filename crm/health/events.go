@@ -19,8 +19,8 @@ const (
 
 // transition returns the event for a change of status. first means that no status of the cluster
 // has been announced yet.
-func transition(before, now model.ClusterHealth, name string, first bool, at time.Time) model.Event {
-	was := "was " + before.Status
+func transition(before string, now model.ClusterHealth, name string, first bool, at time.Time) model.Event {
+	was := "was " + before
 	switch {
 	case first && now.LastSeen.IsZero():
 		was = "was never reached"

@@ -33,6 +33,7 @@ func (m *Monitor) probeWithin(ctx context.Context, cluster model.Cluster, timeou
 		}
 	} else {
 		o.outcome, o.reason, o.message = explainProbe(err)
+		o.definite = crm.ReasonOf(err) == crm.ReasonNoCRM
 		if crm.ReasonOf(err) == crm.ReasonSpeaksGRPC {
 			m.deps.Detected(cluster.Name)
 		}

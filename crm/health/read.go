@@ -41,6 +41,16 @@ func (m *Monitor) Renewed(cluster string) {
 	}
 }
 
+// Silence returns how long ago a cluster has last answered a probe or a call. It is 0 on a node that is not the leader.
+func (m *Monitor) Silence(cluster string) time.Duration {
+	r := m.running.Load()
+	if r == nil {
+		return 0
+	}
+	live, _, _ := r.liveHealth(cluster)
+	return max(0, m.now().Sub(live.LastSeen))
+}
+
 // Suspect has a cluster probed at once, because a connection to it has ended. It does not block.
 func (m *Monitor) Suspect(cluster string) {
 	r := m.running.Load()

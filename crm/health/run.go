@@ -256,7 +256,7 @@ func (r *run) probed(ctx context.Context, e *entry, o observation, doubtful, bus
 	if ctx.Err() != nil || r.entries[e.state.name] != e {
 		return news{}
 	}
-	if o.absent && e.absent < patience {
+	if o.absent && e.absent < absentTries {
 		// Another goroutine creates a new cluster's client when it sees the change.
 		e.absent++
 		r.plan(e, min(r.m.cfg.Interval, absentDelay<<e.absent))
@@ -266,6 +266,7 @@ func (r *run) probed(ctx context.Context, e *entry, o observation, doubtful, bus
 		e.absent = 0
 	}
 	if o.excused {
+		e.state.silentSince = time.Time{}
 		r.plan(e, r.m.cfg.retryAfter()/2)
 		return news{}
 	}
@@ -298,7 +299,7 @@ func (r *run) probed(ctx context.Context, e *entry, o observation, doubtful, bus
 // A missing client is looked up again this many times before the cluster is reported as having
 // none. The first retry comes after twice the delay.
 const (
-	patience    = 6
+	absentTries = 6
 	absentDelay = 10 * time.Millisecond
 )
 

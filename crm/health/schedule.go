@@ -171,8 +171,8 @@ func secondDelay(cfg Config, s *state) time.Duration {
 // probes this never happens, so it returns to the normal interval.
 func delay(cfg Config, s *state) time.Duration {
 	switch agent := s.health.Agent; {
-	case agent != nil && !agent.Connected && s.circuit == model.CircuitOpen:
-		// Without a tunnel a probe costs the site nothing, and it finds the tunnel's return.
+	case agent != nil && s.circuit == model.CircuitOpen && (!agent.Connected || s.health.IsSilent()):
+		// Without a tunnel a probe costs the site nothing, and it finds the tunnel's return. The patience must end on time.
 		return wait.Jitter(min(cfg.Interval, openDelay(cfg, s.tries)), 0.1)
 	case agent != nil && agent.Connected && s.isWell():
 		return wait.Jitter(cfg.SiteInterval(), 0.1)

@@ -15,7 +15,7 @@ const (
 	// ReasonNoClient: the cluster's settings cannot be used, see the message.
 	ReasonNoClient = "NoClient"
 	// ReasonProbeFailed: the CRM did not answer, or its response was not a health report.
-	ReasonProbeFailed = "ProbeFailed"
+	ReasonProbeFailed = model.ReasonProbeFailed
 	// ReasonCallsFailed: it answers probes, but not the dispatcher's calls.
 	ReasonCallsFailed = "CallsFailed"
 	// ReasonSlow: its responses are slow.
@@ -46,8 +46,8 @@ const (
 	// confirmations is how many consecutive probes must agree before a status is accepted, and how
 	// many must fail before the failures have any effect.
 	confirmations = 2
-	// A cluster is flapping after flapChanges changes within flapWindow intervals. Flapping ends
-	// after calmAfter intervals without a change.
+	// A cluster is flapping after flapChanges changes within flapWindow intervals, to which a site adds the
+	// patience for each of the two outages. Flapping ends after calmAfter intervals without a change.
 	flapChanges = 4
 	flapWindow  = 30
 	calmAfter   = 15
@@ -62,6 +62,8 @@ type state struct {
 
 	// known means that this or an earlier leader has announced the cluster's status.
 	known bool
+	// told is the status in the last event. A site's silence has no event.
+	told string
 
 	// raw is the verdict before flapping is damped. candidate is the verdict that recent probes
 	// suggest, and seen counts how many in a row did.
@@ -72,6 +74,8 @@ type state struct {
 	probes, calls row
 	callFailedAt  time.Time
 	good          int
+	// silentSince is when the first probe began that has failed since the last answer, or zero.
+	silentSince time.Time
 
 	obedience
 
@@ -134,9 +138,10 @@ type observation struct {
 	terms *answeredTerm
 	// twice means that a second probe was sent while the first was unanswered, and it failed too.
 	twice bool
-	// agent is set by the probe of a site. excused means that the probe failed because a node has ended.
-	agent   *model.AgentStatus
-	excused bool
+	// agent is set by the probe of a site. excused means that the probe failed because a transfer fills the link, and
+	// definite that the agent has named the fault.
+	agent             *model.AgentStatus
+	excused, definite bool
 }
 
 // failed reports whether the CRM should have answered but did not.
@@ -175,6 +180,10 @@ func seed(cfg Config, name string, recorded model.ClusterHealth, now time.Time) 
 	s := state{name: name, health: recorded, recorded: recorded, circuit: recorded.Circuit}
 	s.known = !recorded.LastSeen.IsZero()
 	s.raw = verdict{recorded.Status, recorded.Reason, recorded.Message}
+	s.told = recorded.Status
+	if s.isQuiet() {
+		s.told = model.ClusterHealthy
+	}
 	if s.circuit == model.CircuitHalfOpen {
 		s.circuit = model.CircuitOpen
 	}
@@ -202,6 +211,9 @@ func (s *state) recallCalm(wall time.Time) {
 		last.at = last.at.Add(-max(0, wall.Sub(s.recorded.LastSeen)))
 	}
 }
+
+// isQuiet reports whether the status is that of a site's silence within the patience, which gets no event.
+func (s *state) isQuiet() bool { return s.health.IsSilent() && s.health.Reason == ReasonProbeFailed }
 
 // allowed reports whether calls may be made.
 func (s *state) allowed() bool {

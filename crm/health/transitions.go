@@ -36,9 +36,9 @@ func advance(cfg Config, s state, o observation, now, wall time.Time) (next stat
 		s.takeMiss(cfg, o, now)
 	}
 	s.settle(cfg, now, wall)
-	if s.health.Status != before.Status {
-		events = append(events, transition(before, s.health, s.name, !s.known, wall))
-		s.known = s.known || !s.health.LastSeen.IsZero()
+	if s.health.Status != s.told && !s.isQuiet() {
+		events = append(events, transition(s.told, s.health, s.name, !s.known, wall))
+		s.told, s.known = s.health.Status, s.known || !s.health.LastSeen.IsZero()
 	}
 	events = append(events, offlineEvents(before.OfflineStart, s.health.OfflineStart, s.name, wall)...)
 	return s, significant(s.recorded, s.health), events
@@ -48,14 +48,14 @@ func advance(cfg Config, s state, o observation, now, wall time.Time) (next stat
 // itself, so no failure is counted and no circuit is needed.
 func (s *state) becomeUnusable(o observation, now time.Time) {
 	s.probes, s.calls, s.good = row{}, row{}, 0
-	s.circuit = ""
+	s.circuit, s.silentSince = "", time.Time{}
 	s.take(verdict{model.ClusterUnknown, o.reason, o.message}, now)
 }
 
 // takeReport handles an answered probe.
 func (s *state) takeReport(cfg Config, o observation, now, wall time.Time) {
 	lost := s.raw.reason == ReasonProbeFailed
-	s.probes = row{}
+	s.probes, s.silentSince = row{}, time.Time{}
 	s.good++
 	s.takeFigures(o.report)
 	s.health.LastSeen = wall
@@ -95,17 +95,22 @@ func (s *state) takeMiss(cfg Config, o observation, now time.Time) {
 	}
 	s.good, s.seen = 0, 0
 	s.forgetOldCalls(cfg, now)
-	lost := verdict{model.ClusterUnhealthy, ReasonProbeFailed, o.message}
+	if s.silentSince.IsZero() {
+		s.silentSince = now.Add(-o.took)
+	}
+	isOver, wasOpen := s.overThreshold(cfg), !s.allowed()
+	if isOver || wasOpen {
+		s.open(cfg, now)
+	}
+	isAwaited := o.agent != nil && !o.definite && now.Sub(s.silentSince) < cfg.Patience()
 	switch {
-	case s.overThreshold(cfg):
-		s.open(cfg, now)
-		s.take(lost, now)
-	case !s.allowed():
-		// The dispatcher's calls opened the circuit.
-		s.open(cfg, now)
+	case isOver && (!isAwaited || s.raw.status == model.ClusterUnhealthy):
+		s.take(verdict{model.ClusterUnhealthy, ReasonProbeFailed, o.message}, now)
+	case wasOpen && !isOver:
+		// The dispatcher's calls opened the circuit, or a single probe was answered.
 	case s.raw.uncertain():
 		s.take(verdict{model.ClusterUnknown, ReasonProbeFailed, o.message}, now)
-	case s.probes.count >= confirmations && s.raw.status != model.ClusterUnhealthy:
+	case (isOver || s.probes.count >= confirmations) && s.raw.status != model.ClusterUnhealthy:
 		s.take(verdict{model.ClusterDegraded, ReasonProbeFailed, o.message}, now)
 	}
 	s.circuit = cmp.Or(s.circuit, model.CircuitClosed)
@@ -115,7 +120,7 @@ func (s *state) takeMiss(cfg Config, o observation, now time.Time) {
 // so failed probes alone do not open the circuit. But only probes close it.
 func (s *state) takeCall(cfg Config, o observation, now, wall time.Time) {
 	if o.outcome == answered {
-		s.health.LastSeen = wall
+		s.health.LastSeen, s.silentSince = wall, time.Time{}
 		if s.allowed() {
 			s.calls, s.probes.score = row{}, 0
 		}
@@ -192,7 +197,11 @@ func (s *state) noteChange(status string, now time.Time) {
 // settle computes the status that readers see: the verdict, unless it is flapping.
 func (s *state) settle(cfg Config, now, wall time.Time) {
 	last, first := s.changes[flapChanges-1].at, s.changes[0].at
-	flapping := s.held != "" || !first.IsZero() && now.Sub(first) <= flapWindow*cfg.Interval
+	window := flapWindow * cfg.Interval
+	if s.health.Agent != nil {
+		window += 2 * cfg.Patience()
+	}
+	flapping := s.held != "" || !first.IsZero() && now.Sub(first) <= window
 	if flapping && (now.Sub(last) >= calmAfter*cfg.Interval || s.raw.uncertain()) {
 		flapping = false
 		s.changes = [flapChanges]change{}

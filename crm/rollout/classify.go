@@ -22,7 +22,7 @@ func (s *Subject) clusters(found *Situation, noGood Hold) []Cluster {
 		name := selection.Units[i].TargetCluster
 		site, c := s.Site(name), &clusters[i]
 		*c = Cluster{
-			Name: name, Link: site.Link, Window: site.Window, Canary: found.Policy.IsCanary(name, site.Environments),
+			Name: name, Link: site.Link, Silence: site.Silence, Window: site.Window, Canary: found.Policy.IsCanary(name, site.Environments),
 			Untried: selection.Everywhere() && plan.IsUntried(s.Units, name) && plan.IsUntried(s.Stored, name), GoodHold: noGood,
 		}
 		s.classify(c, found)

@@ -20,6 +20,8 @@ type Cluster struct {
 	// Misnumbered means that this number is that of a rejected revision, although the good one gives the same unit.
 	Misnumbered bool
 	Link        Link
+	// Silence is that of its Site.
+	Silence time.Duration
 	// Full is the Fullness of its volume. A cluster that has one counts as Offline.
 	Full model.Fullness
 	// Broken means that the cluster answers, but that the machine or the volume of its unit is down. It counts as Offline.
@@ -115,7 +117,8 @@ type Link uint8
 const (
 	// Online means that the cluster answers.
 	Online Link = iota
-	// Faltering means that calls to the cluster fail, but that it is not recorded as unreachable yet.
+	// Faltering means that the cluster is silent or can't be called, but that it is not recorded as unreachable yet. It
+	// begins no guarded change, and holds up its wave.
 	Faltering
 	// Offline means that the cluster is recorded as unreachable.
 	Offline
@@ -133,6 +136,8 @@ type Check struct {
 	// if the cluster was their cause.
 	Unreached string
 	Misses    int
+	// Away means that the whole site did not answer then, which its health reports in time.
+	Away bool
 	// Again is when a spot check that has not passed is called next, in seconds since 1970.
 	Again int64
 	// Method names the method and its member, if the check is that of a group's site.
@@ -142,6 +147,8 @@ type Check struct {
 func (c *Cluster) offline() bool { return c.Link == Offline }
 
 func (c *Cluster) online() bool { return c.Link != Offline }
+
+func (c *Cluster) falters() bool { return c.Link == Faltering }
 
 func (c *Cluster) runsUpdate() bool { return c.Has == HasUpdate && c.State == Running }
 

@@ -325,6 +325,9 @@ func (r *round) beginning() (found fleet) {
 // atOnce is a wait so short that the next decision follows this one.
 const atOnce = time.Millisecond
 
+// answerPoll is how often a rollout looks for the answer of a cluster that it waits for, which no record announces.
+const answerPoll = 2 * time.Second
+
 // again returns the time until the decision may change by itself, or 0.
 func (r *round) again(status model.RolloutStatus) time.Duration {
 	if r.completes && r.all.any((*Cluster).waits) {
@@ -334,6 +337,9 @@ func (r *round) again(status model.RolloutStatus) time.Duration {
 	for i, c := range r.all {
 		if r.steps[i].Prepares {
 			waits = append(waits, r.Deadline-c.Turn.For)
+		}
+		if r.steps[i].Wait == faltering || r.steps[i].GoodWait == faltering {
+			waits = append(waits, answerPoll)
 		}
 		if r.isObstructed(c) {
 			waits = append(waits, r.Deadline-c.ObstacleFor)
@@ -349,6 +355,9 @@ func (r *round) again(status model.RolloutStatus) time.Duration {
 	}
 	if r.isActive() {
 		waits = append(waits, r.wave.soakLeft, r.failure.left)
+	}
+	if r.isActive() && len(r.wave.unheard) > 0 {
+		waits = append(waits, answerPoll)
 	}
 	if status.Phase == model.RolloutProgressing && len(r.beginning()) > 0 {
 		waits = append(waits, r.Deadline) // in case no response ever arrives

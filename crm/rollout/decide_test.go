@@ -104,7 +104,10 @@ func TestRollout(t *testing.T) {
 		"as many as max_unavailable may be down": {spec: twoDown, was: progressing, places: "a:stale b:stale c:fresh?", phase: progressing, start: "a"},
 		"a place that does not serve has nothing to lose": {spec: waves, was: progressing, places: "a:stale b:stale? c:fresh",
 			phase: progressing, start: "b"},
-		"places that cannot be reached come last": {spec: waves, places: "a:stale~ b:stale c:stale", phase: progressing, start: "b"},
+		"places that cannot be reached come last": {spec: waves, places: "a:stale~ b:stale c:stale", phase: progressing, start: "b", again: answerPoll},
+		"a place that falters begins no change":   {spec: waves, was: progressing, places: "a:stale~ b:fresh", phase: progressing, message: "waiting for a", again: answerPoll},
+		"a place that falters holds up its wave": {spec: soaking, was: progressing, elapsed: 6 * time.Minute, places: "a:fresh~ b:stale", phase: progressing,
+			message: "waiting for an answer from a", again: answerPoll},
 		"places that are added wait for their wave": {spec: waves, places: "a:stale b:empty c:stale", phase: progressing,
 			start: "b"},
 

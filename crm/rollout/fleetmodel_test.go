@@ -39,7 +39,8 @@ type stored struct {
 
 // site is a cluster with its unit.
 type site struct {
-	drained, offline bool
+	// falters means that it is silent, and not offline yet.
+	drained, offline, falters bool
 	// revision is that of the unit's record, or 0 if there is none. pending means that the cluster lacks the unit.
 	revision                       uint8
 	state                          State
@@ -211,6 +212,8 @@ func (sc *scenario) read(s *state) input {
 func (sc *scenario) site(s *state, i int) (there Site) {
 	if s.sites[i].offline {
 		there.Link = Offline
+	} else if s.sites[i].falters {
+		there.Link = Faltering
 	}
 	switch {
 	case sc.isFrozen(i):
@@ -342,7 +345,7 @@ func (s *state) carryOut(o *outcome) {
 			if step.Revocable && u.serves {
 				old = cmp.Or(u.old, u.revision)
 			}
-			*u = site{offline: u.offline, closed: u.closed, old: old, serves: u.serves, untried: u.untried, revision: s.newest, pending: true}
+			*u = site{offline: u.offline, falters: u.falters, closed: u.closed, old: old, serves: u.serves, untried: u.untried, revision: s.newest, pending: true}
 			if step.Due == DueGood {
 				u.revision = s.good()
 			}
@@ -386,7 +389,7 @@ func (s *state) canStart(i int) bool {
 		return s.nextToStart(i) >= 0
 	}
 	u := &s.sites[i]
-	return u.revision != 0 && u.state == Starting && !u.offline && (s.has(i, s.newest) || s.has(i, s.good()))
+	return u.revision != 0 && u.state == Starting && !u.offline && !u.falters && (s.has(i, s.newest) || s.has(i, s.good()))
 }
 
 func (sc *scenario) start(s *state, i int) {

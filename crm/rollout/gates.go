@@ -82,15 +82,19 @@ func planned(_ *round, c *Cluster, change Change) Hold {
 
 const fullText = "its volume is or was full, so it counts as offline"
 
-// offline holds the changes of an offline cluster, because a recorded change would reach it on its return,
+var faltering = Hold{model.CauseOffline, "it does not answer at the moment", UntilItsTurn}
+
+// offline holds the changes of an offline or faltering cluster, because a recorded change would reach it on its return,
 // whatever was learned by then. The exception is a change that nothing else guards. A volume that was full
 // allows no exception: the change would arrive at once, and may restart the data grid.
 func offline(r *round, c *Cluster, change Change) Hold {
 	protectsUnit := c.Has != HasNone && (r.Check != nil || c.Window != nil || r.needsBackup(c, change))
 	unguarded := change == Repair || r.pace.allAtOnce && !protectsUnit
 	switch {
-	case c.online(), unguarded && r.MaxOffline == nil && c.Full != model.FullEarlier:
+	case c.Link == Online, unguarded && r.MaxOffline == nil && c.Full != model.FullEarlier:
 		return Hold{}
+	case c.Link == Faltering:
+		return faltering
 	case c.Broken && c.Full == "" && (change == Return || change == Repair):
 		return Hold{} // the rejected revision must not be the one that starts after the repair
 	case c.Broken:

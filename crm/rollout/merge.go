@@ -73,7 +73,7 @@ var neverOpen = model.WindowOf(model.WindowNever)
 
 func mergeSite(policy *Policy, parts []part) Cluster {
 	first := parts[0].Cluster
-	c := Cluster{Name: first.Name, Window: first.Window, Canary: first.Canary, Untried: true, Unchanged: true, SameAsGood: true, parts: parts}
+	c := Cluster{Name: first.Name, Silence: first.Silence, Window: first.Window, Canary: first.Canary, Untried: true, Unchanged: true, SameAsGood: true, parts: parts}
 	c.classifyParts(policy)
 	for _, p := range c.parts {
 		c.Link, c.Full, c.Broken = max(c.Link, p.Link), cmp.Or(c.Full, p.Full), c.Broken || p.Broken

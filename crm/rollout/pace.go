@@ -62,7 +62,7 @@ func (r *round) tooManyDown() bool { return r.pace.down >= r.pace.mostDown }
 // keeps no rejected revision in the other clusters.
 func (r *round) getsGood(c *Cluster) bool {
 	hasGood := c.Has == HasGood || c.Has == HasUpdate && r.Passed
-	starts := c.online() && c.State == Starting && !c.Untried && c.Excuse == ""
+	starts := c.Link == Online && c.State == Starting && !c.Untried && c.Excuse == ""
 	isChecked := r.checksCatchUp(c) && c.Check.Unreached == "" && !r.failsGoodCheck(c)
 	return hasGood && (starts || isChecked) && c.Revision == r.Good
 }

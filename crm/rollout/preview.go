@@ -34,7 +34,10 @@ func Preview(policy Policy, previous *model.RolloutStatus, clusters []Cluster, c
 	policy.Paused, policy.BacksUpFirst, policy.Examines, clock.Stalled, clusters = false, false, false, 0, slices.Clone(clusters)
 	for i := range clusters {
 		clusters[i].Unverified, clusters[i].Unchecked, clusters[i].Restoring, clusters[i].parts = false, false, 0, nil
-		clusters[i].Turn = Turn{}
+		clusters[i].Turn, clusters[i].Silence = Turn{}, 0
+		if clusters[i].falters() {
+			clusters[i].Link = Online
+		}
 	}
 	if previous != nil && previous.Phase != model.RolloutComplete {
 		previous = &model.RolloutStatus{Revision: previous.Revision, Behind: previous.Behind, Missed: previous.Missed, Unapproved: previous.Unapproved}

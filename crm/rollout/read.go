@@ -41,6 +41,8 @@ type Site struct {
 	// Eviction says why a site is Offline although its agent answers, or is "".
 	Eviction string
 	Link     Link
+	// Silence is how long ago a site that is Online has last answered. It is 0 for a cluster without an agent.
+	Silence time.Duration
 	// Lost means that the cluster is offline, or has only just returned.
 	Lost         bool
 	Environments []string

@@ -58,11 +58,11 @@ func (sc *scenario) closedGate(s *state, i, nth int) string {
 		return "it has no approval"
 	case hasFailed && (inWaves && !continues || s.status.reason == model.RolloutCheckFailed):
 		return "the rollout has failed"
-	case u.offline && (spec.MaxOffline != nil || sc.everywhere):
+	case (u.offline || u.falters) && (spec.MaxOffline != nil || sc.everywhere):
 		return "it is offline"
 	case !inWaves, !s.hasOldUnits():
 		return ""
-	case u.offline:
+	case u.offline, u.falters:
 		return "it is offline, and so in no wave"
 	case nth > spec.Wave.Of(len(s.sites), 1, 1):
 		return "its wave is full"
@@ -72,7 +72,7 @@ func (sc *scenario) closedGate(s *state, i, nth int) string {
 		counts := !v.drained && !v.offline && !v.untried
 		switch {
 		case !counts, continues && isLate && v.state != Running:
-		case s.has(other, s.newest) && !sc.hasProved(v, false):
+		case s.has(other, s.newest) && (!sc.hasProved(v, false) || v.inWave && v.falters):
 			return siteNames[other] + " has not passed"
 		case !v.serves && u.serves && !v.closed && !sc.isFrozen(other) && !needsApproval && !s.holdsObjects(other):
 			return siteNames[other] + " has no running unit"
@@ -110,6 +110,8 @@ func (sc *scenario) judgePass(s *state, replaced bool) string {
 	for i, u := range s.sites {
 		switch {
 		case u.drained, u.untried:
+		case u.inWave && u.falters && !replaced:
+			return "R6: the revision is good, but " + siteNames[i] + " has fallen silent in its wave"
 		case s.has(i, s.newest) && sc.hasProved(u, true):
 			proved++
 		case sc.isFrozen(i) && !s.has(i, s.newest):
@@ -133,7 +135,7 @@ func (sc *scenario) judgeRest(s *state, o outcome) string {
 	for _, i := range o.at {
 		u := s.sites[i]
 		switch {
-		case u.offline:
+		case u.offline, u.falters:
 		case u.revision == 0, !u.serves && u.pending && !s.canStart(i):
 			return "R3: " + siteNames[i] + " has no unit, and gets none"
 		case s.has(i, s.good()), moves, s.paused && saysPaused:
@@ -244,7 +246,7 @@ func (sc *scenario) goOn(s *state, o outcome) bool {
 func (sc *scenario) judgeEnd(s state, settles map[state]bool) string {
 	s.left = allowance{}
 	for i := range s.sites {
-		s.sites[i].offline = false
+		s.sites[i].offline, s.sites[i].falters = false, false
 	}
 	for range 50 {
 		if settles[s] {
@@ -272,8 +274,8 @@ func (sc *scenario) judgeEnd(s state, settles map[state]bool) string {
 
 // judgePreview compares the preview of a change that was just stored with its waves, if nothing fails.
 func (sc *scenario) judgePreview(s state) string {
-	if slices.ContainsFunc(s.sites[:], func(u site) bool { return u.old != 0 && u.closed }) {
-		return "" // a change is about to be revoked
+	if slices.ContainsFunc(s.sites[:], func(u site) bool { return u.old != 0 && u.closed || u.falters }) {
+		return "" // a change is about to be revoked, or nobody knows yet whether a site is lost
 	}
 	s.paused = false
 	in := sc.read(&s)

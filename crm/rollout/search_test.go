@@ -164,6 +164,8 @@ func (sc *scenario) ownEvents(s state, try offer) {
 		try(unchecked, "the check calls "+siteNames[i], func(s *state) { s.check(i) })
 		try(sc.hasWindow(i), "the window of "+siteNames[i]+" opens or closes", func(s *state) { s.sites[i].closed = !s.sites[i].closed })
 		try(s.sites[i].offline, siteNames[i]+" returns", func(s *state) { s.sites[i].offline = false })
+		try(s.sites[i].falters, siteNames[i]+" answers again", func(s *state) { s.sites[i].falters = false })
+		try(s.sites[i].falters, "the patience with "+siteNames[i]+" ends", func(s *state) { s.sites[i].falters, s.sites[i].offline = false, true })
 	}
 	try(!busy && o.Again > 0, "time passes", func(s *state) { s.wait(o.Again) })
 }
@@ -189,7 +191,7 @@ func (sc *scenario) disturbances(s state, try offer) {
 		}
 	}
 	for i, u := range s.sites {
-		name, answers := siteNames[i], !u.drained && !u.offline
+		name, answers := siteNames[i], !u.drained && !u.offline && !u.falters
 		try(answers, name+" goes offline", func(s *state) { s.sites[i].offline = true })
 		if s.isGroup() {
 			for m, key := range memberKeys {
@@ -197,6 +199,7 @@ func (sc *scenario) disturbances(s state, try offer) {
 			}
 			continue
 		}
+		try(answers, name+" falls silent", func(s *state) { s.sites[i].falters = true })
 		try(answers && u.serves, name+" loses its unit", func(s *state) { s.sites[i].lose() })
 		try(answers && selected > 1, name+" is drained", func(s *state) { s.sites[i] = site{drained: true} })
 		try(u.drained, name+" joins", func(s *state) { s.sites[i] = site{untried: sc.everywhere} })

@@ -88,6 +88,9 @@ func (r *round) soakText() string {
 	if r.wave.soakLeft > 0 {
 		text += fmt.Sprintf("; soaking for %s, until %s at the earliest", Span(r.Soak.Value()), r.wave.soakEnds.UTC().Format(time.RFC3339))
 	}
+	if silent := r.wave.unheard.where((*Cluster).falters); len(silent) > 0 {
+		text += "; waiting for an answer from " + silent.String()
+	}
 	if r.Check != nil {
 		text += "; checking method " + r.Check.Method
 	}

@@ -15,6 +15,8 @@ import (
 type wave struct {
 	// blockers are the clusters whose unit must run before the wave can pass.
 	blockers fleet
+	// unheard are the clusters that may have lost their uplink to the update.
+	unheard fleet
 	// soaked means that all units have run for their soak. passed means that the check has succeeded too, so
 	// the next wave may start. done means that the rollout need not wait for this wave: it has passed, or it
 	// is the last one and has no check.
@@ -39,15 +41,23 @@ func (r *round) judgeWave() wave {
 			w.soakEnds = c.Unit.LastTransitionTime.Add(soak)
 		}
 	}
-	w.soaked = len(w.blockers) == 0 && w.soakLeft == 0
+	w.unheard = tested.where(r.isUnheard)
+	w.soaked = len(w.blockers) == 0 && w.soakLeft == 0 && len(w.unheard) == 0
 	if r.Check == nil {
-		w.passed, w.done = w.soaked, w.soaked || len(w.blockers) == 0 && r.isLastWave()
+		w.passed, w.done = w.soaked, w.soaked || len(w.blockers) == 0 && r.isLastWave() && !tested.any((*Cluster).falters)
 		return w
 	}
 	w.passed = w.soaked && !tested.any(func(c *Cluster) bool { return !c.Check.Okay || c.Check.Busy })
 	w.done = w.passed
 	w.reason, w.trouble = r.checkTrouble()
 	return w
+}
+
+// isUnheard reports whether a cluster falters, or has given no answer since the end of its soak. Sites are probed too rarely
+// for the clock alone to prove a short soak.
+func (r *round) isUnheard(c *Cluster) bool {
+	soak := r.Soak.Value()
+	return c.falters() || soak > 0 && c.For >= soak && c.For-soak < c.Silence
 }
 
 // isLastWave reports whether no cluster that answers has yet to get the update.
@@ -84,7 +94,7 @@ func (r *round) checkTrouble() (reason model.RolloutReason, text string) {
 		case !c.InWave:
 		case counts && c.Check.Failures > worst.Check.Failures:
 			worst = c
-		case isTested(c) && c.Check.Unreached != "" && unreached.Name == "":
+		case isTested(c) && c.Check.Unreached != "" && !c.Check.Away && unreached.Name == "":
 			unreached = c
 		}
 	}
@@ -111,7 +121,8 @@ func (c Check) FailureText(cluster, method string) string {
 // callsCheck reports whether the check is to be called in a cluster. It is repeated throughout the soak.
 func (r *round) callsCheck(c *Cluster) bool {
 	needed := !r.wave.soaked || !c.Check.Okay
-	return r.Check != nil && isTested(c) && needed && r.isActive()
+	answers := isTested(c) && !c.falters()
+	return r.Check != nil && answers && needed && r.isActive()
 }
 
 // staysInWave reports whether a cluster's unit of the update belongs to the current wave after a step.

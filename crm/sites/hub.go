@@ -67,8 +67,6 @@ type Hub struct {
 	epoch string
 	// held has at most one tunnel for each cluster.
 	held map[string]*held
-	// failing has the sites whose last probe from this node failed.
-	failing map[string]failures
 	// pacing has an entry for each cluster whose token was shown here.
 	pacing map[string]*pacing
 	// kubectl has an entry for each site that has consented, or that an admin has tried.
@@ -89,7 +87,7 @@ type held struct {
 
 // NewHub returns a hub without tunnels. It does no I/O.
 func NewHub(deps Deps) *Hub {
-	h := &Hub{deps: deps, epoch: rand.Text(), held: map[string]*held{}, failing: map[string]failures{}, pacing: map[string]*pacing{}, kubectl: map[string]kubectlUse{}}
+	h := &Hub{deps: deps, epoch: rand.Text(), held: map[string]*held{}, pacing: map[string]*pacing{}, kubectl: map[string]kubectlUse{}}
 	h.life, h.end = context.WithCancel(context.Background())
 	h.relay, h.strangers = tunnel.NewTransport(h.dialRelay), make(chan struct{}, maxStrangers)
 	h.relay.HTTP2.SendPingTimeout, h.relay.HTTP2.PingTimeout = relayPingAfter, relayPingTimeout

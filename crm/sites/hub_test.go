@@ -121,7 +121,7 @@ func (p *pair) join(cluster string, handler http.HandlerFunc) (tunnel.Site, net.
 	if handler != nil {
 		p.running.Go(func() { tunnel.Serve(p.Context(), conn, handler) })
 	}
-	wait.For(p.Context(), settling)
+	wait.For(p.Context(), time.Second)
 	return tunnel.Site{Cluster: cluster, Through: p.leader}, conn
 }
 
@@ -137,7 +137,7 @@ func (p *pair) after(d time.Duration, cluster string, connected, excused bool) {
 func answering(http.ResponseWriter, *http.Request) {}
 
 // Fault: an agent ends, goes silent or is revoked; or the node that holds its tunnel ends.
-// Expected: only the node's end excuses failed probes, and only for 45 s. An idle tunnel stays.
+// Expected: the leader knows that the tunnel is gone. An idle tunnel stays.
 func TestTheEndOfATunnel(t *testing.T) {
 	withPair(t, func(p *pair) {
 		_, conn := p.join("ends", answering)
@@ -153,9 +153,7 @@ func TestTheEndOfATunnel(t *testing.T) {
 		p.join("stays", answering)
 		p.after(5*time.Minute, "stays", true, false)
 		p.stopHolder()
-		p.after(time.Second, "stays", false, true)
-		p.after(40*time.Second, "stays", false, true)
-		p.after(6*time.Second, "stays", false, false)
+		p.after(time.Second, "stays", false, false)
 	})
 }
 
@@ -166,7 +164,7 @@ func TestANodeThatIsCutOff(t *testing.T) {
 		p.join("edge", answering)
 		p.cutOff.Store(true)
 		p.after(5*time.Second, "edge", true, false)
-		p.after(5*time.Second, "edge", false, true)
+		p.after(5*time.Second, "edge", false, false)
 	})
 }
 

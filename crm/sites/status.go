@@ -11,10 +11,6 @@ import (
 )
 
 const (
-	// grace is how long agents get to find another node. They need up to 30 s to notice a silent one.
-	grace = 45 * time.Second
-	// settling is how long after a connection a failure may still belong to the previous tunnel.
-	settling = 10 * time.Second
 	// congestedAfter exceeds the round trip of a satellite, with the delay that the transfer of a guard adds.
 	congestedAfter = 1500 * time.Millisecond
 	// holdingPath asks another node for a holding. holdingTimeout is how long that node may take.
@@ -23,7 +19,8 @@ const (
 
 // holding is what a node says about the tunnel of one cluster.
 type holding struct {
-	Holds bool   `json:"holds"`
+	Holds bool `json:"holds"`
+	// Epoch is for a leader of release 0.13, which compares it with the site's record.
 	Epoch string `json:"epoch"`
 	// Busy means that a transfer is arriving.
 	Busy bool `json:"busy,omitempty"`
@@ -39,7 +36,7 @@ func (h *Hub) answerHolding(w http.ResponseWriter, cluster string) {
 }
 
 // Agent returns the status of a site's agent after a probe. excused means that a failed probe says nothing
-// about the site, because the agent is moving to another node, or because a transfer fills its link.
+// about the site, because a transfer fills its link.
 func (h *Hub) Agent(ctx context.Context, cluster string, answered bool) (status model.AgentStatus, excused bool) {
 	site, err := h.record(ctx, cluster)
 	if err != nil {
@@ -50,7 +47,6 @@ func (h *Hub) Agent(ctx context.Context, cluster string, answered bool) (status 
 		status.Revoked, status.LacksAuthorities = site.Token == "", present != "" && present != site.Authorities
 	}
 	if answered || site.Tunnel == "" {
-		h.forgetFailure(cluster)
 		return status, false
 	}
 	var there holding
@@ -59,12 +55,11 @@ func (h *Hub) Agent(ctx context.Context, cluster string, answered bool) (status 
 	} else {
 		ctx, cancel := context.WithTimeout(ctx, holdingTimeout)
 		defer cancel()
-		// A node that does not answer has no epoch.
+		// A node that does not answer holds no tunnel.
 		_ = tunnel.Site{Cluster: cluster, Through: via{h, site.Node}}.Ask(ctx, http.MethodGet, holdingPath, nil, &there)
 	}
 	status.Connected = there.Holds
-	moving := there.Epoch != site.Epoch || time.Since(site.ConnectedAt).Abs() < settling
-	return status, h.failingFor(cluster) < grace && moving || there.Busy && h.isCongested(ctx, cluster)
+	return status, there.Busy && h.isCongested(ctx, cluster)
 }
 
 // isCongested reports whether even the agent's own answer is late. If it is not, the link is no excuse for the CRM.
@@ -73,26 +68,3 @@ func (h *Hub) isCongested(ctx context.Context, cluster string) bool {
 	defer cancel()
 	return tunnel.Site{Cluster: cluster, Through: h}.Ask(ctx, http.MethodGet, tunnel.PingPath, nil, nil) != nil && ctx.Err() != nil
 }
-
-// failingFor returns how long a site's probes have failed in a row. A node that probed it in an earlier term
-// starts anew.
-func (h *Hub) failingFor(cluster string) time.Duration {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	f := h.failing[cluster]
-	if time.Since(f.last) > grace {
-		f.first = time.Now()
-	}
-	f.last = time.Now()
-	h.failing[cluster] = f
-	return f.last.Sub(f.first)
-}
-
-func (h *Hub) forgetFailure(cluster string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	delete(h.failing, cluster)
-}
-
-// failures has the times of the first and the last failed probe in a row.
-type failures struct{ first, last time.Time }

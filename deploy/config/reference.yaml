@@ -361,6 +361,8 @@ crm:
   # CRM_DEFAULT_PROTOCOL.
   default_protocol: auto
   # Each CRM is probed at this interval, and a site five times less often. A failed probe is retried after a second.
+  # A silent site is Unhealthy after 15 times this value, and at most 45s, so its failover begins that much later.
+  # Below 3s, the loss of a node can make its sites Unhealthy.
   # CRM_HEALTH_CHECK_INTERVAL.
   health_check_interval: 3s
   # This setting is accepted but has no effect: health responses come from the probes.

@@ -16,6 +16,8 @@ type CRM struct {
 	// a CRM is called over HTTP until it turns out to speak gRPC, and always over gRPC after that.
 	DefaultProtocol Protocol `yaml:"default_protocol" default:"auto" must:"http|grpc|auto|" env:"CRM_DEFAULT_PROTOCOL"`
 	// Each CRM is probed at this interval, and a site five times less often. A failed probe is retried after a second.
+	// A silent site is Unhealthy after 15 times this value, and at most 45s, so its failover begins that much later.
+	// Below 3s, the loss of a node can make its sites Unhealthy.
 	HealthCheckInterval time.Duration `yaml:"health_check_interval" default:"3s" must:">0" env:"CRM_HEALTH_CHECK_INTERVAL"`
 	// This setting is accepted but has no effect: health responses come from the probes.
 	HealthCacheTTL time.Duration `yaml:"health_cache_ttl" default:"0s" must:">=0" env:"CRM_HEALTH_CACHE_TTL" ignored:"true"`

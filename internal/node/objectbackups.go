@@ -48,7 +48,7 @@ func (s *Service) newRestorer(archive *objectbackups.Archive, inv *inventory.Inv
 func offlineIn(inv *inventory.Inventory) func(cluster string) bool {
 	return func(name string) bool {
 		view, exists := inv.Cluster(name)
-		return !exists || !plan.Reachable(view.Health)
+		return !exists || !plan.Reachable(view.Health) || view.Health.IsSilent()
 	}
 }
 

@@ -41,15 +41,15 @@ func (in Input) saveLeaving(d *Decision) (events []model.Event) {
 		}
 		was, _ := storage.FindUnit(in.Units, storage.RefOf(u))
 		backup := in.BackupsBefore[u.Cluster]
-		isOffline := in.Site(u.Cluster).Link == rollout.Offline
+		link := in.Site(u.Cluster).Link
 		switch {
 		case was.Phase == model.UnitDeleting, !was.Served:
 			continue
-		case isOffline && in.CollectsChanges: // it sells on, and its unit could not stop before it returns anyway
+		case link != rollout.Online && in.CollectsChanges: // it sells on, and its unit could not stop before it returns anyway
 			d.Units[i] = was
 			continue
 		case backup.Before == BeforeLeaving:
-		case isOffline:
+		case link == rollout.Offline:
 			backup.Failure = "the cluster is offline"
 		default:
 			if d.Backups == nil {

@@ -85,7 +85,7 @@ func (at *site) read(r storage.Reader, key string) error {
 	restore, err := storage.ReadObjectRestore(r, key, at.Cluster)
 	wishes, unread := storage.WishesAt(r, at.Cluster)
 	err = cmp.Or(err, unread, decode(r, storage.ClusterKey(at.Cluster), &cluster), decode(r, storage.ClusterHealthKey(at.Cluster), &health))
-	at.labels, at.isOffline = cluster.Labels, !plan.Reachable(health)
+	at.labels, at.isOffline = cluster.Labels, !plan.Reachable(health) || health.IsSilent()
 	hasSwitched := !restore.SwitchedAt.IsZero() && (!restore.Step.HasEnded() || time.Since(restore.EndedAt) < switchNotice)
 	isMoving := restore.Step == model.RestoreSwitching || hasSwitched && at.Volume != nil && at.LiveClaim() != restore.Claim
 	// A checkout without prices sells nothing, so a new machine begins no history of its own.

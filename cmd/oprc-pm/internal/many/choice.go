@@ -124,7 +124,7 @@ func (c *Choice) Of(ctx context.Context, env *cli.Env, server *client.Client, ke
 	for _, cluster := range clusters {
 		switch {
 		case len(g.keysIn[cluster.Name]) == 0:
-		case cluster.Health.Status == model.ClusterUnhealthy:
+		case cluster.Health.Status == model.ClusterUnhealthy, cluster.Health.IsSilent():
 			g.Offline = append(g.Offline, cluster.Name)
 		default:
 			g.Clusters = append(g.Clusters, cluster.Name)
@@ -143,7 +143,7 @@ func (c *Choice) Sites(ctx context.Context, env *cli.Env, server *client.Client)
 		case agent == nil && c.Cluster != "":
 			return nil, model.Errorf(model.CodeNotFound, "cluster %s has no agent", cluster.Name)
 		case agent == nil:
-		case !agent.Connected || cluster.Health.Status == model.ClusterUnhealthy:
+		case !agent.Connected, cluster.Health.IsSilent(), cluster.Health.Status == model.ClusterUnhealthy, cluster.Health.Status == model.ClusterUnknown:
 			g.Offline = append(g.Offline, cluster.Name)
 		default:
 			g.Clusters = append(g.Clusters, cluster.Name)
