@@ -63,6 +63,60 @@ func TestGetAllocations(t *testing.T) {
 	}
 }
 
+// viewCounter counts the views of a store.
+type viewCounter struct {
+	*memory.Store
+	views int
+}
+
+func (c *viewCounter) View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error) {
+	c.views++
+	return c.Store.View(ctx, opts, fn)
+}
+
+// putAllocs is the number of allocations for the put of a small package that nothing deploys, with those of the store
+// in memory. It is exact with the race detector, which the gate uses and which adds one.
+const putAllocs = 66
+
+// Each feature likes to add a check to the put. A check must cost nothing for a package that does not use the feature.
+func TestAPlainPutPaysForNoFeature(t *testing.T) {
+	store, asked := &viewCounter{Store: memory.New(fsm.NewMachine())}, 0
+	t.Cleanup(func() { _ = store.Close() })
+	s := New(DefaultConfig(), Deps{Store: store, Logger: slog.New(slog.DiscardHandler), KnowFields: func(string) error {
+		asked++
+		return nil
+	}})
+	ctx := hotRequest("/api/v1/packages/shop")
+	ctx.Request.Header.SetMethod("PUT")
+	ctx.Request.Header.SetContentType("application/json")
+	ctx.Request.SetBodyString(`{"name":"shop","classes":[{"key":"K","options":{"a":"b"},"function_bindings":[{"name":"f","function_key":"F"}]}],` +
+		`"functions":[{"key":"F","function_type":"CUSTOM","secrets":["s"],"provision_config":{"container_image":"img:1"}}],"version":"a"}`)
+	body := ctx.Request.Body()
+	serve := func() {
+		body[len(body)-3] ^= 'a' ^ 'b' // each put changes the version
+		ctx.Response.Reset()
+		ctx.ResetUserValues()
+		s.http.Handler(ctx)
+	}
+	serve()
+	store.views, asked = 0, 0
+	serve()
+	if code := ctx.Response.StatusCode(); code != 200 || !strings.Contains(string(ctx.Response.Body()), "updated") {
+		t.Fatalf("status %d: %s", code, ctx.Response.Body())
+	}
+	if store.views != 1 || asked != 1 {
+		t.Errorf("got %d views and %d questions about the nodes' releases, want one of each", store.views, asked)
+	}
+	// The least of several runs has no allocation of a pool that was emptied, or of the store's growing history.
+	least := testing.AllocsPerRun(1, serve)
+	for range 200 {
+		least = min(least, testing.AllocsPerRun(1, serve))
+	}
+	if least > putAllocs {
+		t.Errorf("%.0f allocations for a put, want at most %d", least, putAllocs)
+	}
+}
+
 func BenchmarkGetPackage(b *testing.B) {
 	for _, bm := range []struct{ name, path string }{
 		{"default", "/api/v1/packages/shop"},

@@ -94,7 +94,7 @@ func TestAGroupWaitsForEveryNode(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{deps: func(d *httpapi.Deps) {
 		d.KnowFields = func(since string) error {
-			if since == "0.11" {
+			if len(since) > len("0.9") && since != "0.10" { // n3 runs 0.10
 				return model.Errorf(model.CodeFailedPrecondition, "n3 must be upgraded")
 			}
 			return nil

@@ -65,7 +65,7 @@ func TestUndoIsExactOrRefused(t *testing.T) {
 			t.Parallel()
 			a := start(t, options{deps: func(d *httpapi.Deps) {
 				d.KnowFields = func(since string) error {
-					if test.mixed && since == "0.10" {
+					if test.mixed && len(since) > len("0.9") { // n3 runs 0.9
 						return model.Errorf(model.CodeFailedPrecondition, "n3 must be upgraded")
 					}
 					return nil

@@ -109,11 +109,8 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 	case len(deployments) > 0 && !given:
 		rq.Warn(fmt.Sprintf("deployments: %d embedded in the package, but not created; use ?apply_deployments=true to create them", len(deployments)))
 	}
-	if err := plans.CheckGroups(rq, written); err != nil {
+	if err := checkDeploymentsOf(rq, written); err != nil {
 		return err
-	}
-	for _, lost := range plans.LostChecks(rq, written) {
-		rq.Warn(lost.Path + ": " + strings.ReplaceAll(lost.Message, `"`, "'")) // a header can't contain double quotes
 	}
 	if dryRun {
 		return dryRunPackage(rq, cmd, commands, pre)
@@ -127,6 +124,32 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 	}
 	rq.SetETag(res.ResourceVersion)
 	return rq.AnswerJSON(web.CreatedOr200(res.Outcome), rq.WithWarnings(appendPackageAnswer(newAnswer(), pkg.Name, web.OutcomeWord(res.Outcome), nil)))
+}
+
+// checkDeploymentsOf judges the groups and rollout checks that the one package of a set affects. A package without
+// deployments has neither, and costs one short view.
+func checkDeploymentsOf(rq web.Request, written manifest.Set) error {
+	if len(written.Deployments) == 0 && !mayBeDeployed(rq, written.Packages[0].Name) {
+		return nil
+	}
+	if err := plans.CheckGroups(rq, written); err != nil {
+		return err
+	}
+	for _, lost := range plans.LostChecks(rq, written) {
+		rq.Warn(lost.Path + ": " + strings.ReplaceAll(lost.Message, `"`, "'")) // a header can't contain double quotes
+	}
+	return nil
+}
+
+// mayBeDeployed reports false if the state of this node has no deployment of a package.
+func mayBeDeployed(rq web.Request, pkg string) (found bool) {
+	_, err := rq.Look(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
+		return storage.ByPackage.Scan(r, pkg, "", func(string) (bool, error) {
+			found = true
+			return false, nil
+		})
+	})
+	return found || err != nil
 }
 
 // embeddedDeployments builds the commands for a package's embedded deployments, before anything is

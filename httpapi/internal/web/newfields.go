@@ -2,6 +2,7 @@ package web
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -22,6 +23,11 @@ type newField struct {
 }
 
 var newFields = newFieldsOf(reflect.TypeFor[model.Package](), nil)
+
+// newestFields is the last release that has added a field. A longer name is a later release: 0.10 follows 0.9.
+var newestFields = slices.MaxFunc(newFields, func(a, b newField) int {
+	return cmp.Or(cmp.Compare(len(a.since), len(b.since)), cmp.Compare(a.since, b.since))
+}).since
 
 // newFieldsOf appends the new fields of a type and its nested types, each name once.
 func newFieldsOf(t reflect.Type, found []newField) []newField {
@@ -89,10 +95,13 @@ func (n *Node) CheckNewFields(cmd storage.Command) error {
 			}
 		}
 	}
+	if document == nil || n.KnowFields == nil || n.KnowFields(newestFields) == nil { // a release knows the fields of all earlier ones
+		return nil
+	}
 	for _, f := range newFields {
 		// Search without the leading quote first: quotes are frequent, so that is faster, and
 		// usually no second search is needed.
-		if n.KnowFields == nil || !bytes.Contains(document, f.mark[1:]) || !bytes.Contains(document, f.mark) {
+		if !bytes.Contains(document, f.mark[1:]) || !bytes.Contains(document, f.mark) {
 			continue
 		}
 		if err := n.KnowFields(f.since); err != nil {

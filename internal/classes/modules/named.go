@@ -100,6 +100,9 @@ func IDAt(base, url string) (id string, ok bool) {
 
 // URLsIn returns the module URLs in a JSON document that end in an id.
 func URLsIn(document []byte) (urls []string) {
+	if !bytes.Contains(document, []byte("wasm_module_url")) { // every node searches every write, and the regular expression is slow
+		return nil
+	}
 	for _, match := range urlMember.FindAllSubmatch(document, -1) {
 		var url string
 		if json.Unmarshal(match[1], &url) != nil {
