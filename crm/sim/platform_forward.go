@@ -3,20 +3,17 @@ package sim
 import (
 	"context"
 	"errors"
-	"io"
 	"net"
 	"net/http"
 	"strconv"
 	"strings"
 	"sync"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protowire"
 	"k8s.io/streaming/pkg/httpstream"
-	"k8s.io/streaming/pkg/httpstream/spdy"
 
 	"github.com/oprc/oprc-pm/crm/sim/platform"
 	"github.com/oprc/oprc-pm/crm/tunnel"
@@ -69,35 +66,24 @@ func serveForward(w http.ResponseWriter, r *http.Request) {
 	if _, err := httpstream.Handshake(r, w, []string{forwardProtocol}); err != nil {
 		return // it has already sent a response
 	}
-	ports := make(chan httpstream.Stream, 1)
-	conn := spdy.NewResponseUpgrader().UpgradeResponse(w, r, func(stream httpstream.Stream, _ <-chan struct{}) error {
-		if stream.Headers().Get("streamType") == "data" {
-			ports <- stream
-		}
-		return nil
-	})
+	conn := acceptForward(w, r)
 	if conn == nil {
-		return // it has already sent a response
+		return
 	}
 	defer conn.Close()
-	select {
-	case stream := <-ports:
-		if pod == platform.GatewayPod {
-			s.serveGateway(r.Context(), stream)
-			return
-		}
-		if stream.Headers().Get("port") == strconv.Itoa(tunnel.GuardPort) {
-			s.serveGuard(lifeOf(r), grid, &streamConn{Stream: stream, end: func() { _ = conn.Close() }})
-			return
-		}
-		s.serveGrid(r.Context(), forward{pod, grid, x.shown}, stream)
-	case <-conn.CloseChan():
+	switch {
+	case pod == platform.GatewayPod:
+		s.serveGateway(r.Context(), conn)
+	case conn.port == strconv.Itoa(tunnel.GuardPort):
+		s.serveGuard(lifeOf(r), grid, conn)
+	default:
+		s.serveGrid(r.Context(), forward{pod, grid, x.shown}, conn)
 	}
 }
 
-// serveGrid responds like a data grid until the stream closes, the data grid ends or ctx is done.
-func (s *Sim) serveGrid(ctx context.Context, f forward, stream httpstream.Stream) {
-	listener := newOneConn(stream)
+// serveGrid responds like a data grid until the connection closes, the data grid ends or ctx is done.
+func (s *Sim) serveGrid(ctx context.Context, f forward, conn net.Conn) {
+	listener := tunnel.ListenOn(conn)
 	server := grpc.NewServer(grpc.ForceServerCodec(bytesCodec{}), grpc.MaxRecvMsgSize(maxRead), grpc.UnknownServiceHandler(func(_ any, call grpc.ServerStream) error {
 		var request []byte
 		if err := call.RecvMsg(&request); err != nil {
@@ -117,7 +103,7 @@ func (s *Sim) serveGrid(ctx context.Context, f forward, stream httpstream.Stream
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.Serve(listener) }) // it returns when the listener closes
 	select {
-	case <-listener.over:
+	case <-listener.Closed:
 	case <-f.grid.Ended:
 	case <-ctx.Done(): // an HTTP server that stops does not close a connection that was upgraded
 	}
@@ -149,54 +135,3 @@ func (s *Sim) answerGrid(ctx context.Context, f forward, method string, request 
 	}
 	return nil, status.Error(codes.Unimplemented, "the simulated data grid does not do this")
 }
-
-// oneConn is a listener with a single connection, a stream. It closes when the stream does.
-type oneConn struct {
-	conns chan net.Conn
-	over  chan struct{}
-	end   func()
-}
-
-func newOneConn(stream httpstream.Stream) *oneConn {
-	ctx, end := context.WithCancel(context.Background())
-	l := &oneConn{conns: make(chan net.Conn, 1), over: make(chan struct{}), end: end}
-	context.AfterFunc(ctx, func() { close(l.over) })
-	l.conns <- &streamConn{Stream: stream, end: end}
-	return l
-}
-
-// Accept implements net.Listener.
-func (l *oneConn) Accept() (net.Conn, error) {
-	select {
-	case conn := <-l.conns:
-		return conn, nil
-	case <-l.over:
-		return nil, io.EOF
-	}
-}
-
-// Close implements net.Listener.
-func (l *oneConn) Close() error { l.end(); return nil }
-
-// Addr implements net.Listener.
-func (l *oneConn) Addr() net.Addr { return streamAddr{} }
-
-// streamConn adapts a stream to net.Conn.
-type streamConn struct {
-	httpstream.Stream
-	end func()
-}
-
-// Close implements net.Conn.
-func (c *streamConn) Close() error { c.end(); return c.Stream.Reset() }
-
-type streamAddr struct{}
-
-func (streamAddr) Network() string { return "portforward" }
-func (streamAddr) String() string  { return "grid" }
-
-func (c *streamConn) LocalAddr() net.Addr              { return streamAddr{} }
-func (c *streamConn) RemoteAddr() net.Addr             { return streamAddr{} }
-func (c *streamConn) SetDeadline(time.Time) error      { return nil }
-func (c *streamConn) SetReadDeadline(time.Time) error  { return nil }
-func (c *streamConn) SetWriteDeadline(time.Time) error { return nil }

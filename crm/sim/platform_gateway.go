@@ -9,10 +9,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strconv"
-
-	"k8s.io/streaming/pkg/httpstream"
 
 	"github.com/oprc/oprc-pm/crm/sim/platform"
 	"github.com/oprc/oprc-pm/model"
@@ -142,8 +141,8 @@ func gatewayDelete(w http.ResponseWriter, r *http.Request, shard platform.Shard)
 }
 
 // serveGateway responds like the gateway until the stream closes or ctx is done.
-func (s *Sim) serveGateway(ctx context.Context, stream httpstream.Stream) {
-	defer context.AfterFunc(ctx, func() { _ = stream.Reset() })()
+func (s *Sim) serveGateway(ctx context.Context, stream net.Conn) {
+	defer context.AfterFunc(ctx, func() { _ = stream.Close() })()
 	routes := http.NewServeMux()
 	addGateway(routes)
 	for requests := bufio.NewReader(stream); ; {

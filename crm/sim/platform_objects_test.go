@@ -58,7 +58,14 @@ func (g gridClient) forward() gridClient {
 		g.t.Fatal(err)
 	}
 	once := make(chan net.Conn, 1)
-	once <- &streamConn{Stream: stream, end: func() {}}
+	near, far := net.Pipe()
+	g.t.Cleanup(func() { near.Close() })
+	go func() { _, _ = io.Copy(stream, far) }()
+	go func() {
+		_, _ = io.Copy(far, stream)
+		far.Close()
+	}()
+	once <- near
 	close(once)
 	g.conn, err = grpc.NewClient("passthrough:///grid", grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.ForceCodec(bytesCodec{}), grpc.MaxCallRecvMsgSize(maxRead)),

@@ -51,10 +51,10 @@ func Serve(ctx context.Context, conn net.Conn, handler http.Handler) {
 	handler, join := Joinable(handler)
 	// The requests end only after the connection, so that the peer never takes a canceled one for an answer.
 	requests, cancel := context.WithCancel(context.Background())
-	watched := Watch(conn)
-	defer context.AfterFunc(ctx, func() { _ = watched.Close() })()
+	listener := ListenOn(conn)
+	defer context.AfterFunc(ctx, func() { _ = listener.Close() })()
 	// Pings begin only with HTTP/2, so a peer that never sends a request needs a limit of its own.
-	silent := time.AfterFunc(pingAfter+pingTimeout, func() { _ = watched.Close() })
+	silent := time.AfterFunc(pingAfter+pingTimeout, func() { _ = listener.Close() })
 	defer silent.Stop()
 	server := &http.Server{MaxHeaderBytes: maxHeaderBytes, ErrorLog: log.New(io.Discard, "", 0)}
 	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -64,7 +64,7 @@ func Serve(ctx context.Context, conn net.Conn, handler http.Handler) {
 	server.BaseContext = func(net.Listener) context.Context { return requests }
 	server.Protocols, server.HTTP2 = settings()
 	server.Protocols.SetHTTP1(true)
-	_ = server.Serve(&oneConn{Watched: watched}) // its error only says that the connection has ended
+	_ = server.Serve(listener) // its error only says that the connection has ended
 	cancel()
 	join()
 }
@@ -125,15 +125,20 @@ func (w *Watched) Close() (err error) {
 	return err
 }
 
-// oneConn is a listener that ends with its only connection.
-type oneConn struct {
+// OneConn is a listener that ends with its only connection.
+type OneConn struct {
 	*Watched
 	accepted bool
 }
 
-func (l *oneConn) Addr() net.Addr { return l.LocalAddr() }
+// ListenOn returns a listener for a connection.
+func ListenOn(conn net.Conn) *OneConn { return &OneConn{Watched: Watch(conn)} }
 
-func (l *oneConn) Accept() (net.Conn, error) {
+// Addr implements net.Listener.
+func (l *OneConn) Addr() net.Addr { return l.LocalAddr() }
+
+// Accept implements net.Listener.
+func (l *OneConn) Accept() (net.Conn, error) {
 	if l.accepted {
 		<-l.Closed
 		return nil, net.ErrClosed

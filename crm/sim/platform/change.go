@@ -3,7 +3,7 @@ package platform
 import "reflect"
 
 // change edits the body of a resource. edit works on copies, read rejects invalid results, and then
-// is called if anything changed.
+// is called if anything changed. So resources may share parts of their bodies, as a pod and its Deployment do.
 func (c *Cluster) change(r *resource, edit func(body tree, o owners) error, read func(body tree) error, then func()) error {
 	body := clone(r.body).(tree)
 	managers := make(owners, len(r.owners))
@@ -13,7 +13,14 @@ func (c *Cluster) change(r *resource, edit func(body tree, o owners) error, read
 	if err := edit(body, managers); err != nil {
 		return err
 	}
-	if reflect.DeepEqual(body, r.body) {
+	isSame := reuse(body, r.body)
+	if isSame {
+		body = r.body
+	}
+	for _, fields := range managers {
+		reuse(fields, body)
+	}
+	if isSame {
 		r.owners = managers
 		return nil
 	}

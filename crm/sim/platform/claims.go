@@ -125,6 +125,7 @@ func (c *Cluster) schedule(p *pod) string {
 	case !v.bound() && (c.volumes() == NeverBinds || text(v.body, "spec", "storageClassName") != storageClass):
 		return "pod has unbound immediate PersistentVolumeClaims"
 	}
+	v.body = clone(v.body).(tree) // it may share parts, see change
 	setDefault(v.body, "pvc-"+v.uid, "spec", "volumeName")
 	c.touch(&v.resource)
 	p.claim = v

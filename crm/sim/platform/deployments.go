@@ -77,10 +77,11 @@ func (c *Cluster) applyDeployment(name string, config tree, manager string, forc
 		}
 		d = &deployment{sets: map[string]*replicaSet{}, pods: map[string]*pod{}}
 		d.resource = c.platform.newResource(deployments, name, body)
-		d.owners[manager] = clone(config).(tree)
 		if err := d.read(body); err != nil {
 			return err
 		}
+		reuse(body, config)
+		d.owners[manager] = config
 		d.class = text(d.labels(), ownerLabel)
 		c.deployments[name] = d
 		c.touch(&d.resource)
@@ -223,7 +224,7 @@ func (c *Cluster) currentSet(d *deployment) *replicaSet {
 	d.revision++
 	body := tree{"metadata": tree{"labels": at(template, "metadata", "labels")}, "spec": tree{"template": template}}
 	set := &replicaSet{hash: hash, owner: d, revision: d.revision, spec: d.spec.Template.Spec}
-	set.resource = c.platform.newResource(replicaSets, d.name+"-"+hash, clone(body).(tree))
+	set.resource = c.platform.newResource(replicaSets, d.name+"-"+hash, body)
 	d.sets[hash] = set
 	d.forgetSets()
 	return set

@@ -3,6 +3,7 @@ package platform
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 )
@@ -123,7 +124,8 @@ func (c *Cluster) startPod(set *replicaSet) {
 		return
 	}
 	name := fmt.Sprintf("%s-%s", set.name, shortHash(platform.number)[:5])
-	body := clone(at(set.body, "spec", "template")).(tree)
+	body := maps.Clone(at(set.body, "spec", "template").(tree))
+	body["metadata"] = clone(body["metadata"]) // a pod shares only its spec with the template
 	p := &pod{set: set, image: set.spec.Containers[0].Image, waiting: "ContainerCreating"}
 	p.resource = platform.newResource(pods, name, body)
 	p.number, p.generation = platform.number, 0

@@ -77,7 +77,7 @@ func (c *Cluster) create(name string, unit model.DeploymentUnit) error {
 	}
 	body := tree{"metadata": tree{"labels": labels, "finalizers": []any{"oaas.io/finalizer"}}, "spec": mustTree(spec)}
 	r := &classRuntime{resource: c.platform.newResource(classRuntimes, name, body), unit: unit}
-	r.owners["unknown"] = clone(body).(tree) // the create call names no manager
+	r.owners["unknown"] = body // the create call names no manager
 	if err := decode(body["spec"], &r.spec); err != nil {
 		return invalid("ClassRuntime.oaas.io %q is invalid: %v", name, err)
 	}

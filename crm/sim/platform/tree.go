@@ -132,6 +132,27 @@ func clone(value any) any {
 	return value
 }
 
+// reuse replaces each part of a new tree that equals the same part of a stored one, so that both take its memory only
+// once. It reports whether the two trees are equal.
+func reuse(fresh, stored tree) (isEqual bool) {
+	isEqual = len(fresh) == len(stored)
+	for name, value := range fresh {
+		kept, has := stored[name]
+		below, isTree := value.(tree)
+		keptBelow, keptIsTree := kept.(tree)
+		if isTree && keptIsTree {
+			has = reuse(below, keptBelow)
+		} else {
+			has = has && reflect.DeepEqual(value, kept)
+		}
+		if has {
+			fresh[name] = kept
+		}
+		isEqual = isEqual && has
+	}
+	return isEqual
+}
+
 // mergePatch applies an RFC 7386 merge patch: null removes a field, and lists are replaced.
 func mergePatch(target, patch tree) { merge(target, patch, false) }
 

@@ -221,6 +221,7 @@ var libraries = []library{
 	{module: "k8s.io/api", inTests: true},
 	{module: "github.com/gorilla/websocket", rooms: []string{"crm/kube", "crm/tunnel"}},
 	{module: "k8s.io/streaming", rooms: []string{"crm/kube", "crm/sim"}},
+	{module: "github.com/moby/spdystream", rooms: []string{"crm/sim"}},
 	{module: "github.com/hanwen/go-fuse/v2", rooms: []string{"internal/dev/faults/disk"}},
 	{module: "go.etcd.io/gofail", rooms: []string{"internal/dev/faults/instrument"}},
 	{module: "golang.org/x/sys", rooms: []string{"crm/guard", "internal/dev/faults/fabric", "internal/dev/faults/disk"}},
