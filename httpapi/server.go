@@ -88,6 +88,7 @@ func New(cfg Config, deps Deps) *Server {
 		DisablePreParseMultipartForm: true,
 		SecureErrorLogMessage:        true,
 		CloseOnShutdown:              true,
+		KeepHijackedConns:            true, // see web.Hijack
 		TCPKeepalive:                 true,
 		ConnState:                    s.noteConn,
 	}

@@ -65,8 +65,7 @@ func (s *Server) withUploads(handle fasthttp.RequestHandler) fasthttp.RequestHan
 			return
 		}
 		s.uploading.Store(ctx.Conn(), nil)
-		ctx.HijackSetNoResponse(true)
-		ctx.Hijack(func(conn net.Conn) {
+		web.Hijack(ctx, func(conn net.Conn) {
 			defer s.noteConn(ctx.Conn(), fasthttp.StateClosed)
 			u := web.NewUpload(conn, size, waits, &s.node.Config)
 			ctx.SetUserValue(web.UploadKey{}, u)

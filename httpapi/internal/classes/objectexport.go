@@ -113,8 +113,7 @@ func startExport(rq web.Request, turn *grids.LargeTurn, gone context.CancelCause
 	}
 	b := &exportBody{conn: rq.Ctx.Conn(), patience: rq.Node.Config.WriteTimeout, turn: turn}
 	b.out = bufio.NewWriterSize(b.conn, watch.FlushBytes)
-	rq.Ctx.HijackSetNoResponse(true)
-	rq.Ctx.Hijack(func(net.Conn) {}) // the library only has to close the connection
+	web.Hijack(rq.Ctx, func(net.Conn) {}) // the handler writes the answer
 	conns.LimitSendBuffer(b.conn)
 
 	keepPrivate(rq, model.ContentTypeObjects)

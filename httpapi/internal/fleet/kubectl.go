@@ -55,8 +55,7 @@ func Kubernetes(rq web.Request, cluster string) error {
 	node, standing := rq.Node, rq.Standing()
 	stream := kubectlStream{conn: rq.Ctx.Conn(), answer: answer, request: request, end: cancel}
 	rq.Ctx.SetStatusCode(answer.StatusCode)
-	rq.Ctx.HijackSetNoResponse(true)
-	rq.Ctx.Hijack(func(buffered net.Conn) {
+	web.Hijack(rq.Ctx, func(buffered net.Conn) {
 		unanswered.Stop()
 		stream.serve(ctx, buffered, func() bool { return standing.Check(ctx) == nil }, func() bool { return node.Sites.StillConsents(ctx, cluster) })
 	})

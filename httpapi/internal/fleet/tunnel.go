@@ -55,12 +55,18 @@ func OpenTunnel(rq web.Request) error {
 
 // takeOver lets serve answer the request. The connection then no longer counts toward the server's limits.
 func takeOver(rq web.Request, serve func(net.Conn)) error {
-	conn := rq.Ctx.Conn() // fasthttp's wrapper can't be closed, and has buffered nothing: the client awaits the answer
+	conn := rq.Ctx.Conn() // fasthttp's wrapper has buffered nothing: the client awaits the answer
 	if c := conns.Of(conn); c != nil {
 		c.Crowding = conns.Uncrowded
 	}
 	rq.Ctx.SetStatusCode(fasthttp.StatusSwitchingProtocols)
 	rq.Ctx.HijackSetNoResponse(true)
-	rq.Ctx.Hijack(func(net.Conn) { serve(conn) })
+	rq.Ctx.Hijack(func(net.Conn) {
+		// fasthttp holds the request and its buffers until this function returns. The hub ends the connection when it stops.
+		go func() {
+			defer conn.Close()
+			serve(conn)
+		}()
+	})
 	return nil
 }

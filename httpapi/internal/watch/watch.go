@@ -48,8 +48,7 @@ func (hub *Hub) Watch(rq web.Request) error {
 	rq.SetIndex(opts.Since)
 	h.SetContentLength(web.IdentityLength)
 	stream.header = bytes.Clone(h.Header())
-	rq.Ctx.HijackSetNoResponse(true)
-	rq.Ctx.Hijack(stream.serve)
+	web.Hijack(rq.Ctx, stream.serve)
 	return nil
 }
 

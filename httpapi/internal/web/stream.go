@@ -5,6 +5,8 @@ import (
 	"net"
 	"time"
 
+	"github.com/valyala/fasthttp"
+
 	"github.com/oprc/oprc-pm/httpapi/conns"
 )
 
@@ -35,10 +37,18 @@ func (rq Request) AnswerStream(body io.ReadCloser) error {
 		rq.Node.Logger.Debug("answer broken off", "err", err)
 		conns.ResetOnClose(conn)
 	}
-	// Everything is written, so the library only has to close the connection.
-	rq.Ctx.HijackSetNoResponse(true)
-	rq.Ctx.Hijack(func(net.Conn) {})
+	Hijack(rq.Ctx, func(net.Conn) {}) // everything is written
 	return nil
+}
+
+// Hijack lets serve answer the request after the handler has returned, and then closes the connection. The library does
+// not close it, because the tunnel of an agent outlives its request.
+func Hijack(ctx *fasthttp.RequestCtx, serve func(buffered net.Conn)) {
+	ctx.HijackSetNoResponse(true)
+	ctx.Hijack(func(buffered net.Conn) {
+		defer buffered.Close()
+		serve(buffered)
+	})
 }
 
 // FlushOld makes the library send the response to an HTTP/1.0 request immediately, even if another
