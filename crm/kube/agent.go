@@ -113,12 +113,22 @@ func (n *Namespace) Proxy(ctx context.Context) (http.Handler, error) {
 		transport = boundPlugin(config.ExecProvider.Command, transport)
 	}
 	context.AfterFunc(ctx, func() { utilnet.CloseIdleConnectionsFor(transport) })
-	return &httputil.ReverseProxy{Transport: transport, ModifyResponse: readingExecAhead(), ErrorLog: log.New(io.Discard, "", 0), Rewrite: func(r *httputil.ProxyRequest) {
+	rewrite := func(r *httputil.ProxyRequest) {
 		r.SetURL(server)
 		for name := range r.Out.Header {
 			if name == "Authorization" || strings.HasPrefix(name, "Impersonate-") {
 				r.Out.Header.Del(name)
 			}
 		}
-	}}, nil
+	}
+	return &httputil.ReverseProxy{
+		Transport: transport, Rewrite: rewrite, ModifyResponse: readingExecAhead(), BufferPool: proxyBuffers{}, ErrorLog: log.New(io.Discard, "", 0),
+	}, nil
 }
+
+// proxyBuffers gives the proxy a small buffer for each answer. Its own has 32 KiB, which few answers fill, and which a
+// watch holds for minutes.
+type proxyBuffers struct{}
+
+func (proxyBuffers) Get() []byte { return make([]byte, 8<<10) }
+func (proxyBuffers) Put([]byte)  {}
