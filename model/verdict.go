@@ -3,6 +3,7 @@ package model
 import (
 	"cmp"
 	"slices"
+	"sync"
 )
 
 // UnitVerdict says whether a unit works, by the last report of its cluster. All views show it.
@@ -185,16 +186,28 @@ func causeOf(reason string) cause {
 	return cause{level: VerdictFailing}
 }
 
+// judged holds copies of units. The causes take a pointer, which would move each judged unit to the heap, and the leader
+// judges all units of a deployment whenever one changes.
+var judged = sync.Pool{New: func() any { return new(UnitStatus) }}
+
 // Verdict judges the unit.
 func (u UnitStatus) Verdict() UnitVerdict {
+	held := judged.Get().(*UnitStatus)
+	defer judged.Put(held)
+	*held = u
 	if u.Phase == UnitDeleting && u.Successor == "" { // only its deletion still matters
-		u = UnitStatus{Phase: u.Phase, Message: u.Message, LastError: u.LastError}
+		*held = UnitStatus{Phase: u.Phase, Message: u.Message, LastError: u.LastError}
 	}
-	for _, c := range causes {
-		if message := c.find(&u); message != "" {
+	return verdictOf(held)
+}
+
+func verdictOf(u *UnitStatus) UnitVerdict {
+	for i := range causes {
+		c := &causes[i]
+		if message := c.find(u); message != "" {
 			v := UnitVerdict{Level: c.level, Reason: cmp.Or(c.reason, u.Reason, string(RolloutNotRunning)), Message: message}
 			if c.next != nil {
-				v.Next = c.next(&u)
+				v.Next = c.next(u)
 			}
 			return v
 		}
