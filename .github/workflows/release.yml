@@ -28,6 +28,7 @@ jobs:
           check-latest: true
           cache: false
       - run: make release
-      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes-file deploy/release-notes.md bin/release/*
+      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --prerelease="$IS_CANDIDATE" --notes-file bin/release/release-notes.md bin/release/*
         env:
+          IS_CANDIDATE: ${{ contains(github.ref_name, '-') }}
           GH_TOKEN: ${{ github.token }}

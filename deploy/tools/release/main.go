@@ -66,6 +66,9 @@ func (r release) make(binaries []string) error {
 	if err := errors.Join(os.RemoveAll(r.out), os.MkdirAll(r.out, 0o755)); err != nil {
 		return err
 	}
+	if err := r.writeNotes(); err != nil {
+		return fmt.Errorf("copy the release notes: %w", err)
+	}
 	for _, binary := range binaries {
 		if err := r.program(binary); err != nil {
 			return fmt.Errorf("%s: %w", binary, err)
@@ -73,9 +76,6 @@ func (r release) make(binaries []string) error {
 	}
 	if err := errors.Join(r.chart("oprc-pm", "deploy/chart"), r.chart("oprc-pm-crds", "deploy/crds")); err != nil {
 		return fmt.Errorf("pack the charts: %w", err)
-	}
-	if err := r.copy(filepath.Join(r.top, notes), filepath.Base(notes)); err != nil {
-		return fmt.Errorf("copy the release notes: %w", err)
 	}
 	return r.copy(filepath.Join(r.image, "oprc-pm.tar"), "oprc-pm_"+string(r.version)+"_image.tar")
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/goreleaser/nfpm/v2"
 	_ "github.com/goreleaser/nfpm/v2/deb" // the formats that pack knows
@@ -40,14 +41,14 @@ func (r release) info(format, binary, arch string) *nfpm.Info {
 		{Source: filepath.Join(r.top, "docs/machines.md"), Destination: "/usr/share/doc/oprc-pm/machines.md", FileInfo: plain(0o644)},
 		{Source: filepath.Join(r.top, "docs/troubleshooting.md"), Destination: "/usr/share/doc/oprc-pm/troubleshooting.md", FileInfo: plain(0o644)},
 		{Source: filepath.Join(r.top, "docs/recovery.md"), Destination: "/usr/share/doc/oprc-pm/recovery.md", FileInfo: plain(0o644)},
-		{Source: filepath.Join(r.top, notes), Destination: "/usr/share/doc/oprc-pm/release-notes.md", FileInfo: plain(0o644)},
+		{Source: r.notesFile(), Destination: "/usr/share/doc/oprc-pm/release-notes.md", FileInfo: plain(0o644)},
 		{Source: filepath.Join(r.top, "LICENSE"), Destination: "/usr/share/doc/oprc-pm/copyright", FileInfo: plain(0o644)},
 	}
 	info := &nfpm.Info{
 		Name: "oprc-pm", Arch: arch, Platform: "linux", Version: r.version.ofPackage(), VersionSchema: "none", Release: "1",
 		Section: "admin", Priority: "optional", Maintainer: "the authors of oprc-pm <oprc-pm@users.noreply.github.com>",
 		Description: "Package Manager of an Object-as-a-Service platform\nThe control plane that holds packages and deployments, and drives the clusters.",
-		Homepage:    "https://github.com/oprc/oprc-pm", License: "Apache-2.0", MTime: r.time,
+		Homepage:    repository, License: "Apache-2.0", MTime: r.time,
 		Overridables: nfpm.Overridables{
 			Contents: contents,
 			Scripts: nfpm.Scripts{
@@ -75,7 +76,8 @@ func (r release) pack(format, binary, arch string) error {
 	if err := nfpm.PrepareForPackager(info, format); err != nil {
 		return err
 	}
-	out, err := os.Create(filepath.Join(r.out, packager.ConventionalFileName(info)))
+	// GitHub would rename a file with a tilde, and its checksum would then name an absent file.
+	out, err := os.Create(filepath.Join(r.out, strings.ReplaceAll(packager.ConventionalFileName(info), "~", "-")))
 	if err != nil {
 		return err
 	}

@@ -171,6 +171,38 @@ func TestRelease(t *testing.T) {
 	}
 }
 
+// GitHub renames a file with any other character, and shows the notes outside the repository.
+func TestACandidateFitsGitHub(t *testing.T) {
+	t.Parallel()
+	image, out := t.TempDir(), filepath.Join(t.TempDir(), "release")
+	layer(t, image, "arm64")
+	if err := os.WriteFile(filepath.Join(image, "oprc-pm.tar"), []byte("image"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := run([]string{"-top", top, "-out", out, "-image", image, "-version", "1.0.0-rc.1", "-time", "1700000000", program(t, "linux", "arm64")}, io.Discard); err != nil {
+		t.Fatal(err)
+	}
+	sums, err := os.ReadFile(filepath.Join(out, sumsName))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !regexp.MustCompile(`^([0-9a-f]{64}  [\w.-]+\n)+$`).Match(sums) || !bytes.Contains(sums, []byte("oprc-pm_1.0.0-rc.1-1_arm64.deb")) {
+		t.Errorf("got the files\n%s", sums)
+	}
+	text, err := os.ReadFile(filepath.Join(out, "release-notes.md"))
+	links := regexp.MustCompile(`\]\(([^)#]*)`).FindAllSubmatch(text, -1)
+	if err != nil || len(links) == 0 {
+		t.Fatalf("got %d links, and %v", len(links), err)
+	}
+	for _, link := range links {
+		file, isOurs := strings.CutPrefix(string(link[1]), repository+"/blob/v1.0.0-rc.1/")
+		_, err := os.Stat(filepath.Join(top, file))
+		if isOurs && err != nil || !bytes.HasPrefix(link[1], []byte("https://")) {
+			t.Errorf("the link to %q is dead", link[1])
+		}
+	}
+}
+
 // checkArchive unpacks an archive as a user would, and follows the README's links. The files that
 // its commands name must exist too.
 func checkArchive(t *testing.T, archive string) {
