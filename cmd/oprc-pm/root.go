@@ -1,10 +1,10 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -38,20 +38,46 @@ func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 	return cli.Run(ctx, rootCommand, args, in, out, errOut, environ)
 }
 
-// helpGroups gives the section of the help for each command that is not under "Use".
-var helpGroups = map[string]string{
-	"server": "node", "dev": "node", "agent": "node", "gitops": "node", "crm-sim": "node", "check": "node",
-	"tls": "other", "takeover": "other", "audit": "other", "debug": "other", "bench": "other", "version": "other", "completion": "other",
+const rootExample = `  # Start a node with simulated shops, and see what runs.
+  oprc-pm dev --as platform --example
+  oprc-pm get deployments
+  # Release a new image to all shops, in waves.
+  oprc-pm apply -f till.yml --image till:2 --wait
+  # Send a price list to all shops.
+  oprc-pm objects publish till prices -f prices.csv --id 'p-{sku}' --wait
+  # Bring back the sales of a shop whose disk has died.
+  oprc-pm objects restore till --cluster shop-3 --from-backup lost`
+
+// helpGroups are the sections of the help, each with the names of its commands. All others are under otherTitle.
+var helpGroups = []struct{ title, commands string }{
+	{"Release classes:", "apply create delete diff explain plan rehearse rollout"},
+	{"Work with prices, sales and other objects:", "invoke objects"},
+	{"See what runs:", "describe get logs tree"},
+	{"Connect and maintain sites:", "clusters cordon drain label uncordon"},
+	{"Sign in, and give others access:", "access context login logout project token"},
+	{"Operate the control plane:", "audit check cluster debug export import takeover tls webhook"},
+	{"Run:", "agent crm-sim dev gitops server"},
+}
+
+const otherTitle = "Other:"
+
+// helpGroupOf returns the title of a command's section.
+func helpGroupOf(command string) string {
+	for _, group := range helpGroups {
+		if slices.Contains(strings.Fields(group.commands), command) {
+			return group.title
+		}
+	}
+	return otherTitle
 }
 
 // rootCommand returns the tree of all commands.
 func rootCommand(env *cli.Env) *cobra.Command {
 	root := cli.Group(&cobra.Command{
-		Use:   "oprc-pm",
-		Short: "Package Manager of an Object-as-a-Service platform",
-		Long:  rootLong,
-		Example: `  oprc-pm dev --as platform --example
-  oprc-pm get deployments`,
+		Use:     "oprc-pm",
+		Short:   "Package Manager of an Object-as-a-Service platform",
+		Long:    rootLong,
+		Example: rootExample,
 		Version: cli.Version(),
 	})
 	root.SilenceErrors, root.SilenceUsage = true, true
@@ -66,8 +92,11 @@ func rootCommand(env *cli.Env) *cobra.Command {
 		}
 		return cli.Usagef("%s (see %s --help)", cli.FlagText(err), cmd.CommandPath())
 	})
-	root.AddGroup(&cobra.Group{ID: "node", Title: "Run:"}, &cobra.Group{ID: "client", Title: "Use:"}, &cobra.Group{ID: "other", Title: "Other:"})
-	root.SetHelpCommandGroupID("other")
+	for _, group := range helpGroups {
+		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title})
+	}
+	root.AddGroup(&cobra.Group{ID: otherTitle, Title: otherTitle})
+	root.SetHelpCommandGroupID(otherTitle)
 	for _, cmd := range slices.Concat(
 		show.Commands(env),
 		tree.Commands(env),
@@ -84,7 +113,7 @@ func rootCommand(env *cli.Env) *cobra.Command {
 		benchcmd.Commands(env),
 		[]*cobra.Command{env.VersionCommand()},
 	) {
-		cmd.GroupID = cmp.Or(helpGroups[cmd.Name()], "client")
+		cmd.GroupID = helpGroupOf(cmd.Name())
 		root.AddCommand(cmd)
 	}
 	show.TakePrintedNames(root)
