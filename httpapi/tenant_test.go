@@ -239,6 +239,11 @@ func tenantsWatchTheirProjectsOnly(t *testing.T, w *tenants) {
 		t.Fatal(err)
 	}
 	defer func() { _ = response.Body.Close() }()
+	vitals := &model.SiteVitals{Disk: &model.SiteDisk{Claim: foreignWord + "-d"}}
+	health := storage.RecordClusterHealth{Clusters: []storage.NamedHealth{{Name: "east", Health: model.ClusterHealth{Status: model.ClusterHealthy, Vitals: vitals}}}}
+	if _, err := w.store.Apply(t.Context(), storage.Request{Command: health}); err != nil {
+		t.Fatal(err)
+	}
 	w.do(w.developer[foreignWord], "DELETE", "/api/v1/deployments/"+foreignWord+"-d", "", 200)
 	w.do(w.developer[ownWord], "PUT", "/api/v1/packages/last", `{"name":"last"}`, 201)
 	kinds := map[string]bool{}
@@ -255,7 +260,7 @@ func tenantsWatchTheirProjectsOnly(t *testing.T, w *tenants) {
 			break
 		}
 	}
-	if lines.Err() != nil || len(kinds) != 7 {
-		t.Errorf("got changes of %v (%v), want those of seven kinds", kinds, lines.Err())
+	if lines.Err() != nil || len(kinds) != 8 {
+		t.Errorf("got changes of %v (%v), want those of eight kinds", kinds, lines.Err())
 	}
 }

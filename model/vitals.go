@@ -2,6 +2,7 @@ package model
 
 import (
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -48,6 +49,20 @@ func (h ClusterHealth) Eviction() string {
 		return ""
 	}
 	return h.Vitals.EvictionText()
+}
+
+// WithoutClaim returns the health as the users of single projects may read it. The name of a claim contains that of its
+// deployment, which may be in another project.
+func (h ClusterHealth) WithoutClaim() ClusterHealth {
+	if h.Vitals == nil || h.Vitals.Disk == nil || h.Vitals.Disk.Claim == "" {
+		return h
+	}
+	vitals, disk := *h.Vitals, *h.Vitals.Disk
+	hidden := strings.NewReplacer(" claim "+disk.Claim+" ", " a claim ", " pvc "+disk.Claim, " pvc CLAIM")
+	disk.Claim = ""
+	vitals.Disk, vitals.Attention = &disk, hidden.Replace(vitals.Attention)
+	h.Vitals, h.Trouble.Why = &vitals, hidden.Replace(h.Trouble.Why)
+	return h
 }
 
 // EvictionText explains EvictedFor to people, or returns "".

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -48,5 +49,22 @@ func TestOnlyCrossingsOfVitalsAreWritten(t *testing.T) {
 			t.Errorf("step %d: got %q, want %q", i, now.Attention, step.attention)
 		}
 		before = now
+	}
+}
+
+// Fault: The fullest disk of a site belongs to a deployment in another project.
+// Expected: Users of single projects get the advice without the claim's name, and the others keep it.
+func TestAdviceHidesItsClaim(t *testing.T) {
+	t.Parallel()
+	var found kube.Vitals
+	found.Disk = &model.SiteDisk{DiskSpace: model.DiskSpace{Used: 90, Free: 10}, Claim: "layoffs"}
+	whole := model.ClusterHealth{Status: model.ClusterHealthy, Vitals: judgeVitals(nil, found, time.Now())}
+	whole.Trouble = model.WorstTrouble("shop", whole, nil)
+	shown, err := json.Marshal(whole.WithoutClaim())
+	if err != nil || strings.Contains(string(shown), "layoffs") || strings.Count(string(shown), "the disk of a claim is 90 % full") != 2 {
+		t.Errorf("got %s, %v", shown, err)
+	}
+	if whole.Vitals.Disk.Claim != "layoffs" || !strings.Contains(whole.Vitals.Attention, "layoffs") {
+		t.Errorf("the original has changed to %+v", whole.Vitals)
 	}
 }

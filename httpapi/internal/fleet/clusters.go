@@ -61,7 +61,18 @@ func visibleClusters(rq web.Request) ([]model.ClusterInfo, error) {
 	if refresh {
 		setFailedClusters(rq, refreshAll(rq, clusters))
 	}
+	for i := range clusters {
+		clusters[i].Health = shownHealth(rq, clusters[i].Health)
+	}
 	return clusters, nil
+}
+
+// shownHealth returns the part of a cluster's health that the caller may read.
+func shownHealth(rq web.Request, health model.ClusterHealth) model.ClusterHealth {
+	if rq.Node.IsTenant(web.CallerOf(rq.Ctx)) {
+		return health.WithoutClaim()
+	}
+	return health
 }
 
 // GetCluster returns a stored cluster and its last known status.
@@ -113,6 +124,7 @@ func cluster(rq web.Request) (model.ClusterInfo, error) {
 			return info, err
 		}
 	}
+	info.Health = shownHealth(rq, info.Health)
 	return info, nil
 }
 

@@ -216,8 +216,22 @@ func (w *watchStream) add(batch *storage.Batch, i int, last bool) (err error) {
 			}
 		}
 	}
+	if e.Kind == storage.KindClusterHealth && e.Document != nil && w.node.IsTenant(w.allowed.Caller) {
+		memo = nil // the other streams get the whole document
+		if e.Document, err = withoutClaim(e.Document); err != nil {
+			return err
+		}
+	}
 	w.out.event(e, memo, last)
 	return nil
+}
+
+func withoutClaim(document []byte) ([]byte, error) {
+	health, err := model.ParseClusterHealth(document)
+	if err != nil {
+		return nil, err
+	}
+	return model.EncodeClusterHealth(health.WithoutClaim())
 }
 
 func (w *watchStream) wants(e storage.Event) bool {
