@@ -30,10 +30,10 @@ func missesSecret(message, name string) bool {
 	return strings.Contains(message, fmt.Sprintf("secret %q not found", name))
 }
 
-// withoutPreemption cuts off the part of the scheduler's message that is about other pods.
-func withoutPreemption(message string) string {
-	why, _, _ := strings.Cut(message, " preemption: ")
-	return why
+// firstSentence returns the part of the scheduler's message that is about the pod. The rest lists the remedies that it has
+// tried, such as "no new claims to deallocate, preemption: …".
+func firstSentence(message string) string {
+	return strings.TrimSpace(strings.SplitAfterN(message, ". ", 2)[0])
 }
 
 // scheduling says what the scheduler's message blames for a pod that has no machine. inUse: another pod has the

@@ -182,7 +182,8 @@ func (n *Namespace) startPull(ctx context.Context, u *unit, at *pod) error {
 	if err != nil {
 		return err
 	}
-	puller := map[string]any{"containers": []any{ourContainer("pull", u.grid().gridImage(), nil, "await", nil)}}
+	container := withResources(ourContainer("pull", u.grid().gridImage(), nil, "await", nil), u.grid().Spec.Template.Spec.gridHasResources())
+	puller := map[string]any{"containers": []any{container}}
 	for _, field := range []string{"imagePullSecrets", "serviceAccountName", "tolerations"} {
 		if value, has := spec[field]; has {
 			puller[field] = value

@@ -55,8 +55,28 @@ type guardChoice struct {
 	tunnel.GuardImage
 	level guardLevel
 	sync  model.VolumeSync
+	// hasResources gives the guard requests and limits, which a LimitRange or a ResourceQuota may demand.
+	hasResources bool
 	// cause is why the level above has failed.
 	cause string
+}
+
+func (s *podSpec) gridHasResources() bool { return len(s.grid().Resources.Requests) > 0 }
+
+func (s *podSpec) guardHasResources() bool {
+	guard := s.named(guardContainer)
+	return guard != nil && len(guard.Resources.Requests) > 0
+}
+
+// afterRefusal returns the choice to try next. The agent may not read the rules of its namespace, so each guard is tried
+// with resources too, unless the data grid has none and would be refused as well.
+func (c guardChoice) afterRefusal(grid *podSpec) guardChoice {
+	if c.level < onlyAwait && !c.hasResources && grid.gridHasResources() {
+		c.hasResources = true
+		return c
+	}
+	c.level, c.hasResources = min(c.level+1, onlyGrid), false
+	return c
 }
 
 // bestGuard returns the best choice for a volume, which may be nil. Its image is empty if the cluster can have no guard.
@@ -94,12 +114,13 @@ func (n *Namespace) addGuard(ctx context.Context, grid *deployment, v *model.Uni
 	if err != nil || choice.Image == "" {
 		return err
 	}
+	choice.hasResources = grid.Spec.Template.Spec.guardHasResources()
 	return n.applyGuard(ctx, grid, choice)
 }
 
 // applyGuard changes the template of a data grid. If a policy refuses that, it tries the lower levels.
 func (n *Namespace) applyGuard(ctx context.Context, grid *deployment, choice guardChoice) error {
-	for ; ; choice.level++ {
+	for ; ; choice = choice.afterRefusal(&grid.Spec.Template.Spec) {
 		err := n.apply(ctx, containersManager, grid, true, map[string]any{"template": choice.template(&grid.Spec.Template.Spec)})
 		if !errors.Is(err, ErrInvalid) || choice.level == onlyGrid {
 			grid.Metadata.ResourceVersion = "" // its status changes before the caller can resume it
@@ -115,7 +136,7 @@ func (c guardChoice) template(grid *podSpec) map[string]any {
 	if c.level >= onlyAwait {
 		template := map[string]any{"metadata": map[string]any{"annotations": map[string]any{droppedAnnotation: shorten(oneLine(c.cause))}}}
 		if c.level == onlyAwait && len(modules) > 0 {
-			template["spec"] = awaitingPod(c.GuardImage, modules)
+			template["spec"] = awaitingPod(c.GuardImage, modules, grid.gridHasResources())
 		}
 		return template
 	}
@@ -127,7 +148,7 @@ func (c guardChoice) template(grid *podSpec) map[string]any {
 		fields := ourContainer(name, c.Image, user, "guard", append([]string{verb, string(c.sync), model.VolumeMount}, urls...))
 		fields["volumeMounts"] = []any{map[string]any{"name": "data", "mountPath": model.VolumeMount}}
 		fields["env"] = env
-		return fields
+		return withResources(fields, c.hasResources)
 	}
 	variable := func(name, value string) any { return map[string]any{"name": name, "value": value} }
 	peers, _ := grid.grid().variable(peersVariable)
@@ -174,10 +195,13 @@ func (n *Namespace) FallBack(ctx context.Context, s *State, v *model.UnitVolume)
 	// An interrupted attempt may have changed the template already. Then that one is tried first.
 	if grid.Status.UpdatedReplicas >= grid.Status.Replicas {
 		lacksImage := s.GuardFails.Reason == model.ReasonImagePullFailed
-		choice.cause = s.GuardFails.Message
+		choice.cause, choice.hasResources = s.GuardFails.Message, template.Spec.guardHasResources()
 		switch {
 		case choice.Image == "", lacksImage && choice.Image == cmp.Or(template.image(prepareContainer), template.image(awaitContainer)):
 			choice.level = onlyGrid
+		case s.GuardFails.Reason == model.ReasonPodsRefused:
+			choice.level = template.Spec.guardLevel()
+			choice = choice.afterRefusal(&template.Spec)
 		case !lacksImage:
 			choice.level = min(template.Spec.guardLevel()+1, onlyGrid)
 		default: // the image was that of an earlier agent

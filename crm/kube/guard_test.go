@@ -30,15 +30,21 @@ func TestTheGuardFitsItsSite(t *testing.T) {
 	for name, test := range map[string]struct {
 		oldAgent, openShift bool
 		user, refuses       string
-		has, lacks          string
+		// limits are those of the data grid. A patch that lacks demands is refused.
+		limits, demands string
+		has, lacks      string
 	}{
-		"usual":                     {has: `"runAsUser":0 "containers":[{"name":"odgm"}, "prepare","always","/data","` + module + `" tcp/router:1 "shareProcessNamespace":true`, lacks: "resources Probe"},
-		"a data grid with its user": {user: `"runAsUser":7`, has: `"runAsUser":7`},
-		"OpenShift":                 {openShift: true, has: guardContainer, lacks: "runAsUser"},
-		"a webhook refuses root":    {refuses: "runAsUser", has: guardContainer + " runAsNonRoot"},
-		"a webhook refuses guards":  {refuses: guardContainer, has: awaitContainer + " " + module + " " + droppedAnnotation, lacks: "shareProcessNamespace"},
-		"a webhook refuses us":      {refuses: "pm:1", has: droppedAnnotation},
-		"an old agent":              {oldAgent: true, lacks: "template"},
+		"usual":                      {has: `"runAsUser":0 "containers":[{"name":"odgm"}, "prepare","always","/data","` + module + `" tcp/router:1 "shareProcessNamespace":true`, lacks: "resources Probe"},
+		"a data grid with its user":  {user: `"runAsUser":7`, has: `"runAsUser":7`},
+		"OpenShift":                  {openShift: true, has: guardContainer, lacks: "runAsUser"},
+		"a webhook refuses root":     {refuses: "runAsUser", has: guardContainer + " runAsNonRoot"},
+		"a webhook refuses guards":   {refuses: guardContainer, has: awaitContainer + " " + module + " " + droppedAnnotation, lacks: "shareProcessNamespace"},
+		"a webhook refuses us":       {refuses: "pm:1", has: droppedAnnotation},
+		"a data grid with limits":    {limits: `"requests":{"cpu":"10m"}`, has: guardContainer, lacks: "resources"},
+		"a webhook demands requests": {limits: `"requests":{"cpu":"10m"}`, demands: "requests", has: guardContainer + ` "runAsUser":0 256Mi`},
+		"it refuses root too":        {limits: `"requests":{"cpu":"10m"}`, demands: "requests", refuses: "runAsUser", has: guardContainer + " runAsNonRoot 256Mi"},
+		"it refuses only root":       {limits: `"requests":{"cpu":"10m"}`, refuses: "runAsUser", has: guardContainer + " runAsNonRoot", lacks: "resources"},
+		"an old agent":               {oldAgent: true, lacks: "template"},
 	} {
 		var accepted string
 		n, err := Open(Config{Namespace: "oaas", Site: &tunnel.Site{Cluster: "edge", Through: roundTripper(func(r *http.Request) (*http.Response, error) {
@@ -46,7 +52,9 @@ func TestTheGuardFitsItsSite(t *testing.T) {
 			switch {
 			case r.Method == http.MethodPatch:
 				patch, _ := io.ReadAll(r.Body)
-				if code = http.StatusBadRequest; test.refuses == "" || !strings.Contains(string(patch), test.refuses) {
+				code = http.StatusBadRequest
+				isRefused := test.refuses != "" && strings.Contains(string(patch), test.refuses)
+				if !isRefused && strings.Contains(string(patch), test.demands) {
 					code, accepted = http.StatusOK, string(patch)
 				}
 			case r.URL.Path == tunnel.GuardPath && !test.oldAgent, test.openShift:
@@ -55,7 +63,7 @@ func TestTheGuardFitsItsSite(t *testing.T) {
 			return &http.Response{StatusCode: code, Header: http.Header{"Content-Type": {"application/json"}}, Body: io.NopCloser(strings.NewReader(`{"kind":"Any","image":"pm:1"}`))}, nil
 		})}})
 		grid := decoded[deployment](t, `{"metadata":{"name":"grid"},"spec":{"template":{"spec":{"securityContext":{`+test.user+`},
-			"volumes":[{"name":"data","persistentVolumeClaim":{"claimName":"c"}}],"containers":[{"name":"odgm","env":[{"name":"OPRC_ZENOH_PEERS","value":"tcp/router:1"},
+			"volumes":[{"name":"data","persistentVolumeClaim":{"claimName":"c"}}],"containers":[{"name":"odgm","resources":{`+test.limits+`},"env":[{"name":"OPRC_ZENOH_PEERS","value":"tcp/router:1"},
 			{"name":"ODGM_COLLECTION","value":"[{\"invocations\":{\"fn_routes\":{\"a\":{\"wasm_module_url\":\"`+module+`\"}}}}]"}]}]}}}}`)
 		if err == nil {
 			err = n.addGuard(t.Context(), &grid, nil)
@@ -100,6 +108,30 @@ func TestOnlyAPresentEvictionIsReported(t *testing.T) {
 		})
 		if got := n.evictedFor(t.Context()); got != want {
 			t.Errorf("%s: got %q, want %q", scheduler, got, want)
+		}
+	}
+}
+
+// Fault: A machine lacks memory, and the scheduler names only a taint.
+// Expected: The pod's trouble is the known cause, or else a whole sentence.
+func TestAPodThatWaitsForATaintNamesTheCause(t *testing.T) {
+	t.Parallel()
+	const waiting = `{"status":{"conditions":[{"type":"PodScheduled","status":"False","reason":"Unschedulable","message":
+		"0/1 nodes are available: 1 node(s) had untolerated taint(s). no new claims to deallocate, preemption: 0/1 nodes are available: 1 Preemption is not helpful."}]}}`
+	for evicted, want := range map[string]string{
+		`{"status":{"message":"The node was low on resource: memory."}}`: "the kubelet has evicted pods, because the machine lacks memory",
+		"": "no node has room: 0/1 nodes are available: 1 node(s) had untolerated taint(s).",
+	} {
+		n := siteThatAnswers(t, func(r *http.Request) string {
+			if r.URL.Query().Get("fieldSelector") == endedPods {
+				return `{"kind":"PodList","items":[` + evicted + `]}`
+			}
+			return `{"kind":"PodList","items":[` + waiting + `]}`
+		})
+		pods := []pod{decoded[pod](t, waiting)}
+		n.noteEviction(t.Context(), pods)
+		if got := pods[0].trouble(); got != troubled(model.ReasonUnschedulable, want) {
+			t.Errorf("got %+v, want %q", got, want)
 		}
 	}
 }

@@ -105,6 +105,7 @@ func (n *Namespace) Look(ctx context.Context, id string, functions []model.Funct
 		own := podsOf(all, gridName(u.base))
 		return State{Found: true, Trouble: troubled(model.ReasonTerminating, "the unit is being deleted"), Grid: gridOf(own), gridPods: own}, nil
 	}
+	n.noteEviction(ctx, all)
 	return u.state(u.asWritten(functions), all), nil
 }
 

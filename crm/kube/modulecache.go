@@ -43,7 +43,7 @@ func (u *unit) asWritten(functions []model.FunctionDeploymentSpec) []model.Funct
 // awaitCache gives a prepared data grid an init container that waits for its cached modules. After a power cut,
 // the data grid would otherwise start before DNS or the agent, and never try again. The container has the
 // agent's image, which the site has already. A guard takes its place.
-func (n *Namespace) awaitCache(ctx context.Context, grid string, functions []model.FunctionDeploymentSpec) error {
+func (n *Namespace) awaitCache(ctx context.Context, grid string, functions []model.FunctionDeploymentSpec, hasLimits bool) error {
 	var urls []string
 	for _, f := range functions {
 		if cachedModule.MatchString(module(f)) && !slices.Contains(urls, module(f)) {
@@ -57,13 +57,26 @@ func (n *Namespace) awaitCache(ctx context.Context, grid string, functions []mod
 	if err != nil || oldestAgent(agents) == nil { // an agent outside a pod has no image
 		return err
 	}
-	pod := awaitingPod(oldestAgent(agents).agentImage(), urls)
+	pod := awaitingPod(oldestAgent(agents).agentImage(), urls, hasLimits)
 	return n.make(ctx, containersManager, grid, true, map[string]any{"metadata": map[string]any{"name": grid}, "spec": map[string]any{"template": map[string]any{"spec": pod}}})
 }
 
-// awaitingPod returns the fields of a pod's spec that make it wait for modules.
-func awaitingPod(agent tunnel.GuardImage, urls []string) map[string]any {
-	return podWithInit(agent, ourContainer(awaitContainer, agent.Image, nil, "await", urls))
+// awaitingPod returns the fields of a pod's spec that make it wait for modules. hasLimits is true if the data grid has
+// some. A namespace may then demand them of each container, and those of an init container reserve nothing more.
+func awaitingPod(agent tunnel.GuardImage, urls []string, hasLimits bool) map[string]any {
+	return podWithInit(agent, withResources(ourContainer(awaitContainer, agent.Image, nil, "await", urls), hasLimits))
+}
+
+// withResources gives one of our containers requests and limits, if they are wanted. A guard needs that much memory for
+// the index of a large shop.
+func withResources(container map[string]any, isWanted bool) map[string]any {
+	if isWanted {
+		container["resources"] = map[string]any{
+			"requests": map[string]any{"cpu": gridCPURequest, "memory": gridMemoryRequest},
+			"limits":   map[string]any{"cpu": "500m", "memory": "256Mi"},
+		}
+	}
+	return container
 }
 
 func podWithInit(agent tunnel.GuardImage, container map[string]any) map[string]any {

@@ -69,7 +69,7 @@ func (n *Namespace) prepare(ctx context.Context, runtime, class, claim string, s
 	}); err != nil {
 		return err
 	}
-	if err := n.awaitCache(ctx, gridName(base), functions); err != nil {
+	if err := n.awaitCache(ctx, gridName(base), functions, settings.HasLimits()); err != nil {
 		return err
 	}
 	if err := n.limitGrid(ctx, gridName(base), settings); err != nil {

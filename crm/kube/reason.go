@@ -97,7 +97,8 @@ func explain(d *deployment, pods []pod) Trouble {
 // trouble returns why a pod is not ready, if it cannot become ready by itself.
 func (p *pod) trouble() Trouble {
 	if scheduled := find(p.Status.Conditions, "PodScheduled"); scheduled.Status == "False" && scheduled.Reason == "Unschedulable" {
-		return troubled(model.ReasonUnschedulable, "no node has room: "+withoutPreemption(scheduled.Message))
+		eviction := model.SiteVitals{EvictedFor: cmp.Or(pressureIn(scheduled.Message), p.evictedFor)}
+		return troubled(model.ReasonUnschedulable, cmp.Or(eviction.EvictionText(), "no node has room: "+firstSentence(scheduled.Message)))
 	}
 	if p.onLostMachine() {
 		return troubled(model.ReasonMachineLost, p.machineReason())

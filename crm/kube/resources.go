@@ -196,6 +196,8 @@ type pod struct {
 		ContainerStatuses     []containerStatus `json:"containerStatuses"`
 		InitContainerStatuses []containerStatus `json:"initContainerStatuses"`
 	} `json:"status"`
+	// evictedFor is set by noteEviction.
+	evictedFor string
 }
 
 // ended reports whether a pod will never run again, as after an eviction. Kubernetes keeps such a

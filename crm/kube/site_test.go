@@ -55,7 +55,7 @@ func TestADataGridAwaitsCachedModules(t *testing.T) {
 			"spec":{"template":{"spec":{"containers":[{"image":"pm:1"}],"imagePullSecrets":[{"name":"pull"}]}}}}]}`
 	})
 	f, cached := model.FunctionDeploymentSpec{ProvisionConfig: &model.ProvisionConfig{}}, "http://agent"+tunnel.CachePath+strings.Repeat("a", 64)
-	if err := n.awaitCache(t.Context(), "grid", []model.FunctionDeploymentSpec{WithModule(f, cached), WithModule(f, "oci://other/m"), WithModule(f, cached)}); err != nil {
+	if err := n.awaitCache(t.Context(), "grid", []model.FunctionDeploymentSpec{WithModule(f, cached), WithModule(f, "oci://other/m"), WithModule(f, cached)}, false); err != nil {
 		t.Fatal(err)
 	}
 	if strings.Contains(string(patch), "resources") {

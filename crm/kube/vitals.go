@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -106,11 +107,25 @@ func (c *claim) isFolderOn(space model.DiskSpace) bool {
 	return c.class() == localPath || err == nil && (share < 0.8 || share > 1.1)
 }
 
+func waitsForTaint(p pod) bool {
+	return blamesPressure(find(p.Status.Conditions, "PodScheduled").Message)
+}
+
+// noteEviction tells the pods that wait for a taint what their machine lacks, because the scheduler does not say that.
+func (n *Namespace) noteEviction(ctx context.Context, all []pod) {
+	lack := sync.OnceValue(func() string { return n.evictedFor(ctx) })
+	for i := range all {
+		if waitsForTaint(all[i]) {
+			all[i].evictedFor = lack()
+		}
+	}
+}
+
 // evictedFor returns what a machine lacks, while that keeps evicted pods from starting again. The agent may not read
 // Nodes, and Kubernetes keeps evicted pods long after the pressure has ended. So some pod must also wait for a taint.
 func (n *Namespace) evictedFor(ctx context.Context) string {
 	pending, _ := n.pageOfPods(ctx, "", "status.phase=Pending") // then none is found
-	if !slices.ContainsFunc(pending, func(p pod) bool { return blamesPressure(find(p.Status.Conditions, "PodScheduled").Message) }) {
+	if !slices.ContainsFunc(pending, waitsForTaint) {
 		return ""
 	}
 	ended, _ := n.pageOfPods(ctx, "", endedPods)
