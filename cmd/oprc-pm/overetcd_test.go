@@ -33,6 +33,9 @@ func TestModulesOverEtcd(t *testing.T) {
 	}
 
 	second := start(secondDir)
+	if got := oprc(t, second, "", "cluster", "health").want(t, cli.ExitOK).out; !strings.Contains(got, "2 nodes, failure tolerance 1") {
+		t.Errorf("cluster health prints %s", got)
+	}
 	waitFor(t, "the module on the second node", func() error {
 		if !modules.Below(secondDir).Has(modules.IDOf([]byte(named))) {
 			return modules.ErrMissing

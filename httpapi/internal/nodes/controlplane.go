@@ -10,6 +10,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/auth/access"
 	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // adminOf returns the ClusterAdmin. Not every storage driver has servers to manage.
@@ -22,19 +23,50 @@ func adminOf(rq web.Request) (web.ClusterAdmin, error) {
 
 // ControlPlaneHealth returns the leader's view of the servers. A caller who may list tokens also learns which expire soon.
 func ControlPlaneHealth(rq web.Request) error {
-	return administer(rq, func(ctx context.Context, admin web.ClusterAdmin) (any, error) {
-		state, err := admin.Health(ctx)
-		caller := web.CallerOf(rq.Ctx)
-		if err != nil || caller == nil || !caller.Rights.Has(access.Access, access.Read) {
-			return state, err
+	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	state, err := stateOfNodes(ctx, rq)
+	caller := web.CallerOf(rq.Ctx)
+	if err != nil || caller == nil || !caller.Rights.Has(access.Access, access.Read) {
+		return rq.AnswerResult(state, err)
+	}
+	expiring, err := identity.Expiring(ctx, rq.Node.Store, time.Now())
+	state.Warnings = slices.Clone(state.Warnings)
+	for _, token := range expiring {
+		state.Warnings = append(state.Warnings, identity.ExpiryWarning(token))
+	}
+	return rq.AnswerResult(state, err)
+}
+
+// stateOfNodes asks Raft. Over etcd no node votes, and any one of them can do all the work.
+func stateOfNodes(ctx context.Context, rq web.Request) (storage.ClusterState, error) {
+	if rq.Node.Admin != nil || rq.Node.Members == nil {
+		admin, err := adminOf(rq)
+		if err != nil {
+			return storage.ClusterState{}, err
 		}
-		expiring, err := identity.Expiring(ctx, rq.Node.Store, time.Now())
-		state.Warnings = slices.Clone(state.Warnings)
-		for _, token := range expiring {
-			state.Warnings = append(state.Warnings, identity.ExpiryWarning(token))
+		return admin.Health(ctx)
+	}
+	// The list of members is in the node's memory, so only a read shows that etcd answers.
+	if _, err := rq.Look(storage.ReadOptions{}, func(storage.Reader) error { return nil }); err != nil {
+		return storage.ClusterState{}, err
+	}
+	members, err := rq.Node.Members(ctx)
+	state, healthy := storage.ClusterState{Servers: []storage.ServerHealth{}}, 0
+	for _, m := range members {
+		server := storage.ServerHealth{
+			ID: m.ID, Name: m.Name, Version: m.Version, Role: m.Role, Alive: m.Alive, Healthy: m.Alive && m.Error == "", LastContactMS: -1, Reason: m.Error,
 		}
-		return state, err
-	})
+		if server.Healthy {
+			healthy++
+		}
+		if m.Role == storage.RoleLeader {
+			state.Leader = m.ID
+		}
+		state.Servers = append(state.Servers, server)
+	}
+	state.Healthy, state.FailureTolerance = healthy == len(members), max(0, healthy-1)
+	return state, err
 }
 
 // Compact shrinks this node's files. That takes longer than the usual request timeout.

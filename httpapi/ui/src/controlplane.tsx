@@ -77,11 +77,11 @@ function Servers({ plane }: { plane: ControlPlane }) {
             cell: (s) => (
               <>
                 {s.name || s.id}
-                <span class="below">{[roleText(s), s.version, s.reason || lagText(s)].filter(Boolean).join(", ")}</span>
+                <span class="below">{[roleText(s, plane), s.version, s.reason || lagText(s)].filter(Boolean).join(", ")}</span>
               </>
             ),
           },
-          { title: "Role", kind: "number wide", cell: roleText },
+          { title: "Role", kind: "number wide", cell: (s) => roleText(s, plane) },
           { title: "Version", kind: "class wide", cell: (s) => s.version },
           { title: "Last contact", kind: "number wide extra", has: contactText, cell: contactText },
           { title: "Details", kind: "why", cell: (s) => <Why text={s.reason || lagText(s) || (s.alive ? "Its data is in sync" : "")} /> },
@@ -103,8 +103,9 @@ function Servers({ plane }: { plane: ControlPlane }) {
   );
 }
 
-function roleText(s: Server): string {
-  if (!s.voter) return "no vote";
+/** Over etcd, no node votes. */
+function roleText(s: Server, plane: ControlPlane): string {
+  if (!s.voter && plane.voters > 0) return "no vote";
   return s.alive ? s.role : "";
 }
 

@@ -29,7 +29,8 @@ func (p commands) clusterHealthCommand() *cobra.Command {
 		Long: `Show the nodes as the leader sees them: whether each is reachable, when it last heard from
 the leader, how many log entries it is behind, and since when it has been healthy or
 unhealthy. Also show how many voters can fail before writes stop. An admin also learns
-which tokens are in their last two weeks.
+which tokens are in their last two weeks. Over etcd, it shows the running nodes, and
+whether etcd answers; use etcdctl endpoint health --cluster for the members of etcd.
 
 The command exits with 1 if a node is unhealthy.`,
 		Example: `  oprc-pm cluster health
@@ -67,7 +68,11 @@ func (p commands) printHealth(state storage.ClusterState) {
 			strconv.FormatUint(s.Lag, 10), cli.Age(p.Now(), &s.StableSince), why, s.ID})
 	}
 	t.Write(p.Out)
-	p.Printf("\n%s, failure tolerance %d\n", model.Counted(state.Voters, "voter"), state.FailureTolerance)
+	if state.Voters > 0 {
+		p.Printf("\n%s, failure tolerance %d\n", model.Counted(state.Voters, "voter"), state.FailureTolerance)
+	} else {
+		p.Printf("\n%s, failure tolerance %d; their store answers\n", model.Counted(len(state.Servers), "node"), state.FailureTolerance)
+	}
 	for _, warning := range state.Warnings {
 		_, _ = fmt.Fprintf(p.Err, "warning: %s\n", cli.Message(warning))
 	}
