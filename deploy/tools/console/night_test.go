@@ -173,7 +173,7 @@ func TestBadNight(t *testing.T) {
 			b.see("4 items need attention")
 			b.seeRow("Rolled back", "shop (stock, till)", checkFailure, "apply the release again")
 			b.seeRow("Behind", missedSite, "offline in the window", "revision 2 of prices", "in 1", "oprc-pm rollout resume prices --now")
-			b.seeRow("Frozen", frozenSite, "revision 2 of prices", "oprc-pm clusters window HOURS --cluster "+frozenSite)
+			b.seeRow("Frozen", frozenSite, "revision 2 of prices", "oprc-pm clusters window previous --cluster "+frozenSite)
 			b.see("2 rolled back")
 			b.seeRow("Disk fills", fullSite, "85 % full", "kubectl edit pvc till")
 			b.seeRow("Warning", emptySite, "1 deployment lost objects")
@@ -199,7 +199,9 @@ func TestBadNight(t *testing.T) {
 			b.goTo("#/clusters/" + emptySite)
 			b.see(model.ObjectsLostText, model.MendCommand("till", emptySite))
 			b.fits(name + "site")
-			for page, row := range map[string][]string{"deployments": {"Rolled back", "stock"}, "clusters": {"Healthy", "f-2"}, "events": {"Normal", "was Unhealthy"}} {
+			b.goTo("#/clusters?q=" + missedSite)
+			b.seeRow(missedSite, "yes", "behind")
+			for page, row := range map[string][]string{"deployments": {"Rolled back", "stock"}, "clusters": {"Healthy", "f-2", "yes", "current"}, "events": {"Normal", "was Unhealthy"}} {
 				b.goTo("#/" + page)
 				b.seeRow(row...)
 				b.fits(name + page)
@@ -253,8 +255,13 @@ func TestASickNight(t *testing.T) {
 	if got, want := strings.Join(told, ", "), "Released, Rolled back, Replaced, Rolled back, Released, Behind"; got != want {
 		t.Errorf("got the rows %q, want %q", got, want)
 	}
+	down := model.UnitStatus{ID: "till-" + failedSite, DeploymentKey: "till", Cluster: failedSite, Generation: 1, Revision: 2, Phase: model.UnitDown, Served: true}
+	p.apply(storage.RecordUnitStatus{Deployment: "till", Generation: 1, Put: []model.UnitStatus{down}}, nil)
 	b.goTo("#/clusters")
-	b.seeRow("Failing", failedSite)
+	b.seeRow("Failing", failedSite, "no")
+	b.goTo("#/deployments/till")
+	b.wait("the failing site under its own mark", `document.querySelector(".versions .is-failed + span")?.innerText.includes(`+quoted(failedSite)+`)`)
+	b.fits("night-sick-deployment")
 }
 
 // TestAnAutomaticRollback: with the real program, the first page tells once that a group has gone back, and why.

@@ -89,7 +89,7 @@ function Published({ at: { deployment_key: key, cluster } }: { at: Unit }) {
 /** A node lists only a few deployments' backups at a time, so the rows take turns. */
 let lastListing: Promise<unknown> = Promise.resolve();
 
-function listBackups(key: string, cluster: string): Promise<ObjectBackup[]> {
+export function listBackups(key: string, cluster = ""): Promise<ObjectBackup[]> {
   const listing = lastListing.then(async () => (await read<ObjectBackup[]>(deploymentPath(key, "backups") + search({ cluster }))).body);
   lastListing = listing.catch(() => null);
   return listing;

@@ -1,4 +1,4 @@
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { Act, Dialog, Lack, preview, useDoing } from "./actions";
 import { type ApiError, deploymentPath, read, send } from "./api";
 import { ClusterFacts, ClusterUnits, Timeline, Window, agentText, clusterPath, hasWindow, labelsOf, nodesText, readClusterYaml } from "./clusterdetails";
@@ -14,6 +14,7 @@ import { Ago, Empty, Failure, Lasting, Loading, Mark, Missing, Said, Tabs, Title
 import { useRead } from "./read";
 import { Removal } from "./remove";
 import { clusterHref, deploymentHref, href, replace, route } from "./route";
+import { useShopColumns } from "./shops";
 import { useNow, useStore } from "./store";
 import { Table } from "./table";
 import type { Cluster, DrainPlan, Unit } from "./types";
@@ -70,10 +71,16 @@ export function Clusters() {
       ) : map ? (
         <FleetMap key={label} clusters={shown} label={label} />
       ) : (
-        <Table label="Clusters" wraps keyOf={(c) => c.name} rows={shown} columns={clusterColumns} />
+        <ClusterTable rows={shown} />
       )}
     </>
   );
+}
+
+function ClusterTable({ rows }: { rows: Cluster[] }) {
+  const ofShops = useShopColumns();
+  const columns = useMemo(() => [...clusterColumns.slice(0, 2), ...ofShops, ...clusterColumns.slice(2)], [ofShops]);
+  return <Table label="Clusters" wraps keyOf={(c) => c.name} rows={rows} columns={columns} />;
 }
 
 const directExample = `name: edge-1

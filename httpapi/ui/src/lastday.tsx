@@ -123,7 +123,7 @@ function frozenStories(all: Cluster[], unfinished: Deployment[]): Story[] {
     <>
       the window is "never", so no release arrives{missing.length > 0 && `; missing there: ${missing.join(", ")}`}
       <Next>
-        To end the freeze, run <code class="whole">oprc-pm clusters window HOURS --cluster {names.length === 1 ? names[0] : "NAME"}</code>
+        To end the freeze, run <code class="whole">oprc-pm clusters window previous --cluster {names.length === 1 ? names[0] : "NAME"}</code>
       </Next>
     </>
   );

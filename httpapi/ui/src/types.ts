@@ -92,6 +92,7 @@ export interface Unit {
   old_revision?: number;
   message?: string;
   last_error?: string;
+  backup_failure?: string;
   attempts?: number;
   verdict?: { level: "Well" | "Changing" | "Warning" | "Failing"; reason?: string; message?: string; next?: string };
   volume?: { request?: { sync?: string } };
@@ -505,6 +506,7 @@ export interface Change {
 
 export interface ObjectBackup {
   id: string;
+  cluster: string;
   created_at: string;
   objects: number;
   size: number;

@@ -66,11 +66,12 @@ export function Versions({ document, units }: { document: Deployment; units: Uni
       <ul class="legend">
         {versions.map((v) => (
           <li key={v.name}>
-            <i class={kinds[v.kind][1]} />
+            <i class={v.sites.every((site) => failing.has(site)) ? "is-failed" : kinds[v.kind][1]} />
             <div>
               <strong>{v.name}</strong> in {counted(v.sites.length, document.status?.sites ? "site" : "cluster")}{" "}
               {v.kind !== "none" && <span class={v.kind === "rejected" ? "bad" : "soft"}>({`${kinds[v.kind][0]}; revision${v.revisions.length > 1 ? "s" : ""} ${v.revisions.join(", ")}`})</span>}
-              <ByWindow names={v.sites} known={known} />
+              <ByWindow names={v.sites.filter((site) => !failing.has(site))} known={known} />
+              <Failing names={v.sites.filter((site) => failing.has(site))} />
             </div>
           </li>
         ))}
@@ -79,6 +80,18 @@ export function Versions({ document, units }: { document: Deployment; units: Uni
     </section>
   );
 }
+
+/** These sites have a mark of their own, whatever their version. */
+const Failing = ({ names }: { names: string[] }) =>
+  names.length > 0 && (
+    <div class="apart">
+      <i class="is-failed" />
+      <span>
+        <span class="bad">Failing: </span>
+        <ClusterLinks names={names} most={12} />
+      </span>
+    </div>
+  );
 
 /** Sorts as text: any time, open now, the next openings by their time, frozen. */
 const turnOf = (c: Cluster | undefined): string => (!c || !hasWindow(c) ? "0" : isFrozen(c) ? "3" : c.next_window?.opens ? "2" + new Date(c.next_window.opens).toISOString() : "1");

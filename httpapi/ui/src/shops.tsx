@@ -1,0 +1,118 @@
+import { useMemo } from "preact/hooks";
+import { deploymentPath, read } from "./api";
+import { listBackups } from "./classeshere";
+import { readRevisions } from "./history";
+import { deployments } from "./live";
+import { grouped } from "./names";
+import { Ago } from "./parts";
+import { useCalm, useRead } from "./read";
+import { useNow, useStore } from "./store";
+import type { Column } from "./table";
+import type { Cluster, Publication, Summary, Unit } from "./types";
+import { codeOf, servedBy } from "./versions";
+
+// A shop is a cluster with classes that run everywhere. The list of clusters says how each shop is doing.
+
+/** One class in one shop. A member is absent if the class has no publication, or no backup anywhere. */
+interface ClassInShop {
+  key: string;
+  sells: (typeof sellings)[number];
+  isCurrent: boolean;
+  hasPrices?: boolean;
+  /** until is 0 without a backup. */
+  saved?: { until: number; hasChanges: boolean; fails: boolean };
+}
+
+/** The worst comes first. */
+const sellings = ["no", "not yet", "changing", "yes"] as const;
+
+/** Each class costs four requests. With more classes, the list says nothing about them. */
+const mostClasses = 30;
+/** The nodes warn of changes that are this late. */
+const lateMillis = 600_000;
+/** A fleet's answers grow with its units, and so does the pause between them. */
+const millisForUnit = 30;
+
+function sellingOf(units: Unit[]): ClassInShop["sells"] {
+  if (units.some((u) => u.verdict?.level === "Failing")) return "no";
+  if (units.some((u) => u.phase === "RUNNING")) return "yes";
+  return units.some((u) => u.served) ? "changing" : "not yet";
+}
+
+async function readClass({ key, revision }: Summary): Promise<[string, ClassInShop][]> {
+  const [units, history, publications, backups] = await Promise.all([
+    read<Unit[]>(deploymentPath(key, "units")),
+    readRevisions(key),
+    // Without a destination, these two are refused.
+    read<Publication[]>(deploymentPath(key, "publications")).then((answer) => answer.body.filter((p) => p.sites > 0), () => []),
+    listBackups(key).catch(() => []),
+  ]);
+  const versions = new Map(history.map((r) => [r.revision, codeOf(r)]));
+  const lacking = new Set(publications.flatMap((p) => p.lacking?.map((site) => site.cluster) ?? []));
+  const usable = grouped(backups.filter((b) => !b.replaced && !b.damaged), (b) => b.cluster);
+  return [...grouped(units.body, (u) => u.cluster)].map(([shop, own]) => {
+    const served = servedBy(own);
+    const version = versions.get(served);
+    const found: ClassInShop = { key, sells: sellingOf(own), isCurrent: served === revision || (!!version && version === versions.get(revision ?? 0)) };
+    if (publications.length > 0) found.hasPrices = !lacking.has(shop);
+    const last = usable.get(shop)?.[0];
+    const until = last ? Date.parse(last.changes_until ?? last.created_at) : 0;
+    if (usable.size > 0) found.saved = { until, hasChanges: !!last?.changes_until, fails: own.some((u) => u.backup_failure) };
+    return [shop, found];
+  });
+}
+
+async function readShops(classes: Summary[]): Promise<Map<string, ClassInShop[]>> {
+  const all: [string, ClassInShop][] = [];
+  for (const one of classes) all.push(...(await readClass(one)));
+  return new Map([...grouped(all, ([shop]) => shop)].map(([shop, own]) => [shop, own.map(([, found]) => found)]));
+}
+
+/** A word, with the classes that it concerns as its tooltip. */
+const Flagged = ({ word, tone, of }: { word: string; tone: string; of: ClassInShop[] }) => (
+  <span class={tone} title={of.map((c) => c.key).join(", ")}>
+    {word}
+  </span>
+);
+
+function Sells({ cluster, classes }: { cluster: Cluster; classes: ClassInShop[] }) {
+  if (cluster.health.status === "Unhealthy") return <span class="soft">unknown</span>;
+  const worst = sellings.find((word) => classes.some((c) => c.sells === word))!;
+  return worst === "yes" ? <>yes</> : <Flagged word={worst} tone={worst === "no" ? "bad" : "warn"} of={classes.filter((c) => c.sells === worst)} />;
+}
+
+const Currency = ({ behind }: { behind: ClassInShop[] }) => (behind.length > 0 ? <Flagged word="behind" tone="warn" of={behind} /> : <>current</>);
+
+/** The class whose saved objects are oldest decides. */
+function Saved({ classes }: { classes: ClassInShop[] }) {
+  const oldest = classes.filter((c) => c.saved).sort((a, b) => a.saved!.until - b.saved!.until)[0]!;
+  const { until, hasChanges, fails } = oldest.saved!;
+  if (until === 0) return <Flagged word="none" tone="warn" of={[oldest]} />;
+  if (hasChanges && Date.now() - until < lateMillis) return <>current</>;
+  return (
+    <span class={hasChanges || fails ? "warn" : undefined}>
+      <Ago at={new Date(until).toISOString()} /> ago
+    </span>
+  );
+}
+
+/** The columns about shops. They stay empty until the answers have come, and after a failure they keep the last ones. */
+export function useShopColumns(): Column<Cluster>[] {
+  const everywhere = useStore(deployments).worst.filter((d) => d.sites);
+  const classes = everywhere.length > mostClasses ? [] : everywhere;
+  const pause = Math.max(2000, millisForUnit * classes.reduce((units, d) => units + d.sites!.total, 0));
+  const changes = useCalm(classes.map((d) => d.key + d.resource_version).sort().join(), pause);
+  const { value: shops } = useRead(() => readShops(classes), [changes, useNow(Math.max(15, Math.ceil(pause / 1000)))]);
+  return useMemo(() => {
+    const column = (title: string, concerns: (c: ClassInShop) => unknown, cell: (classes: ClassInShop[], cluster: Cluster) => preact.JSX.Element): Column<Cluster> => {
+      const has = (c: Cluster) => shops?.get(c.name)?.some(concerns);
+      return { title, kind: "fact wide", has, cell: (c) => has(c) && cell(shops!.get(c.name)!, c) };
+    };
+    return [
+      column("Sells", () => true, (own, cluster) => <Sells cluster={cluster} classes={own} />),
+      column("Version", () => true, (own) => <Currency behind={own.filter((c) => !c.isCurrent)} />),
+      column("Prices", (c) => c.hasPrices !== undefined, (own) => <Currency behind={own.filter((c) => c.hasPrices === false)} />),
+      column("Saved sales", (c) => c.saved, (own) => <Saved classes={own} />),
+    ];
+  }, [shops]);
+}
