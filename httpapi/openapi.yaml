@@ -2899,7 +2899,7 @@ paths:
       operationId: getControlPlaneHealth
       tags: [node]
       summary: "Get the health of the control plane"
-      description: Reports the leader's view of which nodes are healthy and how many nodes can fail before writes stop.
+      description: Reports the leader's view of which nodes are healthy and how many nodes can fail before writes stop. Over etcd it lists the running nodes, of which none votes.
       responses:
         '200':
           description: The health of the control plane.
@@ -5785,7 +5785,7 @@ components:
           additionalProperties: {type: string}
         cpu_limit:
           type: string
-          description: 'The most processor time that the data grid may use, in cores, such as `"1"` or `500m`. With at most one core, the data grid has a single thread, so calls of a module that wait for nothing run one after the other. Otherwise two calls to one object can lose an update. It has no effect without access to the cluster''s Kubernetes.'
+          description: 'The most processor time that the data grid may use, in cores, such as `"1"` or `500m`. With at most one core, the data grid has a single thread, and on a volume it then runs a method to its end, if that method only reads and writes objects. Otherwise two calls to one object can lose an update. It has no effect without access to the cluster''s Kubernetes.'
           x-default: 'no limit'
           x-change: grid
         memory_limit:

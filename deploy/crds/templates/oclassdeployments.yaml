@@ -758,11 +758,11 @@ spec:
                   cpu_limit:
                     description: 'The most processor time that the data grid may use,
                       in cores, such as `"1"` or `500m`. With at most one core, the
-                      data grid has a single thread, so calls of a module that wait
-                      for nothing run one after the other. Otherwise two calls to
-                      one object can lose an update. It has no effect without access
-                      to the cluster''s Kubernetes. Default: no limit. A change ends
-                      the data grid. Write a string or a number.'
+                      data grid has a single thread, and on a volume it then runs
+                      a method to its end, if that method only reads and writes objects.
+                      Otherwise two calls to one object can lose an update. It has
+                      no effect without access to the cluster''s Kubernetes. Default:
+                      no limit. A change ends the data grid. Write a string or a number.'
                     x-kubernetes-preserve-unknown-fields: true
                   env_node_ids:
                     additionalProperties:

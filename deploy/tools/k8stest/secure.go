@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// The steps from open to closed, as docs/kubernetes.md gives them.
+// The steps from open to closed, as docs/operations.md gives them.
 var steps = [][]string{
 	{"auth.mode=off", "tls.source=none"},
 	{"auth.mode=off", "config.cluster.security=accept"},
