@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=http://127.0.0.1:8080/schema.json
-# A checkout at every site. Compile checkout.ts first, as docs/classes.md shows.
+# A checkout at every site. Compile checkout.ts first, as docs/kubernetes.md shows.
 name: retail
 version: "1.0"
 classes:
