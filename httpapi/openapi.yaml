@@ -6326,7 +6326,7 @@ components:
           x-default: 'false'
         changes:
           type: boolean
-          description: 'If true, the leader collects the changed objects of each site every minute. A warehouse can read them at the destination, and a restore includes them. It needs a class on a volume, with a guard.'
+          description: 'If true, the leader collects the changed objects of each site every minute. A warehouse can read them at the destination, and a restore includes them. A backup is tried before a unit leaves its site. It needs a class on a volume, with a guard.'
           x-default: 'false'
         keep_changes:
           type: string

@@ -80,8 +80,9 @@ spec:
                   changes:
                     description: 'If true, the leader collects the changed objects
                       of each site every minute. A warehouse can read them at the
-                      destination, and a restore includes them. It needs a class on
-                      a volume, with a guard. Default: false. A change restarts nothing.'
+                      destination, and a restore includes them. A backup is tried
+                      before a unit leaves its site. It needs a class on a volume,
+                      with a guard. Default: false. A change restarts nothing.'
                     type: boolean
                   interval:
                     description: The time between two backups, such as `24h`, and

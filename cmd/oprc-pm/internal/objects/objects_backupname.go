@@ -24,7 +24,7 @@ const backupNamesHelp = `--from-backup takes an ID, which objects backups lists,
 type backupName struct{ name *string }
 
 func backupFlag(cmd *cobra.Command, name *string, usage string) {
-	cmd.Flags().Var(backupName{name}, "from-backup", usage+" this `ID`, or latest, a time, before-REVISION or replaced")
+	cmd.Flags().Var(backupName{name}, "from-backup", usage+" this `ID`, or a name from the text above, such as latest or a time")
 }
 
 func (b backupName) String() string { return *b.name }
