@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"github.com/oprc/oprc-pm/model"
 )
 
 // TestFlappingForADay: a cluster that fails half of its probes at random is rarely reported.
@@ -37,5 +39,32 @@ func TestFlappingForADay(t *testing.T) {
 		if held < probes/2 {
 			t.Errorf("got it held for %d of %d probes, want for most", held, probes)
 		}
+	}
+}
+
+// Fault: A site has been offline for long, and its link then drops for 20 s in each minute.
+// Expected: The site stays flapping, but is soon only Degraded, so that its sales are collected between the outages.
+func TestShortOutagesOutliveALongOne(t *testing.T) {
+	t.Parallel()
+	cfg, now := DefaultConfig(), noon
+	s := state{name: "a", health: unprobed()}
+	probe := func(o observation, span time.Duration) {
+		o.agent = &model.AgentStatus{Connected: o.outcome == answered}
+		for end := now.Add(span); now.Before(end); now = now.Add(cfg.Interval) {
+			s, _, _ = advance(cfg, s, o, now, now)
+		}
+	}
+	probe(good, time.Minute)
+	probe(closed, time.Hour)
+	if s.health.Status != model.ClusterUnhealthy {
+		t.Fatalf("got %s after the long outage", shown(s))
+	}
+	for range 3 {
+		probe(good, 40*time.Second)
+		probe(closed, 20*time.Second)
+	}
+	probe(good, 40*time.Second)
+	if got, want := shown(s), "Degraded/Flapping/closed"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

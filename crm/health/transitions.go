@@ -208,6 +208,9 @@ func (s *state) settle(cfg Config, now, wall time.Time) {
 	}
 	shown := s.raw
 	if flapping {
+		if s.health.Agent != nil {
+			s.held = "" // or one long outage would cut off a site for as long as its link has short ones
+		}
 		for _, c := range s.changes {
 			s.held = worse(s.held, c.worst)
 		}
