@@ -39,12 +39,12 @@ func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 }
 
 const rootExample = `  # Start a node with simulated shops, and see what runs.
-  oprc-pm dev --as platform --example
+  oprc-pm dev --sites 6 --example
   oprc-pm get deployments
   # Release a new image to all shops, in waves.
-  oprc-pm apply -f till.yml --image till:2 --wait
+  oprc-pm apply -f deploy/examples/shops/till.yml --image till:2 --wait
   # Send a price list to all shops.
-  oprc-pm objects publish till prices -f prices.csv --id 'p-{sku}' --wait
+  oprc-pm objects publish till prices -f deploy/examples/prices.csv --id 'p-{sku}' --wait
   # Bring back the sales of a shop whose disk has died.
   oprc-pm objects restore till --cluster shop-3 --from-backup lost`
 
