@@ -102,7 +102,7 @@ export function useShopColumns(): Column<Cluster>[] {
   const classes = everywhere.length > mostClasses ? [] : everywhere;
   const pause = Math.max(2000, millisForUnit * classes.reduce((units, d) => units + d.sites!.total, 0));
   const changes = useCalm(classes.map((d) => d.key + d.resource_version).sort().join(), pause);
-  const { value: shops } = useRead(() => readShops(classes), [changes, useNow(Math.max(15, Math.ceil(pause / 1000)))]);
+  const { value: shops } = useRead(() => readShops(classes), [classes.length, changes, useNow(Math.max(15, Math.ceil(pause / 1000)))]);
   return useMemo(() => {
     const column = (title: string, concerns: (c: ClassInShop) => unknown, cell: (classes: ClassInShop[], cluster: Cluster) => preact.JSX.Element): Column<Cluster> => {
       const has = (c: Cluster) => shops?.get(c.name)?.some(concerns);
