@@ -23,6 +23,9 @@ const (
 	// leastGarbage and mostGarbage limit that allocation, in percent of the live heap.
 	leastGarbage = 100
 	mostGarbage  = 400
+	// A heap of largeHeap or more gets only largeGarbage. It is the leader's in a large fleet, where the runtime also
+	// counts the stacks of many goroutines toward that allocation.
+	largeHeap, largeGarbage = 256 << 20, 70
 	// memoryShare is the percentage of the cgroup's memory limit that the program uses. The rest is
 	// for kernel memory that counts against the limit, such as socket buffers.
 	memoryShare = 90
@@ -31,6 +34,9 @@ const (
 // garbagePercent returns how much may be allocated until the next collection, in percent of the
 // live heap.
 func garbagePercent(live, budget uint64) int {
+	if live >= largeHeap {
+		return largeGarbage
+	}
 	if live == 0 || live >= budget {
 		return leastGarbage
 	}
