@@ -75,7 +75,8 @@ func (room *Room) Restore(rq web.Request) error {
 	} else {
 		next, err = planRestore(rq, &d, plan.UnitsIn(units, serving.Cluster), b)
 	}
-	if isBare := id == b.ID && !b.Merged && !b.Replaced; dryRun && isBare && d.Backup.Collects() {
+	isBare := id == b.ID && !b.Merged && !b.Replaced
+	if dryRun && isBare && d.Backup.Collects() {
 		rq.Warn("backup " + id + " comes without the changes that were collected after it; to include them, name a time instead")
 	}
 	if err != nil || dryRun || next.Step.HasEnded() {

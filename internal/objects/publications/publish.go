@@ -107,7 +107,8 @@ func (s *State) review(ctx context.Context, rq *Request, f *file, p, former *sto
 	}
 	own := p.Kept()[0]
 	own.PublishedBy, own.ReturnsTo = rq.By, returnsTo
-	own.New, own.Changed, own.Dropped = result.New, result.Changed, result.Dropped
+	own.New, own.Changed = result.New, result.Changed
+	own.Dropped = result.Dropped
 	p.Versions = withVersion(kept, own)
 	return result, nil
 }
