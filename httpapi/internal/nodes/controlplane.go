@@ -40,7 +40,7 @@ func ControlPlaneHealth(rq web.Request) error {
 
 // stateOfNodes asks Raft. Over etcd no node votes, and any one of them can do all the work.
 func stateOfNodes(ctx context.Context, rq web.Request) (storage.ClusterState, error) {
-	if rq.Node.Admin != nil || rq.Node.Members == nil {
+	if _, isExternal := rq.Node.Store.(detailed); !isExternal {
 		admin, err := adminOf(rq)
 		if err != nil {
 			return storage.ClusterState{}, err
