@@ -47,7 +47,8 @@ func (r *round) verdict() verdict {
 	case r.givesUp():
 		return r.givenUp()
 	case r.absence.suspicious:
-		return pausedFor(model.RolloutClustersLost, "", model.NameList(r.absence.lost)+" went offline after they began to change, and the revision may be the cause")
+		lost := slices.Sorted(slices.Values(r.absence.lost))
+		return pausedFor(model.RolloutClustersLost, "", model.NameList(lost)+" went offline after they began to change, and the revision may be the cause")
 	case r.needsResume():
 		return verdict{phase: r.previous.Phase, reason: r.previous.Reason, message: r.previous.Message}
 	case r.Paused:
