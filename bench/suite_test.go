@@ -48,8 +48,8 @@ func TestSuiteGoesOn(t *testing.T) {
 	if len(report.Failures) != 2 || report.Failures[0].Step != "put" || report.Failures[1].Step != "get" {
 		t.Errorf("failures: got %+v", report.Failures)
 	}
-	if len(report.Promises) != len(promisesOf(new(Report))) {
-		t.Errorf("got %d promises", len(report.Promises))
+	if len(report.Promises) != 0 {
+		t.Errorf("got %d promises, although no chosen step has measured one", len(report.Promises))
 	}
 	if !slices.Contains(lines, "== step %d of %d: %s (%s)") {
 		t.Errorf("progress: got %q", lines)
