@@ -67,6 +67,9 @@ func acceptForward(w http.ResponseWriter, r *http.Request) *forwardConn {
 
 func (c *forwardConn) readFrame() error {
 	frame, err := c.in.ReadFrame()
+	if err != nil {
+		return err
+	}
 	switch f := frame.(type) {
 	case *frames.SynStreamFrame:
 		if f.Headers.Get("streamType") == "data" {
@@ -91,7 +94,7 @@ func (c *forwardConn) readFrame() error {
 			return c.sendLocked(spdyPing, binary.BigEndian.AppendUint32(nil, f.Id))
 		}
 	}
-	return err
+	return nil
 }
 
 // Read implements net.Conn.
