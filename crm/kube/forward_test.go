@@ -3,8 +3,11 @@ package kube
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
+	"errors"
 	"io"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -121,6 +124,34 @@ func TestAForwardCarriesDataAndPings(t *testing.T) {
 	echo := make([]byte, len(sent))
 	if _, err := io.ReadFull(conn, echo); err != nil || !bytes.Equal(echo, sent) {
 		t.Errorf("the echo differs: %v", err)
+	}
+}
+
+// cutConn gives what a kubelet has sent before the connection ended, and drops everything that is written to it.
+type cutConn struct{ io.ReadCloser }
+
+func (cutConn) Write(p []byte) (int, error) { return len(p), nil }
+
+// An uplink can end at any byte. The reader then gets the data that has arrived, and nothing else.
+func TestAForwardIsCutAtEveryByte(t *testing.T) {
+	t.Parallel()
+	const data = "an answer"
+	frame := func(head, size uint32, payload string) string {
+		return string(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(nil, head), size)) + payload
+	}
+	replies := frame(spdyControl|spdyReply, 5, "\x00\x00\x00\x01h") + frame(spdyControl|spdyReply, 5, "\x00\x00\x00\x03h")
+	sent := replies + frame(spdyControl|spdyPing, 4, "\x00\x00\x00\x02") + frame(dataStream, uint32(len(data)), data)
+	dataAt := len(sent) - len(data)
+	sent += frame(dataStream, spdyLast<<24, "") + frame(errorStream, spdyLast<<24, "")
+	for cut := range len(sent) + 1 {
+		conn := newPodConn(cutConn{io.NopCloser(strings.NewReader(sent[:cut]))})
+		if err := conn.open(8080); (err != nil) != (cut < len(replies)) {
+			t.Errorf("after %d bytes: got %v, want an error only before both replies", cut, err)
+		}
+		want := data[:min(max(cut-dataAt, 0), len(data))]
+		if got, err := io.ReadAll(conn); string(got) != want || want != "" && want != data && !errors.Is(err, io.ErrUnexpectedEOF) {
+			t.Errorf("after %d bytes: got %q, %v, want %q, and an error if that is a part", cut, got, err, want)
+		}
 	}
 }
 
