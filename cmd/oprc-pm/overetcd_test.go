@@ -33,9 +33,12 @@ func TestModulesOverEtcd(t *testing.T) {
 	}
 
 	second := start(secondDir)
-	if got := oprc(t, second, "", "cluster", "health").want(t, cli.ExitOK).out; !strings.Contains(got, "2 nodes, failure tolerance 1") {
-		t.Errorf("cluster health prints %s", got)
-	}
+	waitFor(t, "the second node's lease, which it takes while it begins to serve", func() error {
+		if got := oprc(t, second, "", "cluster", "health").want(t, cli.ExitOK).out; !strings.Contains(got, "2 nodes, failure tolerance 1") {
+			return fmt.Errorf("cluster health prints %s", got)
+		}
+		return nil
+	})
 	waitFor(t, "the module on the second node", func() error {
 		if !modules.Below(secondDir).Has(modules.IDOf([]byte(named))) {
 			return modules.ErrMissing
