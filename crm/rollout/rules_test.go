@@ -243,16 +243,16 @@ func (sc *scenario) goOn(s *state, o outcome) bool {
 }
 
 // judgeEnd ends all faults, and expects one revision everywhere. settles holds the states that are known to get there.
-func (sc *scenario) judgeEnd(s state, settles map[state]bool) string {
+func (sc *scenario) judgeEnd(s state, settles map[fingerprint]bool) string {
 	s.left = allowance{}
 	for i := range s.sites {
 		s.sites[i].offline, s.sites[i].falters = false, false
 	}
 	for range 50 {
-		if settles[s] {
+		reached := s.fingerprint()
+		if settles[reached] {
 			return ""
 		}
-		reached := s
 		o := sc.reconcile(&s)
 		if o.broken != "" {
 			return "after the faults have ended, " + o.broken

@@ -2,11 +2,13 @@ package rollout
 
 import (
 	"cmp"
+	"hash/maphash"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"unique"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -62,11 +64,30 @@ func TestAllCasesOfASmallFleet(t *testing.T) {
 	}
 }
 
-// visit is a state, and the event that first led to it.
+// visit says which event first led to a state, and from which visit.
 type visit struct {
-	state
 	from  int
-	event string
+	event unique.Handle[string]
+}
+
+// fingerprint stands for a state that the search has left, because ten million whole states do not fit in memory.
+// With 128 bits, no two of them have the same one.
+type fingerprint [2]uint64
+
+var fingerprintSeeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
+
+func (s *state) fingerprint() (f fingerprint) {
+	whole := struct {
+		own     state
+		members members
+	}{own: *s}
+	if s.isGroup() { // other members may get the address of a handle that nothing keeps
+		whole.members, whole.own.members = s.members.Value(), unique.Handle[members]{}
+	}
+	for i, seed := range fingerprintSeeds {
+		f[i] = maphash.Comparable(seed, whole)
+	}
+	return f
 }
 
 // search visits all states breadth first, so the history that it prints for a broken rule is a shortest one.
@@ -79,16 +100,16 @@ func (sc *scenario) search(t *testing.T, disturbances int) (states int) {
 		// The real ReadGroup makes each state slow. And with two lost units, sumUp is too coarse for max_unavailable.
 		disturbances = min(disturbances, 1)
 	}
-	first := sc.firstState(uint8(disturbances))
-	visits, seen, settles := []visit{{state: first, from: -1}}, reached{}, map[state]bool{}
-	for at := 0; at < len(visits); at++ {
-		sc.events(visits[at].state, func(event string, after state) {
+	queue := []state{sc.firstState(uint8(disturbances))}
+	visits, seen, settles := []visit{{from: -1}}, reached{}, map[fingerprint]bool{}
+	for at := 0; len(queue) > 0; at, queue = at+1, queue[1:] {
+		sc.events(queue[0], func(event string, after state) {
 			next := after
 			broken := sc.reconcile(&next).broken
 			if broken == "" && seen.add(next) {
-				visits = append(visits, visit{next, at, event})
+				visits, queue = append(visits, visit{at, unique.Make(event)}), append(queue, next)
 				broken = sc.judgeEnd(next, settles)
-				if after.newest > visits[at].newest && after.diesIn == 0 && after.update().quality == works {
+				if after.newest > queue[0].newest && after.diesIn == 0 && after.update().quality == works {
 					broken = cmp.Or(broken, sc.judgePreview(after))
 				}
 			}
@@ -104,27 +125,28 @@ func (sc *scenario) search(t *testing.T, disturbances int) (states int) {
 }
 
 // reached holds the allowances with which each state was reached.
-type reached map[state][]allowance
+type reached map[fingerprint][]allowance
 
 // add reports whether a state is new. It is not if it was reached with at least as many events left.
 func (r reached) add(s state) bool {
 	left := s.left
 	s.left = allowance{}
+	key := s.fingerprint()
 	covers := func(a allowance) bool {
 		ofUser := a.applies >= left.applies && a.undos >= left.undos && a.pauses >= left.pauses
 		return ofUser && a.disturbances >= left.disturbances
 	}
-	if slices.ContainsFunc(r[s], covers) {
+	if slices.ContainsFunc(r[key], covers) {
 		return false
 	}
-	r[s] = append(r[s], left)
+	r[key] = append(r[key], left)
 	return true
 }
 
 func history(visits []visit, at int) string {
 	var events []string
 	for ; at > 0; at = visits[at].from {
-		events = append(events, visits[at].event)
+		events = append(events, visits[at].event.Value())
 	}
 	slices.Reverse(events)
 	return strings.Join(append([]string{"revision 1 runs"}, events...), "; ")
