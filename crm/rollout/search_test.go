@@ -16,7 +16,7 @@ import (
 // mostStates limits the search of one policy, by the number of disturbances. A change that needs more has
 // added an idea to the rollout, or a timestamp to the model. Each window allows four times as many: it is open or
 // closed, and its change can be revoked or not.
-var mostStates = map[int]int{0: 5_000, 1: 75_000, 2: 700_000, 3: 3_000_000}
+var mostStates = map[int]int{0: 5_000, 1: 75_000, 2: 700_000, 3: 4_000_000}
 
 var (
 	ping      = &model.RolloutCheck{Method: "ping"}
