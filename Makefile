@@ -221,7 +221,7 @@ CHAIN_SEEDS ?= 0 0
 
 .PHONY: faults
 faults: ## search all cases of a small fleet, play years of a chain, then run control planes under random faults (Linux)
-	@GOGC=400 GOMEMLIMIT=6GiB OPRC_DISTURBANCES=$(DISTURBANCES) go test -vet=off -timeout 4h -v -run '^TestAllCasesOfASmallFleet$$' ./crm/rollout
+	@GOGC=400 GOMEMLIMIT=6GiB OPRC_DISTURBANCES=$(DISTURBANCES) go test -vet=off -timeout 2h -v -run '^TestAllCasesOfASmallFleet$$' ./crm/rollout
 	@OPRC_TEST_FULL_SCALE=1 go test -vet=off -v -run '^TestAMonthOfReleases$$' ./crm/dispatch
 	@OPRC_TEST_FULL_SCALE=1 go test -vet=off -v -run '^TestNightsDoNotCrowdOutARollback$$' ./crm/control
 	@for seed in $(CHAIN_SEEDS); do \
