@@ -60,6 +60,9 @@ spec:
   selector: {{.Labels}}
   ports: [{name: modules, port: 80, targetPort: modules}]
 ---
+{{- if not .NoNetworkPolicy}}
+{{.Policy}}---
+{{- end}}
 apiVersion: apps/v1
 kind: Deployment
 metadata: {{.Meta}}

@@ -22,6 +22,8 @@ type AgentManifests struct {
 	NoVolume bool
 	// NoPriority lets the kubelet evict the agent like any pod.
 	NoPriority bool
+	// NoNetworkPolicy leaves the CRM open to all pods.
+	NoNetworkPolicy bool
 	// Kubectl adds the site's consent to the admins' kubectl. TokenOnly leaves out all but that and the Secret.
 	Kubectl, TokenOnly bool
 }
@@ -35,13 +37,13 @@ func (m AgentManifests) Write(w io.Writer) error {
 		quoted, err := json.Marshal(text)
 		return string(quoted), err
 	}
-	name := AgentName(m.Cluster)
-	labels := fmt.Sprintf("{%s: %s, app.kubernetes.io/instance: %s}", nameLabel, agentApp, name)
+	name, labels := AgentName(m.Cluster), agentLabels(m.Cluster)
+	meta := fmt.Sprintf("{name: %s, namespace: %q, labels: %s, annotations: {%s: %q}}", name, m.Namespace, labels, clusterAnnotation, m.Cluster)
 	return template.Must(template.New("").Funcs(template.FuncMap{"json": quote}).Parse(agentTemplate)).Execute(w, struct {
 		AgentManifests
-		Name, Labels, Meta, Rules, TokenSum string
+		Name, Labels, Meta, Rules, Policy, TokenSum string
 	}{
 		AgentManifests: m, Name: name, Labels: labels, Rules: rulesYAML(), TokenSum: fmt.Sprintf("%.4x", sha256.Sum256([]byte(m.Token))),
-		Meta: fmt.Sprintf("{name: %s, namespace: %q, labels: %s, annotations: {%s: %q}}", name, m.Namespace, labels, clusterAnnotation, m.Cluster),
+		Meta: meta, Policy: fmt.Sprintf(crmPolicy, meta, agentPeer(m.Cluster)),
 	})
 }

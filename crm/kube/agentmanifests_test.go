@@ -17,7 +17,7 @@ import (
 // Expected: each value arrives as its text, in a pod that meets the standard "restricted".
 func TestAgentManifests(t *testing.T) {
 	t.Parallel()
-	for noVolume, count := range map[bool]int{false: 8, true: 6} {
+	for noVolume, count := range map[bool]int{false: 9, true: 7} {
 		m := AgentManifests{Cluster: "Shop_" + strings.Repeat("x", 58), NoVolume: noVolume, NoPriority: noVolume, JoinTicket: model.JoinTicket{Namespace: "123", Image: "a: b\n---\n#"}}
 		var text strings.Builder
 		err := m.Write(&text)

@@ -3,6 +3,7 @@ package operate
 import (
 	"cmp"
 	"fmt"
+	"net/url"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -28,6 +29,7 @@ func (p commands) clustersCommand() *cobra.Command {
 
 func (p commands) clustersAccessCommand() *cobra.Command {
 	var namespace, account string
+	var noPolicy bool
 	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "access CLUSTER",
 		Short: "Print the Kubernetes rights needed to change a cluster's units in place",
@@ -35,6 +37,9 @@ func (p commands) clustersAccessCommand() *cobra.Command {
 control plane needs in the namespace of a cluster's CRM. With this access it can change a
 unit in place without losing objects, read the unit's state from its pods, and delete the
 unit cleanly.
+
+If the cluster's URL has the form SERVICE.NAMESPACE.svc, the nodes run in that Kubernetes.
+The output then also has a NetworkPolicy that admits only them to the CRM.
 
 The command changes nothing. On standard error it explains how to create a kubeconfig for
 nodes that run outside that Kubernetes.`,
@@ -48,19 +53,20 @@ nodes that run outside that Kubernetes.`,
 				if err != nil {
 					return fmt.Errorf("read cluster/%s: %w", args[0], err)
 				}
-				p.printAccess(cluster, namespace, account)
+				p.printAccess(cluster, namespace, account, noPolicy)
 				return nil
 			})
 		},
 	})
 	cmd.Flags().StringVar(&namespace, "namespace", "", "`NAMESPACE` of the CRM (default: the cluster's setting, else the namespace in its URL, else its name)")
 	cmd.Flags().StringVar(&account, "service-account", "oprc-pm", "`NAME` or NAMESPACE/NAME of the service account that the control plane uses there")
+	cmd.Flags().BoolVar(&noPolicy, "no-network-policy", false, "omit the NetworkPolicy that admits only the nodes to the CRM; every pod can then make it run any image")
 	return cmd
 }
 
 // printAccess prints the Kubernetes objects to standard output, which is often piped to kubectl,
 // and the instructions to standard error.
-func (p commands) printAccess(cluster model.Cluster, namespace, account string) {
+func (p commands) printAccess(cluster model.Cluster, namespace, account string, noPolicy bool) {
 	if namespace == "" && cluster.Kubernetes != nil {
 		namespace = cluster.Kubernetes.Namespace
 	}
@@ -92,4 +98,25 @@ kubectl --kubeconfig kubeconfig config set-credentials %[3]s --token \
   "$(kubectl -n %[2]s get secret %[3]s-token -o go-template='{{.data.token|base64decode}}')"
 kubectl --kubeconfig kubeconfig config set-context --current --user %[3]s --namespace %[4]s
 `, cluster.Name, home, name, namespace)
+	switch {
+	case noPolicy, model.IsSiteURL(cluster.BaseURL): // a site has the policy of its agent
+	case !isInsideKubernetes(cluster.BaseURL):
+		p.Errorf("\nThe CRM's port stays open to every pod, because the cluster's URL does not show where the nodes run.\nSee Close the CRM's port in docs/security.md.\n")
+	case elsewhere:
+		p.Printf("---\n%s", kube.NodesPolicyYAML(cluster.Name, namespace, home))
+	default:
+		p.Printf("---\n%s", kube.NodesPolicyYAML(cluster.Name, namespace, ""))
+		p.Errorf("\nThe NetworkPolicy admits pods with the label of the nodes from every namespace.\nTo admit only their own, name it with --service-account NAMESPACE/NAME.\n")
+	}
+}
+
+// isInsideKubernetes reports whether only pods can resolve the host of a URL. A shorter name, such as crm or crm.dev, may
+// also be that of a machine.
+func isInsideKubernetes(baseURL string) bool {
+	base, err := url.Parse(baseURL)
+	if err != nil {
+		return false
+	}
+	labels := strings.Split(base.Hostname(), ".")
+	return len(labels) > 2 && labels[2] == "svc"
 }

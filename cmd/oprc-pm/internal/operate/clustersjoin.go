@@ -31,7 +31,8 @@ func (p commands) clustersJoinCommand() *cobra.Command {
 		Short: "Connect a site through an agent, and print the agent's manifests",
 		Long: `Register a cluster if it is new, issue a token for its agent, and print the agent's
 manifests for kubectl apply -f -. The agent dials out, so the site needs no open port, and
-the control plane gets no credential of the site. The output holds the token.
+the control plane gets no credential of the site. The output holds the token, and a
+NetworkPolicy that admits only the agent to the CRM.
 
 A new cluster has weight 0: it gets only the deployments that name it or run everywhere.
 For a registered cluster, the present token or direct connection stays until the new agent
@@ -50,7 +51,7 @@ can join such a site. Replace a token with --token-only, and an agent with clust
 		ValidArgsFunction: show.CompleteNames(p.Env, client.Clusters),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			isGiven := func(flags ...string) bool { return slices.ContainsFunc(flags, cmd.Flags().Changed) }
-			shapesAgent := isGiven("namespace", "crm-url", "image", "public-url", "no-volume", "no-priority", "replace", "restore")
+			shapesAgent := isGiven("namespace", "crm-url", "image", "public-url", "no-volume", "no-priority", "no-network-policy", "replace", "restore")
 			switch {
 			case revoke && (shapesAgent || isGiven("label", "environment", "window", "kubectl", "token-only")):
 				return cli.Usagef("--revoke prints no manifests, and takes none of their flags")
@@ -78,6 +79,7 @@ can join such a site. Replace a token with --token-only, and an agent with clust
 	f.StringVar(&m.URL, "public-url", "", "`URL` at which the site reaches the control plane (default: the nodes' setting agents.url, else --server)")
 	f.BoolVar(&m.NoVolume, "no-volume", false, "keep the agent's cache in an emptyDir, for a site without storage")
 	f.BoolVar(&m.NoPriority, "no-priority", false, "omit the priority system-cluster-critical and its ResourceQuota; the kubelet then evicts the agent when the disk fills")
+	f.BoolVar(&m.NoNetworkPolicy, "no-network-policy", false, "omit the NetworkPolicy that admits only the agent to the CRM; every pod can then make it run any image")
 	f.BoolVar(&asked.Replace, "replace", false, "admit the agent although the cluster's units ran in another namespace or Kubernetes, and replace lost claims by empty ones")
 	f.BoolVar(&asked.Restore, "restore", false, "with --replace: bring back the objects of each class on a volume, before the site gets its publications")
 	f.BoolVar(&asked.Kubectl, "kubectl", false, "consent to the admins' kubectl and Helm, by binding the agent to cluster-admin")
@@ -142,6 +144,9 @@ func (p commands) join(ctx context.Context, c *client.Client, asked model.JoinRe
 	if m.NoVolume {
 		p.Errorf("warning: without a volume, a new pod of the agent has no modules while the site is offline, and no certificate authority that is newer than this join\n")
 	}
+	if m.NoNetworkPolicy, err = p.omitsPolicy(ctx, c, m); err != nil {
+		return err
+	}
 	if m.JoinTicket, err = c.JoinCluster(ctx, m.Cluster, asked, false); err != nil {
 		return fmt.Errorf("join cluster/%s: %w", m.Cluster, err)
 	}
@@ -149,6 +154,25 @@ func (p commands) join(ctx context.Context, c *client.Client, asked model.JoinRe
 	m.URL, m.Image = url, image
 	p.Errorf("cluster/%s waits for its agent; oprc-pm get clusters shows when it has connected\n", m.Cluster)
 	return m.Write(p.Out)
+}
+
+// omitsPolicy reports whether the manifests go without their NetworkPolicy. A direct connection must last until the agent
+// has taken over: if it were cut and the agent failed to start, failover would move the cluster's units.
+func (p commands) omitsPolicy(ctx context.Context, c *client.Client, m kube.AgentManifests) (bool, error) {
+	if m.NoNetworkPolicy {
+		return true, nil
+	}
+	cluster, err := c.GetCluster(ctx, m.Cluster)
+	switch {
+	case model.CodeOf(err) == model.CodeNotFound:
+		return false, nil
+	case err != nil:
+		return false, fmt.Errorf("read cluster/%s: %w", m.Cluster, err)
+	case model.IsSiteURL(cluster.BaseURL):
+		return false, nil
+	}
+	p.Errorf("these manifests have no NetworkPolicy, which would cut the direct connection of cluster/%s; once its agent has connected, join it again to close the CRM's port\n", m.Cluster)
+	return true, nil
 }
 
 func (p commands) replaceToken(ctx context.Context, c *client.Client, asked model.JoinRequest, m kube.AgentManifests) error {
