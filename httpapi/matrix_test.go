@@ -38,7 +38,7 @@ var leastRoles = map[model.Role][]string{
 		"listDeploymentEvents", "listUnits", "listObjectBackups", "listObjectRestores", "listPublications", "getClusterMappings", "getEnvMappings", "listClasses", "listFunctions", "listRecords",
 		"getRecord", "listClassRuntimes", "getClassRuntime", "getDeploymentStatus", "getTopology", "listEvents", "listClusters",
 		"getCluster", "listClusterUnits", "listClusterEvents", "getClusterHealth", "listEnvs", "listEnvHealth", "getEnvHealth",
-		"listRuntimeStates", "getRuntimeState", "watch", "listMembers", "getSummary", "getSession", "listProjects", "getControlPlaneHealth", "metrics", "listAuditHashes", "listWebhooks", "getFromGateway", "listArtifacts", "getArtifactStatus", "getScript",
+		"listRuntimeStates", "getRuntimeState", "watch", "listMembers", "getSummary", "getSession", "listProjects", "getControlPlaneHealth", "metrics", "listAuditHashes", "listWebhooks", "listArtifacts", "getArtifactStatus", "getScript",
 	},
 	model.RolePublisher: {"publishObjects", "undoPublication"},
 	model.RoleDeveloper: {
@@ -46,7 +46,7 @@ var leastRoles = map[model.Role][]string{
 		"rollbackDeployment", "endUnit", "pauseDeployment", "resumeDeployment", "loseObjects", "putRuntimeState", "apply", "rehearse",
 		"restartDeployment", "restartFunctions", "getFunctionRestart", "getLogs", "invoke", "listObjects", "getObject", "exportObjects", "importObjects", "backUpObjects", "exportObjectBackup",
 		"prepareRestart", "restoreObjects", "cancelObjectRestore", "dismissLoss", "removePublication",
-		"postToGateway", "putToGateway", "deleteAtGateway",
+		"getFromGateway", "postToGateway", "putToGateway", "deleteAtGateway",
 		"putArtifact", "compileScript", "buildScript", "testScript", "deployScript",
 	},
 	model.RoleOperator: {
@@ -224,8 +224,7 @@ func TestCVE202633413AndCVE202633343EveryRouteAndRole(t *testing.T) {
 			check(who, authorization, nearby, 401)
 		}
 		for i, role := range append([]model.Role{""}, model.Roles...) {
-			readsSales := role == model.RolePublisher && r.Name == "getFromGateway"
-			if i > slices.Index(model.Roles, least) && !readsSales {
+			if i > slices.Index(model.Roles, least) {
 				check("role "+string(role), "Bearer "+tokens[role], nearby)
 			} else {
 				check("role "+string(role), "Bearer "+tokens[role], nearby, 403, 404)

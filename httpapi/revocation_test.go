@@ -203,7 +203,7 @@ func TestPassedStreamsEndWithTheirRight(t *testing.T) {
 		a.deleteAccess(storage.TokenRecord(one.stored.ID))
 		_, _ = io.WriteString(w, "data: after\n\n")
 	}, func(c *httpapi.Config) { c.Auth = config.AuthEnforce })
-	one = a.holder(model.RoleViewer)
+	one = a.holder(model.RoleDeveloper)
 	if got, err := a.try(call{"GET", "/api/gateway/events", "", []string{one.header}}); err == nil || strings.Contains(string(got.body), "after") {
 		t.Errorf("the stream went on: %q, %v", got.body, err)
 	}

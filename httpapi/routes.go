@@ -168,10 +168,10 @@ func (s *Server) classRoutes() []route {
 		{post, "/api/v1/scripts/test", "testScript", s.classes.TestScript, access.Packages, access.Write, access.Many, web.ForTenants | web.Relayed | web.PassesQuery},
 		{post, "/api/v1/scripts/deploy", "deployScript", s.classes.DeployScript, access.Packages, access.Write, access.Many, web.ForTenants | web.Relayed},
 		{get, "/api/v1/scripts/{name}/{function}", "getScript", s.classes.GetScript, access.Packages, access.Read, access.One, web.ForTenants},
-		{get, classes.GatewayRoute, "getFromGateway", s.classes.Gateway, access.Gateway, access.Read, access.Everywhere, web.Relayed},
+		{get, classes.GatewayRoute, "getFromGateway", s.classes.Gateway, access.Objects, access.Read, access.Everywhere, web.Relayed},
 		{post, classes.GatewayRoute, "postToGateway", s.classes.Gateway, access.Deployments, access.Write, access.Everywhere, web.Relayed | web.PassesQuery},
-		{put, classes.GatewayRoute, "putToGateway", s.classes.Gateway, access.Deployments, access.Write, access.Everywhere, web.Relayed | web.PassesQuery},
-		{del, classes.GatewayRoute, "deleteAtGateway", s.classes.Gateway, access.Deployments, access.Write, access.Everywhere, web.Relayed | web.PassesQuery},
+		{put, classes.GatewayRoute, "putToGateway", s.classes.Gateway, access.Objects, access.Write, access.Everywhere, web.Relayed | web.PassesQuery},
+		{del, classes.GatewayRoute, "deleteAtGateway", s.classes.Gateway, access.Objects, access.Write, access.Everywhere, web.Relayed | web.PassesQuery},
 	}
 }
 

@@ -36,14 +36,12 @@ const (
 	Insides
 	// Logs are the logs of the deployments' pods. They may contain user data.
 	Logs
-	// Objects are the objects in the deployments' data grids.
+	// Objects are the objects in the deployments' data grids, also through the platform's gateway.
 	Objects
 	// Kubernetes is the whole API of each site that has consented.
 	Kubernetes
 	// Publications are the files of objects that go to sites.
 	Publications
-	// Gateway is the route to the platform's gateway, through which a caller reads any object.
-	Gateway
 	resources
 )
 
@@ -90,18 +88,15 @@ const Everything = ^Set(0)
 var roles = []struct {
 	role                  model.Role
 	inProject, everywhere Set
-	// without are rights of earlier roles that only this role lacks.
-	without Set
 }{
 	{
 		role:       model.RoleViewer,
 		inProject:  right(Packages, Read) | right(Deployments, Read) | right(RuntimeStates, Read) | right(Clusters, Read),
-		everywhere: right(Nodes, Read) | right(Metrics, Read) | right(Gateway, Read),
+		everywhere: right(Nodes, Read) | right(Metrics, Read),
 	},
 	{
 		role:      model.RolePublisher,
 		inProject: right(Publications, Write),
-		without:   right(Gateway, Read),
 	},
 	{
 		role:      model.RoleDeveloper,
@@ -124,7 +119,7 @@ func RightsOf(role model.Role) Set {
 	for _, r := range roles {
 		all |= r.inProject | r.everywhere
 		if r.role == role {
-			return all &^ r.without
+			return all
 		}
 	}
 	return 0

@@ -6,15 +6,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Each role has all rights of the previous one, and more. Only a publisher lacks the way to the objects.
+// Each role has all rights of the previous one, and more.
 func TestRolesGrow(t *testing.T) {
 	t.Parallel()
 	var before Set
 	for _, role := range model.Roles {
 		rights := RightsOf(role)
-		if role == model.RolePublisher {
-			rights ^= right(Gateway, Read)
-		}
 		if before&^rights != 0 || rights == before {
 			t.Errorf("%s: rights %b after %b", role, rights, before)
 		}
