@@ -5314,7 +5314,8 @@ components:
               x-change: placement
             persistent:
               type: boolean
-              description: 'If true, a new deployment of the class runs in one cluster, or at each site with `placement.everywhere`, and keeps its objects on a volume, so they survive a restart of the data grid. A deployment uses memory instead if it asks for several clusters or its cluster cannot provide a volume. The condition `Persistent` then says why. Turning this on does not move an existing deployment to a volume. Turning it off leaves the objects behind on the volume, so that change waits for permission.'
+              description: 'Whether the objects are on a volume, where they survive a restart of the data grid. With `true`, a new deployment runs in one cluster, or at each site with `placement.everywhere`, and waits until it has its volume. With `false`, the objects are in memory. The condition `Persistent` says where they are, and why. Turning this on does not move an existing deployment to a volume. Turning it off leaves the objects behind on the volume, so that change waits for permission.'
+              x-default: 'a volume for a new deployment of a class with objects, if it runs at every site, or without failover in one cluster whose Kubernetes is accessible and has a default storage class; otherwise memory'
               x-change: grid
             serialization_format:
               type: string
@@ -5716,8 +5717,8 @@ components:
         next: {type: string, description: "Pass this value as `after` in the next request to get only newer lines."}
     Volume:
       type: object
-      description: 'The volume for the objects of a class with `state_spec.persistent: true`; it outlives the deployment. If you set this field, even to `{}`, the deployment waits until its cluster can provide a volume instead of starting in memory. It is refused for a deployment in several clusters, unless that has `placement.everywhere`, which gives each site a volume of its own.'
-      x-default: 'for a persistent class, 10Gi of the cluster''s default storage class'
+      description: 'The volume for the objects of a class, see `state_spec.persistent`; it outlives the deployment. If you set this field, even to `{}`, the deployment waits until its cluster can provide a volume instead of starting in memory. It is refused for a deployment in several clusters, unless that has `placement.everywhere`, which gives each site a volume of its own.'
+      x-default: 'for a class on a volume, 10Gi of the cluster''s default storage class'
       x-change: nothing
       properties:
         size:
@@ -5786,7 +5787,7 @@ components:
         cpu_limit:
           type: string
           description: 'The most processor time that the data grid may use, in cores, such as `"1"` or `500m`. With at most one core, the data grid has a single thread, and on a volume it then runs a method to its end, if that method only reads and writes objects. Otherwise two calls to one object can lose an update. It has no effect without access to the cluster''s Kubernetes.'
-          x-default: 'no limit'
+          x-default: '`"1"` for a new deployment with a module, objects and the shard type `none`; otherwise no limit'
           x-change: grid
         memory_limit:
           type: string
@@ -6151,6 +6152,17 @@ components:
           type: string
           readOnly: true
           description: 'The shard type that the data grids use if `odgm.shard_type` is not set. It is chosen when the deployment is created and does not change.'
+        defaults:
+          type: object
+          readOnly: true
+          description: 'The defaults that the deployment was created with. An upgrade of the control plane does not change them.'
+          properties:
+            safe:
+              type: boolean
+              description: 'True if the deployment has the defaults of release 1.0. A deployment lacks them if an older node ran when it was created, or if it continues units that were created without them.'
+            volume:
+              type: boolean
+              description: 'True if the objects belong on a volume as long as the class leaves out `state_spec.persistent`.'
         site_selection:
           type: string
           readOnly: true
@@ -6219,7 +6231,7 @@ components:
       properties:
         everywhere:
           type: boolean
-          description: 'Runs the deployment in every cluster that matches, now and later. Each cluster has its own objects, and its own volume if the class is persistent. `target_envs` and `available_envs` narrow the clusters, and weights do not count. It can''t be combined with `clusters`, `spread`, `failover.enabled`, or a shard type other than `none`. It can''t be turned on while the objects are in memory.'
+          description: 'Runs the deployment in every cluster that matches, now and later. Each cluster has its own objects, and its own volume unless the class has `state_spec.persistent: false`. `target_envs` and `available_envs` narrow the clusters, and weights do not count. It can''t be combined with `clusters`, `spread`, `failover.enabled`, or a shard type other than `none`. It can''t be turned on while the objects are in memory.'
           x-default: 'false'
           x-change: placement
         clusters:
@@ -6550,7 +6562,7 @@ components:
           type: string
           enum: [parallel, waves]
           description: 'With `parallel`, all clusters change at once, and `wave`, `max_unavailable` and `soak` are ignored. With `waves`, a few clusters change at a time, and the next wave starts when their units run.'
-          x-default: '`waves` if `wave`, `max_unavailable` or `soak` is set, otherwise `parallel`; with `placement.everywhere` and a `check` but no `canary`, one site then goes first'
+          x-default: '`waves` if `wave`, `max_unavailable` or `soak` is set, otherwise `parallel`; with `placement.everywhere` and no `canary`, one site then goes first (for a deployment from before release 1.0, only if it has a `check`)'
         wave:
           type: string
           description: 'How many clusters change together in one wave. Write a number such as `2`, or a percentage of the deployment''s clusters such as `25%`, which is rounded up.'
@@ -6639,6 +6651,7 @@ components:
         generation: {type: integer}
         package_resource_version: {type: integer, description: "The resource version of the package with which the revision was planned."}
         bindings: {type: array, items: {type: string}, description: "The names of the class's function bindings."}
+        volume_by_default: {type: boolean, description: "True if the objects belong on a volume as long as the class leaves out `state_spec.persistent`."}
         class:
           allOf:
             - $ref: '#/components/schemas/Class'

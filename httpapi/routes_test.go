@@ -58,7 +58,7 @@ func TestPackageShape(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})
 	in := `{"name":"shop","version":"2.1","metadata":{"description":"demo","tags":["a"]},
-	 "classes":[{"key":"Cart","state_spec":{"consistency_model":"STRONG"},
+	 "classes":[{"key":"Cart","state_spec":{"consistency_model":"STRONG","persistent":false},
 	   "function_bindings":[{"name":"add","function_key":"Cart.add","access_modifier":"PUBLIC"}]}],
 	 "functions":[{"key":"Cart.add","provision_config":{"container_image":"registry.local/cart:1"},"config":{"HTTP_PORT":"80"}}]}`
 	a.must(a.do(call{"POST", pkgs, in, nil}), 201)

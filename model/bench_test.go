@@ -18,7 +18,7 @@ func packageOf(tb testing.TB, size int) []byte {
 		key := fmt.Sprintf("Cart%d", i)
 		p.Classes = append(p.Classes, model.Class{
 			Key: key, Description: &description,
-			StateSpec:        &model.StateSpecification{ConsistencyModel: model.ConsistencyStrong, Persistent: true},
+			StateSpec:        &model.StateSpecification{ConsistencyModel: model.ConsistencyStrong, Persistent: new(true)},
 			FunctionBindings: []model.FunctionBinding{{Name: "add", FunctionKey: key + ".add", AccessModifier: model.AccessPublic}},
 		})
 		p.Functions = append(p.Functions, model.Function{
@@ -54,7 +54,7 @@ func loadDocument(tb testing.TB) []byte {
 		Metadata: model.PackageMetadata{Description: &description, Tags: []string{"bench"}},
 		Classes: []model.Class{{
 			Key:       "Record",
-			StateSpec: &model.StateSpecification{ConsistencyModel: model.ConsistencyStrong, Persistent: true},
+			StateSpec: &model.StateSpecification{ConsistencyModel: model.ConsistencyStrong, Persistent: new(true)},
 			FunctionBindings: []model.FunctionBinding{
 				{Name: "echo", FunctionKey: "Record.echo", AccessModifier: model.AccessPublic},
 				{Name: "random", FunctionKey: "Record.random", AccessModifier: model.AccessPublic},

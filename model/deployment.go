@@ -56,6 +56,8 @@ type DeploymentObserved struct {
 	// when the deployment is created and never changes. Deployments from earlier releases have
 	// none.
 	ShardType string `json:"shard_type,omitempty"`
+	// Defaults are those that the deployment was created with.
+	Defaults DeploymentDefaults `json:"defaults,omitzero"`
 	// DefaultCluster is the cluster to use as long as the deployment does not specify where to run.
 	// It is chosen when the deployment is created and never changes.
 	DefaultCluster string `json:"default_cluster,omitempty"`

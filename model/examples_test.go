@@ -125,6 +125,7 @@ func TestEchoAsJSON(t *testing.T) {
 	if err != nil || unknown != nil {
 		t.Fatalf("got unknown %v, error %v", unknown, err)
 	}
+	want.Classes[0].StateSpec.Persistent = new(false) // the platform's CLI writes it for an absent value
 	wantEqual(t, got, want)
 	a, errA := model.EncodePackage(got)
 	b, errB := model.EncodePackage(want)

@@ -52,11 +52,12 @@ type FunctionBinding struct {
 
 // StateSpecification describes how the objects of a class keep their state.
 type StateSpecification struct {
-	KeySpecs            []KeySpecification `json:"key_specs,omitempty"`
-	DefaultProvider     string             `json:"default_provider,omitempty"`
-	ConsistencyModel    ConsistencyModel   `json:"consistency_model"`
-	Persistent          bool               `json:"persistent"`
-	SerializationFormat string             `json:"serialization_format"`
+	KeySpecs         []KeySpecification `json:"key_specs,omitempty"`
+	DefaultProvider  string             `json:"default_provider,omitempty"`
+	ConsistencyModel ConsistencyModel   `json:"consistency_model"`
+	// Persistent stays nil if it is left out, because only then do the DeploymentDefaults decide.
+	Persistent          *bool  `json:"persistent,omitempty"`
+	SerializationFormat string `json:"serialization_format"`
 }
 
 // KeySpecification names one key of an object's state.

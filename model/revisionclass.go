@@ -80,8 +80,19 @@ func (c Class) Planned() Class {
 	return c
 }
 
-// IsPersistent reports whether the class asks for a volume.
-func (c Class) IsPersistent() bool { return c.StateSpec != nil && c.StateSpec.Persistent }
+// IsPersistent reports whether the class asks for a volume. One that does not may still get a volume by default.
+func (c Class) IsPersistent() bool { return c.PersistentOr(false) }
+
+// PersistentOr returns state_spec.persistent, or byDefault if the class leaves it out.
+func (c Class) PersistentOr(byDefault bool) bool {
+	if c.LeavesOutPersistent() {
+		return byDefault
+	}
+	return *c.StateSpec.Persistent
+}
+
+// LeavesOutPersistent reports whether the class says neither true nor false in state_spec.persistent.
+func (c Class) LeavesOutPersistent() bool { return c.StateSpec == nil || c.StateSpec.Persistent == nil }
 
 func (c Class) consistency() ConsistencyModel {
 	if c.StateSpec == nil {
@@ -90,14 +101,16 @@ func (c Class) consistency() ConsistencyModel {
 	return cmp.Or(c.StateSpec.ConsistencyModel, ConsistencyNone)
 }
 
-func (c Class) keepsStateLike(other Class) bool {
-	return c.IsPersistent() == other.IsPersistent() && c.consistency() == other.consistency()
+// keepsStateLike compares the class of a revision that has one with another class of its deployment.
+func (r Revision) keepsStateLike(other Class) bool {
+	sameStorage := r.Class.PersistentOr(r.VolumeByDefault) == other.PersistentOr(r.VolumeByDefault)
+	return sameStorage && r.Class.consistency() == other.consistency()
 }
 
 // IsPlannedAs reports whether a plan with this template and class belongs to the revision. The template
 // does not cover state_spec, and adding it would give every deployment a new revision at the upgrade.
 func (r Revision) IsPlannedAs(template string, class Class) bool {
-	return r.Template == template && (r.Class == nil || r.Class.keepsStateLike(class))
+	return r.Template == template && (r.Class == nil || r.keepsStateLike(class))
 }
 
 // HasContentOf reports whether two revisions give the same units for the same places. In a group, that must hold
@@ -112,13 +125,13 @@ func (r Revision) HasContentOf(other *Revision) bool {
 // ContentText is equal for two revisions with classes if HasContentOf holds for the deployment alone.
 func (r Revision) ContentText() string {
 	class := cmp.Or(r.Class, &Class{})
-	return fmt.Sprintf("%s %t %s", r.Template, class.IsPersistent(), class.consistency())
+	return fmt.Sprintf("%s %t %s", r.Template, class.PersistentOr(r.VolumeByDefault), class.consistency())
 }
 
 // Runs reports whether the revision has this class, with its bindings in any order. It is false for a
 // revision of release 0.9, whose class is unknown.
 func (r Revision) Runs(class Class) bool {
-	if r.Class == nil || !r.Class.keepsStateLike(class) {
+	if r.Class == nil || !r.keepsStateLike(class) {
 		return false
 	}
 	return maps.Equal(r.Class.Options, class.Options) && maps.EqualFunc(r.Class.bindingsByName(), class.bindingsByName(), sameBinding)

@@ -31,7 +31,7 @@ func TestARevisionKnowsItsClass(t *testing.T) {
 		"key specs":   {func(c *Class) { c.StateSpec = &StateSpecification{KeySpecs: []KeySpecification{{Name: "k"}}} }, true, true},
 		"function":    {func(c *Class) { c.FunctionBindings[0].FunctionKey = "G" }, false, true}, // the template covers it
 		"options":     {func(c *Class) { c.Options = map[string]string{"k": "v"} }, false, true},
-		"persistent":  {func(c *Class) { c.StateSpec = &StateSpecification{Persistent: true} }, false, false},
+		"persistent":  {func(c *Class) { c.StateSpec = &StateSpecification{Persistent: new(true)} }, false, false},
 		"consistency": {func(c *Class) { c.StateSpec = &StateSpecification{ConsistencyModel: ConsistencyStrong} }, false, false},
 	} {
 		class := tillClass(test.change)

@@ -402,6 +402,8 @@ type Revision struct {
 	Bindings []string `json:"bindings,omitempty"`
 	// Class is the class as it was planned, see Class.Planned. Release 0.9 stored none.
 	Class *Class `json:"class,omitempty"`
+	// VolumeByDefault is the deployment's DeploymentDefaults.Volume. With it, persistent: false is a change.
+	VolumeByDefault bool `json:"volume_by_default,omitempty"`
 }
 
 // Rejection says when and why a revision was rejected.

@@ -46,6 +46,10 @@ func released(t *testing.T, name string) []string {
 // lifted matches the recorded refusals of requests that are served now: modules need no compiler.
 var lifted = regexp.MustCompile(`^GET /api/v1/artifacts(/\{id\})? 503\.`)
 
+// optionalPersistent matches the records of state_spec.persistent as a plain bool that every answer has. Since release
+// 1.0 an absent value differs from false, and a client that writes back what it has read must not change that.
+var optionalPersistent = regexp.MustCompile(`\.state_spec\.persistent$|^model: type StateSpecification\.Persistent bool$`)
+
 // keep fails the test for each line of a list that today's lines lack.
 func keep(t *testing.T, name string, today map[string]bool) {
 	t.Helper()
@@ -65,7 +69,7 @@ func keep(t *testing.T, name string, today map[string]bool) {
 		t.Errorf("only %d lines are in %s", len(lines), releasedFile(name))
 	}
 	for _, line := range lines {
-		if !today[line] && !lifted.MatchString(line) {
+		if !today[line] && !lifted.MatchString(line) && !optionalPersistent.MatchString(line) {
 			t.Errorf("%s: a release had it, and it is gone: %s", name, line)
 		}
 	}

@@ -261,7 +261,7 @@ func (p *player) packageOf(f drawnFiles) model.Package {
 		class.FunctionBindings = append(class.FunctionBindings, model.FunctionBinding{Name: name, FunctionKey: f.function, Stateless: true})
 	}
 	if p.objects != "nowhere" {
-		class.StateSpec = &model.StateSpecification{Persistent: p.objects == "volume"}
+		class.StateSpec = &model.StateSpecification{Persistent: new(p.objects == "volume")}
 	}
 	pkg.SetDefaults()
 	return pkg

@@ -18,6 +18,7 @@ func noteFor(d model.Deployment, record model.UnitStatus) crm.Note {
 	note := crm.Note{
 		Unit: cmp.Or(record.CRMID, record.ID), Deployment: d.Key,
 		Grid: record.Grid, Stateful: record.Stateful, Copies: record.Copies, ShardType: d.ShardType, Volume: record.Volume,
+		Defaults: d.Defaults,
 	}
 	if at := slices.IndexFunc(d.PlacedOn, func(p model.PlacedCluster) bool { return p.Cluster == record.Cluster }); at >= 0 {
 		note.Nodes = d.PlacedOn[at].NodeIDs

@@ -48,11 +48,14 @@ func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision
 	if r.deps.AddDeliveries != nil {
 		r.deps.AddDeliveries(s.Deployment.Key, units)
 	}
+	recordedDefaults := s.Deployment.Defaults
+	s.Deployment.Defaults = r.dispatcher.defaults(s.Deployment)
 	pending.PlaceFound(&s.Deployment)
+	pending.TakeFoundDefaults(&s)
 	in := decision.Input{
 		Stored: s, Units: units, Defaults: r.cfg.rolloutDefaults(), CalmPeriod: r.cfg.CalmPeriod, Now: now, KnowFields: r.deps.KnowFields,
-		AsksSites: !r.cfg.AssumeChecksPass,
-		Cluster:   clusters.specOf, Capabilities: clusters.capabilitiesOf, AllCapabilities: clusters.capabilitiesOf,
+		AsksSites: !r.cfg.AssumeChecksPass, RecordedDefaults: recordedDefaults,
+		Cluster: clusters.specOf, Capabilities: clusters.capabilitiesOf, AllCapabilities: clusters.capabilitiesOf,
 		Known:  func(cluster string) bool { return clusters.of(cluster).exists },
 		Open:   func(cluster string) bool { return clusters.of(cluster).open },
 		Outage: func(cluster string) *status.Outage { return clusters.of(cluster).outage },

@@ -28,7 +28,7 @@ func TestEvictedPodBlocksNothing(t *testing.T) {
 				w := newWorld(t, onPlatform(new(*sim.Platform), true))
 				putPackage := func(image string, bindings ...string) {
 					p := persistent(image, bindings...)
-					p.Classes[0].StateSpec.Persistent = durable
+					p.Classes[0].StateSpec.Persistent = new(durable)
 					w.putPackage(p)
 				}
 				evict := func(u model.UnitStatus) { w.must(w.sims["a"].EvictGrid(u.ID)) }

@@ -148,7 +148,7 @@ func inMemoryAndOnVolume(t *testing.T, test func(m *moduleWorld, p model.Package
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				test(newModuleWorld(t, true), p, p.Classes[0].StateSpec.Persistent)
+				test(newModuleWorld(t, true), p, p.Classes[0].IsPersistent())
 			})
 		})
 	}

@@ -11,6 +11,7 @@ import (
 // PlanInput returns the input that the dispatcher would use to plan a deployment now, so callers
 // can predict the plan. It may be called on any node.
 func (d *Dispatcher) PlanInput(deployment model.Deployment, pkg model.Package) plan.Input {
+	deployment.Defaults = d.defaults(deployment)
 	in := d.inputWithoutClusters(deployment, pkg)
 	in.Clusters = planClusters(d.deps.Inventory.PlanClusters(deployment.Key), deployment)
 	return in
@@ -36,6 +37,15 @@ func (d *Dispatcher) inputWithoutClusters(deployment model.Deployment, pkg model
 		Neighbours: d.deps.Inventory, Policy: d.deps.Policy, ShardType: shardType(deployment),
 		DefaultCluster: d.defaultCluster(deployment), NoVolume: d.notUpgraded(&deployment),
 	}
+}
+
+// defaults returns the defaults of a deployment. A new one gets those of release 1.0 only if every node that could
+// become the leader would plan it the same way.
+func (d *Dispatcher) defaults(deployment model.Deployment) model.DeploymentDefaults {
+	if !decision.IsNew(deployment) {
+		return deployment.Defaults
+	}
+	return model.DeploymentDefaults{Safe: d.deps.KnowFields == nil || d.deps.KnowFields("1.0") == nil}
 }
 
 // defaultCluster returns the cluster for a deployment that does not specify a placement. Only a new

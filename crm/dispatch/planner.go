@@ -67,6 +67,7 @@ func (p *planner) planDesired(ctx context.Context, in *decision.Input, pending d
 	p.holdForModules(ctx, in)
 	if !in.Desired.Unplanned && !in.Desired.Deleting {
 		in.Units, in.ShardType = plan.Adopt(in.Desired.Plan, in.Units), in.Desired.Plan.ShardType
+		in.Stored.Deployment.Defaults = in.Desired.Plan.Defaults
 	}
 	return nil
 }
@@ -84,7 +85,7 @@ func (p *planner) planFunc(ctx context.Context, s decision.Stored, shardType, no
 		return nil, nil
 	}
 	kept, epoch := p.keptFor(s.Deployment.Key)
-	if kept != nil && (noVolume != "" || inMemory || kept.plan.ShardType != shardType) {
+	if kept != nil && (noVolume != "" || inMemory || kept.plan.ShardType != shardType || kept.plan.Defaults != s.Deployment.Defaults) {
 		kept = nil
 	}
 	if !kept.holds(s, s.Deployment.AvoidedClusters, epoch) {

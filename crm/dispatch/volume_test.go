@@ -22,7 +22,7 @@ import (
 func persistent(image string, bindings ...string) model.Package {
 	p := twoRoutes(image)
 	class := &p.Classes[0]
-	class.StateSpec.Persistent = true
+	class.StateSpec.Persistent = new(true)
 	for _, name := range bindings {
 		more := class.FunctionBindings[0]
 		more.Name = name

@@ -26,6 +26,8 @@ type Note struct {
 	// none. Neither can be derived from the documents.
 	Nodes     []uint64 `json:"nodes,omitempty"`
 	ShardType string   `json:"shard_type,omitempty"`
+	// Defaults are those of the deployment, so that a control plane that finds the unit plans it the same way.
+	Defaults model.DeploymentDefaults `json:"defaults,omitzero"`
 	// Volume is where the data grid keeps its objects; nil means in memory.
 	Volume *model.UnitVolume `json:"volume,omitempty"`
 }

@@ -90,7 +90,7 @@ func TestBlockedUnitKeepsItsVolume(t *testing.T) {
 	t.Parallel()
 	in := secretInput("db")
 	in.Deployment.TargetEnvs, in.Clusters = []string{"a"}, []Cluster{cluster("a", noAccess)}
-	in.Package.Classes[0].StateSpec = &model.StateSpecification{Persistent: true}
+	in.Package.Classes[0].StateSpec = &model.StateSpecification{Persistent: new(true)}
 	if p := mustMake(t, in); p.Volume() == nil {
 		t.Errorf("got no volume: %s", p.NoVolume)
 	}

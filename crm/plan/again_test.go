@@ -53,7 +53,7 @@ func TestAVolumeIsNotPlannedAgainInSeveralClusters(t *testing.T) {
 	in := input(cart("a", "b"), named("a", "b")...)
 	update := mustMake(t, in)
 	in.Deployment.VolumeClaim = "claim"
-	good := model.Revision{Deployment: cart("a"), Class: &model.Class{StateSpec: &model.StateSpecification{Persistent: true}}}
+	good := model.Revision{Deployment: cart("a"), Class: &model.Class{StateSpec: &model.StateSpecification{Persistent: new(true)}}}
 	if again, err := MakeAgain(in, good, &update, func([]string) []Cluster { return in.Clusters }); err == nil {
 		t.Errorf("got %d units, want none: they would start empty beside the volume", len(again.Units))
 	}

@@ -110,7 +110,7 @@ func (p *Plan) describe(in *Input, class model.Class, functions []model.Function
 	p.Functions, p.Template = functions, hashTemplate(d, class, functions)
 	p.Grid, p.Overrides = d.ODGM, d.EnvOverrides
 	p.ClassSpec, p.Bindings = class.Planned(), namesOf(class.FunctionBindings)
-	p.ShardType, p.Avoided = in.ShardType, d.AvoidedClusters
+	p.ShardType, p.Defaults, p.Avoided = in.ShardType, d.Defaults, d.AvoidedClusters
 	p.Deployment, p.Class, p.Stateful = d.Key, d.PackageName+"."+d.ClassKey, holdsObjects(d, class)
 	if d.Rollout != nil && d.Rollout.LoseObjects != "" {
 		p.Allowed, p.AllowedInSites = allowedBy(d.Rollout.LoseObjects, p.digest()), allowedBy(d.Rollout.LoseObjects, p.sitesDigest())

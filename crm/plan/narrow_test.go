@@ -35,7 +35,7 @@ func (r random) varied() Input {
 		in.DefaultCluster = one(r, in.Clusters...).Name
 	}
 	if r.chance(20) {
-		in.Package.Classes[0].StateSpec = &model.StateSpecification{Persistent: true}
+		in.Package.Classes[0].StateSpec = &model.StateSpecification{Persistent: new(true)}
 	}
 	if r.chance(20) {
 		in.Package.Functions[0].Secrets = []string{"token"}

@@ -168,6 +168,8 @@ type Plan struct {
 	KeptOut []string
 	// ShardType is Input.ShardType, or raft for a new STRONG class in one cluster.
 	ShardType string
+	// Defaults are those to record for the deployment.
+	Defaults model.DeploymentDefaults
 	// NoVolume is why objects are in memory though a volume was asked for. StartedInMemory means that the
 	// only reason is that the deployment already exists without one.
 	NoVolume        string

@@ -21,7 +21,7 @@ func inputWithState(state model.StateSpecification, targets ...string) Input {
 func TestNamesOnDiskNeverChange(t *testing.T) {
 	t.Parallel()
 	for _, cluster := range []string{"a", "b"} {
-		p, err := Make(inputWithState(model.StateSpecification{Persistent: true}, cluster))
+		p, err := Make(inputWithState(model.StateSpecification{Persistent: new(true)}, cluster))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -35,7 +35,7 @@ func TestNamesOnDiskNeverChange(t *testing.T) {
 
 func TestPersistentClassWaitsForAnUnknownCluster(t *testing.T) {
 	t.Parallel()
-	_, err := Make(inputWithState(model.StateSpecification{Persistent: true}, "new"))
+	_, err := Make(inputWithState(model.StateSpecification{Persistent: new(true)}, "new"))
 	if e, is := errors.AsType[*Error](err); !is || e.Reason != model.ReasonAwaitingProbes {
 		t.Errorf("got %v, want a wait for the first probe", err)
 	}
@@ -52,7 +52,7 @@ func TestOnlyNewDeploymentsGetNewDefaults(t *testing.T) {
 		{inputWithState(strong, "a"), 0, "raft"},
 		{inputWithState(strong, "a"), 1, "mst"},
 		{inputWithState(strong, "a", "b"), 0, "mst"},
-		{inputWithState(model.StateSpecification{Persistent: true}, "a"), 1, "mst"},
+		{inputWithState(model.StateSpecification{Persistent: new(true)}, "a"), 1, "mst"},
 	} {
 		test.in.Deployment.Revision = test.revision
 		p, err := Make(test.in)

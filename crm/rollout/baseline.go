@@ -60,7 +60,7 @@ func (s *Subject) goodContent(number uint64) model.Revision {
 	whole, _ := plan.Complete(*good, d.Project, plan.KnownClasses(s.History, s.Package)...) // findGood reports an unknown class
 	return model.Revision{
 		Revision: number, DeploymentKey: d.Key, Generation: good.Generation, PackageResourceVersion: s.History[len(s.History)-1].PackageResourceVersion,
-		Template: good.Template, Deployment: good.Deployment, Bindings: good.Bindings, Class: whole.Class,
+		Template: good.Template, Deployment: good.Deployment, Bindings: good.Bindings, Class: whole.Class, VolumeByDefault: good.VolumeByDefault,
 		GoodSince: cmp.Or(good.GoodSince, &good.CreatedAt), Provisional: good.Provisional,
 		Cause: fmt.Sprintf("joined group %s with revision %d", d.Group(), good.Revision),
 	}

@@ -71,7 +71,7 @@ func (s *Subject) newRevision(number uint64) model.Revision {
 	}
 	return model.Revision{
 		Revision: number, DeploymentKey: d.Key, Generation: d.Generation,
-		Template: p.Template, Deployment: Document(*d, p), Bindings: p.Bindings, Class: &p.ClassSpec,
+		Template: p.Template, Deployment: Document(*d, p), Bindings: p.Bindings, Class: &p.ClassSpec, VolumeByDefault: p.Defaults.Volume,
 	}
 }
 

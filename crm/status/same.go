@@ -14,7 +14,7 @@ import (
 func SameObserved(a, b model.DeploymentObserved) bool {
 	return a.ObservedGeneration == b.ObservedGeneration && a.Condition == b.Condition && a.Revision == b.Revision && a.ShardType == b.ShardType && a.DefaultCluster == b.DefaultCluster &&
 		slices.EqualFunc(a.Conditions, b.Conditions, sameCondition) && sameSummary(a.Status, b.Status) &&
-		a.RestoreIndex == b.RestoreIndex && a.VolumeClaim == b.VolumeClaim && a.SiteSelection == b.SiteSelection && sameBackups(a.BackupStatus, b.BackupStatus) && SameRollout(a.RolloutStatus, b.RolloutStatus) &&
+		a.Defaults == b.Defaults && a.RestoreIndex == b.RestoreIndex && a.VolumeClaim == b.VolumeClaim && a.SiteSelection == b.SiteSelection && sameBackups(a.BackupStatus, b.BackupStatus) && SameRollout(a.RolloutStatus, b.RolloutStatus) &&
 		plan.SamePlaces(a.PlacedOn, b.PlacedOn) && slices.EqualFunc(a.AvoidedClusters, b.AvoidedClusters, SameAvoided)
 }
 

@@ -38,6 +38,7 @@ func Observe(in Input) model.DeploymentObserved {
 		PlacedOn:           in.Places,
 		AvoidedClusters:    in.Desired.Avoided,
 		ShardType:          in.ShardType,
+		Defaults:           d.Defaults,
 		DefaultCluster:     in.DefaultCluster,
 		VolumeClaim:        claim,
 		SiteSelection:      o.siteSelection(),

@@ -303,7 +303,7 @@ func TestRunEndsWithItsContext(t *testing.T) {
 func TestObjectsOnAVolume(t *testing.T) {
 	t.Parallel()
 	before, after := shop("img:1"), shop("img:1")
-	before.Classes[1].StateSpec = &model.StateSpecification{Persistent: true, ConsistencyModel: model.ConsistencyNone}
+	before.Classes[1].StateSpec = &model.StateSpecification{Persistent: new(true), ConsistencyModel: model.ConsistencyNone}
 	after.Classes[1].StateSpec, after.Classes[1].FunctionBindings[0].Name = before.Classes[1].StateSpec, "plus"
 	state, err := FromDocuments(t.Context(), Documents{
 		Clusters: clusters(3, func(_ int, c *model.Cluster) {

@@ -161,7 +161,7 @@ func (in Input) command(d Decision) storage.RecordUnitStatus {
 		return c
 	}
 	c.KeepRevisionsFrom, c.DropRevisions = d.keepFrom, d.dropped
-	if !status.SameObserved(d.Observed, in.Stored.Deployment.DeploymentObserved) {
+	if !status.SameObserved(d.Observed, in.Stored.Deployment.DeploymentObserved) || d.Observed.Defaults != in.RecordedDefaults {
 		c.Observed = &d.Observed
 	}
 	return c

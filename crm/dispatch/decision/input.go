@@ -39,6 +39,8 @@ type Input struct {
 	Doubts doubts
 	// ShardType is the shard type of the data grids if the deployment does not set one.
 	ShardType string
+	// RecordedDefaults are the deployment's defaults in the store. Stored.Deployment has those that are to be recorded.
+	RecordedDefaults model.DeploymentDefaults
 	// DefaultCluster is the cluster to use if the deployment does not specify a placement.
 	DefaultCluster string
 	// NeedsFormat means that more can be done once the state has storage.ContentFormat.

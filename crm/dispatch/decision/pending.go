@@ -148,6 +148,20 @@ func (p Pending) PlaceFound(d *model.Deployment) {
 	slices.SortFunc(d.PlacedOn, func(a, b model.PlacedCluster) int { return cmp.Compare(a.Cluster, b.Cluster) })
 }
 
+// TakeFoundDefaults gives a deployment the defaults of the units that were found, so that its plan continues them. A
+// site's unit is found only after the first plan. Once a recorded unit has served, the recorded defaults stay.
+func (p Pending) TakeFoundDefaults(s *Stored) {
+	if slices.ContainsFunc(s.Units, func(u model.UnitStatus) bool { return u.Served || u.Phase == model.UnitRunning }) {
+		return
+	}
+	common := model.DeploymentDefaults{Safe: true, Volume: true}
+	for _, note := range p.found() {
+		common.Safe = common.Safe && note.Defaults.Safe
+		common.Volume = common.Volume && note.Defaults.Volume
+		s.Deployment.Defaults = common
+	}
+}
+
 // NoVolume returns why a deployment falls back to memory, or "" if it does not.
 func (p Pending) NoVolume(units []model.UnitStatus) string {
 	if slices.ContainsFunc(units, plan.ServedOnVolume) {

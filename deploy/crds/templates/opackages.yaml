@@ -167,16 +167,19 @@ spec:
                             type: object
                           type: array
                         persistent:
-                          description: If true, a new deployment of the class runs
-                            in one cluster, or at each site with `placement.everywhere`,
-                            and keeps its objects on a volume, so they survive a restart
-                            of the data grid. A deployment uses memory instead if
-                            it asks for several clusters or its cluster cannot provide
-                            a volume. The condition `Persistent` then says why. Turning
-                            this on does not move an existing deployment to a volume.
-                            Turning it off leaves the objects behind on the volume,
-                            so that change waits for permission. A change ends the
-                            data grid.
+                          description: 'Whether the objects are on a volume, where
+                            they survive a restart of the data grid. With `true`,
+                            a new deployment runs in one cluster, or at each site
+                            with `placement.everywhere`, and waits until it has its
+                            volume. With `false`, the objects are in memory. The condition
+                            `Persistent` says where they are, and why. Turning this
+                            on does not move an existing deployment to a volume. Turning
+                            it off leaves the objects behind on the volume, so that
+                            change waits for permission. Default: a volume for a new
+                            deployment of a class with objects, if it runs at every
+                            site, or without failover in one cluster whose Kubernetes
+                            is accessible and has a default storage class; otherwise
+                            memory. A change ends the data grid.'
                           type: boolean
                         serialization_format:
                           description: Has no effect. It is stored, and `apply` warns
@@ -958,8 +961,10 @@ spec:
                             volume it then runs a method to its end, if that method
                             only reads and writes objects. Otherwise two calls to
                             one object can lose an update. It has no effect without
-                            access to the cluster''s Kubernetes. Default: no limit.
-                            A change ends the data grid. Write a string or a number.'
+                            access to the cluster''s Kubernetes. Default: `"1"` for
+                            a new deployment with a module, objects and the shard
+                            type `none`; otherwise no limit. A change ends the data
+                            grid. Write a string or a number.'
                           x-kubernetes-preserve-unknown-fields: true
                         env_node_ids:
                           additionalProperties:
@@ -1037,13 +1042,13 @@ spec:
                             keeps its default. A change ends the data grid.'
                           type: string
                         volume:
-                          description: 'The volume for the objects of a class with
-                            `state_spec.persistent: true`; it outlives the deployment.
-                            If you set this field, even to `{}`, the deployment waits
+                          description: 'The volume for the objects of a class, see
+                            `state_spec.persistent`; it outlives the deployment. If
+                            you set this field, even to `{}`, the deployment waits
                             until its cluster can provide a volume instead of starting
                             in memory. It is refused for a deployment in several clusters,
                             unless that has `placement.everywhere`, which gives each
-                            site a volume of its own. Default: for a persistent class,
+                            site a volume of its own. Default: for a class on a volume,
                             10Gi of the cluster''s default storage class. A change
                             restarts nothing.'
                           properties:
@@ -1208,13 +1213,13 @@ spec:
                         everywhere:
                           description: 'Runs the deployment in every cluster that
                             matches, now and later. Each cluster has its own objects,
-                            and its own volume if the class is persistent. `target_envs`
-                            and `available_envs` narrow the clusters, and weights
-                            do not count. It can''t be combined with `clusters`, `spread`,
-                            `failover.enabled`, or a shard type other than `none`.
-                            It can''t be turned on while the objects are in memory.
-                            Default: false. A change may move deployments to other
-                            clusters.'
+                            and its own volume unless the class has `state_spec.persistent:
+                            false`. `target_envs` and `available_envs` narrow the
+                            clusters, and weights do not count. It can''t be combined
+                            with `clusters`, `spread`, `failover.enabled`, or a shard
+                            type other than `none`. It can''t be turned on while the
+                            objects are in memory. Default: false. A change may move
+                            deployments to other clusters.'
                           type: boolean
                         requirements:
                           description: 'Conditions on a cluster''s labels, such as
@@ -1582,17 +1587,21 @@ spec:
                                     type: object
                                   type: array
                                 persistent:
-                                  description: If true, a new deployment of the class
-                                    runs in one cluster, or at each site with `placement.everywhere`,
-                                    and keeps its objects on a volume, so they survive
-                                    a restart of the data grid. A deployment uses
-                                    memory instead if it asks for several clusters
-                                    or its cluster cannot provide a volume. The condition
-                                    `Persistent` then says why. Turning this on does
-                                    not move an existing deployment to a volume. Turning
-                                    it off leaves the objects behind on the volume,
-                                    so that change waits for permission. A change
-                                    ends the data grid.
+                                  description: 'Whether the objects are on a volume,
+                                    where they survive a restart of the data grid.
+                                    With `true`, a new deployment runs in one cluster,
+                                    or at each site with `placement.everywhere`, and
+                                    waits until it has its volume. With `false`, the
+                                    objects are in memory. The condition `Persistent`
+                                    says where they are, and why. Turning this on
+                                    does not move an existing deployment to a volume.
+                                    Turning it off leaves the objects behind on the
+                                    volume, so that change waits for permission. Default:
+                                    a volume for a new deployment of a class with
+                                    objects, if it runs at every site, or without
+                                    failover in one cluster whose Kubernetes is accessible
+                                    and has a default storage class; otherwise memory.
+                                    A change ends the data grid.'
                                   type: boolean
                                 serialization_format:
                                   description: Has no effect. It is stored, and `apply`
@@ -1632,8 +1641,9 @@ spec:
                             With `waves`, a few clusters change at a time, and the
                             next wave starts when their units run. Default: `waves`
                             if `wave`, `max_unavailable` or `soak` is set, otherwise
-                            `parallel`; with `placement.everywhere` and a `check`
-                            but no `canary`, one site then goes first. A change restarts
+                            `parallel`; with `placement.everywhere` and no `canary`,
+                            one site then goes first (for a deployment from before
+                            release 1.0, only if it has a `check`). A change restarts
                             nothing.'
                           enum:
                           - parallel

@@ -155,7 +155,7 @@ func (w *world) elect() {
 // put stores the package with an image, and the deployment. Each further method needs a new unit.
 func (w *world) put(image string, methods ...string) {
 	p := model.Package{
-		Name: "shops", Classes: []model.Class{{Key: "Till", StateSpec: &model.StateSpecification{Persistent: true}}},
+		Name: "shops", Classes: []model.Class{{Key: "Till", StateSpec: &model.StateSpecification{Persistent: new(true)}}},
 		Functions: []model.Function{{Key: "f", FunctionType: model.FunctionCustom, ProvisionConfig: &model.ProvisionConfig{ContainerImage: &image}}},
 	}
 	for _, name := range append(methods, "sell") {
