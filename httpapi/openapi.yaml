@@ -4208,6 +4208,7 @@ components:
       scheme: bearer
       description: "An API token, created with `oprc-pm token create`. Required if the setting `auth.mode` is `enforce`."
   parameters:
+    allow: {name: allow, in: query, schema: {type: array, items: {type: string}}, description: "Makes the request in spite of the mistake with this reason, such as `password:DB_PASSWORD`. A refusal with the reason `Mistake` lists the values in `subjects`. May be repeated."}
     callMethod: {name: method, in: path, required: true, schema: {type: string}, description: "The method to call, which is the name of a function binding of the class."}
     callObject: {name: object, in: query, schema: {type: string, pattern: '^[A-Za-z0-9._:-]{1,160}$'}, description: "The ID of the object to call, case-insensitive. The object does not have to exist yet. Omit it for a stateless method."}
     callCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster in which to call the method. Required if the deployment runs in more than one cluster."}
@@ -4903,8 +4904,9 @@ components:
             Tells some errors of one `code` apart. `NoSuchPath`: the server has no such route. `NoSuchCluster`: the
             request names a cluster that does not exist. `HasDeployments`: the package can be deleted only with `cascade`.
             `NamedAsTarget`: deployments name the cluster in `target_envs`. `ChooseCluster`: the request needs the parameter
-            `cluster`, or another value of it. A later release may add reasons.
-        subjects: {type: array, items: {type: string}, description: "The first of the deployments that name the cluster. Present only if `reason` is `NamedAsTarget`."}
+            `cluster`, or another value of it. `Mistake`: the request is valid, but almost certainly does not do what its
+            author wants; the parameter `allow` overrides that. A later release may add reasons.
+        subjects: {type: array, items: {type: string}, description: "If `reason` is `NamedAsTarget`, the first of the deployments that name the cluster. If it is `Mistake`, the values of the parameter `allow` that override the refusal."}
         problems:
           type: array
           description: "The individual problems found in the request."

@@ -66,6 +66,8 @@ const (
 	ReasonMergeRuns = "MergeRuns"
 	// ReasonChooseCluster: the request needs the parameter cluster, or another value of it.
 	ReasonChooseCluster = "ChooseCluster"
+	// ReasonMistake: the request has a Mistake that it does not allow. Error.Subjects lists the reasons that would allow it.
+	ReasonMistake = "Mistake"
 )
 
 // ReasonDeleted is the reason of a deployment's last event.

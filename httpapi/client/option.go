@@ -38,6 +38,7 @@ const (
 	useStrict
 	useOverwrite
 	usePrefix
+	useAllow
 
 	// The options that every write of a document supports.
 	useWrite = useVersion | useKey
@@ -102,6 +103,12 @@ func TakeOver() Option { return query(useTakeOver, "TakeOver", "take_over", "tru
 
 // Strict refuses a manifest with unknown fields, instead of warning about them.
 func Strict() Option { return query(useStrict, "Strict", "strict", "true") }
+
+// Allow makes a call in spite of the mistakes with these reasons. The Subjects of an [Error] with
+// model.ReasonMistake list them.
+func Allow(reasons ...string) Option {
+	return Option{"Allow", useAllow, func(k *call) { k.Query["allow"] = append(k.Query["allow"], reasons...) }}
+}
 
 // Overwrite lets an import replace objects that exist with other contents.
 func Overwrite() Option { return query(useOverwrite, "Overwrite", "overwrite", "true") }

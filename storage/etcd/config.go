@@ -68,6 +68,8 @@ type Node struct {
 	Limits bool `json:"limits,omitempty"`
 	// Mends is true if the node knows the mends of release 0.14. The store fills it in.
 	Mends bool `json:"mends,omitempty"`
+	// SafeDefaults is true if the node knows the fields and defaults of release 1.0. The store fills it in.
+	SafeDefaults bool `json:"safe_defaults,omitempty"`
 	// PeerKey is the public key with which the node identifies itself to other nodes.
 	PeerKey string `json:"peer_key,omitempty"`
 }

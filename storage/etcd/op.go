@@ -177,7 +177,10 @@ func (s *Store) readByAll(format int) error {
 // a release added. since is the name of that release, as in the tag of the fields.
 func (s *Store) KnowFields(since string) error {
 	return s.noneLacks(func(n Node) bool {
-		return !map[string]bool{"0.7": n.NewFields, "0.8": n.Modules, "0.9": n.Rollouts, "0.10": n.Format >= storage.PinnedClassFormat, "0.11": n.Guards, "0.13": n.Limits, "0.14": n.Mends}[since]
+		return !map[string]bool{
+			"0.7": n.NewFields, "0.8": n.Modules, "0.9": n.Rollouts, "0.10": n.Format >= storage.PinnedClassFormat,
+			"0.11": n.Guards, "0.13": n.Limits, "0.14": n.Mends, "1.0": n.SafeDefaults,
+		}[since]
 	}, "it would plan without this field")
 }
 

@@ -51,7 +51,7 @@ func decodeNode(value []byte) Node {
 
 func encodeNode(n Node) string {
 	n.Format, n.NewFields, n.Modules, n.Rollouts, n.Guards, n.Limits = storage.EtcdFormat, true, true, true, true, true
-	n.Mends = true
+	n.Mends, n.SafeDefaults = true, true
 	b, err := json.Marshal(n)
 	if err != nil {
 		// Strings can always be encoded as JSON.

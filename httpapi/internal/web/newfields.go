@@ -2,73 +2,14 @@ package web
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
-	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
 var overridesMark = []byte(`"env_overrides":{`)
-
-// newField is a field that has a "since" tag.
-type newField struct {
-	name, since string
-	// mark is the field's encoded beginning. Quotes are escaped inside JSON strings, so a mark
-	// never matches there.
-	mark []byte
-}
-
-var newFields = newFieldsOf(reflect.TypeFor[model.Package](), nil)
-
-// newestFields is the last release that has added a field. A longer name is a later release: 0.10 follows 0.9.
-var newestFields = slices.MaxFunc(newFields, func(a, b newField) int {
-	return cmp.Or(cmp.Compare(len(a.since), len(b.since)), cmp.Compare(a.since, b.since))
-}).since
-
-// newFieldsOf appends the new fields of a type and its nested types, each name once.
-func newFieldsOf(t reflect.Type, found []newField) []newField {
-	switch t.Kind() {
-	case reflect.Pointer, reflect.Slice, reflect.Map:
-		found = newFieldsOf(t.Elem(), found)
-	case reflect.Struct:
-		for f := range t.Fields() {
-			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-			since := f.Tag.Get("since")
-			if since != "" && !slices.ContainsFunc(found, func(n newField) bool { return n.name == name }) {
-				mark := `"` + name + `":`
-				switch f.Type { // a variable or a cluster may have the same name, but never such a value
-				case reflect.TypeFor[[]string](), reflect.TypeFor[*[]string]():
-					mark += `["`
-				case reflect.TypeFor[*model.RolloutCheck]():
-					mark += `{"method":`
-				case reflect.TypeFor[*model.BackupPolicy]():
-					mark += `{"interval":`
-				case reflect.TypeFor[*model.Class]():
-					mark += `{"key":`
-				case reflect.TypeFor[model.VolumeSync]():
-					mark += `"` + string(model.SyncPeriodic) + `"}`
-				case reflect.TypeFor[*model.Quantity](): // functions have limits of the same names
-					mark = `"odgm":{` + mark
-				case reflect.TypeFor[bool]():
-					mark += `true`
-				}
-				if name == "group" { // a variable may have this name, with any value
-					mark = string(storage.GroupMark)
-				}
-				found = append(found, newField{name, since, []byte(mark)})
-			}
-			if name != "" {
-				found = newFieldsOf(f.Type, found)
-			}
-		}
-	default:
-	}
-	return found
-}
 
 // CheckNewFields refuses a document while some node would ignore one of its fields when planning.
 // Otherwise the units would be replaced whenever that node became the leader.
@@ -95,17 +36,15 @@ func (n *Node) CheckNewFields(cmd storage.Command) error {
 			}
 		}
 	}
-	if document == nil || n.KnowFields == nil || n.KnowFields(newestFields) == nil { // a release knows the fields of all earlier ones
+	if document == nil || n.KnowFields == nil || n.KnowFields(storage.NewestFields) == nil { // a release knows the fields of all earlier ones
 		return nil
 	}
-	for _, f := range newFields {
-		// Search without the leading quote first: quotes are frequent, so that is faster, and
-		// usually no second search is needed.
-		if !bytes.Contains(document, f.mark[1:]) || !bytes.Contains(document, f.mark) {
+	for _, f := range storage.NewFields {
+		if !f.IsIn(document) {
 			continue
 		}
-		if err := n.KnowFields(f.since); err != nil {
-			return model.Errorf(model.CodeOf(err), "%s: %v", f.name, err)
+		if err := n.KnowFields(f.Since); err != nil {
+			return model.Errorf(model.CodeOf(err), "%s: %v", f.Name, err)
 		}
 	}
 	return nil

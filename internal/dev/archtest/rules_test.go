@@ -44,7 +44,7 @@ var rooms = []room{
 	{path: "internal/node", about: "a node assembled from its settings: ports, store, log, reload, and the order of start and shutdown", mayImport: []string{"internal/objects/publications", "crm/health", "internal/objects/objectbackups", "internal/objects/objectrestores", "crm/lag", "crm/plan", "crm/kube", "crm/sites", "cluster", "cluster/datadir", "crm", "crm/control", "crm/drift", "crm/inventory", "crm/relay", "fsm", "httpapi", "internal/observe/audit", "internal/node/backups", "internal/config", "internal/observe/diagnosis", "internal/auth/identity", "internal/auth/issuers", "internal/classes/modules", "internal/auth/ownersocket", "internal/auth/pki", "internal/auth/secretfile", "internal/shell", "internal/observe/tracing", "internal/observe/trend", "internal/wait", "internal/node/webhooks", "model", "storage", "storage/etcd", "storage/memory", "internal/objects/grids"}},
 	{path: "deploy/examples", about: "the example that the program has with it"},
 	{path: "deploy/examples/checkout/tills", about: "sells at the example checkout, and audits its books"},
-	{path: "model", about: "the vocabulary: types, defaults, validation, JSON and YAML; no I/O, clock or randomness"},
+	{path: "model", about: "the vocabulary: types, defaults, validation, JSON and YAML; no I/O, clock or randomness", mayImport: []string{"internal/shell"}},
 	{path: "storage", about: "the contracts `Tx` and `Store`, commands as data, events, the key space, documents", mayImport: []string{"model"}},
 	{path: "storage/bolt", about: "the driver under the FSM: one bbolt file that knows its applied index", mayImport: []string{"storage", "model"}},
 	{path: "storage/memory", about: "the driver for tests and throw-away nodes", mayImport: []string{"storage", "model"}},
