@@ -10,7 +10,6 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/auth/pki"
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
-	"github.com/oprc/oprc-pm/internal/config"
 )
 
 // gossipKeys holds the gossip encryption keys from the key file. Keys are never spread by gossip,
@@ -32,7 +31,7 @@ type gossipKeys struct {
 }
 
 func openGossipKeys(cfg Config, logger *slog.Logger) (*gossipKeys, error) {
-	if cfg.Security == config.SecurityOff {
+	if !cfg.Security.UsesCertificates() {
 		return nil, nil
 	}
 	k := &gossipKeys{file: secretfile.New(cfg.GossipKeysFile), logger: logger}

@@ -216,7 +216,19 @@ func (n *Node) Open(ctx context.Context) error {
 }
 
 func (n *Node) open(ctx context.Context) error {
+	// A node that is refused at its first start leaves no directory behind.
+	if !datadir.Used(n.cfg.DataDir) {
+		if err := n.keepToLoopback(); err != nil {
+			return err
+		}
+	}
 	if err := n.openDir(ctx); err != nil {
+		return err
+	}
+	if err := n.checkStoredMembers(); err != nil {
+		return err
+	}
+	if err := n.keepToLoopback(); err != nil {
 		return err
 	}
 	if err := n.openNetwork(); err != nil {
@@ -234,6 +246,9 @@ func (n *Node) open(ctx context.Context) error {
 		return err
 	}
 	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if err := n.dir.SaveEncrypts(n.security.sends()); err != nil {
 		return err
 	}
 	if err := n.openRaft(); err != nil {

@@ -20,7 +20,7 @@ import (
 
 // security encrypts connections to the cluster port and authenticates nodes. Nodes are identified
 // by certificates for their cluster's role, not by addresses, which change. nil means
-// config.SecurityOff.
+// that the node uses no certificates.
 //
 // The dialer alone decides whether a connection is encrypted, based on its own security step. There
 // is no fallback to plain text, because a man in the middle could force it.
@@ -33,7 +33,7 @@ type security struct {
 }
 
 func openSecurity(cfg Config, logger *slog.Logger) (*security, error) {
-	if cfg.Security == config.SecurityOff {
+	if !cfg.Security.UsesCertificates() {
 		return nil, nil
 	}
 	s := &security{step: cfg.Security, role: pki.NodeRole(cfg.Name), files: secretfile.NewTLS(secretfile.TLSConfig{

@@ -34,8 +34,15 @@ func hotServer(tb testing.TB) *Server {
 	return New(DefaultConfig(), Deps{Store: store, Logger: slog.New(slog.DiscardHandler)})
 }
 
+// fromLoopback makes a request one that the default auth.mode admits.
+func fromLoopback(ctx *fasthttp.RequestCtx) {
+	ctx.SetRemoteAddr(nearby)
+	ctx.Request.Header.SetHost("127.0.0.1:8080")
+}
+
 func hotRequest(path string) *fasthttp.RequestCtx {
 	var ctx fasthttp.RequestCtx
+	fromLoopback(&ctx)
 	ctx.Request.SetRequestURI(path)
 	ctx.Request.Header.SetMethod("GET")
 	return &ctx

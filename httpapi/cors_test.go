@@ -91,6 +91,15 @@ func TestWritesOfPages(t *testing.T) {
 	}
 }
 
+// By default, nginx sends its upstream's address as Host, adds no header, and speaks HTTP/1.0.
+func TestAutoTakesOldHTTPForAProxy(t *testing.T) {
+	t.Parallel()
+	a := start(t, options{config: func(c *httpapi.Config) { c.Auth = config.AuthAuto }})
+	for version, want := range map[string]int{"1.0": 401, "1.1": 200} {
+		a.must(a.rawAnswer("GET /api/v1/packages HTTP/"+version+"\r\nHost: "+a.addr+"\r\nConnection: close\r\n\r\n"), want)
+	}
+}
+
 // TestPreflights asks what a browser asks before it lets a page send a request.
 func TestPreflights(t *testing.T) {
 	t.Parallel()

@@ -56,6 +56,7 @@ func planServer(tb testing.TB, clusters int) *Server {
 
 func dryRunRequest() *fasthttp.RequestCtx {
 	var ctx fasthttp.RequestCtx
+	fromLoopback(&ctx)
 	ctx.Request.SetRequestURI("/api/v1/deployments?dry_run=true")
 	ctx.Request.Header.SetMethod("POST")
 	ctx.Request.Header.SetContentType("application/json")

@@ -54,7 +54,7 @@ func TestGatewayPassesOn(t *testing.T) {
 			t.Errorf("the gateway got\n%s, want\n%s", got.body, want)
 		}
 		h := got.header
-		if h.Get("X-Theirs") != "yes" || h.Get("Set-Cookie") != "" || h.Get("Access-Control-Allow-Origin") != "*" || !strings.Contains(h.Get("Content-Security-Policy"), "sandbox") || h.Get("Warning") != "" {
+		if h.Get("X-Theirs") != "yes" || h.Get("Set-Cookie") != "" || h.Get("Access-Control-Allow-Origin") != "" || !strings.Contains(h.Get("Content-Security-Policy"), "sandbox") || h.Get("Warning") != "" {
 			t.Errorf("the answer's header is %v", h)
 		}
 	}

@@ -23,6 +23,7 @@ import (
 
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/httpapi"
+	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/dev/testleak"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -64,6 +65,7 @@ type options struct {
 func start(t testing.TB, opts options) *api {
 	t.Helper()
 	cfg := httpapi.DefaultConfig()
+	cfg.Auth = config.AuthOff // many tests play a proxy, or name any host
 	if opts.config != nil {
 		opts.config(&cfg)
 	}

@@ -201,7 +201,7 @@ func TestContentTypes(t *testing.T) {
 
 func TestHeadOptionsAndCORS(t *testing.T) {
 	t.Parallel()
-	a := start(t, options{})
+	a := start(t, options{config: func(c *httpapi.Config) { c.CORSAllowOrigin = "reads" }})
 	a.must(a.putPackage("shop"), 201)
 	full := a.must(a.get(pkgs+"/shop"), 200)
 	head := a.must(a.do(call{"HEAD", pkgs + "/shop", "", nil}), 200)

@@ -8,7 +8,7 @@ info:
 
 
     Lists are plain JSON arrays sorted by key, unless an operation says otherwise. Every error has the schema `Error`. HEAD
-    works wherever GET does, and OPTIONS returns 200 with CORS headers. A write from a web page of another origin is refused
+    works wherever GET does, and OPTIONS returns 200. Web pages of other origins can read only if `server.cors_allow_origin` allows them. A write from a web page of another origin is refused
     with 403, unless the `server.cors_allow_origin` setting lists that origin.
 
 
@@ -4206,7 +4206,7 @@ components:
     token:
       type: http
       scheme: bearer
-      description: "An API token, created with `oprc-pm token create`. Required if the setting `auth.mode` is `enforce`."
+      description: "An API token, created with `oprc-pm token create`. Required if the setting `auth.mode` is `enforce`, and under the default `auto` for every caller that is not on loopback."
   parameters:
     allow: {name: allow, in: query, schema: {type: array, items: {type: string}}, description: "Makes the request in spite of the mistake with this reason, such as `password:DB_PASSWORD`. A refusal with the reason `Mistake` lists the values in `subjects`. May be repeated."}
     callMethod: {name: method, in: path, required: true, schema: {type: string}, description: "The method to call, which is the name of a function binding of the class."}

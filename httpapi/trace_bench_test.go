@@ -40,6 +40,7 @@ func hotPut(tb testing.TB) (*Server, *fasthttp.RequestCtx) {
 	s := hotServer(tb)
 	s.node.Store = atOnce{s.node.Store.(*memory.Store)}
 	var ctx fasthttp.RequestCtx
+	fromLoopback(&ctx)
 	ctx.Request.SetRequestURI("/api/v1/packages/shop")
 	ctx.Request.Header.SetMethod("PUT")
 	ctx.Request.Header.SetContentType("application/json")

@@ -70,6 +70,8 @@ type nodeRecord struct {
 	// Away: the node left its cluster, and rejoins only on request. Earlier releases ignore this
 	// field and rejoin.
 	Away bool `json:"away,omitempty"`
+	// Encrypts: at its last start, the node encrypted what it sent to its peers.
+	Encrypts bool `json:"encrypts,omitempty"`
 }
 
 // Options control how a node opens its directory.
@@ -236,13 +238,30 @@ func (d *Dir) Away() bool {
 
 // SaveAway records that the node left its cluster, or was asked to rejoin.
 func (d *Dir) SaveAway(away bool) error {
+	return d.update(func(r *nodeRecord) { r.Away = away })
+}
+
+// Encrypts reports whether the node encrypted what it sent to its peers when it last ran.
+func (d *Dir) Encrypts() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.record.Away == away {
+	return d.record.Encrypts
+}
+
+// SaveEncrypts records whether the node encrypts what it sends to its peers.
+func (d *Dir) SaveEncrypts(encrypts bool) error {
+	return d.update(func(r *nodeRecord) { r.Encrypts = encrypts })
+}
+
+// update writes node.json, if change alters it.
+func (d *Dir) update(change func(*nodeRecord)) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	record := d.record
+	change(&record)
+	if record == d.record {
 		return nil
 	}
-	record := d.record
-	record.Away = away
 	if err := d.WriteJSON(d.File("node.json"), record); err != nil {
 		return err
 	}

@@ -92,7 +92,8 @@ func TestConfiguredAdmin(t *testing.T) {
 // while the port between nodes is open.
 func TestEnforceBesideAnOpenPort(t *testing.T) {
 	t.Parallel()
-	r := oprc(t, "", "", serverArgs(t.TempDir(), "--auth-mode", "enforce", "--cluster-addr", "0.0.0.0:0", "--print-config")...).want(t, cli.ExitUsage)
+	r := oprc(t, "", "", serverArgs(t.TempDir(), "--auth-mode", "enforce", "--cluster-addr", "0.0.0.0:0", "--print-config",
+		"--config", tempFile(t, "node.yaml", "cluster: {security: off}"))...).want(t, cli.ExitUsage)
 	contains(t, r.err, "auth.mode", "0.0.0.0:0")
 	for address, guarded := range map[string]bool{"127.0.0.1:7000": true, "[::1]:7000": true, "localhost:7000": true, ":7000": false, "10.0.0.1:7000": false} {
 		if config.Guarded("off", address) != guarded || !config.Guarded("require", address) {

@@ -99,7 +99,7 @@ func TestLabelWithoutAPreview(t *testing.T) {
 		{http.StatusForbidden, `{"code":"forbidden","error":"no right"}`},
 	} {
 		routes := http.NewServeMux()
-		routes.Handle("/", httputil.NewSingleHostReverseProxy(node))
+		routes.Handle("/", relayTo(node))
 		routes.HandleFunc("/api/v1/apply", func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(preview.status)
 			_, _ = io.WriteString(w, preview.body) // the command reports a failure

@@ -10,7 +10,6 @@ import (
 
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"sync"
 
@@ -120,7 +119,7 @@ func TestWaitOutlastsAHoldThatIsOver(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	proxy, lifted := httputil.NewSingleHostReverseProxy(to), make(chan result, 1)
+	proxy, lifted := relayTo(to), make(chan result, 1)
 	lift := sync.OnceFunc(func() { lifted <- oprc(t, server, former, "apply", "-f", "-") })
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == client.Resource(client.Deployments, "D", "plan") {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"slices"
 	"strings"
@@ -303,7 +302,7 @@ func TestGitopsWithoutControlPlane(t *testing.T) {
 		t.Fatal(err)
 	}
 	var away atomic.Bool
-	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy := relayTo(target)
 	proxy.FlushInterval = -1
 	between := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if away.Load() {

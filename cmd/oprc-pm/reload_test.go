@@ -44,6 +44,7 @@ func startConfigured(t *testing.T, text string) *configured {
 	p := &cli.Env{Environ: []string{
 		"OPRC_HTTP_ADDR=127.0.0.1:0", "OPRC_CLUSTER_ADDR=127.0.0.1:0", "OPRC_GOSSIP_ADDR=127.0.0.1:0",
 		"OPRC_NODE_NAME=n1", "OPRC_DATA_DIR=" + filepath.Join(n.dir, "data"),
+		"OPRC_INSECURE=true", // some tests play a proxy
 	}}
 	read := func() (config.Config, error) { return p.Settings("", n.file) }
 	cfg, err := read()

@@ -157,7 +157,7 @@ func TestStopIsBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = watcher.Close() })
-	if _, err := watcher.Write([]byte("GET /api/v1/watch HTTP/1.1\r\nHost: x\r\n\r\n")); err != nil {
+	if _, err := watcher.Write([]byte("GET /api/v1/watch HTTP/1.1\r\nHost: localhost\r\n\r\n")); err != nil {
 		t.Fatal(err)
 	}
 	if line, err := bufio.NewReader(watcher).ReadString('\n'); err != nil || !strings.Contains(line, " 200 ") {
@@ -168,7 +168,7 @@ func TestStopIsBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = half.Close() })
-	if _, err := half.Write([]byte("PUT /api/v1/packages/x HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\n{")); err != nil {
+	if _, err := half.Write([]byte("PUT /api/v1/packages/x HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100\r\n\r\n{")); err != nil {
 		t.Fatal(err)
 	}
 	// What hangs takes a quarter of the limit. Stop fails if the rest does not suffice for all else.

@@ -92,8 +92,11 @@ ingress:
   enabled: false
   className: ""
   host: ""
-  # Name of a Secret; empty: plain HTTP outside.
+  # Name of the Secret with the certificate for host. With auth.mode enforce it is required, because
+  # clients send tokens, unless tlsTerminatedUpstream is true.
   tlsSecret: ""
+  # Set this if TLS ends before the Ingress, such as at a cloud's load balancer.
+  tlsTerminatedUpstream: false
   annotations: {}
 
 # How the agents of sites reach the nodes (docs/sites.md). Without a host they use the ingress, if

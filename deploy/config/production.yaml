@@ -2,7 +2,7 @@
 #
 # It holds what differs from the defaults, which reference.yaml explains. What is of this place
 # comes from a file on top (--config), from variables or flags: the others to meet
-# (cluster.join), the clusters, where backups go.
+# (cluster.join), the certificates (--tls-dir), the clusters, where backups go.
 
 cluster:
   data_dir: /var/lib/oprc-pm

@@ -40,6 +40,16 @@ server:
     # This file holds the authorities for client certificates. A client certificate is optional,
     # but one from another authority is refused. If empty, no client certificate is requested.
     client_ca_file: ""
+  # This is the folder that `oprc-pm tls issue node` wrote for this node. It changes the defaults
+  # to those of a secured node: the certificates and gossip keys in the folder, https_addr
+  # 0.0.0.0:8443, cluster.security require, auth.mode enforce, and http_addr 127.0.0.1:8080. Over
+  # etcd, http_addr keeps its default, because the nodes call each other there.
+  # Flag --tls-dir; OPRC_TLS_DIR; Protects.
+  tls_dir: ""
+  # If true, the defaults of auth.mode and cluster.security are off, so anybody who reaches the
+  # node may do everything. It cannot be combined with tls_dir.
+  # Flag --insecure; OPRC_INSECURE.
+  insecure: false
   # The node uses at most this many processors at once; 0 means all that are available.
   # SERVER_WORKERS.
   workers: 0
@@ -103,9 +113,10 @@ server:
   max_watchers: 1024
   # Web pages from these origins may use the API. Separate origins such as https://ui.example.com
   # with commas; * allows all and "" allows none. With reads, pages from any origin may read.
-  # Pages from this service and from the browser's own machine may always write.
+  # Pages from this service may always read and write, and pages from the browser's own machine
+  # may always write.
   # Protects.
-  cors_allow_origin: reads
+  cors_allow_origin: ""
   # Browsers reach the API at this URL, including any path prefix that a proxy adds, for example
   # https://pm.example.com/oprc. If empty, it is derived from each request (Host,
   # X-Forwarded-Host, X-Forwarded-Prefix).
@@ -113,12 +124,13 @@ server:
 
 # This section controls access to the API (docs/security.md).
 auth:
-  # With off, every request is allowed. With observe, every request is allowed too, but those
-  # that enforce would refuse are counted and logged. With enforce, a request without the
-  # required role is refused. Each node has its own mode, so that you can secure a running
-  # control plane node by node.
+  # With enforce, a request without the required role is refused. With off, every request is
+  # allowed. With observe, every request is allowed too, but those that enforce would refuse are
+  # counted and logged. With auto, a caller on loopback is treated as under off, and every other
+  # caller as under enforce; so is every caller if server.public_url or server.trusted_proxies is
+  # set. Each node has its own mode, so that you can secure a running control plane node by node.
   # Flag --auth-mode; Protects.
-  mode: "off"
+  mode: auto
   # This file lists grants and tokens, such as those of the first admin. The leader keeps them in
   # sync with the file. Give it to all nodes.
   # Protects.
@@ -196,10 +208,12 @@ cluster:
   # Sets the encryption between nodes, on cluster_addr and gossip_addr: off, accept (sends
   # plaintext, accepts both), send (sends encrypted, accepts both) or require. Each step is
   # compatible with the one before and the one after it. In a running control plane, move all
-  # nodes by one step before you start the next (docs/security.md).
+  # nodes by one step before you start the next (docs/security.md). With auto, a node that has
+  # the TLS files and the gossip keys uses require. A node without them opens both ports on
+  # loopback only, and refuses to start if it has an address or a peer elsewhere.
   # Protects.
-  security: "off"
-  # The TLS files are required unless security is off.
+  security: auto
+  # The TLS files are required if security is accept, send or require.
   tls:
     # This PEM file holds the certificate and any intermediate certificates.
     cert_file: ""
@@ -208,8 +222,8 @@ cluster:
     # This file holds the trusted certificate authorities. They should sign node certificates only.
     ca_file: ""
   # This file holds gossip keys, one per line, as created by `oprc-pm tls gossip-key`. The first
-  # key encrypts; all keys decrypt. The file is required unless security is off, and is reread
-  # when it changes.
+  # key encrypts; all keys decrypt. The file is required together with the TLS files, and is
+  # reread when it changes.
   gossip_keys_file: ""
   # The node contacts these seeds to discover its peers. Each is the HOST or HOST:PORT of a
   # gossip_addr; a DNS name may resolve to many nodes. In an environment variable, separate them

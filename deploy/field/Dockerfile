@@ -10,4 +10,6 @@ FROM ${FIELD} AS field
 FROM ${IMAGE}
 COPY --from=field /app/static /app/static
 ENV OPRC_COMPATIBLE=field
+# The platform's clients send no token.
+ENV OPRC_INSECURE=true
 ENV STATIC_DIR=/app/static

@@ -67,6 +67,8 @@ metadata:
     oprc.io/auth-mode: "off"
 data:
   oprc-pm.yaml: |
+    auth:
+      mode: "off"
     cluster:
       advertise_host: ${POD_NAME}.oprc-pm-peers.oprc-pm
       advertise_ip: ${POD_IP}
@@ -76,6 +78,7 @@ data:
       - oprc-pm-peers
       name: oprc-pm
       node_name: ${POD_NAME}
+      security: "off"
     observability:
       log_format: json
       metrics_port: 9090
@@ -214,7 +217,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 7b82a9dcdd3371db0d3f5361b12dbfc6a4e8380525eae7e947cab33e16d0ab04
+        checksum/config: f279cd0405c3acf33e2ec540d194bc11b4a314da4c826c52ce389521788c30bc
       labels:
         app.kubernetes.io/component: node
         app.kubernetes.io/instance: oprc-pm

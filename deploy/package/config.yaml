@@ -4,20 +4,20 @@
 #   systemctl reload oprc-pm           read this file again
 #   journalctl -u oprc-pm              its log
 
+# As installed, the node runs alone, and only this machine reaches it. For three nodes, copy the
+# folder that `oprc-pm tls issue node` writes to /etc/oprc-pm/tls, and set tls_dir, bootstrap_expect
+# and join: https://github.com/oprc/oprc-pm/blob/main/docs/machines.md
+
 cluster:
   data_dir: /var/lib/oprc-pm
-  # Only this machine reaches the ports by which nodes talk. Three nodes need addresses that
-  # the others reach (0.0.0.0:7000, 0.0.0.0:7946), and, the same on each:
-  #   bootstrap_expect: 3
-  #   join: [node-1, node-2, node-3]
-  cluster_addr: 127.0.0.1:7000
-  gossip_addr: 127.0.0.1:7946
+  # bootstrap_expect: 3
+  # join: [n1, n2, n3]
 
 crm:
   # Tokens, certificates and kubeconfigs of clusters, in a folder for each, by its name.
   secrets_dir: /etc/oprc-pm/crm
 
 server:
-  # Only this machine reaches the API. Close it before you open it to others:
-  # https://github.com/oprc/oprc-pm/blob/main/docs/security.md
+  # Plain HTTP is for this machine. With tls_dir, others use HTTPS on port 8443.
   http_addr: 127.0.0.1:8080
+  # tls_dir: /etc/oprc-pm/tls

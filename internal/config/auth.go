@@ -7,11 +7,12 @@ import (
 
 // Auth configures access to the API (docs/security.md).
 type Auth struct {
-	// With off, every request is allowed. With observe, every request is allowed too, but those
-	// that enforce would refuse are counted and logged. With enforce, a request without the
-	// required role is refused. Each node has its own mode, so that you can secure a running
-	// control plane node by node.
-	Mode AuthMode `yaml:"mode" default:"off" must:"off|observe|enforce" flag:"auth-mode" usage:"off, observe or enforce: access control for the API" protects:"true"`
+	// With enforce, a request without the required role is refused. With off, every request is
+	// allowed. With observe, every request is allowed too, but those that enforce would refuse are
+	// counted and logged. With auto, a caller on loopback is treated as under off, and every other
+	// caller as under enforce; so is every caller if server.public_url or server.trusted_proxies is
+	// set. Each node has its own mode, so that you can secure a running control plane node by node.
+	Mode AuthMode `yaml:"mode" default:"auto" must:"auto|off|observe|enforce" flag:"auth-mode" usage:"auto, off, observe or enforce: access control for the API" protects:"true"`
 	// This file lists grants and tokens, such as those of the first admin. The leader keeps them in
 	// sync with the file. Give it to all nodes.
 	GrantsFile string `yaml:"grants_file" default:"" protects:"true"`
@@ -25,15 +26,19 @@ type AuthMode string
 
 // The modes.
 const (
+	AuthAuto    AuthMode = "auto"
 	AuthOff     AuthMode = "off"
 	AuthObserve AuthMode = "observe"
 	AuthEnforce AuthMode = "enforce"
 )
 
+// RefusesStrangers reports whether callers on other machines need credentials.
+func (m AuthMode) RefusesStrangers() bool { return m == AuthAuto || m == AuthEnforce }
+
 // Guarded reports whether the node-to-node ports are protected from outsiders. Anyone who can reach
 // them can write under any identity. security is the value of cluster.security.
 func Guarded(security string, ports ...string) bool {
-	if security == "require" {
+	if Security(security) == SecurityRequire || Security(security) == SecurityAuto {
 		return true
 	}
 	for _, address := range ports {

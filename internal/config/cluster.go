@@ -35,13 +35,18 @@ type Node struct {
 	// Sets the encryption between nodes, on cluster_addr and gossip_addr: off, accept (sends
 	// plaintext, accepts both), send (sends encrypted, accepts both) or require. Each step is
 	// compatible with the one before and the one after it. In a running control plane, move all
-	// nodes by one step before you start the next (docs/security.md).
-	Security Security `yaml:"security" default:"off" must:"off|accept|send|require" protects:"true"`
-	// The TLS files are required unless security is off.
+	// nodes by one step before you start the next (docs/security.md). With auto, a node that has
+	// the TLS files and the gossip keys uses require. A node without them opens both ports on
+	// loopback only, and refuses to start if it has an address or a peer elsewhere.
+	Security Security `yaml:"security" default:"auto" must:"auto|off|accept|send|require" protects:"true"`
+	// SecurityImplied is true if Security is require only because the node has certificates. Unlike a
+	// written require, that must not cut the node off from members that do not encrypt.
+	SecurityImplied bool `yaml:"-"`
+	// The TLS files are required if security is accept, send or require.
 	TLS NodeTLS `yaml:"tls"`
 	// This file holds gossip keys, one per line, as created by `oprc-pm tls gossip-key`. The first
-	// key encrypts; all keys decrypt. The file is required unless security is off, and is reread
-	// when it changes.
+	// key encrypts; all keys decrypt. The file is required together with the TLS files, and is
+	// reread when it changes.
 	GossipKeysFile string `yaml:"gossip_keys_file" default:""`
 	// The node contacts these seeds to discover its peers. Each is the HOST or HOST:PORT of a
 	// gossip_addr; a DNS name may resolve to many nodes. In an environment variable, separate them
@@ -61,6 +66,9 @@ type Node struct {
 type Security string
 
 const (
+	// SecurityAuto keeps the ports on loopback, without encryption. Load replaces it with
+	// SecurityRequire if the node has certificates.
+	SecurityAuto Security = "auto"
 	// SecurityOff neither sends nor accepts encrypted traffic.
 	SecurityOff Security = "off"
 	// SecurityAccept accepts both kinds of traffic, and sends plaintext.
@@ -70,6 +78,9 @@ const (
 	// SecurityRequire neither sends nor accepts plaintext.
 	SecurityRequire Security = "require"
 )
+
+// UsesCertificates reports whether the node accepts encrypted traffic.
+func (s Security) UsesCertificates() bool { return s != SecurityOff && s != SecurityAuto }
 
 // NodeTLS holds the certificate that a node presents to its peers, and the authorities that it
 // trusts. The files are reread when they change.
@@ -84,9 +95,14 @@ type NodeTLS struct {
 
 // Missing returns the keys of the settings that Security requires but that are not set.
 func (n *Node) Missing() []string {
-	if n.Security == SecurityOff {
+	if !n.Security.UsesCertificates() {
 		return nil
 	}
+	return n.missingFiles()
+}
+
+// missingFiles returns the keys of the settings that encryption needs but that are not set.
+func (n *Node) missingFiles() []string {
 	var keys []string
 	for _, file := range []struct{ key, value string }{
 		{"cluster.tls.cert_file", n.TLS.CertFile}, {"cluster.tls.ca_file", n.TLS.CAFile}, {"cluster.gossip_keys_file", n.GossipKeysFile},

@@ -14,7 +14,7 @@ var protectingChoices = []string{"auth.mode", "cluster.security", "storage.type"
 // deletion or a right, or select another target. "one" is the name of a section in a map.
 var protecting = append(strings.Fields(`
 	server.http_addr server.https_addr server.max_conns_per_ip server.rates.reads_per_second server.rates.writes_per_second
-	server.cors_allow_origin auth.grants_file auth.issuers.one.url auth.issuers.one.audiences auth.issuers.one.groups_claim
+	server.cors_allow_origin server.tls_dir auth.grants_file auth.issuers.one.url auth.issuers.one.audiences auth.issuers.one.groups_claim
 	auth.issuers.one.jwks_url auth.issuers.one.jwks_file auth.issuers.one.ca_file
 	cluster.data_dir cluster.cluster_addr cluster.gossip_addr cluster.name cluster.join cluster.bootstrap_expect
 	cluster.autopilot.cleanup_dead_servers cluster.autopilot.dead_server_threshold cluster.autopilot.min_quorum

@@ -21,7 +21,20 @@ func Load(name string, file []byte, environ []string, flags ...*Flag) (Config, e
 
 // LoadFiles is Load for several files. Later files take precedence.
 func LoadFiles(files []File, environ []string, flags ...*Flag) (Config, error) {
-	c := DefaultConfig()
+	c, err := overlay(DefaultConfig(), files, environ, flags)
+	if err == nil && (c.Server.Insecure || c.Server.TLSDir != "") {
+		// These two only change defaults, so everything that was written goes on top again.
+		c, err = overlay(c.impliedDefaults(), files, environ, flags)
+	}
+	if err != nil {
+		return Config{}, err
+	}
+	c.Cluster.implySecurity()
+	return c, nil
+}
+
+// overlay returns c with what the files, the environment and the flags set.
+func overlay(c Config, files []File, environ []string, flags []*Flag) (Config, error) {
 	var errs []error
 	for _, file := range files {
 		errs = append(errs, c.Decode(file.Name, file.Data, lookupIn(environ)))

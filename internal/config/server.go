@@ -13,6 +13,14 @@ type Server struct {
 	HTTPSAddr string `yaml:"https_addr" default:"" must:"optional" env:"OPRC_HTTPS_ADDR" flag:"https-addr" usage:"HOST:PORT of the API over TLS" protects:"true"`
 	// These are the certificates that https_addr presents and accepts.
 	TLS ServerTLS `yaml:"tls"`
+	// This is the folder that `oprc-pm tls issue node` wrote for this node. It changes the defaults
+	// to those of a secured node: the certificates and gossip keys in the folder, https_addr
+	// 0.0.0.0:8443, cluster.security require, auth.mode enforce, and http_addr 127.0.0.1:8080. Over
+	// etcd, http_addr keeps its default, because the nodes call each other there.
+	TLSDir string `yaml:"tls_dir" default:"" env:"OPRC_TLS_DIR" flag:"tls-dir" usage:"DIR that tls issue node wrote: encrypt all traffic, and require credentials" protects:"true"`
+	// If true, the defaults of auth.mode and cluster.security are off, so anybody who reaches the
+	// node may do everything. It cannot be combined with tls_dir.
+	Insecure bool `yaml:"insecure" default:"false" env:"OPRC_INSECURE" flag:"insecure" usage:"let anybody who reaches the node do everything, and encrypt nothing"`
 	// EnvHost is the value of SERVER_HOST. It need not be an address of this machine.
 	EnvHost string `yaml:"-"`
 	// The node uses at most this many processors at once; 0 means all that are available.
@@ -28,6 +36,11 @@ type Server struct {
 	// are served on all paths that the API does not use, and the console moves from / to /console/.
 	StaticDir string `yaml:"static_dir" default:"" env:"STATIC_DIR"`
 	API       `yaml:",inline"`
+}
+
+// ListensBeyondLoopback reports whether other machines can reach one of the API's ports.
+func (s *Server) ListensBeyondLoopback() bool {
+	return !OnLoopback(s.HTTPAddr) || s.HTTPSAddr != "" && !OnLoopback(s.HTTPSAddr)
 }
 
 // ServerTLS holds the certificate that the API presents to clients, and the authorities that it
@@ -88,8 +101,9 @@ type API struct {
 	MaxWatchers int `yaml:"max_watchers" default:"1024" must:">=1" reread:"true"`
 	// Web pages from these origins may use the API. Separate origins such as https://ui.example.com
 	// with commas; * allows all and "" allows none. With reads, pages from any origin may read.
-	// Pages from this service and from the browser's own machine may always write.
-	CORSAllowOrigin string `yaml:"cors_allow_origin" default:"reads" must:"origins" protects:"true"`
+	// Pages from this service may always read and write, and pages from the browser's own machine
+	// may always write.
+	CORSAllowOrigin string `yaml:"cors_allow_origin" default:"" must:"origins" protects:"true"`
 	// Browsers reach the API at this URL, including any path prefix that a proxy adds, for example
 	// https://pm.example.com/oprc. If empty, it is derived from each request (Host,
 	// X-Forwarded-Host, X-Forwarded-Prefix).

@@ -22,6 +22,7 @@ func (c *Config) Validate() error {
 		}
 	}
 	v.check(c.Server.HTTPSAddr == "" || c.Server.TLS.CertFile != "", "server.tls.cert_file", "must be given when server.https_addr is")
+	v.check(!c.Server.Insecure || c.Server.TLSDir == "", "server.insecure", "--insecure opens the node and --tls-dir (server.tls_dir) secures it, so give only one of them")
 	v.cluster(c)
 	v.auth(c, string(c.Cluster.Security))
 	v.issuers(c.Auth.Issuers)

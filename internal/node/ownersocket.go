@@ -15,7 +15,7 @@ import (
 // fails and the socket is not needed, the node starts without it. The listener is nil if there is
 // no socket.
 func listenOwner(c config.Config, logger *slog.Logger) (net.Listener, error) {
-	dir, needed := c.Cluster.DataDir, c.Auth.Mode != config.AuthOff
+	dir, needed := c.Cluster.DataDir, c.Auth.Mode == config.AuthObserve || c.Auth.Mode == config.AuthEnforce
 	if _, err := os.Stat(dir); err != nil && !needed {
 		return nil, nil // a node that keeps nothing on disk
 	}
@@ -37,13 +37,13 @@ func listenOwner(c config.Config, logger *slog.Logger) (net.Listener, error) {
 // warnOfStrangers warns if anyone who reaches the API has full access or, if the API is protected,
 // anyone who reaches etcd.
 func warnOfStrangers(c config.Config, logger *slog.Logger) {
-	if c.Auth.Mode == config.AuthEnforce {
+	if c.Auth.Mode.RefusesStrangers() {
 		if why := openEtcd(c.Storage); why != "" {
 			logger.Warn("anyone who reaches etcd may be able to do everything", "why", why, "endpoints", c.Storage.Etcd.Endpoints)
 		}
 		return
 	}
-	if !config.OnLoopback(c.Server.HTTPAddr) {
+	if c.Server.ListensBeyondLoopback() {
 		logger.Warn("anyone who reaches the API may do everything; docs/security.md says how to close it", "http_addr", c.Server.HTTPAddr, "auth_mode", c.Auth.Mode)
 	}
 }

@@ -24,7 +24,7 @@ func clusterConfig(c config.Config, httpAddr, version string) cluster.Config {
 	cc.Autopilot.Autopilot = c.Cluster.Autopilot
 	cc.HTTPAddr = httpAddr
 	cc.Version = version
-	cc.Auth, cc.OpenHTTP = string(c.Auth.Mode), !config.OnLoopback(c.Server.HTTPAddr)
+	cc.Auth, cc.OpenHTTP = string(c.Auth.Mode), c.Server.ListensBeyondLoopback()
 	cc.LockPatience = c.Server.ShutdownTimeout + lockMargin
 	return cc
 }

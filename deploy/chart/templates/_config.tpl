@@ -76,6 +76,8 @@ cluster:
     key_file: /etc/oprc-pm/nodes/tls.key
     ca_file: /etc/oprc-pm/nodes/ca.crt
   gossip_keys_file: /etc/oprc-pm/gossip/gossip.keys
+  {{- else }}
+  security: "off"
   {{- end }}
 observability:
   log_format: json
@@ -84,9 +86,9 @@ scripts:
   artifact_dir: /data/wasm-modules
   # Documents hold this URL, and data grids in any namespace download from it.
   artifact_base_url: http://{{ $name }}-modules.{{ .Release.Namespace }}.svc:{{ include "oprc-pm.modulesPort" . }}/api/v1/artifacts
-{{- if ne $mode "off" }}
 auth:
-  mode: {{ $mode }}
+  mode: {{ $mode | quote }}
+{{- if ne $mode "off" }}
   {{- if include "oprc-pm.grants" . }}
   grants_file: /etc/oprc-pm/grants.yaml
   {{- end }}

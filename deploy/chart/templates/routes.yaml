@@ -1,6 +1,10 @@
 {{- $name := include "oprc-pm.name" . }}
 {{- $secure := eq (include "oprc-pm.mode" .) "enforce" }}
 {{- if .Values.ingress.enabled }}
+{{- /* A repair is rendered without a cluster, so it can't look up the mode that runs. */}}
+{{- if and $secure (not .Values.ingress.tlsSecret) (not .Values.ingress.tlsTerminatedUpstream) (not .Values.repair) }}
+{{- fail "an Ingress without TLS would carry tokens unencrypted: set ingress.tlsSecret, or set ingress.tlsTerminatedUpstream=true if TLS ends before the Ingress, such as at a load balancer" }}
+{{- end }}
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:

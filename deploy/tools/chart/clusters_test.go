@@ -88,7 +88,7 @@ func TestIngressTakesLargeBodies(t *testing.T) {
 	t.Parallel()
 	const key = "nginx.ingress.kubernetes.io/proxy-body-size"
 	for own, want := range map[string]string{"": "0", key + ": 64m": "64m"} {
-		objects := decoded(t, rendered(t, "ingress: {enabled: true, annotations: {"+own+"}}"))
+		objects := decoded(t, rendered(t, "ingress: {enabled: true, tlsTerminatedUpstream: true, annotations: {"+own+"}}"))
 		if got := only[*networking.Ingress](t, objects, "oprc-pm").Annotations[key]; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}

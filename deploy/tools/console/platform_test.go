@@ -16,6 +16,7 @@ import (
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/internal/auth/issuers"
+	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/observe/trend"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -50,6 +51,7 @@ func newPlatformWith(t testing.TB, change func(*httpapi.Config), believed *issue
 	t.Helper()
 	p := &platform{TB: t, store: memory.New(fsm.NewMachine()), trends: trend.NewRecorder(time.Now().Add(-time.Hour))}
 	cfg := httpapi.DefaultConfig()
+	cfg.Auth = config.AuthOff // some tests put a proxy in front
 	if change != nil {
 		change(&cfg)
 	}

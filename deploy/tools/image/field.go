@@ -18,8 +18,8 @@ import (
 const pages = "app/static"
 
 // fieldSettings are the additional environment variables of the image for the platform's chart.
-// deploy/field/Dockerfile sets the same.
-var fieldSettings = []string{"OPRC_COMPATIBLE=field", "STATIC_DIR=/" + pages}
+// deploy/field/Dockerfile sets the same. The node is open, because the platform's clients send no token.
+var fieldSettings = []string{"OPRC_COMPATIBLE=field", "OPRC_INSECURE=true", "STATIC_DIR=/" + pages}
 
 // fieldImage turns our image into a replacement for the legacy package manager's image (theirs) in
 // the platform's chart, which starts it without arguments. Without theirs, the result lacks the

@@ -36,9 +36,26 @@ type refusal struct {
 func (room *Room) Permit(rq web.Request, r *web.ServedRoute) error {
 	if owner := ownerOf(rq.Ctx.Conn()); owner != nil {
 		rq.Ctx.SetUserValue(web.CallerKey{}, owner)
+		web.AdmitAsLocal(rq)
 		return nil
 	}
-	mode := rq.Node.Config.Auth
+	if rq.Node.Config.Auth != config.AuthAuto {
+		return room.permit(rq, r)
+	}
+	why := whyNotLocal(rq)
+	if why == "" {
+		web.AdmitAsLocal(rq)
+	}
+	err := room.permit(rq, r)
+	if err != nil && model.CodeOf(err) == model.CodeUnauthenticated {
+		return explainAuto(err, why)
+	}
+	return err
+}
+
+// permit is Permit for a request whose mode is decided.
+func (room *Room) permit(rq web.Request, r *web.ServedRoute) error {
+	mode := web.AuthMode(rq)
 	guarded := r.Resource == access.Access || r.Resource == access.Insides
 	switch {
 	case r.Resource == access.Public, mode == config.AuthOff && !guarded:
@@ -48,8 +65,8 @@ func (room *Room) Permit(rq web.Request, r *web.ServedRoute) error {
 		if r.Resource == access.Insides {
 			what = "a node's internals can be read"
 		}
-		return model.Errorf(model.CodeForbidden, "while auth.mode is off, %s only through the socket of a node: "+
-			"on its machine, add --data-dir DIR (or --server unix://DIR/admin.sock), where DIR is the node's cluster.data_dir", what)
+		return model.Errorf(model.CodeForbidden, "while auth.mode is %s, %s only through the socket of a node: "+
+			"on its machine, add --data-dir DIR (or --server unix://DIR/admin.sock), where DIR is the node's cluster.data_dir", describeOff(rq), what)
 	}
 	refused, err := room.judge(rq, r)
 	if refused == nil || err != nil {
@@ -67,6 +84,14 @@ func (room *Room) Permit(rq web.Request, r *web.ServedRoute) error {
 		}
 	}
 	return refused.err
+}
+
+// describeOff names the setting that puts a request under off, for messages.
+func describeOff(rq web.Request) string {
+	if rq.Node.Config.Auth == config.AuthAuto {
+		return "auto and the caller is on loopback"
+	}
+	return "off"
 }
 
 // judge returns the reason to refuse a request, or nil. An error means that it cannot decide right
@@ -128,7 +153,7 @@ func (room *Room) recognize(rq web.Request, r *web.ServedRoute) (*identity.Calle
 // bearer returns the owner of a token.
 func (room *Room) bearer(rq web.Request, r *web.ServedRoute, token []byte) (*identity.Caller, error) {
 	known := rq.Node.Guard.Known(identity.HashOf(token))
-	if known != nil && r.Has(web.OneView) && rq.Node.Config.Auth == config.AuthEnforce {
+	if known != nil && r.Has(web.OneView) && web.AuthMode(rq) == config.AuthEnforce {
 		return known, nil // checked again in the view that the response is read from
 	}
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)

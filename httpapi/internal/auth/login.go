@@ -27,7 +27,10 @@ const LoginPath = "/api/v1/login"
 // MaxLogins limits the login tokens of one user. The oldest token is deleted first.
 const MaxLogins = 10
 
-var errNobodySignsIn = model.Errorf(model.CodeFailedPrecondition, "auth.mode is off: everybody may do everything, so there is no sign-in")
+// nobodySignsIn refuses a sign-in where credentials are ignored.
+func nobodySignsIn(rq web.Request) error {
+	return model.Errorf(model.CodeFailedPrecondition, "auth.mode is %s: you may do everything, so there is no sign-in", describeOff(rq))
+}
 
 var errNoRoles = model.Errorf(model.CodeFailedPrecondition, "nobody has a role yet, so nobody can sign in: run oprc-pm access init first")
 
@@ -35,8 +38,8 @@ var errNoRoles = model.Errorf(model.CodeFailedPrecondition, "nobody has a role y
 // they are sent to their issuer.
 func refusesSignIn(rq web.Request) error {
 	switch {
-	case rq.Node.Config.Auth == config.AuthOff:
-		return errNobodySignsIn
+	case web.AuthMode(rq) == config.AuthOff:
+		return nobodySignsIn(rq)
 	case !isPrivate(rq.Node, rq.Ctx):
 		return model.Errorf(model.CodeForbidden, "the new token would be sent unencrypted: use HTTPS")
 	}

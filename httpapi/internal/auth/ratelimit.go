@@ -73,7 +73,7 @@ func (room *Room) TakeShare(rq web.Request, r *web.ServedRoute) (*web.Share, err
 	if r.Verb == access.Write {
 		perSecond = cfg.Rates.Writes
 	}
-	fair := rq.Node.Config.Auth == config.AuthEnforce
+	fair := web.AuthMode(rq) == config.AuthEnforce
 	if !fair && perSecond == 0 || r.Has(web.HealthCheck) || r.Resource == access.Public {
 		return nil, nil
 	}
@@ -143,7 +143,7 @@ func mayAsk(rq web.Request, l *rate.Limiter, perSecond int) bool {
 func (room *Room) wrongOf(rq web.Request) (*rate.Limiter, error) {
 	from := networkOf(rq.Node.ClientAddr(rq.Ctx)).String()
 	wrong := room.Shares.Find(from).Wrong
-	if rq.Node.Config.Auth == config.AuthEnforce && wrong.Tokens() < 1 {
+	if web.AuthMode(rq) == config.AuthEnforce && wrong.Tokens() < 1 {
 		rq.Node.Counters.Throttled.Inc()
 		return nil, model.Errorf(model.CodeThrottled, "%s has sent too many wrong credentials; try again", from)
 	}

@@ -41,7 +41,7 @@ func Session(rq web.Request) error {
 	if rq.Node.IsTenant(caller) {
 		answer.Projects = slices.Sorted(maps.Keys(caller.Projects))
 	}
-	if rq.Node.Config.Auth == config.AuthEnforce && caller != nil {
+	if web.AuthMode(rq) == config.AuthEnforce && caller != nil {
 		for kind, resource := range changeable {
 			if !caller.Rights.Has(resource, access.Write) && !web.InSome(caller, resource, access.Write) {
 				answer.Needs[kind] = access.Least(resource, access.Write)

@@ -38,8 +38,8 @@ type webAttempt struct {
 
 // BeginLogin redirects a browser to an issuer.
 func BeginLogin(rq web.Request, name string) error {
-	if rq.Node.Config.Auth == config.AuthOff {
-		return errNobodySignsIn
+	if web.AuthMode(rq) == config.AuthOff {
+		return nobodySignsIn(rq)
 	}
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
 	defer ctx.Release()

@@ -176,7 +176,7 @@ func passHeaders(rq web.Request, to http.Header) {
 
 // isOurs reports whether credentials are meant for this control plane.
 func isOurs(rq web.Request, credentials []byte) bool {
-	if rq.Node.Config.Auth != config.AuthOff {
+	if web.AuthMode(rq) != config.AuthOff {
 		return true
 	}
 	token, _ := web.SplitAuthorization(credentials)
@@ -210,7 +210,7 @@ func answerPassed(rq web.Request, response *http.Response, silence *silence) err
 			out.Add(name, value)
 		}
 	}
-	if rq.Node.Config.Auth != config.AuthOff {
+	if web.AuthMode(rq) != config.AuthOff {
 		// The gateway gets no credentials, and must not make a browser ask for a Basic password.
 		out.Del(fasthttp.HeaderWWWAuthenticate)
 	}

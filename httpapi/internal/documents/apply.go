@@ -258,7 +258,7 @@ func (a *application) withLines(err error) error {
 // mayApply refuses a manifest that contains objects the caller may not change.
 func mayApply(rq web.Request, a *application) error {
 	caller := web.CallerOf(rq.Ctx)
-	if rq.Node.Config.Auth != config.AuthEnforce || caller == nil {
+	if web.AuthMode(rq) != config.AuthEnforce || caller == nil {
 		return nil
 	}
 	for _, kind := range []struct {

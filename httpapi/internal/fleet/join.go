@@ -72,7 +72,7 @@ func JoinCluster(rq web.Request, name string) error {
 
 // isBelowAdmin reports whether roles count, and the caller's role is not that of an admin of all projects.
 func isBelowAdmin(rq web.Request) bool {
-	return rq.Node.Config.Auth == config.AuthEnforce && !web.CallerOf(rq.Ctx).Rights.Has(access.Kubernetes, access.Write)
+	return web.AuthMode(rq) == config.AuthEnforce && !web.CallerOf(rq.Ctx).Rights.Has(access.Kubernetes, access.Write)
 }
 
 // joinedCluster returns the document that a join stores, and the agent's namespace.

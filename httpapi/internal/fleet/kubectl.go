@@ -67,7 +67,7 @@ func admitKubectl(rq web.Request, cluster string) error {
 	// A browser adds cookies, Basic passwords and certificates by itself, so a link could make it load a site's answer.
 	token, isBasic := web.SplitAuthorization(rq.Ctx.Request.Header.Peek("Authorization"))
 	switch {
-	case rq.Node.Config.Auth != config.AuthEnforce:
+	case web.AuthMode(rq) != config.AuthEnforce:
 		return model.Errorf(model.CodeForbidden, "kubectl reaches sites only if the nodes have auth.mode: enforce")
 	case len(token) == 0 || isBasic:
 		return model.Errorf(model.CodeForbidden, "this route takes only Authorization: Bearer TOKEN; use kubectl with what oprc-pm clusters kubeconfig prints")

@@ -45,7 +45,7 @@ func snapshotsOf(rq web.Request) (web.Snapshots, error) {
 // restored outside the request views that normally check rights, and this node may not have seen a
 // revocation yet.
 func stillAllowed(rq web.Request, opts storage.ReadOptions) error {
-	if rq.Node.Config.Auth != config.AuthEnforce {
+	if web.AuthMode(rq) != config.AuthEnforce {
 		return nil
 	}
 	_, err := rq.View(opts, func(storage.Reader) error { return nil })

@@ -130,7 +130,7 @@ func joinKinds(kinds []storage.Kind) string {
 func (hub *Hub) openWatch(rq web.Request, opts storage.WatchOptions, view watchView) (*watchStream, error) {
 	opts.Moves = rq.Node.IsTenant(web.CallerOf(rq.Ctx))
 	stream := &watchStream{node: rq.Node, hub: hub, conn: rq.Ctx.Conn(), index: opts.Since, wanted: opts, view: view, allowed: rq.Standing()}
-	if rq.Node.Config.Auth == config.AuthEnforce {
+	if web.AuthMode(rq) == config.AuthEnforce {
 		stream.share = rq.Share
 	}
 	if err := hub.reserve(stream); err != nil {

@@ -18,7 +18,7 @@ const HeaderTraceParent = "Traceparent"
 func (rq Request) commandOrigin(cmd storage.Command) (from storage.From) {
 	if caller := CallerOf(rq.Ctx); caller != nil {
 		from.By = model.ChangedBy{By: caller.Principal, ByName: caller.Name}
-		if rq.Node.Config.Auth == config.AuthEnforce {
+		if AuthMode(rq) == config.AuthEnforce {
 			from.AccessIndex = caller.Index
 		}
 	}

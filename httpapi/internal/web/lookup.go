@@ -138,7 +138,7 @@ func (rq Request) StillDeveloper(ctx context.Context, now *Standing, d *model.De
 		return err
 	}
 	project := cmp.Or(d.Project, model.DefaultProject)
-	if c := now.Caller; c != nil && rq.Node.Config.Auth == config.AuthEnforce && !(c.Rights|c.Projects[project]).Has(rq.Route.Resource, rq.Route.Verb) {
+	if c := now.Caller; c != nil && AuthMode(rq) == config.AuthEnforce && !(c.Rights|c.Projects[project]).Has(rq.Route.Resource, rq.Route.Verb) {
 		rq.Node.Counters.Refusals[WhyNoRight].Inc()
 		return model.Errorf(model.CodeForbidden, "this needs the role %[1]s in project %[2]s: an admin can give it (oprc-pm access grant %[1]s %[3]s --project %[2]s)",
 			access.Least(rq.Route.Resource, rq.Route.Verb), project, shell.Quote(c.Principal))

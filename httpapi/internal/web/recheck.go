@@ -70,7 +70,7 @@ func (rq Request) stillMay(r storage.Reader, c *identity.Caller) (*identity.Call
 
 // asAllowed makes a read check the caller's rights first, if necessary. release must be called.
 func (rq Request) asAllowed(fn func(storage.Reader) error) (run func(storage.Reader) error, release func()) {
-	if rq.Route == nil || rq.Route.Resource != access.Access && rq.Node.Config.Auth != config.AuthEnforce {
+	if rq.Route == nil || rq.Route.Resource != access.Access && AuthMode(rq) != config.AuthEnforce {
 		return fn, nothing
 	}
 	if rq.Route.Resource == access.Public {
@@ -157,7 +157,7 @@ type Standing struct {
 
 // Standing returns the right under which the request was admitted.
 func (rq Request) Standing() Standing {
-	if rq.Node.Config.Auth != config.AuthEnforce {
+	if AuthMode(rq) != config.AuthEnforce {
 		return Standing{}
 	}
 	return Standing{rq.Node, CallerOf(rq.Ctx), rq.Route}

@@ -55,7 +55,7 @@ func (rq Request) Waits() (crowded bool, leave func()) {
 	if mine == nil {
 		return crowded, func() { rq.Node.Waiting.Add(-1) }
 	}
-	crowded = mine.waiting.Add(1) > Part(places) && rq.Node.Config.Auth == config.AuthEnforce || crowded
+	crowded = mine.waiting.Add(1) > Part(places) && AuthMode(rq) == config.AuthEnforce || crowded
 	return crowded, func() {
 		mine.waiting.Add(-1)
 		rq.Node.Waiting.Add(-1)

@@ -40,7 +40,7 @@ func mayCall(c *identity.Caller, r *ServedRoute) bool {
 
 // IsTenant reports whether a caller sees only some projects.
 func (n *Node) IsTenant(c *identity.Caller) bool {
-	return c != nil && n.Config.Auth == config.AuthEnforce && !c.Rights.Has(access.Deployments, access.Read)
+	return c != nil && n.Config.Auth.RefusesStrangers() && !c.Rights.Has(access.Deployments, access.Read)
 }
 
 // Shown returns the part of a view that a caller may read.
@@ -204,7 +204,7 @@ func (rq Request) Projects(cmd storage.Command) (string, error) {
 		return "", InvalidField(HeaderProject, "header %s must be the name of a project, not %q", HeaderProject, Printable([]byte(wanted)))
 	}
 	caller := CallerOf(rq.Ctx)
-	if rq.Node.Config.Auth != config.AuthEnforce || caller == nil || caller.Rights.Has(access.Packages, access.Write) {
+	if AuthMode(rq) != config.AuthEnforce || caller == nil || caller.Rights.Has(access.Packages, access.Write) {
 		return wanted, nil
 	}
 	var writable []string

@@ -112,7 +112,7 @@ var rooms = []room{
 	{path: "internal/auth/pki", about: "the certificates and keys by which nodes and clients know each other", mayImport: []string{"internal/namedfile", "internal/auth/secretfile", "internal/shell"}},
 	{path: "internal/classes/scripts", about: "building modules from the sources of classes", mayImport: []string{"internal/classes/modules", "internal/wait"}},
 	{path: "internal/classes/modules", about: "WebAssembly modules by their hash: the folder, the documents that name them, and their copies on other nodes", mayImport: []string{"internal/wait", "model", "storage"}},
-	{path: "internal/config", about: "every setting of a node: its name, default, variables and rules, and how it is read", mayImport: []string{"model"}},
+	{path: "internal/config", about: "every setting of a node: its name, default, variables and rules, and how it is read", mayImport: []string{"internal/auth/pki", "model"}},
 	{path: "deploy/config", about: "the reference of all settings, and those for development and production"},
 	{path: "internal/auth/access", about: "the permissions of each role, and those that grants give; pure", mayImport: []string{"model"}},
 	{path: "internal/auth/identity", about: "authenticates tokens, and caches the known ones", mayImport: []string{"model", "storage", "internal/auth/access"}},

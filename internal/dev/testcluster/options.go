@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cluster"
+	"github.com/oprc/oprc-pm/internal/config"
 )
 
 type options struct {
@@ -43,6 +44,7 @@ func FastConfig() cluster.Config {
 	cfg := cluster.DefaultConfig()
 	cfg.ClusterAddr = anyAddr
 	cfg.GossipAddr = anyAddr
+	cfg.Security = config.SecurityOff // tests also advertise names, and listen on all interfaces
 	cfg.HTTPAddr = "127.0.0.1:1"
 	cfg.Version = "test"
 	cfg.HeartbeatTimeout = slowness * 200 * time.Millisecond

@@ -92,4 +92,4 @@ func (c *conn) SetReadDeadline(at time.Time) error {
 func (c *conn) SetDeadline(at time.Time) error   { return c.SetReadDeadline(at) }
 func (c *conn) SetWriteDeadline(time.Time) error { return nil }
 func (c *conn) LocalAddr() net.Addr              { return c.at }
-func (c *conn) RemoteAddr() net.Addr             { return c.at }
+func (c *conn) RemoteAddr() net.Addr             { return c.at.tcp() }

@@ -5,6 +5,7 @@ package testnet
 import (
 	"context"
 	"net"
+	"net/netip"
 	"os"
 	"strconv"
 	"strings"
@@ -25,6 +26,15 @@ type address string
 
 func (address) Network() string  { return "tcp" }
 func (a address) String() string { return string(a) }
+
+// tcp returns a numeric address in the type that a socket has, from which a server reads its peer's IP address.
+func (a address) tcp() net.Addr {
+	numeric, err := netip.ParseAddrPort(string(a))
+	if err != nil {
+		return a
+	}
+	return net.TCPAddrFromAddrPort(numeric)
+}
 
 // Listen is that of net.ListenConfig. Port 0 picks a port that was never used.
 func (n *Network) Listen(_ context.Context, network, addr string) (net.Listener, error) {

@@ -101,7 +101,8 @@ func (p commands) tlsIssueNodeCommand() *cobra.Command {
 		Short: "Create a folder with a node's certificates and keys",
 		Long: `Create the folder NAME with everything that a node needs: its certificates for other nodes
 and for clients, their keys, the authorities that it trusts, and the gossip keys. Copy
-the folder to the node. Existing keys are never overwritten.`,
+the folder to the node, and start it with oprc-pm server --tls-dir DIR. Existing keys are
+never overwritten.`,
 		Example: `  oprc-pm tls issue node n1 --host n1.example.com,10.0.0.1`,
 		Args:    cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {

@@ -29,7 +29,7 @@ var NeverEmpty = map[string][]string{
 
 	// These turn a protection on.
 	"auth-mode": nil, "basic-file": nil, "ca-file": nil, "client-ca": nil, "compare": nil, "config": nil, "https-addr": nil,
-	"listen": nil, "max-bytes": nil, "max-change": nil, "max-deployments": nil, "max-packages": nil, "tls-cert": nil, "tls-key": nil, "window": nil,
+	"listen": nil, "max-bytes": nil, "max-change": nil, "max-deployments": nil, "max-packages": nil, "tls-cert": nil, "tls-dir": nil, "tls-key": nil, "window": nil,
 
 	// These select the target.
 	"artifacts": nil, "data-dir": nil, "filename": nil, "from": nil, "from-backup": nil, "from-export": nil, "grants-file": nil,

@@ -65,14 +65,13 @@ func nodeName(c *config.Config) error {
 // chooseStorage selects etcd if the settings name an etcd but no storage type. A node that already
 // stores documents itself keeps using them.
 func chooseStorage(cfg *config.Config) {
-	endpoints := cfg.Sources["storage.etcd.endpoints"]
-	if cfg.Sources["storage.type"] != "" || endpoints == "" {
+	if !cfg.NamesOnlyEtcd() {
 		return
 	}
 	if datadir.Used(cfg.Cluster.DataDir) {
 		cfg.Warnings = append(cfg.Warnings, fmt.Sprintf(
 			"%s names an etcd, and %s holds the documents of this node: the node keeps using these. Set storage.type (STORAGE_TYPE) to etcd or raft to choose",
-			endpoints, cfg.Cluster.DataDir))
+			cfg.Sources["storage.etcd.endpoints"], cfg.Cluster.DataDir))
 		return
 	}
 	cfg.Storage.Type = config.StorageEtcd

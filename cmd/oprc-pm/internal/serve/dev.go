@@ -119,6 +119,9 @@ that you can edit and apply it; with --sites, it prints the shops' till.`,
 }
 
 func (p commands) dev(ctx context.Context, o DevOptions) error {
+	if err := checkDevAddr(o.HTTPAddr); err != nil {
+		return err
+	}
 	if o.example {
 		if slices.Contains(o.apply, "-") {
 			return cli.Usagef("--example and --apply - exclude each other")

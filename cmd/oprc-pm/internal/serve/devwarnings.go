@@ -3,9 +3,11 @@ package serve
 import (
 	"context"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/config"
@@ -20,6 +22,15 @@ func (p commands) warnOfVariables() {
 	}
 	p.Errorf("warning: dev reads no settings from the environment, so it ignores %s; oprc-pm server reads them\n",
 		model.NameList(slices.Compact(slices.Sorted(maps.Values(given.Sources)))))
+}
+
+// checkDevAddr refuses an address that loopback does not reach. dev calls its own node, and has no token.
+func checkDevAddr(addr string) error {
+	host, _, err := net.SplitHostPort(addr)
+	if err == nil && host != "" && !net.ParseIP(host).IsUnspecified() && !config.OnLoopback(addr) {
+		return cli.Usagef("--http-addr must be on loopback or 0.0.0.0, because dev admits only callers on loopback; to serve others, use oprc-pm server")
+	}
+	return nil
 }
 
 // warnOfOldModuleURLs warns if a package names a module at the address of an earlier run. url is the

@@ -34,6 +34,10 @@ func (p commands) serverCommand() *cobra.Command {
 		Long: `Run a node. Settings come from flags, environment variables, a file, a profile and the
 defaults, in that order of precedence. deploy/config/reference.yaml explains them all.
 
+By default, only callers on this machine need no credentials, and no other machine can
+join. For a control plane on several machines, give each node --tls-dir, as
+docs/machines.md shows. --insecure opens a node to everybody instead.
+
 SIGTERM or SIGINT stops the node gracefully: it transfers leadership, finishes the
 requests in progress, and closes its files. With server.drain_delay it first keeps
 accepting requests for that long, so that load balancers can react. A second signal cuts
@@ -47,8 +51,8 @@ damaged or belongs to another node; the message then names the file and the comm
 repairs it.`,
 		Example: `  oprc-pm server --data-dir /var/lib/oprc-pm
   oprc-pm server --config /etc/oprc-pm.yaml --print-config
-  oprc-pm server --profile production --join n1,n2,n3
-  oprc-pm server --node-name n2 --join n1:7946,n3:7946 --bootstrap-expect 3`,
+  oprc-pm server --profile production --tls-dir /etc/oprc-pm/tls --join n1,n2,n3
+  oprc-pm server --insecure --node-name n2 --join n1:7946,n3:7946 --bootstrap-expect 3`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 	}
 	settings := settingFlags(cmd)

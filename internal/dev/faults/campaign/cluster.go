@@ -38,7 +38,8 @@ const diskBytes = 1 << 30
 const settings = `
 raft: {log_store: %s, snapshot_interval: 2s, snapshot_threshold: 400, trailing_logs: 300}
 disk: {interval: 500ms}
-cluster: {autopilot: {server_stabilization_time: 1s}}
+auth: {mode: off}
+cluster: {security: off, autopilot: {server_stabilization_time: 1s}}
 crm:
   health_check_interval: 500ms
   circuit_breaker: {failure_threshold: 3, timeout: 500ms, retry_timeout: 500ms}
