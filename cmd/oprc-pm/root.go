@@ -12,6 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/admin"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/apply"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/benchcmd"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/calls"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/certs"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/explain"
@@ -104,6 +105,7 @@ func rootCommand(env *cli.Env) *cobra.Command {
 		remove.Commands(env),
 		explain.Commands(env),
 		operate.Commands(env),
+		calls.Commands(env),
 		objects.Commands(env),
 		access.Commands(env),
 		certs.Commands(env),

@@ -1,5 +1,5 @@
-// Package objects holds the commands that reach a running class: invoke, logs and objects. It may use cli,
-// many, sitetext and show.
+// Package objects holds the command objects, which reaches the data of a running class. It may use cli, many, sitetext
+// and show.
 package objects
 
 import (
@@ -15,5 +15,5 @@ type commands struct{ *cli.Env }
 func Commands(env *cli.Env) []*cobra.Command {
 	p := commands{env}
 
-	return []*cobra.Command{p.invokeCommand(), p.logsCommand(), p.objectsCommand()}
+	return []*cobra.Command{p.objectsCommand()}
 }
