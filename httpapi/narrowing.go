@@ -39,7 +39,7 @@ var narrowings = map[string]web.Narrowing{
 	"restoreObjects":      {Tempting: toObjects, Offered: []string{"cluster", "backup"}},
 	"cancelObjectRestore": {Tempting: toClusters, Offered: []string{"cluster"}},
 	"publishObjects":      {Tempting: toObjects, Offered: []string{"selector"}},
-	"undoPublication":     {Tempting: slices.Concat(toObjects, []string{"version", "revision"})},
+	"undoPublication":     {Tempting: slices.Concat(toObjects, []string{"version", "revision"}), Offered: []string{"selector"}},
 	"removePublication":   {Tempting: toObjects},
 	"drainCluster":        {Tempting: []string{"deployment", "unit", "node"}},
 	"createGrant":         {Tempting: toProject},

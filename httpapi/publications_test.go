@@ -29,7 +29,8 @@ func TestAPublishedFileIsPrivate(t *testing.T) {
 	w.withClaim()
 	w.send(own, "PUT", "publications/prices?cluster=east", secretPrices, 400)
 	w.send(own, "PUT", "publications/prices", secretPrices, 200, `"version":1`)
-	w.send(own, "PUT", "publications/prices?dry_run=true", `{"id":1}`, 200, `"dropped_ids":["hidden-product"]`)
+	w.send(own, "PUT", "publications/prices?dry_run=true", `{"id":1}`, 400, `"reason":"Mistake"`, `"subjects":["dropped:prices"]`)
+	w.send(own, "PUT", "publications/prices?dry_run=true&allow=dropped:prices", `{"id":1}`, 200, `"dropped_ids":["hidden-product"]`)
 	for who, status := range map[string]int{viewer: 403, w.developer[foreignWord]: 404} {
 		w.send(who, "PUT", "publications/prices?dry_run=true", `{"id":1}`, status)
 		w.send(who, "DELETE", "publications/prices", "", status)
@@ -61,11 +62,11 @@ func TestAPublisherOnlyPublishes(t *testing.T) {
 	publisher := w.member(ownWord, model.RolePublisher)
 	w.send(w.admin, "POST", "import", `{"id":"sale","entries":{"cents":698}}`, 200, `"written":1`)
 	w.send(publisher, "PUT", "publications/prices", secretPrices, 200)
-	w.send(publisher, "PUT", "publications/prices?dry_run=true", `{"id":"sale","entries":{"cents":698}}`, 200, `"new":1`, "sale from nothing to 698")
+	w.send(publisher, "PUT", "publications/prices?dry_run=true&allow=dropped:prices", `{"id":"sale","entries":{"cents":698}}`, 200, `"new":1`, "sale from nothing to 698")
 	for _, path := range []string{"object?id=sale", "objects"} {
 		w.send(publisher, "GET", path, "", 403)
 	}
-	w.send(publisher, "PUT", "publications/prices", `{"id":"other"}`, 200)
+	w.send(publisher, "PUT", "publications/prices?allow=dropped:prices", `{"id":"other"}`, 200)
 	w.send(w.viewer[ownWord], "POST", "publications/prices/undo?dry_run=true", "", 403)
 	w.send(publisher, "POST", "publications/prices/undo?version=1", "", 400, "nothing was changed")
 	w.send(publisher, "POST", "publications/prices/undo", "", 200, `"returns_to":1`, `"published_by":"`)

@@ -108,7 +108,7 @@ type PublishResult struct {
 	DroppedIDs []string `json:"dropped_ids,omitempty"`
 	// Entries has the names whose values differ. It is nil only in an answer of release 0.12.
 	Entries []EntryChanges `json:"entries"`
-	// Warnings are the signs that the file is wrong.
+	// Warnings are about the selector that the request has given. A file that looks wrong is refused instead.
 	Warnings []string `json:"warnings,omitempty"`
 }
 

@@ -2,6 +2,10 @@ package model
 
 import "time"
 
+// MistakeUndo is the kind of mistake of an undo that would take back the good version which an automatic rollback has
+// restored. Its subject is the deployment.
+const MistakeUndo = "undo"
+
 // AutomaticRollback describes a rollback that no user asked for.
 type AutomaticRollback struct {
 	// Revision is the one that was given up.

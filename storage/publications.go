@@ -39,6 +39,9 @@ type Publication struct {
 	Shares []int64 `json:"shares,omitempty"`
 	// Restored is Restored.ID at that change. So a version that comes back with a backup of the state is not delivered.
 	Restored string `json:"restored,omitempty"`
+	// FormerSelectors are those of earlier versions that match sites which this one leaves out. So a trial may outlast
+	// the kept versions. A node of release 0.14 drops it.
+	FormerSelectors []string `json:"former_selectors,omitempty"`
 	// Versions is for Kept. A node of release 0.13 drops it.
 	Versions []PublishedVersion `json:"versions,omitempty"`
 }

@@ -28,6 +28,7 @@ var (
 		"restartDeployment cluster", "restartFunctions cluster", "getFunctionRestart cluster", "listObjectBackups cluster", "backUpObjects cluster", "exportObjectBackup cluster",
 		"prepareRestart cluster", "prepared", "exportObjects prefix", "importObjects overwrite", "restoreObjects cluster", "restoreObjects backup", "cancelObjectRestore cluster",
 		"publishObjects selector", "publishObjects all_clusters", "max_change", "dismissLoss cluster",
+		"undoPublication selector", "undoPublication all_clusters",
 	}
 	// switchParameters are true when they are present, with or without "=".
 	switchParameters = []string{
@@ -119,6 +120,7 @@ func TestEveryQueryParameterWithAnEmptyValue(t *testing.T) {
 				}
 			}
 			asked++
+		case p.Name == "allow": // an empty reason allows nothing
 		case (method == http.MethodGet || operation == "rehearse") && slices.Contains(readingParameters, p.Name):
 		default:
 			t.Errorf("%s %s: decide what an empty %s does, and add it to a list of this test", method, route, p.Name)

@@ -37,7 +37,7 @@ var harmlessWhenEmpty = map[string][]string{
 		"objects copy --gateway", "create cluster --url", "crm-sim --name", "tls init --name",
 	},
 	"grants or serves less than a value would": {
-		"--cert-file", "--key-file", "token create --role", "create cluster --environment", "clusters join --environment", "create cluster --username", "tls --host",
+		"--allow", "--cert-file", "--key-file", "token create --role", "create cluster --environment", "clusters join --environment", "create cluster --username", "tls --host",
 		"crm-sim --control-listen", "crm-sim --grpc-listen", "crm-sim --kubeconfig",
 	},
 	"the default is as safe as any value": {

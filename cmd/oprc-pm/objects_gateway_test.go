@@ -138,7 +138,7 @@ func TestObjectsCopyGoesOnAfterARefusal(t *testing.T) {
 		r := oprc(t, server, "", "objects", "copy", "--gateway", gateway.URL, "from", "to").want(t, code)
 		return r.out + r.err
 	}
-	contains(t, copyAll(cli.ExitOK), "0 objects copied", "the gateway lists no objects")
+	contains(t, copyAll(cli.ExitFailure), "nothing was copied", "the gateway lists no objects")
 	for i := range 10 {
 		g.swap(fmt.Sprintf("p.C/%d/objects/o%d", i%2, i), map[string]any{"v": i})
 	}

@@ -28,17 +28,17 @@ func listOfDay(day int) string {
 }
 
 // Fault: After a month of ordinary lists, for half of which a site is offline, each kind of spoilt list arrives.
-// Expected: --strict takes the former, and refuses the latter before anything is stored. A script without it goes on.
+// Expected: A job takes the former, and refuses the latter before anything is stored. The printed override works.
 func TestAMonthOfPriceLists(t *testing.T) { inBubble(t, testAMonthOfPriceLists) }
 
 func testAMonthOfPriceLists(t *testing.T) {
 	s, sites := startTills(t, 2)
-	const strictly = "prices --strict --id p-{sku}"
+	const job = "prices --id p-{sku}"
 	for day := range 31 {
 		if day == 15 {
 			sites[1].stop()
 		}
-		contains(t, s.publish(cli.ExitOK, strictly, listOfDay(day)), fmt.Sprintf("version %d of prices goes", day+1), "SKU:text, price:number", "lower case")
+		contains(t, s.publish(cli.ExitOK, job, listOfDay(day)), fmt.Sprintf("version %d of prices goes", day+1), "SKU:text, price:number", "lower case")
 		wait.For(t.Context(), 2*time.Second)
 	}
 	good, files := listOfDay(30), fmt.Sprint(s.publishedFiles())
@@ -56,21 +56,21 @@ func testAMonthOfPriceLists(t *testing.T) {
 		`row 3, column "price": "n/a"`:                                               edited("34,50", "n/a"),
 		`row 42 has the id "p-a30", which is already in row 2`:                       good + "a30;1;\n",
 	} {
-		contains(t, s.publish(cli.ExitUsage, strictly, table), want)
+		contains(t, s.publish(cli.ExitUsage, job, table), want)
 	}
-	contains(t, s.publish(cli.ExitUsage, strictly+" -l tier=egde", good), "matches no site")
+	contains(t, s.publish(cli.ExitUsage, job+" --strict -l tier=egde", good), "matches no site")
 	export := oprc(t, s.server, "", "objects", "export", "till", "--cluster", "s000").out
-	contains(t, s.publish(cli.ExitUsage, "prices --strict", export), "the file is an export")
-	contains(t, s.publish(cli.ExitUsage, "prices --strict", `{"id":"new","entries":{"price":"1"}}`), `another type in 1 object, such as new from nothing to "1"`)
+	contains(t, s.publish(cli.ExitUsage, "prices", export), "the file is an export")
+	contains(t, s.publish(cli.ExitUsage, "prices", `{"id":"new","entries":{"price":"1"}}`), `another type in 1 object, such as new from nothing to "1"`)
 	equal(t, fmt.Sprint(s.publishedFiles()), files)
 
-	contains(t, s.publish(cli.ExitOK, strictly, edited("0,99", "")), "version 32", "offer: 0 new, 8 changed, 0 dropped")
-	contains(t, s.publish(cli.ExitOK, strictly, withoutOffers), "version 32 of prices is unchanged") // the offline site needs the nulls
+	contains(t, s.publish(cli.ExitOK, job, edited("0,99", "")), "version 32", "offer: 0 new, 8 changed, 0 dropped")
+	contains(t, s.publish(cli.ExitOK, job, withoutOffers), "version 32 of prices is unchanged") // the offline site needs the nulls
 	sites[1].start()
 	s.await("objects publish till", "2 of 2")
-	s.publish(cli.ExitOK, strictly, withoutOffers)
-	contains(t, s.publish(cli.ExitOK, "prices --id p-{sku}", edited("34,50", "")), "warning", "version 34 of prices goes")
-	contains(t, s.publish(cli.ExitUsage, strictly, edited(`\d+,50`, "")), `"price" is null in 39 objects`)
+	s.publish(cli.ExitOK, job, withoutOffers)
+	contains(t, s.publishAnyway(job, edited("34,50", "")), "version 34 of prices goes")
+	contains(t, s.publish(cli.ExitUsage, job, edited(`\d+,50`, "")), `"price" is null in 39 objects`)
 }
 
 // Fault: Published products get their stock from a table. The disk is lost, the prices return, and a backup follows.
@@ -124,6 +124,7 @@ func testLostFilesAndUnmatchedSites(t *testing.T) {
 		return fmt.Sprint(strings.Count(s.run(cli.ExitOK, "objects publish till"), "its file is lost"))
 	}
 	equal(t, lost(), "2")
+	contains(t, s.publish(cli.ExitUsage, "prices", `{"id":"c"}`), "cannot be checked against it", "--allow uncompared:prices")
 	contains(t, s.publish(cli.ExitOK, "prices --wait", `{"id":"b"}`), "publication north cannot be read")
 	equal(t, lost(), "1")
 	check(t, os.WriteFile(filepath.Join(folder, "till", "north"), nil, 0o600))

@@ -96,7 +96,7 @@ func testPricesReachEveryShop(t *testing.T) {
 	check(t, sites[0].Gateway().Delete(tillClass, "p2"))
 	s.publish(cli.ExitOK, "prices", priceList(5, 2))
 	s.publish(cli.ExitOK, "prices", priceList(5, 3))
-	contains(t, s.publish(cli.ExitUnavailable, "prices --wait", priceList(3, 4)), "3 objects, 0 new, 3 changed", "at the sites: p3, p4", "the class has deleted: p2")
+	contains(t, s.publish(cli.ExitUnavailable, "prices --wait --allow dropped:prices", priceList(3, 4)), "3 objects, 0 new, 3 changed", "at the sites: p3, p4", "the class has deleted: p2")
 	s.await("describe deployment till", "s001 prices 1 the site is offline")
 	contains(t, s.feed(cli.ExitUnavailable, "objects import till --all-clusters", `{"id":"x"}`), "oprc-pm objects publish till")
 	sites[1].start()
@@ -105,7 +105,7 @@ func testPricesReachEveryShop(t *testing.T) {
 		sites[1].wantPrice(id, want)
 	}
 	export := oprc(t, s.server, "", "objects", "export", "till", "--cluster", "s000", "--prefix", "x").want(t, cli.ExitOK).out
-	contains(t, s.feed(cli.ExitOK, "objects import till --all-clusters", export), "is the export of one site, and 2 sites get")
+	contains(t, s.feed(cli.ExitUsage, "objects import till --all-clusters", export), "is the export of one site, and 2 sites would get")
 
 	// A later write of the class outlasts a restart and the same file.
 	check(t, sites[1].Gateway().Put(tillClass, "p0", []byte("99")))

@@ -25,14 +25,14 @@ func testAnUndoTakesAWrongListBack(t *testing.T) {
 	contains(t, s.run(cli.ExitConflict, undo), "no earlier version")
 	s.publish(cli.ExitOK, "prices", priceList(6, 11))
 	wrong := strings.ReplaceAll(priceList(7, 0), "}}", `, "offer": 1}}`)
-	s.publish(cli.ExitOK, "prices --wait", wrong)
+	s.publish(cli.ExitOK, "prices --wait --allow numbers:data", wrong)
 	sites[1].stop()
 	s.await("get deployments", "1 offline")
 	contains(t, s.run(cli.ExitOK, undo+" --dry-run"), "version 4 of prices has the objects of version 2, and would go")
 	contains(t, s.run(cli.ExitUnavailable, undo+" --wait"), "p0 from 1 to null", "as they are at the sites: p6", "brings the fault back", "is at 1 of 2 sites")
 	sites[0].wantPrice("p0", 11)
 	contains(t, s.run(cli.ExitOK, undo+" --to-version 2"), "version 4 of prices is unchanged")
-	contains(t, s.publish(cli.ExitUsage, "prices --strict", wrong), "p0 from 11 to 0")
+	contains(t, s.publish(cli.ExitUsage, "prices", wrong), "p0 from 11 to 0")
 
 	contains(t, s.publish(cli.ExitOK, "prices --strict", priceList(6, 11)), "unchanged")
 	s.publish(cli.ExitOK, "prices --strict", priceList(6, 12))
@@ -60,7 +60,7 @@ func testAnUndoTakesAWrongListBack(t *testing.T) {
 }
 
 // Fault: A list is tried at one shop. Its next version goes to all again.
-// Expected: The trial names the shop that it leaves out. An undo keeps the selector, and passes over a change of only that.
+// Expected: The trial names the shop that it leaves out. An undo passes over a change of only the selector.
 func TestATrialAtOneShop(t *testing.T) { inBubble(t, testATrialAtOneShop) }
 
 func testATrialAtOneShop(t *testing.T) {
@@ -69,7 +69,7 @@ func testATrialAtOneShop(t *testing.T) {
 	s.publish(cli.ExitOK, "prices --wait", priceList(1, 1))
 	contains(t, s.publish(cli.ExitUsage, "prices -l pilot --strict", priceList(1, 2)), "leaves out s001", "--all-clusters")
 	s.publish(cli.ExitOK, "prices -l pilot", priceList(1, 2))
-	contains(t, s.run(cli.ExitOK, "objects publish till prices --undo --dry-run"), "1 site with pilot")
+	contains(t, s.run(cli.ExitOK, "objects publish till prices --undo --dry-run --allow trial:prices"), "1 site with pilot")
 	s.publish(cli.ExitUsage, "prices -l pilot --all-clusters", priceList(1, 2))
 	s.publish(cli.ExitOK, "prices --all-clusters --strict --wait", priceList(1, 2))
 	sites[1].wantPrice("p0", 2)
@@ -114,16 +114,17 @@ func (l *shopList) table(id string, price func(cents int) float64) string {
 }
 
 // Fault: Each night has new products and prices, campaigns begin and end, and stock runs out. Then wrong lists arrive.
-// Expected: --strict takes the former, although the table has doubts. It refuses the latter, each with an example.
+// Expected: The job takes the former, although the table has doubts. It refuses the latter, each with an example.
 func TestTwoHundredNights(t *testing.T) { inBubble(t, testTwoHundredNights) }
 
 func testTwoHundredNights(t *testing.T) {
 	s, _ := startTills(t, 1)
-	const job, padded = "prices --strict --id p-{ean} --max-change price=30%", "%014d"
+	const job, padded = "prices --id p-{ean} --max-change price=30%", "%014d"
 	l, euros := &shopList{random: rand.New(rand.NewPCG(1, 115))}, func(cents int) float64 { return float64(cents) / 100 }
 	l.passDay(0)
-	contains(t, s.publish(cli.ExitUsage, job, l.table(padded, euros)), `row 2, column "organic": "FALSE" stays text`, "row 3 has only an id", "2 warnings")
-	s.publish(cli.ExitOK, "prices --id p-{ean}", l.table(padded, euros))
+	refusal := s.publish(cli.ExitUsage, job, l.table(padded, euros))
+	contains(t, refusal, `row 2, column "organic": "FALSE" stays text`, "row 3 has only an id", "--allow column:organic --allow rows:prices")
+	contains(t, s.publish(cli.ExitOK, job+overrideIn(t, refusal), l.table(padded, euros)), "version 1 of prices goes")
 	for day := 1; day <= 200; day++ {
 		l.passDay(day)
 		contains(t, s.publish(cli.ExitOK, job, l.table(padded, euros)), fmt.Sprintf("version %d of prices goes", day+1), "stays text")
@@ -132,7 +133,7 @@ func testTwoHundredNights(t *testing.T) {
 	zeros, cents := l.table(padded, func(int) float64 { return 0 }), l.table(padded, func(cents int) float64 { return float64(cents) })
 	contains(t, s.publish(cli.ExitUsage, plain, zeros), `"price" changes threefold, or falls to zero or below, in 138 of 139 objects`, "to 0 (-100%)")
 	contains(t, s.publish(cli.ExitUsage, plain, cents), "from 11.95 to 1195 (+9900%)", "--max-change price=any")
-	contains(t, s.publish(cli.ExitOK, "prices --id p-{ean} --dry-run", cents), "138 up, the most at p-")
+	contains(t, s.publish(cli.ExitOK, "prices --id p-{ean} --dry-run --allow numbers:price", cents), "138 up, the most at p-")
 	contains(t, s.publish(cli.ExitUsage, plain, l.table("%d", euros)), "the leading zeros of 104 ids", "such as p-01011560291400 to p-1011560291400")
 	contains(t, s.publish(cli.ExitUsage, plain, good+"DRINKS,,,,\n"), "becomes the object p-drinks")
 	slip := strings.Replace(good, regexp.MustCompile(`,\d+\.\d\d,`).FindAllString(good, 3)[2], ",1249,", 1)
@@ -160,7 +161,7 @@ func testTheNightlyJobAfterARestore(t *testing.T) {
 	}
 	s.publish(cli.ExitOK, "prices", priceList(20, 1))
 	s.run(cli.ExitOK, "cluster snapshot save "+backup)
-	s.publish(cli.ExitOK, "prices --id {id} --wait", list(2))
+	s.publishAnyway("prices --id {id} --wait", list(2)) // one override has the node's reasons and the table's
 	restore()
 	contains(t, s.run(cli.ExitConflict, "objects publish till prices --undo"), "publish the present file")
 	s.publish(cli.ExitUsage, "prices --id {id} --strict", list(200))

@@ -121,9 +121,9 @@ func (s Deployments) Diff(ctx context.Context, key string, from, to uint64, opts
 func number(n uint64) string { return strconv.FormatUint(n, 10) }
 
 // Rollback rolls back to a revision. 0 means the newest revision that ran everywhere and differs
-// from the current one.
+// from the current one. After an automatic rollback, 0 is refused as a mistake; see [Allow].
 func (s Deployments) Rollback(ctx context.Context, key string, revision uint64, opts ...Option) (Result, error) {
-	k, err := rollback(key, revision, useWrite)
+	k, err := rollback(key, revision, useWrite|useAllow)
 	if err != nil {
 		return Result{}, err
 	}
@@ -132,7 +132,7 @@ func (s Deployments) Rollback(ctx context.Context, key string, revision uint64, 
 
 // PlanRollback reports what Rollback would do. It changes nothing.
 func (s Deployments) PlanRollback(ctx context.Context, key string, revision uint64, opts ...Option) (Plan, error) {
-	k, err := rollback(key, revision, useVersion)
+	k, err := rollback(key, revision, useVersion|useAllow)
 	if err != nil {
 		return Plan{}, err
 	}

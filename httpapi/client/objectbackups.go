@@ -38,7 +38,8 @@ func (s Objects) BackUp(ctx context.Context, key string, opts ...Option) (model.
 	return *last.Backup, nil
 }
 
-// ExportBackup is Export for the backup with an id, which may be model.LatestBackup.
+// ExportBackup is Export for the backup with an id, which may be model.LatestBackup. A time within a site's outage is
+// refused as a mistake, and so is another site's backup; see [Allow].
 func (s Objects) ExportBackup(ctx context.Context, key, id string, w io.Writer, opts ...Option) (int, error) {
 	if id == "" {
 		return 0, &Error{Code: model.CodeInvalid, Message: "the id of the backup is empty"}

@@ -47,12 +47,14 @@ func (s Objects) export(ctx context.Context, key, backup string, w io.Writer, op
 	takes := useCluster
 	if backup == "" {
 		takes |= usePrefix
+	} else {
+		takes |= useAllow
 	}
 	k := write(http.MethodPost, takes, nil, core.Deployments, key, "export")
 	if err := k.with(opts); err != nil {
 		return 0, err
 	}
-	export, _, err := s.c.core.OpenExport(ctx, key, k.Query.Get("cluster"), backup, k.Query.Get("prefix"))
+	export, _, err := s.c.core.OpenExport(ctx, key, k.Query.Get("cluster"), backup, k.Query.Get("prefix"), k.Query["allow"]...)
 	if err != nil {
 		return 0, outward(ctx, err)
 	}

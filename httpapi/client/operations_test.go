@@ -96,7 +96,7 @@ var operations = map[string]calls{
 		func(ctx context.Context, c pm) error { return only(c.Deployments.RevisionYAML(ctx, "x", 3)) }},
 	"diffRevisions": {func(ctx context.Context, c pm) error { return only(c.Deployments.Diff(ctx, "x", 3, 4, fresh...)) }},
 	"rollbackDeployment": {func(ctx context.Context, c pm) error {
-		return only(c.Deployments.Rollback(ctx, "x", 3, client.IfVersion(4)))
+		return only(c.Deployments.Rollback(ctx, "x", 3, client.IfVersion(4), client.Allow("undo:x")))
 	},
 		func(ctx context.Context, c pm) error { return only(c.Deployments.PlanRollback(ctx, "x", 3)) }},
 	"pauseDeployment": {func(ctx context.Context, c pm) error { return only(c.Deployments.Pause(ctx, "x", client.IfVersion(4))) }},
@@ -131,10 +131,12 @@ var operations = map[string]calls{
 	"publishObjects": {func(ctx context.Context, c pm) error {
 		return only(c.Objects.Publish(ctx, "x", "x", client.Publishing{File: []byte(`{"id":1}`), Selector: "a=b", DryRun: true}))
 	}, func(ctx context.Context, c pm) error {
-		return only(c.Objects.Publish(ctx, "x", "x", client.Publishing{File: []byte(`{"id":1}`), AllClusters: true, MaxChange: []string{"a=any"}}))
+		return only(c.Objects.Publish(ctx, "x", "x", client.Publishing{File: []byte(`{"id":1}`), AllClusters: true, MaxChange: []string{"a=any"}, Allow: []string{"null:a"}}))
 	}},
 	"undoPublication": {func(ctx context.Context, c pm) error {
-		return only(c.Objects.UndoPublication(ctx, "x", "x", client.Undoing{ToVersion: 1, DryRun: true}))
+		return only(c.Objects.UndoPublication(ctx, "x", "x", client.Undoing{ToVersion: 1, Selector: "a=b", DryRun: true}))
+	}, func(ctx context.Context, c pm) error {
+		return only(c.Objects.UndoPublication(ctx, "x", "x", client.Undoing{AllClusters: true, Allow: []string{"trial:x"}}))
 	}},
 	"removePublication": {func(ctx context.Context, c pm) error { return only(c.Objects.RemovePublication(ctx, "x", "x")) }},
 	"cancelObjectRestore": {func(ctx context.Context, c pm) error {
@@ -144,7 +146,7 @@ var operations = map[string]calls{
 		return only(c.Objects.DismissLoss(ctx, "x", "x", client.InCluster("a")))
 	}},
 	"exportObjectBackup": {func(ctx context.Context, c pm) error {
-		return only(c.Objects.ExportBackup(ctx, "x", "x", io.Discard, client.InCluster("a")))
+		return only(c.Objects.ExportBackup(ctx, "x", "x", io.Discard, client.InCluster("a"), client.Allow("outage:x")))
 	}},
 	"importObjects": {func(ctx context.Context, c pm) error {
 		return only(c.Objects.Import(ctx, "x", []model.Object{{ID: "o"}}, client.InCluster("a"), client.Overwrite()))

@@ -18,14 +18,20 @@ type Publishing struct {
 	DryRun bool
 	// AllClusters clears the selector. It needs release 0.14, like MaxChange.
 	AllClusters bool
-	// MaxChange refuses a file in which a number changes by more, as in price=30%. With discount=any, an entry gets no warning.
+	// MaxChange refuses a file in which a number changes by more, as in price=30%. With discount=any, an entry's numbers may leap.
 	MaxChange []string
+	// Allow has the reasons of the mistakes that are meant, as [Allow] has. A file that looks wrong is refused without them.
+	Allow []string
 }
 
 // Undoing describes the return to an earlier version of a publication.
 type Undoing struct {
 	// ToVersion is one of PublicationStatus.History. With 0, each call goes back one more.
 	ToVersion uint64
+	// Selector, AllClusters and Allow are those of [Publishing]. During a trial at some sites, an undo needs one of them.
+	Selector    string
+	AllClusters bool
+	Allow       []string
 	// DryRun only returns what would change.
 	DryRun bool
 }
@@ -37,7 +43,7 @@ func (s Objects) Publish(ctx context.Context, key, name string, p Publishing) (r
 	if err := k.with(nil); err != nil {
 		return result, err
 	}
-	asked := core.Publishing{File: p.File, Selector: p.Selector, MaxChange: p.MaxChange, AllSites: p.AllClusters}
+	asked := core.Publishing{File: p.File, Selector: p.Selector, MaxChange: p.MaxChange, AllSites: p.AllClusters, Allow: p.Allow}
 	asked.DryRun = p.DryRun || asked.NeedsPreview()
 	result, _, err := s.c.core.PublishObjects(ctx, key, name, asked)
 	if err == nil && asked.DryRun != p.DryRun {
@@ -57,7 +63,8 @@ func (s Objects) UndoPublication(ctx context.Context, key, name string, u Undoin
 	if err := k.with(nil); err != nil {
 		return result, err
 	}
-	result, _, err := s.c.core.UndoPublication(ctx, key, name, u.ToVersion, u.DryRun)
+	asked := core.Publishing{Selector: u.Selector, AllSites: u.AllClusters, Allow: u.Allow, DryRun: u.DryRun}
+	result, _, err := s.c.core.UndoPublication(ctx, key, name, u.ToVersion, asked)
 	if err != nil {
 		return result, outward(ctx, err)
 	}

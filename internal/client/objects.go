@@ -53,10 +53,11 @@ func (c *Client) ObjectLine(ctx context.Context, key string, ref model.ObjectRef
 
 // OpenExport starts the export of a deployment's objects, or of one of its backups. All but key may be "".
 // The caller checks that the last line is the right count, and closes the export. The warnings say what it leaves out.
-func (c *Client) OpenExport(ctx context.Context, key, cluster, backup, prefix string) (io.ReadCloser, ExportInfo, error) {
+func (c *Client) OpenExport(ctx context.Context, key, cluster, backup, prefix string, allowed ...string) (io.ReadCloser, ExportInfo, error) {
 	r := Request{Method: http.MethodPost, Path: Resource(Deployments, key, "export"), Query: given(url.Values{"cluster": {cluster}, "prefix": {prefix}}), onlyReads: true}
 	if backup != "" {
 		r.Path = Resource(Deployments, key, "backups", backup, "export")
+		r.Query["allow"] = allowed
 	}
 	response, err := awaitMerge(c, r, func(r Request) (*http.Response, error) { return c.Stream(ctx, r, exportStall) }) //nolint:bodyclose // the caller closes it
 	if err != nil {

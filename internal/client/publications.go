@@ -14,24 +14,26 @@ import (
 type Publishing struct {
 	File             []byte
 	Selector         string
-	MaxChange        []string
+	MaxChange, Allow []string
 	AllSites, DryRun bool
 }
 
 // NeedsPreview reports whether a node of release 0.13 would ignore a part. The caller must then begin with a dry run.
 func (p Publishing) NeedsPreview() bool { return p.AllSites || len(p.MaxChange) > 0 }
 
-// PublishObjects makes a file the next version of a publication. It may be repeated, because the same file changes nothing.
-func (c *Client) PublishObjects(ctx context.Context, key, name string, p Publishing) (result model.PublishResult, warnings []string, _ error) {
+func (p Publishing) query() url.Values {
 	query := given(url.Values{"selector": {p.Selector}})
-	if len(p.MaxChange) > 0 {
-		query["max_change"] = p.MaxChange
-	}
+	query["max_change"], query["allow"] = p.MaxChange, p.Allow
 	if p.AllSites {
 		query.Set("all_clusters", "true")
 	}
+	return query
+}
+
+// PublishObjects makes a file the next version of a publication. It may be repeated, because the same file changes nothing.
+func (c *Client) PublishObjects(ctx context.Context, key, name string, p Publishing) (result model.PublishResult, warnings []string, _ error) {
 	result, warnings, err := c.changePublication(ctx, p.DryRun, Request{
-		Method: http.MethodPut, Path: Resource(Deployments, key, "publications", name), Query: query, Body: p.File,
+		Method: http.MethodPut, Path: Resource(Deployments, key, "publications", name), Query: p.query(), Body: p.File,
 		Header: http.Header{"Content-Type": {model.ContentTypeObjects}}, Wait: time.Duration(len(p.File)/slowUpload) * time.Second,
 	})
 	if err == nil && p.DryRun && p.NeedsPreview() && result.History == nil {
@@ -41,10 +43,13 @@ func (c *Client) PublishObjects(ctx context.Context, key, name string, p Publish
 }
 
 // UndoPublication publishes the objects of a kept version again. With 0, the node chooses, and each call goes back one more.
-func (c *Client) UndoPublication(ctx context.Context, key, name string, version uint64, dryRun bool) (model.PublishResult, []string, error) {
-	return c.changePublication(ctx, dryRun, Request{
+// p has no File and no MaxChange.
+func (c *Client) UndoPublication(ctx context.Context, key, name string, version uint64, p Publishing) (model.PublishResult, []string, error) {
+	query := p.query()
+	query.Set("to_version", strconv.FormatUint(version, 10))
+	return c.changePublication(ctx, p.DryRun, Request{
 		Method: http.MethodPost, Path: Resource(Deployments, key, "publications", name, "undo"),
-		Query: url.Values{"to_version": {strconv.FormatUint(version, 10)}}, NotTwice: version == 0 && !dryRun,
+		Query: query, NotTwice: version == 0 && !p.DryRun,
 	})
 }
 

@@ -255,6 +255,8 @@ type WriteOptions struct {
 	Force bool
 	// TakeOver stores a deployment even if it belongs to another package.
 	TakeOver bool
+	// Allow has the reasons of the mistakes that the write makes on purpose.
+	Allow []string
 	// Cluster limits a delete to one cluster.
 	Cluster string
 	// Prepared is the image that the preparation of a restart has returned.
@@ -336,6 +338,7 @@ func (c *Client) write(ctx context.Context, method, path string, body []byte, o 
 	if o.TakeOver {
 		r.Query.Set("take_over", "true")
 	}
+	r.Query["allow"] = o.Allow
 	if o.applyDeployments {
 		r.Query.Set("apply_deployments", "true")
 	}

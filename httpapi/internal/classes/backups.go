@@ -41,6 +41,8 @@ type reachableBackups struct {
 	restore model.RestoreSwitch
 	// toRestore means that the chosen backup will replace objects.
 	toRestore bool
+	// allowed has the mistakes that an export may make.
+	allowed model.Allowed
 }
 
 // ofCluster returns the backups that hold the objects of the chosen cluster.
@@ -286,14 +288,8 @@ func (r *reachableBackups) choose(ctx context.Context, rq web.Request, id string
 // withChanges merges a backup with the changes up to a time, or with all if that is zero.
 func (r *reachableBackups) withChanges(ctx context.Context, rq web.Request, base objectbackups.Backup, until time.Time) (objectbackups.Backup, error) {
 	merged, err := r.merge(ctx, rq, base, until)
-	if outage := merged.Outage; outage != nil && err == nil {
-		text := fmt.Sprintf("%s was not read from %s to %s, so nobody knows which of its writes precede %s", base.Cluster,
-			outage.Began.UTC().Format(time.RFC3339), outage.Ended.UTC().Format(time.RFC3339), until.UTC().Format(time.RFC3339))
-		if r.toRestore {
-			return merged, model.Errorf(model.CodeConflict, "%s. Use --from-backup %s for none of them, or --from-backup %s for all", text,
-				outage.Began.UTC().Format(time.RFC3339), outage.Ended.UTC().Format(time.RFC3339))
-		}
-		rq.Warn(text + "; all of them are missing")
+	if err == nil && merged.Outage != nil {
+		err = r.refuseOutage(rq, merged, until)
 	}
 	if !errors.Is(err, objectbackups.ErrNoFeed) {
 		return merged, err
@@ -425,17 +421,18 @@ func (room *Room) ExportBackup(rq web.Request, key string) error {
 		return err
 	}
 	defer leave()
+	r.allowed = web.Allowed(rq)
 	b, err := r.choose(ctx, rq, id)
 	if err := cmp.Or(rq.CheckSpelling(), err); err != nil {
+		return err
+	}
+	if err := r.refuseOtherSite(rq, b, id); err != nil {
 		return err
 	}
 	rq.IsAbout(key + "/" + b.ID)
 	export, err := rq.Node.ObjectBackups.Check(ctx, b)
 	if err != nil {
 		return err
-	}
-	if b.Cluster != "" && r.cluster != "" && b.Cluster != r.cluster {
-		rq.Warn(fmt.Sprintf("backup %s has the objects of cluster %s, not those of %s", b.ID, b.Cluster, r.cluster))
 	}
 	rq.CountObjects(b.Objects)
 	rq.Ctx.Response.Header.Set(model.HeaderBackup, b.ID)

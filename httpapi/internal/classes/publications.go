@@ -53,17 +53,12 @@ func ListPublications(rq web.Request, key string) error {
 // Publish stores a file as the next version of a publication. Its body comes as an upload, so that nothing is kept for
 // a caller who is refused.
 func (room *Room) Publish(rq web.Request, name string) error {
-	selector, _, badSelector := rq.Query("selector")
-	dryRun, _, badSwitch := rq.QueryBool("dry_run")
-	allSites, _, badScope := rq.QueryBool("all_clusters")
 	rq.Asked.Note("max_change")
-	asked, err := publicationRequest(rq, name)
-	if err := cmp.Or(badSelector, rq.RefuseEmpty("selector", "dry_run", "all_clusters"), badSwitch, badScope, err); err != nil {
+	asked, err := versionRequest(rq, name)
+	if err != nil {
 		return err
 	}
 	d := asked.Deployment
-	asked.Selector, asked.AllSites = selector, allSites
-	asked.DryRun = dryRun
 	for _, limit := range rq.Ctx.QueryArgs().PeekMulti("max_change") {
 		if len(bytes.TrimSpace(limit)) == 0 {
 			return web.InvalidField("max_change", "query parameter max_change is empty: give it a value, or leave it out")
@@ -90,6 +85,21 @@ func (room *Room) Publish(rq web.Request, name string) error {
 	})
 }
 
+// versionRequest reads the parameters that a publication and an undo share.
+func versionRequest(rq web.Request, name string) (*publications.Request, error) {
+	selector, _, badSelector := rq.Query("selector")
+	dryRun, _, badSwitch := rq.QueryBool("dry_run")
+	allSites, _, badScope := rq.QueryBool("all_clusters")
+	allowed := web.Allowed(rq)
+	asked, err := publicationRequest(rq, name)
+	if err := cmp.Or(badSelector, rq.RefuseEmpty("selector", "dry_run", "all_clusters"), badSwitch, badScope, err); err != nil {
+		return nil, err
+	}
+	asked.Selector, asked.AllSites = selector, allSites
+	asked.DryRun, asked.Allowed = dryRun, allowed
+	return asked, nil
+}
+
 // checkPublishing refuses a new version for all reasons that need no file.
 func checkPublishing(rq web.Request, asked *publications.Request) error {
 	d := asked.Deployment
@@ -110,12 +120,10 @@ func checkPublishing(rq web.Request, asked *publications.Request) error {
 // UndoPublication publishes the objects of an earlier version again.
 func (room *Room) UndoPublication(rq web.Request, name string) error {
 	version, _, badVersion := rq.QueryCount("to_version")
-	dryRun, _, badSwitch := rq.QueryBool("dry_run")
-	asked, err := publicationRequest(rq, name)
-	if err := cmp.Or(badVersion, rq.RefuseEmpty("dry_run"), badSwitch, err); err != nil {
+	asked, err := versionRequest(rq, name)
+	if err := cmp.Or(badVersion, err); err != nil {
 		return err
 	}
-	asked.DryRun = dryRun
 	if err := checkPublishing(rq, asked); err != nil {
 		return err
 	}

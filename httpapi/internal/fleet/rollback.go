@@ -29,6 +29,7 @@ func RollbackDeployment(rq web.Request) error {
 	if err != nil {
 		return err
 	}
+	allowed := web.Allowed(rq)
 	var begun uint64
 	if wanted == 0 && !dryRun {
 		name, err := rq.PathParam("key")
@@ -52,7 +53,7 @@ func RollbackDeployment(rq web.Request) error {
 			returns = []plans.Return{{Revision: g[0].PinnedTo()}}
 			return nil
 		}
-		returns, err = g.rollBack(rq, r, wanted)
+		returns, err = g.rollBack(rq, r, wanted, allowed)
 		return err
 	}
 	if dryRun {
@@ -82,8 +83,11 @@ func answerRollback(rq web.Request, members documents.Members, to plans.Return, 
 
 // rollBack changes the members into the documents of a rollback, and describes it for each. It pins all members or
 // none, because an unchanged one would otherwise follow its package while the others stay.
-func (g group) rollBack(rq web.Request, r storage.Reader, wanted uint64) ([]plans.Return, error) {
+func (g group) rollBack(rq web.Request, r storage.Reader, wanted uint64, allowed model.Allowed) ([]plans.Return, error) {
 	number, err := g.returnTo(wanted, goneTargets(r))
+	if err == nil && wanted == 0 {
+		err = g.refuseSecondRollback(number, allowed)
+	}
 	if err != nil {
 		return nil, err
 	}

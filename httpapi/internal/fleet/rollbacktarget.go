@@ -8,6 +8,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/rollout"
+	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -36,6 +37,30 @@ func (g group) returnTo(wanted uint64, gone func(envs []string) ([]string, error
 			r.Revision, g, model.NameList(lost))
 	}
 	return r.Revision, err
+}
+
+// refuseSecondRollback refuses a default target that precedes the revision to which the leader has rolled back by itself.
+// The caller has heard of the bad release, and would take the good one away.
+func (g group) refuseSecondRollback(target uint64, allowed model.Allowed) error {
+	good := g[0].PinnedTo()
+	if target >= good || !g.any(member.wasRolledBackByLeader) || !g.any(func(m member) bool { return m.differsIn(target, good) }) {
+		return nil
+	}
+	text := fmt.Sprintf("%s was rolled back to revision %d automatically, so a further undo would replace that good version with revision %d. "+
+		"To go there, run oprc-pm rollout undo %s --to-revision %[3]d", g, good, target, shell.Quote(g[0].Key))
+	return allowed.Refuse(model.CodeConflict, model.Mistake{Kind: model.MistakeUndo, Subject: g[0].Key, Message: text})
+}
+
+// wasRolledBackByLeader reports whether the member's pin comes from an automatic rollback.
+func (m member) wasRolledBackByLeader() bool {
+	// The status lags behind the leader's own write, which makes one generation.
+	if m.RolledBack() != nil || m.RolloutStatus.AboutToReturn() && m.Generation == m.RolloutStatus.Generation+1 {
+		return true
+	}
+	// A pause or a change of the package clears RolledBack, but the history still has a failure that no user has undone.
+	failure := m.part(m.Revision - 1).Rejected
+	isAutomatic := m.Rollout != nil && m.Rollout.OnFailure == model.OnFailureRollback
+	return isAutomatic && m.part(m.Revision).ReturnTarget() == m.PinnedTo() && failure != nil && failure.Cause != "" && failure.By == ""
 }
 
 // leaveTheGroup says how a deployment gets back to a revision of its own.

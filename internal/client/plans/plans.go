@@ -161,14 +161,14 @@ type Rollback struct {
 }
 
 // OfRollback returns what a rollback to a revision would do; 0 means the last good one.
-func OfRollback(ctx context.Context, c *client.Client, key string, revision uint64) (none Rollback, _ error) {
+func OfRollback(ctx context.Context, c *client.Client, key string, revision uint64, allowed ...string) (none Rollback, _ error) {
 	body, err := json.Marshal(model.Rollback{Revision: revision})
 	if err != nil {
 		return none, fmt.Errorf("encode request: %w", err)
 	}
 	// Release 0.2 ignores dry_run. No document has this version, so there the request fails.
 	return client.Answer[Rollback](ctx, c, client.Request{
-		Method: http.MethodPost, Path: client.Resource(client.Deployments, key, "rollback"), Query: url.Values{"dry_run": {"true"}}, Body: body,
+		Method: http.MethodPost, Path: client.Resource(client.Deployments, key, "rollback"), Query: url.Values{"dry_run": {"true"}, "allow": allowed}, Body: body,
 		Header: http.Header{"If-Match": {noVersion}},
 	})
 }

@@ -17,13 +17,13 @@ import (
 // This file is the part of a preview that reviews numbers.
 
 const (
-	// A leap is a change by leapFactor, or to zero or below. An entry needs leastLeaps for a warning.
+	// A leap is a change by leapFactor, or to zero or below. An entry needs leastLeaps for a refusal.
 	leapFactor, leastLeaps = 3, 5
 	// slack keeps a change from 2.49 to 7.47 threefold, although its floating-point numbers are rounded.
 	slack = 1e-9
 )
 
-// anyChange is the limit of an entry whose numbers get no warning.
+// anyChange is the limit of an entry whose numbers may leap.
 var anyChange = math.Inf(1)
 
 // parseLimits turns texts such as price=30% into shares, by entry.
@@ -191,7 +191,7 @@ func (t *entryTally) isAlarming() bool {
 	return len(t.numbers.leaps) >= leastLeaps && 2*len(t.numbers.leaps) > t.had[number]
 }
 
-// excuseReturns drops the leaps back to the values of an earlier version. It calls read only if that can end a warning.
+// excuseReturns drops the leaps back to the values of an earlier version. It calls read only if that can end a refusal.
 func (p *preview) excuseReturns(read func(visit func(model.Object))) {
 	if !slices.ContainsFunc(p.names(), func(name string) bool { return p.entries[name].isAlarming() }) {
 		return
@@ -217,7 +217,7 @@ func (p *preview) excuseReturns(read func(visit func(model.Object))) {
 
 func (p *preview) judgeNumbers(name string, t *entryTally) {
 	if t.isAlarming() {
-		p.warn("the entry %.100q changes threefold, or falls to zero or below, in %d of %d objects, such as %s; if this entry may do that, add --max-change %s",
+		p.note(model.MistakeNumbers, name, "the entry %.100q changes threefold, or falls to zero or below, in %d of %d objects, such as %s; if this entry may always do that, add --max-change %s",
 			name, len(t.numbers.leaps), t.had[number], p.describe(t.numbers.leaps[0]), shell.Quote(fmt.Sprintf("%.100s=any", name)))
 	}
 }

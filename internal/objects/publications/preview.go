@@ -24,6 +24,9 @@ const (
 type preview struct {
 	file   *file
 	result model.PublishResult
+	// publication is its name, and mistakes are the signs that the file is wrong.
+	publication string
+	mistakes    []model.Mistake
 	// isCommon marks the lines whose id the former version has. former counts its objects.
 	isCommon []bool
 	former   int
@@ -75,9 +78,9 @@ func (i instances) with(c change) instances {
 	return i
 }
 
-func newPreview(f *file, limits map[string]float64, carriesNulls bool) *preview {
-	p := &preview{file: f, isCommon: make([]bool, len(f.lines)), entries: map[string]*entryTally{}, carriesNulls: carriesNulls, dropped: map[string]string{}}
-	for name, limit := range limits {
+func newPreview(rq *Request, f *file, carriesNulls bool) *preview {
+	p := &preview{file: f, publication: rq.Name, isCommon: make([]bool, len(f.lines)), entries: map[string]*entryTally{}, carriesNulls: carriesNulls, dropped: map[string]string{}}
+	for name, limit := range rq.limits {
 		p.tally(name).numbers = numberTally{limit: limit, hasLimit: true}
 	}
 	return p
@@ -180,17 +183,17 @@ func (p *preview) addNew() {
 // finish returns the result, without its status.
 func (p *preview) finish() model.PublishResult {
 	if p.file.isExport {
-		p.warn(`the file is an export, so each site would get one site's own values, such as its stock; keep only the entries to publish, as with jq -c 'select(.id) | .entries |= {price}'`)
+		p.note(model.MistakeOtherSites, p.publication, `the file is an export, so each site would get one site's own values, such as its stock; keep only the entries to publish, as with jq -c 'select(.id) | .entries |= {price}'`)
 	}
 	p.result.Entries = []model.EntryChanges{}
 	for _, name := range p.names() {
 		p.judge(name, p.entries[name])
 	}
 	if p.rezeroed.count > 0 {
-		p.warn("the leading zeros of %s have changed, such as %s, so the former objects would keep their old values; format that column as text", model.Counted(p.rezeroed.count, "id"), p.rezeroed.example)
+		p.note(model.MistakeIDs, p.publication, "the leading zeros of %s have changed, such as %s, so the former objects would keep their old values; format that column as text", model.Counted(p.rezeroed.count, "id"), p.rezeroed.example)
 	}
 	if 10*p.result.Dropped > p.former {
-		p.warn("the file lacks %d of the %d former objects, such as %s; check that it is not cut off", p.result.Dropped, p.former, p.result.DroppedIDs[0])
+		p.note(model.MistakeDropped, p.publication, "the file lacks %d of the %d former objects, such as %s; check that it is not cut off", p.result.Dropped, p.former, p.result.DroppedIDs[0])
 	}
 	return p.result
 }
@@ -205,18 +208,18 @@ func (p *preview) judge(name string, t *entryTally) {
 			t.retyped = t.retyped.and(t.fresh[kind])
 		}
 	}
-	tell := func(i instances, what, advice string) {
+	tell := func(kind string, i instances, what, advice string) {
 		if i.count > 0 {
-			p.warn("the entry %.100q %s in %s, such as %s%s", name, what, model.Counted(i.count, "object"), i.example, advice)
+			p.note(kind, name, "the entry %.100q %s in %s, such as %s%s", name, what, model.Counted(i.count, "object"), i.example, advice)
 		}
 	}
-	tell(t.retyped, "has another type", "; in CSV, a header such as ean:text or price:number keeps the type")
+	tell(model.MistakeType, t.retyped, "has another type", "; in CSV, a header such as ean:text or price:number keeps the type")
 	if values > 0 && values == p.former {
-		tell(t.fresh[null], "is null", "; every object had a value for it")
+		tell(model.MistakeNull, t.fresh[null], "is null", "; every object had a value for it")
 	} else if nulls := t.fresh[null]; 10*values > 9*p.former && 10*nulls.count > p.former { // one product without a price must not hide an empty column
-		tell(nulls, "is null", "; nearly every object had a value for it")
+		tell(model.MistakeNull, nulls, "is null", "; nearly every object had a value for it")
 	}
-	tell(t.lost, "is missing", "; the sites keep the old value. To end that value, publish the entry as null, or as an empty cell")
+	tell(model.MistakeMissing, t.lost, "is missing", "; the sites keep the old value. To end that value, publish the entry as null, or as an empty cell")
 	p.judgeNumbers(name, t)
 	dropped := t.lost.and(t.lostNull)
 	if all := t.retyped.and(t.changed).and(dropped).and(t.added); all.count > 0 {
@@ -227,6 +230,7 @@ func (p *preview) judge(name string, t *entryTally) {
 	}
 }
 
-func (p *preview) warn(format string, args ...any) {
-	p.result.Warnings = append(p.result.Warnings, fmt.Sprintf(format, args...))
+// note records a mistake. An entry's name may have any length, so the subject is cut as it is in messages.
+func (p *preview) note(kind, subject, format string, args ...any) {
+	p.mistakes = append(p.mistakes, model.Mistake{Kind: kind, Subject: fmt.Sprintf("%.100s", subject), Message: fmt.Sprintf(format, args...)})
 }

@@ -29,6 +29,8 @@ type Request struct {
 	AllSites, DryRun bool
 	MaxChange        []string
 	limits           map[string]float64
+	// Allowed has the mistakes that the caller means to make.
+	Allowed model.Allowed
 	// By is the caller's name, for the history.
 	By string
 	// ID is that of the HTTP request. Apply commits a change with the caller's rights, and Warn tells the caller.
@@ -85,7 +87,7 @@ func (s *State) Publish(ctx context.Context, rq *Request, text io.Reader) (none 
 	return s.publish(ctx, rq, f, 0)
 }
 
-// review compares a file with the former version, which may be nil, and gives p its history.
+// review compares a file with the former version, which may be nil, and gives p its history. It refuses the mistakes.
 func (s *State) review(ctx context.Context, rq *Request, f *file, p, former *storage.Publication, returnsTo uint64) (model.PublishResult, error) {
 	view := s.compare(ctx, rq, f, former)
 	view.addNew()
@@ -100,10 +102,15 @@ func (s *State) review(ctx context.Context, rq *Request, f *file, p, former *sto
 	if former != nil && returnsTo == 0 {
 		view.excuse(ctx, rq, former, kept)
 	}
-	s.judgeSites(view, p, former)
 	result := view.finish()
-	if returnsTo != 0 { // the user has chosen these values before
-		result.Warnings = nil
+	mistakes, warnings := s.judgeSites(rq, p, former)
+	result.Warnings = warnings
+	// The user has chosen the values of an undo before, and those of an unchanged file too.
+	if returnsTo == 0 && result.New+result.Changed+result.Dropped > 0 {
+		mistakes = append(mistakes, view.mistakes...)
+	}
+	if err := rq.Allowed.Refuse(model.CodeInvalid, mistakes...); err != nil {
+		return model.PublishResult{}, err
 	}
 	own := p.Kept()[0]
 	own.PublishedBy, own.ReturnsTo = rq.By, returnsTo
@@ -210,7 +217,7 @@ func (s *State) add(ctx context.Context, rq *Request, p *storage.Publication, f 
 		return err
 	}
 	own := &p.Versions[len(p.Versions)-1]
-	p.Sum = fmt.Sprintf("%x", sha256.Sum256(packed))
+	p.Sum = sumOf(packed)
 	own.Sum = p.Sum
 	if err := rq.Archive.PutPublished(ctx, s.key, p, packed, rq.Warn); err != nil {
 		return err
@@ -223,6 +230,9 @@ func (s *State) add(ctx context.Context, rq *Request, p *storage.Publication, f 
 	}
 	return s.commit(ctx, rq, model.ReasonObjectsPublished, message)
 }
+
+// sumOf returns storage.Publication.Sum for a packed file.
+func sumOf(packed []byte) string { return fmt.Sprintf("%x", sha256.Sum256(packed)) }
 
 // Remove ends the deliveries of a publication, removes its files, and returns what it was.
 func (s *State) Remove(ctx context.Context, rq *Request) (model.Publication, error) {

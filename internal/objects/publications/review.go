@@ -2,21 +2,20 @@ package publications
 
 import (
 	"context"
-	"slices"
 
-	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// This file gives a preview what it needs from the former versions and from the sites.
+// This file gives a preview what it needs from the former versions.
 
 // compare returns the preview of a file, which may get some nulls. former may be nil.
 func (s *State) compare(ctx context.Context, rq *Request, f *file, former *storage.Publication) *preview {
 	if former == nil {
-		return newPreview(f, rq.limits, false)
+		return newPreview(rq, f, false)
 	}
-	view, base := newPreview(f, rq.limits, len(s.status(former, nil).Lacking) > 0), former
+	isLacking := len(s.status(former, nil).Lacking) > 0 || len(s.trialOf(former, former).left) > 0
+	view, base := newPreview(rq, f, isLacking), former
 	if s.isSuspended(former) { // the sites probably have a version that the restored state does not know
 		base = rq.Archive.NewestPublished(ctx, s.key, former)
 	}
@@ -24,10 +23,11 @@ func (s *State) compare(ctx context.Context, rq *Request, f *file, former *stora
 		return view
 	}
 	const text = "the file of the former version cannot be read, so all objects count as new"
-	rq.Warn(text) // clients of release 0.12 read only this
-	view = newPreview(f, rq.limits, false)
-	if !s.isSuspended(former) { // otherwise only this file can end the suspension
-		view.warn(text)
+	rq.Warn(text)
+	view = newPreview(rq, f, false)
+	// Only a new version can end a suspension.
+	if !s.isSuspended(former) && !s.isSameFile(f, former) {
+		view.note(model.MistakeUncompared, rq.Name, "the file of the former version cannot be read, so this one cannot be checked against it")
 	}
 	return view
 }
@@ -38,30 +38,13 @@ func (p *preview) excuse(ctx context.Context, rq *Request, former *storage.Publi
 	// The version before an undo is the wrong one.
 	if last := len(kept) - 1; last > 0 && kept[last].ReturnsTo == 0 {
 		p.excuseReturns(func(visit func(model.Object)) {
-			_ = rq.read(ctx, former.At(kept[last-1]), visit) // without it, the warning stays
+			_ = rq.read(ctx, former.At(kept[last-1]), visit) // without it, the refusal stays
 		})
 	}
 }
 
-// judgeSites warns of a selector that reaches no site, or that ends the deliveries to some. former may be nil.
-func (s *State) judgeSites(view *preview, p, former *storage.Publication) {
-	if p.Selector != "" && !slices.ContainsFunc(s.sites, func(at *site) bool { return at.matches(p) }) {
-		view.warn("the selector %s matches no site", p.Selector)
-	}
-	if former == nil || former.Selector == p.Selector {
-		return
-	}
-	var left []string
-	for _, at := range s.sites {
-		if at.matches(former) && !at.matches(p) {
-			left = append(left, at.Cluster)
-		}
-	}
-	wayBack := "--all-clusters"
-	if former.Selector != "" {
-		wayBack = "-l " + shell.Quote(former.Selector)
-	}
-	if len(left) > 0 {
-		view.warn("the selector %s leaves out %s, also in later versions without -l; to end a trial, publish with %s", p.Selector, model.NameList(left), wayBack)
-	}
+// isSameFile reports whether a file has the checksum of a version. That needs no stored file.
+func (s *State) isSameFile(f *file, p *storage.Publication) bool {
+	packed, err := f.pack(s.key)
+	return err == nil && sumOf(packed) == p.Sum
 }

@@ -20,6 +20,10 @@ const backupNamesHelp = `--from-backup takes an ID, which objects backups lists,
   before-7            the backup that was made just before revision 7
   replaced            the objects that the last restore has replaced`
 
+// outageHelp is the same for exports and imports.
+const outageHelp = `A time at which a site was offline is refused, because some of its writes would be missing.
+So is the ID of another site's backup. The message prints the --allow that goes on anyway.`
+
 // backupName is the value of --from-backup. It gives a time its zone, because the node may have another one.
 type backupName struct{ name *string }
 

@@ -239,7 +239,7 @@ func (p commands) fetchBackup(ctx context.Context, c *client.Client, im *objectI
 	if err != nil {
 		return nil, err
 	}
-	export := &objectExport{key: im.key, cluster: im.cluster, backup: im.backup, prefix: im.prefix}
+	export := &objectExport{key: im.key, cluster: im.cluster, backup: im.backup, prefix: im.prefix, allowed: im.allowed}
 	if err := p.receiveExport(ctx, c, export, file); err != nil {
 		return nil, errors.Join(p.importStopped(ctx, im, "written", err), file.Close())
 	}

@@ -46,7 +46,7 @@ If -f names a directory, as it must with many clusters, each cluster gets a file
 CLUSTER.jsonl there. With one cluster, end the name of a new directory with a slash.
 If one of many clusters is not exported, its file of another --prefix gets the suffix .old.
 
-` + backupNamesHelp + "\n\n" + many.Help,
+` + backupNamesHelp + "\n\n" + outageHelp + "\n\n" + many.Help,
 		Example: `  oprc-pm objects export cart -f cart.jsonl
   oprc-pm objects export cart --from-backup latest -f yesterday.jsonl
   oprc-pm objects export till --all-clusters -f tills/
@@ -56,19 +56,22 @@ If one of many clusters is not exported, its file of another --prefix gets the s
 		RunE: func(cmd *cobra.Command, args []string) error {
 			export.key, export.cluster = args[0], choice.Cluster
 			return p.WithClient(func(c *client.Client) error {
-				switch {
-				case choice.IsMany():
-					return p.exportMany(cmd.Context(), c, export, file, &choice)
-				case isDirectory(file):
-					return p.exportInto(cmd.Context(), c, export, file)
-				}
-				return p.exportObjects(cmd.Context(), c, export, file)
+				return p.Allowing(cmd.Context(), &export.allowed, func() error {
+					switch {
+					case choice.IsMany():
+						return p.exportMany(cmd.Context(), c, export, file, &choice)
+					case isDirectory(file):
+						return p.exportInto(cmd.Context(), c, export, file)
+					}
+					return p.exportObjects(cmd.Context(), c, export, file)
+				})
 			})
 		},
 	})
 	cmd.Flags().StringVarP(&file, "filename", "f", "-", "`FILE` or directory to write, or - for standard output")
 	backupFlag(cmd, &export.backup, "write the objects in the backup with")
 	cmd.Flags().StringVar(&export.prefix, "prefix", "", "write only the objects whose ids begin with `TEXT`")
+	cli.AllowFlag(cmd, &export.allowed)
 	choice.Flags(cmd)
 	return cmd
 }
@@ -128,8 +131,9 @@ func (p commands) exportObjects(ctx context.Context, c *client.Client, export *o
 type objectExport struct {
 	key, cluster string
 	// backup is the id of the backup to read, or "" for the data grids.
-	backup string
-	prefix string
+	backup  string
+	prefix  string
+	allowed model.Allowed
 	// toDevice: the export may go to a terminal. toPipe: its reader may print to one. Neither leaves
 	// room for a line of progress.
 	toDevice, toPipe bool
@@ -162,7 +166,7 @@ func (e *objectExport) open(ctx context.Context, c *client.Client) (_ io.ReadClo
 			return nil, err
 		}
 	}
-	body, info, err := c.OpenExport(ctx, e.key, e.cluster, e.backup, asked)
+	body, info, err := c.OpenExport(ctx, e.key, e.cluster, e.backup, asked, e.allowed...)
 	e.ExportInfo = info
 	if err != nil || filter == "" {
 		return body, err

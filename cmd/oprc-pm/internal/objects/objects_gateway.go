@@ -34,10 +34,10 @@ func (p commands) copyThroughGateway(ctx context.Context, from, to string, pairs
 			return fmt.Errorf("%w\n%s; repeat the command to continue", err, tally())
 		}
 	}
-	p.Printf("deployment/%s to deployment/%s: %s\n", from, to, tally())
-	if len(count) == 0 {
-		p.Warn("deployment/"+from, "the gateway lists no objects, as it also does when a listing fails; check with: oprc-pm objects list "+from)
+	if len(count) == 0 { // a script may go on to delete the source
+		return errors.New("nothing was copied: the gateway lists no objects, as it also does when a listing fails; check with: oprc-pm objects list " + from)
 	}
+	p.Printf("deployment/%s to deployment/%s: %s\n", from, to, tally())
 	var errs []error
 	for outcome, why := range []string{
 		objects.Differs:    "the target has another value; --overwrite replaces it",

@@ -40,7 +40,7 @@ left alone; --overwrite replaces it, and deletes its entries that the file lacks
 object is ever deleted. An import may fire triggers. The command names the objects that
 fail, imports the rest, and exits with 1.
 
-` + backupNamesHelp + `
+` + backupNamesHelp + "\n\n" + outageHelp + `
 
 An import does not turn the time back: newer objects stay, and a data grid never takes a
 deleted id again. For that, use objects restore.
@@ -68,8 +68,9 @@ After --overwrite, a site gets its publications again, within half a minute.
 
 If the deployment has none of the collections that an export names, they are paired in order.
 
-With many clusters, each gets the same file. If -f names a directory, each gets its own file
-from there: CLUSTER.jsonl, or else CLUSTER.jsonl.gz. With --from-backup, each gets its own backup.
+With many clusters, each gets the same file, but one site's export is refused. If -f names a
+directory, each gets its own file from there: CLUSTER.jsonl, or else CLUSTER.jsonl.gz. With
+--from-backup, each gets its own backup.
 An offline cluster gets nothing; objects publish also reaches it when it returns.
 
 ` + many.Help
@@ -110,7 +111,7 @@ func (p commands) objectsImportCommand() *cobra.Command {
 				if choice.IsMany() {
 					return p.importMany(cmd.Context(), c, im, path, &choice)
 				}
-				return p.importObjects(cmd.Context(), c, im, path)
+				return p.Allowing(cmd.Context(), &im.allowed, func() error { return p.importObjects(cmd.Context(), c, im, path) })
 			})
 		},
 	})
@@ -119,6 +120,7 @@ func (p commands) objectsImportCommand() *cobra.Command {
 	cmd.Flags().StringVar(&im.prefix, "prefix", "", "take only the objects of the backup whose ids begin with `TEXT`")
 	cmd.Flags().BoolVar(&im.overwrite, "overwrite", false, "replace objects that exist with other contents, and delete their entries that the file lacks")
 	idFlag(cmd, &im.idPattern)
+	cli.AllowFlag(cmd, &im.allowed)
 	choice.Flags(cmd)
 	return cmd
 }
@@ -181,6 +183,7 @@ func (p commands) importFile(ctx context.Context, c *client.Client, im *objectIm
 type objectImport struct {
 	key, cluster string
 	overwrite    bool
+	allowed      model.Allowed
 	// backup is the id of the backup to read, or "" for a file.
 	backup string
 	// prefix chooses among its objects.

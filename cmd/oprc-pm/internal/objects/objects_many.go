@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/many"
 	"github.com/oprc/oprc-pm/internal/client"
@@ -75,12 +77,15 @@ func (p commands) exportMany(ctx context.Context, c *client.Client, asked *objec
 	if asked.backup != "" {
 		g.IncludeOffline()
 	}
+	if err := refuseOutages(ctx, c, asked.key, asked.backup, asked.allowed, g.Clusters); err != nil {
+		return err
+	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	chosen := slices.Concat(g.Clusters, g.Offline)
 	g.Each(ctx, transfersAtOnce, func(env *cli.Env, cluster string) error {
-		return commands{env}.exportInto(ctx, c, &objectExport{key: asked.key, cluster: cluster, backup: asked.backup, prefix: asked.prefix}, dir)
+		return commands{env}.exportInto(ctx, c, &objectExport{key: asked.key, cluster: cluster, backup: asked.backup, prefix: asked.prefix, allowed: asked.allowed}, dir)
 	})
 	for _, cluster := range chosen {
 		if file, err := fileOfCluster(dir, cluster); err == nil && !slices.Contains(g.Clusters, cluster) {
@@ -112,12 +117,20 @@ func (p commands) importMany(ctx context.Context, c *client.Client, asked *objec
 		if err := checkOnce(ctx, c, asked, shared, g.Clusters); err != nil {
 			return p.importStopped(ctx, asked, "written", err)
 		}
-		if err := p.confirmSpreading(ctx, c, asked, shared, g.Clusters); err != nil {
-			return err
+	}
+	if err := p.Allowing(ctx, &asked.allowed, func() error {
+		if shared != nil {
+			return refuseSpreading(ctx, c, asked, shared, len(g.Clusters)+len(g.Offline))
 		}
+		return refuseOutages(ctx, c, asked.key, asked.backup, asked.allowed, g.Clusters)
+	}); err != nil {
+		return err
 	}
 	g.Each(ctx, atOnce, func(env *cli.Env, cluster string) error {
-		im := &objectImport{key: asked.key, cluster: cluster, overwrite: asked.overwrite, backup: asked.backup, prefix: asked.prefix, source: asked.source, isOneOfMany: true}
+		im := &objectImport{
+			key: asked.key, cluster: cluster, overwrite: asked.overwrite, allowed: asked.allowed,
+			backup: asked.backup, prefix: asked.prefix, source: asked.source, isOneOfMany: true,
+		}
 		if shared != nil {
 			return commands{env}.importFile(ctx, c, im, shared)
 		}
@@ -129,21 +142,41 @@ func (p commands) importMany(ctx context.Context, c *client.Client, asked *objec
 	return g.Result(ctx)
 }
 
-// confirmSpreading asks before one site's export goes into other sites. A script only gets the warning.
-func (p commands) confirmSpreading(ctx context.Context, c *client.Client, im *objectImport, file *os.File, clusters []string) error {
+// refuseSpreading keeps one site's export from other sites. Even without --overwrite, they would get its objects for good.
+// The node cannot tell, because it gets the objects in batches, for one site at a time.
+func refuseSpreading(ctx context.Context, c *client.Client, im *objectImport, file *os.File, sites int) error {
 	export := objects.NewReader(fromStart(ctx, file))
 	_, _ = export.Next() // the import reports a fault
-	if header := export.Header(); header == nil || header.Deployment != im.key || len(clusters) < 2 {
+	if header := export.Header(); header == nil || header.Deployment != im.key || sites < 2 {
 		return nil
 	}
 	if d, err := c.GetDeployment(ctx, im.key); err != nil || !d.Everywhere() {
 		return err
 	}
-	p.Warn("deployment/"+im.key, fmt.Sprintf("%s is the export of one site, and %d sites get all its objects; to give each site its own file, name their directory", im.source, len(clusters)))
-	if p.IsInteractive() && !p.SaysYes() {
-		return cli.Usagef("nothing was imported")
+	text := fmt.Sprintf("%s is the export of one site, and %d sites would get all its objects; to give each site its own file, name their directory", im.source, sites)
+	return im.allowed.Refuse(model.CodeInvalid, model.Mistake{Kind: model.MistakeOtherSites, Subject: im.key, Message: text})
+}
+
+// refuseOutages asks the node about each cluster's backup of a time, so that a refusal comes before the first write.
+func refuseOutages(ctx context.Context, c *client.Client, key, backup string, allowed model.Allowed, clusters []string) error {
+	if model.BackupTime(backup).IsZero() || allowed.Has(model.Mistake{Kind: model.MistakeOutage, Subject: key}) {
+		return nil
 	}
-	return nil
+	var found byCluster[[]model.Mistake]
+	var asking errgroup.Group
+	asking.SetLimit(transfersAtOnce)
+	for _, cluster := range clusters {
+		asking.Go(func() error {
+			body, _, err := c.OpenExport(ctx, key, cluster, backup, "")
+			if err == nil {
+				_ = body.Close() // only the answer matters
+			}
+			found.set(cluster, mistakesOf(err))
+			return nil
+		})
+	}
+	_ = asking.Wait() // each cluster reports its other errors when its turn comes
+	return allowed.Refuse(model.CodeConflict, slices.Concat(found.sorted()...)...)
 }
 
 // checkOnce checks a file against the first of the clusters, so that a fault is not reported for each of them.

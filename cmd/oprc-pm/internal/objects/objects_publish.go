@@ -37,19 +37,22 @@ The file is like that of objects import, without triggers, and has up to 64 MiB:
 
 ` + tableHelp + ` --columns takes only some columns, and can rename them.
 
-The command compares each entry with the former version, and warns if the file looks wrong:
+The command compares each entry with the former version, and refuses a file that looks wrong:
 most numbers of an entry change threefold or become zero, a value has another type, a
 required one is null, an entry or over a tenth of the objects are missing, ids lose their
-leading zeros, a new column or row may be misread, or the selector leaves out sites.
-A terminal then asks, and a script goes on. With --strict, it stores nothing, and exits
-with 2. So does a single number that changes by more than --max-change allows.
+leading zeros, or a new column or row may be misread. A terminal asks. A script stores
+nothing, and exits with 2; the message prints the --allow that publishes the file anyway.
+--max-change also refuses a single number that changes by too much.
 
 A delivery writes only the entries in the file, and deletes nothing. It is not atomic, so
 callers can see old and new values side by side. The nodes keep the file with the backups,
 and so need backup.s3 or backup.directory.
 
-Without -l or --all-clusters, a publication keeps its selector. --wait does not wait for offline
-sites. It exits with 0 if all sites have the version, and with 5 if only offline ones lack it.`
+Without -l or --all-clusters, a publication or an undo keeps the selector. That is refused
+while the selector leaves out former sites, as during a trial at one site.
+
+--wait does not wait for offline sites. It exits with 0 if all sites have the version, and
+with 5 if only offline ones lack it.`
 
 // publishing is one call of objects publish.
 type publishing struct {
@@ -58,6 +61,7 @@ type publishing struct {
 	remove, dryRun, yes, strict       bool
 	history, undo, allSites           bool
 	toVersion                         uint64
+	allowed                           model.Allowed
 	wait                              time.Duration
 }
 
@@ -67,7 +71,7 @@ func (p commands) objectsPublishCommand() *cobra.Command {
 		Use:   "publish DEPLOYMENT [NAME [-f FILE | --history | --undo | --remove]]",
 		Short: "Give a file of objects to every site, also to those that are offline now",
 		Long:  publishHelp,
-		Example: `  oprc-pm objects publish till prices -f prices.csv --id 'p-{SKU}' --strict --wait
+		Example: `  oprc-pm objects publish till prices -f prices.csv --id 'p-{SKU}' --wait
   oprc-pm objects publish till prices -f export.csv --id 'p-{SKU}' --columns 'price=Regular price' --max-change price=30%
   oprc-pm objects publish till prices --undo --wait
   oprc-pm objects publish till north-offers -f offers.jsonl -l region=north --dry-run
@@ -88,8 +92,9 @@ func (p commands) objectsPublishCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&o.remove, "remove", false, "stop delivering; the objects stay at the sites")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "check the file, and only say what would change")
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask on a terminal")
-	cmd.Flags().BoolVar(&o.strict, "strict", false, "refuse a file that gets a warning")
-	cmd.Flags().StringArrayVar(&o.limits, "max-change", nil, "refuse the file if a number exceeds a `LIMIT` such as price=30%; discount=any turns off that entry's warning; may be repeated")
+	cmd.Flags().BoolVar(&o.strict, "strict", false, "also refuse a selector that matches no site, or that begins to leave some out")
+	cli.AllowFlag(cmd, &o.allowed)
+	cmd.Flags().StringArrayVar(&o.limits, "max-change", nil, "refuse the file if a number exceeds a `LIMIT` such as price=30%; discount=any lets that entry's numbers leap; may be repeated")
 	cmd.Flags().StringSliceVar(&o.columns, "columns", nil, "read the file as CSV, and take only these `COLUMNS`, as in name,ean:text,price=Regular price")
 	cmd.Flags().BoolVar(&o.allSites, "all-clusters", false, "clear the selector, so that all sites get the file")
 	cmd.Flags().BoolVar(&o.history, "history", false, "list the kept versions")
@@ -104,7 +109,8 @@ func (p commands) objectsPublishCommand() *cobra.Command {
 func (o *publishing) check() error {
 	hasFile, waits := len(o.files) > 0, o.wait != 0
 	deeds := slices.DeleteFunc([]bool{hasFile, o.remove, o.history, o.undo}, func(is bool) bool { return !is })
-	describesFile := o.strict || o.allSites || len(o.idPattern)+len(o.selectors)+len(o.columns)+len(o.limits) > 0
+	describesFile := o.strict || len(o.idPattern)+len(o.columns)+len(o.limits) > 0
+	describesVersion := o.dryRun || o.allSites || len(o.selectors)+len(o.allowed) > 0
 	switch {
 	case len(o.files) > 1:
 		return cli.Usagef("-f is given %d times; join the files, or publish each under a name of its own", len(o.files))
@@ -115,9 +121,9 @@ func (o *publishing) check() error {
 	case waits && (o.remove || o.history || o.dryRun):
 		return cli.Usagef("--wait goes with none of --remove, --history and --dry-run")
 	case describesFile && !hasFile:
-		return cli.Usagef("--strict, --max-change, --id, --columns, --selector and --all-clusters need -f FILE")
-	case o.dryRun && !hasFile && !o.undo:
-		return cli.Usagef("--dry-run needs -f FILE or --undo")
+		return cli.Usagef("--strict, --max-change, --id and --columns need -f FILE")
+	case describesVersion && !hasFile && !o.undo:
+		return cli.Usagef("--dry-run, --selector, --all-clusters and --allow need -f FILE or --undo")
 	case o.toVersion != 0 && !o.undo:
 		return cli.Usagef("--to-version needs --undo")
 	case o.allSites && len(o.selectors) > 0:
@@ -127,7 +133,7 @@ func (o *publishing) check() error {
 }
 
 func (o *publishing) asked(file []byte, dryRun bool) client.Publishing {
-	return client.Publishing{File: file, Selector: strings.Join(o.selectors, ","), MaxChange: o.limits, AllSites: o.allSites, DryRun: dryRun}
+	return client.Publishing{File: file, Selector: strings.Join(o.selectors, ","), MaxChange: o.limits, Allow: o.allowed, AllSites: o.allSites, DryRun: dryRun}
 }
 
 func (p commands) runPublish(ctx context.Context, c *client.Client, o *publishing) error {
@@ -208,19 +214,33 @@ func (p commands) publishFile(ctx context.Context, c *client.Client, o *publishi
 	warn, hasNoted := p.warnOnce(o.key), false
 	send := func(dryRun bool) (model.PublishResult, error) {
 		result, warnings, err := c.PublishObjects(ctx, o.key, o.name, o.asked(file.Lines, dryRun))
+		refused := mistakesOf(err)
+		if len(refused) > 0 && len(file.Doubts) > 0 { // only a result tells which doubts are new
+			again := o.asked(file.Lines, true)
+			again.Allow = slices.Clone(again.Allow)
+			for _, m := range refused {
+				again.Allow = append(again.Allow, m.Reason())
+			}
+			result, warnings, err = c.PublishObjects(ctx, o.key, o.name, again)
+		}
 		if err != nil {
 			return result, fmt.Errorf("publish %s: %w", o.files[0], err)
 		}
-		doubts, notes := sortDoubts(file.Doubts, &result)
+		mistakes, notes := sortDoubts(file.Doubts, &result)
 		if !hasNoted {
 			hasNoted = true
 			p.printNotes(name, doubtTexts(notes))
 		}
-		result.Warnings = append(result.Warnings, doubtTexts(doubts)...)
 		warn(append(warnings, result.Warnings...))
+		if dryRun { // otherwise the file is stored, and its dry run has passed
+			refused = append(refused, mistakes...)
+		}
+		if err := o.allowed.Refuse(model.CodeInvalid, refused...); err != nil {
+			return result, fmt.Errorf("publish %s: %w", o.files[0], err)
+		}
 		return result, nil
 	}
-	result, err := p.previewAndSend(o, send)
+	result, err := p.previewAndSend(ctx, o, len(file.Doubts) > 0, send)
 	if err != nil {
 		return err
 	}
@@ -258,18 +278,22 @@ func (p commands) followVersion(ctx context.Context, c *client.Client, o *publis
 	return cmp.Or(p.PrintReport(o.output, result, func() { p.printDeliveries(result.PublicationStatus) }), err)
 }
 
-// previewAndSend sends a dry run first, if --strict or a person must judge it.
-func (p commands) previewAndSend(o *publishing, send func(dryRun bool) (model.PublishResult, error)) (model.PublishResult, error) {
+// previewAndSend sends a dry run first, if the command or a person must judge it. The node never sees a table, so its
+// doubts are the command's to judge.
+func (p commands) previewAndSend(ctx context.Context, o *publishing, hasDoubts bool, send func(dryRun bool) (model.PublishResult, error)) (result model.PublishResult, err error) {
 	asks := !o.yes && p.IsInteractive()
-	previews := asks || o.strict || o.asked(nil, false).NeedsPreview()
-	result, err := send(o.dryRun || previews)
+	previews := asks || o.strict || hasDoubts || o.asked(nil, false).NeedsPreview()
+	err = p.Allowing(ctx, &o.allowed, func() (err error) {
+		result, err = send(o.dryRun || previews)
+		return err
+	})
 	switch {
 	case err != nil:
 		return result, err
 	case o.strict && result.Entries == nil:
 		return result, model.Errorf(model.CodeFailedPrecondition, "--strict needs release 0.13 or a later one on the node; nothing was published")
 	case o.strict && len(result.Warnings) > 0:
-		return result, cli.Usagef("nothing was published, because of %s; correct the file, or publish it once without --strict", model.Counted(len(result.Warnings), "warning"))
+		return result, cli.Usagef("nothing was published, because of %s; correct the selector, or publish once without --strict", model.Counted(len(result.Warnings), "warning"))
 	case o.dryRun, !previews, result.Unchanged:
 		return result, nil
 	case asks:

@@ -39,11 +39,15 @@ func returnsTo(r *model.PublishResult) uint64 {
 func (p commands) undoPublication(ctx context.Context, c *client.Client, o *publishing) error {
 	version, warn := o.toVersion, p.warnOnce(o.key)
 	send := func(dryRun bool) (model.PublishResult, error) {
-		result, warnings, err := c.UndoPublication(ctx, o.key, o.name, version, dryRun)
+		result, warnings, err := c.UndoPublication(ctx, o.key, o.name, version, o.asked(nil, dryRun))
 		warn(warnings)
 		return result, err
 	}
-	result, err := send(o.dryRun || version == 0)
+	var result model.PublishResult
+	err := p.Allowing(ctx, &o.allowed, func() (err error) {
+		result, err = send(o.dryRun || version == 0)
+		return err
+	})
 	if err == nil && version == 0 && !o.dryRun && !result.Unchanged {
 		version = returnsTo(&result)
 		result, err = send(false)

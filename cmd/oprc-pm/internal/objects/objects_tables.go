@@ -54,20 +54,23 @@ func (p commands) printNotes(name string, notes []string) {
 	}
 }
 
-// sortDoubts makes a warning of each doubt about an entry or an id that is new, and a note of the others. So --strict stops
-// a first mistake, and a job that has run before goes on.
-func sortDoubts(doubts []sheet.Doubt, r *model.PublishResult) (warnings, notes []sheet.Doubt) {
+// sortDoubts makes a mistake of each doubt about an entry or an id that is new, and a note of the others. So a first
+// mistake is refused, and a job that has run before goes on.
+func sortDoubts(doubts []sheet.Doubt, r *model.PublishResult) (mistakes []model.Mistake, notes []sheet.Doubt) {
 	isFirst := r.Version == 1 && !r.Unchanged
 	isCompared := r.New < r.Objects || r.Dropped > 0 // otherwise the former file is gone
 	for _, d := range doubts {
 		isNew := slices.Contains(r.NewIDs, d.ID) || slices.ContainsFunc(r.Entries, func(e model.EntryChanges) bool { return e.Name == d.Entry && e.New == r.Objects })
-		if isFirst || isCompared && isNew {
-			warnings = append(warnings, d)
-		} else {
+		switch isMistake := isFirst || isCompared && isNew; {
+		case !isMistake:
 			notes = append(notes, d)
+		case d.ID != "":
+			mistakes = append(mistakes, model.Mistake{Kind: model.MistakeRows, Subject: r.Name, Message: d.Text})
+		default:
+			mistakes = append(mistakes, model.Mistake{Kind: model.MistakeColumn, Subject: d.Entry, Message: d.Text})
 		}
 	}
-	return warnings, notes
+	return mistakes, notes
 }
 
 // doubtTexts describes the first ten, and counts the others.

@@ -95,6 +95,7 @@ func readRevisions(ctx context.Context, c *client.Client, key string) (model.Dep
 func (p commands) rolloutUndoCommand() *cobra.Command {
 	var revision uint64
 	var dryRun bool
+	var allowed model.Allowed
 	var wait time.Duration
 	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "undo DEPLOYMENT",
@@ -103,7 +104,8 @@ func (p commands) rolloutUndoCommand() *cobra.Command {
 good revision, or the one that you have reverted your file to. Otherwise it is the newest
 good revision that differs from the current one, so each further undo goes back one more.
 undo skips rejected revisions, and those that name deleted clusters; pick one of those
-with --to-revision.
+with --to-revision. After an automatic rollback, the good version runs already, so undo is
+refused without --to-revision.
 
 The rollback lifts a pause, and keeps the size of the waves. If the revision is good, it
 skips windows, soak, canary and check, and waits for no offline cluster. A rejected
@@ -122,25 +124,28 @@ The command prints each change, including those to the settings of single cluste
 		ValidArgsFunction: show.CompleteNames(p.Env, client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.WithClient(func(c *client.Client) error {
-				if dryRun {
-					return p.previewUndo(cmd.Context(), c, args[0], revision)
-				}
-				return p.rolloutUndo(cmd.Context(), c, args[0], revision, wait)
+				return p.Allowing(cmd.Context(), &allowed, func() error {
+					if dryRun {
+						return p.previewUndo(cmd.Context(), c, args[0], revision, allowed)
+					}
+					return p.rolloutUndo(cmd.Context(), c, args[0], revision, allowed, wait)
+				})
 			})
 		},
 	})
 	cmd.Flags().Uint64Var(&revision, "to-revision", 0, "`NUMBER` of the revision (0: the last good one)")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "print what would change, and change nothing")
+	cli.AllowFlag(cmd, &allowed)
 	cli.WaitFlag(cmd, &wait, "wait up to this long until all clusters that are online run that revision")
 	return cmd
 }
 
-func (p commands) previewUndo(ctx context.Context, c *client.Client, key string, revision uint64) error {
+func (p commands) previewUndo(ctx context.Context, c *client.Client, key string, revision uint64, allowed model.Allowed) error {
 	d, members, err := readRevisions(ctx, c, key)
 	if err != nil {
 		return fmt.Errorf("undo deployment/%s: %w", key, err)
 	}
-	planned, err := plans.OfRollback(ctx, c, key, revision)
+	planned, err := plans.OfRollback(ctx, c, key, revision, allowed...)
 	if err != nil {
 		return fmt.Errorf("undo deployment/%s: %w", key, err)
 	}
@@ -180,9 +185,9 @@ func (p commands) printRollback(members revisiontext.Members, to uint64, restore
 	return err
 }
 
-func (p commands) rolloutUndo(ctx context.Context, c *client.Client, key string, revision uint64, wait time.Duration) error {
+func (p commands) rolloutUndo(ctx context.Context, c *client.Client, key string, revision uint64, allowed model.Allowed, wait time.Duration) error {
 	_, members, _ := readRevisions(ctx, c, key) // the rollback matters more than its description
-	result, err := c.Rollback(ctx, key, revision, client.WriteOptions{})
+	result, err := c.Rollback(ctx, key, revision, client.WriteOptions{Allow: allowed})
 	if err != nil {
 		return fmt.Errorf("undo deployment/%s: %w", key, err)
 	}

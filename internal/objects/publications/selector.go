@@ -1,0 +1,83 @@
+package publications
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/oprc/oprc-pm/internal/shell"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// This file judges which sites a version reaches. A version without a selector keeps that of the former one, so after a
+// trial at one site, the usual job would leave all other sites with their old objects.
+
+// trial describes the sites that earlier versions of a publication went to, and that a version leaves out.
+type trial struct {
+	left []string
+	// selectors are the earlier ones that match some of those sites, the newest first.
+	selectors []string
+}
+
+// trialOf compares the selector of p with those of former and its earlier versions. former may be nil, or p itself.
+func (s *State) trialOf(p, former *storage.Publication) (t trial) {
+	if former == nil || p.Selector == "" {
+		return t
+	}
+	var earlier []string
+	for _, v := range slices.Backward(former.Kept()) {
+		earlier = append(earlier, v.Selector)
+	}
+	unmatched := slices.DeleteFunc(slices.Clone(s.sites), func(at *site) bool { return at.matches(p) })
+	seen := map[string]bool{p.Selector: true}
+	for _, selector := range append(earlier, former.FormerSelectors...) {
+		if seen[selector] {
+			continue
+		}
+		seen[selector] = true
+		before, then := len(t.left), &storage.Publication{Publication: model.Publication{Selector: selector}}
+		for _, at := range unmatched {
+			if at.matches(then) {
+				t.left = append(t.left, at.Cluster)
+			}
+		}
+		if len(t.left) > before && len(t.selectors) < model.KeptPublicationVersions {
+			t.selectors = append(t.selectors, selector)
+		}
+	}
+	slices.Sort(t.left)
+	t.left = slices.Compact(t.left)
+	return t
+}
+
+// wayBack returns the flags that end a trial.
+func (t trial) wayBack() string {
+	if t.selectors[0] == "" {
+		return "--all-clusters"
+	}
+	return "-l " + shell.Quote(t.selectors[0])
+}
+
+// judgeSites returns what is wrong with the sites of a version, and gives p its FormerSelectors. A selector that the caller
+// has given is no mistake, so it gets only warnings. former may be nil.
+func (s *State) judgeSites(rq *Request, p, former *storage.Publication) (mistakes []model.Mistake, warnings []string) {
+	t, isGiven := s.trialOf(p, former), rq.Selector != ""
+	p.FormerSelectors = t.selectors
+	switch {
+	case len(t.left) == 0:
+	case !isGiven:
+		text := fmt.Sprintf("the publication has the selector %s, which leaves out former sites: %s. To end the trial, add %s; to go on with it, add -l %s",
+			p.Selector, model.NameList(t.left), t.wayBack(), shell.Quote(p.Selector))
+		return []model.Mistake{{Kind: model.MistakeTrial, Subject: p.Name, Message: text}}, nil
+	case t.selectors[0] == former.Selector: // the trial begins
+		warnings = append(warnings, fmt.Sprintf("the selector %s leaves out %s; to end the trial, publish with %s", p.Selector, model.NameList(t.left), t.wayBack()))
+	}
+	if p.Selector == "" || slices.ContainsFunc(s.sites, func(at *site) bool { return at.matches(p) }) {
+		return nil, warnings
+	}
+	text := fmt.Sprintf("the selector %s matches no site", p.Selector)
+	if isGiven {
+		return nil, append(warnings, text)
+	}
+	return []model.Mistake{{Kind: model.MistakeNoSite, Subject: p.Name, Message: text + "; choose the sites with -l or --all-clusters"}}, nil
+}
