@@ -706,7 +706,9 @@ paths:
         For a member of a group, all members return to the same revision in one write. All are pinned, and a member that the
         revision lacks is withdrawn. The answer is 409 for a revision from before the group, and 503 until the leader has
         stored the group's first revision.
+        After an automatic rollback, a request without a revision gets 409 and the reason `Mistake`, because it would take the good one away.
       parameters:
+        - $ref: '#/components/parameters/allow'
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/dryRun'
         - $ref: '#/components/parameters/strict'
@@ -1157,7 +1159,9 @@ paths:
         reason `ObjectBackupPinned` while it has under half as many objects as a pinned backup. A merge of changes can take
         minutes. With a header such as `Prefer: wait=10`, the answer comes after those seconds, with 409 and the reason `MergeRuns`.
         The merge goes on if you repeat the request within half a minute. The same holds for `restoreObjects`.
+        A time within a site's outage gets 409 and the reason `Mistake`, and so does the id of a backup of another site than `cluster`.
       parameters:
+        - $ref: '#/components/parameters/allow'
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/backupCluster'
         - $ref: '#/components/parameters/backupId'
@@ -1237,12 +1241,15 @@ paths:
         come or return later. The body has one `Object` per line, without triggers, and up to 64 MiB. The same objects change nothing,
         so it is safe to repeat the request. The status is 409 if the class has no volume, or if another publication has a common id
         and a common site. It is 412 if the nodes have no destination that takes the file, or if one of them runs release 0.11.
+        A file that looks wrong gets 400 and the reason `Mistake`, also in a dry run. So does a request without `selector` and
+        `all_clusters`, while the kept selector leaves out former sites.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/publicationName'
         - $ref: '#/components/parameters/publicationSelector'
         - $ref: '#/components/parameters/publicationAllClusters'
         - $ref: '#/components/parameters/publicationMaxChange'
+        - $ref: '#/components/parameters/allow'
         - $ref: '#/components/parameters/dryRun'
       requestBody:
         required: true
@@ -1291,12 +1298,16 @@ paths:
       tags: [deployments]
       summary: "Publish the objects of an earlier version again"
       description: >-
-        Stores them as a new version, with null for each entry that later versions have added to them. The selector stays, and so do
-        the objects that only later versions had. The status is 409 if no earlier version is kept, or if its file cannot be read.
+        Stores them as a new version, with null for each entry that later versions have added to them. The objects that only later
+        versions had stay. So does the selector, unless the request has `selector` or `all_clusters`; while it leaves out former sites,
+        that gets 400 and the reason `Mistake`. The status is 409 if no earlier version is kept, or if its file cannot be read.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/publicationName'
         - $ref: '#/components/parameters/publicationToVersion'
+        - $ref: '#/components/parameters/publicationSelector'
+        - $ref: '#/components/parameters/publicationAllClusters'
+        - $ref: '#/components/parameters/allow'
         - $ref: '#/components/parameters/dryRun'
       responses:
         '200':
@@ -6439,7 +6450,7 @@ components:
         dropped: {type: integer, description: "The number of objects that only the former version had. They stay at the sites."}
         dropped_ids: {type: array, items: {type: string}, description: "The first 1,000 of their IDs."}
         entries: {type: array, items: {$ref: '#/components/schemas/EntryChanges'}, description: "The entries whose values differ, by name. Names beyond 200 share one item."}
-        warnings: {type: array, items: {type: string}, description: "The signs that the file is wrong. They stop nothing, so check them in a dry run."}
+        warnings: {type: array, items: {type: string}, description: "What may be wrong with the selector that the request has given. They stop nothing."}
     EntryChanges:
       type: object
       description: "How the values of one entry differ from the former version of a publication."

@@ -1,5 +1,6 @@
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Act, Lack, useDoing, useLack } from "./actions";
+import { type Allowed, Refused, isMistake, useAllowed } from "./allow";
 import { type ApiError, send, words } from "./api";
 import { Changes, Mistakes, Outcome, Problems, removals } from "./applied";
 import { Yaml } from "./code";
@@ -25,19 +26,19 @@ interface Preview {
 /** The pause in typing that starts a dry run, in ms. */
 const pause = 300;
 
-const post = (query: string, text: string, init: RequestInit = {}): Promise<Response> =>
-  send("/api/v1/apply" + query, { ...init, method: "POST", body: text, headers: { "Content-Type": "application/yaml", ...init.headers } });
+const post = (path: string, text: string, init: RequestInit = {}): Promise<Response> =>
+  send(path, { ...init, method: "POST", body: text, headers: { "Content-Type": "application/yaml", ...init.headers } });
 
 /** Asks what a text would do, each time it has been changed. */
-function usePreview(text: string, allowed: boolean): { preview: Preview | null; current: boolean; again: () => void } {
+function usePreview(text: string, permitted: boolean, allowed: Allowed): { preview: Preview | null; current: boolean; again: () => void } {
   const [preview, setPreview] = useState<Preview | null>(null);
   const [attempt, setAttempt] = useState(0);
   useEffect(() => {
-    if (!text.trim() || !allowed) return setPreview(null);
+    if (!text.trim() || !permitted) return setPreview(null);
     const asking = new AbortController();
     const timer = setTimeout(async () => {
       try {
-        const response = await post("?dry_run=true", text, { signal: asking.signal });
+        const response = await post(allowed.on("/api/v1/apply?dry_run=true"), text, { signal: asking.signal });
         const applied = (await response.json()) as Applied;
         const conflict = await conflictOf(applied);
         if (!asking.signal.aborted) setPreview({ text, applied, tag: response.headers.get("ETag") ?? "", conflict, error: null, attempt });
@@ -49,7 +50,7 @@ function usePreview(text: string, allowed: boolean): { preview: Preview | null; 
       clearTimeout(timer);
       asking.abort();
     };
-  }, [text, allowed, attempt]);
+  }, [text, permitted, allowed.flags, attempt]);
   return { preview, current: preview?.text === text && preview.attempt === attempt, again: () => setAttempt((n) => n + 1) };
 }
 
@@ -57,7 +58,8 @@ export function ApplyPage() {
   const text = useStore(draft);
   const lack = useLack("packages");
   const editor = useRef<HTMLTextAreaElement>(null);
-  const { preview, current, again } = usePreview(text, lack === "");
+  const allowed = useAllowed(text);
+  const { preview, current, again } = usePreview(text, lack === "", allowed);
   const { busy, error, run } = useDoing();
   const [done, setDone] = useState<{ text: string; applied: Applied } | null>(null);
   const applied = done?.text === text ? done.applied : (preview?.applied ?? null);
@@ -71,7 +73,7 @@ export function ApplyPage() {
   const apply = (): Promise<boolean> =>
     run(async () => {
       try {
-        const response = await post("", text, { headers: { "If-Match": preview!.tag } });
+        const response = await post(allowed.on("/api/v1/apply"), text, { headers: { "If-Match": preview!.tag } });
         safe.set(text);
         const stored = (await response.json()) as Applied;
         // The user's own change is no conflict for the next one. If the read fails, the next preview shows that change.
@@ -79,7 +81,7 @@ export function ApplyPage() {
         setDone({ text, applied: stored });
       } catch (failure) {
         again(); // after any result, show the current state
-        throw failure;
+        if (!isMistake(words(failure))) throw failure; // the preview offers the override
       }
     });
   return (
@@ -104,7 +106,7 @@ export function ApplyPage() {
               <Rehearse text="" ready />
             </>
           )}
-          {preview?.error && <Refusal error={preview.error} retry={again} goTo={(line) => goToLine(editor.current, line)} />}
+          {preview?.error && <Refusal error={preview.error} allowed={allowed} retry={again} goTo={(line) => goToLine(editor.current, line)} />}
           {conflict && <Conflicting conflict={conflict} goOn={goOn} />}
           {applied && (
             <>
@@ -115,7 +117,7 @@ export function ApplyPage() {
                   <Act kind="packages" look={removals(applied) ? "main danger" : "main"} busy={busy || !current || !!conflict} onClick={() => void apply()}>
                     Apply {counted(changes, "change")}
                   </Act>
-                  <code>oprc-pm apply -f FILE</code>
+                  <code>oprc-pm apply -f FILE{allowed.flags}</code>
                 </div>
               )}
               <Problems problems={applied.problems.filter((p) => !p.mistake)} goTo={(line) => goToLine(editor.current, line)} />
@@ -130,7 +132,8 @@ export function ApplyPage() {
 }
 
 /** A text that cannot be stored: where it is wrong, or why not. */
-function Refusal({ error, retry, goTo }: { error: ApiError; retry: () => void; goTo: (line: number) => void }) {
+function Refusal({ error, allowed, retry, goTo }: { error: ApiError; allowed: Allowed; retry: () => void; goTo: (line: number) => void }) {
+  if (isMistake(error)) return <Refused error={error} allowed={allowed} />;
   if (error.problems.length === 0) return <Failure error={error} retry={retry} />;
   return (
     <div class="failure" role="alert">

@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
 import { Act, Dialog, change, preview } from "./actions";
+import { Refused, isMistake, useAllowed } from "./allow";
 import { deploymentPath, read, send } from "./api";
 import { Next, Waits, deedText } from "./cells";
 import { Patch } from "./code";
@@ -126,7 +127,9 @@ function whatChanged(r: Revision): string {
 /** Shows what a return would do, and makes it. Revision 0 leaves the choice to the server. */
 export function RollBack({ name, document, revision, close }: { name: string; document: Deployment; revision: number; close: () => void }) {
   const wish = revision ? { revision } : {};
-  const { value, error, retry } = useRead(() => preview<Plan>("POST", deploymentPath(name, "rollback"), wish), [name, revision]);
+  const allowed = useAllowed();
+  const path = allowed.on(deploymentPath(name, "rollback"));
+  const { value, error, retry } = useRead(() => preview<Plan>("POST", path, wish), [path, revision]);
   const to = value?.revision ?? revision;
   const present = document.rollout_status?.revision ?? 0;
   const group = groupOf(document);
@@ -137,9 +140,10 @@ export function RollBack({ name, document, revision, close }: { name: string; do
       command={`oprc-pm rollout undo ${name}${to ? ` --to-revision=${to}` : ""}`}
       close={close}
       ready={value !== null}
-      act={{ name: `Roll back ${group ? "all members " : ""}to revision ${to}`, kind: "deployments", run: () => change(deploymentPath(name), "rollback", document, { revision: to }) }}
+      act={{ name: `Roll back ${group ? "all members " : ""}to revision ${to}`, kind: "deployments", run: () => change(deploymentPath(name), allowed.on("rollback"), document, { revision: to }) }}
     >
-      {error && (error.status === 409 ? <p class="note">{error.message}</p> : <Failure error={error} retry={retry} />)}
+      {error && isMistake(error) && <Refused error={error} allowed={allowed} />}
+      {error && !isMistake(error) && (error.status === 409 ? <p class="note">{error.message}</p> : <Failure error={error} retry={retry} />)}
       {error?.status === 409 && !revision && (
         <p>
           <a href={deploymentHref(name, "history")} onClick={close}>

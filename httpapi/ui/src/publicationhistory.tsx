@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
 import { Act, Dialog, preview } from "./actions";
+import { Refused, isMistake, useAllowed } from "./allow";
 import { deploymentPath, send } from "./api";
 import { quote } from "./invoke";
 import { Failure, Loading, Mark, Moment, count, counted } from "./parts";
@@ -17,7 +18,7 @@ function whatChanged(v: PublicationVersion): string {
 /** The kept versions of a publication, the newest first. `changed` is called after an undo. */
 export function Versions({ deployment, publication, changed }: { deployment: string; publication: Publication; changed: () => void }) {
   const { name, version, history = [] } = publication;
-  const [wanted, setWanted] = useState(0);
+  const [wanted, setWanted] = useState<PublicationVersion | null>(null);
   if (history.length < 2) return null;
   return (
     <details class="versions">
@@ -32,32 +33,44 @@ export function Versions({ deployment, publication, changed }: { deployment: str
             {v.version === version ? (
               <Mark look={{ word: "Current", sign: "info", tone: "busy" }} />
             ) : (
-              <Act kind="publications" about={`to version ${v.version} of ${name}`} onClick={() => setWanted(v.version)}>
+              <Act kind="publications" about={`to version ${v.version} of ${name}`} onClick={() => setWanted(v)}>
                 Go back…
               </Act>
             )}
           </li>
         ))}
       </ol>
-      {wanted > 0 && <Undo deployment={deployment} name={name} version={wanted} changed={changed} close={() => setWanted(0)} />}
+      {wanted && <Undo deployment={deployment} name={name} to={wanted} changed={changed} close={() => setWanted(null)} />}
     </details>
   );
 }
 
 /** Shows what the return to a version would change, and makes it. */
-function Undo({ deployment, name, version, changed, close }: { deployment: string; name: string; version: number; changed: () => void; close: () => void }) {
-  const path = `${deploymentPath(deployment, "publications")}/${encodeURIComponent(name)}/undo?to_version=${version}`;
+function Undo({ deployment, name, to, changed, close }: { deployment: string; name: string; to: PublicationVersion; changed: () => void; close: () => void }) {
+  const { version, selector = "" } = to;
+  const allowed = useAllowed();
+  // During a trial, the user may choose the selector of that version instead. An empty one means all sites.
+  const [sites, setSites] = useState<string | null>(null);
+  const [query, flag] = sites === null ? ["", ""] : sites ? [`&selector=${encodeURIComponent(sites)}`, ` -l ${quote(sites)}`] : ["&all_clusters=true", " --all-clusters"];
+  const path = allowed.on(`${deploymentPath(deployment, "publications")}/${encodeURIComponent(name)}/undo?to_version=${version}${query}`);
   const [warnings, setWarnings] = useState<string[]>([]);
   const { value, error, retry } = useRead(() => preview<PublishResult>("POST", path, undefined, setWarnings), [path]);
   return (
     <Dialog
       title={`Go back to version ${version} of ${name}`}
-      command={`oprc-pm objects publish ${quote(deployment)} ${name} --undo --to-version=${version}`}
+      command={`oprc-pm objects publish ${quote(deployment)} ${name} --undo --to-version=${version}${flag}${allowed.flags}`}
       close={close}
       ready={value !== null && !value.unchanged}
       act={{ name: `Publish version ${version} again`, kind: "publications", run: () => send(path, { method: "POST" }).then(changed) }}
     >
-      {error && <Failure error={error} retry={retry} />}
+      {error && isMistake(error) && (
+        <Refused error={error} allowed={allowed}>
+          <button type="button" onClick={() => setSites(selector)}>
+            {selector ? `Go back at the sites with ${selector}` : "Go back at all sites"}
+          </button>
+        </Refused>
+      )}
+      {error && !isMistake(error) && <Failure error={error} retry={retry} />}
       {!value && !error && <Loading />}
       {value && (value.unchanged ? <p>The present version has the same objects.</p> : <Differences result={value} />)}
       {warnings.map((text) => (

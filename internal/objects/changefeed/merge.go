@@ -267,7 +267,16 @@ func (m *Merge) checkOrder(reached objects.Position) error {
 }
 
 // Outage is a long time in which a site has written, and was not read. Nobody knows which writes precede a time within it.
+// Ended is zero if the site has not been read since, so it is also unknown whether it has written.
 type Outage struct{ Began, Ended time.Time }
+
+// OpenOutage returns the outage at until of a site that has not been read since lastRead, or nil if that is recent.
+func (f Feed) OpenOutage(lastRead, until time.Time) *Outage {
+	if until.Sub(lastRead) <= outageFiles*f.Every {
+		return nil
+	}
+	return &Outage{Began: lastRead}
+}
 
 // Outage returns the one that includes until, if it began long before that, or nil.
 func (m *Merge) Outage() *Outage {

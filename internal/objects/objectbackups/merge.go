@@ -43,6 +43,7 @@ func (a *Archive) merge(ctx context.Context, d *model.Deployment, base Backup, u
 		return base, model.Errorf(model.CodeConflict, "backup %s is dated after the last read%s, which has later writes, so a clock or a disk has gone back; "+
 			"name an earlier time, or a backup by its id", base.ID, ofCluster(base.Cluster))
 	}
+	base.Outage = f.OpenOutage(slices.MaxFunc([]time.Time{base.CreatedAt, record.CompleteUntil}, time.Time.Compare), until)
 	if !vouchesFor(record, base) || !record.IsBeyond(from) {
 		return base, nil
 	}
@@ -58,7 +59,7 @@ func (a *Archive) merge(ctx context.Context, d *model.Deployment, base Backup, u
 	if err == nil && len(m.Changes) > 0 {
 		merged, err = m.store(ctx, a, d, reached)
 	}
-	merged.Outage = m.Outage()
+	merged.Outage = cmp.Or(m.Outage(), base.Outage)
 	return merged, err
 }
 
