@@ -53,7 +53,10 @@ func (c ClusterConfig) openKubernetes(access KubernetesConfig) (*kube.Namespace,
 	if c.Dialer != nil {
 		dial = c.Dialer.DialContext
 	}
-	namespace, err := kube.Open(kube.Config{Kubeconfig: access.Kubeconfig, Context: access.Context, Namespace: access.Namespace, Dial: dial, Site: c.site()})
+	namespace, err := kube.Open(kube.Config{
+		Kubeconfig: access.Kubeconfig, Context: access.Context, Namespace: access.Namespace, Dial: dial,
+		Site: c.site(), GuardImage: cmp.Or(c.Sites, &Sites{}).AgentImage,
+	})
 	if errors.Is(err, kube.ErrNoCredentials) {
 		return nil, fmt.Errorf("%s (oprc-pm clusters access %s shows how to create it)", c.wantedFile(), c.Name)
 	}

@@ -69,7 +69,7 @@ type Kubernetes interface {
 	IsUntouched(ctx context.Context, from Origin, id string) (bool, error)
 	// RequireClaim returns an error if the claim was deleted.
 	RequireClaim(ctx context.Context, from Origin, name string) error
-	// MarkClaim records the layout of a volume on its claim; see Origin.Untried.
+	// MarkClaim records the layout of a volume, and Origin.Owner, on its claim; see Origin.Untried.
 	MarkClaim(ctx context.Context, from Origin, v model.UnitVolume) error
 	// Notes returns the notes of the units of a class (PACKAGE.CLASS), or of all units if class is
 	// "".
@@ -161,6 +161,8 @@ type Origin struct {
 	// Untried means that a deploy call brings a deployment to a site whose claim may hold the objects of an earlier
 	// one. The call then fails with ClassPending unless the unit's volume covers the layout that MarkClaim has recorded.
 	Untried bool
+	// Owner is for the claim of a unit. A deploy call fails with ClassPending if that has the objects of another project.
+	Owner kube.ClaimOwner
 }
 
 // RecordFilter selects deployment records; empty fields select all.

@@ -86,7 +86,7 @@ func (c *platformClient) Deploy(ctx context.Context, from Origin, unit model.Dep
 	if err := c.checkClass(unit); err != nil {
 		return model.CRMResponse{}, err
 	}
-	found, err := c.checkLayout(ctx, from, unit.Volume)
+	found, err := c.checkClaim(ctx, from, unit.Volume)
 	if err == nil {
 		unit, err = c.CacheModules(ctx, from, unit)
 	}

@@ -18,6 +18,8 @@ type Sites struct {
 	Tunnels http.RoundTripper
 	// OwnModule returns the id of a module that the control plane stores, and "" for any other URL.
 	OwnModule func(url string) string
+	// AgentImage returns the setting agents.image. The guards of a cluster without an agent run that image.
+	AgentImage func() string
 }
 
 // site returns the way to the cluster's agent, or nil if the cluster is connected directly.

@@ -16,6 +16,7 @@ func (c *platformClient) SyncUnit(ctx context.Context, from Origin, q unitphase.
 	err := c.inNamespace(ctx, CallStatus, from, func(ctx context.Context) error { return c.observe(ctx, &f) })
 	busy := f.Pods.Knative
 	if grid := f.Pods.Grid; err == nil && grid.Guard.Runs {
+		busy = busy || c.site == nil // only an agent tells of a change in a guard's report
 		// A silent guard is no failure of the unit or of its cluster. The next poll asks it again.
 		if report, err := c.namespace.AskGuard(ctx, grid.Pod); err == nil {
 			f.Guard, f.VolumeID = &report.Disk, report.VolumeID
@@ -62,13 +63,15 @@ func (c *platformClient) take(ctx context.Context, step unitphase.Step, f *unitp
 	case unitphase.TakeVolume:
 		f.VolumeObstacle, err = asObstacle(n.TakeVolume(ctx, f.ID, f.Volume()))
 	case unitphase.Begin:
-		err = n.Begin(ctx, &f.Pods, f.Volume())
+		err = n.Begin(ctx, &f.Pods, f.Volume(), f.Note.Defaults)
 	case unitphase.Restore:
 		err = n.Restore(ctx, f.ID, f.Wanted.Functions, f.Volume(), f.Wanted.ODGM)
 	case unitphase.Protect:
 		err = n.Protect(ctx, &f.Pods)
 	case unitphase.WriteNote:
-		err = n.Write(ctx, &f.Pods, f.Note)
+		if err = n.MarkOwner(ctx, &f.Pods, f.Note); err == nil {
+			err = n.Write(ctx, &f.Pods, f.Note)
+		}
 	case unitphase.VerifyGrid:
 		if f.GridObstacle, err = asObstacle(n.VerifyGrid(ctx, f.ID, &f.Pods, f.Record.Volume)); f.GridObstacle == nil && err == nil {
 			f.ClaimDiffers, err = n.ClaimDiffers(ctx, f.Record.Volume)

@@ -32,33 +32,32 @@ func (c *platformClient) checkVolume(ctx context.Context, unit *model.Deployment
 	return claim, err
 }
 
-// checkLayout does what Origin.Untried asks for, and returns the claim if it has read that. It comes first in a deploy
-// call, so a unit that must wait fetches no module and creates nothing in Kubernetes.
-func (c *platformClient) checkLayout(ctx context.Context, from Origin, v *model.UnitVolume) (found *kube.FoundClaim, _ error) {
-	if !from.Untried || v == nil {
-		return nil, nil
+// checkClaim reads the claim of a new unit's volume, which may be nil, and checks it for Origin.Owner and Origin.Untried. It
+// comes first in a deploy call, so a unit that must wait fetches no module and creates nothing in Kubernetes.
+func (c *platformClient) checkClaim(ctx context.Context, from Origin, v *model.UnitVolume) (found kube.FoundClaim, _ error) {
+	if v == nil {
+		return found, nil
 	}
 	err := c.inNamespace(ctx, CallDeploy, from, func(ctx context.Context) error {
-		found = new(c.namespace.FindClaim(ctx, v.Claim))
+		found = c.namespace.FindClaim(ctx, v.Claim).For(from.Owner)
+		if err := c.namespace.CheckOwner(found); err != nil || !from.Untried {
+			return err
+		}
 		return found.CheckLayout(*v)
 	})
 	return found, err
 }
 
 // prepareOnVolume creates the claim of a new unit, and the Deployments that need its secrets or mount the claim.
-// found is nil unless this call has read the claim already.
-func (c *platformClient) prepareOnVolume(ctx context.Context, unit *model.DeploymentUnit, found *kube.FoundClaim) error {
-	if found == nil {
-		found = new(c.namespace.FindClaim(ctx, unit.Volume.Claim))
-	}
+func (c *platformClient) prepareOnVolume(ctx context.Context, unit *model.DeploymentUnit, found kube.FoundClaim) error {
 	if err := c.prepareSecrets(ctx, unit); err != nil {
 		return err
 	}
-	if _, err := c.checkVolume(ctx, unit, *found); err != nil {
+	if _, err := c.checkVolume(ctx, unit, found); err != nil {
 		return err
 	}
 	// VerifyGrid reports a claim that still differs, and the change that follows reports why.
-	claim, _, err := c.fitClaim(ctx, unit, *found)
+	claim, _, err := c.fitClaim(ctx, unit, found)
 	if err != nil {
 		return err
 	}
@@ -94,5 +93,5 @@ func (c *platformClient) RequireClaim(ctx context.Context, from Origin, name str
 
 // MarkClaim implements Kubernetes.
 func (c *platformClient) MarkClaim(ctx context.Context, from Origin, v model.UnitVolume) error {
-	return c.inNamespace(ctx, CallDelete, from, func(ctx context.Context) error { return c.namespace.MarkClaim(ctx, v) })
+	return c.inNamespace(ctx, CallDelete, from, func(ctx context.Context) error { return c.namespace.MarkClaim(ctx, v, from.Owner) })
 }

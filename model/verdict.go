@@ -147,6 +147,16 @@ var causes = []cause{
 		find:   func(u *UnitStatus) string { return textIf(u.StartedEmpty, StartedEmptyText) },
 	},
 	{
+		level: VerdictWarning, reason: ReasonGuardDropped, atCluster: "the guards of DEPLOYMENTS can't start",
+		advice: "The pod could not start with [its guard](disks.md#how-a-data-grid-gets-its-guard). Remove the cause, and run the printed `rollout restart`.",
+		find: func(u *UnitStatus) string {
+			return textIf(u.Disk.Reason == ReasonGuardDropped, "it runs without its guard, so a power cut loses the writes of up to 35 s: "+u.Disk.Message)
+		},
+		next: func(u *UnitStatus) string {
+			return "oprc-pm rollout restart " + u.DeploymentKey + " --cluster " + u.Cluster
+		},
+	},
+	{
 		level: VerdictWarning, reason: ReasonDeliveryStuck, atCluster: "published objects do not arrive",
 		advice: "The site has been online for ten minutes without progress. See [prices do not arrive](#prices-do-not-arrive).",
 		find: func(u *UnitStatus) string {

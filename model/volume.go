@@ -114,4 +114,11 @@ type BoundClaim struct {
 	Name, Namespace string
 	CreatedAt       time.Time
 	Size            Quantity
+	// Project is the one whose objects it has, or "" if the claim does not say.
+	Project string
+}
+
+// IsForeignTo reports whether the claim has the objects of another project than that of a new deployment.
+func (c BoundClaim) IsForeignTo(d *Deployment) bool {
+	return c.Project != "" && c.Project != cmp.Or(d.Project, DefaultProject)
 }

@@ -86,6 +86,7 @@ func TestAllViewsShowOneVerdict(t *testing.T) {
 		{"Failing", "ping fails", model.UnitStatus{CheckFailure: model.CheckFailure{Message: "ping fails"}}},
 		{"Failing", "no route", model.UnitStatus{GatewayFailure: "no route"}},
 		{"Warning", "empty volume", model.UnitStatus{StartedEmpty: true}},
+		{"Warning", "without its guard", model.UnitStatus{Disk: model.UnitDisk{Reason: model.ReasonGuardDropped, Message: "no image"}}},
 		{"Warning", "lacks publication", model.UnitStatus{Delivery: model.DeliveryTrouble{Stuck: true}}},
 		{"Warning", "no bucket", model.UnitStatus{BackupFailure: "no bucket"}},
 		{"Warning", "timed out", model.UnitStatus{LastError: "timed out"}},

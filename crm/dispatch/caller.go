@@ -9,6 +9,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
+	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/crm/unitphase"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -24,7 +25,7 @@ type caller struct{ *scope }
 func (x caller) origin(d model.Deployment, call string, record model.UnitStatus, confirmed int) crm.Origin {
 	fence := x.deps.Fence(record.Cluster, x.term)
 	from := crm.Origin{
-		Term: fence, Generation: d.Generation, Deployment: d.Key,
+		Term: fence, Generation: d.Generation, Deployment: d.Key, Owner: kube.OwnerOf(&d),
 		CorrelationID: fmt.Sprintf("%s/%d/%d", d.Key, d.Generation, fence),
 	}
 	if by := d.MadeBy(); by.ID != "" {

@@ -167,8 +167,8 @@ func (r *run) newCall(in *decision.Input, units []model.UnitStatus, c unitCall, 
 	}
 	if c.call == decision.CallDelete && record.GridPod != "" {
 		c.replacement = in.Desired.PlanIn(record.Cluster).UnitIn(record.Cluster)
-		leavesSite, isFirstCall := d.SiteSelection != "" && (c.replacement == nil || record.Untried), !t.schedule.WasPolled()
-		c.leavesClaim = leavesSite && isFirstCall && plan.ServedOnVolume(record)
+		leavesCluster, isFirstCall := c.replacement == nil || record.Untried, !t.schedule.WasPolled()
+		c.leavesClaim = leavesCluster && isFirstCall && plan.ServedOnVolume(record)
 	}
 	if c.call == decision.CallDeploy && onPlatform {
 		c.unit = in.Desired.PlanIn(record.Cluster).AsDeployed(c.unit)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
+	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -19,6 +20,9 @@ func noteFor(d model.Deployment, record model.UnitStatus) crm.Note {
 		Unit: cmp.Or(record.CRMID, record.ID), Deployment: d.Key,
 		Grid: record.Grid, Stateful: record.Stateful, Copies: record.Copies, ShardType: d.ShardType, Volume: record.Volume,
 		Defaults: d.Defaults,
+	}
+	if record.Volume != nil {
+		note.Owner = kube.OwnerOf(&d)
 	}
 	if at := slices.IndexFunc(d.PlacedOn, func(p model.PlacedCluster) bool { return p.Cluster == record.Cluster }); at >= 0 {
 		note.Nodes = d.PlacedOn[at].NodeIDs
@@ -35,7 +39,7 @@ func (x caller) findRunning(ctx context.Context, cluster crm.Cluster, c unitCall
 	}
 	o = decision.Result{Call: c.call}
 	var notes []crm.Note
-	notes, o.Err = x.notesOf(ctx, c.record.Cluster, cluster.Kubernetes, c.key, c.class)
+	notes, o.Err = x.notesOf(ctx, c.record.Cluster, cluster.Kubernetes, c.key, c.class, c.from.Owner)
 	for i, note := range notes {
 		switch {
 		case note.Unit == c.unit.ID:

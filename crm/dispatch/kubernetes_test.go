@@ -148,7 +148,7 @@ func (w *world) restoreClaim(cluster string) (object string) {
 }
 
 // Fault: A claim from a snapshot is smaller than the file says, and unbound until its first pod.
-// Expected: The deployment goes to its cluster, and the claim stays and grows.
+// Expected: The deployment goes to its cluster, and the claim stays, gets its mark and grows.
 func TestRestoredClaimIsFoundAndGrows(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -166,7 +166,7 @@ func TestRestoredClaimIsFoundAndGrows(t *testing.T) {
 					got = append(got, c.Effect)
 				}
 			}
-			if want := []sim.Effect{sim.EffectChanged}; !slices.Equal(got, want) {
+			if want := []sim.Effect{sim.EffectChanged, sim.EffectChanged}; !slices.Equal(got, want) {
 				t.Errorf("cluster %s: the claim was %v, want %v", cluster, got, want)
 			}
 		}

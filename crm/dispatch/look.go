@@ -26,7 +26,7 @@ func look(ctx context.Context, cluster crm.Cluster, c unitCall) decision.Result 
 	}
 	if err == nil && !seen.Blind {
 		seen.Others, err = cluster.Kubernetes.Notes(ctx, c.from, c.class)
-		seen.Others = slices.DeleteFunc(notesFor(c.key, seen.Others), func(note crm.Note) bool { return note.Unit == id })
+		seen.Others = slices.DeleteFunc(notesFor(c.key, c.from.Owner, seen.Others), func(note crm.Note) bool { return note.Unit == id })
 	}
 	if err != nil {
 		return decision.Result{Call: c.call, Err: err}

@@ -11,6 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/dispatch/queue"
 	"github.com/oprc/oprc-pm/crm/dispatch/schedule"
+	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -127,12 +128,12 @@ func (s *scope) dataGrid(ctx context.Context, from crm.Origin, unit model.UnitSt
 }
 
 // notesOf reads the notes of a deployment's units in a cluster.
-func (s *scope) notesOf(ctx context.Context, cluster string, kubernetes crm.Kubernetes, key, class string) ([]crm.Note, error) {
+func (s *scope) notesOf(ctx context.Context, cluster string, kubernetes crm.Kubernetes, key, class string, owner kube.ClaimOwner) ([]crm.Note, error) {
 	notes, err := kubernetes.Notes(ctx, crm.Origin{Term: s.deps.Fence(cluster, s.term), Deployment: key}, class)
 	if crm.Forbidden(err) {
 		return nil, nil // treated like missing access
 	}
-	return notesFor(key, notes), err
+	return notesFor(key, owner, notes), err
 }
 
 // digestOf returns a digest of a unit's functions as they would be in a cluster, or "" if we can't look there.

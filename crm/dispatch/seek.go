@@ -12,6 +12,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
+	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -105,7 +106,7 @@ func (x *searches) searchIn(ctx context.Context, d model.Deployment, cluster str
 	if kubernetes == nil {
 		return
 	}
-	notes, err := x.notesOf(ctx, cluster, kubernetes, d.Key, d.PackageName+"."+d.ClassKey)
+	notes, err := x.notesOf(ctx, cluster, kubernetes, d.Key, d.PackageName+"."+d.ClassKey, kube.OwnerOf(&d))
 	if err != nil {
 		x.deps.Logger.Warn("cannot check whether a cluster already runs a new deployment", "cluster", cluster, "deployment", d.Key, "err", err)
 		return
@@ -115,9 +116,9 @@ func (x *searches) searchIn(ctx context.Context, d model.Deployment, cluster str
 	}
 }
 
-// notesFor keeps the notes of one deployment.
-func notesFor(key string, notes []crm.Note) []crm.Note {
-	notes = slices.DeleteFunc(notes, func(note crm.Note) bool { return note.Deployment != key })
+// notesFor keeps the notes of one deployment. A unit with the objects of another project is not its unit.
+func notesFor(key string, owner kube.ClaimOwner, notes []crm.Note) []crm.Note {
+	notes = slices.DeleteFunc(notes, func(note crm.Note) bool { return note.Deployment != key || !owner.MayTake(note.Owner) })
 	return notes[:min(len(notes), maxFound)]
 }
 
@@ -146,7 +147,7 @@ func (x *searches) searchClaim(ctx context.Context, d *model.Deployment, cluster
 	})
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if claim.CreatedAt.After(k.claimMade) {
+	if claim.CreatedAt.After(k.claimMade) && !claim.IsForeignTo(d) {
 		k.claimIn, k.claimMade = cluster, claim.CreatedAt
 	}
 }

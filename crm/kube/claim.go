@@ -67,7 +67,10 @@ func (c *claim) class() string { return *cmp.Or(c.Spec.StorageClass, new("")) }
 func (n *Namespace) CheckVolume(ctx context.Context, unit *model.DeploymentUnit, found FoundClaim) (none model.BoundClaim, err error) {
 	c, err := found.live, found.err
 	if err == nil && (c.bound() || c.hasSource()) && !c.Metadata.deleting() {
-		return model.BoundClaim{Name: c.Metadata.Name, Namespace: n.Name(), CreatedAt: c.Metadata.CreationTimestamp, Size: c.Spec.Resources.Requests.Storage}, nil
+		return model.BoundClaim{
+			Name: c.Metadata.Name, Namespace: n.Name(), CreatedAt: c.Metadata.CreationTimestamp, Size: c.Spec.Resources.Requests.Storage,
+			Project: boundedName(c.owner().Project),
+		}, nil
 	}
 	if _, err := n.hasDisks.get(ctx, func(ctx context.Context) (struct{}, error) { return struct{}{}, n.checkRelease(ctx) }); err != nil {
 		return none, err
@@ -76,7 +79,7 @@ func (n *Namespace) CheckVolume(ctx context.Context, unit *model.DeploymentUnit,
 		return none, err
 	}
 	// A dry run reveals the default storage class and needs no permission outside the namespace.
-	c, err = n.createClaim(ctx, unit, metav1.DryRunAll)
+	c, err = n.createClaim(ctx, unit, found.owner, metav1.DryRunAll)
 	switch {
 	case errors.Is(err, ErrInvalid):
 		return none, noVolume("%v", err)
@@ -108,21 +111,23 @@ func (n *Namespace) checkRelease(ctx context.Context) error {
 const diskRelease = "the release of 27 March 2026"
 
 // EnsureClaim creates the claim of a unit, and returns the name of the live one. It replaces a claim only if this
-// package created it for another request and it is still empty.
+// package created it for another request or project, and it is still empty.
 func (n *Namespace) EnsureClaim(ctx context.Context, unit *model.DeploymentUnit, found FoundClaim) (string, error) {
 	c, err := found.live, found.err
 	name, want := cmp.Or(c.Metadata.Name, unit.Volume.Claim), cmp.Or(unit.Volume.Request, &model.VolumeSpec{})
 	switch {
 	case errors.Is(err, ErrNotFound):
-		_, err = n.createClaim(ctx, unit)
+		_, err = n.createClaim(ctx, unit, found.owner)
 	case err != nil:
 	case c.Metadata.deleting():
 		err = notYet("claim %s is being deleted", name)
 	case len(c.Spec.AccessModes) != 1 || c.Spec.AccessModes[0] != onePod:
 		err = invalid("claim %s must have the access mode %s", name, onePod)
-	case c.oursAndEmpty() && c.Metadata.Annotations[requestAnnotation] != requestText(want):
+	case c.oursAndEmpty() && (c.Metadata.Annotations[requestAnnotation] != requestText(want) || found.isForeign()):
 		// The version in the precondition protects a claim that has been bound in the meantime.
 		err = cmp.Or(n.deleteClaim(ctx, &c), notYet("claim %s was never bound and is being recreated", name))
+	case c.bound() || c.hasSource() || c.oursAndEmpty(): // a write would make any other claim pass for ours
+		err = n.mark(ctx, found, map[string]any{})
 	}
 	return name, err
 }
@@ -201,9 +206,9 @@ func compareSizes(a, b model.Quantity) int {
 }
 
 // createClaim creates the first claim of a unit.
-func (n *Namespace) createClaim(ctx context.Context, unit *model.DeploymentUnit, dryRun ...string) (claim, error) {
+func (n *Namespace) createClaim(ctx context.Context, unit *model.DeploymentUnit, owner ClaimOwner, dryRun ...string) (claim, error) {
 	want := cmp.Or(unit.Volume.Request, &model.VolumeSpec{})
-	return n.createNamedClaim(ctx, unit, unit.Volume.Claim, want, map[string]any{requestAnnotation: requestText(want)}, dryRun...)
+	return n.createNamedClaim(ctx, unit, unit.Volume.Claim, want, owner.addTo(map[string]any{requestAnnotation: requestText(want)}), dryRun...)
 }
 
 // createNamedClaim creates a claim without an owner, so that Kubernetes keeps it when the unit is deleted.

@@ -16,18 +16,11 @@ const layoutAnnotation = "oprc-pm/layout"
 // ErrOtherLayout matches the ErrNotYet of a claim with objects that a new unit would not open.
 var ErrOtherLayout = errors.New("the claim has another layout")
 
-// MarkClaim records the path, collections and partitions of a volume on its live claim, if that exists.
-func (n *Namespace) MarkClaim(ctx context.Context, v model.UnitVolume) error {
+// MarkClaim records the path, collections and partitions of a volume, and its owner, on its live claim, if that exists.
+func (n *Namespace) MarkClaim(ctx context.Context, v model.UnitVolume, owner ClaimOwner) error {
 	v.Request = nil
 	layout, _ := json.Marshal(v) // strings and numbers always encode
-	c, err := n.findClaim(ctx, v.Claim)
-	if err == nil {
-		err = n.annotate(ctx, c.Metadata.Name, "", map[string]any{layoutAnnotation: string(layout)})
-	}
-	if hasNoLiveClaim(err) {
-		return nil
-	}
-	return err
+	return n.mark(ctx, n.FindClaim(ctx, v.Claim).For(owner), map[string]any{layoutAnnotation: string(layout)})
 }
 
 // CheckLayout returns ErrOtherLayout unless a volume covers what MarkClaim has recorded.

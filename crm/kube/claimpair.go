@@ -117,12 +117,14 @@ func (n *Namespace) findClaim(ctx context.Context, name string) (claim, error) {
 type FoundClaim struct {
 	live claim
 	err  error
+	// owner is set by For.
+	owner ClaimOwner
 }
 
 // FindClaim reads the claims of a volume, for CheckLayout, CheckVolume and EnsureClaim.
 func (n *Namespace) FindClaim(ctx context.Context, name string) FoundClaim {
 	live, err := n.findClaim(ctx, name)
-	return FoundClaim{live, err}
+	return FoundClaim{live: live, err: err}
 }
 
 // annotate changes annotations of a claim; nil removes one. With a version, it changes only that version.

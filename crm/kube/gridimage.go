@@ -138,7 +138,7 @@ func (n *Namespace) PrepareRestart(ctx context.Context, id, known string) (plan 
 			return plan, err
 		}
 	}
-	guard, err := n.bestGuard(ctx, nil)
+	guard, err := n.bestGuard(ctx, nil, noteOf(grid.Metadata).Defaults.Safe)
 	isDropped := grid.Spec.Template.Metadata.Annotations[droppedAnnotation] != ""
 	plan.Due = guard.Image != "" && guard.Image != running.GuardImage && !isDropped
 	return plan, cmp.Or(err, n.deleteDeployment(ctx, u.pullerName()))

@@ -13,8 +13,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// At a site, a data grid on a volume gets the two containers of package guard whenever we replace its pod anyway. If the
-// pod can't start with them, it gets less, because the class must serve.
+// A data grid on a volume gets the two containers of package guard whenever we replace its pod anyway. If the pod can't
+// start with them, it gets less, because the class must serve.
 
 const (
 	prepareContainer, guardContainer = "prepare-volume", "volume-guard"
@@ -80,8 +80,13 @@ func (c guardChoice) afterRefusal(grid *podSpec) guardChoice {
 }
 
 // bestGuard returns the best choice for a volume, which may be nil. Its image is empty if the cluster can have no guard.
-func (n *Namespace) bestGuard(ctx context.Context, v *model.UnitVolume) (guardChoice, error) {
+// A site has its agent's image. Elsewhere the nodes name one, which counts only with withoutAgent: a deployment from before
+// release 1.0 must not come to depend on an image that its cluster has never pulled.
+func (n *Namespace) bestGuard(ctx context.Context, v *model.UnitVolume, withoutAgent bool) (guardChoice, error) {
 	choice := guardChoice{sync: v.Sync()}
+	if withoutAgent && n.site() == nil && n.guardImage != nil {
+		choice.Image = n.guardImage()
+	}
 	if err := n.askAgent(ctx, tunnel.GuardPath, &choice.GuardImage); err != nil || choice.Image == "" {
 		return choice, err
 	}
@@ -106,11 +111,11 @@ func (n *Namespace) askAgent(ctx context.Context, path string, answer any) error
 }
 
 // addGuard gives a data grid on a volume the best guard. Call it only if its pod is about to be replaced.
-func (n *Namespace) addGuard(ctx context.Context, grid *deployment, v *model.UnitVolume) error {
+func (n *Namespace) addGuard(ctx context.Context, grid *deployment, v *model.UnitVolume, defaults model.DeploymentDefaults) error {
 	if grid.Spec.Template.Spec.claim() == "" {
 		return nil
 	}
-	choice, err := n.bestGuard(ctx, v)
+	choice, err := n.bestGuard(ctx, v, defaults.Safe)
 	if err != nil || choice.Image == "" {
 		return err
 	}
@@ -181,7 +186,7 @@ func guardTrouble(grid *deployment, own []pod) Trouble {
 func (n *Namespace) FallBack(ctx context.Context, s *State, v *model.UnitVolume) error {
 	grid := s.seen.grid()
 	template := pod{Spec: grid.Spec.Template.Spec}
-	choice, err := n.bestGuard(ctx, v)
+	choice, err := n.bestGuard(ctx, v, true) // it has our containers already
 	if err != nil || choice.Image == "" && template.Spec.guardLevel() >= onlyAwait {
 		return err
 	}

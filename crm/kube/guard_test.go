@@ -66,7 +66,7 @@ func TestTheGuardFitsItsSite(t *testing.T) {
 			"volumes":[{"name":"data","persistentVolumeClaim":{"claimName":"c"}}],"containers":[{"name":"odgm","resources":{`+test.limits+`},"env":[{"name":"OPRC_ZENOH_PEERS","value":"tcp/router:1"},
 			{"name":"ODGM_COLLECTION","value":"[{\"invocations\":{\"fn_routes\":{\"a\":{\"wasm_module_url\":\"`+module+`\"}}}}]"}]}]}}}}`)
 		if err == nil {
-			err = n.addGuard(t.Context(), &grid, nil)
+			err = n.addGuard(t.Context(), &grid, nil, model.DeploymentDefaults{})
 		}
 		for want, parts := range map[bool]string{true: test.has, false: test.lacks} {
 			for part := range strings.FieldsSeq(parts) {

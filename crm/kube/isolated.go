@@ -131,6 +131,9 @@ func (r *Restoration) startIsolated(ctx context.Context, claim string, unspool b
 	if err := r.n.askAgent(ctx, tunnel.GuardPath, &agent); err != nil {
 		return err
 	}
+	if image := gridOf(own).GuardImage; r.n.site() == nil && image != "" {
+		agent = tunnel.GuardImage{Image: image, ServesObjects: true} // the cluster has pulled this one
+	}
 	if err := isolate(pod, claim, agent); err != nil {
 		return err
 	}

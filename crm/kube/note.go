@@ -30,6 +30,8 @@ type Note struct {
 	Defaults model.DeploymentDefaults `json:"defaults,omitzero"`
 	// Volume is where the data grid keeps its objects; nil means in memory.
 	Volume *model.UnitVolume `json:"volume,omitempty"`
+	// Owner is set with Volume.
+	Owner ClaimOwner `json:"owner,omitzero"`
 }
 
 // Equal reports whether two notes have the same content.

@@ -36,6 +36,8 @@ type Config struct {
 	NoProxy bool
 	// Site, if not nil, is the agent through which the API server is reached. Only Namespace applies then.
 	Site *tunnel.Site
+	// GuardImage returns the image for guards in a cluster without a Site, or "". It may be nil.
+	GuardImage func() string
 }
 
 // Namespace is the namespace of one CRM. It is safe for concurrent use.
@@ -51,6 +53,8 @@ type Namespace struct {
 	// config is for connections to pods, which are not requests.
 	config *rest.Config
 	links  links
+	// guardImage is Config.GuardImage.
+	guardImage func() string
 	// hasDisks is the success of checkRelease.
 	hasDisks    recent[struct{}]
 	isOpenShift recent[bool]
@@ -122,7 +126,7 @@ func open(cfg Config, timeout time.Duration) (*Namespace, error) {
 		return nil, fmt.Errorf("use the address of Kubernetes: %w", err)
 	}
 	return &Namespace{
-		name: name, client: dynamic.New(requests), requests: requests, raw: raw, config: config,
+		name: name, client: dynamic.New(requests), requests: requests, raw: raw, config: config, guardImage: cfg.GuardImage,
 		close: func() { utilnet.CloseIdleConnectionsFor(client.Transport) },
 	}, nil
 }

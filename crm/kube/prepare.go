@@ -98,7 +98,7 @@ func (n *Namespace) make(ctx context.Context, manager, name string, force bool, 
 
 // Begin starts the data grid of a prepared unit once its functions are ready. Until then it returns
 // ErrNotYet. v is nil for objects in memory.
-func (n *Namespace) Begin(ctx context.Context, s *State, v *model.UnitVolume) error {
+func (n *Namespace) Begin(ctx context.Context, s *State, v *model.UnitVolume, defaults model.DeploymentDefaults) error {
 	u := s.seen
 	if u == nil {
 		return errBeingDeleted
@@ -133,7 +133,7 @@ func (n *Namespace) Begin(ctx context.Context, s *State, v *model.UnitVolume) er
 		}
 	}
 	// Only now has the CRM written the variables that the guard needs.
-	if err := n.addGuard(ctx, grid, v); err != nil {
+	if err := n.addGuard(ctx, grid, v, defaults); err != nil {
 		return err
 	}
 	return n.apply(ctx, manager, grid, true, map[string]any{})

@@ -76,7 +76,8 @@ func (n *Namespace) replaceGridPod(ctx context.Context, grid *deployment) error 
 	if err := n.pullOnlyIfAbsent(ctx, grid, grid.Spec.Template.Spec.grid()); err != nil {
 		return err
 	}
-	if err := n.addGuard(ctx, grid, noteOf(grid.Metadata).Volume); err != nil {
+	note := noteOf(grid.Metadata)
+	if err := n.addGuard(ctx, grid, note.Volume, note.Defaults); err != nil {
 		return err
 	}
 	return n.apply(ctx, manager, grid, true, map[string]any{})

@@ -134,11 +134,12 @@ func (r *Restoration) createClaim(ctx context.Context, live *claim) error {
 	if err != nil {
 		return err
 	}
-	if grid := u.grid(); grid != nil && grid.Spec.Template.Spec.claim() == r.Claim {
+	grid := cmp.Or(u.grid(), &deployment{})
+	if grid.Spec.Template.Spec.claim() == r.Claim {
 		return notSwitched("the data grid mounts claim " + r.Claim)
 	}
 	want := *cmp.Or(r.Unit.Volume.Request, &model.VolumeSpec{})
-	annotations := map[string]any{requestAnnotation: requestText(&want)}
+	annotations := noteOf(grid.Metadata).Owner.addTo(map[string]any{requestAnnotation: requestText(&want)})
 	if live != nil {
 		want = model.VolumeSpec{Size: &live.Spec.Resources.Requests.Storage, StorageClass: live.Spec.StorageClass}
 		if layout := live.Metadata.Annotations[layoutAnnotation]; layout != "" {

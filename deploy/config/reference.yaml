@@ -530,7 +530,8 @@ agents:
   # Sites reach the API at this URL, for example https://pm.example.com:8443. If empty, oprc-pm
   # clusters join uses server.public_url, or else its own --server.
   url: ""
-  # Sites run this image of oprc-pm. If empty, oprc-pm clusters join needs --image.
+  # Sites run this image of oprc-pm. If empty, oprc-pm clusters join needs --image. In
+  # a directly connected cluster, the guards of new deployments run it too (docs/disks.md).
   image: ""
   # Agents trust the authorities in this PEM file, in addition to the public ones. Connected agents
   # learn a change of the file within seconds. If empty, they get api-ca.crt from the folder of

@@ -182,7 +182,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	if err != nil {
 		return err
 	}
-	s.hub, crmCfg.Defaults.Sites = hub, &crm.Sites{Tunnels: hub, OwnModule: s.ownModule}
+	s.hub, crmCfg.Defaults.Sites = hub, &crm.Sites{Tunnels: hub, OwnModule: s.ownModule, AgentImage: s.agentImage}
 	fleet, err := crm.NewFleet(crmCfg, set, logger)
 	if err != nil {
 		return fmt.Errorf("make CRM clients: %w", err)

@@ -89,3 +89,6 @@ func (r etcdRelay) accept(conn net.Conn, key string) (net.Conn, error) {
 		return slices.ContainsFunc(nodes, func(n etcd.Node) bool { return n.PeerKey == public })
 	})
 }
+
+// agentImage is crm.Sites.AgentImage.
+func (s *Service) agentImage() string { return s.live.Load().Agents.Image }

@@ -112,7 +112,7 @@ func applyFailure(record model.UnitStatus, o Result, now time.Time) model.UnitSt
 		return record
 	case class == crm.ClassPending && errors.Is(o.Err, kube.ErrMachineLost):
 		return say(record, model.ReasonMachineLost, failureText(o))
-	case class == crm.ClassPending && errors.Is(o.Err, kube.ErrOtherLayout):
+	case class == crm.ClassPending && (errors.Is(o.Err, kube.ErrOtherLayout) || errors.Is(o.Err, kube.ErrOtherProject)):
 		return say(record, model.ReasonObjectsAtStake, failureText(o))
 	case class == crm.ClassPending:
 		return say(record, "", failureText(o))

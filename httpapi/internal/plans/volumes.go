@@ -59,6 +59,8 @@ func planWithWarnings(rq web.Request, drafted draft, have []model.UnitStatus) (c
 			in.NoVolume = "cluster " + cluster + ": " + obstacle
 			made, err = plan.Make(in)
 		case claim.Name == "":
+		case !served && claim.IsForeignTo(d):
+			warning = fmt.Sprintf("it is held in cluster %s, because claim %s has the objects of another project", cluster, claim.Name)
 		case served && arrives:
 			old = claim
 			warning = fmt.Sprintf("cluster %s still has claim %s of this class, created %s, so the class would continue there with its old objects", cluster, claim.Name, created)

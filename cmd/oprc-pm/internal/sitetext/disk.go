@@ -116,7 +116,9 @@ func volumeAdvice(h model.ClusterHealth, u model.UnitStatus) (why string, steps 
 	case d.Sync == model.SyncPeriodic:
 		return "it has odgm.volume.sync: periodic", nil
 	case h.Agent == nil:
-		return "only an agent can give it a guard", []string{"# run oprc-pm clusters join " + u.Cluster + ", and apply the output", restart}
+		return "it has no guard", []string{
+			"# set agents.image on the nodes; if the deployment is older than release 1.0, run oprc-pm clusters join " + u.Cluster + ", and apply the output", restart,
+		}
 	case h.Vitals == nil || h.Vitals.Disk == nil:
 		return "it has no guard", []string{"# unless the agent runs release 0.11 or later in a pod, upgrade it; see Upgrade the agents in docs/maintenance.md", restart}
 	case h.Vitals.DiskLow:
