@@ -189,7 +189,7 @@ func TestApplyOfALongText(t *testing.T) {
 		fmt.Fprintf(&text, "name: p%d\nmetadata: {description: %s}\nclasses: [{key: K}]\n---\n", i, strings.Repeat("x", 4000))
 	}
 	for i := range 400 {
-		fmt.Fprintf(&text, "key: d%d\npackage_name: p%d\nclass_key: K\nfunctions: [{function_key: f, config: {a: %s}}]\n---\n", i, i%40, strings.Repeat("x", 4000))
+		fmt.Fprintf(&text, "key: d%d\npackage_name: p%d\nclass_key: K\nenv_overrides: {edge-1: {config: {a: %s}}}\n---\n", i, i%40, strings.Repeat("x", 4000))
 	}
 	text.WriteString("name: shop\nclasses: [{key: Other}]\n---\nkey: moves\npackage_name: shop\nclass_key: Other\n")
 	before := a.store.Status().AppliedIndex
@@ -251,7 +251,7 @@ func TestApplyTellsWhatHasNoEffect(t *testing.T) {
 	a.must(a.do(call{"POST", clusters + "/edge-1/cordon", "", nil}), 200)
 	text := "name: edge-1\nurl: http://edge-1\n---\nkey: d\npackage_name: shop\nclass_key: K\ncolour: red\ntarget_env: [edge-1]\n" +
 		"functions:\n- function_key: f\n  provision_config: {port: 80}\ntarget_envs: [edge-1, egde-2]\n"
-	got := decode[applied](t, a.must(a.applyText("", text), 200).body)
+	got := decode[applied](t, a.must(a.applyText("?allow=field:target_env&allow=image:f&allow=function:f", text), 200).body)
 	var told []string
 	for _, p := range got.Problems {
 		told = append(told, fmt.Sprintf("%s@%d: %s", p.Path, p.Line, p.Message))

@@ -69,7 +69,7 @@ func TestAudit(t *testing.T) {
 		l, records := openAudit(t, func(c *audit.Config) { c.Reads = reads })
 		a := start(t, options{deps: func(d *httpapi.Deps) { d.Audit = l }})
 		secret := []string{"Authorization: Bearer canary-1", "Cookie: canary-2", "Idempotency-Key: canary-3", "X-Request-Id: r1"}
-		a.must(a.do(call{"POST", "/api/v1/packages?x=canary-4", `{"name":"shop","version":"1","description":"canary-5","classes":[],"functions":[]}`, secret}), 201)
+		a.must(a.do(call{"POST", "/api/v1/packages?x=canary-4", `{"name":"shop","version":"1","metadata":{"description":"canary-5"},"classes":[],"functions":[]}`, secret}), 201)
 		a.must(a.do(call{"PUT", "/api/v1/packages/shop", `{"name":"shop","version":"2","classes":[],"functions":[]}`, nil}), 200)
 		a.must(a.do(call{"PUT", "/api/v1/packages/shop", `{"name":"canary-6"`, nil}), 400)
 		a.must(a.do(call{"DELETE", "/api/v1/packages/shop", "", []string{"Origin: http://evil.example", "Sec-Fetch-Site: cross-site"}}), 403)

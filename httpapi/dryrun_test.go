@@ -245,7 +245,7 @@ func TestDryRunOfAPackage(t *testing.T) {
 		}
 		return strings.Join(words, " ")
 	}
-	changed := strings.Replace(packageJSON("shop"), `"functions":[{"key":"F"}]`, `"functions":[{"key":"F","provision_config":{"container_image":"img:2"}}]`, 1)
+	changed := strings.Replace(packageJSON("shop"), "img:1", "img:2", 1)
 	embedded := strings.TrimSuffix(changed, "}") + `,"deployments":[{"key":"runs","class_key":"K","target_envs":["edge-3"]},{"key":"new","class_key":"K","target_envs":["edge-1"]}]}`
 	for name, test := range map[string]struct {
 		body, query, want string

@@ -231,7 +231,7 @@ func (a *api) putPackage(name string, tags ...string) answer {
 func packageJSON(name string, tags ...string) string {
 	encoded, _ := json.Marshal(append([]string{}, tags...))
 	return fmt.Sprintf(`{"name":%q,"version":"1","metadata":{"tags":%s},"classes":[{"key":"K","function_bindings":`+
-		`[{"name":"f","function_key":"F","access_modifier":"PUBLIC"}]}],"functions":[{"key":"F"}]}`, name, encoded)
+		`[{"name":"f","function_key":"F","access_modifier":"PUBLIC"}]}],"functions":[{"key":"F","provision_config":{"container_image":"img:1"}}]}`, name, encoded)
 }
 
 func deploymentJSON(key, pkg string, envs ...string) string {

@@ -82,6 +82,7 @@ paths:
         - $ref: '#/components/parameters/dryRun'
         - $ref: '#/components/parameters/takeOver'
         - $ref: '#/components/parameters/strict'
+        - $ref: '#/components/parameters/allow'
         - $ref: '#/components/parameters/applyDeployments'
         - $ref: '#/components/parameters/idempotencyKey'
       requestBody:
@@ -168,6 +169,7 @@ paths:
         - $ref: '#/components/parameters/dryRun'
         - $ref: '#/components/parameters/takeOver'
         - $ref: '#/components/parameters/strict'
+        - $ref: '#/components/parameters/allow'
         - $ref: '#/components/parameters/applyDeployments'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/idempotencyKey'
@@ -222,6 +224,7 @@ paths:
         - $ref: '#/components/parameters/dryRun'
         - $ref: '#/components/parameters/takeOver'
         - $ref: '#/components/parameters/strict'
+        - $ref: '#/components/parameters/allow'
         - $ref: '#/components/parameters/applyDeployments'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/ifAbsent'
@@ -382,6 +385,7 @@ paths:
         - $ref: '#/components/parameters/dryRun'
         - $ref: '#/components/parameters/takeOver'
         - $ref: '#/components/parameters/strict'
+        - $ref: '#/components/parameters/allow'
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/ifAbsent'
@@ -482,6 +486,7 @@ paths:
         - $ref: '#/components/parameters/dryRun'
         - $ref: '#/components/parameters/takeOver'
         - $ref: '#/components/parameters/strict'
+        - $ref: '#/components/parameters/allow'
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/ifAbsent'
@@ -2011,6 +2016,7 @@ paths:
       summary: "Add a cluster"
       parameters:
         - $ref: '#/components/parameters/strict'
+        - $ref: '#/components/parameters/allow'
         - $ref: '#/components/parameters/idempotencyKey'
       requestBody:
         required: true
@@ -2087,6 +2093,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/name'
         - $ref: '#/components/parameters/strict'
+        - $ref: '#/components/parameters/allow'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/ifAbsent'
         - $ref: '#/components/parameters/idempotencyKey'
@@ -2664,6 +2671,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/strict'
+        - $ref: '#/components/parameters/allow'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/idempotencyKey'
       requestBody:
@@ -2719,7 +2727,12 @@ paths:
         Stores all documents in the request body, like `oprc-pm apply`. Clusters are stored first, then packages and
         deployments, then runtime states. Packages and deployments are stored in one atomic write. If they exceed 768 KiB in
         total, they are split into several writes. If some node still runs a release that does not support atomic writes, each
-        document is stored separately. Storing clusters requires the operator role.
+        document is stored separately. Storing clusters requires the operator role. The whole manifest is judged before the
+        first write, and refused if it adds a mistake that `allow` does not name. An unchanged document is not written.
+
+
+        The command line and GitOps send the content type `application/vnd.oprc-pm.batch` to this route. That format, and the
+        answer to it, are internal, and may change in any release.
 
 
         To apply exactly what you previewed, send the `ETag` of a dry run in `If-Match`. The request is then refused if any of
@@ -2729,6 +2742,7 @@ paths:
         - $ref: '#/components/parameters/forcePackage'
         - $ref: '#/components/parameters/takeOver'
         - $ref: '#/components/parameters/strict'
+        - $ref: '#/components/parameters/allow'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/idempotencyKey'
       requestBody:
@@ -2781,6 +2795,7 @@ paths:
         - $ref: '#/components/parameters/forcePackage'
         - $ref: '#/components/parameters/takeOver'
         - $ref: '#/components/parameters/strict'
+        - $ref: '#/components/parameters/allow'
       requestBody:
         required: false
         content:
@@ -4483,7 +4498,7 @@ components:
     strict:
       in: query
       name: strict
-      description: "If true, reject a document that has unknown fields or other probable mistakes. Otherwise, they only cause warnings."
+      description: "If true, reject a document that has any unknown field. Otherwise, only one that is close to a known field is refused, as a mistake, and the others cause warnings."
       schema:
         type: boolean
     applyDeployments:

@@ -11,7 +11,7 @@ func TestPackageLifecycle(t *testing.T) {
 	a := start(t, options{})
 
 	created := a.must(a.putPackage("shop", "a"), 201)
-	want := `{"id":"shop","status":"created","message":"Package created successfully","warnings":["F: nothing to run, since container_image or wasm_module_url is missing"]}` + "\n"
+	want := `{"id":"shop","status":"created","message":"Package created successfully"}` + "\n"
 	if diff := cmp.Diff(want, string(created.body)); diff != "" {
 		t.Errorf("create answer (-want +got):\n%s", diff)
 	}
@@ -26,7 +26,7 @@ func TestPackageLifecycle(t *testing.T) {
 	}
 	a.must(a.get("/api/v1/packages/shop"), 200)
 	updated := a.must(a.do(call{"POST", "/api/v1/packages/shop", packageJSON("shop", "b"), nil}), 200)
-	want = `{"id":"shop","status":"updated","message":"Package updated successfully","warnings":["F: nothing to run, since container_image or wasm_module_url is missing"]}` + "\n"
+	want = `{"id":"shop","status":"updated","message":"Package updated successfully"}` + "\n"
 	if diff := cmp.Diff(want, string(updated.body)); diff != "" {
 		t.Errorf("update answer (-want +got):\n%s", diff)
 	}

@@ -127,8 +127,9 @@ func TestAPackageThatDropsACheckedMethodWarns(t *testing.T) {
 		method, path string
 		warns        bool
 	}{
-		{"POST", "/api/v1/apply?dry_run=true", true},
-		{"PUT", "/api/v1/packages/shop", true},
+		{"POST", "/api/v1/apply?dry_run=true&allow=check:d", true},
+		{"POST", "/api/v1/packages/shop?dry_run=true", false}, // a client of the platform is not refused
+		{"PUT", "/api/v1/packages/shop?allow=check:d", true},
 		{"PUT", "/api/v1/packages/shop", false}, // this write takes nothing away
 	} {
 		got := a.must(a.do(call{test.method, test.path, shopWithMethod("g", "F", "img:1"), nil}), 200)

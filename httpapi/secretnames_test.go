@@ -14,10 +14,10 @@ import (
 // secretWrites returns a request for each route and each place in a document, with these members
 // in that place.
 func secretWrites(members string) []call {
-	packages := []string{`{"name":"shop","classes":[{"key":"K"}],"functions":[{"key":"f",` + members + `}]}`}
+	packages := []string{`{"name":"shop","classes":[{"key":"K"}],"functions":[{"key":"f","provision_config":{"container_image":"img:1"},` + members + `}]}`}
 	var calls []call
 	for _, place := range []string{
-		`"functions":[{"function_key":"f",%s}]`, `"env_overrides":{"a":{%s}}`, `"env_overrides":{"a":{"functions":[{"function_key":"f",%s}]}}`,
+		`"functions":[{"function_key":"f","provision_config":{"container_image":"img:1"},%s}]`, `"env_overrides":{"a":{%s}}`, `"env_overrides":{"a":{"functions":[{"function_key":"f",%s}]}}`,
 	} {
 		d := `{"key":"d","package_name":"shop","class_key":"K",` + fmt.Sprintf(place, members) + `}`
 		packages = append(packages, `{"name":"shop","classes":[{"key":"K"}],"deployments":[`+d+`]}`)
@@ -84,7 +84,7 @@ func TestChartSecretsAreOutOfReach(t *testing.T) {
 func TestScriptGetsNoSecrets(t *testing.T) {
 	t.Parallel()
 	a := scripted(t)
-	a.must(a.do(call{"PUT", pkgs + "/shop", `{"name":"shop","functions":[{"key":"shop-K-wasm","secrets":["db"]}]}`, nil}), 201)
+	a.must(a.do(call{"PUT", pkgs + "/shop", `{"name":"shop","functions":[{"key":"shop-K-wasm","provision_config":{"container_image":"img:1"},"secrets":["db"]}]}`, nil}), 201)
 	if got := a.deployScript("1", "", 400); !strings.Contains(got.Error, "functions[0].secrets: must not be given with wasm_module_url") {
 		t.Errorf("got %+v", got)
 	}

@@ -146,8 +146,8 @@ func TestListBreaksOff(t *testing.T) {
 	a := startBroken(t, b, func(c *httpapi.Config) { c.ListChunkBytes = 100 })
 	for i := range 5 {
 		a.must(a.putPackage(fmt.Sprintf("p%d", i)), 201)
+		reads.Store(0) // a write reads too
 	}
-	reads.Store(0) // a write reads too, for its warnings
 	if got, err := a.try(call{"GET", pkgs, "", nil}); err == nil {
 		t.Errorf("got a whole body of %d bytes, want an error", len(got.body))
 	}

@@ -60,7 +60,7 @@ func newTenants(t testing.TB, with ...func(*Deps)) *tenants {
 // fill makes one of everything.
 func (w *tenants) fill(who, word string) {
 	w.Helper()
-	w.do(who, "PUT", "/api/v1/packages/"+word+"-p", fmt.Sprintf(`{"name":"%[1]s-p","metadata":{"description":"%[1]s","tags":["%[1]s"]},"classes":[{"key":"%[1]s"}],"functions":[{"key":"%[1]s"}]}`, word), 201)
+	w.do(who, "PUT", "/api/v1/packages/"+word+"-p", fmt.Sprintf(`{"name":"%[1]s-p","metadata":{"description":"%[1]s","tags":["%[1]s"]},"classes":[{"key":"%[1]s"}],"functions":[{"key":"%[1]s","provision_config":{"container_image":"img:1"}}]}`, word), 201)
 	w.do(who, "PUT", "/api/v1/deployments/"+word+"-d", fmt.Sprintf(`{"key":"%[1]s-d","package_name":"%[1]s-p","class_key":"%[1]s","target_envs":["east"]}`, word), 201)
 	w.do(who, "PUT", "/api/v1/runtime-states/"+word+"-s", fmt.Sprintf(`{"key":"%[1]s-s","class_key":"%[1]s","deployment_id":"%[1]s-d"}`, word), 201)
 	record := storage.RecordUnitStatus{

@@ -14,9 +14,9 @@ func TestUnrunnableValuesAreRefusedWhenNew(t *testing.T) {
 	pkg := func(functions string) string {
 		return `{"name":"shop","classes":[{"key":"Cart"}],"functions":[` + functions + `]}`
 	}
-	const small = `{"key":"add","provision_config":{"memory_limit":"512m"}}`
+	const small = `{"key":"add","provision_config":{"container_image":"i","memory_limit":"512m"}}`
 	d := func(memory string) string {
-		return `{"key":"cart","package_name":"shop","class_key":"Cart","functions":[{"function_key":"add","provision_config":{"memory_limit":"` + memory + `"}}]}`
+		return `{"key":"cart","package_name":"shop","class_key":"Cart","functions":[{"function_key":"add","provision_config":{"container_image":"i","memory_limit":"` + memory + `"}}]}`
 	}
 	for _, step := range []struct {
 		name, path, body string
@@ -27,10 +27,10 @@ func TestUnrunnableValuesAreRefusedWhenNew(t *testing.T) {
 		{"dry run", packages + "?dry_run=true", pkg(small), http.StatusBadRequest, "did you mean 512Mi"},
 		{"forced", packages + "?force=true", pkg(small), http.StatusCreated, "Warning: 299"},
 		{"as it is stored", packages, pkg(small), http.StatusOK, "no cluster can run this"},
-		{"beside another one", packages, pkg(`{"key":"total","provision_config":{}},` + small), http.StatusOK, "functions[1].provision_config.memory_limit"},
-		{"another value", packages, pkg(`{"key":"add","provision_config":{"memory_limit":"256m"}}`), http.StatusBadRequest, "256Mi"},
-		{"another field", packages, pkg(`{"key":"add","provision_config":{"memory_limit":"512m","port":0}}`), http.StatusBadRequest, "provision_config.port"},
-		{"other faults too", packages + "?force=true", pkg(`{"key":"a b","provision_config":{"port":0}}`), http.StatusBadRequest, "functions[0].key"},
+		{"beside another one", packages, pkg(`{"key":"total","provision_config":{"container_image":"i"}},` + small), http.StatusOK, "functions[1].provision_config.memory_limit"},
+		{"another value", packages, pkg(`{"key":"add","provision_config":{"container_image":"i","memory_limit":"256m"}}`), http.StatusBadRequest, "256Mi"},
+		{"another field", packages, pkg(`{"key":"add","provision_config":{"container_image":"i","memory_limit":"512m","port":0}}`), http.StatusBadRequest, "provision_config.port"},
+		{"other faults too", packages + "?force=true", pkg(`{"key":"a b","provision_config":{"container_image":"i","port":0}}`), http.StatusBadRequest, "functions[0].key"},
 		{"new deployment", deployments, d("512m"), http.StatusBadRequest, "functions[0].provision_config.memory_limit"},
 		{"forced deployment", deployments + "?force=true", d("512m"), http.StatusCreated, "Warning: 299"},
 		{"deployment as it is stored", deployments, d("512m"), http.StatusOK, "no cluster can run this"},

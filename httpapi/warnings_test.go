@@ -174,7 +174,9 @@ func TestFieldsWithoutEffectAreNamed(t *testing.T) {
 		{"PUT", deps + "/d", `{"key":"d","package_name":"shop","class_key":"K","odgm":{"lgo":"warn"}}`, "unknown field odgm.lgo, did you mean log?"},
 		{"PUT", deps + "/d?wiat=1s", deploymentJSON("d", "shop"), "unknown query parameter wiat, did you mean wait?"},
 	} {
-		got := a.do(call{tt.method, tt.path, tt.body, nil})
+		const allowed = "allow=image:f&allow=image:g&allow=function:ff&allow=field:clases&allow=field:lgo"
+		path, query, _ := strings.Cut(tt.path, "?")
+		got := a.do(call{tt.method, path + "?" + strings.TrimPrefix(query+"&"+allowed, "&"), tt.body, nil})
 		var want []string
 		if tt.want != "" {
 			want = []string{`299 - "` + tt.want + `"`}

@@ -78,7 +78,7 @@ func TestALargeImportBringsAGroupBackWhole(t *testing.T) {
 	for i := range 90 { // they make import work in batches
 		file += fmt.Sprintf("---\n{name: p%d, classes: [{key: C}], functions: [{key: F, config: {A: %s}}]}\n", i, strings.Repeat("x", 48<<10))
 	}
-	oprc(t, server, file, "import", "-f", "-").want(t, cli.ExitOK)
+	oprc(t, server, file, "import", "-f", "-", "--allow", "image:F").want(t, cli.ExitOK)
 	wantOneWrite(t, server, 1)
 }
 
@@ -154,7 +154,7 @@ func TestApplyJudgesTheCombinationOfAGroup(t *testing.T) {
 		}
 		members := strings.Join([]string{groupedMember("till", 1), groupedMember("stock", 1), groupedMember("prices", 1)}, "---\n")
 		for _, file := range []string{bad, members} {
-			if said := run(cli.ExitUsage, file, "apply --strict -f -"); strings.Count(said, "revision 2 of group app was rolled back") != 1 {
+			if said := run(cli.ExitConflict, file, "apply -f -"); strings.Count(said, "revision 2 of group app was rolled back") != 1 {
 				t.Errorf("got %q, want one refusal", said)
 			}
 		}

@@ -30,7 +30,7 @@ func testDeploymentStaysWithItsPackage(t *testing.T) {
 		r := oprc(t, server, b, append(verb, "-f", "-")...).want(t, cli.ExitConflict)
 		contains(t, r.err, "deployment/Record belongs to package team-a, not to team-b", "--take-over")
 	}
-	oprc(t, server, "", "delete", "package", "team-b").want(t, cli.ExitOK) // import had stored it
+	oprc(t, server, "", "get", "package", "team-b").want(t, cli.ExitNotFound)
 	r := oprc(t, server, b, "apply", "-f", "-", "--take-over", "--wait=1m").want(t, cli.ExitOK)
 	equal(t, r.out, "package/team-b created\ndeployment/Record updated\n")
 	r = oprc(t, server, a, "delete", "-f", "-").want(t, cli.ExitOK)

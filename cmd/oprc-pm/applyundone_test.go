@@ -18,7 +18,7 @@ deployments: [{key: till, class_key: Till, target_envs: [oaas-1]}, {key: stock, 
 }
 
 // Fault: One class is rolled back, and the next commit changes only another class in its file.
-// Expected: With --strict, apply stores nothing. Without it, apply warns. A revert and a fix pass.
+// Expected: apply stores nothing, unless it is allowed to, and then warns. A revert and a fix pass.
 func TestApplyTellsOfAnUndoneVersion(t *testing.T) { inBubble(t, testApplyTellsOfAnUndoneVersion) }
 
 func testApplyTellsOfAnUndoneVersion(t *testing.T) {
@@ -31,14 +31,14 @@ func testApplyTellsOfAnUndoneVersion(t *testing.T) {
 	run(cli.ExitOK, tillAndStock(1, 1), "apply -f - --wait=1m")
 	run(cli.ExitOK, tillAndStock(1, 2), "apply -f - --wait=1m")
 	run(cli.ExitOK, "", "rollout undo stock --wait=1m")
-	for _, command := range []string{"apply", "plan"} {
-		contains(t, run(cli.ExitUsage, tillAndStock(2, 2), command+" --strict -f -").err, "deployment/stock", said)
+	for _, command := range []string{"apply", "apply --force", "plan", "diff", "import"} {
+		contains(t, run(cli.ExitConflict, tillAndStock(2, 2), command+" -f -").err, "deployment/stock", said)
 	}
 	contains(t, run(cli.ExitOK, "", "get package shop -o json").out, "till:1")
 	for _, stock := range []int{1, 3} {
 		run(cli.ExitOK, tillAndStock(2, stock), "apply --strict --dry-run=server -f -")
 	}
-	contains(t, run(cli.ExitOK, tillAndStock(2, 2), "apply -f -").err, "warning", said)
+	contains(t, run(cli.ExitOK, tillAndStock(2, 2), "apply -f - --allow rolled-back:stock").err, "warning", said)
 }
 
 // Fault: One class is rolled back, and the next commit changes only another class in its resource.

@@ -17,15 +17,15 @@ func TestUnknownFunctionsAreToldEverywhere(t *testing.T) {
 	told := func(text string, lines ...string) {
 		t.Helper()
 		for _, line := range lines {
-			r := oprc(t, server, text, append(strings.Fields(line), "-f", "-")...)
+			r := oprc(t, server, text, append(strings.Fields(line), "-f", "-", "--allow", "function:G")...)
 			if n := strings.Count(r.err, "is not defined"); n != 1 || !strings.Contains(r.err, want) {
 				t.Errorf("%s: told %d times in\n%s", line, n, r.err)
 			}
-			if line == "import" {
-				continue
+			// The server refuses it only until it is stored. A command without a server does so with --strict.
+			if line == "rehearse" || line == "apply --dry-run=client" {
+				r = oprc(t, server, text, append(strings.Fields(line), "--strict", "-f", "-")...).want(t, cli.ExitUsage)
+				contains(t, r.err, "is not defined in package shop; known: F")
 			}
-			r = oprc(t, server, text, append(strings.Fields(line), "--strict", "-f", "-")...).want(t, cli.ExitUsage)
-			contains(t, r.err, "is not defined in package shop; known: F")
 		}
 	}
 	told(shopPackage+"deployments:\n- "+deployment, "apply --dry-run=client", "plan", "apply --dry-run=server", "diff", "rehearse", "apply", "import")

@@ -17,7 +17,7 @@ import (
 )
 
 // Fault: A password stands in config, where every viewer reads it.
-// Expected: apply gives one hint, without a value, and refuses nothing.
+// Expected: A dry run without a server names each variable, and no value.
 func TestHintAtSecrets(t *testing.T) {
 	t.Parallel()
 	const container, module = "provision_config: {container_image: i}", `provision_config: {wasm_module_url: "oci://r.example/m:1"}`
@@ -28,17 +28,18 @@ func TestHintAtSecrets(t *testing.T) {
 	const overrides = "env_overrides: {a: {config: {B_TOKEN: hunter2}, functions: [{function_key: f, config: {C_TOKEN: hunter2}}]}}"
 	for document, want := range map[string]string{
 		inPackage(container+", config: {A_TOKEN: hunter2, MAX_TOKENS: '9'}", ""):                    "A_TOKEN",
-		inPackage(container+", config: {A_TOKEN: hunter2, D_TOKEN: hunter2}", overrides):            "A_TOKEN, B_TOKEN, C_TOKEN, …",
+		inPackage(container+", config: {A_TOKEN: hunter2, D_TOKEN: hunter2}", overrides):            "A_TOKEN, B_TOKEN, C_TOKEN, D_TOKEN",
 		inPackage(module+", config: {A_TOKEN: hunter2}", overrides):                                 "",
 		deployment + overrides + "}":                                                                "B_TOKEN, C_TOKEN",
 		deployment + "functions: [{function_key: f, " + container + ", config: {token: hunter2}}]}": "token",
 	} {
 		r := oprc(t, "", document, "apply", "--strict", "--dry-run=client", "-f", "-").want(t, cli.ExitOK)
-		if got := strings.Count(r.err, "hint:"); got != min(len(want), 1) || strings.Contains(r.err, "hunter2") || strings.Contains(r.out, "hint") {
+		keys := strings.Fields(strings.ReplaceAll(want, ",", ""))
+		if got := strings.Count(r.err, "credential"); got != len(keys) || strings.Contains(r.err+r.out, "hunter2") {
 			t.Errorf("%s: got\n%s%s", document, r.out, r.err)
 		}
-		if want != "" {
-			contains(t, r.err, "("+want+")", "secrets:")
+		for _, key := range keys {
+			contains(t, r.err, "("+key+")", "secrets:")
 		}
 	}
 }
@@ -52,7 +53,7 @@ func TestExamplesHoldNoCredentials(t *testing.T) {
 			if r.code == cli.ExitOK {
 				valid++
 			}
-			if strings.Contains(r.err, "hint:") {
+			if strings.Contains(r.err, "credential") {
 				t.Errorf("%s: %s", path, r.err)
 			}
 		}
@@ -219,7 +220,7 @@ func testOwnFunctionWithoutSecrets(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	result, err := c.Deployments.Put(t.Context(), model.Deployment{Key: "F", PackageName: "shop", ClassKey: "C", Functions: []model.FunctionDeploymentSpec{{FunctionKey: "f"}}})
+	result, err := c.Deployments.Put(t.Context(), model.Deployment{Key: "F", PackageName: "shop", ClassKey: "C", Functions: []model.FunctionDeploymentSpec{{FunctionKey: "f"}}}, client.Allow("image:f"))
 	if err != nil {
 		t.Fatal(err)
 	}

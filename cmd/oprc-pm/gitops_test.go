@@ -337,7 +337,7 @@ func TestGitopsBesideAPerson(t *testing.T) {
 	k.apply("OCluster/far", "{name: far, url: \"http://127.0.0.1:1\"}")
 	awaitCondition(t, k, "OCluster/far", synced)
 
-	faster.Store("PUT /api/v1/deployments/D", []string{"rollout", "pause", "D"})
+	faster.Store("POST /api/v1/apply", []string{"rollout pause D"})
 	k.apply("OPackage/shop", shopWith("target_envs: [oaas-2]"))
 	waitFor(t, "the change", func() error {
 		if d := deploymentAt(t, server, "D"); !slices.Equal(d.TargetEnvs, []string{"oaas-2"}) {
@@ -348,7 +348,7 @@ func TestGitopsBesideAPerson(t *testing.T) {
 	if d := deploymentAt(t, server, "D"); d.Rollout == nil || !d.Rollout.Paused {
 		t.Error("the pause was ended")
 	}
-	faster.Store("PUT /api/v1/clusters/far", []string{"cordon", "far"})
+	faster.Store("POST /api/v1/apply", []string{"cordon far"})
 	k.apply("OCluster/far", "{name: far, url: \"http://127.0.0.1:1\", weight: 7}")
 	waitFor(t, "the change", func() error {
 		if out := oprc(t, server, "", "get", "cluster", "far", "-o", "yaml").out; !strings.Contains(out, "weight: 7") {

@@ -82,7 +82,7 @@ func TestGitopsDeletesUnnoted(t *testing.T) {
 	var away atomic.Bool
 	var asked atomic.Int64
 	stop := startGitops(t, k, startBetween(t, server, func(r *http.Request, forward http.Handler) int {
-		if r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/deployments/D") && !away.Load() {
+		if r.URL.Path == "/api/v1/apply" && !away.Load() {
 			forward.ServeHTTP(httptest.NewRecorder(), r)
 			away.Store(true)
 		}
@@ -166,7 +166,7 @@ func TestGitopsDropsClass(t *testing.T) {
 	awaitCondition(t, k, "OPackage/shop", synced, running)
 }
 
-// TestGitopsBesideRefusal: while one document of a resource is rejected, another one stays rolled
+// TestGitopsBesideRefusal: while one document of a resource is rejected, none is written. Another one stays rolled
 // back, and is deleted when the resource drops it.
 func TestGitopsBesideRefusal(t *testing.T) {
 	t.Parallel()
@@ -175,8 +175,8 @@ func TestGitopsBesideRefusal(t *testing.T) {
 	oprc(t, server, strings.Replace(shopPackage, "name: shop", "name: office", 1)+"deployments: [{key: E, class_key: C, target_envs: [oaas-1]}]", "apply", "-f", "-").want(t, cli.ExitOK)
 	image := func() string { return *deploymentAt(t, server, "D").Functions[0].ProvisionConfig.ContainerImage }
 	for _, next := range []string{"img:2", "img:3"} {
-		k.apply("OPackage/shop", shopPackage+"deployments: [{key: D, class_key: C, target_envs: [oaas-1], "+imaged(next)+"}, {key: E, class_key: C, target_envs: [oaas-1]}]")
-		awaitCondition(t, k, "OPackage/shop", "Synced=False/Refused")
+		k.apply("OPackage/shop", shopPackage+"deployments: [{key: D, class_key: C, target_envs: [oaas-1], "+imaged(next)+"}]")
+		awaitCondition(t, k, "OPackage/shop", synced)
 		waitFor(t, next, func() error {
 			if d := deploymentAt(t, server, "D"); d.Condition != model.DeploymentRunning || d.ObservedGeneration != d.Generation || image() != next {
 				return fmt.Errorf("it is %s, with %s", d.Condition, image())
@@ -185,6 +185,8 @@ func TestGitopsBesideRefusal(t *testing.T) {
 		})
 	}
 	oprc(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, cli.ExitOK)
+	k.apply("OPackage/shop", shopPackage+"deployments: [{key: D, class_key: C, target_envs: [oaas-1], "+imaged("img:4")+"}, {key: E, class_key: C, target_envs: [oaas-1]}]")
+	awaitCondition(t, k, "OPackage/shop", "Synced=False/Refused")
 	k.apply("OClassDeployment/other", "{key: F, package_name: shop, class_key: C, target_envs: [oaas-1]}")
 	awaitCondition(t, k, "OClassDeployment/other", synced, running)
 	if got := image(); got != "img:2" {
@@ -303,13 +305,11 @@ func TestGitopsEndsNoted(t *testing.T) {
 	t.Parallel()
 	server, k := startNode(t), newKubeAPI(t)
 	ctx, cancel := context.WithCancel(t.Context())
-	between := startBetween(t, server, func(r *http.Request, forward http.Handler) int {
-		if r.Method != http.MethodPut || !strings.HasSuffix(r.URL.Path, "/deployments/D") {
-			return 0
+	between := startBetween(t, server, func(r *http.Request, _ http.Handler) int {
+		if r.URL.Path == "/api/v1/apply" {
+			cancel() // the request is under way, so it is completed
 		}
-		forward.ServeHTTP(httptest.NewRecorder(), r)
-		cancel()
-		return http.StatusNoContent
+		return 0
 	})
 	k.apply("OPackage/shop", shopWith("target_envs: [oaas-1]"))
 	log := &buffer{}

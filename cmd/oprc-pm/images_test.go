@@ -15,10 +15,10 @@ func TestPackageOfThePythonSDK(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	file := filepath.Join("testdata", "python-sdk.yml") // printed by python -m app gen
-	r := oprc(t, server, "", "apply", "-f", file).want(t, cli.ExitOK)
-	equal(t, r.err, "warning: package/hello: Greeter.greet: nothing to run, since container_image or wasm_module_url is missing\n")
-	r = oprc(t, server, "", "apply", "-f", file, "--strict").want(t, cli.ExitUsage)
+	r := oprc(t, server, "", "apply", "-f", file).want(t, cli.ExitUsage)
 	contains(t, r.err, "package/hello: Greeter.greet: nothing to run")
+	r = oprc(t, server, "", "apply", "-f", file, "--allow", "image:Greeter.greet").want(t, cli.ExitOK)
+	equal(t, r.err, "warning: package/hello: Greeter.greet: nothing to run, since container_image or wasm_module_url is missing\n")
 	r = oprc(t, server, "", "apply", "-f", file, "--strict", "--image", "ghcr.io/me/app:1").want(t, cli.ExitOK)
 	equal(t, r.err, "")
 	oprc(t, server, "", "rollout", "status", "Greeter", "--wait=1m").want(t, cli.ExitOK)

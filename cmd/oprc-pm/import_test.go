@@ -44,7 +44,7 @@ func TestImportRefuses(t *testing.T) {
 func TestImportOfWhatWasCutOff(t *testing.T) {
 	t.Parallel()
 	server := startServer(t, "memory")
-	oprc(t, server, "name: a\n---\nname: b\nfunctions:\n- key: find\n  config: {PORT: \"80\", INDEX: /var/lib}\n", "apply", "-f", "-").want(t, cli.ExitOK)
+	oprc(t, server, "name: a\n---\nname: b\nfunctions:\n- key: find\n  config: {PORT: \"80\", INDEX: /var/lib}\n", "apply", "-f", "-", "--allow", "image:find").want(t, cli.ExitOK)
 	whole := oprc(t, server, "", "export").want(t, cli.ExitOK).out
 	want := exportOf(t, server)
 	within := strings.Index(whole, "/var/lib")
@@ -95,7 +95,7 @@ func TestImportTakesWhatExportWrites(t *testing.T) {
 		}
 		packages.WriteString("}\n")
 	}
-	oprc(t, server, packages.String(), "import", "-f", "-").want(t, cli.ExitOK)
+	oprc(t, server, packages.String(), "import", "-f", "-", "--allow", "image:f").want(t, cli.ExitOK)
 	r := oprc(t, server, oprc(t, server, "", "export").want(t, cli.ExitOK).out, "import", "-f", "-", "--prune").want(t, cli.ExitOK)
 	if got := strings.Count(r.out, " unchanged\n"); got != count || strings.Count(r.out, "\n") != count {
 		t.Errorf("%d of %d packages are unchanged:\n%.300s", got, count, r.out)

@@ -152,7 +152,7 @@ deployments: [{key: d, class_key: A, functions: [{function_key: f, qos_requireme
 	const want = "warning: package/shop: state_spec.default_provider is stored and has no effect\n" +
 		"warning: deployment/d: functions.qos_requirement is stored and has no effect, nfr_requirements of the deployment has one\n"
 	for _, line := range []string{"apply --dry-run=client -f -", "apply --dry-run=server -f -", "plan -f -", "apply -f -", "import -f -"} {
-		r := oprc(t, server, text, strings.Fields(line)...)
+		r := oprc(t, server, text, strings.Fields(line+" --allow image:f --allow function:f")...)
 		var warned strings.Builder
 		for one := range strings.Lines(r.err) {
 			if strings.Contains(one, "no effect") {

@@ -18,7 +18,7 @@ functions: [{key: F, description: first}, {key: G}]
 name: a.b
 classes: [{key: C, description: second}]
 functions: [{key: F, description: second}]
-`, "apply", "-f", "-").want(t, cli.ExitOK)
+`, "apply", "-f", "-", "--image", "img:1").want(t, cli.ExitOK)
 	for _, name := range []string{"function/F", "class/a.b.C"} {
 		r := oprc(t, server, "", "describe", name).want(t, cli.ExitOK)
 		contains(t, r.out, "description: first\n", "\n---\n", "description: second\n")

@@ -27,8 +27,7 @@ func testPackageOfWhatWasRolledBack(t *testing.T) {
 	oprc(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, cli.ExitOK)
 	oprc(t, server, "", "rollout", "undo", "D").want(t, cli.ExitOK)
 	const want = "warning: deployment/D: was rolled back to revision 2, and keeps that revision's class and functions until its own file is applied again\n"
-	const ends = "warning: deployment/D: was rolled back to revision 2, and apply would end that. " +
-		"If the files or the package still have the bad version, it is released again\n"
+	const ends = "warning: deployment/D: was rolled back to revision 2, and apply would end that\n"
 	for verb, withDeployment := range map[string]string{"plan": "", "diff": ends} {
 		equal(t, oprc(t, server, pkg("img:4"), verb, "-f", "-").want(t, cli.ExitFailure).err, want)
 		equal(t, oprc(t, server, pkg("img:4")+deployment, verb, "-f", "-").want(t, cli.ExitFailure).err, withDeployment)
@@ -89,6 +88,6 @@ func testAPinnedClassIsExported(t *testing.T) {
 
 	const checked = "{key: E, package_name: p, class_key: C, target_envs: [oaas-2], rollout: {check: {method: new}}}"
 	oprc(t, server, checked, "apply", "-f", "-").want(t, cli.ExitOK)
-	contains(t, oprc(t, server, pkg("newer"), "apply", "--strict", "-f", "-").want(t, cli.ExitUsage).err, "deployment/E: rollout.check.method")
-	contains(t, oprc(t, server, pkg("newer"), "apply", "-f", "-").want(t, cli.ExitOK).err, "deployment/E: rollout.check.method")
+	contains(t, oprc(t, server, pkg("newer"), "apply", "-f", "-").want(t, cli.ExitConflict).err, "deployment/E: rollout.check.method")
+	contains(t, oprc(t, server, pkg("newer"), "apply", "-f", "-", "--allow", "check:E").want(t, cli.ExitOK).err, "deployment/E: rollout.check.method")
 }

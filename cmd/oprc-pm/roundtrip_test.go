@@ -74,7 +74,7 @@ func TestWhatIsWrittenIsReadAgain(t *testing.T) {
 			t.Parallel()
 			made := documentMaker{rand.New(rand.NewPCG(seed, 0))}.stream(t, 12)
 			first, second := startServer(t, "memory"), startServer(t, "memory")
-			oprc(t, first, made, "import", "-f", "-").want(t, cli.ExitOK)
+			oprc(t, first, made, "import", "-f", "-", "--allow", "image:f").want(t, cli.ExitOK)
 			want := exportOf(t, first)
 
 			oprc(t, second, oprc(t, first, "", "export").want(t, cli.ExitOK).out, "import", "--prune", "-f", "-").want(t, cli.ExitOK)

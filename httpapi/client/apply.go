@@ -58,7 +58,7 @@ func (c *Client) PlanApply(ctx context.Context, text []byte, opts ...Option) (Ap
 }
 
 func (c *Client) apply(ctx context.Context, text []byte, uses uses, query url.Values, opts []Option) (Applied, error) {
-	k := write(http.MethodPost, uses|useForce|useTakeOver|useStrict, text, "apply")
+	k := write(http.MethodPost, uses|useForce|useTakeOver|useStrict|useAllow, text, "apply")
 	k.Query, k.Header = query, http.Header{"Content-Type": {contentYAML}}
 	response, err := c.do(ctx, k, opts)
 	if err != nil {
@@ -138,7 +138,7 @@ const rehearsalTime = 10 * time.Minute
 // Rehearse tries a manifest, and then the loss of a cluster, on a simulated copy of the platform.
 // Either may be empty. It changes nothing, and may take minutes.
 func (c *Client) Rehearse(ctx context.Context, text []byte, lose string, opts ...Option) (Rehearsal, error) {
-	k := write(http.MethodPost, useForce|useTakeOver|useStrict, text, "rehearse")
+	k := write(http.MethodPost, useForce|useTakeOver|useStrict|useAllow, text, "rehearse")
 	k.Query, k.Header, k.Wait = set(url.Values{}, "lose", lose), http.Header{"Content-Type": {contentYAML}}, rehearsalTime
 	response, err := c.do(ctx, k, opts)
 	if err != nil {

@@ -66,7 +66,7 @@ func (s Deployments) Put(ctx context.Context, d model.Deployment, opts ...Option
 	if err != nil {
 		return Result{}, err
 	}
-	return s.c.change(ctx, write(http.MethodPut, useWrite|useAbsent|useForce|useTakeOver|useWait, body, core.Deployments, d.Key), opts)
+	return s.c.change(ctx, write(http.MethodPut, useWrite|useAbsent|useForce|useTakeOver|useAllow|useWait, body, core.Deployments, d.Key), opts)
 }
 
 // PlanPut reports where a deployment would run, and why. It changes nothing.
@@ -75,7 +75,7 @@ func (s Deployments) PlanPut(ctx context.Context, d model.Deployment, opts ...Op
 	if err != nil {
 		return Plan{}, err
 	}
-	k := write(http.MethodPut, useVersion|useForce|useTakeOver, body, core.Deployments, d.Key)
+	k := write(http.MethodPut, useVersion|useForce|useTakeOver|useAllow, body, core.Deployments, d.Key)
 	return get[Plan](ctx, s.c, k.dry(), opts)
 }
 

@@ -64,7 +64,7 @@ var operations = map[string]calls{
 		return only(c.Packages.Update(ctx, model.Package{Name: "x", Deployments: []model.Deployment{{Key: "d"}}}, client.TakeOver(), client.Force(), client.IfVersion(4)))
 	}},
 	"putPackage": {func(ctx context.Context, c pm) error {
-		return only(c.Packages.Put(ctx, model.Package{Name: "x", Deployments: []model.Deployment{{Key: "d"}}}, client.TakeOver(), client.Force(), client.IfVersion(4)))
+		return only(c.Packages.Put(ctx, model.Package{Name: "x", Deployments: []model.Deployment{{Key: "d"}}}, client.TakeOver(), client.Force(), client.Allow("a:b"), client.IfVersion(4)))
 	}, func(ctx context.Context, c pm) error { return only(c.Packages.PlanPut(ctx, model.Package{Name: "x"})) },
 		func(ctx context.Context, c pm) error {
 			return only(c.Packages.Put(ctx, model.Package{Name: "x"}, client.IfAbsent()))
@@ -83,7 +83,7 @@ var operations = map[string]calls{
 		func(ctx context.Context, c pm) error { return only(c.Deployments.Methods(ctx, "x")) },
 		func(ctx context.Context, c pm) error { return only(c.Deployments.YAML(ctx, "x")) }},
 	"putDeployment": {func(ctx context.Context, c pm) error {
-		return only(c.Deployments.Put(ctx, model.Deployment{Key: "x"}, client.TakeOver(), client.Force(), client.Wait(time.Second), client.IfVersion(4)))
+		return only(c.Deployments.Put(ctx, model.Deployment{Key: "x"}, client.TakeOver(), client.Force(), client.Allow("a:b"), client.Wait(time.Second), client.IfVersion(4)))
 	}, func(ctx context.Context, c pm) error {
 		return only(c.Deployments.PlanPut(ctx, model.Deployment{Key: "x"}))
 	}},
@@ -238,10 +238,10 @@ var operations = map[string]calls{
 	}},
 
 	"apply": {func(ctx context.Context, c pm) error {
-		return only(c.Apply(ctx, []byte("name: x"), client.Force(), client.TakeOver(), client.Strict(), client.IfVersion(4)))
+		return only(c.Apply(ctx, []byte("name: x"), client.Force(), client.Allow("a:b"), client.TakeOver(), client.Strict(), client.IfVersion(4)))
 	}, func(ctx context.Context, c pm) error { return only(c.PlanApply(ctx, []byte("name: x"))) }},
 	"rehearse": {func(ctx context.Context, c pm) error {
-		return only(c.Rehearse(ctx, []byte("name: x"), "l", client.Force(), client.TakeOver(), client.Strict()))
+		return only(c.Rehearse(ctx, []byte("name: x"), "l", client.Force(), client.Allow("a:b"), client.TakeOver(), client.Strict()))
 	}},
 	"watch": {func(ctx context.Context, c pm) error {
 		return drain(c.Watch(ctx, client.WatchFilter{Since: 3, Kinds: []client.Kind{client.KindUnit, client.KindEvent}, Deployment: "x"}))
@@ -324,6 +324,7 @@ var sameAs = map[string]string{
 
 // unsaid are parameters that nobody needs here, and why.
 var unsaid = map[string]string{
+	"createCluster allow": "a typed cluster has no misspelt field", "putCluster allow": "likewise", "putRuntimeState allow": "likewise",
 	"joinCluster dry_run":        "only the command line needs the defaults before the token",
 	"upgradeAgent dry_run":       "only the command line counts the sites first",
 	"prepareRestart force":       "a volume that was full needs a person",

@@ -103,9 +103,13 @@ func (s Packages) store(ctx context.Context, method string, p model.Package, use
 
 func packageCall(method string, p model.Package, uses uses, path ...string) (call, error) {
 	body, err := core.PackageBody(p, p.Deployments)
-	k := write(method, uses, body, path...)
+	k := write(method, uses|useAllow, body, path...)
+	k.Query = url.Values{}
+	if method == http.MethodPost {
+		k.Query.Set("allow", "") // without the parameter, a node takes us for a client of the platform, and refuses less
+	}
 	if len(p.Deployments) > 0 {
-		k.Query = url.Values{"apply_deployments": {"true"}}
+		k.Query.Set("apply_deployments", "true")
 	}
 	return k, err
 }

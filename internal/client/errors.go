@@ -173,5 +173,7 @@ func again(err error) bool {
 // DropsDeployed reports whether a package was refused because it drops a deployed class.
 func DropsDeployed(err error) bool {
 	refused, ok := errors.AsType[*model.Error](err)
-	return ok && refused.Code == model.CodeConflict && slices.ContainsFunc(refused.Problems, func(p model.Problem) bool { return p.Path == "classes" })
+	return ok && refused.Code == model.CodeConflict && slices.ContainsFunc(refused.Problems, func(p model.Problem) bool {
+		return p.Path == "classes" || strings.HasSuffix(p.Path, ": classes") // the route for sets names the package first
+	})
 }

@@ -12,35 +12,6 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// PutPackageWith is PutPackage with deployments of the package. If the package drops classes that
-// these deployments move away from, everything is stored atomically. The result includes the
-// deployments' results.
-func (c *Client) PutPackageWith(ctx context.Context, p model.Package, deployments []model.Deployment, o WriteOptions) (WriteResult, error) {
-	body, err := PackageBody(p, deployments)
-	if err != nil {
-		return WriteResult{}, err
-	}
-	o.applyDeployments = true
-	return c.write(ctx, http.MethodPut, Resource(Packages, p.Name), body, o)
-}
-
-// PutTogether stores deployments of one package in one write, and leaves the stored package as it is. The result
-// includes the deployments' results.
-func (c *Client) PutTogether(ctx context.Context, pkg string, deployments []model.Deployment, o WriteOptions) (WriteResult, error) {
-	const attempts = 10
-	for attempt := 1; ; attempt++ {
-		p, err := c.GetPackage(ctx, pkg)
-		if err != nil {
-			return WriteResult{}, err
-		}
-		o.IfMatch = p.ResourceVersion
-		result, err := c.PutPackageWith(ctx, p, deployments, o)
-		if model.CodeOf(err) != model.CodeFailedPrecondition || attempt == attempts {
-			return result, err
-		}
-	}
-}
-
 // PackageBody encodes a package with deployments embedded.
 func PackageBody(p model.Package, deployments []model.Deployment) ([]byte, error) {
 	members, err := model.EncodePackage(p)

@@ -267,8 +267,6 @@ type WriteOptions struct {
 	Wait time.Duration
 	// Project, if not empty, overrides the client's project for this document.
 	Project string
-	// applyDeployments also stores the deployments embedded in a package.
-	applyDeployments bool
 }
 
 // PutPackage creates or replaces a package. Its deployments are not sent: they are separate
@@ -339,9 +337,6 @@ func (c *Client) write(ctx context.Context, method, path string, body []byte, o 
 		r.Query.Set("take_over", "true")
 	}
 	r.Query["allow"] = o.Allow
-	if o.applyDeployments {
-		r.Query.Set("apply_deployments", "true")
-	}
 	if o.Prepared != "" {
 		r.Query.Set("prepared", o.Prepared)
 	}

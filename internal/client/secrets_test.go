@@ -31,7 +31,8 @@ func TestOlderNodeDoesNotDropSecrets(t *testing.T) {
 		d := model.Deployment{Key: "d", Functions: []model.FunctionDeploymentSpec{test.function.Spec()}}
 		_, putPackage := c.PutPackage(t.Context(), p, WriteOptions{})
 		_, putDeployment := c.PutDeployment(t.Context(), d, WriteOptions{})
-		_, embedded := c.PutPackageWith(t.Context(), model.Package{Name: "p"}, []model.Deployment{d}, WriteOptions{})
+		body, _ := PackageBody(model.Package{Name: "p"}, []model.Deployment{d})
+		_, embedded := c.write(t.Context(), http.MethodPut, Resource(Packages, "p"), body, WriteOptions{})
 		for i, err := range []error{putPackage, putDeployment, embedded} {
 			if (err != nil) != test.refused || err != nil && !strings.Contains(err.Error(), "may run an older release") {
 				t.Errorf("%s, call %d: got %v, want refused %t", name, i, err, test.refused)

@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/oprc/oprc-pm/internal/client"
-	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -24,8 +23,6 @@ type found struct {
 	generation int64
 	// created is the document's creation time, or "" if unknown.
 	created string
-	// version is the version that was compared, or 0 if the document does not exist.
-	version uint64
 	// write is true if the document must be updated to match the resource.
 	write bool
 	// edited is true if another client changed or deleted the document. how describes the change,
@@ -145,14 +142,13 @@ func (r *resource) keepsRollback(ctx context.Context, present *model.Deployment,
 	if present.ObservedGeneration < present.Generation {
 		return true, nil // the rollback may have no revision yet; the next status brings another comparison
 	}
-	undone, err := plans.Undone(ctx, r.api, wanted, packages)
-	return undone != 0, err
+	return r.undoes(ctx, wanted, packages)
 }
 
 // judge decides what to do with a document. missing is the error from reading it.
 func judge[T any](r *resource, kind, name string, wanted, present T, meta model.Meta, returned uint64, encode func(T) ([]byte, error), missing error) (found, error) {
 	generation := int64(meta.Generation)
-	f := found{kind: kind, name: name, exists: missing == nil, generation: generation, version: meta.ResourceVersion}
+	f := found{kind: kind, name: name, exists: missing == nil, generation: generation}
 	if meta.CreatedAt != nil {
 		f.created = meta.CreatedAt.UTC().Format(time.RFC3339Nano)
 	}

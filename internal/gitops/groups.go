@@ -6,8 +6,6 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/oprc/oprc-pm/internal/client"
-	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -114,50 +112,18 @@ func (r *resource) judgeGroup(ctx context.Context, set *manifest.Set, documents 
 			others.Deployments = append(others.Deployments, d)
 		}
 	}
-	undone, err := plans.Undone(ctx, r.api, slices.Concat(set.WithGroup(pinned[0]), others.Deployments), set.Packages)
+	undone, err := r.undoes(ctx, slices.Concat(set.WithGroup(pinned[0]), others.Deployments), set.Packages)
 	if err != nil {
 		return nil, err
 	}
 	for _, d := range pinned {
 		if f := documentOf(documents, "deployment", d.Key); f != nil {
-			f.returned, f.write = undone != 0, undone == 0
+			f.returned, f.write = undone, !undone
 		}
 	}
-	if undone != 0 {
+	if undone {
 		return nil, nil
 	}
 	_, err = others.KeepSwitches(ctx, r.api, func(model.Deployment, model.Deployment) error { return nil })
 	return others.Deployments, err
-}
-
-// membersToWrite returns the members of a package's groups that are about to be written, and the options for that.
-func (r *resource) membersToWrite(pkg string, set *manifest.Set, documents []found, lifted []model.Deployment) (members []model.Deployment, o client.WriteOptions) {
-	for _, d := range set.Members(pkg) {
-		f := documentOf(documents, "deployment", d.Key)
-		moves := f.exists && f.deployment.PackageName != pkg
-		// A deployment may move to another package only if this resource already owns it.
-		if f.write && (!moves || r.written("deployment", d.Key) != nil) {
-			members, o.TakeOver = append(members, d), o.TakeOver || moves
-		}
-	}
-	return append(members, (&manifest.Set{Deployments: lifted}).Members(pkg)...), o
-}
-
-// writeGroups stores together the members whose package stays as it is, and adds their results to along.
-func (r *resource) writeGroups(ctx context.Context, set *manifest.Set, documents []found, lifted []model.Deployment, along map[string]client.WriteResult) error {
-	for _, pkg := range packagesOf(set) {
-		members, o := r.membersToWrite(pkg, set, documents, lifted)
-		isOneOwn := len(members) == 1 && documentOf(documents, "deployment", members[0].Key) != nil
-		if writesPackage(documents, pkg) || len(members) == 0 || isOneOwn {
-			continue
-		}
-		result, err := r.api.PutTogether(ctx, pkg, members, o)
-		if err != nil {
-			return err
-		}
-		for _, d := range result.Deployments {
-			along[d.ID] = d
-		}
-	}
-	return nil
 }

@@ -36,36 +36,44 @@ func resourceOf(kind string) schema.GroupVersionResource {
 
 // Read parses the documents of a resource in the same way as files: numbers may stand for strings.
 // It allows values that no cluster can run, because only the server knows whether they are new.
-func Read(kind string, spec map[string]any) (set manifest.Set, err error) {
+func Read(kind string, spec map[string]any) (manifest.Set, error) {
+	set, _, err := read(kind, spec)
+	return set, err
+}
+
+// read is Read, and also returns the unknown fields that are close to known ones.
+func read(kind string, spec map[string]any) (set manifest.Set, unknown []manifest.UnknownField, err error) {
 	text, err := json.Marshal(spec)
 	if err != nil {
-		return set, fmt.Errorf("read spec: %w", err)
+		return set, nil, fmt.Errorf("read spec: %w", err)
 	}
+	var paths []string
 	switch {
 	case kind == kindDeployment:
 		var d model.Deployment
-		d, _, err = model.DecodeDeployment(text, model.YAML)
-		set.Deployments = []model.Deployment{d}
+		d, paths, err = model.DecodeDeployment(text, model.YAML)
+		set.Deployments, unknown = []model.Deployment{d}, manifest.UnknownFieldsOf[model.Deployment](paths)
 	case kind == kindCluster:
 		var c model.Cluster
-		c, _, err = model.DecodeCluster(text, model.YAML)
-		set.Clusters = []model.Cluster{c}
+		c, paths, err = model.DecodeCluster(text, model.YAML)
+		set.Clusters, unknown = []model.Cluster{c}, manifest.UnknownFieldsOf[model.Cluster](paths)
 	case describesPackage(spec):
 		var p model.Package
-		p, _, err = model.DecodePackage(text, model.YAML)
+		p, paths, err = model.DecodePackage(text, model.YAML)
 		set.Deployments, p.Deployments = p.Deployments, []model.Deployment{}
-		set.Packages = []model.Package{p}
+		set.Packages, unknown = []model.Package{p}, manifest.UnknownFieldsOf[model.Package](paths)
 	default:
 		var documents []model.Manifest
 		documents, err = model.DecodeManifests(text, model.YAML)
 		for _, m := range documents {
 			set.Add(m)
+			unknown = append(unknown, manifest.UnknownFields("", m)...)
 		}
 	}
 	if err != nil && len(model.Unrunnable(err)) > 0 {
 		err = nil
 	}
-	return set, err
+	return set, slices.DeleteFunc(unknown, func(f manifest.UnknownField) bool { return f.Hint == "" }), err
 }
 
 // describesPackage reports whether an OPackage contains more than just deployments of a package
@@ -120,6 +128,9 @@ func shortened(kind string, spec map[string]any) string {
 // problemsOf formats all problems of a spec.
 func problemsOf(err error) string {
 	found, ok := errors.AsType[*model.Error](err)
+	if ok && found.Reason == model.ReasonMistake {
+		return refusalOf(found)
+	}
 	if !ok || len(found.Problems) == 0 {
 		return err.Error()
 	}

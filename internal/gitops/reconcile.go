@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -26,12 +25,12 @@ func (r *resource) keep(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	}
 	r.c.note(r.item, false)
-	set, err := Read(r.item.kind, r.spec)
+	set, unknown, err := read(r.item.kind, r.spec)
 	if err != nil {
 		return 0, r.tell(ctx, r.status, isFalse(reasonInvalid, problemsOf(err)), finding{}, true)
 	}
 	owners := r.yield(&set)
-	documents, wrote, err := r.settle(ctx, set)
+	documents, wrote, err := r.settle(ctx, set, unknown)
 	next := r.status
 	if documents != nil {
 		next.Written = writtenAfter(r, documents, wrote)
@@ -70,14 +69,13 @@ func (r *resource) keep(ctx context.Context) (time.Duration, error) {
 	return again, r.tell(ctx, next, synced, ready, synced.status != "True")
 }
 
-// attempts is how often a write is tried when it conflicts with concurrent changes. Status updates
-// also change a deployment.
+// attempts is how often a write is tried when it conflicts with concurrent changes.
 const attempts = 10
 
 // settle writes the documents that differ from the set. It returns their resulting state, and what
 // was written. After an error, it returns their last seen state (nil if never seen), and what may
 // have been written.
-func (r *resource) settle(ctx context.Context, wanted manifest.Set) (documents []found, wrote map[string]Written, err error) {
+func (r *resource) settle(ctx context.Context, wanted manifest.Set, unknown []manifest.UnknownField) (documents []found, wrote map[string]Written, err error) {
 	wrote = map[string]Written{}
 	for range attempts {
 		// Decide again which switches to preserve.
@@ -92,18 +90,21 @@ func (r *resource) settle(ctx context.Context, wanted manifest.Set) (documents [
 			break
 		}
 		documents = seen
-		if !slices.ContainsFunc(documents, func(f found) bool { return f.write }) {
+		// A misspelt field changes no document, but the server must see it.
+		if len(unknown) == 0 && !slices.ContainsFunc(documents, func(f found) bool { return f.write }) {
 			break
 		}
-		if err = r.write(ctx, set, documents, lifted, wrote); err != nil && model.CodeOf(err) != model.CodeFailedPrecondition {
+		if err = r.write(ctx, set, documents, lifted, unknown, wrote); err == nil {
+			unknown = nil
+		} else if model.CodeOf(err) != model.CodeFailedPrecondition {
 			break
 		}
 	}
 	return documents, wrote, err
 }
 
-// writtenAfter returns the status's list of documents after a write. If one document is refused,
-// the others are still listed, so that a rollback of them is kept, and they are deleted when the
+// writtenAfter returns the status's list of documents after a write. If the write is refused,
+// the earlier ones are still listed, so that a rollback of them is kept, and they are deleted when the
 // resource drops them.
 func writtenAfter(r *resource, documents []found, wrote map[string]Written) []Written {
 	var all []Written
@@ -124,120 +125,6 @@ func writtenAfter(r *resource, documents []found, wrote map[string]Written) []Wr
 		}
 	}
 	return all
-}
-
-// write stores the documents that need writing, and records them in wrote. It fails rather than
-// overwrite a pause, a cordon or a rollback made since they were read, except in a write with a package. lifted are
-// the members of groups that other resources describe, and that this write takes along.
-func (r *resource) write(ctx context.Context, set manifest.Set, documents []found, lifted []model.Deployment, wrote map[string]Written) error {
-	put := func(kind, name string, write func(o client.WriteOptions) (client.WriteResult, error)) error {
-		i := slices.IndexFunc(documents, func(f found) bool { return f.write && f.kind == kind && f.name == name })
-		if i < 0 {
-			return nil
-		}
-		result, err := write(client.WriteOptions{IfMatch: documents[i].version})
-		// Only responses for deployments include a generation. Without one, the document is
-		// compared as if it were new.
-		w := Written{Kind: kind, Name: name}
-		if err == nil && result.Generation != 0 {
-			w.Generation, w.From = int64(result.Generation), r.object.GetGeneration()
-		}
-		if err == nil || model.CodeOf(err) == model.CodeUnknownOutcome && r.written(kind, name) == nil {
-			wrote[kind+"/"+name] = w
-		}
-		if f := documents[i]; err == nil && f.edited {
-			r.record(ctx, "PutBack", f.id()+" matches this resource again: "+f.how)
-		}
-		return err
-	}
-	for _, cluster := range set.Clusters {
-		if err := put("cluster", cluster.Name, func(o client.WriteOptions) (client.WriteResult, error) { return r.putCluster(ctx, cluster, o) }); err != nil {
-			return err
-		}
-	}
-	along := map[string]client.WriteResult{}
-	for _, p := range set.Packages {
-		// A package has no switches, so it can be overwritten.
-		if err := put("package", p.Name, func(client.WriteOptions) (client.WriteResult, error) {
-			members, o := r.membersToWrite(p.Name, &set, documents, lifted)
-			result, err := r.writePackage(ctx, p, set.Deployments, slices.Concat(changing(p.Name, set.Deployments, documents), members), o)
-			for _, d := range result.Deployments {
-				along[d.ID] = d
-			}
-			return result, err
-		}); err != nil {
-			return err
-		}
-	}
-	if err := r.writeGroups(ctx, &set, documents, lifted, along); err != nil {
-		return err
-	}
-	for _, d := range set.Deployments {
-		if err := put("deployment", d.Key, func(o client.WriteOptions) (client.WriteResult, error) {
-			if result := along[d.Key]; result.Generation != 0 {
-				return result, nil
-			}
-			// A deployment may move to another package only if this resource already owns it.
-			o.TakeOver = r.written("deployment", d.Key) != nil
-			return r.api.PutDeployment(ctx, d, o)
-		}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// putCluster stores a cluster, and records what that causes as events of the resource.
-func (r *resource) putCluster(ctx context.Context, cluster model.Cluster, o client.WriteOptions) (client.WriteResult, error) {
-	result, err := r.api.PutCluster(ctx, cluster, o)
-	for _, line := range manifest.EffectLines(cluster.Name, result.Effects, true) {
-		r.record(ctx, "ClusterChanged", line)
-	}
-	return result, err
-}
-
-// changing returns the deployments of a package that exist there and are about to be written, except
-// the members of groups.
-func changing(pkg string, deployments []model.Deployment, documents []found) []model.Deployment {
-	keys := map[string]bool{}
-	for _, f := range documents {
-		if f.deployment != nil && f.write && f.exists && f.deployment.PackageName == pkg {
-			keys[f.name] = true
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(deployments), func(d model.Deployment) bool { return !keys[d.Key] || d.PackageName != pkg || d.Group() != "" })
-}
-
-// writePackage stores a package in one write with the changing ones of its own deployments, so that a
-// new image is rolled out under their new policy. If the package drops classes that are deployed, the
-// deployments that move away from those classes are written with it too, whichever resources describe
-// them.
-func (r *resource) writePackage(ctx context.Context, p model.Package, own, changing []model.Deployment, o client.WriteOptions) (client.WriteResult, error) {
-	result, err := r.api.PutPackageWith(ctx, p, changing, o)
-	if !client.DropsDeployed(err) {
-		return result, err
-	}
-	present, unknown := r.api.ListDeployments(ctx, url.Values{"package_name": {p.Name}})
-	if unknown != nil {
-		return result, unknown
-	}
-	var along manifest.Set
-	for _, d := range present {
-		if slices.ContainsFunc(p.Classes, func(c model.Class) bool { return c.Key == d.ClassKey }) ||
-			slices.ContainsFunc(changing, func(own model.Deployment) bool { return own.Key == d.Key }) {
-			continue
-		}
-		if next := r.wish(d.Key, own); next != nil && next.PackageName == p.Name {
-			along.Deployments = append(along.Deployments, *next)
-		}
-	}
-	if len(along.Deployments) == 0 {
-		return result, err
-	}
-	if _, unknown := along.KeepSwitches(ctx, r.api, func(model.Deployment, model.Deployment) error { return nil }); unknown != nil {
-		return result, unknown
-	}
-	return r.api.PutPackageWith(ctx, p, slices.Concat(changing, along.Deployments), o)
 }
 
 // wish returns the desired state of a deployment, or nil if no resource describes it. own holds

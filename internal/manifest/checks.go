@@ -3,7 +3,6 @@ package manifest
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -12,6 +11,7 @@ import (
 // takes precedence over the stored one.
 func (s *Set) CheckProblems(ctx context.Context, c Stored) ([]model.Problem, error) {
 	var problems []model.Problem
+	described := s.PackagesByName()
 	for i := range s.Deployments {
 		d := &s.Deployments[i]
 		if d.Check() == nil {
@@ -19,8 +19,8 @@ func (s *Set) CheckProblems(ctx context.Context, c Stored) ([]model.Problem, err
 		}
 		var pkg model.Package
 		var err error
-		if at := slices.IndexFunc(s.Packages, func(p model.Package) bool { return p.Name == d.PackageName }); at >= 0 {
-			pkg = s.Packages[at]
+		if p := described[d.PackageName]; p != nil {
+			pkg = *p
 		} else if pkg, err = c.GetPackage(ctx, d.PackageName); err != nil && model.CodeOf(err) != model.CodeNotFound {
 			return nil, fmt.Errorf("read package/%s: %w", d.PackageName, err)
 		}

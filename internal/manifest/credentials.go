@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"context"
 	"maps"
 	"regexp"
 	"slices"
@@ -22,46 +23,131 @@ var (
 	harmlessValue = regexp.MustCompile(`^(?:|(?i:true|false)|/[\w.-]+/[\w./-]+|\$\(\w+\))$`)
 )
 
-// CredentialKeys returns the keys of config that seem to hold a credential, sorted. It leaves out
-// functions with a module, which can't have secrets.
-func (s *Set) CredentialKeys() []string {
-	keys := map[string]bool{}
-	look := func(functions []model.FunctionDeploymentSpec) {
-		for _, f := range functions {
-			if f.ProvisionConfig != nil && f.ProvisionConfig.WasmModuleURL != nil {
-				continue
+// Password is a value in config that seems to be a credential.
+type Password struct {
+	// Path is KIND/NAME of the document, and Key the name of the variable.
+	Path, Key string
+	// IsStored means that the stored document or its package has this value already.
+	IsStored bool
+}
+
+// Problem describes the password, without its value.
+func (p Password) Problem() model.Problem {
+	return model.Problem{Path: p.Path, Message: "config seems to hold a credential (" + p.Key + "), which every viewer and backup can read. " +
+		"Put it into a Kubernetes Secret, and name that under secrets: (see docs/secrets.md)"}
+}
+
+// variable is an entry of config.
+type variable struct{ key, value string }
+
+// Passwords returns the passwords of the set. It leaves out functions with a module, which can't have secrets.
+// A document that can't be read counts as missing, and so do all if c is nil.
+func (s *Set) Passwords(ctx context.Context, c Stored) (found []Password) {
+	described := map[string]packageConfig{}
+	stored := storedConfigs{c, map[string]packageConfig{}}
+	for i := range s.Packages {
+		p := &s.Packages[i]
+		described[p.Name] = configOf(p)
+		if own := described[p.Name].credentials; len(own) > 0 {
+			found = appendPasswords(found, "package/"+p.Name, own, stored.of(ctx, p.Name).credentials)
+		}
+	}
+	for i := range s.Deployments {
+		d := &s.Deployments[i]
+		if len(d.Functions)+len(d.EnvOverrides) == 0 {
+			continue
+		}
+		pkg, isDescribed := described[d.PackageName]
+		if !isDescribed && len(credentialsOf(d, nil)) > 0 {
+			pkg = stored.of(ctx, d.PackageName)
+		}
+		own := credentialsOf(d, pkg.functions)
+		maps.DeleteFunc(own, func(v variable, _ bool) bool { return pkg.credentials[v] }) // the package has that mistake
+		if len(own) == 0 {
+			continue
+		}
+		var before model.Deployment
+		if c != nil {
+			before, _ = c.GetDeployment(ctx, d.Key)
+		}
+		found = appendPasswords(found, "deployment/"+d.Key, own, credentialsOf(&before, nil))
+	}
+	return found
+}
+
+func appendPasswords(found []Password, path string, own, stored map[variable]bool) []Password {
+	isStored := map[string]bool{}
+	for v := range own {
+		others, isSeen := isStored[v.key]
+		isStored[v.key] = stored[v] && (others || !isSeen)
+	}
+	for _, key := range slices.Sorted(maps.Keys(isStored)) {
+		found = append(found, Password{path, key, isStored[key]})
+	}
+	return found
+}
+
+// packageConfig has the functions of a package, and the credentials in them.
+type packageConfig struct {
+	functions   []model.FunctionDeploymentSpec
+	credentials map[variable]bool
+}
+
+func configOf(p *model.Package) packageConfig {
+	c := packageConfig{credentials: map[variable]bool{}}
+	for i := range p.Functions {
+		c.functions = append(c.functions, p.Functions[i].Spec())
+	}
+	addCredentials(c.credentials, c.functions)
+	return c
+}
+
+// storedConfigs reads each stored package once.
+type storedConfigs struct {
+	c    Stored
+	read map[string]packageConfig
+}
+
+func (s storedConfigs) of(ctx context.Context, name string) packageConfig {
+	if _, isRead := s.read[name]; !isRead && s.c != nil {
+		p, _ := s.c.GetPackage(ctx, name)
+		s.read[name] = configOf(&p)
+	}
+	return s.read[name]
+}
+
+// credentialsOf returns the credentials that a deployment gives its functions. defined are the functions of its
+// package. Without them, it assumes containers.
+func credentialsOf(d *model.Deployment, defined []model.FunctionDeploymentSpec) map[variable]bool {
+	found := map[variable]bool{}
+	addCredentials(found, d.Functions)
+	for _, override := range d.EnvOverrides {
+		functions := d.Functions
+		if len(functions) == 0 {
+			functions = sampleFor(&override, defined)
+		}
+		if len(functions) == 0 {
+			functions = []model.FunctionDeploymentSpec{{}}
+			for _, f := range override.Functions {
+				functions = append(functions, model.FunctionDeploymentSpec{FunctionKey: f.FunctionKey})
 			}
-			for key, value := range f.Config {
-				if isCredential(key, value) {
-					keys[key] = true
-				}
+		}
+		addCredentials(found, override.Apply(functions))
+	}
+	return found
+}
+
+func addCredentials(found map[variable]bool, functions []model.FunctionDeploymentSpec) {
+	for _, f := range functions {
+		if f.ProvisionConfig != nil && f.ProvisionConfig.WasmModuleURL != nil {
+			continue
+		}
+		for key, value := range f.Config {
+			if isCredential(key, value) {
+				found[variable{key, value}] = true
 			}
 		}
 	}
-	defined := map[string][]model.FunctionDeploymentSpec{}
-	for _, p := range s.Packages {
-		for i := range p.Functions {
-			defined[p.Name] = append(defined[p.Name], p.Functions[i].Spec())
-		}
-		look(defined[p.Name])
-	}
-	for _, d := range s.Deployments {
-		look(d.Functions)
-		for _, override := range d.EnvOverrides {
-			functions := d.Functions
-			if len(functions) == 0 {
-				functions = sampleFor(&override, defined[d.PackageName])
-			}
-			if len(functions) == 0 { // the package is not in the set: assume containers
-				functions = []model.FunctionDeploymentSpec{{}}
-				for _, f := range override.Functions {
-					functions = append(functions, model.FunctionDeploymentSpec{FunctionKey: f.FunctionKey})
-				}
-			}
-			look(override.Apply(functions))
-		}
-	}
-	return slices.Sorted(maps.Keys(keys))
 }
 
 // sampleFor returns the functions of a package without the containers that an override does not
@@ -83,7 +169,25 @@ func sampleFor(o *model.EnvOverride, functions []model.FunctionDeploymentSpec) (
 
 // isCredential reports whether a variable looks like a credential, such as DB_PASSWORD or apiKey.
 func isCredential(key, value string) bool {
+	if !hasCredentialStem(key) {
+		return false
+	}
 	words := nonLetter.ReplaceAllString(strings.ToUpper(wordStart.ReplaceAllString(key, "$1 $2")), " ")
 	found := credentialWords.FindStringSubmatch(words)
 	return found != nil && !aboutWords.MatchString(found[1]) && !harmlessValue.MatchString(value)
+}
+
+// credentialStems has a part of each word of credentialWords.
+var credentialStems = []string{"PASS", "SECRET", "TOKEN", "CREDENTIAL", "KEY"}
+
+// hasCredentialStem spares most keys the regular expressions, which cost more than the rest of a write.
+func hasCredentialStem(key string) bool {
+	for i := range len(key) {
+		for _, stem := range credentialStems {
+			if key[i]&^0x20 == stem[0] && len(key)-i >= len(stem) && strings.EqualFold(key[i:i+len(stem)], stem) {
+				return true
+			}
+		}
+	}
+	return false
 }

@@ -2,7 +2,6 @@ package manifest
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -34,14 +33,14 @@ func TestCredentialsOfALargePackage(t *testing.T) { // not parallel: it counts t
 		for i := range n {
 			key := fmt.Sprint("f", i)
 			s.Packages[0].Functions = append(s.Packages[0].Functions, model.Function{Key: key})
-			s.Deployments = append(s.Deployments, model.Deployment{PackageName: "shop", EnvOverrides: map[string]model.EnvOverride{"edge": {
+			s.Deployments = append(s.Deployments, model.Deployment{Key: key, PackageName: "shop", EnvOverrides: map[string]model.EnvOverride{"edge": {
 				Config:    map[string]string{"PASSWORD": "x"},
 				Functions: []model.FunctionOverride{{FunctionKey: "f7", Config: map[string]string{"TOKEN": "x"}}},
 			}}})
 		}
 		return testing.AllocsPerRun(1, func() {
-			if got, want := s.CredentialKeys(), []string{"PASSWORD", "TOKEN"}; !slices.Equal(got, want) {
-				t.Errorf("got %v, want %v", got, want)
+			if got := s.Passwords(t.Context(), nil); len(got) != 2*n || got[0].Key != "PASSWORD" || got[1].Key != "TOKEN" {
+				t.Errorf("got %v, want PASSWORD and TOKEN for each deployment", got)
 			}
 		})
 	}

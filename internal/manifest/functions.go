@@ -98,15 +98,19 @@ func hasCode(config *model.ProvisionConfig) bool {
 func (e *Functions) Problems() []model.Problem {
 	problems := e.named.problems(e.named.defined)
 	for _, one := range e.found {
-		var left []string
-		for _, function := range one.functions {
-			if one.kind != "package" || !e.given[one.name+"/"] && !e.given[one.name+"/"+function] {
-				left = append(left, function)
-			}
-		}
-		if len(left) > 0 {
+		if left := e.left(one); len(left) > 0 {
 			problems = append(problems, model.Problem{Path: one.kind + "/" + one.name + ": " + model.NameList(left), Message: model.Sentence(model.ReasonNothingToRun), Line: one.line, Mistake: true})
 		}
 	}
 	return problems
+}
+
+// left returns the functions without code for which no deployment supplies any.
+func (e *Functions) left(one withoutCode) (left []string) {
+	for _, function := range one.functions {
+		if one.kind != KindPackage || !e.given[one.name+"/"] && !e.given[one.name+"/"+function] {
+			left = append(left, function)
+		}
+	}
+	return left
 }

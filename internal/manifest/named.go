@@ -84,26 +84,33 @@ func keysOf(p *model.Package) functionKeys {
 }
 
 // problems reports the functions that their package does not define, and those that lose its Secrets.
-// It skips packages that are not in defined. The first problems also list the known functions.
+// It skips packages that are not in defined.
 func (n *namedFunctions) problems(defined map[string]functionKeys) []model.Problem {
-	const enough = 10
 	var problems []model.Problem
 	for _, one := range n.named {
 		known, found := defined[one.pkg]
-		path, f := "deployment/"+one.deployment+": "+one.path, known[one.function]
+		path, f := one.where(), known[one.function]
 		if f != nil && one.bare && hasSecrets(f) {
 			problems = append(problems, model.Problem{Path: path, Message: fmt.Sprintf("%q %s", one.function, model.Sentence(model.ReasonSecretsDropped)), Line: one.line})
 		}
 		if !found || f != nil {
 			continue
 		}
-		message := fmt.Sprintf("function %q%s%s", one.function, model.Sentence(model.ReasonFunctionUndefined), one.pkg)
-		if len(known) > 0 && len(problems) < enough {
-			message += "; known: " + model.KnownNames(one.function, slices.Sorted(maps.Keys(known)))
-		}
-		problems = append(problems, model.Problem{Path: path, Message: message, Line: one.line, Mistake: !one.overridden})
+		problems = append(problems, model.Problem{Path: path, Message: one.undefined(known, len(problems)), Line: one.line, Mistake: !one.overridden})
 	}
 	return problems
+}
+
+func (one namedFunction) where() string { return "deployment/" + one.deployment + ": " + one.path }
+
+// undefined says that the package lacks the function. After many earlier messages it omits the known functions.
+func (one namedFunction) undefined(known functionKeys, earlier int) string {
+	const enough = 10
+	message := fmt.Sprintf("function %q%s%s", one.function, model.Sentence(model.ReasonFunctionUndefined), one.pkg)
+	if len(known) > 0 && earlier < enough {
+		message += "; known: " + model.KnownNames(one.function, slices.Sorted(maps.Keys(known)))
+	}
+	return message
 }
 
 // StoredProblems returns the problems that involve stored packages that are not in the documents.
@@ -126,9 +133,4 @@ func (e *Functions) StoredProblems(ctx context.Context, c Stored) []model.Proble
 // Misses reports whether the deployments name a function that p does not define, or drop its Secrets.
 func (e *Functions) Misses(p *model.Package) bool {
 	return len(e.named.problems(map[string]functionKeys{p.Name: keysOf(p)})) > 0
-}
-
-// TellsOfFunctions reports whether a server's warning is one that Functions also finds.
-func TellsOfFunctions(warning string) bool {
-	return model.Quotes(warning, model.ReasonNothingToRun) || model.Quotes(warning, model.ReasonSecretsDropped) || model.Quotes(warning, model.ReasonFunctionUndefined)
 }

@@ -68,16 +68,16 @@ func (s *Set) Empty() bool {
 // Each calls fn with kind and name of everything in the set, in its order.
 func (s *Set) Each(fn func(kind, name string)) {
 	for i := range s.Clusters {
-		fn("cluster", s.Clusters[i].Name)
+		fn(KindCluster, s.Clusters[i].Name)
 	}
 	for i := range s.Packages {
-		fn("package", s.Packages[i].Name)
+		fn(KindPackage, s.Packages[i].Name)
 	}
 	for i := range s.Deployments {
-		fn("deployment", s.Deployments[i].Key)
+		fn(KindDeployment, s.Deployments[i].Key)
 	}
 	for i := range s.States {
-		fn("runtime-state", s.States[i].Key)
+		fn(KindRuntimeState, s.States[i].Key)
 	}
 }
 
@@ -119,9 +119,13 @@ func Ordered(packages []model.Package) ([]model.Package, error) {
 	return ordered, err
 }
 
-// Describes reports whether a package is in the set.
-func (s *Set) Describes(pkg string) bool {
-	return slices.ContainsFunc(s.Packages, func(p model.Package) bool { return p.Name == pkg })
+// PackagesByName returns the set's packages by their names.
+func (s *Set) PackagesByName() map[string]*model.Package {
+	packages := make(map[string]*model.Package, len(s.Packages))
+	for i := range s.Packages {
+		packages[s.Packages[i].Name] = &s.Packages[i]
+	}
+	return packages
 }
 
 // Members returns the set's deployments that are in a group of a package.
@@ -140,14 +144,6 @@ func (s *Set) WithGroup(d model.Deployment) []model.Deployment {
 		return []model.Deployment{d}
 	}
 	return slices.DeleteFunc(s.Members(d.PackageName), func(other model.Deployment) bool { return other.Group() != d.Group() })
-}
-
-// Supplies reports whether the set's clusters may provide what a plan lacks, since the plan was
-// made without them. unknown lists the environments that the plan did not find.
-func (s *Set) Supplies(unknown []string) bool {
-	return len(s.Clusters) > 0 && (len(unknown) == 0 || slices.ContainsFunc(unknown, func(env string) bool {
-		return slices.ContainsFunc(s.Clusters, func(c model.Cluster) bool { return c.Name == env || slices.Contains(c.Environments, env) })
-	}))
 }
 
 // Unrunnable returns the values that no cluster can run, except those that an earlier release

@@ -82,3 +82,23 @@ func StaysAt(d model.Deployment) string {
 	}
 	return fmt.Sprintf("was rolled back to revision %d, and keeps that revision's %s until its own file is applied again", d.PinnedTo(), kept)
 }
+
+// EndOfCollecting returns a warning if the changes of a deployment stop reaching the destination, and otherwise "".
+// wanted is nil if the deployment is pruned.
+func EndOfCollecting(present, wanted *model.Deployment) string {
+	const effect = ", so its changes are no longer collected; later writes stay at the sites"
+	switch {
+	case !present.Backup.Collects():
+	case wanted == nil:
+		return "--prune --yes deletes it" + effect
+	case !wanted.Backup.Collects():
+		return "these files lack backup.changes" + effect
+	}
+	return ""
+}
+
+// OwnedByAnother returns the refusal of a deployment that would move to another package by accident.
+func OwnedByAnother(present, wanted *model.Deployment) error {
+	return model.Errorf(model.CodeConflict, "deployment/%s belongs to package %s, not to %s: give it another key, or take it over with --take-over",
+		wanted.Key, present.PackageName, wanted.PackageName)
+}

@@ -8,16 +8,39 @@ import (
 )
 
 // Targets are the valid names in target_envs: clusters and their environments.
-type Targets struct{ names, clusters []string }
+type Targets struct {
+	names []string
+	// isCluster has each of the names.
+	isCluster map[string]bool
+}
 
 // Add adds a cluster's names.
 func (t *Targets) Add(cluster string, environments []string) {
-	t.clusters = append(t.clusters, cluster)
+	if t.isCluster == nil {
+		t.isCluster = map[string]bool{}
+	}
 	for _, name := range append([]string{cluster}, environments...) {
-		if !slices.Contains(t.names, name) {
+		if !t.Has(name) {
 			t.names = append(t.names, name)
+			t.isCluster[name] = false
 		}
 	}
+	t.isCluster[cluster] = true
+}
+
+// Names returns the names of all clusters and environments.
+func (t *Targets) Names() []string { return t.names }
+
+// Has reports whether a cluster or an environment has this name.
+func (t *Targets) Has(name string) bool {
+	_, has := t.isCluster[name]
+	return has
+}
+
+// Supplies reports whether these clusters may provide what a plan lacks that was made without them. unknown lists
+// the environments that the plan did not find.
+func (t *Targets) Supplies(unknown []string) bool {
+	return len(t.names) > 0 && (len(unknown) == 0 || slices.ContainsFunc(unknown, t.Has))
 }
 
 // Warning returns a warning if a deployment names unknown targets, and otherwise "". The deployment
@@ -25,7 +48,7 @@ func (t *Targets) Add(cluster string, environments []string) {
 func (t *Targets) Warning(wanted []string) string {
 	var unknown []string
 	for _, name := range wanted {
-		if !slices.Contains(t.names, name) {
+		if !t.Has(name) {
 			unknown = append(unknown, name)
 		}
 	}
@@ -40,7 +63,7 @@ func (t *Targets) Warning(wanted []string) string {
 }
 
 // IsCluster reports whether a cluster has this name.
-func (t *Targets) IsCluster(name string) bool { return slices.Contains(t.clusters, name) }
+func (t *Targets) IsCluster(name string) bool { return t.isCluster[name] }
 
 // UnusedNames returns a warning for each setting of a deployment that is made for a place that the
 // planner never looks up. The deployment can still be stored, because the cluster may be added later.

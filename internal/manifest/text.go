@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"encoding/json"
+	"fmt"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -14,6 +15,22 @@ func Text[T any](v T, encode func(T) ([]byte, error)) (string, error) {
 	}
 	text, err := model.MarshalYAML(json.RawMessage("{" + string(members) + "}"))
 	return string(text), err
+}
+
+// DiffOf compares a stored document with the wanted one, as YAML. stored is nil if there is none.
+func DiffOf[T any](names [2]string, stored []byte, wanted T, parse func([]byte) (T, error), encode func(T) ([]byte, error)) (string, error) {
+	before := ""
+	if stored != nil {
+		present, err := parse(stored)
+		if err != nil {
+			return "", fmt.Errorf("read %s: %w", names[0], err)
+		}
+		if before, err = Text(present, encode); err != nil {
+			return "", err
+		}
+	}
+	after, err := Text(wanted, encode)
+	return Diff(names[0], names[1], before, after), err
 }
 
 // EncodeCluster omits the cluster's manager and previous window, which the server decides.

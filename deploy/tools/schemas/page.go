@@ -27,7 +27,7 @@ Each field says what a change does to a running deployment:
 - **It ends the data grid.** Objects on a volume stay, and calls fail for some seconds. Objects in memory would be lost, so the change [waits until you allow that](platform.md#what-is-lost-when).
 
 A *quantity* is written as in Kubernetes (~500m~, ~1Gi~), and a *duration* as ~30s~ or ~5m~. A field that names no default is empty, 0 or false if you leave it out.
-~apply~ ignores an unknown field with a warning; with ~--strict~ it refuses the file. [Some fields have no effect](#fields-without-effect).
+~apply~ refuses an unknown field that is close to a known one. It ignores any other with a warning, unless you give ~--strict~. [Some fields have no effect](#fields-without-effect).
 `
 
 // pageWriter writes the reference page: a section for each group of fields.

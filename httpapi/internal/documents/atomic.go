@@ -150,6 +150,9 @@ func storeTogether(rq web.Request, cmd storage.PutPackage, embedded []storage.Pu
 	return rq.AnswerJSON(web.CreatedOr200(outcome), rq.WithWarnings(appendPackageAnswer(newAnswer(), cmd.Name, web.OutcomeWord(outcome), stored)))
 }
 
+// deletionMark is in the system line of a deployment that is being deleted.
+var deletionMark = []byte(`"deletion_requested_at":"`)
+
 // expectation is what a write will do to a document. The generation in stamp is that after the write.
 type expectation struct {
 	outcome storage.Outcome
@@ -178,7 +181,7 @@ func expect(r storage.Reader, cmd storage.PutPackage, embedded []storage.PutDepl
 			return nil, fmt.Errorf("read %s: %w", key, err)
 		}
 		expected[i] = expectation{storage.Unchanged, stamp}
-		if !bytes.Equal(user, documents[i]) || bytes.Contains(system, []byte(`"deletion_requested_at":"`)) {
+		if !bytes.Equal(user, documents[i]) || bytes.Contains(system, deletionMark) {
 			expected[i].outcome = storage.Updated
 			expected[i].stamp.Generation++
 		}

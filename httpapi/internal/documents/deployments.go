@@ -143,6 +143,9 @@ func storeDeployment(rq web.Request, inPath string, code func(storage.Outcome) i
 		return err
 	}
 	cmd.KeepOwner = !takeOver
+	if err := refuseMistakes(rq, written, cmd); err != nil {
+		return err
+	}
 	if dryRun {
 		return dryRunDeployment(rq, cmd, d, pre)
 	}

@@ -3,7 +3,6 @@ package documents
 import (
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/valyala/fasthttp"
 
@@ -109,7 +108,7 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 	case len(deployments) > 0 && !given:
 		rq.Warn(fmt.Sprintf("deployments: %d embedded in the package, but not created; use ?apply_deployments=true to create them", len(deployments)))
 	}
-	if err := checkDeploymentsOf(rq, written); err != nil {
+	if err := checkPackageWrite(rq, written, cmd, commands); err != nil {
 		return err
 	}
 	if dryRun {
@@ -126,19 +125,20 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 	return rq.AnswerJSON(web.CreatedOr200(res.Outcome), rq.WithWarnings(appendPackageAnswer(newAnswer(), pkg.Name, web.OutcomeWord(res.Outcome), nil)))
 }
 
-// checkDeploymentsOf judges the groups and rollout checks that the one package of a set affects. A package without
-// deployments has neither, and costs one short view.
-func checkDeploymentsOf(rq web.Request, written manifest.Set) error {
-	if len(written.Deployments) == 0 && !mayBeDeployed(rq, written.Packages[0].Name) {
+// checkPackageWrite judges the groups that the one package of a set affects, and the mistakes of the set. A package
+// without deployments and with plain functions has neither, and costs one short view.
+func checkPackageWrite(rq web.Request, written manifest.Set, cmd storage.PutPackage, embedded []storage.PutDeployment) error {
+	if len(written.Deployments) == 0 && manifest.HasPlainFunctions(&written.Packages[0]) && !mayBeDeployed(rq, cmd.Name) {
 		return nil
 	}
 	if err := plans.CheckGroups(rq, written); err != nil {
 		return err
 	}
-	for _, lost := range plans.LostChecks(rq, written) {
-		rq.Warn(lost.Path + ": " + strings.ReplaceAll(lost.Message, `"`, "'")) // a header can't contain double quotes
+	commands := []storage.Command{cmd}
+	for _, c := range embedded {
+		commands = append(commands, c)
 	}
-	return nil
+	return refuseMistakes(rq, written, asOne(commands))
 }
 
 // mayBeDeployed reports false if the state of this node has no deployment of a package.

@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -40,7 +41,13 @@ func (room *Room) Rehearse(rq web.Request) error {
 		if err != nil {
 			return err
 		}
+		if a.isBatch {
+			return web.InvalidField("body", "must be the text of a manifest")
+		}
 		if _, err := predict(rq, a); err != nil {
+			return err
+		}
+		if err := web.Allowed(rq).Refuse(model.CodeInvalid, manifest.Misspelt(a.unknown)...); err != nil {
 			return err
 		}
 		r = web.Rehearsal{Text: bytes.Clone(rq.Ctx.PostBody()), Force: a.force, TakeOver: a.takeOver}

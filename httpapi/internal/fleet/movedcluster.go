@@ -1,8 +1,7 @@
 package fleet
 
 import (
-	"fmt"
-
+	"github.com/oprc/oprc-pm/httpapi/internal/documents"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -12,17 +11,13 @@ import (
 // "" if there are none. If the new address belongs to a different CRM, nothing will delete them.
 func leftBehind(rq web.Request, c model.Cluster) (string, error) {
 	present, found, err := storedCluster(rq, c.Name)
-	if err != nil || !found || present.BaseURL == c.BaseURL {
+	if err != nil || !found {
 		return "", err
 	}
-	units := 0
+	var warning string
 	_, err = rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
-		units, err = storage.CountUnitsOnCluster(r, c.Name)
+		warning, err = documents.LeftBehind(r, present, c)
 		return err
 	})
-	if err != nil || units == 0 {
-		return "", err
-	}
-	return fmt.Sprintf("%d units were created at the former address, %s: if the new address belongs to a different CRM, they keep running there and must be deleted by hand",
-		units, present.BaseURL), nil
+	return warning, err
 }

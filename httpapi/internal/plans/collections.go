@@ -26,9 +26,9 @@ func seenBy(rq web.Request) func(project string) bool {
 	}
 }
 
-// warnCollections warns about the collections that CheckCollections would refuse. That costs a scan,
+// CollectionWarnings tells of the collections that CheckCollections would refuse. That costs a scan,
 // so it checks only names that users chose. On an error, only the warning is lost.
-func warnCollections(rq web.Request, index uint64, stored []storage.PutDeployment) {
+func CollectionWarnings(rq web.Request, index uint64, stored []storage.PutDeployment) (warnings []string) {
 	projects := map[string]string{}
 	for _, put := range stored {
 		if !bytes.Contains(put.Document, grids.CollectionsMark) {
@@ -44,19 +44,20 @@ func warnCollections(rq web.Request, index uint64, stored []storage.PutDeploymen
 		})
 		names, unreadable := grids.StoredCollections(slices.Concat([]byte("{"), put.Document, []byte("}")))
 		if err != nil || unreadable != nil {
-			return
+			return nil
 		}
 		for _, name := range names {
 			projects[name] = project
 		}
 	}
 	if len(projects) == 0 {
-		return
+		return nil
 	}
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
 	defer ctx.Release()
 	problems, _ := grids.CollectionProblems(ctx, rq.Node.Store, seenBy(rq), projects, nil)
 	for _, problem := range slices.Sorted(maps.Values(problems))[:min(len(problems), web.MaxWarnings)] {
-		rq.Warn(problem + "; oprc-pm invoke and oprc-pm objects refuse such a collection, at least for the deployment that took it later")
+		warnings = append(warnings, problem+"; oprc-pm invoke and oprc-pm objects refuse such a collection, at least for the deployment that took it later")
 	}
+	return warnings
 }

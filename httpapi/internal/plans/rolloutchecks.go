@@ -47,29 +47,19 @@ func RefuseChecks(rq web.Request, set manifest.Set, force bool) error {
 // checkMark is in the document of a deployment that has a check.
 var checkMark = []byte(`"check":{`)
 
-// LostChecks returns the checks of stored deployments that the set's packages would break. RefuseChecks
-// judges the set's own deployments. On an error, only these warnings are lost.
-func LostChecks(rq web.Request, set manifest.Set) (problems []model.Problem) {
-	described := make(map[string]bool, len(set.Deployments))
-	for i := range set.Deployments {
-		described[set.Deployments[i].Key] = true
-	}
-	for i := range set.Packages {
-		pkg := &set.Packages[i]
-		_, _ = rq.Look(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
-			return storage.ByPackage.Scan(r, pkg.Name, "", func(key string) (bool, error) {
-				if described[key] {
-					return true, nil
-				}
-				problem, err := lostCheck(r, key, pkg)
-				if problem != nil {
-					problems = append(problems, *problem)
-				}
-				return len(problems) < web.MaxWarnings, err
-			})
-		})
-	}
-	return problems
+// lostChecks calls visit for each stored deployment whose check a package would break. RefuseChecks judges the
+// deployments that are written, so skip names those, and the ones that are deleted.
+func lostChecks(r storage.Reader, pkg *model.Package, skip func(key string) bool, visit func(key string, problem model.Problem)) error {
+	return storage.ByPackage.Scan(r, pkg.Name, "", func(key string) (bool, error) {
+		if skip(key) {
+			return true, nil
+		}
+		problem, err := lostCheck(r, key, pkg)
+		if problem != nil {
+			visit(key, *problem)
+		}
+		return true, err
+	})
 }
 
 func lostCheck(r storage.Reader, key string, after *model.Package) (*model.Problem, error) {

@@ -13,7 +13,7 @@ import (
 // stored, because the cluster may be added later, but a user who made a typo should be told. index
 // is the log index of a write of these deployments. It also warns about their collections and backups.
 func WarnTargets(rq web.Request, index uint64, stored ...storage.PutDeployment) {
-	warnCollections(rq, index, stored)
+	rq.WarnIneffective(CollectionWarnings(rq, index, stored))
 	if slices.ContainsFunc(stored, func(d storage.PutDeployment) bool { return storage.AsksForBackups(d.Document) }) {
 		if err := rq.Node.ObjectBackups.Configured(); err != nil {
 			rq.Warn("backup: " + err.Error())

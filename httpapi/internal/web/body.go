@@ -20,8 +20,8 @@ const (
 	maxWarningBytes = 96
 )
 
-// DecodeBody decodes and validates the body according to its content type. Unknown fields are
-// accepted with a warning, unless ?strict=true.
+// DecodeBody decodes and validates the body according to its content type. A misspelt field is a
+// mistake. Other unknown fields are accepted with a warning, unless ?strict=true.
 //
 // If a document has values that no cluster can run, DecodeBody returns both the document and the
 // error, see allowStored.
@@ -54,6 +54,9 @@ func DecodeBody[T any](rq Request, decode func([]byte, model.Format) (T, []strin
 			problems[i] = model.Problem{Path: path, Message: "unknown field" + model.FieldHint[T](path)}
 		}
 		return none, model.Invalid(problems)
+	}
+	if refused := Allowed(rq).Refuse(model.CodeInvalid, manifest.Misspelt(manifest.UnknownFieldsOf[T](unknown))...); refused != nil {
+		return none, refused
 	}
 	rq.WarnUnknown("field", unknown, model.FieldHint[T])
 	return doc, err

@@ -222,9 +222,9 @@ func (rq Request) Projects(cmd storage.Command) (string, error) {
 	return "," + strings.Join(writable, ","), nil
 }
 
-// foreign returns the error for a change to an object in a project where the caller may change
+// Foreign returns the error for a change to an object in a project where the caller may change
 // nothing. Unless the caller may read the object, the error is the same as if it did not exist.
-func (rq Request) foreign(cmd storage.Command) error {
+func (rq Request) Foreign(cmd storage.Command) error {
 	commands := []storage.Command{cmd}
 	if together, ok := cmd.(storage.Together); ok {
 		commands = together.Commands

@@ -97,7 +97,7 @@ func (rq Request) Apply(cmd storage.Command, id string) (storage.Result, error) 
 		rq.SetIndex(res.Index)
 	}
 	if res.Code == model.CodeForbidden && len(res.Problems) == 0 { // with a problem, the cause is a project limit instead
-		return res, rq.foreign(cmd)
+		return res, rq.Foreign(cmd)
 	}
 	if err != nil {
 		// A store's error states whether the write may have happened. A bare context error does

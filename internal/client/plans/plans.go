@@ -92,61 +92,6 @@ type Package struct {
 	Omitted int `json:"omitted"`
 }
 
-// OfDeployment returns the effect of storing d, whichever package it belongs to now. It changes
-// nothing.
-func OfDeployment(ctx context.Context, c *client.Client, d model.Deployment) (Plan, error) {
-	body, err := client.ObjectOf(model.EncodeDeployment(d))
-	if err != nil {
-		return Plan{}, err
-	}
-	return dryRun[Plan](ctx, c, client.Resource(client.Deployments, d.Key), url.Values{"take_over": {"true"}}, body)
-}
-
-// OfPackage returns the effect of storing p with the deployments. It changes nothing.
-func OfPackage(ctx context.Context, c *client.Client, p model.Package, deployments []model.Deployment, force bool) (Package, error) {
-	body, err := client.PackageBody(p, deployments)
-	if err != nil {
-		return Package{}, err
-	}
-	query := url.Values{"apply_deployments": {"true"}, "take_over": {"true"}}
-	if force {
-		query.Set("force", "true")
-	}
-	return dryRun[Package](ctx, c, client.Resource(client.Packages, p.Name), query, body)
-}
-
-// OfMembers returns the effect of storing deployments of one package together, while that stays as it is.
-func OfMembers(ctx context.Context, c *client.Client, members []model.Deployment) (Package, error) {
-	pkg, err := c.GetPackage(ctx, members[0].PackageName)
-	if err != nil {
-		return Package{}, err
-	}
-	return OfPackage(ctx, c, pkg, members, true)
-}
-
-// Undone returns Plan.Undone for one deployment, or for members of one group that are stored together. If their package is
-// among packages, that replaces the stored one.
-func Undone(ctx context.Context, c *client.Client, together []model.Deployment, packages []model.Package) (_ uint64, err error) {
-	var planned Package
-	switch at := slices.IndexFunc(packages, func(p model.Package) bool { return p.Name == together[0].PackageName }); {
-	case at >= 0:
-		pkg := packages[at]
-		pkg.Dependencies = nil // they may not be stored yet, and change no unit
-		planned, err = OfPackage(ctx, c, pkg, together, true)
-	case len(together) == 1:
-		alone, err := OfDeployment(ctx, c, together[0])
-		return alone.Undone, err
-	default:
-		planned, err = OfMembers(ctx, c, together)
-	}
-	for _, p := range planned.Plans {
-		if p.Undone != 0 {
-			return p.Undone, err
-		}
-	}
-	return 0, err
-}
-
 // Rollback is the plan of a rollback.
 type Rollback struct {
 	Plan
@@ -171,12 +116,6 @@ func OfRollback(ctx context.Context, c *client.Client, key string, revision uint
 		Method: http.MethodPost, Path: client.Resource(client.Deployments, key, "rollback"), Query: url.Values{"dry_run": {"true"}, "allow": allowed}, Body: body,
 		Header: http.Header{"If-Match": {noVersion}},
 	})
-}
-
-// dryRun sends a PUT that stores nothing.
-func dryRun[T any](ctx context.Context, c *client.Client, path string, query url.Values, body []byte) (T, error) {
-	query.Set("dry_run", "true")
-	return client.Answer[T](ctx, c, client.Request{Method: http.MethodPut, Path: path, Query: query, Body: body})
 }
 
 // Get reads where a stored deployment should run now, and why.

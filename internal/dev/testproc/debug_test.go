@@ -48,7 +48,7 @@ func TestDebug(t *testing.T) {
 	c := NewCluster(t, 3, append(args, "--config", file, "--storage", "raft")...)
 	c.waitServers(t, 3)
 	document := `{"name": "p", "metadata": {"description": "canary-9"}, "functions": [{"key": "f", "config": {"KEY": "canary-10"}}], "classes": [{"key": "C"}],
-		"deployments": [{"key": "d", "package_name": "p", "class_key": "C", "target_env": "a"}]}`
+		"deployments": [{"key": "d", "package_name": "p", "class_key": "C", "target_envs": ["a"]}]}`
 	response, err := c.HTTP.Post(c.Nodes[0].URL("/api/v1/packages?apply_deployments=true"), "application/json", strings.NewReader(document))
 	if err != nil || response.StatusCode >= 300 {
 		t.Fatalf("%v, %v", response, err)

@@ -76,7 +76,7 @@ func (o *orchestrator) didTooLittle() bool {
 func (o *orchestrator) wish(key string) string {
 	wish := fields{
 		"key": key, "package_name": "shop", "class_key": "A",
-		"functions": []fields{{"function_key": "A.f", "config": fields{"V": fmt.Sprint(o.random.IntN(1000))}}},
+		"functions": []fields{{"function_key": "A.f", "provision_config": fields{"container_image": "img:1"}, "config": fields{"V": fmt.Sprint(o.random.IntN(1000))}}},
 	}
 	if o.random.IntN(2) == 0 {
 		var names []string

@@ -157,7 +157,7 @@ func (s *strategySuite) runFailure(t *testing.T, name, faults, schedule string) 
 	each(func(strategy, protocol string, within, away fields) {
 		key := func(transition string) string { return suiteKey(name, strategy, transition, protocol) }
 		changed := maps.Clone(within)
-		changed["functions"] = []fields{{"function_key": "A.f", "config": fields{"V": "2"}}}
+		changed["functions"] = []fields{{"function_key": "A.f", "provision_config": fields{"container_image": "img:1"}, "config": fields{"V": "2"}}}
 		s.create(t, key("create"), within)
 		s.update(t, key("change"), changed)
 		s.update(t, key("move"), away)

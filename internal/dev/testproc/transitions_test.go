@@ -196,7 +196,7 @@ func (s *strategySuite) pauseAndResume(t *testing.T) {
 
 // changed returns a variant of wish that needs different units.
 func changed(wish fields) fields {
-	other := fields{"functions": []fields{{"function_key": "A.f", "config": fields{"V": "2"}}}}
+	other := fields{"functions": []fields{{"function_key": "A.f", "provision_config": fields{"container_image": "img:1"}, "config": fields{"V": "2"}}}}
 	for name, value := range wish {
 		other[name] = value
 	}

@@ -42,7 +42,7 @@ func newWriter(c *Cluster, id int) *writer {
 }
 
 func packageBody(name, version string) string {
-	return fmt.Sprintf(`{"name":%q,"version":%q,"classes":[{"key":"A","function_bindings":[{"name":"f","function_key":"A.f","access_modifier":"PUBLIC","stateless":true}]}],"functions":[{"key":"A.f"}]}`, name, version)
+	return fmt.Sprintf(`{"name":%q,"version":%q,"classes":[{"key":"A","function_bindings":[{"name":"f","function_key":"A.f","access_modifier":"PUBLIC","stateless":true}]}],"functions":[{"key":"A.f","provision_config":{"container_image":"img:1"}}]}`, name, version)
 }
 
 func (w *writer) rewritten() string { return fmt.Sprintf("rewritten-%d", w.id) }

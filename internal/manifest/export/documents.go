@@ -21,18 +21,19 @@ type Documents struct {
 	// Publishing has the keys of the deployments with publications, which an export lacks.
 	Publishing []string
 
-	lists map[storage.Kind][]entry
+	lists map[storage.Kind][]Entry
 	text  spool
 }
 
-// entry is the part of a document that is kept in memory.
-type entry struct {
-	name string
-	// needs lists the packages that the document needs: a package's dependencies, or a deployment's
-	// package.
-	needs []string
-	at    int64
-	size  int
+// Entry is the part of a document that is kept in memory.
+type Entry struct {
+	Name string
+	// Needs lists the packages that the document needs: a package's dependencies, or a deployment's
+	// package, which its collections may follow.
+	Needs []string
+	// Size is the length of its text.
+	Size int
+	at   int64
 }
 
 // Add stores a document: its name, the packages that it needs, and its JSON.
@@ -42,9 +43,9 @@ func (d *Documents) Add(kind storage.Kind, name string, needs []string, text []b
 		return err
 	}
 	if d.lists == nil {
-		d.lists = map[storage.Kind][]entry{}
+		d.lists = map[storage.Kind][]Entry{}
 	}
-	d.lists[kind] = append(d.lists[kind], entry{name: name, needs: needs, at: at, size: len(text)})
+	d.lists[kind] = append(d.lists[kind], Entry{Name: name, Needs: needs, Size: len(text), at: at})
 	return nil
 }
 
@@ -60,36 +61,33 @@ func (d *Documents) Len() int {
 	return n
 }
 
-// Size is the length of all texts, in bytes.
-func (d *Documents) Size() int64 { return d.text.flushed + int64(len(d.text.memory)) }
-
 // Names returns the names of a kind, in order.
 func (d *Documents) Names(kind storage.Kind) []string {
 	names := make([]string, len(d.lists[kind]))
 	for i, e := range d.lists[kind] {
-		names[i] = e.name
+		names[i] = e.Name
 	}
 	return names
 }
 
-// Each calls fn for the documents of a kind, in order. The text is valid until fn returns.
-func (d *Documents) Each(kind storage.Kind, fn func(name string, text []byte) error) error {
-	return d.Select(kind, func(string, []string) bool { return true }, fn)
+// Entries returns the documents of a kind, in order. The caller must not change them.
+func (d *Documents) Entries(kind storage.Kind) []Entry { return d.lists[kind] }
+
+// Text returns the JSON of a document.
+func (d *Documents) Text(e Entry) ([]byte, error) {
+	text := make([]byte, e.Size)
+	return text, d.text.read(text, e.at)
 }
 
-// Select is like Each, for the documents that wanted selects by their name and the packages that
-// they need.
-func (d *Documents) Select(kind storage.Kind, wanted func(name string, needs []string) bool, fn func(name string, text []byte) error) error {
+// Each calls fn for the documents of a kind, in order. The text is valid until fn returns.
+func (d *Documents) Each(kind storage.Kind, fn func(name string, text []byte) error) error {
 	var text []byte
 	for _, e := range d.lists[kind] {
-		if !wanted(e.name, e.needs) {
-			continue
-		}
-		text = slices.Grow(text[:0], e.size)[:e.size]
+		text = slices.Grow(text[:0], e.Size)[:e.Size]
 		if err := d.text.read(text, e.at); err != nil {
 			return err
 		}
-		if err := fn(e.name, text); err != nil {
+		if err := fn(e.Name, text); err != nil {
 			return err
 		}
 	}
@@ -118,21 +116,24 @@ func (d *Documents) Twice() []string {
 }
 
 // Label returns a document's name for messages.
-func Label(kind storage.Kind, name string) string {
+func Label(kind storage.Kind, name string) string { return KindName(kind) + "/" + name }
+
+// KindName returns the name of a kind in messages.
+func KindName(kind storage.Kind) string {
 	if kind == storage.KindRuntimeState {
-		return "runtime-state/" + name
+		return "runtime-state"
 	}
-	return string(kind) + "/" + name
+	return string(kind)
 }
 
 // Order puts each package after its dependencies. A dependency cycle is an error.
 func (d *Documents) Order() error {
 	list := d.lists[storage.KindPackage]
-	order, err := DependencyOrder(len(list), func(i int) (string, []string) { return list[i].name, list[i].needs })
+	order, err := DependencyOrder(len(list), func(i int) (string, []string) { return list[i].Name, list[i].Needs })
 	if err != nil {
 		return err
 	}
-	ordered := make([]entry, len(list))
+	ordered := make([]Entry, len(list))
 	for i, from := range order {
 		ordered[i] = list[from]
 	}

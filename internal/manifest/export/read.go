@@ -50,6 +50,8 @@ type End struct {
 	Cut bool
 	// Doubt explains why documents may be missing. It is empty if the stream is an intact export.
 	Doubt string
+	// Exported is true if the stream begins or ends as an export.
+	Exported bool
 }
 
 // NewReader reads a stream of documents.
@@ -134,13 +136,11 @@ func (r *Reader) Next() (Document, error) {
 
 // End reports how the stream ended, once Next has returned io.EOF.
 func (r *Reader) End() End {
-	switch {
-	case r.wrong != "":
-		return End{Cut: r.cut, Doubt: r.wrong}
-	case !r.closed:
-		return End{Cut: r.cut, Doubt: "it does not end with the number of its documents, so some may be missing"}
+	end := End{Cut: r.cut, Doubt: r.wrong, Exported: r.exported || r.closed}
+	if r.wrong == "" && !r.closed {
+		end.Doubt = "it does not end with the number of its documents, so some may be missing"
 	}
-	return End{Cut: r.cut}
+	return end
 }
 
 // document is the state of the document being read.

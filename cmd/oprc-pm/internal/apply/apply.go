@@ -2,9 +2,7 @@ package apply
 
 import (
 	"context"
-	"fmt"
-	"maps"
-	"slices"
+	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,17 +10,18 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/client/plans"
+	"github.com/oprc/oprc-pm/internal/manifest"
 )
 
 // applyOptions are the flags of apply.
 type applyOptions struct {
 	Source
 	dryRun string
-	force  bool
-	take   bool
-	lose   bool
-	prune  pruneOptions
-	wait   time.Duration
+	plans.ApplyOptions
+	lose  bool
+	prune pruneOptions
+	wait  time.Duration
 }
 
 func (p commands) applyCommand() *cobra.Command {
@@ -31,8 +30,8 @@ func (p commands) applyCommand() *cobra.Command {
 		Use:   "apply -f FILE|DIR|URL|-",
 		Short: "Create or update clusters, packages and deployments from files",
 		Long: `Create or update the resources in YAML or JSON files: first clusters, then packages in
-dependency order, then deployments. Resources that already match stay unchanged. All
-files are validated before anything is sent. A changed package and its deployments are
+dependency order, then deployments. Resources that already match are not written. The
+server judges all files before it stores anything. A changed package and its deployments are
 stored in one write, so a new image is rolled out under the policy in the same files.
 So are the members of a group, which makes them one release. The command names each
 deployment that changes with its package, also one that is not in the files.
@@ -41,8 +40,12 @@ Two things are refused unless you use --force: a package that drops a deployed c
 (with --force its deployments keep running unchanged), and a value that no cluster can
 run, unless that value is already stored. To move a deployment to another package, use
 --take-over or put both packages in the files. apply does not undo a pause, a cordon or
-a drain: use resume or uncordon. It does end a rollback. If the files still have the version
-that was rolled back, it warns; with --strict it refuses them, and stores nothing.
+a drain: use resume or uncordon. It does end a rollback.
+
+The server refuses the files if they add a mistake: a misspelt field, a function that is
+unknown or has no image, a password in config, placement.clusters above the limit, the loss
+of a checked method, a version that was rolled back, or a second data grid for a collection
+in one cluster. A terminal asks. The refusal prints the --allow that overrides it.
 
 A wasm_module_url without a scheme, such as ./dist/counter.wasm, is the path of a
 WebAssembly module: relative to the file, or to the working directory for standard input.
@@ -81,8 +84,8 @@ command that creates it, and keeps waiting.`,
 	})
 	SourceFlags(cmd, &o.Source)
 	cmd.Flags().StringVar(&o.dryRun, "dry-run", "none", "none, client (validate the files, send nothing) or server (show what would change)")
-	cmd.Flags().BoolVar(&o.force, "force", false, "store packages even if they drop deployed classes, and values that no cluster can run")
-	TakeOverFlag(cmd, &o.take)
+	cmd.Flags().BoolVar(&o.Force, "force", false, "store packages even if they drop deployed classes, and values that no cluster can run")
+	TakeOverFlag(cmd, &o.TakeOver)
 	LoseObjectsFlag(cmd, &o.lose)
 	pruneFlags(cmd, &o.prune)
 	cli.WaitFlag(cmd, &o.wait, "wait up to this long until the clusters are healthy and the deployments are running")
@@ -92,66 +95,34 @@ command that creates it, and keeps waiting.`,
 
 func (p commands) apply(ctx context.Context, o applyOptions) error {
 	switch o.dryRun {
-	case "none", "client", "server":
+	case "client":
+		return p.validate(ctx, o)
+	case "none", "server":
 	default:
 		return cli.Usagef("--dry-run must be none, client or server, is %q", o.dryRun)
 	}
-	set, err := LoadSource(ctx, p.Env, o.Source, o.force || o.dryRun != "client")
+	set, err := p.load(ctx, o.Source, true)
 	if err != nil {
 		return err
 	}
-	if o.dryRun != "none" {
-		WarnIneffective(p.Env, set)
-	}
-	p.EndWarnings()
-	p.hintAtSecrets(set)
-	set.Force, set.TakeOver = o.force, o.take
-	if o.dryRun == "client" {
-		set.Each(func(kind, name string) { p.Printf("%s/%s valid (dry run)\n", kind, name) })
-		return nil
-	}
 	return p.WithClient(func(c *client.Client) error {
-		if err := CheckRunnable(ctx, p.Env, c, set); err != nil {
-			return err
-		}
-		if err := set.Modules.Locate(ctx, c); err != nil {
-			return err
-		}
-		if err := TellNamed(ctx, p.Env, c, set.Functions, o.Strict); err != nil {
-			return err
-		}
-		p.adviseOnModules(ctx, c, set)
-		set.switches = newSwitches(set.Set)
-		if err := KeepSwitches(ctx, p.Env, c, &set); err != nil {
-			return err
-		}
-		if err := p.tellUndone(ctx, c, set, o.Strict); err != nil {
-			return err
-		}
-		surplus, err := p.surplusOf(ctx, c, set, o.prune, o.dryRun == "server")
+		deletions, err := p.surplusOf(ctx, c, set, o.prune, o.dryRun == "server")
 		if err != nil {
 			return err
 		}
-		set.pruned = surplus.deployments
-		if o.Strict {
-			if err := refuseLostChecks(ctx, c, set); err != nil {
-				return err
+		var applied Sent
+		err = p.submit(ctx, c, set, deletions, o.ApplyOptions, func(s *submission) (err error) {
+			p.adviseOnModules(ctx, c, set)
+			if o.dryRun == "server" {
+				return s.dryRun(ctx)
 			}
-		}
-		if o.dryRun == "server" {
-			WarnOfTargets(p.Env, set, serverTargets(ctx, c))
-			p.TellEffects(ctx, c, set.Clusters)
-			return p.dryRunManifests(ctx, c, set)
-		}
-		applied, err := Send(ctx, p.Env, c, set)
-		p.EndWarnings()
-		if err != nil {
+			applied, err = s.apply(ctx)
+			return err
+		})
+		if err != nil || o.dryRun == "server" {
 			return err
 		}
-		if err := p.deleteSurplus(ctx, c, surplus); err != nil {
-			return err
-		}
-		if err := TellStakes(ctx, p.Env, c, applied.Deployments, o.lose); err != nil || o.wait == 0 {
+		if err := p.tellStakes(ctx, c, &applied, o.lose); err != nil || o.wait == 0 {
 			return err
 		}
 		ctx, cancel := context.WithTimeoutCause(ctx, o.wait, progress.ErrWaitOver) // one timeout for all of them
@@ -165,64 +136,41 @@ func (p commands) apply(ctx context.Context, o applyOptions) error {
 	})
 }
 
-// Sent is the result of applying a set.
-type Sent struct {
-	// clusters that were created or changed. An unchanged cluster may have been down for a long
-	// time, which has nothing to do with this file.
-	clusters    []string
-	Deployments []progress.Applied
-	// followers are the deployments outside the files that change with their package.
-	followers []progress.Applied
+// validate checks the files without a server. It can't tell a new mistake from a stored one, so it refuses only
+// misspelt fields, which are never stored.
+func (p commands) validate(ctx context.Context, o applyOptions) error {
+	set, err := LoadSource(ctx, p.Env, o.Source, o.Force)
+	if err != nil {
+		return err
+	}
+	WarnIneffective(p.Env, set)
+	for _, password := range set.Passwords(ctx, nil) {
+		p.Warn(password.Path, password.Problem().Message)
+	}
+	p.EndWarnings()
+	set.Each(func(kind, name string) { p.Printf("%s/%s valid (dry run)\n", kind, name) })
+	return nil
 }
 
-// Send sends a set and prints the result for each document. It stops at the first
-// failure, because later documents may depend on the failed one.
-func Send(ctx context.Context, env *cli.Env, c *client.Client, set Manifests) (done Sent, err error) {
-	p := commands{env}
+// submit calls use with the submission of a set.
+func (p commands) submit(ctx context.Context, c *client.Client, set Manifests, deletions []manifest.Deletion, o plans.ApplyOptions, use func(*submission) error) (err error) {
+	if err := set.Modules.Locate(ctx, c); err != nil {
+		return err
+	}
+	documents, err := set.documents()
+	defer func() { err = errors.Join(err, documents.Close()) }()
+	if err != nil {
+		return err
+	}
+	o.Allowed = set.allowed
+	return use(p.newSubmission(c, documents, deletions, o))
+}
 
-	if err := p.uploadModules(ctx, c, set.Modules); err != nil {
-		return done, err
-	}
-	writes := p.NewClusterWrites()
-	defer writes.End()
-	for _, cluster := range set.Clusters {
-		result, err := p.putCluster(ctx, c, cluster, set)
-		if err != nil {
-			return done, fmt.Errorf("apply cluster/%s: %w", cluster.Name, err)
-		}
-		writes.Print(cluster.Name, result)
-		if result.Status != "unchanged" {
-			done.clusters = append(done.clusters, cluster.Name)
-		}
-	}
-	a := newApplication(p, c, set)
-	for _, pkg := range set.Packages {
-		if err := a.applyPackage(ctx, pkg); err != nil {
-			return done, err
-		}
-	}
-	for _, d := range set.Deployments {
-		result, err := a.applyDeployment(ctx, d)
-		if err != nil {
-			return done, err
-		}
-		done.Deployments = append(done.Deployments, progress.Applied{
-			Key: d.Key, Index: result.Index, Generation: result.Generation,
-			Repackaged: a.changed[d.PackageName], Changed: result.Status != "unchanged",
-		})
-	}
-	a.tellFollowers()
-	for _, key := range slices.Sorted(maps.Keys(a.rolling)) {
-		if generation, follows := a.generations[key]; follows {
-			done.followers = append(done.followers, progress.Applied{Key: key, Index: a.index, Generation: generation, Repackaged: true})
-		}
-	}
-	for _, state := range set.States {
-		result, err := c.PutRuntimeState(ctx, state, client.WriteOptions{Project: set.projectOf(state.Project)})
-		if err != nil {
-			return done, fmt.Errorf("apply runtime-state/%s: %w", state.Key, err)
-		}
-		p.PrintWritten("runtime-state", state.Key, result)
-	}
-	return done, nil
+// Send stores a set and prints the result for each document.
+func Send(ctx context.Context, env *cli.Env, c *client.Client, set Manifests) (done Sent, _ error) {
+	err := commands{env}.submit(ctx, c, set, nil, plans.ApplyOptions{}, func(s *submission) (err error) {
+		done, err = s.apply(ctx)
+		return err
+	})
+	return done, err
 }

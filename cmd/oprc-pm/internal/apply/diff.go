@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/internal/manifest/export"
 	"github.com/oprc/oprc-pm/model"
@@ -25,7 +26,8 @@ func (p commands) diffCommand() *cobra.Command {
 		Long: `Compare the files with what the server stores, as YAML, ignoring the fields that the
 server adds. The command exits with 0 if apply would change nothing, and with 1 if it
 would change something. It also names each deployment that is not in the files, but would
-change with its package, or would come to a cluster or leave it, and each freeze that would end.`,
+change with its package, or would come to a cluster or leave it, and each freeze that would end.
+It refuses the mistakes that apply would refuse.`,
 		Example: `  oprc-pm diff -f deploy/examples/echo.yml
   oprc-pm diff -f deploy/examples || oprc-pm apply -f deploy/examples`,
 		Args: cli.UsageArgs(cobra.NoArgs),
@@ -48,182 +50,76 @@ func (p commands) diff(ctx context.Context, from Source, take bool) (err error) 
 		return err
 	}
 	defer func() { err = errors.Join(err, set.Close()) }()
-	if err := p.tellMistakes(set.functions.Problems(), from.Strict); err != nil {
-		return err
-	}
 	p.EndWarnings()
 	if err := CheckRunnable(ctx, p.Env, c, Manifests{Set: manifest.Set{Doubts: set.doubts}, Modules: set.modules}); err != nil {
 		return err
 	}
-	if err := TellNamed(ctx, p.Env, c, set.functions, from.Strict); err != nil {
+	set.modules = nil // they have their URLs
+	// It also shows a change that apply would make only with --force.
+	s := p.newSubmission(c, set, nil, plans.ApplyOptions{Force: true, TakeOver: take, Allowed: from.allowed})
+	answers, err := s.preview(ctx, manifest.Diffs)
+	if model.CodeOf(err) == model.CodeForbidden {
+		p.Errorf("warning: can't tell whether apply would accept the files, or what else they would change: %s\n", cli.Message(err.Error()))
+		return p.diffAsViewer(ctx, c, set)
+	}
+	if err = errors.Join(err, s.tellPreview(ctx, answers)); err != nil {
 		return err
 	}
-	d := &difference{p: p, c: c, changed: map[string]bool{}, targets: serverTargets(ctx, c), done: p.NewCounter("compared")}
-	defer d.done.Clear()
-	batches := 0
-	var last Manifests
-	if err := eachBatch(set.Documents, func(part Manifests) error {
-		part.TakeOver = take
-		batches, last = batches+1, part
-		return d.compare(ctx, part)
-	}); err != nil {
-		return err
+	differs := false
+	for _, answer := range answers {
+		for i := range answer.Things {
+			t := &answer.Things[i]
+			if t.Kind == manifest.KindRuntimeState {
+				continue // CRMs keep changing those
+			}
+			p.Printf("%s", t.Diff)
+			differs = differs || t.Changes()
+			if t.EndsRollback != 0 {
+				p.Warn(t.ID(), fmt.Sprintf("was rolled back to revision %d, and apply would end that", t.EndsRollback))
+			}
+		}
 	}
-	if len(d.changed) == 0 {
-		return nil
-	}
-	// A deployment that was rolled back differs from its file.
-	described := func(key string) bool { return d.changed[export.Label(storage.KindDeployment, key)] }
-	for _, pkg := range d.updated {
-		if err := p.tellRolledBack(ctx, c, pkg, set.images, described); err != nil {
+	p.EndWarnings()
+	p.warnOfAllStakes(plansIn(answers))
+	return cli.ExitIf(differs, cli.ExitFailure)
+}
+
+// diffAsViewer compares one document after the other, for a caller who may read them but make no dry run.
+func (p commands) diffAsViewer(ctx context.Context, c *client.Client, set *LoadedDocuments) error {
+	differs := false
+	for _, kind := range []storage.Kind{storage.KindCluster, storage.KindPackage, storage.KindDeployment} {
+		err := set.Each(kind, func(name string, text []byte) error {
+			one := Manifests{TakeOver: true}
+			if err := one.Decode(kind, name, text); err != nil {
+				return err
+			}
+			if err := KeepSwitches(ctx, p.Env, c, &one); err != nil {
+				return err
+			}
+			diff, err := diffOfOne(ctx, c, export.Label(kind, name), one.Set)
+			p.Printf("%s", diff)
+			differs = differs || diff != ""
 			return err
-		}
-	}
-	if batches == 1 {
-		p.warnOfAllStakes(ctx, c, last)
-	} else if err := d.stakes(ctx, set.Documents); err != nil {
-		return err
-	}
-	return cli.ExitWith(cli.ExitFailure, cli.ErrSilent)
-}
-
-// difference prints how documents differ from what the server holds.
-type difference struct {
-	p commands
-	c *client.Client
-	// changed holds the KIND/NAME of each document that differs.
-	changed map[string]bool
-	// updated lists the changed packages that already exist on the server.
-	updated []string
-	// targets are the clusters that deployments may name.
-	targets *manifest.Targets
-	done    *cli.Counter
-}
-
-func (d *difference) compare(ctx context.Context, part Manifests) error {
-	// The caller also sees what this carries over, because the slices are shared.
-	if err := KeepSwitches(ctx, d.p.Env, d.c, &part); err != nil {
-		return err
-	}
-	WarnOfTargets(d.p.Env, part, d.targets)
-	for _, cluster := range part.Clusters {
-		if err := compareWith(ctx, d, storage.KindCluster, client.Resource(client.Clusters, cluster.Name), cluster.Name, cluster, model.ParseCluster, manifest.EncodeCluster); err != nil {
-			return err
-		}
-	}
-	isSame := func(c model.Cluster) bool { return !d.changed[export.Label(storage.KindCluster, c.Name)] }
-	d.p.TellEffects(ctx, d.c, slices.DeleteFunc(slices.Clone(part.Clusters), isSame))
-	for _, pkg := range part.Packages {
-		if err := compareWith(ctx, d, storage.KindPackage, client.Resource(client.Packages, pkg.Name), pkg.Name, pkg, model.ParsePackage, model.EncodePackage); err != nil {
-			return err
-		}
-	}
-	for _, dep := range part.Deployments {
-		if err := d.compareDeployment(ctx, dep); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// compareDeployment also warns if a file ends a rollback. The package may still have the bad version, and then
-// no line of the difference shows that version.
-func (d *difference) compareDeployment(ctx context.Context, wanted model.Deployment) error {
-	var present model.Deployment
-	parse := func(raw []byte) (_ model.Deployment, err error) {
-		present, err = model.ParseDeployment(raw)
-		return present, err
-	}
-	if err := compareWith(ctx, d, storage.KindDeployment, client.Resource(client.Deployments, wanted.Key), wanted.Key, wanted, parse, model.EncodeDeployment); err != nil {
-		return err
-	}
-	if present.PinnedTo() != 0 && wanted.PinnedTo() == 0 {
-		d.p.Warn("deployment/"+wanted.Key, fmt.Sprintf("was rolled back to revision %d, and apply would end that. "+
-			"If the files or the package still have the bad version, it is released again", present.PinnedTo()))
-	}
-	return nil
-}
-
-// compareWith prints how one document differs from the one at path.
-func compareWith[T any](ctx context.Context, d *difference, kind storage.Kind, path, name string, wanted T, parse func([]byte) (T, error), encode func(T) ([]byte, error)) error {
-	label := export.Label(kind, name)
-	before, err := serverForm(ctx, d.c, path, parse, encode)
-	if err != nil {
-		return fmt.Errorf("read %s: %w", label, err)
-	}
-	after, err := manifest.Text(wanted, encode)
-	if err != nil {
-		return err
-	}
-	d.done.Add()
-	if text := manifest.Diff("server/"+label, "file/"+label, before, after); text != "" {
-		d.done.Clear()
-		d.p.Printf("%s", text)
-		d.changed[label] = true
-		if kind == storage.KindPackage && before != "" {
-			d.updated = append(d.updated, name)
-		}
-	}
-	return nil
-}
-
-// stakes warns about objects that the changes would lose, for sets that are too large to plan as a
-// whole. Each package is planned with its deployments.
-func (d *difference) stakes(ctx context.Context, set *export.Documents) error {
-	var part Manifests
-	together := map[string]bool{}
-	look := func() error {
-		err := set.Select(storage.KindDeployment, func(_ string, needs []string) bool { return together[needs[0]] }, func(name string, text []byte) error {
-			return part.Decode(storage.KindDeployment, name, text)
 		})
-		if err == nil {
-			d.p.warnOfAllStakes(ctx, d.c, part)
-		}
-		part = Manifests{}
-		clear(together)
-		return err
-	}
-	isChanged := func(kind storage.Kind, name string) bool { return d.changed[export.Label(kind, name)] }
-	err := set.Select(storage.KindPackage, func(name string, _ []string) bool { return isChanged(storage.KindPackage, name) }, func(name string, text []byte) error {
-		together[name] = true
-		if err := part.Decode(storage.KindPackage, name, text); err != nil || len(part.Packages) < batchDocuments {
+		if err != nil {
 			return err
 		}
-		return look()
-	})
-	if err == nil && len(part.Packages) > 0 {
-		err = look()
 	}
-	if err != nil {
-		return err
-	}
-	err = set.Select(storage.KindDeployment, func(name string, needs []string) bool {
-		return isChanged(storage.KindDeployment, name) && !isChanged(storage.KindPackage, needs[0])
-	}, func(name string, text []byte) error {
-		if err := part.Decode(storage.KindDeployment, name, text); err != nil || len(part.Deployments) < batchDocuments {
-			return err
-		}
-		return look()
-	})
-	if err == nil && len(part.Deployments) > 0 {
-		err = look()
-	}
-	return err
+	return cli.ExitIf(differs, cli.ExitFailure)
 }
 
-// serverForm returns the user-written part of a stored document as YAML, or "" if the document does
-// not exist.
-func serverForm[T any](ctx context.Context, c *client.Client, path string, parse func([]byte) (T, error), encode func(T) ([]byte, error)) (string, error) {
-	raw, _, err := c.GetRaw(ctx, path, nil)
-	if client.NotFound(err) {
-		return "", nil
+func diffOfOne(ctx context.Context, c *client.Client, id string, one manifest.Set) (string, error) {
+	kind, name, _ := strings.Cut(id, "/")
+	stored, _, err := c.GetRaw(ctx, client.Resource(kind+"s", name), nil)
+	if err != nil && !client.NotFound(err) {
+		return "", fmt.Errorf("read %s: %w", id, err)
 	}
-	if err != nil {
-		return "", err
+	names := [2]string{"server/" + id, "file/" + id}
+	switch kind {
+	case manifest.KindCluster:
+		return manifest.DiffOf(names, stored, one.Clusters[0], model.ParseCluster, manifest.EncodeCluster)
+	case manifest.KindPackage:
+		return manifest.DiffOf(names, stored, one.Packages[0], model.ParsePackage, model.EncodePackage)
 	}
-	v, err := parse(raw)
-	if err != nil {
-		return "", err
-	}
-	return manifest.Text(v, encode)
+	return manifest.DiffOf(names, stored, one.Deployments[0], model.ParseDeployment, model.EncodeDeployment)
 }

@@ -10,38 +10,39 @@ import (
 	"strings"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/internal/manifest/export"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
-const (
-	// enoughProblems is the number of problems after which reading stops.
-	enoughProblems = 100
-	// wholeBytes is the largest input that is held in memory at once. Larger input is processed in
-	// batches of batchDocuments.
-	wholeBytes     = 4 << 20
-	batchDocuments = 100
-)
+// enoughProblems is the number of problems after which reading stops.
+const enoughProblems = 100
 
 // LoadedDocuments are the documents from -f, of any number and size.
 type LoadedDocuments struct {
 	*export.Documents
 	// Doubt names a file that may be a truncated export, and why; "" if there is none.
 	Doubt string
-	// places holds the project of each package that names one.
-	places map[string]string
+	// isExport is true if each file is an export.
+	isExport bool
+	// named holds, by KIND/NAME, the project of each document that names one. projects is the same if the documents go there,
+	// and otherwise nil.
+	named, projects map[string]string
+	// targets are the clusters of the documents.
+	targets manifest.Targets
+	unknown []manifest.UnknownField
 	// doubts are values that no cluster can run. The code that stores them decides whether to
 	// refuse them.
 	doubts []manifest.Doubt
-	// functions finds mistakes in the documents' use of functions.
-	functions manifest.Functions
 	// images are the values of --image.
 	images *images
 	// modules are the files that the documents name by a path; nil if paths were not read.
 	modules *moduleFiles
+}
+
+func newLoadedDocuments() *LoadedDocuments {
+	return &LoadedDocuments{Documents: &export.Documents{}, named: map[string]string{}, isExport: true}
 }
 
 // LoadDocuments reads and checks what -f names, one document at a time. Unknown fields are
@@ -52,7 +53,7 @@ func LoadDocuments(ctx context.Context, env *cli.Env, from Source) (*LoadedDocum
 	if len(from.Files) == 0 {
 		return nil, cli.Usagef("-f FILE is missing; - reads standard input")
 	}
-	set := &LoadedDocuments{Documents: &export.Documents{}, places: map[string]string{}}
+	set := newLoadedDocuments()
 	if from.locator != nil {
 		set.modules = &moduleFiles{}
 	}
@@ -123,19 +124,15 @@ func (p commands) readStream(ctx context.Context, set *LoadedDocuments, file str
 		found, err := decodeDocument(d, formatOf(file))
 		problems = append(problems, inFile(file, err)...)
 		for _, m := range found {
-			problems = append(problems, p.unknownFields(file, m, from.Strict)...)
+			problems = append(problems, p.unknownFields(&set.unknown, file, m, from.Strict)...)
 			images.put(&m)
 			m.Unrunnable = inFile(file, model.Invalid(m.Unrunnable))
 			set.modules.read(file, &m)
 			if err := set.modules.Locate(ctx, from.locator); err != nil {
 				return nil, err
 			}
-			set.functions.Add(m)
-			if err := addManifest(set.Documents, m); err != nil {
+			if err := set.add(m); err != nil {
 				return nil, err
-			}
-			if m.Package != nil && m.Package.Project != "" {
-				set.places[m.Package.Name] = m.Package.Project
 			}
 			if len(m.Unrunnable) > 0 {
 				set.doubts = append(set.doubts, manifest.DoubtOf(m))
@@ -147,6 +144,7 @@ func (p commands) readStream(ctx context.Context, set *LoadedDocuments, file str
 		return nil, cli.Usagef("%s was cut off: it ends within document %d, so nothing was changed. Export again, or end it with a line of three dots if it is complete",
 			fileName(file), last)
 	}
+	set.isExport = set.isExport && end.Exported
 	if end.Doubt != "" && set.Doubt == "" {
 		set.Doubt = fileName(file) + ": " + end.Doubt
 	}
@@ -185,93 +183,47 @@ func renumber(problems []model.Problem, index int) []model.Problem {
 	return problems
 }
 
-// addManifest adds the resources of a document to the set.
-func addManifest(set *export.Documents, m model.Manifest) error {
+// add adds the resources of a document to the set.
+func (set *LoadedDocuments) add(m model.Manifest) error {
 	var errs []error
-	add := func(kind storage.Kind, name string, needs []string, members []byte, err error) {
+	add := func(kind storage.Kind, name, project string, needs []string, members []byte, err error) {
+		if project != "" {
+			set.named[export.Label(kind, name)] = project
+			members = slices.Concat(storage.ProjectMembers(project), []byte(","), members)
+		}
 		if err == nil {
-			err = set.Add(kind, name, needs, append(append([]byte("{"), members...), '}'))
+			err = set.Add(kind, name, needs, slices.Concat([]byte("{"), members, []byte("}")))
 		}
 		errs = append(errs, err)
 	}
-	in := func(project string, members []byte) []byte {
-		if project == "" {
-			return members
-		}
-		return append(append(storage.ProjectMembers(project), ','), members...)
-	}
 	set.Projects = append(set.Projects, m.Projects...)
 	for _, c := range m.Clusters {
+		set.targets.Add(c.Name, c.Environments)
 		text, err := model.EncodeCluster(c)
-		add(storage.KindCluster, c.Name, nil, text, err)
+		add(storage.KindCluster, c.Name, "", nil, text, err)
 	}
 	if m.Package != nil {
 		text, err := model.EncodePackage(*m.Package)
-		add(storage.KindPackage, m.Package.Name, m.Package.Dependencies, in(m.Package.Project, text), err)
+		add(storage.KindPackage, m.Package.Name, m.Package.Project, m.Package.Dependencies, text, err)
 	}
 	for _, d := range m.Deployments {
 		text, err := model.EncodeDeployment(d)
-		add(storage.KindDeployment, d.Key, []string{d.PackageName}, text, err)
+		add(storage.KindDeployment, d.Key, "", append([]string{d.PackageName}, d.Collections()...), text, err)
 	}
 	for _, s := range m.RuntimeStates {
 		text, err := model.EncodeRuntimeState(s)
-		add(storage.KindRuntimeState, s.Key, nil, in(s.Project, text), err)
+		add(storage.KindRuntimeState, s.Key, s.Project, nil, text, err)
 	}
 	return errors.Join(errs...)
 }
 
-// eachBatch calls fn with all documents, so that they are validated together. If there are too
-// many, it calls fn in batches, in the order in which they are stored.
-func eachBatch(set *export.Documents, fn func(Manifests) error) error {
-	whole := set.Size() <= wholeBytes
-	packages := set.Names(storage.KindPackage)
-	slices.Sort(packages)
-	described := func(name string) bool {
-		_, found := slices.BinarySearch(packages, name)
-		return found
+// packagesOfDeployments returns the package of each deployment.
+func (set *LoadedDocuments) packagesOfDeployments() map[string]string {
+	packages := map[string]string{}
+	for _, e := range set.Entries(storage.KindDeployment) {
+		packages[e.Name] = e.Needs[0]
 	}
-	empty := Manifests{described: described}
-	if !whole {
-		empty.stored = map[string]client.WriteResult{}
-		empty.later = func(keys map[string]bool) ([]model.Deployment, error) {
-			var found Manifests
-			err := set.Select(storage.KindDeployment, func(name string, _ []string) bool { return keys[name] }, func(name string, text []byte) error {
-				return found.Decode(storage.KindDeployment, name, text)
-			})
-			return found.Deployments, err
-		}
-		var err error
-		if empty.memberKeys, err = memberKeysOf(set); err != nil {
-			return err
-		}
-	}
-	part, held := empty, 0
-	flush := func() error {
-		full, count := part, held
-		part, held = empty, 0
-		if count == 0 {
-			return nil
-		}
-		return fn(full)
-	}
-	for _, kind := range export.Kinds {
-		err := set.Each(kind, func(name string, text []byte) error {
-			if err := part.Decode(kind, name, text); err != nil {
-				return err
-			}
-			if held++; whole || held < batchDocuments {
-				return nil
-			}
-			return flush()
-		})
-		if err == nil && !whole {
-			err = flush()
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return flush()
+	return packages
 }
 
 // Decode adds a document of a kind.

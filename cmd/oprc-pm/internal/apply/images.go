@@ -50,9 +50,11 @@ func newImages(given []string) (*images, error) {
 	return i, nil
 }
 
+func (i *images) areGiven() bool { return i != nil && (i.every != "" || len(i.of) > 0) }
+
 // put sets the images in a document.
 func (i *images) put(m *model.Manifest) {
-	if i.every == "" && len(i.of) == 0 {
+	if !i.areGiven() {
 		return
 	}
 	var left []model.Problem

@@ -11,19 +11,23 @@ import (
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/client/plans"
+	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/internal/manifest/export"
 	"github.com/oprc/oprc-pm/storage"
 )
 
 func (p commands) importCommand() *cobra.Command {
 	var file string
-	var prune, take bool
+	var prune bool
+	var o plans.ApplyOptions
 	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "import -f FILE",
 		Short: "Load an export into the control plane",
 		Long: `Load what export wrote: clusters, packages, deployments and runtime states, including
-pauses and cordons. Everything is validated before anything is sent. Resources that
-already match stay unchanged, so you can repeat an interrupted import.
+pauses and cordons. The server judges all documents before it stores the first. Resources
+that already match are not written, so you can repeat an interrupted import. It refuses the
+same mistakes as for apply, except those that an export already had where it was made.
 
 A new deployment takes over the units that already run. If they differ from its document,
 and it has a rollout policy or objects, it pauses with the warning ClustersDiffer, and none
@@ -42,15 +46,16 @@ its documents. If that line is missing, the file may be truncated and --prune re
   oprc-pm export --server http://old:8080 | oprc-pm import --server http://new:8080 -f -
   oprc-pm import -f all.yaml --prune`,
 		Args: cli.UsageArgs(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return p.importAll(cmd.Context(), file, prune, take) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return p.importAll(cmd.Context(), file, prune, o) },
 	})
 	cmd.Flags().StringVarP(&file, "filename", "f", "", "`FILE` that export wrote, or - for standard input")
 	cmd.Flags().BoolVar(&prune, "prune", false, "delete resources that are not in the stream")
-	TakeOverFlag(cmd, &take)
+	TakeOverFlag(cmd, &o.TakeOver)
+	cli.AllowFlag(cmd, &o.Allowed)
 	return cmd
 }
 
-func (p commands) importAll(ctx context.Context, file string, prune, take bool) (err error) {
+func (p commands) importAll(ctx context.Context, file string, prune bool, o plans.ApplyOptions) (err error) {
 	if file == "" {
 		return cli.Usagef("-f FILE is missing; - reads standard input")
 	}
@@ -59,10 +64,6 @@ func (p commands) importAll(ctx context.Context, file string, prune, take bool) 
 		return err
 	}
 	defer func() { err = errors.Join(err, set.Close()) }()
-	// These mistakes may have been in the store for a long time.
-	if err := p.tellMistakes(set.functions.Problems(), false); err != nil {
-		return err
-	}
 	switch {
 	case set.Doubt != "" && prune:
 		return cli.Usagef("%s; --prune would delete what is missing in it, so nothing was changed. Export again, or end it with the line\n%s\nif it is complete",
@@ -78,9 +79,6 @@ func (p commands) importAll(ctx context.Context, file string, prune, take bool) 
 		return err
 	}
 	defer c.Close()
-	if err := TellNamed(ctx, p.Env, c, set.functions, false); err != nil {
-		return err
-	}
 	if err := p.WarnOfModules(set.Documents, func(id string) bool {
 		_, stored, _ := c.ModuleStatus(ctx, id) // a module that the server can't confirm counts as missing
 		return stored
@@ -91,71 +89,70 @@ func (p commands) importAll(ctx context.Context, file string, prune, take bool) 
 	if err != nil {
 		return err
 	}
-	placed := len(set.Projects) > 0
-	if placed {
-		if err := p.movePlaced(ctx, set.places); err != nil {
+	if len(set.Projects) > 0 {
+		set.projects = set.named
+		if err := p.movePlaced(ctx, set.projects); err != nil {
 			return err
 		}
 	}
-	if err := eachBatch(set.Documents, func(part Manifests) error {
-		part.Force, part.TakeOver, part.placed = true, take || prune, placed
-		_, err := Send(ctx, p.Env, c, part)
-		return err
-	}); err != nil {
+	var deletions []manifest.Deletion
+	var clusters []string
+	if prune {
+		if deletions, clusters, err = p.missingIn(ctx, set.Documents); err != nil {
+			return fmt.Errorf("prune: %w", err)
+		}
+	}
+	o.Force, o.TakeOver = true, o.TakeOver || prune
+	s := p.newSubmission(c, set, deletions, o)
+	s.form = manifest.Batch{Exact: true, Exported: set.isExport}
+	if _, err := s.apply(ctx); err != nil {
 		return err
 	}
-	if len(set.Names(storage.KindDeployment)) > 0 {
+	if len(set.Entries(storage.KindDeployment)) > 0 {
 		p.Errorf("%s\n", cli.WhereClustersDiffer)
 	}
-	if err := described.bound(ctx); err != nil || !prune {
+	if err := described.bound(ctx); err != nil {
 		return err
 	}
-	return p.prune(ctx, c, set.Documents)
+	return p.pruneClusters(ctx, c, clusters)
 }
 
-// prune deletes everything that is not in set, dependents before their dependencies.
-func (p commands) prune(ctx context.Context, c *client.Client, set *export.Documents) error {
-	var present export.Documents
+// missingIn returns the stored resources that are not in set, dependents before their dependencies.
+func (p commands) missingIn(ctx context.Context, set *export.Documents) (deletions []manifest.Deletion, clusters []string, _ error) {
+	wanted := map[string]bool{}
+	for _, kind := range export.Kinds {
+		for _, e := range set.Entries(kind) {
+			wanted[export.Label(kind, e.Name)] = true
+		}
+	}
+	var missing export.Documents
 	err := p.WithBackup(ctx, "", func(source io.Reader) error {
 		_, err := export.EachAsked(source, func(a export.Asked) error {
-			if !p.prunes(set, a) {
+			if wanted[export.Label(a.Kind, a.Name)] || !p.prunes(set, a) {
 				return nil
 			}
-			return present.Add(a.Kind, a.Name, a.Needs, nil)
+			return missing.Add(a.Kind, a.Name, a.Needs, nil)
 		})
-		return errors.Join(err, present.Order())
+		return errors.Join(err, missing.Order())
 	})
-	if err != nil {
-		return fmt.Errorf("prune: %w", err)
+	for _, e := range slices.Backward(missing.Entries(storage.KindDeployment)) {
+		deletions = append(deletions, manifest.Deletion{Kind: manifest.KindDeployment, Name: e.Name, Package: e.Needs[0]})
 	}
-	remove := map[storage.Kind]func(name string) (client.WriteResult, error){
-		storage.KindDeployment: func(name string) (client.WriteResult, error) {
-			return c.DeleteDeployment(ctx, name, client.WriteOptions{})
-		},
-		storage.KindPackage: func(name string) (client.WriteResult, error) {
-			return c.DeletePackage(ctx, name, client.WriteOptions{Cascade: true})
-		},
-		storage.KindCluster: func(name string) (client.WriteResult, error) {
-			return c.DeleteCluster(ctx, name, client.WriteOptions{})
-		},
+	for _, e := range slices.Backward(missing.Entries(storage.KindPackage)) {
+		deletions = append(deletions, manifest.Deletion{Kind: manifest.KindPackage, Name: e.Name, Cascade: true})
 	}
-	for _, kind := range slices.Backward(export.Kinds) {
-		if remove[kind] == nil {
-			continue // runtime states stay
-		}
-		wanted := set.Names(kind)
-		slices.Sort(wanted)
-		for _, name := range slices.Backward(present.Names(kind)) {
-			if _, found := slices.BinarySearch(wanted, name); found {
-				continue
-			}
-			switch _, err := remove[kind](name); {
-			case client.NotFound(err):
-			case err != nil:
-				return fmt.Errorf("prune %s: %w", export.Label(kind, name), err)
-			default:
-				p.Printf("%s deleted\n", export.Label(kind, name))
-			}
+	return deletions, missing.Names(storage.KindCluster), err
+}
+
+// pruneClusters deletes clusters. That is no part of the set, because it depends on units that the set only begins to delete.
+func (p commands) pruneClusters(ctx context.Context, c *client.Client, names []string) error {
+	for _, name := range slices.Backward(names) {
+		switch _, err := c.DeleteCluster(ctx, name, client.WriteOptions{}); {
+		case client.NotFound(err):
+		case err != nil:
+			return fmt.Errorf("prune cluster/%s: %w", name, err)
+		default:
+			p.Printf("cluster/%s deleted\n", name)
 		}
 	}
 	return nil

@@ -134,7 +134,7 @@ func (p commands) movePlaced(ctx context.Context, places map[string]string) erro
 	moving := map[string][]string{}
 	err := p.WithBackup(ctx, "", func(source io.Reader) error {
 		_, err := export.EachAsked(source, func(a export.Asked) error {
-			to := places[a.Name]
+			to := places[export.Label(a.Kind, a.Name)]
 			if a.Kind == storage.KindPackage && to != "" && to != cmp.Or(a.Project, model.DefaultProject) {
 				moving[to] = append(moving[to], a.Name)
 			}

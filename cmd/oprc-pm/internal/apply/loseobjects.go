@@ -26,14 +26,9 @@ func (p commands) warnOfStakes(d plans.Plan) {
 	}
 }
 
-// warnOfAllStakes calls warnOfStakes for the changes that applying a set would make, as far as the
-// server can plan them. It also shows their waves, and the deployments outside the files that change.
-func (p commands) warnOfAllStakes(ctx context.Context, c *client.Client, set Manifests) {
-	found, err := p.askPlans(ctx, c, nil, set)
-	if err != nil {
-		_, _ = fmt.Fprintf(p.Err, "warning: can't tell whether objects would be lost: %v\n", err)
-		return
-	}
+// warnOfAllStakes calls warnOfStakes for the changes that applying a set would make. It also shows their waves, and the
+// deployments outside the files that change.
+func (p commands) warnOfAllStakes(found planSet) {
 	for _, pkg := range found.Packages {
 		p.tellOthers(pkg)
 	}
@@ -76,6 +71,19 @@ func (p commands) tellWaves(subject string, d plans.Plan, changes, is string) {
 	}
 }
 
+// tellStakes is TellStakes after apply. It asks only about the deployments that may have something to tell.
+func (p commands) tellStakes(ctx context.Context, c *client.Client, sent *Sent, lose bool) error {
+	for i, d := range sent.Deployments {
+		if !sent.troubled[d.Key] && !lose {
+			continue
+		}
+		if err := TellStakes(ctx, p.Env, c, sent.Deployments[i:i+1], lose); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // TellStakes reports which of the applied deployments are on hold because their change would lose
 // objects, or because their secrets can't be set. With lose it allows the loss. A server that can't
 // report this is an older one, whose dispatcher never holds a change.
@@ -108,6 +116,13 @@ func TellStakes(ctx context.Context, env *cli.Env, c *client.Client, applied []p
 		}
 	}
 	return nil
+}
+
+// warnOfGroup warns if a group would hold its releases.
+func (p commands) warnOfGroup(g *model.GroupPlan) {
+	if g.Warning != "" {
+		p.Errorf("warning: %s\n", cli.Cell(g.Warning))
+	}
 }
 
 // LoseObjectsFlag declares --lose-objects.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -25,31 +25,9 @@ type Manifests struct {
 	Force bool
 	// TakeOver stores deployments even if they belong to packages outside the set.
 	TakeOver bool
-	// pruned maps each deployment to delete to its package.
-	pruned map[string]string
-	// placed is true if each document goes to the project that it names.
-	placed bool
-	// described reports whether a package is in the files, when this set is only a batch of them.
-	// It is nil if the set is complete.
-	described func(pkg string) bool
-	// later reads deployments from the files by their keys, and stored holds those that earlier batches
-	// have written. Both are nil if the set is complete.
-	later  func(keys map[string]bool) ([]model.Deployment, error)
-	stored map[string]client.WriteResult
-	// memberKeys holds the keys of the members of groups in the files, by package. It is set with later.
-	memberKeys map[string]map[string]bool
-	// switches are the pauses, cordons and drains to keep; nil means that they are not kept.
-	switches *switches
-	// unpinned are the deployments in the files whose stored documents are rollbacks.
-	unpinned []model.Deployment
-}
-
-// projectOf returns the project that a document is stored in, or "" if the set does not name one.
-func (s *Manifests) projectOf(said string) string {
-	if !s.placed {
-		return ""
-	}
-	return said
+	// unknown are the fields that the documents have lost, and allowed the values of --allow.
+	unknown []manifest.UnknownField
+	allowed model.Allowed
 }
 
 // loadManifests reads files, directories (their .yml, .yaml and .json files, not recursively), URLs
@@ -77,7 +55,7 @@ func (p commands) loadManifests(ctx context.Context, paths []string, o loadOptio
 			found, err := model.DecodeManifestsToApply(data, formatOf(file))
 			problems = append(problems, inFile(file, err)...)
 			for _, m := range found {
-				problems = append(problems, p.unknownFields(file, m, o.strict)...)
+				problems = append(problems, p.unknownFields(&set.unknown, file, m, o.strict)...)
 				if len(m.Projects) > 0 {
 					problems = append(problems, model.Problem{Path: fmt.Sprintf("%s: document %d", fileName(file), m.Index), Message: "describes projects, which only oprc-pm import accepts"})
 				}
@@ -125,17 +103,21 @@ func inFile(path string, err error) []model.Problem {
 	return problems
 }
 
-// unknownFields turns the fields that the model does not know into problems, or
-// into warnings.
-func (p commands) unknownFields(path string, m model.Manifest, strict bool) []model.Problem {
-	var problems []model.Problem
-	for _, field := range m.Unknown {
-		where := fmt.Sprintf("%s: document %d", fileName(path), m.Index)
+// unknownFields turns the fields that the model does not know into problems, or into warnings. It keeps one of each
+// misspelling for the server, which refuses those.
+func (p commands) unknownFields(kept *[]manifest.UnknownField, path string, m model.Manifest, strict bool) (problems []model.Problem) {
+	for _, field := range manifest.UnknownFields(fmt.Sprintf("%s: document %d", fileName(path), m.Index), m) {
 		if strict {
-			problems = append(problems, model.Problem{Path: where + ": " + field, Message: "is not a known field" + m.FieldHint(field)})
+			problems = append(problems, model.Problem{Path: field.Where + ": " + field.Path, Message: "is not a known field" + field.Hint})
 			continue
 		}
-		p.Warn(where, field+": is not a known field and is ignored"+m.FieldHint(field))
+		isLike := func(other manifest.UnknownField) bool {
+			return other.Name() == field.Name() && other.Hint == field.Hint
+		}
+		if field.Hint != "" && !slices.ContainsFunc(*kept, isLike) {
+			*kept = append(*kept, field)
+		}
+		p.Warn(field.Where, field.Path+": is not a known field and is ignored"+field.Hint)
 	}
 	return problems
 }

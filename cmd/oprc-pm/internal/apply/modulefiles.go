@@ -198,6 +198,18 @@ func (s *moduleFiles) LocateStored(ctx context.Context, state manifest.Stored, s
 	}
 }
 
+// lacksSome reports whether a module has to be uploaded. It follows Locate.
+func (s *moduleFiles) lacksSome() bool {
+	return s != nil && slices.ContainsFunc(s.files, func(f *moduleFile) bool { return !f.stored })
+}
+
+// warnOfUnread warns of the paths that stay as they are, because they lead to no module.
+func (s *moduleFiles) warnOfUnread(env *cli.Env) {
+	for i := 0; s != nil && i < len(s.unread); i++ {
+		env.Warn(s.unread[i].problem.Path, s.unread[i].message+"; the value stays as it is, and no cluster can run it")
+	}
+}
+
 // uploadModules uploads the modules that the control plane lacks.
 func (p commands) uploadModules(ctx context.Context, c *client.Client, s *moduleFiles) error {
 	if err := s.Locate(ctx, c); err != nil || s == nil {

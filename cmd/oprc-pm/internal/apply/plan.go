@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -15,14 +16,12 @@ import (
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/internal/manifest"
-	"github.com/oprc/oprc-pm/model"
 )
 
 // planOptions are the flags of plan.
 type planOptions struct {
 	Source
-	force  bool
-	take   bool
+	plans.ApplyOptions
 	output string
 }
 
@@ -46,8 +45,8 @@ The command exits with 0 if nothing would change, and with 1 if something would.
 		RunE:              func(cmd *cobra.Command, args []string) error { return p.plan(cmd.Context(), args, o) },
 	})
 	SourceFlags(cmd, &o.Source)
-	cmd.Flags().BoolVar(&o.force, "force", false, "plan packages even if they drop deployed classes")
-	TakeOverFlag(cmd, &o.take)
+	cmd.Flags().BoolVar(&o.Force, "force", false, "plan packages even if they drop deployed classes")
+	TakeOverFlag(cmd, &o.TakeOver)
 	p.OutputFlag(cmd, &o.output)
 	return cmd
 }
@@ -62,47 +61,23 @@ func (p commands) plan(ctx context.Context, names []string, o planOptions) error
 	var set Manifests
 	if len(names) == 0 {
 		var err error
-		if set, err = LoadSource(ctx, p.Env, o.Source, true); err != nil {
+		if set, err = p.load(ctx, o.Source, true); err != nil {
 			return err
 		}
-		WarnIneffective(p.Env, set)
-		p.EndWarnings()
 	}
-	set.Force, set.TakeOver = o.force, o.take
-	return p.WithClient(func(c *client.Client) error {
-		if err := CheckRunnable(ctx, p.Env, c, set); err != nil {
-			return err
+	return p.WithClient(func(c *client.Client) (err error) {
+		var found planSet
+		if len(names) > 0 {
+			found, err = plansOfStored(ctx, c, names)
+		} else {
+			err = p.submit(ctx, c, set, nil, o.ApplyOptions, func(s *submission) error {
+				answers, err := s.preview(ctx, manifest.Plans)
+				found = plansIn(answers)
+				return errors.Join(err, s.tellPreview(ctx, answers))
+			})
 		}
-		if err := set.Modules.Locate(ctx, c); err != nil {
-			return err
-		}
-		if err := TellNamed(ctx, p.Env, c, set.Functions, o.Strict); err != nil {
-			return err
-		}
-		if o.Strict {
-			if err := refuseLostChecks(ctx, c, set); err != nil {
-				return err
-			}
-		}
-		if err := KeepSwitches(ctx, p.Env, c, &set); err != nil {
-			return err
-		}
-		if err := p.tellUndone(ctx, c, set, o.Strict); err != nil {
-			return err
-		}
-		if len(set.Deployments) > 0 {
-			WarnOfTargets(p.Env, set, serverTargets(ctx, c))
-		}
-		found, err := p.askPlans(ctx, c, names, set)
 		if err != nil {
 			return err
-		}
-		for _, pkg := range found.Packages {
-			if pkg.Would == "update" {
-				if err := p.tellRolledBack(ctx, c, pkg.ID, set.images, set.hasDeployment); err != nil {
-					return err
-				}
-			}
 		}
 		err = p.PrintReport(o.output, found, func() { p.printPlans(found, o.output == cli.OutputWide) })
 		return cmp.Or(err, cli.ExitIf(found.changed(), cli.ExitFailure))
@@ -130,58 +105,41 @@ func (s planSet) all() []plans.Plan {
 	return all
 }
 
-// askPlans requests the plans of a set, or of stored deployments. If a deployment's package is in
-// the set, it is sent along, because it may not be stored yet.
-func (p commands) askPlans(ctx context.Context, c *client.Client, names []string, set Manifests) (planSet, error) {
-	done := p.NewCounter("planned")
-	defer done.Clear()
-	found := planSet{Packages: []plans.Package{}, Deployments: []plans.Plan{}}
+func plansOfStored(ctx context.Context, c *client.Client, names []string) (planSet, error) {
+	found := plansIn(nil)
 	for _, name := range names {
 		planned, err := plans.Get(ctx, c, name)
 		if err != nil {
 			return found, fmt.Errorf("plan deployment/%s: %w", name, cli.OrFile(err, name))
 		}
 		found.Deployments = append(found.Deployments, planned)
-		done.Add()
-	}
-	sent := map[string]bool{}
-	for _, pkg := range set.Packages {
-		var along []model.Deployment
-		for _, d := range set.Deployments {
-			if d.PackageName == pkg.Name {
-				along, sent[d.Key] = append(along, d), true
-			}
-		}
-		planned, err := plans.OfPackage(ctx, c, pkg, along, set.Force)
-		if client.DropsDeployed(err) {
-			// Deployments may be moving to other packages of the set.
-			if leaving, unknown := deploymentsOf(ctx, c, set, pkg); unknown == nil && leaving.complete {
-				planned, err = plans.OfPackage(ctx, c, pkg, along, true)
-			}
-		}
-		if err != nil {
-			return found, fmt.Errorf("plan package/%s: %w", pkg.Name, err)
-		}
-		found.Deployments = append(found.Deployments, planned.Plans...)
-		planned.Plans = nil // they are in the combined list
-		planned.Deployments = slices.DeleteFunc(planned.Deployments, func(d plans.Plan) bool { return sent[d.ID] })
-		found.Packages = append(found.Packages, planned)
-		done.Add()
-	}
-	for _, d := range set.Deployments {
-		if sent[d.Key] {
-			continue
-		}
-		planned, err := planWithMembers(ctx, c, d, set)
-		if err != nil {
-			return found, fmt.Errorf("plan deployment/%s: %w", d.Key, err)
-		}
-		for _, one := range planned {
-			found.Deployments, sent[one.ID] = append(found.Deployments, one), true
-		}
-		done.Add()
 	}
 	return found, nil
+}
+
+// wouldOf has what a dry run says for each outcome of a write.
+var wouldOf = map[string]string{"created": "create", "updated": "update", "unchanged": "nothing"}
+
+// plansIn collects the plans in the answers of a dry run.
+func plansIn(answers []plans.Applied) planSet {
+	found := planSet{Packages: []plans.Package{}, Deployments: []plans.Plan{}}
+	for _, answer := range answers {
+		for i := range answer.Things {
+			switch t := &answer.Things[i]; {
+			case t.Plan != nil:
+				found.Deployments = append(found.Deployments, *t.Plan)
+			case t.Kind == manifest.KindPackage && wouldOf[t.Outcome] != "":
+				pkg := plans.Package{ID: t.Name, Would: wouldOf[t.Outcome], Deployments: []plans.Plan{}, Omitted: t.Omitted}
+				for _, other := range t.Others {
+					if other.Would != "" {
+						pkg.Deployments = append(pkg.Deployments, other.Plan)
+					}
+				}
+				found.Packages = append(found.Packages, pkg)
+			}
+		}
+	}
+	return found
 }
 
 // printPlans prints plans as text.
@@ -247,27 +205,21 @@ func (p commands) printWaves(d plans.Plan) {
 	}
 }
 
-// dryRunManifests prints what apply would do to each resource.
-func (p commands) dryRunManifests(ctx context.Context, c *client.Client, set Manifests) error {
-	for _, cluster := range set.Clusters {
-		before, err := serverForm(ctx, c, client.Resource(client.Clusters, cluster.Name), model.ParseCluster, manifest.EncodeCluster)
-		if err != nil {
-			return fmt.Errorf("read cluster/%s: %w", cluster.Name, err)
-		}
-		after, err := manifest.Text(cluster, manifest.EncodeCluster)
-		if err != nil {
-			return err
-		}
-		would := map[bool]string{true: "nothing", false: "update"}[before == after]
-		if before == "" {
-			would = "create"
-		}
-		p.Printf("cluster/%s: %s (dry run)\n", cluster.Name, wouldText(would))
-	}
-	found, err := p.askPlans(ctx, c, nil, set)
-	if err != nil {
+// dryRun prints what apply would do to each resource.
+func (s *submission) dryRun(ctx context.Context) error {
+	p, set := s.p, &s.set.targets
+	answers, err := s.preview(ctx, manifest.Plans)
+	if err = errors.Join(err, s.tellPreview(ctx, answers)); err != nil {
 		return err
 	}
+	for _, answer := range answers {
+		for i := range answer.Things {
+			if t := &answer.Things[i]; t.Kind == manifest.KindCluster {
+				p.Printf("%s: %s (dry run)\n", t.ID(), wouldText(wouldOf[t.Outcome]))
+			}
+		}
+	}
+	found := plansIn(answers)
 	for _, pkg := range found.Packages {
 		p.Printf("package/%s: %s (dry run)\n", pkg.ID, wouldText(pkg.Would))
 		for _, d := range pkg.Deployments {
@@ -287,7 +239,7 @@ func (p commands) dryRunManifests(ctx context.Context, c *client.Client, set Man
 
 // dryRunDeployment prints what apply would do to a deployment, and warns if it would not run as
 // specified. The same files may supply what it lacks.
-func (p commands) dryRunDeployment(d plans.Plan, set Manifests) {
+func (p commands) dryRunDeployment(d plans.Plan, set *manifest.Targets) {
 	p.Printf("deployment/%s: %s (dry run)\n", d.ID, wouldText(d.Would))
 	switch {
 	case set.Supplies(d.UnknownEnvs):

@@ -2,7 +2,6 @@ package apply
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net/url"
@@ -29,98 +28,94 @@ func pruneFlags(cmd *cobra.Command, o *pruneOptions) {
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "confirm --prune; without it, the resources are only listed")
 }
 
-// surplus holds the stored resources that are in a set's scope but not in the set.
-type surplus struct {
-	// deployments maps each deployment to its package.
-	deployments map[string]string
-	packages    []model.Package
-}
-
-// surplusOf finds the surplus of a set. Without --yes it only prints the surplus and returns an
-// empty one. With dryRun it both prints and returns it.
-func (p commands) surplusOf(ctx context.Context, c *client.Client, set Manifests, o pruneOptions, dryRun bool) (surplus, error) {
+// surplusOf returns the deletions of the stored resources that are in a set's scope but not in the set. Without --yes it
+// only prints them and returns none. With dryRun it both prints and returns them.
+func (p commands) surplusOf(ctx context.Context, c *client.Client, set Manifests, o pruneOptions, dryRun bool) ([]manifest.Deletion, error) {
 	if !o.on {
 		if o.yes || len(o.tags) > 0 {
-			return surplus{}, cli.Usagef("--yes and --prune-tag belong to --prune")
+			return nil, cli.Usagef("--yes and --prune-tag belong to --prune")
 		}
-		return surplus{}, nil
+		return nil, nil
 	}
-	found := surplus{deployments: map[string]string{}}
-	of := slices.Clone(set.Packages)
-	for _, tag := range o.tags {
-		tagged, err := c.ListPackages(ctx, url.Values{"tags": {tag}})
-		if err != nil {
-			return surplus{}, fmt.Errorf("list packages with tag %s: %w", tag, err)
-		}
-		for _, pkg := range tagged {
-			if !slices.ContainsFunc(of, func(p model.Package) bool { return p.Name == pkg.Name }) {
-				found.packages, of = append(found.packages, pkg), append(of, pkg)
-			}
-		}
+	scope := set.PackagesByName()
+	tagged, err := addTagged(ctx, c, scope, o.tags)
+	if err != nil {
+		return nil, err
 	}
-	described := make(map[string]bool, len(set.Deployments))
-	for _, d := range set.Deployments {
-		described[d.Key] = true
+	present, err := DeploymentsOf(ctx, c, slices.Sorted(maps.Keys(scope)))
+	if err != nil {
+		return nil, err
 	}
-	for _, pkg := range of {
-		present, err := c.ListDeployments(ctx, url.Values{"package_name": {pkg.Name}})
-		if err != nil {
-			return surplus{}, fmt.Errorf("list deployments of package/%s: %w", pkg.Name, err)
+	for i := range set.Deployments {
+		delete(present, set.Deployments[i].Key)
+	}
+	var found []manifest.Deletion
+	for _, key := range slices.Sorted(maps.Keys(present)) {
+		d := present[key]
+		if d.DeletionRequestedAt != nil {
+			continue
 		}
-		for _, d := range present {
-			if !described[d.Key] && d.DeletionRequestedAt == nil {
-				found.deployments[d.Key] = pkg.Name
-				if d.Backup.Collects() {
-					_, _ = fmt.Fprint(p.Err, endOfCollecting(d.Key, "--prune --yes deletes it"))
-				}
-			}
+		found = append(found, manifest.Deletion{Kind: manifest.KindDeployment, Name: key, Package: d.PackageName})
+		if text := manifest.EndOfCollecting(d, nil); text != "" {
+			p.Warn("deployment/"+key, text)
 		}
 	}
-	var err error
-	if found.packages, err = manifest.Ordered(found.packages); err != nil {
-		return surplus{}, err
+	p.EndWarnings()
+	for _, pkg := range slices.Backward(tagged) {
+		found = append(found, manifest.Deletion{Kind: manifest.KindPackage, Name: pkg.Name})
 	}
 	if o.yes && !dryRun {
 		return found, nil
 	}
-	found.each(func(name string) { p.Printf("%s would be deleted\n", name) })
-	if dryRun {
+	for _, d := range found {
+		p.Printf("%s/%s would be deleted\n", d.Kind, d.Name)
+	}
+	if dryRun || len(found) == 0 {
 		return found, nil
 	}
-	if len(found.deployments)+len(found.packages) > 0 {
-		_, _ = fmt.Fprintln(p.Err, "nothing is deleted without --yes")
-	}
-	return surplus{}, nil
+	p.Errorf("nothing is deleted without --yes\n")
+	return nil, nil
 }
 
-// each calls fn with the kind/name of each resource, in deletion order.
-func (s surplus) each(fn func(name string)) {
-	for _, key := range slices.Sorted(maps.Keys(s.deployments)) {
-		fn("deployment/" + key)
+// addTagged adds the stored packages with one of the tags to scope, and returns the added ones, each after its dependencies.
+func addTagged(ctx context.Context, c *client.Client, scope map[string]*model.Package, tags []string) (added []model.Package, _ error) {
+	for _, tag := range tags {
+		tagged, err := c.ListPackages(ctx, url.Values{"tags": {tag}})
+		if err != nil {
+			return nil, fmt.Errorf("list packages with tag %s: %w", tag, err)
+		}
+		for i := range tagged {
+			if scope[tagged[i].Name] == nil {
+				added, scope[tagged[i].Name] = append(added, tagged[i]), &tagged[i]
+			}
+		}
 	}
-	for _, pkg := range slices.Backward(s.packages) {
-		fn("package/" + pkg.Name)
-	}
+	return manifest.Ordered(added)
 }
 
-// deleteSurplus deletes what is left of a surplus. It keeps a deployment that has moved to another
-// package in the meantime.
-func (p commands) deleteSurplus(ctx context.Context, c *client.Client, s surplus) error {
-	for _, key := range slices.Sorted(maps.Keys(s.deployments)) {
-		_, err := DeleteOwn(ctx, c, key, s.deployments[key], client.WriteOptions{})
-		if _, ok := errors.AsType[*ForeignError](err); ok {
-			continue
+// fewPackages is the number of packages up to which a list for each costs less than one of all deployments.
+const fewPackages = 100
+
+// DeploymentsOf returns the stored deployments of packages, by key. The names must be sorted.
+func DeploymentsOf(ctx context.Context, c *client.Client, packages []string) (map[string]*model.Deployment, error) {
+	filters := []url.Values{nil}
+	if len(packages) <= fewPackages {
+		filters = nil
+		for _, name := range packages {
+			filters = append(filters, url.Values{"package_name": {name}})
 		}
-		if err != nil && !client.NotFound(err) {
-			return fmt.Errorf("prune deployment/%s: %w", key, err)
-		}
-		p.Printf("deployment/%s deleted\n", key)
 	}
-	for _, pkg := range slices.Backward(s.packages) {
-		if _, err := c.DeletePackage(ctx, pkg.Name, client.WriteOptions{}); err != nil && !client.NotFound(err) {
-			return fmt.Errorf("prune package/%s: %w", pkg.Name, err)
+	found := map[string]*model.Deployment{}
+	for _, filter := range filters {
+		listed, err := c.ListDeployments(ctx, filter)
+		if err != nil {
+			return nil, fmt.Errorf("list deployments: %w", err)
 		}
-		p.Printf("package/%s deleted\n", pkg.Name)
+		for i := range listed {
+			if _, isWanted := slices.BinarySearch(packages, listed[i].PackageName); isWanted {
+				found[listed[i].Key] = &listed[i]
+			}
+		}
 	}
-	return nil
+	return found, nil
 }

@@ -16,16 +16,19 @@ import (
 type Source struct {
 	Files  []string
 	Strict bool
+	// allowed are the values of --allow.
+	allowed model.Allowed
 	// images are the raw values of --image.
 	images []string
 	// locator, if not nil, makes LoadDocuments replace the paths of modules by its URLs.
 	locator *client.Client
 }
 
-// SourceFlags declares -f, --strict and --image.
+// SourceFlags declares -f, --strict, --allow and --image.
 func SourceFlags(cmd *cobra.Command, s *Source) {
 	cli.FileFlag(cmd, &s.Files)
-	cmd.Flags().BoolVar(&s.Strict, "strict", false, "refuse unknown fields, unknown functions, functions without an image or a module, the loss of a checked method, and a version that was rolled back")
+	cmd.Flags().BoolVar(&s.Strict, "strict", false, "refuse all unknown fields, not only those that are close to a known one")
+	cli.AllowFlag(cmd, &s.allowed)
 	cmd.Flags().StringArrayVar(&s.images, "image", nil, "`[FUNCTION=]IMAGE` for one function of the files, or for all that run in a container; may be repeated")
 }
 
@@ -35,19 +38,29 @@ func LoadStored(ctx context.Context, env *cli.Env, files []string) (Manifests, e
 	return commands{env}.loadManifests(ctx, files, loadOptions{stored: true})
 }
 
-// LoadSource reads a whole source, and reports likely mistakes in it. Modules that it names by a
-// path get their real URLs only from moduleFiles.locate.
+// LoadSource is load for a command that may ask no server. It also reports the mistakes that the files show by themselves.
 func LoadSource(ctx context.Context, env *cli.Env, s Source, stored bool) (Manifests, error) {
 	p := commands{env}
 
+	set, err := p.load(ctx, s, stored)
+	if err == nil {
+		err = p.Allowing(ctx, &set.allowed, func() error { return set.allowed.Refuse(model.CodeInvalid, manifest.Misspelt(set.unknown)...) })
+	}
+	if err == nil {
+		err = p.tellMistakes(set.Functions.Problems(), s.Strict)
+	}
+	return set, err
+}
+
+// load reads a whole source. Modules that it names by a path get their real URLs only from moduleFiles.Locate.
+func (p commands) load(ctx context.Context, s Source, stored bool) (Manifests, error) {
 	o := loadOptions{strict: s.Strict, stored: stored, images: s.images}
 	if p.Getenv(aside.Variable) == "" { // a client of the API may not name files of the node
 		o.modules = &moduleFiles{}
 	}
 	set, err := p.loadManifests(ctx, s.Files, o)
-	if err == nil {
-		err = p.tellMistakes(set.Functions.Problems(), s.Strict)
-	}
+	p.EndWarnings()
+	set.allowed = s.allowed
 	return set, err
 }
 
@@ -75,7 +88,7 @@ func TellNamed(ctx context.Context, env *cli.Env, c manifest.Stored, functions m
 	return err
 }
 
-// WarnIneffective warns about fields that have no effect. It is for commands that send no write,
+// WarnIneffective warns about fields that have no effect. It is for commands that ask no server,
 // whose response would carry the warning.
 func WarnIneffective(env *cli.Env, set Manifests) {
 	for i := range set.Clusters {

@@ -1,27 +1,10 @@
 package apply
 
 import (
-	"context"
-
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/internal/rehearse"
 )
-
-// serverTargets returns the names that a server accepts in target_envs, or nil if the caller may
-// not list them.
-func serverTargets(ctx context.Context, c *client.Client) *manifest.Targets {
-	clusters, err := c.ListClusters(ctx)
-	if err != nil {
-		return nil
-	}
-	var names manifest.Targets
-	for i := range clusters {
-		names.Add(clusters[i].Name, clusters[i].Environments)
-	}
-	return &names
-}
 
 // StateTargets returns the targets in the initial state of a rehearsal.
 func StateTargets(state *rehearse.State) (*manifest.Targets, error) {
@@ -34,11 +17,8 @@ func StateTargets(state *rehearse.State) (*manifest.Targets, error) {
 }
 
 // WarnOfTargets warns about clusters that are neither known nor in the set. It is for commands that
-// send no write, whose response would carry the warning. It also adds the set's clusters to known.
+// ask no server, whose response would carry the warning. It also adds the set's clusters to known.
 func WarnOfTargets(env *cli.Env, set Manifests, known *manifest.Targets) {
-	if known == nil {
-		return
-	}
 	for i := range set.Clusters {
 		known.Add(set.Clusters[i].Name, set.Clusters[i].Environments)
 	}

@@ -44,14 +44,6 @@ func (p *Env) PreviewClusters(ctx context.Context, c *client.Client, clusters []
 	return effects.SomeLeave(), err
 }
 
-// TellEffects is PreviewClusters for a command that changes nothing. Its user may lack the right to ask, so a failure
-// is only a warning.
-func (p *Env) TellEffects(ctx context.Context, c *client.Client, clusters []model.Cluster) {
-	if _, err := p.PreviewClusters(ctx, c, clusters); err != nil {
-		p.Errorf("warning: it is not known whether a deployment would leave a cluster, or a freeze would end: %s\n", Message(err.Error()))
-	}
-}
-
 // Tell prints lines to standard error.
 func (p *Env) Tell(lines []string) {
 	for _, line := range lines {

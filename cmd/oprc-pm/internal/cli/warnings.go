@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"github.com/oprc/oprc-pm/internal/client"
-	"github.com/oprc/oprc-pm/internal/manifest"
 )
 
 // If the same warning applies to many resources, it is printed at once for the first, and
@@ -81,9 +80,6 @@ func warnOnce(w io.Writer) func(text string) {
 // PrintWritten prints the result of a write, after its warnings.
 func (p *Env) PrintWritten(kind, name string, result client.WriteResult) {
 	for _, warning := range result.Warnings {
-		if manifest.TellsOfFunctions(warning) {
-			continue // already reported by the check of all files together, which has more context
-		}
 		p.Warn(kind+"/"+name, warning)
 	}
 	p.Printf("%s/%s %s\n", kind, name, result.Status)

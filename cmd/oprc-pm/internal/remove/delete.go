@@ -40,7 +40,8 @@ func (p commands) deleteCommand() *cobra.Command {
 		Short: "Delete packages, deployments and clusters",
 		Long: `Delete packages, deployments and clusters, by name or from files. With files, the
 deployments are deleted first, and the packages and clusters once the deployments are
-gone. A deployment that now belongs to a different package than its file says is kept.
+gone. The server judges all packages and deployments before it deletes the first.
+A deployment that now belongs to a different package than its file says is kept.
 
 Deleting a deployment is accepted at once, and its units are then removed from every
 cluster. With --wait the command first says what is lost, and says "deleted" when the last
@@ -95,23 +96,15 @@ func (p commands) delete(ctx context.Context, args []string, o deleteOptions) er
 		return err
 	}
 	return p.WithClient(func(c *client.Client) error {
-		d := &deletion{p: p, c: c, o: o, owners: owners}
+		d := &deletion{p: p, c: c, o: o, owners: owners, isSet: len(targets) > 1 && o.cluster == ""}
 		if o.dryRun != "none" {
 			return d.preview(ctx, targets)
 		}
 		if err := d.confirm(ctx, targets); err != nil {
 			return err
 		}
-		for i, t := range targets {
-			if t.Kind.Collection != client.Deployments && len(o.files) > 0 && i > 0 {
-				// A package or cluster can be deleted only after its deployments are gone.
-				if err := d.waitGone(ctx); err != nil {
-					return err
-				}
-			}
-			if err := d.delete(ctx, t); err != nil {
-				return err
-			}
+		if err := d.deleteAll(ctx, targets); err != nil {
+			return err
 		}
 		if o.wait > 0 {
 			return d.waitGone(ctx)
@@ -195,6 +188,10 @@ type deletion struct {
 	// owners maps a deployment to the package that it must belong to. A deployment without an entry
 	// is deleted whatever its package.
 	owners map[string]string
+	// isSet is false for a single target, and for deployments that leave one cluster, which changes rather than deletes them.
+	isSet bool
+	// listed holds the stored deployments of the packages in owners, once they are read.
+	listed map[string]*model.Deployment
 	// leaving are the deployments whose units are being removed.
 	leaving []departure
 	// since is the index of the newest delete.
@@ -208,19 +205,19 @@ type departure struct {
 	target string
 }
 
+// delete deletes a target that is no part of a set.
 func (d *deletion) delete(ctx context.Context, t show.Target) error {
-	name := t.Kind.Singular + "/" + t.Name
-	ending, err := d.ending(ctx, t)
+	lost, err := d.lossOf(ctx, t)
 	if err != nil {
-		return fmt.Errorf("delete %s: %w", name, err)
-	}
-	collected := map[string]string{}
-	for _, deployment := range ending {
-		if collectsChanges(deployment) { // afterwards, the list no longer says it
-			collected[deployment.Key] = d.collectedText(ctx, deployment.Key)
-		}
+		return err
 	}
 	result, err := d.send(ctx, t)
+	return d.tell(t, lost, result, err)
+}
+
+// tell reports the outcome for a target.
+func (d *deletion) tell(t show.Target, lost loss, result client.WriteResult, err error) error {
+	name, ending := t.Kind.Singular+"/"+t.Name, lost.deployments
 	var foreign *apply.ForeignError
 	switch {
 	case errors.As(err, &foreign):
@@ -251,7 +248,7 @@ func (d *deletion) delete(ctx context.Context, t show.Target) error {
 	}
 	for _, deployment := range ending {
 		d.leaving = append(d.leaving, departure{key: deployment.Key})
-		d.p.Errorf("%s%s", endText(deployment, t.Kind.Collection == client.Packages), collected[deployment.Key])
+		d.p.Errorf("%s%s", endText(deployment, t.Kind.Collection == client.Packages), lost.collected[deployment.Key])
 	}
 	if waits {
 		d.leaving[len(d.leaving)-1].target = name
@@ -284,6 +281,8 @@ func (d *deletion) ending(ctx context.Context, t show.Target) ([]model.Deploymen
 		return d.c.ListDeployments(ctx, url.Values{"package_name": {t.Name}})
 	case t.Kind.Collection != client.Deployments || d.o.cluster != "":
 		return nil, nil
+	case d.listed[t.Name] != nil:
+		return []model.Deployment{*d.listed[t.Name]}, nil
 	}
 	deployment, err := d.c.GetDeployment(ctx, t.Name)
 	if client.NotFound(err) {
@@ -330,9 +329,14 @@ func (d *deletion) waitGone(ctx context.Context) error {
 	wait := cmp.Or(d.o.wait, cli.DefaultWait)
 	waiting, cancel := context.WithTimeoutCause(ctx, wait, progress.ErrWaitOver)
 	defer cancel()
+	remaining := d.remaining(waiting)
 	for len(d.leaving) > 0 {
 		next := d.leaving[0]
-		back, err := d.waitOne(waiting, next.key)
+		var back bool
+		var err error
+		if remaining == nil || remaining[next.key] {
+			back, err = d.waitOne(waiting, next.key)
+		}
 		switch {
 		case err == nil:
 			d.leaving = d.leaving[1:]

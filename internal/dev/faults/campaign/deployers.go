@@ -54,7 +54,7 @@ func (d *deployer) run(ctx context.Context) {
 func (d *deployer) wish(key string) string {
 	wish := map[string]any{
 		"key": key, "package_name": "shop", "class_key": "A",
-		"functions": []map[string]any{{"function_key": "A.f", "config": map[string]string{"V": fmt.Sprint(d.random.IntN(1000))}}},
+		"functions": []map[string]any{{"function_key": "A.f", "provision_config": map[string]string{"container_image": "img:1"}, "config": map[string]string{"V": fmt.Sprint(d.random.IntN(1000))}}},
 	}
 	if d.random.IntN(2) == 0 {
 		var names []string

@@ -102,7 +102,7 @@ func (l *load) close() {
 
 // packageOf returns a package with one class and one function.
 func packageOf(name, version string) string {
-	return fmt.Sprintf(`{"name":%q,"version":%q,"classes":[{"key":"A","function_bindings":[{"name":"f","function_key":"A.f","access_modifier":"PUBLIC","stateless":true}]}],"functions":[{"key":"A.f"}]}`, name, version)
+	return fmt.Sprintf(`{"name":%q,"version":%q,"classes":[{"key":"A","function_bindings":[{"name":"f","function_key":"A.f","access_modifier":"PUBLIC","stateless":true}]}],"functions":[{"key":"A.f","provision_config":{"container_image":"img:1"}}]}`, name, version)
 }
 
 // insist sends a write to one server after another until one gives a final response. It continues

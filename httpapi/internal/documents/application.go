@@ -1,0 +1,247 @@
+package documents
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/auth/access"
+	"github.com/oprc/oprc-pm/internal/manifest"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// application is a set of documents, to be stored or dry-run. It comes from the text of a manifest, or from a batch.
+type application struct {
+	manifest.Set
+	// at maps KIND/NAME to its position in the manifest.
+	at map[string]place
+	// problems do not prevent the manifest from being stored.
+	problems []model.Problem
+	unknown  []manifest.UnknownField
+	// functions finds mistakes in the use of functions.
+	functions manifest.Functions
+	// targets are the clusters of the whole set.
+	targets manifest.Targets
+	// Batch has no documents. It is the zero value for a text.
+	manifest.Batch
+	isBatch bool
+	// onlyJudges is true for the dry run of a batch that asks for no detail. It precedes the first write of a large set.
+	onlyJudges bool
+	// force and takeOver mean the same as for a single document.
+	force, takeOver bool
+}
+
+// place is a position in one document of the manifest, or else what a batch says about the object.
+type place struct {
+	document *model.Manifest
+	path     string
+	// generation and takeOver are those of manifest.Document.
+	generation uint64
+	takeOver   bool
+}
+
+func (a *application) describes(kind, name string) bool {
+	_, described := a.at[kind+"/"+name]
+	return described
+}
+
+// readApplication reads the body, and refuses kinds of objects that the caller may not change.
+// The caller must end the turn. Only a small body gives it up earlier, because a prediction takes
+// as much memory as decoding.
+func readApplication(rq web.Request, turn *web.Turn) (*application, error) {
+	a := &application{at: map[string]place{}, problems: []model.Problem{}}
+	strict, _, err := rq.QueryBool("strict")
+	if err == nil {
+		a.force, _, err = rq.QueryBool("force")
+	}
+	if err == nil {
+		a.takeOver, _, err = rq.QueryBool("take_over")
+	}
+	if err != nil {
+		return nil, err
+	}
+	format := model.JSON
+	if a.isBatch = string(rq.Ctx.Request.Header.ContentType()) == manifest.BatchType; !a.isBatch {
+		if format, err = rq.BodyFormat(); err != nil {
+			return nil, err
+		}
+	}
+	body := rq.Ctx.PostBody()
+	if len(bytes.TrimSpace(body)) == 0 {
+		return nil, web.InvalidField("body", "a body is required")
+	}
+	if *turn, err = rq.AwaitTurn(format); err != nil {
+		return nil, err
+	}
+	if turn.Small() {
+		defer turn.End()
+	}
+	if a.isBatch {
+		err = a.readBatch(body)
+	} else {
+		err = a.readText(body, format)
+	}
+	if err != nil {
+		return nil, err
+	}
+	wrong := a.Twice()
+	for i := range wrong {
+		wrong[i].Line = a.line(wrong[i].Path, "")
+	}
+	if strict {
+		wrong = append(wrong, a.problems...)
+	}
+	a.problems = append(a.problems, a.functions.Problems()...)
+	if err := model.Invalid(wrong); err != nil {
+		return nil, err
+	}
+	if err := a.Order(); err != nil {
+		return nil, err
+	}
+	for i := range a.Packages {
+		a.ineffective("package/"+a.Packages[i].Name, a.Packages[i].Ineffective())
+	}
+	for i := range a.Deployments {
+		a.ineffective("deployment/"+a.Deployments[i].Key, a.Deployments[i].Ineffective())
+	}
+	for i := range a.Clusters {
+		a.targets.Add(a.Clusters[i].Name, a.Clusters[i].Environments)
+	}
+	return a, mayApply(rq, a)
+}
+
+func (a *application) readText(body []byte, format model.Format) error {
+	documents, err := model.DecodeManifestsToApply(body, format)
+	if err != nil {
+		return err
+	}
+	for i := range documents {
+		m := &documents[i]
+		if len(m.Projects) > 0 {
+			return web.InvalidField(model.DocumentPath(m.Index)+": projects", "are accepted only by oprc-pm import")
+		}
+		a.add(m)
+	}
+	if a.Empty() {
+		return web.InvalidField("body", "contains no package, deployment or cluster")
+	}
+	return nil
+}
+
+// add adds a document and remembers its position.
+func (a *application) add(m *model.Manifest) {
+	a.Add(*m)
+	a.functions.Add(*m)
+	if m.Package != nil {
+		a.at["package/"+m.Package.Name] = place{document: m}
+	}
+	for i := range m.Deployments {
+		a.at["deployment/"+m.Deployments[i].Key] = place{document: m, path: fmt.Sprintf("deployments[%d]", i)}
+	}
+	for i := range m.Clusters {
+		a.at["cluster/"+m.Clusters[i].Name] = place{document: m, path: fmt.Sprintf("clusters[%d]", i)}
+	}
+	for i := range m.RuntimeStates {
+		a.at["runtime-state/"+m.RuntimeStates[i].Key] = place{document: m, path: fmt.Sprintf("runtime_states[%d]", i)}
+	}
+	for _, field := range manifest.UnknownFields(model.DocumentPath(m.Index), *m) {
+		a.unknown = append(a.unknown, field)
+		a.problems = append(a.problems, model.Problem{
+			Path: field.Where + ": " + field.Path, Message: "is not a known field and is ignored" + field.Hint,
+			Line: m.LineOf(field.Path), Mistake: true,
+		})
+	}
+}
+
+// line returns the manifest line of an object's field, or of the nearest enclosing field.
+func (a *application) line(id, field string) int {
+	at := a.at[id]
+	if at.document == nil {
+		return 0
+	}
+	return at.document.LineOf(strings.TrimPrefix(at.path+"."+field, "."))
+}
+
+func (a *application) ineffective(id string, texts []string) {
+	for _, text := range texts {
+		a.problems = append(a.problems, model.Problem{Path: id, Message: text, Line: a.line(id, "")})
+	}
+}
+
+// locate adds the position in the manifest to an error from the store.
+func (a *application) locate(err error) error {
+	if err == nil {
+		return nil
+	}
+	refused := *web.AsModelError(err)
+	a.Each(func(kind, name string) {
+		if !refused.IsAbout(kind, name) {
+			return
+		}
+		refused.Problems = slices.Clone(refused.Problems)
+		if len(refused.Problems) == 0 {
+			refused.Problems = []model.Problem{{Message: refused.Message}}
+		}
+		id := kind + "/" + name
+		for i := range refused.Problems {
+			p := &refused.Problems[i]
+			p.Line = a.line(id, p.Path)
+			p.Path = strings.TrimSuffix(id+": "+p.Path, ": ")
+		}
+	})
+	return &refused
+}
+
+// withLines adds the lines to the problems of an error whose paths have the form KIND/NAME: FIELD.
+func (a *application) withLines(err error) error {
+	refused := web.AsModelError(err)
+	if len(refused.Problems) == 0 {
+		return err
+	}
+	problems := slices.Clone(refused.Problems)
+	for i := range problems {
+		id, field, _ := strings.Cut(problems[i].Path, ": ")
+		problems[i].Line = a.line(id, field)
+	}
+	return model.Invalid(problems)
+}
+
+// mayApply refuses a manifest that contains objects the caller may not change.
+func mayApply(rq web.Request, a *application) error {
+	caller := rq.Standing().Caller
+	if caller == nil {
+		return nil
+	}
+	for _, kind := range []struct {
+		name     string
+		count    int
+		resource access.Resource
+	}{
+		{"clusters", len(a.Clusters), access.Clusters},
+		{"packages", len(a.Packages), access.Packages},
+		{"deployments", len(a.Deployments) + len(a.Deletions), access.Deployments},
+		{"runtime states", len(a.States), access.RuntimeStates},
+	} {
+		if kind.count == 0 {
+			continue
+		}
+		if err := rq.May(caller, changing(rq, kind.resource).Route); err != nil {
+			rq.Node.Counters.Refusals[web.WhyNoRight].Inc()
+			refused := *web.AsModelError(err)
+			refused.Message = "the text describes " + kind.name + ": " + refused.Message
+			return &refused
+		}
+	}
+	return nil
+}
+
+// changing marks the request as a change to this kind of resource. If the caller loses that right
+// before the change is made, the change fails.
+func changing(rq web.Request, resource access.Resource) web.Request {
+	route := *rq.Route
+	route.Resource, route.Verb = resource, access.Write
+	rq.Route = &route
+	return rq
+}

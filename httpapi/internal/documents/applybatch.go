@@ -1,0 +1,224 @@
+package documents
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/manifest"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// readBatch reads a manifest.Batch.
+func (a *application) readBatch(body []byte) error {
+	if err := json.Unmarshal(body, &a.Batch, json.RejectUnknownMembers(true)); err != nil {
+		return web.InvalidField("body", "is no batch of this release: %v", err)
+	}
+	for i, document := range a.Documents {
+		if err := a.addDocument(document); err != nil {
+			return fmt.Errorf("documents[%d]: %w", i, err)
+		}
+	}
+	a.Documents, a.unknown = nil, append(a.unknown, a.Unknown...)
+	for _, name := range a.Earlier.Targets {
+		a.targets.Add(name, nil)
+	}
+	for i, d := range a.Deletions {
+		isKnown := d.Kind == manifest.KindPackage || d.Kind == manifest.KindDeployment
+		if !isKnown || web.CheckName(d.Name) != "" || a.describes(d.Kind, d.Name) {
+			return web.InvalidField(fmt.Sprintf("deletions[%d]", i), "must name a package or a deployment that the batch does not store")
+		}
+	}
+	return nil
+}
+
+func (a *application) addDocument(d manifest.Document) error {
+	var m model.Manifest
+	var name string
+	var unknown []string
+	var err error
+	switch d.Kind {
+	case manifest.KindCluster:
+		m.Clusters = make([]model.Cluster, 1)
+		m.Clusters[0], unknown, err = model.DecodeCluster(d.Body, model.JSON)
+		name = m.Clusters[0].Name
+	case manifest.KindPackage:
+		m.Package = new(model.Package)
+		*m.Package, unknown, err = model.DecodePackage(d.Body, model.JSON)
+		name = m.Package.Name
+	case manifest.KindDeployment:
+		m.Deployments = make([]model.Deployment, 1)
+		m.Deployments[0], unknown, err = model.DecodeDeployment(d.Body, model.JSON)
+		name = m.Deployments[0].Key
+	case manifest.KindRuntimeState:
+		m.RuntimeStates = make([]model.RuntimeState, 1)
+		m.RuntimeStates[0], unknown, err = model.DecodeRuntimeState(d.Body, model.JSON)
+		name = m.RuntimeStates[0].Key
+	default:
+		return web.InvalidField("kind", "must be cluster, package, deployment or runtime-state")
+	}
+	id := d.Kind + "/" + name
+	if m.Unrunnable = model.Unrunnable(err); err != nil && m.Unrunnable == nil {
+		return err
+	}
+	if len(unknown) > 0 { // the sender knows the field, and relies on it
+		return web.InvalidField(id+": "+unknown[0], "is not a known field; this node runs an older release than its client")
+	}
+	for i := range m.Unrunnable {
+		m.Unrunnable[i].Path = id + ": " + m.Unrunnable[i].Path
+	}
+	a.Add(m)
+	a.functions.Add(m)
+	a.at[id] = place{generation: d.Generation, takeOver: d.TakeOver}
+	return nil
+}
+
+// addDeletions adds the deletions of a batch to the prediction.
+func (f *prediction) addDeletions(rq web.Request, a *application, r storage.Reader) error {
+	if len(a.Deletions) == 0 {
+		return nil
+	}
+	packages := a.PackagesByName()
+	for _, d := range a.Deletions {
+		if d.Later {
+			f.leaving[d.Name] = true
+			continue
+		}
+		one := predictedObject{kind: d.Kind, name: d.Name, outcome: storage.Deleted, deletion: manifest.Deleted}
+		document, err := r.Get(one.key())
+		switch {
+		case err != nil:
+		case document == nil:
+			one.deletion = manifest.Absent
+		case d.Kind == manifest.KindPackage:
+			one.command = storage.DeletePackage{Name: d.Name, Cascade: d.Cascade || rq.Node.Live.Load().DeleteCascade}
+		default:
+			err = one.deleteDeployment(d, document, packages)
+			f.leaving[d.Name] = one.command != nil
+		}
+		if err != nil {
+			return err
+		}
+		f.things = append(f.things, one)
+	}
+	return nil
+}
+
+// deleteDeployment predicts the deletion of a stored deployment. packages are those that the batch stores.
+func (f *predictedObject) deleteDeployment(d manifest.Deletion, document []byte, packages map[string]*model.Package) error {
+	var present struct {
+		PackageName string `json:"package_name"`
+		ClassKey    string `json:"class_key"`
+	}
+	if err := storage.DecodeFields(document, &present); err != nil {
+		return fmt.Errorf("read %s: %w", f.id(), err)
+	}
+	if d.Package != "" && d.Package != present.PackageName {
+		f.deletion, f.owner = manifest.Foreign, strings.Clone(present.PackageName)
+		return nil
+	}
+	f.command = storage.DeleteDeployment{Key: d.Name}
+	if d.Package != "" {
+		f.before = storage.ResourceVersion(document)
+	}
+	pkg := packages[present.PackageName]
+	f.isEarly = pkg != nil && !slices.ContainsFunc(pkg.Classes, func(c model.Class) bool { return c.Key == present.ClassKey })
+	return nil
+}
+
+// stampOf returns the stamp of a stored deployment, and whether it is being deleted.
+func stampOf(r storage.Reader, key string) (_ storage.Stamp, isDeleting bool, _ error) {
+	document, err := r.Get(storage.DeploymentKey(key))
+	if err != nil {
+		return storage.Stamp{}, false, err
+	}
+	system, _, _ := bytes.Cut(document, []byte("\n"))
+	stamp, err := storage.ReadStamp(document)
+	return stamp, bytes.Contains(system, deletionMark), err
+}
+
+// afterEarlier returns a view in which the packages of earlier batches exist, with their new dependencies. Those batches
+// have been judged, so a rejection here needs no report.
+func (a *application) afterEarlier(rq web.Request, r storage.Reader) storage.Reader {
+	if len(a.Earlier.Packages) == 0 {
+		return r
+	}
+	after, machine := storage.NewOverlay(r), rq.Node.NewMachine()
+	for _, p := range a.Earlier.Packages {
+		put, err := storage.NewPutPackage(model.Package{Name: p.Name, Dependencies: p.Dependencies}, storage.Upsert, 0)
+		if err != nil || web.CheckName(p.Name) != "" {
+			continue
+		}
+		put.Force = true
+		request := storage.Request{Command: put}
+		if stored, _ := after.Get(storage.PackageKey(p.Name)); stored == nil { // a stored one keeps its project
+			request.From.Projects, _ = rq.Projects(put)
+		}
+		_, _, _ = machine.Apply(after, rq.Node.Store.Status().AppliedIndex+1, 0, []storage.Proposal{{Request: request, At: rq.Ctx.Time()}})
+	}
+	return after
+}
+
+// tryInProjects completes the judgement of a batch before any is stored. It tries the changes against what the
+// caller's own view hides, and what earlier batches change: the names that other projects have taken, and the usage
+// that a project's limits apply to. It reveals nothing that the write would not.
+func (f *prediction) tryInProjects(rq web.Request, a *application) error {
+	if !a.onlyJudges || len(f.changes(guardNone)) == 0 {
+		return nil
+	}
+	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	_, err := rq.Node.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale, MinIndex: f.index}, func(r storage.Reader) error {
+		if hasProjects, err := storage.CountsUsage(r); err != nil || !hasProjects {
+			return err
+		}
+		earlier := storage.NewOverlay(a.afterEarlier(rq, r))
+		for project, usage := range a.Earlier.Usage {
+			if err := storage.PutUsage(earlier, project, usage); err != nil {
+				return err
+			}
+		}
+		after, err := f.try(rq, a, earlier)
+		if err != nil {
+			return err
+		}
+		return f.readUsage(after)
+	})
+	return f.explainProject(rq, err)
+}
+
+// readUsage reads the usage of the projects that the batch writes to.
+func (f *prediction) readUsage(after storage.Reader) error {
+	f.usage = map[string]model.ProjectUsage{}
+	for i := range f.things {
+		one := &f.things[i]
+		if one.outcome == storage.Unchanged || one.deletion != "" || one.kind == manifest.KindCluster {
+			continue
+		}
+		document, err := after.Get(one.key())
+		if err != nil {
+			return err
+		}
+		project := storage.ProjectOf(document)
+		if _, isRead := f.usage[project]; !isRead {
+			if f.usage[project], err = storage.ReadUsage(after, project); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// noteDeletion adds a deletion to the documents of the audit record, which otherwise has only those that were stored.
+func noteDeletion(rq web.Request, c change) {
+	switch c.command.(type) {
+	case storage.DeletePackage, storage.DeleteDeployment:
+		documents, _ := rq.Ctx.UserValue(web.AuditedDocuments{}).([]string)
+		rq.Ctx.SetUserValue(web.AuditedDocuments{}, append(documents, c.what+" (deleted)"))
+	}
+}

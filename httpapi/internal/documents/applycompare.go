@@ -1,0 +1,264 @@
+package documents
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"hash"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/plans"
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/manifest"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// comparison builds the command for each object of a set, and compares it with the stored object. It decodes only the
+// stored objects that differ.
+type comparison struct {
+	*prediction
+	a      *application
+	r      storage.Reader
+	digest hash.Hash
+}
+
+// compare adds the objects of set to the prediction. It completes them as they will be stored.
+func (f *prediction) compare(a *application, set *manifest.Set, r storage.Reader) (err error) {
+	c := comparison{f, a, r, sha256.New()}
+	for i := 0; i < len(set.Clusters) && err == nil; i++ {
+		err = c.cluster(set.Clusters[i : i+1])
+	}
+	for i := 0; i < len(set.Packages) && err == nil; i++ {
+		err = c.pkg(set.Packages[i])
+	}
+	for i := 0; i < len(set.Deployments) && err == nil; i++ {
+		err = c.deployment(set.Deployments[i : i+1])
+	}
+	for i := 0; i < len(set.States) && err == nil; i++ {
+		err = c.state(set.States[i])
+	}
+	// Limit the digits to what every ETag parser accepts.
+	f.version = 1 + binary.BigEndian.Uint64(c.digest.Sum(nil))%1e18
+	return err
+}
+
+// storedObject is the stored version of an object. Its slices belong to the view, and are nil if there is none.
+type storedObject struct {
+	document, user []byte
+	isDeleting     bool
+}
+
+// has reports whether a put of these fields would change nothing.
+func (s storedObject) has(user []byte) bool { return bytes.Equal(s.user, user) && !s.isDeleting }
+
+// read begins the prediction for an object.
+func (c comparison) read(kind, name string) (one predictedObject, stored storedObject, err error) {
+	one = predictedObject{kind: kind, name: name}
+	if stored.document, err = c.r.Get(one.key()); err != nil || stored.document == nil {
+		_, _ = fmt.Fprintf(c.digest, "%s/%s\n", kind, name) // writing to a hash never fails
+		return one, stored, err
+	}
+	system, user, err := storage.SplitDocument(stored.document)
+	if err != nil {
+		return one, stored, fmt.Errorf("read %s: %w", one.id(), err)
+	}
+	stored.user, stored.isDeleting = user, bytes.Contains(system, deletionMark)
+	_, _ = fmt.Fprintf(c.digest, "%s/%s %s\n", kind, name, user)
+	one.stamp, err = storage.ReadStamp(stored.document)
+	one.before = one.stamp.ResourceVersion
+	return one, stored, err
+}
+
+// finish adds an object whose command stores the fields user. wanted is the object itself.
+func finish[T any](c comparison, one predictedObject, stored storedObject, user []byte, wanted T, parse func([]byte) (T, error), encode func(T) ([]byte, error)) error {
+	one.outcome = storage.Updated
+	switch expected := c.a.at[one.id()].generation; {
+	case stored.has(user):
+		one.outcome = storage.Unchanged
+		c.unchanged[one.id()] = true
+	case expected != 0 && expected != one.stamp.Generation:
+		return model.Errorf(model.CodeFailedPrecondition, "%s has changed since it was read", one.id())
+	case stored.document == nil:
+		one.outcome = storage.Created
+	}
+	var err error
+	if one.outcome != storage.Unchanged && (!c.a.isBatch || c.a.Detail == manifest.Diffs) {
+		names := [2]string{"stored/" + one.id(), "text/" + one.id()}
+		if c.a.isBatch {
+			names = [2]string{"server/" + one.id(), "file/" + one.id()}
+		}
+		one.diff, err = manifest.DiffOf(names, bytes.Clone(stored.document), wanted, parse, encode)
+	}
+	c.things = append(c.things, one)
+	return err
+}
+
+// keepSwitches keeps the stored switches of the one object in set.
+func (c comparison) keepSwitches(set manifest.Set, stored manifest.Stored) error {
+	kept, err := set.KeepSwitches(context.Background(), stored, func(_, _ model.Deployment) error { return nil })
+	c.kept = append(c.kept, kept...)
+	return err
+}
+
+func (c comparison) cluster(alone []model.Cluster) error {
+	wanted, view := &alone[0], web.StoredIn{Reader: c.r}
+	one, stored, err := c.read(manifest.KindCluster, wanted.Name)
+	if err == nil && !c.a.Exact {
+		err = c.keepSwitches(manifest.Set{Clusters: alone}, view)
+	}
+	if err != nil {
+		return err
+	}
+	wanted.ManagedBy = model.ManagedByAPI
+	if stored.document == nil {
+		wanted.KeepWindow(model.Cluster{})
+	} else if err := c.followCluster(stored, wanted); err != nil {
+		return err
+	}
+	command, err := storage.NewPutCluster(*wanted, storage.Upsert, 0)
+	if err != nil {
+		return err
+	}
+	one.command = command
+	if c.effects[wanted.Name], err = plans.EffectsOf(c.r, *wanted); err != nil {
+		return err
+	}
+	return finish(c, one, stored, command.Document, *wanted, model.ParseCluster, manifest.EncodeCluster)
+}
+
+// followCluster gives a cluster what it inherits from the stored one, which depends on that one's manager.
+func (c comparison) followCluster(stored storedObject, wanted *model.Cluster) error {
+	present, err := model.ParseCluster(bytes.Clone(stored.document))
+	if err != nil {
+		return fmt.Errorf("read cluster/%s: %w", wanted.Name, err)
+	}
+	if c.a.Exact { // otherwise they came with the switches
+		wanted.KeepDetected(present)
+		wanted.KeepWindow(present)
+	}
+	if present.ManagedBy == model.ManagedByConfig {
+		return OnlySwitched(present, wanted)
+	}
+	left, err := LeftBehind(c.r, present, *wanted)
+	if left != "" {
+		c.warn(c.a, "cluster/"+wanted.Name, left)
+	}
+	return err
+}
+
+func (c comparison) pkg(wanted model.Package) error {
+	one, stored, err := c.read(manifest.KindPackage, wanted.Name)
+	if err != nil {
+		return err
+	}
+	command, err := storage.NewPutPackage(wanted, storage.Upsert, 0)
+	if err != nil {
+		return err
+	}
+	command.Force = c.a.force
+	one.command = command
+	return finish(c, one, stored, command.Document, wanted, model.ParsePackage, model.EncodePackage)
+}
+
+func (c comparison) deployment(alone []model.Deployment) error {
+	wanted := &alone[0]
+	one, stored, err := c.read(manifest.KindDeployment, wanted.Key)
+	if err != nil {
+		return err
+	}
+	command, err := storage.NewPutDeployment(*wanted, storage.Upsert, 0)
+	mayMove := false
+	if err == nil && stored.document != nil && !stored.has(command.Document) {
+		if mayMove, err = c.followDeployment(&one, stored, alone); err == nil {
+			command, err = storage.NewPutDeployment(*wanted, storage.Upsert, 0)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	command.KeepOwner = !mayMove
+	one.command = command
+	return finish(c, one, stored, command.Document, *wanted, model.ParseDeployment, model.EncodeDeployment)
+}
+
+// followDeployment gives a deployment what it inherits from the stored one, and notes what the change ends. It reports
+// whether the deployment may move to another package: two teams that use one key must not overwrite each other.
+func (c comparison) followDeployment(one *predictedObject, stored storedObject, alone []model.Deployment) (mayMove bool, _ error) {
+	wanted := &alone[0]
+	present, err := model.ParseDeployment(bytes.Clone(stored.document))
+	if err != nil {
+		return false, fmt.Errorf("read %s: %w", one.id(), err)
+	}
+	if wanted.PinnedTo() == 0 {
+		one.endsRollback = present.PinnedTo()
+	}
+	if text := manifest.EndOfCollecting(&present, wanted); text != "" {
+		c.warn(c.a, one.id(), text)
+	}
+	wanted.KeepPinnedClass(&present)
+	if !c.a.Exact {
+		if err := c.keepSwitches(manifest.Set{Deployments: alone}, web.StoredIn{Reader: c.r}); err != nil {
+			return false, err
+		}
+	}
+	mayMove = c.a.takeOver || c.a.at[one.id()].takeOver || c.a.describes(manifest.KindPackage, present.PackageName)
+	if mayMove || !c.a.isBatch || present.PackageName == wanted.PackageName || stored.isDeleting {
+		return mayMove, nil
+	}
+	// The store refuses this too, but does not know the flag.
+	owner, err := c.r.Get(storage.PackageKey(present.PackageName))
+	if owner != nil {
+		err = manifest.OwnedByAnother(&present, wanted)
+	}
+	return false, err
+}
+
+func (c comparison) state(wanted model.RuntimeState) error {
+	one, stored, err := c.read(manifest.KindRuntimeState, wanted.Key)
+	if err != nil {
+		return err
+	}
+	command, err := storage.NewUpdateRuntimeState(wanted, 0)
+	if err != nil {
+		return err
+	}
+	one.command = command
+	return finish(c, one, stored, command.Document, wanted, model.ParseRuntimeState, model.EncodeRuntimeState)
+}
+
+// LeftBehind returns a warning if a cluster with units gets another address, and otherwise "".
+func LeftBehind(r storage.Reader, present, wanted model.Cluster) (string, error) {
+	if present.BaseURL == wanted.BaseURL {
+		return "", nil
+	}
+	units, err := storage.CountUnitsOnCluster(r, wanted.Name)
+	if err != nil || units == 0 {
+		return "", err
+	}
+	return fmt.Sprintf("%d units were created at the former address, %s: if the new address belongs to a different CRM, they keep running there and must be deleted by hand",
+		units, present.BaseURL), nil
+}
+
+// OnlySwitched refuses any change to a cluster from the configuration, except cordoning,
+// draining and its window.
+func OnlySwitched(present model.Cluster, c *model.Cluster) error {
+	// Omitting these fields from the document is not a change.
+	c.ManagedBy, c.Detected = model.ManagedByConfig, present.Detected
+	present.Cordoned, present.Draining = c.Cordoned, c.Draining
+	present.Window, present.PreviousWindow = c.Window, c.PreviousWindow
+	before, err := model.EncodeCluster(present)
+	if err != nil {
+		return fmt.Errorf("encode cluster: %w", err)
+	}
+	after, err := model.EncodeCluster(*c)
+	if err != nil {
+		return fmt.Errorf("encode cluster: %w", err)
+	}
+	if !bytes.Equal(before, after) {
+		return model.Errorf(model.CodeConflict,
+			"%s is managed by the configuration of the nodes; only cordoned, draining and window can be changed here", model.About("cluster", c.Name))
+	}
+	return nil
+}

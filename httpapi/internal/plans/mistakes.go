@@ -1,0 +1,200 @@
+package plans
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/manifest"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// Write is a change of packages and deployments, from any route.
+type Write struct {
+	Set manifest.Set
+	// Functions has seen all documents of Set.
+	Functions *manifest.Functions
+	// Unchanged has KIND/NAME of documents that are known to be stored as they are. They add no mistake.
+	Unchanged map[string]bool
+	// Leaving has the keys of the deployments that are deleted with the write, or soon after it.
+	Leaving map[string]bool
+}
+
+// Review finds the mistakes that a Write adds to the stored state. A mistake that is stored already is only a
+// warning, so that it blocks no urgent fix.
+type Review struct {
+	write    Write
+	written  map[string]*model.Deployment
+	findings []Finding
+	// unpinned has the revision of each deployment whose rollback the write ends.
+	unpinned map[string]uint64
+	// arriving are the deployments that may come to a cluster, or take a collection.
+	arriving []arrival
+	// counted are the deployments with placement.clusters.
+	counted []countedDeployment
+}
+
+// Finding is a mistake, and the warning that takes its place if it is not refused.
+type Finding struct {
+	model.Mistake
+	// Warning has no message if the route has a warning of its own for the mistake.
+	Warning  model.Problem
+	IsStored bool
+	// IsForeign means that the mistake harms another project.
+	IsForeign bool
+}
+
+type countedDeployment struct {
+	*model.Deployment
+	isStored bool
+}
+
+func (v *Review) add(kind, subject string, p model.Problem, advice string, isStored bool) *Finding {
+	mistake := model.Mistake{Kind: kind, Subject: subject, Message: p.String() + advice}
+	v.findings = append(v.findings, Finding{Mistake: mistake, Warning: p, IsStored: isStored})
+	return &v.findings[len(v.findings)-1]
+}
+
+// NewReview reads what a review needs of the state before the write.
+func NewReview(before storage.Reader, w Write) (*Review, error) {
+	v := &Review{write: w, written: make(map[string]*model.Deployment, len(w.Set.Deployments)), unpinned: map[string]uint64{}}
+	ctx, stored := context.Background(), web.StoredIn{Reader: before}
+	for _, m := range w.Functions.Added(ctx, stored) {
+		v.findings = append(v.findings, Finding{Mistake: m})
+	}
+	for _, p := range w.Set.Passwords(ctx, stored) {
+		v.add(manifest.MistakePassword, p.Key, p.Problem(), "", p.IsStored)
+	}
+	for i := range w.Set.Deployments {
+		if err := v.readDeployment(before, &w.Set.Deployments[i]); err != nil {
+			return nil, err
+		}
+	}
+	skip := func(key string) bool { return v.written[key] != nil || w.Leaving[key] }
+	lost := func(key string, p model.Problem) { v.add(manifest.MistakeCheck, key, p, "", false) }
+	for i := range w.Set.Packages {
+		pkg := &w.Set.Packages[i]
+		if w.Unchanged["package/"+pkg.Name] {
+			continue
+		}
+		if err := lostChecks(before, pkg, skip, lost); err != nil {
+			return nil, err
+		}
+	}
+	return v, nil
+}
+
+func (v *Review) readDeployment(r storage.Reader, d *model.Deployment) (err error) {
+	v.written[d.Key] = d
+	before, isUnchanged := *d, v.write.Unchanged["deployment/"+d.Key]
+	if !isUnchanged {
+		if before, _, err = web.ReadDeployment(r, d.Key); err != nil {
+			return err
+		}
+	}
+	if asked := askedClusters(d); asked > 1 {
+		v.counted = append(v.counted, countedDeployment{d, asked == askedClusters(&before)})
+	}
+	if before.PinnedTo() != 0 && d.PinnedTo() == 0 {
+		v.unpinned[d.Key] = before.PinnedTo()
+	}
+	if !isUnchanged && mayArrive(&before, d) {
+		v.arriving = append(v.arriving, newArrival(&before, d))
+	}
+	return nil
+}
+
+func askedClusters(d *model.Deployment) int {
+	if d.Placement == nil || d.Placement.Clusters == nil {
+		return 0
+	}
+	return int(*d.Placement.Clusters)
+}
+
+// Finish returns all findings. index is that of the view before the write. after returns a written deployment as it would
+// be stored, or the zero value if the write will fail. It is called only for the few that need a plan.
+func (v *Review) Finish(rq web.Request, index uint64, after func(key string) (Subject, error)) ([]Finding, error) {
+	if rq.Node.PlanInput == nil || len(v.counted)+len(v.unpinned)+len(v.arriving) == 0 {
+		return v.findings, nil
+	}
+	if err := rq.AwaitInventory(index); err != nil {
+		return nil, err
+	}
+	v.findCutPlacements(rq.Node)
+	err := errors.Join(v.findUndone(rq, after), v.findTwins(rq, index, after))
+	return v.findings, err
+}
+
+func (v *Review) findCutPlacements(node *web.Node) {
+	if len(v.counted) == 0 {
+		return
+	}
+	limit := node.PlanInput(*v.counted[0].Deployment, model.Package{}).Policy.MaxClusters
+	for _, d := range v.counted {
+		if asked := askedClusters(d.Deployment); limit > 0 && asked > limit {
+			text := fmt.Sprintf("placement.clusters is %d, but crm.planning.max_clusters limits it to %d", asked, limit)
+			v.add(manifest.MistakeClusters, d.Key, model.Problem{Path: "deployment/" + d.Key, Message: text},
+				"; lower it, raise that setting, or use placement.everywhere", d.isStored)
+		}
+	}
+}
+
+// findUndone finds the rollbacks that the write ends although it still has the version that they took back. That happens
+// because a pipeline applies all files whenever one of them changes.
+func (v *Review) findUndone(rq web.Request, after func(key string) (Subject, error)) error {
+	var groups []string
+	for i := range v.write.Set.Deployments {
+		d := &v.write.Set.Deployments[i]
+		group := d.PackageName + "/" + d.Group()
+		if v.unpinned[d.Key] == 0 || d.Group() != "" && slices.Contains(groups, group) {
+			continue
+		}
+		s, err := after(d.Key)
+		if err != nil {
+			return err
+		}
+		revision, err := undoneBy(rq, s, v.unpinned[d.Key])
+		if err != nil {
+			return err
+		}
+		if revision == 0 {
+			continue
+		}
+		text := fmt.Sprintf("revision %d was rolled back, and these files release its version again", revision)
+		if d.Group() != "" {
+			groups = append(groups, group)
+			text = fmt.Sprintf("revision %d of group %s was rolled back, and these files release all of its changes again", revision, d.Group())
+		}
+		v.add(manifest.MistakeRolledBack, d.Key, model.Problem{Path: "deployment/" + d.Key, Message: text}, "; revert or fix that version", false)
+	}
+	return nil
+}
+
+// undoneBy is Answer.Undone for a deployment that was pinned to a revision.
+func undoneBy(rq web.Request, s Subject, pinned uint64) (uint64, error) {
+	if s.Deployment.Key == "" {
+		return 0, nil
+	}
+	answer, err := Make(rq, s, false)
+	if err != nil || answer.Undone != 0 || s.Before == nil || s.Before.IsReturn() || s.Deployment.Group() != "" {
+		return answer.Undone, err
+	}
+	// The leader has not read the rollback yet, so the newest revision is the one that it takes back.
+	drafted, good := s.draft(rq.Node, false), s.history.Find(pinned)
+	isPlanned := func(r *model.Revision) bool { return r.IsPlannedAs(drafted.made.Template, drafted.made.ClassSpec) }
+	if drafted.err == nil && good != nil && isPlanned(s.Before) && !isPlanned(good) {
+		return s.Before.Revision, nil
+	}
+	return 0, nil
+}
+
+// Functions returns the functions that a subject runs, without its overrides.
+func (s *Subject) Functions() []model.FunctionDeploymentSpec {
+	if len(s.Deployment.Functions) > 0 {
+		return s.Deployment.Functions
+	}
+	return s.pkg.FunctionsOf(s.Deployment.ClassKey)
+}

@@ -1,0 +1,224 @@
+package plans
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/manifest"
+	"github.com/oprc/oprc-pm/internal/objects/grids"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// The platform's gateway finds a data grid by the name of its collection. If two in one cluster have the same name, each
+// gets some of the calls, and so some of the objects. That happens when a user changes the key in a file.
+
+// arrival is a written deployment, with what its stored version serves already.
+type arrival struct {
+	*model.Deployment
+	hadCollections, hadClusters []string
+}
+
+// mayArrive reports whether a change can bring one of a deployment's collections to a cluster.
+func mayArrive(before, after *model.Deployment) bool {
+	return before.Key == "" || before.DeletionRequestedAt != nil || before.IsWithdrawn() ||
+		!slices.Equal(before.Collections(), after.Collections()) || !slices.Equal(before.TargetEnvs, after.TargetEnvs) ||
+		!slices.Equal(before.AvailableEnvs, after.AvailableEnvs) || !reflect.DeepEqual(before.Placement, after.Placement)
+}
+
+func newArrival(before, after *model.Deployment) arrival {
+	a := arrival{Deployment: after}
+	if before.Key != "" && before.DeletionRequestedAt == nil {
+		a.hadCollections = before.Collections()
+		for _, place := range before.PlacedOn {
+			a.hadClusters = append(a.hadClusters, place.Cluster)
+		}
+	}
+	return a
+}
+
+// holder is a deployment that has a collection.
+type holder struct {
+	key, project string
+	// clusters are those that run the platform, and in which it holds objects.
+	clusters map[string]bool
+}
+
+// twinSearch reads and plans each deployment once.
+type twinSearch struct {
+	*Review
+	rq    web.Request
+	index uint64
+	after func(key string) (Subject, error)
+	// platforms has the clusters that run the platform, whose CRM alone speaks gRPC.
+	platforms map[string]bool
+	known     map[string]holder
+}
+
+func (v *Review) findTwins(rq web.Request, index uint64, after func(key string) (Subject, error)) error {
+	if len(v.arriving) == 0 {
+		return nil
+	}
+	t := twinSearch{v, rq, index, after, map[string]bool{}, map[string]holder{}}
+	for _, c := range rq.Node.Clusters.Clusters() {
+		if c.Protocol == model.ProtocolGRPC {
+			t.platforms[c.Name] = true
+		}
+	}
+	if len(t.platforms) == 0 {
+		return nil
+	}
+	if len(v.arriving) == 1 { // one plan costs less than a scan of all deployments
+		if ours, err := t.holder(v.arriving[0].Key); err != nil || len(ours.clusters) == 0 {
+			return err
+		}
+	}
+	keys, err := t.keysByCollection()
+	if err != nil {
+		return err
+	}
+	told := map[string]bool{}
+	for _, a := range v.arriving {
+		for _, collection := range a.Collections() {
+			if len(keys[collection]) < 2 || told[collection] {
+				continue
+			}
+			if told[collection], err = t.judge(a, collection, keys[collection]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// view reads all projects, because data grids know none.
+func (t *twinSearch) view(fn func(storage.Reader) error) error {
+	ctx := t.rq.Deadline(t.rq.Node.Live.Load().RequestTimeout)
+	defer ctx.Release()
+	_, err := t.rq.Node.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale, MinIndex: t.index}, fn)
+	return err
+}
+
+// keysByCollection returns the deployments that have the collections of the arriving ones, after the write.
+func (t *twinSearch) keysByCollection() (keys map[string][]string, _ error) {
+	add := func(key string, collections []string) {
+		for _, name := range collections {
+			if others, isWanted := keys[name]; isWanted {
+				keys[name] = append(others, key)
+			}
+		}
+	}
+	err := t.view(func(r storage.Reader) error {
+		keys = map[string][]string{}
+		for _, a := range t.arriving {
+			for _, name := range a.Collections() {
+				keys[name] = nil
+			}
+		}
+		return storage.ListDeployments(r, storage.DeploymentQuery{}, "", func(key string, document []byte) (bool, error) {
+			collections, err := grids.StoredCollections(document)
+			if t.written[key] == nil {
+				add(key, collections)
+			}
+			return true, err
+		})
+	})
+	for i := range t.write.Set.Deployments {
+		add(t.write.Set.Deployments[i].Key, t.write.Set.Deployments[i].Collections())
+	}
+	return keys, err
+}
+
+// judge adds a finding if the arrival meets one of the other deployments in a cluster. It reports whether that is new,
+// and with another project: no worse finding can follow then. Within one project, the first finding says enough.
+func (t *twinSearch) judge(a arrival, collection string, keys []string) (isWorst bool, _ error) {
+	ours, err := t.holder(a.Key)
+	if err != nil {
+		return false, err
+	}
+	var fresh []string
+	for cluster := range ours.clusters {
+		if !slices.Contains(a.hadCollections, collection) || !slices.Contains(a.hadClusters, cluster) {
+			fresh = append(fresh, cluster)
+		}
+	}
+	slices.Sort(fresh)
+	for _, key := range keys {
+		if key == a.Key || len(fresh) == 0 {
+			continue
+		}
+		theirs, err := t.holder(key)
+		if err != nil {
+			return false, err
+		}
+		if at := slices.IndexFunc(fresh, func(cluster string) bool { return theirs.clusters[cluster] }); at >= 0 && t.report(ours, theirs, collection, fresh[at]) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// report adds the finding about two deployments, and returns its IsForeign.
+func (t *twinSearch) report(ours, theirs holder, collection, cluster string) bool {
+	isForeign := theirs.project != ours.project
+	isTold := func(f Finding) bool { return f.Kind == manifest.MistakeCollection && f.Subject == collection }
+	if !isForeign && slices.ContainsFunc(t.findings, isTold) {
+		return false
+	}
+	who, advice := "deployment "+theirs.key, ". Keep the key "+theirs.key+", or give this one another name in odgm.collections"
+	if isForeign {
+		who, advice = "a deployment of another project", ". Give it another name in odgm.collections"
+		if seenBy(t.rq)(theirs.project) {
+			who = fmt.Sprintf("deployment %s of project %s", theirs.key, theirs.project)
+		}
+	}
+	text := fmt.Sprintf("%s serves the collection %s in cluster %s too, so two data grids would each get some of its objects", who, collection, cluster)
+	t.add(manifest.MistakeCollection, collection, model.Problem{Path: "deployment/" + ours.key, Message: text}, advice, false).IsForeign = isForeign
+	return isForeign
+}
+
+// holder returns where a deployment holds objects after the write.
+func (t *twinSearch) holder(key string) (h holder, err error) {
+	if h, isKnown := t.known[key]; isKnown {
+		return h, nil
+	}
+	var s Subject
+	if t.written[key] != nil && !t.write.Unchanged["deployment/"+key] {
+		s, err = t.after(key)
+	} else {
+		err = t.view(func(r storage.Reader) (err error) {
+			s, err = readAlone(r, key)
+			return err
+		})
+	}
+	switch {
+	case model.CodeOf(err) == model.CodeNotFound, err == nil && (s.Deployment.Key == "" || s.Deployment.DeletionRequestedAt != nil):
+		return h, nil
+	case err != nil:
+		return h, err
+	}
+	h = holder{key, cmp.Or(s.Deployment.Project, model.DefaultProject), t.clustersOf(s)}
+	t.known[key] = h
+	return h, nil
+}
+
+func (t *twinSearch) clustersOf(s Subject) map[string]bool {
+	drafted, isLeaving := s.draft(t.rq.Node, false), t.write.Leaving[s.Deployment.Key]
+	holds := map[string]bool{}
+	for i := range drafted.made.Units {
+		holds[drafted.made.Units[i].TargetCluster] = drafted.made.Stateful && !isLeaving
+	}
+	for i := range s.Have {
+		u := &s.Have[i]
+		// A claim keeps its objects when its deployment goes, so a successor with another key would begin without them.
+		if u.Phase != model.UnitDeleting && (u.Volume != nil || u.Stateful && drafted.err != nil && !isLeaving) {
+			holds[u.Cluster] = true
+		}
+	}
+	maps.DeleteFunc(holds, func(cluster string, isHeld bool) bool { return !isHeld || !t.platforms[cluster] })
+	return holds
+}

@@ -1,0 +1,153 @@
+package gitops
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/client/plans"
+	"github.com/oprc/oprc-pm/internal/manifest"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// allow is the annotation that does what --allow does. Its value has reasons, separated by commas or spaces.
+const allow = Group + "/allow"
+
+func (r *resource) allowed() model.Allowed {
+	return strings.Fields(strings.ReplaceAll(r.object.GetAnnotations()[allow], ",", " "))
+}
+
+// write hands the documents that need writing to the server as one set, and records them in wrote. It fails rather than
+// overwrite a pause, a cordon or a rollback made since they were read. lifted are the members of groups that other resources
+// describe, and that this write takes along.
+func (r *resource) write(ctx context.Context, set manifest.Set, documents []found, lifted []model.Deployment, unknown []manifest.UnknownField, wrote map[string]Written) error {
+	writing := map[string]*found{}
+	for i := range documents {
+		if documents[i].write {
+			writing[documents[i].id()] = &documents[i]
+		}
+	}
+	changed := manifest.Set{
+		Clusters:    slices.DeleteFunc(slices.Clone(set.Clusters), func(c model.Cluster) bool { return writing["cluster/"+c.Name] == nil }),
+		Packages:    slices.DeleteFunc(slices.Clone(set.Packages), func(p model.Package) bool { return writing["package/"+p.Name] == nil }),
+		Deployments: slices.DeleteFunc(slices.Clone(set.Deployments), func(d model.Deployment) bool { return writing["deployment/"+d.Key] == nil }),
+	}
+	changed.Deployments = append(changed.Deployments, lifted...)
+	answer, err := r.send(ctx, changed, writing, unknown)
+	if client.DropsDeployed(err) {
+		moving, unread := r.movingAway(ctx, changed, set.Deployments)
+		if unread != nil {
+			return unread
+		}
+		if changed.Deployments = append(changed.Deployments, moving...); len(moving) > 0 {
+			answer, err = r.send(ctx, changed, writing, unknown)
+		}
+	}
+	if model.CodeOf(err) == model.CodeUnknownOutcome {
+		for id, f := range writing {
+			if r.written(f.kind, f.name) == nil {
+				wrote[id] = Written{Kind: f.kind, Name: f.name}
+			}
+		}
+	}
+	for i := 0; err == nil && i < len(answer.Things); i++ {
+		if t := &answer.Things[i]; writing[t.ID()] != nil {
+			wrote[t.ID()] = r.noteWrite(ctx, t, writing[t.ID()])
+		}
+	}
+	return err
+}
+
+// noteWrite records what a write has caused as events of the resource, and returns the entry for the status.
+func (r *resource) noteWrite(ctx context.Context, t *plans.Thing, f *found) Written {
+	for _, line := range manifest.EffectLines(t.Name, t.Effects, true) {
+		r.record(ctx, "ClusterChanged", line)
+	}
+	if f.edited {
+		r.record(ctx, "PutBack", f.id()+" matches this resource again: "+f.how)
+	}
+	return Written{Kind: t.Kind, Name: t.Name, Generation: int64(t.Generation), From: r.object.GetGeneration()}
+}
+
+// send sends one batch. writing has what was read of the resource's own documents in it.
+func (r *resource) send(ctx context.Context, set manifest.Set, writing map[string]*found, unknown []manifest.UnknownField) (plans.Applied, error) {
+	documents, err := plans.DocumentsOf(set)
+	if err != nil {
+		return plans.Applied{}, err
+	}
+	next := 0
+	set.Each(func(kind, name string) {
+		// A package has no switches, so it can be overwritten. A deployment may move to another package only if this
+		// resource already owns it.
+		if f := writing[kind+"/"+name]; f != nil && kind != manifest.KindPackage {
+			documents[next].Generation, documents[next].TakeOver = uint64(f.generation), r.written(kind, name) != nil
+		}
+		next++
+	})
+	batch := manifest.Batch{Documents: documents, Unknown: unknown, Exact: true}
+	for _, w := range r.dropped() {
+		if w.Kind == manifest.KindDeployment && r.otherOwner(w.id()) == nil {
+			batch.Deletions = append(batch.Deletions, manifest.Deletion{Kind: w.Kind, Name: w.Name, Later: true})
+		}
+	}
+	return plans.Apply(ctx, r.api, batch, plans.ApplyOptions{Allowed: r.allowed()})
+}
+
+// movingAway returns the deployments that leave the classes which the package of a write drops, whichever resources
+// describe them. They must be written with it. own holds this resource's deployments.
+func (r *resource) movingAway(ctx context.Context, changed manifest.Set, own []model.Deployment) ([]model.Deployment, error) {
+	p := changed.Packages[0]
+	present, err := r.api.ListDeployments(ctx, url.Values{"package_name": {p.Name}})
+	if err != nil {
+		return nil, fmt.Errorf("list deployments of package/%s: %w", p.Name, err)
+	}
+	var moving manifest.Set
+	for _, d := range present {
+		if slices.ContainsFunc(p.Classes, func(c model.Class) bool { return c.Key == d.ClassKey }) ||
+			slices.ContainsFunc(changed.Deployments, func(written model.Deployment) bool { return written.Key == d.Key }) {
+			continue
+		}
+		if next := r.wish(d.Key, own); next != nil && next.PackageName == p.Name {
+			moving.Deployments = append(moving.Deployments, *next)
+		}
+	}
+	_, err = moving.KeepSwitches(ctx, r.api, func(model.Deployment, model.Deployment) error { return nil })
+	return moving.Deployments, err
+}
+
+// undoes asks the server whether these deployments would bring back a version that was rolled back. It is false if the
+// annotation allows that. If their package is among packages, that replaces the stored one.
+func (r *resource) undoes(ctx context.Context, together []model.Deployment, packages []model.Package) (bool, error) {
+	set := manifest.Set{Deployments: together}
+	if at := slices.IndexFunc(packages, func(p model.Package) bool { return p.Name == together[0].PackageName }); at >= 0 {
+		set.Packages = []model.Package{packages[at]}
+		set.Packages[0].Dependencies = nil // they may not be stored yet, and change no unit
+	}
+	documents, err := plans.DocumentsOf(set)
+	if err != nil {
+		return false, err
+	}
+	isRolledBack := func(reason string) bool { return strings.HasPrefix(reason, manifest.MistakeRolledBack+":") }
+	options := plans.ApplyOptions{DryRun: true, Force: true, TakeOver: true, Allowed: r.allowed()}
+	for {
+		_, err := plans.Apply(ctx, r.api, manifest.Batch{Documents: documents, Exact: true}, options)
+		refused, ok := errors.AsType[*model.Error](err)
+		switch {
+		case !ok || refused.Reason != model.ReasonMistake:
+			return false, err
+		case slices.ContainsFunc(refused.Subjects, isRolledBack):
+			return true, nil
+		}
+		options.Allowed = append(options.Allowed, refused.Subjects...) // the write itself reports the other mistakes
+	}
+}
+
+// refusalOf words the refusal of a mistake for a resource, which has an annotation in place of the flag.
+func refusalOf(refused *model.Error) string {
+	reasons := model.Allowed(refused.Subjects)
+	return strings.TrimSuffix(refused.Message, reasons.Flags()) + fmt.Sprintf("the annotation %s: %q", allow, strings.Join(reasons, ","))
+}
