@@ -58,6 +58,8 @@ func (c *platformClient) take(ctx context.Context, step unitphase.Step, f *unitp
 	switch step {
 	case unitphase.SyncSecrets:
 		err = n.SyncSecrets(ctx, f.ID, f.Wanted.Functions)
+	case unitphase.DropCPULimit:
+		f.VolumeObstacle, err = asObstacle(n.DropCPULimit(ctx, &f.Pods, f.Wanted.ODGM))
 	case unitphase.FallBack:
 		f.VolumeObstacle, err = asObstacle(n.FallBack(ctx, &f.Pods, f.Volume()))
 	case unitphase.TakeVolume:

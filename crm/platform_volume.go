@@ -29,6 +29,9 @@ func (c *platformClient) checkVolume(ctx context.Context, unit *model.Deployment
 	if kube.LacksRight(err) {
 		err = &kube.Error{Kind: kube.ErrNoVolume, Message: fmt.Sprintf("the rights for claims are missing; to grant them, run %s", grantCommand(ctx, c.cluster, c.namespace))}
 	}
+	if known, is := errors.AsType[*kube.Error](err); is && errors.Is(known, kube.ErrNoVolume) {
+		err = &kube.Error{Kind: kube.ErrNoVolume, Message: known.Message + "; to choose memory, set state_spec.persistent: false", Err: known.Err}
+	}
 	return claim, err
 }
 

@@ -7331,6 +7331,7 @@ components:
             `LoadingModules`, `Recreating`, `Protecting`, `ObjectsAtStake`.
             It is no longer wanted: `HandedOver`, `AwaitingCopies`, `ObjectsCarried`. Its change was taken back: `WindowClosed`.
             No check has shown that its data grid writes to disk, or has loaded its modules: `NotVerified`.
+            It runs without its `odgm.cpu_limit`: `CallsOverlap`.
         part: {type: string, description: "The part whose pod can't start: `function` or `data grid`. Absent if `message` is about something else."}
         function: {type: string, description: "The key of that function."}
         adoption: {type: string, description: "Present only while a unit of the platform's legacy package manager is being taken over. `open`: the unit is adopted as soon as the deployment's plan has a unit in this cluster. `held`: the legacy package manager replaced this unit with another; this one is left unchanged until you delete it or its deployment."}

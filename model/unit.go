@@ -56,10 +56,15 @@ type UnitODGM struct {
 	// CPULimit and MemoryLimit are those of the data grid's container.
 	CPULimit    *Quantity `json:"cpu_limit,omitempty"`
 	MemoryLimit *Quantity `json:"memory_limit,omitempty"`
+	// CPULimitIsDefault means that the data grid runs without CPULimit if its cluster refuses that. It is no part of the
+	// unit's content, so spelling the default out restarts nothing.
+	CPULimitIsDefault bool `json:"-"`
 }
 
-// HasLimits reports whether the data grid's container has a limit. g may be nil.
-func (g *UnitODGM) HasLimits() bool { return g != nil && (g.CPULimit != nil || g.MemoryLimit != nil) }
+// HasLimits reports whether the user has given the data grid's container a limit. g may be nil.
+func (g *UnitODGM) HasLimits() bool {
+	return g != nil && (g.CPULimit != nil && !g.CPULimitIsDefault || g.MemoryLimit != nil)
+}
 
 // ShardAssignment lists the data grid nodes that hold one partition. Replica holds their ids,
 // Shards the ids of their shards in the same order, and Primary the first of the shard ids.

@@ -35,6 +35,8 @@ const (
 	ReasonCallFailed = "CallFailed"
 	// ReasonDataGridHangs: see UnitDisk.GridHangs.
 	ReasonDataGridHangs = "DataGridHangs"
+	// ReasonCallsOverlap: a data grid with modules runs without its CPU limit.
+	ReasonCallsOverlap = "CallsOverlap"
 	// ReasonCheckFails: see UnitStatus.CheckFailure.
 	ReasonCheckFails = "CheckFails"
 )
@@ -170,6 +172,11 @@ var causes = []cause{
 		level: VerdictWarning, reason: ReasonObjectBackupFailed, atCluster: "the backups of DEPLOYMENTS fail",
 		advice: "A backup has failed, or the changes are ten minutes behind. `objects backups KEY --cluster SITE --now` tries again, and says more.",
 		find:   func(u *UnitStatus) string { return textIf(u.BackupFailure != "", "its backups fail: "+u.BackupFailure) },
+	},
+	{
+		level: VerdictWarning, reason: ReasonCallsOverlap,
+		advice: "Rights, a quota or a LimitRange have refused the limit of one core. [Allow it](classes.md#keep-your-data-right), and the next data grid gets it.",
+		find:   func(u *UnitStatus) string { return textIf(u.Reason == ReasonCallsOverlap, u.Message) },
 	},
 	{
 		level: VerdictWarning, reason: ReasonCallFailed, find: func(u *UnitStatus) string { return u.LastError },

@@ -30,8 +30,9 @@ func runExample(t *testing.T, file string) {
 	server := startNodeOnPlatform(t)
 	said := oprc(t, server, "", "apply", "--strict", "--wait=2m", "-f", file).want(t, cli.ExitOK).err
 	for line := range strings.Lines(said) {
-		// Each new class that runs everywhere gets the reminder about routers.
-		if strings.HasPrefix(line, "warning:") && !strings.Contains(line, "routers must not be linked") {
+		// Each new class that runs everywhere gets the reminder about routers, and each default volume is announced.
+		isReminder := strings.Contains(line, "routers must not be linked") || strings.HasSuffix(line, "state_spec: {persistent: false})\n")
+		if strings.HasPrefix(line, "warning:") && !isReminder {
 			t.Errorf("got %s", line)
 		}
 	}

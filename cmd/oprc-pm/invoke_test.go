@@ -22,9 +22,9 @@ import (
 
 const callableShop = `name: shop
 classes:
-  - {key: Counter, function_bindings: [{name: increment, function_key: module}, {name: ping, function_key: module, stateless: true}]}
-  - {key: Box, function_bindings: [{name: put, function_key: image}]}
-  - {key: Mixed, function_bindings: [{name: put, function_key: image}, {name: get, function_key: module}]}
+  - {key: Counter, state_spec: {persistent: false}, function_bindings: [{name: increment, function_key: module}, {name: ping, function_key: module, stateless: true}]}
+  - {key: Box, state_spec: {persistent: false}, function_bindings: [{name: put, function_key: image}]}
+  - {key: Mixed, state_spec: {persistent: false}, function_bindings: [{name: put, function_key: image}, {name: get, function_key: module}]}
 functions:
   - {key: module, function_type: WASM, provision_config: {wasm_module_url: "oci://registry.example/counter:1"}}
   - {key: image, provision_config: {container_image: "box:1"}}

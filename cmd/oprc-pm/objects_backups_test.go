@@ -13,7 +13,7 @@ import (
 )
 
 const backedUpShop = `name: store
-classes: [{key: Cart, function_bindings: [{name: put, function_key: image}]}]
+classes: [{key: Cart, state_spec: {persistent: false}, function_bindings: [{name: put, function_key: image}]}]
 functions: [{key: image, provision_config: {container_image: "cart:1"}}]
 deployments:
   - key: cart

@@ -26,7 +26,7 @@ func testAReleaseIsTakenBackWithItsObjects(t *testing.T) {
 		return r.out + r.err
 	}
 	const policy = "    backup: {interval: 24h, before_change: true}\n"
-	file := strings.Replace(backedUpShop, "key: Cart,", "key: Cart, state_spec: {persistent: true},", 1) + policy
+	file := strings.Replace(backedUpShop, "persistent: false", "persistent: true", 1) + policy
 	run(cli.ExitOK, file, "apply -f - --wait=1m")
 	run(cli.ExitOK, numbered(30), "objects import cart -f -")
 	contains(t, run(cli.ExitUsage, "", "objects restore cart"), "there is no restore to follow")

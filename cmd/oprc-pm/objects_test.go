@@ -21,7 +21,7 @@ import (
 )
 
 const storeShop = `name: store
-classes: [{key: C}, {key: D}]
+classes: [{key: C, state_spec: {persistent: false}}, {key: D, state_spec: {persistent: false}}]
 deployments:
   - {key: wide, class_key: C, target_envs: [edge], odgm: {partition_count: 3, collections: [a, b]}}
   - {key: other, class_key: D, target_envs: [edge], odgm: {partition_count: 3, collections: [x, y]}}`

@@ -53,7 +53,7 @@ func startTwoGrids(t *testing.T) twoGrids {
 // apply applies the deployment d with some fields, in YAML.
 func (w twoGrids) apply(fields string, flags ...string) result {
 	w.Helper()
-	const shop = "name: shop\nclasses: [{key: C, function_bindings: [{name: f, function_key: f}]}]\nfunctions: [{key: f, provision_config: {container_image: 'f:1'}}]\n"
+	const shop = "name: shop\nclasses: [{key: C, state_spec: {persistent: false}, function_bindings: [{name: f, function_key: f}]}]\nfunctions: [{key: f, provision_config: {container_image: 'f:1'}}]\n"
 	return oprc(w.T, w.server, shop+"deployments: [{key: d, class_key: C, "+fields+"}]", append([]string{"apply", "-f", "-", "--wait=1m"}, flags...)...)
 }
 

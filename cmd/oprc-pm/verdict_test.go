@@ -89,6 +89,7 @@ func TestAllViewsShowOneVerdict(t *testing.T) {
 		{"Warning", "without its guard", model.UnitStatus{Disk: model.UnitDisk{Reason: model.ReasonGuardDropped, Message: "no image"}}},
 		{"Warning", "lacks publication", model.UnitStatus{Delivery: model.DeliveryTrouble{Stuck: true}}},
 		{"Warning", "no bucket", model.UnitStatus{BackupFailure: "no bucket"}},
+		{"Warning", "lose an update", model.UnitStatus{Reason: model.ReasonCallsOverlap, Message: "calls can lose an update"}},
 		{"Warning", "timed out", model.UnitStatus{LastError: "timed out"}},
 	} {
 		u := c.unit

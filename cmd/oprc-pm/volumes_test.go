@@ -64,7 +64,9 @@ func testPersistentClass(t *testing.T) {
 	edge.SetFaults(sim.Faults{Volumes: "old-role"})
 	const grant = "oprc-pm clusters access edge --namespace edge | kubectl apply -f -"
 	contains(t, run(cli.ExitConflict, "", "logs D"), grant)
-	second := strings.NewReplacer("shop", "other", "key: D", "key: E").Replace(persistentShop)
+	insisting := strings.NewReplacer("shop", "other", "key: D", "key: E").Replace(persistentShop)
+	contains(t, run(cli.ExitFailure, insisting, "plan -f -"), "it waits for the volume", grant, "persistent: false")
+	second := strings.Replace(insisting, "persistent: true", "", 1)
 	contains(t, run(cli.ExitFailure, second, "plan -f -"), "objects: in memory", grant)
 	contains(t, run(cli.ExitOK, second, "apply -f -"), "warning: deployment/E: objects are in memory", grant)
 	if got := run(cli.ExitOK, second, "apply -f - --wait=1m"); strings.Count(got, grant) != 1 {

@@ -327,7 +327,7 @@ func TestAPilotProvesARevisionForNewSites(t *testing.T) {
 
 func TestAPermissionOutlastsANewSite(t *testing.T) {
 	withSites(t, twoRoutes("img:1"), func(_ *testing.T, w *world) {
-		w.runWithObjects(atEdge("edge", nil))
+		w.runWithObjects(atEdge("edge", &model.Rollout{Strategy: model.RolloutParallel}))
 		w.edit("a", func(c *model.Cluster) { c.Cordoned = true })
 		w.setOffline("c", true)
 		w.putPackage(persistent("img:2"))

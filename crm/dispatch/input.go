@@ -49,7 +49,7 @@ func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision
 		r.deps.AddDeliveries(s.Deployment.Key, units)
 	}
 	recordedDefaults := s.Deployment.Defaults
-	s.Deployment.Defaults = r.dispatcher.defaults(s.Deployment)
+	s.Deployment.Defaults = r.deps.defaultsOf(s.Deployment)
 	pending.PlaceFound(&s.Deployment)
 	pending.TakeFoundDefaults(&s)
 	in := decision.Input{

@@ -13,7 +13,7 @@ import (
 // keeping is package shop with a class whose objects have a state.
 func keeping(image string) model.Package {
 	p := shop(image)
-	p.Classes[0].StateSpec = &model.StateSpecification{}
+	p.Classes[0].StateSpec = &model.StateSpecification{Persistent: new(false)}
 	p.SetDefaults()
 	return p
 }

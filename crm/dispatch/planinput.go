@@ -11,8 +11,9 @@ import (
 // PlanInput returns the input that the dispatcher would use to plan a deployment now, so callers
 // can predict the plan. It may be called on any node.
 func (d *Dispatcher) PlanInput(deployment model.Deployment, pkg model.Package) plan.Input {
-	deployment.Defaults = d.defaults(deployment)
+	deployment.Defaults = d.deps.defaultsOf(deployment)
 	in := d.inputWithoutClusters(deployment, pkg)
+	in.Forecast = true
 	in.Clusters = planClusters(d.deps.Inventory.PlanClusters(deployment.Key), deployment)
 	return in
 }
@@ -39,13 +40,13 @@ func (d *Dispatcher) inputWithoutClusters(deployment model.Deployment, pkg model
 	}
 }
 
-// defaults returns the defaults of a deployment. A new one gets those of release 1.0 only if every node that could
+// defaultsOf returns the defaults of a deployment. A new one gets those of release 1.0 only if every node that could
 // become the leader would plan it the same way.
-func (d *Dispatcher) defaults(deployment model.Deployment) model.DeploymentDefaults {
+func (deps *Deps) defaultsOf(deployment model.Deployment) model.DeploymentDefaults {
 	if !decision.IsNew(deployment) {
 		return deployment.Defaults
 	}
-	return model.DeploymentDefaults{Safe: d.deps.KnowFields == nil || d.deps.KnowFields("1.0") == nil}
+	return model.DeploymentDefaults{Safe: deps.KnowFields == nil || deps.KnowFields("1.0") == nil}
 }
 
 // defaultCluster returns the cluster for a deployment that does not specify a placement. Only a new

@@ -56,7 +56,7 @@ func (k *keptPlan) holds(s decision.Stored, avoided []model.AvoidedCluster, epoc
 
 // planDesired plans the deployment of an input.
 func (p *planner) planDesired(ctx context.Context, in *decision.Input, pending decision.Pending) error {
-	makePlan, err := p.planFunc(ctx, in.Stored, in.ShardType, pending.NoVolume(in.Units), foundInMemory(&in.Stored.Deployment, in.Units))
+	makePlan, err := p.planFunc(ctx, in.Stored, in.ShardType, pending.NoVolume(&in.Stored.Deployment, in.Units), foundInMemory(&in.Stored.Deployment, in.Units))
 	if err != nil {
 		return err
 	}

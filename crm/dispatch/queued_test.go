@@ -97,7 +97,7 @@ func TestAQueuedReleaseIsWithdrawn(t *testing.T) {
 func TestASiteGoesOfflineInTheQueue(t *testing.T) {
 	withFleet(t, persistent("img:1"), func(t *testing.T, w *world) {
 		w.lead(1)
-		w.runWithObjects(atEdge("edge", &model.Rollout{OnFailure: model.OnFailureRollback}))
+		w.runWithObjects(atEdge("edge", &model.Rollout{Strategy: model.RolloutParallel, OnFailure: model.OnFailureRollback}))
 		resume := w.holdTurns()
 		w.putPackage(persistent("img:2"))
 		w.settlesAt("DEPLOYING Progressing 0 of 3 sites; 3 queued")
@@ -137,11 +137,11 @@ func TestABadReleaseInTheQueue(t *testing.T) {
 // Expected: The wave goes on, as the manual says.
 func TestAPauseDoesNotHoldAQueuedWave(t *testing.T) {
 	withSites(t, persistent("img:1"), func(t *testing.T, w *world) {
-		w.runWithObjects(atEdge("edge", nil))
+		w.runWithObjects(atEdge("edge", &model.Rollout{Strategy: model.RolloutParallel}))
 		resume := w.holdTurns()
 		w.putPackage(persistent("img:2"))
 		w.settlesAt("DEPLOYING Progressing 0 of 3 sites; 3 queued")
-		w.put(atEdge("edge", &model.Rollout{Paused: true}))
+		w.put(atEdge("edge", &model.Rollout{Strategy: model.RolloutParallel, Paused: true}))
 		w.pass(time.Minute)
 		resume()
 		w.pass(5 * time.Minute)

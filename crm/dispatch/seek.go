@@ -122,16 +122,17 @@ func notesFor(key string, owner kube.ClaimOwner, notes []crm.Note) []crm.Note {
 	return notes[:min(len(notes), maxFound)]
 }
 
-// seeksClaim reports whether a new deployment asks all clusters for its claim: its class is
-// persistent, and it names no cluster.
+// seeksClaim reports whether a new deployment asks all clusters for its claim: it may get a
+// volume, and it names no cluster.
 func (x *searches) seeksClaim(s decision.Stored) bool {
 	d := &s.Deployment
-	if s.Package == nil {
+	named := func(name string) bool { _, exists := x.deps.Inventory.Cluster(name); return exists }
+	if s.Package == nil || !decision.IsNew(*d) || slices.ContainsFunc(d.TargetEnvs, named) {
 		return false
 	}
 	class, _ := d.ClassIn(s.Package)
-	named := func(name string) bool { _, exists := x.deps.Inventory.Cluster(name); return exists }
-	return decision.IsNew(*d) && class.IsPersistent() && !slices.ContainsFunc(d.TargetEnvs, named)
+	d.Defaults = x.deps.defaultsOf(*d)
+	return class.IsPersistent() || plan.MayGetVolume(d, class) && len(x.notes.clustersToAsk(d)) > 0
 }
 
 // searchClaim finds the claim that an earlier deployment of this name left in a cluster, so that

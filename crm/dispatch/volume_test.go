@@ -358,6 +358,7 @@ func TestLostMachineIsNamed(t *testing.T) {
 	})
 }
 
+// TestPersistentClassRunsInMemoryWithoutAVolume is about a deployment without the defaults of release 1.0.
 func TestPersistentClassRunsInMemoryWithoutAVolume(t *testing.T) {
 	t.Parallel()
 	for reason, test := range map[string]struct {
@@ -389,6 +390,7 @@ func TestPersistentClassRunsInMemoryWithoutAVolume(t *testing.T) {
 				w.putPackage(persistent("img:1"))
 				w.lead(1)()
 				first := w.dispatcher(metrics.NewSet())
+				first.deps.KnowFields = besideOldNode
 				if test.mixed {
 					first.deps.KnowVolumes = func() error { return errors.New("n2 is old") }
 				}

@@ -52,7 +52,7 @@ func afterTwoWindows(t *testing.T, test func(t *testing.T, w *world)) {
 // Fault: A frozen site is offline during a rollback, and returns fifteen revisions later.
 // Expected: It gets today's good revision, after a backup.
 func TestARejectionOutlastsItsRollback(t *testing.T) {
-	withBackupsFirst(t, nil, func(t *testing.T, w *world, l *backupLog) {
+	withBackupsFirst(t, &model.Rollout{Strategy: model.RolloutParallel}, func(t *testing.T, w *world, l *backupLog) {
 		w.release("img:2")
 		w.pass(time.Hour)
 		w.setWindow("a", model.WindowNever)

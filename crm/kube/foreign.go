@@ -68,6 +68,9 @@ var damage = regexp.MustCompile(`JournalRecovery\(\w+\)|ChecksumMismatch|Unrecov
 // that is down, or a quota of pods.
 var stopsAnyPod = regexp.MustCompile(`no space left on device|failed calling webhook|requested: (count/)?pods=`).MatchString
 
+// blamesCPU reports whether a quota or a LimitRange refuses a pod for the processor time that it asks for.
+var blamesCPU = regexp.MustCompile(`exceeded quota: .*(limits|requests)\.cpu=|(maximum|minimum) cpu usage|cpu max limit to request ratio`).MatchString
+
 // blamesPressure reports whether the scheduler may keep a pod off a machine that evicts pods. Newer releases no longer
 // name the taint.
 func blamesPressure(message string) bool {

@@ -3,6 +3,7 @@ package kube
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -14,11 +15,47 @@ const (
 	gridCPURequest, gridMemoryRequest = "10m", "64Mi"
 )
 
-// limitGrid gives the limits to the Deployment of a data grid that has not started. settings may be nil.
+// limitGrid gives the limits to the Deployment of a data grid that has not started. settings may be nil. It goes
+// without a default limit that is refused.
 func (n *Namespace) limitGrid(ctx context.Context, name string, settings *model.UnitODGM) error {
-	if !settings.HasLimits() {
+	if settings == nil || settings.CPULimit == nil && settings.MemoryLimit == nil {
 		return nil
 	}
+	spec := limitedSpec(settings.CPULimit, settings.MemoryLimit)
+	err := n.make(ctx, limitsManager, name, true, map[string]any{"metadata": map[string]any{"name": name}, "spec": spec})
+	if settings.CPULimitIsDefault && (errors.Is(err, ErrForbidden) || errors.Is(err, ErrInvalid)) {
+		return n.limitGrid(ctx, name, &model.UnitODGM{MemoryLimit: settings.MemoryLimit})
+	}
+	return err
+}
+
+// DropCPULimit takes the default limit from a data grid whose State has RefusesCPULimit, because the class must serve.
+// It returns ErrNotYet once it has done so.
+func (n *Namespace) DropCPULimit(ctx context.Context, s *State, settings *model.UnitODGM) error {
+	err := n.apply(ctx, limitsManager, s.seen.grid(), true, limitedSpec(nil, settings.MemoryLimit))
+	return cmp.Or(err, notYet("its data grid can't start with the default odgm.cpu_limit, and gets a pod without it"))
+}
+
+// isRefusedForCPU reports whether the Deployment of a data grid gets no pod because of its CPU limit.
+func (d *deployment) isRefusedForCPU() bool {
+	failure := find(d.Status.Conditions, "ReplicaFailure")
+	return failure.Status == "True" && blamesCPU(failure.Message) && d.Spec.Template.Spec.gridCPULimit() != ""
+}
+
+func (s *podSpec) gridCPULimit() model.Quantity {
+	return model.Quantity(cmp.Or(s.named(gridContainer), &container{}).Resources.Limits["cpu"])
+}
+
+// MayExceed reports whether the data grid has a pod that may use more processor time than limit. A LimitRange may have
+// given it a lower limit of its own.
+func (g Grid) MayExceed(limit model.Quantity) bool {
+	most, _ := model.ParseQuantity(limit) // it is valid
+	has, err := model.ParseQuantity(g.CPULimit)
+	return g.Pod != "" && (err != nil || has > most)
+}
+
+// limitedSpec returns the fields of a Deployment's spec that limit its data grid. Either limit may be nil.
+func limitedSpec(cpu, memory *model.Quantity) map[string]any {
 	limits, requests := map[string]any{}, map[string]any{}
 	add := func(resource string, limit *model.Quantity, request model.Quantity) {
 		if limit == nil {
@@ -30,13 +67,10 @@ func (n *Namespace) limitGrid(ctx context.Context, name string, settings *model.
 		}
 		limits[resource], requests[resource] = string(*limit), string(request)
 	}
-	add("cpu", settings.CPULimit, gridCPURequest)
-	add("memory", settings.MemoryLimit, gridMemoryRequest)
+	add("cpu", cpu, gridCPURequest)
+	add("memory", memory, gridMemoryRequest)
 	container := map[string]any{"name": gridContainer, "resources": map[string]any{"limits": limits, "requests": requests}}
-	return n.make(ctx, limitsManager, name, true, map[string]any{
-		"metadata": map[string]any{"name": name},
-		"spec":     map[string]any{"template": map[string]any{"spec": map[string]any{"containers": []any{container}}}},
-	})
+	return map[string]any{"template": map[string]any{"spec": map[string]any{"containers": []any{container}}}}
 }
 
 // exceededMemory returns the advice for a data grid with a limit whose last process ran out of memory, or "".

@@ -36,6 +36,8 @@ type State struct {
 	OnTrial bool
 	// GuardFails says why its data grid can't start, if our containers may be the cause; see FallBack.
 	GuardFails Trouble
+	// RefusesCPULimit: a quota or a LimitRange refuses the pod of its data grid for that limit; see DropCPULimit.
+	RefusesCPULimit bool
 	// Modules: its data grid runs WebAssembly modules; see VerifyModules.
 	// Cached: it gets all of them from an agent.
 	Modules, Cached bool
@@ -76,6 +78,8 @@ type Grid struct {
 	Guard GuardState
 	// Image is that of the data grid. GuardImage is empty without a guard.
 	Image, GuardImage string
+	// CPULimit is that of its container, or "".
+	CPULimit model.Quantity
 	// OutOfMemory says that the pod's last process has passed its limit, or is empty. Kubernetes starts the next one at once.
 	OutOfMemory string
 }
@@ -180,7 +184,7 @@ func (u *unit) lookAtGrid(s *State, own []pod) {
 	}
 	s.Protected = s.Protected && grid.Spec.Paused
 	s.Missing = s.Missing || (grid.mayWaitForEver() || grid.Spec.Replicas == 0) && len(own) == 0
-	s.GuardFails = guardTrouble(grid, own)
+	s.GuardFails, s.RefusesCPULimit = guardTrouble(grid, own), len(own) == 0 && grid.isRefusedForCPU()
 	s.blame(explain(grid, own), "", true)
 }
 
@@ -236,6 +240,7 @@ func gridOf(pods []pod) Grid {
 	c := best.statusOf(gridContainer)
 	g := Grid{Pod: boundedName(best.Metadata.Name), Ready: best.ready(), Claim: boundedName(best.Spec.claim()), Restarts: c.RestartCount, Guard: best.guardState()}
 	g.Image, g.GuardImage = boundedName(best.image(gridContainer)), boundedName(best.image(guardContainer))
+	g.CPULimit = best.Spec.gridCPULimit()
 	if advice := best.exceededMemory(); advice != "" {
 		g.OutOfMemory = "its data grid ran out of memory, and has restarted; " + advice
 	}

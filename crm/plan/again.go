@@ -19,7 +19,7 @@ func MakeAgain(in Input, r model.Revision, update *Plan, some func(names []strin
 	*d = r.Deployment
 	d.Meta, d.DeploymentObserved, d.Rollout = now.Meta, now.DeploymentObserved, now.Rollout
 	d.NFRRequirements, d.PlacedOn, in.Clusters = d.NFRRequirements.Fractions(), p.Placed, some(names)
-	onVolume := class.IsPersistent() && (p.Everywhere() || d.VolumeClaim != "")
+	onVolume := class.PersistentOr(d.Defaults.Volume) && (p.Everywhere() || d.VolumeClaim != "")
 	if onVolume && len(p.Placed) > 1 {
 		return Plan{}, Errorf(model.ReasonNoVolume, "its objects are on a volume, and a volume needs a deployment in one cluster")
 	}

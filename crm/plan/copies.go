@@ -14,6 +14,9 @@ import (
 // that replaces another.
 const CopyingShards = "mst"
 
+// ownShardsOnly is the type of shards that keep their objects to themselves.
+const ownShardsOnly = "none"
+
 // Copies reports whether the data grids of a unit's deployment copy objects to each other.
 func Copies(unit *model.DeploymentUnit) bool {
 	return unit.ODGM != nil && unit.ODGM.ShardType != nil && *unit.ODGM.ShardType == CopyingShards

@@ -58,7 +58,11 @@ func (p *Plan) HoldsAll() bool {
 
 // makeEverywhere plans a unit for each cluster that matches. Each unit is planned as if it were the only one.
 func makeEverywhere(in Input, class model.Class) (Plan, error) {
-	d, onVolume := &in.Deployment, class.IsPersistent()
+	d, isFirst := &in.Deployment, decidesVolume(&in.Deployment)
+	if isFirst {
+		d.Defaults.Volume = asksForVolume(d, class) // until the sites are known
+	}
+	onVolume := class.PersistentOr(d.Defaults.Volume)
 	if err := refuseEverywhere(&in, class, onVolume); err != nil {
 		return Plan{}, err
 	}
@@ -76,7 +80,15 @@ func makeEverywhere(in Input, class model.Class) (Plan, error) {
 	}
 	p := Plan{Selection: selectionOf(d)}
 	p.Reselects = p.Selection != d.SiteSelection
-	w.buildSites(w.matchingSites(present, &p), class, functions, &p)
+	sites := w.matchingSites(present, &p)
+	if isFirst {
+		gets, isKnown := w.sitesGetVolumes(sites, class)
+		if !isKnown && !in.Forecast {
+			return Plan{}, awaitVolumeFacts(w.clusters[sites[0]].Name)
+		}
+		w.onVolume, d.Defaults.Volume, p.VolumeUndecided = gets, gets, !isKnown
+	}
+	w.buildSites(sites, class, functions, &p)
 	slices.Sort(p.Requirements.Notes)
 	p.Requirements.Clusters, p.Requirements.Notes = len(p.Units), slices.Compact(p.Requirements.Notes)
 	if len(p.Units) == 0 {
@@ -88,7 +100,7 @@ func makeEverywhere(in Input, class model.Class) (Plan, error) {
 	if err := checkSecrets(p.Units, d.Project); err != nil {
 		return Plan{}, err
 	}
-	if !onVolume && d.ODGM != nil && d.ODGM.Volume != nil {
+	if !w.onVolume && d.ODGM != nil && d.ODGM.Volume != nil {
 		p.NoVolume = notPersistent
 	}
 	p.describe(&in, class, functions)
@@ -113,8 +125,8 @@ func refuseEverywhere(in *Input, class model.Class, onVolume bool) error {
 		return errNeedsAll
 	case len(d.PlacedOn) > 0 && d.SiteSelection == "" && d.VolumeClaim == "" && holdsObjects(d, class):
 		return Errorf(ReasonObjectsInMemory, "placement.everywhere can't be turned on while the objects are in memory: export them, delete the deployment, apply it again, and import them")
-	case onVolume && volumeObstacle(in, class) != "":
-		return Errorf(model.ReasonNoVolume, "a persistent class needs a volume at each site, but %s", volumeObstacle(in, class))
+	case onVolume && volumeObstacle(d, class) != "":
+		return Errorf(model.ReasonNoVolume, "a persistent class needs a volume at each site, but %s", volumeObstacle(d, class))
 	}
 	return nil
 }

@@ -33,14 +33,21 @@ func Make(in Input) (Plan, error) {
 		return Plan{}, err
 	}
 	in.reword(&class)
-	if d.Everywhere() {
+	switch {
+	case d.Everywhere():
 		return makeEverywhere(in, class)
-	}
-	if class.IsPersistent() {
+	case decidesVolume(d):
+		return makeFirst(in, class)
+	case class.PersistentOr(d.Defaults.Volume):
 		return makePersistent(in, class)
 	}
+	return makeInMemory(in, class)
+}
+
+// makeInMemory plans a class that is not meant for a volume.
+func makeInMemory(in Input, class model.Class) (Plan, error) {
 	plan, err := makePlan(in, class, false)
-	if d.ODGM != nil && d.ODGM.Volume != nil {
+	if d := &in.Deployment; d.ODGM != nil && d.ODGM.Volume != nil {
 		plan.NoVolume = notPersistent
 	}
 	return plan, err
@@ -92,7 +99,7 @@ func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 	plan.Units, plan.Vacant, plan.Placed = units, vacant, w.record()
 	plan.Undetected = w.undetected()
 	plan.describe(&in, class, functions)
-	if onVolume && d.ODGM != nil && (d.ODGM.ShardType != nil && *d.ODGM.ShardType != "none" || d.ODGM.ReplicaCount != nil && *d.ODGM.ReplicaCount > 1) {
+	if onVolume && asksForCopies(d) {
 		plan.Requirements.note("odgm: on a volume, shard_type is none and replica_count is 1")
 	}
 	if plan.Stateful && !onVolume && w.onPlatform() && !Copies(&slices.Concat(units, vacant)[0]) {

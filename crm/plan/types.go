@@ -33,6 +33,8 @@ type Input struct {
 	// that a unit was found running without a volume.
 	NoVolume      string
 	FoundInMemory bool
+	// Forecast means that the plan is only shown. It then does not wait for the facts that decide on a default volume.
+	Forecast bool
 	// Explain requests a verdict for every cluster. This costs time, so the dispatcher does not set
 	// it.
 	Explain bool
@@ -168,8 +170,10 @@ type Plan struct {
 	KeptOut []string
 	// ShardType is Input.ShardType, or raft for a new STRONG class in one cluster.
 	ShardType string
-	// Defaults are those to record for the deployment.
-	Defaults model.DeploymentDefaults
+	// Defaults are those to record for the deployment. VolumeUndecided means that a forecast can't tell yet whether they
+	// will give it a volume.
+	Defaults        model.DeploymentDefaults
+	VolumeUndecided bool
 	// NoVolume is why objects are in memory though a volume was asked for. StartedInMemory means that the
 	// only reason is that the deployment already exists without one.
 	NoVolume        string

@@ -30,6 +30,7 @@ func (w *work) buildUnits(class model.Class, resolved []model.FunctionDeployment
 		common.Volume = volumeOf(w.d, &grid)
 		putOnVolume(&grid, common.Volume, w.places[0].nodeIDs[0])
 	}
+	w.limitOverlap(&grid, class, functions)
 	shared := hashCommon(common, grid, w.allNodeIDs())
 	units = make([]model.DeploymentUnit, 0, len(w.places))
 	for _, p := range w.places {

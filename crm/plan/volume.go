@@ -22,9 +22,15 @@ const (
 // NeverPlaced reports whether a deployment has not had its first plan yet.
 func NeverPlaced(d *model.Deployment) bool { return d.Revision == 0 && len(d.PlacedOn) == 0 }
 
-// makePersistent plans a persistent class on a volume if it can have one, else in memory.
+// makePersistent plans a class on a volume if it can have one. Otherwise it runs in memory, unless it insists.
 func makePersistent(in Input, class model.Class) (Plan, error) {
-	why := volumeObstacle(&in, class)
+	why := volumeObstacle(&in.Deployment, class)
+	if insistsOnVolume(&in.Deployment, class) {
+		in.NoVolume = ""
+		if why != "" && !in.Deployment.SeveralClusters() && NeverPlaced(&in.Deployment) { // the platform's clients may ask for several
+			return Plan{}, Errorf(model.ReasonNoVolume, "a persistent class needs a volume, but %s", why)
+		}
+	}
 	started := why == "" && (in.FoundInMemory || in.NoVolume == "" && in.Deployment.VolumeClaim == "" && !NeverPlaced(&in.Deployment))
 	if why = cmp.Or(why, in.NoVolume); started {
 		why = "only a new deployment gets a volume"
@@ -46,10 +52,20 @@ func makePersistent(in Input, class model.Class) (Plan, error) {
 	return p, err
 }
 
+// insistsOnVolume reports whether persistent: true rules out memory. For older deployments it does not.
+func insistsOnVolume(d *model.Deployment, class model.Class) bool {
+	return d.Defaults.Safe && class.IsPersistent()
+}
+
+// WaitsForVolume reports whether the plan has a volume that is never given up for memory.
+func (p *Plan) WaitsForVolume() bool {
+	v := p.Volume()
+	return v != nil && (v.Request != nil || p.Everywhere() || p.Defaults.Safe && p.ClassSpec.IsPersistent())
+}
+
 // volumeObstacle returns why a deployment cannot get a volume in any cluster, or "" if it may get
 // one.
-func volumeObstacle(in *Input, class model.Class) string {
-	d := &in.Deployment
+func volumeObstacle(d *model.Deployment, class model.Class) string {
 	grid := requestedGrid(d, class)
 	volume := volumeOf(d, &grid)
 	switch {
@@ -73,22 +89,25 @@ func clusterObstacle(in *Input, p *Plan) (string, error) {
 	if len(p.Placed) > 1 {
 		return severalClusters, nil
 	}
-	at := slices.IndexFunc(in.Clusters, func(c Cluster) bool { return c.Name == p.Units[0].TargetCluster })
-	switch c := &in.Clusters[at]; {
+	switch c := in.cluster(p.Units[0].TargetCluster); {
 	case c.Capabilities.Seen(), in.Deployment.VolumeClaim != "":
 		return "", nil
 	case p.Units[0].HasSecrets():
 		return "", nil // it waits for access anyway
 	case c.Undetected:
-		// Falling back to memory is final, so wait until the facts are known.
-		return "", Errorf(model.ReasonAwaitingProbes, "a persistent class waits for the first answer of cluster %s and of its Kubernetes, to know whether it has volumes", c.Name)
+		return "", awaitVolumeFacts(c.Name)
 	case !c.Capabilities.Platform:
 		return fmt.Sprintf("cluster %s does not support volumes", c.Name), nil
-	case p.Volume().Request != nil:
+	case p.WaitsForVolume():
 		return "", nil // it waits for access
 	default:
 		return fmt.Sprintf("there is no access to the Kubernetes of cluster %[1]s, see oprc-pm clusters access %[1]s", c.Name), nil
 	}
+}
+
+// cluster returns a cluster that has a planned unit.
+func (in *Input) cluster(name string) *Cluster {
+	return &in.Clusters[slices.IndexFunc(in.Clusters, func(c Cluster) bool { return c.Name == name })]
 }
 
 // backToVolume plans from the cluster that has the volume, as long as a move away from it is
@@ -144,7 +163,7 @@ func putOnVolume(grid *model.UnitODGM, v *model.UnitVolume, node uint64) {
 
 // isolate makes a data grid keep its objects to itself.
 func isolate(grid *model.UnitODGM) {
-	grid.ShardType, grid.ReplicaCount = new("none"), new(uint32(1))
+	grid.ShardType, grid.ReplicaCount = new(ownShardsOnly), new(uint32(1))
 	// Gateways keep calling a peer that is gone.
 	grid.ZenohMode = cmp.Or(grid.ZenohMode, new("client"))
 }
@@ -198,6 +217,8 @@ func (p *Plan) ObjectsText() string {
 		return fmt.Sprintf("on claim %s in cluster %s", p.Volume().Claim, p.Units[0].TargetCluster)
 	case !p.Stateful || len(p.Units) == 0:
 		return ""
+	case p.VolumeUndecided:
+		return "on a volume if the cluster has them, which is known after its first answer; otherwise in memory"
 	case len(p.Units) > 1 && Copies(&p.Units[0]):
 		return "in memory, copied between the data grids if the clusters' routers are linked; they are lost with the last pod that has them"
 	}

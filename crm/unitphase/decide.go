@@ -29,8 +29,9 @@ type Verdict struct {
 	Images model.UnitImages
 	// Disk is nil if the facts say nothing about the volume.
 	Disk *model.UnitDisk
-	// NoVolume is why the cluster provides no volume, or "".
-	NoVolume string
+	// NoVolume is why the cluster provides no volume, or "". ClaimIsSlow means that it may still bind the claim.
+	NoVolume    string
+	ClaimIsSlow bool
 	// Modules is the verdict on the modules. The zero value leaves the recorded one as it is. Replaced means
 	// that the data grid's pod was just deleted, so that the next one loads them.
 	Modules  model.UnitModules
@@ -53,7 +54,7 @@ func Decide(f Facts) Verdict {
 	v.Echo = f.Report != nil && strings.EqualFold(v.Message, f.Report.Condition)
 	for _, obstacle := range []*kube.Error{f.VolumeObstacle, f.GridObstacle} {
 		if obstacle != nil && errors.Is(obstacle, kube.ErrNoVolume) {
-			v.NoVolume = obstacle.Message
+			v.NoVolume, v.ClaimIsSlow = obstacle.Message, obstacle == f.VolumeObstacle
 		}
 	}
 	if p := &f.Pods; !f.handedOver() && f.VolumeObstacle == nil && (f.GridObstacle == nil || f.gridUnchecked()) {
@@ -115,6 +116,8 @@ func (f *Facts) reservation(modules model.UnitModules, aboutProcess bool) kube.T
 	switch {
 	case f.Pods.Grid.OutOfMemory != "":
 		return kube.Trouble{Reason: model.ReasonOutOfMemory, Message: f.Pods.Grid.OutOfMemory}
+	case f.lacksCPULimit():
+		return kube.Trouble{Reason: model.ReasonCallsOverlap, Message: "its cluster has not allowed odgm.cpu_limit, so two calls to one object can lose an update"}
 	case aboutProcess && modules.State == model.ModulesUnverified:
 		if f.NoAccess && f.Wanted.ODGM.HasLimits() {
 			modules.Message += "; odgm.cpu_limit and odgm.memory_limit need that access too"
@@ -128,6 +131,18 @@ func (f *Facts) reservation(modules model.UnitModules, aboutProcess bool) kube.T
 		return kube.Trouble{Reason: f.Record.Reason, Message: f.Record.Message}
 	}
 	return kube.Trouble{}
+}
+
+// lacksCPULimit reports whether a data grid with modules may use more processors than its unit asks for.
+func (f *Facts) lacksCPULimit() bool {
+	settings := f.Wanted.ODGM
+	if !f.ExpectsModules || settings == nil || settings.CPULimit == nil {
+		return false
+	}
+	if f.Report != nil {
+		return f.NoAccess && settings.CPULimitIsDefault
+	}
+	return f.Pods.Grid.MayExceed(*settings.CPULimit)
 }
 
 func frozen(reason string) kube.Trouble {

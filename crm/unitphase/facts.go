@@ -69,6 +69,7 @@ type Step int
 // The steps. Each is a method of kube.Namespace.
 const (
 	SyncSecrets Step = iota
+	DropCPULimit
 	FallBack
 	TakeVolume
 	Begin
@@ -93,8 +94,10 @@ func (f *Facts) Needs(step Step) bool {
 	switch step {
 	case SyncSecrets:
 		return p.SecretsDue
-	case FallBack:
-		return mounts && p.GuardFails.Reason != ""
+	case DropCPULimit:
+		return p.RefusesCPULimit && !p.Missing && f.Wanted.ODGM != nil && f.Wanted.ODGM.CPULimitIsDefault
+	case FallBack: // the guard is not given up for a refusal of the limit
+		return mounts && free && p.GuardFails.Reason != ""
 	case TakeVolume:
 		return mounts && free && !p.Grid.Ready
 	case Begin:

@@ -24,7 +24,7 @@ deployments:
     # No target_envs: the planner chooses among these, as many as the
     # requirements take.
     available_envs: [oaas-1, oaas-2]
-    odgm: {zenoh_mode: client, cpu_limit: "1", memory_limit: 2Gi}
+    odgm: {zenoh_mode: client, memory_limit: 2Gi}
     nfr_requirements:
       availability: 0.99
     telemetry:

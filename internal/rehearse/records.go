@@ -45,8 +45,9 @@ func FromRecords(r Records) (*State, error) {
 	}
 	for _, d := range r.Deployments {
 		observed, err := json.Marshal(d.DeploymentObserved)
+		members := bytes.TrimSuffix(bytes.TrimPrefix(observed, []byte("{")), []byte("}"))
 		user, encoding := model.EncodeDeployment(d)
-		b.document(storage.DeploymentKey(d.Key), d.Meta, bytes.Trim(observed, "{}"), user, errors.Join(err, encoding))
+		b.document(storage.DeploymentKey(d.Key), d.Meta, members, user, errors.Join(err, encoding))
 		b.index(storage.ByPackage, d.Key, []string{d.PackageName})
 		b.index(storage.ByEnvironment, d.Key, d.Environments())
 	}

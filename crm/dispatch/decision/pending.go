@@ -144,6 +144,7 @@ func (p Pending) PlaceFound(d *model.Deployment) {
 	}
 	if len(d.PlacedOn) == 0 && p.ClaimIn != "" {
 		d.ShardType, d.VolumeClaim, d.PlacedOn = plan.CopyingShards, plan.ClaimOf(d), []model.PlacedCluster{{Cluster: p.ClaimIn}}
+		d.Defaults.Volume = d.Defaults.Safe
 	}
 	slices.SortFunc(d.PlacedOn, func(a, b model.PlacedCluster) int { return cmp.Compare(a.Cluster, b.Cluster) })
 }
@@ -162,12 +163,16 @@ func (p Pending) TakeFoundDefaults(s *Stored) {
 	}
 }
 
-// NoVolume returns why a deployment falls back to memory, or "" if it does not.
-func (p Pending) NoVolume(units []model.UnitStatus) string {
+// NoVolume returns why a deployment falls back to memory, or "" if it does not. With the safe defaults, a claim
+// that is only slow to bind is no such cause.
+func (p Pending) NoVolume(d *model.Deployment, units []model.UnitStatus) string {
 	if slices.ContainsFunc(units, plan.ServedOnVolume) {
 		return ""
 	}
 	for ref, o := range p.Results {
+		if o.ClaimIsSlow && d.Defaults.Safe {
+			continue
+		}
 		// No earlier release accepted odgm.volume, so a deployment that sets it may wait for its
 		// volume.
 		if unit, _ := storage.FindUnit(units, ref); o.NoVolume != "" && unit.Volume != nil && unit.Volume.Request == nil {

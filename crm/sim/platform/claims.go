@@ -36,11 +36,13 @@ const (
 	// NoRoot refuses pods whose init container asks for user 0, and NoInit all pods that have one.
 	NoRoot VolumeFault = "no-root"
 	NoInit VolumeFault = "no-init"
+	// NoCPULimit is a quota that refuses pods with a CPU limit.
+	NoCPULimit VolumeFault = "no-cpu-limit"
 )
 
 // Validate refuses an unknown fault.
 func (f VolumeFault) Validate() error {
-	if known := []VolumeFault{OldRelease, OldDataGrid, OldRole, NoDefaultClass, NeverBinds, LostMachine, NoGrowth, OpenShift, TornJournal, DiskFull, DiskWasFull, GridHangs, NoRoot, NoInit}; f != "" && !slices.Contains(known, f) {
+	if known := []VolumeFault{OldRelease, OldDataGrid, OldRole, NoDefaultClass, NeverBinds, LostMachine, NoGrowth, OpenShift, TornJournal, DiskFull, DiskWasFull, GridHangs, NoRoot, NoInit, NoCPULimit}; f != "" && !slices.Contains(known, f) {
 		return fmt.Errorf("volumes must be one of %v", known)
 	}
 	return nil

@@ -65,6 +65,7 @@ type podSpec struct {
 		Env            []struct{ Name, Value string }
 		EnvFrom        []struct{ SecretRef struct{ Name string } }
 		VolumeMounts   []struct{ MountPath string }
+		Resources      struct{ Limits struct{ CPU string } }
 		ReadinessProbe map[string]any
 		Lifecycle      struct {
 			PreStop struct{ Sleep struct{ Seconds int } }
@@ -113,6 +114,9 @@ func (c *Cluster) startPod(set *replicaSet) {
 	}
 	if c.refusesInit(&set.spec) {
 		image.Waiting, image.Message = failedCreate, "a policy refuses the init container"
+	}
+	if cpu := set.spec.Containers[0].Resources.Limits.CPU; cpu != "" && c.volumes() == NoCPULimit {
+		image.Waiting, image.Message = failedCreate, "exceeded quota: small, requested: limits.cpu="+cpu+", used: limits.cpu=0, limited: limits.cpu=0"
 	}
 	if image.Waiting == failedCreate {
 		owner.failure = image.Message

@@ -53,8 +53,8 @@ func planWithWarnings(rq web.Request, drafted draft, have []model.UnitStatus) (c
 		cluster, created := made.Units[0].TargetCluster, claim.CreatedAt.UTC().Format(time.RFC3339)
 		switch {
 		case obstacle != "" && served:
-		case obstacle != "" && v.Request != nil:
-			warning = "it waits for the volume that odgm.volume asks for: cluster " + cluster + ": " + obstacle
+		case obstacle != "" && made.WaitsForVolume():
+			warning = "it waits for the volume that it asks for: cluster " + cluster + ": " + obstacle
 		case obstacle != "":
 			in.NoVolume = "cluster " + cluster + ": " + obstacle
 			made, err = plan.Make(in)
@@ -70,7 +70,7 @@ func planWithWarnings(rq web.Request, drafted draft, have []model.UnitStatus) (c
 		warning = joinWarnings(warning, sizeWarning(claim, v.Request))
 	}
 	if v != nil && !served {
-		warning = joinWarnings(warning, twinWarning(rq, d, made))
+		warning = joinWarnings(defaultVolumeWarning(d, &made), warning, twinWarning(rq, d, made))
 	}
 	switch c := d.Persistent(); {
 	case made.NoVolume == "", c.Status == model.ConditionTrue: // a change that gives up a volume waits, with its own message
@@ -80,6 +80,19 @@ func planWithWarnings(rq web.Request, drafted draft, have []model.UnitStatus) (c
 		warning = "objects are in memory: " + made.NoVolume
 	}
 	return checkedPlan{made, joinWarnings(warning, moduleWarning(rq.Node, made.Units), imageWarning(rq.Node, made.Units), compilePause(made, have), rolloutWarning(in, made), made.MethodsWarning()), old}, err
+}
+
+// defaultVolumeWarning says what follows from a volume that nobody has asked for, and how to opt out. It returns "" if
+// the plan has no such volume.
+func defaultVolumeWarning(d *model.Deployment, made *plan.Plan) string {
+	if v := made.Volume(); v == nil || v.Request != nil || !made.ClassSpec.LeavesOutPersistent() {
+		return ""
+	}
+	optOut := " (for memory, give class " + d.ClassKey + " state_spec: {persistent: false})"
+	if made.Everywhere() {
+		return "by default the objects are on a volume at each site, so a site without storage will wait" + optOut
+	}
+	return "by default the objects are on a volume, so a drain or a second target will wait" + optOut
 }
 
 func joinWarnings(warnings ...string) string {
@@ -145,7 +158,7 @@ func WarnVolumes(rq web.Request, index uint64, stored ...storage.PutDeployment) 
 		_, err := rq.Look(storage.ReadOptions{Consistency: storage.Stale, MinIndex: index}, func(r storage.Reader) error {
 			pkg, err := storage.DecodePackageFor(r, &model.Deployment{PackageName: d.Package, ClassKey: d.Class})
 			isMarked := slices.ContainsFunc(warningMarks, func(mark []byte) bool { return bytes.Contains(d.Document, mark) })
-			if isMarked || pkg != nil && (hasVolumesOrModules(pkg) || mayLackFunction(d, pkg)) {
+			if isMarked || pkg != nil && (hasVolumesOrModules(pkg) || mayLackFunction(d, pkg) || mayHaveDefaultVolume(rq.Node, d, pkg)) {
 				subject, err = readAlone(r, d.Key)
 			}
 			return err
@@ -172,6 +185,17 @@ func WarnVolumes(rq web.Request, index uint64, stored ...storage.PutDeployment) 
 func hasVolumesOrModules(p *model.Package) bool {
 	return slices.ContainsFunc(p.Classes, model.Class.IsPersistent) ||
 		slices.ContainsFunc(p.Functions, func(f model.Function) bool { return f.ProvisionConfig != nil && f.ProvisionConfig.WasmModuleURL != nil })
+}
+
+// mayHaveDefaultVolume reports whether a deployment names one cluster whose Kubernetes is accessible, and its class leaves
+// out state_spec.persistent. Most classes leave that out, so this spares the writes for all other clusters a plan.
+func mayHaveDefaultVolume(node *web.Node, d storage.PutDeployment, p *model.Package) bool {
+	class, _ := (&model.Deployment{ClassKey: d.Class}).ClassIn(p)
+	if len(d.Environments) != 1 || !class.LeavesOutPersistent() {
+		return false
+	}
+	cluster, _ := node.Clusters.Cluster(d.Environments[0])
+	return cluster.Health.InPlace
 }
 
 // mayLackFunction reports whether a deployment lists its own functions, and names not all that its class binds.

@@ -1,0 +1,98 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// A deployment with model.DeploymentDefaults.Safe keeps its objects unless its documents say otherwise. Its first plan
+// decides whether a class that leaves out state_spec.persistent gets a volume, and later plans follow the record.
+
+// decidesVolume reports whether the next plan of a deployment decides its Defaults.Volume.
+func decidesVolume(d *model.Deployment) bool { return d.Defaults.Safe && NeverPlaced(d) }
+
+// asksForVolume reports whether the documents of a new deployment demand a volume.
+func asksForVolume(d *model.Deployment, class model.Class) bool {
+	return class.PersistentOr(d.ODGM != nil && d.ODGM.Volume != nil)
+}
+
+// MayGetVolume reports whether a new deployment gets a volume by default, if its clusters are suitable. A default never
+// overrides what the user has written, such as failover or shards that copy.
+func MayGetVolume(d *model.Deployment, class model.Class) bool {
+	if !d.Defaults.Safe || !class.LeavesOutPersistent() || !holdsObjects(d, class) {
+		return false
+	}
+	failsOver := d.Failover != nil && d.Failover.Enabled
+	return !failsOver && (d.Everywhere() || !asksForCopies(d)) && volumeObstacle(d, class) == ""
+}
+
+// asksForCopies reports whether a deployment has settings that a data grid on a volume can't follow.
+func asksForCopies(d *model.Deployment) bool {
+	return d.ODGM != nil && (valueOr(d.ODGM.ShardType, ownShardsOnly) != ownShardsOnly || valueOr(d.ODGM.ReplicaCount, 1) > 1)
+}
+
+// makeFirst makes the plan that decides Defaults.Volume, for a deployment that does not run everywhere. The default
+// starts from the plan in memory, so that it never lowers the number of clusters.
+func makeFirst(in Input, class model.Class) (Plan, error) {
+	in.Deployment.Defaults.Volume = false
+	if !asksForVolume(&in.Deployment, class) {
+		p, err := makeInMemory(in, class)
+		if err != nil || !MayGetVolume(&in.Deployment, class) || !p.needsOneCluster(&in.Deployment) {
+			return p, err
+		}
+		c := in.cluster(p.Units[0].TargetCluster)
+		awaitsAccess := c.Undetected || c.Capabilities.Platform && p.Units[0].HasSecrets()
+		p.VolumeUndecided = c.Undetected && in.Forecast
+		if p.VolumeUndecided || !c.Capabilities.Seen() && !awaitsAccess {
+			return p, nil
+		}
+	}
+	p, err := makePersistent(in, class)
+	p.Defaults.Volume = p.Volume() != nil
+	return p, err
+}
+
+// needsOneCluster reports whether a plan has one unit, and would not have more in a larger fleet.
+func (p *Plan) needsOneCluster(d *model.Deployment) bool {
+	if len(p.Units) != 1 || p.Requirements.Clusters != 1 || p.Shortfall != "" {
+		return false
+	}
+	isNamed := slices.Contains(d.TargetEnvs, p.Units[0].TargetCluster)
+	isFixed := d.Placement != nil && d.Placement.Clusters != nil
+	lacksAvailability := d.NFRRequirements.Availability != nil && p.Requirements.AchievedAvailability < p.Requirements.Availability
+	return isNamed || isFixed || !lacksAvailability
+}
+
+// sitesGetVolumes decides Defaults.Volume for a deployment that runs everywhere. Only the platform has volumes, so a
+// fleet of other CRMs gets none by default. isKnown is false until some site has shown which kind it is.
+func (w *work) sitesGetVolumes(sites []int, class model.Class) (gets, isKnown bool) {
+	if asks := asksForVolume(w.d, class); asks || len(sites) == 0 || !MayGetVolume(w.d, class) {
+		return asks, true
+	}
+	for _, site := range sites {
+		if c := &w.clusters[site]; !c.Undetected {
+			gets, isKnown = gets || c.Capabilities.Platform, true
+		}
+	}
+	return gets, isKnown
+}
+
+// awaitVolumeFacts is the error of a first plan that can't know yet whether a cluster has volumes. Memory is final, so it waits.
+func awaitVolumeFacts(cluster string) error {
+	return Errorf(model.ReasonAwaitingProbes, "a class with objects waits for the first answer of cluster %s and of its Kubernetes, to know whether it has volumes", cluster)
+}
+
+// oneCore gives a data grid a single thread.
+const oneCore model.Quantity = "1"
+
+// limitOverlap keeps the calls of a module from overlapping, because two calls to one object then lose updates. Data
+// grids that copy lose them anyway, so they keep their threads.
+func (w *work) limitOverlap(grid *model.UnitODGM, class model.Class, functions []model.FunctionDeploymentSpec) {
+	if !w.d.Defaults.Safe || grid.CPULimit != nil || valueOr(grid.ShardType, "") != ownShardsOnly {
+		return
+	}
+	if holdsObjects(w.d, class) && len(ModuleURLs(functions)) > 0 {
+		grid.CPULimit, grid.CPULimitIsDefault = new(oneCore), true
+	}
+}
