@@ -2304,7 +2304,7 @@ paths:
                 environments: {type: array, items: {type: string}, description: "Environments to add to the cluster."}
                 window: {type: string, description: "The cluster's new `window`. If it is absent, or the cluster is frozen, the present one stays."}
                 replace: {type: boolean, description: "Admits the agent although the cluster's units run in another namespace or Kubernetes."}
-                restore: {type: boolean, description: "With `replace`: mends the losses of each class on a volume, before the site gets its publications. The status is 412 while a node runs release 0.13."}
+                restore: {type: boolean, description: "With `replace`: mends the losses of each class on a volume, before the site gets its publications. It is true if absent, except after a revocation, when it must be given. The status is 412 while a node runs release 0.13."}
                 kubectl: {type: boolean, description: "Opens the route to the site's Kubernetes, once its agent is a cluster-admin. From then on, only an admin may join the site."}
       responses:
         '200':
@@ -6078,7 +6078,7 @@ components:
         backup_status:
           type: object
           readOnly: true
-          description: 'The newest backup of the objects. If each cluster has its own objects, it sums up the newest backup of each. The condition `BackedUp` says whether backups are on time. Its reason is `ObjectsBackedUp`, `ObjectBackupPinned`, `AwaitingBackup`, `ObjectBackupFailed`, `ObjectBackupOverdue` or `NoBackupDestination`.'
+          description: 'The newest backup of the objects. If each cluster has its own objects, it sums up the newest backup of each. The condition `BackedUp` says whether backups are on time. Its reason is `ObjectsBackedUp`, `ObjectBackupPinned`, `AwaitingBackup`, `ObjectBackupFailed`, `ObjectBackupOverdue`, `BackupNeedsGuard` or `NoBackupDestination`.'
           properties:
             at: {type: string, format: date-time, description: 'The time of the oldest of those backups. It is absent if there is none.'}
             objects: {type: integer, description: 'The number of their objects.'}
@@ -6086,6 +6086,8 @@ components:
             clusters: {type: integer, description: 'The number of clusters that need a backup of their own. It is 1 if they share their objects.'}
             missing: {type: integer, description: 'The number of those clusters that have no backup yet.'}
             overdue_at: {type: string, format: date-time, description: 'When the first cluster is overdue, unless it gets another backup.'}
+            by_default: {type: boolean, description: 'True if the deployment has no `backup`, and the default backups have begun.'}
+            unguarded: {type: integer, description: 'The number of units that the default backups leave out, because they have no guard, or none yet.'}
         revision:
           type: integer
           readOnly: true
@@ -6347,13 +6349,16 @@ components:
           x-change: nothing
     BackupPolicy:
       type: object
-      description: 'Has the control plane back up the deployment''s objects, to the destinations in the settings `backup.directory` and `backup.s3`. A rollback keeps the present value.'
+      description: 'Has the control plane back up the deployment''s objects, to the destinations in the settings `backup.directory` and `backup.s3`. Without it, a deployment on a volume that was created by release 1.0 or later is backed up as with `{interval: 24h, changes: true}`, wherever it has a guard. A rollback keeps the present value.'
       x-change: nothing
-      required: [interval]
       properties:
+        enabled:
+          type: boolean
+          description: 'If false, there are no scheduled backups, and no Warning about that.'
+          x-default: 'true'
         interval:
           type: string
-          description: 'The time between two backups, such as `24h`, and at least `1h`. The control plane chooses the time of day, so that backups are spread.'
+          description: 'The time between two backups, such as `24h`, and at least `1h`. It is required unless `enabled` is false. The control plane chooses the time of day, so that backups are spread.'
         keep:
           type: integer
           minimum: 1
@@ -7297,6 +7302,7 @@ components:
         losses: {type: integer, description: "The number of the site's open losses."}
         went_back: {type: integer, description: "When the site was last seen to have started from an old disk, in milliseconds since 1970."}
         backup_failure: {type: string, description: "Why the scheduled backups of this cluster have begun to fail."}
+        not_backed_up: {type: string, description: "Why a running unit on a volume gets no backups: `BackupNotSet`, `NoBackupDestination`, `DestinationNotShared` or `BackupNeedsGuard`."}
         delivery:
           type: object
           description: "A publication that does not reach this cluster."

@@ -51,6 +51,8 @@ func (s *snapshots) Destinations() []string { return []string{"/backups"} }
 
 func (s *snapshots) Running() *model.RunningBackup { return s.running }
 
+func (*snapshots) Warning() string { return "" }
+
 func (s *snapshots) Run(context.Context) ([]model.StoredBackup, error) {
 	made := model.StoredBackup{Name: "made", Index: 7, Destination: "/backups", ClusterID: s.a.store.Status().ClusterID, CreatedAt: time.Now()}
 	s.list = append(s.list, made)

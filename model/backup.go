@@ -13,6 +13,8 @@ type StoredBackup struct {
 	// ClusterID identifies the control plane that was backed up. Several control planes may share a
 	// destination.
 	ClusterID string `json:"cluster_id,omitempty"`
+	// OutsideSchedule means that the backup does not put the next scheduled one off. Only nodes know it.
+	OutsideSchedule bool `json:"-"`
 }
 
 // RunningBackup is a backup in progress on a node.

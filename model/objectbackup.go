@@ -9,8 +9,11 @@ import (
 
 // BackupPolicy asks the control plane to back up the objects of a deployment.
 type BackupPolicy struct {
-	// Interval is the time between two backups. It is required.
-	Interval Duration `json:"interval"`
+	// Enabled is false to have no backups, not even those of the default. It must stay first, because a node finds it
+	// in an encoded document by that place.
+	Enabled *bool `json:"enabled,omitempty" since:"1.0"`
+	// Interval is the time between two backups. It is required, unless they are not enabled.
+	Interval Duration `json:"interval,omitempty"`
 	// Keep is how many backups of each kind are kept: scheduled ones, requested ones, and those before a change.
 	Keep *uint32 `json:"keep,omitempty"`
 	// BeforeChange backs up each cluster just before a release or a catch-up changes it.
@@ -40,7 +43,10 @@ func (p *BackupPolicy) Kept() int {
 func (p *BackupPolicy) ChangesKept() time.Duration { return p.KeepChanges.Or(defaultChangesKept) }
 
 // Collects reports whether the changes are collected. p may be nil.
-func (p *BackupPolicy) Collects() bool { return p != nil && p.Changes }
+func (p *BackupPolicy) Collects() bool { return p != nil && p.Changes && !p.OptsOut() }
+
+// OptsOut reports whether the policy says that there shall be no backups. p may be nil.
+func (p *BackupPolicy) OptsOut() bool { return p != nil && p.Enabled != nil && !*p.Enabled }
 
 func (c *checker) backup(p *BackupPolicy) {
 	if p == nil {
@@ -49,7 +55,9 @@ func (c *checker) backup(p *BackupPolicy) {
 	c.enter("backup")
 	defer c.leave()
 	if p.Interval == "" {
-		c.reportAt("interval", "%s, such as 24h", requiredText)
+		if !p.OptsOut() {
+			c.reportAt("interval", "%s, such as 24h", requiredText)
+		}
 	} else if _, err := p.Interval.parse(); err != nil {
 		c.reportAt("interval", "must be a number of hours, such as 24h or 168h, got %s", echo(string(p.Interval)))
 	} else if length, ok := c.duration("interval", &p.Interval); ok && length < MinBackupInterval {
@@ -172,10 +180,14 @@ type BackupStatus struct {
 	Missing  int `json:"missing,omitempty"`
 	// OverdueAt is when the first cluster is overdue, unless it gets another backup.
 	OverdueAt time.Time `json:"overdue_at,omitzero"`
+	// ByDefault means that the deployment has no BackupPolicy, and that the leader has begun the default backups.
+	// Unguarded counts the units that those leave out, because they have no guard, or none yet.
+	ByDefault bool `json:"by_default,omitempty"`
+	Unguarded int  `json:"unguarded,omitempty"`
 }
 
-// ConditionBackedUp reports whether the backups of a deployment's objects are on time. Only a deployment with a
-// BackupPolicy has it.
+// ConditionBackedUp reports whether the backups of a deployment's objects are on time. Only a deployment with an
+// EffectiveBackup has it.
 const ConditionBackedUp = "BackedUp"
 
 // Reasons of ConditionBackedUp, and of the events about backups of objects.

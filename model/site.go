@@ -1,6 +1,7 @@
 package model
 
 import (
+	"encoding/json"
 	"net/url"
 	"strings"
 	"time"
@@ -51,6 +52,12 @@ type AgentStatus struct {
 	Trouble string `json:"trouble,omitempty"`
 }
 
+// ReasonAgentRevoked is the reason of the health of a site whose token was revoked, and AgentRevokedText its message.
+const (
+	ReasonAgentRevoked = "AgentRevoked"
+	AgentRevokedText   = "the agent's token was revoked; to admit an agent again, apply what oprc-pm clusters join prints"
+)
+
 // JoinRequest asks for a token with which an agent can connect a cluster.
 type JoinRequest struct {
 	// Namespace is where the CRM runs. A registered cluster may know it already.
@@ -63,9 +70,25 @@ type JoinRequest struct {
 	// Replace admits an agent from another namespace than the one that runs the cluster's units.
 	Replace bool `json:"replace,omitzero"`
 	// Restore needs Replace. It mends the losses of each class on a volume, before the site gets its publications.
-	Restore bool `json:"restore,omitzero"`
+	// Replace does that by itself, unless StartEmpty is set, which is sent as "restore": false. After a revocation it
+	// needs one of the two, because a thief may have sent false objects.
+	Restore    bool `json:"restore,omitzero"`
+	StartEmpty bool `json:"-"`
 	// Kubectl opens the site's Kubernetes to admins, once its agent has all rights there. Only an admin may set it.
 	Kubectl bool `json:"kubectl,omitzero"`
+}
+
+// MarshalJSON implements json.Marshaler.
+func (r JoinRequest) MarshalJSON() ([]byte, error) {
+	type plain JoinRequest
+	sent := struct {
+		plain
+		Restore *bool `json:"restore,omitempty"`
+	}{plain: plain(r)}
+	if r.Restore || r.StartEmpty {
+		sent.Restore = &r.Restore
+	}
+	return json.Marshal(sent)
 }
 
 // JoinTicket has what an agent needs.

@@ -155,6 +155,8 @@ type UnitStatus struct {
 	WentBack          int64 `json:"went_back,omitempty"`
 	// BackupFailure is why the scheduled backups of this cluster have begun to fail, or "".
 	BackupFailure string `json:"backup_failure,omitempty"`
+	// NotBackedUp is the reason why a running unit on a volume gets no backups, unless its deployment has opted out.
+	NotBackedUp string `json:"not_backed_up,omitempty"`
 	// Delivery is set while a publication does not reach this cluster.
 	Delivery DeliveryTrouble `json:"delivery,omitzero"`
 	// Disk says what a power cut would lose, and whether the volume is full. It changes no phase.

@@ -145,7 +145,7 @@ var causes = []cause{
 	},
 	{
 		level: VerdictWarning, reason: ReasonStartedEmpty, atCluster: "DEPLOYMENTS started on an empty volume",
-		advice: "With `backup`, the leader decides within minutes whether objects are lost. Otherwise the Warning ends with a [restore](objects.md#restore), or after four days.",
+		advice: "With backups, the leader decides within minutes whether objects are lost. Otherwise the Warning ends with a [restore](objects.md#restore), or after four days.",
 		find:   func(u *UnitStatus) string { return textIf(u.StartedEmpty, StartedEmptyText) },
 	},
 	{
@@ -181,6 +181,26 @@ var causes = []cause{
 	{
 		level: VerdictWarning, reason: ReasonCallFailed, find: func(u *UnitStatus) string { return u.LastError },
 		advice: "The leader's last call to the cluster has failed, and is repeated.",
+	},
+	{
+		level: VerdictWarning, reason: ReasonBackupNotSet,
+		find:   notBackedUp(ReasonBackupNotSet, "its deployment is older than the default backups; add "+DefaultBackupLine+" to it"),
+		advice: "A dead disk would lose all objects. Add the printed line to the deployment, because an older one gets no [default backups](objects.md#back-up-on-a-schedule).",
+	},
+	{
+		level: VerdictWarning, reason: ReasonNoBackupDestination,
+		find:   notBackedUp(ReasonNoBackupDestination, "the nodes have no destination; set backup.s3 or backup.directory on them"),
+		advice: "A dead disk would lose all objects. Give the nodes [a destination](operations.md#scheduled-backups).",
+	},
+	{
+		level: VerdictWarning, reason: ReasonDestinationNotShared,
+		find:   notBackedUp(ReasonDestinationNotShared, "not all nodes see the same destination; give them one bucket or one shared directory"),
+		advice: "The default backups begin when [all nodes have been seen](operations.md#scheduled-backups) at the destination. The leader's log names the missing ones.",
+	},
+	{
+		level: VerdictWarning, reason: ReasonBackupNeedsGuard,
+		find:   notBackedUp(ReasonBackupNeedsGuard, "its data grid has no guard, and a backup could stall the class; give it a guard, accept that with backup: {interval: 24h}"),
+		advice: "The default backups read only through a guard. [Give the data grid one](disks.md#how-a-data-grid-gets-its-guard), or write `backup` if the class [has few objects](objects.md#how-many-objects-a-class-can-have).",
 	},
 }
 

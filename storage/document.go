@@ -154,6 +154,16 @@ func ResourceVersion(doc []byte) uint64 {
 	return version
 }
 
-// AsksForBackups reports whether a deployment's document, or its user line, has a model.BackupPolicy. Quotes are
-// escaped in users' text, so the search never matches there.
-func AsksForBackups(doc []byte) bool { return bytes.Contains(doc, []byte(`backup":{"interval":`)) }
+// AsksForBackups reports whether a deployment's document, or its user line, has a model.Deployment.EffectiveBackup.
+// Quotes are escaped in users' text, so the search never matches there.
+func AsksForBackups(doc []byte) bool {
+	for _, mark := range []string{`backup":{"interval":`, `backup":{"enabled":true`, `by_default":true`} {
+		if bytes.Contains(doc, []byte(mark)) {
+			return true
+		}
+	}
+	return false
+}
+
+// HasVolumeClaim reports whether a deployment's document has a model.DeploymentObserved.VolumeClaim.
+func HasVolumeClaim(doc []byte) bool { return bytes.Contains(doc, []byte(`volume_claim":"`)) }

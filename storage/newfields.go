@@ -68,6 +68,9 @@ func newFieldsOf(t reflect.Type, found []NewField) []NewField {
 				if name == "group" { // a variable may have this name, with any value
 					mark = string(GroupMark)
 				}
+				if t == reflect.TypeFor[model.BackupPolicy]() && name == "enabled" { // telemetry and failover have older fields of this name
+					mark = `"backup":{` + mark
+				}
 				found = append(found, NewField{name, since, []byte(mark)})
 			}
 			if name != "" {

@@ -54,12 +54,20 @@ type Site struct {
 	stored []byte
 }
 
+// IsRevoked reports whether the token of the site's last agent was revoked, and no agent has connected since.
+func (s Site) IsRevoked() bool { return s.Token == "" && !s.ConnectedAt.IsZero() }
+
 // ReadSite returns the record of a site, or the zero value.
 func ReadSite(r Reader, cluster string) (site Site, _ error) {
 	value, err := r.Get(SiteKey(cluster))
 	if err != nil || value == nil {
 		return site, err
 	}
+	return ParseSite(cluster, value)
+}
+
+// ParseSite decodes the record of a site.
+func ParseSite(cluster string, value []byte) (site Site, _ error) {
 	if err := json.Unmarshal(value, &site); err != nil {
 		return site, fmt.Errorf("read the record of site %s: %w", cluster, err)
 	}
@@ -97,6 +105,15 @@ func WishesAt(r Reader, cluster string) ([]string, error) {
 	}
 	site, err := ReadSite(r, cluster)
 	return site.Restore, err
+}
+
+// IsRevokedAt returns Site.IsRevoked. It decodes no record with a token, because callers ask for each site of a fleet.
+func IsRevokedAt(r Reader, cluster string) (bool, error) {
+	if value, err := r.Get(SiteKey(cluster)); value == nil || bytes.HasPrefix(value, []byte(`{"token":`)) {
+		return false, err
+	}
+	site, err := ReadSite(r, cluster)
+	return site.IsRevoked(), err
 }
 
 // PutSite replaces the record of a registered cluster's site. It is rejected with failed_precondition unless

@@ -284,13 +284,13 @@ func testOneCommandMendsAFleet(t *testing.T) {
 	}
 }
 
-// newMachine replaces a site by a join with restore, and returns the new one before its agent starts.
+// newMachine replaces a site by a join with replace, and returns the new one before its agent starts.
 func (s *shops) newMachine(old *agentSite) *agentSite {
 	old.stop()
 	wait.For(s.Context(), 10*time.Minute)
 	a := &agentSite{Server: startSim(s.T, sim.Config{Name: "s000", Platform: sim.NewPlatform(sim.PlatformConfig{Seed: 2})}), t: s.T, kubeconfig: old.kubeconfig + "-new", cfg: old.cfg}
 	check(s.T, a.WriteKubeconfig(a.kubeconfig))
-	ticket := exchange(s.T, http.MethodPost, s.server+"/api/v1/clusters/s000/agent", "application/json", `{"replace": true, "restore": true}`)
+	ticket := exchange(s.T, http.MethodPost, s.server+"/api/v1/clusters/s000/agent", "application/json", `{"replace": true}`)
 	contains(s.T, ticket, `"restores":[{"deployment":"till","until":"`)
 	a.cfg.Token, a.cfg.Dir, a.cfg.CRM = agentToken.FindString(ticket), s.TempDir(), strings.TrimPrefix(a.GRPCURL(), "http://")
 	a.applyAgent("pm:1")

@@ -171,7 +171,7 @@ func TestRestoreTellsOfTokens(t *testing.T) {
 func TestFirstStartBeginsWithTheNewestBackup(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	s, _ := startNodeWith(t, func(c *config.Config) { c.Backup.Directory = dir })
+	s, _ := startNodeWith(t, func(c *config.Config) { c.Backup.Directory, c.Backup.Interval = dir, "0s" })
 	server := "http://" + s.Addresses().HTTPAddr
 	filled(t, server)
 	want := exportOf(t, server)

@@ -55,7 +55,7 @@ func TestBackupsHoldModules(t *testing.T) {
 		}
 	}
 	for _, from := range []string{scheduled, dir} {
-		server := startServer(t, "raft", "OPRC_BACKUP_DIRECTORY="+from, "OPRC_BACKUP_RESTORE_IF_EMPTY=true")
+		server := startServer(t, "raft", "OPRC_BACKUP_DIRECTORY="+from, "OPRC_BACKUP_RESTORE_IF_EMPTY=true", "OPRC_BACKUP_INTERVAL=0")
 		if !servesModule(t, server, module) {
 			t.Errorf("the module is not back after the first start from %s", from)
 		}

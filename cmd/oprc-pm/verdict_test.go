@@ -91,6 +91,10 @@ func TestAllViewsShowOneVerdict(t *testing.T) {
 		{"Warning", "no bucket", model.UnitStatus{BackupFailure: "no bucket"}},
 		{"Warning", "lose an update", model.UnitStatus{Reason: model.ReasonCallsOverlap, Message: "calls can lose an update"}},
 		{"Warning", "timed out", model.UnitStatus{LastError: "timed out"}},
+		{"Warning", "is older", model.UnitStatus{NotBackedUp: model.ReasonBackupNotSet}},
+		{"Warning", "the nodes have", model.UnitStatus{NotBackedUp: model.ReasonNoBackupDestination}},
+		{"Warning", "not all nodes", model.UnitStatus{NotBackedUp: model.ReasonDestinationNotShared}},
+		{"Warning", "its data grid", model.UnitStatus{NotBackedUp: model.ReasonBackupNeedsGuard}},
 	} {
 		u := c.unit
 		u.ID, u.CRMID, u.DeploymentKey, u.Cluster = "u", "u", "till", "a"
@@ -102,7 +106,7 @@ func TestAllViewsShowOneVerdict(t *testing.T) {
 		contains(t, view("get units -o json"), `"level": "`+c.level+`"`, c.words)
 		contains(t, view("describe site a"), "till "+c.level, c.words)
 		contains(t, view("get units"), c.words)
-		contains(t, view("tree till"), c.words)
+		contains(t, view("tree till"), c.words, map[string]string{"Warning": "unit u: WARNING"}[c.level])
 		for line, mark := range map[string]string{"get units": "(failing)", "get sites": "Healthy,failing", "get deployments": "1 failing"} {
 			if got := view(line); strings.Contains(got, mark) != (c.level == "Failing") {
 				t.Errorf("%s, %s: %s says %s", c.level, c.words, line, got)

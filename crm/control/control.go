@@ -90,6 +90,8 @@ type Deps struct {
 	MissingModule func(ctx context.Context, urls []string) error
 	// Backups is dispatch.Deps.Backups.
 	Backups func(d *model.Deployment) (model.BackupStatus, model.Condition)
+	// DestinationTrouble is dispatch.Deps.DestinationTrouble.
+	DestinationTrouble func() string
 	// BackupFailures is dispatch.Deps.BackupFailures.
 	BackupFailures func(deployment string) map[string]string
 	// AddLosses and AddDeliveries are those of dispatch.Deps.
@@ -154,7 +156,8 @@ func New(cfg Config, deps Deps) (*Control, error) {
 		Policy: cfg.Policy, Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, Heard: c.monitor.Heard,
 		Tracer: deps.Tracer, KnowVolumes: deps.KnowVolumes, MissingModule: deps.MissingModule, Suspect: c.monitor.Suspect, Backups: deps.Backups,
 		KnowFields: deps.KnowFields, BackUpBefore: deps.BackUpBefore, Rescue: deps.Rescue, BackupFailures: deps.BackupFailures, Lag: lagged,
-		AddLosses: deps.AddLosses, AddDeliveries: deps.AddDeliveries, Silence: c.monitor.Silence,
+		DestinationTrouble: deps.DestinationTrouble,
+		AddLosses:          deps.AddLosses, AddDeliveries: deps.AddDeliveries, Silence: c.monitor.Silence,
 	}); err != nil {
 		return nil, fmt.Errorf("create dispatcher: %w", err)
 	}

@@ -28,11 +28,33 @@ type backups struct {
 	byKey map[string]map[string]*backupBefore
 }
 
+// policyOf returns the deployment's EffectiveBackup as of this decision. Once the default has begun, it goes on: a node
+// that joins without the destination must not end the backups.
+func (x *backups) policyOf(d *model.Deployment) *model.BackupPolicy {
+	next := model.Deployment{Backup: d.Backup}
+	if d.Defaults.Safe && d.VolumeClaim != "" && x.deps.DestinationTrouble != nil {
+		next.BackupStatus.ByDefault = d.BackupStatus.ByDefault || x.deps.DestinationTrouble() == ""
+	}
+	return next.EffectiveBackup()
+}
+
 // statusOf returns the status of a deployment's backups, and its condition BackedUp if it has one.
-func (x *backups) statusOf(d *model.Deployment) (model.BackupStatus, []model.Condition) {
-	if d.Backup == nil {
+func (x *backups) statusOf(d *model.Deployment, units []model.UnitStatus) (model.BackupStatus, []model.Condition) {
+	if x.policyOf(d) == nil {
 		return model.BackupStatus{}, nil
 	}
+	status, conditions := x.reportOf(d)
+	status.ByDefault, status.Unguarded = d.Backup == nil, 0
+	for i := 0; status.ByDefault && i < len(units); i++ {
+		if units[i].Phase != model.UnitDeleting && !units[i].GuardServesObjects() {
+			status.Unguarded++ // the scheduler watches only deployments, so this tells it of a guard that comes or goes
+		}
+	}
+	return status, conditions
+}
+
+// reportOf returns what the scheduler says of a deployment's backups, or else what is recorded.
+func (x *backups) reportOf(d *model.Deployment) (model.BackupStatus, []model.Condition) {
 	if x.deps.Backups != nil {
 		if status, c := x.deps.Backups(d); c.Type != "" {
 			return status, []model.Condition{c}
@@ -44,26 +66,51 @@ func (x *backups) statusOf(d *model.Deployment) (model.BackupStatus, []model.Con
 	return model.BackupStatus{}, nil
 }
 
-// addFailures notes in a deployment's records where its scheduled backups fail, and where they have found losses.
+// addFailures notes in a deployment's records where its scheduled backups fail or are missing, and where they have
+// found losses.
 func (x *backups) addFailures(d *model.Deployment, units []model.UnitStatus) {
 	var failures map[string]string
-	if d.Backup != nil && x.deps.BackupFailures != nil {
+	isScheduled := x.policyOf(d) != nil
+	if isScheduled && x.deps.BackupFailures != nil {
 		failures = x.deps.BackupFailures(d.Key)
 	}
-	if d.Backup != nil && x.deps.AddLosses != nil {
+	if isScheduled && x.deps.AddLosses != nil {
 		x.deps.AddLosses(d.Key, units)
 	}
+	whyNone := x.whyNone(d, isScheduled)
 	for i := range units {
 		u := &units[i]
-		if d.Backup == nil {
+		switch {
+		case u.Volume == nil, u.Phase != model.UnitRunning:
+			u.NotBackedUp = ""
+		case isScheduled && d.Backup == nil && !u.GuardServesObjects():
+			u.NotBackedUp = cmp.Or(whyNone, model.ReasonBackupNeedsGuard)
+		default:
+			u.NotBackedUp = whyNone
+		}
+		if !isScheduled {
 			u.Losses = 0
 		}
 		if failure, isKnown := failures[u.Cluster]; failure != "" {
 			u.BackupFailure = cmp.Or(u.BackupFailure, failure) // a text that changes would be written each time
-		} else if isKnown || d.Backup == nil {
+		} else if isKnown || !isScheduled {
 			u.BackupFailure = ""
 		}
 	}
+}
+
+// whyNone returns the model.UnitStatus.NotBackedUp that holds for all of a deployment's units.
+func (x *backups) whyNone(d *model.Deployment, isScheduled bool) string {
+	switch {
+	case x.deps.DestinationTrouble == nil, d.VolumeClaim == "", d.Backup.OptsOut():
+		return ""
+	case d.Backup == nil && !d.Defaults.Safe:
+		return model.ReasonBackupNotSet
+	}
+	if trouble := x.deps.DestinationTrouble(); !isScheduled || trouble == model.ReasonNoBackupDestination {
+		return trouble
+	}
+	return ""
 }
 
 // The pause after a backup before a change has failed doubles between these two.

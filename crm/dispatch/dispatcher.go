@@ -76,6 +76,9 @@ type Deps struct {
 	// Backups returns the state of a deployment's backups; an empty condition means unknown. It must not block.
 	// May be nil.
 	Backups func(d *model.Deployment) (model.BackupStatus, model.Condition)
+	// DestinationTrouble returns the reason why default backups can't begin, or "". It must not block. If it is nil, no
+	// deployment gets those, and no unit has a verdict about their lack.
+	DestinationTrouble func() string
 	// BackupFailures returns why the last scheduled backup of each cluster has failed, or "" if it has succeeded. It
 	// leaves out the clusters that it knows nothing about. It must not block, and may be nil.
 	BackupFailures func(deployment string) map[string]string

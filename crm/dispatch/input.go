@@ -61,8 +61,8 @@ func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision
 		Outage: func(cluster string) *status.Outage { return clusters.of(cluster).outage },
 		Site:   func(cluster string) rollout.Site { return clusters.of(cluster).site },
 	}
-	in.Backups, in.BackedUp = r.backups.statusOf(&s.Deployment)
-	if policy := s.Deployment.Backup; policy != nil && r.deps.BackUpBefore != nil {
+	in.Backups, in.BackedUp = r.backups.statusOf(&s.Deployment, units)
+	if policy := s.Deployment.EffectiveBackup(); policy != nil && r.deps.BackUpBefore != nil {
 		in.BacksUpFirst, in.CollectsChanges = policy.BeforeChange, policy.Changes
 		in.BackupsBefore = r.backups.states(s.Deployment.Key)
 	}

@@ -8,13 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Reasons of a site's health.
-const (
-	// ReasonNoAgent: no agent has ever connected the site.
-	ReasonNoAgent = "NoAgent"
-	// ReasonAgentRevoked: the agent's token was revoked.
-	ReasonAgentRevoked = "AgentRevoked"
-)
+// ReasonNoAgent is the reason of a site's health if no agent has ever connected it.
+const ReasonNoAgent = "NoAgent"
 
 // addAgent completes the probe of a site with what the nodes know of its tunnel.
 func (m *Monitor) addAgent(ctx context.Context, cluster string, o *observation) {
@@ -29,8 +24,8 @@ func (m *Monitor) addAgent(ctx context.Context, cluster string, o *observation) 
 		o.outcome, o.reason = unusable, ReasonNoAgent
 		o.message = "no agent has connected yet; apply what oprc-pm clusters join prints, then read the agent's log"
 	case status.Revoked:
-		o.outcome, o.reason = unusable, ReasonAgentRevoked
-		o.message = "the agent's token was revoked; to admit an agent again, apply what oprc-pm clusters join prints"
+		o.outcome, o.reason = unusable, model.ReasonAgentRevoked
+		o.message = model.AgentRevokedText
 	default:
 		o.message = string(tunnel.ErrNoAgent)
 	}

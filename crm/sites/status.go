@@ -44,7 +44,7 @@ func (h *Hub) Agent(ctx context.Context, cluster string, answered bool) (status 
 	}
 	status = model.AgentStatus{Connected: answered, Since: site.ConnectedAt, Version: site.Version, Namespace: site.Namespace, Kubectl: site.Kubectl, Trouble: site.Trouble}
 	if present := digestOf(h.Authorities()); !site.ConnectedAt.IsZero() {
-		status.Revoked, status.LacksAuthorities = site.Token == "", present != "" && present != site.Authorities
+		status.Revoked, status.LacksAuthorities = site.IsRevoked(), present != "" && present != site.Authorities
 	}
 	if answered || site.Tunnel == "" {
 		return status, false

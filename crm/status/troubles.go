@@ -60,7 +60,7 @@ func (in Input) backupEvents() (events []model.Event) {
 	for i := range in.Records {
 		u := &in.Records[i]
 		switch was := slices.ContainsFunc(plan.UnitsIn(in.Stored, u.Cluster), fails); {
-		case was == fails(*u), in.Deployment.Backup == nil, plan.NewestWanted(plan.UnitsIn(in.Records, u.Cluster)) != u:
+		case was == fails(*u), in.Deployment.EffectiveBackup() == nil, plan.NewestWanted(plan.UnitsIn(in.Records, u.Cluster)) != u:
 		case was:
 			events = append(events, in.recovery(u, model.ReasonObjectBackupRecovered, "backups are on time again", func(u *model.UnitStatus) string { return u.BackupFailure }))
 		default:

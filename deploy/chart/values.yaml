@@ -73,7 +73,7 @@ tls:
   hosts: []
 
 backup:
-  # The time between two, such as 1h; empty means never.
+  # The time between two, such as 24h. Empty means each hour if s3 is set, and 0 means never.
   interval: ""
   # The settings of backup.s3: endpoint, bucket, prefix, region ...
   s3: {}

@@ -597,11 +597,13 @@ packages:
 # (docs/operations.md).
 backup:
   # When the newest backup is this old, the leader creates a new one, reads it back, and then
-  # removes old ones. 0 turns scheduled backups off.
+  # removes old ones. If empty, it does that each hour, provided that there is a destination.
+  # 0 turns scheduled backups off.
   # SIGHUP; Protects.
-  interval: 0s
+  interval: ""
   # Retention limits the backups of this control plane that are kept at each destination; 0 means
-  # no limit. The newest backup is always kept.
+  # no limit. The backups of the default schedule, those after revocations, and all others are
+  # counted separately. The newest backup is always kept.
   retention:
     # SIGHUP; Protects.
     count: 30

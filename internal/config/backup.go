@@ -5,10 +5,12 @@ import "time"
 // Backup configures scheduled backups and restores.
 type Backup struct {
 	// When the newest backup is this old, the leader creates a new one, reads it back, and then
-	// removes old ones. 0 turns scheduled backups off.
-	Interval time.Duration `yaml:"interval" default:"0s" must:">=0" reread:"true" protects:"true"`
+	// removes old ones. If empty, it does that each hour, provided that there is a destination.
+	// 0 turns scheduled backups off.
+	Interval BackupInterval `yaml:"interval" default:"" reread:"true" protects:"true"`
 	// Retention limits the backups of this control plane that are kept at each destination; 0 means
-	// no limit. The newest backup is always kept.
+	// no limit. The backups of the default schedule, those after revocations, and all others are
+	// counted separately. The newest backup is always kept.
 	Retention Retention `yaml:"retention"`
 	// Backups go to this directory, to S3-compatible storage, or to both. The nodes can share the
 	// directory; otherwise each leader writes to its own. The backups of deployments' objects go to
@@ -23,6 +25,27 @@ type Backup struct {
 	// This limits the size of a backup that is restored through the API. The backup is held in
 	// memory during the restore.
 	MaxRestoreBytes int `yaml:"max_restore_bytes" default:"268435456" must:">=1048576" unit:"bytes" reread:"true"`
+}
+
+// BackupInterval is a duration, or empty for the default schedule. That is not the same as 1h: it needs
+// no destination, and its backups are kept apart from those that an operator has asked for.
+type BackupInterval string
+
+// UnmarshalText accepts what every setting with a duration accepts.
+func (i *BackupInterval) UnmarshalText(text []byte) error {
+	if len(text) == 0 {
+		*i = ""
+		return nil
+	}
+	length, err := ParseDuration(string(text))
+	*i = BackupInterval(length.String())
+	return err
+}
+
+// Duration returns the written interval, or 0 if there is none.
+func (i BackupInterval) Duration() time.Duration {
+	length, _ := time.ParseDuration(string(i)) // UnmarshalText has checked it
+	return length
 }
 
 // Retention limits the backups of this control plane that are kept at a destination.

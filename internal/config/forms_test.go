@@ -28,7 +28,7 @@ func someValue(s setting) (text string, others []string) {
 		return text, []string{strings.ToUpper(text)}
 	}
 	switch s.value.Interface().(type) {
-	case time.Duration:
+	case time.Duration, BackupInterval:
 		return "90s", []string{"1m30s", "90", "90.0", "090", "9e1"}
 	case []string:
 		return "alpha,beta", []string{"alpha, beta", " alpha ,beta,"}

@@ -181,9 +181,10 @@ func (v *validator) audit(c *Config) {
 const leastBackupInterval = time.Minute
 
 func (v *validator) backup(b Backup) {
-	v.check(b.Interval <= 0 || b.Interval >= leastBackupInterval, "backup.interval", "must be 0 or at least %v, is %v", leastBackupInterval, b.Interval)
+	interval := b.Interval.Duration()
+	v.check(interval == 0 || interval >= leastBackupInterval, "backup.interval", "must be 0 or at least %v, is %v", leastBackupInterval, interval)
 	somewhere := b.Directory != "" || b.S3.Endpoint != ""
-	v.check(somewhere || b.Interval == 0, "backup.directory", "must be given, or backup.s3, when backup.interval is")
+	v.check(somewhere || interval == 0, "backup.directory", "must be given, or backup.s3, when backup.interval is")
 	v.check(somewhere || !b.RestoreIfEmpty, "backup.directory", "must be given, or backup.s3, when backup.restore_if_empty is")
 	if b.S3.Endpoint != "" {
 		v.s3(b.S3)

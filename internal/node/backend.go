@@ -27,6 +27,8 @@ type backend struct {
 	knowModules func() error
 	// peers is modules.Deps.Peers.
 	peers func() ([]modules.Peer, bool)
+	// otherNodes returns the ids of the other nodes. It must not block, and is nil if there can't be any.
+	otherNodes func() []string
 	// dialSites and acceptSites are Dial and Accept of sites.Deps.
 	dialSites   func(ctx context.Context, node string) (net.Conn, error)
 	acceptSites func(conn net.Conn, key string) (net.Conn, error)
@@ -84,7 +86,14 @@ func raftBackend(ctx context.Context, cfg config.Config, httpAddr, version strin
 		store:      node,
 		members:    node.Members,
 		understood: node.Understood, knowFields: node.KnowFields, knowModules: node.KnowModules,
-		peers:   func() ([]modules.Peer, bool) { return raftPeers(node) },
+		peers: func() ([]modules.Peer, bool) { return raftPeers(node) },
+		otherNodes: func() (ids []string) {
+			peers, _ := node.Peers()
+			for _, peer := range peers {
+				ids = append(ids, peer.ID)
+			}
+			return ids
+		},
 		admin:   node,
 		left:    node.Left(),
 		inspect: node.Inspect, dialSites: node.DialSites,

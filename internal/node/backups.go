@@ -49,5 +49,9 @@ func newBackups(cfg config.Config, to []objectbackups.Destination, version, modu
 }
 
 func backupSchedule(cfg config.Config) backups.Schedule {
-	return backups.Schedule{Interval: cfg.Backup.Interval, Count: cfg.Backup.Retention.Count, Age: cfg.Backup.Retention.Age}
+	schedule := backups.Schedule{Interval: cfg.Backup.Interval.Duration(), Count: cfg.Backup.Retention.Count, Age: cfg.Backup.Retention.Age}
+	if cfg.Backup.Interval == "" {
+		schedule.Interval, schedule.IsDefault = backups.DefaultInterval, true
+	}
+	return schedule
 }

@@ -40,6 +40,7 @@ func etcdBackend(ctx context.Context, cfg config.Config, httpAddr, version strin
 	return &backend{
 		store:      store,
 		members:    peers.members,
+		otherNodes: peers.otherIDs,
 		understood: store.Understood, knowFields: store.KnowFields, knowModules: store.KnowModules,
 		peers:     func() ([]modules.Peer, bool) { return etcdModulePeers(store) },
 		handOver:  store.Resign,
@@ -147,6 +148,18 @@ func (p *etcdPeers) members(ctx context.Context) ([]storage.Member, error) {
 	}
 	all.Wait()
 	return list, nil
+}
+
+// otherIDs returns the ids of the other nodes that hold a lease.
+func (p *etcdPeers) otherIDs() (ids []string) {
+	nodes, _ := p.store.Nodes()
+	own := p.store.Status().NodeID
+	for _, node := range nodes {
+		if node.ID != own {
+			ids = append(ids, node.ID)
+		}
+	}
+	return ids
 }
 
 // ask fills in the details of another node by calling it.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"os"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -15,6 +16,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/objects/publications"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // newArchive sets up the backups of objects, at the destinations of the control plane's own backups.
@@ -28,6 +30,33 @@ func (s *Service) newArchive(destinations []objectbackups.Destination) *objectba
 		archive.TempDir = func() (string, error) { return os.TempDir(), nil }
 	}
 	return archive
+}
+
+// newSharing sets up the search for the other nodes at the destination. wake is told of each deployment that may have
+// waited for them.
+func (s *Service) newSharing(archive *objectbackups.Archive, wake func(key string)) *objectbackups.Sharing {
+	return &objectbackups.Sharing{
+		Archive: archive,
+		Nodes: func() (string, []string) {
+			if s.backend.otherNodes == nil {
+				return "", nil
+			}
+			return s.backend.store.Status().NodeID, s.backend.otherNodes()
+		},
+		Shared: func(ctx context.Context) {
+			_, err := s.backend.store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
+				return storage.ScanPrefix(r, []byte(storage.DeploymentPrefix), func(key, document []byte) (bool, error) {
+					if storage.HasVolumeClaim(document) {
+						wake(string(key[len(storage.DeploymentPrefix):]))
+					}
+					return true, nil
+				})
+			})
+			if err != nil {
+				archive.Logger.Warn("cannot read the deployments, so their default backups begin with their next change", "err", err)
+			}
+		},
+	}
 }
 
 // newScheduler connects the scheduled backups of objects with the data grids and with the dispatcher.

@@ -198,13 +198,17 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 		Store: s.backend.store, Logger: s.logger.With("component", "webhooks"), Metrics: set, Agent: "oprc-pm/" + s.deps.Build.Version,
 	})
 	inv := inventory.New(s.backend.store, logger, set)
-	orchestrator, err := control.New(ControlConfig(s.cfg, crmCfg.LocalClusters()), control.Deps{
+	var orchestrator *control.Control
+	sharing := s.newSharing(archive, func(key string) { orchestrator.Wake(key) })
+	orchestrator, err = control.New(ControlConfig(s.cfg, crmCfg.LocalClusters()), control.Deps{
 		Store: countedStore{s.backend.store, s.trends}, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set, Tracer: s.tracer,
 		KnowVolumes: s.backend.knowVolumes, KnowFields: s.backend.knowFields, MissingModule: s.modules.Missing, Agent: hub.Agent, Lag: &lag.Meter{},
 		Backups:        func(d *model.Deployment) (model.BackupStatus, model.Condition) { return s.objectBackups.Report(d) },
 		BackupFailures: func(key string) map[string]string { return s.objectBackups.Failures(key) },
 		AddLosses:      func(key string, units []model.UnitStatus) { s.objectBackups.AddLosses(key, units) },
 		AddDeliveries:  func(key string, units []model.UnitStatus) { s.courier.AddTo(key, units) },
+
+		DestinationTrouble: sharing.Trouble,
 		Rescue: func(ctx context.Context, key, cluster string) (string, error) {
 			return s.objectBackups.Rescue(ctx, key, cluster)
 		},
@@ -260,6 +264,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	work, stopWork := context.WithCancel(context.Background())
 	s.work = stopWork
 	s.startOrchestration(work, inv, orchestrator)
+	s.working.Go(func() { sharing.Run(work) })
 	if s.audit != nil {
 		s.working.Go(func() { s.tellAuditHashes(work) })
 	}
@@ -348,6 +353,7 @@ func (s *Service) startOrchestration(work context.Context, inv *inventory.Invent
 		}
 	})
 	s.working.Go(func() { s.backups.RunInitial(work) })
+	s.working.Go(func() { s.backups.KeepWarning(work) })
 }
 
 // lead returns the leader's work. The work begins once the control plane holds its initial state.

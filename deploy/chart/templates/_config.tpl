@@ -118,9 +118,9 @@ crm:
   {{- end }}
 {{- end }}
 {{- with .Values.backup }}
-{{- if or .interval .s3 .restoreIfEmpty }}
+{{- if or (toString .interval) .s3 .restoreIfEmpty }}
 backup:
-  {{- with .interval }}
+  {{- with toString .interval }}
   interval: {{ . | quote }}
   {{- end }}
   restore_if_empty: {{ .restoreIfEmpty }}

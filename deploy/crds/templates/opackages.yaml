@@ -221,10 +221,12 @@ spec:
                         type: string
                       type: array
                     backup:
-                      description: Has the control plane back up the deployment's
+                      description: 'Has the control plane back up the deployment''s
                         objects, to the destinations in the settings `backup.directory`
-                        and `backup.s3`. A rollback keeps the present value. A change
-                        restarts nothing.
+                        and `backup.s3`. Without it, a deployment on a volume that
+                        was created by release 1.0 or later is backed up as with `{interval:
+                        24h, changes: true}`, wherever it has a guard. A rollback
+                        keeps the present value. A change restarts nothing.'
                       properties:
                         before_change:
                           description: 'If true, each cluster is backed up just before
@@ -242,11 +244,17 @@ spec:
                             on a volume, with a guard. Default: false. A change restarts
                             nothing.'
                           type: boolean
+                        enabled:
+                          description: 'If false, there are no scheduled backups,
+                            and no Warning about that. Default: true. A change restarts
+                            nothing.'
+                          type: boolean
                         interval:
                           description: The time between two backups, such as `24h`,
-                            and at least `1h`. The control plane chooses the time
-                            of day, so that backups are spread. A change restarts
-                            nothing. Write a string or a number.
+                            and at least `1h`. It is required unless `enabled` is
+                            false. The control plane chooses the time of day, so that
+                            backups are spread. A change restarts nothing. Write a
+                            string or a number.
                           x-kubernetes-preserve-unknown-fields: true
                         keep:
                           description: 'How many scheduled backups are kept for each

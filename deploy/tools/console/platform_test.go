@@ -359,6 +359,8 @@ func (dailyBackups) Destinations() []string {
 
 func (d dailyBackups) Running() *model.RunningBackup { return d.platform.running.Load() }
 
+func (dailyBackups) Warning() string { return "" }
+
 func (d dailyBackups) List(context.Context) ([]model.StoredBackup, error) {
 	list := make([]model.StoredBackup, 30)
 	for i := range list {

@@ -313,7 +313,7 @@ func (r *reachableBackups) merge(ctx context.Context, rq web.Request, base objec
 }
 
 func (r *reachableBackups) collectsChanges() bool {
-	return r.deployment != nil && r.deployment.Backup.Collects()
+	return r.deployment != nil && r.deployment.EffectiveBackup().Collects()
 }
 
 // offerLater returns an error that names the cluster's next backup before a change, if that change had the content which

@@ -35,7 +35,7 @@ func (room *Room) planMend(rq web.Request, d *model.Deployment, unit model.UnitS
 		record.Losses = append(record.Losses, records.Described(b))
 	}
 	switch {
-	case len(record.Losses) > 0, unit.StartedEmpty && d.Backup != nil: // the leader has yet to decide the latter
+	case len(record.Losses) > 0, unit.StartedEmpty && d.EffectiveBackup() != nil: // the leader has yet to decide the latter
 	case r.unlisted != nil:
 		return record, r.unlisted
 	case unit.StartedEmpty:

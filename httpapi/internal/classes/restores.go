@@ -76,7 +76,7 @@ func (room *Room) Restore(rq web.Request) error {
 		next, err = planRestore(rq, &d, plan.UnitsIn(units, serving.Cluster), b)
 	}
 	isBare := id == b.ID && !b.Merged && !b.Replaced
-	if dryRun && isBare && d.Backup.Collects() {
+	if dryRun && isBare && d.EffectiveBackup().Collects() {
 		rq.Warn("backup " + id + " comes without the changes that were collected after it; to include them, name a time instead")
 	}
 	if err != nil || dryRun || next.Step.HasEnded() {

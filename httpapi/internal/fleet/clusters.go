@@ -64,7 +64,34 @@ func visibleClusters(rq web.Request) ([]model.ClusterInfo, error) {
 	for i := range clusters {
 		clusters[i].Health = shownHealth(rq, clusters[i].Health)
 	}
-	return clusters, nil
+	return clusters, showRevoked(rq, clusters)
+}
+
+// showRevoked corrects the health of the sites whose agents were revoked since their last probe. A backup after a
+// revocation has such a health, so a stolen site would look connected after a restore.
+func showRevoked(rq web.Request, clusters []model.ClusterInfo) error {
+	isConnected := func(c model.ClusterInfo) bool { return c.Health.Agent != nil && c.Health.Agent.Connected }
+	if !slices.ContainsFunc(clusters, isConnected) {
+		return nil
+	}
+	_, err := rq.Look(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
+		for i := range clusters {
+			if !isConnected(clusters[i]) {
+				continue
+			}
+			isRevoked, err := storage.IsRevokedAt(r, clusters[i].Name)
+			if err != nil {
+				return err
+			}
+			if health := &clusters[i].Health; isRevoked {
+				health.Agent = new(*health.Agent) // the inventory has the same pointer
+				health.Agent.Connected, health.Agent.Revoked = false, true
+				health.Status, health.Reason, health.Message = model.ClusterUnknown, model.ReasonAgentRevoked, model.AgentRevokedText
+			}
+		}
+		return nil
+	})
+	return err
 }
 
 // shownHealth returns the part of a cluster's health that the caller may read.
@@ -125,7 +152,9 @@ func cluster(rq web.Request) (model.ClusterInfo, error) {
 		}
 	}
 	info.Health = shownHealth(rq, info.Health)
-	return info, nil
+	shown := []model.ClusterInfo{info}
+	err = showRevoked(rq, shown)
+	return shown[0], err
 }
 
 // awaitClusters waits until the view of the clusters satisfies ?min_index= or an explicit

@@ -20,11 +20,12 @@ import (
 // JoinCluster registers a cluster if it is new, and issues a token for its agent. A cluster's present agent or
 // direct connection stays until an agent shows that token.
 func JoinCluster(rq web.Request, name string) error {
-	var asked model.JoinRequest
+	var body joinBody
 	dryRun, _, err := rq.QueryBool("dry_run")
-	if err := cmp.Or(err, rq.SmallBody(&asked)); err != nil {
+	if err := cmp.Or(err, rq.SmallBody(&body)); err != nil {
 		return err
 	}
+	asked := body.request()
 	c, namespace, err := joinedCluster(rq, name, asked)
 	if err != nil {
 		return err

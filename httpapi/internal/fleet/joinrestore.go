@@ -11,13 +11,27 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
+// joinBody is a model.JoinRequest as it arrives, where an absent restore differs from false.
+type joinBody struct {
+	model.JoinRequest
+	Restore *bool `json:"restore"`
+}
+
+func (b joinBody) request() model.JoinRequest {
+	asked := b.JoinRequest
+	if b.Restore != nil {
+		asked.Restore, asked.StartEmpty = *b.Restore, !*b.Restore
+	}
+	return asked
+}
+
 // planRestores returns model.JoinTicket.Restores.
 func planRestores(rq web.Request, cluster string, asked model.JoinRequest) (*[]model.JoinRestore, error) {
-	if !asked.Restore {
-		return nil, nil //nolint:nilnil // the answer then lacks the member
-	}
-	if !asked.Replace {
+	if asked.Restore && !asked.Replace {
 		return nil, web.InvalidField("restore", "needs replace, because it is for a new machine")
+	}
+	if !asked.Replace || asked.StartEmpty {
+		return nil, nil //nolint:nilnil // the answer then lacks the member
 	}
 	if rq.Node.KnowFields != nil {
 		if err := rq.Node.KnowFields("0.14"); err != nil {
@@ -25,7 +39,15 @@ func planRestores(rq web.Request, cluster string, asked model.JoinRequest) (*[]m
 		}
 	}
 	var subjects []objectbackups.Subject
-	if _, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
+	if _, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
+		site, err := storage.ReadSite(r, cluster)
+		if err != nil {
+			return err
+		}
+		if site.IsRevoked() && !asked.Restore {
+			return web.InvalidField("restore", "the agent of %s was revoked, so a thief may have sent false objects: "+
+				"add --restore to bring back the saved ones all the same, or --restore=false to start empty", cluster)
+		}
 		subjects, err = onVolumesIn(r, cluster)
 		return err
 	}); err != nil {
@@ -35,7 +57,7 @@ func planRestores(rq web.Request, cluster string, asked model.JoinRequest) (*[]m
 	for i := range subjects {
 		until, err := savedUntil(rq, &subjects[i], cluster)
 		if err != nil {
-			return nil, err
+			return nil, model.Errorf(model.CodeOf(err), "%v; try again, or add --restore=false to start empty", err)
 		}
 		restores[i] = model.JoinRestore{Deployment: subjects[i].Key, Until: until}
 	}
@@ -63,9 +85,9 @@ func onVolumesIn(r storage.Reader, cluster string) (subjects []objectbackups.Sub
 	return subjects, err
 }
 
-// savedUntil returns model.JoinRestore.Until. Without the field backup, or without a guard, the leader decides no loss.
+// savedUntil returns model.JoinRestore.Until. Without scheduled backups, or without a guard, the leader decides no loss.
 func savedUntil(rq web.Request, s *objectbackups.Subject, cluster string) (time.Time, error) {
-	if s.Backup == nil || s.Units[0].VolumeID == "" {
+	if s.EffectiveBackup() == nil || s.Units[0].VolumeID == "" {
 		return time.Time{}, nil
 	}
 	all, err := rq.Node.ObjectBackups.List(rq.Node.Closing, s.Key, cluster)

@@ -26,6 +26,11 @@ func ControlPlaneHealth(rq web.Request) error {
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
 	defer ctx.Release()
 	state, err := stateOfNodes(ctx, rq)
+	if rq.Node.Snapshots != nil {
+		if warning := rq.Node.Snapshots.Warning(); warning != "" {
+			state.Warnings = append(slices.Clone(state.Warnings), warning)
+		}
+	}
 	caller := web.CallerOf(rq.Ctx)
 	if err != nil || caller == nil || !caller.Rights.Has(access.Access, access.Read) {
 		return rq.AnswerResult(state, err)

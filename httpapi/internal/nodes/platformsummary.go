@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -114,6 +115,7 @@ func (b *backupsSeen) look(node *web.Node) (backupSummary, error) {
 	}
 	seen := b.last
 	seen.Running = node.Snapshots.Running() // never cached, because it changes constantly
+	seen.LastError = cmp.Or(seen.LastError, node.Snapshots.Warning())
 	return seen, nil
 }
 
@@ -131,13 +133,15 @@ func (b *backupSummary) judge(list []model.StoredBackup, interval time.Duration)
 	newest, soon := map[string]time.Time{}, time.Now().Add(time.Minute)
 	var oldest time.Time // the oldest among each destination's newest backup
 	for _, stored := range list {
-		if _, known := newest[stored.Destination]; known || stored.ClusterID != b.ClusterID || stored.CreatedAt.After(soon) {
+		if stored.ClusterID != b.ClusterID || stored.CreatedAt.After(soon) {
 			continue
 		}
-		if newest[stored.Destination] = stored.CreatedAt; b.NewestAt == nil {
+		if b.NewestAt == nil {
 			b.NewestAt, b.NewestBytes = &stored.CreatedAt, stored.Size
 		}
-		oldest = stored.CreatedAt
+		if _, known := newest[stored.Destination]; !known && !stored.OutsideSchedule {
+			newest[stored.Destination], oldest = stored.CreatedAt, stored.CreatedAt
+		}
 	}
 	if b.Scheduled && len(newest) > 0 && len(newest) == len(b.Destinations) {
 		b.NextAt = new(oldest.Add(interval))

@@ -50,7 +50,7 @@ func (d Deployment) partsOf(unit model.UnitStatus, node model.ResourceNode, func
 		parts = append(parts, model.ResourceNode{Kind: model.ResourceVolume, Name: unit.LiveClaim(), Detail: "outlives the unit and the deployment"})
 	}
 	switch {
-	case node.State == running, node.State == degraded && unit.FailsCheck && unit.Phase == model.UnitRunning:
+	case node.State == running, node.State == degraded && (unit.FailsCheck || node.Warns) && unit.Phase == model.UnitRunning:
 		for i := range parts {
 			parts[i].State = running
 		}

@@ -247,4 +247,6 @@ type Snapshots interface {
 	// Running returns the progress of the backup that this node is creating, or nil if there is
 	// none.
 	Running() *model.RunningBackup
+	// Warning says why the default schedule does not begin, or returns "". It must not block.
+	Warning() string
 }

@@ -241,7 +241,7 @@ function ObjectPlaces({ document }: { document: Deployment }) {
 
 /** The last backup of the objects. */
 function LastBackup({ document }: { document: Deployment }) {
-  if (!document.backup) return null;
+  if (document.backup ? document.backup.enabled === false : !document.backup_status?.by_default) return null;
   const last = document.backup_status;
   const state = document.conditions?.find((c) => c.type === "BackedUp");
   const troubled = state?.status === "False" || state?.reason === "ObjectBackupPinned";

@@ -62,8 +62,8 @@ export interface Deployment {
   deletion_requested_at?: string;
   conditions?: Condition[];
   volume_claim?: string;
-  backup?: { interval: string; keep?: number };
-  backup_status?: { at?: string; objects: number; size: number; clusters: number; missing?: number };
+  backup?: { enabled?: boolean; interval?: string; keep?: number };
+  backup_status?: { at?: string; objects: number; size: number; clusters: number; missing?: number; by_default?: boolean };
   nfr_requirements?: { min_throughput_rps?: number | null };
   env_overrides?: object;
   replicas?: { min?: number; max?: number; target?: number };

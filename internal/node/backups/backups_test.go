@@ -581,7 +581,7 @@ func TestScheduleAfterAClockThatWasAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t, 1)
 		d := &corrupting{Destination: NewDirectory(t.TempDir())}
-		ahead := fileName(s.Status().ClusterID, backup.Header{CreatedAt: time.Now().AddDate(1, 0, 0), Index: 1})
+		ahead := fileName(s.Status().ClusterID, backup.Header{CreatedAt: time.Now().AddDate(1, 0, 0), Index: 1}, unmarked)
 		if err := d.Put(t.Context(), ahead, 1, func(w io.Writer) error { _, err := w.Write([]byte("x")); return err }); err != nil {
 			t.Fatal(err)
 		}
@@ -660,7 +660,7 @@ func TestNothingConfigured(t *testing.T) {
 func TestStaleUploadsAreAborted(t *testing.T) {
 	t.Parallel()
 	b := startS3(t).destination(t).(*bucket)
-	young := fileName("c", backup.Header{CreatedAt: time.Now(), Index: 8})
+	young := fileName("c", backup.Header{CreatedAt: time.Now(), Index: 8}, unmarked)
 	for _, name := range []string{"oprc-c-20200101T000000Z-7.backup", young, "oprc-other.tar", "objects/20200101T000000Z-00000000" + ExportSuffix} {
 		if _, err := (minio.Core{Client: b.client}).NewMultipartUpload(t.Context(), b.cfg.Bucket, b.key(name), minio.PutObjectOptions{}); err != nil {
 			t.Fatal(err)

@@ -6,6 +6,9 @@
 // existing one, so a new leader is neither late nor early. Only files that are named like a backup
 // of this control plane are removed, and only after a newer backup has been read back.
 //
+// Two kinds of backups need no setting beyond a destination: those of the default schedule
+// (defaultschedule.go), and those after a revocation (revocations.go).
+//
 // No goroutine outlives the call that started it, except those of the S3 library's connections,
 // which Close stops.
 package backups

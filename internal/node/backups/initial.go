@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -114,7 +115,7 @@ func (m *Manager) restoreInitial(ctx context.Context) error {
 	if first, err := m.firstStart(ctx, storage.Linearizable); err != nil || !first {
 		return err
 	}
-	left, err := m.candidates(ctx)
+	left, err := m.candidates(ctx, m.deps.Destinations, m.deps.Logger)
 	if err != nil {
 		return err
 	}
@@ -184,10 +185,10 @@ func (c *candidate) readHeader(ctx context.Context) error {
 	return err
 }
 
-// candidates returns all backups, regardless of their names, newest first.
-func (m *Manager) candidates(ctx context.Context) ([]candidate, error) {
+// candidates returns all backups, regardless of their names, newest first. It tells logger of other files.
+func (m *Manager) candidates(ctx context.Context, destinations []Destination, logger *slog.Logger) ([]candidate, error) {
 	var all []candidate
-	for _, d := range m.deps.Destinations {
+	for _, d := range destinations {
 		files, err := d.ListAll(ctx)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", d, err)
@@ -198,7 +199,7 @@ func (m *Manager) candidates(ctx context.Context) ([]candidate, error) {
 				var damage *backup.DamagedError
 				switch err := c.readHeader(ctx); {
 				case errors.Is(err, backup.ErrNoBackup):
-					m.deps.Logger.Warn("skipping a file: it is not a backup", "destination", d.String(), "name", f.Name)
+					logger.Warn("skipping a file: it is not a backup", "destination", d.String(), "name", f.Name)
 					continue
 				case err != nil && !errors.As(err, &damage):
 					// It may be the newest.

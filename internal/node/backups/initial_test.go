@@ -72,7 +72,7 @@ func TestInitialRestoreTakesAnyName(t *testing.T) {
 			return b.Bytes()
 		}
 		save("oprc-other-20991231T000000Z-99.backup", "first", 4)
-		save(fileName("c", backup.Header{CreatedAt: time.Now().AddDate(0, 0, -3), Index: 2}), "second", 3)
+		save(fileName("c", backup.Header{CreatedAt: time.Now().AddDate(0, 0, -3), Index: 2}, unmarked), "second", 3)
 		whole := save("pm.backup", "third", 2)
 		put(t, d, "cut", whole[:len(whole)-9])
 		put(t, d, "notes.txt", []byte("hi"))
@@ -130,7 +130,7 @@ func TestInitialRestoreWaitsForTheRelease(t *testing.T) {
 	if _, err := newManager(t, newStore(t, 3), nil, d).Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	later := filepath.Join(dir, fileName("other", backup.Header{CreatedAt: time.Now().Add(time.Second), Index: 99}))
+	later := filepath.Join(dir, fileName("other", backup.Header{CreatedAt: time.Now().Add(time.Second), Index: 99}, unmarked))
 	if err := os.WriteFile(later, fmt.Appendf(nil, "OPRCBKUP%c%100s", backup.Version+1, "what nobody knows yet"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -155,14 +155,14 @@ func TestInitialRestoreByWrongClocks(t *testing.T) {
 	} {
 		d := NewDirectory(t.TempDir())
 		for index, at := range []time.Time{tt.first, tt.last} {
-			file := fileName("c", backup.Header{CreatedAt: at, Index: uint64(index)})
+			file := fileName("c", backup.Header{CreatedAt: at, Index: uint64(index)}, unmarked)
 			if err := d.Put(t.Context(), file, 1, func(w io.Writer) error { _, err := w.Write([]byte("x")); return err }); err != nil {
 				t.Fatal(err)
 			}
 		}
 		m := newManager(t, newStore(t, 0), nil, d)
 		m.deps.Now = func() time.Time { return tt.now }
-		if all, err := m.candidates(t.Context()); err != nil || len(all) != 2 || all[0].file.Index != 1 {
+		if all, err := m.candidates(t.Context(), m.deps.Destinations, m.deps.Logger); err != nil || len(all) != 2 || all[0].file.Index != 1 {
 			t.Errorf("%s: the backups are tried in the order %v, %v", name, all, err)
 		}
 	}

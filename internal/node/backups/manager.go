@@ -37,6 +37,8 @@ type Config struct {
 type Schedule struct {
 	// Interval is the time between scheduled backups; 0 turns them off.
 	Interval time.Duration
+	// IsDefault means that no operator has asked for this schedule, see defaultschedule.go.
+	IsDefault bool
 	// Count and Age limit how many backups of this control plane are kept at a destination, and for
 	// how long; 0 means no limit. The newest is always kept.
 	Count int
@@ -78,6 +80,8 @@ type Manager struct {
 	// verified holds the copies of modules that were read at the destinations. running guards it.
 	verified map[string]verifiedCopy
 	last     lastBackups
+	// warning is the result of Warning.
+	warning atomic.Pointer[string]
 }
 
 // New creates a manager. It does no I/O.
@@ -158,15 +162,18 @@ func (m *Manager) List(ctx context.Context) ([]model.StoredBackup, error) {
 			return nil, &model.Error{Code: model.CodeUnavailable, Message: fmt.Sprintf("%s: %v", d, err), Err: err}
 		}
 		for _, f := range files {
-			list = append(list, stored(d, f))
+			list = append(list, m.stored(d, f))
 		}
 	}
 	slices.SortStableFunc(list, func(a, b model.StoredBackup) int { return b.CreatedAt.Compare(a.CreatedAt) })
 	return list, nil
 }
 
-func stored(d Destination, f File) model.StoredBackup {
-	return model.StoredBackup{Name: f.Name, Destination: d.String(), CreatedAt: f.CreatedAt, Index: f.Index, Size: f.Size, ClusterID: f.ClusterID}
+func (m *Manager) stored(d Destination, f File) model.StoredBackup {
+	return model.StoredBackup{
+		Name: f.Name, Destination: d.String(), CreatedAt: f.CreatedAt, Index: f.Index, Size: f.Size, ClusterID: f.ClusterID,
+		OutsideSchedule: !m.times.Load().counts(f),
+	}
 }
 
 // Run creates a backup now, at every destination.
@@ -182,16 +189,17 @@ func (m *Manager) Run(ctx context.Context) ([]model.StoredBackup, error) {
 			m.noticeLoss(ctx, d, files)
 		}
 	}
-	made, err := m.runAt(ctx, m.deps.Destinations, true)
+	made, err := m.runAt(ctx, m.deps.Destinations, unmarked, true)
 	if err != nil {
 		return nil, &model.Error{Code: model.CodeUnavailable, Message: err.Error(), Err: err}
 	}
+	m.warning.Store(nil) // the default schedule has begun
 	return made, nil
 }
 
 // runAt creates a backup at each of the given destinations in turn. A failure at one does not
 // affect the others. thorough means that it reads all copies of modules again.
-func (m *Manager) runAt(ctx context.Context, destinations []Destination, thorough bool) ([]model.StoredBackup, error) {
+func (m *Manager) runAt(ctx context.Context, destinations []Destination, kind mark, thorough bool) ([]model.StoredBackup, error) {
 	select {
 	case m.running <- struct{}{}:
 		defer func() { <-m.running }()
@@ -204,7 +212,7 @@ func (m *Manager) runAt(ctx context.Context, destinations []Destination, thoroug
 	var errs []error
 	for _, d := range destinations {
 		started := time.Now()
-		file, err := m.runOne(ctx, d)
+		file, err := m.runOne(ctx, d, kind)
 		m.metrics.count(err, file.Size, m.deps.Now(), time.Since(started))
 		if err != nil {
 			m.deps.Logger.Error("backup failed", "destination", d.String(), "err", err)
@@ -214,9 +222,9 @@ func (m *Manager) runAt(ctx context.Context, destinations []Destination, thoroug
 		m.deps.Logger.Info("backup was made and read back", "destination", d.String(), "name", file.Name,
 			"index", file.Index, "size", file.Size, "dur", time.Since(started))
 		m.last.note(d, file.Name)
-		made = append(made, stored(d, file))
+		made = append(made, m.stored(d, file))
 		if m.deps.Made != nil {
-			m.deps.Made(stored(d, file))
+			m.deps.Made(m.stored(d, file))
 		}
 	}
 	return made, errors.Join(errs...)
@@ -224,7 +232,7 @@ func (m *Manager) runAt(ctx context.Context, destinations []Destination, thoroug
 
 // runOne creates one backup, reads it back, and removes the backups that exceed the retention
 // limits.
-func (m *Manager) runOne(ctx context.Context, to Destination) (File, error) {
+func (m *Manager) runOne(ctx context.Context, to Destination, kind mark) (File, error) {
 	d := &watched{Destination: to, progress: &m.progress, since: m.deps.Now()}
 	read := d.begin(model.BackupReads)
 	dir, err := m.cfg.TempDir()
@@ -242,7 +250,7 @@ func (m *Manager) runOne(ctx context.Context, to Destination) (File, error) {
 		return File{}, err
 	}
 	id := m.deps.Store.Status().ClusterID
-	file, ok := parseName(fileName(id, h), 0)
+	file, ok := parseName(fileName(id, h, kind), 0)
 	if !ok {
 		return File{}, fmt.Errorf("cluster id %q cannot be part of a file name", id)
 	}
@@ -336,18 +344,25 @@ func (r *watchedReader) Read(p []byte) (int, error) {
 
 // prune removes this control plane's backups that exceed the retention limits. It keeps newest,
 // which has just been read back. Unless that is whole, it also keeps the newest one that is.
+//
+// It counts only the backups with the mark of newest. Other marked ones still expire by their age,
+// because no further one of their kind may ever come.
 func (m *Manager) prune(ctx context.Context, d Destination, newest File, whole bool) error {
 	files, err := d.List(ctx)
 	if err != nil {
 		return err
 	}
 	files = slices.DeleteFunc(files, func(f File) bool {
-		return f.ClusterID != newest.ClusterID || f.Name == newest.Name || newer(f, newest) < 0
+		return f.ClusterID != newest.ClusterID || f.Name == newest.Name || newer(f, newest) < 0 || f.mark == unmarked && newest.mark != unmarked
 	})
 	slices.SortFunc(files, newer)
 	times := m.times.Load()
-	for i, f := range files {
-		tooMany := times.Count > 0 && i+1 >= times.Count
+	count := 1
+	for _, f := range files {
+		if f.mark == newest.mark {
+			count++
+		}
+		tooMany := times.Count > 0 && f.mark == newest.mark && count > times.Count
 		tooOld := times.Age > 0 && newest.CreatedAt.Sub(f.CreatedAt) > times.Age
 		if !whole {
 			if whole, err = m.isWhole(ctx, d, f); err != nil {

@@ -17,7 +17,19 @@ type File struct {
 	ClusterID string
 	CreatedAt time.Time
 	Index     uint64
+	mark      mark
 }
+
+// mark ends the name of a backup that nobody has asked for. Retention counts the backups of each mark
+// separately, so that frequent ones never push out a month of nightly ones.
+type mark string
+
+const (
+	// unmarked backups are those of a written schedule, and those on request.
+	unmarked       mark = ""
+	markHourly     mark = "-hourly"
+	markRevocation mark = "-revocation"
+)
 
 const (
 	nameTime = "20060102T150405Z"
@@ -27,11 +39,11 @@ const (
 	ExportSuffix = ".jsonl.gz"
 )
 
-var namePattern = regexp.MustCompile(`^oprc-([0-9A-Za-z]{1,64})-(\d{8}T\d{6}Z)-(\d{1,20})\.backup$`)
+var namePattern = regexp.MustCompile(`^oprc-([0-9A-Za-z]{1,64})-(\d{8}T\d{6}Z)-(\d{1,20})(-hourly|-revocation)?\.backup$`)
 
 // fileName returns the file name for a backup of a control plane.
-func fileName(clusterID string, h backup.Header) string {
-	return fmt.Sprintf("oprc-%s-%s-%d.backup", clusterID, h.CreatedAt.UTC().Format(nameTime), h.Index)
+func fileName(clusterID string, h backup.Header, kind mark) string {
+	return fmt.Sprintf("oprc-%s-%s-%d%s.backup", clusterID, h.CreatedAt.UTC().Format(nameTime), h.Index, kind)
 }
 
 // parseName parses a file name. ok is false if it is not the name of a backup.
@@ -48,7 +60,7 @@ func parseName(name string, size int64) (f File, ok bool) {
 	if err != nil {
 		return f, false
 	}
-	return File{Name: name, Size: size, ClusterID: m[1], CreatedAt: at, Index: index}, true
+	return File{Name: name, Size: size, ClusterID: m[1], CreatedAt: at, Index: index, mark: mark(m[4])}, true
 }
 
 // anyFile returns a File for any name, even one that cannot be parsed.

@@ -1,10 +1,12 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/wait"
@@ -49,6 +51,18 @@ func (m *Manager) Interval() time.Duration {
 	return m.times.Load().Interval
 }
 
+// mark returns the mark of the schedule's backups.
+func (s *schedule) mark() mark {
+	if s.IsDefault {
+		return markHourly
+	}
+	return unmarked
+}
+
+// counts reports whether a backup puts the next scheduled one off. A marked one never puts off a written
+// schedule, because it would leave a gap there when it is removed.
+func (s *schedule) counts(f File) bool { return s.IsDefault || f.mark == unmarked }
+
 // pause waits for d, but returns early if the schedule is replaced.
 func (s *schedule) pause(ctx context.Context, d time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, d)
@@ -56,12 +70,19 @@ func (s *schedule) pause(ctx context.Context, d time.Duration) {
 	wait.On(ctx, s.replaced)
 }
 
-// Lead creates the scheduled backups, as the leader of term, until ctx ends. The first one is due
-// an interval after the newest existing one.
+// Lead creates the scheduled backups and those after revocations, as the leader of term, until ctx ends.
 func (m *Manager) Lead(ctx context.Context, term uint64) {
 	if len(m.deps.Destinations) == 0 {
 		return
 	}
+	var revocations sync.WaitGroup
+	defer revocations.Wait()
+	revocations.Go(func() { m.followRevocations(ctx, term) })
+	m.followSchedule(ctx, term)
+}
+
+// followSchedule creates the scheduled backups. The first one is due an interval after the newest existing one.
+func (m *Manager) followSchedule(ctx context.Context, term uint64) {
 	defer m.metrics.newest.Store(0)
 	failing, first := false, true
 	for ctx.Err() == nil {
@@ -71,8 +92,18 @@ func (m *Manager) Lead(ctx context.Context, term uint64) {
 			wait.On(ctx, times.replaced)
 			continue
 		}
+		if times.IsDefault && m.awaitsDocuments(ctx) {
+			m.metrics.newest.Store(0)
+			times.pause(ctx, beginLook)
+			continue
+		}
 		m.metrics.newest.CompareAndSwap(0, m.deps.Now().UnixNano())
-		due, pause, err := m.due(ctx, times.Interval)
+		due, pause, err := m.due(ctx, times)
+		if times.IsDefault && len(due) > 0 {
+			var unknown error
+			due, _, unknown = m.hidingNothing(ctx, due)
+			pause, err = beginLook, cmp.Or(err, unknown)
+		}
 		if err == nil && len(due) == 0 {
 			times.pause(ctx, pause)
 			continue
@@ -80,7 +111,7 @@ func (m *Manager) Lead(ctx context.Context, term uint64) {
 		if len(due) > 0 {
 			// Write only to the destinations that are due. Otherwise, retries for a failing
 			// destination would soon push all older backups out of the others.
-			_, failed := m.runAt(ctx, due, false)
+			_, failed := m.runAt(ctx, due, times.mark(), false)
 			err = errors.Join(err, failed)
 		}
 		if ctx.Err() != nil {
@@ -107,8 +138,8 @@ func (m *Manager) Lead(ctx context.Context, term uint64) {
 //
 // A backup made with a clock that was ahead is ignored. Otherwise no new backup would be created
 // until its time has come, even if that takes years.
-func (m *Manager) due(ctx context.Context, interval time.Duration) (due []Destination, pause time.Duration, err error) {
-	id := m.deps.Store.Status().ClusterID
+func (m *Manager) due(ctx context.Context, times *schedule) (due []Destination, pause time.Duration, err error) {
+	id, interval := m.deps.Store.Status().ClusterID, times.Interval
 	now := m.deps.Now()
 	oldest, known := now, true
 	for _, d := range m.deps.Destinations {
@@ -120,7 +151,7 @@ func (m *Manager) due(ctx context.Context, interval time.Duration) (due []Destin
 		m.noticeLoss(ctx, d, files)
 		var newest File
 		for _, f := range files {
-			if f.ClusterID == id && !f.CreatedAt.After(now.Add(clockSkew)) && (newest.Name == "" || newer(f, newest) < 0) {
+			if f.ClusterID == id && times.counts(f) && !f.CreatedAt.After(now.Add(clockSkew)) && (newest.Name == "" || newer(f, newest) < 0) {
 				newest = f
 			}
 		}

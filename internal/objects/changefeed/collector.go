@@ -63,6 +63,8 @@ type Subject struct {
 	// KeptFrom is the start of the oldest day whose changes must stay.
 	KeptFrom time.Time
 	Backups  Backups
+	// IsOptional means that nobody has asked for the changes, so a site whose guard can't give them is not behind.
+	IsOptional bool
 }
 
 // Backups does the work that needs the guards or the backups of a Subject.
@@ -153,7 +155,7 @@ func (c *collector) aside(ctx context.Context, work func() (finish func())) {
 func (c *collector) look(ctx context.Context) {
 	s := c.deps.Subject()
 	if s == nil {
-		c.judgeLag(nil)
+		c.judgeLag(&Subject{})
 		return
 	}
 	if c.folder != s.Feed.Folder && !c.writing { // a project move begins another feed
@@ -174,7 +176,7 @@ func (c *collector) look(ctx context.Context) {
 	if c.unwritten == nil {
 		c.startSteps(ctx, s)
 	}
-	c.judgeLag(s.Clusters)
+	c.judgeLag(s)
 }
 
 // noteSites gives each site a record as soon as it may sell, and notes when it has left.

@@ -18,14 +18,15 @@ type Status struct {
 }
 
 // judgeLag passes on how far each site is saved and decided, and which online sites are behind.
-func (c *collector) judgeLag(clusters []string) {
+func (c *collector) judgeLag(s *Subject) {
 	saved, behind := map[string]time.Time{}, map[string]string{}
 	decided := make(map[string]string, len(c.sites))
 	for cluster, site := range c.sites {
 		if !site.isRefused {
 			decided[cluster] = site.decidedVolume()
 		}
-		_, runs := slices.BinarySearch(clusters, cluster)
+		_, runs := slices.BinarySearch(s.Clusters, cluster)
+		runs = runs && !(s.IsOptional && site.isRefused)
 		site.noteLink(runs, cluster == "" || !c.deps.Offline(cluster))
 		if runs {
 			saved[cluster] = site.savedAt

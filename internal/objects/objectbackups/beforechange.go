@@ -57,7 +57,7 @@ func (s *Scheduler) tryBefore(ctx context.Context, turn *objects.Turn, key, clus
 	if err != nil {
 		return err
 	}
-	if clusters := subject.Clusters(); slices.Contains(clusters, "") {
+	if clusters := subject.scheduledClusters(); slices.Contains(clusters, "") {
 		cluster = ""
 	} else if !slices.Contains(clusters, cluster) {
 		return nil

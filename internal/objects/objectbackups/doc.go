@@ -1,6 +1,7 @@
 // Package objectbackups backs up the objects of deployments to the destinations of the control plane's own
 // backups. The [Archive] makes, lists and reads backups, on any node. The [Scheduler] makes them on time, on the
-// leader, and has package changefeed collect the changes between them (feed.go).
+// leader, and has package changefeed collect the changes between them (feed.go). [Sharing] finds out whether all nodes
+// see one destination, which the default backups wait for.
 //
 // The destinations are the only record of which backups exist (files.go), so backups outlive their deployment
 // and the control plane. The state holds only a summary, which the dispatcher writes with the deployment's status.

@@ -48,10 +48,13 @@ func (k *keeper) collect(ctx context.Context) {
 
 func (k *keeper) feedSubject() *changefeed.Subject {
 	s, archive := k.subject.Load(), k.deps.Archive
-	if !s.Backup.Changes || archive.Configured() != nil {
+	if !s.EffectiveBackup().Changes || archive.Configured() != nil {
 		return nil
 	}
-	return &changefeed.Subject{Feed: archive.feedOf(s.folder()), Clusters: s.Clusters(), Units: s.Units, KeptFrom: s.firstKeptDay(), Backups: feedBackups{&k.deps, s}}
+	return &changefeed.Subject{
+		Feed: archive.feedOf(s.folder()), Clusters: s.scheduledClusters(), Units: s.Units, KeptFrom: s.firstKeptDay(), Backups: feedBackups{&k.deps, s},
+		IsOptional: s.IsBackedUpByDefault(),
+	}
 }
 
 func (k *keeper) noteFeed(status changefeed.Status) {

@@ -14,7 +14,7 @@ import (
 // firstKeptDay returns the start of the oldest day whose changes must stay. A restore to the start of keep_changes needs
 // the backup before that time, and the changes since that backup.
 func (s *Subject) firstKeptDay() time.Time {
-	return time.Now().Add(-s.Backup.ChangesKept() - s.interval()).UTC().Truncate(24 * time.Hour)
+	return time.Now().Add(-s.EffectiveBackup().ChangesKept() - s.interval()).UTC().Truncate(24 * time.Hour)
 }
 
 // basesOf returns the ids of the backups that restores to a time need: the first scheduled one of each day, and the first of
@@ -22,7 +22,7 @@ func (s *Subject) firstKeptDay() time.Time {
 func basesOf(s *Subject, found []Backup) map[string]bool {
 	bases, day := map[string]bool{}, ""
 	for _, b := range found {
-		isKept := s.Backup.Changes && !b.CreatedAt.Before(s.firstKeptDay())
+		isKept := s.EffectiveBackup().Changes && !b.CreatedAt.Before(s.firstKeptDay())
 		own := b.CreatedAt.Format(time.DateOnly)
 		isFirst := own != day && !b.Requested || b.has(firstSuffix)
 		if isKept && isFirst && !b.Damaged {

@@ -97,11 +97,11 @@ func (k *keeper) run(ctx context.Context) {
 				if lists {
 					work.Go(func() { inTurn(ctx, k.listing, func(*objects.Turn) { listings <- k.list(ctx, next) }) })
 				}
-				if s := k.subject.Load(); lists && next.only == nil && !s.Backup.Changes { // otherwise the collector prunes
+				if s := k.subject.Load(); lists && next.only == nil && !s.EffectiveBackup().Changes { // otherwise the collector prunes
 					work.Go(func() { inTurn(ctx, k.listing, func(*objects.Turn) { k.deps.Archive.expireChanges(ctx, s) }) })
 				}
 			}
-			if k.subject.Load().Backup.Changes {
+			if k.subject.Load().EffectiveBackup().Changes {
 				startCollector()
 			}
 			if k.listed {
@@ -137,7 +137,7 @@ func (k *keeper) read(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
-	if s.Backup == nil || s.DeletionRequestedAt != nil {
+	if s.EffectiveBackup() == nil || s.DeletionRequestedAt != nil {
 		k.setReport(report{}) // an offline site can hold up a deletion, and the alert should end
 		return false
 	}
@@ -157,7 +157,7 @@ func (k *keeper) read(ctx context.Context) bool {
 		}
 	}
 	k.series = nil
-	for _, cluster := range s.Clusters() {
+	for _, cluster := range s.scheduledClusters() {
 		if known[cluster] == nil {
 			known[cluster] = &series{cluster: cluster, firstDeadline: deadline, shelves: make([]shelf, len(k.deps.Archive.Destinations))}
 		}

@@ -99,7 +99,7 @@ func gapMark(from, to time.Time) string { return fmt.Sprintf(gapSuffix, from.Uni
 // decideFormer judges the backup before a new one, if the two are from different volumes. It leaves an epoch of changes
 // to the collector, which knows more of it.
 func (a *Archive) decideFormer(ctx context.Context, s *Subject, next Backup, all []Backup, later objectSource) error {
-	if s.Backup == nil || next.volume().id == "" {
+	if s.EffectiveBackup() == nil || next.volume().id == "" {
 		return nil
 	}
 	last, hasEnded := formerVolume(all, &next, s.unitIn(next.Cluster))
@@ -148,7 +148,7 @@ func formerVolume(all []Backup, next *Backup, unit model.UnitStatus) (last Backu
 
 // isCollected reports whether the collector knows the epoch of a backup. It then judges that when the epoch has ended.
 func (a *Archive) isCollected(ctx context.Context, s *Subject, b Backup) (bool, error) {
-	if !s.Backup.Changes {
+	if !s.EffectiveBackup().Changes {
 		return false, nil
 	}
 	position, _ := a.positionOf(ctx, b) // the collector could not read it either

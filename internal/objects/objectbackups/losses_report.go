@@ -78,7 +78,7 @@ func (k *keeper) publishLosses(isListing bool) {
 // isDecided reports whether the volume before a unit's present one was judged. If that needs a backup, it asks for one.
 // The caller holds Scheduler.mu.
 func (k *keeper) isDecided(s *Subject, one *series, unit *model.UnitStatus) bool {
-	if volume, isCollected := k.decided[one.cluster]; s.Backup.Changes && (isCollected || k.decided == nil) {
+	if volume, isCollected := k.decided[one.cluster]; s.EffectiveBackup().Changes && (isCollected || k.decided == nil) {
 		return volume == unit.VolumeID
 	}
 	if slices.ContainsFunc(one.shelves, func(f shelf) bool { return f.volume == hashOfVolume(unit.VolumeID) && f.newest.ID == one.newest().ID }) {

@@ -123,6 +123,8 @@ func (k *keeper) judge(s *Subject, status model.BackupStatus) model.Condition {
 		return condition(model.ConditionFalse, model.ReasonObjectBackupFailed, "%s", k.explain(failed, "failed, and will be retried"))
 	case untried && before.Reason == model.ReasonObjectBackupFailed && slices.ContainsFunc(k.series, (*series).isRunning):
 		return condition(before.Status, before.Reason, "%s", before.Message) // a change of leader mends nothing
+	case len(s.unguarded()) > 0:
+		return condition(model.ConditionFalse, model.ReasonBackupNeedsGuard, "the objects in %s are not backed up, because the default backups need a guard", model.NameList(s.unguarded()))
 	case status.Clusters == 0:
 		return condition(model.ConditionUnknown, model.ReasonAwaitingBackup, "no data grid has run yet")
 	case status.Missing > 0:

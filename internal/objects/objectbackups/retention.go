@@ -143,7 +143,7 @@ func beforeRejections(found []Backup, life string) map[string]Backup {
 // of the same kind and deployment. Without a policy, it removes nothing. It spares a backup that is being restored,
 // and those of beforeRejections and basesOf.
 func (a *Archive) prune(ctx context.Context, d Destination, s *Subject, newest Backup) error {
-	if s.Backup == nil || s.keepsAll {
+	if s.EffectiveBackup() == nil || s.keepsAll {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, stallTimeout)
@@ -158,7 +158,7 @@ func (a *Archive) prune(ctx context.Context, d Destination, s *Subject, newest B
 	}
 	earlier, _ := slices.BinarySearchFunc(found, newest, oldestFirst)
 	_ = a.mark(ctx, d, s, found[:earlier]) // a full disk must be pruned, and the keeper tries again
-	keep, clean, bases := s.Backup.Kept(), beforeRejections(found, newest.life), basesOf(s, found)
+	keep, clean, bases := s.EffectiveBackup().Kept(), beforeRejections(found, newest.life), basesOf(s, found)
 	for _, b := range slices.Backward(found) {
 		switch {
 		case b.Pinned, b.Rescued, clean[b.rejected].ID == b.ID:

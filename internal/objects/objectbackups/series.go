@@ -83,7 +83,7 @@ func shelfOf(s *Subject, listed time.Time, found []Backup) shelf {
 	return sum
 }
 
-func (s *Subject) interval() time.Duration { return s.Backup.Interval.Value() }
+func (s *Subject) interval() time.Duration { return s.EffectiveBackup().Interval.Value() }
 
 // grace is how late a backup may be before it is overdue.
 func (s *Subject) grace() time.Duration { return s.interval() / 2 }

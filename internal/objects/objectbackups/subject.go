@@ -142,6 +142,31 @@ func (s *Subject) Clusters() []string {
 	return slices.Compact(clusters)
 }
 
+// scheduledClusters returns those of Clusters that the leader backs up by itself. The default leaves out a unit
+// without a guard, because reading through the data grid can stall the class.
+func (s *Subject) scheduledClusters() []string {
+	if !s.IsBackedUpByDefault() {
+		return s.Clusters()
+	}
+	guarded := map[string]bool{}
+	for i := range s.Units {
+		if u := &s.Units[i]; u.Phase != model.UnitDeleting && u.GuardServesObjects() {
+			guarded[u.Cluster] = true
+		}
+	}
+	return slices.DeleteFunc(s.Clusters(), func(cluster string) bool { return !guarded[cluster] })
+}
+
+// unguarded returns the clusters whose running units the default leaves out.
+func (s *Subject) unguarded() (clusters []string) {
+	for i := range s.Units {
+		if s.Units[i].NotBackedUp == model.ReasonBackupNeedsGuard {
+			clusters = append(clusters, s.Units[i].Cluster)
+		}
+	}
+	return slices.Compact(clusters)
+}
+
 // ofCluster names one of Subject.Clusters in a message.
 func ofCluster(cluster string) string {
 	if cluster == "" {

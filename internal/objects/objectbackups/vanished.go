@@ -17,7 +17,7 @@ func (k *keeper) shelve(ctx context.Context, one *series, destination int, f she
 	if f.listed.Before(before.listed) {
 		return
 	}
-	if last := before.newest; last.ID != "" && hasVanished(last, f.found, k.subject.Load().Backup.Kept()) {
+	if last := before.newest; last.ID != "" && hasVanished(last, f.found, k.subject.Load().EffectiveBackup().Kept()) {
 		k.warnOfLoss(ctx, one.cluster, fmt.Sprintf("the last backup%s, %s, is gone from %s", ofCluster(one.cluster), last.ID, k.deps.Archive.Destinations[destination].Setting))
 	}
 	f.found = nil

@@ -77,7 +77,7 @@ func (f *facts) unitToMend() (unit model.UnitStatus, awaited string, _ error) {
 		return unit, "waiting for the unit to run", nil //nolint:nilerr // The error only says that no unit is there yet.
 	case f.SwitchedAt.After(time.UnixMilli(unit.SiteReplaced)) && unit.LiveClaim() != f.Claim:
 		return unit, "waiting for the data grid on the new claim", nil
-	case !unit.StartedEmpty || f.deployment.Backup == nil:
+	case !unit.StartedEmpty || f.deployment.EffectiveBackup() == nil:
 		return unit, "", nil
 	case time.Since(time.UnixMilli(unit.EmptiedAt)) < patienceForDecision:
 		return unit, "comparing the new volume with the former one", nil

@@ -8,7 +8,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A site that is away can't be asked for its claims. So a join with --restore leaves a wish in the site's record, and
+// A site that is away can't be asked for its claims. So a join with --replace leaves a wish in the site's record, and
 // the leader turns that into a mend for each deployment once the new agent is admitted.
 
 // grantWishes stores those mends. The next scan repeats what has failed.

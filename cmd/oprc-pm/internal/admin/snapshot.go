@@ -337,7 +337,8 @@ func (p commands) snapshotRunCommand() *cobra.Command {
 		Use:   "run",
 		Short: "Run the scheduled backup now",
 		Long: `Make the node at --server run its scheduled backup now: write a backup to the backup
-location, read it back, and remove old backups.`,
+location, read it back, and remove old backups. This also begins the hourly backups, if
+they wait because the newest backup there is of another control plane.`,
 		Example: `  oprc-pm cluster snapshot run`,
 		Args:    cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -27,15 +27,16 @@ was deleted. Each listed backup was read back when it was made; one that has bee
 damaged since is marked. With more than ten clusters, the table has only the newest and
 the pinned ones of each; --cluster shows the rest.
 
-To have backups made, give the deployment this field:
+A deployment on a volume is backed up each day, with its changes, unless it was created
+before release 1.0. This field sets another schedule, and {enabled: false} opts out:
 
-  backup: {interval: 24h, keep: 7, before_change: true}
+  backup: {interval: 24h, keep: 7, changes: true, before_change: true}
 
 With before_change, each cluster is also backed up just before a release changes it,
 and before the deployment leaves it. With changes: true, the leader also collects the
 changed objects of each site every minute, and the table says how far those reach.
 The nodes need a destination (backup.s3 or backup.directory). Backups made with --now
-rotate among themselves, and only if the deployment has that field.
+rotate among themselves, and only if the deployment has scheduled backups.
 If a backup has under half of the objects of an earlier one,
 the earlier one is pinned: it stays until an admin removes the pin.
 
@@ -148,7 +149,7 @@ func (p commands) listBackups(ctx context.Context, c *client.Client, key, output
 	}
 	if state := d.BackedUp(); state.Type != "" && state.Reason != model.ReasonObjectsBackedUp {
 		warnings = append(warnings, state.Message)
-	} else if d.Key != "" && d.Backup == nil {
+	} else if d.Key != "" && d.EffectiveBackup() == nil {
 		warnings = append(warnings, "no backups are scheduled; to have them made, add backup: {interval: 24h} to the deployment")
 	}
 	if state := d.ObjectsKept(); state.Status == model.ConditionFalse {

@@ -44,7 +44,7 @@ can join such a site. Replace a token with --token-only, and an agent with clust
 		Example: `  oprc-pm clusters join edge-1 --namespace oaas | kubectl --context edge-1 apply -f -
   oprc-pm clusters join edge-2 --namespace oaas --label tier=edge --public-url https://pm.example.com > edge-2.yaml
   oprc-pm clusters join shop-1 --namespace oaas --window "Mon-Fri 01:00-05:00 Europe/Oslo" > shop-1.yaml
-  oprc-pm clusters join shop-1 --replace --restore | kubectl --context shop-1 apply -f -    # a new machine
+  oprc-pm clusters join shop-1 --replace | kubectl --context shop-1 apply -f -    # a new machine, with its objects
   oprc-pm clusters join edge-1 --token-only | kubectl --context edge-1 apply -f -
   oprc-pm clusters join edge-1 --revoke`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
@@ -61,6 +61,7 @@ can join such a site. Replace a token with --token-only, and an agent with clust
 				return cli.Usagef("--token-only leaves the agent as it is, and takes none of the flags that describe it")
 			}
 			m.Cluster, m.Kubectl = args[0], asked.Kubectl
+			asked.StartEmpty = isGiven("restore") && !asked.Restore
 			return p.WithClient(func(c *client.Client) error {
 				if revoke {
 					return p.revokeAgent(cmd.Context(), c, m.Cluster)
@@ -81,7 +82,7 @@ can join such a site. Replace a token with --token-only, and an agent with clust
 	f.BoolVar(&m.NoPriority, "no-priority", false, "omit the priority system-cluster-critical and its ResourceQuota; the kubelet then evicts the agent when the disk fills")
 	f.BoolVar(&m.NoNetworkPolicy, "no-network-policy", false, "omit the NetworkPolicy that admits only the agent to the CRM; every pod can then make it run any image")
 	f.BoolVar(&asked.Replace, "replace", false, "admit the agent although the cluster's units ran in another namespace or Kubernetes, and replace lost claims by empty ones")
-	f.BoolVar(&asked.Restore, "restore", false, "with --replace: bring back the objects of each class on a volume, before the site gets its publications")
+	f.BoolVar(&asked.Restore, "restore", false, "with --replace: bring back the objects of each class on a volume, before the site gets its publications (default: true; after --revoke you must give true or false)")
 	f.BoolVar(&asked.Kubectl, "kubectl", false, "consent to the admins' kubectl and Helm, by binding the agent to cluster-admin")
 	f.BoolVar(&m.TokenOnly, "token-only", false, "print only the Secret with a new token, and the consent of --kubectl")
 	f.BoolVar(&revoke, "revoke", false, "end the agent's token and its connection; the units keep running. On a terminal, it asks first")
@@ -209,7 +210,7 @@ func (p commands) tellJoined(cluster string, asked model.JoinRequest, ticket mod
 func (p commands) tellRestores(cluster string, asked model.JoinRequest, restores *[]model.JoinRestore) {
 	if restores == nil {
 		if asked.Replace {
-			p.Errorf("classes on volumes start empty on a new machine; to bring their objects back first, add --restore\n")
+			p.Errorf("classes on volumes start empty on a new machine; oprc-pm objects restore brings their objects back later\n")
 		}
 		return
 	}

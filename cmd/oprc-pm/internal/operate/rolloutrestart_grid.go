@@ -77,7 +77,7 @@ func (r *gridRestart) prepare(ctx context.Context, ifDue bool) error {
 		return nil
 	}
 	d, err := r.c.GetDeployment(ctx, r.place.key)
-	if err != nil || d.Backup == nil || !d.Backup.BeforeChange {
+	if err != nil || d.EffectiveBackup() == nil || !d.EffectiveBackup().BeforeChange {
 		return err
 	}
 	units, err := r.c.ListUnits(ctx, r.place.key)

@@ -14,7 +14,9 @@ import (
 
 // A deletion waits for no read, so the last writes of each site stay on its claim.
 
-func collectsChanges(d model.Deployment) bool { return d.VolumeClaim != "" && d.Backup.Collects() }
+func collectsChanges(d model.Deployment) bool {
+	return d.VolumeClaim != "" && d.EffectiveBackup().Collects()
+}
 
 // collectedText says how far each site of a deployment is saved, the oldest first. It is "" if that is not known.
 func (d *deletion) collectedText(ctx context.Context, key string) string {

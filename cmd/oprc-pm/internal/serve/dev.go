@@ -202,7 +202,6 @@ func DevConfig(o DevOptions) config.Config {
 	cfg.CRM.Failover.Toleration = 15 * time.Second
 	cfg.CRM.Failover.Recovery = 5 * time.Second
 	if o.sites > 0 {
-		cfg.Backup.Interval = 24 * time.Hour // the console warns of a fleet whose control plane has no backups
 		cfg.CRM.HealthCheckInterval = shopsProbe
 	}
 	cfg.CRM.Clusters = map[string]config.CRMCluster{}

@@ -186,12 +186,12 @@ func (d *description) deploymentFields(dep model.Deployment, units []model.UnitS
 		fields = append(fields, "", way)
 	}
 	objects := objectsFields(dep)
-	if dep.Backup != nil || len(methods) > 0 && !slices.ContainsFunc(methods, func(m model.Method) bool { return !m.Stateless }) {
+	if dep.EffectiveBackup() != nil || len(methods) > 0 && !slices.ContainsFunc(methods, func(m model.Method) bool { return !m.Stateless }) {
 		objects = objects[:min(2, len(objects))] // it needs no advice on saving objects
 	}
 	fields = append(fields, objects...)
 	fields = append(fields, "Power cut", sitetext.PowerCut(units), "Last backup", sitetext.LastBackup(dep, d.now))
-	if dep.Backup != nil || dep.VolumeClaim != "" {
+	if dep.EffectiveBackup() != nil || dep.VolumeClaim != "" {
 		how, _ := sitetext.Reading(units)
 		fields = append(fields, "Exports", how)
 	}

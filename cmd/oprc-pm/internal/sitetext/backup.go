@@ -13,11 +13,11 @@ import (
 // SizeText formats a number of bytes.
 func SizeText(size int64) string { return humanize.IBytes(uint64(max(size, 0))) }
 
-// LastBackup returns the age, the count and the size of a deployment's last backup, or "" if it asks for none.
+// LastBackup returns the age, the count and the size of a deployment's last backup, or "" if none are scheduled.
 func LastBackup(d model.Deployment, now time.Time) string {
 	s, text := d.BackupStatus, "none"
 	switch {
-	case d.Backup == nil:
+	case d.EffectiveBackup() == nil:
 		return ""
 	case s.At.IsZero():
 	case s.Clusters > 1:
@@ -28,5 +28,6 @@ func LastBackup(d model.Deployment, now time.Time) string {
 	return text + map[string]string{
 		model.ReasonObjectBackupFailed: " (the next one failed)", model.ReasonObjectBackupOverdue: " (overdue)",
 		model.ReasonNoBackupDestination: " (no destination)", model.ReasonObjectBackupPinned: " (an earlier one is pinned)",
+		model.ReasonBackupNeedsGuard: " (a unit without a guard has none)",
 	}[d.BackedUp().Reason]
 }

@@ -142,6 +142,8 @@ func (p *treePrinter) title(node model.ResourceNode) (title, detail string) {
 	word := string(node.State)
 	switch {
 	case word != string(model.StateDegraded):
+	case node.Warns:
+		word = string(model.VerdictWarning)
 	case node.Kind == model.ResourceUnit || node.Kind == model.ResourceFunction:
 		word = stageWord(model.StageFailed) // the rollout above the tree calls it so
 	case node.Rollout != nil && node.Rollout.Reason.NeedsApproval():

@@ -1,0 +1,218 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+	"github.com/oprc/oprc-pm/storage/backup"
+)
+
+// New nodes take the tokens and roles of the backup that they restore. So the leader makes a backup whenever one of
+// those ends. It compares states, and needs no word from the request: that covers every way to revoke, and also a
+// leader that has died between the revocation and its backup.
+
+const (
+	// revocationLook is how often the leader looks for revocations, if the state has changed.
+	revocationLook = 2 * time.Second
+	// revocationPause follows each such backup, so that new tokens for a whole fleet cause only a few.
+	revocationPause = 5 * time.Second
+)
+
+// credentialSet is the set of tokens and roles in a state.
+type credentialSet map[string]bool
+
+// add notes those in one pair of the state.
+func (c credentialSet) add(key, value []byte) error {
+	if cluster, isSite := strings.CutPrefix(string(key), storage.SitePrefix); isSite {
+		site, err := storage.ParseSite(cluster, value)
+		for _, hash := range []string{site.Token, site.NextToken} {
+			if hash != "" {
+				c[hash] = true
+			}
+		}
+		return err
+	}
+	record, isAccess := strings.CutPrefix(string(key), storage.AccessPrefix)
+	switch {
+	case !isAccess, storage.IsLogin(key, value): // no backup has a login
+	case storage.IsGrantRecord(record):
+		c[record] = true
+	case storage.IsTokenRecord(record):
+		token, err := model.ParseAccessToken(value)
+		for _, secret := range token.Secrets {
+			c[fmt.Sprint(secret.SHA256, secret.ExpiresAt)] = true // a rotation revokes by an earlier end
+		}
+		return err
+	}
+	return nil
+}
+
+// exceeds reports whether c has one that present lacks.
+func (c credentialSet) exceeds(present credentialSet) bool {
+	for one := range c {
+		if !present[one] {
+			return true
+		}
+	}
+	return false
+}
+
+// accessState is what the leader sees of the tokens and roles at one look.
+type accessState struct {
+	credentials credentialSet
+	// index is that of the state.
+	index uint64
+	// accessIndex and sites also show a token that has come and gone between two looks.
+	accessIndex uint64
+	sites       int
+}
+
+func (s accessState) equals(other accessState) bool {
+	return s.accessIndex == other.accessIndex && s.sites == other.sites && maps.Equal(s.credentials, other.credentials)
+}
+
+func (m *Manager) readAccess(ctx context.Context) (s accessState, _ error) {
+	info, err := m.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
+		s = accessState{credentials: credentialSet{}}
+		s.accessIndex, err = storage.AccessIndex(r)
+		return errors.Join(err,
+			storage.ScanPrefix(r, []byte(storage.AccessPrefix), func(key, value []byte) (bool, error) { return true, s.credentials.add(key, value) }),
+			storage.ScanPrefix(r, []byte(storage.SitePrefix), func(key, value []byte) (bool, error) {
+				s.sites++
+				return true, s.credentials.add(key, value)
+			}))
+	})
+	s.index = info.Index
+	return s, err
+}
+
+// revocationFollower keeps one destination free of revoked credentials in its newest backup.
+type revocationFollower struct {
+	*Manager
+	to Destination
+	// isOwed means that a revocation has yet to be backed up there. isCompared means that the newest backup was
+	// compared with the present credentials.
+	isOwed, isCompared bool
+	isFailing          bool
+	retryAt            time.Time
+	// saved has the credentials of the backup with the name savedIn.
+	saved   credentialSet
+	savedIn string
+}
+
+// followRevocations makes the backups after revocations, until ctx ends.
+func (m *Manager) followRevocations(ctx context.Context, term uint64) {
+	followers := make([]revocationFollower, len(m.deps.Destinations))
+	for i, d := range m.deps.Destinations {
+		followers[i] = revocationFollower{Manager: m, to: d, isCompared: true} // a state that never had credentials needs no look
+	}
+	var last accessState
+	for ctx.Err() == nil {
+		if m.deps.Store.Status().AppliedIndex != last.index {
+			present, err := m.readAccess(ctx)
+			if err != nil {
+				m.deps.Logger.Warn("cannot look for revocations, will retry", "err", err)
+				wait.For(ctx, m.cfg.Retry)
+				continue
+			}
+			for i := range followers {
+				f := &followers[i]
+				f.isOwed = f.isOwed || last.credentials.exceeds(present.credentials)
+				f.isCompared = f.isCompared && last.equals(present)
+			}
+			last = present
+		}
+		for i := range followers {
+			followers[i].catchUp(ctx, term, last)
+		}
+		wait.For(ctx, revocationLook)
+	}
+}
+
+// catchUp makes the backup that the destination needs, if there is one.
+func (f *revocationFollower) catchUp(ctx context.Context, term uint64, present accessState) {
+	if f.deps.Now().Before(f.retryAt) {
+		return
+	}
+	if !f.isOwed && !f.isCompared {
+		if err := f.compare(ctx, present); err != nil && ctx.Err() == nil {
+			f.deps.Logger.Warn("cannot tell whether the newest backup has revoked tokens, will retry", "destination", f.to.String(), "err", err)
+			f.retryAt = f.deps.Now().Add(f.cfg.Retry)
+		}
+	}
+	if !f.isOwed {
+		return
+	}
+	err := f.backUp(ctx)
+	f.retryAt = f.deps.Now().Add(revocationPause)
+	if err != nil {
+		f.retryAt = f.deps.Now().Add(f.cfg.Retry)
+		err = fmt.Errorf("a restore would bring back a revoked token or role, because the backup after the revocation has failed: %w", err)
+	}
+	f.isOwed = err != nil
+	if f.isOwed != f.isFailing && ctx.Err() == nil {
+		f.isFailing = f.isOwed
+		f.tell(ctx, term, err)
+	}
+}
+
+// backUp makes no backup that would hide those of another control plane. Those lack this one's tokens anyway.
+func (f *revocationFollower) backUp(ctx context.Context) error {
+	allowed, _, unknown := f.hidingNothing(ctx, []Destination{f.to})
+	if len(allowed) == 0 {
+		return unknown
+	}
+	_, err := f.runAt(ctx, allowed, markRevocation, false)
+	return err
+}
+
+// compare finds the revocations that no look has seen, such as those under the previous leader.
+func (f *revocationFollower) compare(ctx context.Context, present accessState) error {
+	files, err := f.to.List(ctx)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(files, f.isOwn) { // otherwise a restore takes one of the control plane that this one came from
+		files = slices.DeleteFunc(files, func(file File) bool { return !f.isOwn(file) })
+	}
+	if len(files) == 0 {
+		f.isCompared = true
+		return nil
+	}
+	newest := slices.MinFunc(files, newer)
+	if f.isOwn(newest) && newest.Index > present.index {
+		return nil // it may have newer tokens, so the next look compares it
+	}
+	if newest.Name != f.savedIn {
+		saved, err := credentialsIn(ctx, f.to, newest.Name)
+		if err != nil {
+			return err
+		}
+		f.saved, f.savedIn = saved, newest.Name
+	}
+	f.isCompared, f.isOwed = true, f.saved.exceeds(present.credentials)
+	return nil
+}
+
+// credentialsIn reads the credentials in a backup. One that no node of this release can restore has none.
+func credentialsIn(ctx context.Context, d Destination, name string) (credentialSet, error) {
+	source, err := d.Open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = source.Close() }() // only read
+	saved := credentialSet{}
+	_, err = backup.Read(source, saved.add)
+	if backup.Refused(err) {
+		return credentialSet{}, nil
+	}
+	return saved, err
+}
