@@ -53,7 +53,7 @@ var releases = []release{
 	{name: "0.12", level: 21, maxKind: 44, format: storage.PublicationsFormat},
 	{name: "0.13", level: 22, maxKind: 44},
 	{name: "0.14", level: 23, maxKind: 44},
-	{name: "1.0", level: 24, maxKind: 44},
+	{name: "1.0", level: 24, maxKind: 45, format: storage.DefaultsFormat},
 }
 
 // ownFeatures is the level of this program.

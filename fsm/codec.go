@@ -92,10 +92,12 @@ const (
 	kindPutPublications          kind = 43
 	// kindCommitPublicationsRestore is a CommitRestore of a backup with publications.
 	kindCommitPublicationsRestore kind = 44
+	// kindCommitDefaultsRestore is a CommitRestore of a backup with recorded defaults.
+	kindCommitDefaultsRestore kind = 45
 )
 
 // MaxKind is the newest kind of command.
-const MaxKind = byte(kindCommitPublicationsRestore)
+const MaxKind = byte(kindCommitDefaultsRestore)
 
 // PeekKind returns the kind of an encoded proposal, even one that this program does not know, or 0
 // if there is none. For a wrapped proposal it returns the newer of the two kinds, because a release
@@ -458,7 +460,7 @@ func (d *decoder) command(k kind, key string) storage.Command {
 	case kindDeleteCluster:
 		return storage.DeleteCluster{Name: key, IfMatch: d.uvarint(), Force: d.bool()}
 	case kindStageRestore, kindAbortRestore, kindCommitRestore, kindCommitNewerRestore, kindCommitProjectsRestore, kindCommitSitesRestore, kindCommitPinnedRestore, kindCommitOlderEventsRestore,
-		kindCommitPublicationsRestore:
+		kindCommitPublicationsRestore, kindCommitDefaultsRestore:
 		return d.restore(k, key)
 	case kindPutAccess, kindDeleteAccess:
 		return d.access(k)

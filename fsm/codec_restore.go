@@ -35,6 +35,9 @@ func appendRestore(b []byte, command storage.Command) (k kind, key string, _ []b
 		if c.Format >= storage.PublicationsFormat {
 			k = kindCommitPublicationsRestore
 		}
+		if c.Format >= storage.DefaultsFormat {
+			k = kindCommitDefaultsRestore
+		}
 		return k, c.ID, appendBool(binary.AppendUvarint(b, uint64(c.Format)), c.Access)
 	case storage.AbortRestore:
 		return kindAbortRestore, c.ID, b
@@ -49,7 +52,7 @@ func (d *decoder) restore(k kind, id string) storage.Command {
 	case kindStageRestore:
 		return storage.StageRestore{ID: id, Part: d.uint32(), Data: d.text()}
 	case kindCommitRestore, kindCommitNewerRestore, kindCommitProjectsRestore, kindCommitSitesRestore, kindCommitPinnedRestore, kindCommitOlderEventsRestore,
-		kindCommitPublicationsRestore:
+		kindCommitPublicationsRestore, kindCommitDefaultsRestore:
 		c := storage.CommitRestore{ID: id, Parts: d.uint32(), Sha256: [32]byte(d.bytes(32)), Force: d.bool(), MinIndex: d.uvarint()}
 		if k != kindCommitRestore {
 			c.Format, c.Access = int(d.uint32()), d.bool()

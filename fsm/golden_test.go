@@ -100,6 +100,7 @@ func goldenProposals() map[string]storage.Proposal {
 		"keep_older_events":           propose(storage.KeepOlderEvents{}),
 		"commit_older_events_restore": propose(storage.CommitRestore{ID: "r", Parts: 1, Format: storage.OlderEventsFormat}),
 		"commit_publications_restore": propose(storage.CommitRestore{ID: "r", Parts: 1, Format: storage.PublicationsFormat}),
+		"commit_defaults_restore":     propose(storage.CommitRestore{ID: "r", Parts: 1, Format: storage.DefaultsFormat}),
 		"put_publications":            propose(storage.PutPublications{Deployment: "till", Before: []byte(`{"stamp":1}`), Document: []byte(`{"stamp":2}`)}),
 		"raise_format":                propose(storage.RaiseFormat{}),
 		"mint_cluster_id":             propose(storage.MintClusterID{ClusterID: "5f2b"}),

@@ -167,6 +167,11 @@ func (a *applier) writeObserved(name string, old stored, observed []byte, change
 		}
 		return result, nil
 	}
+	if !bytes.Contains(before, storage.SafeDefaultsMark) && bytes.Contains(observed, storage.SafeDefaultsMark) {
+		if _, err := a.raiseFormatTo(storage.DefaultsFormat); err != nil {
+			return storage.Result{}, err
+		}
+	}
 	if deleting {
 		mark := old.observed[:len(old.observed)-len(before)]
 		observed = joinMembers(bytes.TrimSuffix(mark, []byte(",")), observed)

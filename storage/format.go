@@ -39,6 +39,9 @@ const (
 	// PublicationsFormat is the format of a state that has had a publication. A release that does not know it would
 	// deliver nothing, and would leave the record to the next deployment with that key.
 	PublicationsFormat = 8
+	// DefaultsFormat is the format of a state in which a deployment has had the safe model.DeploymentDefaults. A release
+	// that does not know them would plan it in memory and without its CPU limit, and would erase the record.
+	DefaultsFormat = 9
 )
 
 // EverywhereMark is in the document of a deployment if it has placement.everywhere. Quotes are escaped in users'
@@ -47,6 +50,9 @@ var EverywhereMark = []byte(`"placement":{"everywhere":true`)
 
 // PinnedClassMark is EverywhereMark for rollout.pinned_class.
 var PinnedClassMark = []byte(`"pinned_class":{"key":`)
+
+// SafeDefaultsMark is EverywhereMark for the defaults, which are among the observed fields.
+var SafeDefaultsMark = []byte(`"defaults":{"safe":true`)
 
 // Format returns the format of the state behind r. Every copy of the state records it in its
 // header: files, snapshots, backups, the head in etcd.

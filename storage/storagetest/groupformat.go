@@ -17,3 +17,12 @@ func testGroupRaisesFormat(e *env) {
 	_, header := e.save()
 	same(e, "format of the backup", storage.OlderEventsFormat, header.Format)
 }
+
+// testDefaultsRaiseFormat checks that recorded defaults shut out the releases that would plan without them.
+func testDefaultsRaiseFormat(e *env) {
+	testGroupRaisesFormat(e)
+	observed := model.DeploymentObserved{Defaults: model.DeploymentDefaults{Safe: true}}
+	e.accept(storage.RecordUnitStatus{Deployment: "d", Generation: 1, Observed: &observed})
+	_, header := e.save()
+	same(e, "format of the backup", storage.DefaultsFormat, header.Format)
+}

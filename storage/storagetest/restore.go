@@ -32,6 +32,7 @@ var restoreTests = []storeTest{
 	{"restore/ok_sites_stay", testSites},
 	{"restore/ok_pinned_class", testPinnedClass},
 	{"restore/ok_group_raises_format", testGroupRaisesFormat},
+	{"restore/ok_defaults_raise_format", testDefaultsRaiseFormat},
 	{"restore/ok_publications_raise_format", testPublications},
 	{"restore/ok_older_events", testOlderEvents},
 }
