@@ -44,6 +44,9 @@ crm:
   name: default
   # Where it makes its units. Empty: the release's.
   namespace: ""
+  # If url names a Service of this Kubernetes, admit only the nodes to the CRM's pods. Turn this off
+  # while another package manager must call the CRM too.
+  networkPolicy: true
 
 # The credentials of clusters: cluster's name: name of a Secret with any of the keys token,
 # password, tls.crt, tls.key, ca.crt and kubeconfig.
