@@ -1,5 +1,8 @@
 package model
 
+// ReasonObjectsInMemory is the reason of the verdict about UnitStatus.LacksVolume.
+const ReasonObjectsInMemory = "ObjectsInMemory"
+
 // DeploymentDefaults records the defaults that a deployment was created with. They never follow a later release,
 // because that would restart its units or move its objects.
 type DeploymentDefaults struct {

@@ -157,6 +157,8 @@ type UnitStatus struct {
 	BackupFailure string `json:"backup_failure,omitempty"`
 	// NotBackedUp is the reason why a running unit on a volume gets no backups, unless its deployment has opted out.
 	NotBackedUp string `json:"not_backed_up,omitempty"`
+	// LacksVolume means that a running unit has its objects in memory, because it could not get its default volume.
+	LacksVolume bool `json:"lacks_volume,omitempty"`
 	// Delivery is set while a publication does not reach this cluster.
 	Delivery DeliveryTrouble `json:"delivery,omitzero"`
 	// Disk says what a power cut would lose, and whether the volume is full. It changes no phase.

@@ -183,6 +183,13 @@ var causes = []cause{
 		advice: "The leader's last call to the cluster has failed, and is repeated.",
 	},
 	{
+		level: VerdictWarning, reason: ReasonObjectsInMemory,
+		advice: "It could not get its default volume, and `describe deployment` says why. Remove the cause, export the objects, create the deployment anew, and import them. Or accept memory with `state_spec: {persistent: false}`.",
+		find: func(u *UnitStatus) string {
+			return textIf(u.LacksVolume && u.Phase == UnitRunning, "it could not get a volume, so its objects are lost when its data grid stops; to accept that, set state_spec.persistent: false")
+		},
+	},
+	{
 		level: VerdictWarning, reason: ReasonBackupNotSet,
 		find:   notBackedUp(ReasonBackupNotSet, "its deployment is older than the default backups; add "+DefaultBackupLine+" to it"),
 		advice: "A dead disk would lose all objects. Add the printed line to the deployment, because an older one gets no [default backups](objects.md#back-up-on-a-schedule).",

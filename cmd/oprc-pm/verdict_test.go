@@ -94,6 +94,7 @@ func TestAllViewsShowOneVerdict(t *testing.T) {
 		{"Warning", "is older", model.UnitStatus{NotBackedUp: model.ReasonBackupNotSet}},
 		{"Warning", "the nodes have", model.UnitStatus{NotBackedUp: model.ReasonNoBackupDestination}},
 		{"Warning", "not all nodes", model.UnitStatus{NotBackedUp: model.ReasonDestinationNotShared}},
+		{"Warning", "could not get", model.UnitStatus{LacksVolume: true}},
 		{"Warning", "its data grid", model.UnitStatus{NotBackedUp: model.ReasonBackupNeedsGuard}},
 	} {
 		u := c.unit

@@ -52,6 +52,9 @@ func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision
 	s.Deployment.Defaults = r.deps.defaultsOf(s.Deployment)
 	pending.PlaceFound(&s.Deployment)
 	pending.TakeFoundDefaults(&s)
+	if s.Deployment.Defaults.Safe && !recordedDefaults.Safe && !r.deps.allKnowDefaults() { // an older node would not raise the format
+		s.Deployment.Defaults = recordedDefaults
+	}
 	in := decision.Input{
 		Stored: s, Units: units, Defaults: r.cfg.rolloutDefaults(), CalmPeriod: r.cfg.CalmPeriod, Now: now, KnowFields: r.deps.KnowFields,
 		AsksSites: !r.cfg.AssumeChecksPass, RecordedDefaults: recordedDefaults,
@@ -82,6 +85,7 @@ func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision
 	if err != nil {
 		return decision.Input{}, err
 	}
+	noteMissingVolumes(&in)
 	if err := r.verify(ctx, &in); err != nil {
 		return decision.Input{}, err
 	}
@@ -179,4 +183,17 @@ func (c clusterFacts) specOf(cluster string) model.Cluster {
 
 func (c clusterFacts) capabilitiesOf(cluster string) plan.Capabilities {
 	return c.of(cluster).capabilities
+}
+
+// noteMissingVolumes marks the records of a deployment that belongs on a volume by default, and runs in memory.
+func noteMissingVolumes(in *decision.Input) {
+	if in.Desired.Unplanned || in.Desired.Deleting {
+		return
+	}
+	p := &in.Desired.Plan
+	lacks := p.Defaults.Volume && p.NoVolume != "" && p.ClassSpec.LeavesOutPersistent() && !in.Stored.Deployment.SeveralClusters()
+	for i := range in.Units {
+		u := &in.Units[i]
+		u.LacksVolume = lacks && u.Volume == nil && u.Phase == model.UnitRunning
+	}
 }

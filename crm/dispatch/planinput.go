@@ -46,7 +46,11 @@ func (deps *Deps) defaultsOf(deployment model.Deployment) model.DeploymentDefaul
 	if !decision.IsNew(deployment) {
 		return deployment.Defaults
 	}
-	return model.DeploymentDefaults{Safe: deps.KnowFields == nil || deps.KnowFields("1.0") == nil}
+	return model.DeploymentDefaults{Safe: deps.allKnowDefaults()}
+}
+
+func (deps *Deps) allKnowDefaults() bool {
+	return deps.KnowFields == nil || deps.KnowFields("1.0") == nil
 }
 
 // defaultCluster returns the cluster for a deployment that does not specify a placement. Only a new

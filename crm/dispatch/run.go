@@ -91,7 +91,7 @@ func (d *Dispatcher) newRun(ctx context.Context, term uint64) *run {
 		waiting:      map[string]map[string]bool{},
 		changed:      map[string]clusterNews{},
 	}
-	r.searches = &searches{scope: s, notes: r.notes, observe: r.observe, byKey: map[string]*search{}}
+	r.searches = &searches{scope: s, notes: r.notes, observe: r.observe, planInput: r.dispatcher.PlanInput, byKey: map[string]*search{}}
 	r.inspector = r.newInspector()
 	return r
 }

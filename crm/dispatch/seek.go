@@ -24,6 +24,8 @@ type searches struct {
 	notes *noteIndex
 	// observe takes each unit that is found.
 	observe func(deployment string, unit storage.UnitRef, found decision.Result)
+	// planInput is Dispatcher.PlanInput.
+	planInput func(model.Deployment, model.Package) plan.Input
 
 	mu    sync.Mutex
 	byKey map[string]*search
@@ -132,7 +134,17 @@ func (x *searches) seeksClaim(s decision.Stored) bool {
 	}
 	class, _ := d.ClassIn(s.Package)
 	d.Defaults = x.deps.defaultsOf(*d)
-	return class.IsPersistent() || plan.MayGetVolume(d, class) && len(x.notes.clustersToAsk(d)) > 0
+	return class.IsPersistent() || plan.MayGetVolume(d, class) && len(x.notes.clustersToAsk(d)) > 0 && !x.needsCopies(*d, *s.Package)
+}
+
+// needsCopies reports whether a new deployment needs several clusters for its availability. An old claim must not lower
+// their number.
+func (x *searches) needsCopies(d model.Deployment, pkg model.Package) bool {
+	if d.NFRRequirements.Availability == nil {
+		return false
+	}
+	made, _ := plan.Make(x.planInput(d, pkg)) // a plan that fails has no units
+	return len(made.Units) > 1
 }
 
 // searchClaim finds the claim that an earlier deployment of this name left in a cluster, so that

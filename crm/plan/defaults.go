@@ -20,7 +20,7 @@ func asksForVolume(d *model.Deployment, class model.Class) bool {
 // MayGetVolume reports whether a new deployment gets a volume by default, if its clusters are suitable. A default never
 // overrides what the user has written, such as failover or shards that copy.
 func MayGetVolume(d *model.Deployment, class model.Class) bool {
-	if !d.Defaults.Safe || !class.LeavesOutPersistent() || !holdsObjects(d, class) {
+	if !d.Defaults.Safe || !class.LeavesOutPersistent() || !HasObjects(d, class) {
 		return false
 	}
 	failsOver := d.Failover != nil && d.Failover.Enabled
@@ -36,20 +36,20 @@ func asksForCopies(d *model.Deployment) bool {
 // starts from the plan in memory, so that it never lowers the number of clusters.
 func makeFirst(in Input, class model.Class) (Plan, error) {
 	in.Deployment.Defaults.Volume = false
-	if !asksForVolume(&in.Deployment, class) {
+	byDefault := !asksForVolume(&in.Deployment, class)
+	if byDefault {
 		p, err := makeInMemory(in, class)
 		if err != nil || !MayGetVolume(&in.Deployment, class) || !p.needsOneCluster(&in.Deployment) {
 			return p, err
 		}
 		c := in.cluster(p.Units[0].TargetCluster)
-		awaitsAccess := c.Undetected || c.Capabilities.Platform && p.Units[0].HasSecrets()
 		p.VolumeUndecided = c.Undetected && in.Forecast
-		if p.VolumeUndecided || !c.Capabilities.Seen() && !awaitsAccess {
+		if hasNoVolumes := !c.Undetected && !c.Capabilities.Platform && !c.Capabilities.Seen(); p.VolumeUndecided || hasNoVolumes {
 			return p, nil
 		}
 	}
 	p, err := makePersistent(in, class)
-	p.Defaults.Volume = p.Volume() != nil
+	p.Defaults.Volume = p.Volume() != nil || byDefault && p.NoVolume != "" // in memory too, so that later plans go on saying why
 	return p, err
 }
 
@@ -92,7 +92,7 @@ func (w *work) limitOverlap(grid *model.UnitODGM, class model.Class, functions [
 	if !w.d.Defaults.Safe || grid.CPULimit != nil || valueOr(grid.ShardType, "") != ownShardsOnly {
 		return
 	}
-	if holdsObjects(w.d, class) && len(ModuleURLs(functions)) > 0 {
+	if HasObjects(w.d, class) && len(ModuleURLs(functions)) > 0 {
 		grid.CPULimit, grid.CPULimitIsDefault = new(oneCore), true
 	}
 }

@@ -49,14 +49,14 @@ func TestWhoGetsAVolume(t *testing.T) {
 		"failover":              {[]string{"a"}, []func(*Input){func(in *Input) { in.Deployment.Failover = &model.Failover{Enabled: true} }}, "memory"},
 		"shards that copy":      {[]string{"a"}, []func(*Input){grid(model.ODGMDataSpec{ShardType: new("mst")})}, "memory"},
 		"another backend":       {[]string{"a"}, []func(*Input){inMemoryBackend}, "memory"},
-		"no access":             {[]string{"shut"}, nil, "memory"},
+		"no access":             {[]string{"shut"}, nil, "memory, with a warning"},
 		"another CRM":           {[]string{"other"}, nil, "memory"},
 		"access is unknown":     {[]string{"new"}, nil, model.ReasonAwaitingProbes},
 		"false":                 {[]string{"a"}, []func(*Input){persistentIs(false)}, "memory"},
 		"false at every site":   {[]string{"a"}, []func(*Input){persistentIs(false), everywhere}, "memory"},
 		"odgm.volume":           {[]string{"shut"}, []func(*Input){grid(model.ODGMDataSpec{Volume: &model.VolumeSpec{}})}, "volume"},
 		"true without access":   {[]string{"shut"}, []func(*Input){persistentIs(true)}, "volume"},
-		"true in two clusters":  {[]string{"a", "b"}, []func(*Input){persistentIs(true)}, "memory"},
+		"true in two clusters":  {[]string{"a", "b"}, []func(*Input){persistentIs(true)}, "memory, with a warning"},
 		"true, another backend": {[]string{"a"}, []func(*Input){persistentIs(true), inMemoryBackend}, model.ReasonNoVolume},
 		"an older deployment":   {[]string{"a"}, []func(*Input){func(in *Input) { in.Deployment.Defaults.Safe = false }}, "memory"},
 		"already in memory":     {[]string{"a"}, []func(*Input){func(in *Input) { in.Deployment.Revision = 1 }}, "memory"},
@@ -75,8 +75,10 @@ func TestWhoGetsAVolume(t *testing.T) {
 			got = refusal.Reason
 		} else if p.Volume() != nil {
 			got = "volume"
+		} else if p.NoVolume != "" {
+			got = "memory, with a warning"
 		}
-		if got != test.want || p.Defaults.Volume != (got == "volume") {
+		if got != test.want || p.Defaults.Volume != (got == "volume" || name == "no access") {
 			t.Errorf("%s: got %s (%v) and %+v, want %s", name, got, err, p.Defaults, test.want)
 		}
 	}

@@ -93,7 +93,7 @@ func makeEverywhere(in Input, class model.Class) (Plan, error) {
 	p.Requirements.Clusters, p.Requirements.Notes = len(p.Units), slices.Compact(p.Requirements.Notes)
 	if len(p.Units) == 0 {
 		// The last site may leave, so an empty plan is a plan. But a typo must not stop a class without objects either.
-		if p.Shortfall = "no cluster matches the placement"; len(present) == 0 || p.Reselects && !holdsObjects(d, class) {
+		if p.Shortfall = "no cluster matches the placement"; len(present) == 0 || p.Reselects && !HasObjects(d, class) {
 			return Plan{Verdicts: p.Verdicts}, Errorf(ReasonNoFit, "%s", p.Shortfall)
 		}
 	}
@@ -123,7 +123,7 @@ func refuseEverywhere(in *Input, class model.Class, onVolume bool) error {
 	switch d := &in.Deployment; {
 	case in.narrowed:
 		return errNeedsAll
-	case len(d.PlacedOn) > 0 && d.SiteSelection == "" && d.VolumeClaim == "" && holdsObjects(d, class):
+	case len(d.PlacedOn) > 0 && d.SiteSelection == "" && d.VolumeClaim == "" && HasObjects(d, class):
 		return Errorf(ReasonObjectsInMemory, "placement.everywhere can't be turned on while the objects are in memory: export them, delete the deployment, apply it again, and import them")
 	case onVolume && volumeObstacle(d, class) != "":
 		return Errorf(model.ReasonNoVolume, "a persistent class needs a volume at each site, but %s", volumeObstacle(d, class))

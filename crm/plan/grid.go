@@ -62,10 +62,10 @@ func GridOf(unit model.DeploymentUnit) string {
 	return shortHash(sha256.Sum256(encoded))
 }
 
-// holdsObjects reports whether the data grid of a class's units may hold objects that users would
+// HasObjects reports whether the data grid of a class's units may hold objects that users would
 // miss. Every unit has a data grid that accepts objects, whatever the class declares. So a class
 // counts as having no objects only if it declares no state and all its functions are stateless.
-func holdsObjects(d *model.Deployment, class model.Class) bool {
+func HasObjects(d *model.Deployment, class model.Class) bool {
 	stateful := func(b model.FunctionBinding) bool { return !b.Stateless }
 	return class.StateSpec != nil || d.ODGM != nil && len(d.ODGM.Collections) > 0 ||
 		len(class.FunctionBindings) == 0 || slices.ContainsFunc(class.FunctionBindings, stateful)

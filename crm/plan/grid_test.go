@@ -34,7 +34,7 @@ func TestHoldsObjects(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			if got := holdsObjects(&model.Deployment{ODGM: test.odgm}, test.class); got != test.want {
+			if got := HasObjects(&model.Deployment{ODGM: test.odgm}, test.class); got != test.want {
 				t.Errorf("got %v, want %v", got, test.want)
 			}
 		})

@@ -49,11 +49,17 @@ func makeInMemory(in Input, class model.Class) (Plan, error) {
 	plan, err := makePlan(in, class, false)
 	if d := &in.Deployment; d.ODGM != nil && d.ODGM.Volume != nil {
 		plan.NoVolume = notPersistent
+		if class.LeavesOutPersistent() && !NeverPlaced(d) {
+			plan.NoVolume = onlyNew
+		}
 	}
 	return plan, err
 }
 
-const notPersistent = "odgm.volume needs a class with state_spec.persistent: true"
+const (
+	notPersistent = "odgm.volume needs a class with state_spec.persistent: true"
+	onlyNew       = "only a new deployment gets a volume"
+)
 
 // makePlan plans a class on a volume, or in memory.
 func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
@@ -118,7 +124,7 @@ func (p *Plan) describe(in *Input, class model.Class, functions []model.Function
 	p.Grid, p.Overrides = d.ODGM, d.EnvOverrides
 	p.ClassSpec, p.Bindings = class.Planned(), namesOf(class.FunctionBindings)
 	p.ShardType, p.Defaults, p.Avoided = in.ShardType, d.Defaults, d.AvoidedClusters
-	p.Deployment, p.Class, p.Stateful = d.Key, d.PackageName+"."+d.ClassKey, holdsObjects(d, class)
+	p.Deployment, p.Class, p.Stateful = d.Key, d.PackageName+"."+d.ClassKey, HasObjects(d, class)
 	if d.Rollout != nil && d.Rollout.LoseObjects != "" {
 		p.Allowed, p.AllowedInSites = allowedBy(d.Rollout.LoseObjects, p.digest()), allowedBy(d.Rollout.LoseObjects, p.sitesDigest())
 	}

@@ -33,7 +33,7 @@ func makePersistent(in Input, class model.Class) (Plan, error) {
 	}
 	started := why == "" && (in.FoundInMemory || in.NoVolume == "" && in.Deployment.VolumeClaim == "" && !NeverPlaced(&in.Deployment))
 	if why = cmp.Or(why, in.NoVolume); started {
-		why = "only a new deployment gets a volume"
+		why = onlyNew
 	}
 	if why == "" {
 		p, err := makePlan(backToVolume(in), class, true)

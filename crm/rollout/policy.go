@@ -94,7 +94,8 @@ func NewPolicy(d *model.Deployment, update Update, defaults Defaults) Policy {
 		whole = *d.RollbackOnPartial
 	}
 	namesNoOrder := p.Strategy == "" && p.Way() == model.RolloutParallel && len(p.Canaries()) == 0
-	p.OneFirst = d.Everywhere() && (p.Check != nil || d.Defaults.Safe) && namesNoOrder && !update.Passed
+	isCautious := d.Everywhere() && (p.Check != nil || d.Defaults.Safe)
+	p.OneFirst = isCautious && namesNoOrder && !update.Passed
 	p.Strategy, p.Deadline = p.Way(), p.ProgressDeadline.Or(defaults.Deadline)
 	p.RollsBack = !update.Rollback && (whole || p.OnFailure == model.OnFailureRollback)
 	p.AllOrNone = whole
