@@ -93,14 +93,15 @@ func (b *orchestration) post(ctx context.Context, path string, body []byte) erro
 
 const applyPath = "/api/v1/apply"
 
-// applyShops returns a step that gives all classes of the shops an image, in one request.
+// applyShops returns a step that gives all classes of the shops an image, in one request. They get no default backups,
+// because the experiments that time the first backup must decide when it begins.
 func (b *orchestration) applyShops(imageTag int, rollout string) func(context.Context) error {
 	keys := make([]string, b.options.Deployments)
 	for i := range keys {
 		keys[i] = shopClass(i)
 	}
 	return func(ctx context.Context) error {
-		return b.post(ctx, applyPath, persistentPackage("shops", keys, imageTag, `"placement":{"everywhere":true},"rollout":`+rollout))
+		return b.post(ctx, applyPath, persistentPackage("shops", keys, imageTag, `"placement":{"everywhere":true},"backup":{"enabled":false},"rollout":`+rollout))
 	}
 }
 

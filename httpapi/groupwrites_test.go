@@ -2,6 +2,7 @@ package httpapi_test
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -94,7 +95,7 @@ func TestAGroupWaitsForEveryNode(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{deps: func(d *httpapi.Deps) {
 		d.KnowFields = func(since string) error {
-			if len(since) > len("0.9") && since != "0.10" { // n3 runs 0.10
+			if !regexp.MustCompile(`^0\.(\d|10)$`).MatchString(since) { // n3 runs 0.10
 				return model.Errorf(model.CodeFailedPrecondition, "n3 must be upgraded")
 			}
 			return nil

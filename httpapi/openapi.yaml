@@ -4248,7 +4248,7 @@ components:
     publicationName: {name: publication, in: path, required: true, schema: {type: string}, description: "The name of the publication: up to 63 characters of `a-z0-9._-`."}
     publicationCluster: {name: cluster, in: query, schema: {type: string}, description: "Count and name only this site."}
     publicationAllClusters: {name: all_clusters, in: query, schema: {type: boolean}, description: "Clears the selector. Release 0.13 ignores it, so begin with a dry run, and check that its answer has `history`."}
-    publicationMaxChange: {name: max_change, in: query, schema: {type: array, items: {type: string}}, description: "With `price=30%`, the status is 400 if a number of that entry changes by more. With `discount=any`, its numbers get no warning. Release 0.13 ignores it, like `all_clusters`."}
+    publicationMaxChange: {name: max_change, in: query, schema: {type: array, items: {type: string}}, description: "With `price=30%`, the status is 400 if a number of that entry changes by more. With `discount=any`, its numbers may leap without a refusal. Release 0.13 ignores it, like `all_clusters`."}
     publicationToVersion: {name: to_version, in: query, schema: {type: integer, minimum: 0}, description: "A version of the history. Without it, or with 0, each request goes back one more, so only a request with a version is safe to repeat."}
     publicationSelector: {name: selector, in: query, schema: {type: string}, description: "A label selector of Kubernetes, such as `region=north`. Without it, a publication keeps its selector, and a new one goes to all sites."}
     backupCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster whose backups are meant, if each cluster has its own objects."}
@@ -5760,7 +5760,7 @@ components:
         sync:
           type: string
           enum: [always, periodic]
-          description: 'When the writes reach the disk, at a site with an agent. With `always`, each write does before it is acknowledged, so a power cut loses none. `periodic` syncs once a second, which is faster on a slow disk. It has no effect in a directly connected cluster.'
+          description: 'When the writes reach the disk. With `always`, each write does before it is acknowledged, so a power cut loses none. `periodic` syncs once a second, which is faster on a slow disk. It has no effect without a guard.'
           x-default: '`always`'
           x-change: grid
     UnitVolume:
@@ -6585,7 +6585,7 @@ components:
           x-change: placement
     Rollout:
       type: object
-      description: 'How a change reaches the deployment''s clusters. By default, all clusters change at once. A new deployment always starts in all its clusters at once.'
+      description: 'How a change reaches the deployment''s clusters. By default, all clusters change at once, but a class at every site changes at one site first. A new deployment always starts in all its clusters at once.'
       x-change: nothing
       properties:
         group:
@@ -7303,6 +7303,7 @@ components:
         went_back: {type: integer, description: "When the site was last seen to have started from an old disk, in milliseconds since 1970."}
         backup_failure: {type: string, description: "Why the scheduled backups of this cluster have begun to fail."}
         not_backed_up: {type: string, description: "Why a running unit on a volume gets no backups: `BackupNotSet`, `NoBackupDestination`, `DestinationNotShared` or `BackupNeedsGuard`."}
+        lacks_volume: {type: boolean, description: "True if a running unit has its objects in memory, because it could not get its default volume."}
         delivery:
           type: object
           description: "A publication that does not reach this cluster."

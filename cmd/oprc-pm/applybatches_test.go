@@ -130,3 +130,31 @@ func TestDiffOfAViewer(t *testing.T) {
 	run(cli.ExitOK, soundPackage, "diff -f -")
 	contains(t, run(cli.ExitFailure, strings.Replace(soundPackage, "app:1", "app:2", 1), "diff -f -"), "container_image: app:2")
 }
+
+// Fault: A set replaces a deployment by two, which exceeds the limit of its project.
+// Expected: The old one is not deleted first.
+func TestALimitHoldsBeforeAnEarlyDeletion(t *testing.T) {
+	t.Parallel()
+	run := commandsAt(t, startOwned(t))
+	run(cli.ExitOK, "", "project create shop")
+	run(cli.ExitOK, "", "project set shop --max-deployments 1")
+	run(cli.ExitOK, "{name: p, classes: [{key: A}], deployments: [{key: old, class_key: A}]}", "apply --project shop -f -")
+	const next = "{name: p, classes: [{key: B}, {key: C}], deployments: [{key: b, class_key: B}, {key: c, class_key: C}]}"
+	run(cli.ExitFailure, next, "apply --project shop --dry-run=server --prune --yes -f -")
+	run(cli.ExitFailure, next, "apply --project shop --prune --yes -f -")
+	if got := run(cli.ExitOK, "", "get deployment old -o json"); strings.Contains(got, "deletion_requested_at") {
+		t.Errorf("got %s, want it to stay", got)
+	}
+}
+
+// Fault: Since an export with projects, a package has got a new dependency.
+// Expected: import --prune takes both back.
+func TestImportPrunesANewDependency(t *testing.T) {
+	t.Parallel()
+	run := commandsAt(t, startOwned(t))
+	run(cli.ExitOK, "", "project create shop")
+	run(cli.ExitOK, "name: app", "apply --project shop -f -")
+	exported := run(cli.ExitOK, "", "export --projects")
+	run(cli.ExitOK, "name: lib\n---\n{name: app, dependencies: [lib]}", "apply --project shop -f -")
+	contains(t, run(cli.ExitOK, exported, "import --prune -f -"), "package/lib deleted")
+}

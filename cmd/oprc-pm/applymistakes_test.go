@@ -175,8 +175,75 @@ func TestGitopsRefusesAMistakeUntilItsAnnotationAllowsIt(t *testing.T) {
 	startGitops(t, k, server)
 	k.apply("OPackage/shop", mistakenPackage("password:DB_PASSWORD"))
 	status := fmt.Sprint(awaitCondition(t, k, "OPackage/shop", "Synced=False/Refused")["status"])
-	contains(t, status, `add the annotation pm.oaas.io/allow: "password:DB_PASSWORD"`)
+	contains(t, status, `add "password:DB_PASSWORD" to the annotation pm.oaas.io/allow`)
 	oprc(t, server, "", "get", "package", "shop").want(t, cli.ExitNotFound)
 	k.annotate("OPackage/shop", "pm.oaas.io/allow", "password:DB_PASSWORD")
 	awaitCondition(t, k, "OPackage/shop", synced, running)
+}
+
+// Fault: One commit renames a class and its deployment, and adds a mistake.
+// Expected: The old deployment is not pruned, because its successor is refused.
+func TestGitopsPrunesNothingForARefusedResource(t *testing.T) {
+	t.Parallel()
+	server, k := startNode(t), newKubeAPI(t)
+	startGitops(t, k, server)
+	k.apply("OPackage/shop", soundPackage)
+	awaitCondition(t, k, "OPackage/shop", synced, running)
+	k.apply("OPackage/shop", strings.NewReplacer("key: C", "key: C2", "key: D", "key: D2").Replace(mistakenPackage("password:DB_PASSWORD")))
+	awaitCondition(t, k, "OPackage/shop", "Synced=False/Refused")
+	contains(t, commandsAt(t, server)(cli.ExitOK, "", "get deployment D"), "RUNNING")
+}
+
+// Fault: A commit removes a function from the package, and its unchanged deployment still lists that.
+// Expected: GitOps refuses it, as apply does.
+func TestGitopsJudgesAPackageWithItsDeployments(t *testing.T) {
+	t.Parallel()
+	server, k, lacking := startNode(t), newKubeAPI(t), mistakenPackage("function:G")
+	startGitops(t, k, server)
+	k.apply("OPackage/shop", strings.Replace(lacking, "functions: [", "functions: [{key: G, provision_config: {container_image: 'app:1'}}, ", 1))
+	awaitCondition(t, k, "OPackage/shop", synced)
+	k.apply("OPackage/shop", lacking)
+	contains(t, fmt.Sprint(awaitCondition(t, k, "OPackage/shop", "Synced=False/Refused")["status"]), "function:G")
+}
+
+func TestTwoDataGridsAreRefusedInAClusterOfTheSameFile(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		file := "{kind: Cluster, name: new, url: 'http://127.0.0.1:1', protocol: grpc}\n---\n" + strings.ReplaceAll(mistakenPackage("collection:shop.C"), "oaas-1", "new")
+		contains(t, commandsAt(t, startNode(t))(cli.ExitConflict, file, "apply -f -"), "--allow collection:shop.C")
+	})
+}
+
+// Fault: A persistent class is deployed to two clusters, where it can have no volume.
+// Expected: Only the platform's clients, and those who allow it, get it in memory.
+func TestAPersistentClassInSeveralClustersIsRefused(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		server, file := startNodeOnPlatform(t), strings.NewReplacer("false", "true", "[oaas-1]", "[oaas-1, oaas-2]").Replace(soundPackage)
+		run := commandsAt(t, server)
+		override := printedOverride(t, run(cli.ExitUsage, file, "apply -f -"))
+		equal(t, override, "--allow memory:D")
+		run(cli.ExitOK, file, "apply --dry-run=server -f - "+override)
+		if got, body := sendYAML(t, "POST", server+"/api/v1/packages?apply_deployments=true", file); got >= 300 {
+			t.Errorf("as a client of the platform: got %d %s", got, body)
+		}
+		run(cli.ExitOK, strings.Replace(file, "app:1", "app:2", 1), "apply -f -")
+	})
+}
+
+// Fault: A client of the platform reads a package, and writes it back with false for the absent persistent.
+// Expected: The default volume stays. From any other client, false is a held change.
+func TestThePlatformsFalseKeepsADefaultVolume(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		server := startNodeOnPlatform(t)
+		run := commandsAt(t, server)
+		run(cli.ExitOK, strings.Replace(soundPackage, "persistent: false", "", 1), "apply -f - --wait=2m")
+		for _, step := range []struct {
+			method string
+			stays  bool
+		}{{"POST", true}, {"PUT", false}} {
+			got, body := sendYAML(t, step.method, server+"/api/v1/packages/shop", soundPackage)
+			if stored := run(cli.ExitOK, "", "get package shop -o yaml"); got != http.StatusOK || strings.Contains(stored, "persistent") == step.stays {
+				t.Errorf("%s: got %d %s, and stored\n%s", step.method, got, body, stored)
+			}
+		}
+	})
 }

@@ -38,7 +38,8 @@ func testApplyTellsOfAnUndoneVersion(t *testing.T) {
 	for _, stock := range []int{1, 3} {
 		run(cli.ExitOK, tillAndStock(2, stock), "apply --strict --dry-run=server -f -")
 	}
-	contains(t, run(cli.ExitOK, tillAndStock(2, 2), "apply -f - --allow rolled-back:stock").err, "warning", said)
+	override := printedOverride(t, run(cli.ExitConflict, tillAndStock(2, 2), "apply -f -").err)
+	contains(t, run(cli.ExitOK, tillAndStock(2, 2), "apply -f - "+override).err, "warning", said)
 }
 
 // Fault: One class is rolled back, and the next commit changes only another class in its resource.

@@ -62,7 +62,7 @@ func TestDevSitesKeepWhatTheUserMade(t *testing.T) {
 
 	dev = start("2")
 	run("", "apply -f ../../deploy/examples/shops/till.yml --strict --image till:2 --wait")
-	run(`{"id": "p-tea", "entries": {"price": 5}}`, "objects publish till prices -f -")
+	run(`{"id": "p-tea", "entries": {"price": 5}}`, "objects publish till prices -f - --allow dropped:prices")
 	dev.end(t)
 
 	dev = start("3")

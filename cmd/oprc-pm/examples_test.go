@@ -85,3 +85,20 @@ func startNodeOnPlatform(t *testing.T) string {
 	}
 	return server
 }
+
+// The examples in folders need sites to run, but none needs an override.
+func TestExamplesInFoldersAreAccepted(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		files, err := filepath.Glob("../../deploy/examples/*/*.yml")
+		if err != nil || len(files) == 0 {
+			t.Fatalf("got %d examples, %v", len(files), err)
+		}
+		server, dir := startNodeOnPlatform(t), t.TempDir()
+		writeBelow(t, dir, "dist/checkout.wasm", wasmHeader) // the platform's compiler makes the real one
+		for _, file := range files {
+			text, err := os.ReadFile(file)
+			check(t, err)
+			oprc(t, server, "", "apply", "--strict", "-f", writeBelow(t, dir, filepath.Base(file), string(text))).want(t, cli.ExitOK)
+		}
+	})
+}

@@ -52,16 +52,16 @@ classes:
   - {key: Module, function_bindings: [{name: a, function_key: m}]}
   - {key: Both, function_bindings: [{name: a, function_key: m}, {name: b, function_key: c}]}`), "memory_limit of a WASM function")
 	for _, step := range []struct {
-		fields       string
-		hints, warns bool
+		fields string
+		warns  bool
 	}{
-		{"key: a, class_key: Module", true, false},
-		{"key: a, class_key: Module, env_overrides: {s000: {config: {A: b}}}", false, true},
-		{"key: b, class_key: Both, odgm: {cpu_limit: 1}, env_overrides: {s000: {config: {A: b}}}", false, false},
-		{"key: b, class_key: Both, env_overrides: {s000: {functions: [{function_key: m, provision_config: {cpu_limit: 1}}]}}", false, true},
+		{"key: a, class_key: Module", false},
+		{"key: a, class_key: Module, env_overrides: {s000: {config: {A: b}}}", true},
+		{"key: b, class_key: Both, odgm: {cpu_limit: 1}, env_overrides: {s000: {config: {A: b}}}", false},
+		{"key: b, class_key: Both, env_overrides: {s000: {functions: [{function_key: m, provision_config: {cpu_limit: 1}}]}}", true},
 	} {
 		got := s.feed(cli.ExitOK, "apply --strict --lose-objects", "{package_name: p, "+step.fields+"}")
-		if strings.Contains(got, "can lose an update") != step.hints || strings.Contains(got, "of a WASM function") != step.warns {
+		if strings.Contains(got, "of a WASM function") != step.warns {
 			t.Errorf("%+v: got\n%s", step, got)
 		}
 	}

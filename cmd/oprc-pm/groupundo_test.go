@@ -86,14 +86,14 @@ func testResumeOfAGroup(t *testing.T) {
 }
 
 // Fault: A release of the till is undone. The next commit changes only the stock, so the files still have that till.
-// Expected: apply --strict refuses them until the till is another one.
+// Expected: apply refuses them until the till is another one.
 func TestARejectedChangeOfAMemberIsRefused(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		run := commandsAt(t, startNode(t))
 		run(cli.ExitOK, groupedShop(1, 1, 1), "apply -f - --wait=1m")
 		run(cli.ExitOK, groupedShop(2, 1, 1), "apply -f - --wait=1m")
 		run(cli.ExitOK, "", "rollout undo till --wait=1m")
-		contains(t, run(cli.ExitUsage, groupedShop(2, 2, 1), "apply -f - --strict"), "revision 2")
-		run(cli.ExitOK, groupedShop(3, 2, 1), "apply -f - --strict")
+		contains(t, run(cli.ExitConflict, groupedShop(2, 2, 1), "apply -f -"), "revision 2", "--allow rolled-back:till")
+		run(cli.ExitOK, groupedShop(3, 2, 1), "apply -f -")
 	})
 }

@@ -70,15 +70,10 @@ func TestCommandsHoldAPageNotEverything(t *testing.T) {
 		}
 		_, _ = io.WriteString(w, "]")
 	})
-	mux.HandleFunc("GET /api/v1/packages/{name}", func(w http.ResponseWriter, r *http.Request) {
-		heap.look(50)
-		i, _ := strconv.Atoi(strings.TrimPrefix(r.PathValue("name"), "p"))
-		_, _ = fmt.Fprintf(w, "{%s}", line(i))
-	})
-	mux.HandleFunc("PUT /api/v1/packages/{name}", func(w http.ResponseWriter, r *http.Request) {
-		heap.look(50)
+	mux.HandleFunc("POST /api/v1/apply", func(w http.ResponseWriter, r *http.Request) {
+		heap.look(1)
 		_, _ = io.Copy(io.Discard, r.Body)
-		_, _ = fmt.Fprintf(w, `{"id":%q,"status":"unchanged"}`, r.PathValue("name"))
+		_, _ = io.WriteString(w, `{"things":[{"kind":"package","name":"p00000","outcome":"unchanged"}]}`)
 	})
 	mux.HandleFunc("GET /api/v1/cluster/snapshot", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, saved) })
 	server := httptest.NewServer(mux)

@@ -199,21 +199,31 @@ func testADeletionNamesWhatIsNotCollected(t *testing.T) {
 }
 
 // Fault: A user changes the key of the deployment in its file.
-// Expected: plan and apply warn that the new one has none of the objects. They also say when collecting ends.
-func TestANewKeyIsWarnedOf(t *testing.T) { inBubble(t, testANewKeyIsWarnedOf) }
+// Expected: plan and apply refuse that, because the new one has none of the objects. They also say when collecting ends.
+func TestANewKeyIsRefused(t *testing.T) { inBubble(t, testANewKeyIsRefused) }
 
-func testANewKeyIsWarnedOf(t *testing.T) {
+func testANewKeyIsRefused(t *testing.T) {
 	s, _ := startCollecting(t)
 	renamed := strings.Replace(collectedTill, "key: till", "key: checkout", 1)
-	const warning = "deployment till serves this class in cluster s000"
-	contains(t, s.feed(cli.ExitFailure, "plan", renamed), warning)
-	contains(t, s.feed(cli.ExitOK, "apply --prune", renamed), warning, "deployment/till: --prune --yes deletes it, so its changes are no longer collected")
+	const allow = "--allow collection:shops.Till"
+	contains(t, s.feed(cli.ExitConflict, "plan", renamed), "deployment till serves the collection shops.Till in cluster s000 too", allow)
+	contains(t, s.feed(cli.ExitConflict, "apply --prune --yes", renamed), allow)
+	contains(t, s.feed(cli.ExitOK, "apply --prune "+allow, renamed), "deployment/till: --prune --yes deletes it, so its changes are no longer collected")
 
 	const ends = "deployment/till: these files lack backup.changes, so its changes are no longer collected"
 	contains(t, s.feed(cli.ExitFailure, "plan", tillFile), ends)
 	if said := s.feed(cli.ExitOK, "apply --strict", tillFile); strings.Count(said, ends) != 1 {
 		t.Errorf("got\n%s\nwant once: %s", said, ends)
 	}
+
+	// The default collects them too, so it ends nothing, and a written backup can end it.
+	byDefault := strings.Replace(tillFile, "    backup: {interval: 24h, before_change: true}\n", "", 1)
+	s.feed(cli.ExitOK, "apply --wait", collectedTill)
+	if said := s.feed(cli.ExitOK, "apply --wait", byDefault); strings.Contains(said, ends) {
+		t.Errorf("got\n%s\nwant no warning", said)
+	}
+	wait.For(t.Context(), collectTime)
+	contains(t, s.feed(cli.ExitFailure, "plan", tillFile), ends)
 }
 
 // Fault: A second shop has opened from a copy of the first one's disk. Then the collection begins.

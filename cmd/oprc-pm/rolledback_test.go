@@ -88,6 +88,7 @@ func testAPinnedClassIsExported(t *testing.T) {
 
 	const checked = "{key: E, package_name: p, class_key: C, target_envs: [oaas-2], rollout: {check: {method: new}}}"
 	oprc(t, server, checked, "apply", "-f", "-").want(t, cli.ExitOK)
-	contains(t, oprc(t, server, pkg("newer"), "apply", "-f", "-").want(t, cli.ExitConflict).err, "deployment/E: rollout.check.method")
-	contains(t, oprc(t, server, pkg("newer"), "apply", "-f", "-", "--allow", "check:E").want(t, cli.ExitOK).err, "deployment/E: rollout.check.method")
+	refusal := oprc(t, server, pkg("newer"), "apply", "-f", "-").want(t, cli.ExitConflict).err
+	contains(t, refusal, "deployment/E: rollout.check.method", "--allow check:E")
+	contains(t, oprc(t, server, pkg("newer"), strings.Fields("apply -f - "+printedOverride(t, refusal))...).want(t, cli.ExitOK).err, "deployment/E: rollout.check.method")
 }

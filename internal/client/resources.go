@@ -253,8 +253,6 @@ type WriteOptions struct {
 	Cascade bool
 	// Force allows a write that loses something, such as deployed classes or unit records.
 	Force bool
-	// TakeOver stores a deployment even if it belongs to another package.
-	TakeOver bool
 	// Allow has the reasons of the mistakes that the write makes on purpose.
 	Allow []string
 	// Cluster limits a delete to one cluster.
@@ -265,8 +263,6 @@ type WriteOptions struct {
 	IdempotencyKey string
 	// Wait asks the server to wait up to this long for the outcome before it responds.
 	Wait time.Duration
-	// Project, if not empty, overrides the client's project for this document.
-	Project string
 }
 
 // PutPackage creates or replaces a package. Its deployments are not sent: they are separate
@@ -287,15 +283,6 @@ func (c *Client) PutDeployment(ctx context.Context, d model.Deployment, o WriteO
 		return WriteResult{}, err
 	}
 	return c.write(ctx, http.MethodPut, Resource(Deployments, d.Key), body, o)
-}
-
-// PutRuntimeState stores a runtime state.
-func (c *Client) PutRuntimeState(ctx context.Context, s model.RuntimeState, o WriteOptions) (WriteResult, error) {
-	body, err := ObjectOf(model.EncodeRuntimeState(s))
-	if err != nil {
-		return WriteResult{}, err
-	}
-	return c.write(ctx, http.MethodPut, Resource(RuntimeStates, s.Key), body, o)
 }
 
 // DeletePackage removes a package.
@@ -324,19 +311,15 @@ func (c *Client) write(ctx context.Context, method, path string, body []byte, o 
 	if o.IfMatch != 0 {
 		r.Header.Set("If-Match", strconv.Quote(strconv.FormatUint(o.IfMatch, 10)))
 	}
-	if o.Project != "" {
-		r.Header.Set(projectHeader, o.Project)
-	}
 	if o.Cascade {
 		r.Query.Set("cascade", "true")
 	}
 	if o.Force {
 		r.Query.Set("force", "true")
 	}
-	if o.TakeOver {
-		r.Query.Set("take_over", "true")
+	if len(o.Allow) > 0 {
+		r.Query["allow"] = o.Allow
 	}
-	r.Query["allow"] = o.Allow
 	if o.Prepared != "" {
 		r.Query.Set("prepared", o.Prepared)
 	}

@@ -38,6 +38,11 @@ type found struct {
 
 func (f *found) id() string { return f.kind + "/" + f.name }
 
+// isAsDescribed reports whether the document is a deployment that a write of the resource's version would leave unchanged.
+func (f *found) isAsDescribed() bool {
+	return f.deployment != nil && !f.write && (f.deployment.Rollout == nil || f.deployment.Rollout.ReturnTo == 0 && f.deployment.Rollout.LoseObjects == "")
+}
+
 // memo reads each document once.
 type memo struct {
 	api         *client.Client

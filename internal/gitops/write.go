@@ -14,37 +14,53 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// allow is the annotation that does what --allow does. Its value has reasons, separated by commas or spaces.
+// allow is the annotation that does what --allow does. Its value has reasons, separated by commas.
 const allow = Group + "/allow"
 
 func (r *resource) allowed() model.Allowed {
-	return strings.Fields(strings.ReplaceAll(r.object.GetAnnotations()[allow], ",", " "))
+	var reasons model.Allowed
+	for reason := range strings.SplitSeq(r.object.GetAnnotations()[allow], ",") {
+		if reason = strings.TrimSpace(reason); reason != "" {
+			reasons = append(reasons, reason)
+		}
+	}
+	return reasons
 }
 
 // write hands the documents that need writing to the server as one set, and records them in wrote. It fails rather than
 // overwrite a pause, a cordon or a rollback made since they were read. lifted are the members of groups that other resources
 // describe, and that this write takes along.
 func (r *resource) write(ctx context.Context, set manifest.Set, documents []found, lifted []model.Deployment, unknown []manifest.UnknownField, wrote map[string]Written) error {
-	writing := map[string]*found{}
-	for i := range documents {
-		if documents[i].write {
-			writing[documents[i].id()] = &documents[i]
+	writing, sent := map[string]*found{}, map[string]*found{}
+	for i := range documents { // a package comes before its deployments
+		f := &documents[i]
+		if f.write {
+			writing[f.id()] = f
+		}
+		// The server judges a package by the deployments that come with it, and does not write the unchanged ones.
+		if f.write || f.isAsDescribed() && writing["package/"+f.deployment.PackageName] != nil {
+			sent[f.id()] = f
 		}
 	}
 	changed := manifest.Set{
 		Clusters:    slices.DeleteFunc(slices.Clone(set.Clusters), func(c model.Cluster) bool { return writing["cluster/"+c.Name] == nil }),
 		Packages:    slices.DeleteFunc(slices.Clone(set.Packages), func(p model.Package) bool { return writing["package/"+p.Name] == nil }),
-		Deployments: slices.DeleteFunc(slices.Clone(set.Deployments), func(d model.Deployment) bool { return writing["deployment/"+d.Key] == nil }),
+		Deployments: slices.DeleteFunc(slices.Clone(set.Deployments), func(d model.Deployment) bool { return sent["deployment/"+d.Key] == nil }),
 	}
 	changed.Deployments = append(changed.Deployments, lifted...)
-	answer, err := r.send(ctx, changed, writing, unknown)
+	answer, err := r.send(ctx, changed, sent, unknown, plans.ApplyOptions{})
 	if client.DropsDeployed(err) {
 		moving, unread := r.movingAway(ctx, changed, set.Deployments)
 		if unread != nil {
 			return unread
 		}
 		if changed.Deployments = append(changed.Deployments, moving...); len(moving) > 0 {
-			answer, err = r.send(ctx, changed, writing, unknown)
+			answer, err = r.send(ctx, changed, sent, unknown, plans.ApplyOptions{})
+		}
+	}
+	if client.DropsDeployed(err) { // the caller prunes after this error, so any other refusal must come first
+		if _, refusal := r.send(ctx, changed, sent, unknown, plans.ApplyOptions{DryRun: true, Force: true}); refusal != nil {
+			return refusal
 		}
 	}
 	if model.CodeOf(err) == model.CodeUnknownOutcome {
@@ -73,8 +89,8 @@ func (r *resource) noteWrite(ctx context.Context, t *plans.Thing, f *found) Writ
 	return Written{Kind: t.Kind, Name: t.Name, Generation: int64(t.Generation), From: r.object.GetGeneration()}
 }
 
-// send sends one batch. writing has what was read of the resource's own documents in it.
-func (r *resource) send(ctx context.Context, set manifest.Set, writing map[string]*found, unknown []manifest.UnknownField) (plans.Applied, error) {
+// send sends one batch. read has what was read of the resource's own documents in it.
+func (r *resource) send(ctx context.Context, set manifest.Set, read map[string]*found, unknown []manifest.UnknownField, o plans.ApplyOptions) (plans.Applied, error) {
 	documents, err := plans.DocumentsOf(set)
 	if err != nil {
 		return plans.Applied{}, err
@@ -83,7 +99,7 @@ func (r *resource) send(ctx context.Context, set manifest.Set, writing map[strin
 	set.Each(func(kind, name string) {
 		// A package has no switches, so it can be overwritten. A deployment may move to another package only if this
 		// resource already owns it.
-		if f := writing[kind+"/"+name]; f != nil && kind != manifest.KindPackage {
+		if f := read[kind+"/"+name]; f != nil && kind != manifest.KindPackage {
 			documents[next].Generation, documents[next].TakeOver = uint64(f.generation), r.written(kind, name) != nil
 		}
 		next++
@@ -94,7 +110,8 @@ func (r *resource) send(ctx context.Context, set manifest.Set, writing map[strin
 			batch.Deletions = append(batch.Deletions, manifest.Deletion{Kind: w.Kind, Name: w.Name, Later: true})
 		}
 	}
-	return plans.Apply(ctx, r.api, batch, plans.ApplyOptions{Allowed: r.allowed()})
+	o.Allowed = r.allowed()
+	return plans.Apply(ctx, r.api, batch, o)
 }
 
 // movingAway returns the deployments that leave the classes which the package of a write drops, whichever resources
@@ -149,5 +166,5 @@ func (r *resource) undoes(ctx context.Context, together []model.Deployment, pack
 // refusalOf words the refusal of a mistake for a resource, which has an annotation in place of the flag.
 func refusalOf(refused *model.Error) string {
 	reasons := model.Allowed(refused.Subjects)
-	return strings.TrimSuffix(refused.Message, reasons.Flags()) + fmt.Sprintf("the annotation %s: %q", allow, strings.Join(reasons, ","))
+	return strings.TrimSuffix(refused.Message, reasons.Flags()) + fmt.Sprintf("%q to the annotation %s", strings.Join(reasons, ","), allow)
 }

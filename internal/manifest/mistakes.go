@@ -19,6 +19,7 @@ const (
 	MistakeCheck      = "check"
 	MistakeRolledBack = "rolled-back"
 	MistakeCollection = "collection"
+	MistakeMemory     = "memory"
 )
 
 // UnknownField is a field of a document that its type does not have.

@@ -88,9 +88,10 @@ func StaysAt(d model.Deployment) string {
 func EndOfCollecting(present, wanted *model.Deployment) string {
 	const effect = ", so its changes are no longer collected; later writes stay at the sites"
 	switch {
-	case !present.Backup.Collects():
+	case !present.EffectiveBackup().Collects():
 	case wanted == nil:
 		return "--prune --yes deletes it" + effect
+	case wanted.Backup == nil && present.Defaults.Safe && present.VolumeClaim != "": // the default collects them
 	case !wanted.Backup.Collects():
 		return "these files lack backup.changes" + effect
 	}

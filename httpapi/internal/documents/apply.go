@@ -96,9 +96,12 @@ func (w *setWrite) run() (first *prediction, _ error) {
 		}
 		if len(w.done) == 0 {
 			first = found
+			if w.dryRun || len(found.changes(guardNone)) > 1 { // the store itself refuses a single change as a whole
+				err = found.tryInProjects(w.rq, w.a)
+			}
 		}
-		if w.dryRun {
-			return first, found.tryInProjects(w.rq, w.a)
+		if w.dryRun || err != nil {
+			return first, err
 		}
 		// Others must not wait for the writes, unless they too would hold much memory during theirs.
 		if !w.turn.Huge() {

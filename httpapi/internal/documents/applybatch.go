@@ -164,11 +164,11 @@ func (a *application) afterEarlier(rq web.Request, r storage.Reader) storage.Rea
 	return after
 }
 
-// tryInProjects completes the judgement of a batch before any is stored. It tries the changes against what the
+// tryInProjects completes the judgement of a set before any of it is stored. It tries the changes against what the
 // caller's own view hides, and what earlier batches change: the names that other projects have taken, and the usage
 // that a project's limits apply to. It reveals nothing that the write would not.
 func (f *prediction) tryInProjects(rq web.Request, a *application) error {
-	if !a.onlyJudges || len(f.changes(guardNone)) == 0 {
+	if len(f.changes(guardNone)) == 0 {
 		return nil
 	}
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)

@@ -13,13 +13,15 @@ import (
 )
 
 var (
+	// contentMistakes are those in the values of known fields.
+	contentMistakes = []string{manifest.MistakeImage, manifest.MistakeFunction, manifest.MistakePassword, manifest.MistakeClusters, manifest.MistakeMemory}
 	// ownMistakes are those that the documents show by themselves. The others conflict with the stored state.
-	ownMistakes = []string{manifest.MistakeField, manifest.MistakeImage, manifest.MistakeFunction, manifest.MistakePassword, manifest.MistakeClusters}
+	ownMistakes = append([]string{manifest.MistakeField}, contentMistakes...)
 	// exportedMistakes are those that an export can have had in the control plane that it comes from. They must not block
 	// a recovery.
-	exportedMistakes = []string{manifest.MistakeImage, manifest.MistakeFunction, manifest.MistakePassword, manifest.MistakeClusters, manifest.MistakeCollection}
+	exportedMistakes = append([]string{manifest.MistakeCollection}, contentMistakes...)
 	// platformMistakes are not refused to the platform's clients, which can't allow them.
-	platformMistakes = []string{manifest.MistakeImage, manifest.MistakeFunction, manifest.MistakePassword, manifest.MistakeClusters, manifest.MistakeCheck, manifest.MistakeRolledBack}
+	platformMistakes = append([]string{manifest.MistakeCheck, manifest.MistakeRolledBack}, contentMistakes...)
 )
 
 // decide refuses the mistakes that are new, not allowed, and not of an excused kind. It returns warnings for the others.

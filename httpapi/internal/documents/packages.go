@@ -84,6 +84,11 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 	if mode, err = pre.Mode(mode); err != nil {
 		return err
 	}
+	if mode != storage.Create && isFromPlatform(rq) {
+		if err := keepDefaultVolumes(rq, &pkg); err != nil {
+			return err
+		}
+	}
 	rq.WarnFunctions(model.Manifest{Package: &pkg, Deployments: pkg.Deployments})
 	rq.WarnIneffective(pkg.Ineffective())
 	deployments := pkg.Deployments

@@ -50,7 +50,7 @@ func (room *Room) Rehearse(rq web.Request) error {
 		if err := web.Allowed(rq).Refuse(model.CodeInvalid, manifest.Misspelt(a.unknown)...); err != nil {
 			return err
 		}
-		r = web.Rehearsal{Text: bytes.Clone(rq.Ctx.PostBody()), Force: a.force, TakeOver: a.takeOver}
+		r = web.Rehearsal{Text: bytes.Clone(rq.Ctx.PostBody()), Force: a.force, TakeOver: a.takeOver, Allowed: web.Allowed(rq)}
 	}
 	if lose != "" {
 		if _, known := rq.Node.Clusters.Cluster(lose); !known {

@@ -33,6 +33,8 @@ type Review struct {
 	unpinned map[string]uint64
 	// arriving are the deployments that may come to a cluster, or take a collection.
 	arriving []arrival
+	// copied are the keys of the new deployments that ask for several clusters.
+	copied []string
 	// counted are the deployments with placement.clusters.
 	counted []countedDeployment
 }
@@ -96,7 +98,10 @@ func (v *Review) readDeployment(r storage.Reader, d *model.Deployment) (err erro
 		}
 	}
 	if asked := askedClusters(d); asked > 1 {
-		v.counted = append(v.counted, countedDeployment{d, asked == askedClusters(&before)})
+		v.counted = append(v.counted, countedDeployment{d, asked <= askedClusters(&before)})
+	}
+	if before.Key == "" && d.SeveralClusters() {
+		v.copied = append(v.copied, d.Key)
 	}
 	if before.PinnedTo() != 0 && d.PinnedTo() == 0 {
 		v.unpinned[d.Key] = before.PinnedTo()
@@ -124,8 +129,46 @@ func (v *Review) Finish(rq web.Request, index uint64, after func(key string) (Su
 		return nil, err
 	}
 	v.findCutPlacements(rq.Node)
-	err := errors.Join(v.findUndone(rq, after), v.findTwins(rq, index, after))
+	platforms := v.platformsIn(rq.Node)
+	err := errors.Join(v.findUndone(rq, after), v.findPersistentCopies(platforms, after), v.findTwins(rq, index, platforms, after))
 	return v.findings, err
+}
+
+// platformsIn returns the clusters that run the platform, whose CRM alone speaks gRPC. The value is false for those that
+// the write registers.
+func (v *Review) platformsIn(node *web.Node) map[string]bool {
+	isRegistered := map[string]bool{}
+	if len(v.arriving) == 0 {
+		return isRegistered
+	}
+	for _, c := range v.write.Set.Clusters {
+		if c.Protocol == model.ProtocolGRPC {
+			isRegistered[c.Name] = false
+		}
+	}
+	for _, c := range node.Clusters.Clusters() {
+		if c.Protocol == model.ProtocolGRPC {
+			isRegistered[c.Name] = true
+		}
+	}
+	return isRegistered
+}
+
+// findPersistentCopies finds the new deployments of persistent classes that would run in memory, because they ask for
+// several clusters. Other CRMs than the platform's decide for themselves where objects are.
+func (v *Review) findPersistentCopies(platforms map[string]bool, after func(key string) (Subject, error)) error {
+	for i := 0; i < len(v.copied) && len(platforms) > 0; i++ {
+		s, err := after(v.copied[i])
+		if err != nil {
+			return err
+		}
+		if class, _ := s.Deployment.ClassIn(&s.pkg); class.IsPersistent() {
+			text := "class " + class.Key + " is persistent, but a volume needs a deployment in one cluster, so its objects would be in memory"
+			v.add(manifest.MistakeMemory, s.Deployment.Key, model.Problem{Path: "deployment/" + s.Deployment.Key, Message: text},
+				"; name one cluster, use placement.everywhere, or set state_spec.persistent: false", false).Warning = model.Problem{}
+		}
+	}
+	return nil
 }
 
 func (v *Review) findCutPlacements(node *web.Node) {

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
@@ -54,24 +55,16 @@ type twinSearch struct {
 	rq    web.Request
 	index uint64
 	after func(key string) (Subject, error)
-	// platforms has the clusters that run the platform, whose CRM alone speaks gRPC.
+	// platforms is the result of platformsIn.
 	platforms map[string]bool
 	known     map[string]holder
 }
 
-func (v *Review) findTwins(rq web.Request, index uint64, after func(key string) (Subject, error)) error {
-	if len(v.arriving) == 0 {
+func (v *Review) findTwins(rq web.Request, index uint64, platforms map[string]bool, after func(key string) (Subject, error)) error {
+	if len(platforms) == 0 {
 		return nil
 	}
-	t := twinSearch{v, rq, index, after, map[string]bool{}, map[string]holder{}}
-	for _, c := range rq.Node.Clusters.Clusters() {
-		if c.Protocol == model.ProtocolGRPC {
-			t.platforms[c.Name] = true
-		}
-	}
-	if len(t.platforms) == 0 {
-		return nil
-	}
+	t := twinSearch{v, rq, index, after, platforms, map[string]holder{}}
 	if len(v.arriving) == 1 { // one plan costs less than a scan of all deployments
 		if ours, err := t.holder(v.arriving[0].Key); err != nil || len(ours.clusters) == 0 {
 			return err
@@ -220,5 +213,15 @@ func (t *twinSearch) clustersOf(s Subject) map[string]bool {
 		}
 	}
 	maps.DeleteFunc(holds, func(cluster string, isHeld bool) bool { return !isHeld || !t.platforms[cluster] })
+	// The plan does not know the clusters that the write registers.
+	d := &s.Deployment
+	class, _ := d.ClassIn(&s.pkg)
+	for _, c := range t.write.Set.Clusters {
+		isRegistered, isPlatform := t.platforms[c.Name]
+		takesAll := d.Everywhere() && len(d.TargetEnvs)+len(d.AvailableEnvs)+len(d.Placement.Selector)+len(d.Placement.Requirements) == 0
+		if isPlatform && !isRegistered && !isLeaving && plan.HasObjects(d, class) && (takesAll || slices.Contains(d.TargetEnvs, c.Name)) {
+			holds[c.Name] = true
+		}
+	}
 	return holds
 }

@@ -226,8 +226,9 @@ type Rehearsal struct {
 	Text []byte
 	// Lose lists the clusters that stop responding afterwards.
 	Lose []string
-	// Force and TakeOver mean the same as for an apply.
+	// Force, TakeOver and Allowed mean the same as for an apply.
 	Force, TakeOver bool
+	Allowed         model.Allowed
 }
 
 // Snapshots creates and restores backups. Any error that is not a *model.Error is a bug.

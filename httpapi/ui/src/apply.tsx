@@ -103,7 +103,7 @@ export function ApplyPage() {
                   Use this example
                 </Act>
               </div>
-              <Rehearse text="" ready />
+              <Rehearse text="" ready allowed={allowed} />
             </>
           )}
           {preview?.error && <Refusal error={preview.error} allowed={allowed} retry={again} goTo={(line) => goToLine(editor.current, line)} />}
@@ -122,7 +122,7 @@ export function ApplyPage() {
               )}
               <Problems problems={applied.problems.filter((p) => !p.mistake)} goTo={(line) => goToLine(editor.current, line)} />
               <Changes applied={applied} goTo={(line) => goToLine(editor.current, line)} />
-              {!applied.stored && <Rehearse text={text} ready={current} />}
+              {!applied.stored && <Rehearse text={text} ready={current} allowed={allowed} />}
             </>
           )}
         </section>

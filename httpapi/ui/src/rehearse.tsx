@@ -1,5 +1,6 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Act } from "./actions";
+import type { Allowed } from "./allow";
 import { ApiError, send, words } from "./api";
 import { clusters } from "./live";
 import { Failure, Mark, Said, capital, count, counted, lookOf, span } from "./parts";
@@ -8,7 +9,7 @@ import { useStore } from "./store";
 import type { Rehearsal } from "./types";
 
 /** Tries a text, the loss of a cluster or both on a simulated copy of the platform, beside the node that is asked. */
-export function Rehearse({ text, ready }: { text: string; ready: boolean }) {
+export function Rehearse({ text, ready, allowed }: { text: string; ready: boolean; allowed: Allowed }) {
   const known = useStore(clusters);
   const [lose, setLose] = useState("");
   const [since, setSince] = useState(0);
@@ -28,7 +29,7 @@ export function Rehearse({ text, ready }: { text: string; ready: boolean }) {
     setReport(null);
     setError(null);
     try {
-      const response = await send("/api/v1/rehearse?" + new URLSearchParams(lose ? { lose } : {}), {
+      const response = await send(allowed.on(lose ? `/api/v1/rehearse?${new URLSearchParams({ lose })}` : "/api/v1/rehearse"), {
         method: "POST",
         headers: { "Content-Type": "application/yaml" },
         body: text,

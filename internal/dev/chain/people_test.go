@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/httpapi/client"
 )
 
 // people give the commands, and enter each in the judge's ledger.
@@ -86,7 +87,11 @@ func (p people) merges(count int) *version {
 func (p people) apply(v *version) {
 	p.notef("APPLY %v", v)
 	p.maybeCrash()
-	p.done(p.api.Apply(p.Context(), v.content.manifest(p.group)))
+	var again []string // people also release what they have taken back, and the control plane must cope with that
+	for _, m := range p.members {
+		again = append(again, "rolled-back:"+m.key())
+	}
+	p.done(p.api.Apply(p.Context(), v.content.manifest(p.group), client.Allow(again...)))
 	p.merged = v
 	p.want(v)
 	p.pass(10 * time.Minute)

@@ -26,7 +26,8 @@ func (p commands) accessCommand() *cobra.Command {
   operator   can also change clusters and the nodes of the control plane
   admin      can do everything, including granting roles
 
-Roles are enforced only if auth.mode is enforce.`,
+By default, roles are enforced for callers on other machines. With auth.mode enforce, they
+are enforced for all callers.`,
 		Example: `  oprc-pm access init --data-dir /var/lib/oprc-pm
   oprc-pm access grant developer token:k3v9x2m8q1za
   oprc-pm access list`,
@@ -42,7 +43,7 @@ func (p commands) accessInitCommand() *cobra.Command {
 		Short: "Create the first admin (run this on a node's machine)",
 		Long: `Create the first admin and print its token. The command connects to the socket in the
 data directory of a node that runs on this machine. All nodes must run a release that
-supports tokens. Nothing changes for clients until auth.mode is observe or enforce.
+supports tokens. By default, only callers on other machines need a token.
 To recover tokens from a backup, restore it before you run this command.`,
 		Example: `  oprc-pm access init --data-dir /var/lib/oprc-pm > admin.token
   OPRC_TOKEN_FILE=admin.token oprc-pm access list --server https://pm.example.com`,

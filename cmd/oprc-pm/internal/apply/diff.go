@@ -56,10 +56,13 @@ func (p commands) diff(ctx context.Context, from Source, take bool) (err error) 
 	}
 	set.modules = nil // they have their URLs
 	// It also shows a change that apply would make only with --force.
-	s := p.newSubmission(c, set, nil, plans.ApplyOptions{Force: true, TakeOver: take, Allowed: from.allowed})
+	s := p.newSubmission(c, set, nil, plans.ApplyOptions{Force: true, TakeOver: take, Allowed: from.Allowed})
 	answers, err := s.preview(ctx, manifest.Diffs)
 	if model.CodeOf(err) == model.CodeForbidden {
 		p.Errorf("warning: can't tell whether apply would accept the files, or what else they would change: %s\n", cli.Message(err.Error()))
+		if err := from.Allowed.Refuse(model.CodeInvalid, manifest.Misspelt(set.unknown)...); err != nil {
+			return err
+		}
 		return p.diffAsViewer(ctx, c, set)
 	}
 	if err = errors.Join(err, s.tellPreview(ctx, answers)); err != nil {

@@ -27,7 +27,8 @@ func (p commands) importCommand() *cobra.Command {
 		Long: `Load what export wrote: clusters, packages, deployments and runtime states, including
 pauses and cordons. The server judges all documents before it stores the first. Resources
 that already match are not written, so you can repeat an interrupted import. It refuses the
-same mistakes as for apply, except those that an export already had where it was made.
+same mistakes as apply, except those that an export already had where it was made, and it
+refuses every unknown field.
 
 A new deployment takes over the units that already run. If they differ from its document,
 and it has a rollout policy or objects, it pauses with the warning ClustersDiffer, and none
@@ -103,9 +104,21 @@ func (p commands) importAll(ctx context.Context, file string, prune bool, o plan
 		}
 	}
 	o.Force, o.TakeOver = true, o.TakeOver || prune
+	// A batch has one project, so with several a package can go only after the others have ceased to depend on it.
+	var afterwards []manifest.Deletion
+	if at := slices.IndexFunc(deletions, func(d manifest.Deletion) bool { return d.Kind == manifest.KindPackage }); at >= 0 && len(set.Projects) > 0 {
+		deletions, afterwards = deletions[:at], deletions[at:]
+	}
 	s := p.newSubmission(c, set, deletions, o)
 	s.form = manifest.Batch{Exact: true, Exported: set.isExport}
-	if _, err := s.apply(ctx); err != nil {
+	_, err = s.apply(ctx)
+	if err == nil && len(afterwards) > 0 {
+		err = p.submit(ctx, c, Manifests{}, afterwards, o, func(s *submission) error {
+			_, err := s.apply(ctx)
+			return err
+		})
+	}
+	if err != nil {
 		return err
 	}
 	if len(set.Entries(storage.KindDeployment)) > 0 {

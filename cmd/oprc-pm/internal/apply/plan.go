@@ -16,6 +16,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/internal/manifest"
+	"github.com/oprc/oprc-pm/model"
 )
 
 // planOptions are the flags of plan.
@@ -70,11 +71,17 @@ func (p commands) plan(ctx context.Context, names []string, o planOptions) error
 		if len(names) > 0 {
 			found, err = plansOfStored(ctx, c, names)
 		} else {
-			err = p.submit(ctx, c, set, nil, o.ApplyOptions, func(s *submission) error {
+			preview := func(s *submission) error {
 				answers, err := s.preview(ctx, manifest.Plans)
 				found = plansIn(answers)
 				return errors.Join(err, s.tellPreview(ctx, answers))
-			})
+			}
+			err = p.submit(ctx, c, set, nil, o.ApplyOptions, preview)
+			if model.CodeOf(err) == model.CodeForbidden && len(set.Clusters) > 0 && len(set.Packages)+len(set.Deployments) > 0 {
+				p.Errorf("warning: this plans without the clusters of the files: %s\n", cli.Message(err.Error()))
+				set.Clusters = nil
+				err = p.submit(ctx, c, set, nil, o.ApplyOptions, preview)
+			}
 		}
 		if err != nil {
 			return err

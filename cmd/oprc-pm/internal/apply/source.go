@@ -16,8 +16,8 @@ import (
 type Source struct {
 	Files  []string
 	Strict bool
-	// allowed are the values of --allow.
-	allowed model.Allowed
+	// Allowed are the values of --allow.
+	Allowed model.Allowed
 	// images are the raw values of --image.
 	images []string
 	// locator, if not nil, makes LoadDocuments replace the paths of modules by its URLs.
@@ -28,7 +28,7 @@ type Source struct {
 func SourceFlags(cmd *cobra.Command, s *Source) {
 	cli.FileFlag(cmd, &s.Files)
 	cmd.Flags().BoolVar(&s.Strict, "strict", false, "refuse all unknown fields, not only those that are close to a known one")
-	cli.AllowFlag(cmd, &s.allowed)
+	cli.AllowFlag(cmd, &s.Allowed)
 	cmd.Flags().StringArrayVar(&s.images, "image", nil, "`[FUNCTION=]IMAGE` for one function of the files, or for all that run in a container; may be repeated")
 }
 
@@ -60,7 +60,7 @@ func (p commands) load(ctx context.Context, s Source, stored bool) (Manifests, e
 	}
 	set, err := p.loadManifests(ctx, s.Files, o)
 	p.EndWarnings()
-	set.allowed = s.allowed
+	set.allowed = s.Allowed
 	return set, err
 }
 

@@ -149,8 +149,12 @@ func (p commands) listBackups(ctx context.Context, c *client.Client, key, output
 	}
 	if state := d.BackedUp(); state.Type != "" && state.Reason != model.ReasonObjectsBackedUp {
 		warnings = append(warnings, state.Message)
-	} else if d.Key != "" && d.EffectiveBackup() == nil {
-		warnings = append(warnings, "no backups are scheduled; to have them made, add backup: {interval: 24h} to the deployment")
+	} else if d.Key != "" && d.EffectiveBackup() == nil && d.Backup == nil {
+		line := "backup: {interval: 24h}"
+		if d.VolumeClaim != "" {
+			line = model.DefaultBackupLine
+		}
+		warnings = append(warnings, "no backups are scheduled; to have them made, add "+line+" to the deployment")
 	}
 	if state := d.ObjectsKept(); state.Status == model.ConditionFalse {
 		warnings = append(warnings, state.Message)

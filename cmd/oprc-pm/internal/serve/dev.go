@@ -29,6 +29,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/node"
 	"github.com/oprc/oprc-pm/internal/shell"
+	"github.com/oprc/oprc-pm/model"
 )
 
 // devClusters are the simulated clusters of a development node; the examples
@@ -55,6 +56,7 @@ type DevOptions struct {
 	DataDir  string
 	HTTPAddr string
 	apply    []string
+	allowed  model.Allowed
 	sites    int
 	// example applies the built-in example; printExample only prints it.
 	example, printExample bool
@@ -111,6 +113,7 @@ that you can edit and apply it; with --sites, it prints the shops' till.`,
 	flags.StringVar(&o.DataDir, "data-dir", idealDataDir, "`DIR` that holds all state; with --as platform the default is "+platformDataDir)
 	flags.StringVar(&o.HTTPAddr, "http-addr", "127.0.0.1:8080", "`HOST:PORT` of the API")
 	flags.StringArrayVar(&o.apply, "apply", nil, "`FILE` or directory to apply once the node is ready; may be repeated")
+	cli.AllowFlag(cmd, &o.allowed)
 	flags.BoolVar(&o.example, "example", false, "apply the built-in example once the node is ready")
 	flags.BoolVar(&o.printExample, "print-example", false, "print the built-in example and exit")
 	flags.StringVar(&o.LogLevel, "log-level", "error", "debug, info, warn or error")
@@ -131,7 +134,7 @@ func (p commands) dev(ctx context.Context, o DevOptions) error {
 	var set apply.Manifests
 	if len(o.apply) > 0 {
 		var err error
-		if set, err = apply.LoadSource(ctx, p.Env, apply.Source{Files: o.apply}, false); err != nil {
+		if set, err = apply.LoadSource(ctx, p.Env, apply.Source{Files: o.apply, Allowed: o.allowed}, false); err != nil {
 			return err
 		}
 	}

@@ -54,7 +54,7 @@ func (p commands) guardCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "guard prepare|watch|objects|work|unspool always|periodic DIR [URL...]",
 		Short: "Protect the writes on a volume; the pods of data grids run this",
-		Long: `The control plane puts this command into the pod of each data grid on a volume at a site.
+		Long: `The control plane puts this command into the pod of each data grid on a volume.
 You never need to run it.
 
 prepare marks the files in DIR as synchronous, or clears the marks for periodic. It then

@@ -43,6 +43,9 @@ func rehearseInChild(ctx context.Context, r httpapi.Rehearsal, cfg config.Config
 	for _, name := range r.Lose {
 		args = append(args, "--lose", name)
 	}
+	for _, reason := range r.Allowed {
+		args = append(args, "--allow="+reason)
+	}
 	if r.Force {
 		args = append(args, "--force")
 	}
