@@ -108,7 +108,7 @@ func testMistake(t *testing.T, reason string) {
 	if got, body := sendYAML(t, "PUT", server+"/api/v1/packages/shop?apply_deployments=true", file); got != http.StatusOK {
 		t.Errorf("the put of a stored mistake: got %d %s", got, body)
 	}
-	exported := run(cli.ExitOK, "", "export")
+	exported := oprc(t, server, "", "export").want(t, cli.ExitOK).out
 	run(cli.ExitOK, "", "delete package shop --cascade --wait")
 	run(cli.ExitOK, exported, "import -f -")
 }

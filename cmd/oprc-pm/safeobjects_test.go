@@ -115,7 +115,7 @@ func testPlannedThingsAreMarked(t *testing.T) {
 	}
 
 	s.run(cli.ExitOK, strings.Replace(copied, "{name: f,", "{name: renamed,", 1), "apply -f -")
-	if got := s.until("describe deployment D", "ObjectsAtStake"); !regexp.MustCompile(`renamed +no +\(does not run yet.*\n +f +no +/api/class`).MatchString(got) {
+	if got := s.until("describe deployment D", "does not run yet"); !regexp.MustCompile(`renamed +no +\(does not run yet.*\n +f +no +/api/class`).MatchString(got) {
 		t.Errorf("want the method that runs and the one that waits, got:\n%s", got)
 	}
 }

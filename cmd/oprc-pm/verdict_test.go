@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -52,7 +53,9 @@ func startWithoutLeader(t *testing.T) (_ *shops, record func(model.UnitStatus)) 
 	})
 	s := &shops{T: t, server: "http://" + listener.Addr().String()}
 	s.run(cli.ExitOK, "create cluster a --url http://a.invalid")
-	s.feed(cli.ExitOK, "apply", tillFile)
+	if status, body := sendYAML(t, http.MethodPut, s.server+"/api/v1/packages/shops?apply_deployments=true", tillFile); status != http.StatusCreated {
+		t.Fatalf("got %d %s", status, body) // apply would need a planner
+	}
 	return s, func(u model.UnitStatus) {
 		in := status.Input{
 			Records: []model.UnitStatus{u}, Progress: &model.RolloutStatus{Phase: model.RolloutComplete, Generation: 1},

@@ -103,7 +103,7 @@ func TestALostVolumeIsTold(t *testing.T) {
 	s.run(t, "", "rollout", "restart", "D", "--cluster", "edge", "--wait")
 	s.applyTill(t, "odgm: {volume: {sync: periodic}}")
 	joined := time.Now()
-	s.startAgentInPod(t, s.join(t, "edge", "--replace"))
+	s.startAgentInPod(t, s.join(t, "edge", "--replace", "--restore=false"))
 	s.awaitAgent(t, joined)
 	s.run(t, "", "rollout", "restart", "D", "--cluster", "edge", "--wait")
 	if events := s.run(t, "", "get", "events"); strings.Contains(events, model.ReasonStartedEmpty) {

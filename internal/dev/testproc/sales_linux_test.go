@@ -85,7 +85,7 @@ func TestBackupsOverAThinLink(t *testing.T) {
 	s := newSites(t, 1, fmt.Sprintf("backup: {directory: %q}\n", dir))
 	token, link := s.join(t, "edge"), newUplink(t, s.Nodes[0].Addrs.HTTP)
 	near := startAgent(t, s.edge, token, "127.0.0.1:0", s.Nodes[0].URL(""))
-	s.applyTill(t, "")
+	s.applyTill(t, "backup: {enabled: false}") // only the backups of this test may use the link
 	s.run(t, "", "objects", "import", "D", "-f", receipts(t, "mon", count))
 	want, moved := s.export(t), time.Now()
 	near.Stop(t, sitePatience)

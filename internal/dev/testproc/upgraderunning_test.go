@@ -29,12 +29,15 @@ type running struct {
 	// that were judged.
 	lastCall map[string]uint64
 	seenPods map[string]bool
+	// markedClaims and notesDue are the memory of marksProject.
+	markedClaims map[string]bool
+	notesDue     map[string]int
 }
 
 // unpackRunning unpacks an archive, and starts its clusters.
 func unpackRunning(t *testing.T, name string, clusters ...string) *running {
 	t.Helper()
-	r := &running{archive: dataDir(t), lastCall: map[string]uint64{}, seenPods: map[string]bool{}}
+	r := &running{archive: dataDir(t), lastCall: map[string]uint64{}, seenPods: map[string]bool{}, markedClaims: map[string]bool{}, notesDue: map[string]int{}}
 	file := filepath.Join(runningDataDirs, name+".tar.gz")
 	if out, err := exec.CommandContext(t.Context(), "tar", "-xzf", file, "-C", r.archive).CombinedOutput(); err != nil {
 		t.Fatalf("unpack %s: %v\n%s", file, err, out)
@@ -137,12 +140,28 @@ func (r *running) writes(t *testing.T) (all []string) {
 					subject = key
 				}
 			}
-			if slices.Contains(writingCalls, call.Name) && !strings.HasPrefix(subject, markerPrefix) {
+			if slices.Contains(writingCalls, call.Name) && !strings.HasPrefix(subject, markerPrefix) && !r.marksProject(s.Name, call.Name, call.Object) {
 				all = append(all, fmt.Sprintf("%s %s: %s", s.Name, subject, call.Name))
 			}
 		}
 	}
 	return all
+}
+
+// marksProject reports whether a call is one of the two that record the project of an older unit, once: the first patch of
+// its claim, and then a patch of its data grid's note. startedPods shows that they restart nothing.
+func (r *running) marksProject(cluster, call, object string) bool {
+	switch claim := cluster + " " + object; {
+	case call != "kube-patch":
+	case strings.HasPrefix(object, "persistentvolumeclaims/") && !r.markedClaims[claim]:
+		r.markedClaims[claim] = true
+		r.notesDue[cluster]++
+		return true
+	case strings.HasSuffix(object, "-odgm") && r.notesDue[cluster] > 0:
+		r.notesDue[cluster]--
+		return true
+	}
+	return false
 }
 
 var writingCalls = []string{"deploy", "delete", "kube-create", "kube-patch", "kube-delete"}
@@ -312,7 +331,7 @@ func TestRolloutsOf09AreFinished(t *testing.T) {
 	r.apply(t, "paused", "soak: 24h", "soak: 0s")
 	r.run(t, "rollout", "resume", "paused")
 	r.apply(t, "failed", "failed:throws", "failed:3")
-	r.apply(t, "pinned")
+	r.run(t, "apply", "-f", r.path("files", "pinned.yml"), "--allow", "rolled-back:pinned")
 	r.complete(t, "soaking", "approval", "paused", "failed", "pinned")
 	r.wantImages(t, map[string]string{"soaking": "2 2 2 -", "approval": "2 2 2 -", "paused": "2 2 - -", "failed": "3 3 - -", "pinned": "2 2 - -"})
 	r.wantChanged(t, "after the rollouts",

@@ -227,6 +227,9 @@ func (p commands) devReady(ctx context.Context, s *node.Service, sims *Simulator
 	if err != nil {
 		return fmt.Errorf("wait for the node: %w", err)
 	}
+	if err := sims.awaitRegistration(ctx, c); err != nil {
+		return err
+	}
 	if o.sites > 0 {
 		if err := shops.Open(ctx, c); err != nil {
 			return err

@@ -11,8 +11,10 @@ import (
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/node"
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 // Each kind of development node has its own default directory. The folder of its clusters shows
@@ -102,4 +104,24 @@ func (s *Simulators) configure(cfg *config.Config) {
 		}
 		cfg.CRM.Clusters[name] = cluster
 	}
+}
+
+// awaitRegistration waits until the leader has stored the addresses of the clusters. They differ from those of the last
+// run, so until then a call to a cluster fails.
+func (s *Simulators) awaitRegistration(ctx context.Context, c *client.Client) error {
+	for name, url := range s.URLs {
+		for {
+			cluster, err := c.GetCluster(ctx, name)
+			if err != nil && !client.NotFound(err) {
+				return fmt.Errorf("wait for cluster %s: %w", name, err)
+			}
+			if cluster.BaseURL == url {
+				break
+			}
+			if !wait.For(ctx, 10*time.Millisecond) {
+				return ctx.Err()
+			}
+		}
+	}
+	return nil
 }
