@@ -1080,12 +1080,12 @@ spec:
                                 nothing.'
                               type: string
                             sync:
-                              description: 'When the writes reach the disk, at a site
-                                with an agent. With `always`, each write does before
-                                it is acknowledged, so a power cut loses none. `periodic`
-                                syncs once a second, which is faster on a slow disk.
-                                It has no effect in a directly connected cluster.
-                                Default: `always`. A change ends the data grid.'
+                              description: 'When the writes reach the disk. With `always`,
+                                each write does before it is acknowledged, so a power
+                                cut loses none. `periodic` syncs once a second, which
+                                is faster on a slow disk. It has no effect without
+                                a guard. Default: `always`. A change ends the data
+                                grid.'
                               enum:
                               - always
                               - periodic
@@ -1369,9 +1369,9 @@ spec:
                       type: boolean
                     rollout:
                       description: How a change reaches the deployment's clusters.
-                        By default, all clusters change at once. A new deployment
-                        always starts in all its clusters at once. A change restarts
-                        nothing.
+                        By default, all clusters change at once, but a class at every
+                        site changes at one site first. A new deployment always starts
+                        in all its clusters at once. A change restarts nothing.
                       properties:
                         approved:
                           description: The last revision that you approved beyond
