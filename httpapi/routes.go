@@ -6,6 +6,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/auth"
+	"github.com/oprc/oprc-pm/httpapi/internal/catalogue"
 	"github.com/oprc/oprc-pm/httpapi/internal/classes"
 	"github.com/oprc/oprc-pm/httpapi/internal/documents"
 	"github.com/oprc/oprc-pm/httpapi/internal/fleet"
@@ -58,8 +59,8 @@ func (s *Server) documentRoutes() []route {
 		{del, "/api/v1/deployments/{key}", "deleteDeployment", by("key", documents.DeleteDeployment), access.Deployments, access.Write, access.One, web.ForTenants | web.TakesDryRun},
 		{get, "/api/v1/deployments/{key}/plan", "getDeploymentPlan", by("key", documents.DeploymentPlan), access.Deployments, access.Read, access.One, web.ForTenants},
 
-		{get, "/api/v1/classes", "listClasses", documents.ListClasses, access.Packages, access.Read, access.Many, web.ForTenants},
-		{get, "/api/v1/functions", "listFunctions", documents.ListFunctions, access.Packages, access.Read, access.Many, web.ForTenants},
+		{get, "/api/v1/classes", "listClasses", catalogue.ListClasses, access.Packages, access.Read, access.Many, web.ForTenants},
+		{get, "/api/v1/functions", "listFunctions", catalogue.ListFunctions, access.Packages, access.Read, access.Many, web.ForTenants},
 
 		{get, "/api/v1/runtime-states", "listRuntimeStates", documents.ListRuntimeStates, access.RuntimeStates, access.Read, access.Many, web.ForTenants},
 		{get, "/api/v1/runtime-states/{key}", "getRuntimeState", by("key", documents.GetRuntimeState), access.RuntimeStates, access.Read, access.One, web.ForTenants | web.OneView},

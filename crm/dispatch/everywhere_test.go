@@ -135,8 +135,8 @@ func TestSitesComeAndGoAlone(t *testing.T) {
 			w.settlesAt("RUNNING Complete 4 of 4 sites")
 		})
 		delete(calls, "kube-watch")
-		if s, _ := w.situation("cart"); len(calls) > 0 || s.Deployment.Revision != 1 || len(s.Deployment.PlacedOn) > 0 || s.Format != storage.SitesFormat {
-			t.Errorf("got calls %v to a, format %d and %+v, want no call, the format of sites, revision 1 and no places", calls, s.Format, s.Deployment)
+		if s, _ := w.situation("cart"); len(calls) > 0 || s.Deployment.Revision != 1 || len(s.Deployment.PlacedOn) > 0 || s.Format != storage.DefaultsFormat {
+			t.Errorf("got calls %v to a, format %d and %+v, want no call, the format of a new deployment, revision 1 and no places", calls, s.Format, s.Deployment)
 		}
 		w.label("closed", "a", "b", "c", "d")
 		w.settlesAt("DOWN Complete 0 of 0 sites")

@@ -124,7 +124,7 @@ func TestNothingThatEarlierReleasesWouldUndo(t *testing.T) {
 		w := newWorld(t, onPlatform(&p, true))
 		w.through = func(s Store) Store { return behind{s, &upgraded} }
 		w.putPackage(twoRoutes("img:1"))
-		stop := w.lead(1)
+		stop := w.leadBesideOldNode(1)
 		w.put(cart("a"))
 		w.running()
 		unit := w.unitIn("a").ID

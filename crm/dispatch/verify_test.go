@@ -433,7 +433,7 @@ func TestRestoreOfAnEarlierReleaseIsNotReopened(t *testing.T) {
 		file := w.save()
 		w.stop()
 		w.apply(storage.StageRestore{ID: "OF09", Data: file})
-		w.apply(storage.CommitRestore{ID: "OF09", Parts: 1, Sha256: sha256.Sum256(file), Format: storage.SitesFormat, Force: true})
+		w.apply(storage.CommitRestore{ID: "OF09", Parts: 1, Sha256: sha256.Sum256(file), Format: storage.DefaultsFormat, Force: true})
 		before := w.store.Status().AppliedIndex
 		w.nextLeader()
 		w.settles(model.RolloutComplete, "")

@@ -1,4 +1,6 @@
-package documents
+// Package catalogue lists the classes and the functions of all packages. It decodes one package at a
+// time, outside the store's view, and keeps the stored form of each item.
+package catalogue
 
 import (
 	"fmt"
@@ -10,9 +12,6 @@ import (
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/storage"
 )
-
-// The catalogs list the contents of packages. They decode one package at a time, outside the
-// store's view, and keep the stored form of each item.
 
 // ListClasses returns the classes of all packages, with their keys rewritten to
 // <package>.<class>.
