@@ -7634,7 +7634,7 @@ components:
                 guard: {type: string, description: "The image that a restart gives a guard."}
             attention: {type: string, description: "What needs attention, and what to do. Absent if all is well."}
         unwatched: {type: boolean, description: "True if the Role in the cluster's Kubernetes lacks the right to watch. The leader then polls each unit every 10 seconds."}
-        access_unknown: {type: boolean, description: "True if the cluster's Kubernetes has not answered whether the node's credentials suffice. A new persistent class waits for that answer."}
+        access_unknown: {type: boolean, description: "True if the node does not know yet whether it has access to the cluster's Kubernetes. A new class with objects waits for that answer."}
         fence:
           type: object
           description: "The fencing state, which lets the CRM reject calls from a control plane or leader that was replaced. Calls carry the leader's election term, and the CRM rejects terms older than those it has seen."

@@ -29,8 +29,8 @@ type ClusterHealth struct {
 	// InPlace means that units are updated in place and keep their ids. Over HTTP, the CRM must
 	// report support for this; over gRPC, it requires access to the CRM's Kubernetes.
 	InPlace bool `json:"in_place,omitempty"`
-	// AccessUnknown means that the node has credentials for the cluster's Kubernetes, which has not
-	// answered whether they suffice. A new persistent class waits for that answer.
+	// AccessUnknown means that the node does not know yet whether it has access to the cluster's
+	// Kubernetes. A new class with objects waits for that answer.
 	AccessUnknown bool `json:"access_unknown,omitempty"`
 	// Unwatched means that the Role lacks the right to watch, so the leader polls each unit.
 	Unwatched bool `json:"unwatched,omitempty"`

@@ -120,6 +120,11 @@ func (s *state) takeMiss(cfg Config, o observation, now time.Time) {
 // so failed probes alone do not open the circuit. But only probes close it.
 func (s *state) takeCall(cfg Config, o observation, now, wall time.Time) {
 	if o.outcome == answered {
+		if s.health.LastSeen.IsZero() {
+			// Only a probe looks for access to Kubernetes. A plan that took this answer for a lack of
+			// access would keep a class's objects in memory for good.
+			s.health.AccessUnknown = true
+		}
 		s.health.LastSeen, s.silentSince = wall, time.Time{}
 		if s.allowed() {
 			s.calls, s.probes.score = row{}, 0

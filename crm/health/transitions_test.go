@@ -499,3 +499,19 @@ func TestSanitise(t *testing.T) {
 		t.Errorf("got %+v, want Unknown, named a", got)
 	}
 }
+
+// A call that overtakes the first probe must not settle where the objects of a new class go.
+func TestOnlyAProbeRulesOutAccessToKubernetes(t *testing.T) {
+	t.Parallel()
+	s := seed(tuned(), "a", unprobed(), noon)
+	for i, step := range []struct {
+		o              observation
+		wantUndetected bool
+	}{{callOK, true}, {callOK, true}, {good, false}, {callOK, false}} {
+		s, _, _ = advance(tuned(), s, step.o, noon, noon)
+		view := inventory.ClusterView{Spec: model.Cluster{Protocol: model.ProtocolGRPC}, Health: s.health}
+		if got := view.IsAccessUndetected(); got != step.wantUndetected {
+			t.Errorf("after observation %d: got IsAccessUndetected %t, want %t", i, got, step.wantUndetected)
+		}
+	}
+}
