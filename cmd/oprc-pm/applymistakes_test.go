@@ -22,7 +22,7 @@ deployments: [{key: D, class_key: C, target_envs: [oaas-1]}]
 
 // mistakenPackages has, for each reason, what replaces a part of soundPackage.
 var mistakenPackages = map[string][2]string{
-	"field:persistant":     {"persistent: false", "persistent: false, persistant: true"},
+	"field:persistemt":     {"persistent: false", "persistent: false, persistemt: true"},
 	"image:G":              {"functions: [", "functions: [{key: G}, "},
 	"function:G":           {"class_key: C,", "class_key: C, functions: [{function_key: G, provision_config: {container_image: 'app:1'}}],"},
 	"password:DB_PASSWORD": {"key: F, provision", "key: F, config: {DB_PASSWORD: hunter2}, provision"},

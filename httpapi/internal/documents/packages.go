@@ -50,27 +50,12 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 	if err != nil {
 		return err
 	}
-	applyDeployments, given, err := rq.QueryBool("apply_deployments")
-	if err != nil {
-		return err
-	}
-	if !given {
-		applyDeployments = rq.Node.Live.Load().ApplyDeployments
-	}
-	force, _, err := rq.QueryBool("force")
-	if err != nil {
-		return err
-	}
-	dryRun, _, err := rq.QueryBool("dry_run")
-	if err != nil {
-		return err
-	}
-	takeOver, _, err := rq.QueryBool("take_over")
+	q, err := readPackageWriteQuery(rq)
 	if err != nil {
 		return err
 	}
 	pkg, err := web.DecodeBody(rq, model.DecodePackage)
-	if err = allowStored(rq, err, force, storage.PackagePrefix, pkg.Name); err != nil {
+	if err = allowStored(rq, err, q.force, storage.PackagePrefix, pkg.Name); err != nil {
 		return err
 	}
 	if inPath != "" {
@@ -97,26 +82,26 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 	if err != nil {
 		return err
 	}
-	cmd.Force = force
+	cmd.Force = q.force
 	var commands []storage.PutDeployment
 	written := manifest.Set{Packages: []model.Package{pkg}}
 	switch {
-	case applyDeployments:
+	case q.applyDeployments:
 		written.Deployments = deployments
-		if commands, err = embeddedDeployments(rq, pkg.Name, deployments, takeOver); err != nil {
+		if commands, err = embeddedDeployments(rq, pkg.Name, deployments, q.takeOver); err != nil {
 			return err
 		}
-		if err := plans.RefuseChecks(rq, written, force); err != nil {
+		if err := plans.RefuseChecks(rq, written, q.force); err != nil {
 			return err
 		}
 		plans.WarnUnusedNames(rq, deployments...)
-	case len(deployments) > 0 && !given:
+	case len(deployments) > 0 && !q.namesApplyDeployments:
 		rq.Warn(fmt.Sprintf("deployments: %d embedded in the package, but not created; use ?apply_deployments=true to create them", len(deployments)))
 	}
 	if err := checkPackageWrite(rq, written, cmd, commands); err != nil {
 		return err
 	}
-	if dryRun {
+	if q.dryRun {
 		return dryRunPackage(rq, cmd, commands, pre)
 	}
 	if len(commands) > 0 {
@@ -128,6 +113,30 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 	}
 	rq.SetETag(res.ResourceVersion)
 	return rq.AnswerJSON(web.CreatedOr200(res.Outcome), rq.WithWarnings(appendPackageAnswer(newAnswer(), pkg.Name, web.OutcomeWord(res.Outcome), nil)))
+}
+
+// packageWriteQuery holds the parameters of a write of one package, which storePackage explains.
+type packageWriteQuery struct {
+	applyDeployments, force, dryRun, takeOver bool
+	// namesApplyDeployments is false if applyDeployments comes from the configuration.
+	namesApplyDeployments bool
+}
+
+func readPackageWriteQuery(rq web.Request) (q packageWriteQuery, err error) {
+	if q.applyDeployments, q.namesApplyDeployments, err = rq.QueryBool("apply_deployments"); err != nil {
+		return q, err
+	}
+	if !q.namesApplyDeployments {
+		q.applyDeployments = rq.Node.Live.Load().ApplyDeployments
+	}
+	if q.force, _, err = rq.QueryBool("force"); err != nil {
+		return q, err
+	}
+	if q.dryRun, _, err = rq.QueryBool("dry_run"); err != nil {
+		return q, err
+	}
+	q.takeOver, _, err = rq.QueryBool("take_over")
+	return q, err
 }
 
 // checkPackageWrite judges the groups that the one package of a set affects, and the mistakes of the set. A package
