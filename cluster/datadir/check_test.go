@@ -229,7 +229,7 @@ var damages = []damage{
 	{name: "torn state", do: truncated("fsm/state.db", 70), file: "fsm/state.db", says: "end is missing", remedy: byRebuild},
 	{name: "state overwritten", do: overwritten("fsm/state.db", 3*4096, 1<<15), file: "fsm/state.db", says: "damaged", remedy: byRebuild},
 	{name: "state of a newer release", do: inBolt("fsm/state.db", "meta", func(b *bbolt.Bucket) error {
-		return b.Put([]byte("format"), []byte{9})
+		return b.Put([]byte("format"), []byte{storage.StateFormat + 1})
 	}), file: "fsm/state.db", says: "newer", remedy: byNewer},
 	{name: "state missing", do: removed("fsm/state.db"), starts: true},
 	{name: "state and its mark missing", do: removed("fsm"), starts: true},

@@ -270,6 +270,12 @@ func testObjectsNeedAccessToKubernetes(t *testing.T) {
 	plain := startSim(t, sim.Config{Name: "plain"})
 	oprc(t, w.server, "", "create", "cluster", "plain", "--url", plain.GRPCURL()).want(t, cli.ExitOK)
 	w.apply("target_envs: [plain]").want(t, cli.ExitOK)
+	waitFor(t, "the first probe", func() error {
+		if out := w.run("get cluster plain").out; !strings.Contains(out, "NoKubernetes") {
+			return errors.New(out)
+		}
+		return nil
+	})
 	_, err := w.objects.Export(t.Context(), "d", io.Discard)
 	contains(t, fmt.Sprint(err), "no access to the Kubernetes of cluster plain", "oprc-pm clusters access plain")
 }

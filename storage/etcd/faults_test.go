@@ -161,6 +161,8 @@ func TestCompactionOfNothingMissed(t *testing.T) {
 		t.Fatal(err)
 	}
 	proxy.Heal()
+	// A write that etcd commits before the node has loaded its state again would be one that it missed.
+	eventually(t, "the node has loaded its state again", func() bool { return node.Followed() >= resp.Header.Revision })
 	index := put(t, node, "p", "2").Index
 	events, _, err := w.Next(within(t, patience))
 	if err != nil || len(events) != 1 || events[0].Index != index {

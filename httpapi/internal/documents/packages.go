@@ -84,21 +84,21 @@ func storePackage(rq web.Request, inPath string, mode storage.PutMode) error {
 	}
 	cmd.Force = q.force
 	var commands []storage.PutDeployment
-	written := manifest.Set{Packages: []model.Package{pkg}}
+	var embedded []model.Deployment
 	switch {
 	case q.applyDeployments:
-		written.Deployments = deployments
+		embedded = deployments
 		if commands, err = embeddedDeployments(rq, pkg.Name, deployments, q.takeOver); err != nil {
 			return err
 		}
-		if err := plans.RefuseChecks(rq, written, q.force); err != nil {
+		if err := plans.RefuseChecks(rq, manifest.Set{Packages: []model.Package{pkg}, Deployments: embedded}, q.force); err != nil {
 			return err
 		}
 		plans.WarnUnusedNames(rq, deployments...)
 	case len(deployments) > 0 && !q.namesApplyDeployments:
 		rq.Warn(fmt.Sprintf("deployments: %d embedded in the package, but not created; use ?apply_deployments=true to create them", len(deployments)))
 	}
-	if err := checkPackageWrite(rq, written, cmd, commands); err != nil {
+	if err := checkPackageWrite(rq, &pkg, embedded, cmd, commands); err != nil {
 		return err
 	}
 	if q.dryRun {
@@ -139,12 +139,13 @@ func readPackageWriteQuery(rq web.Request) (q packageWriteQuery, err error) {
 	return q, err
 }
 
-// checkPackageWrite judges the groups that the one package of a set affects, and the mistakes of the set. A package
+// checkPackageWrite judges the groups that a package and its embedded deployments affect, and their mistakes. A package
 // without deployments and with plain functions has neither, and costs one short view.
-func checkPackageWrite(rq web.Request, written manifest.Set, cmd storage.PutPackage, embedded []storage.PutDeployment) error {
-	if len(written.Deployments) == 0 && manifest.HasPlainFunctions(&written.Packages[0]) && !mayBeDeployed(rq, cmd.Name) {
+func checkPackageWrite(rq web.Request, pkg *model.Package, deployments []model.Deployment, cmd storage.PutPackage, embedded []storage.PutDeployment) error {
+	if len(deployments) == 0 && manifest.HasPlainFunctions(pkg) && !mayBeDeployed(rq, cmd.Name) {
 		return nil
 	}
+	written := manifest.Set{Packages: []model.Package{*pkg}, Deployments: deployments}
 	if err := plans.CheckGroups(rq, written); err != nil {
 		return err
 	}

@@ -340,7 +340,7 @@ func TestRolloutsOf09AreFinished(t *testing.T) {
 	// These files change the bindings that run, so the data grids restart on their volumes.
 	changedClass := []string{"gained", "lost", "renamed"}
 	for _, key := range changedClass {
-		r.apply(t, key)
+		r.run(t, "apply", "-f", r.path("files", key+".yml"), "--allow", "rolled-back:"+key)
 	}
 	r.complete(t, changedClass...)
 	r.wantImages(t, map[string]string{"gained": "2 2 - -", "lost": "2 2 - -", "renamed": "2 2 - -"})
@@ -433,7 +433,7 @@ func TestSitesOf011(t *testing.T) {
 		r.wantOutput(t, "objects export "+member+" --cluster shop-1", "o1 of shop-1")
 		r.wantOutput(t, "objects export "+member+" --cluster shop-1 --from-backup before-3", "o1 of shop-1")
 	}
-	r.wantOutput(t, "describe deployment desk", "run an agent of release 0.12 or later there, and then oprc-pm rollout restart desk --cluster shop-1")
+	r.wantOutput(t, "describe deployment desk", "run an agent of release 0.12 or later there or set agents.image, and then oprc-pm rollout restart desk --cluster shop-1")
 	r.wantChanged(t, "after the start")
 
 	r.run(t, "clusters", "window", "always", "--cluster", "shop-3")
