@@ -227,13 +227,14 @@ func (p commands) devReady(ctx context.Context, s *node.Service, sims *Simulator
 	if err != nil {
 		return fmt.Errorf("wait for the node: %w", err)
 	}
-	if err := sims.awaitRegistration(ctx, c); err != nil {
-		return err
-	}
+	// The shops come first, because the leader waits for their agents before it registers the clusters.
 	if o.sites > 0 {
 		if err := shops.Open(ctx, c); err != nil {
 			return err
 		}
+	}
+	if err := sims.awaitRegistration(ctx, c); err != nil {
+		return err
 	}
 	if len(set.Packages)+len(set.Deployments) > 0 {
 		if err := p.devApply(ctx, c, set); err != nil {
