@@ -56,7 +56,7 @@ func TestControlPlane(t *testing.T) {
 	b := newTab(t)
 	urls, backups := newServers(t, 3)
 	b.open(urls[0])
-	b.see("3 of 3 healthy, tolerates 1 failure", "No backups are scheduled")
+	b.see("3 of 3 healthy, tolerates 1 failure", "No backup has been made yet")
 	b.asked("is the control plane healthy and backed up?", 0)
 	b.click("Control plane")
 	b.see("node-1", "node-2", "node-3", "leader", "Last contact", "Its data is in sync", "Back up now", backups)

@@ -156,7 +156,7 @@ func TestLayout(t *testing.T) {
 
 	b.goTo("#/apply")
 	b.click(editor)
-	b.paste(twoChanges)
+	b.paste(twoChanges + "odgm: {collections: [second]}\n")
 	b.see("Apply 2 changes", "another unit first receives its objects", "in place and keeps its objects")
 	b.look("apply preview")
 	b.shortcut("k", 2) // with Ctrl
