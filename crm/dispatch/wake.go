@@ -217,6 +217,7 @@ func wants(desired status.Desired, d model.DeploymentObserved) (another, soon bo
 	}
 	transientError := desired.PlanErr != nil && (desired.PlanErr.Reason == plan.ReasonNoFit || desired.PlanErr.Reason == model.ReasonModuleMissing)
 	soon = desired.Plan.Shortfall != "" || len(desired.Staying()) > 0 || desired.Awaits() || transientError
+	soon = soon || len(desired.Plan.Undetected) > 0 // the first probe may have ended since the plan, and woken nobody
 	another = soon || desired.PlanErr != nil || len(desired.Plan.UnknownEnvs) > 0 || len(desired.Avoided) > 0 || len(desired.Plan.Blocked) > 0
 	another = another || desired.Plan.Everywhere() || len(d.RolloutStatus.BehindClusters()) > 0 // a cluster without a unit wakes nobody else
 	for _, place := range d.PlacedOn {
