@@ -26,7 +26,6 @@ func TestBodiesInEveryForm(t *testing.T) {
 		{"a mark", isJSON, func(s string) string { return "\uFEFF" + s }},
 		{"UTF-16 with a mark", isJSON, func(s string) string { return wide("\uFEFF"+s, binary.LittleEndian) }},
 		{"UTF-16, the other order", isJSON, func(s string) string { return wide("\uFEFF"+s, binary.BigEndian) }},
-		{"UTF-16 without a mark", isJSON, func(s string) string { return wide(s, binary.LittleEndian) }},
 		{"line ends of Windows", isJSON, func(s string) string { return strings.ReplaceAll(s, ",", ",\r\n\t") + "\r\n" }},
 		{"escapes", isJSON, func(s string) string { return strings.ReplaceAll(strings.ReplaceAll(s, "/", `\/`), "é", `\u00e9`) }},
 		{"JSON as YAML", isYAML, func(s string) string { return strings.ReplaceAll(s, "/", `\/`) }},

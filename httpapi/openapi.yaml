@@ -4927,7 +4927,8 @@ components:
         reason:
           type: string
           description: >-
-            Tells some errors of one `code` apart. `NoSuchPath`: the server has no such route. `NoSuchCluster`: the
+            Tells some errors of one `code` apart. `WrongEncoding`: the body is neither UTF-8, nor UTF-16 with a byte
+            order mark. `NoSuchPath`: the server has no such route. `NoSuchCluster`: the
             request names a cluster that does not exist. `HasDeployments`: the package can be deleted only with `cascade`.
             `NamedAsTarget`: deployments name the cluster in `target_envs`. `ChooseCluster`: the request needs the parameter
             `cluster`, or another value of it. `Mistake`: the request is valid, but almost certainly does not do what its

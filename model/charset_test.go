@@ -8,6 +8,10 @@ import (
 	"testing/iotest"
 	"unicode/utf16"
 
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/unicode"
+
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -34,17 +38,11 @@ func encoded(text string, width int, order binary.ByteOrder) string {
 func encodings(text string) map[string]string {
 	const mark = "\uFEFF"
 	return map[string]string{
-		"plain":             text,
-		"mark":              mark + text,
-		"marks":             mark + mark + text,
-		"utf16_little":      encoded(mark+text, 2, binary.LittleEndian),
-		"utf16_big":         encoded(mark+text, 2, binary.BigEndian),
-		"utf16_little_bare": encoded(text, 2, binary.LittleEndian),
-		"utf16_big_bare":    encoded(text, 2, binary.BigEndian),
-		"utf32_little":      encoded(mark+text, 4, binary.LittleEndian),
-		"utf32_big":         encoded(mark+text, 4, binary.BigEndian),
-		"utf32_little_bare": encoded(text, 4, binary.LittleEndian),
-		"utf32_big_bare":    encoded(text, 4, binary.BigEndian),
+		"plain":        text,
+		"mark":         mark + text,
+		"marks":        mark + mark + text,
+		"utf16_little": encoded(mark+text, 2, binary.LittleEndian),
+		"utf16_big":    encoded(mark+text, 2, binary.BigEndian),
 	}
 }
 
@@ -70,28 +68,53 @@ func TestDocumentsInEveryEncoding(t *testing.T) {
 
 func TestTextReader(t *testing.T) {
 	t.Parallel()
-	for _, text := range []string{"", "a", "ab", "a\nZoë 📚\n" + strings.Repeat("x", 9000)} {
+	for _, text := range []string{"", "a", "a\uFFFD", "a\uFEFFb", "a\nZoë 📚\n" + strings.Repeat("xé📚", 9000)} {
 		for name, body := range encodings(text) {
-			got, err := io.ReadAll(iotest.OneByteReader(model.NewTextReader(strings.NewReader(body))))
-			if err != nil || string(got) != text && len(text) > 1 {
-				t.Errorf("%s of %.9q: got %.20q, error %v", name, text, got, err)
+			got, err := io.ReadAll(model.NewTextReader(iotest.OneByteReader(strings.NewReader(body)), nil))
+			whole, wholeErr := model.Text([]byte(body))
+			if err != nil || wholeErr != nil || string(got) != text || string(whole) != text {
+				t.Errorf("%s of %.9q: got %.20q, %v from the reader, and %.20q, %v from Text", name, text, got, err, whole, wholeErr)
 			}
+		}
+	}
+}
+
+func TestANamedEncoding(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		charset    encoding.Encoding
+		body, want string
+	}{
+		{charmap.Windows1250, "Mas\xb3o", "Masło"},
+		{charmap.Windows1250, "\uFEFFMasło", "Masło"},
+		{charmap.Windows1250, encoded("\uFEFFMasło", 2, binary.LittleEndian), "Masło"},
+		{unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), encoded("Masło", 2, binary.LittleEndian), "Masło"},
+		{unicode.UTF8, "Mas\xb3o", "not valid UTF-8 at line 1, column 4 (the byte 0xb3): save it as UTF-8"},
+	} {
+		text, err := io.ReadAll(model.NewTextReader(strings.NewReader(tt.body), tt.charset))
+		if err != nil {
+			text = []byte(err.Error())
+		}
+		if string(text) != tt.want {
+			t.Errorf("%q as %v: got %q, want %q", tt.body, tt.charset, text, tt.want)
 		}
 	}
 }
 
 func TestTextProblems(t *testing.T) {
 	t.Parallel()
-	little := func(text string) string { return encoded("\uFEFF"+text, 2, binary.LittleEndian) }
 	for name, tt := range map[string]struct{ body, want string }{
-		"windows_1252": {"a: 1\nb: Zo\xeb\n", "not valid UTF-8 at line 2, column 6 (the byte 0xeb): save it as UTF-8"},
-		"odd_length":   {little("a: 1\nb") + "x", "not valid UTF-16 at line 2: save it as UTF-8"},
-		"half":         {little("a\n") + "\x3d\xd8x\x00", "not valid UTF-16 at line 2: save it as UTF-8"},
-		"half_at_end":  {little("a") + "\x3d\xd8", "not valid UTF-16 at line 1: save it as UTF-8"},
-		"no_character": {"a\x00\x00\x00\x00\x00\x11\x00", "not valid UTF-32 at line 1: save it as UTF-8"},
+		"windows_1252":      {"a: 1\nb: Zo\xeb\n", "not valid UTF-8 at line 2, column 6 (the byte 0xeb): save it as UTF-8"},
+		"after_a_mark":      {"\uFEFFé\xeb", "not valid UTF-8 at line 1, column 2"},
+		"cut_character":     {"a\n\xc3", "not valid UTF-8 at line 2, column 1"},
+		"far_down":          {strings.Repeat("é\n", 9000) + "\xeb", "not valid UTF-8 at line 9001, column 1"},
+		"utf16_little_bare": {encoded("a: 1", 2, binary.LittleEndian), "a zero byte at line 1, column 2"},
+		"utf16_big_bare":    {encoded("a: 1", 2, binary.BigEndian), "a zero byte at line 1, column 1"},
+		"utf32_little":      {encoded("\uFEFFa: 1", 4, binary.LittleEndian), "a zero byte at line 1, column 1"},
+		"utf32_big":         {encoded("\uFEFFa: 1", 4, binary.BigEndian), "a zero byte at line 1, column 1"},
 	} {
-		if text, err := model.Text([]byte(tt.body)); err == nil || err.Error() != tt.want {
-			t.Errorf("%s: got %q, error %v, want %s", name, text, err, tt.want)
+		if text, err := model.Text([]byte(tt.body)); model.ReasonOf(err) != model.ReasonWrongEncoding || !strings.HasPrefix(err.Error(), tt.want) {
+			t.Errorf("%s: got %.20q, error %v, want %s", name, text, err, tt.want)
 		}
 	}
 }

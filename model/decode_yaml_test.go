@@ -130,7 +130,7 @@ func TestDecodeMalformedYAML(t *testing.T) {
 		{"text", "hello", `must be an object, got "hello"`},
 		{"null", "~", "must be an object, got null"},
 		{"not_utf8", "name: \xff", "not valid UTF-8 at line 1, column 7 (the byte 0xff): save it as UTF-8"},
-		{"utf16_cut", "\xff\xfen\x00\x00", "not valid UTF-16 at line 1: save it as UTF-8"},
+		{"utf16_bare", "n\x00", "a zero byte at line 1, column 2, as in UTF-32, or in UTF-16 without a byte order mark: save it as UTF-8"},
 		{"unknown_anchor", "name: *x", "malformed YAML: line 1, column 7: a text that begins with \"*\" must be in quotes"},
 		{"indentation", "name: p\n version: 1", `malformed YAML: line 2, column 9: a ":" is not expected here: put a text that holds ": " in quotes, and indent a field like those beside it`},
 		{"alias_of_itself", "x: &a [*a]", "nested deeper than 64 levels (line 1)"},

@@ -199,7 +199,7 @@ func (o *Object) UnmarshalJSON(data []byte) error {
 		err = givenTwice(syntactic.JSONPointer.LastToken())
 	default:
 		if at, err = syntactic.ByteOffset, fmt.Errorf("malformed JSON: %w", syntactic.Err); !utf8.Valid(data) {
-			at, err = int64(invalidUTF8(data)), errors.New("not valid UTF-8: save the file as UTF-8")
+			err = errors.New("not valid UTF-8: save the file as UTF-8")
 		}
 	}
 	line, _ := positionOf(data, int(at))

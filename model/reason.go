@@ -62,6 +62,8 @@ const (
 	ReasonHasDeployments = "HasDeployments"
 	// ReasonNamedAsTarget: deployments name the cluster in target_envs. Error.Subjects lists the first of them.
 	ReasonNamedAsTarget = "NamedAsTarget"
+	// ReasonWrongEncoding: the input is not text in the expected encoding.
+	ReasonWrongEncoding = "WrongEncoding"
 	// ReasonMergeRuns: the changes are still being merged into a backup, so the request must be repeated.
 	ReasonMergeRuns = "MergeRuns"
 	// ReasonChooseCluster: the request needs the parameter cluster, or another value of it.

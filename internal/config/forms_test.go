@@ -211,10 +211,9 @@ func TestSettingsInEveryEncoding(t *testing.T) {
 		"JSON": "{\r\n\"cluster\": {\"node_name\": \"é1\"}}\r\n",
 	} {
 		for encoding, data := range map[string][]byte{
-			"UTF-8 with a mark":         []byte(mark + text),
-			"UTF-16, little":            wide(binary.LittleEndian)(mark + text),
-			"UTF-16, big":               wide(binary.BigEndian)(mark + text),
-			"UTF-16, without its marks": wide(binary.LittleEndian)(text),
+			"UTF-8 with a mark": []byte(mark + text),
+			"UTF-16, little":    wide(binary.LittleEndian)(mark + text),
+			"UTF-16, big":       wide(binary.BigEndian)(mark + text),
 		} {
 			for _, name := range []string{"settings", "settings." + strings.ToLower(format)} {
 				c, err := Load(name, data, nil)

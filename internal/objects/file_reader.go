@@ -25,7 +25,8 @@ type Reader struct {
 	counted bool
 }
 
-// NewReader returns a reader of JSON Lines or of a JSON array, in UTF-8 or UTF-16.
+// NewReader returns a reader of JSON Lines or of a JSON array, in UTF-8. It decodes nothing, so that our own
+// files are read as they were written. A user's file goes through model.NewTextReader first.
 func NewReader(r io.Reader) *Reader { return &Reader{split: newSplitter(r)} }
 
 // Line is the line on which the latest object begins.

@@ -39,7 +39,7 @@ type splitter struct {
 }
 
 func newSplitter(r io.Reader) splitter {
-	return splitter{in: bufio.NewReaderSize(model.NewTextReader(r), 32<<10), limit: model.MaxObjectLineBytes, at: place{line: 1}}
+	return splitter{in: bufio.NewReaderSize(r, 32<<10), limit: model.MaxObjectLineBytes, at: place{line: 1}}
 }
 
 // next returns the text of an object, which is valid until the next call, or io.EOF.
@@ -53,7 +53,7 @@ func (s *splitter) next() ([]byte, place, error) {
 			return nil, s.at, err
 		case c == '\n':
 			s.at = place{line: s.at.line + 1}
-		// Files that were joined have a byte order mark in the middle.
+		// A byte order mark may follow an object, if a file without a final line break was joined to another.
 		case c == ' ', c == '\t', c == '\r', c == ',', c == '\uFEFF':
 		case c == '[' && !s.inArray, c == ']' && s.inArray:
 			s.inArray = !s.inArray
@@ -72,7 +72,7 @@ func (s *splitter) next() ([]byte, place, error) {
 // foreign describes input that is no JSON object.
 func (s *splitter) foreign() error {
 	head, _ := s.in.Peek(min(40, s.in.Buffered()))
-	if bytes.HasPrefix(head, []byte("\x1f\x8b")) {
+	if bytes.HasPrefix(head, []byte("\x1f")) { // the second byte of gzip is not UTF-8, and so may not arrive
 		return s.at.errorf("the file is compressed: unpack it with gunzip")
 	}
 	head, _, _ = bytes.Cut(head, []byte("\n"))

@@ -1,15 +1,15 @@
 package secretfile
 
 import (
-	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"strings"
 	"sync/atomic"
-	"unicode/utf16"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // maxBytes limits the size of a secret file. The largest sensible one is a bundle of authorities.
@@ -38,28 +38,10 @@ func (c *Content) Text() string { return Text(c.Data) }
 // Text is Content.Text for data that has already been read.
 func Text(data []byte) string { return strings.TrimSpace(strings.TrimPrefix(decode(data), "\ufeff")) }
 
-// decode decodes UTF-8 or, if there is a byte order mark, UTF-16.
+// decode reads UTF-16 that has a byte order mark as UTF-8. It leaves all else as it is, because a secret may be any bytes.
 func decode(data []byte) string {
-	order, wide := byteOrder(data)
-	if !wide || len(data)%2 != 0 {
-		return string(data)
-	}
-	units := make([]uint16, len(data)/2)
-	for i := range units {
-		units[i] = order.Uint16(data[2*i:])
-	}
-	return string(utf16.Decode(units))
-}
-
-// byteOrder reads the byte order mark at the start of UTF-16 text.
-func byteOrder(data []byte) (binary.ByteOrder, bool) {
-	switch {
-	case bytes.HasPrefix(data, []byte{0xff, 0xfe}):
-		return binary.LittleEndian, true
-	case bytes.HasPrefix(data, []byte{0xfe, 0xff}):
-		return binary.BigEndian, true
-	}
-	return nil, false
+	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), data) // neither decoder can fail
+	return string(text)
 }
 
 // New returns nil for an empty path.

@@ -186,7 +186,7 @@ var libraries = []library{
 	{module: "go.etcd.io/bbolt", rooms: []string{"storage/bolt", "cluster/datadir"}},
 	{module: "github.com/klauspost/compress", rooms: []string{"storage/backup", "internal/objects/changefeed", "internal/objects/guarded", "internal/objects/objectbackups", "internal/objects/publications"}},
 	{module: "github.com/pierrec/lz4/v4", rooms: []string{"internal/objects/fjall"}},
-	{module: "golang.org/x/text", rooms: []string{"internal/objects/sheet"}},
+	{module: "golang.org/x/text", rooms: []string{"model", "internal/auth/secretfile", "internal/objects/sheet", "cmd/oprc-pm/internal/objects", "cmd/oprc-pm"}},
 	{module: "github.com/zeebo/xxh3", rooms: []string{"internal/objects/fjall"}},
 	{module: "github.com/minio/minio-go/v7", rooms: []string{"internal/node/backups"}},
 	{module: "github.com/johannesboyne/gofakes3", inTests: true},

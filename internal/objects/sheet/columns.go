@@ -162,7 +162,7 @@ func (t *table) valueOf(c *column, at cell) ([]byte, *fault) {
 	case at.text == "":
 		return []byte("null"), nil
 	case c.kind == asText:
-		t.watchText(c, at)
+		c.watchText(at)
 		value, _ := jsontext.AppendQuote(nil, at.text) // decode has made it UTF-8
 		return value, nil
 	case c.kind == asBoolean:

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 )
 
 // This file finds what a table may mean otherwise than it is read. No converter can tell 500 g from 1 990 Ft, so a doubt
@@ -30,9 +28,6 @@ var amount = func() *regexp.Regexp {
 	return regexp.MustCompile(`^(?:` + before + `|` + after + `)$`)
 }()
 
-// sharedLetters have the same bytes in Windows-1252 and in Windows-1250, which Central Europe uses.
-const sharedLetters = "äöüßÄÖÜéÉáíóúçâîôëÁÍÓÚÇÂÎÔË€®©°µ™«»„“”‘’–—×§\u00a0"
-
 // sign counts the cells of a column that look alike.
 type sign struct {
 	count int
@@ -50,7 +45,7 @@ func (s *sign) note(at cell, isMet bool) {
 
 // signs are what the cells of a column have shown.
 type signs struct {
-	booleans, amounts, foreign, twofold sign
+	booleans, amounts, twofold sign
 	// section adds up the numbers since the last sum, and all those of the table.
 	section, all sum
 }
@@ -65,33 +60,14 @@ func (s sum) is(value float64) bool {
 }
 
 // watchText takes a cell of a column that holds text.
-func (t *table) watchText(c *column, at cell) {
+func (c *column) watchText(at cell) {
 	const longestAmount, longestBoolean = 32, 9
-	c.signs.foreign.note(at, t.isWindows1252 && mayBeForeign(at.text))
 	if c.isDeclared || c.isID {
 		return
 	}
 	hasDigit := strings.ContainsAny(at.text, digits)
 	c.signs.booleans.note(at, !hasDigit && len(at.text) <= longestBoolean && booleans[strings.ToLower(at.text)] != "")
 	c.signs.amounts.note(at, hasDigit && len(at.text) <= longestAmount && amount.MatchString(at.text))
-}
-
-// mayBeForeign reports whether another code page would give a text other letters. Cyrillic and Greek give long runs.
-func mayBeForeign(text string) bool {
-	run := 0
-	for _, r := range text {
-		if r < utf8.RuneSelf {
-			run = 0
-			continue
-		}
-		if unicode.IsLetter(r) {
-			run++
-		}
-		if run == 3 || !strings.ContainsRune(sharedLetters, r) {
-			return true
-		}
-	}
-	return false
 }
 
 // addUp takes a number of a column, and reports whether it is the sum of those above.
@@ -143,8 +119,6 @@ func (t *table) doubtColumns() {
 			doubt(s.booleans, "stays text, which is always true in JavaScript; name the column %.80q or %.80q", c.name+":boolean", c.name+":text")
 		case 2*s.amounts.count > c.filled:
 			doubt(s.amounts, "stays text, though it may be an amount; write only the numbers, or name the column %.80q", c.name+":text")
-		case s.foreign.count > 0:
-			doubt(s.foreign, "was read as Windows-1252, and another encoding would give other letters; save the file as UTF-8")
 		case s.twofold.count > 0:
 			doubt(s.twofold, "is read as %s only because of the decimal sign in another column; save it without a thousands separator, or if that is right, name the column %.80q",
 				t.decimal.read(s.twofold.first.text), c.name+":number")

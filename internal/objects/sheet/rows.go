@@ -10,14 +10,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
-
-	"golang.org/x/text/encoding/charmap"
 
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file finds the encoding, the separator, the header and the rows.
+// This file decodes the text, and finds the separator, the header and the rows.
 
 // mostTitleRows may stand above the header. mostColumns is the limit of Excel.
 const mostTitleRows, mostColumns = 50, 16384
@@ -39,16 +36,8 @@ func (t *table) decode(file []byte) (err error) {
 	case bytes.HasPrefix(file, []byte("PK\x03\x04")), bytes.HasPrefix(file, []byte("\xd0\xcf\x11\xe0")):
 		return refusal(`this is a workbook; open it, and choose File, Save As or Download, and the type "CSV UTF-8" or "Text CSV"`)
 	}
-	if t.text, err = io.ReadAll(model.NewTextReader(bytes.NewReader(file))); err != nil {
-		return refusal("%v", err)
-	}
-	if !utf8.Valid(t.text) {
-		if at := firstUTF8(t.text); at >= 0 {
-			return refusal("the file is neither UTF-8 nor Windows-1252, or mixes both: line %d looks like UTF-8, and line %d does not; save it as UTF-8",
-				lineAt(t.text, at), lineAt(t.text, bytes.IndexRune(t.text, utf8.RuneError)))
-		}
-		t.text, _ = charmap.Windows1252.NewDecoder().Bytes(t.text) // it takes every byte
-		t.isWindows1252, t.Notes = true, append(t.Notes, "it is not UTF-8, and was read as Windows-1252")
+	if t.text, err = io.ReadAll(model.NewTextReader(bytes.NewReader(file), t.Encoding)); err != nil {
+		return err
 	}
 	if t.text = bytes.Trim(t.text, "\uFEFF\x1a"); !bytes.ContainsRune(t.text, '\n') {
 		t.text = bytes.ReplaceAll(t.text, []byte("\r"), []byte("\n"))
@@ -58,23 +47,6 @@ func (t *table) decode(file []byte) (err error) {
 	}
 	return nil
 }
-
-// firstUTF8 returns the place of the first character that was surely written as UTF-8, or -1. In Windows-1252, a letter and
-// a sign such as É® are valid UTF-8 by chance, but give a single rare character.
-func firstUTF8(text []byte) int {
-	followsOne := false
-	for at := 0; at < len(text); {
-		r, size := utf8.DecodeRune(text[at:])
-		isCommon := r < 0x180 || r >= 0x2000 && r < 0x2200 || r >= 0xFE00 // Latin, punctuation and signs, emoji
-		if size > 1 && (isCommon || followsOne) {
-			return at
-		}
-		at, followsOne = at+size, size > 1
-	}
-	return -1
-}
-
-func lineAt(text []byte, at int) int { return 1 + bytes.Count(text[:at], []byte("\n")) }
 
 // each visits the rows that have some content, until visit returns an error. It trims their cells.
 func (g grid) each(visit func(row int, cells []string) error) error {

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/text/encoding"
+
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -33,6 +35,8 @@ type Options struct {
 	Columns []string
 	// RefuseEmpty refuses an empty cell, which otherwise becomes null.
 	RefuseEmpty bool
+	// Encoding is that of a file without a byte order mark. Nil means UTF-8.
+	Encoding encoding.Encoding
 }
 
 var placeholder = regexp.MustCompile(`\{[^{}]+\}`)
@@ -80,7 +84,6 @@ type table struct {
 	Options
 	Converted
 	grid
-	isWindows1252 bool
 	// The id joins the texts in between with the cells of the columns idNames, which are at idPlaces.
 	between, idNames []string
 	idPlaces         []int

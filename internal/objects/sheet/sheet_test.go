@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
+
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -16,7 +19,7 @@ const coffee = `{"id":"a","entries":{"name":"Café","price":1234.5}}`
 var tables = map[string]string{
 	"id,name,price\na,Café,1234.5":                                      coffee,
 	"\uFEFFID;name;price\r\nA;Café;1.234,50\r\n":                        coffee,
-	"Id\tname\tprice\ra\tCaf\xe9\t1 234,5\r\x1a":                        coffee,
+	"Id\tname\tprice\ra\tCafé\t1 234,5\r\x1a":                           coffee,
 	"sep=|\nid|name|price\na| Café |1'234.50\n":                         coffee,
 	"Prices, May\n\n,id,name,,price,\n,,,,,\n,a,Café,,\"1,234.5\",\n,,": coffee,
 	"\xff\xfei\x00d\x00\n\x00a\x00":                                     `{"id":"a","entries":{}}`,
@@ -48,9 +51,8 @@ var tables = map[string]string{
 	"id,n\na,x\nid,n":                    "row 3 repeats the header",
 	"id,p\n":                             "no rows",
 	"sku;p\na;1":                         `["sku" "p"]`,
-	"id,n\na,é\nb,\xe9":                  "mixes both: line 2 looks like UTF-8, and line 3 does not",
-	"id,n\na,K\xe4se\nb,CAF\xc9\xae":     `{"n":"CAFÉ®"}`,
-	"id,n\na,\xe4\nb,сыр":                "mixes both",
+	"id,n\na,é\nb,\xe9":                  "not valid UTF-8 at line 3",
+	"id,n\na,K\xe4se\nb,CAF\xc9\xae":     "not valid UTF-8 at line 2",
 	"a,Milk,1.19\nb,Tea,2":               "the header is missing",
 	"id,n,p\n,a b,1\n,c d,1":             "empty in all rows, and the id needs it\n  no column gives each row an id",
 	"PK\x03\x04":                         "Save As",
@@ -114,8 +116,6 @@ func TestDoubts(t *testing.T) {
 		"id,out\na,TRUE\nb,\nc,FALSE":    `out: row 2, column "out": "TRUE" stays text`,
 		"id,p,kg\na,990,0.5\nb,1.990,1":  `p: row 3, column "p": "1.990" is read as 1.99 only because`,
 		"id;p;kg\na;1.990;0,5":           "is read as 1990",
-		"id;n\na;Mas\xb3o":               `"Mas³o" was read as Windows-1252`,
-		"id;n\na;\xe2\xee\xe4\xe0":       "was read as Windows-1252",
 		list + "BAKERY;;\na4;Rolls;1":    "bakery: row 5 has only an id",
 		list + "Razem;;6,88\na4;Rolls;1": "razem: row 5 has the sum",
 		list + "3;Total;6,88":            "3: row 5 has the sum",
@@ -124,7 +124,7 @@ func TestDoubts(t *testing.T) {
 		wants["id;p\na;"+price] = "may be an amount"
 	}
 	for _, sure := range []string{
-		list + "a4;Rolls;6,88\na5;Cake;1", "id,out:text\na,TRUE", "id,p:number,kg\na,1.990,0.5", "id,p\na,1.990\nb,0.5", "id;n\na;K\xe4se s\xfc\xdf",
+		list + "a4;Rolls;6,88\na5;Cake;1", "id,out:text\na,TRUE", "id,p:number,kg\na,1.990,0.5", "id,p\na,1.990\nb,0.5",
 		"id,code,size:text\na,A17,500 g", "id,offer\na,\nb,\nc,1", "id,p\na,1\nb,2\nc,3", "id\na\nb\nc",
 	} {
 		wants[sure] = ""
@@ -151,8 +151,8 @@ func TestFilesOfLibreOffice(t *testing.T) {
 		}
 		return data
 	}
-	for _, name := range []string{"en-US.csv", "de-DE.csv"} {
-		if got, err := Convert(read(name), Options{ID: "p-{sku}"}); !bytes.Equal(bytes.TrimLeft(got.Lines, "\n"), read("list.jsonl")) {
+	for name, charset := range map[string]encoding.Encoding{"en-US.csv": nil, "de-DE.csv": charmap.Windows1252} {
+		if got, err := Convert(read(name), Options{ID: "p-{sku}", Encoding: charset}); !bytes.Equal(bytes.TrimLeft(got.Lines, "\n"), read("list.jsonl")) {
 			t.Errorf("%s: got %s, %v", name, got.Lines, err)
 		}
 	}

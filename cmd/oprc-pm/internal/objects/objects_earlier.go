@@ -8,6 +8,7 @@ import (
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/model"
 )
 
 // This file decides what becomes of a file that an earlier export has left. A nightly job writes each day's sales to
@@ -36,7 +37,7 @@ func fileAt(path string) (f earlierFile) {
 	if err != nil {
 		return f
 	}
-	export := objects.NewReader(text)
+	export := objects.NewReader(model.NewTextReader(text, nil)) // a shell may have saved it as UTF-16
 	_, err = export.Next()
 	f.hasObjects = err == nil
 	if header := export.Header(); header != nil {

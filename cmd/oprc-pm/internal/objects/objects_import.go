@@ -64,6 +64,8 @@ A line is one object, and needs only the id:
 
 ` + tableHelp + ` With --overwrite, an empty cell is refused.
 
+` + encodingHelp + `
+
 After --overwrite, a site gets its publications again, within half a minute.
 
 If the deployment has none of the collections that an export names, they are paired in order.
@@ -98,6 +100,8 @@ func (p commands) objectsImportCommand() *cobra.Command {
 				return cli.Usagef("name the file with -f FILE, or standard input with -f -, or a backup with --from-backup ID")
 			case im.backup == "" && im.prefix != "":
 				return cli.Usagef("--prefix needs --from-backup")
+			case im.backup != "" && im.encoding.name != "":
+				return cli.Usagef("--encoding needs -f FILE")
 			case len(files) > 1:
 				return cli.Usagef("-f is given %d times; import each file by itself", len(files))
 			case len(files) == 1:
@@ -120,6 +124,7 @@ func (p commands) objectsImportCommand() *cobra.Command {
 	cmd.Flags().StringVar(&im.prefix, "prefix", "", "take only the objects of the backup whose ids begin with `TEXT`")
 	cmd.Flags().BoolVar(&im.overwrite, "overwrite", false, "replace objects that exist with other contents, and delete their entries that the file lacks")
 	idFlag(cmd, &im.idPattern)
+	encodingFlag(cmd, &im.encoding)
 	cli.AllowFlag(cmd, &im.allowed)
 	choice.Flags(cmd)
 	return cmd
@@ -137,7 +142,7 @@ func (p commands) importObjects(ctx context.Context, c *client.Client, im *objec
 // openImport opens the backup or the file of an import, and sets its source.
 func (p commands) openImport(ctx context.Context, c *client.Client, im *objectImport, path string) (*os.File, error) {
 	file, err := p.openSource(ctx, c, im, path)
-	if err != nil || !isTable(im.source, im.idPattern, fromStart(ctx, file)) {
+	if err != nil || !isTable(im.source, im.idPattern, im.text(ctx, file)) {
 		return file, err
 	}
 	defer func() { _ = file.Close() }() // only read
@@ -190,6 +195,8 @@ type objectImport struct {
 	prefix string
 	// idPattern is the value of --id.
 	idPattern string
+	// encoding is that of the file from which the objects are read.
+	encoding fileEncoding
 	// source names the file in messages.
 	source string
 	// isOneOfMany: the command also imports into other clusters.
@@ -217,7 +224,7 @@ func (p commands) sendObjects(ctx context.Context, c *client.Client, im *objectI
 	if im.isOneOfMany { // each batch counts as a transfer, and the other clusters need theirs
 		group.SetLimit(1)
 	}
-	err = inBatches(objects.NewReader(fromStart(sending, file)), checked.Collections, func(lines []byte) {
+	err = inBatches(objects.NewReader(im.text(sending, file)), checked.Collections, func(lines []byte) {
 		group.Go(func() error { return im.send(sending, c, lines) })
 	})
 	if failed := group.Wait(); failed != nil || err == nil {
@@ -228,9 +235,9 @@ func (p commands) sendObjects(ctx context.Context, c *client.Client, im *objectI
 
 // check reads a whole file, and returns its first fault.
 func (im *objectImport) check(ctx context.Context, file *os.File, collections []model.ObjectCollection) (objects.Checked, error) {
-	checked, err := objects.CheckFile(fromStart(ctx, file), collections)
+	checked, err := objects.CheckFile(im.text(ctx, file), collections)
 	if err != nil {
-		return checked, fmt.Errorf("%s: %w", im.source, err)
+		return checked, fmt.Errorf("%s: %w", im.source, withEncodingAdvice(err))
 	}
 	return checked, nil
 }
@@ -251,6 +258,14 @@ func (im *objectImport) send(ctx context.Context, c *client.Client, lines []byte
 			return err
 		}
 	}
+}
+
+// text reads the import's file from its start, as UTF-8. A backup is our own file, and is not decoded.
+func (im *objectImport) text(ctx context.Context, file *os.File) io.Reader {
+	if im.backup != "" {
+		return fromStart(ctx, file)
+	}
+	return im.encoding.decoded(fromStart(ctx, file))
 }
 
 // fromStart reads a file from its start, until ctx ends.

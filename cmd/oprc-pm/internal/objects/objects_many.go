@@ -129,7 +129,7 @@ func (p commands) importMany(ctx context.Context, c *client.Client, asked *objec
 	g.Each(ctx, atOnce, func(env *cli.Env, cluster string) error {
 		im := &objectImport{
 			key: asked.key, cluster: cluster, overwrite: asked.overwrite, allowed: asked.allowed,
-			backup: asked.backup, prefix: asked.prefix, source: asked.source, isOneOfMany: true,
+			backup: asked.backup, prefix: asked.prefix, source: asked.source, encoding: asked.encoding, isOneOfMany: true,
 		}
 		if shared != nil {
 			return commands{env}.importFile(ctx, c, im, shared)
@@ -145,7 +145,7 @@ func (p commands) importMany(ctx context.Context, c *client.Client, asked *objec
 // refuseSpreading keeps one site's export from other sites. Even without --overwrite, they would get its objects for good.
 // The node cannot tell, because it gets the objects in batches, for one site at a time.
 func refuseSpreading(ctx context.Context, c *client.Client, im *objectImport, file *os.File, sites int) error {
-	export := objects.NewReader(fromStart(ctx, file))
+	export := objects.NewReader(im.text(ctx, file))
 	_, _ = export.Next() // the import reports a fault
 	if header := export.Header(); header == nil || header.Deployment != im.key || sites < 2 {
 		return nil

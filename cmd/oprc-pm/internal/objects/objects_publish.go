@@ -37,6 +37,8 @@ The file is like that of objects import, without triggers, and has up to 64 MiB:
 
 ` + tableHelp + ` --columns takes only some columns, and can rename them.
 
+` + encodingHelp + `
+
 The command compares each entry with the former version, and refuses a file that looks wrong:
 most numbers of an entry change threefold or become zero, a value has another type, a
 required one is null, an entry or over a tenth of the objects are missing, ids lose their
@@ -61,6 +63,7 @@ type publishing struct {
 	remove, dryRun, yes, strict       bool
 	history, undo, allSites           bool
 	toVersion                         uint64
+	encoding                          fileEncoding
 	allowed                           model.Allowed
 	wait                              time.Duration
 }
@@ -101,6 +104,7 @@ func (p commands) objectsPublishCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&o.undo, "undo", false, "publish the objects of an earlier version again")
 	cmd.Flags().Uint64Var(&o.toVersion, "to-version", 0, "`NUMBER` of the version for --undo (0: the one before)")
 	idFlag(cmd, &o.idPattern)
+	encodingFlag(cmd, &o.encoding)
 	cli.WaitFlag(cmd, &o.wait, "wait until the sites that are online have the version; --wait=`DURATION` sets the limit")
 	p.OutputFlag(cmd, &o.output)
 	return cmd
@@ -109,7 +113,7 @@ func (p commands) objectsPublishCommand() *cobra.Command {
 func (o *publishing) check() error {
 	hasFile, waits := len(o.files) > 0, o.wait != 0
 	deeds := slices.DeleteFunc([]bool{hasFile, o.remove, o.history, o.undo}, func(is bool) bool { return !is })
-	describesFile := o.strict || len(o.idPattern)+len(o.columns)+len(o.limits) > 0
+	describesFile := o.strict || len(o.idPattern)+len(o.encoding.name)+len(o.columns)+len(o.limits) > 0
 	describesVersion := o.dryRun || o.allSites || len(o.selectors)+len(o.allowed) > 0
 	switch {
 	case len(o.files) > 1:
@@ -121,7 +125,7 @@ func (o *publishing) check() error {
 	case waits && (o.remove || o.history || o.dryRun):
 		return cli.Usagef("--wait goes with none of --remove, --history and --dry-run")
 	case describesFile && !hasFile:
-		return cli.Usagef("--strict, --max-change, --id and --columns need -f FILE")
+		return cli.Usagef("--strict, --max-change, --id, --encoding and --columns need -f FILE")
 	case describesVersion && !hasFile && !o.undo:
 		return cli.Usagef("--dry-run, --selector, --all-clusters and --allow need -f FILE or --undo")
 	case o.toVersion != 0 && !o.undo:
@@ -201,13 +205,13 @@ func (p commands) printDeliveries(all ...model.PublicationStatus) {
 func (p commands) publishFile(ctx context.Context, c *client.Client, o *publishing) error {
 	name := o.files[0]
 	text, err := p.readPublished(name)
-	file := sheet.Converted{Lines: text}
+	if err != nil {
+		return err
+	}
 	if name == "-" {
 		name = "standard input"
 	}
-	if err == nil && (len(o.columns) > 0 || isTable(name, o.idPattern, bytes.NewReader(text))) {
-		file, err = p.convertTable(name, text, sheet.Options{ID: o.idPattern, Columns: o.columns})
-	}
+	file, err := p.publishedLines(name, text, o)
 	if err != nil {
 		return err
 	}
@@ -308,6 +312,18 @@ func (p commands) previewAndSend(ctx context.Context, o *publishing, hasDoubts b
 func withoutUnderway(p model.PublicationStatus) model.PublicationStatus {
 	p.Lacking = slices.DeleteFunc(p.Lacking, func(site model.LackingSite) bool { return site.Reason == model.DeliveryUnderway })
 	return p
+}
+
+// publishedLines returns the objects of a table or of a file of JSON, as JSON in UTF-8.
+func (p commands) publishedLines(name string, text []byte, o *publishing) (sheet.Converted, error) {
+	if len(o.columns) > 0 || isTable(name, o.idPattern, o.encoding.decoded(bytes.NewReader(text))) {
+		return p.convertTable(name, text, sheet.Options{ID: o.idPattern, Columns: o.columns, Encoding: o.encoding.charset})
+	}
+	lines, err := io.ReadAll(o.encoding.decoded(bytes.NewReader(text)))
+	if err != nil {
+		return sheet.Converted{}, cli.Usagef("%s: %v", name, withEncodingAdvice(err))
+	}
+	return sheet.Converted{Lines: lines}, nil
 }
 
 // readPublished returns the text of a file, which may be compressed. It reads no further than the limit.

@@ -42,7 +42,7 @@ func isTable(name, pattern string, text io.Reader) bool {
 func (p commands) convertTable(name string, table []byte, options sheet.Options) (sheet.Converted, error) {
 	converted, err := sheet.Convert(table, options)
 	if err != nil {
-		return converted, cli.Usagef("%s: %v", name, err)
+		return converted, cli.Usagef("%s: %v", name, withEncodingAdvice(err))
 	}
 	p.printNotes(name, converted.Notes)
 	return converted, nil
@@ -91,10 +91,11 @@ func (p commands) spoolTable(im *objectImport, text io.Reader) (*os.File, error)
 	if err != nil {
 		return nil, err
 	}
-	converted, err := p.convertTable(im.source, table, sheet.Options{ID: im.idPattern, RefuseEmpty: im.overwrite})
+	converted, err := p.convertTable(im.source, table, sheet.Options{ID: im.idPattern, RefuseEmpty: im.overwrite, Encoding: im.encoding.charset})
 	if err != nil {
 		return nil, err
 	}
 	p.printNotes(im.source, doubtTexts(converted.Doubts))
+	im.encoding = fileEncoding{} // the lines are UTF-8
 	return p.spool(im.source, bytes.NewReader(converted.Lines))
 }
