@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/oprc/oprc-pm/storage/dirsync"
 )
 
 // stateDir keeps one file per unit and one for the term. Each file is replaced
@@ -88,7 +90,7 @@ func (d stateDir) deleteUnit(name string) error {
 	if err := os.Remove(d.unitPath(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("delete unit: %w", err)
 	}
-	return syncDir(d.unitsDir())
+	return dirsync.Sync(d.unitsDir())
 }
 
 func (d stateDir) putTerm(term uint64) error {
@@ -116,17 +118,5 @@ func replaceFile(path string, data []byte) (err error) {
 	if err := os.Rename(temporary.Name(), path); err != nil {
 		return fmt.Errorf("replace %s: %w", filepath.Base(path), err)
 	}
-	return syncDir(filepath.Dir(path))
-}
-
-// syncDir makes the names in a directory durable.
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return fmt.Errorf("open directory: %w", err)
-	}
-	if err := errors.Join(dir.Sync(), dir.Close()); err != nil {
-		return fmt.Errorf("sync directory: %w", err)
-	}
-	return nil
+	return dirsync.Sync(filepath.Dir(path))
 }

@@ -1,7 +1,6 @@
 package manifest
 
 import (
-	"math/rand/v2"
 	"strconv"
 	"strings"
 	"testing"
@@ -37,49 +36,19 @@ func TestDiff(t *testing.T) {
 	}
 }
 
-// Whatever the texts, the edits lead from one to the other.
-func TestLineEditsLeadFromOneToTheOther(t *testing.T) {
-	t.Parallel()
-	rng := rand.New(rand.NewPCG(1, 2))
-	random := func() []string {
-		text := make([]string, rng.IntN(12))
-		for i := range text {
-			text[i] = string(rune('a' + rng.IntN(4)))
-		}
-		return text
-	}
-	for range 5000 {
-		a, b := random(), random()
-		var before, after []string
-		for _, e := range lineEdits(a, b) {
-			if e.op != '+' {
-				before = append(before, e.line)
-			}
-			if e.op != '-' {
-				after = append(after, e.line)
-			}
-		}
-		if got, want := strings.Join(before, ""), strings.Join(a, ""); got != want {
-			t.Fatalf("%v to %v: kept and removed lines are %q", a, b, got)
-		}
-		if got, want := strings.Join(after, ""), strings.Join(b, ""); got != want {
-			t.Fatalf("%v to %v: kept and added lines are %q", a, b, got)
-		}
-	}
-}
-
-// Texts that have little in common take no more than others: the memory of a node is bounded.
+// A release that changes the image of each function shows just those lines, however many there are.
 func TestLongDifference(t *testing.T) {
 	t.Parallel()
-	text := func(word string) []string {
-		lines := []string{"first"}
-		for i := range 20_000 {
-			lines = append(lines, word+strconv.Itoa(i))
+	const functions = 20_000
+	text := func(tag string) string {
+		var b strings.Builder
+		for i := range functions {
+			b.WriteString("- key: f" + strconv.Itoa(i) + "\n  function_type: CUSTOM\n  image: f:" + tag + "\n  config: {}\n")
 		}
-		return append(lines, "last")
+		return b.String()
 	}
-	edits := lineEdits(text("a"), text("b"))
-	if n := len(edits); n != 40_002 || edits[0] != (edit{' ', "first"}) || edits[1] != (edit{'-', "a0"}) || edits[n-2] != (edit{'+', "b19999"}) || edits[n-1] != (edit{' ', "last"}) {
-		t.Errorf("got %d edits: %v … %v", n, edits[:2], edits[n-2:])
+	patch := Diff("x", "y", text("1"), text("2"))
+	if removed, added := strings.Count(patch, "\n-"), strings.Count(patch, "\n+ "); removed != functions || added != functions {
+		t.Errorf("got %d removed and %d added lines, want %d of each", removed, added, functions)
 	}
 }

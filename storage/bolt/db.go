@@ -481,13 +481,3 @@ func writeMeta(tx *bbolt.Tx, m FileMeta) error {
 	}
 	return nil
 }
-
-// SyncDir makes the entries of a directory (creations, renames) survive a loss
-// of power.
-func SyncDir(path string) error {
-	dir, err := os.Open(path)
-	if err == nil {
-		err = errors.Join(dir.Sync(), dir.Close())
-	}
-	return Refused("sync", path, err)
-}

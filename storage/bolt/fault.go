@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"syscall"
+
+	"github.com/oprc/oprc-pm/storage/dirsync"
 )
 
 // Fault is called before a file operation; an error from it replaces the operation. It is nil
@@ -77,7 +79,7 @@ func Refused(op, path string, err error) error {
 func (f Fault) SyncDir(path string) error {
 	err := f.Before("syncdir", path)
 	if err == nil {
-		err = SyncDir(path)
+		err = dirsync.Sync(path)
 	}
 	return Refused("sync", path, err)
 }

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/oprc/oprc-pm/storage/dirsync"
 )
 
 const (
@@ -103,7 +105,7 @@ func (f Folder) Put(id string, module io.Reader) (size int64, err error) {
 	if err != nil {
 		return 0, errors.Join(fmt.Errorf("store a module: %w", err), os.Remove(file.Name()))
 	}
-	return size, syncDir(f.dir)
+	return size, dirsync.Sync(f.dir)
 }
 
 // copyChecked copies a module, and fails if it is not the one with the id.
@@ -178,13 +180,5 @@ func makeDir(dir string) error {
 	if err := os.Mkdir(dir, 0o750); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return syncDir(parent)
-}
-
-func syncDir(dir string) error {
-	file, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(file.Sync(), file.Close())
+	return dirsync.Sync(parent)
 }

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/oprc/oprc-pm/storage/dirsync"
 )
 
 // PartialSuffix marks a file that is being written.
@@ -74,18 +76,7 @@ func (d *directory) Put(ctx context.Context, name string, _ int64, write func(w 
 	if err != nil {
 		return errors.Join(fmt.Errorf("write backup: %w", err), removeIfThere(partial))
 	}
-	return d.sync()
-}
-
-func (d *directory) sync() error {
-	dir, err := os.Open(d.path)
-	if err != nil {
-		return fmt.Errorf("sync directory: %w", err)
-	}
-	if err := errors.Join(dir.Sync(), dir.Close()); err != nil {
-		return fmt.Errorf("sync directory: %w", err)
-	}
-	return nil
+	return dirsync.Sync(d.path)
 }
 
 func (d *directory) Open(_ context.Context, name string) (io.ReadCloser, error) {

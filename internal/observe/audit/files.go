@@ -114,11 +114,3 @@ func lastLine(path string) (head Head, end int64, err error) {
 	}
 	return head, from + int64(len(whole)), nil
 }
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir) //nolint:gosec // the folder that was configured
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/storage/dirsync"
 )
 
 const (
@@ -145,7 +146,7 @@ func (w *writer) rotate() error {
 	}
 	// The file is empty, unless someone else put it there. Then keep its content for the check.
 	size, err := file.Seek(0, io.SeekEnd)
-	if err := errors.Join(err, w.sync(), syncDir(w.cfg.Dir)); err != nil {
+	if err := errors.Join(err, w.sync(), dirsync.Sync(w.cfg.Dir)); err != nil {
 		return errors.Join(err, file.Close())
 	}
 	if w.file != nil {
