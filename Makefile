@@ -30,7 +30,7 @@ EXAMPLE     ?= deploy/examples/echo.yml
 FIRST := ./cluster ./storage/etcd ./cmd/oprc-pm ./cluster/datadir ./bench
 # This package comes last. Beside its many processes, a test in real time would get almost no processor time.
 LAST := internal/dev/testproc
-# Given on the command line, instead of all: make test-race PACKAGES='./crm/dispatch ./crm/sites'
+# Given on the command line, instead of all: make test-race PACKAGES='./crm/dispatch ./internal/edge/hub'
 PACKAGES =
 RACE     = -trimpath -race -p 3 -shuffle=on -timeout 90m $(GOTESTFLAGS) \
   $(or $(PACKAGES),$(FIRST) $$(go list ./... | grep -v '/$(LAST)$$') ./$(LAST))

@@ -14,8 +14,8 @@ import (
 	"github.com/valyala/fasthttp"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/oprc/oprc-pm/crm/agent"
 	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/internal/edge/agent"
 	"github.com/oprc/oprc-pm/model"
 )
 

@@ -5,8 +5,8 @@ import (
 	"net"
 
 	"github.com/oprc/oprc-pm/crm/kube"
-	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/crm/unitphase"
+	"github.com/oprc/oprc-pm/internal/edge/tunnel"
 	"github.com/oprc/oprc-pm/model"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/dev/testleak"
+	"github.com/oprc/oprc-pm/internal/sim"
 )
 
 func TestMain(m *testing.M) { os.Exit(testleak.Run(m)) }

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/crm/unitphase"
+	"github.com/oprc/oprc-pm/internal/sim"
 	"github.com/oprc/oprc-pm/model"
 )
 

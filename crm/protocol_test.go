@@ -9,8 +9,8 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/dev/testtls"
+	"github.com/oprc/oprc-pm/internal/sim"
 )
 
 // TestHTTPClientRecognisesGRPC: any call detects a gRPC-only CRM, and none counts as successful,

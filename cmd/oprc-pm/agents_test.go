@@ -18,10 +18,10 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/crm/agent"
 	"github.com/oprc/oprc-pm/crm/kube"
-	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/edge/agent"
+	"github.com/oprc/oprc-pm/internal/sim"
 )
 
 // agentSite is a simulated site with a real agent. Its pods run no program, so the test starts those.

@@ -17,9 +17,9 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/dev/testnet"
 	"github.com/oprc/oprc-pm/internal/node"
+	"github.com/oprc/oprc-pm/internal/sim"
 )
 
 // inBubble runs a test in synthetic time, in parallel with others. Its nodes, simulated clusters and

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/internal/sim"
 )
 
 // Fault: delete --wait printed "deleted" at once, before what is lost, and also if the units stayed.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/node"
+	"github.com/oprc/oprc-pm/internal/sim"
 )
 
 const tillFile = `name: shops

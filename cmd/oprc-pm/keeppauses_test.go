@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/internal/sim"
 )
 
 // besideAPerson is a proxy to a server. faster maps METHOD PATH to commands, which run once, just

@@ -22,10 +22,10 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/crm/agent"
-	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/dev/testtls"
+	"github.com/oprc/oprc-pm/internal/edge/agent"
+	"github.com/oprc/oprc-pm/internal/sim"
 )
 
 // kubectlSite is a node with HTTPS, and the site shop. Its agent is real, and its Kubernetes is a mock that may be stolen.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/internal/sim"
 )
 
 // Fault: settings for a misspelled cluster or function, or for an environment that is not a target,

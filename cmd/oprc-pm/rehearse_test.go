@@ -16,8 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/rehearse"
+	"github.com/oprc/oprc-pm/internal/sim"
 )
 
 // readOnly stands before a server and fails the test when somebody wants to change something.

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/httpapi/client"
+	"github.com/oprc/oprc-pm/internal/sim"
 )
 
 // Fault: a Secret of a class in memory is rotated; later the new pods crash.

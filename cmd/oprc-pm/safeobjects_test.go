@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/dev/testetcd"
+	"github.com/oprc/oprc-pm/internal/sim"
 )
 
 // edgeSites is a node with access to the Kubernetes of the simulated clusters edge and far.

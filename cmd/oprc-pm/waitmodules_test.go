@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/sim"
 )
 
 // Fault: A module compiles for a while, or can't be loaded while the old unit still answers.

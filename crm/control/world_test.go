@@ -18,10 +18,10 @@ import (
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/inventory"
-	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/internal/dev/testleak"
 	"github.com/oprc/oprc-pm/internal/dev/testnet"
+	"github.com/oprc/oprc-pm/internal/sim"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/memory"

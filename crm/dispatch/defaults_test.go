@@ -9,8 +9,8 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"github.com/oprc/oprc-pm/crm/sim"
-	"github.com/oprc/oprc-pm/crm/sim/platform"
+	"github.com/oprc/oprc-pm/internal/sim"
+	"github.com/oprc/oprc-pm/internal/sim/platform"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/internal/sim"
 	"github.com/oprc/oprc-pm/model"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/internal/sim"
 )
 
 // TestChangeThatWasTakenBackIsNotMade: a user reverts an in-place change while it is queued. The

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
-	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/internal/sim"
 	"github.com/oprc/oprc-pm/model"
 )
 

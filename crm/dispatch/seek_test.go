@@ -16,8 +16,8 @@ import (
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/kube"
-	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/crm/unitphase"
+	"github.com/oprc/oprc-pm/internal/sim"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"

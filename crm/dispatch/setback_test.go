@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/internal/sim"
 )
 
 func (w *world) obstruct(site, image, waiting string) {

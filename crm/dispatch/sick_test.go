@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/sim"
-	"github.com/oprc/oprc-pm/crm/sim/platform"
+	"github.com/oprc/oprc-pm/internal/sim"
+	"github.com/oprc/oprc-pm/internal/sim/platform"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )

@@ -15,7 +15,7 @@ import (
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/client-go/rest"
 
-	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/internal/edge/tunnel"
 	"github.com/oprc/oprc-pm/model"
 )
 

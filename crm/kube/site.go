@@ -11,7 +11,7 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/internal/edge/tunnel"
 )
 
 // These limit one answer from the Kubernetes of a site, which may be stolen. The values are counted too,

@@ -18,7 +18,7 @@ import (
 	streaming "k8s.io/streaming/pkg/httpstream"
 	"k8s.io/streaming/pkg/httpstream/spdy"
 
-	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/internal/edge/tunnel"
 )
 
 // A port-forward begins as a request whose connection then carries SPDY. client-go's own upgrades ignore

@@ -13,10 +13,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/sites"
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/edge/hub"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
@@ -27,7 +27,7 @@ func etcdBackend(ctx context.Context, cfg config.Config, httpAddr, version strin
 	if err != nil {
 		return nil, err
 	}
-	key, err := sites.NewPeerKey()
+	key, err := hub.NewPeerKey()
 	if err != nil {
 		return nil, err
 	}

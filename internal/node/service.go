@@ -21,12 +21,12 @@ import (
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/lag"
 	"github.com/oprc/oprc-pm/crm/relay"
-	"github.com/oprc/oprc-pm/crm/sites"
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/internal/auth/issuers"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/edge/hub"
 	"github.com/oprc/oprc-pm/internal/node/backups"
 	"github.com/oprc/oprc-pm/internal/node/webhooks"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
@@ -70,7 +70,7 @@ type Service struct {
 	writeMetrics  func(io.Writer)
 	backend       *backend
 	fleet         *crm.Fleet
-	hub           *sites.Hub
+	hub           *hub.Hub
 	monitor       *health.Monitor
 	backups       *backups.Manager
 	grids         *grids.Service
@@ -178,11 +178,11 @@ func Start(ctx context.Context, cfg config.Config, deps Deps) (_ *Service, err e
 // startParts starts the components that use the open store.
 func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metrics.Set) error {
 	logger := s.logger.With("component", "crm")
-	hub, err := s.newHub()
+	sites, err := s.newHub()
 	if err != nil {
 		return err
 	}
-	s.hub, crmCfg.Defaults.Sites = hub, &crm.Sites{Tunnels: hub, OwnModule: s.ownModule, AgentImage: s.agentImage}
+	s.hub, crmCfg.Defaults.Sites = sites, &crm.Sites{Tunnels: sites, OwnModule: s.ownModule, AgentImage: s.agentImage}
 	fleet, err := crm.NewFleet(crmCfg, set, logger)
 	if err != nil {
 		return fmt.Errorf("make CRM clients: %w", err)
@@ -202,7 +202,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	sharing := s.newSharing(archive, func(key string) { orchestrator.Wake(key) })
 	orchestrator, err = control.New(ControlConfig(s.cfg, crmCfg.LocalClusters()), control.Deps{
 		Store: countedStore{s.backend.store, s.trends}, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set, Tracer: s.tracer,
-		KnowVolumes: s.backend.knowVolumes, KnowFields: s.backend.knowFields, MissingModule: s.modules.Missing, Agent: hub.Agent, Lag: &lag.Meter{},
+		KnowVolumes: s.backend.knowVolumes, KnowFields: s.backend.knowFields, MissingModule: s.modules.Missing, Agent: sites.Agent, Lag: &lag.Meter{},
 		Backups:        func(d *model.Deployment) (model.BackupStatus, model.Condition) { return s.objectBackups.Report(d) },
 		BackupFailures: func(key string) map[string]string { return s.objectBackups.Failures(key) },
 		AddLosses:      func(key string, units []model.UnitStatus) { s.objectBackups.AddLosses(key, units) },
@@ -233,7 +233,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	s.api = httpapi.New(httpCfg, httpapi.Deps{
 		Store: s.backend.store, Members: s.backend.members, Admin: s.backend.admin, Logger: s.logger, Metrics: set,
 		Snapshots: s.backups, NotReady: s.backups.Undecided, ObjectBackups: archive,
-		Clusters: clusters, Records: asking, Kubernetes: asking, Grids: s.grids, Sites: hub,
+		Clusters: clusters, Records: asking, Kubernetes: asking, Grids: s.grids, Sites: sites,
 		Configured: func(cluster string) bool {
 			_, named := crmCfg.Clusters[cluster]
 			return named

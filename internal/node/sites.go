@@ -9,16 +9,16 @@ import (
 	"slices"
 
 	"github.com/oprc/oprc-pm/crm/kube"
-	"github.com/oprc/oprc-pm/crm/sites"
 	"github.com/oprc/oprc-pm/internal/auth/pki"
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/edge/hub"
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
 // newHub returns the holder of the node's tunnels. The backend must be open.
-func (s *Service) newHub() (*sites.Hub, error) {
+func (s *Service) newHub() (*hub.Hub, error) {
 	path := s.cfg.Agents.CAFile
 	if own := s.cfg.Server.TLS.CertFile; path == "" && own != "" {
 		path = filepath.Join(filepath.Dir(own), pki.AuthorityCert(pki.API))
@@ -27,7 +27,7 @@ func (s *Service) newHub() (*sites.Hub, error) {
 	if s.cfg.Agents.CAFile != "" && certificatesIn(file) == "" {
 		return nil, config.Unusablef("agents.ca_file: %s can't be read, or holds no certificate", s.cfg.Agents.CAFile)
 	}
-	return sites.NewHub(sites.Deps{
+	return hub.NewHub(hub.Deps{
 		Store: s.backend.store, Node: s.backend.store.Status().NodeID, Dial: s.backend.dialSites, Accept: s.backend.acceptSites,
 		Authorities: func() string { return certificatesIn(file) }, RuntimeName: kube.RuntimeName, Logger: s.logger.With("component", "sites"),
 	}), nil
@@ -71,7 +71,7 @@ func (s *Service) ownModule(url string) string {
 // etcdRelay connects the hubs of the nodes that share an etcd.
 type etcdRelay struct {
 	store *etcd.Store
-	key   *sites.PeerKey
+	key   *hub.PeerKey
 }
 
 func (r etcdRelay) dial(ctx context.Context, id string) (net.Conn, error) {

@@ -16,8 +16,8 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/crmpb"
 	"github.com/oprc/oprc-pm/crm/kube"
-	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/sim"
 	"github.com/oprc/oprc-pm/model"
 )
 

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/edge/tunnel"
 	"github.com/oprc/oprc-pm/model"
 )
 

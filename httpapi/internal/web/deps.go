@@ -11,10 +11,10 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/crm/plan"
-	"github.com/oprc/oprc-pm/crm/sites"
-	"github.com/oprc/oprc-pm/crm/tunnel"
 	"github.com/oprc/oprc-pm/internal/auth/issuers"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
+	"github.com/oprc/oprc-pm/internal/edge/hub"
+	"github.com/oprc/oprc-pm/internal/edge/tunnel"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
@@ -107,7 +107,7 @@ type Deps struct {
 	// Grids reaches the objects of deployments. If nil, the server makes its own, and shares it with nobody.
 	Grids *grids.Service
 	// Sites holds the tunnels of agents. If nil, no agent can connect.
-	Sites *sites.Hub
+	Sites *hub.Hub
 	// Configured reports whether this node's configuration names a cluster, which is then
 	// registered again after a deletion. If nil, it names none.
 	Configured func(cluster string) bool

@@ -47,7 +47,7 @@ func TestSlowTestsExist(t *testing.T) {
 }
 
 // alwaysWithRaceDetector has the packages of Raft, storage, the API and the tunnel.
-var alwaysWithRaceDetector = []string{"cluster/...", "fsm/...", "storage/...", "httpapi/...", "crm/agent/...", "crm/sites/...", "crm/tunnel/..."}
+var alwaysWithRaceDetector = []string{"cluster/...", "fsm/...", "storage/...", "httpapi/...", "internal/edge/agent/...", "internal/edge/hub/...", "internal/edge/tunnel/..."}
 
 // TestTheGateKeepsTheRaceDetector: .ci/plain-tests must name no test of those packages, and never all tests of another.
 func TestTheGateKeepsTheRaceDetector(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/httpapi/client"
+	"github.com/oprc/oprc-pm/internal/sim"
 )
 
 // In these stories, the trouble of a site must neither harm the others, nor bring a bad release to that site.

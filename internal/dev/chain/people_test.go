@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/httpapi/client"
+	"github.com/oprc/oprc-pm/internal/sim"
 )
 
 // people give the commands, and enter each in the judge's ledger.

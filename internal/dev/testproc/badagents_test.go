@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/tunnel"
+	"github.com/oprc/oprc-pm/internal/edge/tunnel"
 )
 
 // dialAs opens a tunnel as an agent would.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/internal/sim"
 )
 
 var demoFile = flag.String("demo", "", "write the session of TestDemo to this SVG `file`")

@@ -14,7 +14,7 @@ import (
 )
 
 // specifiedCRM is a CRM that knows what section 6 of the specification says, and nothing that
-// crm/sim adds to that: no terms, no codes in errors, no figures. A path for people tells what it
+// internal/sim adds to that: no terms, no codes in errors, no figures. A path for people tells what it
 // was asked, others make it fail.
 type specifiedCRM struct {
 	*httptest.Server

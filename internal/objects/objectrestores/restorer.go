@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/kube"
-	"github.com/oprc/oprc-pm/crm/sites"
+	"github.com/oprc/oprc-pm/internal/edge/hub"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
@@ -76,7 +76,7 @@ func (r *Restorer) Lead(ctx context.Context, term uint64) {
 }
 
 // These are in the events of a request, and of an agent that may have brought a wish.
-var requestedMark, admittedMark = []byte(`"reason":"` + model.ReasonRestoreRequested + `"`), []byte(`"reason":"` + sites.EventConnected + `"`)
+var requestedMark, admittedMark = []byte(`"reason":"` + model.ReasonRestoreRequested + `"`), []byte(`"reason":"` + hub.EventConnected + `"`)
 
 // followRequests signals wake whenever there may be a new request, which stores an event.
 func (r *Restorer) followRequests(ctx context.Context, wake chan struct{}) {

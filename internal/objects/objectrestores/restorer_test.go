@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/sim"
-	"github.com/oprc/oprc-pm/crm/sim/platform"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
 	"github.com/oprc/oprc-pm/internal/objects/objectrestores/records"
+	"github.com/oprc/oprc-pm/internal/sim"
+	"github.com/oprc/oprc-pm/internal/sim/platform"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/objects/objectrestores/records"
+	"github.com/oprc/oprc-pm/internal/sim"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"

@@ -10,11 +10,11 @@ import (
 	"path/filepath"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/crm/agent"
 	"github.com/oprc/oprc-pm/crm/kube"
-	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/edge/agent"
 	"github.com/oprc/oprc-pm/internal/node"
+	"github.com/oprc/oprc-pm/internal/sim"
 	"github.com/oprc/oprc-pm/model"
 )
 

@@ -1,0 +1,79 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/edge/tunnel"
+	"github.com/oprc/oprc-pm/internal/namedfile"
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// A new token arrives through the tunnel that the old one has opened. A wrong one must not close that way for good.
+
+// tokenInterval is the time between two reads of the token's file.
+const tokenInterval = 2 * time.Second
+
+// givenToken returns the token that the agent's Secret has now.
+func (a *agent) givenToken() string {
+	if a.ReadToken != nil {
+		if token, err := a.ReadToken(); err == nil {
+			return token
+		}
+	}
+	return a.Token
+}
+
+// workingToken returns the last token that a node has accepted, also before a restart.
+func (a *agent) workingToken() string {
+	if token := a.accepted.Load(); token != nil {
+		return *token
+	}
+	return cmp.Or(LastToken(a.Dir), a.Token)
+}
+
+const lastTokenFile = "last-token"
+
+// LastToken returns the token that an agent has kept in its folder, or "".
+func LastToken(dir string) string {
+	kept, _ := os.ReadFile(filepath.Join(dir, lastTokenFile)) // a new agent has none
+	return string(kept)
+}
+
+// withFallback dials with the given token, and then with the last one that worked.
+func (a *agent) withFallback(dial func(token string) (*tunnel.Socket, error)) (*tunnel.Socket, string, error) {
+	token := a.givenToken()
+	conn, err := dial(token)
+	if former := a.workingToken(); model.CodeOf(err) == model.CodeUnauthenticated && former != token {
+		a.Logger.Warn("the control plane refuses the token in the Secret, so the agent tries its former one", "err", err)
+		token = former
+		conn, err = dial(token)
+	}
+	return conn, token, err
+}
+
+// keepToken notes that a token has opened a tunnel.
+func (a *agent) keepToken(token string) {
+	if former := a.accepted.Swap(&token); former != nil && *former == token {
+		return
+	}
+	if err := namedfile.Write(filepath.Join(a.Dir, lastTokenFile), 0o600, namedfile.Bytes([]byte(token))); err != nil {
+		a.Logger.Warn("cannot keep the token as a fallback", "err", err)
+	}
+}
+
+// followToken calls reconnect when the given token is no longer this one, because only a connection ends the old
+// token. It returns then, or when ctx ends.
+func (a *agent) followToken(ctx context.Context, token string, reconnect func()) {
+	for a.ReadToken != nil && wait.For(ctx, tokenInterval) {
+		if a.givenToken() != token {
+			a.Logger.Info("the token has changed")
+			reconnect()
+			return
+		}
+	}
+}

@@ -1,0 +1,245 @@
+package hub
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/oprc/oprc-pm/internal/edge/tunnel"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// Reasons of events.
+const (
+	// EventRefused: an agent has a valid token, and is refused all the same.
+	EventRefused = "AgentRefused"
+	// EventConnected: an agent has connected for the first time since its start, or with a new token.
+	EventConnected = "AgentConnected"
+	// EventKubernetesFails: an agent opens no tunnel, because it can't read its Kubernetes.
+	EventKubernetesFails = "KubernetesFails"
+)
+
+// word matches the names of a Hello that are stored, and notText what its Trouble must not contain.
+var word, notText = regexp.MustCompile(`^[!-~]{1,100}$`), regexp.MustCompile(`[^ -~]+`)
+
+// Admission lets one agent open a tunnel.
+type Admission struct {
+	cluster, tunnel, namespace string
+	// authorities is the value of storage.Site.Authorities.
+	authorities string
+}
+
+// pacing keeps one site from filling the log of the store. An agent's own backoff stays below the first rate.
+type pacing struct{ connections, refusals, starts *rate.Limiter }
+
+func (h *Hub) pacingOf(cluster string) *pacing {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.pacing[cluster] == nil {
+		h.pacing[cluster] = &pacing{rate.NewLimiter(rate.Every(5*time.Second), 20), rate.NewLimiter(rate.Every(time.Hour), 1), rate.NewLimiter(rate.Every(time.Hour), 5)}
+	}
+	return h.pacing[cluster]
+}
+
+// application is an agent's request, with what the store says about its cluster.
+type application struct {
+	tunnel.Hello
+	site    storage.Site
+	cluster model.Cluster
+	// fresh means that the agent shows the token of the last join for the first time.
+	fresh bool
+	// stranger means that the cluster has units, and that they run in another namespace than the agent.
+	stranger bool
+	// occupant is another site whose units run in the agent's namespace, or "".
+	occupant string
+}
+
+// Admit decides whether an agent may connect, and records that this node holds its tunnel. tokenHash is the
+// SHA-256 of its token, in hexadecimal. Errors are *model.Error.
+func (h *Hub) Admit(ctx context.Context, hello tunnel.Hello, tokenHash string) (Admission, error) {
+	a, err := h.authenticate(ctx, hello, tokenHash)
+	if err != nil {
+		return Admission{}, err
+	}
+	if slices.ContainsFunc([]string{a.Version, a.Process, a.Namespace, a.NamespaceUID}, func(text string) bool { return !word.MatchString(text) }) {
+		return Admission{}, model.Errorf(model.CodeInvalid, "header %s needs a version, a process, a namespace and its uid", tunnel.HelloHeader)
+	}
+	if why := h.objection(ctx, &a); why != "" {
+		h.recordEvent(ctx, h.pacingOf(a.Cluster).refusals, model.Event{Type: model.EventWarning, Name: a.Cluster, Reason: EventRefused, Message: why})
+		return Admission{}, model.Errorf(model.CodeConflict, "%s", why)
+	}
+	if err := h.useAgent(ctx, a.cluster, a.Namespace); err != nil {
+		return Admission{}, err
+	}
+	site := a.site
+	if a.fresh && site.Replace {
+		site.Replaced, site.Restore = time.Now().UnixMilli(), site.NextRestore
+	}
+	if a.fresh {
+		site.Token, site.NextToken, site.Replace = tokenHash, "", false
+		site.ByOperator, site.NextByOperator = site.NextByOperator, false
+		site.NextRestore = nil
+	}
+	site.Namespace, site.NamespaceUID, site.Process, site.Version, site.Trouble = a.Namespace, a.NamespaceUID, a.Process, a.Version, ""
+	site.Tunnel, site.ConnectedAt, site.Node, site.Epoch = rand.Text(), time.Now().UTC(), h.deps.Node, h.holding(a.Cluster).Epoch
+	if err := h.store(ctx, a.Cluster, site); err != nil {
+		return Admission{}, err
+	}
+	if a.fresh || a.Process != a.site.Process {
+		message := fmt.Sprintf("a new agent of release %s has connected from namespace %s", a.Version, a.Namespace)
+		h.recordEvent(ctx, h.pacingOf(a.Cluster).starts, model.Event{Type: model.EventNormal, Name: a.Cluster, Reason: EventConnected, Message: message})
+	}
+	return Admission{a.Cluster, site.Tunnel, a.Namespace, site.Authorities}, nil
+}
+
+// Hear checks the token of a caller with tunnel.ReportProtocol, and records the trouble that it tells of.
+func (h *Hub) Hear(ctx context.Context, hello tunnel.Hello, tokenHash string) error {
+	a, err := h.authenticate(ctx, hello, tokenHash)
+	trouble := fmt.Sprintf("%.200s", notText.ReplaceAllString(hello.Trouble, " "))
+	if err != nil || trouble == "" || trouble == a.site.Trouble {
+		return err
+	}
+	a.site.Trouble = trouble
+	h.recordEvent(ctx, h.pacingOf(a.Cluster).refusals, model.Event{
+		Type: model.EventWarning, Name: a.Cluster, Reason: EventKubernetesFails, Message: "the agent runs, but can't read its Kubernetes: " + trouble,
+	})
+	return h.store(ctx, a.Cluster, a.site)
+}
+
+func (h *Hub) authenticate(ctx context.Context, hello tunnel.Hello, tokenHash string) (application, error) {
+	a := application{Hello: hello}
+	if _, err := h.deps.Store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) error { return a.read(r, tokenHash, h.deps.RuntimeName) }); err != nil {
+		return a, err
+	}
+	if !h.pacingOf(a.Cluster).connections.Allow() {
+		return a, model.Errorf(model.CodeThrottled, "the agent of cluster %s connects too often", a.Cluster)
+	}
+	return a, nil
+}
+
+func (a *application) read(r storage.Reader, tokenHash string, runtimeName func(string) string) (err error) {
+	if a.site, err = storage.ReadSite(r, a.Cluster); err != nil {
+		return err
+	}
+	document, err := r.Get(storage.ClusterKey(a.Cluster))
+	if err != nil {
+		return err
+	}
+	if a.fresh = tokenHash == a.site.NextToken; document == nil || !a.fresh && tokenHash != a.site.Token {
+		return model.Errorf(model.CodeUnauthenticated, "the token is not that of this cluster's agent, or it was revoked or replaced: run oprc-pm clusters join again")
+	}
+	if a.cluster, err = model.ParseCluster(document); err != nil || a.NamespaceUID == a.site.NamespaceUID {
+		return err
+	}
+	if a.occupant, err = a.findOccupant(r, runtimeName); err != nil {
+		return err
+	}
+	// The uid is unknown while a cluster is connected directly. One of its units then identifies the namespace.
+	has, here, err := a.findUnits(r, a.Cluster, runtimeName)
+	a.stranger = has && (a.site.NamespaceUID != "" || !here)
+	return err
+}
+
+// findUnits reports whether a cluster has deployed units, and whether one of them runs in the agent's namespace.
+func (a *application) findUnits(r storage.Reader, cluster string, runtimeName func(string) string) (has, here bool, _ error) {
+	err := storage.UnitsOnCluster(r, cluster, func(deployment, id string) (bool, error) {
+		document, err := r.Get(storage.UnitKey(deployment, cluster, id))
+		if err != nil {
+			return false, err
+		}
+		unit, err := model.ParseUnit(document)
+		if err != nil || unit.CRMID == "" {
+			return true, err
+		}
+		has, here = true, slices.Contains(a.Units, runtimeName(unit.CRMID))
+		return !here, nil
+	})
+	return has, here, err
+}
+
+// findOccupant returns the value of occupant. Sites from one disk image share a uid, so the units decide.
+func (a *application) findOccupant(r storage.Reader, runtimeName func(string) string) (string, error) {
+	if len(a.Units) == 0 {
+		return "", nil
+	}
+	others, err := storage.SiteNames(r)
+	if err != nil {
+		return "", err
+	}
+	for _, other := range others {
+		site, err := storage.ReadSite(r, other)
+		if err != nil {
+			return "", err
+		}
+		if site.NamespaceUID != a.NamespaceUID {
+			continue
+		}
+		if _, here, err := a.findUnits(r, other, runtimeName); here || err != nil {
+			return other, err
+		}
+	}
+	return "", nil
+}
+
+// objection returns why an agent with a valid token must stay out, or "".
+func (h *Hub) objection(ctx context.Context, a *application) string {
+	switch {
+	case !a.fresh && !model.IsSiteURL(a.cluster.BaseURL):
+		return fmt.Sprintf("an apply or a restore has connected cluster %s directly again; to admit its agent, set its base_url to %s", a.Cluster, model.SiteURL(a.Cluster))
+	case a.stranger && (!a.fresh || !a.site.Replace):
+		return fmt.Sprintf("the agent runs in another namespace or Kubernetes than the units of cluster %[1]s; "+
+			"if that place replaces the old one, run oprc-pm clusters join %[1]s --replace", a.Cluster)
+	case a.occupant != "" && (!a.fresh || !a.site.Replace):
+		return fmt.Sprintf("the agent's namespace runs the units of cluster %[1]s; to connect that site, run oprc-pm clusters join %[1]s", a.occupant)
+	case !a.fresh && a.Process != a.site.Process && h.answers(ctx, a.Cluster):
+		return fmt.Sprintf("another agent is connected with the token of cluster %s; was a disk cloned, or were the manifests applied twice?", a.Cluster)
+	}
+	return ""
+}
+
+// answers reports whether the connected agent of a cluster answers a ping.
+func (h *Hub) answers(ctx context.Context, cluster string) bool {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	return tunnel.Site{Cluster: cluster, Through: h}.Ask(ctx, http.MethodGet, tunnel.PingPath, nil, nil) == nil
+}
+
+// recordEvent completes and stores an event about the cluster in its Name, if the limiter allows that.
+func (h *Hub) recordEvent(ctx context.Context, limiter *rate.Limiter, event model.Event) {
+	if !limiter.Allow() {
+		return
+	}
+	event.At, event.Kind, event.Cluster = time.Now().UTC(), model.EventAboutCluster, event.Name
+	if _, err := h.deps.Store.Apply(ctx, storage.Request{Command: storage.RecordEvents{Events: []model.Event{event}}}); err != nil {
+		h.deps.Logger.Warn("cannot record an event about an agent", "cluster", event.Name, "message", event.Message, "err", err)
+	}
+}
+
+// useAgent makes a cluster's document lead to its agent, unless it does already.
+func (h *Hub) useAgent(ctx context.Context, c model.Cluster, namespace string) error {
+	if model.IsSiteURL(c.BaseURL) && c.Kubernetes != nil && c.Kubernetes.Namespace == namespace {
+		return nil
+	}
+	if c.Weight == nil { // the default of a site is 0, and a switch must move no deployment
+		c.Weight = new(uint32(model.DefaultWeight))
+	}
+	manager := c.ManagedBy
+	c.UseAgent(namespace)
+	if problems := c.Validate(); len(problems) > 0 {
+		return model.Errorf(model.CodeInvalid, "%s", problems[0])
+	}
+	put, err := storage.NewPutCluster(c, storage.Update, c.ResourceVersion)
+	if err != nil {
+		return err
+	}
+	put.ManagedBy = manager // join has checked that the nodes' settings no longer name the cluster
+	_, err = h.deps.Store.Apply(ctx, storage.Request{Command: put})
+	return err
+}

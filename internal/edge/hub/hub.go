@@ -1,0 +1,282 @@
+// Package hub is the nodes' side of the tunnels that agents open. It admits agents, holds their tunnels, and
+// carries any node's requests to the node that holds a tunnel. DESIGN.md has the rules.
+package hub
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"log/slog"
+	"maps"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/edge/tunnel"
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+const (
+	// A node compares its tunnels with the records every sweepInterval. It drops them all if it can't read the
+	// current records within sweepTimeout. So a revoked token is out within 10 s even on a node that is cut off,
+	// and the agents of such a node look for another.
+	sweepInterval, sweepTimeout = time.Second, 7 * time.Second
+	// askTimeout limits a request that the agent answers by itself.
+	askTimeout = 5 * time.Second
+)
+
+// Store is the part of storage.Store that a Hub uses.
+type Store interface {
+	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
+	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
+}
+
+// Deps holds the dependencies of a Hub.
+type Deps struct {
+	Store Store
+	// Node is this node's id.
+	Node string
+	// Dial opens an authenticated connection to ServeRelay of the node with this id. It is nil if there are no
+	// other nodes.
+	Dial func(ctx context.Context, node string) (net.Conn, error)
+	// Accept authenticates a node that has dialed the API's port, see PeerKey.Accept. It is nil if the nodes have a
+	// port for each other.
+	Accept func(conn net.Conn, key string) (net.Conn, error)
+	// Authorities returns the certificates that agents should trust, in PEM form.
+	Authorities func() string
+	// RuntimeName is kube.RuntimeName. Importing it would link client-go into all that uses the API.
+	RuntimeName func(unit string) string
+	Logger      *slog.Logger
+}
+
+// Hub holds the tunnels of one node. It is safe for concurrent use.
+type Hub struct {
+	deps      Deps
+	relay     *http.Transport
+	strangers chan struct{}
+	// life ends with Run, and ends all connections.
+	life context.Context
+	end  context.CancelFunc
+
+	// mu guards the fields below.
+	mu sync.Mutex
+	// epoch changes when the node drops all tunnels.
+	epoch string
+	// held has at most one tunnel for each cluster.
+	held map[string]*held
+	// pacing has an entry for each cluster whose token was shown here.
+	pacing map[string]*pacing
+	// kubectl has an entry for each site that has consented, or that an admin has tried.
+	kubectl map[string]kubectlUse
+}
+
+// held is one tunnel.
+type held struct {
+	id, namespace string
+	client        *http.ClientConn
+	meter         *meter
+	drop          context.CancelFunc
+	// retrust asks for the authorities to be sent again.
+	retrust chan struct{}
+	// record is the site's record as sweep last found it to name this tunnel. Only sweep uses it.
+	record []byte
+}
+
+// NewHub returns a hub without tunnels. It does no I/O.
+func NewHub(deps Deps) *Hub {
+	h := &Hub{deps: deps, epoch: rand.Text(), held: map[string]*held{}, pacing: map[string]*pacing{}, kubectl: map[string]kubectlUse{}}
+	h.life, h.end = context.WithCancel(context.Background())
+	h.relay, h.strangers = tunnel.NewTransport(h.dialRelay), make(chan struct{}, maxStrangers)
+	h.relay.HTTP2.SendPingTimeout, h.relay.HTTP2.PingTimeout = relayPingAfter, relayPingTimeout
+	return h
+}
+
+// Authorities returns the certificates that agents should trust, in PEM form.
+func (h *Hub) Authorities() string { return h.deps.Authorities() }
+
+// Run ends the tunnels that the records no longer name. When ctx ends, it ends all connections.
+func (h *Hub) Run(ctx context.Context) {
+	defer h.end()
+	defer h.dropAll()
+	told := h.Authorities()
+	for wait.For(ctx, sweepInterval) {
+		h.mu.Lock()
+		tunnels := maps.Clone(h.held) // before the read, so that it sees the record of each
+		h.mu.Unlock()
+		if len(tunnels) == 0 {
+			continue
+		}
+		if now := h.Authorities(); now != told {
+			told = now
+			for _, t := range tunnels {
+				wait.Wake(t.retrust)
+			}
+		}
+		if err := h.sweep(ctx, tunnels); err != nil && ctx.Err() == nil {
+			h.deps.Logger.Warn("dropping the tunnels of all agents, because this node can't check their tokens", "tunnels", len(tunnels), "err", err)
+			h.dropAll()
+		}
+	}
+}
+
+func (h *Hub) sweep(ctx context.Context, tunnels map[string]*held) error {
+	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
+	defer cancel()
+	for {
+		_, err := h.deps.Store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) error {
+			for cluster, t := range tunnels {
+				if err := t.check(r, cluster); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err == nil || !wait.For(ctx, sweepInterval) {
+			return err
+		}
+	}
+}
+
+// check drops a tunnel that its site's record no longer names. Records seldom change, so it decodes only a new one.
+func (t *held) check(r storage.Reader, cluster string) error {
+	record, err := r.Get(storage.SiteKey(cluster))
+	if err != nil || record != nil && bytes.Equal(record, t.record) {
+		return err
+	}
+	site, err := storage.ReadSite(r, cluster)
+	switch {
+	case err != nil:
+	case site.Tunnel == t.id:
+		t.record = bytes.Clone(record)
+	default:
+		t.drop()
+	}
+	return err
+}
+
+func (h *Hub) dropAll() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.epoch = rand.Text()
+	for _, t := range h.held {
+		t.drop()
+	}
+	clear(h.held)
+}
+
+// Hold answers the request of an admitted agent, and holds its tunnel until that ends. key is the request's
+// Sec-WebSocket-Key.
+func (h *Hub) Hold(admitted Admission, conn net.Conn, key string) {
+	ctx, drop := context.WithCancel(h.life)
+	defer drop()
+	context.AfterFunc(ctx, func() { _ = conn.Close() })
+	metered := newMeter(ctx, conn)
+	socket, err := tunnel.Accept(metered, tunnel.AgentProtocol, key)
+	if err != nil {
+		return
+	}
+	watched := tunnel.Watch(tunnel.CheckFrames(socket, frameHeaderBytes, metered.checkFrame))
+	transport := tunnel.NewTransport(func(context.Context, string) (net.Conn, error) { return watched, nil })
+	transport.MaxResponseHeaderBytes, transport.HTTP2.WriteByteTimeout = maxSiteHeaderBytes, writeTimeout
+	client, err := transport.NewClientConn(ctx, "http", "agent:80")
+	if err != nil {
+		return
+	}
+	t := &held{meter: metered, id: admitted.tunnel, namespace: admitted.namespace, client: client, drop: drop, retrust: make(chan struct{}, 1)}
+	h.add(admitted.cluster, t)
+	defer h.remove(admitted.cluster, t)
+	trust, consent := time.NewTimer(h.sendTrust(ctx, &admitted, client)), time.NewTimer(0)
+	for {
+		select {
+		case <-trust.C:
+			trust.Reset(h.sendTrust(ctx, &admitted, client))
+		case <-t.retrust:
+			trust.Reset(0)
+		case <-consent.C:
+			consent.Reset(h.followConsent(ctx, admitted))
+		case <-watched.Closed:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (h *Hub) add(cluster string, t *held) {
+	h.deps.Logger.Info("agent connected", "cluster", cluster)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if former := h.held[cluster]; former != nil {
+		former.drop()
+	}
+	h.held[cluster] = t
+}
+
+func (h *Hub) remove(cluster string, t *held) {
+	h.deps.Logger.Info("agent disconnected", "cluster", cluster)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.held[cluster] == t {
+		delete(h.held, cluster)
+	}
+}
+
+// tunnelOf returns the tunnel of a cluster at this node, or nil, and the node's epoch.
+func (h *Hub) tunnelOf(cluster string) (*held, string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.held[cluster], h.epoch
+}
+
+// Await waits until this node holds the tunnels of some clusters, for askTimeout at most. It returns false if ctx has
+// ended.
+func (h *Hub) Await(ctx context.Context, clusters []string) bool {
+	const interval = 20 * time.Millisecond
+	patient, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	isMissing := func(cluster string) bool {
+		t, _ := h.tunnelOf(cluster)
+		return t == nil
+	}
+	for patient.Err() == nil && slices.ContainsFunc(clusters, isMissing) {
+		wait.For(patient, interval)
+	}
+	return ctx.Err() == nil
+}
+
+// record reads a site's record from this node's copy of the state.
+func (h *Hub) record(ctx context.Context, cluster string) (site storage.Site, err error) {
+	_, err = h.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
+		site, err = storage.ReadSite(r, cluster)
+		return err
+	})
+	return site, err
+}
+
+// store replaces a site's record, which must come from storage.ReadSite.
+func (h *Hub) store(ctx context.Context, cluster string, site storage.Site) error {
+	put, err := storage.NewPutSite(cluster, site)
+	if err == nil {
+		_, err = h.deps.Store.Apply(ctx, storage.Request{Command: put})
+	}
+	return err
+}
+
+// amend changes a site's record, unless that names another tunnel by now.
+func (h *Hub) amend(ctx context.Context, cluster, tunnel string, change func(*storage.Site)) error {
+	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
+	defer cancel()
+	var site storage.Site
+	_, err := h.deps.Store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) (err error) {
+		site, err = storage.ReadSite(r, cluster)
+		return err
+	})
+	if err != nil || site.Tunnel != tunnel {
+		return err
+	}
+	change(&site)
+	return h.store(ctx, cluster, site)
+}

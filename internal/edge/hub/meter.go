@@ -1,0 +1,85 @@
+package hub
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
+)
+
+// A site may be stolen. These limits keep its agent from using much of a node.
+const (
+	bytesPerSecond, burstBytes = 8 << 20, 2 << 20
+	// stepCost is what a read, a write or a frame counts as, in bytes, however small it is.
+	stepCost = 512
+	// maxSiteHeaderBytes is far below the limit between nodes, where an excess would end the streams of all sites.
+	maxSiteHeaderBytes = 16 << 10
+	// writeTimeout ends the tunnel of a site that still sends, but has stopped reading.
+	writeTimeout = 30 * time.Second
+)
+
+// A link is busy while so many bytes arrive in each such time. Probes and pings are far fewer.
+const busyBytes, busyTime = 32 << 10, 5 * time.Second
+
+// meter slows a connection down to its share.
+type meter struct {
+	net.Conn
+	ctx     context.Context
+	limiter *rate.Limiter
+	// arrived counts the bytes since the time since. busyAt is when they last reached busyBytes in time.
+	arrived int
+	since   time.Time
+	busyAt  atomic.Pointer[time.Time]
+}
+
+func newMeter(ctx context.Context, conn net.Conn) *meter {
+	return &meter{Conn: conn, ctx: ctx, limiter: rate.NewLimiter(bytesPerSecond, burstBytes)}
+}
+
+func (m *meter) charge(bytes int) {
+	_ = m.limiter.WaitN(m.ctx, min(bytes, burstBytes)) // when ctx ends, the connection is closed
+}
+
+func (m *meter) Read(p []byte) (int, error) {
+	n, err := m.Conn.Read(p)
+	m.charge(stepCost + n)
+	if time.Since(m.since) > busyTime {
+		m.arrived, m.since = 0, time.Now()
+	}
+	if m.arrived += n; m.arrived >= busyBytes {
+		m.arrived, m.since = 0, time.Now()
+		m.busyAt.Store(new(m.since))
+	}
+	return n, err
+}
+
+func (m *meter) isBusy() bool {
+	at := m.busyAt.Load()
+	return at != nil && time.Since(*at) <= busyTime
+}
+
+// Write counts too, because the site can provoke writes with pings.
+func (m *meter) Write(p []byte) (int, error) {
+	m.charge(stepCost)
+	return m.Conn.Write(p)
+}
+
+// The parts of RFC 9113 that checkFrame needs.
+const (
+	frameHeaderBytes              = 9
+	framePriority, frameLastKnown = 0x2, 0x9
+)
+
+// checkFrame charges for an HTTP/2 frame. It refuses the kinds that no agent sends, because net/http would write
+// a line to the log for each.
+func (m *meter) checkFrame(header []byte) (payload int, _ error) {
+	if kind := header[3]; kind == framePriority || kind > frameLastKnown {
+		return 0, fmt.Errorf("the agent sent a frame of type %d", kind)
+	}
+	m.charge(stepCost)
+	return int(binary.BigEndian.Uint32(header) >> 8), nil
+}

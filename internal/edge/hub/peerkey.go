@@ -1,0 +1,74 @@
+package hub
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
+	"errors"
+	"net"
+	"net/http"
+
+	"github.com/oprc/oprc-pm/internal/edge/tunnel"
+)
+
+// PeerKey secures the connections between nodes that share an etcd. Such nodes have no port and no
+// certificates for each other. So each publishes a key of its process in etcd, and they speak TLS with these
+// keys inside a WebSocket on the API's port.
+type PeerKey struct {
+	// Public is the text to publish.
+	Public      string
+	certificate tls.Certificate
+}
+
+// NewPeerKey generates a key.
+func NewPeerKey() (*PeerKey, error) {
+	public, private, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		return nil, err
+	}
+	certificate, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{}, &x509.Certificate{}, public, private)
+	return &PeerKey{base64.StdEncoding.EncodeToString(public), tls.Certificate{Certificate: [][]byte{certificate}, PrivateKey: private}}, err
+}
+
+// Dial connects to the node that has published a key and the address of its API.
+func (k *PeerKey) Dial(ctx context.Context, addr, public string) (net.Conn, error) {
+	socket, err := tunnel.Dial(ctx, &http.Transport{DialContext: new(net.Dialer).DialContext}, "http://"+addr, tunnel.RelayProtocol, nil)
+	if err != nil {
+		return nil, err
+	}
+	return handshake(ctx, tls.Client(socket, k.config(func(shown string) bool { return shown == public })))
+}
+
+// Accept answers Dial, if the caller proves a key that is published. key is the request's Sec-WebSocket-Key.
+func (k *PeerKey) Accept(conn net.Conn, key string, published func(public string) bool) (net.Conn, error) {
+	socket, err := tunnel.Accept(conn, tunnel.RelayProtocol, key)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
+	defer cancel()
+	return handshake(ctx, tls.Server(socket, k.config(published)))
+}
+
+func (k *PeerKey) config(accepted func(public string) bool) *tls.Config {
+	return &tls.Config{
+		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{k.certificate}, ClientAuth: tls.RequireAnyClientCert, SessionTicketsDisabled: true,
+		InsecureSkipVerify: true, //nolint:gosec // the key itself is checked, in place of a chain
+		VerifyConnection: func(state tls.ConnectionState) error {
+			if public, is := state.PeerCertificates[0].PublicKey.(ed25519.PublicKey); !is || !accepted(base64.StdEncoding.EncodeToString(public)) {
+				return errors.New("the peer's key is not that of a node")
+			}
+			return nil
+		},
+	}
+}
+
+func handshake(ctx context.Context, conn *tls.Conn) (net.Conn, error) {
+	if err := conn.HandshakeContext(ctx); err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	return conn, nil
+}

@@ -1,0 +1,153 @@
+package hub
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/edge/tunnel"
+)
+
+const (
+	// maxStreams limits the open requests to one site.
+	maxStreams = 256
+	// Connections to CRMs hang as long as their relay does. So a relay to a silent node must end before that node's
+	// agents have settled elsewhere.
+	relayPingAfter, relayPingTimeout = 2 * time.Second, 8 * time.Second
+	// maxStrangers limits the connections that claim to come from a node, and have not proved it yet.
+	maxStrangers = 1024
+	// notSentHeader marks the answer of a node that did not pass a request on, and says why.
+	notSentHeader = "X-Oprc-Not-Sent"
+)
+
+// RoundTrip sends a request to the agent of the cluster that is the request's host. It never repeats a request
+// that may have arrived.
+func (h *Hub) RoundTrip(r *http.Request) (*http.Response, error) {
+	if t, _ := h.tunnelOf(r.Host); t != nil {
+		return t.roundTrip(r)
+	}
+	site, err := h.record(r.Context(), r.Host)
+	if err != nil || site.Tunnel == "" || site.Node == h.deps.Node {
+		return nil, errors.Join(tunnel.ErrNoAgent, err)
+	}
+	return via{h, site.Node}.RoundTrip(r)
+}
+
+func (t *held) roundTrip(r *http.Request) (*http.Response, error) {
+	switch checked := r.Header.Get(tunnel.KubectlHeader); {
+	case t == nil, checked != "" && checked != t.id:
+		return nil, tunnel.ErrNoAgent
+	case checked == "" && t.isOutside(r.URL.Path):
+		return nil, tunnel.NotSentError("the cluster's kubernetes.namespace is not that of its agent")
+	case t.client.InFlight() >= maxStreams:
+		return nil, tunnel.ErrBusy
+	}
+	return t.client.RoundTrip(r)
+}
+
+// isOutside reports whether a path names another namespace than the agent's. An operator can write any namespace into
+// a cluster's document, and the agent of a site that consents to kubectl could act there.
+func (t *held) isOutside(path string) bool {
+	_, rest, namesOne := strings.Cut(path, "/namespaces/")
+	namespace, _, _ := strings.Cut(rest, "/")
+	return namesOne && namespace != t.namespace
+}
+
+// via sends requests through another node.
+type via struct {
+	hub  *Hub
+	node string
+}
+
+func (v via) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.URL.Host = v.node
+	response, err := v.hub.relay.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	if why := response.Header.Get(notSentHeader); why != "" {
+		_ = response.Body.Close()
+		return nil, tunnel.NotSentError(why)
+	}
+	return response, nil
+}
+
+func (h *Hub) dialRelay(_ context.Context, node string) (net.Conn, error) {
+	if h.deps.Dial == nil {
+		return nil, tunnel.ErrNoAgent
+	}
+	ctx, cancel := context.WithTimeout(h.life, askTimeout)
+	defer cancel()
+	conn, err := h.deps.Dial(ctx, node)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", tunnel.ErrNoAgent, err)
+	}
+	return boundConn{conn, context.AfterFunc(h.life, func() { _ = conn.Close() })}, nil
+}
+
+// boundConn is a connection that also ends with the hub.
+type boundConn struct {
+	net.Conn
+	release func() bool
+}
+
+func (c boundConn) Close() error {
+	c.release()
+	return c.Conn.Close()
+}
+
+// ServeRelay passes the requests of another node on to this node's tunnels, until the connection ends. The
+// caller must have authenticated that node.
+func (h *Hub) ServeRelay(conn net.Conn) { tunnel.Serve(h.life, conn, http.HandlerFunc(h.pass)) }
+
+// AcceptRelay is ServeRelay for a request on the API's port, whose sender is not known yet.
+func (h *Hub) AcceptRelay(conn net.Conn, key string) {
+	if h.deps.Accept == nil {
+		return
+	}
+	select {
+	case h.strangers <- struct{}{}:
+	default:
+		return
+	}
+	conn, err := h.deps.Accept(conn, key)
+	if <-h.strangers; err == nil {
+		h.ServeRelay(conn)
+	}
+}
+
+func (h *Hub) pass(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == holdingPath {
+		h.answerHolding(w, r.Host)
+		return
+	}
+	out := r.Clone(r.Context())
+	out.URL.Scheme, out.URL.Host, out.RequestURI = "http", r.Host, ""
+	if r.ContentLength == 0 {
+		out.Body = nil
+	}
+	t, _ := h.tunnelOf(r.Host)
+	response, err := t.roundTrip(out)
+	if why, is := errors.AsType[tunnel.NotSentError](err); is {
+		w.Header().Set(notSentHeader, string(why))
+		w.WriteHeader(http.StatusBadGateway)
+		return
+	}
+	if err == nil {
+		defer response.Body.Close()
+		maps.Copy(w.Header(), response.Header)
+		w.Header().Del(notSentHeader)
+		w.Header().Del("Connection") // with it, a site could close the connection that all sites share
+		w.WriteHeader(response.StatusCode)
+		err = tunnel.Stream(w, response.Body)
+	}
+	if err != nil {
+		panic(http.ErrAbortHandler) // this resets the stream, so that the caller can't take a part for the whole
+	}
+}
