@@ -23,8 +23,8 @@ import (
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/edge/tunnel"
 	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
-	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
 	"github.com/oprc/oprc-pm/internal/objects/publications"
 	"github.com/oprc/oprc-pm/internal/sim"
 	"github.com/oprc/oprc-pm/internal/wait"
@@ -212,8 +212,8 @@ func (h *priceHistory) depose(ctx context.Context, a *agentSite) {
 	check(h.T, err)
 	old := &deposedLeader{Store: h.node.Store(), since: time.Now(), cluster: a.cfg.Cluster, namespace: n, freezeAt: h.random.IntN(8)}
 	courier := publications.NewCourier(publications.Deps{
-		Archive: &objectbackups.Archive{
-			Destinations: []objectbackups.Destination{{Destination: backups.NewDirectory(dir)}}, Store: old, Logger: slog.New(slog.DiscardHandler),
+		Archive: &backup.Archive{
+			Destinations: []backup.Destination{{Destination: backups.NewDirectory(dir)}}, Store: old, Logger: slog.New(slog.DiscardHandler),
 			TempDir: func() (string, error) { return dir, nil }, Spare: func(string) (int64, error) { return 1 << 30, nil },
 		},
 		Grids: grids.NewService(h.node.Store(), old, nil, metrics.NewSet()), Changed: func(string) {}, Metrics: metrics.NewSet(),

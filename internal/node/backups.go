@@ -9,28 +9,28 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/node/backups"
-	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/model"
 )
 
 // backupDestinations returns the configured places for backups.
-func backupDestinations(cfg config.Backup) (all []objectbackups.Destination, _ error) {
+func backupDestinations(cfg config.Backup) (all []backup.Destination, _ error) {
 	if cfg.Directory != "" {
-		all = append(all, objectbackups.Destination{Destination: backups.NewDirectory(cfg.Directory), Setting: "backup.directory", Directory: cfg.Directory})
+		all = append(all, backup.Destination{Destination: backups.NewDirectory(cfg.Directory), Setting: "backup.directory", Directory: cfg.Directory})
 	}
 	if cfg.S3.Endpoint != "" {
 		d, err := backups.NewS3(cfg.S3)
 		if err != nil {
 			return nil, fmt.Errorf("backup.s3: %w", err)
 		}
-		all = append(all, objectbackups.Destination{Destination: d, Setting: "backup.s3"})
+		all = append(all, backup.Destination{Destination: d, Setting: "backup.s3"})
 	}
-	objectbackups.KeepApart(all)
+	backup.KeepApart(all)
 	return all, nil
 }
 
 // newBackups sets up the backups of this node's store. made is called after each backup.
-func newBackups(cfg config.Config, to []objectbackups.Destination, version, moduleURL string, b *backend, modules backups.ModuleStore, logger *slog.Logger, set *metrics.Set, made func(model.StoredBackup)) *backups.Manager {
+func newBackups(cfg config.Config, to []backup.Destination, version, moduleURL string, b *backend, modules backups.ModuleStore, logger *slog.Logger, set *metrics.Set, made func(model.StoredBackup)) *backups.Manager {
 	var destinations []backups.Destination
 	for _, d := range to {
 		destinations = append(destinations, d.Destination)

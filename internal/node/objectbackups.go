@@ -11,17 +11,17 @@ import (
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/relay"
-	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
-	"github.com/oprc/oprc-pm/internal/objects/objectrestores"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/objects/publications"
+	"github.com/oprc/oprc-pm/internal/objects/restore"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
 // newArchive sets up the backups of objects, at the destinations of the control plane's own backups.
-func (s *Service) newArchive(destinations []objectbackups.Destination) *objectbackups.Archive {
-	archive := &objectbackups.Archive{
+func (s *Service) newArchive(destinations []backup.Destination) *backup.Archive {
+	archive := &backup.Archive{
 		Destinations: destinations, Store: s.backend.store, TempDir: s.backend.tempDir, Logger: s.logger.With("component", "backup"),
 		Spare:     func(dir string) (int64, error) { return cluster.SpareOn(dir, s.live.Load().Disk) },
 		Published: publications.At, ProbeEvery: s.Settings().CRM.HealthCheckInterval,
@@ -34,8 +34,8 @@ func (s *Service) newArchive(destinations []objectbackups.Destination) *objectba
 
 // newSharing sets up the search for the other nodes at the destination. wake is told of each deployment that may have
 // waited for them.
-func (s *Service) newSharing(archive *objectbackups.Archive, wake func(key string)) *objectbackups.Sharing {
-	return &objectbackups.Sharing{
+func (s *Service) newSharing(archive *backup.Archive, wake func(key string)) *backup.Sharing {
+	return &backup.Sharing{
 		Archive: archive,
 		Nodes: func() (string, []string) {
 			if s.backend.otherNodes == nil {
@@ -60,16 +60,16 @@ func (s *Service) newSharing(archive *objectbackups.Archive, wake func(key strin
 }
 
 // newScheduler connects the scheduled backups of objects with the data grids and with the dispatcher.
-func (s *Service) newScheduler(archive *objectbackups.Archive, inv *inventory.Inventory, orchestrator *control.Control, set *metrics.Set) *objectbackups.Scheduler {
-	return objectbackups.NewScheduler(objectbackups.Deps{
+func (s *Service) newScheduler(archive *backup.Archive, inv *inventory.Inventory, orchestrator *control.Control, set *metrics.Set) *backup.Scheduler {
+	return backup.NewScheduler(backup.Deps{
 		Archive: archive, Export: s.grids.ExportScheduled, Changed: orchestrator.Wake, Metrics: set,
 		Changes: s.grids.ReadChanges, Written: orchestrator.Monitor().Written, Offline: offlineIn(inv), Made: s.noteObjectBackup,
 	})
 }
 
 // newRestorer connects the restores of objects with the clusters, the links of sites and the dispatcher.
-func (s *Service) newRestorer(archive *objectbackups.Archive, inv *inventory.Inventory, orchestrator *control.Control, clusters *relay.Relay) *objectrestores.Restorer {
-	return &objectrestores.Restorer{
+func (s *Service) newRestorer(archive *backup.Archive, inv *inventory.Inventory, orchestrator *control.Control, clusters *relay.Relay) *restore.Restorer {
+	return &restore.Restorer{
 		Archive: archive, Clusters: clusters, Offline: offlineIn(inv), Grids: s.grids, Changed: orchestrator.Wake, Made: s.noteObjectBackup,
 	}
 }

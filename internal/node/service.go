@@ -29,10 +29,10 @@ import (
 	"github.com/oprc/oprc-pm/internal/edge/hub"
 	"github.com/oprc/oprc-pm/internal/node/backups"
 	"github.com/oprc/oprc-pm/internal/node/webhooks"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
-	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
-	"github.com/oprc/oprc-pm/internal/objects/objectrestores"
 	"github.com/oprc/oprc-pm/internal/objects/publications"
+	"github.com/oprc/oprc-pm/internal/objects/restore"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
 	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
@@ -74,8 +74,8 @@ type Service struct {
 	monitor       *health.Monitor
 	backups       *backups.Manager
 	grids         *grids.Service
-	objectBackups *objectbackups.Scheduler
-	restorer      *objectrestores.Restorer
+	objectBackups *backup.Scheduler
+	restorer      *restore.Restorer
 	courier       *publications.Courier
 	webhooks      *webhooks.Manager
 	trends        *trend.Recorder

@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
-	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -68,7 +68,7 @@ func (room *Room) BackUp(rq web.Request) error {
 }
 
 // subjectOf returns the deployment in the path, and the one of its Clusters that the caller means.
-func subjectOf(rq web.Request) (s objectbackups.Subject, cluster string, err error) {
+func subjectOf(rq web.Request) (s backup.Subject, cluster string, err error) {
 	cluster, err = clusterChoice(rq)
 	if err := cmp.Or(err, rq.CheckSpelling()); err != nil {
 		return s, "", err
@@ -93,7 +93,7 @@ func subjectOf(rq web.Request) (s objectbackups.Subject, cluster string, err err
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
 	defer ctx.Release()
 	_, err = rq.Node.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
-		s.Owner, err = objectbackups.OwnerOf(r, s.Project)
+		s.Owner, err = backup.OwnerOf(r, s.Project)
 		return err
 	})
 	return s, unit.Cluster, err

@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
-	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/model"
 )
 
 // This file refuses a backup that does not have the objects which the caller has asked for. Its export would look whole.
 
 // refuseOutage refuses a merge that has an Outage: its site was not read at that time.
-func (r *reachableBackups) refuseOutage(rq web.Request, merged objectbackups.Backup, until time.Time) error {
+func (r *reachableBackups) refuseOutage(rq web.Request, merged backup.Backup, until time.Time) error {
 	cluster, outage := merged.Cluster, merged.Outage
 	stamp := func(at time.Time) string { return at.UTC().Format(time.RFC3339) }
 	began, ended := stamp(outage.Began), stamp(outage.Ended)
@@ -37,7 +37,7 @@ func (r *reachableBackups) refuseOutage(rq web.Request, merged objectbackups.Bac
 
 // refuseOtherSite refuses the id of one site's backup in a request for another site. An import would mix their objects
 // for good. A class that does not run everywhere takes its objects along to another cluster, so it gets only a warning.
-func (r *reachableBackups) refuseOtherSite(rq web.Request, b objectbackups.Backup, id string) error {
+func (r *reachableBackups) refuseOtherSite(rq web.Request, b backup.Backup, id string) error {
 	if b.Cluster == "" || r.cluster == "" || b.Cluster == r.cluster {
 		return nil
 	}

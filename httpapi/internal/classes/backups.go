@@ -13,8 +13,8 @@ import (
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/auth/access"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
-	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -27,7 +27,7 @@ import (
 type reachableBackups struct {
 	key, cluster string
 	// all are sorted, the newest first. unlisted is why those of one destination may be missing, or nil.
-	all      []objectbackups.Backup
+	all      []backup.Backup
 	unlisted error
 	// owner is that of the deployment, if it exists and the caller has the right for it.
 	owner string
@@ -46,8 +46,8 @@ type reachableBackups struct {
 }
 
 // ofCluster returns the backups that hold the objects of the chosen cluster.
-func (r *reachableBackups) ofCluster() []objectbackups.Backup {
-	return slices.DeleteFunc(slices.Clone(r.all), func(b objectbackups.Backup) bool { return r.cluster != "" && b.Cluster != "" && b.Cluster != r.cluster })
+func (r *reachableBackups) ofCluster() []backup.Backup {
+	return slices.DeleteFunc(slices.Clone(r.all), func(b backup.Backup) bool { return r.cluster != "" && b.Cluster != "" && b.Cluster != r.cluster })
 }
 
 // reachBackups lists the backups of the key in the path, for a caller who wants the one with an id, or the latest.
@@ -91,7 +91,7 @@ func (r *reachableBackups) answers(id string) bool {
 	if model.IsBackupName(id) {
 		return r.owner != "" || len(r.all) > 0
 	}
-	return slices.ContainsFunc(r.all, func(b objectbackups.Backup) bool { return b.ID == id })
+	return slices.ContainsFunc(r.all, func(b backup.Backup) bool { return b.ID == id })
 }
 
 // narrow drops the backups of other projects. Only an admin reaches those of a project that no longer exists.
@@ -113,7 +113,7 @@ func (r *reachableBackups) narrow(rq web.Request, id string) error {
 		}
 		for name := range owners {
 			if err == nil {
-				owners[name], err = objectbackups.OwnerOf(view, name)
+				owners[name], err = backup.OwnerOf(view, name)
 			}
 		}
 		return err
@@ -131,9 +131,9 @@ func (r *reachableBackups) narrow(rq web.Request, id string) error {
 		if r.owner = owners[project]; d.Key != "" {
 			r.deployment = &d
 		}
-		r.namesakes = len(slices.DeleteFunc(r.ofCluster(), func(b objectbackups.Backup) bool { return b.Project != project || b.Owner == r.owner }))
+		r.namesakes = len(slices.DeleteFunc(r.ofCluster(), func(b backup.Backup) bool { return b.Project != project || b.Owner == r.owner }))
 	}
-	r.all = slices.DeleteFunc(r.all, func(b objectbackups.Backup) bool { return !may(b.Project, b.Owner) })
+	r.all = slices.DeleteFunc(r.all, func(b backup.Backup) bool { return !may(b.Project, b.Owner) })
 	if r.deployment == nil {
 		return nil
 	}
@@ -151,7 +151,7 @@ func (r *reachableBackups) readMeaning(view storage.Reader, name string) error {
 	}
 	cluster := r.cluster
 	if own := r.own(); cluster == "" && len(own) > 0 {
-		newest, _ := objectbackups.Newest(own) // latest reports if the caller must choose a cluster
+		newest, _ := backup.Newest(own) // latest reports if the caller must choose a cluster
 		cluster = newest.Cluster
 	}
 	record, err := storage.ReadObjectRestore(view, r.key, cluster)
@@ -162,34 +162,34 @@ func (r *reachableBackups) readMeaning(view storage.Reader, name string) error {
 }
 
 // own returns the backups of the chosen cluster that the deployment's project has made.
-func (r *reachableBackups) own() []objectbackups.Backup {
-	return slices.DeleteFunc(r.ofCluster(), func(b objectbackups.Backup) bool { return r.owner != "" && b.Owner != r.owner })
+func (r *reachableBackups) own() []backup.Backup {
+	return slices.DeleteFunc(r.ofCluster(), func(b backup.Backup) bool { return r.owner != "" && b.Owner != r.owner })
 }
 
 // orFormer returns own, unless none of them precedes a time, or exists at all for the zero time. It then returns those that
 // the deployment has made in the project that it had at that time, because its objects have moved with it.
-func (r *reachableBackups) orFormer(rq web.Request, own []objectbackups.Backup, until time.Time) []objectbackups.Backup {
-	precedes := func(b objectbackups.Backup) bool { return until.IsZero() || !b.CreatedAt.After(until) }
+func (r *reachableBackups) orFormer(rq web.Request, own []backup.Backup, until time.Time) []backup.Backup {
+	precedes := func(b backup.Backup) bool { return until.IsZero() || !b.CreatedAt.After(until) }
 	if r.deployment == nil || slices.ContainsFunc(own, precedes) {
 		return own
 	}
-	former := slices.DeleteFunc(r.ofCluster(), func(b objectbackups.Backup) bool { return !precedes(b) || !b.IsOf(r.deployment) })
+	former := slices.DeleteFunc(r.ofCluster(), func(b backup.Backup) bool { return !precedes(b) || !b.IsOf(r.deployment) })
 	if len(former) == 0 {
 		return own
 	}
 	newest := former[0]
 	rq.Warn("the backup is from project " + newest.Project + ", which had the deployment before")
-	return slices.DeleteFunc(former, func(b objectbackups.Backup) bool { return b.Owner != newest.Owner })
+	return slices.DeleteFunc(former, func(b backup.Backup) bool { return b.Owner != newest.Owner })
 }
 
 // isRestoredLatest reports whether the cluster has had no backup since its last restore.
 func (r *reachableBackups) isRestoredLatest() bool {
 	for _, b := range r.own() {
 		if !b.Replaced {
-			return objectbackups.Supersedes(r.restore, b.ID)
+			return backup.Supersedes(r.restore, b.ID)
 		}
 	}
-	return objectbackups.Supersedes(r.restore, "")
+	return backup.Supersedes(r.restore, "")
 }
 
 // ListBackups lists the backups of a deployment's objects.
@@ -226,8 +226,8 @@ func (room *Room) ListBackups(rq web.Request, key string) error {
 const futureLeeway = time.Minute
 
 // choose returns the backup with an id. That may be from any cluster, so that another site can take the objects.
-func (r *reachableBackups) choose(ctx context.Context, rq web.Request, id string) (objectbackups.Backup, error) {
-	if at := slices.IndexFunc(r.all, func(b objectbackups.Backup) bool { return b.ID == id }); at >= 0 {
+func (r *reachableBackups) choose(ctx context.Context, rq web.Request, id string) (backup.Backup, error) {
+	if at := slices.IndexFunc(r.all, func(b backup.Backup) bool { return b.ID == id }); at >= 0 {
 		return r.all[at], nil
 	}
 	own, until := r.own(), model.BackupTime(id)
@@ -236,62 +236,62 @@ func (r *reachableBackups) choose(ctx context.Context, rq web.Request, id string
 	}
 	switch revision := model.BackupBefore(id); {
 	case r.unlisted != nil:
-		return objectbackups.Backup{}, r.unlisted
+		return backup.Backup{}, r.unlisted
 	case revision != 0 && r.deployment != nil:
-		if own = slices.DeleteFunc(own, func(b objectbackups.Backup) bool {
+		if own = slices.DeleteFunc(own, func(b backup.Backup) bool {
 			return !b.IsBefore(r.deployment, revision) || b.Predates(r.revision)
 		}); len(own) > 0 {
 			if r.revision == nil {
 				rq.Warn(fmt.Sprintf("revision %d is no longer stored, so %s matches only by its number; check the age of the backup", revision, id))
 			}
-			return objectbackups.Newest(own)
+			return backup.Newest(own)
 		}
 		if err := viewAll(rq, func(view storage.Reader) error {
 			return cmp.Or(refuseNewMember(view, r.deployment, revision), r.offerLater(view, revision))
 		}); err != nil {
-			return objectbackups.Backup{}, err
+			return backup.Backup{}, err
 		}
 	case id == model.LatestBackup && r.isRestoredLatest():
 		rq.Warn("latest is backup " + r.restore.Backup + ", because it was restored, and the cluster has had no backup since")
 		return r.choose(ctx, rq, r.restore.Backup)
-	case id == model.LatestBackup && slices.ContainsFunc(own, func(b objectbackups.Backup) bool { return !b.Replaced }):
+	case id == model.LatestBackup && slices.ContainsFunc(own, func(b backup.Backup) bool { return !b.Replaced }):
 		latest, err := r.latest(rq, own)
 		if err != nil {
 			return latest, err
 		}
 		return r.withChanges(ctx, rq, rq.Node.ObjectBackups.BaseOfMerge(ctx, latest, own), time.Time{})
 	case id == model.LostBackup:
-		return objectbackups.Backup{}, model.Errorf(model.CodeInvalid, "only a restore takes the name lost, because a site may have several losses; oprc-pm objects backups %s lists their ids", shell.Quote(r.key))
+		return backup.Backup{}, model.Errorf(model.CodeInvalid, "only a restore takes the name lost, because a site may have several losses; oprc-pm objects backups %s lists their ids", shell.Quote(r.key))
 	case id == model.ReplacedBackup:
-		if own = slices.DeleteFunc(own, func(b objectbackups.Backup) bool { return !b.Replaced }); len(own) > 0 {
-			return objectbackups.Newest(own)
+		if own = slices.DeleteFunc(own, func(b backup.Backup) bool { return !b.Replaced }); len(own) > 0 {
+			return backup.Newest(own)
 		}
 	case time.Until(until) > futureLeeway:
-		return objectbackups.Backup{}, model.Errorf(model.CodeInvalid, "%s is in the future, because the node's time is %s; for the newest objects, use latest",
+		return backup.Backup{}, model.Errorf(model.CodeInvalid, "%s is in the future, because the node's time is %s; for the newest objects, use latest",
 			id, time.Now().UTC().Format(time.RFC3339))
 	case !until.IsZero():
-		if own = slices.DeleteFunc(own, func(b objectbackups.Backup) bool { return b.Replaced || b.Damaged || b.CreatedAt.After(until) }); len(own) > 0 {
-			base, err := objectbackups.Newest(own)
+		if own = slices.DeleteFunc(own, func(b backup.Backup) bool { return b.Replaced || b.Damaged || b.CreatedAt.After(until) }); len(own) > 0 {
+			base, err := backup.Newest(own)
 			if err != nil {
 				return base, err
 			}
 			return r.withChanges(ctx, rq, rq.Node.ObjectBackups.BaseOfMerge(ctx, base, own), until)
 		}
-		return objectbackups.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup from before %s; oprc-pm objects backups %s lists them", id, shell.Quote(r.key))
-	case !model.IsBackupName(id) && !objectbackups.IsID(id):
-		return objectbackups.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup %.100q; name an id, latest, before-REVISION, replaced, or a time such as "+
+		return backup.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup from before %s; oprc-pm objects backups %s lists them", id, shell.Quote(r.key))
+	case !model.IsBackupName(id) && !backup.IsID(id):
+		return backup.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup %.100q; name an id, latest, before-REVISION, replaced, or a time such as "+
 			`2027-01-02T14:05:00+01:00. The command line also takes "2027-01-02 14:05", 14:05 and 2h`, id)
 	}
-	return objectbackups.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup %.100q; oprc-pm objects backups %s lists them", id, shell.Quote(r.key))
+	return backup.Backup{}, model.Errorf(model.CodeNotFound, "there is no backup %.100q; oprc-pm objects backups %s lists them", id, shell.Quote(r.key))
 }
 
 // withChanges merges a backup with the changes up to a time, or with all if that is zero.
-func (r *reachableBackups) withChanges(ctx context.Context, rq web.Request, base objectbackups.Backup, until time.Time) (objectbackups.Backup, error) {
+func (r *reachableBackups) withChanges(ctx context.Context, rq web.Request, base backup.Backup, until time.Time) (backup.Backup, error) {
 	merged, err := r.merge(ctx, rq, base, until)
 	if err == nil && merged.Outage != nil {
 		err = r.refuseOutage(rq, merged, until)
 	}
-	if !errors.Is(err, objectbackups.ErrNoFeed) {
+	if !errors.Is(err, backup.ErrNoFeed) {
 		return merged, err
 	}
 	if r.collectsChanges() {
@@ -304,7 +304,7 @@ func (r *reachableBackups) withChanges(ctx context.Context, rq web.Request, base
 const longestMergeWait = 30 * time.Second
 
 // merge waits for the end, unless the request has a header such as "Prefer: wait=10".
-func (r *reachableBackups) merge(ctx context.Context, rq web.Request, base objectbackups.Backup, until time.Time) (objectbackups.Backup, error) {
+func (r *reachableBackups) merge(ctx context.Context, rq web.Request, base backup.Backup, until time.Time) (backup.Backup, error) {
 	var seconds uint16
 	if _, err := fmt.Sscanf(string(rq.Ctx.Request.Header.Peek("Prefer")), "wait=%d", &seconds); err != nil || seconds == 0 {
 		return rq.Node.ObjectBackups.Merge(ctx, r.deployment, base, until)
@@ -319,7 +319,7 @@ func (r *reachableBackups) collectsChanges() bool {
 // offerLater returns an error that names the cluster's next backup before a change, if that change had the content which
 // a revision has brought. The cluster may have skipped that number.
 func (r *reachableBackups) offerLater(view storage.Reader, number uint64) error {
-	later := slices.DeleteFunc(r.own(), func(b objectbackups.Backup) bool { return b.Before <= number || !b.IsBefore(r.deployment, b.Before) })
+	later := slices.DeleteFunc(r.own(), func(b backup.Backup) bool { return b.Before <= number || !b.IsBefore(r.deployment, b.Before) })
 	if len(later) == 0 {
 		return nil
 	}
@@ -364,21 +364,21 @@ func refuseNewMember(view storage.Reader, d *model.Deployment, number uint64) er
 }
 
 // latest returns the latest of the deployment's own backups, and warns of those that a user might expect instead.
-func (r *reachableBackups) latest(rq web.Request, own []objectbackups.Backup) (objectbackups.Backup, error) {
+func (r *reachableBackups) latest(rq web.Request, own []backup.Backup) (backup.Backup, error) {
 	if others := max(r.namesakes, len(r.ofCluster())-len(own)); others > 0 {
 		rq.Warn(fmt.Sprintf("latest passes over %s that another project, or an earlier one with this name, has made; an admin can name one by its id", model.Counted(others, "backup")))
 	}
 	if own[0].Replaced {
 		rq.Warn("latest passes over backup " + own[0].ID + ", which has the objects that a restore replaced; to undo that restore, name it by its id")
 	}
-	own = slices.DeleteFunc(own, func(b objectbackups.Backup) bool { return b.Replaced })
+	own = slices.DeleteFunc(own, func(b backup.Backup) bool { return b.Replaced })
 	if len(own) > 1 && own[0].OnlyDecides() && own[1].IsOpenLoss() { // no schedule and no user has asked for it
 		own = own[1:]
 	}
-	if warning := objectbackups.PassedOver(own); warning != "" {
+	if warning := backup.PassedOver(own); warning != "" {
 		rq.Warn(warning)
 	}
-	latest, err := objectbackups.Latest(own)
+	latest, err := backup.Latest(own)
 	if err == nil && r.toRestore && r.deployment != nil {
 		err = viewAll(rq, func(view storage.Reader) error { return r.refuseEmptied(view, own) })
 	}
@@ -387,14 +387,14 @@ func (r *reachableBackups) latest(rq web.Request, own []objectbackups.Backup) (o
 
 // refuseEmptied keeps a restore from the latest backup if that was made after its volume had lost its files. Counts can't
 // tell, because publications may bring all ids back.
-func (r *reachableBackups) refuseEmptied(view storage.Reader, own []objectbackups.Backup) error {
+func (r *reachableBackups) refuseEmptied(view storage.Reader, own []backup.Backup) error {
 	refuse := func(id, other string) error {
 		return model.Errorf(model.CodeConflict, "the volume lost its files after backup %s, and the latest backup, %s, was made after that. Name one of them by its id%s",
 			id, own[0].ID, other).Because(model.ReasonObjectBackupPinned)
 	}
 	list := make([]model.ObjectBackup, len(own))
 	for i, b := range own {
-		if i > 0 && b.PrecedesLoss() && !objectbackups.Supersedes(r.restore, b.ID) {
+		if i > 0 && b.PrecedesLoss() && !backup.Supersedes(r.restore, b.ID) {
 			return refuse(b.ID, ", or keep both with "+model.MendCommand(r.key, b.Cluster))
 		}
 		list[i] = b.ObjectBackup

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
-	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
-	"github.com/oprc/oprc-pm/internal/objects/objectrestores/records"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
+	"github.com/oprc/oprc-pm/internal/objects/restore/records"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -51,8 +51,8 @@ func (room *Room) planMend(rq web.Request, d *model.Deployment, unit model.UnitS
 }
 
 // openLosses returns those of a cluster that the deployment's project has, the newest first.
-func (r *reachableBackups) openLosses(cluster string) []objectbackups.Backup {
-	return slices.DeleteFunc(r.own(), func(b objectbackups.Backup) bool { return !b.IsOpenLoss() || b.Cluster != cluster })
+func (r *reachableBackups) openLosses(cluster string) []backup.Backup {
+	return slices.DeleteFunc(r.own(), func(b backup.Backup) bool { return !b.IsOpenLoss() || b.Cluster != cluster })
 }
 
 // DismissLoss closes a loss, whose objects a user does not want back.
@@ -66,7 +66,7 @@ func (room *Room) DismissLoss(rq web.Request, key string) error {
 		return err
 	}
 	defer leave()
-	at := slices.IndexFunc(r.all, func(b objectbackups.Backup) bool { return b.ID == id && b.Loss != nil })
+	at := slices.IndexFunc(r.all, func(b backup.Backup) bool { return b.ID == id && b.Loss != nil })
 	if at < 0 {
 		return cmp.Or(r.unlisted, error(model.Errorf(model.CodeNotFound, "there is no loss with the id %.100q; oprc-pm objects backups %s lists them", id, shell.Quote(key))))
 	}

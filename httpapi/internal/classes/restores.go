@@ -9,16 +9,16 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
-	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
-	"github.com/oprc/oprc-pm/internal/objects/objectrestores/records"
 	"github.com/oprc/oprc-pm/internal/objects/publications"
+	"github.com/oprc/oprc-pm/internal/objects/restore/records"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// This file requests, lists and cancels restores of objects. The leader carries them out, see package objectrestores.
+// This file requests, lists and cancels restores of objects. The leader carries them out, see package restore.
 
 // Restore chooses a backup with the caller's rights, and stores the request to restore it. If that restore runs
 // already, it is the answer.
@@ -42,7 +42,7 @@ func (room *Room) Restore(rq web.Request) error {
 		return err
 	}
 	rq.ActsOn(serving.Cluster)
-	var b objectbackups.Backup
+	var b backup.Backup
 	if id != model.LostBackup {
 		if b, err = room.backupToRestore(rq, d.Key, serving.Cluster, id); err != nil {
 			return err
@@ -93,10 +93,10 @@ func (room *Room) Restore(rq web.Request) error {
 }
 
 // backupToRestore returns the backup that a caller means by an id or a name.
-func (room *Room) backupToRestore(rq web.Request, key, cluster, id string) (objectbackups.Backup, error) {
+func (room *Room) backupToRestore(rq web.Request, key, cluster, id string) (backup.Backup, error) {
 	r, leave, err := room.reachBackups(rq.Node.Closing, rq, key, id)
 	if err != nil {
-		return objectbackups.Backup{}, err
+		return backup.Backup{}, err
 	}
 	defer leave()
 	r.toRestore = true
@@ -104,14 +104,14 @@ func (room *Room) backupToRestore(rq web.Request, key, cluster, id string) (obje
 	if err == nil && b.Damaged {
 		err = model.Errorf(model.CodeConflict, "backup %s is damaged; choose another one", b.ID)
 	}
-	if open := r.openLosses(cluster); err == nil && slices.ContainsFunc(open, func(loss objectbackups.Backup) bool { return loss.ID != b.ID }) {
+	if open := r.openLosses(cluster); err == nil && slices.ContainsFunc(open, func(loss backup.Backup) bool { return loss.ID != b.ID }) {
 		rq.Warn("the site has an open loss that this restore does not mend; to keep the objects of all its volumes, run " + model.MendCommand(key, cluster))
 	}
 	return b, err
 }
 
 // planRestore asks the cluster for its claims, and returns the record of a new restore. there are the cluster's units.
-func planRestore(rq web.Request, d *model.Deployment, there []model.UnitStatus, b objectbackups.Backup) (record storage.ObjectRestore, _ error) {
+func planRestore(rq web.Request, d *model.Deployment, there []model.UnitStatus, b backup.Backup) (record storage.ObjectRestore, _ error) {
 	unit, err := records.UnitToRestore(there)
 	if err != nil {
 		return record, err

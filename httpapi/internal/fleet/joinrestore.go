@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
-	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -38,7 +38,7 @@ func planRestores(rq web.Request, cluster string, asked model.JoinRequest) (*[]m
 			return nil, err
 		}
 	}
-	var subjects []objectbackups.Subject
+	var subjects []backup.Subject
 	if _, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
 		site, err := storage.ReadSite(r, cluster)
 		if err != nil {
@@ -65,19 +65,19 @@ func planRestores(rq web.Request, cluster string, asked model.JoinRequest) (*[]m
 }
 
 // onVolumesIn returns the deployments that have served from a volume in a cluster, each with its owner and one unit.
-func onVolumesIn(r storage.Reader, cluster string) (subjects []objectbackups.Subject, _ error) {
+func onVolumesIn(r storage.Reader, cluster string) (subjects []backup.Subject, _ error) {
 	err := storage.UnitsOnCluster(r, cluster, func(key, id string) (bool, error) {
 		record, err := r.Get(storage.UnitKey(key, cluster, id))
 		if err != nil {
 			return false, err
 		}
 		unit, err := model.ParseUnit(bytes.Clone(record))
-		if err != nil || !unit.UsesClaim() || slices.ContainsFunc(subjects, func(s objectbackups.Subject) bool { return s.Key == key }) {
+		if err != nil || !unit.UsesClaim() || slices.ContainsFunc(subjects, func(s backup.Subject) bool { return s.Key == key }) {
 			return true, err
 		}
-		s := objectbackups.Subject{Units: []model.UnitStatus{unit}}
+		s := backup.Subject{Units: []model.UnitStatus{unit}}
 		if s.Deployment, err = web.ExistingDeployment(r, key); err == nil {
-			s.Owner, err = objectbackups.OwnerOf(r, s.Project)
+			s.Owner, err = backup.OwnerOf(r, s.Project)
 		}
 		subjects = append(subjects, s)
 		return true, err
@@ -86,12 +86,12 @@ func onVolumesIn(r storage.Reader, cluster string) (subjects []objectbackups.Sub
 }
 
 // savedUntil returns model.JoinRestore.Until. Without scheduled backups, or without a guard, the leader decides no loss.
-func savedUntil(rq web.Request, s *objectbackups.Subject, cluster string) (time.Time, error) {
+func savedUntil(rq web.Request, s *backup.Subject, cluster string) (time.Time, error) {
 	if s.EffectiveBackup() == nil || s.Units[0].VolumeID == "" {
 		return time.Time{}, nil
 	}
 	all, err := rq.Node.ObjectBackups.List(rq.Node.Closing, s.Key, cluster)
-	all = slices.DeleteFunc(all, func(b objectbackups.Backup) bool {
+	all = slices.DeleteFunc(all, func(b backup.Backup) bool {
 		return b.Owner != s.Owner || b.Cluster != cluster || b.Replaced || b.Damaged
 	})
 	if len(all) == 0 {

@@ -16,15 +16,15 @@ import (
 	"github.com/oprc/oprc-pm/internal/edge/hub"
 	"github.com/oprc/oprc-pm/internal/edge/tunnel"
 	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
-	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
 	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
 	"github.com/oprc/oprc-pm/internal/observe/trend"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
-	"github.com/oprc/oprc-pm/storage/backup"
+	backupfile "github.com/oprc/oprc-pm/storage/backup"
 )
 
 // ClusterReader reports the known state of the clusters and their CRMs. All methods except WaitFor
@@ -97,7 +97,7 @@ type Deps struct {
 	// Snapshots creates backups. If nil, this node creates none.
 	Snapshots Snapshots
 	// ObjectBackups holds the backups of objects. If nil, there is no destination for them.
-	ObjectBackups *objectbackups.Archive
+	ObjectBackups *backup.Archive
 	// Clusters reports the state of the clusters. If nil, there are none.
 	Clusters ClusterReader
 	// Records reads from the CRMs. If nil, there are none.
@@ -158,7 +158,7 @@ func (deps *Deps) fillIn(cfg Config) {
 	deps.Logger = cmp.Or(deps.Logger, slog.New(slog.DiscardHandler))
 	deps.Logger = deps.Logger.With("component", "http")
 	deps.Metrics = cmp.Or(deps.Metrics, metrics.NewSet())
-	deps.ObjectBackups = cmp.Or(deps.ObjectBackups, &objectbackups.Archive{})
+	deps.ObjectBackups = cmp.Or(deps.ObjectBackups, &backup.Archive{})
 	if deps.WriteMetrics == nil {
 		deps.WriteMetrics = deps.Metrics.WritePrometheus
 	}
@@ -234,9 +234,9 @@ type Rehearsal struct {
 // Snapshots creates and restores backups. Any error that is not a *model.Error is a bug.
 type Snapshots interface {
 	// Save writes a backup to w; begin gets its header first.
-	Save(ctx context.Context, w io.Writer, consistency storage.Consistency, begin func(backup.Header) error) error
+	Save(ctx context.Context, w io.Writer, consistency storage.Consistency, begin func(backupfile.Header) error) error
 	// Restore replaces the state of the control plane.
-	Restore(ctx context.Context, file io.ReadSeeker, opts backup.RestoreOptions) (backup.Header, storage.Result, error)
+	Restore(ctx context.Context, file io.ReadSeeker, opts backupfile.RestoreOptions) (backupfile.Header, storage.Result, error)
 	// List returns the backups at the scheduled destinations, newest first. Run creates one there
 	// now. Errors: failed_precondition if there is no destination.
 	List(ctx context.Context) ([]model.StoredBackup, error)

@@ -18,8 +18,8 @@ import (
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/httpapi/client"
 	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
-	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
 	"github.com/oprc/oprc-pm/internal/sim"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -63,7 +63,7 @@ func (w *world) elect() {
 	fleet, err := crm.NewFleet(crmCfg, set, logger)
 	w.must(err)
 	inv := inventory.New(w.store, logger, set)
-	var keeper *objectbackups.Scheduler
+	var keeper *backup.Scheduler
 	leader, err := control.New(w.slowConfig(), control.Deps{
 		Store: mortalStore{w.store, &w.mishaps, die}, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set,
 		Backups: func(d *model.Deployment) (model.BackupStatus, model.Condition) { return keeper.Report(d) },
@@ -73,9 +73,9 @@ func (w *world) elect() {
 		},
 	})
 	w.must(err)
-	archive := &objectbackups.Archive{
+	archive := &backup.Archive{
 		Store: w.store, Logger: logger, ProbeEvery: 3 * time.Second,
-		Destinations: []objectbackups.Destination{{Destination: backups.NewDirectory(w.backupDir), Setting: "backup.directory", Directory: w.backupDir}},
+		Destinations: []backup.Destination{{Destination: backups.NewDirectory(w.backupDir), Setting: "backup.directory", Directory: w.backupDir}},
 		TempDir:      func() (string, error) { return w.spoolDir, nil },
 		Spare:        func(string) (int64, error) { return 1 << 30, nil },
 	}
@@ -87,7 +87,7 @@ func (w *world) elect() {
 		Clusters: clusters, Grids: exports,
 		PlanInput: leader.PlanInput, NewMachine: func() storage.Machine { return fsm.NewMachine() },
 	})
-	keeper = objectbackups.NewScheduler(objectbackups.Deps{
+	keeper = backup.NewScheduler(backup.Deps{
 		Archive: archive, Export: exports.ExportScheduled, Changed: leader.Wake, Metrics: set, Made: func(string, model.ObjectBackup) {},
 		Changes: exports.ReadChanges, Written: leader.Monitor().Written,
 		Offline: func(name string) bool {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
-	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -27,7 +27,7 @@ const (
 
 // Deps of a Courier; all are required.
 type Deps struct {
-	Archive *objectbackups.Archive
+	Archive *backup.Archive
 	Grids   *grids.Service
 	// Changed is told of a deployment whose records AddTo would change.
 	Changed func(key string)

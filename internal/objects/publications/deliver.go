@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/objects/guarded"
-	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -39,7 +39,7 @@ type delivery struct {
 	passed func(objects int)
 	heard  func(ledger string)
 
-	subject objectbackups.Subject
+	subject backup.Subject
 	guard   *grids.Guard
 }
 
@@ -90,7 +90,7 @@ func (d *delivery) connect(ctx context.Context) error {
 			return cmp.Or(err, errOutdated)
 		}
 		if d.subject.Deployment, err = model.ParseDeployment(bytes.Clone(document)); err == nil {
-			d.subject.Owner, err = objectbackups.OwnerOf(r, d.subject.Project)
+			d.subject.Owner, err = backup.OwnerOf(r, d.subject.Project)
 		}
 		return err
 	})

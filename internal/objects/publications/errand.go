@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -161,7 +161,7 @@ func inTurn(ctx context.Context, turns chan struct{}, work func() error) error {
 
 // failureText describes an error for viewers. A guard names objects only in its results, and never in a failure.
 func failureText(err error, cluster string) string {
-	text := objectbackups.MessageOf(err)
+	text := backup.MessageOf(err)
 	if known, is := errors.AsType[*model.Error](err); is && known.Code == model.CodeClusterFailed {
 		text = fmt.Sprintf("%.500s", known.Message)
 	}

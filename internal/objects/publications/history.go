@@ -7,7 +7,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -33,11 +33,11 @@ func (s *State) Undo(ctx context.Context, rq *Request, number uint64) (none mode
 		f, err = readFile(export, rq.Deployment)
 		return err
 	}); err != nil {
-		return none, model.Errorf(model.CodeOf(err), "version %d: %s", kept[at].Version, objectbackups.MessageOf(err))
+		return none, model.Errorf(model.CodeOf(err), "version %d: %s", kept[at].Version, backup.MessageOf(err))
 	}
 	for _, later := range kept[at+1:] {
 		if err := rq.read(ctx, present.At(later), f.clearOthers); err != nil {
-			rq.Warn(fmt.Sprintf("the entries that version %d has added may stay: %s", later.Version, objectbackups.MessageOf(err)))
+			rq.Warn(fmt.Sprintf("the entries that version %d has added may stay: %s", later.Version, backup.MessageOf(err)))
 		}
 	}
 	return s.publish(ctx, rq, f, kept[at].Version)

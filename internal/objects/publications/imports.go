@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -20,7 +20,7 @@ import (
 const leaseTime, renewEvery = 20 * time.Second, 5 * time.Second
 
 // Overwrite runs one batch of such an import into some clusters.
-func Overwrite(ctx context.Context, store objectbackups.Store, key string, clusters []string, batch func(context.Context) error) error {
+func Overwrite(ctx context.Context, store backup.Store, key string, clusters []string, batch func(context.Context) error) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	var renewing sync.WaitGroup
 	defer renewing.Wait()
@@ -40,7 +40,7 @@ func Overwrite(ctx context.Context, store objectbackups.Store, key string, clust
 }
 
 // lease writes nothing if the deployment has no publication, or if the leases are fresh.
-func lease(ctx context.Context, store objectbackups.Store, key string, clusters []string) error {
+func lease(ctx context.Context, store backup.Store, key string, clusters []string) error {
 	for {
 		record, err := readRecord(ctx, store, key)
 		if err != nil || len(record.All) == 0 {
@@ -68,7 +68,7 @@ func lease(ctx context.Context, store objectbackups.Store, key string, clusters 
 	}
 }
 
-func readRecord(ctx context.Context, store objectbackups.Store, key string) (record storage.Publications, _ error) {
+func readRecord(ctx context.Context, store backup.Store, key string) (record storage.Publications, _ error) {
 	_, err := store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) (err error) {
 		record, err = storage.ReadPublications(r, key)
 		return err

@@ -14,14 +14,14 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/oprc/oprc-pm/internal/objects"
-	"github.com/oprc/oprc-pm/internal/objects/objectbackups"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
 // Request asks to publish a file, or to remove a publication.
 type Request struct {
-	Archive    *objectbackups.Archive
+	Archive    *backup.Archive
 	Deployment *model.Deployment
 	// Selector may be empty. A publication that exists then keeps its own, so that a forgotten flag reaches no further site.
 	Name, Selector string
@@ -190,9 +190,9 @@ func (s *State) sharing(ctx context.Context, rq *Request, f *file, former *stora
 			isShared = isShared || isCommon
 		}); err != nil {
 			if !rq.Archive.HasLostPublished(ctx, s.key, &other) {
-				return nil, model.Errorf(model.CodeConflict, "the ids must be compared with those of the other publications, unless you remove these: %s", objectbackups.MessageOf(err))
+				return nil, model.Errorf(model.CodeConflict, "the ids must be compared with those of the other publications, unless you remove these: %s", backup.MessageOf(err))
 			}
-			rq.Warn("the ids were not compared with all other publications: " + objectbackups.MessageOf(err))
+			rq.Warn("the ids were not compared with all other publications: " + backup.MessageOf(err))
 			isShared = former != nil && shareIDs(former, &other)
 		}
 		if isShared {

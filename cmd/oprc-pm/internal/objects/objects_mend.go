@@ -17,7 +17,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// This file has what the commands say about losses. The leader mends them, see package objectrestores.
+// This file has what the commands say about losses. The leader mends them, see package restore.
 
 // Of the conflicts of a loss, the first shownValues come with their values.
 const shownValues = 5

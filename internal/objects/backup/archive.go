@@ -1,0 +1,135 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/objects/changefeed"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// Store is the part of storage.Store that this package uses.
+type Store interface {
+	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
+	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
+	Watch(ctx context.Context, opts storage.WatchOptions) (storage.Watcher, error)
+}
+
+// Archive makes, lists and reads backups. It is safe for concurrent use, also by several nodes. The zero value has
+// no destination; with one, all fields are required.
+type Archive struct {
+	Destinations []Destination
+	Store        Store
+	// TempDir returns the directory that holds an export until it is uploaded.
+	TempDir func() (string, error)
+	// Spare returns how many bytes the disk of a directory can take before the node's disk alarm.
+	Spare  func(dir string) (int64, error)
+	Logger *slog.Logger
+	// ProbeEvery is crm.health_check_interval. Only changes need it.
+	ProbeEvery time.Duration
+	// Published is publications.At. It may be nil.
+	Published func(r storage.Reader, key, cluster string) (names []string, objects int, _ error)
+
+	ids      idSource
+	partials partials
+	merges   changefeed.Merges
+	long     longMerges
+}
+
+// Configured returns an error if there is no destination.
+func (a *Archive) Configured() error {
+	if len(a.Destinations) == 0 {
+		return model.Errorf(model.CodeFailedPrecondition, "no objects are backed up, because the nodes have no destination; an operator must set backup.s3 or backup.directory")
+	}
+	return nil
+}
+
+// List returns the backups of all deployments that have had a key, the newest first. With a cluster, it reads only
+// the folders that hold that cluster's objects. If a destination fails, it returns those at the others with the error.
+func (a *Archive) List(ctx context.Context, key, cluster string) (all []Backup, failed error) {
+	if !isFolderName(key) || cluster != "" && !isFolderName(cluster) {
+		return nil, nil
+	}
+	known := map[string]int{}
+	for _, d := range a.Destinations {
+		found, err := d.scanCluster(ctx, key, cluster)
+		if err != nil {
+			failed = d.failure(err)
+		}
+		for _, b := range found {
+			b.Files = []string{d.in(b.folder).String() + "/" + b.dataName()}
+			if i, twice := known[b.folder+b.ID]; twice {
+				first := &all[i]
+				first.destinations, first.Files, first.Pinned = append(first.destinations, d), append(first.Files, b.Files...), first.Pinned || b.Pinned
+				first.Damaged, first.marked = first.Damaged && b.Damaged, first.marked || b.marked
+				first.marks = append(first.marks, b.marks...)
+				first.readLoss()
+				if first.awaitsReturn() { // that destination may have missed the return
+					first.Before, first.returnedTo = b.Before, b.returnedTo
+				}
+			} else {
+				known[b.folder+b.ID], all = len(all), append(all, b)
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b Backup) int { return oldestFirst(b, a) })
+	return all, failed
+}
+
+// Find returns a backup that List has returned before, by its folder and its id.
+func (a *Archive) Find(ctx context.Context, key, folder string, like model.ObjectBackup) (Backup, error) {
+	all, err := a.List(ctx, key, like.Cluster)
+	if at := slices.IndexFunc(all, func(b Backup) bool { return b.folder == folder && b.ID == like.ID }); at >= 0 {
+		return all[at], nil
+	}
+	return Backup{}, cmp.Or(err, error(model.Errorf(model.CodeNotFound, "backup %s is gone, or the leader has other destinations than the node that listed it", like.ID)))
+}
+
+// Latest returns the newest backup, or an error if a user could mean another one. list must not be empty, and
+// must be in the order of List.
+func Latest(list []Backup) (Backup, error) {
+	newest, err := Newest(list)
+	if err != nil {
+		return Backup{}, err
+	}
+	// A class that went from memory to a volume has left a folder. Nothing rotates there, so it has no pins.
+	if at := slices.IndexFunc(list[1:], func(b Backup) bool { return (b.Pinned || b.folder != newest.folder) && newest.mayLackMostOf(&b) }); at >= 0 {
+		pinned := list[1+at]
+		return Backup{}, model.Errorf(model.CodeConflict, "most objects vanished after backup %s, which has %s. The latest backup, %s, has %d%s. Name one of them by its id",
+			pinned.ID, model.Counted(pinned.Objects, "object"), newest.ID, newest.Objects, newest.publishedText()).Because(model.ReasonObjectBackupPinned)
+	}
+	return newest, nil
+}
+
+// Newest is Latest without regard to pins.
+func Newest(list []Backup) (Backup, error) {
+	newest := list[0]
+	for _, b := range list {
+		switch {
+		case b.Owner != newest.Owner:
+			return Backup{}, model.Errorf(model.CodeConflict, "several projects have had a deployment with this name: name a backup by its id")
+		case b.Cluster != newest.Cluster && b.Cluster != "" && newest.Cluster != "":
+			return Backup{}, model.Errorf(model.CodeInvalid, "clusters %s and %s each have their own backups: choose one with --cluster (the query parameter cluster)",
+				newest.Cluster, b.Cluster).Because(model.ReasonChooseCluster)
+		}
+	}
+	return newest, nil
+}
+
+// PassedOver returns a warning if the list has a backup that looks newer than the one that Latest returns, or "".
+func PassedOver(list []Backup) string {
+	if oldest := list[len(list)-1]; oldest.ahead && !list[0].ahead {
+		return "backup " + oldest.ID + " is dated in the future, so it does not count as the latest"
+	}
+	return ""
+}
+
+// isFolderName reports whether a name can't lead to another folder. The names of all deployments and clusters are such.
+func isFolderName(name string) bool {
+	return name != "" && name != "." && name != ".." && !strings.Contains(name, "/")
+}

@@ -1,0 +1,68 @@
+package backup
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Check reads a whole backup, and returns a function that writes its export from an intact copy. So a damaged
+// backup is refused before its first object, and a restore needs no room on the node's disk. It marks each copy
+// that it finds damaged.
+func (a *Archive) Check(ctx context.Context, b Backup) (export func(context.Context, io.Writer) error, err error) {
+	for _, d := range b.destinations {
+		folder := d.in(b.folder)
+		if err = checkCopy(ctx, folder, b, io.Discard); err == nil {
+			if b.marked { // a person has mended it
+				_ = folder.Remove(ctx, b.ID+damagedSuffix) // the next check tries again
+			}
+			return func(ctx context.Context, w io.Writer) error { return unpack(ctx, folder, b.dataName(), w) }, nil
+		}
+		err = a.explainCopy(ctx, d, b, err)
+	}
+	return nil, err
+}
+
+// explainCopy returns the error for users after checkCopy has failed, and marks a damaged copy.
+func (a *Archive) explainCopy(ctx context.Context, d Destination, b Backup, err error) error {
+	a.Logger.Warn("cannot read a backup of objects", "destination", d.in(b.folder).String(), "id", b.ID, "err", err)
+	switch {
+	case errors.Is(err, errDiffers):
+		a.markDamaged(ctx, d, b)
+		return model.Errorf(model.CodeConflict, "backup %s is damaged: its file at %s does not match its checksum; choose another backup", b.ID, d.Setting)
+	case backups.IsArchived(err):
+		return model.Errorf(model.CodeConflict, "backup %s is in an archive of %s, such as Glacier; an operator must restore its files there first", b.ID, d.Setting)
+	}
+	return d.failure(err)
+}
+
+// checkCopy copies the compressed export, and returns errDiffers if that or its receipt is damaged.
+func checkCopy(ctx context.Context, folder backups.Destination, b Backup, to io.Writer) error {
+	var sum []byte
+	err := read(ctx, folder, b.receiptName(), func(r io.Reader) (err error) {
+		sum, err = io.ReadAll(io.LimitReader(r, int64(hex.EncodedLen(sha256.Size))))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return verify(ctx, folder, b.dataName(), string(sum), to)
+}
+
+// markDamaged marks one copy of a backup. Its event also makes the leader list the backups again.
+func (a *Archive) markDamaged(ctx context.Context, d Destination, b Backup) {
+	const text = "This backup did not match its checksum. The mark goes when an export or import finds it intact.\n"
+	if err := a.put(ctx, d, b.folder, b.ID+damagedSuffix, int64(len(text)), strings.NewReader(text)); err != nil {
+		a.Logger.Warn("cannot mark a damaged backup of objects", "destination", d.in(b.folder).String(), "id", b.ID, "err", err)
+	}
+	if key, _, _ := strings.Cut(b.folder, "/"); !b.marked {
+		a.tell(ctx, key, b.Cluster, model.EventWarning, model.ReasonObjectBackupDamaged, fmt.Sprintf("backup %s%s is damaged at %s", b.ID, ofCluster(b.Cluster), d.Setting))
+	}
+}

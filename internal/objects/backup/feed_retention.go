@@ -1,0 +1,78 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/objects/changefeed"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// firstKeptDay returns the start of the oldest day whose changes must stay. A restore to the start of keep_changes needs
+// the backup before that time, and the changes since that backup.
+func (s *Subject) firstKeptDay() time.Time {
+	return time.Now().Add(-s.EffectiveBackup().ChangesKept() - s.interval()).UTC().Truncate(24 * time.Hour)
+}
+
+// basesOf returns the ids of the backups that restores to a time need: the first scheduled one of each day, and the first of
+// each epoch. found is sorted from old to new.
+func basesOf(s *Subject, found []Backup) map[string]bool {
+	bases, day := map[string]bool{}, ""
+	for _, b := range found {
+		isKept := s.EffectiveBackup().Changes && !b.CreatedAt.Before(s.firstKeptDay())
+		own := b.CreatedAt.Format(time.DateOnly)
+		isFirst := own != day && !b.Requested || b.has(firstSuffix)
+		if isKept && isFirst && !b.Damaged {
+			bases[b.ID], day = true, own
+		}
+	}
+	return bases
+}
+
+// expireChanges removes the expired days at each destination, because an earlier feed may be at another one.
+func (a *Archive) expireChanges(ctx context.Context, s *Subject) {
+	for _, d := range a.Destinations {
+		if err := a.removeBefore(ctx, a.feedAt(d, s.folder()), s, s.firstKeptDay()); err != nil && ctx.Err() == nil {
+			a.Logger.Warn("old changes were not removed", "deployment", s.Key, "err", err)
+		}
+	}
+}
+
+// removeBefore removes the days before a time, once backups have all their changes.
+func (a *Archive) removeBefore(ctx context.Context, f changefeed.Feed, s *Subject, from time.Time) error {
+	days, err := f.Days(ctx)
+	days = slices.DeleteFunc(days, func(day string) bool { return day >= from.Format(time.DateOnly) })
+	if len(days) == 0 || err != nil {
+		return err
+	}
+	if err := a.mergeSilentSites(ctx, s, from); err != nil {
+		return err
+	}
+	for _, day := range days {
+		if err := f.RemoveDay(ctx, day); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mergeSilentSites merges the changes of each site that has had no backup since a time, such as a dead one.
+func (a *Archive) mergeSilentSites(ctx context.Context, s *Subject, since time.Time) error {
+	all, err := a.List(ctx, s.Key, "")
+	seen := map[string]bool{}
+	for _, b := range all {
+		if err != nil || b.isAside() || seen[b.folder] || path.Dir(b.folder) != s.folder() {
+			continue
+		}
+		seen[b.folder] = true
+		if b.CreatedAt.Before(since.Add(clockSkew)) {
+			if _, failed := a.Merge(ctx, &s.Deployment, a.BaseOfMerge(ctx, b, all), time.Time{}); failed != nil && !errors.Is(failed, ErrNoFeed) {
+				err = model.Errorf(model.CodeOf(failed), "only they have the last writes%s: %s", ofCluster(b.Cluster), MessageOf(failed))
+			}
+		}
+	}
+	return err
+}

@@ -1,0 +1,355 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/changefeed"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// The files of a backup are in the folder objects/DEPLOYMENT/PROJECT@CREATED/CLUSTER of a destination:
+//
+//	ID.jsonl.gz                    the export, compressed
+//	ID.KIND-OBJECTS-LIFE.sha256    the receipt: a checksum as sha256sum writes it
+//	ID.pinned                      exists if retention must keep the backup
+//	ID.before-REVISION             exists if it was made just before that revision changed the cluster
+//	ID.left-REVISION               exists if it was made just before a unit of that revision left the cluster
+//	ID.returned-REVISION-CREATED   exists if the cluster then returned with that newer revision
+//	ID.rejected-CONTENT            exists if the revision that followed was rejected; CONTENT is its template, or its group's
+//	ID.replaced                    exists if it has the objects that a restore replaced
+//	ID.rescued                     exists if it was made because the volume had been full
+//	ID.merged                      exists if it was made of an earlier backup and the changes since then
+//	ID.position                    exists if changes were collected from its volume, and has its objects.Position
+//	ID.first                       exists if an epoch of changes began with it, or if it was made to decide a loss
+//	ID.volume-VOLUME-PLACE         exists if a guard has told the id of its volume; see volumeMark
+//	ID.lost                        exists if it has the last objects that were collected before its volume was lost
+//	ID.gap-FROM-TO                 exists beside that, with the Unix times between which writes may be missing
+//	ID.conflicts                   exists if a mend could not bring back all its entries, and names some
+//	ID.closed                      exists if that loss was mended or dismissed
+//	ID.published-OBJECTS           exists if publications with so many objects matched the cluster
+//	ID.damaged                     exists if a read has found that the export differs from its checksum
+//
+// The receipt is written last, and a backup without one does not exist. Its name has all that a list shows, so
+// a list reads no file. LIFE tells deployments with the same key apart. Every later release must read this layout.
+// A new mark is a further file, because release 0.9 removes a backup whose receipt has a name that it does not know.
+// No release looks for the control plane's own backups in subfolders.
+const (
+	rootFolder = "objects"
+	// sharedFolder stands for CLUSTER if the clusters share their objects. No cluster can have this name.
+	sharedFolder    = "@all"
+	pinSuffix       = ".pinned"
+	damagedSuffix   = ".damaged"
+	replacedSuffix  = ".replaced"
+	rescuedSuffix   = ".rescued"
+	mergedSuffix    = ".merged"
+	positionSuffix  = ".position"
+	firstSuffix     = ".first"
+	lostSuffix      = ".lost"
+	gapSuffix       = ".gap-%d-%d"
+	conflictsSuffix = ".conflicts"
+	closedSuffix    = ".closed"
+	volumeSuffix    = ".volume-"
+	leftSuffix      = ".left-%d"
+	publishedSuffix = ".published-%d"
+	returnedSuffix  = ".returned-%d-%d"
+	rejectedSuffix  = ".rejected-"
+	idTime          = "20060102T150405Z"
+
+	kindScheduled, kindRequested = "scheduled", "requested"
+)
+
+var (
+	filePattern    = regexp.MustCompile(`^([^/]+/([^/@]+)(?:@[^/]+)?/([^/]+))/((\d{8}T\d{6}Z)-[0-9a-f]{8})(\.[^/]+)$`)
+	idPattern      = regexp.MustCompile(`^\d{8}T\d{6}Z-[0-9a-f]{8}$`)
+	receiptPattern = regexp.MustCompile(`^\.(scheduled|requested)-(\d{1,15})-([0-9a-z]+)\.sha256$`)
+)
+
+// IsID reports whether a text has the shape of a backup's id.
+func IsID(text string) bool { return idPattern.MatchString(text) }
+
+// listTimeout limits the listing of a folder.
+const listTimeout = 2 * time.Minute
+
+// idNumbers is how many ids one millisecond has.
+const idNumbers = 1 << 20
+
+// newID returns the id of a backup that begins at a time.
+func newID(at time.Time) string {
+	return fmt.Sprintf("%s%05x", idPrefix(at), rand.N(idNumbers)) //nolint:gosec // no secret
+}
+
+// idSource gives out ids that sort in their order, also within one millisecond. A mend makes two backups in a row.
+type idSource struct {
+	mu   sync.Mutex
+	last string
+}
+
+func (s *idSource) next(at time.Time) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	id, prefix := newID(at), idPrefix(at)
+	if rest, isSame := strings.CutPrefix(s.last, prefix); isSame {
+		number, _ := strconv.ParseUint(rest, 16, 32) // newID has written it
+		id = fmt.Sprintf("%s%05x", prefix, (number+1)%idNumbers)
+	}
+	s.last = id
+	return id
+}
+
+// idPrefix is the time in an id. The milliseconds keep ids in order.
+func idPrefix(at time.Time) string {
+	return fmt.Sprintf("%s-%03x", at.UTC().Format(idTime), at.Nanosecond()/1e6)
+}
+
+// Supersedes reports whether a restore has switched after a cluster's backup began, so that the backup has objects
+// which were discarded. id is "" if the cluster has no backup.
+func Supersedes(restore model.RestoreSwitch, id string) bool {
+	return !restore.At.IsZero() && id < idPrefix(restore.At)
+}
+
+// Backup is a backup with the places of its files.
+type Backup struct {
+	model.ObjectBackup
+	// Owner identifies its project, see OwnerOf.
+	Owner string
+	// Outage is set by a merge to a time that lies within one.
+	Outage *changefeed.Outage
+	// life is lifeOf its deployment.
+	life string
+	// marked means that it has a file with damagedSuffix. ahead means that a clock was ahead when it was made.
+	marked, ahead bool
+	// leftWith is the revision that left the cluster. returnedTo is the Unix time at which the revision of its return
+	// was created.
+	leftWith   uint64
+	returnedTo int64
+	// rejected is the content of the revision Before, if that was rejected.
+	rejected string
+	// marks has the names of the files that Archive.mark has written, and of the other files that no field shows.
+	marks []string
+	// position is set while the backup is made, or once its file was read.
+	position objects.Position
+	// folder is below rootFolder, at each of the destinations.
+	folder       string
+	destinations []Destination
+}
+
+// Folder returns the place of the backup's files at each destination. It identifies the backup, together with its ID.
+func (b *Backup) Folder() string { return b.folder }
+
+// PrecedesLoss reports whether a backup is pinned as the last state of a volume that was lost, or went back in time,
+// and is not closed. Unlike IsOpenLoss, it also holds for the marks of release 0.13.
+func (b *Backup) PrecedesLoss() bool { return b.Pinned && b.has(lostSuffix) && !b.has(closedSuffix) }
+
+// OnlyDecides reports whether the leader has made a backup only to compare a new volume with the former one.
+func (b *Backup) OnlyDecides() bool { return b.has(firstSuffix) && !b.has(positionSuffix) }
+
+// scanMark reads the numbers in the name of a mark, and reports whether the backup has such a mark.
+func (b *Backup) scanMark(format string, numbers ...any) bool {
+	return slices.ContainsFunc(b.marks, func(name string) bool { return scans(strings.TrimPrefix(name, b.ID), format, numbers...) })
+}
+
+func scans(suffix, format string, numbers ...any) bool {
+	_, err := fmt.Sscanf(suffix, format+"\n", numbers...) // the newline refuses a longer name
+	return err == nil
+}
+
+func (b *Backup) has(suffix string) bool { return slices.Contains(b.marks, b.ID+suffix) }
+
+// kindName returns the name of the file that marks the kind of a backup, or "" if the receipt says it all.
+func (b *Backup) kindName() string {
+	switch {
+	case b.Replaced:
+		return b.ID + replacedSuffix
+	case b.Rescued:
+		return b.ID + rescuedSuffix
+	case b.Merged:
+		return b.ID + mergedSuffix
+	case b.Left:
+		return b.ID + fmt.Sprintf(leftSuffix, b.leftWith)
+	case b.Before != 0:
+		return fmt.Sprintf("%s.before-%d", b.ID, b.Before)
+	}
+	return ""
+}
+
+func (b *Backup) dataName() string { return b.ID + backups.ExportSuffix }
+
+func (b *Backup) receiptName() string {
+	kind := kindScheduled
+	if b.Requested {
+		kind = kindRequested
+	}
+	return fmt.Sprintf("%s.%s-%d-%s.sha256", b.ID, kind, b.Objects, b.life)
+}
+
+// Destination is a place for backups.
+type Destination struct {
+	backups.Destination
+	// Setting names it to users who may not see its address.
+	Setting string
+	// Directory is its path, if it is a directory.
+	Directory string
+	// silence is set by KeepApart.
+	silence *silence
+}
+
+func (d Destination) in(folder string) backups.Destination {
+	return d.Folder(path.Join(rootFolder, folder))
+}
+
+// walk returns the files in a folder and below it.
+func (d Destination) walk(ctx context.Context, folder string) ([]backups.File, error) {
+	if err := d.probe(ctx); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	return d.in(folder).Walk(ctx)
+}
+
+// scanCluster returns the backups of a key that hold the objects of a cluster, or all if cluster is "".
+func (d Destination) scanCluster(ctx context.Context, key, cluster string) (all []Backup, _ error) {
+	if cluster == "" {
+		all, _, err := d.scan(ctx, key)
+		return all, err
+	}
+	if err := d.probe(ctx); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	owners, err := d.in(key).Folders(ctx)
+	for _, owner := range owners {
+		for _, folder := range []string{cluster, sharedFolder} {
+			found, _, err := d.scan(ctx, path.Join(key, owner, folder))
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, found...)
+		}
+	}
+	return all, err
+}
+
+// scan returns the backups in a folder and below it, the oldest first. leftovers are the files that an
+// interrupted backup or removal has left there more than a day ago, unless they are pinned.
+func (d Destination) scan(ctx context.Context, folder string) (found []Backup, leftovers []string, _ error) {
+	files, err := d.walk(ctx, folder)
+	if err != nil {
+		return nil, nil, err
+	}
+	type group struct {
+		Backup
+		hasData bool
+		names   []string
+	}
+	groups := map[string]*group{}
+	for _, f := range files {
+		m := filePattern.FindStringSubmatch(path.Join(folder, f.Name))
+		if m == nil {
+			continue
+		}
+		dir, project, cluster, id, suffix := m[1], m[2], m[3], m[4], m[6]
+		g := groups[dir+id]
+		if g == nil {
+			g = &group{Backup: Backup{Owner: path.Base(path.Dir(dir)), folder: dir, destinations: []Destination{d}}}
+			g.ID, g.Project, g.Cluster = id, project, strings.TrimPrefix(cluster, sharedFolder)
+			if g.CreatedAt, err = time.Parse(idTime, m[5]); err != nil {
+				continue
+			}
+			g.ahead, groups[dir+id] = time.Until(g.CreatedAt) > clockSkew, g
+		}
+		switch receipt := receiptPattern.FindStringSubmatch(suffix); {
+		case receipt != nil:
+			g.Requested, g.life, g.Damaged = receipt[1] == kindRequested, receipt[3], g.Damaged || f.Size == 0
+			g.Objects, _ = strconv.Atoi(receipt[2]) // the pattern admits only numbers
+		case suffix == backups.ExportSuffix:
+			g.hasData, g.Size, g.Damaged = true, f.Size, g.Damaged || f.Size == 0
+		case !strings.HasSuffix(suffix, backups.PartialSuffix) && !g.readMark(suffix):
+			continue // a person has put it there
+		}
+		g.names = append(g.names, f.Name)
+	}
+	for _, g := range groups {
+		if g.hasData && g.life != "" {
+			g.readLoss()
+			found = append(found, g.Backup)
+		} else if !g.Pinned && time.Since(g.CreatedAt) > 24*time.Hour {
+			leftovers = append(leftovers, g.names...)
+		}
+	}
+	slices.SortFunc(found, oldestFirst)
+	return found, leftovers, nil
+}
+
+// readMark notes what the name of a further file says about the backup, and reports whether it is a mark.
+func (b *Backup) readMark(suffix string) bool {
+	var revision uint64
+	var created int64
+	var count int
+	switch {
+	case suffix == damagedSuffix:
+		b.Damaged, b.marked = true, true
+	case suffix == pinSuffix:
+		b.Pinned = true
+	case suffix == replacedSuffix:
+		b.Replaced = true
+	case suffix == rescuedSuffix:
+		b.Rescued = true
+	case suffix == mergedSuffix:
+		b.Merged = true
+	case suffix == positionSuffix, suffix == firstSuffix, suffix == lostSuffix, suffix == conflictsSuffix, suffix == closedSuffix,
+		strings.HasPrefix(suffix, volumeSuffix), scans(suffix, gapSuffix, new(int64), new(int64)):
+		b.marks = append(b.marks, b.ID+suffix)
+	case model.BackupBefore(suffix[1:]) != 0:
+		b.Before = model.BackupBefore(suffix[1:])
+	case strings.HasPrefix(suffix, rejectedSuffix):
+		b.rejected, b.marks = suffix[len(rejectedSuffix):], append(b.marks, b.ID+suffix)
+	case scans(suffix, publishedSuffix, &count):
+		b.Published, b.marks = count, append(b.marks, b.ID+suffix)
+	case scans(suffix, leftSuffix, &revision):
+		b.Left, b.leftWith = true, revision
+	case scans(suffix, returnedSuffix, &revision, &created):
+		b.Before, b.returnedTo, b.marks = revision, created, append(b.marks, b.ID+suffix)
+	default:
+		return false
+	}
+	return true
+}
+
+// oldestFirst is the order of status, lists, retention and restores. The true age of a backup that is dated in the
+// future is unknown, so it counts as older than all others.
+func oldestFirst(a, b Backup) int {
+	switch {
+	case a.ahead == b.ahead:
+		return strings.Compare(a.ID, b.ID)
+	case a.ahead:
+		return -1
+	}
+	return 1
+}
+
+// failure describes an error for the users of a deployment. It names only the innermost cause, because the others
+// have paths and addresses. Err has them all.
+func (d Destination) failure(err error) error {
+	cause := err
+	for inner := err; inner != nil; {
+		cause, inner = inner, errors.Unwrap(inner)
+		if joined, is := cause.(interface{ Unwrap() []error }); is {
+			inner = joined.Unwrap()[0]
+		}
+	}
+	return &model.Error{Code: model.CodeUnavailable, Message: fmt.Sprintf("%s: %.300s", d.Setting, strings.TrimSuffix(cause.Error(), ".")), Err: err}
+}

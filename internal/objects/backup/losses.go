@@ -1,0 +1,278 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/objects/changefeed"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// This file decides once whether the end of a volume's history is a loss, and closes losses. All else only lists them.
+//
+// Each backup is followed by one that has all its own entries, or is a loss, or a person has asked for its end. A loss
+// closes only if a later backup has its entries, so the same rule protects those again. ../DESIGN.md has the reasons.
+
+// ending is the end of a history, with what followed it.
+type ending struct {
+	// last has the last known objects, and reaches until a time. next is the first backup of the following history.
+	last, next Backup
+	until      time.Time
+	// began is an id from before the end: that of the epoch, or that of last.
+	began string
+	// all has the cluster's backups, of all projects. restore is its last switch.
+	all     []Backup
+	restore model.RestoreSwitch
+}
+
+// isWanted reports whether a person has asked for the end, so that it leaves no loss.
+func (e *ending) isWanted() bool {
+	lastVolume, nextVolume := e.last.volume(), e.next.volume()
+	// The restored volume may have died before its first backup.
+	servesRestored := e.restore.VolumeID == "" || nextVolume.id == hashOfVolume(e.restore.VolumeID)
+	switch {
+	case Supersedes(e.restore, e.began) && !e.restore.OfLoss && servesRestored:
+		return true
+	case e.next.ID == "":
+		return false
+	case e.last.life != e.next.life:
+		return true // the deployment was deleted
+	case lastVolume.place != nextVolume.place && lastVolume.place != "" && nextVolume.place != "":
+		return true // --lose-objects
+	}
+	// Another project has had the volume meanwhile, and has its own losses.
+	return slices.ContainsFunc(e.all, func(b Backup) bool { return b.Owner != e.last.Owner && b.ID > e.last.ID && b.ID < e.next.ID })
+}
+
+// decide records a loss if an ending has left one. later has the objects of its next backup.
+func (a *Archive) decide(ctx context.Context, s *Subject, e *ending, later objectSource) error {
+	if e.last.Loss != nil || e.isWanted() {
+		return nil
+	}
+	lacking, err := a.lacking(ctx, s, e.last, later)
+	for _, b := range e.all {
+		if len(lacking) == 0 || err != nil || b.ID <= e.last.ID || b.folder != e.last.folder || b.Damaged {
+			continue
+		}
+		// A later state of the same volume was judged by itself, and two losses should not have the same entry.
+		if b.Replaced && b.volume() == e.last.volume() {
+			err = a.objectsOf(ctx, b)(lacking.dropKeys)
+		} else if b.IsOpenLoss() {
+			err = a.objectsOf(ctx, b)(lacking.dropEqual)
+		}
+	}
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case err != nil: // a needless loss costs a command, and a missed one costs the objects
+		a.Logger.Warn("cannot compare two backups, so the earlier one counts as a loss", "deployment", s.Key, "id", e.last.ID, "err", err)
+	case len(lacking) == 0:
+		return nil
+	}
+	return a.openLoss(ctx, s.Key, e, "")
+}
+
+// openLoss marks the last backup of an ending, and warns of it. remark is a further sentence, or "".
+func (a *Archive) openLoss(ctx context.Context, key string, e *ending, remark string) error {
+	b := e.last
+	if err := a.keep(ctx, b, gapMark(e.until, cmp.Or(e.next.CreatedAt, e.until)), lostSuffix, pinSuffix); err != nil {
+		return err
+	}
+	cause := "the volume in " + b.Cluster + " is new, or has gone back in time"
+	if b.Replaced {
+		cause = "a restore in " + b.Cluster + " has set aside a claim with newer writes"
+	}
+	text := fmt.Sprintf("%s. Backup %s has its objects until %s, and is pinned%s; to bring them back, run %s",
+		cause, b.ID, e.until.UTC().Format(time.RFC3339), remark, model.MendCommand(key, b.Cluster))
+	a.tell(ctx, key, b.Cluster, model.EventWarning, model.ReasonVolumeHistoryEnded, text)
+	return nil
+}
+
+func gapMark(from, to time.Time) string { return fmt.Sprintf(gapSuffix, from.Unix(), to.Unix()) }
+
+// decideFormer judges the backup before a new one, if the two are from different volumes. It leaves an epoch of changes
+// to the collector, which knows more of it.
+func (a *Archive) decideFormer(ctx context.Context, s *Subject, next Backup, all []Backup, later objectSource) error {
+	if s.EffectiveBackup() == nil || next.volume().id == "" {
+		return nil
+	}
+	last, hasEnded := formerVolume(all, &next, s.unitIn(next.Cluster))
+	if !hasEnded {
+		return nil
+	}
+	if isKnown, err := a.isCollected(ctx, s, last); isKnown || err != nil {
+		return err
+	}
+	restore, err := a.lastRestore(ctx, s.Key, next.Cluster)
+	if err == nil {
+		err = a.decide(ctx, s, &ending{last: last, next: next, until: last.CreatedAt, began: last.ID, all: all, restore: restore.LastSwitch()}, later)
+	}
+	return err
+}
+
+// decideReplaced judges the objects that a restore has set aside against the backup with an id, if that exists.
+func (a *Archive) decideReplaced(ctx context.Context, s *Subject, replaced Backup, heir string) error {
+	if heir == "" {
+		return nil
+	}
+	all, err := a.List(ctx, s.Key, replaced.Cluster)
+	at := slices.IndexFunc(all, func(b Backup) bool { return b.ID == heir })
+	if at < 0 {
+		return err
+	}
+	return a.decide(ctx, s, &ending{last: replaced, until: replaced.CreatedAt}, a.objectsOf(ctx, all[at]))
+}
+
+// formerVolume returns the last backup before next, if that is from another volume. all is in the order of List.
+func formerVolume(all []Backup, next *Backup, unit model.UnitStatus) (last Backup, hasEnded bool) {
+	earlier := slices.DeleteFunc(slices.Clone(all), func(b Backup) bool { return b.folder != next.folder || b.isAside() || b.ID > next.ID })
+	if at := slices.IndexFunc(earlier, func(b Backup) bool { return b.volume().id != "" }); at >= 0 {
+		return earlier[0], earlier[at].volume().id != next.volume().id
+	}
+	// Release 0.13 has marked no backup, so only the unit's record knows of another volume.
+	emptied := time.UnixMilli(unit.EmptiedAt)
+	if unit.VolumeID != "" && hashOfVolume(unit.VolumeID) != next.volume().id {
+		emptied = time.Now()
+	}
+	if at := slices.IndexFunc(earlier, func(b Backup) bool { return b.CreatedAt.Before(emptied) }); at >= 0 {
+		return earlier[at], true
+	}
+	return last, false
+}
+
+// isCollected reports whether the collector knows the epoch of a backup. It then judges that when the epoch has ended.
+func (a *Archive) isCollected(ctx context.Context, s *Subject, b Backup) (bool, error) {
+	if !s.EffectiveBackup().Changes {
+		return false, nil
+	}
+	position, _ := a.positionOf(ctx, b) // the collector could not read it either
+	index, _ := a.feedOf(s.folder()).ReadIndex(ctx)
+	record := index.Sites[b.Cluster]
+	isOpen := slices.ContainsFunc(record.Ended, func(e changefeed.EndedEpoch) bool { return e.Epoch == position.Epoch && e.Unsaved })
+	return position.Epoch != "" && (isOpen || record.Epoch == position.Epoch), context.Cause(ctx)
+}
+
+// closeMended closes each open loss whose entries a new backup has. A failure leaves the loss open.
+func (a *Archive) closeMended(ctx context.Context, s *Subject, b Backup, its objectSource) {
+	all, _ := a.List(ctx, s.Key, b.Cluster)
+	all = slices.DeleteFunc(all, func(other Backup) bool { return other.folder != b.folder })
+	// If its history has ended while it was being stored, nothing will judge it.
+	if slices.ContainsFunc(all, func(next Backup) bool { return next.ID > b.ID && !next.isAside() && next.volume() != b.volume() }) {
+		return
+	}
+	for _, loss := range all {
+		if !loss.IsOpenLoss() || loss.ID > b.ID {
+			continue
+		}
+		isMended, err := a.isMendedBy(ctx, s, loss, b, its)
+		if isMended {
+			err = a.closeLoss(ctx, s.Key, loss, "the site has its objects again, and so has backup "+b.ID)
+		}
+		if err != nil && ctx.Err() == nil {
+			a.Logger.Warn("a loss stays open", "deployment", s.Key, "id", loss.ID, "err", err)
+		}
+	}
+}
+
+// isMendedBy reports whether a backup has the own entries of a loss, or is from the volume to which that was restored.
+func (a *Archive) isMendedBy(ctx context.Context, s *Subject, loss, b Backup, its objectSource) (bool, error) {
+	record, err := a.lastRestore(ctx, s.Key, b.Cluster)
+	if err != nil {
+		return false, err
+	}
+	if restore := record.LastSwitch(); restore.Backup == loss.ID && restore.VolumeID != "" && hashOfVolume(restore.VolumeID) == b.volume().id {
+		return true, nil
+	}
+	lacking, err := a.lacking(ctx, s, loss, its)
+	return len(lacking) == 0 && err == nil, err
+}
+
+// Dismiss closes a loss, although its site lacks some of its entries. The backup stays pinned.
+func (a *Archive) Dismiss(ctx context.Context, key string, loss Backup) error {
+	return a.closeLoss(ctx, key, loss, "a user has dismissed it")
+}
+
+func (a *Archive) closeLoss(ctx context.Context, key string, loss Backup, why string) error {
+	if err := a.keep(ctx, loss, closedSuffix); err != nil {
+		return err
+	}
+	a.tell(ctx, key, loss.Cluster, model.EventNormal, model.ReasonLossClosed, "the loss in backup "+loss.ID+" is closed: "+why)
+	return nil
+}
+
+// adoptLosses opens the losses that release 0.13 has marked, unless it took them as mended: a restore has followed. found
+// is one folder at one destination, the oldest first.
+func (a *Archive) adoptLosses(ctx context.Context, key string, found []Backup) error {
+	for i := range found {
+		b, later := &found[i], found[i+1:]
+		if !b.PrecedesLoss() || b.Loss != nil || slices.ContainsFunc(later, func(b Backup) bool { return b.Replaced }) {
+			continue
+		}
+		restore, err := a.lastRestore(ctx, key, b.Cluster)
+		if err != nil {
+			return err
+		}
+		if Supersedes(restore.LastSwitch(), b.ID) {
+			continue
+		}
+		gap := gapMark(b.CreatedAt, time.Now())
+		if at := slices.IndexFunc(later, func(b Backup) bool { return b.has(firstSuffix) }); at >= 0 {
+			gap = gapMark(b.CreatedAt, later[at].CreatedAt)
+		}
+		if err := a.keep(ctx, *b, gap); err != nil {
+			return err
+		}
+		b.marks = append(b.marks, b.ID+gap)
+		b.readLoss()
+	}
+	return nil
+}
+
+// readLoss sets Loss from the marks.
+func (b *Backup) readLoss() {
+	var from, to int64
+	b.Loss = nil
+	if b.Pinned && b.has(lostSuffix) && b.scanMark(gapSuffix, &from, &to) {
+		b.Loss = &model.Loss{Until: time.Unix(from, 0).UTC(), KnownFrom: time.Unix(to, 0).UTC(), Closed: b.has(closedSuffix)}
+	}
+}
+
+// volumeMark tells the volumes of backups apart. id is from the guard's id of the volume, and place from the names of the
+// claim and of its folder. Both are empty if the backup has no such mark.
+type volumeMark struct{ id, place string }
+
+func (v volumeMark) suffix() string { return volumeSuffix + v.id + "-" + v.place }
+
+func (b *Backup) volume() (v volumeMark) {
+	for _, name := range b.marks {
+		if text, is := strings.CutPrefix(name, b.ID+volumeSuffix); is {
+			v.id, v.place, _ = strings.Cut(text, "-")
+		}
+	}
+	return v
+}
+
+// volumeMarkOf takes a guard's id, and the unit's volume, which may be nil.
+func volumeMarkOf(id string, v *model.UnitVolume) volumeMark {
+	if v == nil {
+		return volumeMark{id: hashOfVolume(id)}
+	}
+	return volumeMark{hashOfVolume(id), hashOfVolume(v.Claim + " " + v.Path)}
+}
+
+// hashOfVolume makes a part of a file's name from a text that a site has sent.
+func hashOfVolume(text string) string { return fmt.Sprintf("%.6x", sha256.Sum256([]byte(text))) }
+
+func (a *Archive) lastRestore(ctx context.Context, key, cluster string) (restore storage.ObjectRestore, _ error) {
+	_, err := a.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
+		restore, err = storage.ReadObjectRestore(r, key, cluster)
+		return err
+	})
+	return restore, err
+}

@@ -1,0 +1,239 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/klauspost/compress/gzip"
+
+	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// Export writes a whole export to an output, and returns the number of its objects.
+type Export func(ctx context.Context, to objects.Output) (int, error)
+
+// packingLevel is quick, because the leader packs all objects of all sites each day.
+const packingLevel = 2
+
+// storeTimeout limits a call to the store, or a removal after a failure.
+const storeTimeout = 10 * time.Second
+
+// Request backs up one of the subject's Clusters now, to all destinations. The warning tells of pinned backups,
+// and of objects that were left out.
+func (a *Archive) Request(ctx context.Context, s *Subject, cluster string, export Export) (_ model.ObjectBackup, warning string, _ error) {
+	b, warning, err := a.backUp(ctx, s, model.ObjectBackup{Cluster: cluster, Requested: true}, a.Destinations, export)
+	if len(b.destinations) > 0 {
+		// The leader learns of the backup by this event.
+		a.tell(ctx, s.Key, cluster, model.EventNormal, model.ReasonObjectsBackedUp, fmt.Sprintf("backup %s with %s was made on request", b.ID, model.Counted(b.Objects, "object")))
+		if err != nil {
+			err = model.Errorf(model.CodeUnavailable, "backup %s is only at %s; %s", b.ID, b.destinations[0].Setting, MessageOf(err))
+		}
+	}
+	return b.ObjectBackup, warning, err
+}
+
+// SaveReplaced backs up the objects that a restore has replaced, for the project that had them. One destination is enough.
+// The backup is a loss if it has own entries that the backup with the id heir lacks. With "", a person has given them up.
+func (a *Archive) SaveReplaced(ctx context.Context, restore *storage.ObjectRestore, heir string, export Export) (model.ObjectBackup, error) {
+	if err := a.Configured(); err != nil {
+		return model.ObjectBackup{}, err
+	}
+	s := &Subject{Owner: restore.Owner, Units: []model.UnitStatus{{Cluster: restore.Cluster, Volume: &restore.Volume}}}
+	s.Key, s.Project, s.CreatedAt = restore.Deployment, restore.Project, &restore.Created
+	b, _, err := a.backUp(ctx, s, model.ObjectBackup{Cluster: restore.Cluster, Requested: true, Replaced: true}, a.Destinations, export)
+	if len(b.destinations) > 0 {
+		err = a.decideReplaced(ctx, s, b, heir)
+	}
+	return b.ObjectBackup, err
+}
+
+// backUp exports once, and stores the export at each destination. A failure at one does not affect the others. like
+// has the cluster and the kind of the backup.
+func (a *Archive) backUp(ctx context.Context, s *Subject, like model.ObjectBackup, to []Destination, export Export) (Backup, string, error) {
+	now := time.Now()
+	b := Backup{Owner: s.Owner, life: lifeOf(&s.Deployment), folder: s.folderOf(like.Cluster), ObjectBackup: like}
+	b.ID, b.CreatedAt, b.Project = a.ids.next(now), now.UTC().Truncate(time.Second), cmp.Or(s.Project, model.DefaultProject)
+	if b.Left {
+		b.leftWith = s.servedIn(b.Cluster)
+	}
+	return a.fill(ctx, s, b, to, export)
+}
+
+// fill is backUp for a backup that has its id and its place.
+func (a *Archive) fill(ctx context.Context, s *Subject, b Backup, to []Destination, export Export) (_ Backup, warning string, failed error) {
+	var fellBack error
+	var leftOut *objects.LeftOutError
+	earlier := &base{archive: a, folder: b.folder}
+	own, sum, err := a.pack(ctx, &b, export, objects.Output{
+		Base: earlier.fetch, Spool: a.Spool, FellBack: func(why error) { fellBack = why }, LeftOut: func(left *objects.LeftOutError) { leftOut = left },
+		Reached:  func(at objects.Position) { b.position = at },
+		OnVolume: func(id string) { b.marks = append(b.marks, b.ID+volumeMarkOf(id, s.unitIn(b.Cluster).Volume).suffix()) },
+	})
+	earlier.newest.close() // a destination on this disk may need its room
+	defer func() { earlier.end(own, len(b.destinations) > 0, failed) }()
+	if err != nil {
+		return b, "", err
+	}
+	if b.Published, err = a.countPublished(ctx, s.Key, b.Cluster); err != nil {
+		return b, "", err
+	}
+	if b.position.Epoch != "" {
+		b.marks = append(b.marks, b.ID+positionSuffix)
+	}
+	var before []Backup
+	if !b.Replaced && !b.Merged && s.unitIn(b.Cluster).Volume != nil {
+		before, _ = a.List(ctx, s.Key, b.Cluster) // a destination that fails gets no backup either
+	}
+	// Once this backup is stored, the former volume's last one is no longer the newest.
+	if err := a.decideFormer(ctx, s, b, before, own.objects); err != nil {
+		return b, "", err
+	}
+	for _, d := range to {
+		pinned, err := a.store(ctx, d, b, own.file, sum, s.wentBack(b.Cluster))
+		if len(pinned) > 0 {
+			warning = pinWarning(b, pinned)
+		}
+		if err != nil {
+			a.Logger.Warn("cannot store a backup of objects", "destination", d.in(b.folder).String(), "err", err)
+			failed = d.failure(err)
+		} else {
+			b.destinations = append(b.destinations, d)
+		}
+		// Also after a failure, so that a lower keep makes room. Each store has its own words for being full.
+		if err := a.prune(ctx, d, s, b); err != nil {
+			// Some stores allow no deletes, and expire files by their own rules.
+			a.Logger.Warn("old backups of objects were not removed", "destination", d.in(b.folder).String(), "err", err)
+		}
+	}
+	if len(b.destinations) > 0 && slices.ContainsFunc(before, func(old Backup) bool { return old.IsOpenLoss() }) {
+		a.closeMended(ctx, s, b, own.objects)
+	}
+	if warning != "" {
+		a.tell(ctx, s.Key, b.Cluster, model.EventWarning, model.ReasonObjectBackupPinned, warning)
+	}
+	if fellBack != nil {
+		text := fmt.Sprintf("backup %s%s was read through the data grid, which hides reused ids, and works only while the volume is small: %s; "+
+			"if the platform is newer than the agent, upgrade the agent and run oprc-pm rollout restart", b.ID, ofCluster(b.Cluster), MessageOf(fellBack))
+		a.tell(ctx, s.Key, b.Cluster, model.EventWarning, model.ReasonFilesUnreadable, text)
+		warning = cmp.Or(warning, text)
+	}
+	if leftOut != nil && len(b.destinations) > 0 {
+		text := fmt.Sprintf("backup %s%s lacks %s that cannot be read", b.ID, ofCluster(b.Cluster), model.Counted(leftOut.Count, "object"))
+		// The event names no object, because viewers read it.
+		a.tell(ctx, s.Key, b.Cluster, model.EventWarning, model.ReasonObjectsLeftOut, text+"; oprc-pm objects backups --now gives the ids and the causes")
+		warning = strings.TrimPrefix(warning+"; "+text+": "+leftOut.Names, "; ")
+	}
+	return b, warning, failed
+}
+
+// pack compresses an export into a file, because S3 must know the size in advance. It fills in the size and the count
+// of b, and returns the file's SHA-256. After an error, the file has what has arrived.
+func (a *Archive) pack(ctx context.Context, b *Backup, export Export, to objects.Output) (_ spooled, sum string, _ error) {
+	own, sum, err := a.spoolPacked("", func(packed io.Writer) (err error) {
+		to.Writer = packed
+		b.Objects, err = export(ctx, to)
+		return err
+	})
+	b.Size = own.size
+	return own, sum, err
+}
+
+// spoolPacked is spool for a text that is compressed, with a name in its header. It also returns the file's SHA-256.
+func (a *Archive) spoolPacked(name string, write func(io.Writer) error) (_ spooled, sum string, _ error) {
+	hash := sha256.New()
+	own, err := a.spool(func(file io.Writer) error {
+		packed, _ := gzip.NewWriterLevel(io.MultiWriter(file, hash), packingLevel) // the level is valid
+		packed.Name = name
+		return cmp.Or(write(packed), packed.Close())
+	})
+	return own, hex.EncodeToString(hash.Sum(nil)), err
+}
+
+// note stores a further file of a backup.
+func (a *Archive) note(ctx context.Context, d Destination, b Backup, suffix, text string) error {
+	return a.put(ctx, d, b.folder, b.ID+suffix, int64(len(text)), strings.NewReader(text))
+}
+
+// keep writes marks that keep a backup from retention, or say what became of it.
+func (a *Archive) keep(ctx context.Context, b Backup, suffixes ...string) error {
+	return a.noteAtAny(ctx, b, "The name of this file says why retention keeps the backup.\n", suffixes...)
+}
+
+// noteAtAny is note for all destinations of a backup, and for several files in their order. One destination is enough.
+func (a *Archive) noteAtAny(ctx context.Context, b Backup, text string, suffixes ...string) (failed error) {
+	isStored := false
+	for _, d := range b.destinations {
+		var err error
+		for i := 0; err == nil && i < len(suffixes); i++ {
+			err = a.note(ctx, d, b, suffixes[i], text)
+		}
+		if err != nil {
+			failed = d.failure(err)
+		}
+		isStored = isStored || err == nil
+	}
+	if isStored {
+		return nil
+	}
+	return failed
+}
+
+// store uploads a backup, reads it back, and writes its receipt. The pins and marks precede the receipt, so that no
+// crash leaves a backup without them.
+func (a *Archive) store(ctx context.Context, d Destination, b Backup, file io.ReaderAt, sum string, wentBack time.Time) (pinned []Backup, _ error) {
+	if err := a.put(ctx, d, b.folder, b.dataName(), b.Size, io.NewSectionReader(file, 0, b.Size)); err != nil {
+		return nil, err
+	}
+	note := func(name, text string) error { return a.note(ctx, d, b, strings.TrimPrefix(name, b.ID), text) }
+	var earlier []Backup
+	err := verify(ctx, d.in(b.folder), b.dataName(), sum, io.Discard)
+	if err == nil && !b.Replaced && !b.Merged {
+		earlier, _, err = d.scan(ctx, b.folder)
+	}
+	earlier = slices.DeleteFunc(earlier, Backup.isAside)
+	if err == nil {
+		pinned, err = a.pin(ctx, d, append(toPin(earlier, b), lastBefore(earlier, wentBack)...))
+	}
+	if err == nil && b.Published > 0 {
+		err = note(b.ID+fmt.Sprintf(publishedSuffix, b.Published), "The name of this file says how many objects were published to the cluster.\n")
+	}
+	if err == nil && b.position.Epoch != "" {
+		text, _ := json.Marshal(b.position) // it always encodes
+		err = note(b.ID+positionSuffix, string(text)+"\n")
+	}
+	if volume := b.volume(); err == nil && volume.id != "" {
+		err = note(b.ID+volume.suffix(), "The name of this file says which volume had the objects.\n")
+	}
+	if err == nil && b.kindName() != "" {
+		err = note(b.kindName(), "The name of this file says why the backup was made.\n")
+	}
+	if err == nil {
+		err = note(b.receiptName(), sum+"  "+b.dataName()+"\n")
+	}
+	if err != nil {
+		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+		defer cancel()
+		_ = d.in(b.folder).Remove(ctx, b.dataName()) // otherwise a later prune finds it
+	}
+	return pinned, err
+}
+
+// tell records an event about a deployment.
+func (a *Archive) tell(ctx context.Context, key, cluster string, kind model.EventType, reason, message string) {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	event := model.Event{At: time.Now().UTC(), Type: kind, Kind: model.EventAboutDeployment, Name: key, Cluster: cluster, Reason: reason, Message: message}
+	if _, err := a.Store.Apply(ctx, storage.Request{Command: storage.RecordEvents{Events: []model.Event{event}}}); err != nil {
+		a.Logger.Warn("event was not recorded", "deployment", key, "reason", reason, "err", err)
+	}
+}

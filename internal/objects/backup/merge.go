@@ -1,0 +1,217 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/changefeed"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// A merge is an ordinary backup, made of a base and the later changes of its epoch.
+
+// ErrNoFeed means that the feed does not know the changes after a backup.
+var ErrNoFeed = model.Errorf(model.CodeNotFound, "the destination has no record of its changes")
+
+// Merge returns a backup with the changes after base, up to a time unless that is zero. It returns base itself if there
+// are none. It fails rather than leave a change out. d is nil if the deployment is gone.
+func (a *Archive) Merge(ctx context.Context, d *model.Deployment, base Backup, until time.Time) (Backup, error) {
+	return a.merge(ctx, d, base, until, func(*changefeed.Merge) {})
+}
+
+// merge is Merge. It calls reads before it reads the files.
+func (a *Archive) merge(ctx context.Context, d *model.Deployment, base Backup, until time.Time, reads func(*changefeed.Merge)) (Backup, error) {
+	from, err := a.positionOf(ctx, base)
+	if from.Epoch == "" {
+		return base, cmp.Or(err, error(ErrNoFeed))
+	}
+	f, record, err := a.findEpoch(ctx, base, from.Epoch)
+	if err != nil {
+		return base, err
+	}
+	if isOutOfOrder(record, base, from) {
+		return base, model.Errorf(model.CodeConflict, "backup %s is dated after the last read%s, which has later writes, so a clock or a disk has gone back; "+
+			"name an earlier time, or a backup by its id", base.ID, ofCluster(base.Cluster))
+	}
+	base.Outage = f.OpenOutage(slices.MaxFunc([]time.Time{base.CreatedAt, record.CompleteUntil}, time.Time.Compare), until)
+	if !vouchesFor(record, base) || !record.IsBeyond(from) {
+		return base, nil
+	}
+	base.position = from
+	m := a.beginMerge(f, base, record, until)
+	defer m.End()
+	reads(m.Merge)
+	if err := m.Gather(ctx); err != nil {
+		return base, err
+	}
+	merged := base
+	reached, err := m.Reach()
+	if err == nil && len(m.Changes) > 0 {
+		merged, err = m.store(ctx, a, d, reached)
+	}
+	merged.Outage = cmp.Or(m.Outage(), base.Outage)
+	return merged, err
+}
+
+// isOutOfOrder reports whether the times say that a backup is newer than the feed, and the numbers say the opposite.
+func isOutOfOrder(record changefeed.EpochRecord, b Backup, at objects.Position) bool {
+	return !vouchesFor(record, b) && b.CreatedAt.Sub(record.CompleteUntil) > clockSkew && record.IsBeyond(at)
+}
+
+// BaseOfMerge returns the newest of some backups, unless it is not from the epoch that the feed has read since. It then returns
+// the first backup of that epoch, if that is among them. A wrong clock may have dated it too early, or in the future.
+func (a *Archive) BaseOfMerge(ctx context.Context, newest Backup, among []Backup) Backup {
+	own, err := a.positionOf(ctx, newest)
+	if err != nil {
+		return newest // the merge reports that
+	}
+	for _, b := range among {
+		if b.folder != newest.folder || !b.has(firstSuffix) || b.isAside() {
+			continue
+		}
+		at, _ := a.positionOf(ctx, b) // without it, b is no base
+		if at.Epoch <= own.Epoch {
+			continue
+		}
+		index, _ := a.feedOf(path.Dir(b.folder)).ReadIndex(ctx)
+		if record := index.Sites[b.Cluster]; record.Epoch == at.Epoch && record.CompleteUntil.After(newest.CreatedAt) {
+			return b
+		}
+	}
+	return newest
+}
+
+// findEpoch returns the feed that has an epoch of a backup's site. A new destination begins new epochs, so only one has it.
+func (a *Archive) findEpoch(ctx context.Context, b Backup, epoch string) (f changefeed.Feed, _ changefeed.EpochRecord, failed error) {
+	for _, d := range slices.Backward(a.Destinations) {
+		f = a.feedAt(d, path.Dir(b.folder))
+		index, err := f.ReadIndex(ctx)
+		if record, isKnown := index.Sites[b.Cluster].Find(epoch); isKnown {
+			return f, record, nil
+		}
+		failed = cmp.Or(failed, err)
+	}
+	return f, changefeed.EpochRecord{}, cmp.Or(failed, error(ErrNoFeed))
+}
+
+// positionOf returns an empty position if a backup has none.
+func (a *Archive) positionOf(ctx context.Context, b Backup) (p objects.Position, failed error) {
+	if !b.has(positionSuffix) {
+		return p, nil
+	}
+	for _, d := range b.destinations {
+		err := read(ctx, d.in(b.folder), b.ID+positionSuffix, func(r io.Reader) error { return json.NewDecoder(r).Decode(&p) })
+		if err == nil {
+			return p, nil
+		}
+		failed = model.Errorf(model.CodeFailedPrecondition, "the position of backup %s cannot be read (%s); name a backup by its id", b.ID, MessageOf(d.failure(err)))
+	}
+	return objects.Position{}, failed
+}
+
+// merge has the changes after a backup.
+type merge struct {
+	*changefeed.Merge
+	base Backup
+}
+
+// beginMerge takes a base that has its position.
+func (a *Archive) beginMerge(f changefeed.Feed, base Backup, record changefeed.EpochRecord, until time.Time) *merge {
+	return &merge{a.merges.Begin(f, changefeed.Base{Site: base.Cluster, Position: base.position, CreatedAt: base.CreatedAt}, record, until), base}
+}
+
+// store makes the backup, unless an earlier merge has. Its id follows from its content.
+func (m *merge) store(ctx context.Context, a *Archive, d *model.Deployment, reached objects.Position) (Backup, error) {
+	b := Backup{Owner: m.base.Owner, life: m.base.life, folder: m.base.folder}
+	b.Project, b.Cluster, b.Requested, b.Merged = m.base.Project, m.base.Cluster, true, true
+	b.CreatedAt = m.base.CreatedAt.Add(time.Second) // the clocks of nodes may differ, and it must sort after its base
+	for _, c := range m.Changes {
+		if c.At.After(b.CreatedAt) {
+			b.CreatedAt = c.At
+		}
+	}
+	b.ID = fmt.Sprintf("%s%.3x", idPrefix(b.CreatedAt), sha256.Sum256(fmt.Append(nil, reached)))[:len(m.base.ID)]
+	if volume := m.base.volume(); volume.id != "" {
+		b.marks = []string{b.ID + volume.suffix()}
+	}
+	key, _, _ := strings.Cut(b.folder, "/")
+	if made, err := a.Find(ctx, key, b.folder, b.ObjectBackup); err == nil && !made.Damaged {
+		return made, nil
+	}
+	s := &Subject{}
+	s.Key = key
+	if d != nil {
+		s.Deployment = *d
+	}
+	b, _, err := a.fill(ctx, s, b, a.Destinations, func(ctx context.Context, to objects.Output) (int, error) {
+		to.Reached(reached)
+		return m.write(ctx, a, to)
+	})
+	if len(b.destinations) == 0 {
+		return m.base, err
+	}
+	return b, nil
+}
+
+// write writes the objects of the base and the changes, in the order of an export.
+func (m *merge) write(ctx context.Context, a *Archive, to io.Writer) (int, error) {
+	var file *objects.Writer
+	var order func(a, b changefeed.Address) int
+	var waiting []changefeed.Address
+	begin := func(h *objects.Header) {
+		file = objects.NewWriter(to, h.Deployment, h.Collections)
+		order = func(a, b changefeed.Address) int {
+			return cmp.Or(slices.Index(h.Collections, a.Collection)-slices.Index(h.Collections, b.Collection), cmp.Compare(a.Partition, b.Partition), strings.Compare(a.ID, b.ID))
+		}
+		waiting = slices.SortedFunc(maps.Keys(m.Changes), order)
+	}
+	writeChanges := func(isDue func(changefeed.Address) bool) (err error) {
+		for ; err == nil && len(waiting) > 0 && isDue(waiting[0]); waiting = waiting[1:] {
+			if c := m.Changes[waiting[0]]; !c.Deleted {
+				err = file.Write(c.Object)
+			}
+		}
+		return err
+	}
+	err := a.eachObject(ctx, m.base, begin, func(o model.Object) error {
+		at := changefeed.AddressOf(o)
+		if _, isChanged := m.Changes[at]; isChanged {
+			return nil
+		}
+		return cmp.Or(writeChanges(func(next changefeed.Address) bool { return order(next, at) < 0 }), file.Write(o))
+	})
+	if err != nil {
+		return 0, err
+	}
+	err = cmp.Or(writeChanges(func(changefeed.Address) bool { return true }), file.Finish())
+	return file.Count(), err
+}
+
+// NoteChanges sets ChangesUntil in the newest backup that a project has of each cluster. list is as List returns it.
+func (a *Archive) NoteChanges(ctx context.Context, owner string, list []Backup) error {
+	own := slices.IndexFunc(list, func(b Backup) bool { return b.Owner == owner })
+	if own < 0 {
+		return nil
+	}
+	index, err := a.feedOf(path.Dir(list[own].folder)).ReadIndex(ctx)
+	for i := range list {
+		b := &list[i]
+		if record := index.Sites[b.Cluster]; b.Owner == owner && !b.isAside() {
+			delete(index.Sites, b.Cluster)
+			if b.has(positionSuffix) && record.CompleteUntil.After(b.CreatedAt) {
+				b.ChangesUntil = record.CompleteUntil
+			}
+		}
+	}
+	return err
+}

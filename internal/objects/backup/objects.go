@@ -1,0 +1,52 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+
+	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// eachObject passes the header of a backup to begin, and then its objects to visit. They name their collections.
+func (a *Archive) eachObject(ctx context.Context, b Backup, begin func(*objects.Header), visit func(model.Object) error) error {
+	copied, err := a.copyOf(ctx, b)
+	if err != nil {
+		return err
+	}
+	return copied.consume(func(export io.Reader) error { return readExport(export, begin, visit) })
+}
+
+// readExport is eachObject for the text of an export.
+func readExport(export io.Reader, begin func(*objects.Header), visit func(model.Object) error) error {
+	r := objects.NewReader(export)
+	o, err := r.Next()
+	if r.Header() == nil || len(r.Header().Collections) == 0 {
+		return model.Errorf(model.CodeConflict, "the file of a backup is no export")
+	}
+	begin(r.Header())
+	for ; err == nil; o, err = r.Next() {
+		o.Collection = cmp.Or(o.Collection, r.Header().Collections[0])
+		if err := visit(o); err != nil {
+			return err
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}
+
+// copyOf returns an intact copy of a backup's compressed export.
+func (a *Archive) copyOf(ctx context.Context, b Backup) (copied spooled, err error) {
+	for _, d := range b.destinations {
+		if copied, err = a.spool(func(w io.Writer) error { return checkCopy(ctx, d.in(b.folder), b, w) }); err == nil {
+			return copied, nil
+		}
+		copied.close()
+		err = a.explainCopy(ctx, d, b, err)
+	}
+	return spooled{}, err
+}

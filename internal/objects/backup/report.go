@@ -1,0 +1,183 @@
+package backup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// report is what a deployment's status says about its backups. Each change costs a write, so it holds nothing that
+// changes only because time passes.
+type report struct {
+	life      string
+	status    model.BackupStatus
+	condition model.Condition
+}
+
+// reportsPerInterval limits the writes for a fleet, in which some site has always just been backed up.
+const reportsPerInterval = 24
+
+// publish passes a new report on to the dispatcher.
+func (k *keeper) publish() {
+	s := k.subject.Load()
+	k.publishFailures(s)
+	next := report{life: lifeOf(&s.Deployment)}
+	if err := k.deps.Archive.Configured(); err != nil {
+		next.condition = condition(model.ConditionFalse, model.ReasonNoBackupDestination, "%v", err)
+	} else {
+		next.status = k.status(s)
+		next.condition = k.judge(s, next.status)
+	}
+	switch {
+	case next == k.report:
+	case !k.listed && time.Since(k.began) < listTimeout, !k.listed && !model.BackupNeedsAttention(next.condition.Reason):
+		// The recorded one is better, unless the first listing hangs beyond its deadline.
+	case next.condition == k.report.condition && len(k.series) > 1 && time.Now().Before(k.quietUntil):
+	default:
+		k.quietUntil = time.Now().Add(s.interval() / reportsPerInterval)
+		k.setReport(next)
+		k.deps.Changed(k.key)
+	}
+}
+
+// publishFailures passes the state of each cluster on, if its unit's record says something else.
+func (k *keeper) publishFailures(s *Subject) {
+	failures, isNews := map[string]string{}, false
+	k.mu.Lock()
+	behind := k.behind
+	k.mu.Unlock()
+	for _, one := range k.series {
+		switch {
+		case one.failure != nil:
+			failures[one.cluster] = withoutCluster(MessageOf(one.failure), one.cluster)
+		case behind[one.cluster] != "":
+			failures[one.cluster] = behind[one.cluster]
+		case !one.due(s):
+			failures[one.cluster] = ""
+		}
+		isNews = isNews || (failures[one.cluster] == "") != (k.failures[one.cluster] == "")
+	}
+	for i := range s.Units { // an earlier leader may have recorded a failure
+		_, is := failures[s.Units[i].Cluster]
+		_, was := k.failures[s.Units[i].Cluster]
+		isNews = isNews || is && !was && s.Units[i].BackupFailure != ""
+	}
+	k.mu.Lock()
+	k.failures = failures
+	k.mu.Unlock()
+	if isNews {
+		k.deps.Changed(k.key)
+	}
+}
+
+func (k *keeper) setReport(r report) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.report = r
+}
+
+func (k *keeper) status(s *Subject) model.BackupStatus {
+	sum, listed := model.BackupStatus{Clusters: len(k.series)}, false
+	for _, one := range k.series {
+		sum.OverdueAt = earlier(sum.OverdueAt, one.deadline(s))
+		listed = listed || slices.ContainsFunc(one.shelves, func(f shelf) bool { return !f.listed.IsZero() })
+		if b := one.newest(); b.ID == "" {
+			sum.Missing++
+		} else {
+			sum.At, sum.Objects, sum.Size = earlier(sum.At, b.CreatedAt), sum.Objects+b.Objects, sum.Size+b.Size
+		}
+	}
+	if !listed && (!k.listed || k.unlisted != nil) && !s.BackupStatus.At.IsZero() {
+		return s.BackupStatus // the previous leader knew more
+	}
+	return sum
+}
+
+// judge returns the condition. It explains the first cluster with the worst state, and counts the others.
+func (k *keeper) judge(s *Subject, status model.BackupStatus) model.Condition {
+	var overdue, failed []*series
+	pinned, untried := "", false
+	for _, one := range k.series {
+		if time.Now().After(one.deadline(s)) {
+			overdue = append(overdue, one)
+		}
+		if one.failure != nil {
+			failed = append(failed, one)
+		}
+		untried = untried || one.retryAt.IsZero() && one.due(s)
+		for _, f := range one.shelves {
+			if f.pinned != "" {
+				pinned = max(pinned, f.pinned+ofCluster(one.cluster))
+			}
+		}
+	}
+	switch before := s.BackedUp(); {
+	case len(overdue) > 0:
+		return condition(model.ConditionFalse, model.ReasonObjectBackupOverdue, "%s", k.explain(overdue, "is overdue"))
+	case len(failed) > 0:
+		return condition(model.ConditionFalse, model.ReasonObjectBackupFailed, "%s", k.explain(failed, "failed, and will be retried"))
+	case untried && before.Reason == model.ReasonObjectBackupFailed && slices.ContainsFunc(k.series, (*series).isRunning):
+		return condition(before.Status, before.Reason, "%s", before.Message) // a change of leader mends nothing
+	case len(s.unguarded()) > 0:
+		return condition(model.ConditionFalse, model.ReasonBackupNeedsGuard, "the objects in %s are not backed up, because the default backups need a guard", model.NameList(s.unguarded()))
+	case status.Clusters == 0:
+		return condition(model.ConditionUnknown, model.ReasonAwaitingBackup, "no data grid has run yet")
+	case status.Missing > 0:
+		return condition(model.ConditionUnknown, model.ReasonAwaitingBackup, "%s", k.awaited(status))
+	case pinned != "":
+		return condition(model.ConditionTrue, model.ReasonObjectBackupPinned, "backups are on time, but objects vanished after backup %s, which is pinned", pinned)
+	}
+	return condition(model.ConditionTrue, model.ReasonObjectsBackedUp, "backups are on time, and were read back")
+}
+
+func (k *keeper) awaited(status model.BackupStatus) string {
+	if start := k.series[0].shelves[0].notBefore; time.Now().Before(start) {
+		return "an earlier deployment has left backups; to leave time for a restore, new ones begin at " + start.UTC().Format(time.RFC3339)
+	}
+	if status.Clusters == 1 {
+		return "the first backup is not complete yet"
+	}
+	return fmt.Sprintf("the first backup is not complete yet in %d of %d clusters", status.Missing, status.Clusters)
+}
+
+func (k *keeper) explain(all []*series, what string) string {
+	first, why := all[0], "it is running, or waits for its turn or for a destination"
+	if cause := cmp.Or(first.failure, k.unlisted); k.offline(first) {
+		why = "the cluster is offline"
+	} else if cause != nil {
+		why = withoutCluster(MessageOf(cause), first.cluster)
+	}
+	more := ""
+	if len(all) > 1 {
+		more = fmt.Sprintf(" (and of %d more)", len(all)-1)
+	}
+	return fmt.Sprintf("the backup%s%s %s: %s", ofCluster(first.cluster), more, what, why)
+}
+
+// withoutCluster shortens a message for a text that names the cluster already.
+func withoutCluster(message, cluster string) string {
+	return strings.TrimPrefix(message, "cluster "+cluster+": ")
+}
+
+// MessageOf describes a failure for viewers, who may see neither the ids of objects nor the insides of a node.
+func MessageOf(err error) string {
+	known, is := errors.AsType[*model.Error](err)
+	switch code := model.CodeOf(err); {
+	case code == model.CodeClusterFailed, code == model.CodeTooLarge:
+		return "the data grid does not return all objects; oprc-pm objects backups --now says more"
+	case is && code != model.CodeInternal:
+		return fmt.Sprintf("%.500s", known.Message)
+	case code == model.CodeClusterUnavailable, code == model.CodeClusterTimeout:
+		return "a cluster does not answer"
+	}
+	return "the leader's log has the cause"
+}
+
+func condition(status model.ConditionStatus, reason, format string, args ...any) model.Condition {
+	return model.Condition{Type: model.ConditionBackedUp, Status: status, Reason: reason, Message: fmt.Sprintf(format, args...)}
+}

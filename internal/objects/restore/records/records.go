@@ -1,0 +1,142 @@
+// Package records makes and changes the record of a restore of objects. The API and the leader share it. It is
+// apart from package restore, so that the API does not link the client of Kubernetes.
+package records
+
+import (
+	"cmp"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
+	"github.com/oprc/oprc-pm/internal/shell"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// UnitToRestore returns the unit whose objects a restore would replace, given the records of one cluster. A change
+// that the cluster has refused is no obstacle, because a lost claim causes just that.
+func UnitToRestore(there []model.UnitStatus) (unit model.UnitStatus, _ error) {
+	if len(there) == 0 {
+		return unit, model.Errorf(model.CodeConflict, "the deployment has no unit there")
+	}
+	key, cluster := there[0].DeploymentKey, there[0].Cluster
+	refusal := there[0].LastError
+	there = slices.DeleteFunc(slices.Clone(there), func(u model.UnitStatus) bool { return u.CRMID == "" && plan.IsRefused(u) })
+	isSettled := func(u model.UnitStatus) bool {
+		return plan.CouldServe(u) && (u.Runs == "" || plan.IsRefused(u)) && u.Verification.State != model.Unverified
+	}
+	switch {
+	case len(there) == 0:
+		return unit, model.Errorf(model.CodeConflict, "a restore needs a unit, and cluster %s refuses it: %s", cluster, refusal)
+	case slices.ContainsFunc(there, func(u model.UnitStatus) bool { return u.Volume == nil }):
+		return unit, model.Errorf(model.CodeConflict, "deployment %q keeps its objects in memory, and a restore needs a volume; see Objects in memory in docs/objects.md", key)
+	case len(there) != 1 || !isSettled(there[0]) || !there[0].Served:
+		return unit, model.Errorf(model.CodeConflict, "the unit in cluster %s is changing, or has not run yet; to wait for it, run oprc-pm rollout status %s --wait",
+			cluster, shell.Quote(key))
+	}
+	return there[0], nil
+}
+
+// NewMend returns the record of a mend that is yet to be requested. r must show all projects.
+func NewMend(r storage.Reader, d *model.Deployment, cluster string) (storage.ObjectRestore, error) {
+	record := storage.ObjectRestore{
+		ObjectRestore: model.ObjectRestore{Deployment: d.Key, Cluster: cluster, Mends: true, Step: model.RestoreMending, RequestedAt: time.Now().UTC()},
+		Created:       *d.CreatedAt, Project: cmp.Or(d.Project, model.DefaultProject),
+	}
+	last, err := storage.ReadObjectRestore(r, d.Key, cluster)
+	if err != nil {
+		return record, err
+	}
+	if last.Created.Equal(*d.CreatedAt) {
+		record.Previous = last.LastSwitch()
+	}
+	restored, _, err := storage.ReadRestored(r)
+	if record.Restored = restored.ID; err == nil {
+		record.Owner, err = backup.OwnerOf(r, d.Project)
+	}
+	return record, err
+}
+
+// New is NewMend for the restore of one backup.
+func New(r storage.Reader, d *model.Deployment, unit model.UnitStatus, b backup.Backup, claims model.RestoreClaims) (storage.ObjectRestore, error) {
+	record, err := NewMend(r, d, unit.Cluster)
+	if err != nil {
+		return record, err
+	}
+	record.Mends, record.Step = false, model.RestoreFilling
+	err = Aim(&record, unit, b, claims)
+	return record, err
+}
+
+// Aim gives a record the backup to restore, and the unit and the claims for that.
+func Aim(record *storage.ObjectRestore, unit model.UnitStatus, b backup.Backup, claims model.RestoreClaims) error {
+	record.Backup, record.Folder, record.RestoreClaims = Described(b), b.Folder(), claims
+	record.Unit, record.Content, record.Volume = unit.CRMID, unit.Content(), *unit.Volume
+	if model.BaseClaim(claims.Claim) != unit.Volume.Claim {
+		return model.Errorf(model.CodeConflict, "the data grid in cluster %s runs without its volume; see oprc-pm describe deployment %s", unit.Cluster, shell.Quote(record.Deployment))
+	}
+	return nil
+}
+
+// Described returns a backup as viewers may see it.
+func Described(b backup.Backup) model.ObjectBackup {
+	b.Files = nil
+	if b.Loss != nil {
+		b.Loss = new(*b.Loss)
+		b.Loss.Examples = nil
+	}
+	return b.ObjectBackup
+}
+
+// Request gives a new record its id, and returns the command that stores it in place of the last one.
+func Request(last storage.ObjectRestore, next *storage.ObjectRestore, requestID string) (storage.PutObjectRestore, error) {
+	next.ID = strings.ToLower(rand.Text()[:12])
+	text := fmt.Sprintf("backup %s with %s is to replace the objects", next.Backup.ID, model.Counted(next.Backup.Objects, "object"))
+	if next.Mends {
+		text = "the open losses are to be mended"
+	}
+	event := EventOf(next, model.EventNormal, model.ReasonRestoreRequested, text)
+	event.RequestID = requestID
+	return last.Replace(*next, event)
+}
+
+// Cancel changes a record so that its restore ends, and returns the command that stores it.
+func Cancel(record *storage.ObjectRestore) (storage.PutObjectRestore, error) {
+	const userAsked = "a user asked for that"
+	switch {
+	case !record.MayBeCanceled():
+		return storage.PutObjectRestore{}, model.Errorf(model.CodeConflict,
+			"it is too late to cancel the restore in cluster %s; when it is done, restore the backup of the replaced objects", record.Cluster)
+	case record.Step == model.RestoreMending: // it has left nothing in the cluster
+		Enter(record, model.RestoreCanceled, userAsked)
+		return record.Replace(*record, CanceledEvent(record, userAsked))
+	}
+	Enter(record, model.RestoreCanceling, userAsked)
+	return record.Replace(*record)
+}
+
+// CanceledEvent returns the event that ends a restore that was canceled.
+func CanceledEvent(record *storage.ObjectRestore, why string) model.Event {
+	what := "the restore of backup " + record.Backup.ID
+	if record.Mends {
+		what = "the mend"
+	}
+	return EventOf(record, model.EventWarning, model.ReasonRestoreCanceled, what+" was canceled: "+why)
+}
+
+// Enter moves a record to a step.
+func Enter(record *storage.ObjectRestore, step model.RestoreStep, message string) {
+	record.Step, record.Message, record.Objects, record.Stuck = step, message, 0, false
+	if step.HasEnded() {
+		record.EndedAt = time.Now().UTC()
+	}
+}
+
+// EventOf returns an event about a restore.
+func EventOf(record *storage.ObjectRestore, kind model.EventType, reason, message string) model.Event {
+	return model.Event{At: time.Now().UTC(), Type: kind, Kind: model.EventAboutDeployment, Name: record.Deployment, Cluster: record.Cluster, Reason: reason, Message: message}
+}

@@ -1,0 +1,145 @@
+package restore
+
+import (
+	"bytes"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/internal/edge/hub"
+	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/objects/backup"
+	"github.com/oprc/oprc-pm/internal/objects/grids"
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+const (
+	// atOnce is how many restores move objects at a time, see objects.Turns.
+	atOnce = 4
+	// scanEvery is how soon the leader finds a record that no event has announced, or whose deployment is gone.
+	scanEvery = time.Minute
+)
+
+// Clusters is the part of relay.Relay that a Restorer uses.
+type Clusters interface {
+	Restoration(cluster string, target kube.RestoreTarget) (*kube.Restoration, error)
+	ClaimsForRestore(ctx context.Context, unit model.UnitStatus) (model.RestoreClaims, error)
+}
+
+// Restorer carries out the restores that users have requested, while its node leads. All fields are required.
+type Restorer struct {
+	Archive  *backup.Archive
+	Clusters Clusters
+	Grids    *grids.Service
+	// Offline reports whether a cluster is known not to answer.
+	Offline func(cluster string) bool
+	// Changed is told of a deployment whose restore has begun or ceased to hold changes back. Made is told of each
+	// backup of replaced objects.
+	Changed func(key string)
+	Made    func(key string, b model.ObjectBackup)
+}
+
+// Lead runs a worker for each restore that has not ended, until ctx ends.
+func (r *Restorer) Lead(ctx context.Context, term uint64) {
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	var running sync.Map
+	wake, turns := make(chan struct{}, 1), objects.NewTurns(atOnce)
+	workers.Go(func() { r.followRequests(ctx, wake) })
+	tick := time.NewTicker(scanEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-wake:
+		case <-tick.C:
+			r.removeOrphans(ctx, term)
+		}
+		r.grantWishes(ctx, term)
+		for _, record := range r.records(ctx, false) {
+			place := [2]string{record.Deployment, record.Cluster}
+			if _, runs := running.LoadOrStore(place, true); runs {
+				continue
+			}
+			w := &worker{Restorer: r, term: term, id: record.ID, key: record.Deployment, cluster: record.Cluster, turns: turns}
+			workers.Go(func() {
+				w.run(ctx)
+				running.Delete(place)
+				wait.Wake(wake) // the next restore there may be requested already
+			})
+		}
+	}
+}
+
+// These are in the events of a request, and of an agent that may have brought a wish.
+var requestedMark, admittedMark = []byte(`"reason":"` + model.ReasonRestoreRequested + `"`), []byte(`"reason":"` + hub.EventConnected + `"`)
+
+// followRequests signals wake whenever there may be a new request, which stores an event.
+func (r *Restorer) followRequests(ctx context.Context, wake chan struct{}) {
+	for ; ctx.Err() == nil; wait.For(ctx, time.Second) {
+		watcher, err := r.Archive.Store.Watch(ctx, storage.WatchOptions{Kinds: []storage.Kind{storage.KindEvent}})
+		if err != nil {
+			continue
+		}
+		for wait.Wake(wake); err == nil; {
+			var changes []storage.Event
+			changes, _, err = watcher.Next(ctx)
+			for _, c := range changes {
+				if bytes.Contains(c.Document, requestedMark) || bytes.Contains(c.Document, admittedMark) {
+					wait.Wake(wake)
+				}
+			}
+		}
+		watcher.Close()
+	}
+}
+
+// records returns the records of all deployments, or none if they can't be read now.
+func (r *Restorer) records(ctx context.Context, withEnded bool) (all []storage.ObjectRestore) {
+	if err := r.view(ctx, func(reader storage.Reader) (err error) {
+		all, err = storage.ObjectRestores(reader, "", withEnded)
+		return err
+	}); err != nil && ctx.Err() == nil {
+		r.Archive.Logger.Warn("cannot read the restores of objects, will retry", "err", err)
+	}
+	return all
+}
+
+// removeOrphans removes the records of restores that have ended, if their deployment or their cluster is gone.
+func (r *Restorer) removeOrphans(ctx context.Context, term uint64) {
+	for _, record := range r.records(ctx, true) {
+		isOrphan := false
+		err := r.view(ctx, func(reader storage.Reader) error {
+			for _, key := range [][]byte{storage.DeploymentKey(record.Deployment), storage.ClusterKey(record.Cluster)} {
+				document, err := reader.Get(key)
+				if isOrphan = isOrphan || document == nil; err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err == nil && isOrphan && record.Step.HasEnded() {
+			_ = r.apply(ctx, term, record.Remove()) // the next scan tries again
+		}
+	}
+}
+
+// view reads this node's copy of the state.
+func (r *Restorer) view(ctx context.Context, read func(storage.Reader) error) error {
+	_, err := r.Archive.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, read)
+	return err
+}
+
+// storeTimeout limits a call to the store.
+const storeTimeout = 10 * time.Second
+
+func (r *Restorer) apply(ctx context.Context, term uint64, command storage.Command) error {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	_, err := r.Archive.Store.Apply(ctx, storage.Request{Command: command, LeaderTerm: term})
+	return err
+}
