@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/model"
@@ -21,7 +21,7 @@ func withBackups(t *testing.T) func(*Deps) {
 	dir := t.TempDir()
 	return func(d *Deps) {
 		d.ObjectBackups = &backup.Archive{
-			Destinations: []backup.Destination{{Destination: backups.NewDirectory(dir), Setting: "backup.directory"}}, Store: d.Store, Logger: d.Logger,
+			Destinations: []backup.Destination{{Destination: destination.NewDirectory(dir), Setting: "backup.directory"}}, Store: d.Store, Logger: d.Logger,
 			TempDir: func() (string, error) { return dir, nil }, Spare: func(string) (int64, error) { return 1 << 30, nil },
 		}
 	}

@@ -21,8 +21,8 @@ import (
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/edge/tunnel"
-	"github.com/oprc/oprc-pm/internal/node/backups"
 	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/objects/publications"
@@ -213,7 +213,7 @@ func (h *priceHistory) depose(ctx context.Context, a *agentSite) {
 	old := &deposedLeader{Store: h.node.Store(), since: time.Now(), cluster: a.cfg.Cluster, namespace: n, freezeAt: h.random.IntN(8)}
 	courier := publications.NewCourier(publications.Deps{
 		Archive: &backup.Archive{
-			Destinations: []backup.Destination{{Destination: backups.NewDirectory(dir)}}, Store: old, Logger: slog.New(slog.DiscardHandler),
+			Destinations: []backup.Destination{{Destination: destination.NewDirectory(dir)}}, Store: old, Logger: slog.New(slog.DiscardHandler),
 			TempDir: func() (string, error) { return dir, nil }, Spare: func(string) (int64, error) { return 1 << 30, nil },
 		},
 		Grids: grids.NewService(h.node.Store(), old, nil, metrics.NewSet()), Changed: func(string) {}, Metrics: metrics.NewSet(),

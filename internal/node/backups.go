@@ -8,7 +8,8 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/destination"
+	"github.com/oprc/oprc-pm/internal/node/statebackup"
 	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -16,10 +17,10 @@ import (
 // backupDestinations returns the configured places for backups.
 func backupDestinations(cfg config.Backup) (all []backup.Destination, _ error) {
 	if cfg.Directory != "" {
-		all = append(all, backup.Destination{Destination: backups.NewDirectory(cfg.Directory), Setting: "backup.directory", Directory: cfg.Directory})
+		all = append(all, backup.Destination{Destination: destination.NewDirectory(cfg.Directory), Setting: "backup.directory", Directory: cfg.Directory})
 	}
 	if cfg.S3.Endpoint != "" {
-		d, err := backups.NewS3(cfg.S3)
+		d, err := destination.NewS3(cfg.S3)
 		if err != nil {
 			return nil, fmt.Errorf("backup.s3: %w", err)
 		}
@@ -30,8 +31,8 @@ func backupDestinations(cfg config.Backup) (all []backup.Destination, _ error) {
 }
 
 // newBackups sets up the backups of this node's store. made is called after each backup.
-func newBackups(cfg config.Config, to []backup.Destination, version, moduleURL string, b *backend, modules backups.ModuleStore, logger *slog.Logger, set *metrics.Set, made func(model.StoredBackup)) *backups.Manager {
-	var destinations []backups.Destination
+func newBackups(cfg config.Config, to []backup.Destination, version, moduleURL string, b *backend, modules statebackup.ModuleStore, logger *slog.Logger, set *metrics.Set, made func(model.StoredBackup)) *statebackup.Manager {
+	var destinations []destination.Destination
 	for _, d := range to {
 		destinations = append(destinations, d.Destination)
 	}
@@ -39,19 +40,19 @@ func newBackups(cfg config.Config, to []backup.Destination, version, moduleURL s
 	if cfg.Storage.Type != config.StorageMemory {
 		last = filepath.Join(cfg.Cluster.DataDir, "last-backups.json")
 	}
-	return backups.New(backups.Config{
+	return statebackup.New(statebackup.Config{
 		Schedule:       backupSchedule(cfg),
 		RestoreIfEmpty: cfg.Backup.RestoreIfEmpty, LastBackupsFile: last,
 		Node: cfg.Cluster.NodeName, Release: version, Driver: string(cfg.Storage.Type), TempDir: b.tempDir, ModuleURL: moduleURL,
-	}, backups.Deps{
+	}, statebackup.Deps{
 		Store: b.store, Modules: modules, Destinations: destinations, Logger: logger.With("component", "backup"), Metrics: set, Made: made,
 	})
 }
 
-func backupSchedule(cfg config.Config) backups.Schedule {
-	schedule := backups.Schedule{Interval: cfg.Backup.Interval.Duration(), Count: cfg.Backup.Retention.Count, Age: cfg.Backup.Retention.Age}
+func backupSchedule(cfg config.Config) statebackup.Schedule {
+	schedule := statebackup.Schedule{Interval: cfg.Backup.Interval.Duration(), Count: cfg.Backup.Retention.Count, Age: cfg.Backup.Retention.Age}
 	if cfg.Backup.Interval == "" {
-		schedule.Interval, schedule.IsDefault = backups.DefaultInterval, true
+		schedule.Interval, schedule.IsDefault = statebackup.DefaultInterval, true
 	}
 	return schedule
 }

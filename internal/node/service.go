@@ -27,7 +27,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/edge/hub"
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/node/statebackup"
 	"github.com/oprc/oprc-pm/internal/node/webhooks"
 	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
@@ -72,7 +72,7 @@ type Service struct {
 	fleet         *crm.Fleet
 	hub           *hub.Hub
 	monitor       *health.Monitor
-	backups       *backups.Manager
+	backups       *statebackup.Manager
 	grids         *grids.Service
 	objectBackups *backup.Scheduler
 	restorer      *restore.Restorer

@@ -17,7 +17,7 @@ import (
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/httpapi/client"
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
 	"github.com/oprc/oprc-pm/internal/sim"
@@ -75,7 +75,7 @@ func (w *world) elect() {
 	w.must(err)
 	archive := &backup.Archive{
 		Store: w.store, Logger: logger, ProbeEvery: 3 * time.Second,
-		Destinations: []backup.Destination{{Destination: backups.NewDirectory(w.backupDir), Setting: "backup.directory", Directory: w.backupDir}},
+		Destinations: []backup.Destination{{Destination: destination.NewDirectory(w.backupDir), Setting: "backup.directory", Directory: w.backupDir}},
 		TempDir:      func() (string, error) { return w.spoolDir, nil },
 		Spare:        func(string) (int64, error) { return 1 << 30, nil },
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/objects"
 )
 
@@ -156,7 +156,7 @@ func (b *base) end(own spooled, isStored bool, cause error) {
 func (a *Archive) spool(write func(io.Writer) error) (s spooled, _ error) {
 	dir, err := a.TempDir()
 	if err == nil {
-		s.file, err = backups.NamelessFile(dir)
+		s.file, err = destination.NamelessFile(dir)
 	}
 	if err != nil {
 		return s, err

@@ -9,7 +9,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -37,14 +37,14 @@ func (a *Archive) explainCopy(ctx context.Context, d Destination, b Backup, err 
 	case errors.Is(err, errDiffers):
 		a.markDamaged(ctx, d, b)
 		return model.Errorf(model.CodeConflict, "backup %s is damaged: its file at %s does not match its checksum; choose another backup", b.ID, d.Setting)
-	case backups.IsArchived(err):
+	case destination.IsArchived(err):
 		return model.Errorf(model.CodeConflict, "backup %s is in an archive of %s, such as Glacier; an operator must restore its files there first", b.ID, d.Setting)
 	}
 	return d.failure(err)
 }
 
 // checkCopy copies the compressed export, and returns errDiffers if that or its receipt is damaged.
-func checkCopy(ctx context.Context, folder backups.Destination, b Backup, to io.Writer) error {
+func checkCopy(ctx context.Context, folder destination.Destination, b Backup, to io.Writer) error {
 	var sum []byte
 	err := read(ctx, folder, b.receiptName(), func(r io.Reader) (err error) {
 		sum, err = io.ReadAll(io.LimitReader(r, int64(hex.EncodedLen(sha256.Size))))

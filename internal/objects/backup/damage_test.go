@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -101,7 +101,7 @@ func TestWhatRetentionLeavesAlone(t *testing.T) {
 	inWorld(t, 1, 1, func(w *world) {
 		const pinned, future = "19990101T000000Z-00000001", "20990101T000000Z-00000001"
 		s := w.subject()
-		planted := []string{pinned + backups.ExportSuffix, pinned + pinSuffix, future + backups.ExportSuffix, future + ".requested-99-" + lifeOf(&s.Deployment) + ".sha256"}
+		planted := []string{pinned + destination.ExportSuffix, pinned + pinSuffix, future + destination.ExportSuffix, future + ".requested-99-" + lifeOf(&s.Deployment) + ".sha256"}
 		for _, name := range planted {
 			w.must(w.put(w.Context(), w.Destinations[0], s.folderOf("s0"), name, 1, strings.NewReader("x")))
 		}
@@ -133,13 +133,13 @@ func withSites(tb testing.TB, sites int) *Archive {
 			tb.Fatal(err)
 		}
 		for i := range 7 * 2 {
-			name := fmt.Sprintf("2020010%dT000000Z-00000000%s", 1+i/2, []string{backups.ExportSuffix, ".scheduled-1-a.sha256"}[i%2])
+			name := fmt.Sprintf("2020010%dT000000Z-00000000%s", 1+i/2, []string{destination.ExportSuffix, ".scheduled-1-a.sha256"}[i%2])
 			if err := os.WriteFile(filepath.Join(folder, name), []byte("x"), 0o600); err != nil {
 				tb.Fatal(err)
 			}
 		}
 	}
-	return &Archive{Destinations: []Destination{{Destination: backups.NewDirectory(dir)}}}
+	return &Archive{Destinations: []Destination{{Destination: destination.NewDirectory(dir)}}}
 }
 
 func TestTheListOfASiteReadsNoOtherSite(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/changefeed"
 	"github.com/oprc/oprc-pm/internal/wait"
@@ -29,7 +29,7 @@ func (a *Archive) feedOf(folder string) changefeed.Feed {
 }
 
 func (a *Archive) feedAt(d Destination, folder string) changefeed.Feed {
-	return changefeed.Feed{Place: feedPlace{a, d, path.Join("..", backups.ChangesFolder, folder)}, Folder: folder, Every: a.fileEvery()}
+	return changefeed.Feed{Place: feedPlace{a, d, path.Join("..", destination.ChangesFolder, folder)}, Folder: folder, Every: a.fileEvery()}
 }
 
 // collect runs the collector of a keeper until ctx ends.

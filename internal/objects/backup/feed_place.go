@@ -7,7 +7,7 @@ import (
 	"os"
 	"path"
 
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/destination"
 )
 
 // feedPlace implements changefeed.Place.
@@ -35,7 +35,7 @@ func listWith[T any](ctx context.Context, p feedPlace, list func(context.Context
 	return found, p.explain(err)
 }
 
-func (p feedPlace) List(ctx context.Context) ([]backups.File, error) {
+func (p feedPlace) List(ctx context.Context) ([]destination.File, error) {
 	return listWith(ctx, p, p.to.in(p.folder).ListAll)
 }
 
@@ -43,7 +43,7 @@ func (p feedPlace) Folders(ctx context.Context) ([]string, error) {
 	return listWith(ctx, p, p.to.in(p.folder).Folders)
 }
 
-func (p feedPlace) Walk(ctx context.Context, folder string) ([]backups.File, error) {
+func (p feedPlace) Walk(ctx context.Context, folder string) ([]destination.File, error) {
 	return listWith(ctx, p, p.to.in(path.Join(p.folder, folder)).Walk)
 }
 
@@ -94,6 +94,6 @@ func (p feedPlace) Scratch() (_ *os.File, room int64, _ error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	file, err := backups.NamelessFile(dir)
+	file, err := destination.NamelessFile(dir)
 	return file, (spare - roomMargin) / 2, err
 }

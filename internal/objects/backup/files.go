@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/changefeed"
 	"github.com/oprc/oprc-pm/model"
@@ -184,7 +184,7 @@ func (b *Backup) kindName() string {
 	return ""
 }
 
-func (b *Backup) dataName() string { return b.ID + backups.ExportSuffix }
+func (b *Backup) dataName() string { return b.ID + destination.ExportSuffix }
 
 func (b *Backup) receiptName() string {
 	kind := kindScheduled
@@ -196,7 +196,7 @@ func (b *Backup) receiptName() string {
 
 // Destination is a place for backups.
 type Destination struct {
-	backups.Destination
+	destination.Destination
 	// Setting names it to users who may not see its address.
 	Setting string
 	// Directory is its path, if it is a directory.
@@ -205,12 +205,12 @@ type Destination struct {
 	silence *silence
 }
 
-func (d Destination) in(folder string) backups.Destination {
+func (d Destination) in(folder string) destination.Destination {
 	return d.Folder(path.Join(rootFolder, folder))
 }
 
 // walk returns the files in a folder and below it.
-func (d Destination) walk(ctx context.Context, folder string) ([]backups.File, error) {
+func (d Destination) walk(ctx context.Context, folder string) ([]destination.File, error) {
 	if err := d.probe(ctx); err != nil {
 		return nil, err
 	}
@@ -275,9 +275,9 @@ func (d Destination) scan(ctx context.Context, folder string) (found []Backup, l
 		case receipt != nil:
 			g.Requested, g.life, g.Damaged = receipt[1] == kindRequested, receipt[3], g.Damaged || f.Size == 0
 			g.Objects, _ = strconv.Atoi(receipt[2]) // the pattern admits only numbers
-		case suffix == backups.ExportSuffix:
+		case suffix == destination.ExportSuffix:
 			g.hasData, g.Size, g.Damaged = true, f.Size, g.Damaged || f.Size == 0
-		case !strings.HasSuffix(suffix, backups.PartialSuffix) && !g.readMark(suffix):
+		case !strings.HasSuffix(suffix, destination.PartialSuffix) && !g.readMark(suffix):
 			continue // a person has put it there
 		}
 		g.names = append(g.names, f.Name)

@@ -17,7 +17,7 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/objects/changefeed"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -171,7 +171,7 @@ func (l *lives) addDestination() {
 	l.outage()
 	dir := l.T.TempDir()
 	l.withoutLeader(func() {
-		l.Destinations = append(l.Destinations, Destination{Destination: backups.NewDirectory(dir), Directory: dir})
+		l.Destinations = append(l.Destinations, Destination{Destination: destination.NewDirectory(dir), Directory: dir})
 	})
 	l.beginFeed()
 }

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/objects/changefeed"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
@@ -99,7 +99,7 @@ func TestAnAddedDestinationHidesNoChange(t *testing.T) {
 		c.set(func() { c.offline = "s0" })
 		c.depose()
 		c.leaders.Wait()
-		c.Destinations = append(c.Destinations, Destination{Destination: backups.NewDirectory(c.T.TempDir())})
+		c.Destinations = append(c.Destinations, Destination{Destination: destination.NewDirectory(c.T.TempDir())})
 		c.elect(0)
 		c.pass(5 * time.Minute)
 		if lacks := c.judgeMerge("s0", time.Now()); len(lacks) > 0 || !c.list("s0")[0].Merged {

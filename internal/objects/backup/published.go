@@ -11,7 +11,7 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -20,7 +20,7 @@ import (
 // placeOfPublished returns the folder and the name of a publication's file. The folder is beside rootFolder, because
 // admins remove backups by hand. The names sort from old to new.
 func placeOfPublished(key string, p *storage.Publication) (folder, name string) {
-	return path.Join("..", "publications", key, p.Name), fmt.Sprintf("%016d-%s%s", p.Stamp, p.Sum, backups.ExportSuffix)
+	return path.Join("..", "publications", key, p.Name), fmt.Sprintf("%016d-%s%s", p.Stamp, p.Sum, destination.ExportSuffix)
 }
 
 // PutPublished stores the compressed file of a publication, and reads it back. One destination is enough, and warn is
@@ -109,7 +109,7 @@ func (a *Archive) NewestPublished(ctx context.Context, key string, p *storage.Pu
 		files, _ := d.walk(ctx, folder) // the read that follows reports a failure
 		for _, f := range files {
 			var v storage.PublishedVersion
-			if scans(f.Name, "%16d-%64s"+backups.ExportSuffix, &v.Stamp, &v.Sum) && v.Stamp > p.Stamp {
+			if scans(f.Name, "%16d-%64s"+destination.ExportSuffix, &v.Stamp, &v.Sum) && v.Stamp > p.Stamp {
 				p = p.At(v)
 			}
 		}

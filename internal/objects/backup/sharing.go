@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -85,7 +85,7 @@ func (s *Sharing) look(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if own, _ := s.Nodes(); !slices.ContainsFunc(files, func(f backups.File) bool { return f.Name == own }) {
+	if own, _ := s.Nodes(); !slices.ContainsFunc(files, func(f destination.File) bool { return f.Name == own }) {
 		if err := place.Put(ctx, own, []byte(text)); err != nil {
 			return err
 		}

@@ -10,7 +10,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -82,7 +82,7 @@ func (a *Archive) withinRoom(dir string, file io.Writer) io.Writer {
 }
 
 // read calls use with the content of a file.
-func read(ctx context.Context, folder backups.Destination, name string, use func(io.Reader) error) error {
+func read(ctx context.Context, folder destination.Destination, name string, use func(io.Reader) error) error {
 	return unlessStalled(ctx, func(ctx context.Context, moved io.Writer) error {
 		file, err := folder.Open(ctx, name)
 		if err != nil {
@@ -94,7 +94,7 @@ func read(ctx context.Context, folder backups.Destination, name string, use func
 }
 
 // verify copies a file, and returns errDiffers if its SHA-256 is not sum.
-func verify(ctx context.Context, folder backups.Destination, name, sum string, to io.Writer) error {
+func verify(ctx context.Context, folder destination.Destination, name, sum string, to io.Writer) error {
 	return read(ctx, folder, name, func(r io.Reader) error {
 		hash := sha256.New()
 		_, err := io.Copy(io.MultiWriter(hash, to), r)
@@ -106,7 +106,7 @@ func verify(ctx context.Context, folder backups.Destination, name, sum string, t
 }
 
 // unpack writes the content of a compressed file to w.
-func unpack(ctx context.Context, folder backups.Destination, name string, w io.Writer) error {
+func unpack(ctx context.Context, folder destination.Destination, name string, w io.Writer) error {
 	return read(ctx, folder, name, func(r io.Reader) error {
 		export, err := gzip.NewReader(r)
 		if err == nil {

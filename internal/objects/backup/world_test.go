@@ -19,7 +19,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/fsm"
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
@@ -31,13 +31,13 @@ const day = 24 * time.Hour
 
 // faultyDirectory is a real directory whose calls ask fault first.
 type faultyDirectory struct {
-	backups.Destination
+	destination.Destination
 	fault func(ctx context.Context, call, name string) error
 	// opened counts the files that were read. It may be nil.
 	opened *atomic.Int64
 }
 
-func (d *faultyDirectory) Folder(name string) backups.Destination {
+func (d *faultyDirectory) Folder(name string) destination.Destination {
 	return &faultyDirectory{d.Destination.Folder(name), d.fault, d.opened}
 }
 
@@ -53,7 +53,7 @@ func (d *faultyDirectory) Put(ctx context.Context, name string, size int64, writ
 	return d.Destination.Put(ctx, name, size, write)
 }
 
-func (d *faultyDirectory) Walk(ctx context.Context) ([]backups.File, error) {
+func (d *faultyDirectory) Walk(ctx context.Context) ([]destination.File, error) {
 	if err := d.fault(ctx, "walk", d.String()); err != nil {
 		return nil, err
 	}
@@ -107,7 +107,7 @@ func inWorld(t *testing.T, sites, destinations int, test func(w *world)) {
 		for i := range destinations {
 			dir := t.TempDir()
 			w.Destinations = append(w.Destinations, Destination{Setting: fmt.Sprint("place-", i), Directory: dir, Destination: &faultyDirectory{
-				backups.NewDirectory(dir), func(ctx context.Context, call, name string) error {
+				destination.NewDirectory(dir), func(ctx context.Context, call, name string) error {
 					w.mu.Lock()
 					fault := w.fault
 					w.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -44,9 +44,9 @@ const clockSkew = time.Minute
 // Place is the folder of a feed at one destination, and the node's disk for what is on its way. Users may see its errors.
 type Place interface {
 	// List returns the files of the folder itself, Folders its subfolders, and Walk the files of one of those.
-	List(ctx context.Context) ([]backups.File, error)
+	List(ctx context.Context) ([]destination.File, error)
 	Folders(ctx context.Context) ([]string, error)
-	Walk(ctx context.Context, folder string) ([]backups.File, error)
+	Walk(ctx context.Context, folder string) ([]destination.File, error)
 	Read(ctx context.Context, name string, to io.Writer) error
 	Put(ctx context.Context, name string, text []byte) error
 	// PutPacked compresses a text, with a name in the header, and reads the file back.
@@ -70,7 +70,7 @@ type Feed struct {
 func (f Feed) putFile(ctx context.Context, suffix string, write func(io.Writer) error) error {
 	now := time.Now().UTC()
 	id := fmt.Sprintf("%s-%03x%05x", now.Format(nameTime), now.Nanosecond()/1e6, rand.N(1<<20)) //nolint:gosec // no secret
-	return f.Place.PutPacked(ctx, path.Join(now.Format(time.DateOnly), id+suffix+backups.ExportSuffix), feedName, write)
+	return f.Place.PutPacked(ctx, path.Join(now.Format(time.DateOnly), id+suffix+destination.ExportSuffix), feedName, write)
 }
 
 // PutWhole adds the objects that each passes on, with the numbers of a position that they have reached.
@@ -113,7 +113,7 @@ func (f Feed) filesSince(ctx context.Context, site string, since time.Time) (nam
 		if day < since.Format(time.DateOnly) || err != nil {
 			continue
 		}
-		var files []backups.File
+		var files []destination.File
 		files, err = f.Place.Walk(ctx, day)
 		for _, file := range files {
 			m := feedFilePattern.FindStringSubmatch(file.Name)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -69,7 +69,7 @@ func (e EndedEpoch) mayNeedTidying() bool { return e.Unsaved || time.Since(e.Gap
 func (f Feed) ReadIndex(ctx context.Context) (Index, error) {
 	index := Index{Format: feedFormat, Sites: map[string]SiteRecord{}}
 	files, err := f.Place.List(ctx)
-	if err != nil || !slices.ContainsFunc(files, func(file backups.File) bool { return file.Name == indexName }) {
+	if err != nil || !slices.ContainsFunc(files, func(file destination.File) bool { return file.Name == indexName }) {
 		return index, err
 	}
 	var text bytes.Buffer

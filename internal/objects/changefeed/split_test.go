@@ -14,7 +14,7 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
@@ -53,7 +53,7 @@ func (p *memoryPlace) Spool(write func(io.Writer) error, use func(*io.SectionRea
 }
 
 func (p *memoryPlace) Scratch() (*os.File, int64, error) {
-	file, err := backups.NamelessFile(p.dir)
+	file, err := destination.NamelessFile(p.dir)
 	return file, p.room, err
 }
 

@@ -25,8 +25,8 @@ import (
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/crm/relay"
 	"github.com/oprc/oprc-pm/fsm"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/dev/testnet"
-	"github.com/oprc/oprc-pm/internal/node/backups"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/objects/backup"
 	"github.com/oprc/oprc-pm/internal/objects/grids"
@@ -68,7 +68,7 @@ func inWorld(t *testing.T, test func(w *world)) {
 		w := &world{T: t, store: memory.New(fsm.NewMachine()), network: new(testnet.Network), depose: func() {}}
 		defer func() { w.depose(); _ = w.store.Close() }()
 		w.archive = &backup.Archive{
-			Destinations: []backup.Destination{{Destination: backups.NewDirectory(dir), Setting: "backup.directory"}},
+			Destinations: []backup.Destination{{Destination: destination.NewDirectory(dir), Setting: "backup.directory"}},
 			Store:        w.store, Logger: slog.New(slog.DiscardHandler),
 			TempDir: func() (string, error) { return dir, nil }, Spare: func(string) (int64, error) { return 1 << 30, nil },
 		}

@@ -19,7 +19,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/namedfile"
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/node/statebackup"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage/backup"
 )
@@ -91,7 +91,7 @@ func (p commands) snapshotSave(ctx context.Context, c *client.Client, file strin
 		file = "oprc-" + p.Now().UTC().Format("20060102T150405Z") + "-" + response.Header.Get("X-Oprc-Index") + ".backup"
 	}
 	var h backup.Header
-	var named backups.Modules
+	var named statebackup.Modules
 	err = namedfile.Write(file, 0o600, func(w io.Writer) (err error) {
 		h, named, err = copyBackup(w, source)
 		return err
@@ -118,9 +118,9 @@ func isRegular(path string) bool {
 
 // copyBackup copies a backup and verifies every byte on the way. It also returns the modules that
 // the backup names.
-func copyBackup(w io.Writer, source io.Reader) (backup.Header, backups.Modules, error) {
+func copyBackup(w io.Writer, source io.Reader) (backup.Header, statebackup.Modules, error) {
 	var writing error
-	h, named, err := backups.Inspect(io.TeeReader(source, cli.WriterFunc(func(b []byte) (int, error) {
+	h, named, err := statebackup.Inspect(io.TeeReader(source, cli.WriterFunc(func(b []byte) (int, error) {
 		n, err := w.Write(b)
 		writing = errors.Join(writing, err)
 		return n, err
@@ -227,7 +227,7 @@ func (p commands) snapshotRestore(ctx context.Context, file, name string, force,
 }
 
 // InspectFile verifies a backup file from start to end. named lists the modules that it names.
-func InspectFile(path string) (h backup.Header, named backups.Modules, size int64, err error) {
+func InspectFile(path string) (h backup.Header, named statebackup.Modules, size int64, err error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return h, named, 0, cli.Usagef("%v", err)
@@ -237,7 +237,7 @@ func InspectFile(path string) (h backup.Header, named backups.Modules, size int6
 	if err != nil {
 		return h, named, 0, err
 	}
-	if h, named, err = backups.Inspect(file); err != nil {
+	if h, named, err = statebackup.Inspect(file); err != nil {
 		return h, named, 0, cli.ExitWith(cli.ExitUsage, fmt.Errorf("%s: %w", path, err))
 	}
 	return h, named, info.Size(), nil

@@ -13,7 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/namedfile"
-	"github.com/oprc/oprc-pm/internal/node/backups"
+	"github.com/oprc/oprc-pm/internal/node/statebackup"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -29,7 +29,7 @@ func moduleFoldersOf(file string) []string {
 }
 
 func foldersBeside(file string) []string {
-	folders := backups.ModuleFolders(filepath.Base(file))
+	folders := statebackup.ModuleFolders(filepath.Base(file))
 	for i := range folders {
 		folders[i] = namedfile.Beside(file, folders[i])
 	}
@@ -38,7 +38,7 @@ func foldersBeside(file string) []string {
 
 // saveModulesOf downloads the modules that a backup file names. One that the control plane can't supply
 // is an error only if it is needed, because a document may name a module on another server.
-func (p commands) saveModulesOf(ctx context.Context, c *client.Client, file string, named backups.Modules) error {
+func (p commands) saveModulesOf(ctx context.Context, c *client.Client, file string, named statebackup.Modules) error {
 	dir := moduleFoldersOf(file)[0]
 	folder, saved := modules.At(dir), 0
 	defer p.EndWarnings()
@@ -76,7 +76,7 @@ func (p commands) saveModulesOf(ctx context.Context, c *client.Client, file stri
 }
 
 // notWhole returns an error if a backup needs one of the modules that are absent.
-func notWhole(file string, named backups.Modules, absent []string) error {
+func notWhole(file string, named statebackup.Modules, absent []string) error {
 	lacking := slices.DeleteFunc(slices.Clone(absent), func(id string) bool { return !slices.Contains(named.Needed, id) })
 	if len(lacking) == 0 {
 		return nil

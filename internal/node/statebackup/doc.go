@@ -1,5 +1,5 @@
-// Package backups creates scheduled backups: it writes them to a directory and to S3-compatible
-// storage, reads each one back, and removes old ones. It also restores the newest backup when a
+// Package statebackup creates scheduled backups of the control plane's state: it writes them to each
+// destination, reads each one back, and removes old ones. It also restores the newest backup when a
 // control plane starts for the first time. The modules that a backup names lie beside it.
 //
 // The leader creates the scheduled backups. The next one is due an interval after the newest
@@ -9,6 +9,5 @@
 // Two kinds of backups need no setting beyond a destination: those of the default schedule
 // (defaultschedule.go), and those after a revocation (revocations.go).
 //
-// No goroutine outlives the call that started it, except those of the S3 library's connections,
-// which Close stops.
-package backups
+// No goroutine outlives the call that started it.
+package statebackup

@@ -1,4 +1,4 @@
-package backups
+package statebackup
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/memory"
@@ -33,14 +34,14 @@ func lead(t *testing.T, m *Manager) (stop func()) {
 }
 
 // wantAfter lets time pass, and then counts the backups of a store that have a mark.
-func wantAfter(t *testing.T, pause time.Duration, d Destination, s *memory.Store, kind mark, want int) {
+func wantAfter(t *testing.T, pause time.Duration, d destination.Destination, s *memory.Store, kind destination.Mark, want int) {
 	t.Helper()
 	<-time.After(pause)
 	synctest.Wait()
 	files, err := d.List(t.Context())
 	got := 0
 	for _, f := range files {
-		if f.mark == kind && f.ClusterID == s.Status().ClusterID {
+		if f.Mark == kind && f.ClusterID == s.Status().ClusterID {
 			got++
 		}
 	}
@@ -70,13 +71,13 @@ func runNow(t *testing.T, m *Manager) model.StoredBackup {
 func TestDefaultScheduleBeginsWithTheFirstPackage(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, d := newStore(t, 0), NewDirectory(t.TempDir())
+		s, d := newStore(t, 0), destination.NewDirectory(t.TempDir())
 		lead(t, newManager(t, s, byDefault, d))
-		wantAfter(t, 2*time.Hour, d, s, markHourly, 0)
+		wantAfter(t, 2*time.Hour, d, s, destination.MarkHourly, 0)
 		putPackage(t, s)
-		wantAfter(t, 10*time.Second, d, s, markHourly, 1)
-		wantAfter(t, 59*time.Minute, d, s, markHourly, 1)
-		wantAfter(t, 2*time.Minute, d, s, markHourly, 2)
+		wantAfter(t, 10*time.Second, d, s, destination.MarkHourly, 1)
+		wantAfter(t, 59*time.Minute, d, s, destination.MarkHourly, 1)
+		wantAfter(t, 2*time.Minute, d, s, destination.MarkHourly, 2)
 	})
 }
 
@@ -85,14 +86,14 @@ func TestDefaultScheduleBeginsWithTheFirstPackage(t *testing.T) {
 func TestHourlyBackupsPushOutNoOthers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, d := newStore(t, 1), NewDirectory(t.TempDir())
+		s, d := newStore(t, 1), destination.NewDirectory(t.TempDir())
 		m := newManager(t, s, byDefault, d)
 		lead(t, m)
 		for night := range 4 {
 			<-time.After(time.Minute)
 			runNow(t, m)
-			wantAfter(t, 5*time.Hour, d, s, unmarked, min(night+1, 3))
-			wantAfter(t, 0, d, s, markHourly, 3)
+			wantAfter(t, 5*time.Hour, d, s, destination.Unmarked, min(night+1, 3))
+			wantAfter(t, 0, d, s, destination.MarkHourly, 3)
 		}
 	})
 }
@@ -104,7 +105,7 @@ func TestDefaultScheduleHidesNoOtherControlPlane(t *testing.T) {
 	for _, name := range []string{"", "copied.backup"} {
 		synctest.Test(t, func(t *testing.T) {
 			dir := t.TempDir()
-			d, second := NewDirectory(dir), NewDirectory(t.TempDir())
+			d, second := destination.NewDirectory(dir), destination.NewDirectory(t.TempDir())
 			former := newManager(t, newStore(t, 5), nil, d)
 			kept := runNow(t, former).Name
 			if name != "" {
@@ -119,16 +120,16 @@ func TestDefaultScheduleHidesNoOtherControlPlane(t *testing.T) {
 			putSite(t, s, storage.Site{Token: "a"})
 			<-time.After(time.Minute)
 			putSite(t, s, storage.Site{})
-			wantAfter(t, 10*time.Minute, d, s, markHourly, 0)
-			wantAfter(t, 0, second, s, markHourly, 0)
-			wantAfter(t, 0, d, s, markRevocation, 0)
+			wantAfter(t, 10*time.Minute, d, s, destination.MarkHourly, 0)
+			wantAfter(t, 0, second, s, destination.MarkHourly, 0)
+			wantAfter(t, 0, d, s, destination.MarkRevocation, 0)
 			if got := m.Warning(); !strings.Contains(got, kept) {
 				t.Errorf("the warning is %q, want one that names %s", got, kept)
 			}
 			runNow(t, m)
 			<-time.After(time.Minute)
 			runNow(t, former) // a control plane that shares the destination stops nothing
-			wantAfter(t, time.Hour, d, s, markHourly, 1)
+			wantAfter(t, time.Hour, d, s, destination.MarkHourly, 1)
 			if got := m.Warning(); got != "" {
 				t.Errorf("the warning stays: %s", got)
 			}
@@ -139,13 +140,13 @@ func TestDefaultScheduleHidesNoOtherControlPlane(t *testing.T) {
 func TestDefaultScheduleGoesOnAfterARestore(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		d := NewDirectory(t.TempDir())
+		d := destination.NewDirectory(t.TempDir())
 		runNow(t, newManager(t, newStore(t, 5), nil, d))
 		s := newStore(t, 0)
 		m := newManager(t, s, func(c *Config) { byDefault(c); c.RestoreIfEmpty = true }, d)
 		m.RunInitial(t.Context())
 		lead(t, m)
-		wantAfter(t, 10*time.Second, d, s, markHourly, 1)
+		wantAfter(t, 10*time.Second, d, s, destination.MarkHourly, 1)
 		if got := m.Warning(); got != "" {
 			t.Errorf("got the warning %q", got)
 		}

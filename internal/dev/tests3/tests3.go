@@ -1,4 +1,5 @@
-package backups
+// Package tests3 runs an S3 server on loopback, which records its requests and can be made to fail.
+package tests3
 
 import (
 	"context"
@@ -18,13 +19,11 @@ import (
 	"github.com/oprc/oprc-pm/internal/dev/testtls"
 )
 
-// partBytes is the size of the parts in which the library uploads.
-const partBytes = 16 << 20
-
-// s3 is a server that speaks S3, over TLS, and what it was asked.
-type s3 struct {
-	cfg  config.S3
-	addr string
+// Server speaks S3 over TLS, and has one empty bucket at first.
+type Server struct {
+	// Config has the settings that reach the bucket.
+	Config config.S3
+	addr   string
 
 	// mu guards the fields below.
 	mu sync.Mutex
@@ -36,17 +35,18 @@ type s3 struct {
 }
 
 // s3Hosts are names under which the store is reached: its own, and those of other makers.
-// Nobody looks them up, see connect.
+// Nobody looks them up, see Connect.
 var s3Hosts = []string{"s3.test", "storage.googleapis.com"}
 
-func startS3(t testing.TB) *s3 {
+// Start runs a server until the test ends.
+func Start(t testing.TB) *Server {
 	t.Helper()
 	backend := s3mem.New()
 	if err := backend.CreateBucket("backups"); err != nil {
 		t.Fatal(err)
 	}
 	fake := gofakes3.New(backend, gofakes3.WithHostBucketBase(s3Hosts...)).Server()
-	s := &s3{}
+	s := &Server{}
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.mu.Lock()
 		if r.Method == http.MethodPut && r.URL.Query().Has("partNumber") {
@@ -67,39 +67,35 @@ func startS3(t testing.TB) *s3 {
 	server.TLS = &tls.Config{Certificates: []tls.Certificate{ca.Server(t, names...)}}
 	server.StartTLS()
 	t.Cleanup(server.Close)
+	secret := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(secret, []byte("secret\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	s.addr = server.Listener.Addr().String()
-	s.cfg = config.S3{
+	s.Config = config.S3{
 		Endpoint: server.URL, Bucket: "backups", Prefix: "/oprc/east/", Region: "us-east-1", AccessKey: "key",
-		SecretKeyFile: writeFile(t, "secret", "secret\n"), PathStyle: true,
+		SecretKeyFile: secret, PathStyle: true,
 		TLS: config.S3TLS{CACertPath: ca.WriteCA(t, t.TempDir(), "ca.pem")},
 	}
 	return s
 }
 
-func writeFile(t testing.TB, name, text string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), name)
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
-// connect reaches this server whatever address is asked for, so that a test never
+// Connect reaches this server whatever address is asked for, so that a test never
 // leaves the machine.
-func (s *s3) connect(ctx context.Context, _, _ string) (net.Conn, error) {
+func (s *Server) Connect(ctx context.Context, _, _ string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", s.addr)
 }
 
-func (s *s3) answering(answer func(http.ResponseWriter, *http.Request) bool) {
+// Answer lets a function answer requests in place of the store. It returns whether it has done so.
+func (s *Server) Answer(answer func(http.ResponseWriter, *http.Request) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.answer = answer
 }
 
-// failing refuses requests, as a store does that gives no right to them.
-func (s *s3) failing(fail func(*http.Request) bool) {
-	s.answering(func(w http.ResponseWriter, r *http.Request) bool {
+// Refuse refuses requests, as a store does that gives no right to them.
+func (s *Server) Refuse(fail func(*http.Request) bool) {
+	s.Answer(func(w http.ResponseWriter, r *http.Request) bool {
 		if !fail(r) {
 			return false
 		}
@@ -108,8 +104,8 @@ func (s *s3) failing(fail func(*http.Request) bool) {
 	})
 }
 
-// requests are those of a method, up to now.
-func (s *s3) requests(method string) (list []*http.Request) {
+// Requests returns the requests with a method that have arrived so far.
+func (s *Server) Requests(method string) (list []*http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range s.asked {
@@ -120,12 +116,9 @@ func (s *s3) requests(method string) (list []*http.Request) {
 	return list
 }
 
-func (s *s3) destination(t testing.TB) Destination {
-	t.Helper()
-	d, err := newS3(s.cfg, s.connect)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(d.Close)
-	return d
+// Parts returns how many parts of multipart uploads have arrived.
+func (s *Server) Parts() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.parts
 }

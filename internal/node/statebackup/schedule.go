@@ -1,4 +1,4 @@
-package backups
+package statebackup
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -52,16 +53,18 @@ func (m *Manager) Interval() time.Duration {
 }
 
 // mark returns the mark of the schedule's backups.
-func (s *schedule) mark() mark {
+func (s *schedule) mark() destination.Mark {
 	if s.IsDefault {
-		return markHourly
+		return destination.MarkHourly
 	}
-	return unmarked
+	return destination.Unmarked
 }
 
 // counts reports whether a backup puts the next scheduled one off. A marked one never puts off a written
 // schedule, because it would leave a gap there when it is removed.
-func (s *schedule) counts(f File) bool { return s.IsDefault || f.mark == unmarked }
+func (s *schedule) counts(f destination.File) bool {
+	return s.IsDefault || f.Mark == destination.Unmarked
+}
 
 // pause waits for d, but returns early if the schedule is replaced.
 func (s *schedule) pause(ctx context.Context, d time.Duration) {
@@ -138,7 +141,7 @@ func (m *Manager) followSchedule(ctx context.Context, term uint64) {
 //
 // A backup made with a clock that was ahead is ignored. Otherwise no new backup would be created
 // until its time has come, even if that takes years.
-func (m *Manager) due(ctx context.Context, times *schedule) (due []Destination, pause time.Duration, err error) {
+func (m *Manager) due(ctx context.Context, times *schedule) (due []destination.Destination, pause time.Duration, err error) {
 	id, interval := m.deps.Store.Status().ClusterID, times.Interval
 	now := m.deps.Now()
 	oldest, known := now, true
@@ -149,9 +152,9 @@ func (m *Manager) due(ctx context.Context, times *schedule) (due []Destination, 
 			continue
 		}
 		m.noticeLoss(ctx, d, files)
-		var newest File
+		var newest destination.File
 		for _, f := range files {
-			if f.ClusterID == id && times.counts(f) && !f.CreatedAt.After(now.Add(clockSkew)) && (newest.Name == "" || newer(f, newest) < 0) {
+			if f.ClusterID == id && times.counts(f) && !f.CreatedAt.After(now.Add(clockSkew)) && (newest.Name == "" || destination.NewestFirst(f, newest) < 0) {
 				newest = f
 			}
 		}

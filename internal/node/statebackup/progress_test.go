@@ -1,4 +1,4 @@
-package backups
+package statebackup
 
 import (
 	"context"
@@ -6,12 +6,13 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/model"
 )
 
 // lookedAt is a destination that reads the manager's progress while it is in use.
 type lookedAt struct {
-	Destination
+	destination.Destination
 	look func()
 }
 
@@ -34,7 +35,7 @@ func (l *lookedAt) Open(ctx context.Context, name string) (io.ReadCloser, error)
 func TestProgress(t *testing.T) {
 	t.Parallel()
 	var seen []model.RunningBackup
-	place := &lookedAt{Destination: NewDirectory(t.TempDir())}
+	place := &lookedAt{Destination: destination.NewDirectory(t.TempDir())}
 	m := newManager(t, newStore(t, 50), nil, place)
 	place.look = func() { seen = append(seen, *m.Running()) }
 	made, err := m.Run(t.Context())

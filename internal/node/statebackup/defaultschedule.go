@@ -1,4 +1,4 @@
-package backups
+package statebackup
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -30,21 +31,23 @@ func (m *Manager) awaitsDocuments(ctx context.Context) bool {
 		what, err = storage.HoldsDocuments(r)
 		return err
 	})
-	return err != nil || what == "" && !slices.ContainsFunc(m.deps.Destinations, func(d Destination) bool {
+	return err != nil || what == "" && !slices.ContainsFunc(m.deps.Destinations, func(d destination.Destination) bool {
 		files, _ := d.List(ctx) // a failure matters only when there is something to back up
 		return slices.ContainsFunc(files, m.isOwn)
 	})
 }
 
-func (m *Manager) isOwn(f File) bool { return f.ClusterID == m.deps.Store.Status().ClusterID }
+func (m *Manager) isOwn(f destination.File) bool {
+	return f.ClusterID == m.deps.Store.Status().ClusterID
+}
 
 // hidingNothing returns those of the wanted destinations at which a new backup would hide no other. If it leaves one
 // out, it returns either the backup of another control plane that is the cause, or an error.
 //
 // A destination that already has a backup of this control plane is never left out, so several control planes can
 // share one. All others wait together, because a restore takes the newest backup of all destinations.
-func (m *Manager) hidingNothing(ctx context.Context, wanted []Destination) (allowed []Destination, foreign *candidate, _ error) {
-	var begun, fresh []Destination
+func (m *Manager) hidingNothing(ctx context.Context, wanted []destination.Destination) (allowed []destination.Destination, foreign *candidate, _ error) {
+	var begun, fresh []destination.Destination
 	for _, d := range m.deps.Destinations {
 		files, _ := d.List(ctx) // foreignNewest tells of a failure
 		if slices.ContainsFunc(files, m.isOwn) {
@@ -57,12 +60,12 @@ func (m *Manager) hidingNothing(ctx context.Context, wanted []Destination) (allo
 	if foreign == nil && err == nil {
 		begun = append(begun, fresh...)
 	}
-	return slices.DeleteFunc(begun, func(d Destination) bool { return !slices.Contains(wanted, d) }), foreign, err
+	return slices.DeleteFunc(begun, func(d destination.Destination) bool { return !slices.Contains(wanted, d) }), foreign, err
 }
 
 // foreignNewest returns the newest backup at some destinations, if it is of another control plane, from which this
 // one was not restored.
-func (m *Manager) foreignNewest(ctx context.Context, destinations []Destination) (*candidate, error) {
+func (m *Manager) foreignNewest(ctx context.Context, destinations []destination.Destination) (*candidate, error) {
 	all, err := m.candidates(ctx, destinations, slog.New(slog.DiscardHandler))
 	if len(all) == 0 {
 		return nil, err
@@ -81,7 +84,7 @@ func (m *Manager) foreignNewest(ctx context.Context, destinations []Destination)
 
 // isOrigin reports whether a backup is of the control plane from which a restore came. The state of a node in memory
 // has no id, so only the restored backup itself is known then.
-func isOrigin(f File, restored storage.Restored) bool {
+func isOrigin(f destination.File, restored storage.Restored) bool {
 	if restored.FromCluster == "" {
 		return restored.ID != "" && f.Index == restored.FromIndex
 	}

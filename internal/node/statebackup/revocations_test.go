@@ -1,4 +1,4 @@
-package backups
+package statebackup
 
 import (
 	"slices"
@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/memory"
@@ -63,7 +64,7 @@ func deleteAccess(t *testing.T, s *memory.Store, key string) {
 func TestOnlyARevocationCausesABackup(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, d := newStore(t, 1), NewDirectory(t.TempDir())
+		s, d := newStore(t, 1), destination.NewDirectory(t.TempDir())
 		lead(t, newManager(t, s, func(c *Config) { c.Interval = 24 * time.Hour }, d))
 		first := []model.TokenSecret{{SHA256: "1"}}
 		rotated := []model.TokenSecret{{SHA256: "1", ExpiresAt: new(time.Now().Add(time.Hour))}, {SHA256: "2"}}
@@ -89,9 +90,9 @@ func TestOnlyARevocationCausesABackup(t *testing.T) {
 			if step.revokes {
 				want++
 			}
-			wantAfter(t, 10*time.Second, d, s, markRevocation, want)
+			wantAfter(t, 10*time.Second, d, s, destination.MarkRevocation, want)
 		}
-		wantAfter(t, 24*time.Hour-time.Minute, d, s, unmarked, 2) // the written schedule is not put off
+		wantAfter(t, 24*time.Hour-time.Minute, d, s, destination.Unmarked, 2) // the written schedule is not put off
 	})
 }
 
@@ -101,7 +102,7 @@ func TestAnUnseenRevocationIsBackedUp(t *testing.T) {
 	t.Parallel()
 	for _, leaderDies := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			s, d := newStore(t, 1), NewDirectory(t.TempDir())
+			s, d := newStore(t, 1), destination.NewDirectory(t.TempDir())
 			stop := lead(t, newManager(t, s, nil, d))
 			putSite(t, s, storage.Site{Token: "a"})
 			runNow(t, newManager(t, s, nil, d))
@@ -110,10 +111,10 @@ func TestAnUnseenRevocationIsBackedUp(t *testing.T) {
 				stop()
 				stop = lead(t, newManager(t, s, nil, d))
 			}
-			wantAfter(t, 10*time.Second, d, s, markRevocation, 1)
+			wantAfter(t, 10*time.Second, d, s, destination.MarkRevocation, 1)
 			stop()
 			lead(t, newManager(t, s, nil, d))
-			wantAfter(t, time.Minute, d, s, markRevocation, 1)
+			wantAfter(t, time.Minute, d, s, destination.MarkRevocation, 1)
 		})
 	}
 }
@@ -123,13 +124,13 @@ func TestAnUnseenRevocationIsBackedUp(t *testing.T) {
 func TestTheBackupOfARevocationIsRepeated(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, d := newStore(t, 1), &corrupting{Destination: NewDirectory(t.TempDir()), bad: true}
+		s, d := newStore(t, 1), &corrupting{Destination: destination.NewDirectory(t.TempDir()), bad: true}
 		putSite(t, s, storage.Site{Token: "a"})
 		lead(t, newManager(t, s, nil, d))
 		putSite(t, s, storage.Site{})
-		wantAfter(t, 5*time.Minute, d, s, markRevocation, 0)
+		wantAfter(t, 5*time.Minute, d, s, destination.MarkRevocation, 0)
 		d.set(false)
-		wantAfter(t, 2*time.Minute, d, s, markRevocation, 1)
+		wantAfter(t, 2*time.Minute, d, s, destination.MarkRevocation, 1)
 		if got, want := reasons(t, s), []string{ReasonFailed, ReasonRecovered}; !slices.Equal(got, want) {
 			t.Errorf("got the events %v, want %v", got, want)
 		}

@@ -1,4 +1,4 @@
-package backups
+package statebackup
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -164,8 +165,8 @@ func (m *Manager) begun(ctx context.Context, reason, message string) {
 
 // candidate is a file that may be the backup to start from.
 type candidate struct {
-	from Destination
-	file File
+	from destination.Destination
+	file destination.File
 	// read is true if the file's header was read, and not only its name.
 	read bool
 }
@@ -186,7 +187,7 @@ func (c *candidate) readHeader(ctx context.Context) error {
 }
 
 // candidates returns all backups, regardless of their names, newest first. It tells logger of other files.
-func (m *Manager) candidates(ctx context.Context, destinations []Destination, logger *slog.Logger) ([]candidate, error) {
+func (m *Manager) candidates(ctx context.Context, destinations []destination.Destination, logger *slog.Logger) ([]candidate, error) {
 	var all []candidate
 	for _, d := range destinations {
 		files, err := d.ListAll(ctx)
@@ -226,14 +227,14 @@ func (m *Manager) newestFirst(all []candidate) {
 			reached[c.file.ClusterID] = max(reached[c.file.ClusterID], c.file.Index)
 		}
 	}
-	ahead := func(f File) int {
+	ahead := func(f destination.File) int {
 		if f.CreatedAt.After(soon) && f.Index < reached[f.ClusterID] {
 			return 1
 		}
 		return 0
 	}
 	slices.SortStableFunc(all, func(a, b candidate) int {
-		return cmp.Or(cmp.Compare(ahead(a.file), ahead(b.file)), newer(a.file, b.file))
+		return cmp.Or(cmp.Compare(ahead(a.file), ahead(b.file)), destination.NewestFirst(a.file, b.file))
 	})
 }
 

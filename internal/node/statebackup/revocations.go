@@ -1,4 +1,4 @@
-package backups
+package statebackup
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -97,7 +98,7 @@ func (m *Manager) readAccess(ctx context.Context) (s accessState, _ error) {
 // revocationFollower keeps one destination free of revoked credentials in its newest backup.
 type revocationFollower struct {
 	*Manager
-	to Destination
+	to destination.Destination
 	// isOwed means that a revocation has yet to be backed up there. isCompared means that the newest backup was
 	// compared with the present credentials.
 	isOwed, isCompared bool
@@ -166,11 +167,11 @@ func (f *revocationFollower) catchUp(ctx context.Context, term uint64, present a
 
 // backUp makes no backup that would hide those of another control plane. Those lack this one's tokens anyway.
 func (f *revocationFollower) backUp(ctx context.Context) error {
-	allowed, _, unknown := f.hidingNothing(ctx, []Destination{f.to})
+	allowed, _, unknown := f.hidingNothing(ctx, []destination.Destination{f.to})
 	if len(allowed) == 0 {
 		return unknown
 	}
-	_, err := f.runAt(ctx, allowed, markRevocation, false)
+	_, err := f.runAt(ctx, allowed, destination.MarkRevocation, false)
 	return err
 }
 
@@ -181,13 +182,13 @@ func (f *revocationFollower) compare(ctx context.Context, present accessState) e
 		return err
 	}
 	if slices.ContainsFunc(files, f.isOwn) { // otherwise a restore takes one of the control plane that this one came from
-		files = slices.DeleteFunc(files, func(file File) bool { return !f.isOwn(file) })
+		files = slices.DeleteFunc(files, func(file destination.File) bool { return !f.isOwn(file) })
 	}
 	if len(files) == 0 {
 		f.isCompared = true
 		return nil
 	}
-	newest := slices.MinFunc(files, newer)
+	newest := slices.MinFunc(files, destination.NewestFirst)
 	if f.isOwn(newest) && newest.Index > present.index {
 		return nil // it may have newer tokens, so the next look compares it
 	}
@@ -203,7 +204,7 @@ func (f *revocationFollower) compare(ctx context.Context, present accessState) e
 }
 
 // credentialsIn reads the credentials in a backup. One that no node of this release can restore has none.
-func credentialsIn(ctx context.Context, d Destination, name string) (credentialSet, error) {
+func credentialsIn(ctx context.Context, d destination.Destination, name string) (credentialSet, error) {
 	source, err := d.Open(ctx, name)
 	if err != nil {
 		return nil, err

@@ -1,32 +1,20 @@
-package backups
+package statebackup
 
 import (
 	"errors"
 	"fmt"
 	"io"
 	"os"
+
+	"github.com/oprc/oprc-pm/internal/destination"
 )
 
-// spool is a NamelessFile.
+// spool is a destination.NamelessFile.
 type spool struct{ file *os.File }
 
 func newSpool(dir string) (*spool, error) {
-	file, err := NamelessFile(dir)
+	file, err := destination.NamelessFile(dir)
 	return &spool{file}, err
-}
-
-// NamelessFile creates a file that disappears when it is closed or the process exits.
-func NamelessFile(dir string) (*os.File, error) {
-	file, err := os.CreateTemp(dir, "backup-*.tmp")
-	if err == nil {
-		if err = os.Remove(file.Name()); err != nil {
-			err = errors.Join(err, file.Close())
-		}
-	}
-	if err != nil {
-		return nil, fmt.Errorf("create a file for the backup: %w", err)
-	}
-	return file, nil
 }
 
 // size returns the size of the file.

@@ -1,4 +1,4 @@
-package backups
+package destination
 
 import (
 	"context"
@@ -36,14 +36,15 @@ type bucket struct {
 }
 
 // dialer connects to an address.
-type dialer func(ctx context.Context, network, address string) (net.Conn, error)
+type Dialer func(ctx context.Context, network, address string) (net.Conn, error)
 
 // NewS3 stores backups in a bucket, which must exist. It does no I/O except reading files.
 func NewS3(cfg config.S3) (Destination, error) {
-	return newS3(cfg, (&net.Dialer{Timeout: s3Timeout}).DialContext)
+	return NewS3Through(cfg, (&net.Dialer{Timeout: s3Timeout}).DialContext)
 }
 
-func newS3(cfg config.S3, dial dialer) (Destination, error) {
+// NewS3Through is NewS3 with another way to connect, so that a test can name any host and never leave the machine.
+func NewS3Through(cfg config.S3, dial Dialer) (Destination, error) {
 	endpoint, err := url.Parse(cfg.Endpoint)
 	if err != nil || endpoint.Host == "" || endpoint.Scheme != "http" && endpoint.Scheme != "https" || strings.Trim(endpoint.Path, "/") != "" {
 		return nil, errors.New("the endpoint must be http://HOST[:PORT] or https://HOST[:PORT]")
@@ -95,7 +96,7 @@ func lookup(cfg config.S3) minio.BucketLookupType {
 	return minio.BucketLookupAuto
 }
 
-func newTransport(cfg config.S3TLS, dial dialer) (*http.Transport, error) {
+func newTransport(cfg config.S3TLS, dial Dialer) (*http.Transport, error) {
 	tlsConfig := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: cfg.Insecure} //nolint:gosec // asked for
 	if cfg.CACertPath != "" {
 		pem, err := os.ReadFile(cfg.CACertPath)
@@ -169,9 +170,9 @@ func (b *bucket) abortStale(ctx context.Context, prefix string) {
 	ctx, cancel := context.WithTimeout(ctx, s3Timeout)
 	defer cancel()
 	for upload := range b.client.ListIncompleteUploads(ctx, b.cfg.Bucket, prefix, true) {
-		file, ours := parseName(path.Base(upload.Key), 0)
+		file, ours := ParseName(path.Base(upload.Key), 0)
 		if stamp, _, _ := strings.Cut(path.Base(upload.Key), "-"); strings.HasSuffix(upload.Key, ExportSuffix) {
-			at, err := time.Parse(nameTime, stamp)
+			at, err := time.Parse(NameTime, stamp)
 			file, ours = File{Name: path.Base(upload.Key), CreatedAt: at}, err == nil
 		}
 		if ours && upload.Key == b.key(file.Name) && time.Since(file.CreatedAt) > stalePartial {

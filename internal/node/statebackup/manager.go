@@ -1,4 +1,4 @@
-package backups
+package statebackup
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/backup"
@@ -58,7 +59,7 @@ type Store interface {
 type Deps struct {
 	Store        Store
 	Modules      ModuleStore
-	Destinations []Destination
+	Destinations []destination.Destination
 	Logger       *slog.Logger
 	Metrics      *metrics.Set
 	Now          func() time.Time
@@ -169,7 +170,7 @@ func (m *Manager) List(ctx context.Context) ([]model.StoredBackup, error) {
 	return list, nil
 }
 
-func (m *Manager) stored(d Destination, f File) model.StoredBackup {
+func (m *Manager) stored(d destination.Destination, f destination.File) model.StoredBackup {
 	return model.StoredBackup{
 		Name: f.Name, Destination: d.String(), CreatedAt: f.CreatedAt, Index: f.Index, Size: f.Size, ClusterID: f.ClusterID,
 		OutsideSchedule: !m.times.Load().counts(f),
@@ -189,7 +190,7 @@ func (m *Manager) Run(ctx context.Context) ([]model.StoredBackup, error) {
 			m.noticeLoss(ctx, d, files)
 		}
 	}
-	made, err := m.runAt(ctx, m.deps.Destinations, unmarked, true)
+	made, err := m.runAt(ctx, m.deps.Destinations, destination.Unmarked, true)
 	if err != nil {
 		return nil, &model.Error{Code: model.CodeUnavailable, Message: err.Error(), Err: err}
 	}
@@ -199,7 +200,7 @@ func (m *Manager) Run(ctx context.Context) ([]model.StoredBackup, error) {
 
 // runAt creates a backup at each of the given destinations in turn. A failure at one does not
 // affect the others. thorough means that it reads all copies of modules again.
-func (m *Manager) runAt(ctx context.Context, destinations []Destination, kind mark, thorough bool) ([]model.StoredBackup, error) {
+func (m *Manager) runAt(ctx context.Context, destinations []destination.Destination, kind destination.Mark, thorough bool) ([]model.StoredBackup, error) {
 	select {
 	case m.running <- struct{}{}:
 		defer func() { <-m.running }()
@@ -232,27 +233,27 @@ func (m *Manager) runAt(ctx context.Context, destinations []Destination, kind ma
 
 // runOne creates one backup, reads it back, and removes the backups that exceed the retention
 // limits.
-func (m *Manager) runOne(ctx context.Context, to Destination, kind mark) (File, error) {
+func (m *Manager) runOne(ctx context.Context, to destination.Destination, kind destination.Mark) (destination.File, error) {
 	d := &watched{Destination: to, progress: &m.progress, since: m.deps.Now()}
 	read := d.begin(model.BackupReads)
 	dir, err := m.cfg.TempDir()
 	if err != nil {
-		return File{}, err
+		return destination.File{}, err
 	}
 	spool, err := newSpool(dir)
 	if err != nil {
-		return File{}, err
+		return destination.File{}, err
 	}
 	defer spool.close()
 	// The name depends on the content, so save the content first.
 	h, err := m.save(ctx, io.MultiWriter(spool.file, read), storage.Linearizable, nil)
 	if err != nil {
-		return File{}, err
+		return destination.File{}, err
 	}
 	id := m.deps.Store.Status().ClusterID
-	file, ok := parseName(fileName(id, h, kind), 0)
+	file, ok := destination.ParseName(destination.FileName(id, h, kind), 0)
 	if !ok {
-		return File{}, fmt.Errorf("cluster id %q cannot be part of a file name", id)
+		return destination.File{}, fmt.Errorf("cluster id %q cannot be part of a file name", id)
 	}
 	if file.Size, err = spool.size(); err != nil {
 		return file, err
@@ -292,7 +293,7 @@ const readings = 3
 // verify reads a whole backup and compares it with what was written. The backup counts as bad only
 // after two complete reads that both differ. A read that was cut off, by either side or by the
 // network, proves nothing about the backup.
-func verify(ctx context.Context, d Destination, name string, want backup.Header) (bad bool, err error) {
+func verify(ctx context.Context, d destination.Destination, name string, want backup.Header) (bad bool, err error) {
 	wrong := 0
 	for range readings {
 		var cut bool
@@ -310,7 +311,7 @@ func verify(ctx context.Context, d Destination, name string, want backup.Header)
 }
 
 // readAgain reads a backup once. cut is true if the read did not reach the end.
-func readAgain(ctx context.Context, d Destination, name string, want backup.Header) (cut bool, err error) {
+func readAgain(ctx context.Context, d destination.Destination, name string, want backup.Header) (cut bool, err error) {
 	source, err := d.Open(ctx, name)
 	if err != nil {
 		return true, err
@@ -347,22 +348,22 @@ func (r *watchedReader) Read(p []byte) (int, error) {
 //
 // It counts only the backups with the mark of newest. Other marked ones still expire by their age,
 // because no further one of their kind may ever come.
-func (m *Manager) prune(ctx context.Context, d Destination, newest File, whole bool) error {
+func (m *Manager) prune(ctx context.Context, d destination.Destination, newest destination.File, whole bool) error {
 	files, err := d.List(ctx)
 	if err != nil {
 		return err
 	}
-	files = slices.DeleteFunc(files, func(f File) bool {
-		return f.ClusterID != newest.ClusterID || f.Name == newest.Name || newer(f, newest) < 0 || f.mark == unmarked && newest.mark != unmarked
+	files = slices.DeleteFunc(files, func(f destination.File) bool {
+		return f.ClusterID != newest.ClusterID || f.Name == newest.Name || destination.NewestFirst(f, newest) < 0 || f.Mark == destination.Unmarked && newest.Mark != destination.Unmarked
 	})
-	slices.SortFunc(files, newer)
+	slices.SortFunc(files, destination.NewestFirst)
 	times := m.times.Load()
 	count := 1
 	for _, f := range files {
-		if f.mark == newest.mark {
+		if f.Mark == newest.Mark {
 			count++
 		}
-		tooMany := times.Count > 0 && f.mark == newest.mark && count > times.Count
+		tooMany := times.Count > 0 && f.Mark == newest.Mark && count > times.Count
 		tooOld := times.Age > 0 && newest.CreatedAt.Sub(f.CreatedAt) > times.Age
 		if !whole {
 			if whole, err = m.isWhole(ctx, d, f); err != nil {

@@ -1,4 +1,4 @@
-package backups
+package statebackup
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/classes/modules"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage/backup"
 )
@@ -62,7 +63,7 @@ func modulesIn(s *spool) (Modules, error) {
 func moduleName(id string) string { return id + ".wasm" }
 
 // sizesIn returns the sizes of the files in a folder, by name.
-func sizesIn(ctx context.Context, folder Destination) (map[string]int64, error) {
+func sizesIn(ctx context.Context, folder destination.Destination) (map[string]int64, error) {
 	files, err := folder.ListAll(ctx)
 	sizes := map[string]int64{}
 	for _, f := range files {
@@ -81,7 +82,7 @@ type verifiedCopy struct {
 }
 
 // isIntact reports whether a folder has a module. size is that of its file there, or 0.
-func (m *Manager) isIntact(ctx context.Context, folder Destination, id string, size int64) (bool, error) {
+func (m *Manager) isIntact(ctx context.Context, folder destination.Destination, id string, size int64) (bool, error) {
 	key := folder.String() + " " + id
 	if size == 0 || m.verified[key].size == size {
 		return size > 0, nil
@@ -98,7 +99,7 @@ func (m *Manager) isIntact(ctx context.Context, folder Destination, id string, s
 }
 
 // checkCopy reads a module in a folder, and compares it with its id.
-func checkCopy(ctx context.Context, folder Destination, id string) error {
+func checkCopy(ctx context.Context, folder destination.Destination, id string) error {
 	module, err := folder.Open(ctx, moduleName(id))
 	if err != nil {
 		return err
@@ -113,7 +114,7 @@ func checkCopy(ctx context.Context, folder Destination, id string) error {
 // saveModules copies the modules of a backup that a destination lacks, or has in a damaged copy. A module
 // that the control plane can't supply is an error only if it is needed: a document may name one on
 // another server.
-func (m *Manager) saveModules(ctx context.Context, d Destination, file *spool) error {
+func (m *Manager) saveModules(ctx context.Context, d destination.Destination, file *spool) error {
 	found, err := modulesIn(file)
 	if err != nil || len(found.Named) == 0 {
 		return err
@@ -150,7 +151,7 @@ func (m *Manager) saveModules(ctx context.Context, d Destination, file *spool) e
 }
 
 // isWhole reports whether a destination has a backup with all modules that it needs.
-func (m *Manager) isWhole(ctx context.Context, d Destination, f File) (bool, error) {
+func (m *Manager) isWhole(ctx context.Context, d destination.Destination, f destination.File) (bool, error) {
 	source, err := d.Open(ctx, f.Name)
 	if err != nil {
 		return false, err
@@ -172,7 +173,7 @@ func (m *Manager) isWhole(ctx context.Context, d Destination, f File) (bool, err
 }
 
 // saveModule writes a module and reads it back. It removes a copy that it could not verify.
-func saveModule(ctx context.Context, folder Destination, id string, size int64, module io.Reader) error {
+func saveModule(ctx context.Context, folder destination.Destination, id string, size int64, module io.Reader) error {
 	err := folder.Put(ctx, moduleName(id), size, func(w io.Writer) error {
 		_, err := io.Copy(w, module)
 		return err
@@ -220,7 +221,7 @@ func (m *Manager) restoreModules(ctx context.Context, c candidate, file *spool) 
 	return lacking, nil
 }
 
-func (m *Manager) restoreModule(ctx context.Context, folder Destination, id string, size int64) (restored bool, err error) {
+func (m *Manager) restoreModule(ctx context.Context, folder destination.Destination, id string, size int64) (restored bool, err error) {
 	source, err := folder.Open(ctx, moduleName(id))
 	if err != nil {
 		return false, err

@@ -1,4 +1,4 @@
-package backups
+package destination
 
 import (
 	"fmt"
@@ -17,22 +17,24 @@ type File struct {
 	ClusterID string
 	CreatedAt time.Time
 	Index     uint64
-	mark      mark
+	Mark      Mark
 }
 
-// mark ends the name of a backup that nobody has asked for. Retention counts the backups of each mark
+// Mark ends the name of a backup that nobody has asked for. Retention counts the backups of each mark
 // separately, so that frequent ones never push out a month of nightly ones.
-type mark string
+type Mark string
 
+// The marks. MarkHourly is for the default schedule, and MarkRevocation for a backup that follows a revocation.
 const (
-	// unmarked backups are those of a written schedule, and those on request.
-	unmarked       mark = ""
-	markHourly     mark = "-hourly"
-	markRevocation mark = "-revocation"
+	// Unmarked backups are those of a written schedule, and those on request.
+	Unmarked       Mark = ""
+	MarkHourly     Mark = "-hourly"
+	MarkRevocation Mark = "-revocation"
 )
 
 const (
-	nameTime = "20060102T150405Z"
+	// NameTime is the layout of the time in a name.
+	NameTime = "20060102T150405Z"
 	// fileSuffix is the suffix of backup file names.
 	fileSuffix = ".backup"
 	// ExportSuffix ends the name of a backup of objects, which begins with a time and a dash.
@@ -41,18 +43,18 @@ const (
 
 var namePattern = regexp.MustCompile(`^oprc-([0-9A-Za-z]{1,64})-(\d{8}T\d{6}Z)-(\d{1,20})(-hourly|-revocation)?\.backup$`)
 
-// fileName returns the file name for a backup of a control plane.
-func fileName(clusterID string, h backup.Header, kind mark) string {
-	return fmt.Sprintf("oprc-%s-%s-%d%s.backup", clusterID, h.CreatedAt.UTC().Format(nameTime), h.Index, kind)
+// FileName returns the file name for a backup of a control plane.
+func FileName(clusterID string, h backup.Header, kind Mark) string {
+	return fmt.Sprintf("oprc-%s-%s-%d%s.backup", clusterID, h.CreatedAt.UTC().Format(NameTime), h.Index, kind)
 }
 
-// parseName parses a file name. ok is false if it is not the name of a backup.
-func parseName(name string, size int64) (f File, ok bool) {
+// ParseName parses a file name. ok is false if it is not the name of a backup.
+func ParseName(name string, size int64) (f File, ok bool) {
 	m := namePattern.FindStringSubmatch(name)
 	if m == nil {
 		return f, false
 	}
-	at, err := time.Parse(nameTime, m[2])
+	at, err := time.Parse(NameTime, m[2])
 	if err != nil {
 		return f, false
 	}
@@ -60,19 +62,19 @@ func parseName(name string, size int64) (f File, ok bool) {
 	if err != nil {
 		return f, false
 	}
-	return File{Name: name, Size: size, ClusterID: m[1], CreatedAt: at, Index: index, mark: mark(m[4])}, true
+	return File{Name: name, Size: size, ClusterID: m[1], CreatedAt: at, Index: index, Mark: Mark(m[4])}, true
 }
 
 // anyFile returns a File for any name, even one that cannot be parsed.
 func anyFile(name string, size int64) File {
-	if f, ok := parseName(name, size); ok {
+	if f, ok := ParseName(name, size); ok {
 		return f
 	}
 	return File{Name: name, Size: size}
 }
 
-// newer orders files, the newest first.
-func newer(a, b File) int {
+// NewestFirst orders files by their time and index, for slices.SortFunc.
+func NewestFirst(a, b File) int {
 	if c := b.CreatedAt.Compare(a.CreatedAt); c != 0 {
 		return c
 	}

@@ -1,4 +1,4 @@
-package backups
+package statebackup
 
 import (
 	"bytes"
@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/backup"
@@ -26,7 +27,7 @@ import (
 func TestInitialRestoreSkipsDamage(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	d := NewDirectory(dir)
+	d := destination.NewDirectory(dir)
 	s := newStore(t, 3)
 	m := newManager(t, s, nil, d)
 	if _, err := m.Run(t.Context()); err != nil {
@@ -52,7 +53,7 @@ func TestInitialRestoreSkipsDamage(t *testing.T) {
 // backup.
 func TestInitialRestoreTakesAnyName(t *testing.T) {
 	t.Parallel()
-	eachDestination(t, func(t *testing.T, d Destination) {
+	eachDestination(t, func(t *testing.T, d destination.Destination) {
 		s := newStore(t, 0)
 		m := newManager(t, s, nil, d)
 		// save makes a package, and a backup of a day before today.
@@ -72,7 +73,7 @@ func TestInitialRestoreTakesAnyName(t *testing.T) {
 			return b.Bytes()
 		}
 		save("oprc-other-20991231T000000Z-99.backup", "first", 4)
-		save(fileName("c", backup.Header{CreatedAt: time.Now().AddDate(0, 0, -3), Index: 2}, unmarked), "second", 3)
+		save(destination.FileName("c", backup.Header{CreatedAt: time.Now().AddDate(0, 0, -3), Index: 2}, destination.Unmarked), "second", 3)
 		whole := save("pm.backup", "third", 2)
 		put(t, d, "cut", whole[:len(whole)-9])
 		put(t, d, "notes.txt", []byte("hi"))
@@ -93,7 +94,7 @@ func TestInitialRestoreTakesAnyName(t *testing.T) {
 	})
 }
 
-func put(t testing.TB, d Destination, name string, data []byte) {
+func put(t testing.TB, d destination.Destination, name string, data []byte) {
 	t.Helper()
 	if err := d.Put(t.Context(), name, int64(len(data)), func(w io.Writer) error { _, err := w.Write(data); return err }); err != nil {
 		t.Fatal(err)
@@ -104,7 +105,7 @@ func put(t testing.TB, d Destination, name string, data []byte) {
 // cancel the restore.
 func TestInitialRestoreThoughANodeWasLost(t *testing.T) {
 	t.Parallel()
-	d := NewDirectory(t.TempDir())
+	d := destination.NewDirectory(t.TempDir())
 	if _, err := newManager(t, newStore(t, 3), nil, d).Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -126,11 +127,11 @@ func TestInitialRestoreThoughANodeWasLost(t *testing.T) {
 func TestInitialRestoreWaitsForTheRelease(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	d := NewDirectory(dir)
+	d := destination.NewDirectory(dir)
 	if _, err := newManager(t, newStore(t, 3), nil, d).Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	later := filepath.Join(dir, fileName("other", backup.Header{CreatedAt: time.Now().Add(time.Second), Index: 99}, unmarked))
+	later := filepath.Join(dir, destination.FileName("other", backup.Header{CreatedAt: time.Now().Add(time.Second), Index: 99}, destination.Unmarked))
 	if err := os.WriteFile(later, fmt.Appendf(nil, "OPRCBKUP%c%100s", backup.Version+1, "what nobody knows yet"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -153,9 +154,9 @@ func TestInitialRestoreByWrongClocks(t *testing.T) {
 		"this node is behind":           {day(4), day(5), day(3)},
 		"this node is between them":     {day(1), day(5), day(3)},
 	} {
-		d := NewDirectory(t.TempDir())
+		d := destination.NewDirectory(t.TempDir())
 		for index, at := range []time.Time{tt.first, tt.last} {
-			file := fileName("c", backup.Header{CreatedAt: at, Index: uint64(index)}, unmarked)
+			file := destination.FileName("c", backup.Header{CreatedAt: at, Index: uint64(index)}, destination.Unmarked)
 			if err := d.Put(t.Context(), file, 1, func(w io.Writer) error { _, err := w.Write([]byte("x")); return err }); err != nil {
 				t.Fatal(err)
 			}
@@ -170,7 +171,7 @@ func TestInitialRestoreByWrongClocks(t *testing.T) {
 
 func TestInitialRestoreOfNothing(t *testing.T) {
 	t.Parallel()
-	fresh, d := newStore(t, 0), NewDirectory(t.TempDir())
+	fresh, d := newStore(t, 0), destination.NewDirectory(t.TempDir())
 	put(t, d, "notes.txt", []byte("hi"))
 	m := newManager(t, fresh, func(c *Config) { c.RestoreIfEmpty = true }, d)
 	var log bytes.Buffer
@@ -189,7 +190,7 @@ func TestInitialRestoreOfNothing(t *testing.T) {
 // TestInitialRestoreCancelledByAWrite: the log says that the node no longer waits for a backup.
 func TestInitialRestoreCancelledByAWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := NewDirectory(t.TempDir())
+		d := destination.NewDirectory(t.TempDir())
 		put(t, d, "pm.backup", []byte("OPRCBKUP\x01 and no more"))
 		fresh := newStore(t, 0)
 		m := newManager(t, fresh, func(c *Config) { c.RestoreIfEmpty, c.Retry = true, time.Second }, d)

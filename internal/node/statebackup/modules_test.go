@@ -1,4 +1,4 @@
-package backups
+package statebackup
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/classes/modules"
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/memory"
@@ -59,7 +60,7 @@ func withModules(t *testing.T, contents ...string) (s *memory.Store, held *folde
 // Expected: It has the other modules, and an event names that one.
 func TestModulesLieBesideTheBackups(t *testing.T) {
 	t.Parallel()
-	eachDestination(t, func(t *testing.T, d Destination) {
+	eachDestination(t, func(t *testing.T, d destination.Destination) {
 		s, held, ids := withModules(t, "whole", "damaged")
 		m := newManager(t, s, func(c *Config) { c.Count = 1 }, d)
 		m.deps.Modules = held
@@ -99,7 +100,7 @@ func TestModulesLieBesideTheBackups(t *testing.T) {
 // Expected: The next backup mends the copy. Those without the new module fail, and the whole one stays.
 func TestBackupsWithoutANeededModuleFail(t *testing.T) {
 	t.Parallel()
-	eachDestination(t, func(t *testing.T, d Destination) {
+	eachDestination(t, func(t *testing.T, d destination.Destination) {
 		s, held, ids := withModules(t, "first")
 		m := newManager(t, s, func(c *Config) { c.Count, c.ModuleURL = 1, "http://pm/api/v1/artifacts" }, d)
 		m.deps.Modules = held
@@ -132,7 +133,7 @@ func TestBackupsWithoutANeededModuleFail(t *testing.T) {
 			}
 		}
 		files, err := d.List(t.Context())
-		slices.SortFunc(files, newer)
+		slices.SortFunc(files, destination.NewestFirst)
 		if err != nil || len(files) != 2 || files[1].Name != whole[0].Name || m.metrics.failed.Get() != 3 {
 			t.Errorf("got %v (%v) and %d failures, want the newest backup, %s and 3", files, err, m.metrics.failed.Get(), whole[0].Name)
 		}
@@ -141,19 +142,19 @@ func TestBackupsWithoutANeededModuleFail(t *testing.T) {
 
 // withFolder is a destination whose subdirectory is another one.
 type withFolder struct {
-	Destination
-	folder Destination
+	destination.Destination
+	folder destination.Destination
 }
 
-func (w withFolder) Folder(string) Destination { return w.folder }
+func (w withFolder) Folder(string) destination.Destination { return w.folder }
 
 // TestModuleThatCannotBeReadBack: the documents are saved, the run fails, and no bad copy stays for
 // the next backup to trust.
 func TestModuleThatCannotBeReadBack(t *testing.T) {
 	t.Parallel()
 	s, held, ids := withModules(t, "module")
-	folder := &corrupting{Destination: NewDirectory(t.TempDir()), bad: true}
-	d := withFolder{NewDirectory(t.TempDir()), folder}
+	folder := &corrupting{Destination: destination.NewDirectory(t.TempDir()), bad: true}
+	d := withFolder{destination.NewDirectory(t.TempDir()), folder}
 	m := newManager(t, s, nil, d)
 	m.deps.Modules = held
 	if _, err := m.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "is kept, but lacks modules: module "+ids[0]) {

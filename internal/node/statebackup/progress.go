@@ -1,4 +1,4 @@
-package backups
+package statebackup
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -46,7 +47,7 @@ func (m *Manager) Running() *model.RunningBackup {
 
 // watched is a destination that tracks how much of a backup has been written and read back.
 type watched struct {
-	Destination
+	destination.Destination
 	progress *progress
 	since    time.Time
 	size     int64

@@ -1,4 +1,4 @@
-package backups
+package statebackup
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/oprc/oprc-pm/internal/destination"
 	"github.com/oprc/oprc-pm/internal/namedfile"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -26,15 +27,15 @@ type lastBackups struct {
 }
 
 // at returns the last backup at a destination, if one is known.
-func (l *lastBackups) at(d Destination) (_ File, known bool) {
+func (l *lastBackups) at(d destination.Destination) (_ destination.File, known bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.read()
-	return parseName(l.names[d.String()], 0)
+	return destination.ParseName(l.names[d.String()], 0)
 }
 
 // note sets the name of the last backup at a destination; "" forgets it.
-func (l *lastBackups) note(d Destination, name string) {
+func (l *lastBackups) note(d destination.Destination, name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.read(); l.names[d.String()] == name {
@@ -57,9 +58,11 @@ func (l *lastBackups) read() {
 }
 
 // noticeLoss warns if the files of a destination lack its last backup, and any later one.
-func (m *Manager) noticeLoss(ctx context.Context, d Destination, files []File) {
+func (m *Manager) noticeLoss(ctx context.Context, d destination.Destination, files []destination.File) {
 	last, known := m.last.at(d)
-	if !known || slices.ContainsFunc(files, func(f File) bool { return f.ClusterID == last.ClusterID && newer(f, last) <= 0 }) {
+	if !known || slices.ContainsFunc(files, func(f destination.File) bool {
+		return f.ClusterID == last.ClusterID && destination.NewestFirst(f, last) <= 0
+	}) {
 		return
 	}
 	m.last.note(d, "")

@@ -1,4 +1,4 @@
-package backups
+package statebackup
 
 import (
 	"bytes"
@@ -8,7 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,10 +17,11 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
-	"github.com/minio/minio-go/v7"
 
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/destination"
+	"github.com/oprc/oprc-pm/internal/dev/tests3"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/backup"
@@ -62,7 +62,7 @@ func content(t testing.TB, s *memory.Store) (digest string) {
 	return digest
 }
 
-func newManager(t testing.TB, s *memory.Store, change func(*Config), destinations ...Destination) *Manager {
+func newManager(t testing.TB, s *memory.Store, change func(*Config), destinations ...destination.Destination) *Manager {
 	t.Helper()
 	cfg := Config{Node: "n1", Release: "test", Driver: "memory", TempDir: func() (string, error) { return t.TempDir(), nil }}
 	if change != nil {
@@ -74,20 +74,20 @@ func newManager(t testing.TB, s *memory.Store, change func(*Config), destination
 }
 
 // eachDestination runs a test for a directory and for S3.
-func eachDestination(t *testing.T, test func(t *testing.T, d Destination)) {
+func eachDestination(t *testing.T, test func(t *testing.T, d destination.Destination)) {
 	t.Run("directory", func(t *testing.T) {
 		t.Parallel()
-		test(t, NewDirectory(filepath.Join(t.TempDir(), "made", "when", "needed")))
+		test(t, destination.NewDirectory(filepath.Join(t.TempDir(), "made", "when", "needed")))
 	})
 	t.Run("s3", func(t *testing.T) {
 		t.Parallel()
-		test(t, startS3(t).destination(t))
+		test(t, inS3(t, tests3.Start(t)))
 	})
 }
 
 func TestRunAndRestore(t *testing.T) {
 	t.Parallel()
-	eachDestination(t, func(t *testing.T, d Destination) {
+	eachDestination(t, func(t *testing.T, d destination.Destination) {
 		s := newStore(t, 50)
 		m := newManager(t, s, nil, d)
 		made, err := m.Run(t.Context())
@@ -168,71 +168,11 @@ func noise(t testing.TB, s *memory.Store, size int) {
 	apply(t, s, c)
 }
 
-// TestUploadIsInParts uploads more than a part.
-func TestUploadIsInParts(t *testing.T) {
-	t.Parallel()
-	server := startS3(t)
-	d := server.destination(t)
-	want := bytes.Repeat([]byte("0123456789abcdef"), (2*partBytes+5000)/16)
-	err := d.Put(t.Context(), "oprc-c-20260101T000000Z-7.backup", int64(len(want)), func(w io.Writer) error {
-		_, err := io.Copy(w, bytes.NewReader(want))
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if server.parts != 3 {
-		t.Errorf("%d parts were uploaded, want 3", server.parts)
-	}
-	r, err := d.Open(t.Context(), "oprc-c-20260101T000000Z-7.backup")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = r.Close() }()
-	if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, want) {
-		t.Errorf("read %d bytes back, %v, want what was written: %d", len(got), err, len(want))
-	}
-}
-
-// TestFailedPutLeavesNothing fails in the middle of writing.
-func TestFailedPutLeavesNothing(t *testing.T) {
-	t.Parallel()
-	eachDestination(t, func(t *testing.T, d Destination) {
-		broken := errors.New("the source is broken")
-		for _, size := range []int{0, 1000, partBytes + 1000} {
-			err := d.Put(t.Context(), "oprc-c-20260101T000000Z-7.backup", int64(size)+1, func(w io.Writer) error {
-				if _, err := w.Write(make([]byte, size)); err != nil {
-					return err
-				}
-				return broken
-			})
-			if !errors.Is(err, broken) {
-				t.Errorf("after %d bytes: got error %v, want %v", size, err, broken)
-			}
-		}
-		ctx, cancel := context.WithCancel(t.Context())
-		err := d.Put(ctx, "oprc-c-20260101T000000Z-8.backup", 10*partBytes, func(w io.Writer) error {
-			cancel()
-			for {
-				if _, err := w.Write(make([]byte, 1<<20)); err != nil {
-					return err
-				}
-			}
-		})
-		if err == nil {
-			t.Error("a canceled put succeeded")
-		}
-		if files, err := d.List(t.Context()); err != nil || len(files) != 0 {
-			t.Errorf("left behind: %v, %v", files, err)
-		}
-	})
-}
-
 // TestTwoNodesWriteOneBackup: in a directory that nodes share, two of them may write a backup of the
 // same moment, and neither spoils that of the other.
 func TestTwoNodesWriteOneBackup(t *testing.T) {
 	t.Parallel()
-	d := NewDirectory(t.TempDir())
+	d := destination.NewDirectory(t.TempDir())
 	const name = "oprc-c-20260101T000000Z-7.backup"
 	write := func(text string, meanwhile func()) {
 		t.Helper()
@@ -258,7 +198,7 @@ func TestTwoNodesWriteOneBackup(t *testing.T) {
 // TestRetention keeps the bounds and touches nothing of others.
 func TestRetention(t *testing.T) {
 	t.Parallel()
-	eachDestination(t, func(t *testing.T, d Destination) {
+	eachDestination(t, func(t *testing.T, d destination.Destination) {
 		s := newStore(t, 1)
 		id := s.Status().ClusterID
 		put := func(name string) {
@@ -267,7 +207,7 @@ func TestRetention(t *testing.T) {
 			}
 		}
 		now := time.Now().UTC()
-		at := func(ago time.Duration) string { return now.Add(-ago).Format(nameTime) }
+		at := func(ago time.Duration) string { return now.Add(-ago).Format(destination.NameTime) }
 		old := fmt.Sprintf("oprc-%s-%s-5.backup", id, at(100*time.Hour))
 		recent := []string{
 			fmt.Sprintf("oprc-%s-%s-6.backup", id, at(3*time.Hour)), fmt.Sprintf("oprc-%s-%s-7.backup", id, at(2*time.Hour)),
@@ -276,7 +216,7 @@ func TestRetention(t *testing.T) {
 		others := []string{
 			fmt.Sprintf("oprc-OTHER-%s-5.backup", at(1000*time.Hour)),
 			// Of a clock that is ahead: newer than what was just made.
-			fmt.Sprintf("oprc-%s-%s-9.backup", id, now.Add(time.Hour).Format(nameTime)),
+			fmt.Sprintf("oprc-%s-%s-9.backup", id, now.Add(time.Hour).Format(destination.NameTime)),
 		}
 		for _, name := range append(append([]string{old}, recent...), others...) {
 			put(name)
@@ -303,32 +243,9 @@ func TestRetention(t *testing.T) {
 	})
 }
 
-func TestDirectoryKeepsStrangers(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	for _, name := range []string{"notes.txt", "oprc-x.backup", "oprc-c-20260101T000000Z-1.backup.partial", "oprc-c-20200101T000000Z-1.backup.partial", "oprc-c-20200101T000000Z-1.backup.ABCDEFGH.partial"} {
-		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	long := time.Now().Add(-2 * stalePartial)
-	for _, writer := range []string{"", ".ABCDEFGH"} {
-		if err := os.Chtimes(filepath.Join(dir, "oprc-c-20200101T000000Z-1.backup"+writer+".partial"), long, long); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if files, err := NewDirectory(dir).List(t.Context()); err != nil || len(files) != 0 {
-		t.Errorf("list: %v, %v, want nothing", files, err)
-	}
-	left, err := os.ReadDir(dir)
-	if err != nil || len(left) != 3 {
-		t.Errorf("left: %v, %v, want all but what was half written long ago", left, err)
-	}
-}
-
 // corrupting hands out a file with one byte changed.
 type corrupting struct {
-	Destination
+	destination.Destination
 	mu  sync.Mutex
 	bad bool
 	// made is how often something was written.
@@ -366,7 +283,7 @@ func (c *corrupting) Open(ctx context.Context, name string) (io.ReadCloser, erro
 func TestWhatCannotBeReadBackIsNoBackup(t *testing.T) {
 	t.Parallel()
 	s := newStore(t, 2)
-	d := &corrupting{Destination: NewDirectory(t.TempDir())}
+	d := &corrupting{Destination: destination.NewDirectory(t.TempDir())}
 	m := newManager(t, s, func(c *Config) { c.Count = 1 }, d)
 	made, err := m.Run(t.Context())
 	if err != nil {
@@ -392,7 +309,7 @@ func TestSchedule(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t, 2)
-		d := &corrupting{Destination: NewDirectory(t.TempDir())}
+		d := &corrupting{Destination: destination.NewDirectory(t.TempDir())}
 		m := newManager(t, s, func(c *Config) { c.Interval, c.Count = time.Hour, 3 }, d)
 		lead := func() (stop func()) {
 			ctx, cancel := context.WithCancel(t.Context())
@@ -461,7 +378,7 @@ func TestSchedule(t *testing.T) {
 
 // held blocks writers until it is released, like a store that does not respond.
 type held struct {
-	Destination
+	destination.Destination
 	writing, letGo chan struct{}
 	// listed is called whenever somebody looks what there is.
 	listed func()
@@ -473,7 +390,7 @@ func (h *held) Put(ctx context.Context, name string, size int64, write func(io.W
 	return h.Destination.Put(ctx, name, size, write)
 }
 
-func (h *held) List(ctx context.Context) ([]File, error) {
+func (h *held) List(ctx context.Context) ([]destination.File, error) {
 	h.listed()
 	return h.Destination.List(ctx)
 }
@@ -485,7 +402,7 @@ func TestDeposedLeaderWaitsForNoBackup(t *testing.T) {
 	t.Parallel()
 	ctx, depose := context.WithCancel(t.Context())
 	defer depose()
-	d := &held{NewDirectory(t.TempDir()), make(chan struct{}), make(chan struct{}), depose}
+	d := &held{destination.NewDirectory(t.TempDir()), make(chan struct{}), make(chan struct{}), depose}
 	m := newManager(t, newStore(t, 1), func(c *Config) { c.Interval = time.Hour }, d)
 	var done sync.WaitGroup
 	done.Go(func() {
@@ -507,7 +424,7 @@ func TestDeposedLeaderWaitsForNoBackup(t *testing.T) {
 
 // refusing is a destination that rejects all writes, and lists its contents only if listed is set.
 type refusing struct {
-	Destination
+	destination.Destination
 	listed bool
 }
 
@@ -517,7 +434,7 @@ func (r *refusing) Put(context.Context, string, int64, func(io.Writer) error) er
 	return errRefused
 }
 
-func (r *refusing) List(ctx context.Context) ([]File, error) {
+func (r *refusing) List(ctx context.Context) ([]destination.File, error) {
 	if !r.listed {
 		return nil, errRefused
 	}
@@ -530,9 +447,9 @@ func TestScheduleBesideADestinationThatFails(t *testing.T) {
 	t.Parallel()
 	for _, listed := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			d := &corrupting{Destination: NewDirectory(t.TempDir())}
+			d := &corrupting{Destination: destination.NewDirectory(t.TempDir())}
 			s := newStore(t, 1)
-			m := newManager(t, s, func(c *Config) { c.Interval, c.Count = time.Hour, 3 }, &refusing{NewDirectory(t.TempDir()), listed}, d)
+			m := newManager(t, s, func(c *Config) { c.Interval, c.Count = time.Hour, 3 }, &refusing{destination.NewDirectory(t.TempDir()), listed}, d)
 			ctx, cancel := context.WithCancel(t.Context())
 			var done sync.WaitGroup
 			done.Go(func() { m.Lead(ctx, 1) })
@@ -556,7 +473,7 @@ func TestNewLeaderTellsThatBackupsAreMadeAgain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t, 1)
-		d := &corrupting{Destination: NewDirectory(t.TempDir())}
+		d := &corrupting{Destination: destination.NewDirectory(t.TempDir())}
 		m := newManager(t, s, func(c *Config) { c.Interval = time.Hour }, d)
 		for _, bad := range []bool{true, false, false} {
 			d.set(bad)
@@ -580,8 +497,8 @@ func TestScheduleAfterAClockThatWasAhead(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t, 1)
-		d := &corrupting{Destination: NewDirectory(t.TempDir())}
-		ahead := fileName(s.Status().ClusterID, backup.Header{CreatedAt: time.Now().AddDate(1, 0, 0), Index: 1}, unmarked)
+		d := &corrupting{Destination: destination.NewDirectory(t.TempDir())}
+		ahead := destination.FileName(s.Status().ClusterID, backup.Header{CreatedAt: time.Now().AddDate(1, 0, 0), Index: 1}, destination.Unmarked)
 		if err := d.Put(t.Context(), ahead, 1, func(w io.Writer) error { _, err := w.Write([]byte("x")); return err }); err != nil {
 			t.Fatal(err)
 		}
@@ -601,9 +518,9 @@ func TestScheduleAfterAClockThatWasAhead(t *testing.T) {
 
 func TestS3Refused(t *testing.T) {
 	t.Parallel()
-	server := startS3(t)
-	server.failing(func(r *http.Request) bool { return r.Method == http.MethodPut })
-	m := newManager(t, newStore(t, 1), nil, server.destination(t))
+	server := tests3.Start(t)
+	server.Refuse(func(r *http.Request) bool { return r.Method == http.MethodPut })
+	m := newManager(t, newStore(t, 1), nil, inS3(t, server))
 	if _, err := m.Run(t.Context()); model.CodeOf(err) != model.CodeUnavailable {
 		t.Errorf("run: got %v, want unavailable", err)
 	}
@@ -619,16 +536,16 @@ func TestS3Refused(t *testing.T) {
 		},
 		"no CA": func(c *config.S3) { c.TLS.CACertPath = "/does/not/exist" },
 	} {
-		cfg := server.cfg
+		cfg := server.Config
 		change(&cfg)
-		if _, err := NewS3(cfg); err == nil {
+		if _, err := destination.NewS3(cfg); err == nil {
 			t.Errorf("%s was accepted", name)
 		}
 	}
 	// Without the CA, the server is not trusted.
-	cfg := server.cfg
+	cfg := server.Config
 	cfg.TLS.CACertPath = ""
-	d, err := NewS3(cfg)
+	d, err := destination.NewS3(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -653,26 +570,5 @@ func TestNothingConfigured(t *testing.T) {
 	m.RunInitial(t.Context())
 	if m.Undecided(t.Context()) != "" {
 		t.Error("a node that restores nothing is not ready")
-	}
-}
-
-// TestStaleUploadsAreAborted: those of backups that were begun long ago, and no others.
-func TestStaleUploadsAreAborted(t *testing.T) {
-	t.Parallel()
-	b := startS3(t).destination(t).(*bucket)
-	young := fileName("c", backup.Header{CreatedAt: time.Now(), Index: 8}, unmarked)
-	for _, name := range []string{"oprc-c-20200101T000000Z-7.backup", young, "oprc-other.tar", "objects/20200101T000000Z-00000000" + ExportSuffix} {
-		if _, err := (minio.Core{Client: b.client}).NewMultipartUpload(t.Context(), b.cfg.Bucket, b.key(name), minio.PutObjectOptions{}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	put(t, b, "next.backup", []byte("x"))
-	put(t, b.Folder("objects"), "next"+ExportSuffix, []byte("x"))
-	var left []string
-	for upload := range b.client.ListIncompleteUploads(t.Context(), b.cfg.Bucket, "", true) {
-		left = append(left, upload.Key)
-	}
-	if want := []string{b.key(young), b.key("oprc-other.tar")}; !slices.Equal(left, want) {
-		t.Errorf("got uploads %q, want %q", left, want)
 	}
 }

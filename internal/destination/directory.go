@@ -1,4 +1,4 @@
-package backups
+package destination
 
 import (
 	"bufio"
@@ -106,7 +106,7 @@ func (d *directory) List(context.Context) ([]File, error) {
 		if partial && !strings.HasSuffix(name, fileSuffix) {
 			name = strings.TrimSuffix(name, filepath.Ext(name)) // strip the writer's suffix
 		}
-		file, ok := parseName(name, info.Size())
+		file, ok := ParseName(name, info.Size())
 		switch {
 		case !ok:
 		case !partial:
