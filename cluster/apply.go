@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/oprc/oprc-pm/fsm"
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -109,8 +109,7 @@ type attemptFunc func(ctx context.Context, data []byte, hint string) (storage.Re
 
 func (n *Node) proposeBy(ctx context.Context, data []byte, attempt attemptFunc) (storage.Result, error) {
 	proposed, hint := false, ""
-	pause := retryMin
-	for {
+	for retries := 0; ; retries++ {
 		changed := n.changed.wait()
 		result, err := attempt(ctx, data, hint)
 		if err == nil {
@@ -126,7 +125,7 @@ func (n *Node) proposeBy(ctx context.Context, data []byte, attempt attemptFunc) 
 			return storage.Result{}, n.giveUp(proposed, err)
 		}
 		n.metrics.retries.Inc()
-		timer := time.NewTimer(pause/2 + rand.N(pause))
+		timer := time.NewTimer(wait.Jitter(wait.Backoff(retries, retryMin, retryMax), 0.5))
 		select {
 		case <-changed:
 		case <-timer.C:
@@ -138,7 +137,6 @@ func (n *Node) proposeBy(ctx context.Context, data []byte, attempt attemptFunc) 
 			return storage.Result{}, n.giveUp(proposed, err)
 		}
 		timer.Stop()
-		pause = min(2*pause, retryMax)
 	}
 }
 

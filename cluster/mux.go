@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -159,7 +160,7 @@ func (m *mux) serving() bool {
 
 // run accepts connections until the mux closes.
 func (m *mux) run() {
-	delay := 5 * time.Millisecond
+	failures := 0
 	for {
 		c, err := m.listener.Accept()
 		if err != nil {
@@ -167,15 +168,13 @@ func (m *mux) run() {
 				return
 			}
 			m.logger.Warn("accept failed", "err", err)
-			select {
-			case <-time.After(delay):
-			case <-m.ctx.Done():
+			if !wait.For(m.ctx, wait.Backoff(failures, 5*time.Millisecond, time.Second)) {
 				return
 			}
-			delay = min(2*delay, time.Second)
+			failures++
 			continue
 		}
-		delay = 5 * time.Millisecond
+		failures = 0
 		tracked, err := m.track(&muxConn{Conn: c, raw: c, incoming: true})
 		if err != nil {
 			m.metrics.connsRefused.Inc()

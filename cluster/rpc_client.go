@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 const (
@@ -180,8 +182,8 @@ func (l *link) enqueue(c *call) error {
 // queued calls, so that callers do not wait.
 func (l *link) run() {
 	ctx := l.client.mux.ctx
-	var pause time.Duration
-	var retryAt time.Time
+	var failures int
+	var failedAt, retryAt time.Time
 	var unreachable error // why the last dial failed
 	for {
 		var first *call
@@ -191,20 +193,20 @@ func (l *link) run() {
 			l.shut()
 			return
 		}
-		if wait := time.Until(retryAt); wait > 0 {
-			first.fail(fmt.Errorf("unreachable %s ago: %w", (pause - wait).Round(time.Millisecond), unreachable))
+		if time.Now().Before(retryAt) {
+			first.fail(fmt.Errorf("unreachable %s ago: %w", time.Since(failedAt).Round(time.Millisecond), unreachable))
 			continue
 		}
 		conn, err := l.dial(ctx)
 		if err != nil {
-			pause = min(max(2*pause, redialMin), redialMax)
-			pause = pause/2 + rand.N(pause/2+1)
-			retryAt, unreachable = time.Now().Add(pause), err
+			pause := wait.Backoff(failures, redialMin, redialMax)
+			failures, failedAt, unreachable = failures+1, time.Now(), err
+			retryAt = failedAt.Add(pause/2 + rand.N(pause/2+1))
 			first.fail(err)
 			l.failQueued(err)
 			continue
 		}
-		pause, retryAt = 0, time.Time{}
+		failures, retryAt = 0, time.Time{}
 		newLinkConn(l, conn).run(ctx, first)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/storage"
 )
 
@@ -54,15 +55,14 @@ func (n *Node) readIndex(ctx context.Context) (uint64, error) {
 		defer timer.Stop()
 		expired = timer.C
 	}
-	pause := retryMin
-	for {
+	for retries := 0; ; retries++ {
 		changed := n.changed.wait()
 		index, over, err := n.readIndexOnce(ctx, expired)
 		if err == nil {
 			return index, nil
 		}
 		if !over {
-			timer := time.NewTimer(pause)
+			timer := time.NewTimer(wait.Backoff(retries, retryMin, retryMax))
 			select {
 			case <-changed:
 			case <-timer.C:
@@ -74,7 +74,6 @@ func (n *Node) readIndex(ctx context.Context) (uint64, error) {
 				over = true
 			}
 			timer.Stop()
-			pause = min(2*pause, retryMax)
 		}
 		if over {
 			return 0, unavailable(err, "no leader confirmed a read index in time")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -45,16 +44,14 @@ func (c *caller) countInto(total *atomic.Uint64) { c.metrics.total = total }
 
 // read tries a call up to attempts times, with backoff.
 func (c *caller) read(ctx context.Context, call string, from Origin, do func(context.Context) error) error {
-	pause := 100 * time.Millisecond
 	for attempt := 1; ; attempt++ {
 		err := c.once(ctx, call, from, do)
 		if ClassOf(err) != ClassRetryable || attempt >= c.attempts || ctx.Err() != nil {
 			return err
 		}
-		if !wait.For(ctx, pause/2+rand.N(pause)) {
+		if !wait.For(ctx, wait.Jitter(wait.Backoff(attempt-1, 100*time.Millisecond, time.Minute), 0.5)) {
 			return err
 		}
-		pause *= 2
 	}
 }
 

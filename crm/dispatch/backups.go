@@ -113,8 +113,10 @@ func (x *backups) whyNone(d *model.Deployment, isScheduled bool) string {
 	return ""
 }
 
-// The pause after a backup before a change has failed doubles between these two.
-const firstBackupPause, longestBackupPause = 15 * time.Second, 15 * time.Minute
+// backupPause is the pause after a backup before a change, or a rescue, has failed.
+func backupPause(retries int) time.Duration {
+	return wait.Backoff(retries, 15*time.Second, 15*time.Minute)
+}
 
 // backupBefore is the backup of one cluster before a change. It lasts only while the change waits for it, so a
 // change that comes later, or under another leader, gets a fresh one.
@@ -186,7 +188,7 @@ func (x *backups) backUp(ctx context.Context, key, cluster string, revision uint
 		x.backUpLeaving(ctx, key, cluster, b)
 		return
 	}
-	for pause := firstBackupPause; ; pause = min(2*pause, longestBackupPause) {
+	for retries := 0; ; retries++ {
 		began := time.Now()
 		err := x.deps.BackUpBefore(ctx, key, cluster, revision)
 		x.mu.Lock()
@@ -202,7 +204,7 @@ func (x *backups) backUp(ctx context.Context, key, cluster string, revision uint
 		isMade := b.Before == revision
 		x.mu.Unlock()
 		x.queue.Add(key)
-		if isMade || !wait.For(ctx, pause) {
+		if isMade || !wait.For(ctx, backupPause(retries)) {
 			return
 		}
 	}

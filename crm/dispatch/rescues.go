@@ -60,7 +60,7 @@ func (x *rescues) start(ctx context.Context, key string, units []model.UnitStatu
 
 // runRescue makes attempts until one succeeds, or ctx ends.
 func (x *rescues) runRescue(ctx context.Context, key, cluster string, one *rescue) {
-	for pause := firstBackupPause; ctx.Err() == nil; pause = min(2*pause, longestBackupPause) {
+	for retries := 0; ctx.Err() == nil; retries++ {
 		if id, err := x.deps.Rescue(ctx, key, cluster); err == nil {
 			x.mu.Lock()
 			one.backup = id
@@ -68,7 +68,7 @@ func (x *rescues) runRescue(ctx context.Context, key, cluster string, one *rescu
 			x.queue.Add(key)
 			return
 		}
-		wait.For(ctx, pause)
+		wait.For(ctx, backupPause(retries))
 	}
 }
 

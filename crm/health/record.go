@@ -102,7 +102,7 @@ func (r *run) batch() *storage.RecordClusterHealth {
 // should stop.
 func (r *run) commit(ctx context.Context, command storage.RecordClusterHealth) bool {
 	req := storage.Request{Command: command, ID: rand.Text(), LeaderTerm: r.term}
-	for delay := retryMin; ; delay = min(2*delay, retryMax) {
+	for retries := 0; ; retries++ {
 		applyCtx, cancel := context.WithTimeout(ctx, r.m.cfg.StoreTimeout)
 		// gofail: var healthBeforeRecord struct{}
 		_, err := r.m.deps.Store.Apply(applyCtx, req)
@@ -123,7 +123,7 @@ func (r *run) commit(ctx context.Context, command storage.RecordClusterHealth) b
 			return true
 		}
 		r.m.deps.Logger.Warn("cluster health could not be recorded yet", "clusters", len(command.Clusters), "err", err)
-		wait.For(ctx, delay)
+		wait.For(ctx, wait.Backoff(retries, retryMin, retryMax))
 	}
 }
 

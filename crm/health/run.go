@@ -259,7 +259,7 @@ func (r *run) probed(ctx context.Context, e *entry, o observation, doubtful, bus
 	if o.absent && e.absent < absentTries {
 		// Another goroutine creates a new cluster's client when it sees the change.
 		e.absent++
-		r.plan(e, min(r.m.cfg.Interval, absentDelay<<e.absent))
+		r.plan(e, wait.Backoff(e.absent, absentDelay, r.m.cfg.Interval))
 		return news{}
 	}
 	if !o.absent {

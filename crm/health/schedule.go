@@ -201,9 +201,5 @@ func batched(cfg Config, after time.Duration) time.Duration {
 
 // openDelay returns how long an open circuit waits after the given number of failed probes.
 func openDelay(cfg Config, tries int) time.Duration {
-	delay, longest := cfg.OpenTimeout, max(cfg.OpenTimeout, cfg.RetryTimeout)
-	for ; tries > 0 && delay < longest; tries-- {
-		delay *= 2
-	}
-	return min(delay, longest, cfg.MaxOpenInterval)
+	return wait.Backoff(tries, cfg.OpenTimeout, min(max(cfg.OpenTimeout, cfg.RetryTimeout), cfg.MaxOpenInterval))
 }

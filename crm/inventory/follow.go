@@ -64,8 +64,7 @@ func (i *Inventory) follow(ctx context.Context) (loaded bool, err error) {
 // catchUp applies the stream's changes to s until it has reached target, and returns the index that
 // it reached.
 func (i *Inventory) catchUp(ctx context.Context, watcher storage.Watcher, s *snapshot, target uint64) (uint64, error) {
-	delay := retryMin / 50
-	for {
+	for emptyLooks := 0; ; {
 		events, index, err := i.look(ctx, watcher)
 		if err != nil {
 			return 0, err
@@ -75,8 +74,8 @@ func (i *Inventory) catchUp(ctx context.Context, watcher storage.Watcher, s *sna
 			return index, nil
 		}
 		if len(events) == 0 {
-			wait.For(ctx, delay)
-			delay = min(2*delay, retryMin)
+			wait.For(ctx, wait.Backoff(emptyLooks, retryMin/50, retryMin))
+			emptyLooks++
 		}
 	}
 }

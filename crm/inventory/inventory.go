@@ -68,8 +68,7 @@ const (
 // storage.ErrClosed if the store closes first. Call it only once. While the store is unavailable,
 // the last known state stays.
 func (i *Inventory) Run(ctx context.Context) error {
-	delay := retryMin
-	for {
+	for retries := 0; ; retries++ {
 		loaded, err := i.follow(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -84,10 +83,9 @@ func (i *Inventory) Run(ctx context.Context) error {
 		}
 		i.metrics.reloads.Inc()
 		if loaded {
-			delay = retryMin
+			retries = 0
 		}
-		wait.For(ctx, delay)
-		delay = min(2*delay, retryMax)
+		wait.For(ctx, wait.Backoff(retries, retryMin, retryMax))
 	}
 }
 

@@ -368,12 +368,12 @@ func (c *Client) plain(err error) error {
 // backoff grows with each round through the servers, with jitter. It takes the server's Retry-After
 // into account.
 func backoff(round int, err error) time.Duration {
-	wait := min(backoffMin<<min(round-1, 10), backoffMax)
+	delay := wait.Backoff(round-1, backoffMin, backoffMax)
 	if answered, ok := errors.AsType[*Error](err); ok && answered.RetryAfter > 0 {
 		// Retry-After can't be less than a second, but an election is usually over sooner.
-		wait = min(max(wait, answered.RetryAfter/4), answered.RetryAfter)
+		delay = min(max(delay, answered.RetryAfter/4), answered.RetryAfter)
 	}
-	return wait/2 + mathrand.N(wait/2+1)
+	return delay/2 + mathrand.N(delay/2+1)
 }
 
 // pause waits for d, unless ctx is canceled first or its deadline is too close.

@@ -59,7 +59,7 @@ func (g Gateway) call(ctx context.Context, method, path string, body []byte) ([]
 			return answer, nil
 		}
 		passes := status == 0 || status >= http.StatusInternalServerError || status == http.StatusTooManyRequests
-		if !passes || try == tries || !wait.For(ctx, firstPause<<(try-1)) {
+		if !passes || try == tries || !wait.For(ctx, wait.Backoff(try-1, firstPause, time.Minute)) {
 			return nil, fmt.Errorf("%s %s: %w", method, path, err)
 		}
 	}

@@ -49,3 +49,13 @@ func Wake(c chan<- struct{}) {
 func Jitter(d time.Duration, share float64) time.Duration {
 	return d + time.Duration((2*rand.Float64()-1)*share*float64(d))
 }
+
+// Backoff returns the pause before a retry. It is first if no retry has failed yet, and doubles with
+// each one that has, up to limit.
+func Backoff(failedRetries int, first, limit time.Duration) time.Duration {
+	failedRetries = max(failedRetries, 0)
+	if first > limit>>failedRetries { // also where the doubled pause would overflow
+		return limit
+	}
+	return first << failedRetries
+}

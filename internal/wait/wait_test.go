@@ -59,3 +59,14 @@ func TestJitterStaysWithinItsShare(t *testing.T) {
 		}
 	}
 }
+
+func TestBackoff(t *testing.T) {
+	t.Parallel()
+	for failed, want := range map[int]time.Duration{
+		-1: time.Second, 0: time.Second, 1: 2 * time.Second, 5: 32 * time.Second, 6: time.Minute, 40: time.Minute, 64: time.Minute, 1 << 30: time.Minute,
+	} {
+		if got := wait.Backoff(failed, time.Second, time.Minute); got != want {
+			t.Errorf("after %d failed retries: got %v, want %v", failed, got, want)
+		}
+	}
+}

@@ -21,7 +21,7 @@ const (
 
 // backOff returns the pause after a failure, given the number of failures before it.
 func backOff(failures int) time.Duration {
-	return wait.Jitter(min(retryMin<<min(failures, 10), retryMax), 0.3)
+	return wait.Jitter(wait.Backoff(failures, retryMin, retryMax), 0.3)
 }
 
 // repeated returns the log level for a failure, so that a lasting problem is reported only once.

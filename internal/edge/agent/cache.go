@@ -100,7 +100,7 @@ func (c *cache) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // run fetches the missing and the damaged modules, one at a time, and removes the unused ones.
 func (c *cache) run(ctx context.Context, survey func(context.Context) (kube.Survey, error)) {
 	var verified time.Time
-	for retry, keep := time.Second, keepUnused; ctx.Err() == nil; {
+	for retries, keep := 0, keepUnused; ctx.Err() == nil; {
 		found, err := survey(ctx)
 		if err == nil {
 			verify := time.Since(verified) > verifyInterval
@@ -114,9 +114,9 @@ func (c *cache) run(ctx context.Context, survey func(context.Context) (kube.Surv
 			keep = keepUnusedIfFull
 		}
 		if failure == nil && err == nil {
-			retry = time.Second
+			retries = 0
 		} else {
-			pause, retry = retry, min(maxPause, 2*retry)
+			pause, retries = wait.Backoff(retries, time.Second, maxPause), retries+1
 		}
 		select {
 		case <-time.After(pause):

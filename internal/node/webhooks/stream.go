@@ -266,7 +266,7 @@ func (s *stream) delivered(m message) {
 func (s *stream) failed(err error, least time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	pause := max(least, wait.Jitter(min(firstRetry<<min(s.failures, 10), longestRetry), 0.2))
+	pause := max(least, wait.Jitter(wait.Backoff(s.failures, firstRetry, longestRetry), 0.2))
 	next := s.clock.now().Add(pause).UTC()
 	s.status.Error, s.status.NextAttempt = err.Error(), &next
 	s.status.Failed++

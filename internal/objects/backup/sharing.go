@@ -21,6 +21,8 @@ const (
 	// sharingLook is how often a node looks for new nodes, and for their files. The pause doubles up to
 	// longestSharingPause while one is missing.
 	sharingLook, longestSharingPause = 2 * time.Second, 30 * time.Second
+	// missesBeforeWarning gives a node that starts about half a minute to leave its file.
+	missesBeforeWarning = 4
 )
 
 // Sharing finds out whether all nodes see the same destination. It is safe for concurrent use.
@@ -57,7 +59,7 @@ func (s *Sharing) missing() []string {
 
 // Run keeps Trouble up to date, until ctx ends. A node that is alone writes nothing.
 func (s *Sharing) Run(ctx context.Context) {
-	for pause := sharingLook; s.Archive.Configured() == nil && ctx.Err() == nil; wait.For(ctx, pause) {
+	for misses := 0; s.Archive.Configured() == nil && ctx.Err() == nil; wait.For(ctx, wait.Backoff(misses, sharingLook, longestSharingPause)) {
 		var err error
 		wasMissing := len(s.missing()) > 0
 		if wasMissing {
@@ -65,12 +67,11 @@ func (s *Sharing) Run(ctx context.Context) {
 		}
 		switch missing := s.missing(); {
 		case len(missing) > 0:
-			if pause < longestSharingPause && 2*pause >= longestSharingPause {
+			if misses++; misses == missesBeforeWarning {
 				s.Archive.Logger.Warn("no default backups of objects begin, because some nodes were not seen at the destination", "node_ids", missing, "err", err)
 			}
-			pause = min(2*pause, longestSharingPause)
-		case wasMissing, pause > sharingLook: // the missing node may also have left
-			pause = sharingLook
+		case wasMissing, misses > 0: // the missing node may also have left
+			misses = 0
 			s.Shared(ctx)
 		}
 	}

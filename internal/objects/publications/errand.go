@@ -30,11 +30,11 @@ type errand struct {
 	p  *storage.Publication
 	at *site
 	// stop is nil unless an attempt runs, or waits for its turn.
-	stop    context.CancelFunc
-	hasTurn bool
-	pause   time.Duration
-	retryAt time.Time
-	failure string
+	stop     context.CancelFunc
+	hasTurn  bool
+	attempts int
+	retryAt  time.Time
+	failure  string
 	// furthest is how many objects some attempt has passed since the last whole one. So attempts that fail, or are
 	// overtaken by a new version, at the same object each time are no progress.
 	furthest   int
@@ -95,7 +95,7 @@ func newErrand(p *storage.Publication, at *site) *errand {
 // reach the last sites.
 func (e *errand) update(p *storage.Publication, at *site, reason model.DeliveryReason) {
 	if isHeld := reason != model.DeliveryUnderway; isHeld || e.p.Stamp != p.Stamp || e.at.GridPod != at.GridPod {
-		e.pause, e.retryAt, e.failure = 0, time.Time{}, ""
+		e.attempts, e.retryAt, e.failure = 0, time.Time{}, ""
 		if isHeld || e.hasTurn {
 			e.interrupt()
 		}
@@ -117,13 +117,13 @@ func (r *run) start(ctx context.Context, key string, e *errand) {
 		if ctx.Err() != nil {
 			return
 		}
-		e.pause, e.failure = min(max(firstPause, 2*e.pause), longestPause), ""
-		e.retryAt = time.Now().Add(e.pause)
+		pause := wait.Backoff(e.attempts, firstPause, longestPause)
+		e.attempts, e.retryAt, e.failure = e.attempts+1, time.Now().Add(pause), ""
 		if err == nil {
 			e.furthest = 0
 		} else if !errors.Is(err, errOutdated) {
 			e.failure = failureText(err, e.at.Cluster)
-			r.Archive.Logger.Warn("a delivery failed, will retry", "deployment", key, "publication", e.p.Name, "cluster", e.at.Cluster, "after", e.pause, "err", err)
+			r.Archive.Logger.Warn("a delivery failed, will retry", "deployment", key, "publication", e.p.Name, "cluster", e.at.Cluster, "after", pause, "err", err)
 		}
 	})
 }

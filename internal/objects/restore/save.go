@@ -83,7 +83,7 @@ func (w *worker) save(ctx context.Context, f *facts, site *kube.Restoration, cla
 }
 
 func (w *worker) backUp(ctx context.Context, f *facts, g *grids.Map, heir string) error {
-	if w.transferPause == 0 { // a large backup compares for a minute before its first object; a repeated one only repeats that
+	if w.failedTransfers == 0 { // a large backup compares for a minute before its first object; a repeated one only repeats that
 		ctx = wait.OnProgress(ctx, w.progress.move)
 	}
 	b, err := w.Archive.SaveReplaced(ctx, &f.ObjectRestore, heir, func(ctx context.Context, to objects.Output) (int, error) {

@@ -37,12 +37,12 @@ type worker struct {
 	turn  *objects.Turn
 
 	progress progress
-	// transferPause is the pause after the last transfer that has failed in this step. hasMoved means that the
+	// failedTransfers counts the transfers that have failed in this step. hasMoved means that the
 	// present attempt has begun one.
-	transferPause time.Duration
-	hasMoved      bool
-	filling       filling
-	mending       mending
+	failedTransfers int
+	hasMoved        bool
+	filling         filling
+	mending         mending
 	// saved is a backup of replaced objects that their claim does not name yet. unreadableSince is when the
 	// attempts to read them began to fail.
 	saved           string
@@ -62,7 +62,7 @@ func (w *worker) run(ctx context.Context) {
 			return
 		}
 		if f.Step != step {
-			step, w.transferPause = f.Step, 0
+			step, w.failedTransfers = f.Step, 0
 			w.mending, w.unreadableSince = mending{}, time.Time{}
 			w.progress.begin()
 		}
@@ -107,8 +107,8 @@ func (w *worker) attempt(ctx context.Context, f *facts) {
 		pause = stuckPause
 	}
 	if w.hasMoved && !errors.Is(err, kube.ErrNotYet) {
-		w.transferPause = min(max(2*w.transferPause, time.Second), longestPause)
-		pause = max(pause, w.transferPause)
+		pause = max(pause, wait.Backoff(w.failedTransfers, time.Second, longestPause))
+		w.failedTransfers++
 	}
 	if pause >= stuckPause {
 		w.endTurn()

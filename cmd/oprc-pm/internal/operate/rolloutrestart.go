@@ -196,7 +196,7 @@ func (r *functionRestart) begin(ctx context.Context, key string) (failures []str
 func (r *functionRestart) wait(ctx context.Context, keys []string, limit time.Duration) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, progress.ErrWaitOver)
 	defer cancel()
-	for pause := 100 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+	for polls := 0; ; polls++ {
 		var open []string
 		for _, key := range keys {
 			if len(r.waiting[key]) == 0 {
@@ -217,7 +217,7 @@ func (r *functionRestart) wait(ctx context.Context, keys []string, limit time.Du
 		switch {
 		case len(open) == 0:
 			return nil
-		case wait.For(ctx, pause):
+		case wait.For(ctx, wait.Backoff(polls, 100*time.Millisecond, time.Second)):
 		case errors.Is(context.Cause(ctx), progress.ErrWaitOver):
 			// A line may end with a command to paste.
 			return cli.Timeoutf("after %v old pods may still run: %s", limit, strings.Join(open, "\n"))
