@@ -35,7 +35,7 @@ const (
 )
 
 // ReadTree reads a text that holds at most one YAML document, and returns nil if it holds none. It
-// accepts the same syntax as the document decoders, in any Unicode encoding.
+// accepts the same syntax as the document decoders, in the encodings of Text.
 func ReadTree(data []byte) (*Tree, error) {
 	text, err := Text(data)
 	if err != nil {

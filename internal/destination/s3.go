@@ -35,7 +35,7 @@ type bucket struct {
 	reading   minio.GetObjectOptions
 }
 
-// dialer connects to an address.
+// Dialer connects to an address.
 type Dialer func(ctx context.Context, network, address string) (net.Conn, error)
 
 // NewS3 stores backups in a bucket, which must exist. It does no I/O except reading files.
