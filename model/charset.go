@@ -13,19 +13,22 @@ import (
 // byteOrderMark is the mark that many editors write at the start of a file.
 const byteOrderMark = "\uFEFF"
 
-// Text is NewTextReader for UTF-8 input that is in memory. The result may share memory with data.
+// Text is NewTextReader for input that is in memory. The result may share memory with data.
 func Text(data []byte) ([]byte, error) {
 	// Most requests need no change, and a write should not pay for a copy.
 	if utf8.Valid(data) && bytes.IndexByte(data, 0) < 0 && !bytes.Contains(data, []byte(byteOrderMark)) {
 		return data, nil
 	}
-	return io.ReadAll(NewTextReader(bytes.NewReader(data), nil))
+	return io.ReadAll(NewTextReader(bytes.NewReader(data)))
 }
 
 // NewTextReader reads a user's text as UTF-8. A byte order mark selects UTF-8 or UTF-16, which Windows programs often
-// write. Without a mark the text is in charset, where nil means UTF-8. The reader guesses nothing: it fails with
-// ReasonWrongEncoding at the first byte that is not text, and names its line.
-func NewTextReader(source io.Reader, charset encoding.Encoding) io.Reader {
+// write. Without a mark the text is UTF-8. The reader guesses nothing: it fails with ReasonWrongEncoding at the first
+// byte that is not text, and names its line.
+func NewTextReader(source io.Reader) io.Reader { return NewTextReaderIn(source, nil) }
+
+// NewTextReaderIn is NewTextReader for a text that is in charset unless it has a byte order mark. Nil means UTF-8.
+func NewTextReaderIn(source io.Reader, charset encoding.Encoding) io.Reader {
 	if charset == nil || charset == unicode.UTF8 {
 		charset = encoding.Nop // the decoder of UTF-8 would replace the bytes that must be refused
 	}

@@ -70,7 +70,7 @@ func TestTextReader(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"", "a", "a\uFFFD", "a\uFEFFb", "a\nZoë 📚\n" + strings.Repeat("xé📚", 9000)} {
 		for name, body := range encodings(text) {
-			got, err := io.ReadAll(model.NewTextReader(iotest.OneByteReader(strings.NewReader(body)), nil))
+			got, err := io.ReadAll(model.NewTextReader(iotest.OneByteReader(strings.NewReader(body))))
 			whole, wholeErr := model.Text([]byte(body))
 			if err != nil || wholeErr != nil || string(got) != text || string(whole) != text {
 				t.Errorf("%s of %.9q: got %.20q, %v from the reader, and %.20q, %v from Text", name, text, got, err, whole, wholeErr)
@@ -91,7 +91,7 @@ func TestANamedEncoding(t *testing.T) {
 		{unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), encoded("Masło", 2, binary.LittleEndian), "Masło"},
 		{unicode.UTF8, "Mas\xb3o", "not valid UTF-8 at line 1, column 4 (the byte 0xb3): save it as UTF-8"},
 	} {
-		text, err := io.ReadAll(model.NewTextReader(strings.NewReader(tt.body), tt.charset))
+		text, err := io.ReadAll(model.NewTextReaderIn(strings.NewReader(tt.body), tt.charset))
 		if err != nil {
 			text = []byte(err.Error())
 		}

@@ -80,11 +80,11 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		"first_collection": strings.Replace(wholeExport, `"7"`, `"7","collection":"a"`, 1),
 	} {
 		for _, in := range []io.Reader{strings.NewReader(file), iotest.OneByteReader(strings.NewReader(file))} {
-			if got, err := exportOfFile(model.NewTextReader(in, nil)); err != nil || got != wholeExport {
+			if got, err := exportOfFile(model.NewTextReader(in)); err != nil || got != wholeExport {
 				t.Errorf("%s: got %s, %v", name, got, err)
 			}
 		}
-		if got, err := CheckFile(model.NewTextReader(strings.NewReader(file), nil), collectionsNamed("a", "b")); err != nil || got.Count != 3 {
+		if got, err := CheckFile(model.NewTextReader(strings.NewReader(file)), collectionsNamed("a", "b")); err != nil || got.Count != 3 {
 			t.Errorf("%s: the check gives %v, %v", name, got, err)
 		}
 	}

@@ -80,7 +80,7 @@ func (s *State) Publish(ctx context.Context, rq *Request, text io.Reader) (none 
 	if s.find(rq.Name) == nil && len(s.record.All) >= model.MaxPublications {
 		return none, model.Errorf(model.CodeConflict, "the deployment has %d publications, which is the limit; remove one, or join their files", model.MaxPublications)
 	}
-	f, err := readFile(model.NewTextReader(text, nil), rq.Deployment)
+	f, err := readFile(model.NewTextReader(text), rq.Deployment)
 	if err != nil {
 		return none, err
 	}

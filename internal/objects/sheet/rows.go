@@ -36,7 +36,7 @@ func (t *table) decode(file []byte) (err error) {
 	case bytes.HasPrefix(file, []byte("PK\x03\x04")), bytes.HasPrefix(file, []byte("\xd0\xcf\x11\xe0")):
 		return refusal(`this is a workbook; open it, and choose File, Save As or Download, and the type "CSV UTF-8" or "Text CSV"`)
 	}
-	if t.text, err = io.ReadAll(model.NewTextReader(bytes.NewReader(file), t.Encoding)); err != nil {
+	if t.text, err = io.ReadAll(model.NewTextReaderIn(bytes.NewReader(file), t.Encoding)); err != nil {
 		return err
 	}
 	if t.text = bytes.Trim(t.text, "\uFEFF\x1a"); !bytes.ContainsRune(t.text, '\n') {

@@ -110,7 +110,7 @@ func (p commands) readStream(ctx context.Context, set *LoadedDocuments, file str
 	}
 	defer func() { _ = source.Close() }() // opened read-only
 	var problems []model.Problem
-	documents := export.NewReader(model.NewTextReader(source, nil))
+	documents := export.NewReader(model.NewTextReader(source))
 	last := 0
 	for len(problems) < enoughProblems {
 		d, err := documents.Next()

@@ -37,7 +37,7 @@ func fileAt(path string) (f earlierFile) {
 	if err != nil {
 		return f
 	}
-	export := objects.NewReader(model.NewTextReader(text, nil)) // a shell may have saved it as UTF-16
+	export := objects.NewReader(model.NewTextReader(text)) // a shell may have saved it as UTF-16
 	_, err = export.Next()
 	f.hasObjects = err == nil
 	if header := export.Header(); header != nil {
