@@ -39,7 +39,9 @@ func (e *fileEncoding) Set(name string) error {
 	return nil
 }
 
-func (e *fileEncoding) decoded(file io.Reader) io.Reader { return model.NewTextReaderIn(file, e.charset) }
+func (e *fileEncoding) decoded(file io.Reader) io.Reader {
+	return model.NewTextReaderIn(file, e.charset)
+}
 
 const commonEncodings = "windows-1252 (Western Europe), windows-1250 (Central Europe), windows-1251 (Cyrillic) and utf-16le"
 
