@@ -74,7 +74,9 @@ func (n *Node) Apply(ctx context.Context, req storage.Request) (storage.Result, 
 	if err != nil {
 		return storage.Result{}, err
 	}
-	data = n.forAll(data)
+	if err := storage.CheckLevel(req, n.AllUpgraded); err != nil {
+		return storage.Result{}, err
+	}
 	// Thousands of writers wait here at once, so derive a context only if the caller's has no
 	// deadline.
 	if _, ok := ctx.Deadline(); !ok {
@@ -229,7 +231,7 @@ func (n *Node) admissible(data []byte) error {
 	if err := n.writable(); err != nil {
 		return err
 	}
-	return n.understood(data)
+	return n.checkKind(data)
 }
 
 // bounded gives ctx the default deadline if it has none, and cancels it when the node closes.

@@ -14,8 +14,7 @@ import (
 )
 
 const (
-	// claimDial is the timeout for a peer that may be gone. With the default settings, incoming
-	// Raft traffic is ignored for at least as long, see raftStream.notBefore.
+	// claimDial is the timeout for a peer that may be gone.
 	claimDial = 400 * time.Millisecond
 )
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/oprc/oprc-pm/cluster/datadir"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // Log stores that Config.LogStore may name.
@@ -43,9 +44,9 @@ type Config struct {
 	// leader warns about settings that do not fit together.
 	Auth     string
 	OpenHTTP bool
-	// Features, if not 0, is reported instead of this program's feature level (see features.go).
-	// Tests use it to simulate a node of an older release.
-	Features int
+	// Level, if not 0, is reported instead of this program's feature level. Tests use it to simulate
+	// a node of another release.
+	Level storage.Level
 
 	// CatchUp limits the help for servers that need a snapshot.
 	CatchUp CatchUpConfig

@@ -1,6 +1,8 @@
 package cluster_test
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -15,7 +17,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// If one server could not decode a command, every node refuses it and names that server. This holds
+// withNewField stores a document with a field that the previous release would ignore.
+var withNewField = storage.Request{Command: storage.PutPackage{Name: "new", Document: []byte(`"name":"new","backup":{"enabled":false}`)}}
+
+// If one server would mishandle a command, every node refuses it and names that server. This holds
 // for voters and non-voters, while the server is down, and after the leader that knew it restarted.
 // Once the server is upgraded or removed, the command is accepted.
 func TestCommandNeedsFeatureOnEveryServer(t *testing.T) {
@@ -23,20 +28,16 @@ func TestCommandNeedsFeatureOnEveryServer(t *testing.T) {
 	const old = 2
 	c := testcluster.New(t, 3, testcluster.WithConfig(func(i int, c *cluster.Config) {
 		if i == old {
-			c.Features, c.Version = 1, "0.1.7"
+			c.Level, c.Version = storage.PreviousLevel, "0.14.0"
 		}
 	}))
-	staged := storage.Request{Command: storage.StageRestore{ID: "r", Data: []byte("part")}}
 	refused := func(i int) {
 		t.Helper()
-		_, err := c.Node(i).Apply(t.Context(), staged)
-		if model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "node-2") || !strings.Contains(err.Error(), "0.2") {
+		_, err := c.Node(i).Apply(t.Context(), withNewField)
+		if model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "node-2") || !strings.Contains(err.Error(), "needs release 1.0") {
 			t.Errorf("at node %d: %v, want failed_precondition with node-2 and the release", i, err)
 		}
-		if asked := c.Node(i).KnowFields("0.7"); model.CodeOf(asked) != model.CodeFailedPrecondition {
-			t.Errorf("node %d, of new fields: %v, want failed_precondition", i, asked)
-		}
-		if asked := c.Node(i).Understood(staged.Command); model.CodeOf(asked) != model.CodeFailedPrecondition {
+		if asked := c.Node(i).AllUpgraded(); model.CodeOf(asked) != model.CodeFailedPrecondition {
 			t.Errorf("node %d, when asked: %v, want failed_precondition", i, asked)
 		}
 	}
@@ -57,10 +58,10 @@ func TestCommandNeedsFeatureOnEveryServer(t *testing.T) {
 	refused(1)
 
 	cfg := c.Config(old)
-	cfg.Features, cfg.Version = 0, "0.2.0"
+	cfg.Level, cfg.Version = 0, "1.0.0"
 	c.Start(old)
 	testcluster.Wait(t, "the command to be taken", func() error {
-		_, err := c.Node(1).Apply(t.Context(), staged)
+		_, err := c.Node(1).Apply(t.Context(), withNewField)
 		return err
 	})
 }
@@ -71,11 +72,10 @@ func TestCommandNeedsFeatureOnNonVoter(t *testing.T) {
 	c := testcluster.New(t, 1, testcluster.WithConfig(func(i int, c *cluster.Config) {
 		c.Autopilot.ServerStabilizationTime, c.Autopilot.DeadServerThreshold = time.Hour, 2*time.Hour // it stays without a vote
 		if i == 1 {
-			c.Features = 1
+			c.Level = storage.PreviousLevel
 		}
 	}))
-	staged := storage.Request{Command: storage.StageRestore{ID: "r", Data: []byte("part")}}
-	if _, err := c.Node(0).Apply(t.Context(), staged); err != nil {
+	if _, err := c.Node(0).Apply(t.Context(), withNewField); err != nil {
 		t.Fatal(err)
 	}
 	c.Add(1)
@@ -90,128 +90,14 @@ func TestCommandNeedsFeatureOnNonVoter(t *testing.T) {
 		}
 		return nil
 	})
-	if _, err := c.Node(0).Apply(t.Context(), staged); model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "node-1") {
+	if _, err := c.Node(0).Apply(t.Context(), withNewField); model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "node-1") {
 		t.Errorf("got %v, want failed_precondition with node-1", err)
 	}
 }
 
-// While releases are mixed, every node stores deployments as the earlier releases do. After that,
-// deployments stay with their packages.
-func TestDeploymentsAreStoredWhileReleasesAreMixed(t *testing.T) {
-	t.Parallel()
-	const old = 2
-	c := testcluster.New(t, 3, testcluster.WithConfig(func(i int, c *cluster.Config) {
-		if i == old {
-			c.Features, c.Version = 1, "0.1.7"
-		}
-	}))
-	for _, name := range []string{"p", "q"} {
-		put := storage.PutPackage{Name: name, Document: []byte(`"name":"` + name + `","classes":[{"key":"C"}]`), Classes: []string{"C"}}
-		if _, err := c.Node(0).Apply(t.Context(), storage.Request{Command: put}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	put := func(i int, pkg string, keep bool) error {
-		document := fmt.Sprintf(`"key":"d","package_name":%q,"class_key":"C","target_envs":["n%d"]`, pkg, i)
-		_, err := c.Node(i).Apply(t.Context(), storage.Request{Command: storage.PutDeployment{
-			Key: "d", Document: []byte(document), Package: pkg, Class: "C", KeepOwner: keep}, From: storage.From{RequestID: "r"}})
-		return err
-	}
-	for i := range 3 {
-		if err := put(i, "p", true); err != nil {
-			t.Errorf("at node %d: %v", i, err)
-		}
-	}
-	c.Stop(old)
-	cfg := c.Config(old)
-	cfg.Features, cfg.Version = 0, "0.4.0"
-	c.Start(old)
-	testcluster.Wait(t, "deployments to stay with their packages", func() error {
-		if err := put(0, "p", false); err != nil {
-			return err
-		}
-		if err := put(1, "q", true); model.CodeOf(err) != model.CodeConflict {
-			return fmt.Errorf("another package got the deployment: %w", err)
-		}
-		return nil
-	})
-}
-
-// The other nodes know that a node of release 0.7 copies no modules and lacks the fields of 0.8,
-// until it is upgraded.
-func TestPeersKnowWhoCopiesModules(t *testing.T) {
-	t.Parallel()
-	c := testcluster.New(t, 3, testcluster.WithConfig(func(i int, c *cluster.Config) {
-		if i == 2 {
-			c.Features = 15
-		}
-	}))
-	peers, voter := c.Node(0).Peers()
-	if !voter || len(peers) != 2 {
-		t.Fatalf("got %+v, %t, want two peers of a voter", peers, voter)
-	}
-	for _, p := range peers {
-		if p.Older != strings.HasPrefix(p.Name, "node-2") {
-			t.Errorf("got %+v", p)
-		}
-	}
-	if err := c.Node(0).KnowModules(); model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "node-2") {
-		t.Errorf("got %v, want failed_precondition with node-2", err)
-	}
-	if err := c.Node(0).KnowFields("0.7"); err != nil {
-		t.Errorf("fields of 0.7: %v", err)
-	}
-	if err := c.Node(0).KnowFields("0.8"); model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "node-2") {
-		t.Errorf("fields of 0.8: got %v, want failed_precondition with node-2", err)
-	}
-	c.Stop(2)
-	c.Config(2).Features = 0
-	c.Start(2)
-	testcluster.Wait(t, "the upgrade to be known", c.Node(0).KnowModules)
-	if err := c.Node(0).KnowFields("0.8"); err != nil {
-		t.Errorf("fields of 0.8 after the upgrade: %v", err)
-	}
-}
-
-// Fault: A site joins, or a backup with sites is restored, while a node of release 0.8 runs.
-// Expected: Both are refused, because that node would stop at the entry.
-func TestSitesNeedEveryNodeUpgraded(t *testing.T) {
-	t.Parallel()
-	c := testcluster.New(t, 1, testcluster.WithConfig(func(_ int, c *cluster.Config) { c.Features = 16 }))
-	for _, command := range []storage.Command{storage.PutSite{Cluster: "edge", Document: []byte("{}")}, storage.CommitRestore{ID: "r", Format: storage.SitesFormat}} {
-		if err := c.Node(0).Understood(command); model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "needs release 0.9") {
-			t.Errorf("%T: got %v", command, err)
-		}
-	}
-}
-
-// Fault: A class is to be pinned, or a backup with one is restored, while a node of release 0.9 runs.
-// Expected: Both are refused.
-func TestAPinnedClassNeedsEveryNodeUpgraded(t *testing.T) {
-	t.Parallel()
-	node := testcluster.New(t, 1, testcluster.WithConfig(func(_ int, c *cluster.Config) { c.Features = 18 })).Node(0)
-	for _, err := range []error{node.KnowFields("0.10"), node.Understood(storage.CommitRestore{ID: "r", Format: storage.PinnedClassFormat})} {
-		if model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "needs release 0.10") {
-			t.Errorf("got %v", err)
-		}
-	}
-}
-
-// Fault: Older events are to be kept, or a backup with them is restored, while a node of release 0.10 runs.
-// Expected: Both are refused, because that node would drop them.
-func TestOlderEventsNeedEveryNodeUpgraded(t *testing.T) {
-	t.Parallel()
-	node := testcluster.New(t, 1, testcluster.WithConfig(func(_ int, c *cluster.Config) { c.Features = 19 })).Node(0)
-	for _, command := range []storage.Command{storage.KeepOlderEvents{}, storage.CommitRestore{ID: "r", Format: storage.OlderEventsFormat}} {
-		if err := node.Understood(command); model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "needs release 0.11") {
-			t.Errorf("%T: got %v", command, err)
-		}
-	}
-}
-
 // Fault: A node has forgotten the release of a node that is down.
-// Expected: Sites and their classes can still be changed, once the state's format shuts out older releases.
-func TestTheFormatVouchesForAnUnknownNode(t *testing.T) {
+// Expected: That node counts as upgraded once the state has a format that the previous release can't open.
+func TestTheFormatProvesTheLevelOfAnUnknownNode(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)
 	c.Stop(2)
@@ -221,27 +107,60 @@ func TestTheFormatVouchesForAnUnknownNode(t *testing.T) {
 	}
 	c.Start(0)
 	c.WaitReady()
-	if err := c.Node(0).KnowFields("0.9"); model.CodeOf(err) != model.CodeFailedPrecondition {
+	if err := c.Node(0).AllUpgraded(); model.CodeOf(err) != model.CodeFailedPrecondition {
 		t.Fatalf("in the first format: got %v, want failed_precondition", err)
 	}
 	for _, command := range []storage.Command{
 		storage.PutPackage{Name: "p", Document: []byte(`"name":"p","classes":[{"key":"C"}]`), Classes: []string{"C"}},
-		storage.PutDeployment{Key: "d", Document: []byte(`"key":"d","package_name":"p","class_key":"C","placement":{"everywhere":true}`), Package: "p", Class: "C"},
+		storage.PutDeployment{Key: "d", Document: []byte(`"key":"d","package_name":"p","class_key":"C"`), Package: "p", Class: "C"},
+		storage.RecordUnitStatus{Deployment: "d", Generation: 1, Observed: &model.DeploymentObserved{Defaults: model.DeploymentDefaults{Safe: true}}},
 	} {
 		testcluster.Wait(t, "the write", func() error {
 			_, err := c.Node(1).Apply(t.Context(), storage.Request{Command: command})
 			return err
 		})
 	}
-	testcluster.Wait(t, "the fields to be accepted", func() error { return c.Node(0).KnowFields("0.9") })
+	testcluster.Wait(t, "the format to count", c.Node(0).AllUpgraded)
 }
 
-func TestPublicationsNeedEveryNodeUpgraded(t *testing.T) {
+// Fault: A member comes back with a release before the previous one, and another such node tries to join.
+// Expected: The member gets no entries, the other node is not added, and the rest goes on. Both take part once they
+// have been upgraded.
+func TestAnOutdatedNodeIsKeptOut(t *testing.T) {
 	t.Parallel()
-	node := testcluster.New(t, 1, testcluster.WithConfig(func(_ int, c *cluster.Config) { c.Features = 20 })).Node(0)
-	for _, command := range []storage.Command{storage.PutPublications{Deployment: "d", Document: []byte("{}")}, storage.CommitRestore{ID: "r", Format: storage.PublicationsFormat}} {
-		if err := node.Understood(command); model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "needs release 0.12") {
-			t.Errorf("%T: got %v", command, err)
+	c := testcluster.New(t, 3)
+	c.Stop(2)
+	c.Add(1)
+	outdated := []int{2, 3}
+	for _, i := range outdated {
+		c.Config(i).Level, c.Config(i).Version = storage.PreviousLevel-1, "0.13.0"
+		c.Start(i)
+	}
+	for i := range 2 {
+		for _, other := range outdated {
+			testcluster.Wait(t, "the refusal", func() error {
+				_, err := c.Node(i).DialModules(t.Context(), c.Node(other).Status().NodeID)
+				if err == nil || !strings.Contains(err.Error(), "(release 0.13.0) cannot run beside release 1.0: upgrade all nodes to release 0.14 first") {
+					return fmt.Errorf("node %d dials node %d: %w", i, other, cmp.Or(err, errors.New("it connects")))
+				}
+				return nil
+			})
 		}
+	}
+	testcluster.MustPut(t, c.Node(0), "p", "1")
+	if peers, _ := c.Node(0).Peers(); len(peers) != 2 {
+		t.Errorf("got the peers %+v, want no new one", peers)
+	}
+	if got, ahead := c.Node(2).Status().AppliedIndex, c.Node(0).Status().AppliedIndex; got >= ahead {
+		t.Errorf("the outdated member has applied entry %d of %d", got, ahead)
+	}
+	for _, i := range outdated {
+		c.Stop(i)
+		c.Config(i).Level = storage.PreviousLevel
+		c.Start(i)
+	}
+	c.WaitReady()
+	for _, i := range outdated {
+		testcluster.WantValue(t, c.Node(i), storage.ReadOptions{}, "p", "1")
 	}
 }

@@ -74,7 +74,6 @@ func (n *Node) servePropose(ctx context.Context, _ string, payload []byte, respo
 		respond(nil, &remoteError{code: remoteNotLeader, leader: n.leaderID(), message: "this node is not the leader"})
 		return
 	}
-	payload = n.forAll(payload)
 	if err := n.admissible(payload); err != nil {
 		respond(nil, n.withHint(err))
 		return

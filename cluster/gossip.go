@@ -19,6 +19,7 @@ import (
 	"github.com/oprc/oprc-pm/cluster/internal/liblog"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // memberMeta is what a node publishes about itself through gossip. It must stay within memberlist's
@@ -30,8 +31,8 @@ type memberMeta struct {
 	HTTPAddr    string `json:"h,omitempty"`
 	Expect      int    `json:"e"`
 	Version     string `json:"v,omitempty"`
-	// Features is the node's feature level, see features.go; 0 if it reports none.
-	Features int `json:"f,omitempty"`
+	// Level is the node's feature level, see features.go.
+	Level storage.Level `json:"f,omitempty"`
 	// HasState: the node holds Raft state, so it must not bootstrap a cluster.
 	HasState bool `json:"s,omitempty"`
 	// Leaving: the node asked to be removed and must not be added again.
@@ -47,12 +48,13 @@ type gossip struct {
 	timings gossipTimings
 	book    *addrBook // addresses by server id
 	names   *addrBook // names by server id
-	levels  *addrBook // features by server id
 	logger  *slog.Logger
 	// keys encrypt gossip; nil means no encryption.
 	keys *gossipKeys
 	// changed is called when members join, leave or change.
 	changed func()
+	// noteLevel is called with the feature level of each member that joins or changes.
+	noteLevel func(id string, level storage.Level)
 
 	// doubles receives the cluster addresses of other nodes that use this node's server id.
 	doubles chan string
@@ -357,7 +359,7 @@ func (g *gossip) seen(node *memberlist.Node) {
 	g.book.gossips(node.Name, node.Addr.String())
 	g.book.learn(node.Name, meta.ClusterAddr)
 	g.names.learn(node.Name, meta.Name)
-	g.levels.learn(node.Name, toldFeatures(meta.Features))
+	g.noteLevel(node.Name, meta.Level)
 	g.changed()
 }
 

@@ -19,6 +19,7 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/auth/pki"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // The first byte of a gossip message: a marker for an encrypted stream, a version for an encrypted
@@ -142,7 +143,7 @@ func newGossipOver(t *testing.T, network Network, node config.Node, host string,
 	node.GossipAddr, node.AdvertiseHost = anyPort, host
 	cfg := Config{Node: node}
 	g := &gossip{
-		self: randomID(), timings: timingsOf(true), book: book("peers"), names: book("names"), levels: book("features"),
+		self: randomID(), timings: timingsOf(true), book: book("peers"), names: book("names"), noteLevel: func(string, storage.Level) {},
 		logger: logger, changed: func() {}, seeds: seeds,
 	}
 	var err error

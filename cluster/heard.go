@@ -101,7 +101,7 @@ func (p *progress) tell() []byte {
 	return b
 }
 
-// learn records what the leader shared. Older releases send an empty payload.
+// learn records what the leader shared.
 func (p *progress) learn(payload []byte) {
 	var t told
 	if json.Unmarshal(payload, &t) != nil {

@@ -38,9 +38,6 @@ func (n *Node) Inspect(ctx context.Context, ref string, question []byte) ([]byte
 	}
 	c, err := n.mux.dial(ctx, protocolInspect, id, addr)
 	if err != nil {
-		if model.Quotes(err.Error(), model.ReasonUnknownProtocol) {
-			return nil, model.Errorf(model.CodeFailedPrecondition, "%s runs an older release, which cannot do this", n.labelOf(id))
-		}
 		return nil, unavailable(err, "%s does not answer: %v", n.labelOf(id), err)
 	}
 	defer c.Close()

@@ -164,6 +164,12 @@ func (n *Node) wanted(id string, m memberMeta) bool {
 	if m.ClusterAddr == "" || (m.ClusterID != "" && m.ClusterID != n.id.clusterID()) || n.isLeaving(id) {
 		return false
 	}
+	if err := n.refuseOutdated(id); err != nil {
+		if n.mux.quiet.allow("level" + id) {
+			n.logger.Warn("node is not added", "server", id, "err", err)
+		}
+		return false
+	}
 	// Raft state without a cluster id comes from a bootstrap that never completed, so its log
 	// conflicts with ours.
 	if m.HasState && m.ClusterID == "" {

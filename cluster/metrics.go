@@ -42,7 +42,6 @@ type nodeMetrics struct {
 }
 
 func newNodeMetrics(set *metrics.Set) *nodeMetrics {
-	set.GetOrCreateCounter("oprc_cluster_reads_lease_total") // always 0; dashboards still use it
 	return &nodeMetrics{
 		set:              set,
 		leaderChanges:    set.GetOrCreateCounter("oprc_cluster_leader_changes_total"),
@@ -96,6 +95,5 @@ func (m *nodeMetrics) gauges(n *Node) {
 	gauge("oprc_cluster_last_install_seconds", n.lastInstall.get)
 	gauge("oprc_cluster_catching_up_servers", func() float64 { return float64(n.catchUps.count()) })
 	gauge("oprc_cluster_kept_log_bytes", func() float64 { return float64(n.catchUps.kept()) })
-	gauge("oprc_cluster_write_limit_bytes", func() float64 { return 0 }) // dashboards still use it
 	gauge("oprc_cluster_write_queue_commands", func() float64 { return float64(n.proposer.waiting()) })
 }

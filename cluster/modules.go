@@ -21,10 +21,6 @@ const maxModuleDials = 64
 type Peer struct {
 	ID, Name string
 	Voter    bool
-	// HTTPAddr is empty while gossip does not know the server.
-	HTTPAddr string
-	// Older is true if the server is known to run a release that refuses DialModules.
-	Older bool
 }
 
 // Peers returns the other servers, and whether this node is a voter. It makes no call. Until this
@@ -42,17 +38,10 @@ func (n *Node) Peers() (others []Peer, voter bool) {
 			voter = s.Suffrage == raft.Voter
 			continue
 		}
-		level, known := n.featuresOf(id)
-		member, _ := n.gossip.member(id)
-		others = append(others, Peer{
-			ID: id, Name: n.labelOf(id), Voter: s.Suffrage == raft.Voter, HTTPAddr: member.HTTPAddr, Older: known && level < copiesModules.level,
-		})
+		others = append(others, Peer{ID: id, Name: n.labelOf(id), Voter: s.Suffrage == raft.Voter})
 	}
 	return others, voter
 }
-
-// KnowModules returns an error if some server does not copy modules.
-func (n *Node) KnowModules() error { return n.allHave(copiesModules) }
 
 // DialModules connects to Deps.Modules of the server with this id.
 func (n *Node) DialModules(ctx context.Context, id string) (net.Conn, error) {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/wait"
-	"github.com/oprc/oprc-pm/model"
 )
 
 // handshakeTimeout bounds the exchange of preamble and answer.
@@ -33,6 +32,8 @@ type mux struct {
 	// admit returns an error if a connection from a cluster cannot be accepted. It may block for
 	// one disk write.
 	admit func(p preamble) error
+	// outdated returns an error if a server's release is too old to connect to. It may be nil.
+	outdated func(id string) error
 	// present returns an error if a node that announces itself cannot take part. heardOf returns a
 	// server's known progress, and whether this node leads. taken is called when this node's
 	// identity is rejected. All may be nil.
@@ -281,7 +282,7 @@ func (m *mux) check(p preamble) error {
 	own := m.id.clusterID()
 	switch {
 	case m.serve[p.protocol] == nil && p.protocol != protocolPresent:
-		return fmt.Errorf("%s %s", p.protocol, model.Sentence(model.ReasonUnknownProtocol))
+		return fmt.Errorf("%s is not spoken here", p.protocol)
 	case len(p.serverID) != 32:
 		return fmt.Errorf("server id %q must have 32 hexadecimal digits", p.serverID)
 	case p.serverID == m.id.serverID:

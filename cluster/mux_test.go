@@ -17,7 +17,6 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/cluster/datadir"
-	"github.com/oprc/oprc-pm/model"
 )
 
 // endpoint is a mux that echoes on the rpc protocol.
@@ -115,17 +114,11 @@ func TestMuxHandshake(t *testing.T) {
 	}
 }
 
-// Fault: A node of an earlier release is asked for a protocol that it lacks.
-// Expected: The caller looks for the words that those releases send, and this release sends them too.
-func TestRefusalOfAProtocolKeepsItsWords(t *testing.T) {
+func TestAnUnknownProtocolIsRefused(t *testing.T) {
 	t.Parallel()
-	const released = "is not spoken here" // since 5e6f7c1
-	if notSpoken := model.Sentence(model.ReasonUnknownProtocol); notSpoken != released {
-		t.Errorf("got %q, want %q", notSpoken, released)
-	}
 	from, to := newEndpoint(t, "", nil), newEndpoint(t, "", nil)
-	if _, err := from.dial(t.Context(), protocolInspect, to.id.serverID, to.addr); err == nil || !strings.Contains(err.Error(), released) {
-		t.Errorf("got %v, want a refusal with %q", err, released)
+	if _, err := from.dial(t.Context(), protocolInspect, to.id.serverID, to.addr); err == nil || !strings.Contains(err.Error(), "is not spoken here") {
+		t.Errorf("got %v, want a refusal of the protocol", err)
 	}
 }
 

@@ -75,7 +75,8 @@ type Node struct {
 	promising sync.Mutex
 	book      *addrBook // addresses of the servers
 	names     *addrBook // and their names, even of servers that are gone
-	levels    *addrBook // and their features, see features.go
+	levels    *addrBook // and their feature levels, see features.go
+	outdated  sync.Map  // the ids of the nodes that refuseOutdated refuses
 	promises  *datadir.Promises
 	fsm       *fsm.FSM
 	stores    *datadir.Stores
@@ -343,7 +344,7 @@ func (n *Node) openNetwork() (err error) {
 	}
 	n.mux = &mux{
 		id: n.id, book: n.book, network: n.network, security: n.security, metrics: n.metrics, logger: n.logger,
-		quiet: newThrottle(10 * time.Second), maxConns: n.cfg.MaxConnections, admit: n.admit,
+		quiet: newThrottle(10 * time.Second), maxConns: n.cfg.MaxConnections, admit: n.admit, outdated: n.refuseOutdated,
 		present: n.nameTaken, heardOf: n.heardOf, taken: n.onTaken,
 	}
 	if err := n.mux.listen(n.cfg.ClusterAddr); err != nil {
@@ -355,9 +356,6 @@ func (n *Node) openNetwork() (err error) {
 	n.stream = newRaftStream(n.mux)
 	n.stream.stuck = n.cfg.IOTimeout
 	n.stream.heard.silence = max(leastSilence, 2*n.cfg.HeartbeatTimeout)
-	if n.id.clusterID() != "" {
-		n.stream.notBefore = time.Now().Add(n.cfg.LeaderLeaseTimeout)
-	}
 	n.server = &rpcServer{
 		limit: limit, timeout: n.cfg.IOTimeout, metrics: n.metrics, logger: n.logger,
 		ctx: n.mux.ctx, slow: make(chan struct{}, slowCalls), wg: &n.lateWG,

@@ -3,7 +3,7 @@ package cluster
 // openGossip announces this node to the other nodes, and starts searching for them.
 func (n *Node) openGossip() error {
 	g := &gossip{
-		self: n.id.serverID, timings: timingsOf(n.cfg.FastGossip), book: n.book, names: n.names, levels: n.levels,
+		self: n.id.serverID, timings: timingsOf(n.cfg.FastGossip), book: n.book, names: n.names, noteLevel: n.noteLevel,
 		logger: n.base.With("component", "gossip"), changed: n.gossipChanged.broadcast,
 	}
 	var err error
@@ -22,7 +22,7 @@ func (n *Node) openGossip() error {
 func (n *Node) ownMeta() memberMeta {
 	return memberMeta{
 		Name: n.cfg.NodeName, ClusterID: n.id.clusterID(), ClusterAddr: n.id.advertise, HTTPAddr: n.cfg.HTTPAddr,
-		Expect: n.cfg.BootstrapExpect, Version: n.cfg.Version, Features: n.features(), HasState: n.hasState(),
+		Expect: n.cfg.BootstrapExpect, Version: n.cfg.Version, Level: n.level(), HasState: n.hasState(),
 		Leaving: n.goodbye.Load() || n.away.Load(),
 	}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // stopMessage, followed by a server's id, announces a planned stop. memberlist's own events don't
-// tell a member that left from one that died. Earlier releases ignore the message.
+// tell a member that left from one that died.
 const stopMessage = "stops "
 
 // announceStop notifies all members, since any of them may lead next. A lost packet only causes an

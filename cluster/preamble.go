@@ -37,8 +37,7 @@ type protocol uint8
 const (
 	protocolRaft protocol = 1
 	protocolRPC  protocol = 2
-	// protocolWho only asks for the peer's identity. Releases that do not know it refuse it, but
-	// their refusal includes their identity.
+	// protocolWho only asks for the peer's identity.
 	protocolWho protocol = 3
 	// protocolPresent asks whether the caller may use the identity that it claims, see starts.
 	protocolPresent protocol = 4
@@ -88,7 +87,7 @@ type preamble struct {
 	// addr is the dialer's own address.
 	addr string
 	// start distinguishes this start of the server from all others, see starts. name is the node's
-	// name. Older releases leave both empty.
+	// name.
 	start, name string
 }
 
@@ -119,7 +118,7 @@ func appendHeader(kind uint8, fields ...string) []byte {
 }
 
 func (p preamble) encode() []byte {
-	// With any number but 0, a leader of release 0.6 would put commit marks into its answers.
+	// The "0" fills a field that is no longer used.
 	return appendHeader(uint8(p.protocol), p.clusterID, p.serverID, p.wantID, p.addr, "0", p.start, p.name)
 }
 

@@ -109,13 +109,6 @@ type readIndexes struct {
 	single atomic.Bool
 }
 
-// Release 0.6 has read leases. noLease in a request keeps a 0.6 voter from backing a lease, and
-// noContact in a response keeps a 0.6 leader from counting on this voter.
-const (
-	noLease   = uint64(1) << 63
-	noContact = uint64(time.Hour)
-)
-
 func newReadIndexes(n *Node) *readIndexes {
 	r := &readIndexes{node: n}
 	r.lead = newRounds(n.metrics, r.leaderRound)
@@ -163,7 +156,7 @@ func (n *Node) confirmTerm(ctx context.Context, term uint64) error {
 	defer cancel()
 	voters := n.voters()
 	missing, pending := quorum(len(voters)), 0
-	payload := binary.BigEndian.AppendUint64(nil, term|noLease)
+	payload := binary.BigEndian.AppendUint64(nil, term)
 	replies := make(chan *call, len(voters))
 	for _, id := range voters {
 		if id == n.id.serverID {
@@ -197,7 +190,7 @@ func (n *Node) serveConfirm(_ context.Context, _ string, payload []byte, respond
 		return
 	}
 	b := binary.BigEndian.AppendUint64(nil, n.raft.CurrentTerm())
-	respond(binary.BigEndian.AppendUint64(b, noContact), nil)
+	respond(binary.BigEndian.AppendUint64(b, 0), nil)
 }
 
 // followerRound asks the leader for a read index, once for all waiters.
@@ -209,10 +202,7 @@ func (r *readIndexes) followerRound(ctx context.Context) (uint64, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.roundTimeout())
 	defer cancel()
-	payload := []byte{0}
-	if level, known := n.featuresOf(leader); known && level >= vouchingFeatures {
-		payload = binary.BigEndian.AppendUint64(payload, n.raft.CurrentTerm())
-	}
+	payload := binary.BigEndian.AppendUint64([]byte{0}, n.raft.CurrentTerm())
 	answer, err := n.client.call(ctx, leader, laneQuick, frameReadIndex, payload)
 	if err != nil {
 		return 0, fmt.Errorf("ask leader for read index: %w", err)

@@ -24,9 +24,6 @@ func (n *Node) askLeader(ctx context.Context, kind frameType, payload []byte) ([
 		}
 		var remote *remoteError
 		if errors.As(err, &remote) && remote.code != remoteNotLeader && remote.code != remoteBusy {
-			if remote.code == remoteUnknownType {
-				return nil, model.Errorf(model.CodeFailedPrecondition, "the leader runs an older release, which cannot do this")
-			}
 			return nil, unavailable(err, "the leader refused: %s", remote.message)
 		}
 		select {

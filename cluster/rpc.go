@@ -27,7 +27,7 @@ const (
 	frameStatus frameType = 3
 	// framePromise: JSON of datadir.Promise -> JSON of promiseAnswer.
 	framePromise frameType = 4
-	// frameConfirm: term(8) with the bit noLease -> term(8), noContact(8).
+	// frameConfirm: term(8) -> term(8), eight unused bytes.
 	frameConfirm frameType = 5
 	// frameTransfer: the server id to transfer to, or nothing -> nothing.
 	frameTransfer frameType = 6
@@ -39,7 +39,7 @@ const (
 	frameLeave frameType = 9
 	// frameRestore: an encoded proposal of a CommitRestore -> an encoded storage.Result.
 	frameRestore frameType = 10
-	// 11 and 12 were used by release 0.6.
+	// 11 and 12 are reserved.
 
 	frameOK    frameType = 0x80
 	frameError frameType = 0x81

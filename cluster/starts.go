@@ -51,8 +51,7 @@ type starts struct {
 
 // knownStart is the current start of one server.
 type knownStart struct {
-	mu sync.Mutex // held while a new start is being checked
-	// Releases that send no start id are identified by their address.
+	mu          sync.Mutex // held while a new start is being checked
 	start, addr string
 	met         bool
 }
@@ -74,10 +73,15 @@ func (s *starts) of(id string) *knownStart {
 
 // meet decides whether to accept the start at addr as server id.
 func (m *mux) meet(id, start, addr string) error {
+	if m.outdated != nil {
+		if err := m.outdated(id); err != nil {
+			return err
+		}
+	}
 	k := m.starts.of(id)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.met && k.start == start && (start != "" || k.addr == addr) {
+	if k.met && k.start == start {
 		k.addr = addr
 		return nil
 	}

@@ -23,8 +23,8 @@ type peerStatus struct {
 	ClusterAddr string
 	HTTPAddr    string
 	Version     string
-	// Features is what the node can decode, see features.go.
-	Features int
+	// Level is the node's feature level, see features.go.
+	Level storage.Level `json:"Features"`
 	// LastLogIndex and LastLogTerm are where the log or the newest snapshot ends.
 	LastLogIndex, LastLogTerm uint64
 	Disk                      peerDisk
@@ -34,7 +34,7 @@ type peerStatus struct {
 	GossipKeys []string        `json:",omitempty"`
 	// Warnings are the node's warnings for operators.
 	Warnings []string `json:",omitempty"`
-	// Auth and OpenHTTP are as in Config; earlier releases report neither.
+	// Auth and OpenHTTP are as in Config.
 	Auth     string
 	OpenHTTP bool
 }
@@ -149,7 +149,7 @@ func (n *Node) ownStatus(heard []byte) peerStatus {
 	if len(heard) == 0 {
 		own.Digest, own.DigestIndex = n.Digest()
 	}
-	st := peerStatus{Status: own, ClusterAddr: n.id.advertise, HTTPAddr: n.cfg.HTTPAddr, Version: n.cfg.Version, Features: n.features(), Auth: n.cfg.Auth, OpenHTTP: n.cfg.OpenHTTP}
+	st := peerStatus{Status: own, ClusterAddr: n.id.advertise, HTTPAddr: n.cfg.HTTPAddr, Version: n.cfg.Version, Level: n.level(), Auth: n.cfg.Auth, OpenHTTP: n.cfg.OpenHTTP}
 	st.LastLogIndex, st.LastLogTerm = n.lastLog()
 	st.Disk = n.disk.own()
 	st.Disk.Stalled = n.stalled.Load()

@@ -18,9 +18,6 @@ type raftStream struct {
 	incoming chan net.Conn
 	done     chan struct{}
 	once     sync.Once
-	// notBefore is when this node starts serving its peers. The previous process may have run
-	// release 0.6 and backed a read lease, during which no other leader may be elected.
-	notBefore time.Time
 	// muted is set while this node must send nothing, see fallSilent.
 	muted atomic.Bool
 	heard *listeners
@@ -34,16 +31,8 @@ func newRaftStream(m *mux) *raftStream {
 	return &raftStream{mux: m, incoming: make(chan net.Conn), done: make(chan struct{}), heard: newListeners(), stuck: defaultStuck}
 }
 
-// serve hands an accepted connection to the library, once notBefore has passed.
+// serve hands an accepted connection to the library.
 func (s *raftStream) serve(c net.Conn, peer string) {
-	if wait := time.Until(s.notBefore); wait > 0 {
-		timer := time.NewTimer(wait)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-		case <-s.done:
-		}
-	}
 	heard := s.heard.listen(c, peer, s.stuck)
 	select {
 	case s.incoming <- heard:

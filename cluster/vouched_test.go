@@ -4,28 +4,25 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/oprc/oprc-pm/cluster"
 	"github.com/oprc/oprc-pm/internal/dev/testcluster"
 	"github.com/oprc/oprc-pm/storage"
 )
 
 // With three voters, the leader and the requesting follower are a majority, so the leader asks no
-// other node. With five they are not. A leader of an earlier release gets the request in a form
-// that it understands.
+// other node. With five they are not.
 func TestFollowersVouchForTheLeader(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
-		name            string
-		nodes, features int
-		vouched         bool
+		name    string
+		nodes   int
+		vouched bool
 	}{
 		{name: "three", nodes: 3, vouched: true},
 		{name: "five", nodes: 5},
-		{name: "earlier_release", nodes: 3, features: 12},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			c := testcluster.New(t, test.nodes, calm, testcluster.WithConfig(func(_ int, cfg *cluster.Config) { cfg.Features = test.features }))
+			c := testcluster.New(t, test.nodes, calm)
 			testcluster.MustPut(t, c.Node(0), "p", "1")
 			const reads = 20
 			testcluster.Wait(t, "as many reads as there are in one term", func() error {

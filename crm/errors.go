@@ -182,7 +182,7 @@ func (e *CallError) describeTransport(err error) {
 	var timeout net.Error
 	var notSent tunnel.NotSentError
 	dialed, late := errors.As(err, &op) && op.Op == "dial", errors.Is(err, context.DeadlineExceeded) || errors.As(err, &timeout) && timeout.Timeout()
-	cannotConnect := model.Sentence(model.ReasonCannotConnect)
+	const cannotConnect = "cannot connect"
 	e.NotSent = true
 	switch {
 	case errors.Is(err, errNoSlot):

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 	"sync/atomic"
 	"syscall"
 
@@ -216,7 +215,8 @@ func (c *platformClient) explain(call string, err error) error {
 	if !errors.As(err, &known) {
 		return failed
 	}
-	if failed.Message = Printable(known.Message); !strings.HasPrefix(failed.Message, "Kubernetes") {
+	failed.Message = Printable(known.Message)
+	if !known.NamesKubernetes {
 		failed.Message = "Kubernetes: " + failed.Message
 	}
 	switch {

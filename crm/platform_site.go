@@ -68,9 +68,6 @@ func (c *platformClient) CacheModules(ctx context.Context, from Origin, unit mod
 // ErrModuleUnusable is the cause of an error of CacheModules if the module is to blame, and not the site.
 var ErrModuleUnusable = errors.New("the module is missing or corrupt")
 
-// missingAtOldAgents is frozen: agents up to 0.11 have no other way to say that.
-const missingAtOldAgents = "the control plane answers with status 404"
-
 // cacheModule returns the URL from which the site's data grids get a module.
 func (c *platformClient) cacheModule(ctx context.Context, url string) (string, error) {
 	id := c.sites.OwnModule(url)
@@ -85,7 +82,7 @@ func (c *platformClient) cacheModule(ctx context.Context, url string) (string, e
 		return module.URL, nil
 	case module.Failure != "":
 		var cause error
-		if module.Unusable || module.Failure == missingAtOldAgents {
+		if module.Unusable {
 			cause = ErrModuleUnusable
 		}
 		return "", c.notSent(CallStatus, ClassPending, fmt.Sprintf("the agent can't fetch module %.12s yet: %s", id, Printable(module.Failure)), cause)

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -96,8 +95,8 @@ const (
 	kindCommitDefaultsRestore kind = 45
 )
 
-// MaxKind is the newest kind of command.
-const MaxKind = byte(kindCommitDefaultsRestore)
+// MaxKind is the newest kind of command, and PreviousMaxKind the newest that the previous release can decode.
+const MaxKind, PreviousMaxKind = byte(kindCommitDefaultsRestore), byte(kindCommitPublicationsRestore)
 
 // PeekKind returns the kind of an encoded proposal, even one that this program does not know, or 0
 // if there is none. For a wrapped proposal it returns the newer of the two kinds, because a release
@@ -110,36 +109,6 @@ func PeekKind(encoded []byte) byte {
 		return max(encoded[1], inner[1])
 	}
 	return encoded[1]
-}
-
-// Earlier converts an encoded proposal to a form for releases that do not know its kind, or returns
-// nil if there is no such form. The older form loses something: it omits the sender or the request,
-// takes over a deployment that should stay with its package, applies a record about a deleted
-// deployment to its successor, or keeps revisions that are not needed.
-func Earlier(encoded []byte) []byte {
-	if from, inner := unwrap(encoded); len(inner) < len(encoded) {
-		if from.Projects != "" {
-			return nil // they would ignore the limit to projects
-		}
-		if from.By == (model.ChangedBy{}) {
-			return inner
-		}
-		from.By = model.ChangedBy{}
-		return append(appendFrom(nil, from), inner...)
-	}
-	earlier := bytes.Clone(encoded)
-	switch kind(PeekKind(encoded)) {
-	case kindPutDeploymentKept:
-		earlier[1] = byte(kindPutDeployment)
-	case kindRecordCreated:
-		earlier[1] = byte(kindRecordDeployment)
-		earlier = earlier[:max(2, len(earlier)-createdSize)]
-	case kindRecordDrops:
-		return withoutDrops(encoded)
-	default:
-		return nil
-	}
-	return earlier
 }
 
 // EncodeProposal encodes p for the log. It fails with model.CodeInvalid if p cannot be encoded, or
@@ -204,9 +173,8 @@ func documentSize(command storage.Command) int {
 	}
 }
 
-// fingerprint never returns 0. A request that is retried at a node of another release must get the
-// same fingerprint there. So a kind that only the newer release has counts as the kind that the
-// earlier release uses for that request.
+// fingerprint never returns 0. Fingerprints are stored, so their bytes must never change. That includes
+// counting a kindPutDeploymentKept as a kindPutDeployment.
 func fingerprint(k kind, key string, payload []byte) uint64 {
 	if k == kindPutDeploymentKept {
 		k = kindPutDeployment

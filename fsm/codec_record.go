@@ -13,7 +13,7 @@ func extended(c storage.EncodedRecord) bool {
 }
 
 // createdSize is the length of the timestamp at the end of a kindRecordCreated. The rest is the
-// encoding that earlier releases know.
+// encoding of a kindRecordDeployment.
 const createdSize = 8
 
 // appendAnyRecord chooses the encoding that the most releases know.
@@ -116,17 +116,4 @@ func (d *decoder) recordDrops(c storage.EncodedRecord) storage.EncodedRecord {
 		d.fail(errMalformed)
 	}
 	return c
-}
-
-// withoutDrops is Earlier for kindRecordDrops.
-func withoutDrops(encoded []byte) []byte {
-	p, err := DecodeProposal(encoded)
-	c, isRecord := p.Command.(storage.EncodedRecord)
-	if err != nil || !isRecord {
-		return nil
-	}
-	c.DropRevisions = nil
-	p.Command = c
-	earlier, _ := EncodeProposal(p) // nil means that there is no earlier form
-	return earlier
 }

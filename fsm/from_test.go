@@ -116,8 +116,8 @@ func TestProposalsOfEntry(t *testing.T) {
 	}
 }
 
-// TestEarlierReleasesAreToldNoRequest: removing the wrapper leaves the same command.
-func TestEarlierReleasesAreToldNoRequest(t *testing.T) {
+// The wrapper that names a request leaves the command as it is.
+func TestARequestWrapsItsCommand(t *testing.T) {
 	t.Parallel()
 	p := goldenProposals()["put_deployment_kept"]
 	plain, err := EncodeProposal(p)
@@ -126,8 +126,8 @@ func TestEarlierReleasesAreToldNoRequest(t *testing.T) {
 	}
 	p.From = storage.From{RequestID: "r"}
 	wrapped, err := EncodeProposal(p)
-	if err != nil || string(Earlier(wrapped)) != string(plain) || PeekKind(wrapped) != byte(kindFrom) || PeekKey(wrapped) != PeekKey(plain) {
-		t.Errorf("without its request: %q (%v), want %q", Earlier(wrapped), err, plain)
+	if err != nil || !bytes.HasSuffix(wrapped, plain) || PeekKind(wrapped) != byte(kindFrom) || PeekKey(wrapped) != PeekKey(plain) {
+		t.Errorf("got %q (%v), want a wrapper around %q", wrapped, err, plain)
 	}
 	for _, bad := range []string{"a b", "ü", strings.Repeat("x", storage.MaxFrom+1)} {
 		p.From.RequestID = bad
@@ -185,15 +185,10 @@ func TestSendersAreNoted(t *testing.T) {
 	expect("deleted", deployment, ana.By)
 }
 
-// TestSendersTravelWithTheirCommands: commands carry their sender, which is stripped for servers
-// that don't support senders.
+// TestSendersTravelWithTheirCommands: commands carry their sender.
 func TestSendersTravelWithTheirCommands(t *testing.T) {
 	t.Parallel()
 	p := goldenProposals()["from"]
-	known, err := EncodeProposal(p)
-	if err != nil {
-		t.Fatal(err)
-	}
 	p.From.By = model.ChangedBy{By: "token:k2x9a0bzq1m7", ByName: "Ana Müller"}
 	encoded, err := EncodeProposal(p)
 	if err != nil {
@@ -202,8 +197,8 @@ func TestSendersTravelWithTheirCommands(t *testing.T) {
 	if got, err := DecodeProposal(encoded); err != nil || got.From != p.From {
 		t.Errorf("got %+v (%v), want %+v", got.From, err, p.From)
 	}
-	if PeekKind(encoded) != byte(kindFromSender) || PeekTraceParent(encoded) != p.From.TraceParent || string(Earlier(encoded)) != string(known) {
-		t.Errorf("kind %d, trace %q, without its sender %q, want %q", PeekKind(encoded), PeekTraceParent(encoded), Earlier(encoded), known)
+	if PeekKind(encoded) != byte(kindFromSender) || PeekTraceParent(encoded) != p.From.TraceParent {
+		t.Errorf("kind %d, trace %q", PeekKind(encoded), PeekTraceParent(encoded))
 	}
 	room := bytes.Index(encoded, []byte("Ana Müller")) + len("Ana Müller")
 	encoded[room] = 1 // says something more, which is what follows

@@ -237,7 +237,7 @@ func (a *applier) deletePackage(p storage.Proposal, c storage.DeletePackage) (st
 		return storage.Result{}, err
 	}
 	if len(deployments) > 0 && !c.Cascade {
-		return a.reject(model.CodeConflict, "%s", model.Sentence(model.ReasonHasDeployments, what, someOf(deployments)))
+		return a.reject(model.CodeConflict, "%s has deployments (%s): delete them first, or cascade", what, someOf(deployments))
 	}
 	for _, name := range deployments {
 		if _, err := a.markDeleted(name, p.At); err != nil {

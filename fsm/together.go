@@ -53,7 +53,7 @@ func (a *applier) applyTogether(p storage.Proposal, c storage.Together) (storage
 // inSubject adds to a rejection which of several documents it is about.
 func inSubject(r storage.Result, command storage.Command) storage.Result {
 	kind, name := subjectOf(command)
-	r.Message = model.About(kind, name) + ": " + r.Message
+	r.Message = fmt.Sprintf("%s %q: %s", kind, name, r.Message)
 	return r
 }
 

@@ -3,8 +3,6 @@ package fsm
 import (
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -107,46 +105,5 @@ func TestTogether(t *testing.T) {
 				t.Errorf("changed: %t, with %d events", changed, len(events))
 			}
 		})
-	}
-}
-
-// For earlier releases, a put that keeps the owner becomes a plain put, and a record with its
-// deployment's creation time becomes a plain record. A record names no revisions to drop. No other
-// command has an earlier form, except a wrapper (TestEarlierReleasesAreToldNoRequest).
-func TestEarlierForm(t *testing.T) {
-	t.Parallel()
-	for name, p := range goldenProposals() {
-		p.From = storage.From{}
-		encoded, err := EncodeProposal(p)
-		if err != nil {
-			t.Fatal(err)
-		}
-		earlier := Earlier(encoded)
-		if name != "put_deployment_kept" && name != "record_created" && name != "record_drops" {
-			if earlier != nil {
-				t.Errorf("%s has an earlier form", name)
-			}
-			continue
-		}
-		got, err := DecodeProposal(earlier)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if name == "record_drops" {
-			if diff := cmp.Diff(decoded(t, goldenProposals()["record_created"]).Command, got.Command); diff != "" {
-				t.Errorf("earlier form of a record with drops (-want +got):\n%s", diff)
-			}
-			continue
-		}
-		if name == "record_created" {
-			want := decoded(t, goldenProposals()["record_deployment"]).Command
-			if diff := cmp.Diff(want, got.Command); diff != "" || PeekKind(earlier) > 14 {
-				t.Errorf("earlier form of a record: kind %d (-want +got):\n%s", PeekKind(earlier), diff)
-			}
-			continue
-		}
-		if c, ok := got.Command.(storage.PutDeployment); !ok || c.KeepOwner || c.Key != "shop-eu" || PeekKind(earlier) > 14 {
-			t.Errorf("earlier form: kind %d, %+v", PeekKind(earlier), got.Command)
-		}
 	}
 }

@@ -8,10 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/oprc/oprc-pm/fsm"
-	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/model"
-	"github.com/oprc/oprc-pm/storage"
 )
 
 const applyPath = "/api/v1/apply"
@@ -207,27 +204,6 @@ func TestApplyOfALongText(t *testing.T) {
 	}
 	if omitted != 0 {
 		t.Errorf("%d deployments were not looked at", omitted)
-	}
-}
-
-// While any node lacks support for atomic groups of changes, the changes are made one by one.
-func TestApplyDuringAnUpgrade(t *testing.T) {
-	t.Parallel()
-	a := start(t, options{deps: func(d *httpapi.Deps) {
-		d.Understood = func(c storage.Command) error {
-			if _, err := fsm.EncodeProposal(storage.Proposal{Request: storage.Request{Command: c}}); err != nil {
-				t.Errorf("%+v cannot be judged: %v", c, err)
-			}
-			if _, isTogether := c.(storage.Together); isTogether {
-				return model.Errorf(model.CodeFailedPrecondition, "n3 must be upgraded")
-			}
-			return nil
-		}
-	}})
-	before := a.store.Status().AppliedIndex
-	got := decode[applied](t, a.must(a.applyText("", "name: x\nclasses: [{key: K}]\ndeployments: [{key: a, class_key: K}, {key: b, class_key: K}]\n"), 200).body)
-	if parts := a.store.Status().AppliedIndex - before; parts != 3 || len(got.Things) != 3 || !got.Stored {
-		t.Errorf("%d things are stored in %d parts", len(got.Things), parts)
 	}
 }
 

@@ -89,7 +89,7 @@ const putAllocs = 66
 func TestAPlainPutPaysForNoFeature(t *testing.T) {
 	store, asked := &viewCounter{Store: memory.New(fsm.NewMachine())}, 0
 	t.Cleanup(func() { _ = store.Close() })
-	s := New(DefaultConfig(), Deps{Store: store, Logger: slog.New(slog.DiscardHandler), KnowFields: func(string) error {
+	s := New(DefaultConfig(), Deps{Store: store, Logger: slog.New(slog.DiscardHandler), AllUpgraded: func() error {
 		asked++
 		return nil
 	}})
@@ -111,8 +111,8 @@ func TestAPlainPutPaysForNoFeature(t *testing.T) {
 	if code := ctx.Response.StatusCode(); code != 200 || !strings.Contains(string(ctx.Response.Body()), "updated") {
 		t.Fatalf("status %d: %s", code, ctx.Response.Body())
 	}
-	if store.views != 1 || asked != 1 {
-		t.Errorf("got %d views and %d questions about the nodes' releases, want one of each", store.views, asked)
+	if store.views != 1 || asked != 0 {
+		t.Errorf("got %d views and %d questions about the nodes' releases, want one view and no question", store.views, asked)
 	}
 	// The least of several runs has no allocation of a pool that was emptied, or of the store's growing history.
 	least := testing.AllocsPerRun(1, serve)

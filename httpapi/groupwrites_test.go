@@ -2,7 +2,6 @@ package httpapi_test
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -12,6 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // inGroupG returns a member of group g. more holds further settings of its rollout.
@@ -91,19 +91,16 @@ func TestOnlyADeploymentThatRunsEverywhereJoinsAGroup(t *testing.T) {
 	a.must(a.do(call{"POST", deps, inGroupG("d", ""), nil}), 200)
 }
 
-func TestAGroupWaitsForEveryNode(t *testing.T) {
+// A dry run refuses a field of this release while the store would, and takes a variable of the same name.
+func TestADryRunWaitsForEveryNode(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{deps: func(d *httpapi.Deps) {
-		d.KnowFields = func(since string) error {
-			if !regexp.MustCompile(`^0\.(\d|10)$`).MatchString(since) { // n3 runs 0.10
-				return model.Errorf(model.CodeFailedPrecondition, "n3 must be upgraded")
-			}
-			return nil
-		}
+		d.AllUpgraded = func() error { return storage.RequireLevel(storage.CurrentLevel, []string{"n3"}) }
 	}})
-	a.must(a.do(call{"PUT", "/api/v1/packages/shop", strings.Replace(shopWithMembers(0, 1), `"A"`, `"group"`, 1), nil}), 201)
-	a.must(a.do(call{"POST", deps, `{"key":"d","package_name":"shop","class_key":"K","env_overrides":{"rollout":{"config":{"group":"g"}}}}`, nil}), 200)
-	a.refusesEach(writesOfDeployment(inGroupG("m", "")), 412, "group: n3 must be upgraded")
+	a.must(a.do(call{"PUT", "/api/v1/packages/shop", shopWithMembers(0, 1), nil}), 201)
+	const deployment = `{"deployments":[{"key":"d","package_name":"shop","class_key":"K",%s}]}`
+	a.must(a.do(call{"POST", "/api/v1/apply?dry_run=true", fmt.Sprintf(deployment, `"env_overrides":{"backup":{"config":{"enabled":"no"}}}`), nil}), 200)
+	a.must(a.do(call{"POST", "/api/v1/apply?dry_run=true", fmt.Sprintf(deployment, `"backup":{"enabled":false}`), nil}), 412)
 }
 
 func TestAGroupThatHoldsItsReleasesWarns(t *testing.T) {

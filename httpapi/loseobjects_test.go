@@ -1,13 +1,9 @@
 package httpapi_test
 
 import (
-	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 
-	"github.com/oprc/oprc-pm/crm/plan"
-	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -57,60 +53,6 @@ func TestLoseObjects(t *testing.T) {
 	a.must(a.do(call{"PUT", deps + "/d", third, nil}), 200)
 	if got := decode[waiting](t, a.must(a.get(deps+"/d/plan"), 200).body); got.Waits == "" {
 		t.Error("another plan: got nothing to wait for, want it to wait again")
-	}
-}
-
-// While some node could not read a state with units that were changed in place, such a
-// change waits, and may be allowed to lose objects.
-func TestChangeInPlaceWaitsForUpgrade(t *testing.T) {
-	t.Parallel()
-	var upgraded atomic.Bool
-	a := start(t, options{deps: func(d *httpapi.Deps) {
-		d.Understood = func(storage.Command) error {
-			if upgraded.Load() {
-				return nil
-			}
-			return model.Errorf(model.CodeFailedPrecondition, "n3 must be upgraded")
-		}
-		input := d.PlanInput
-		d.PlanInput = func(d model.Deployment, p model.Package) plan.Input {
-			in := input(d, p)
-			in.Clusters = slices.Clone(in.Clusters)
-			for i := range in.Clusters {
-				in.Clusters[i].Capabilities.InPlace = true // as with access to its Kubernetes
-			}
-			return in
-		}
-	}})
-	a.must(a.putPackage("shop"), 201)
-	a.must(a.do(call{"POST", clusters, `{"name":"real","base_url":"http://real:8088","protocol":"grpc"}`, nil}), 201)
-	a.setHealth("real", model.ClusterHealthy, nil)
-	body := `{"key":"d","package_name":"shop","class_key":"K","target_envs":["real"],"odgm":{"collections":["c"]}}`
-	a.must(a.do(call{"PUT", deps + "/d", body, nil}), 201)
-	type answer struct {
-		Waits string
-		Ways  []string
-		Units []model.DeploymentUnit
-	}
-	planned := func() answer { return decode[answer](t, a.must(a.get(deps+"/d/plan"), 200).body) }
-	unit := planned().Units[0]
-	a.apply(storage.RecordUnitStatus{Deployment: "d", Generation: 1, Put: []model.UnitStatus{{
-		ID: unit.ID, CRMID: unit.ID, DeploymentKey: "d", Cluster: "real", Generation: 1, Phase: model.UnitRunning, Grid: plan.GridOf(unit),
-	}}})
-	if got := planned(); got.Waits != "" {
-		t.Errorf("without a change: got %q, want nothing to wait for", got.Waits)
-	}
-	a.must(a.do(call{"PUT", deps + "/d", strings.Replace(body, `"odgm"`, `"nfr_requirements":{"min_throughput_rps":900},"odgm"`, 1), nil}), 200)
-	if got := planned(); len(got.Ways) != 4 || got.Ways[0] != "keep the objects: wait until all nodes run this release" {
-		t.Errorf("before the upgrade: got %q, want it to wait for that", got.Ways)
-	}
-	upgraded.Store(true)
-	if got := planned(); got.Waits != "" || got.Units[0].ID != unit.ID {
-		t.Errorf("after the upgrade: got %+v, want a change of %s in place", got, unit.ID)
-	}
-	upgraded.Store(false)
-	if got := decode[map[string]any](t, a.must(a.do(call{"POST", deps + "/d/lose-objects", "", nil}), 200).body); got["status"] != "allowed" {
-		t.Errorf("got %v, want allowed", got)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"os"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/oprc/oprc-pm/model"
@@ -45,23 +44,4 @@ func TestALossIsAsSecretAsItsObjects(t *testing.T) {
 	w.send(own, "POST", dismiss, "", 200, `"closed":true`)
 	w.send(viewer, "GET", "backups", "", 200, `"closed":true`)
 	hasAll(t, w.audited(), `dismissLoss","name":"`+ownWord+"-d/"+id)
-}
-
-// Expected: A leader of 0.13 would not know a mend or a wish, so both are refused beside such a node.
-func TestAMendWaitsForOlderNodes(t *testing.T) {
-	t.Parallel()
-	var hasOlder atomic.Bool
-	w := newObjectOwners(t, nil, withBackups(t), func(d *Deps) {
-		d.KnowFields = func(since string) error {
-			if hasOlder.Load() && since == "0.14" {
-				return model.Errorf(model.CodeFailedPrecondition, "n3 runs 0.13")
-			}
-			return nil
-		}
-	})
-	id := w.withLoss()
-	hasOlder.Store(true)
-	w.send(w.admin, "POST", "restores?backup=lost", "", 412, "n3 runs 0.13")
-	hasAll(t, w.do(w.admin, "POST", "/api/v1/clusters/shop/agent", `{"namespace": "shop", "replace": true, "restore": true}`, 412), "n3 runs 0.13")
-	w.send(w.admin, "POST", "restores?backup="+id, "", 200, `"step":"Filling"`)
 }

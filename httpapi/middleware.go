@@ -132,7 +132,7 @@ func (s *Server) handleNoRoute(rq web.Request) error {
 	if s.node.Pages != "" && (rq.Ctx.IsGet() || rq.Ctx.IsHead()) && !bytes.HasPrefix(rq.Ctx.URI().PathOriginal(), []byte("/api/")) {
 		return answerPage(rq)
 	}
-	return web.FrozenError(model.CodeNotFound, model.ReasonNoSuchPath, web.Printable(rq.Ctx.URI().PathOriginal()))
+	return web.NoSuchPath(rq.Ctx.URI().PathOriginal())
 }
 
 // handleMalformed responds to input that could not be parsed as a request.

@@ -706,8 +706,7 @@ paths:
         the target is the good revision that it repeats, or else the newest good one. A rollback to a rejected revision is an
         ordinary release. A deployment with `placement.everywhere` keeps its sites.
         A rollback to the revision that is already running leaves that revision in place. A rollback also resumes a paused rollout.
-        It pins the revision's class and functions. If the class has changed, the answer is 412 while a node of release 0.9 is a
-        member, and 409 for a revision that has no `class`; apply the former package then.
+        It pins the revision's class and functions. If the class has changed, the answer is 409 for a revision that has no `class`; apply the former package then.
         For a member of a group, all members return to the same revision in one write. All are pinned, and a member that the
         revision lacks is withdrawn. The answer is 409 for a revision from before the group, and 503 until the leader has
         stored the group's first revision.
@@ -1245,7 +1244,7 @@ paths:
         Checks the whole file, stores it at the destinations of backups, and answers. The leader then delivers it, also to sites that
         come or return later. The body has one `Object` per line, without triggers, and up to 64 MiB. The same objects change nothing,
         so it is safe to repeat the request. The status is 409 if the class has no volume, or if another publication has a common id
-        and a common site. It is 412 if the nodes have no destination that takes the file, or if one of them runs release 0.11.
+        and a common site. It is 412 if the nodes have no destination that takes the file.
         A file that looks wrong gets 400 and the reason `Mistake`, also in a dry run. So does a request without `selector` and
         `all_clusters`, while the kept selector leaves out former sites.
       parameters:
@@ -2289,7 +2288,7 @@ paths:
       summary: "Issue a token for a cluster's agent"
       description: >-
         Registers the cluster if it is new. Its present token or direct connection stays until an agent connects with the new
-        token. The request is refused with 412 while a node runs release 0.8 or earlier.
+        token.
       parameters:
         - $ref: '#/components/parameters/name'
         - $ref: '#/components/parameters/dryRun'
@@ -2304,7 +2303,7 @@ paths:
                 environments: {type: array, items: {type: string}, description: "Environments to add to the cluster."}
                 window: {type: string, description: "The cluster's new `window`. If it is absent, or the cluster is frozen, the present one stays."}
                 replace: {type: boolean, description: "Admits the agent although the cluster's units run in another namespace or Kubernetes."}
-                restore: {type: boolean, description: "With `replace`: mends the losses of each class on a volume, before the site gets its publications. It is true if absent, except after a revocation, when it must be given. The status is 412 while a node runs release 0.13."}
+                restore: {type: boolean, description: "With `replace`: mends the losses of each class on a volume, before the site gets its publications. It is true if absent, except after a revocation, when it must be given."}
                 kubectl: {type: boolean, description: "Opens the route to the site's Kubernetes, once its agent is a cluster-admin. From then on, only an admin may join the site."}
       responses:
         '200':
@@ -2365,7 +2364,7 @@ paths:
             schema:
               type: object
               properties:
-                image: {type: string, description: "An image of release 0.12 or later. The default is the setting `agents.image`, and any other needs an admin."}
+                image: {type: string, description: "An image of oprc-pm. The default is the setting `agents.image`, and any other needs an admin."}
       responses:
         '200':
           description: How far the upgrade is.
@@ -3484,7 +3483,7 @@ paths:
       tags: [scripts]
       summary: "Get the URL and upload status of a module"
       description: >-
-        The request is refused with 412 if any node still runs release 0.7, or if the control plane has several nodes and
+        The request is refused with 412 if the control plane has several nodes and
         `scripts.artifact_base_url` is not set.
       parameters:
         - $ref: '#/components/parameters/module'
@@ -4247,8 +4246,8 @@ components:
     restoredBackup: {name: backup, in: query, required: true, schema: {type: string}, description: "The ID of a backup, `latest`, `lost`, a time in RFC 3339, `replaced`, or a name such as `before-7`."}
     publicationName: {name: publication, in: path, required: true, schema: {type: string}, description: "The name of the publication: up to 63 characters of `a-z0-9._-`."}
     publicationCluster: {name: cluster, in: query, schema: {type: string}, description: "Count and name only this site."}
-    publicationAllClusters: {name: all_clusters, in: query, schema: {type: boolean}, description: "Clears the selector. Release 0.13 ignores it, so begin with a dry run, and check that its answer has `history`."}
-    publicationMaxChange: {name: max_change, in: query, schema: {type: array, items: {type: string}}, description: "With `price=30%`, the status is 400 if a number of that entry changes by more. With `discount=any`, its numbers may leap without a refusal. Release 0.13 ignores it, like `all_clusters`."}
+    publicationAllClusters: {name: all_clusters, in: query, schema: {type: boolean}, description: "Clears the selector."}
+    publicationMaxChange: {name: max_change, in: query, schema: {type: array, items: {type: string}}, description: "With `price=30%`, the status is 400 if a number of that entry changes by more. With `discount=any`, its numbers may leap without a refusal."}
     publicationToVersion: {name: to_version, in: query, schema: {type: integer, minimum: 0}, description: "A version of the history. Without it, or with 0, each request goes back one more, so only a request with a version is safe to repeat."}
     publicationSelector: {name: selector, in: query, schema: {type: string}, description: "A label selector of Kubernetes, such as `region=north`. Without it, a publication keeps its selector, and a new one goes to all sites."}
     backupCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster whose backups are meant, if each cluster has its own objects."}
@@ -4580,10 +4579,7 @@ components:
       in: query
       name: dry_run
       description: >-
-        If true, delete nothing, and return what would be deleted, or the error that the deletion would cause. Nodes of release 0.2 ignore
-        `dry_run` on deletions, drains and rollbacks, and really perform them. If your request may reach such a node, also send
-        `If-Match: "9223372036854775807"`. No document has that resource version, so the old node rejects the request. Newer nodes
-        ignore that value in a dry run.
+        If true, delete nothing, and return what would be deleted, or the error that the deletion would cause.
       schema:
         type: boolean
     takeOver:
@@ -6807,6 +6803,7 @@ components:
           type: array
           description: "The actions that you can take if the change is on hold."
           items: {type: string}
+        needs_access: {type: boolean, description: "True if there is no plan, and a cluster was passed over because secrets need access to its Kubernetes."}
         shortfall: {type: string, description: "Why fewer clusters were selected than the deployment needs. Empty if there are enough."}
         unknown_envs:
           type: array
@@ -7616,7 +7613,7 @@ components:
             at: {type: string, format: date-time, description: "When the leader got the figures."}
             disk:
               type: object
-              description: "The fullest disk among the volumes of the agent and of the guarded units. Absent if the agent is older than 0.11, or runs outside a pod."
+              description: "The fullest disk among the volumes of the agent and of the guarded units. Absent if the agent runs outside a pod."
               required: [used_bytes, free_bytes]
               properties:
                 used_bytes: {type: integer}
@@ -7629,7 +7626,7 @@ components:
             evicted_for: {type: string, description: "`disk` or `memory` while the lack of that keeps evicted pods from starting again."}
             images:
               type: object
-              description: "Absent if the agent is older than 0.12."
+              description: "The images that the site has."
               properties:
                 crm: {type: string, description: "The image of the CRM."}
                 guard: {type: string, description: "The image that a restart gives a guard."}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
-	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -51,26 +50,17 @@ func TestUndoIsExactOrRefused(t *testing.T) {
 	t.Parallel()
 	newImage, newClass := shopWithMethod("f", "F", "img:2"), shopWithMethod("g", "G", "img:2")
 	for name, test := range map[string]struct {
-		next                 string
-		whole, mixed, pinned bool
-		status               int
+		next          string
+		whole, pinned bool
+		status        int
 	}{
 		"a changed class":                    {next: newClass, whole: true, status: 200, pinned: true},
-		"a node of 0.9, the same class":      {next: newImage, whole: true, mixed: true, status: 200},
-		"a node of 0.9, a changed class":     {next: newClass, whole: true, mixed: true, status: 412},
 		"a revision of 0.9, the same class":  {next: newImage, status: 200, pinned: true},
 		"a revision of 0.9, a changed class": {next: newClass, status: 409},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a := start(t, options{deps: func(d *httpapi.Deps) {
-				d.KnowFields = func(since string) error {
-					if test.mixed && len(since) > len("0.9") { // n3 runs 0.9
-						return model.Errorf(model.CodeFailedPrecondition, "n3 must be upgraded")
-					}
-					return nil
-				}
-			}})
+			a := start(t, options{})
 			a.release(shopWithMethod("f", "F", "img:1"), test.whole)
 			a.release(test.next, test.whole)
 			a.must(a.do(call{"POST", deps + "/d/rollback", "", nil}), test.status)

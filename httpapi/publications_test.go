@@ -74,24 +74,3 @@ func TestAPublisherOnlyPublishes(t *testing.T) {
 	w.send(publisher, "DELETE", "publications/prices", "", 403)
 	w.send(w.member(foreignWord, model.RolePublisher), "PUT", "publications/prices", secretPrices, 404)
 }
-
-func TestAPublisherWaitsForOlderNodes(t *testing.T) {
-	t.Parallel()
-	w := newTenants(t, func(d *Deps) {
-		d.KnowFields = func(since string) error { return model.Errorf(model.CodeFailedPrecondition, "n3 needs %s", since) }
-	})
-	hasAll(t, w.do(w.admin, "POST", "/api/v1/access/tokens", `{"name":"feed","role":"publisher","project":"*"}`, 412), "n3 needs 0.13")
-}
-
-// Fault: The request after a dry run may reach a node that ignores the limit.
-func TestALimitWaitsForOlderNodes(t *testing.T) {
-	t.Parallel()
-	w := newObjectOwners(t, nil, withBackups(t), func(d *Deps) {
-		d.KnowFields = func(since string) error { return model.Errorf(model.CodeFailedPrecondition, "n3 needs %s", since) }
-	})
-	w.withClaim()
-	w.send(w.admin, "PUT", "publications/prices", secretPrices, 200)
-	for _, query := range []string{"max_change=price=any", "all_clusters=true"} {
-		w.send(w.admin, "PUT", "publications/prices?dry_run=true&"+query, secretPrices, 412, "n3 needs 0.14")
-	}
-}

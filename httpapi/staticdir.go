@@ -17,7 +17,6 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
-	"github.com/oprc/oprc-pm/model"
 )
 
 // Config.StaticDir holds other web pages, such as the platform's own. They are served at / and at
@@ -58,7 +57,7 @@ func answerPage(rq web.Request) error {
 	}
 	file, err := openPage(rq.Node.Pages, "/"+indexPage, false)
 	if err != nil {
-		return web.FrozenError(model.CodeNotFound, model.ReasonNoSuchPath, web.Printable([]byte(raw)))
+		return web.NoSuchPath([]byte(raw))
 	}
 	return answerPageFile(rq, file, fasthttp.StatusNotFound)
 }

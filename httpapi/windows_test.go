@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -40,14 +39,4 @@ func TestAWindowSurvivesAWriteThatOmitsIt(t *testing.T) {
 	if refusal := a.must(a.do(call{"PUT", shopCluster, withWindow("at night"), nil}), 400); !strings.Contains(string(refusal.body), model.WindowExample) {
 		t.Errorf("%s has no example", refusal.body)
 	}
-}
-
-func TestAWindowIsRefusedBesideANodeOf09(t *testing.T) {
-	t.Parallel()
-	a := start(t, options{deps: func(d *httpapi.Deps) {
-		d.KnowFields = func(string) error { return model.Errorf(model.CodeFailedPrecondition, "n3 must be upgraded") }
-	}})
-	a.must(a.do(call{"PUT", shopCluster, withWindow("never"), nil}), 412)
-	a.must(a.do(call{"POST", "/api/v1/apply", `{"clusters":[` + withWindow("never") + `]}`, nil}), 412)
-	a.must(a.do(call{"PUT", shopCluster, withWindow(""), nil}), 201)
 }

@@ -28,7 +28,7 @@ type AgentUpgrade struct {
 	State AgentUpgradeState `json:"state"`
 	// Image is the image that was asked for.
 	Image string `json:"image"`
-	// Former is the agent's last confirmed image before this step. A node before 0.13 sends none.
+	// Former is the agent's last confirmed image before this step.
 	Former string `json:"former,omitempty"`
 	// Message says what the upgrade waits for, or why it has failed. Log is the end of the failed container's log.
 	Message string   `json:"message,omitempty"`

@@ -67,7 +67,8 @@ func (c *textChecker) Transform(dst, src []byte, atEOF bool) (written, read int,
 			written++
 		}
 		read += size
-		if c.columns++; r == '\n' {
+		c.columns++
+		if r == '\n' {
 			c.lines, c.columns = c.lines+1, 0
 		}
 	}

@@ -35,7 +35,7 @@ type Cluster struct {
 	// Window is when the serving units of the cluster may change; see ParseWindow. A write that omits it keeps the
 	// stored one.
 	Window string `json:"window,omitempty"`
-	// PreviousWindow is the window that a freeze has replaced. It is ignored in input. A node before 0.13 drops it.
+	// PreviousWindow is the window that a freeze has replaced. It is ignored in input.
 	PreviousWindow string `json:"previous_window,omitempty" bind:"ignored"`
 
 	// Timeout applies to one call, RetryAttempts to a read, and MaxConcurrency to the calls in

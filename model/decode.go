@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"reflect"
-	"strings"
 )
 
 // Format is the syntax of a document.
@@ -119,9 +118,7 @@ func (b *binding) bindDocument(root *node, target any, check func() problems) {
 		}
 	}
 	for i := range b.list {
-		if p := &b.list[i]; strings.HasPrefix(p.Message, requiredText) {
-			p.Message += b.misspeltHint(p.Path)
-		}
+		b.list[i].Message += b.misspeltHint(b.list[i].Path)
 	}
 }
 

@@ -28,7 +28,7 @@ type Deployment struct {
 	// them. If unset, the policy decides.
 	RollbackOnPartial *bool `json:"rollback_on_partial,omitempty"`
 	// Backup schedules backups of the objects. It never reaches a CRM.
-	Backup *BackupPolicy `json:"backup,omitempty" since:"0.9"`
+	Backup *BackupPolicy `json:"backup,omitempty"`
 }
 
 // DeploymentObserved is what the control plane reports of a deployment.
@@ -217,17 +217,17 @@ type FunctionDeploymentSpec struct {
 	Config            map[string]string `json:"config,omitempty"`
 	// Secrets name Kubernetes Secrets whose keys become variables. In the project shop, db means the
 	// Secret oaas.shop.db; only a unit holds the full names.
-	Secrets []string `json:"secrets,omitempty" since:"0.8"`
+	Secrets []string `json:"secrets,omitempty"`
 	// PullSecrets name the Secrets with which the image is pulled, in the same way.
-	PullSecrets []string `json:"pull_secrets,omitempty" since:"0.8"`
+	PullSecrets []string `json:"pull_secrets,omitempty"`
 }
 
 // ODGMDataSpec configures the object data grid of a deployment.
 type ODGMDataSpec struct {
 	// CPULimit and MemoryLimit are applied directly in Kubernetes. They must stay first, because a node finds them in an
 	// encoded document by that place.
-	CPULimit    *Quantity `json:"cpu_limit,omitempty" since:"0.13"`
-	MemoryLimit *Quantity `json:"memory_limit,omitempty" since:"0.13"`
+	CPULimit    *Quantity `json:"cpu_limit,omitempty"`
+	MemoryLimit *Quantity `json:"memory_limit,omitempty"`
 
 	Collections    []string            `json:"collections,omitempty"`
 	PartitionCount *uint32             `json:"partition_count,omitempty"`
@@ -236,11 +236,11 @@ type ODGMDataSpec struct {
 	EnvNodeIDs     map[string][]uint64 `json:"env_node_ids,omitempty"`
 	Log            *string             `json:"log,omitempty"`
 	// Options configure the data grid and override the options of the class.
-	Options map[string]string `json:"options,omitempty" since:"0.7"`
+	Options map[string]string `json:"options,omitempty"`
 	// ZenohMode is how the data grid joins the platform's network: peer or client.
-	ZenohMode *string `json:"zenoh_mode,omitempty" since:"0.7"`
+	ZenohMode *string `json:"zenoh_mode,omitempty"`
 	// Volume is applied directly in Kubernetes and is never sent to a CRM.
-	Volume *VolumeSpec `json:"volume,omitempty" since:"0.7"`
+	Volume *VolumeSpec `json:"volume,omitempty"`
 }
 
 // TelemetryConfig configures what the deployed functions export. Enabled

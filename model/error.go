@@ -81,6 +81,8 @@ type Error struct {
 	// Reason tells errors of one Code apart, see ReasonOf. Subjects names the resources that cause it.
 	Reason   string
 	Subjects []string
+	// Document is KIND/NAME of the document that Message names as its subject, or "". It is not sent to clients.
+	Document string
 	// Line is the 1-based line at which a text could not be read, or 0.
 	Line int
 }
@@ -159,3 +161,17 @@ func CodeOf(err error) Code {
 	}
 	return CodeInternal
 }
+
+// ReasonOf returns the reason of the first *Error in err's chain, or "".
+func ReasonOf(err error) string {
+	if e, is := errors.AsType[*Error](err); is {
+		return e.Reason
+	}
+	return ""
+}
+
+// About returns the words with which a message names a document, such as package "shop".
+func About(kind, name string) string { return fmt.Sprintf("%s %q", kind, name) }
+
+// DocumentPath returns the start of a Problem's Path in a text with several documents. The first has index 1.
+func DocumentPath(index int) string { return fmt.Sprintf("document %d", index) }

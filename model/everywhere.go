@@ -100,7 +100,7 @@ func (c *SiteCounts) String() string {
 // ServingText says whether the sites work, as in "27 serving (3 updated), 1 failing, 2 offline". String says how
 // far a rollout has come.
 func (c *SiteCounts) ServingText() string {
-	if c.Serving == 0 || c.Running == c.Total { // release 0.9 does not count Serving
+	if c.Serving == 0 || c.Running == c.Total {
 		return c.String()
 	}
 	text := fmt.Sprintf("%d serving", c.Serving)

@@ -45,10 +45,10 @@ func misspelling(name string, byName map[string]int) string {
 	return "it has typographic quotes"
 }
 
-// requiredText begins the message about a missing member, which gets the hint of misspeltHint.
+// requiredText begins the message about a missing member.
 const requiredText = "is required"
 
-// misspeltHint returns a suffix for the message about a required field: an unknown field of the
+// misspeltHint returns a suffix for the message about a missing or invalid field: an unknown field of the
 // same object that is probably a typo for it, or "".
 func (b *binding) misspeltHint(required string) string {
 	at := strings.LastIndexByte(required, '.') + 1

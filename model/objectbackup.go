@@ -11,16 +11,16 @@ import (
 type BackupPolicy struct {
 	// Enabled is false to have no backups, not even those of the default. It must stay first, because a node finds it
 	// in an encoded document by that place.
-	Enabled *bool `json:"enabled,omitempty" since:"1.0"`
+	Enabled *bool `json:"enabled,omitempty"`
 	// Interval is the time between two backups. It is required, unless they are not enabled.
 	Interval Duration `json:"interval,omitempty"`
 	// Keep is how many backups of each kind are kept: scheduled ones, requested ones, and those before a change.
 	Keep *uint32 `json:"keep,omitempty"`
 	// BeforeChange backs up each cluster just before a release or a catch-up changes it.
-	BeforeChange bool `json:"before_change,omitempty" since:"0.10"`
+	BeforeChange bool `json:"before_change,omitempty"`
 	// Changes collects the changed objects of each site every minute. KeepChanges is for how long they are kept.
-	Changes     bool      `json:"changes,omitempty" since:"0.13"`
-	KeepChanges *Duration `json:"keep_changes,omitempty" since:"0.13"`
+	Changes     bool      `json:"changes,omitempty"`
+	KeepChanges *Duration `json:"keep_changes,omitempty"`
 }
 
 // Limits and defaults of a BackupPolicy.

@@ -12,9 +12,9 @@ type EnvOverride struct {
 	ProvisionConfig *ProvisionConfig  `json:"provision_config,omitempty"`
 	Config          map[string]string `json:"config,omitempty"`
 	// Secrets are added to those of every function.
-	Secrets []string `json:"secrets,omitempty" since:"0.8"`
+	Secrets []string `json:"secrets,omitempty"`
 	// PullSecrets are added to those of every function.
-	PullSecrets []string `json:"pull_secrets,omitempty" since:"0.8"`
+	PullSecrets []string `json:"pull_secrets,omitempty"`
 	// Functions override single functions and take precedence.
 	Functions []FunctionOverride `json:"functions,omitempty"`
 }
@@ -25,9 +25,9 @@ type FunctionOverride struct {
 	ProvisionConfig *ProvisionConfig  `json:"provision_config,omitempty"`
 	Config          map[string]string `json:"config,omitempty"`
 	// Secrets are added to those of the function.
-	Secrets []string `json:"secrets,omitempty" since:"0.8"`
+	Secrets []string `json:"secrets,omitempty"`
 	// PullSecrets are added to those of the function.
-	PullSecrets []string `json:"pull_secrets,omitempty" since:"0.8"`
+	PullSecrets []string `json:"pull_secrets,omitempty"`
 }
 
 // Apply returns functions with the override applied. It does not modify its argument.

@@ -38,7 +38,7 @@ type Class struct {
 	StateSpec        *StateSpecification `json:"state_spec"`
 	FunctionBindings []FunctionBinding   `json:"function_bindings"`
 	// Options configure the data grid of every deployment of the class.
-	Options map[string]string `json:"options,omitempty" since:"0.7"`
+	Options map[string]string `json:"options,omitempty"`
 }
 
 // FunctionBinding makes a function callable on the objects of a class.
@@ -75,9 +75,9 @@ type Function struct {
 	Config          map[string]string `json:"config"`
 	// Secrets name Kubernetes Secrets whose keys become variables. In the project shop, db means the
 	// Secret oaas.shop.db.
-	Secrets []string `json:"secrets,omitempty" since:"0.8"`
+	Secrets []string `json:"secrets,omitempty"`
 	// PullSecrets name the Secrets with which the image is pulled, in the same way.
-	PullSecrets []string `json:"pull_secrets,omitempty" since:"0.8"`
+	PullSecrets []string `json:"pull_secrets,omitempty"`
 }
 
 // ProvisionConfig describes how a function is run.
@@ -94,7 +94,7 @@ type ProvisionConfig struct {
 	MinScale       *uint32   `json:"min_scale"`
 	MaxScale       *uint32   `json:"max_scale"`
 	// WasmFuel bounds the work of one invocation of a module.
-	WasmFuel *uint64 `json:"wasm_fuel,omitempty" since:"0.7"`
+	WasmFuel *uint64 `json:"wasm_fuel,omitempty"`
 }
 
 // Quantity is a Kubernetes resource quantity such as 500m or 1Gi, as text.

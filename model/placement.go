@@ -5,7 +5,7 @@ package model
 type Placement struct {
 	// Everywhere runs the deployment in every cluster that matches, each with its own objects. It is the first
 	// field, so that the state machine finds it without decoding.
-	Everywhere bool `json:"everywhere,omitempty" since:"0.9"`
+	Everywhere bool `json:"everywhere,omitempty"`
 	// Clusters is the number of clusters to run in if the deployment does not name them. The
 	// default is as many as its availability requires.
 	Clusters *uint32 `json:"clusters,omitempty"`

@@ -51,7 +51,7 @@ type PublicationStatus struct {
 	Sites    int            `json:"sites"`
 	Lacking  []LackingSite  `json:"lacking,omitempty"`
 	Skipping []SkippingSite `json:"skipping,omitempty"`
-	// History has the kept versions, the present one last. It is nil in an answer of release 0.13.
+	// History has the kept versions, the present one last.
 	History []PublicationVersion `json:"history,omitempty"`
 	// Only a list has the rest. Lost means that no destination has the file. If the publication has a selector, Unmatched
 	// names the sites that no publication with a selector matches.
@@ -106,7 +106,7 @@ type PublishResult struct {
 	// Dropped counts the objects that only the former version had. They stay at the sites. DroppedIDs has the first 1,000.
 	Dropped    int      `json:"dropped"`
 	DroppedIDs []string `json:"dropped_ids,omitempty"`
-	// Entries has the names whose values differ. It is nil only in an answer of release 0.12.
+	// Entries has the names whose values differ.
 	Entries []EntryChanges `json:"entries"`
 	// Warnings are about the selector that the request has given. A file that looks wrong is refused instead.
 	Warnings []string `json:"warnings,omitempty"`

@@ -54,7 +54,7 @@ const (
 
 // Reasons of errors. Most errors have only a Code.
 const (
-	// ReasonNoSuchPath: the server has no such route. It may run an earlier release.
+	// ReasonNoSuchPath: the server has no such route. It may run the previous release.
 	ReasonNoSuchPath = "NoSuchPath"
 	// ReasonNoSuchCluster: the cluster that the request names does not exist.
 	ReasonNoSuchCluster = "NoSuchCluster"

@@ -29,7 +29,7 @@ func (d *Deployment) ClassIn(p *Package) (Class, bool) {
 }
 
 // KeepPinnedClass copies the pinned class of the stored document, if d keeps the rest of that rollback.
-// Clients of earlier releases drop the class from the documents that they read and write again.
+// Clients that do not know the field drop the class from the documents that they read and write again.
 func (d *Deployment) KeepPinnedClass(stored *Deployment) {
 	if !d.MayLackPinnedClass() || d.PinnedTo() != stored.PinnedTo() {
 		return

@@ -49,8 +49,8 @@ func (d *Deployment) MarkReturn(revision uint64) {
 }
 
 // Restore returns the document that a rollback of d to the revision stores. It has the policy of d, but
-// no pause, because a rollback should take effect. Without pin, it follows the class of its package.
-func (r Revision) Restore(d *Deployment, pin bool) Deployment {
+// no pause, because a rollback should take effect. It pins the class of the revision.
+func (r Revision) Restore(d *Deployment) Deployment {
 	if r.Withdrawn { // it has no content, so the document keeps its own
 		back := *d
 		back.ChangeRollout(func(rollout *Rollout) { rollout.Paused, rollout.ReturnTo, rollout.Withdrawn = false, r.Revision, true })
@@ -59,10 +59,7 @@ func (r Revision) Restore(d *Deployment, pin bool) Deployment {
 	back := r.Deployment.WithPolicyOf(d)
 	back.Meta, back.DeploymentObserved = d.Meta, d.DeploymentObserved
 	back.ChangeRollout(func(rollout *Rollout) {
-		rollout.Paused, rollout.ReturnTo, rollout.PinnedClass, rollout.Withdrawn = false, r.Revision, nil, false
-		if pin {
-			rollout.PinnedClass = r.Class
-		}
+		rollout.Paused, rollout.ReturnTo, rollout.PinnedClass, rollout.Withdrawn = false, r.Revision, r.Class, false
 	})
 	return back
 }

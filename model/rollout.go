@@ -9,7 +9,7 @@ import (
 // change at once.
 type Rollout struct {
 	// Group names the deployments of the package that are released as one. It is the first field, see storage.GroupMark.
-	Group string `json:"group,omitempty" since:"0.11"`
+	Group string `json:"group,omitempty"`
 	// Strategy is parallel or waves. The default is waves if any wave setting is present, otherwise
 	// parallel.
 	Strategy RolloutStrategy `json:"strategy,omitempty"`
@@ -20,12 +20,12 @@ type Rollout struct {
 	MaxUnavailable *Share `json:"max_unavailable,omitempty"`
 	// MaxOffline is how many clusters may be offline when the rollout completes. The default is 0, or 50% with
 	// placement.everywhere and without rollback_on_partial.
-	MaxOffline *Share `json:"max_offline,omitempty" since:"0.9"`
+	MaxOffline *Share `json:"max_offline,omitempty"`
 	// Canary names the clusters or environments that change first. The others wait for an approval.
 	// It is a pointer so that Rollout stays comparable.
-	Canary *[]string `json:"canary,omitempty" since:"0.9"`
+	Canary *[]string `json:"canary,omitempty"`
 	// Check is the call that decides whether a wave is good.
-	Check *RolloutCheck `json:"check,omitempty" since:"0.9"`
+	Check *RolloutCheck `json:"check,omitempty"`
 	// Soak is how long a wave must run before the next begins. The default is 0.
 	Soak *Duration `json:"soak,omitempty"`
 	// ProgressDeadline is how long a wave may take to start running before the rollout fails. The
@@ -40,9 +40,9 @@ type Rollout struct {
 	ReturnTo uint64 `json:"return_to,omitempty"`
 	// PinnedClass is the class of that revision. It takes the place of the package's class, but only
 	// together with ReturnTo.
-	PinnedClass *Class `json:"pinned_class,omitempty" since:"0.10"`
+	PinnedClass *Class `json:"pinned_class,omitempty"`
 	// Withdrawn means that the revision of ReturnTo is one of the group that lacks this member.
-	Withdrawn bool `json:"withdrawn,omitempty" since:"0.11"`
+	Withdrawn bool `json:"withdrawn,omitempty"`
 	// LoseObjects names the plan that is allowed to stop data grids and lose their objects, and the
 	// latest generation that had units when a user allowed it.
 	LoseObjects string `json:"lose_objects,omitempty"`
@@ -241,7 +241,7 @@ const (
 )
 
 // AboutToReturn reports whether the revision was given up, and the good one is about to be restored. It does not
-// rely on Return, which a leader of release 0.9 leaves out in this phase. s may be nil.
+// rely on Return, which an old stored status lacks in this phase. s may be nil.
 func (s *RolloutStatus) AboutToReturn() bool {
 	return s != nil && s.Phase == RolloutRolledBack && s.Revision > 1 && s.Cause != CauseNoGoodRevision
 }

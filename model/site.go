@@ -106,7 +106,7 @@ type JoinTicket struct {
 	KeepsFreeze bool `json:"keeps_freeze,omitzero"`
 	// HasConsented is AgentStatus.Kubectl.
 	HasConsented bool `json:"has_consented,omitzero"`
-	// Effects is what the join causes. It is a pointer so that JoinTicket stays comparable. Release 0.10 omits it.
+	// Effects is what the join causes. It is a pointer so that JoinTicket stays comparable.
 	Effects *ClusterEffects `json:"effects,omitzero"`
 	// Restores is set with JoinRequest.Restore.
 	Restores *[]JoinRestore `json:"restores,omitzero"`
@@ -118,3 +118,7 @@ type JoinRestore struct {
 	// Until is how far its backups and changes reach. It is unset if the class starts empty.
 	Until time.Time `json:"until,omitzero"`
 }
+
+// ReasonAgentOutdated is the reason of the health of a site whose agent is older than the previous release. Such a site
+// gets no work until its agent is upgraded.
+const ReasonAgentOutdated = "AgentOutdated"

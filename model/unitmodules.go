@@ -14,7 +14,7 @@ const (
 	ModulesUnverified ModulesState = "unverified"
 )
 
-// UnitModules is the verdict on the modules of a unit. A leader of release 0.7 drops it, so the zero
+// UnitModules is the verdict on the modules of a unit. An old record lacks it, so the zero
 // value must allow nothing that could lose objects.
 type UnitModules struct {
 	State ModulesState `json:"state,omitempty"`

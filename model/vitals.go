@@ -11,7 +11,7 @@ import (
 type SiteVitals struct {
 	// At is when the leader got them.
 	At time.Time `json:"at"`
-	// Disk is the fullest disk. It is nil if the agent is older than 0.11, or runs outside a pod.
+	// Disk is the fullest disk. It is nil if the agent runs outside a pod.
 	Disk *SiteDisk `json:"disk,omitempty"`
 	// ClockAhead is how many seconds the site's clock is ahead of the leader's.
 	ClockAhead int64 `json:"clock_ahead_seconds"`
@@ -19,9 +19,8 @@ type SiteVitals struct {
 	DiskLow    bool `json:"disk_low,omitempty"`
 	ClockWrong bool `json:"clock_wrong,omitempty"`
 	// EvictedFor is "disk" or "memory" while the lack of that keeps evicted pods from starting again.
-	EvictedFor string `json:"evicted_for,omitempty"`
-	// Images is empty if the agent is older than 0.12.
-	Images SiteImages `json:"images,omitzero"`
+	EvictedFor string     `json:"evicted_for,omitempty"`
+	Images     SiteImages `json:"images,omitzero"`
 	// Attention says for people what needs attention, and what to do. It is empty if all is well.
 	Attention string `json:"attention,omitempty"`
 }

@@ -16,7 +16,7 @@ type VolumeSpec struct {
 	// StorageClass is the claim's storage class. If unset, the cluster's default is used.
 	StorageClass *string `json:"storage_class,omitempty"`
 	// Sync is empty for SyncAlways: a stored default would change the ids of units.
-	Sync VolumeSync `json:"sync,omitempty" since:"0.11"`
+	Sync VolumeSync `json:"sync,omitempty"`
 }
 
 // VolumeMount is the path at which a data grid mounts its volume.

@@ -116,7 +116,7 @@ type RecordUnitStatus struct {
 	// KeepRevisionsFrom are dropped.
 	Revision          *model.Revision
 	KeepRevisionsFrom uint64
-	// DropRevisions names further revisions to drop. It has no effect while a node of release 0.10 is a member.
+	// DropRevisions names further revisions to drop.
 	DropRevisions []uint64
 	// Events are stored with the change; the store assigns their sequence.
 	Events []model.Event
@@ -233,7 +233,7 @@ type CommitRestore struct {
 // RestorePartBytes bounds StageRestore.Data.
 const RestorePartBytes = 512 << 10
 
-// RaiseFormat raises the state to ContentFormat, which earlier releases refuse. If the state
+// RaiseFormat raises the state to ContentFormat. If the state
 // already has that format, nothing changes.
 type RaiseFormat struct{}
 
@@ -386,5 +386,5 @@ func (r Result) Err() error {
 	if r.Code == "" {
 		return nil
 	}
-	return &model.Error{Code: r.Code, Message: r.Message, Problems: r.Problems}
+	return model.ResultError(r.Code, r.Message, r.Problems)
 }

@@ -33,7 +33,7 @@ const eventsShouldLast = 30 * 24 * time.Hour
 
 // NeedsOlderEvents reports whether it is time for KeepOlderEvents, because events arrive so fast that the newest
 // MaxEvents would cover less than 30 days. It judges by half of them, so that none has been dropped yet. A quieter
-// state keeps its format, and earlier releases can still open it.
+// state keeps its format.
 func NeedsOlderEvents(r Reader, now time.Time) (bool, error) {
 	format, err := FormatOfContent(r)
 	if err != nil || format >= OlderEventsFormat {

@@ -42,7 +42,7 @@ type Publication struct {
 	// FormerSelectors are those of earlier versions that match sites which this one leaves out. So a trial may outlast
 	// the kept versions. A node of release 0.14 drops it.
 	FormerSelectors []string `json:"former_selectors,omitempty"`
-	// Versions is for Kept. A node of release 0.13 drops it.
+	// Versions is for Kept.
 	Versions []PublishedVersion `json:"versions,omitempty"`
 }
 

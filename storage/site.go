@@ -30,8 +30,7 @@ type Site struct {
 	Trouble   string `json:"trouble,omitempty"`
 	// Replace admits the agent with NextToken from any namespace.
 	Replace bool `json:"replace,omitempty"`
-	// Replaced is when an agent was last admitted with Replace, in milliseconds since 1970. A count would start
-	// over, because release 0.9 drops the member.
+	// Replaced is when an agent was last admitted with Replace, in milliseconds since 1970.
 	Replaced int64 `json:"replaced,omitempty"`
 	// NextRestore has the keys of the deployments to mend after that admission. Restore has them from then on, until each
 	// has its ObjectRestore.
@@ -46,9 +45,8 @@ type Site struct {
 	// Tunnel identifies the newest tunnel, which may have ended since. It is empty after a revocation.
 	Tunnel      string    `json:"tunnel,omitempty"`
 	ConnectedAt time.Time `json:"connected_at,omitzero"`
-	// Node is the id of the node that accepted the tunnel. Epoch changes whenever that node drops all tunnels.
-	Node  string `json:"node,omitempty"`
-	Epoch string `json:"epoch,omitempty"`
+	// Node is the id of the node that accepted the tunnel.
+	Node string `json:"node,omitempty"`
 
 	// stored is the record as it was read.
 	stored []byte

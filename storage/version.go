@@ -16,7 +16,7 @@ const (
 	BackupFormat   = DefaultsFormat
 	EtcdFormat     = DefaultsFormat
 	// EntryFormat is the version of a log entry (a pack of proposals), and ProposalFormat of one
-	// proposal. The meaning of a command kind never changes; see cluster/features.go.
+	// proposal. The meaning of a command kind never changes; see level.go.
 	EntryFormat    = 1
 	ProposalFormat = 1
 	// SealFormat is the version of the checksum on a log entry and on a vote.

@@ -17,7 +17,7 @@ import (
 // So the candidate's address is replaced with its server id before the message reaches the library,
 // and the library's vote for itself is stored by id too. Nothing changes on the wire. A vote that
 // was stored by address matches no id, so the voter grants no more votes in that term, which is
-// always safe. The same holds for an older release that finds a vote stored by id.
+// always safe.
 
 // identify replaces the candidate's address with its id.
 func identify(h *raft.RPCHeader) {

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/internal/sim"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -102,7 +101,7 @@ func testDisabledPackage(t *testing.T) {
 	text := shopWith("target_envs: [oaas-1], replicas: {min: 2, max: 5, target: 3}")
 	oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	r := oprc(t, server, "", "plan", "D", "-o", "json").want(t, cli.ExitOK)
-	var planned struct{ Deployments []plans.Plan }
+	var planned struct{ Deployments []model.Plan }
 	if err := json.Unmarshal([]byte(r.out), &planned); err != nil {
 		t.Fatal(err)
 	}

@@ -1,10 +1,8 @@
 package main
 
 import (
-	"io"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"strings"
 	"testing"
@@ -82,7 +80,7 @@ func testSelectorWarnsOfUnknownKey(t *testing.T) {
 	}
 }
 
-// Fault: The node runs release 0.10, whose dry run has no effects, or it refuses the dry run to a viewer.
+// Fault: The node refuses the dry run to a viewer.
 // Expected: label still asks only if a deployment would leave, so a script without --yes goes on.
 func TestLabelWithoutAPreview(t *testing.T) {
 	t.Parallel()
@@ -91,48 +89,15 @@ func TestLabelWithoutAPreview(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, preview := range []struct {
-		status int
-		body   string
-	}{
-		{http.StatusOK, `{"things":[{"name":"a"}]}`},
-		{http.StatusForbidden, `{"code":"forbidden","error":"no right"}`},
-	} {
-		routes := http.NewServeMux()
-		routes.Handle("/", relayTo(node))
-		routes.HandleFunc("/api/v1/apply", func(w http.ResponseWriter, _ *http.Request) {
-			w.WriteHeader(preview.status)
-			_, _ = io.WriteString(w, preview.body) // the command reports a failure
-		})
-		proxy := httptest.NewServer(routes)
-		t.Cleanup(proxy.Close)
-		s.server = proxy.URL
-		contains(t, s.run(cli.ExitOK, "label clusters a region=north"), "cluster/a labeled")
-		contains(t, s.run(cli.ExitOK, "label clusters a region-"), "cluster/a labeled")
-		contains(t, s.run(cli.ExitUsage, "label clusters a b tier-"), "till would leave a, b; it stops there", "Type yes")
-	}
-}
-
-// Fault: The node runs release 0.10, which ignores the cluster in a query for events.
-// Expected: The timeline of a site still has its own events, and none of another site.
-func TestATimelineFromAnOlderNode(t *testing.T) {
-	t.Parallel()
-	s := startShops(t)
-	node, err := url.Parse(s.server)
-	if err != nil {
-		t.Fatal(err)
-	}
-	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
-		r.SetURL(node)
-		query := r.Out.URL.Query()
-		query.Del("cluster")
-		r.Out.URL.RawQuery = query.Encode()
-	}})
+	routes := http.NewServeMux()
+	routes.Handle("/", relayTo(node))
+	routes.HandleFunc("/api/v1/apply", func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"code":"forbidden","error":"no right"}`, http.StatusForbidden)
+	})
+	proxy := httptest.NewServer(routes)
 	t.Cleanup(proxy.Close)
-	s.run(cli.ExitOK, "clusters window never --cluster b")
 	s.server = proxy.URL
-	contains(t, s.run(cli.ExitOK, "describe cluster b"), "ClusterFrozen")
-	if got := s.run(cli.ExitOK, "describe cluster a"); strings.Contains(got, "ClusterFrozen") {
-		t.Errorf("got the freeze of b in the timeline of a:\n%s", got)
-	}
+	contains(t, s.run(cli.ExitOK, "label clusters a region=north"), "cluster/a labeled")
+	contains(t, s.run(cli.ExitOK, "label clusters a region-"), "cluster/a labeled")
+	contains(t, s.run(cli.ExitUsage, "label clusters a b tier-"), "till would leave a, b; it stops there", "Type yes")
 }

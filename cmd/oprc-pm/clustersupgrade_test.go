@@ -58,6 +58,34 @@ func (s *shops) beginUpgrade() (end func() result, interrupt func()) {
 	return func() result { return <-ended }, cancel
 }
 
+// Fault: A site comes back with an agent that is older than the previous release.
+// Expected: The site gets no work and no call, its health names the cure, and that cure works.
+func TestAnOutdatedAgentCanOnlyBeUpgraded(t *testing.T) {
+	inBubble(t, testAnOutdatedAgentCanOnlyBeUpgraded)
+}
+
+func testAnOutdatedAgentCanOnlyBeUpgraded(t *testing.T) {
+	s, sites := startTills(t, 1)
+	a := sites[0]
+	restartAs := func(version string) {
+		a.stop()
+		a.cfg.Version = version
+		a.start()
+	}
+	restartAs("0.13.2")
+	s.await("describe cluster s000", "too old for this release, so it can only be upgraded; run oprc-pm clusters upgrade")
+	if r := oprc(t, s.server, "", "objects", "list", "till", "--cluster", "s000"); r.code == cli.ExitOK {
+		t.Errorf("the objects were listed through an outdated agent: %s", r.out)
+	}
+	end, _ := s.beginUpgrade()
+	a.awaitAgent("pm:2")
+	restartAs("0.14.0-dev+f31d35e4")
+	contains(t, end().want(t, cli.ExitOK).out, "cluster/s000 upgraded to pm:2")
+	a.wantAgent("pm:2")
+	s.awaitConnected(1)
+	s.run(cli.ExitOK, "objects list till --cluster s000")
+}
+
 // Fault: ten of 200 sites are offline during an upgrade.
 // Expected: the command counts the others, and names the ten. The next run changes only those.
 func TestAnUpgradeOfManyAgents(t *testing.T) { inBubble(t, testAnUpgradeOfManyAgents) }
@@ -193,17 +221,17 @@ func testAnUpgradedAgentCountsAsPassed(t *testing.T) {
 func TestNoAgentIsDowngradedUnasked(t *testing.T) { inBubble(t, testNoAgentIsDowngradedUnasked) }
 
 func testNoAgentIsDowngradedUnasked(t *testing.T) {
-	s, sites := startAgentSites(t, 3, func(c *config.Config) { c.Agents.Image = "pm:0.12.2" })
-	sites[0].applyAgent("registry:5000/pm:v0.12.10")
-	sites[1].applyAgent("pm:0.12.2-rc.1")
+	s, sites := startAgentSites(t, 3, func(c *config.Config) { c.Agents.Image = "pm:1.2.2" })
+	sites[0].applyAgent("registry:5000/pm:v1.2.10")
+	sites[1].applyAgent("pm:1.2.2-rc.1")
 	sites[2].stop()
 	s.awaitConnected(2)
-	sites[2].cfg.Version = "0.13.0"
+	sites[2].cfg.Version = "1.3.0"
 	sites[2].start()
 	s.awaitConnected(3)
-	contains(t, s.run(cli.ExitOK, upgradeAll), "s000 keeps registry:5000/pm:v0.12.10", "(1 of 1); it had pm:0.12.2-rc.1", "s002 keeps pm:1")
-	contains(t, s.run(cli.ExitOK, upgradeAll+" --image pm:0.12.2"), "(1 of 2); it had registry:5000/pm:v0.12.10")
-	sites[0].wantAgent("pm:0.12.2")
+	contains(t, s.run(cli.ExitOK, upgradeAll), "s000 keeps registry:5000/pm:v1.2.10", "(1 of 1); it had pm:1.2.2-rc.1", "s002 keeps pm:1")
+	contains(t, s.run(cli.ExitOK, upgradeAll+" --image pm:1.2.2"), "(1 of 2); it had registry:5000/pm:v1.2.10")
+	sites[0].wantAgent("pm:1.2.2")
 }
 
 // Fault: a GitOps tool puts the former image of an agent back.

@@ -2,13 +2,16 @@ package main
 
 import (
 	"errors"
+	"io"
 	"io/fs"
+	"net/http"
 	"net/http/httputil"
 	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/serve"
@@ -121,4 +124,27 @@ func TestMemberRefusesDefaultsThatCutItOff(t *testing.T) {
 func TestDevRefusesAnAddressBeyondLoopback(t *testing.T) {
 	t.Parallel()
 	contains(t, oprc(t, "", "", "dev", "--data-dir", t.TempDir(), "--http-addr", "192.0.2.1:8080").want(t, cli.ExitUsage).err, "loopback")
+}
+
+// askNode sends a request, with a token if there is one.
+func askNode(t *testing.T, server, token, method, path, body string) (int, string) {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), method, server+path, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if token != "" {
+		req.Header.Set("Authorization", "Bearer "+token)
+	}
+	browser := &http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
+	res, err := browser.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer res.Body.Close()
+	text, err := io.ReadAll(res.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return res.StatusCode, string(text)
 }

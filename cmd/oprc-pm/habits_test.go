@@ -92,12 +92,6 @@ func TestDeleteDryRun(t *testing.T) {
 	oprc(t, server, "", "delete", "package", "none", "example", "--ignore-not-found", "--dry-run").want(t, cli.ExitConflict)
 	oprc(t, server, "", "delete", "package", "none", "--dry-run").want(t, cli.ExitNotFound)
 	oprc(t, server, "", "delete", "deployment", "Record", "--cluster", "oaas-1", "--dry-run").want(t, cli.ExitUsage)
-
-	older := startBetween(t, server, func(r *http.Request, _ http.Handler) int {
-		r.URL.RawQuery = strings.Replace(r.URL.RawQuery, "dry_run=true", "", 1)
-		return 0
-	})
-	contains(t, oprc(t, older, "", "delete", "deployment", "Record", "--dry-run").want(t, cli.ExitConflict).err, "nothing was deleted")
 	equal(t, oprc(t, server, "", "get", "deployment", "Record", "-o", "jsonpath={.condition}{.deletion_requested_at}").want(t, cli.ExitOK).out, "RUNNING")
 }
 

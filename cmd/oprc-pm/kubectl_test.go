@@ -351,26 +351,6 @@ func TestAContextReachesOnlyItsSite(t *testing.T) {
 	omits(t, k.seen.String(), k.admin)
 }
 
-// Fault: the node is of 0.12, and takes only plain tokens.
-// Expected: the kubeconfig asks for those, and the command warns.
-func TestAKubeconfigForAnOlderNode(t *testing.T) {
-	t.Parallel()
-	k, ca := startKubectlSite(t, config.AuthEnforce), testtls.NewCA(t)
-	k.await("get clusters", "connected for")
-	older := httptest.NewUnstartedServer(&httputil.ReverseProxy{Transport: k.transport, Rewrite: func(r *httputil.ProxyRequest) {
-		r.Out.URL.Scheme, r.Out.URL.Host, _ = strings.Cut(k.server, "://")
-		if r.In.Header.Get("Authorization") != "Bearer "+k.admin {
-			r.Out.Header.Set("Authorization", "Bearer malformed")
-		}
-	}})
-	older.TLS = &tls.Config{Certificates: []tls.Certificate{ca.Server(t, "127.0.0.1")}}
-	older.StartTLS()
-	defer older.Close()
-	written := k.as(k.admin, "clusters kubeconfig --server "+older.URL+" --ca-file "+ca.WriteCA(t, t.TempDir(), "ca")).want(t, cli.ExitOK)
-	contains(t, written.err, "upgrade the nodes")
-	omits(t, written.out, "OPRC_KUBECTL_SITE")
-}
-
 func TestKubectlGetsCompressedAnswers(t *testing.T) {
 	t.Parallel()
 	k := startKubectlSite(t, config.AuthEnforce)

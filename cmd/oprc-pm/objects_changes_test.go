@@ -152,12 +152,12 @@ func TestAnOlderGuardIsNotTakenForIdle(t *testing.T) { inBubble(t, testAnOlderGu
 func testAnOlderGuardIsNotTakenForIdle(t *testing.T) {
 	s, sites := startAgentSites(t, 1)
 	sites[0].stop()
-	sites[0].applyAgent("pm:0.12")
+	sites[0].applyAgent("pm:outdated")
 	sites[0].start()
 	s.awaitConnected(1)
 	s.feed(cli.ExitOK, "apply --wait", collectedTill)
 	wait.For(t.Context(), 11*time.Minute)
-	contains(t, s.run(cli.ExitOK, "describe site s000"), "its changes are not collected", "guard of release 0.13")
+	contains(t, s.run(cli.ExitOK, "describe site s000"), "its changes are not collected", "a guard that serves its objects")
 }
 
 // Expected: Only the first read looks for the pod, because its description is three times the size of a whole read.

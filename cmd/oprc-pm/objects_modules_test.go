@@ -107,17 +107,12 @@ func testCommandsShowTheObjectsOfAModule(t *testing.T) {
 	contains(t, s.publish(cli.ExitUsage, "prices", export.out), "only a restore can write")
 }
 
-// Fault: A site with such objects goes back to an older guard.
+// Fault: A site with such objects goes back to a guard without knows_changes.
 // Expected: A backup is kept with a Warning that names no id, and holds up no release. An export fails. A restore of the
 // whole backup is canceled, and that of the partial one does not count the replaced objects as saved.
-func TestOlderGuardsAndTheObjectsOfAModule(t *testing.T) {
-	t.Parallel()
-	for _, image := range []string{"pm:0.11", "pm:0.12"} {
-		t.Run(image, func(t *testing.T) { inBubble(t, func(t *testing.T) { testOlderGuard(t, image) }) })
-	}
-}
+func TestAnOutdatedGuardCountsAsNone(t *testing.T) { inBubble(t, testAnOutdatedGuardCountsAsNone) }
 
-func testOlderGuard(t *testing.T, image string) {
+func testAnOutdatedGuardCountsAsNone(t *testing.T) {
 	s, sites := startTills(t, 1)
 	a := sites[0]
 	a.writeAsModule()
@@ -125,11 +120,11 @@ func testOlderGuard(t *testing.T, image string) {
 	s.run(cli.ExitOK, "objects backups till --cluster s000 --now")
 	a.stop()
 	s.await("get deployments", "offline")
-	a.applyAgent(image)
+	a.applyAgent("pm:outdated")
 	a.start()
 	s.awaitConnected(1)
 	s.run(cli.ExitOK, "rollout restart till --cluster s000 --wait")
-	contains(t, s.run(cli.ExitFailure, "objects restore till --cluster s000 --from-backup latest --yes"), "only a guard of release 0.13")
+	contains(t, s.run(cli.ExitFailure, "objects restore till --cluster s000 --from-backup latest --yes"), "only a guard can write")
 
 	made := s.run(cli.ExitOK, "objects backups till --cluster s000 --now")
 	contains(t, made, "lacks 2 objects", `"r-T1"`)

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/internal/sim"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -140,7 +139,7 @@ func testApplyWaitsForClusters(t *testing.T) {
 	silent.SetFaults(sim.Faults{Refuse: true})
 	other := startSim(t, sim.Config{Name: "other"})
 	for name, test := range map[string]struct{ settings, want string }{
-		"silent": {"base_url: '" + silent.URL() + "'", "error: silent: cannot connect to " + silent.URL() + ": "},
+		"silent": {"base_url: '" + silent.URL() + "'", "error: silent: " + silent.URL() + ": cannot connect: "},
 		"other":  {"protocol: grpc, base_url: '" + other.URL() + "'", "error: other: "},
 	} {
 		file := fmt.Sprintf("clusters: [{name: %s, %s}]\n---\n%s", name, test.settings, shopWith("target_envs: [oaas-1]"))
@@ -177,7 +176,7 @@ func testPlan(t *testing.T) {
 	contains(t, r.out, "package/shop: would be created\n", "deployment/D: would be created\n", "CLUSTER   ACTION", "oaas-2    create", "img:1", "oaas-1    not selected", "WHY")
 	equal(t, r.err, "")
 
-	var planned struct{ Deployments []plans.Plan }
+	var planned struct{ Deployments []model.Plan }
 	r = oprc(t, server, text, "plan", "-f", "-", "-o", "json").want(t, cli.ExitFailure)
 	if err := json.Unmarshal([]byte(r.out), &planned); err != nil {
 		t.Fatal(err)

@@ -80,11 +80,8 @@ type Deps struct {
 	Inventory *inventory.Inventory
 	Logger    *slog.Logger
 	Metrics   *metrics.Set
-	// KnowVolumes returns an error that names a node that would plan without volumes, or nil if
-	// there is none.
-	KnowVolumes func() error
-	// KnowFields is dispatch.Deps.KnowFields.
-	KnowFields func(since string) error
+	// AllUpgraded returns an error that names the nodes of the previous release. It is nil if there are no other nodes.
+	AllUpgraded func() error
 	// MissingModule returns an error if one of the URLs leads to a module of this control plane that no node
 	// has. It may be nil.
 	MissingModule func(ctx context.Context, urls []string) error
@@ -154,8 +151,8 @@ func New(cfg Config, deps Deps) (*Control, error) {
 	if c.dispatcher, err = dispatch.New(cfg.Dispatch, dispatch.Deps{
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory, Gate: c.monitor,
 		Policy: cfg.Policy, Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, Heard: c.monitor.Heard,
-		Tracer: deps.Tracer, KnowVolumes: deps.KnowVolumes, MissingModule: deps.MissingModule, Suspect: c.monitor.Suspect, Backups: deps.Backups,
-		KnowFields: deps.KnowFields, BackUpBefore: deps.BackUpBefore, Rescue: deps.Rescue, BackupFailures: deps.BackupFailures, Lag: lagged,
+		Tracer: deps.Tracer, MissingModule: deps.MissingModule, Suspect: c.monitor.Suspect, Backups: deps.Backups,
+		AllUpgraded: deps.AllUpgraded, BackUpBefore: deps.BackUpBefore, Rescue: deps.Rescue, BackupFailures: deps.BackupFailures, Lag: lagged,
 		DestinationTrouble: deps.DestinationTrouble,
 		AddLosses:          deps.AddLosses, AddDeliveries: deps.AddDeliveries, Silence: c.monitor.Silence,
 	}); err != nil {

@@ -15,17 +15,12 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// besideOldNode is Deps.KnowFields while some node runs release 0.14.
-func besideOldNode(since string) error {
-	if since == "1.0" {
-		return errors.New("n2 runs 0.14")
-	}
-	return nil
-}
+// besideOldNode is Deps.AllUpgraded while some node runs release 0.14.
+func besideOldNode() error { return errors.New("n2 runs 0.14") }
 
 func (w *world) leadBesideOldNode(term uint64) (stop func()) {
 	leader := w.dispatcher(metrics.NewSet())
-	leader.deps.KnowFields = besideOldNode
+	leader.deps.AllUpgraded = besideOldNode
 	return w.start(leader, term)
 }
 

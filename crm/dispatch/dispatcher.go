@@ -65,11 +65,8 @@ type Deps struct {
 	Policy  plan.Policy
 	Logger  *slog.Logger
 	Metrics *metrics.Set
-	// KnowVolumes returns an error that names a node that would plan without volumes, or nil if
-	// there is none.
-	KnowVolumes func() error
-	// KnowFields returns an error that names a node that is older than a release. It may be nil.
-	KnowFields func(since string) error
+	// AllUpgraded returns an error that names the nodes of the previous release. It is nil if there are no other nodes.
+	AllUpgraded func() error
 	// MissingModule returns an error if one of the URLs leads to a module of this control plane that no node
 	// has. It may be nil.
 	MissingModule func(ctx context.Context, urls []string) error

@@ -46,9 +46,7 @@ func TestDrawnHistories(t *testing.T) {
 
 const (
 	drawnRounds = 3
-	// Every oldLeaderSeeds-th seed has leaders of release 0.9.
-	oldLeaderSeeds = 5
-	drawnSites     = "a b c d"
+	drawnSites  = "a b c d"
 )
 
 // drawnFleet is a placement, with the place of the objects: volume, memory or nowhere. Cluster d is the
@@ -103,13 +101,12 @@ type player struct {
 	*world
 	drawnFleet
 	drawnRecord
-	random       *rand.Rand
-	hasOldLeader bool
-	term         uint64
-	stop         func()
-	releases     int
-	wishes       []string
-	files        drawnFiles
+	random   *rand.Rand
+	term     uint64
+	stop     func()
+	releases int
+	wishes   []string
+	files    drawnFiles
 	// saved is a backup of the store, and savedTrial is what ran then. While savedTrial is set, no accident happens.
 	saved      bytes.Buffer
 	savedTrial *drawnTrial
@@ -117,7 +114,6 @@ type player struct {
 
 func newPlayer(t *testing.T, seed int) *player {
 	p := &player{drawnFleet: drawnFleets[seed%len(drawnFleets)], random: rand.New(rand.NewPCG(uint64(seed), 72))}
-	p.hasOldLeader = seed%oldLeaderSeeds == oldLeaderSeeds-1
 	p.world = newWorld(t, withClusters("c", "d"), onPlatform(new(*sim.Platform), true), func(w *world, sims map[string]*sim.Config) {
 		w.cfg = DefaultConfig()
 		w.cfg.PollMin, w.cfg.PollMax = 2*time.Second, 10*time.Second
@@ -168,9 +164,6 @@ func (p *player) play(plot string) {
 			continue
 		}
 		p.act(word)
-		if p.hasOldLeader && p.chance(30) {
-			p.act("elect")
-		}
 		if p.savedTrial == nil && p.chance(15) {
 			p.act(p.oneOf("elect elect outage return lose join drain pause resume approve undo"))
 		}
@@ -314,7 +307,7 @@ func (p *player) applyFiles() {
 
 // changePinnedPackage changes only the package of a pinned deployment, which must not follow it.
 func (p *player) changePinnedPackage() {
-	if p.pinnedTo != 0 && !p.hasOldLeader {
+	if p.pinnedTo != 0 {
 		p.note("the package changes under the pin")
 		p.putPackage(p.packageOf(drawnFiles{drawnVersion: drawnVersion{"unused:1", "other", "add other", "other"}}))
 	}
@@ -355,7 +348,7 @@ func (p *player) approve() {
 }
 
 // undo stores what the API's rollback stores. It returns to the newest other revision that passed and is not
-// rejected. Beside a node of 0.9, the API refuses to change the class.
+// rejected.
 func (p *player) undo() {
 	d := p.deployment()
 	for _, r := range slices.Backward(p.revisions()) {
@@ -363,10 +356,9 @@ func (p *player) undo() {
 		if r.GoodSince == nil || to == p.update || p.rejected[to.drawnVersion] {
 			continue
 		}
-		sameClass := p.files.drawnVersion == drawnVersion{p.files.image, to.function, to.methods, to.option}
-		if p.pinnedTo == 0 && (!p.hasOldLeader || sameClass) {
+		if p.pinnedTo == 0 {
 			p.note("undo")
-			p.put(r.Restore(&d, !p.hasOldLeader))
+			p.put(r.Restore(&d))
 			p.paused = false
 			p.rollBack(r.Revision)
 		}
@@ -428,30 +420,9 @@ func (p *player) elect() {
 	if p.stop != nil {
 		p.note("another leader")
 		p.stop()
-		if p.hasOldLeader && p.pinnedTo == 0 {
-			p.leadAsRelease09()
-		}
 	}
 	p.term++
 	p.stop = p.lead(p.term)
-}
-
-// leadAsRelease09 rewrites the status, the records and the newest revision without the members that 0.9 lacks.
-func (p *player) leadAsRelease09() {
-	p.note("a leader of 0.9 has rewritten the records")
-	d, revisions := p.deployment(), p.revisions()
-	observed := withOnly(p.world, d.DeploymentObserved, `last_request observed_generation condition conditions status revision
-		rollout_status placed_on avoided_clusters shard_type default_cluster volume_claim site_selection`)
-	observed.RolloutStatus = withOnly(p.world, d.RolloutStatus, "phase generation revision updated total reason return behind lost message since")
-	command := storage.RecordUnitStatus{Deployment: d.Key, Generation: d.Generation, Observed: &observed}
-	command.Revision = withOnly(p.world, &revisions[len(revisions)-1], `revision deployment_key generation package_resource_version
-		template created_at good_since cause changed request_id by by_name deployment bindings`)
-	for _, unit := range p.records() {
-		command.Put = append(command.Put, withOnly(p.world, unit, `id deployment_key cluster generation phase crm_id message last_error
-			attempts last_transition_time reason part function next_retry_at revision stands_for runs grid stateful copies volume
-			served grid_pod modules in_wave fails_check old_pods stuck untried adoption`))
-	}
-	p.apply(command)
 }
 
 // withOnly returns a value with only the named members of its JSON.
@@ -478,7 +449,6 @@ func (p *player) backUp() {
 func (p *player) restore() {
 	p.watch(20 * time.Second) // the pods of the last release end
 	p.note("restore the backup")
-	p.hasOldLeader = false // the manual asks for that, since release 0.9 compares nothing
 	p.stop()
 	_, _, err := backup.Restore(p.t.Context(), p.store, bytes.NewReader(p.saved.Bytes()), backup.RestoreOptions{Force: true})
 	p.must(err)

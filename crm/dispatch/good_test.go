@@ -1,11 +1,8 @@
 package dispatch
 
 import (
-	"errors"
 	"testing"
 	"time"
-
-	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/internal/sim"
 	"github.com/oprc/oprc-pm/internal/sim/platform"
@@ -28,33 +25,6 @@ func (w *world) loseUnit(cluster string) {
 	w.must(w.sims[cluster].DeleteObject("classruntimes", platform.ResourceName(w.onlyUnitIn(cluster))))
 }
 
-// Fault: A release fails its check while a node of release 0.9 is a member, which would drop a pinned class.
-// Expected: The first site goes back either way. The document is restored only if the class is unchanged.
-func TestRollbackBesideANodeOf09(t *testing.T) {
-	for want, release := range map[string]model.Package{
-		"RUNNING Complete 3 of 3 sites":            persistent("img:bad"),
-		"DEPLOYING Failed 0 of 3 sites; 3 waiting": persistent("img:bad", "more"),
-	} {
-		t.Run(want, func(t *testing.T) {
-			withFleet(t, persistent("img:1"), func(t *testing.T, w *world) {
-				leader := w.dispatcher(metrics.NewSet())
-				leader.deps.KnowFields = func(string) error { return errors.New("n2 runs 0.9") }
-				w.start(leader, 1)
-				w.runWithObjects(atEdge("edge", failsAtFirstSite()))
-				untouched := w.unitIn("b")
-				w.throwsIn("a")
-				w.putPackage(release)
-				d := w.settlesAt(want)
-				w.haveOwnObjects("img:1", "a", "b", "c")
-				hindered := d.RolloutStatus.Cause == model.CauseRollbackHindered
-				if d.PinnedClass() != nil || hindered != (d.PinnedTo() == 0) || w.unitIn("b").GridPod != untouched.GridPod {
-					t.Errorf("got %+v, %+v and %+v in b; want no pinned class, a pin or its hindrance, and b untouched", d.Rollout, d.RolloutStatus, w.unitIn("b"))
-				}
-			})
-		})
-	}
-}
-
 // Fault: The good revision is of release 0.9, and no known class reproduces it. The release after it fails, and a
 // site loses its unit.
 // Expected: No cluster gets a guess. The status asks for the former package, which mends all.
@@ -72,7 +42,7 @@ func TestAnUnknownClassIsNeverGuessed(t *testing.T) {
 		w.pass(5 * time.Minute)
 		w.loseUnit("b")
 		d := w.settlesAt("DEPLOYING Failed 0 of 3 sites; 1 failing, 1 held, 1 waiting")
-		contains(t, d.RolloutStatus.Waits, "held in a, b: release 0.9 did not store the class of revision 1, so apply the former package")
+		contains(t, d.RolloutStatus.Waits, "held in a, b: the class of revision 1 was not stored, so apply the former package")
 		w.haveOwnObjects("img:1", "c")
 		w.putPackage(persistent("img:1"))
 		w.settlesAt("RUNNING Complete 3 of 3 sites")

@@ -98,7 +98,7 @@ func (w *world) undoAll(number uint64, keys ...string) {
 	}
 	var all storage.Together
 	for i, h := range rollout.Pad(histories) {
-		all.Commands = append(all.Commands, w.putCommand(h.Find(number).Restore(w.member(keys[i]), true)))
+		all.Commands = append(all.Commands, w.putCommand(h.Find(number).Restore(w.member(keys[i]))))
 	}
 	w.apply(all)
 	w.pass(10 * time.Minute)

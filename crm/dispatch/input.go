@@ -52,11 +52,11 @@ func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision
 	s.Deployment.Defaults = r.deps.defaultsOf(s.Deployment)
 	pending.PlaceFound(&s.Deployment)
 	pending.TakeFoundDefaults(&s)
-	if s.Deployment.Defaults.Safe && !recordedDefaults.Safe && !r.deps.allKnowDefaults() { // an older node would not raise the format
+	if s.Deployment.Defaults.Safe && !recordedDefaults.Safe && !r.deps.allKnowDefaults() { // a node of the previous release would not raise the format
 		s.Deployment.Defaults = recordedDefaults
 	}
 	in := decision.Input{
-		Stored: s, Units: units, Defaults: r.cfg.rolloutDefaults(), CalmPeriod: r.cfg.CalmPeriod, Now: now, KnowFields: r.deps.KnowFields,
+		Stored: s, Units: units, Defaults: r.cfg.rolloutDefaults(), CalmPeriod: r.cfg.CalmPeriod, Now: now,
 		AsksSites: !r.cfg.AssumeChecksPass, RecordedDefaults: recordedDefaults,
 		Cluster: clusters.specOf, Capabilities: clusters.capabilitiesOf, AllCapabilities: clusters.capabilitiesOf,
 		Known:  func(cluster string) bool { return clusters.of(cluster).exists },
@@ -72,7 +72,7 @@ func (r *run) readInput(ctx context.Context, s decision.Stored, pending decision
 	in.Insight = r.insight(s.Deployment, in.Units)
 	in.ShardType = shardType(s.Deployment)
 	if in.ShardType != s.Deployment.ShardType && s.Format < storage.ContentFormat {
-		in.ShardType, in.NeedsFormat = "", true // permanent once recorded: it is not changed later
+		in.NeedsFormat = true
 	}
 	in.DefaultCluster = r.dispatcher.defaultCluster(s.Deployment)
 	err := r.planner.planDesired(ctx, &in, pending)

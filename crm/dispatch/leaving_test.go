@@ -1,17 +1,14 @@
 package dispatch
 
 import (
-	"context"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/sim"
 	"github.com/oprc/oprc-pm/model"
-	"github.com/oprc/oprc-pm/storage"
 )
 
 // runsOnlyIn waits until cart runs in one cluster, and no other has a unit of it.
@@ -92,59 +89,6 @@ func TestAnotherClusterLeavesDataGridsAlone(t *testing.T) {
 		w.put(cart("b"))
 		w.runsOnlyIn("b")
 		w.holds("b", 50)
-		if got := p.Lost(cartClass); got != (sim.Losses{}) {
-			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
-		}
-	})
-}
-
-// behind is a store with a node of an earlier release, until it is upgraded.
-type behind struct {
-	Store
-	upgraded *atomic.Bool
-}
-
-func (s behind) Apply(ctx context.Context, req storage.Request) (storage.Result, error) {
-	if _, raises := req.Command.(storage.RaiseFormat); raises && !s.upgraded.Load() {
-		return storage.Result{}, model.Errorf(model.CodeFailedPrecondition, "n2 must be upgraded")
-	}
-	return s.Store.Apply(ctx, req)
-}
-
-// TestNothingThatEarlierReleasesWouldUndo: as long as a node runs one, what would be changed
-// in place waits.
-//
-// Fault: A node of an earlier release is up.
-// Expected: Nothing is done that it would undo as the leader.
-func TestNothingThatEarlierReleasesWouldUndo(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		var p *sim.Platform
-		var upgraded atomic.Bool
-		w := newWorld(t, onPlatform(&p, true))
-		w.through = func(s Store) Store { return behind{s, &upgraded} }
-		w.putPackage(twoRoutes("img:1"))
-		stop := w.leadBesideOldNode(1)
-		w.put(cart("a"))
-		w.running()
-		unit := w.unitIn("a").ID
-		if got := w.deployment().ShardType; got != "" {
-			t.Errorf("shard type: got %s, want none", got)
-		}
-		w.fill("a", 20)
-		w.putPackage(twoRoutes("img:2"))
-		w.atStake()
-		if got := w.unitIn("a"); got.ID != unit || got.StandsFor != "" {
-			t.Errorf("got %+v, want unit %s as it was", got, unit)
-		}
-		upgraded.Store(true)
-		stop()
-		w.lead(2)
-		w.answers("a", "img:2")
-		w.running()
-		if got := w.unitIn("a"); got.ID != unit || got.StandsFor == "" {
-			t.Errorf("got %+v, want unit %s with another content", got, unit)
-		}
 		if got := p.Lost(cartClass); got != (sim.Losses{}) {
 			t.Errorf("lost %+v, want nothing; ended: %+v", got, p.Ended())
 		}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/model"
@@ -23,8 +22,6 @@ type records struct {
 	// transition. Few change between two reconciles.
 	loaded  map[string][]*storedUnit
 	written map[string]lastWrite
-	// unraised is when the format last could not be raised because some node cannot read it.
-	unraised time.Time
 }
 
 // rawState holds the undecoded parts of a Stored.

@@ -36,7 +36,7 @@ func (d *Dispatcher) inputWithoutClusters(deployment model.Deployment, pkg model
 	return plan.Input{
 		Deployment: deployment, Package: pkg,
 		Neighbours: d.deps.Inventory, Policy: d.deps.Policy, ShardType: shardType(deployment),
-		DefaultCluster: d.defaultCluster(deployment), NoVolume: d.notUpgraded(&deployment),
+		DefaultCluster: d.defaultCluster(deployment),
 	}
 }
 
@@ -50,7 +50,7 @@ func (deps *Deps) defaultsOf(deployment model.Deployment) model.DeploymentDefaul
 }
 
 func (deps *Deps) allKnowDefaults() bool {
-	return deps.KnowFields == nil || deps.KnowFields("1.0") == nil
+	return deps.AllUpgraded == nil || deps.AllUpgraded() == nil
 }
 
 // defaultCluster returns the cluster for a deployment that does not specify a placement. Only a new
@@ -64,15 +64,6 @@ func (d *Dispatcher) defaultCluster(deployment model.Deployment) string {
 		return ""
 	}
 	return name
-}
-
-// notUpgraded returns why a new deployment gets no volume while an older node could become the
-// leader, or "" if there is no such node.
-func (d *Dispatcher) notUpgraded(deployment *model.Deployment) string {
-	if d.deps.KnowVolumes == nil || !plan.NeverPlaced(deployment) || d.deps.KnowVolumes() == nil {
-		return ""
-	}
-	return "volumes need release 0.7 on every node of the control plane"
 }
 
 // shardType returns the default shard type for a deployment's data grids. If they copy objects, the

@@ -1,7 +1,6 @@
 package dispatch
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -105,7 +104,7 @@ func (p *planner) planFunc(ctx context.Context, s decision.Stored, shardType, no
 		d.AvoidedClusters = avoided
 		in := p.dispatcher.inputWithoutClusters(d, *s.Package)
 		in.Have = s.Units
-		in.ShardType, in.Before, in.NoVolume, in.FoundInMemory = shardType, s.Revision, cmp.Or(noVolume, in.NoVolume), inMemory
+		in.ShardType, in.Before, in.NoVolume, in.FoundInMemory = shardType, s.Revision, noVolume, inMemory
 		made, err := p.dispatcher.makePlan(in)
 		if err == nil {
 			p.keep(d.Key, &keptPlan{
@@ -142,26 +141,13 @@ func (p *planner) holdForModules(ctx context.Context, in *decision.Input) {
 	}
 }
 
-// matchUnits matches the plan of an input with its units, using only the features that the state's
-// format allows.
+// matchUnits matches the plan of an input with its units, and notes if the result needs storage.ContentFormat.
 func (p *planner) matchUnits(in *decision.Input) {
 	kept := plan.Keep(in.Desired.Plan, in.Units, in.Capabilities)
 	if in.Stored.Format < storage.ContentFormat && (kept.Renames() || len(kept.Leaving) > 0) {
-		in.Capabilities, in.NeedsFormat = p.limitedCapabilities, true
-		kept = plan.Keep(in.Desired.Plan, in.Units, in.Capabilities)
+		in.NeedsFormat = true
 	}
 	in.Desired.Plan = kept
-}
-
-// limitedCapabilities returns the capabilities of a cluster that may be used before the format is
-// raised.
-func (p *planner) limitedCapabilities(cluster string) plan.Capabilities {
-	c := p.capabilitiesOf(cluster)
-	c.InPlace = false
-	if c.Platform {
-		c.Hindrance = hindrance
-	}
-	return c
 }
 
 // replanner returns the value of Input.PlanAgain.

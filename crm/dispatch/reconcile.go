@@ -8,7 +8,6 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/dispatch/decision"
 	"github.com/oprc/oprc-pm/model"
-	"github.com/oprc/oprc-pm/storage"
 )
 
 // reconcile checks one deployment or one group, records the intent and the latest results, and then starts the
@@ -62,19 +61,13 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 // atOnce is a wait so short that the next reconcile follows this one.
 const atOnce = time.Millisecond
 
-// readWithFormat is readInputs. It first raises the format of the state, if a member needs that.
+// readWithFormat is readInputs. It also raises the format of the state, if a member needs that.
 func (r *run) readWithFormat(ctx context.Context, members []decision.Stored, pending []decision.Pending) (decision.Group, error) {
 	g, err := r.readInputs(ctx, members, pending)
 	if err != nil || !slices.ContainsFunc(g, func(in decision.Input) bool { return in.NeedsFormat }) {
 		return g, err
 	}
-	if raised, err := r.records.raiseFormat(ctx); !raised {
-		return g, err
-	}
-	for i := range members {
-		members[i].Format = storage.ContentFormat
-	}
-	return r.readInputs(ctx, members, pending)
+	return g, r.records.raiseFormat(ctx)
 }
 
 // carryOut starts the work that recorded decisions ask for.
@@ -112,9 +105,6 @@ func (r *run) startWork(ctx context.Context, in decision.Input, d decision.Decis
 	r.fetches.start(ctx, key, d.Fetches)
 	r.preparations.note(key, &d)
 	again = decision.Sooner(again, r.replications.start(ctx, in, d))
-	if in.NeedsFormat {
-		again = decision.Sooner(again, formatRetry)
-	}
 	if d.RecordsReturn(in) {
 		r.queue.Add(key) // the rollback itself is the next step
 	}

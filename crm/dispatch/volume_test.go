@@ -1,7 +1,6 @@
 package dispatch
 
 import (
-	"errors"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -251,7 +250,7 @@ func TestBrokenSuccessorGivesTheVolumeBack(t *testing.T) {
 					until(t, "there is a successor", func() bool { return len(w.unitsIn("a")) == 2 })
 					w.answers("a", "img:1")
 				} else {
-					w.unitSays(model.Sentence(model.ReasonHandedOver))
+					w.unitSays(model.UnitMessage(model.ReasonHandedOver))
 				}
 				w.putPackage(persistent("img:1"))
 				w.sims["a"].SetFaults(sim.Faults{})
@@ -362,8 +361,8 @@ func TestLostMachineIsNamed(t *testing.T) {
 func TestPersistentClassRunsInMemoryWithoutAVolume(t *testing.T) {
 	t.Parallel()
 	for reason, test := range map[string]struct {
-		fault               sim.VolumeFault
-		noAccess, mixed, ab bool
+		fault        sim.VolumeFault
+		noAccess, ab bool
 	}{
 		"CRD of ClassRuntimes, is older":       {fault: "old-release"},
 		"the data grid does not write to disk": {fault: "old-data-grid"},
@@ -371,7 +370,6 @@ func TestPersistentClassRunsInMemoryWithoutAVolume(t *testing.T) {
 		"no default storage class":             {fault: "no-default-class"},
 		"gave no ReadWriteOncePod volume":      {fault: "never-binds"},
 		"no access to the Kubernetes":          {noAccess: true},
-		"release 0.7 on every node":            {mixed: true},
 		"several clusters":                     {ab: true},
 	} {
 		t.Run(reason, func(t *testing.T) {
@@ -390,10 +388,7 @@ func TestPersistentClassRunsInMemoryWithoutAVolume(t *testing.T) {
 				w.putPackage(persistent("img:1"))
 				w.lead(1)()
 				first := w.dispatcher(metrics.NewSet())
-				first.deps.KnowFields = besideOldNode
-				if test.mixed {
-					first.deps.KnowVolumes = func() error { return errors.New("n2 is old") }
-				}
+				first.deps.AllUpgraded = besideOldNode
 				stop := w.start(first, 1)
 				w.put(d)
 				if test.fault == "never-binds" {

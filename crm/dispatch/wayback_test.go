@@ -21,7 +21,7 @@ func (w *world) undoTo(number uint64) {
 	if target == nil {
 		w.t.Fatalf("revision %d is no longer stored", number)
 	}
-	w.put(target.Restore(new(w.deployment()), true))
+	w.put(target.Restore(new(w.deployment())))
 	w.pass(5 * time.Minute)
 }
 

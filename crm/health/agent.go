@@ -6,6 +6,7 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/edge/tunnel"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // ReasonNoAgent is the reason of a site's health if no agent has ever connected it.
@@ -16,6 +17,8 @@ func (m *Monitor) addAgent(ctx context.Context, cluster string, o *observation) 
 	status, excused := m.deps.Agent(ctx, cluster, o.outcome == answered)
 	o.agent, o.excused = &status, excused
 	switch {
+	case status.Connected && storage.IsOutdatedVersion(status.Version):
+		o.outcome, o.reason, o.message = unusable, model.ReasonAgentOutdated, string(tunnel.ErrOutdated)
 	case status.Connected:
 	case status.Trouble != "" && !status.Revoked:
 		o.definite = true

@@ -48,7 +48,7 @@ func (r *run) runRecorder(ctx context.Context) {
 }
 
 // keepOlderEvents has the store keep older events, before the connections of a large fleet push them out. If that fails,
-// or an older node is in the way, the next events try again.
+// the next events try again.
 func (r *run) keepOlderEvents(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, r.m.cfg.StoreTimeout)
 	defer cancel()

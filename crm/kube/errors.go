@@ -44,6 +44,8 @@ type Error struct {
 	Kind error
 	// Message is for people, and is stable for the same failure.
 	Message string
+	// NamesKubernetes means that Message already begins with the word Kubernetes.
+	NamesKubernetes bool
 	// Err is the cause, for the log; may be nil.
 	Err error
 }
@@ -74,7 +76,7 @@ func noVolume(format string, args ...any) error {
 type unreadableError struct{ error }
 
 func unreadable(err error) error {
-	return &Error{Kind: ErrInvalid, Message: "Kubernetes returned an unreadable object: " + err.Error(), Err: err}
+	return &Error{Kind: ErrInvalid, Message: "Kubernetes returned an unreadable object: " + err.Error(), NamesKubernetes: true, Err: err}
 }
 
 // LacksRight reports whether Kubernetes accepted the credentials but their Role lacks a permission.
@@ -96,14 +98,14 @@ func (n *Namespace) failed(verb string, resource resource, err error) error {
 	if !errors.As(err, &status) {
 		return &Error{Kind: ErrTemporary, Message: "the Kubernetes API " + silence(err), Err: err}
 	}
-	e := &Error{Kind: ErrInvalid, Message: RefusesText + oneLine(status.Status().Message), Err: err}
+	e := &Error{Kind: ErrInvalid, Err: err}
 	switch code := status.Status().Code; {
 	case apierrors.IsNotFound(err) && unknownKind(status.Status()):
 		e.Message = fmt.Sprintf("this Kubernetes has no %s: is it the one in which the CRM runs?", resource.name())
 	case apierrors.IsNotFound(err):
 		e.Kind, e.Message = ErrNotFound, oneLine(status.Status().Message)
 	case apierrors.IsUnauthorized(err):
-		e.Kind, e.Message = ErrForbidden, "Kubernetes does not accept the credentials"
+		e.Kind, e.Message, e.NamesKubernetes = ErrForbidden, "Kubernetes does not accept the credentials", true
 	case apierrors.IsForbidden(err) && deniesVerb(status.Status().Message, verb):
 		e.Kind = ErrForbidden
 		e.Message = fmt.Sprintf("the right to %s %s in namespace %s is missing", verb, resource.name(), n.name)
@@ -114,6 +116,8 @@ func (n *Namespace) failed(verb string, resource resource, err error) error {
 		if resource == forwards { // only its words tell a missing tunnel from a dead kubelet
 			e.Message += ": " + shorten(oneLine(status.Status().Message))
 		}
+	default:
+		e.Message, e.NamesKubernetes = RefusesText+oneLine(status.Status().Message), true
 	}
 	return e
 }

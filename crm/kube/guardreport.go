@@ -38,13 +38,14 @@ func (n *Namespace) AskGuard(ctx context.Context, pod string) (tunnel.GuardRepor
 	return report, conn.Close()
 }
 
-// boundedReport bounds the texts of a report, because a site may lie.
+// boundedReport bounds the texts of a report, because a site may lie. A guard without KnowsChanges counts as none for
+// objects. What it reports about the disk still counts, because that protects the volume.
 func boundedReport(r tunnel.GuardReport) tunnel.GuardReport {
 	d := r.Disk
 	r.VolumeID, r.Written = shorten(oneLine(r.VolumeID)), shorten(oneLine(r.Written))
 	r.Disk = model.UnitDisk{
 		Sync: oneOf(d.Sync, model.SyncAlways, model.SyncPeriodic), Full: oneOf(d.Full, model.FullNow, model.FullEarlier),
-		Reason: shorten(oneLine(d.Reason)), Message: shorten(oneLine(d.Message)), ServesObjects: d.ServesObjects, GridHangs: d.GridHangs,
+		Reason: shorten(oneLine(d.Reason)), Message: shorten(oneLine(d.Message)), ServesObjects: d.ServesObjects && r.KnowsChanges, GridHangs: d.GridHangs,
 		Published: d.Published, // maxGuardReport bounds it, and it is parsed, not shown
 	}
 	return r
@@ -90,7 +91,7 @@ func ProbeLocalShard(ctx context.Context, value string) {
 	var port int64
 	var of Shard
 	if _, err := fmt.Sscanf(value, "%d %d %q", &port, &of.Partition, &of.Collection); err != nil {
-		return // a leader of release 0.12 sets none
+		return // the pod has no such variable
 	}
 	if opened, err := OpenLocalShard(ctx, port, of); err == nil {
 		opened.Close()

@@ -19,8 +19,6 @@ type SitesKubeconfig struct {
 	Authorities []byte
 	// Plugin is the command that prints an ExecCredential.
 	Plugin []string
-	// NamesSites gives the plugin SiteVariable.
-	NamesSites bool
 	// Namespaces has the namespace of each site.
 	Namespaces map[string]string
 }
@@ -32,9 +30,7 @@ func (k SitesKubeconfig) YAML() ([]byte, error) {
 		plugin := &api.ExecConfig{
 			APIVersion: credentialVersion, Command: k.Plugin[0], Args: k.Plugin[1:], InteractiveMode: api.NeverExecInteractiveMode,
 			InstallHint: "Run oprc-pm clusters kubeconfig again on this machine.",
-		}
-		if k.NamesSites {
-			plugin.Env = []api.ExecEnvVar{{Name: SiteVariable, Value: site}}
+			Env:         []api.ExecEnvVar{{Name: SiteVariable, Value: site}},
 		}
 		// kubectl merges files by these names, and a site's own entry must never get the admin's token.
 		cluster := site + "@" + k.Server

@@ -18,7 +18,7 @@ const (
 	// These are the names that the CRM gives to the containers of a data grid and of a function.
 	gridContainer, functionContainer = "odgm", "function"
 	// placeholder is the image of a data grid that the CRM has not written yet. Its tag makes IfNotPresent the
-	// pull policy, unless the CRM sets one. Release 0.9 gave it no tag.
+	// pull policy, unless the CRM sets one.
 	placeholder, placeholderTag = "oprc-pm/awaits-crm", ":1"
 	// waitsAnnotation is on the Deployment of a data grid that has never started.
 	waitsAnnotation = "oprc-pm/awaits-functions"

@@ -58,12 +58,12 @@ func secretTrouble(pods []pod, namespace string) Trouble {
 			}
 			for _, name := range names.Variables {
 				if missesSecret(c.State.Waiting.Message, name) {
-					return Trouble{Reason: model.ReasonSecretMissing, Whole: true, Message: model.Sentence(model.ReasonSecretMissing, name, namespace)}
+					return Trouble{Reason: model.ReasonSecretMissing, Whole: true, Message: model.SecretMissingMessage(name, namespace)}
 				}
 			}
 			// Kubernetes skips a missing pull secret, and says so only in an event.
 			if len(names.Pull) > 0 && strings.Contains(c.State.Waiting.Reason, "Image") {
-				return Trouble{Reason: model.ReasonPullSecretSuspected, Whole: true, Message: model.Sentence(model.ReasonPullSecretSuspected,
+				return Trouble{Reason: model.ReasonPullSecretSuspected, Whole: true, Message: model.PullSecretMessage(
 					shorten(c.trouble(p.image(c.Name)).Message), strings.Join(names.Pull, " or "), namespace, names.Pull[0])}
 			}
 		}

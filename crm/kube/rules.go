@@ -10,7 +10,7 @@ type Rule struct {
 	Group    string
 	Resource string
 	Verbs    []string
-	// Optional: in-place changes work without it. Roles from earlier releases lack it.
+	// Optional: in-place changes work without it. A Role that was granted long ago may lack it.
 	Optional bool
 }
 

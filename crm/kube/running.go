@@ -27,7 +27,7 @@ func (n *Namespace) RunningGrid(ctx context.Context, id string) (model.RunningGr
 		Items []pod `json:"items"`
 	}
 	if err := json.Unmarshal(body, &found); err != nil {
-		return model.RunningGrid{}, invalid("Kubernetes returned an unreadable object: %v", err)
+		return model.RunningGrid{}, unreadable(err)
 	}
 	return runningGrid(found.Items)
 }

@@ -29,7 +29,7 @@ type Vitals struct {
 	ClockAhead time.Duration
 }
 
-// AskVitals asks the agent of a site. An old agent leaves all but the clock empty.
+// AskVitals asks the agent of a site.
 func (n *Namespace) AskVitals(ctx context.Context) (v Vitals, _ error) {
 	if err := n.askAgent(ctx, tunnel.VitalsPath, &v.Vitals); err != nil {
 		return v, err

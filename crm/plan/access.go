@@ -11,7 +11,7 @@ import (
 // chosen for a unit with secrets. If the cluster is named, or has a place already, the unit waits.
 
 // withoutAccess is how a shortfall describes the clusters that are not used for this reason.
-var withoutAccess = model.Sentence(model.ReasonSecretsNeedAccess)
+const withoutAccess = "without access to Kubernetes, which secrets need"
 
 // lacksAccess reports whether a cluster could not give a new unit its secrets. Access that is about
 // to be detected counts, so that the choice does not depend on the order of the first probes.
@@ -41,10 +41,7 @@ func (w *work) undetected() (names []string) {
 
 // accessWay tells users how a cluster gets access.
 func accessWay(cluster string, of Capabilities) string {
-	switch {
-	case of.Hindrance != "":
-		return "wait until " + of.Hindrance
-	case !of.Platform:
+	if !of.Platform {
 		return fmt.Sprintf("the CRM of %[1]s must be the platform's, see oprc-pm clusters access %[1]s "+
 			"(the simulated clusters of oprc-pm dev have access only with --as platform)", cluster)
 	}
@@ -78,4 +75,14 @@ func (p *Plan) findBlocked(have []model.UnitStatus, capabilities func(string) Ca
 // there or elsewhere, is blocked.
 func (p Plan) Spares(cluster string) bool {
 	return slices.ContainsFunc(p.Blocked, func(blocked string) bool { return blocked == cluster || p.replaces(blocked) == cluster })
+}
+
+// someLackAccess reports whether a cluster was passed over because it could not give a unit its secrets.
+func (w *work) someLackAccess() bool {
+	for i := range w.clusters {
+		if w.states[i].last == rejectedNoAccess || w.rejectNew(i, w.states[i].named) == rejectedNoAccess {
+			return true
+		}
+	}
+	return false
 }

@@ -11,8 +11,8 @@ import (
 // Compare lists the steps from the recorded units of a deployment to the units of a plan. They are
 // sorted by cluster, with removals last. It is pure. A plan without units counts as no plan, and
 // everything stays.
-func Compare(p Plan, have []model.UnitStatus) []Change {
-	changes := make([]Change, 0, len(p.Units)+len(have))
+func Compare(p Plan, have []model.UnitStatus) []model.PlanChange {
+	changes := make([]model.PlanChange, 0, len(p.Units)+len(have))
 	wanted := make(map[string]*model.DeploymentUnit, len(p.Units)) // by cluster
 	for n := range p.Units {
 		wanted[p.Units[n].TargetCluster] = &p.Units[n]
@@ -30,12 +30,12 @@ func Compare(p Plan, have []model.UnitStatus) []Change {
 	}
 	for _, record := range have {
 		if record.Adoption != "" {
-			changes = append(changes, Change{Action: ChangeKeep, Cluster: record.Cluster, Unit: record.ID, Reason: "created by the legacy package manager, and not wanted here"})
+			changes = append(changes, model.PlanChange{Action: ChangeKeep, Cluster: record.Cluster, Unit: record.ID, Reason: "created by the legacy package manager, and not wanted here"})
 		} else if unit := wanted[record.Cluster]; unit == nil || unit.ID != record.ID {
 			changes = append(changes, departure(p, unit, record))
 		}
 	}
-	slices.SortStableFunc(changes, func(a, b Change) int {
+	slices.SortStableFunc(changes, func(a, b model.PlanChange) int {
 		aGoes, bGoes := a.Action == ChangeRemove, b.Action == ChangeRemove
 		switch {
 		case a.Cluster != b.Cluster:
@@ -56,20 +56,20 @@ func b2i(b bool) int {
 }
 
 // arrival returns what happens to a unit of the plan.
-func arrival(p Plan, n int, byCluster map[string][]model.UnitStatus) Change {
+func arrival(p Plan, n int, byCluster map[string][]model.UnitStatus) model.PlanChange {
 	unit, replaces := &p.Units[n], p.replaces(p.Units[n].TargetCluster)
-	change := Change{Action: ChangeCreate, Cluster: unit.TargetCluster, Unit: unit.ID, Reason: "new in this cluster"}
+	change := model.PlanChange{Action: ChangeCreate, Cluster: unit.TargetCluster, Unit: unit.ID, Reason: "new in this cluster"}
 	var old, moved string
 	for _, record := range slices.Concat(byCluster[unit.TargetCluster], byCluster[replaces]) {
 		switch {
 		case record.Cluster == unit.TargetCluster && record.ID == unit.ID:
 			switch {
 			case record.Phase != model.UnitDeleting && record.Content() != unit.Content():
-				return Change{Action: ChangeInPlace, Cluster: record.Cluster, Unit: record.ID, Reason: "changed; its data grid stays", Waits: p.DropsSites}
+				return model.PlanChange{Action: ChangeInPlace, Cluster: record.Cluster, Unit: record.ID, Reason: "changed; its data grid stays", Waits: p.DropsSites}
 			case record.Phase != model.UnitDeleting && record.Runs != "":
-				return Change{Action: ChangeKeep, Cluster: record.Cluster, Unit: record.ID, Reason: "its change waits for the cluster"}
+				return model.PlanChange{Action: ChangeKeep, Cluster: record.Cluster, Unit: record.ID, Reason: "its change waits for the cluster"}
 			case record.Phase != model.UnitDeleting:
-				return Change{Action: ChangeKeep, Cluster: record.Cluster, Unit: record.ID}
+				return model.PlanChange{Action: ChangeKeep, Cluster: record.Cluster, Unit: record.ID}
 			}
 			change.Reason = "was being removed, but is wanted again"
 		case record.Phase == model.UnitDeleting:
@@ -93,8 +93,8 @@ func arrival(p Plan, n int, byCluster map[string][]model.UnitStatus) Change {
 
 // departure returns what happens to a recorded unit that is not in the plan. unit is the desired
 // unit in its cluster, or nil if there is none.
-func departure(p Plan, unit *model.DeploymentUnit, record model.UnitStatus) Change {
-	change := Change{Action: ChangeRemove, Cluster: record.Cluster, Unit: record.ID}
+func departure(p Plan, unit *model.DeploymentUnit, record model.UnitStatus) model.PlanChange {
+	change := model.PlanChange{Action: ChangeRemove, Cluster: record.Cluster, Unit: record.ID}
 	isRecord := func(s Stake) bool { return s.Cluster == record.Cluster && s.Unit == record.ID }
 	switch {
 	case slices.ContainsFunc(p.Stakes, isRecord):

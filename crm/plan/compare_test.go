@@ -22,28 +22,28 @@ func TestCompare(t *testing.T) {
 	cases := map[string]struct {
 		plan Plan
 		have []model.UnitStatus
-		want []Change
+		want []model.PlanChange
 	}{
 		"create": {
 			Plan{Units: []model.DeploymentUnit{unit("b", "x2"), unit("a", "x1")}}, nil,
-			[]Change{
+			[]model.PlanChange{
 				{Action: ChangeCreate, Cluster: "a", Unit: "x1", Reason: "new in this cluster"},
 				{Action: ChangeCreate, Cluster: "b", Unit: "x2", Reason: "new in this cluster"},
 			},
 		},
 		"keep": {
 			Plan{Units: []model.DeploymentUnit{unit("a", "x1")}}, []model.UnitStatus{have("a", "x1", model.UnitDown)},
-			[]Change{{Action: ChangeKeep, Cluster: "a", Unit: "x1"}},
+			[]model.PlanChange{{Action: ChangeKeep, Cluster: "a", Unit: "x1"}},
 		},
 		"keep, while its change is not taken": {
 			Plan{Units: []model.DeploymentUnit{unit("a", "x1")}},
 			[]model.UnitStatus{{Cluster: "a", ID: "x1", Phase: model.UnitDeploying, Runs: "x0"}},
-			[]Change{{Action: ChangeKeep, Cluster: "a", Unit: "x1", Reason: "its change waits for the cluster"}},
+			[]model.PlanChange{{Action: ChangeKeep, Cluster: "a", Unit: "x1", Reason: "its change waits for the cluster"}},
 		},
 		"replace": {
 			Plan{Units: []model.DeploymentUnit{unit("a", "x2")}},
 			[]model.UnitStatus{have("a", "x0", model.UnitDown), have("a", "x1", model.UnitRunning), have("a", "x3", model.UnitDeleting)},
-			[]Change{
+			[]model.PlanChange{
 				{Action: ChangeReplace, Cluster: "a", Unit: "x2", Replaces: "x1", Reason: "changed"},
 				{Action: ChangeRemove, Cluster: "a", Unit: "x0", Reason: "replaced by x2"},
 				{Action: ChangeRemove, Cluster: "a", Unit: "x1", Reason: "replaced by x2"},
@@ -52,12 +52,12 @@ func TestCompare(t *testing.T) {
 		},
 		"wanted again": {
 			Plan{Units: []model.DeploymentUnit{unit("a", "x1")}}, []model.UnitStatus{have("a", "x1", model.UnitDeleting)},
-			[]Change{{Action: ChangeCreate, Cluster: "a", Unit: "x1", Reason: "was being removed, but is wanted again"}},
+			[]model.PlanChange{{Action: ChangeCreate, Cluster: "a", Unit: "x1", Reason: "was being removed, but is wanted again"}},
 		},
 		"remove": {
 			Plan{Units: []model.DeploymentUnit{unit("a", "x1")}, UnknownEnvs: []string{"c"}},
 			[]model.UnitStatus{have("a", "x1", model.UnitRunning), have("b", "y", model.UnitRunning), have("c", "z", model.UnitRunning)},
-			[]Change{
+			[]model.PlanChange{
 				{Action: ChangeKeep, Cluster: "a", Unit: "x1"},
 				{Action: ChangeRemove, Cluster: "b", Unit: "y", Reason: "the cluster is no longer selected"},
 				{Action: ChangeKeep, Cluster: "c", Unit: "z", Reason: "the cluster does not exist any more"},
@@ -66,14 +66,14 @@ func TestCompare(t *testing.T) {
 		"move": {
 			Plan{Units: []model.DeploymentUnit{unit("b", "x1")}, Placed: []model.PlacedCluster{place("b", "a")}},
 			[]model.UnitStatus{have("a", "old", model.UnitRunning)},
-			[]Change{
+			[]model.PlanChange{
 				{Action: ChangeRemove, Cluster: "a", Unit: "old", Reason: "moves to cluster b"},
 				{Action: ChangeCreate, Cluster: "b", Unit: "x1", Replaces: "old", Reason: "moves here from cluster a"},
 			},
 		},
 		"no plan": {
 			Plan{}, []model.UnitStatus{have("a", "x1", model.UnitRunning)},
-			[]Change{{Action: ChangeKeep, Cluster: "a", Unit: "x1", Reason: "there is no plan, so everything stays"}},
+			[]model.PlanChange{{Action: ChangeKeep, Cluster: "a", Unit: "x1", Reason: "there is no plan, so everything stays"}},
 		},
 	}
 	for name, c := range cases {

@@ -39,7 +39,7 @@ func TestARollbackRestoresTheUnits(t *testing.T) {
 		next := in
 		next.Package = pkg
 		rejected := wholeRevision(next, mustMake(t, next))
-		next.Deployment, next.Before = revision.Restore(&in.Deployment, true), &rejected
+		next.Deployment, next.Before = revision.Restore(&in.Deployment), &rejected
 		if back := mustMake(t, next); back.Template != good.Template || !maps.Equal(unitIDs(back), unitIDs(good)) {
 			t.Errorf("%s: got units %v, want %v", name, unitIDs(back), unitIDs(good))
 		}

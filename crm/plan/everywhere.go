@@ -150,7 +150,7 @@ func (w *work) matchingSites(present map[string]bool, p *Plan) (sites []int) {
 		if present[w.clusters[i].Name] {
 			reason = w.rejectPlaced(i, &model.PlacedCluster{}, "")
 		}
-		v := Verdict{Cluster: w.clusters[i].Name}
+		v := model.ClusterVerdict{Cluster: w.clusters[i].Name}
 		_, offered := slices.BinarySearch(available, i)
 		if offered && w.candidate(i) && reason != fits && w.rejectPlaced(i, &model.PlacedCluster{}, "") == fits {
 			p.KeptOut = append(p.KeptOut, v.Cluster)

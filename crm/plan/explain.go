@@ -23,9 +23,9 @@ func (w *work) explain(p *Plan) {
 		}
 	}
 	scopes := w.settledScopes()
-	p.Verdicts = make([]Verdict, 0, len(w.clusters))
+	p.Verdicts = make([]model.ClusterVerdict, 0, len(w.clusters))
 	for i := range w.clusters {
-		v := Verdict{Cluster: w.clusters[i].Name}
+		v := model.ClusterVerdict{Cluster: w.clusters[i].Name}
 		switch s := &w.states[i]; {
 		case s.absent && s.placed < 0 && !s.named:
 			continue

@@ -196,7 +196,7 @@ func contains(t testing.TB, text, part string) {
 	}
 }
 
-func verdictOn(t testing.TB, p Plan, cluster string) Verdict {
+func verdictOn(t testing.TB, p Plan, cluster string) model.ClusterVerdict {
 	t.Helper()
 	for _, v := range p.Verdicts {
 		if v.Cluster == cluster {
@@ -204,7 +204,7 @@ func verdictOn(t testing.TB, p Plan, cluster string) Verdict {
 		}
 	}
 	t.Fatalf("no verdict on %s", cluster)
-	return Verdict{}
+	return model.ClusterVerdict{}
 }
 
 // says checks the reasons of a verdict.

@@ -17,8 +17,6 @@ type Capabilities struct {
 	Platform bool
 	// InPlace means that a unit's content can be changed while it keeps its id.
 	InPlace bool
-	// Hindrance is why in-place changes are not possible yet, although the cluster supports them.
-	Hindrance string
 }
 
 // Seen reports whether units and their data grids are visible in Kubernetes.
@@ -96,7 +94,7 @@ func Keep(p Plan, have []model.UnitStatus, capabilities func(cluster string) Cap
 // changed and cannot be given this content.
 func freeID(unit *model.DeploymentUnit, there []model.UnitStatus, of Capabilities) string {
 	id := unit.ID
-	if of.Platform && of.Hindrance == "" && len(id) > maxGridUnitID {
+	if of.Platform && len(id) > maxGridUnitID {
 		hash := id[len(id)-idHashLength-1:]
 		id = strings.TrimRight(id[:maxGridUnitID-len(hash)], "-") + hash
 	}
@@ -119,7 +117,7 @@ func predecessor(unit *model.DeploymentUnit, there []model.UnitStatus, capabilit
 			continue // its content is unknown
 		}
 		of := capabilities(record.Cluster)
-		if of.Platform && of.Hindrance == "" && record.CRMID == "" && len(record.ID) > maxGridUnitID {
+		if of.Platform && record.CRMID == "" && len(record.ID) > maxGridUnitID {
 			continue // the platform refuses the id
 		}
 		if record.Content() == unit.Content() && (record.ID == unit.ID || record.Phase != model.UnitDeleting) {
@@ -170,17 +168,11 @@ func (p Plan) wayOn(record *model.UnitStatus, capabilities func(string) Capabili
 		switch {
 		case unit.TargetCluster == record.Cluster && (of.InPlace || record.Grid != GridOf(*unit)):
 			return ""
-		case unit.TargetCluster == record.Cluster && of.Hindrance != "":
-			return "wait until " + of.Hindrance
 		case unit.TargetCluster == record.Cluster:
 			return access
 		}
 	}
-	switch {
-	case !record.Copies || !slices.ContainsFunc(p.Units, func(u model.DeploymentUnit) bool { return Copies(&u) }):
-	case of.Hindrance != "":
-		return "wait until " + of.Hindrance
-	default:
+	if record.Copies && slices.ContainsFunc(p.Units, func(u model.DeploymentUnit) bool { return Copies(&u) }) {
 		return "give access to the Kubernetes of all clusters concerned, see oprc-pm clusters access " + record.Cluster
 	}
 	return ""

@@ -23,7 +23,6 @@ func TestKeepLongIDs(t *testing.T) {
 	}{
 		"as_wanted":                {id: long, crmID: long, of: Capabilities{Platform: true, InPlace: true}, same: true},
 		"refused":                  {id: long, of: Capabilities{Platform: true, InPlace: true}},
-		"refused_by_older_nodes":   {id: long, of: Capabilities{Platform: true, Hindrance: "all are upgraded"}, same: true},
 		"changed":                  {id: long, crmID: long, runs: other, of: Capabilities{Platform: true, InPlace: true}},
 		"changed_without_access":   {id: long, crmID: long, runs: other, of: Capabilities{Platform: true}},
 		"changed_elsewhere":        {id: long, crmID: long, runs: other, of: Capabilities{InPlace: true}, same: true},
@@ -69,7 +68,6 @@ func TestWays(t *testing.T) {
 	}{
 		"access is missing": {Capabilities{Platform: true}, GridOf(unit),
 			[]string{"keep the objects: give access to the Kubernetes of its cluster, see oprc-pm clusters access a", drop, carry, lose}},
-		"older nodes":               {Capabilities{Platform: true, Hindrance: "all are upgraded"}, GridOf(unit), []string{"keep the objects: wait until all are upgraded", drop, carry, lose}},
 		"the data grid must be new": {Capabilities{Platform: true}, "other", []string{drop, carry, lose}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -88,7 +88,7 @@ func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 		if plan.Shortfall == "" {
 			return plan, unknownError(plan.UnknownEnvs)
 		}
-		return plan, Errorf(ReasonNoFit, "no cluster fits: %s", plan.Shortfall)
+		return plan, &Error{Reason: ReasonNoFit, Message: "no cluster fits: " + plan.Shortfall, NeedsAccess: w.secrets && w.someLackAccess()}
 	}
 	if unresolved != nil {
 		return plan, unresolved
@@ -106,10 +106,10 @@ func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 	plan.Undetected = w.undetected()
 	plan.describe(&in, class, functions)
 	if onVolume && asksForCopies(d) {
-		plan.Requirements.note("odgm: on a volume, shard_type is none and replica_count is 1")
+		addNote(&plan.Requirements, "odgm: on a volume, shard_type is none and replica_count is 1")
 	}
 	if plan.Stateful && !onVolume && w.onPlatform() && !Copies(&slices.Concat(units, vacant)[0]) {
-		plan.Requirements.note("odgm: shards of type %s don't copy their objects to each other, so a move to another cluster would lose them",
+		addNote(&plan.Requirements, "odgm: shards of type %s don't copy their objects to each other, so a move to another cluster would lose them",
 			shardTypeText(units))
 	}
 	plan.Requirements.MinScale = least
@@ -199,25 +199,26 @@ func (w *work) stoodIn(unknown []string) []string {
 }
 
 // requirements summarizes what was requested and what the selection provides.
-func (w *work) requirements() Requirements {
+func (w *work) requirements() model.PlanRequirements {
 	up := newReliability(w.want.quorum)
 	for _, p := range w.places {
 		up.add(w.states[p.cluster].availability)
 	}
-	r := Requirements{
+	r := model.PlanRequirements{
 		Clusters: w.presentPlaces() + w.missing(), Availability: w.want.availability,
 		AchievedAvailability: up.value(), Quorum: w.want.quorum, Notes: w.want.notes,
 	}
 	if w.want.quorum && len(w.groups) == 0 && len(w.named) < 3 {
-		r.note("strong consistency needs 3 clusters to survive the loss of one; %d named", len(w.named))
+		addNote(&r, "strong consistency needs 3 clusters to survive the loss of one; %d named", len(w.named))
 	}
 	if up.count > 0 && !up.reaches(w.want.availability) {
-		r.note("the selection reaches availability %s, less than %s", figure(up.value()), figure(w.want.availability))
+		addNote(&r, "the selection reaches availability %s, less than %s", figure(up.value()), figure(w.want.availability))
 	}
 	return r
 }
 
-func (r *Requirements) note(format string, args ...any) {
+// addNote adds an explanation to the requirements.
+func addNote(r *model.PlanRequirements, format string, args ...any) {
 	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
 }
 

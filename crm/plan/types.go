@@ -130,7 +130,7 @@ type Plan struct {
 	// Shortfall explains why fewer clusters were selected than needed. It is empty if there are
 	// enough.
 	Shortfall    string
-	Requirements Requirements
+	Requirements model.PlanRequirements
 	// Template is a digest of what the units have in common, see
 	// model.Revision.
 	Template string
@@ -146,7 +146,7 @@ type Plan struct {
 	Bindings  []string
 	// Verdicts covers all clusters, including unregistered ones that places refer to, sorted by
 	// name. It is set only with Input.Explain.
-	Verdicts []Verdict
+	Verdicts []model.ClusterVerdict
 	// Deployment is the planned deployment, and Class (PACKAGE.CLASS) is what it runs. Stateful
 	// means that its units hold objects.
 	Deployment, Class string
@@ -188,60 +188,14 @@ type Plan struct {
 	AllowedInSites uint64
 }
 
-// Requirements is the planner's interpretation of the deployment's non-functional requirements.
-type Requirements struct {
-	// Clusters is how many the deployment needs.
-	Clusters int `json:"clusters"`
-	// Availability is the requested value; AchievedAvailability is what the selection reaches.
-	Availability         float64 `json:"availability"`
-	AchievedAvailability float64 `json:"achieved_availability"`
-	// Quorum: a majority of the clusters must be up, not just one.
-	Quorum bool `json:"quorum"`
-	// MinScale is the minimum number of replicas of each function in each cluster, derived from the
-	// requested throughput; 0 if none was requested.
-	MinScale uint32 `json:"min_scale"`
-	// Notes explain the numbers to users.
-	Notes []string `json:"notes,omitempty"`
-}
-
-// Verdict is why a cluster was selected or not.
-type Verdict struct {
-	Cluster  string `json:"cluster"`
-	Selected bool   `json:"selected"`
-	// Score orders the eligible clusters, the highest first; 0 when the cluster
-	// is not eligible or was named.
-	Score float64 `json:"score"`
-	// Reasons explain why the cluster was or was not selected.
-	Reasons []string `json:"reasons"`
-}
-
-// Change is one step from the recorded units to the planned ones.
-type Change struct {
-	Action  ChangeAction `json:"action"`
-	Cluster string       `json:"cluster"`
-	Unit    string       `json:"unit"`
-	// Replaces is the unit that is deleted once this one runs.
-	Replaces string `json:"replaces,omitempty"`
-	Reason   string `json:"reason,omitempty"`
-	// HoldsObjects means that the unit is removed, and may hold objects. Reason says what becomes of them.
-	HoldsObjects bool `json:"holds_objects,omitempty"`
-	// UnderWay means that the unit is already being removed.
-	UnderWay bool `json:"under_way,omitempty"`
-	// Waits means that the step waits until a user allows the loss of objects, or gives access to
-	// Kubernetes.
-	Waits bool `json:"waits,omitempty"`
-}
-
-// ChangeAction says what happens to a unit.
-type ChangeAction string
-
+// The values of model.PlanChange.Action.
 const (
-	ChangeCreate  ChangeAction = "create"
-	ChangeKeep    ChangeAction = "keep"
-	ChangeReplace ChangeAction = "replace"
+	ChangeCreate  = "create"
+	ChangeKeep    = "keep"
+	ChangeReplace = "replace"
 	// ChangeInPlace: the unit stays and runs something else.
-	ChangeInPlace ChangeAction = "change"
-	ChangeRemove  ChangeAction = "remove"
+	ChangeInPlace = "change"
+	ChangeRemove  = "remove"
 )
 
 // Reasons why there is no plan, or only an incomplete one.
@@ -262,6 +216,8 @@ type Error struct {
 	// Reason is one of the constants above; Message is for people.
 	Reason  string
 	Message string
+	// NeedsAccess means that a cluster was passed over because secrets need access to its Kubernetes.
+	NeedsAccess bool
 }
 
 func (e *Error) Error() string { return e.Message }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/kube"
@@ -38,15 +39,18 @@ func askPods[T any](ctx context.Context, r *Relay, cluster string, question func
 // refusal converts an error of askPods for API clients.
 func refusal(cluster string, err error) error {
 	failure := Failure(cluster, err)
+	var message string
 	switch class := crm.ClassOf(err); {
 	case errors.Is(err, errNoKubernetes):
-		return model.Errorf(model.CodeConflict, "there is no access to the Kubernetes of cluster %[1]s, see oprc-pm clusters access %[1]s (the simulated clusters of oprc-pm dev have it only with --as platform)", cluster)
+		message = fmt.Sprintf("there is no access to the Kubernetes of cluster %[1]s, see oprc-pm clusters access %[1]s (the simulated clusters of oprc-pm dev have it only with --as platform)", cluster)
 	case errors.Is(err, errAccessUnknown):
-		return model.Errorf(model.CodeConflict, "it is not known yet whether there is access to the Kubernetes of cluster %[1]s; try again in a moment, or see oprc-pm describe cluster %[1]s", cluster)
+		message = fmt.Sprintf("it is not known yet whether there is access to the Kubernetes of cluster %[1]s; try again in a moment, or see oprc-pm describe cluster %[1]s", cluster)
 	case class == crm.ClassTerminal, class == crm.ClassPending:
-		return model.Errorf(model.CodeConflict, "cluster %s: %s", cluster, failure.Message)
+		message = "cluster " + cluster + ": " + failure.Message
+	default:
+		return failure
 	}
-	return failure
+	return &model.Error{Code: model.CodeConflict, Message: message, Document: "cluster/" + cluster}
 }
 
 // CheckVolume asks a unit's cluster about its volume. obstacle is why there will be none, and claim

@@ -18,7 +18,7 @@ import (
 type logPosition struct {
 	time time.Time
 	// text is the checksum of the line. count says how many lines up to here have this time and
-	// text; it is 0 in a cursor of release 0.7, which has only times.
+	// text.
 	text, count uint32
 }
 
@@ -44,9 +44,6 @@ func (p logPosition) matches(line model.LogLine) bool {
 // rest returns the lines after the position. If the position is not among the lines, it returns
 // them all, and false.
 func (p logPosition) rest(lines []model.LogLine) (rest []model.LogLine, found bool) {
-	if p.count == 0 && !p.time.IsZero() {
-		return slices.DeleteFunc(slices.Clone(lines), func(line model.LogLine) bool { return !line.Time.After(p.time) }), true
-	}
 	// The limit on lines may have cut some of the equal ones. Then the last one counts.
 	rest, left := lines, p.count
 	for i := 0; i < len(lines) && left > 0; i++ {
@@ -60,8 +57,7 @@ func (p logPosition) rest(lines []model.LogLine) (rest []model.LogLine, found bo
 // logCursor holds the position of each pod, by podLog.key. The client keeps the cursor, so any node
 // can serve the next request.
 //
-// It is encoded as pairs of numbers. A pod has the pair (key, time), which release 0.7 reads too,
-// and the pair (^key, detailBit | count<<32 | text), which that release takes for another pod.
+// It is encoded as pairs of numbers. Each pod has two: (key, time) and (^key, detailBit | count<<32 | text).
 type logCursor map[uint64]logPosition
 
 const (

@@ -2,8 +2,6 @@ package relay
 
 import (
 	"context"
-	"encoding/base64"
-	"encoding/binary"
 	"fmt"
 	"net/http"
 	"slices"
@@ -138,13 +136,6 @@ func TestFollowerGetsEachLineOnce(t *testing.T) {
 			f.pods[0].Pod, f.current = "q", nil
 			f.write(1200, "new")
 			f.want("new", "deleted")
-		},
-		"a cursor of release 0.7": func(f *follower) {
-			key := (&podLog{cluster: "edge", LogRequest: kube.LogRequest{LogSource: f.pods[0]}}).key()
-			pair := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, key), uint64(f.current[0].Time.UnixNano()))
-			f.query.After = "c" + base64.RawURLEncoding.EncodeToString(pair)
-			f.write(1100, "new")
-			f.want("new", "")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -109,7 +109,7 @@ func (r *round) needsResume() bool {
 
 // wasGivenUp reports whether an earlier decision gave the update up.
 func (r *round) wasGivenUp() bool {
-	isHindered := r.previous.Cause == model.CauseRollbackHindered || r.RollsBack && r.Fallback == FallbackHindered // release 0.9 drops the cause
+	isHindered := r.previous.Cause == model.CauseRollbackHindered || r.RollsBack && r.Fallback == FallbackHindered // an old status was stored without the cause
 	return r.was(model.RolloutRolledBack) || r.was(model.RolloutFailed) && isHindered
 }
 

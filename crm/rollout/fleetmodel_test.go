@@ -92,8 +92,8 @@ type state struct {
 type scenario struct {
 	rollout    model.Rollout
 	everywhere bool
-	// oldNode means that a rollback can't be written.
-	oldNode bool
+	// isHindered means that a rollback can't be written.
+	isHindered bool
 	// windows has a letter for each site: w if it has a window, and f if it is frozen.
 	windows string
 	// releases makes it a group, see release. newMember means that the second member comes with the first of them.
@@ -195,7 +195,7 @@ func (sc *scenario) read(s *state) input {
 	}
 	if passed {
 		update.Fallback = FallbackSame
-	} else if sc.oldNode {
+	} else if sc.isHindered {
 		update.Fallback = FallbackHindered
 	}
 	d := model.Deployment{Rollout: new(sc.rollout), Placement: &model.Placement{Everywhere: sc.everywhere}}

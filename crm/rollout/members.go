@@ -191,7 +191,7 @@ func (s *Subject) restoreAll(found *Situation) {
 	}
 	now := *s.Deployment
 	now.ChangeRollout(func(r *model.Rollout) { r.LoseObjects, r.Approved = "", "" })
-	found.Restored = new(s.History.Restore(*found.Good, &now, true))
+	found.Restored = new(s.History.Restore(*found.Good, &now))
 }
 
 // discord returns why the members can't be released together, or the zero Hold.

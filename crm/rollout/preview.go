@@ -7,23 +7,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Wave is a set of clusters that get the update together.
-type Wave struct {
-	Clusters []string `json:"clusters"`
-	// Canary: the clusters are canaries, so the waves without this mark wait for an approval.
-	Canary bool `json:"canary,omitempty"`
-	// Offline: this last entry is no wave. Its clusters change after they return.
-	Offline bool `json:"offline,omitempty"`
-	// At is when the wave is expected to begin. It is set only if some cluster has a window.
-	At time.Time `json:"at,omitzero"`
-	// catchesUp means that the rollout is complete by then.
-	catchesUp bool
-}
-
 // Forecast is the rest of a rollout if nothing fails.
 type Forecast struct {
 	// Waves are those that have yet to start.
-	Waves []Wave
+	Waves []model.Wave
 	// Held names the clusters that are in no wave, with the gate's reason.
 	Held []Held
 }
@@ -53,7 +40,7 @@ func Preview(policy Policy, previous *model.RolloutStatus, clusters []Cluster, c
 		switch {
 		case len(wave.Clusters) > 0:
 			if r.hasWindows {
-				wave.At, wave.catchesUp = clock.Now.Truncate(time.Minute), !r.open
+				wave.At, wave.CatchesUp = clock.Now.Truncate(time.Minute), !r.open
 			}
 			forecast.Waves = append(forecast.Waves, wave)
 			clock.Now = clock.Now.Add(r.waveTime())
@@ -68,7 +55,7 @@ func Preview(policy Policy, previous *model.RolloutStatus, clusters []Cluster, c
 			policy.pass(r.all)
 		default:
 			if away := r.all.where(func(c *Cluster) bool { return c.offline() && c.Has != HasUpdate && !c.held() && !c.frozen() }); len(away) > 0 {
-				forecast.Waves = append(forecast.Waves, Wave{Clusters: away.names(), Offline: true})
+				forecast.Waves = append(forecast.Waves, model.Wave{Clusters: away.names(), Offline: true})
 			}
 			if frozen := r.all.where(isFrozenByUser); len(frozen) > 0 {
 				forecast.Held = []Held{{frozenHold, frozen.names()}}
@@ -84,7 +71,7 @@ func Preview(policy Policy, previous *model.RolloutStatus, clusters []Cluster, c
 
 // carryOut lets all changes succeed that are under way or begin, and returns the clusters that begin to get
 // the update.
-func (r *round) carryOut() (wave Wave, changed bool) {
+func (r *round) carryOut() (wave model.Wave, changed bool) {
 	for _, i := range r.order {
 		c, step := r.all[i], r.steps[i]
 		isUnderWay := step.Due != DueNeither && (step.Begins != 0 || c.State != Running || c.InWave)

@@ -13,7 +13,7 @@ import (
 // Subject is a deployment with all that its rollout depends on.
 type Subject struct {
 	Deployment *model.Deployment
-	// Package may be nil. Its classes complete the revisions of release 0.9.
+	// Package may be nil. Its classes complete the revisions that were stored without their class.
 	Package *model.Package
 	History History
 	// Plan is the update's plan after plan.Keep, or nil if it has none. Places are the places that will be recorded.
@@ -26,14 +26,8 @@ type Subject struct {
 	Site          func(cluster string) Site
 	Defaults      Defaults
 	Now           time.Time
-	// KnowFields returns an error that names a node that is older than a release. It may be nil.
-	KnowFields func(since string) error
 	// Cluster is as in AtTodaysSites. Only Restored needs it, so it may be nil.
 	Cluster func(name string) model.Cluster
-}
-
-func (s *Subject) allNodesRun(release string) bool {
-	return s.KnowFields == nil || s.KnowFields(release) == nil
 }
 
 // Site describes a cluster, whatever it runs.
@@ -151,7 +145,7 @@ func (s *Subject) findGood(found *Situation) (noPlan Hold) {
 	good, known := plan.Complete(*found.Good, s.Deployment.Project, plan.KnownClasses(s.History, s.Package)...)
 	found.Good = &good
 	if !known {
-		text := fmt.Sprintf("release 0.9 did not store the class of revision %d, so apply the former package to go back to it", good.Revision)
+		text := fmt.Sprintf("the class of revision %d was not stored, so apply the former package to go back to it", good.Revision)
 		return Hold{model.CauseGoodUnplanned, text, UntilUserActs}
 	}
 	made, err := s.PlanGood(good)
@@ -202,18 +196,12 @@ func (s *Subject) findFallback(update *Update, found *Situation, isGood bool) {
 		update.Fallback = FallbackSame
 		return
 	}
-	var hindrance string
-	if good.Class == nil {
-		hindrance = fmt.Sprintf("revision %d can't be restored", good.Revision)
-	} else if !s.allNodesRun("0.10") {
-		hindrance = fmt.Sprintf("the clusters return to revision %d, but the deployment can keep its class only when all nodes run release 0.10", good.Revision)
-	}
-	if hindrance != "" && !sameClass {
-		update.Fallback, update.Hindrance = FallbackHindered, hindrance
+	if good.Class == nil && !sameClass {
+		update.Fallback, update.Hindrance = FallbackHindered, fmt.Sprintf("revision %d can't be restored", good.Revision)
 		return
 	}
-	if now.Everywhere() && !s.Plan.DropsSites && s.Cluster != nil && s.allNodesRun("0.11") {
+	if now.Everywhere() && !s.Plan.DropsSites && s.Cluster != nil {
 		good = new(s.History.AtTodaysSites(*good, &now, s.Cluster))
 	}
-	update.Fallback, found.Restored = FallbackRestore, new(s.History.Restore(*good, &now, hindrance == ""))
+	update.Fallback, found.Restored = FallbackRestore, new(s.History.Restore(*good, &now))
 }

@@ -227,7 +227,7 @@ func (sc *scenario) goOn(s *state, o outcome) bool {
 		return true
 	case s.paused:
 		s.paused = false
-	case s.update().quality == bad && sc.oldNode:
+	case s.update().quality == bad && sc.isHindered:
 		s.apply(works)
 	case s.update().quality == bad:
 		s.rollBack(s.good())

@@ -22,18 +22,18 @@ var (
 	ping      = &model.RolloutCheck{Method: "ping"}
 	checked   = model.Rollout{Wave: share("1"), Check: ping, OnFailure: model.OnFailureRollback}
 	scenarios = map[string]scenario{
-		"all at once":               {},
-		"waves":                     {rollout: model.Rollout{Wave: share("1")}},
-		"continue":                  {rollout: model.Rollout{Wave: share("2"), OnFailure: model.OnFailureContinue}},
-		"check, roll back":          {rollout: model.Rollout{Wave: share("1"), Check: ping, OnFailure: model.OnFailureRollback}},
-		"soak, one offline":         {rollout: model.Rollout{Soak: length("1m"), MaxOffline: share("1"), OnFailure: model.OnFailureRollback}},
-		"canary":                    {rollout: model.Rollout{Canary: &[]string{"a"}}},
-		"everywhere with all":       {rollout: model.Rollout{Canary: &[]string{"a"}, Soak: length("1m"), Check: ping, OnFailure: model.OnFailureRollback}, everywhere: true},
-		"windows":                   {windows: "-w-"},
-		"windows with all":          {rollout: model.Rollout{Wave: share("1"), Check: ping, OnFailure: model.OnFailureRollback}, everywhere: true, windows: "-w-"},
-		"two windows":               {rollout: model.Rollout{Wave: share("1"), Check: ping, OnFailure: model.OnFailureRollback}, everywhere: true, windows: "-ww"},
-		"a canary's window, frozen": {rollout: model.Rollout{Canary: &[]string{"a"}, OnFailure: model.OnFailureRollback}, windows: "w-f"},
-		"beside a node of 0.9":      {rollout: model.Rollout{Wave: share("1"), OnFailure: model.OnFailureRollback}, everywhere: true, oldNode: true},
+		"all at once":                {},
+		"waves":                      {rollout: model.Rollout{Wave: share("1")}},
+		"continue":                   {rollout: model.Rollout{Wave: share("2"), OnFailure: model.OnFailureContinue}},
+		"check, roll back":           {rollout: model.Rollout{Wave: share("1"), Check: ping, OnFailure: model.OnFailureRollback}},
+		"soak, one offline":          {rollout: model.Rollout{Soak: length("1m"), MaxOffline: share("1"), OnFailure: model.OnFailureRollback}},
+		"canary":                     {rollout: model.Rollout{Canary: &[]string{"a"}}},
+		"everywhere with all":        {rollout: model.Rollout{Canary: &[]string{"a"}, Soak: length("1m"), Check: ping, OnFailure: model.OnFailureRollback}, everywhere: true},
+		"windows":                    {windows: "-w-"},
+		"windows with all":           {rollout: model.Rollout{Wave: share("1"), Check: ping, OnFailure: model.OnFailureRollback}, everywhere: true, windows: "-w-"},
+		"two windows":                {rollout: model.Rollout{Wave: share("1"), Check: ping, OnFailure: model.OnFailureRollback}, everywhere: true, windows: "-ww"},
+		"a canary's window, frozen":  {rollout: model.Rollout{Canary: &[]string{"a"}, OnFailure: model.OnFailureRollback}, windows: "w-f"},
+		"no rollback can be written": {rollout: model.Rollout{Wave: share("1"), OnFailure: model.OnFailureRollback}, everywhere: true, isHindered: true},
 
 		"group":                {rollout: checked, everywhere: true, releases: []string{"gg", "gb", "=g", "1b"}},
 		"group, no check":      {rollout: model.Rollout{Wave: share("1")}, everywhere: true, releases: []string{"gg", "b=", "=h"}},
@@ -199,7 +199,7 @@ func (sc *scenario) userEvents(s state, try offer) {
 	for _, letters := range sc.releases {
 		try(s.left.applies > 0, "apply "+letters, func(s *state) { s.left.applies--; s.release(letters) })
 	}
-	try(s.left.undos > 0 && s.undoTarget() > 0 && !sc.oldNode, "undo", func(s *state) { s.left.undos--; s.rollBack(s.undoTarget()) })
+	try(s.left.undos > 0 && s.undoTarget() > 0 && !sc.isHindered, "undo", func(s *state) { s.left.undos--; s.rollBack(s.undoTarget()) })
 	try(s.left.pauses > 0, "pause", func(s *state) { s.left.pauses--; s.paused = true; s.edit() })
 	try(s.paused, "resume", func(s *state) { s.paused = false; s.edit() })
 	try(s.status.reason.NeedsApproval(), "approve", func(s *state) { s.approved = true; s.edit() })

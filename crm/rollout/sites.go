@@ -42,8 +42,8 @@ func (h History) AtTodaysSites(target model.Revision, now *model.Deployment, clu
 
 // Restore is Revision.Restore for a result of AtTodaysSites. If that has kept overrides, the document says which.
 // Otherwise an override that a user adds to it later would count as part of the rollback, and skip all gates.
-func (h History) Restore(target model.Revision, d *model.Deployment, pin bool) model.Deployment {
-	back := target.Restore(d, pin)
+func (h History) Restore(target model.Revision, d *model.Deployment) model.Deployment {
+	back := target.Restore(d)
 	if !target.Withdrawn && len(back.EnvOverrides) != len(h.Find(target.Revision).Deployment.EnvOverrides) {
 		back.ChangeRollout(func(r *model.Rollout) { r.Approved = approvalOfOverrides(&back) })
 	}

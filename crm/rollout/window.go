@@ -165,7 +165,7 @@ func (r *round) windowWait(waiting int, first time.Time) model.WindowWait {
 		clusters[i] = *c
 	}
 	for _, wave := range Preview(r.Policy, &r.previous, clusters, r.Clock).Waves {
-		if !wave.Offline && !wave.catchesUp {
+		if !wave.Offline && !wave.CatchesUp {
 			wait.Ends = wave.At.Add(r.waveTime()).UTC()
 		}
 	}

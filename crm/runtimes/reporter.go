@@ -129,13 +129,7 @@ func (r *Reporter) Run(ctx context.Context, term uint64) {
 	failing := false
 	for wait.For(ctx, wait.Jitter(r.cfg.Interval, 0.2)) {
 		err := round.once(ctx)
-		switch code := model.CodeOf(err); {
-		case err == nil, ctx.Err() != nil:
-		case code == model.CodeFailedPrecondition:
-			// Some node still runs an earlier release. The write is retried later.
-			r.deps.Logger.Debug("runtime states are not written yet", "err", err)
-			continue
-		case !failing:
+		if err != nil && ctx.Err() == nil && !failing {
 			r.deps.Logger.Warn("runtime states were not written", "err", err)
 		}
 		failing = err != nil

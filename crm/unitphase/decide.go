@@ -73,7 +73,7 @@ func (f *Facts) phase(modules model.UnitModules, aboutProcess bool) (model.UnitP
 	p := &f.Pods
 	switch {
 	case f.handedOver():
-		return deploying, frozen(model.ReasonHandedOver)
+		return deploying, troubleOf(model.ReasonHandedOver)
 	case f.gridFails():
 		return down, f.volumeTrouble(f.GridObstacle)
 	case modules.State == model.ModulesFailed:
@@ -96,13 +96,13 @@ func (f *Facts) phase(modules model.UnitModules, aboutProcess bool) (model.UnitP
 	case isPassing(f.VolumeObstacle):
 		return deploying, kube.Trouble{Reason: model.ReasonAwaitingVolume, Message: f.VolumeObstacle.Message}
 	case f.awaitsAccess():
-		return deploying, frozen(model.ReasonAwaitingAccess)
+		return deploying, troubleOf(model.ReasonAwaitingAccess)
 	case f.Report != nil && f.reported() != running:
 		return f.reported(), kube.Trouble{Message: f.Report.Message}
 	case f.Report != nil, f.servesOn(), p.Protected && p.Ready && f.current() && !p.Held && !p.Missing:
 		return running, f.reservation(modules, aboutProcess)
 	case p.Held && p.Message == "":
-		return deploying, frozen(model.ReasonAwaitingFunctions)
+		return deploying, troubleOf(model.ReasonAwaitingFunctions)
 	case p.Missing && !p.Held:
 		return deploying, kube.Trouble{Reason: model.ReasonRecreating, Message: "parts of it were missing and are being recreated"}
 	case !p.Protected && p.Message == "":
@@ -145,8 +145,8 @@ func (f *Facts) lacksCPULimit() bool {
 	return f.Pods.Grid.MayExceed(*settings.CPULimit)
 }
 
-func frozen(reason string) kube.Trouble {
-	return kube.Trouble{Reason: reason, Message: model.Sentence(reason)}
+func troubleOf(reason string) kube.Trouble {
+	return kube.Trouble{Reason: reason, Message: model.UnitMessage(reason)}
 }
 
 // volumeTrouble describes an obstacle that does not pass by itself.

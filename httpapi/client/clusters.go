@@ -59,7 +59,7 @@ func (s Clusters) Delete(ctx context.Context, name string, opts ...Option) (Resu
 
 // PlanDelete reports what Delete would do. It changes nothing.
 func (s Clusters) PlanDelete(ctx context.Context, name string, opts ...Option) (DeletionPlan, error) {
-	return get[DeletionPlan](ctx, s.c, write(http.MethodDelete, useVersion|useForce, nil, core.Clusters, name).dryAnywhere(), opts)
+	return get[DeletionPlan](ctx, s.c, write(http.MethodDelete, useVersion|useForce, nil, core.Clusters, name).dry(), opts)
 }
 
 // Cordon stops new placements in a cluster.
@@ -79,7 +79,7 @@ func (s Clusters) Drain(ctx context.Context, name string, opts ...Option) (Resul
 
 // PlanDrain reports what Drain would do. It changes nothing.
 func (s Clusters) PlanDrain(ctx context.Context, name string, opts ...Option) (DrainPlan, error) {
-	return get[DrainPlan](ctx, s.c, write(http.MethodPost, useVersion, nil, core.Clusters, name, core.Drain).dryAnywhere(), opts)
+	return get[DrainPlan](ctx, s.c, write(http.MethodPost, useVersion, nil, core.Clusters, name, core.Drain).dry(), opts)
 }
 
 // Units returns the recorded units of all deployments in a cluster.

@@ -91,7 +91,7 @@ func (s Deployments) Delete(ctx context.Context, key string, opts ...Option) (Re
 
 // PlanDelete reports what Delete would do. It changes nothing.
 func (s Deployments) PlanDelete(ctx context.Context, key string, opts ...Option) (DeletionPlan, error) {
-	return get[DeletionPlan](ctx, s.c, write(http.MethodDelete, useVersion, nil, core.Deployments, key).dryAnywhere(), opts)
+	return get[DeletionPlan](ctx, s.c, write(http.MethodDelete, useVersion, nil, core.Deployments, key).dry(), opts)
 }
 
 // Revisions returns a deployment's retained revisions, oldest first.
@@ -136,7 +136,7 @@ func (s Deployments) PlanRollback(ctx context.Context, key string, revision uint
 	if err != nil {
 		return Plan{}, err
 	}
-	return get[Plan](ctx, s.c, k.dryAnywhere(), opts)
+	return get[Plan](ctx, s.c, k.dry(), opts)
 }
 
 func rollback(key string, revision uint64, uses uses) (call, error) {

@@ -131,7 +131,7 @@ func (s Packages) Delete(ctx context.Context, name string, opts ...Option) (Resu
 // PlanDelete reports what Delete would do. It changes nothing.
 func (s Packages) PlanDelete(ctx context.Context, name string, opts ...Option) (DeletionPlan, error) {
 	k := write(http.MethodDelete, useVersion|useCascade, nil, core.Packages, name)
-	return get[DeletionPlan](ctx, s.c, k.dryAnywhere(), opts)
+	return get[DeletionPlan](ctx, s.c, k.dry(), opts)
 }
 
 // PartFilter selects classes or functions; empty fields select all.

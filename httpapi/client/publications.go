@@ -43,13 +43,8 @@ func (s Objects) Publish(ctx context.Context, key, name string, p Publishing) (r
 	if err := k.with(nil); err != nil {
 		return result, err
 	}
-	asked := core.Publishing{File: p.File, Selector: p.Selector, MaxChange: p.MaxChange, AllSites: p.AllClusters, Allow: p.Allow}
-	asked.DryRun = p.DryRun || asked.NeedsPreview()
+	asked := core.Publishing{File: p.File, Selector: p.Selector, MaxChange: p.MaxChange, AllSites: p.AllClusters, Allow: p.Allow, DryRun: p.DryRun}
 	result, _, err := s.c.core.PublishObjects(ctx, key, name, asked)
-	if err == nil && asked.DryRun != p.DryRun {
-		asked.DryRun = false
-		result, _, err = s.c.core.PublishObjects(ctx, key, name, asked)
-	}
 	if err != nil {
 		return result, outward(ctx, err)
 	}

@@ -21,7 +21,7 @@ func (s Deployments) RestartFunctions(ctx context.Context, key string) (model.Fu
 	return s.restartFunctions(ctx, key)
 }
 
-// RestartFunctionsIn is RestartFunctions for one cluster. A node of release 0.9 restarts them in all clusters.
+// RestartFunctionsIn is RestartFunctions for one cluster.
 func (s Deployments) RestartFunctionsIn(ctx context.Context, key, cluster string) (model.FunctionRestart, error) {
 	return s.restartFunctions(ctx, key, InCluster(cluster))
 }

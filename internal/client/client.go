@@ -244,7 +244,6 @@ func (c *Client) Do(ctx context.Context, r Request) (*Response, error) {
 		r.IdempotencyKey = rand.Text()
 	}
 	r.Query = asStored(r)
-	r.Query = keepingSecrets(r)
 	var response *Response
 	err := c.repeat(ctx, r, func(server string) (err error) {
 		response, err = c.once(ctx, server, r)

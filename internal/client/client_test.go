@@ -480,13 +480,13 @@ func TestOrdersAreSentOnce(t *testing.T) {
 // Expected: the message names the likely cause, and only then.
 func TestAMissingRouteSuggestsAnOlderRelease(t *testing.T) {
 	t.Parallel()
-	for message, want := range map[string]bool{"no such path: /api/v1/deployments/d/objects": true, "deployment d does not exist": false} {
+	for reason, want := range map[string]bool{model.ReasonNoSuchPath: true, "": false} {
 		server := serve(t, func(w http.ResponseWriter, _ *http.Request) {
-			answer(w, http.StatusNotFound, `{"error":"`+message+`","code":"not_found"}`)
+			answer(w, http.StatusNotFound, `{"error":"not there","code":"not_found","reason":"`+reason+`"}`)
 		})
 		_, err := newClient(t, nil, server).ListObjects(t.Context(), "d", model.ObjectQuery{})
 		if !NotFound(err) || strings.Contains(err.Error(), "may run an older release") != want {
-			t.Errorf("%s: got %v", message, err)
+			t.Errorf("reason %q: got %v", reason, err)
 		}
 	}
 }

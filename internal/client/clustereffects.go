@@ -3,7 +3,6 @@ package client
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -11,9 +10,6 @@ import (
 
 	"github.com/oprc/oprc-pm/model"
 )
-
-// ErrNoEffects means that a node can't say what a write to a cluster causes.
-var ErrNoEffects = errors.New("the node runs release 0.10 or earlier")
 
 // previewedClusters is how many clusters one request previews. A document may hold certificates, and a body is limited.
 const previewedClusters = 50
@@ -47,18 +43,15 @@ func (c *Client) previewPart(ctx context.Context, clusters []model.Cluster, visi
 	}
 	var answer struct {
 		Things []struct {
-			Name    string                `json:"name"`
-			Effects *model.ClusterEffects `json:"effects"`
+			Name    string               `json:"name"`
+			Effects model.ClusterEffects `json:"effects"`
 		} `json:"things"`
 	}
 	if err := response.Decode(&answer); err != nil {
 		return err
 	}
 	for _, thing := range answer.Things {
-		if thing.Effects == nil {
-			return ErrNoEffects
-		}
-		visit(thing.Name, *thing.Effects)
+		visit(thing.Name, thing.Effects)
 	}
 	return nil
 }

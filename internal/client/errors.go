@@ -98,13 +98,13 @@ func errorFrom(server string, response *http.Response, body []byte) *Error {
 	if e.Code == "" {
 		e.Code = codeOfStatus(e.Status)
 	}
-	e.Reason = model.ReasonOf(e)
-	unknown := model.UnknownPath(e.Message)
-	if path := surplusPath(server, unknown); path != "" {
-		// Callers must not conclude that the resource does not exist.
-		e.Code, e.Message = model.CodeInvalid, e.Message+"; give the URL of the server without "+path
-	} else if strings.HasPrefix(unknown, "/api/v1/") || model.Quotes(e.Message, model.ReasonSecretsUnknown) {
-		e.Message += "; " + server + " may run an older release than this program"
+	if e.Reason == model.ReasonNoSuchPath {
+		if path := surplusPath(server, response.Request.URL.Path); path != "" {
+			// Callers must not conclude that the resource does not exist.
+			e.Code, e.Message = model.CodeInvalid, e.Message+"; give the URL of the server without "+path
+		} else {
+			e.Message += "; " + server + " may run an older release than this program"
+		}
 	}
 	if seconds, err := strconv.Atoi(response.Header.Get("Retry-After")); err == nil && seconds >= 0 {
 		e.RetryAfter = time.Duration(seconds) * time.Second

@@ -70,7 +70,7 @@ func (c *Client) OpenExport(ctx context.Context, key, cluster, backup, prefix st
 // ExportInfo is what a node says before an export.
 type ExportInfo struct {
 	Warnings []string
-	// BackupID and BackedUpAt describe the backup that is read. A node of release 0.12 sends neither.
+	// BackupID and BackedUpAt describe the backup that is read.
 	BackupID   string
 	BackedUpAt time.Time
 }

@@ -18,9 +18,6 @@ type Publishing struct {
 	AllSites, DryRun bool
 }
 
-// NeedsPreview reports whether a node of release 0.13 would ignore a part. The caller must then begin with a dry run.
-func (p Publishing) NeedsPreview() bool { return p.AllSites || len(p.MaxChange) > 0 }
-
 func (p Publishing) query() url.Values {
 	query := given(url.Values{"selector": {p.Selector}})
 	query["max_change"], query["allow"] = p.MaxChange, p.Allow
@@ -32,14 +29,10 @@ func (p Publishing) query() url.Values {
 
 // PublishObjects makes a file the next version of a publication. It may be repeated, because the same file changes nothing.
 func (c *Client) PublishObjects(ctx context.Context, key, name string, p Publishing) (result model.PublishResult, warnings []string, _ error) {
-	result, warnings, err := c.changePublication(ctx, p.DryRun, Request{
+	return c.changePublication(ctx, p.DryRun, Request{
 		Method: http.MethodPut, Path: Resource(Deployments, key, "publications", name), Query: p.query(), Body: p.File,
 		Header: http.Header{"Content-Type": {model.ContentTypeObjects}}, Wait: time.Duration(len(p.File)/slowUpload) * time.Second,
 	})
-	if err == nil && p.DryRun && p.NeedsPreview() && result.History == nil {
-		return model.PublishResult{}, nil, model.Errorf(model.CodeFailedPrecondition, "--max-change and --all-clusters need release 0.14 or a later one on every node; nothing was published")
-	}
-	return result, warnings, err
 }
 
 // UndoPublication publishes the objects of a kept version again. With 0, the node chooses, and each call goes back one more.

@@ -99,7 +99,7 @@ func (e *Functions) Problems() []model.Problem {
 	problems := e.named.problems(e.named.defined)
 	for _, one := range e.found {
 		if left := e.left(one); len(left) > 0 {
-			problems = append(problems, model.Problem{Path: one.kind + "/" + one.name + ": " + model.NameList(left), Message: model.Sentence(model.ReasonNothingToRun), Line: one.line, Mistake: true})
+			problems = append(problems, model.Problem{Path: one.kind + "/" + one.name + ": " + model.NameList(left), Message: nothingToRun, Line: one.line, Mistake: true})
 		}
 	}
 	return problems
@@ -114,3 +114,6 @@ func (e *Functions) left(one withoutCode) (left []string) {
 	}
 	return left
 }
+
+// nothingToRun is the message about a function that has no code.
+const nothingToRun = "nothing to run, since container_image or wasm_module_url is missing"

@@ -87,7 +87,7 @@ func (e *Functions) Added(ctx context.Context, c Stored) []model.Mistake {
 		stored := storedWithoutCode(ctx, c, one)
 		for _, function := range e.left(one) {
 			if !stored[function] {
-				message := fmt.Sprintf("%s/%s: %s: %s", one.kind, one.name, function, model.Sentence(model.ReasonNothingToRun))
+				message := fmt.Sprintf("%s/%s: %s: %s", one.kind, one.name, function, nothingToRun)
 				mistakes = append(mistakes, model.Mistake{Kind: MistakeImage, Subject: function, Message: message})
 			}
 		}

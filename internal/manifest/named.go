@@ -91,7 +91,8 @@ func (n *namedFunctions) problems(defined map[string]functionKeys) []model.Probl
 		known, found := defined[one.pkg]
 		path, f := one.where(), known[one.function]
 		if f != nil && one.bare && hasSecrets(f) {
-			problems = append(problems, model.Problem{Path: path, Message: fmt.Sprintf("%q %s", one.function, model.Sentence(model.ReasonSecretsDropped)), Line: one.line})
+			problems = append(problems, model.Problem{Path: path, Message: fmt.Sprintf("%q replaces the package's function, so it runs without the secrets and pull_secrets named there; "+
+				"repeat them here, or use env_overrides", one.function), Line: one.line})
 		}
 		if !found || f != nil {
 			continue
@@ -106,7 +107,7 @@ func (one namedFunction) where() string { return "deployment/" + one.deployment 
 // undefined says that the package lacks the function. After many earlier messages it omits the known functions.
 func (one namedFunction) undefined(known functionKeys, earlier int) string {
 	const enough = 10
-	message := fmt.Sprintf("function %q%s%s", one.function, model.Sentence(model.ReasonFunctionUndefined), one.pkg)
+	message := fmt.Sprintf("function %q is not defined in package %s", one.function, one.pkg)
 	if len(known) > 0 && earlier < enough {
 		message += "; known: " + model.KnownNames(one.function, slices.Sorted(maps.Keys(known)))
 	}

@@ -34,7 +34,7 @@ func (s *Service) tellAuditHashes(ctx context.Context) {
 		if head.Sequence > told {
 			command := storage.RecordAuditHash{Node: s.cfg.Cluster.NodeName, Sequence: head.Sequence, Hash: head.Hash}
 			if _, err := s.backend.store.Apply(ctx, storage.Request{Command: command}); err != nil {
-				// Access control may not be set up yet, or a node runs an older release.
+				// Access control may not be set up yet.
 				s.logger.Debug("the cluster does not know the newest hash of the audit record", "err", err)
 				pause = auditHashRetry
 			} else {

@@ -18,13 +18,8 @@ import (
 type backend struct {
 	store   storage.Store
 	members func(ctx context.Context) ([]storage.Member, error)
-	// understood refuses a command that some node could not decode. It is nil if there are no other
-	// nodes.
-	understood func(storage.Command) error
-	// knowFields and knowModules do the same for the document fields of a release, and for shipped
-	// modules.
-	knowFields  func(since string) error
-	knowModules func() error
+	// allUpgraded returns an error that names the nodes of the previous release. It is nil if there are no other nodes.
+	allUpgraded func() error
 	// peers is modules.Deps.Peers.
 	peers func() ([]modules.Peer, bool)
 	// otherNodes returns the ids of the other nodes. It must not block, and is nil if there can't be any.
@@ -57,14 +52,6 @@ type backend struct {
 	clusterAddr, gossipAddr string
 }
 
-// knowVolumes returns an error that names a node that would plan without volumes.
-func (b *backend) knowVolumes() error {
-	if b.knowFields == nil {
-		return nil
-	}
-	return b.knowFields("0.7")
-}
-
 // openBackend opens the configured driver. Drivers other than Raft use only the parts of deps that
 // apply to them.
 func openBackend(ctx context.Context, cfg config.Config, httpAddr, version string, deps cluster.Deps) (*backend, error) {
@@ -83,10 +70,10 @@ func raftBackend(ctx context.Context, cfg config.Config, httpAddr, version strin
 		return nil, err
 	}
 	return &backend{
-		store:      node,
-		members:    node.Members,
-		understood: node.Understood, knowFields: node.KnowFields, knowModules: node.KnowModules,
-		peers: func() ([]modules.Peer, bool) { return raftPeers(node) },
+		store:       node,
+		members:     node.Members,
+		allUpgraded: node.AllUpgraded,
+		peers:       func() ([]modules.Peer, bool) { return raftPeers(node) },
 		otherNodes: func() (ids []string) {
 			peers, _ := node.Peers()
 			for _, peer := range peers {

@@ -38,13 +38,13 @@ func etcdBackend(ctx context.Context, cfg config.Config, httpAddr, version strin
 	}
 	peers := &etcdPeers{store: store, client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Minute}}}
 	return &backend{
-		store:      store,
-		members:    peers.members,
-		otherNodes: peers.otherIDs,
-		understood: store.Understood, knowFields: store.KnowFields, knowModules: store.KnowModules,
-		peers:     func() ([]modules.Peer, bool) { return etcdModulePeers(store) },
-		handOver:  store.Resign,
-		dialSites: etcdRelay{store, key}.dial, acceptSites: etcdRelay{store, key}.accept,
+		store:       store,
+		members:     peers.members,
+		otherNodes:  peers.otherIDs,
+		allUpgraded: store.AllUpgraded,
+		peers:       func() ([]modules.Peer, bool) { return etcdModulePeers(store) },
+		handOver:    store.Resign,
+		dialSites:   etcdRelay{store, key}.dial, acceptSites: etcdRelay{store, key}.accept,
 		close: func(context.Context) error {
 			peers.client.CloseIdleConnections()
 			return store.Close()

@@ -67,8 +67,6 @@ func (s *Service) answer(ctx context.Context, question diagnosis.Question) ([]by
 			return nil, err
 		}
 		return json.Marshal(result)
-	case diagnosis.AboutModule:
-		return s.moduleForOlder(question.Module)
 	case diagnosis.AboutPruning:
 		return s.pruneModules(ctx, question.DryRun)
 	case diagnosis.AboutTrends:

@@ -1,10 +1,7 @@
 package node
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -16,12 +13,11 @@ import (
 	"github.com/oprc/oprc-pm/cluster"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
-// earlierArtifactDir is the default of scripts.artifact_dir up to release 0.7.
+// earlierArtifactDir is where release 0.7 stored modules by default. They are still read from there.
 const earlierArtifactDir = "/data/wasm-modules"
 
 // modulesConfig returns where a node stores modules. earlierDir is earlierArtifactDir.
@@ -53,11 +49,6 @@ func (s *Service) newModules() *modules.Store {
 
 // checkModuleURLs returns an error if documents should not name modules by this node's URLs yet.
 func (s *Service) checkModuleURLs() error {
-	if s.backend.knowModules != nil {
-		if err := s.backend.knowModules(); err != nil {
-			return err
-		}
-	}
 	if s.cfg.Scripts.ArtifactBaseURL == "" && !s.modules.Alone() {
 		return model.Errorf(model.CodeFailedPrecondition, "each node would give the module another URL, and a changed URL ends the data grid: "+
 			"set scripts.artifact_base_url on all nodes, to an address at which data grids reach them")
@@ -70,14 +61,7 @@ func raftPeers(node *cluster.Node) ([]modules.Peer, bool) {
 	servers, voter := node.Peers()
 	peers := make([]modules.Peer, len(servers))
 	for i, server := range servers {
-		peers[i] = modules.Peer{Name: server.Name, Voter: server.Voter}
-		if server.Older {
-			peers[i].Download = func(ctx context.Context, id string) (io.ReadCloser, int64, error) {
-				return downloadFromOlder(ctx, node, server, id)
-			}
-		} else {
-			peers[i].Dial = func(ctx context.Context) (net.Conn, error) { return node.DialModules(ctx, server.ID) }
-		}
+		peers[i] = modules.Peer{Name: server.Name, Voter: server.Voter, Dial: func(ctx context.Context) (net.Conn, error) { return node.DialModules(ctx, server.ID) }}
 	}
 	return peers, voter
 }
@@ -100,27 +84,6 @@ func etcdModulePeers(store *etcd.Store) (peers []modules.Peer, voter bool) {
 // downloadTimeout limits the fetch of a module from a node that cannot be dialed for modules.
 const downloadTimeout = 30 * time.Second
 
-// downloadFromOlder fetches a module from a node of release 0.7 or earlier. It prefers the peer
-// port, where the module comes in one piece, because nodes may have no access to each other's API.
-func downloadFromOlder(ctx context.Context, node *cluster.Node, server cluster.Peer, id string) (io.ReadCloser, int64, error) {
-	question, err := json.Marshal(diagnosis.Question{About: diagnosis.AboutModule, Module: id})
-	if err != nil {
-		return nil, 0, err
-	}
-	asking, cancel := context.WithTimeout(ctx, downloadTimeout)
-	defer cancel()
-	module, err := node.Inspect(asking, server.ID, question)
-	switch {
-	case err == nil:
-		return io.NopCloser(bytes.NewReader(module)), int64(len(module)), nil
-	case model.CodeOf(err) == model.CodeNotFound, model.Quotes(err.Error(), model.ReasonNoCompiler):
-		return nil, 0, modules.ErrMissing
-	case model.CodeOf(err) == model.CodeFailedPrecondition: // it does not know the question
-		return download(ctx, server.HTTPAddr, id)
-	}
-	return nil, 0, err
-}
-
 // download fetches a module from the API of another node.
 func download(ctx context.Context, addr, id string) (io.ReadCloser, int64, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+"/api/v1/artifacts/"+id+"?here=true", nil)
@@ -136,26 +99,10 @@ func download(ctx context.Context, addr, id string) (io.ReadCloser, int64, error
 		return response.Body, response.ContentLength, nil
 	}
 	defer response.Body.Close()
-	answer, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10)) // the status says enough without it
-	if response.StatusCode == http.StatusNotFound || model.Quotes(string(answer), model.ReasonNoCompiler) {
+	if response.StatusCode == http.StatusNotFound {
 		return nil, 0, modules.ErrMissing
 	}
 	return nil, 0, fmt.Errorf("the node returned status %d", response.StatusCode)
-}
-
-// moduleForOlder returns this node's copy of a module in one piece, as nodes of release 0.7 ask
-// for it.
-func (s *Service) moduleForOlder(id string) ([]byte, error) {
-	file, size, err := s.modules.OpenHere(id)
-	if errors.Is(err, modules.ErrMissing) {
-		return nil, model.Errorf(model.CodeNotFound, "module %s is not here", id)
-	}
-	if err != nil {
-		return nil, err
-	}
-	module := make([]byte, size)
-	_, err = io.ReadFull(file, module)
-	return module, errors.Join(err, file.Close())
 }
 
 // modulePort is the listener of scripts.artifact_addr. Its Listener is nil if that is not set.

@@ -202,7 +202,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	sharing := s.newSharing(archive, func(key string) { orchestrator.Wake(key) })
 	orchestrator, err = control.New(ControlConfig(s.cfg, crmCfg.LocalClusters()), control.Deps{
 		Store: countedStore{s.backend.store, s.trends}, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set, Tracer: s.tracer,
-		KnowVolumes: s.backend.knowVolumes, KnowFields: s.backend.knowFields, MissingModule: s.modules.Missing, Agent: sites.Agent, Lag: &lag.Meter{},
+		AllUpgraded: s.backend.allUpgraded, MissingModule: s.modules.Missing, Agent: sites.Agent, Lag: &lag.Meter{},
 		Backups:        func(d *model.Deployment) (model.BackupStatus, model.Condition) { return s.objectBackups.Report(d) },
 		BackupFailures: func(key string) map[string]string { return s.objectBackups.Failures(key) },
 		AddLosses:      func(key string, units []model.UnitStatus) { s.objectBackups.AddLosses(key, units) },
@@ -238,7 +238,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 			_, named := crmCfg.Clusters[cluster]
 			return named
 		},
-		PlanInput: orchestrator.PlanInput, Understood: s.backend.understood, KnowFields: s.backend.knowFields,
+		PlanInput: orchestrator.PlanInput, AllUpgraded: s.backend.allUpgraded,
 		NewMachine: func() storage.Machine { return fsm.NewMachine() },
 		Modules:    s.modules, CheckModuleURLs: s.checkModuleURLs,
 		WriteMetrics: s.writeMetrics, Inspect: s.inspect, Rehearse: s.rehearse, Trends: s.trends,

@@ -70,5 +70,5 @@ var (
 	ErrEpochEnded = model.Errorf(model.CodeConflict, "the volume has another history")
 	// ErrNoChanges means that nothing at the site can read changes.
 	ErrNoChanges = model.Errorf(model.CodeFailedPrecondition,
-		"that needs a class on a volume, with a guard of release 0.13 or later; upgrade the agent, and run oprc-pm rollout restart --if-due")
+		"that needs a class on a volume, with a guard that serves its objects; upgrade the agent, and run oprc-pm rollout restart --if-due")
 )

@@ -49,7 +49,7 @@ func refusal(err error) (message string, ok bool) {
 }
 
 // Unaddressable says why an object whose id is not Addressable can't be exported.
-const Unaddressable = "the data grid reads only ids of 1 to 160 characters of a-z0-9._:-; others need a guard of release 0.13 or later"
+const Unaddressable = "the data grid reads only ids of 1 to 160 characters of a-z0-9._:-; others need a guard"
 
 // Addressable reports whether the data grid takes an id, or the key of an entry to delete, as it is.
 // It refuses any other, or takes it for its twin in lower case.

@@ -55,7 +55,7 @@ type Faults struct {
 	// UnknownFiles: the guards of a platform can't read the files of their data grids.
 	UnknownFiles bool `json:"unknown_files,omitempty"`
 	// GuardImage is the image that an agent outside a pod finds for the guards of a platform, when it connects. With an
-	// empty one there are no guards, and the tag 0.11 gives those of that release.
+	// empty one there are no guards, and the tag outdated gives guards that do not report knows_changes.
 	GuardImage *string `json:"guard_image,omitempty"`
 	// Unlinked: the router of a platform's cluster has no link to the others, so its data grids copy
 	// nothing to them and get nothing from them.

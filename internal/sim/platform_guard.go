@@ -33,14 +33,14 @@ func (s *Sim) serveGuard(ctx context.Context, grid platform.Process, conn io.Rea
 		return
 	}
 	disk, space, id, err := grid.Guard()
-	report := tunnel.GuardReport{Disk: disk, Space: space, VolumeID: id, KnowsMarks: grid.GuardKnowsMarks(), KnowsChanges: grid.GuardKnowsMarks()}
+	report := tunnel.GuardReport{Disk: disk, Space: space, VolumeID: id, KnowsMarks: true, KnowsChanges: !grid.GuardIsOutdated()}
 	if note, written := grid.Note(); note != "" {
 		report.Written = fmt.Sprint(written)
 	}
 	if err != nil || json.NewEncoder(conn).Encode(report) != nil {
 		return
 	}
-	if question[0] != tunnel.AskObjects || !disk.ServesObjects {
+	if question[0] != tunnel.AskObjects {
 		_, _ = io.Copy(io.Discard, conn) // only its end matters
 		return
 	}

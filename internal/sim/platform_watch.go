@@ -17,7 +17,7 @@ type WatchFault string
 
 // The faults of watches.
 const (
-	// WatchForbidden: the Role is that of release 0.8.
+	// WatchForbidden: the Role lacks the verb watch.
 	WatchForbidden WatchFault = "forbidden"
 	// WatchSilent: open watches never send anything again, as when NAT has forgotten them.
 	WatchSilent WatchFault = "silent"

@@ -51,25 +51,8 @@ type Node struct {
 	Name     string `json:"name"`
 	HTTPAddr string `json:"http_addr"`
 	Version  string `json:"version"`
-	// Format is the newest state format that the node can read; the store fills it in. Releases
-	// that read only the first format omit it.
-	Format int `json:"format,omitempty"`
-	// NewFields is true if the node plans with the fields tagged since:"0.7". The store fills it
-	// in.
-	NewFields bool `json:"new_fields,omitempty"`
-	// Modules is true from release 0.8 on: the node serves modules without a compiler, and plans
-	// with the fields tagged since:"0.8". The store fills it in.
-	Modules bool `json:"modules,omitempty"`
-	// Rollouts is true if the node knows the fields tagged since:"0.9". The store fills it in.
-	Rollouts bool `json:"rollouts,omitempty"`
-	// Guards is true if the node knows the fields tagged since:"0.11". The store fills it in.
-	Guards bool `json:"guards,omitempty"`
-	// Limits is true if the node knows the fields tagged since:"0.13". The store fills it in.
-	Limits bool `json:"limits,omitempty"`
-	// Mends is true if the node knows the mends of release 0.14. The store fills it in.
-	Mends bool `json:"mends,omitempty"`
-	// SafeDefaults is true if the node knows the fields and defaults of release 1.0. The store fills it in.
-	SafeDefaults bool `json:"safe_defaults,omitempty"`
+	// Level is the node's feature level. The store fills it in.
+	Level storage.Level `json:"level,omitempty"`
 	// PeerKey is the public key with which the node identifies itself to other nodes.
 	PeerKey string `json:"peer_key,omitempty"`
 }

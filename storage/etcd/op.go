@@ -1,12 +1,8 @@
 package etcd
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
-	"fmt"
-	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -118,7 +114,11 @@ func (s *Store) Apply(ctx context.Context, req storage.Request) (storage.Result,
 	if len(req.ID) > storage.MaxRequestID {
 		return storage.Result{}, model.Errorf(model.CodeInvalid, "request id: at most %d bytes", storage.MaxRequestID)
 	}
-	if err := s.Understood(req.Command); err != nil {
+	// Nothing can keep an outdated node from starting, so no write is accepted while it runs.
+	if err := s.register.require(storage.PreviousLevel); err != nil {
+		return storage.Result{}, err
+	}
+	if err := storage.CheckLevel(req, s.AllUpgraded); err != nil {
 		return storage.Result{}, err
 	}
 	ctx, cancel := s.bounded(ctx)
@@ -132,76 +132,9 @@ func (s *Store) Apply(ctx context.Context, req storage.Request) (storage.Result,
 	return result, result.Err()
 }
 
-// Understood refuses a command that would make the state unreadable for some node.
-func (s *Store) Understood(command storage.Command) error {
-	switch c := command.(type) {
-	case storage.RaiseFormat:
-		return s.readByAll(storage.ContentFormat)
-	case storage.KeepOlderEvents:
-		return s.readByAll(storage.OlderEventsFormat)
-	case storage.PutAccess:
-		if slices.ContainsFunc(c.Records, storage.AccessRecord.IsProject) {
-			return s.readByAll(storage.ProjectsFormat)
-		}
-		return s.readByAll(storage.AccessFormat)
-	case storage.MovePackages, storage.PutScript:
-		return s.readByAll(storage.ProjectsFormat)
-	case storage.PutDeployment:
-		if bytes.Contains(c.Document, storage.GroupMark) {
-			return s.readByAll(storage.OlderEventsFormat)
-		}
-		if bytes.Contains(c.Document, storage.PinnedClassMark) {
-			return s.readByAll(storage.PinnedClassFormat)
-		}
-	case storage.PutObjectRestore:
-		return s.readByAll(storage.PinnedClassFormat)
-	case storage.PutPublications:
-		return s.readByAll(storage.PublicationsFormat)
-	case storage.PutSite:
-		return s.readByAll(storage.SitesFormat)
-	case storage.DeleteAccess, storage.RecordAuditHash:
-		return s.readByAll(storage.AccessFormat)
-	case storage.CommitRestore:
-		return s.readByAll(c.Format)
-	}
-	return nil
-}
-
-// readByAll refuses a format that some running node cannot read. A node that is down checks the
-// format itself when it starts.
-func (s *Store) readByAll(format int) error {
-	return s.noneLacks(func(n Node) bool { return n.Format < format }, "the state would have a newer format than it can read")
-}
-
-// KnowFields returns an error that names the running nodes that would plan without the fields that
-// a release added. since is the name of that release, as in the tag of the fields.
-func (s *Store) KnowFields(since string) error {
-	return s.noneLacks(func(n Node) bool {
-		return !map[string]bool{
-			"0.7": n.NewFields, "0.8": n.Modules, "0.9": n.Rollouts, "0.10": n.Format >= storage.PinnedClassFormat,
-			"0.11": n.Guards, "0.13": n.Limits, "0.14": n.Mends, "1.0": n.SafeDefaults,
-		}[since]
-	}, "it would plan without this field")
-}
-
-// KnowModules returns an error that names the running nodes that may not serve modules.
-func (s *Store) KnowModules() error {
-	return s.noneLacks(func(n Node) bool { return !n.Modules }, "it may not serve the module")
-}
-
-// noneLacks returns an error that names the running nodes for which lacks is true.
-func (s *Store) noneLacks(lacks func(Node) bool, why string) error {
-	var behind []string
-	for _, n := range s.register.all() {
-		if lacks(n) {
-			behind = append(behind, fmt.Sprintf("%s (release %s)", n.Name, n.Version))
-		}
-	}
-	if len(behind) == 0 {
-		return nil
-	}
-	return model.Errorf(model.CodeFailedPrecondition, "%s must be upgraded or stopped: %s; nothing was changed", strings.Join(behind, ", "), why)
-}
+// AllUpgraded returns an error that names the running nodes of the previous release. A node that is down checks the
+// format of the state itself when it starts.
+func (s *Store) AllUpgraded() error { return s.register.require(storage.CurrentLevel) }
 
 // bounded gives ctx a deadline if it has none.
 func (s *Store) bounded(ctx context.Context) (context.Context, context.CancelFunc) {

@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -41,23 +42,52 @@ func (r *register) clear() {
 	r.nodes, r.candidates, r.turns = map[string]member{}, map[string]member{}, map[string]member{}
 }
 
+// nodeRecord is the stored form of a Node. The previous release reports no level: it writes these flags instead, and
+// refuses features while a running node lacks one of them.
+type nodeRecord struct {
+	Node
+	Format    int  `json:"format"`
+	NewFields bool `json:"new_fields"`
+	Modules   bool `json:"modules"`
+	Rollouts  bool `json:"rollouts"`
+	Guards    bool `json:"guards"`
+	Limits    bool `json:"limits"`
+	Mends     bool `json:"mends"`
+}
+
 // decodeNode decodes as much of a node as it can. Another release may add fields.
 func decodeNode(value []byte) Node {
-	var n Node
+	var record nodeRecord
 	// Unreadable fields stay empty, and the key still counts.
-	_ = json.Unmarshal(value, &n)
-	return n
+	_ = json.Unmarshal(value, &record)
+	if record.Level == 0 && record.Mends {
+		record.Level = storage.PreviousLevel
+	}
+	return record.Node
 }
 
 func encodeNode(n Node) string {
-	n.Format, n.NewFields, n.Modules, n.Rollouts, n.Guards, n.Limits = storage.EtcdFormat, true, true, true, true, true
-	n.Mends, n.SafeDefaults = true, true
-	b, err := json.Marshal(n)
+	n.Level = storage.CurrentLevel
+	b, err := json.Marshal(nodeRecord{Node: n, Format: storage.EtcdFormat, NewFields: true, Modules: true, Rollouts: true, Guards: true, Limits: true, Mends: true})
 	if err != nil {
 		// Strings can always be encoded as JSON.
 		panic(err)
 	}
 	return string(b)
+}
+
+// require returns an error that names the running nodes that are below a level.
+func (r *register) require(level storage.Level) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var behind []string
+	for _, m := range r.nodes {
+		if m.node.Level < level {
+			behind = append(behind, fmt.Sprintf("%s (release %s)", m.node.Name, m.node.Version))
+		}
+	}
+	slices.Sort(behind)
+	return storage.RequireLevel(level, behind)
 }
 
 // of returns the part of the register that a key belongs to.

@@ -193,6 +193,9 @@ func (s *Store) connect(ctx context.Context) error {
 	}
 	s.history = storage.NewHistory(s.cfg.HistoryEvents, s.cfg.HistoryBytes, l.version.head.Index)
 	s.install(l)
+	if err := s.register.require(storage.PreviousLevel); err != nil {
+		return err
+	}
 	s.logger.Info("loaded the state from etcd", "endpoints", s.cfg.Endpoints, "prefix", s.cfg.Prefix,
 		"index", l.version.head.Index, "keys", l.version.tree.Len(), "legacy_documents", len(l.legacy))
 	return nil

@@ -33,7 +33,7 @@ func (l unitsLeft) add(key, id string) {
 func findUnits(r storage.Reader, mappings map[string]mapping) (left unitsLeft, refused map[string]error, err error) {
 	left, refused = unitsLeft{}, map[string]error{}
 	err = storage.ScanPrefix(r, []byte(storage.UnitPrefix), func(key, value []byte) (bool, error) {
-		if !bytes.Contains(value, []byte(model.AdoptedMessage)) {
+		if !model.MayBeAdopted(value) {
 			return true, nil
 		}
 		u, err := model.ParseUnit(value)
@@ -60,7 +60,7 @@ func findUnits(r storage.Reader, mappings map[string]mapping) (left unitsLeft, r
 
 // nameless reports whether a unit was recorded by a release that had no Adoption field.
 func nameless(u model.UnitStatus) bool {
-	return u.Adoption == "" && u.StandsFor == "" && u.CRMID == u.ID && model.Quotes(u.Message, model.ReasonAdopted) && u.Phase != model.UnitDeleting
+	return u.Adoption == "" && u.StandsFor == "" && u.CRMID == u.ID && u.HasAdoptedMessage() && u.Phase != model.UnitDeleting
 }
 
 // maxUnitID is longer than the ids of any package manager.

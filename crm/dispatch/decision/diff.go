@@ -212,12 +212,10 @@ func betterOld(a, b model.UnitStatus) bool {
 // note updates the message of a unit that needs a call, to show whether it is waiting for its
 // cluster.
 func (s desiredStep) note(record model.UnitStatus) model.UnitStatus {
-	if !s.known(record.Cluster) {
-		record.LastError = model.Sentence(model.ReasonNotRegistered)
+	isKnown := s.known(record.Cluster)
+	record = record.WithRegistration(isKnown)
+	if !isKnown {
 		return record
-	}
-	if record.LastError == model.Sentence(model.ReasonNotRegistered) {
-		record.LastError = ""
 	}
 	// Two reasons stay: one determines how the unit is deleted (see leaving), the other that no rollout
 	// waits for its pods.
@@ -225,7 +223,7 @@ func (s desiredStep) note(record model.UnitStatus) model.UnitStatus {
 	waits := record.Phase == model.UnitPending || record.Phase == model.UnitDeleting && !stays
 	switch {
 	case waits && !s.open(record.Cluster):
-		return sayFrozen(record, model.ReasonWaitingForCluster)
+		return sayReason(record, model.ReasonWaitingForCluster)
 	case record.Reason == model.ReasonWaitingForCluster:
 		return say(record, "", "")
 	}
@@ -251,9 +249,9 @@ func say(record model.UnitStatus, reason, message string) model.UnitStatus {
 	return record
 }
 
-// sayFrozen is say for a reason whose sentence a leader of an earlier release decides by.
-func sayFrozen(record model.UnitStatus, reason string) model.UnitStatus {
-	return say(record, reason, model.Sentence(reason))
+// sayReason is say with the fixed message of a reason.
+func sayReason(record model.UnitStatus, reason string) model.UnitStatus {
+	return say(record, reason, model.UnitMessage(reason))
 }
 
 // changes compares records before and after; both are sorted.

@@ -256,7 +256,7 @@ func TestRollbackKeepsAUnitThatMayServe(t *testing.T) {
 		model.ReasonAwaitingAccess:    model.UnitDeploying,
 		model.ReasonAwaitingFunctions: model.UnitDeleting,
 	} {
-		have := []model.UnitStatus{sayFrozen(rec("a", "u1", model.UnitDeploying), reason)}
+		have := []model.UnitStatus{sayReason(rec("a", "u1", model.UnitDeploying), reason)}
 		if got := diff(s, have, later)[0].Phase; got != want {
 			t.Errorf("%s: got %s, want %s", reason, got, want)
 		}
@@ -280,7 +280,7 @@ func TestDiffNamesMissingCluster(t *testing.T) {
 	s := stepOf(status.Desired{Deleting: true})
 	s.known = no
 	got := diff(s, []model.UnitStatus{rec("z", "u1", model.UnitRunning)}, later)
-	if got[0].LastError != model.Sentence(model.ReasonNotRegistered) || got[0].Phase != model.UnitDeleting {
+	if got[0].LastError != "cluster is not registered" || got[0].Phase != model.UnitDeleting {
 		t.Errorf("got %+v, want DELETING and an error", got[0])
 	}
 	s.known = yes
@@ -295,7 +295,7 @@ func TestDiffSaysWhatWaitsForItsCluster(t *testing.T) {
 	s.open = func(cluster string) bool { return cluster != "a" }
 	have := []model.UnitStatus{rec("a", "u0", model.UnitDeleting), rec("b", "u2", model.UnitPending)}
 	got := diff(s, have, later)
-	for i, want := range []string{model.Sentence(model.ReasonWaitingForCluster), model.Sentence(model.ReasonWaitingForCluster), ""} {
+	for i, want := range []string{model.UnitMessage(model.ReasonWaitingForCluster), model.UnitMessage(model.ReasonWaitingForCluster), ""} {
 		if got[i].Message != want {
 			t.Errorf("%s: got message %q, want %q", brief(got[i:i+1]), got[i].Message, want)
 		}

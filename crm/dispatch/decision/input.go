@@ -33,8 +33,6 @@ type Input struct {
 	// Capabilities returns how a cluster's CRM handles units, as far as the state's format allows. AllCapabilities
 	// has no such limit.
 	Capabilities, AllCapabilities func(cluster string) plan.Capabilities
-	// KnowFields returns an error that names a node that is older than a release. It may be nil.
-	KnowFields func(since string) error
 	// Doubts says what the verification of the units forbids.
 	Doubts doubts
 	// ShardType is the shard type of the data grids if the deployment does not set one.
@@ -43,7 +41,7 @@ type Input struct {
 	RecordedDefaults model.DeploymentDefaults
 	// DefaultCluster is the cluster to use if the deployment does not specify a placement.
 	DefaultCluster string
-	// NeedsFormat means that more can be done once the state has storage.ContentFormat.
+	// NeedsFormat means that the state must be raised to storage.ContentFormat before the decision is recorded.
 	NeedsFormat bool
 	// Now is the time to record. Waits are measured with the insight instead.
 	Now     time.Time

@@ -18,7 +18,7 @@ func markLeaving(leaving []plan.Stake, units []model.UnitStatus) {
 		u := &units[i]
 		switch stays := slices.Contains(leaving, plan.Stake{Cluster: u.Cluster, Unit: u.ID}); {
 		case stays && u.Phase == model.UnitRunning && u.Message == "":
-			*u = sayFrozen(*u, model.ReasonAwaitingCopies)
+			*u = sayReason(*u, model.ReasonAwaitingCopies)
 		case !stays && u.Reason == model.ReasonAwaitingCopies:
 			*u = say(*u, "", "")
 		}

@@ -173,7 +173,7 @@ func (p Pending) NoVolume(d *model.Deployment, units []model.UnitStatus) string 
 		if o.ClaimIsSlow && d.Defaults.Safe {
 			continue
 		}
-		// No earlier release accepted odgm.volume, so a deployment that sets it may wait for its
+		// A deployment that sets odgm.volume has asked for one explicitly, so it may wait for its
 		// volume.
 		if unit, _ := storage.FindUnit(units, ref); o.NoVolume != "" && unit.Volume != nil && unit.Volume.Request == nil {
 			return "cluster " + ref.Cluster + ": " + o.NoVolume

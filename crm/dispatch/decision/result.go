@@ -93,7 +93,7 @@ func ApplyResult(record model.UnitStatus, o Result, now time.Time) (next model.U
 			next = enter(next, model.UnitDeploying, "it runs something else than is wanted", now)
 		}
 		if o.Carried {
-			next = sayFrozen(enter(next, model.UnitDeleting, "", now), model.ReasonObjectsCarried)
+			next = sayReason(enter(next, model.UnitDeleting, "", now), model.ReasonObjectsCarried)
 		}
 	}
 	next.LastError, next.Attempts, next.NextRetryAt = o.Doubt, 0, nil
@@ -119,9 +119,9 @@ func applyFailure(record model.UnitStatus, o Result, now time.Time) model.UnitSt
 	case (o.Call == CallStatus || o.Call == CallChange) && class == crm.ClassNotFound:
 		return lose(record, now)
 	case o.Call == CallChange && crm.Refused(o.Err) && o.Phase != model.UnitDown:
-		record = sayFrozen(enter(record, model.UnitDeploying, "", now), model.ReasonRefused) // the unit goes on serving
+		record = sayReason(enter(record, model.UnitDeploying, "", now), model.ReasonRefused) // the unit goes on serving
 	case (o.Call == CallDeploy || o.Call == CallChange) && crm.Refused(o.Err):
-		record = sayFrozen(enter(record, model.UnitDown, "", now), model.ReasonRefused)
+		record = sayReason(enter(record, model.UnitDown, "", now), model.ReasonRefused)
 	}
 	if IsSettled(record) {
 		// This call only reads, so a repeated failure is not recorded each time.

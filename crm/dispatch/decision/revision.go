@@ -139,7 +139,7 @@ func (in Input) revisionToStore(roll rolled) *model.Revision {
 	case revision.Rejected != nil && roll.PassesSoFar:
 		revision.Rejected = nil // a resume has disproved the failure
 	case revision.Class == nil && slices.ContainsFunc(roll.Clusters, func(c rollout.Cluster) bool { return c.Has == rollout.HasUpdate }):
-		revision.Class = &p.ClassSpec // release 0.9 stored none, and a recorded unit proves this one
+		revision.Class = &p.ClassSpec // it was stored without its class, and a recorded unit proves this one
 	case revision.Revision == d.Revision && !roll.EndsLift:
 		return nil
 	}

@@ -52,7 +52,7 @@ func (g Group) roll() []rolled {
 func (in *Input) subject(places []model.PlacedCluster) rollout.Subject {
 	s := rollout.Subject{
 		Deployment: &in.Stored.Deployment, Package: in.Stored.Package, History: in.History, Places: places, Units: in.Units, Stored: in.Stored.Units,
-		Site: in.Site, Defaults: in.Defaults, KnowFields: in.KnowFields, Cluster: in.Cluster, Now: in.Now,
+		Site: in.Site, Defaults: in.Defaults, Cluster: in.Cluster, Now: in.Now,
 	}
 	if !in.Desired.Unplanned {
 		s.Plan = &in.Desired.Plan

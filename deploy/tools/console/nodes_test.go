@@ -22,7 +22,7 @@ import (
 )
 
 // releaseBefore is the commit of the last release.
-const releaseBefore = "5e6f7c1"
+const releaseBefore = "f31d35e4"
 
 // earlier is the program of the release before, built once for all tests. A clone without
 // history has the present one only.

@@ -15,11 +15,6 @@ import (
 // planMend returns the record of a new mend, with the losses that are open now. The record has ended if there is nothing
 // to mend. It asks no cluster.
 func (room *Room) planMend(rq web.Request, d *model.Deployment, unit model.UnitStatus) (record storage.ObjectRestore, _ error) {
-	if rq.Node.KnowFields != nil {
-		if err := rq.Node.KnowFields("0.14"); err != nil {
-			return record, err
-		}
-	}
 	r, leave, err := room.reachBackups(rq.Node.Closing, rq, d.Key, model.LostBackup)
 	if err != nil {
 		return record, err

@@ -79,8 +79,7 @@ func (room *Room) ImportObjects(rq web.Request) error {
 
 // apartFromDeliveries runs write. If that may replace published values, the sites get their publications again.
 func apartFromDeliveries(ctx context.Context, rq web.Request, m *grids.Map, overwrite bool, write func(context.Context) error) error {
-	// A leader of release 0.12 would set marks that never count.
-	if !overwrite || m.Deployment.VolumeClaim == "" || rq.Node.KnowFields != nil && rq.Node.KnowFields("0.13") != nil {
+	if !overwrite || m.Deployment.VolumeClaim == "" {
 		return write(ctx)
 	}
 	var clusters []string
@@ -234,9 +233,9 @@ func endingUnits(node *web.Node, subject plans.Subject) []model.UnitStatus {
 		return nil // without a plan, the dispatcher changes nothing
 	}
 	subject.Have = plan.Adopt(made, subject.Have)
-	changes := plan.Compare(plans.Keep(node, made, subject, in.Clusters), subject.Have)
+	changes := plan.Compare(plans.Keep(made, subject, in.Clusters), subject.Have)
 	return slices.DeleteFunc(slices.Clone(subject.Have), func(u model.UnitStatus) bool {
-		return made.TakesOver(&u) || !slices.ContainsFunc(changes, func(c plan.Change) bool {
+		return made.TakesOver(&u) || !slices.ContainsFunc(changes, func(c model.PlanChange) bool {
 			return c.Action == plan.ChangeRemove && c.Cluster == u.Cluster && c.Unit == u.ID
 		})
 	})

@@ -103,17 +103,6 @@ func versionRequest(rq web.Request, name string) (*publications.Request, error) 
 // checkPublishing refuses a new version for all reasons that need no file.
 func checkPublishing(rq web.Request, asked *publications.Request) error {
 	d := asked.Deployment
-	if rq.Node.Understood != nil {
-		if err := rq.Node.Understood(storage.PutPublications{Deployment: d.Key, Document: []byte("{}")}); err != nil {
-			return err
-		}
-	}
-	// An older node ignores these, and may get the request that follows a dry run.
-	if rq.Node.KnowFields != nil && (asked.AllSites || len(asked.MaxChange) > 0) {
-		if err := rq.Node.KnowFields("0.14"); err != nil {
-			return err
-		}
-	}
 	return cmp.Or(asked.Check(), plans.CheckCollections(rq, d, d.Collections()...))
 }
 

@@ -116,11 +116,6 @@ func planRestore(rq web.Request, d *model.Deployment, there []model.UnitStatus, 
 	if err != nil {
 		return record, err
 	}
-	if rq.Node.Understood != nil {
-		if err := rq.Node.Understood(storage.PutObjectRestore{Deployment: d.Key, Cluster: unit.Cluster}); err != nil {
-			return record, err
-		}
-	}
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
 	defer ctx.Release()
 	claims, err := rq.Node.Kubernetes.ClaimsForRestore(ctx, unit)

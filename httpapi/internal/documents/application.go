@@ -177,14 +177,14 @@ func (a *application) locate(err error) error {
 	}
 	refused := *web.AsModelError(err)
 	a.Each(func(kind, name string) {
-		if !refused.IsAbout(kind, name) {
+		id := kind + "/" + name
+		if refused.Document != id {
 			return
 		}
 		refused.Problems = slices.Clone(refused.Problems)
 		if len(refused.Problems) == 0 {
 			refused.Problems = []model.Problem{{Message: refused.Message}}
 		}
-		id := kind + "/" + name
 		for i := range refused.Problems {
 			p := &refused.Problems[i]
 			p.Line = a.line(id, p.Path)

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/oprc/oprc-pm/crm/plan"
-	"github.com/oprc/oprc-pm/crm/rollout"
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
 	"github.com/oprc/oprc-pm/httpapi/internal/web"
 	"github.com/oprc/oprc-pm/internal/manifest"
@@ -35,7 +33,7 @@ type appliedThing struct {
 	Line int `json:"line,omitzero"`
 	// Diff compares the stored object with the manifest. It is empty if they are equal.
 	Diff string `json:"diff"`
-	// Effects is what the write to a cluster causes. Each cluster has it, so that a client can tell an earlier release.
+	// Effects is what the write to a cluster causes. Each cluster has it.
 	Effects *model.ClusterEffects `json:"effects,omitzero"`
 	// Plan describes what happens to the units of a deployment, in one of the forms of application.show.
 	Plan any `json:"plan,omitzero"`
@@ -55,14 +53,14 @@ type appliedPlan struct {
 	ID    string `json:"id"`
 	Would string `json:"would"`
 	// Reason and Message explain why there is no plan. Shortfall describes what is missing.
-	Reason    string           `json:"reason,omitzero"`
-	Message   string           `json:"message,omitzero"`
-	Shortfall string           `json:"shortfall,omitzero"`
-	Waits     string           `json:"waits,omitzero"`
-	Changes   []plan.Change    `json:"changes"`
-	Group     *model.GroupPlan `json:"group,omitzero"`
-	Waves     []rollout.Wave   `json:"waves,omitzero"`
-	Held      []string         `json:"held,omitzero"`
+	Reason    string             `json:"reason,omitzero"`
+	Message   string             `json:"message,omitzero"`
+	Shortfall string             `json:"shortfall,omitzero"`
+	Waits     string             `json:"waits,omitzero"`
+	Changes   []model.PlanChange `json:"changes"`
+	Group     *model.GroupPlan   `json:"group,omitzero"`
+	Waves     []model.Wave       `json:"waves,omitzero"`
+	Held      []string           `json:"held,omitzero"`
 }
 
 // followerPlan is what a batch learns about a deployment outside it. Without a plan, Would is empty.

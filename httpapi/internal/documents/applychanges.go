@@ -1,7 +1,6 @@
 package documents
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/oprc/oprc-pm/httpapi/internal/plans"
@@ -67,8 +66,8 @@ func (f *prediction) changes(g guard) []change {
 		case first.kind == manifest.KindRuntimeState:
 			states = append(states, change{first.id(), access.RuntimeStates, commands[0]})
 		default:
-			for _, part := range inParts(commands, func(i int) storage.Outcome { return group[i].outcome }, f.apart) {
-				if f.apart || held+sizeOf(part...) > plans.MaxTogether {
+			for _, part := range inParts(commands, func(i int) storage.Outcome { return group[i].outcome }) {
+				if held+sizeOf(part...) > plans.MaxTogether {
 					flush()
 				}
 				together, held = append(together, part...), held+sizeOf(part...)
@@ -146,16 +145,20 @@ func (f *predictedObject) guarded(g guard) storage.Command {
 
 // refused prefixes a rejection with the object's kind and name, as a storage.Together does.
 func (c change) refused(err error) error {
-	refused := *web.AsModelError(err)
-	switch command := c.command.(type) {
+	var kind string
+	switch c.command.(type) {
 	case storage.PutCluster:
-		refused.Message = model.About("cluster", command.Name) + ": " + refused.Message
+		kind = manifest.KindCluster
 	case storage.PutPackage:
-		refused.Message = model.About("package", command.Name) + ": " + refused.Message
+		kind = manifest.KindPackage
 	case storage.PutDeployment:
-		refused.Message = model.About("deployment", command.Key) + ": " + refused.Message
+		kind = manifest.KindDeployment
 	case storage.UpdateRuntimeState:
-		refused.Message = fmt.Sprintf("runtime-state %q: %s", command.Key, refused.Message)
+		kind = manifest.KindRuntimeState
+	default:
+		return err
 	}
+	refused, name := *web.AsModelError(err), web.NameOf(c.command)
+	refused.Document, refused.Message = kind+"/"+name, model.About(kind, name)+": "+refused.Message
 	return &refused
 }

@@ -257,8 +257,10 @@ func OnlySwitched(present model.Cluster, c *model.Cluster) error {
 		return fmt.Errorf("encode cluster: %w", err)
 	}
 	if !bytes.Equal(before, after) {
-		return model.Errorf(model.CodeConflict,
-			"%s is managed by the configuration of the nodes; only cordoned, draining and window can be changed here", model.About("cluster", c.Name))
+		return &model.Error{
+			Code: model.CodeConflict, Document: "cluster/" + c.Name,
+			Message: fmt.Sprintf("cluster %q is managed by the configuration of the nodes; only cordoned, draining and window can be changed here", c.Name),
+		}
 	}
 	return nil
 }

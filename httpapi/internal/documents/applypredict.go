@@ -33,8 +33,6 @@ type prediction struct {
 	effects map[string]model.ClusterEffects
 	// usage is that of the projects after the write, for the next batch.
 	usage map[string]model.ProjectUsage
-	// apart is true if some node runs a release that cannot apply several changes atomically.
-	apart bool
 	// rejected is the command that the store would reject.
 	rejected storage.Command
 }
@@ -133,9 +131,6 @@ func (f *prediction) look(rq web.Request, a *application, r storage.Reader) erro
 	if f.holds, err = plans.GroupProblems(rq.Node, r, set); err != nil {
 		return a.withLines(err)
 	}
-	if i := slices.IndexFunc(f.things, func(one predictedObject) bool { return sizeOf(one.command) > 0 }); i >= 0 {
-		f.apart = lacksTogether(rq.Node, f.things[i].command)
-	}
 	if err := f.addDeletions(rq, a, r); err != nil {
 		return err
 	}
@@ -165,7 +160,7 @@ func (f *prediction) try(rq web.Request, a *application, r storage.Reader) (stor
 		commands[i] = c.command
 	}
 	for _, c := range f.changes(guardNone) {
-		if err := rq.Node.CheckNewFields(c.command); err != nil {
+		if err := rq.Node.CheckLevel(c.command); err != nil {
 			return nil, err
 		}
 	}

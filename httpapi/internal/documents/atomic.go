@@ -16,11 +16,8 @@ import (
 // There is one part if they fit, so that the leader never plans with a new image and an old rollout
 // policy. Otherwise the package goes with the deployments that it updates. If even those are
 // too many, they go first, because they have the policy. The members of groups that change always
-// stay with each other, and with a package that changes. apart is for nodes that lack atomic writes.
-func inParts(all []storage.Command, outcomeOf func(i int) storage.Outcome, apart bool) [][]storage.Command {
-	if apart {
-		return slices.Collect(slices.Chunk(all, 1))
-	}
+// stay with each other, and with a package that changes.
+func inParts(all []storage.Command, outcomeOf func(i int) storage.Outcome) [][]storage.Command {
 	if sizeOf(all...) <= plans.MaxTogether {
 		return [][]storage.Command{all}
 	}
@@ -65,12 +62,12 @@ func refuseLarge(command storage.Command) error {
 }
 
 // partsOf returns the commands that store a package and its embedded deployments, see inParts.
-func partsOf(node *web.Node, cmd storage.PutPackage, embedded []storage.PutDeployment, expected []expectation) ([][]storage.Command, error) {
+func partsOf(cmd storage.PutPackage, embedded []storage.PutDeployment, expected []expectation) ([][]storage.Command, error) {
 	commands := []storage.Command{cmd}
 	for _, c := range embedded {
 		commands = append(commands, c)
 	}
-	parts := inParts(commands, func(i int) storage.Outcome { return expected[i].outcome }, lacksTogether(node, cmd))
+	parts := inParts(commands, func(i int) storage.Outcome { return expected[i].outcome })
 	for _, part := range parts {
 		if err := refuseLarge(asOne(part)); err != nil {
 			return nil, err
@@ -100,11 +97,6 @@ func asOne(part []storage.Command) storage.Command {
 	return storage.Together{Commands: part}
 }
 
-// lacksTogether reports whether some node runs a release that cannot make several changes at once.
-func lacksTogether(node *web.Node, example storage.Command) bool {
-	return node.Understood != nil && node.Understood(storage.Together{Commands: []storage.Command{example}}) != nil
-}
-
 // storeTogether stores a package and its embedded deployments, see inParts.
 func storeTogether(rq web.Request, cmd storage.PutPackage, embedded []storage.PutDeployment, key string, pre web.Precondition) error {
 	// A write of several documents has one result, and the leader changes them again at once. So the
@@ -116,7 +108,7 @@ func storeTogether(rq web.Request, cmd storage.PutPackage, embedded []storage.Pu
 	}); err != nil {
 		return err
 	}
-	parts, err := partsOf(rq.Node, cmd, embedded, expected)
+	parts, err := partsOf(cmd, embedded, expected)
 	if err != nil {
 		return err
 	}

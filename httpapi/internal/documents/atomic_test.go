@@ -46,7 +46,7 @@ func TestPartsKeepAGroupWhole(t *testing.T) {
 			return storage.Unchanged
 		}
 		var texts []string
-		for _, part := range inParts(all, outcomeOf, false) {
+		for _, part := range inParts(all, outcomeOf) {
 			var own []string
 			for _, command := range part {
 				own = append(own, web.NameOf(command))

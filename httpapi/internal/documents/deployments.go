@@ -320,7 +320,7 @@ func deleteDeployment(rq web.Request, name, cluster, id string, pre web.Precondi
 		}
 		switch {
 		case !gone:
-			code, message = fasthttp.StatusAccepted, model.Sentence(model.ReasonStillDeleting, "across environments")
+			code, message = fasthttp.StatusAccepted, "Deployment is being deleted across environments"
 		case last != nil:
 			message = "Deployment was deleted and has been created again"
 		}

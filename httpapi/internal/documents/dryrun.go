@@ -120,7 +120,7 @@ func dryRunPackage(rq web.Request, cmd storage.PutPackage, embedded []storage.Pu
 		if err != nil {
 			return err
 		}
-		if _, err := partsOf(rq.Node, cmd, embedded, expected); err != nil {
+		if _, err := partsOf(cmd, embedded, expected); err != nil {
 			return err
 		}
 		after, _, err := pretend(rq, r, []storage.Command{asOne(commands)})

@@ -9,31 +9,13 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// deletionPlan is the predicted result of a deletion.
-type deletionPlan struct {
-	ID    string `json:"id"`
-	Would string `json:"would"`
-	// Deployments are deleted with the object. Omitted is how many are not listed because there are
-	// too many.
-	Deployments []string `json:"deployments"`
-	Omitted     int      `json:"omitted"`
-	// Units counts the units in Clusters that are deleted, or forgotten if the object is a cluster.
-	Units    int      `json:"units"`
-	Clusters []string `json:"clusters"`
-	// Claims are kept, with their objects.
-	Claims []string `json:"claims,omitempty"`
-	// Message holds any further information.
-	Message string `json:"message,omitempty"`
-}
-
 const wouldDelete = "delete"
 
 // maxNamedDeletions limits how many deployments a deletionPlan lists.
 const maxNamedDeletions = 100
 
-// noVersion is a version that no document has. A node of a release that has no dry run for an
-// operation would perform it for real. A client that may reach such a node sends If-Match:
-// "9223372036854775807". The node then finds a different version and changes nothing.
+// noVersion is a version that no document has. The clients of the previous release send it as If-Match with each dry
+// run, and expect the dry run to ignore it.
 const noVersion = math.MaxInt64
 
 // dryRunPrecondition returns the precondition for the dry run of a write.
@@ -47,7 +29,7 @@ func dryRunPrecondition(rq web.Request) (web.Precondition, error) {
 
 // dryRunDelete responds with the predicted result of a deletion, or with the error that the
 // deletion would get. look finds what else is deleted.
-func dryRunDelete(rq web.Request, prefix, name string, command func(ifMatch uint64) storage.Command, look func(r storage.Reader, answer *deletionPlan) error) error {
+func dryRunDelete(rq web.Request, prefix, name string, command func(ifMatch uint64) storage.Command, look func(r storage.Reader, answer *model.DeletionPlan) error) error {
 	pre, err := dryRunPrecondition(rq)
 	if err != nil {
 		return err
@@ -55,9 +37,9 @@ func dryRunDelete(rq web.Request, prefix, name string, command func(ifMatch uint
 	if pre, err = pre.On(rq, prefix, name); err != nil {
 		return err
 	}
-	var answer deletionPlan
+	var answer model.DeletionPlan
 	if _, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
-		answer = deletionPlan{ID: name, Would: wouldDelete, Deployments: []string{}, Clusters: []string{}}
+		answer = model.DeletionPlan{ID: name, Would: wouldDelete, Deployments: []string{}, Clusters: []string{}}
 		return look(r, &answer)
 	}); err != nil {
 		return err
@@ -74,14 +56,14 @@ func dryRunDeletePackage(rq web.Request, name string, cascade bool) error {
 		func(ifMatch uint64) storage.Command {
 			return storage.DeletePackage{Name: name, IfMatch: ifMatch, Cascade: cascade}
 		},
-		func(r storage.Reader, answer *deletionPlan) error {
+		func(r storage.Reader, answer *model.DeletionPlan) error {
 			return storage.ByPackage.Scan(r, name, "", func(key string) (bool, error) {
 				if len(answer.Deployments) < maxNamedDeletions {
 					answer.Deployments = append(answer.Deployments, key)
 				} else {
 					answer.Omitted++
 				}
-				return true, answer.addUnits(r, key)
+				return true, addUnits(answer, r, key)
 			})
 		})
 }
@@ -89,7 +71,7 @@ func dryRunDeletePackage(rq web.Request, name string, cascade bool) error {
 func dryRunDeleteDeployment(rq web.Request, name string) error {
 	return dryRunDelete(rq, storage.DeploymentPrefix, name,
 		func(ifMatch uint64) storage.Command { return storage.DeleteDeployment{Key: name, IfMatch: ifMatch} },
-		func(r storage.Reader, answer *deletionPlan) error { return answer.addUnits(r, name) })
+		func(r storage.Reader, answer *model.DeletionPlan) error { return addUnits(answer, r, name) })
 }
 
 // DryRunDeleteCluster answers with what the deletion of a cluster would do.
@@ -98,7 +80,7 @@ func DryRunDeleteCluster(rq web.Request, name string, force bool) error {
 		func(ifMatch uint64) storage.Command {
 			return storage.DeleteCluster{Name: name, IfMatch: ifMatch, Force: force}
 		},
-		func(r storage.Reader, answer *deletionPlan) (err error) {
+		func(r storage.Reader, answer *model.DeletionPlan) (err error) {
 			if rq.Node.Configured != nil && rq.Node.Configured(name) {
 				answer.Message = "The configuration of this node names the cluster: it comes back unless it is removed there first"
 			}
@@ -110,7 +92,7 @@ func DryRunDeleteCluster(rq web.Request, name string, force bool) error {
 }
 
 // addUnits adds a deployment's units to those that would be deleted.
-func (p *deletionPlan) addUnits(r storage.Reader, deployment string) error {
+func addUnits(p *model.DeletionPlan, r storage.Reader, deployment string) error {
 	units, err := storage.DecodeUnits(r, deployment)
 	for _, unit := range units {
 		p.Units++

@@ -37,16 +37,18 @@ func DryRunReturn(rq web.Request, change groupChange, to *[]plans.Return) error 
 	if err := rq.AwaitInventory(info.Index); err != nil {
 		return err
 	}
-	answers := make([]plans.Answer, len(subjects))
+	answers := make([]model.Plan, len(subjects))
 	for i, s := range subjects {
-		if answers[i], err = planOfReturn(rq, s, i == 0); err != nil {
+		planned, err := planOfReturn(rq, s, i == 0)
+		if err != nil {
 			return err
 		}
-		answers[i].Return = (*to)[i]
+		rollback := (*to)[i]
+		planned.Revision, planned.Restores, planned.Notice = rollback.Revision, rollback.Restores, rollback.Notice
+		answers[i] = planned.Plan
 	}
-	answer := answers[0]
-	answer.Others = answers[1:]
-	return rq.AnswerLarge(&answer)
+	answers[0].Others = answers[1:]
+	return rq.AnswerLarge(&answers[0])
 }
 
 // planOfReturn plans one member. A withdrawn one has no plan.
@@ -56,5 +58,5 @@ func planOfReturn(rq web.Request, s plans.Subject, explain bool) (plans.Answer, 
 		return plans.Make(rq, s, explain)
 	}
 	text := fmt.Sprintf("revision %d of group %s lacks this deployment, so it is withdrawn", d.PinnedTo(), d.Group())
-	return plans.Answer{ID: d.Key, Would: s.Would, Reason: model.ReasonWithdrawn, Message: text}, nil
+	return plans.Answer{Plan: model.Plan{ID: d.Key, Would: s.Would, Reason: model.ReasonWithdrawn, Message: text}}, nil
 }

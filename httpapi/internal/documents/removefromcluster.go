@@ -32,7 +32,7 @@ func removeFromCluster(rq web.Request, cluster string) error {
 			rq.Node.Logger.Warn("watch units for a waiting client", "key", d.Key, "cluster", cluster, "err", err)
 		}
 		if !gone {
-			code, message = fasthttp.StatusAccepted, model.Sentence(model.ReasonStillDeleting, "from cluster "+cluster)
+			code, message = fasthttp.StatusAccepted, "Deployment is being deleted from cluster "+cluster
 		}
 	}
 	return rq.AnswerJSON(code, appendDeletion(nil, d.Key, message, cluster, []string{cluster}))

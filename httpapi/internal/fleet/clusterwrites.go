@@ -291,7 +291,7 @@ func checkUnnamed(rq web.Request, cluster string) error {
 	if more > 0 {
 		list += fmt.Sprintf(" and %d more", more)
 	}
-	refusal := web.FrozenError(model.CodeConflict, model.ReasonNamedAsTarget, cluster, list)
+	refusal := model.Errorf(model.CodeConflict, "cluster %q is named in target_envs by %s: remove it from them first, or force the deletion", cluster, list).Because(model.ReasonNamedAsTarget)
 	refusal.Subjects = named
 	return refusal
 }

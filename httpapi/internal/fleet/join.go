@@ -30,11 +30,6 @@ func JoinCluster(rq web.Request, name string) error {
 	if err != nil {
 		return err
 	}
-	if rq.Node.Understood != nil {
-		if err := rq.Node.Understood(storage.PutSite{Cluster: name, Document: []byte("{}")}); err != nil {
-			return err
-		}
-	}
 	restores, err := planRestores(rq, name, asked)
 	if err != nil {
 		return err

@@ -33,11 +33,6 @@ func planRestores(rq web.Request, cluster string, asked model.JoinRequest) (*[]m
 	if !asked.Replace || asked.StartEmpty {
 		return nil, nil //nolint:nilnil // the answer then lacks the member
 	}
-	if rq.Node.KnowFields != nil {
-		if err := rq.Node.KnowFields("0.14"); err != nil {
-			return nil, err
-		}
-	}
 	var subjects []backup.Subject
 	if _, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
 		site, err := storage.ReadSite(r, cluster)

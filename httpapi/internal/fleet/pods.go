@@ -148,8 +148,7 @@ func restartedUnits(rq web.Request) (d model.Deployment, units []model.UnitStatu
 	return d, units, cluster, err
 }
 
-// RestartFunctions responds once each cluster has accepted the restart or failed. It is no
-// option of Restart, because an older node would ignore that and restart the data grid.
+// RestartFunctions responds once each cluster has accepted the restart or failed.
 func RestartFunctions(rq web.Request) error {
 	return answerRestart(rq, web.Kubernetes.RestartFunctions)
 }

@@ -45,7 +45,7 @@ func DiffRevisions(rq web.Request, key string) error {
 	}); err != nil {
 		return err
 	}
-	withClass := before.Class != nil && after.Class != nil // release 0.9 stored none
+	withClass := before.Class != nil && after.Class != nil // old revisions were stored without their class
 	old, err := revisionText(before, withClass)
 	if err != nil {
 		return err

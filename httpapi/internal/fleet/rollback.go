@@ -109,7 +109,7 @@ func (g group) rollBack(rq web.Request, r storage.Reader, wanted uint64, allowed
 		returns[i].Restores, units = targets[i].moved, append(units, subject.Have...)
 	}
 	returns[0].Notice = g.rollbackWarning(number, units)
-	return returns, g.restore(targets, olderNode(rq.Node, "0.10"))
+	return returns, g.restore(targets)
 }
 
 func (g group) liftPause() {
@@ -151,18 +151,9 @@ func (m member) targetOf(rq web.Request, r storage.Reader, subject plans.Subject
 	return to, nil
 }
 
-// olderNode returns an error that names a node that is older than a release.
-func olderNode(node *web.Node, release string) error {
-	if node.KnowFields == nil {
-		return nil
-	}
-	return node.KnowFields(release)
-}
-
 // atTodaysSites gives the target of a rollback the sites of today, unless their selection is held as a likely mistake.
-// A leader of release 0.10 would take the result for a release, which waits for windows.
 func atTodaysSites(node *web.Node, r storage.Reader, s plans.Subject, h rollout.History, to model.Revision) model.Revision {
-	if !s.Deployment.Everywhere() || node.PlanInput == nil || olderNode(node, "0.11") != nil {
+	if !s.Deployment.Everywhere() || node.PlanInput == nil {
 		return to
 	}
 	moved := h.AtTodaysSites(to, &s.Deployment, func(name string) model.Cluster {
@@ -170,17 +161,16 @@ func atTodaysSites(node *web.Node, r storage.Reader, s plans.Subject, h rollout.
 		cluster, _ := model.ParseCluster(document)
 		return cluster
 	})
-	s.Deployment = moved.Restore(&s.Deployment, true)
+	s.Deployment = moved.Restore(&s.Deployment)
 	in := plans.Input(node, s)
-	if made, err := plan.Make(in); err != nil || plans.Keep(node, made, s, in.Clusters).DropsSites {
+	if made, err := plan.Make(in); err != nil || plans.Keep(made, s, in.Clusters).DropsSites {
 		return to
 	}
 	return moved
 }
 
-// restore writes the targets into the members. It refuses a rollback that would run a revision's functions with another
-// class. cannotPin names the nodes of release 0.9.
-func (g group) restore(targets []target, cannotPin error) error {
+// restore writes the targets into the members.
+func (g group) restore(targets []target) error {
 	// A file that was merely reverted has rejected nothing.
 	h, to := g.common(), &targets[0].Revision
 	rejects := h.IsWayBack(to) && slices.ContainsFunc(h, func(r model.Revision) bool {
@@ -199,11 +189,7 @@ func (g group) restore(targets []target, cannotPin error) error {
 		return nil
 	}
 	for i, m := range g {
-		if to := targets[i]; cannotPin != nil && !to.Withdrawn && !to.runsDeclaredClass() {
-			return model.Errorf(model.CodeFailedPrecondition, "the class has changed since revision %d, so apply the former package, or finish the upgrade: %s",
-				to.Revision.Revision, web.AsModelError(cannotPin).Message)
-		}
-		*m.Deployment = m.history.Restore(targets[i].Revision, m.Deployment, cannotPin == nil)
+		*m.Deployment = m.history.Restore(targets[i].Revision, m.Deployment)
 	}
 	return nil
 }

@@ -135,7 +135,7 @@ func LoseObjects(rq web.Request) error {
 		if err != nil {
 			return model.Errorf(model.CodeConflict, "deployment %q cannot be planned: %v", d.Key, err)
 		}
-		made = plans.Keep(rq.Node, made, subject, in.Clusters)
+		made = plans.Keep(made, subject, in.Clusters)
 		// An update that was given up loses nothing more, but the way back may.
 		wasGivenUp := d.RolloutStatus != nil && d.RolloutStatus.Cause == model.CauseRollbackHindered
 		if good := plans.ReadRollout(rq.Node, subject, in, &made).GoodPlan; wasGivenUp && good != nil {

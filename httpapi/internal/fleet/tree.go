@@ -151,7 +151,7 @@ func rolloutOf(node *web.Node, b branch) *model.ResourceRollout {
 		return nil
 	}
 	subject.Have = plan.Adopt(made, subject.Have)
-	made = plans.Keep(node, made, subject, in.Clusters)
+	made = plans.Keep(made, subject, in.Clusters)
 	return tree.RolloutOf(plans.ReadRollout(node, subject, in, &made), time.Now())
 }
 

@@ -18,9 +18,6 @@ func LiftWindows(rq web.Request, key string) error {
 	if rq.Node.PlanInput == nil {
 		return plans.ErrNoPlans()
 	}
-	if err := olderNode(rq.Node, "0.10"); err != nil {
-		return err
-	}
 	var subject plans.Subject
 	if _, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
 		subject, err = plans.ReadSubject(r, key)
@@ -79,7 +76,7 @@ func presentRevision(node *web.Node, subject plans.Subject) (model.Revision, err
 	case err != nil:
 		return model.Revision{}, model.Errorf(model.CodeConflict, "deployment %q cannot be planned: %v", d.Key, err)
 	default:
-		kept = new(plans.Keep(node, made, subject, in.Clusters))
+		kept = new(plans.Keep(made, subject, in.Clusters))
 	}
 	found := plans.ReadRollout(node, subject, in, kept)
 	if found.Policy.Unplanned {

@@ -177,8 +177,8 @@ func (room *Room) RestoreSnapshot(rq web.Request) error {
 	})
 }
 
-// recordRestore stores the event about a restore. The event is a command of its own, which every
-// release knows. If the restore itself wrote it, replicas of an earlier release would differ.
+// recordRestore stores the event about a restore. The event is a command of its own, because
+// the meaning of the existing command for a restore must never change.
 func recordRestore(rq web.Request, h backup.Header) {
 	event := model.Event{
 		Type: model.EventWarning, Kind: model.EventAboutNode, Name: rq.Node.NodeName, Reason: model.EventBackupRestored,

@@ -119,7 +119,7 @@ func mayStay(d *model.Deployment, c *model.Cluster) bool {
 }
 
 // RecordFreeze records an event if a write has begun or ended a freeze. The state machine can't do that, because
-// replicas of release 0.10 would not.
+// the meaning of an existing command must never change.
 func RecordFreeze(rq web.Request, cluster string, effects model.ClusterEffects, written storage.Result) {
 	event := model.Event{Type: model.EventNormal, Kind: model.EventAboutCluster, Name: cluster, Cluster: cluster}
 	switch {

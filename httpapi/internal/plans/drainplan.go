@@ -13,25 +13,6 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// drainAnswer is the predicted result of draining a cluster.
-type drainAnswer struct {
-	ID    string `json:"id"`
-	Would string `json:"would"`
-	// Moves has an entry for each deployment with units in the cluster.
-	Moves []drainMove `json:"moves"`
-	// Omitted is how many deployments were skipped because there are too many.
-	Omitted int `json:"omitted"`
-}
-
-type drainMove struct {
-	Deployment string `json:"deployment"`
-	// To lists the clusters that take over. It is empty if the deployment already runs elsewhere,
-	// or stays.
-	To []string `json:"to"`
-	// Stays explains why the deployment cannot leave. It is empty if it can.
-	Stays string `json:"stays,omitempty"`
-}
-
 // DryRunDrain responds with where a cluster's deployments would move.
 func DryRunDrain(rq web.Request) error {
 	name, err := rq.PathParam("name")
@@ -41,7 +22,7 @@ func DryRunDrain(rq web.Request) error {
 	if rq.Node.PlanInput == nil {
 		return ErrNoPlans()
 	}
-	answer := drainAnswer{ID: name, Would: WouldUpdate, Moves: []drainMove{}}
+	answer := model.DrainPlan{ID: name, Would: WouldUpdate, Moves: []model.DrainMove{}}
 	var subjects []Subject
 	info, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
 		subjects, answer.Omitted = subjects[:0], 0
@@ -110,8 +91,8 @@ func judgeDrains(node *web.Node, subject Subject, clusters []plan.Cluster, answe
 }
 
 // leave plans a deployment without the given cluster, as the dispatcher does during a drain.
-func leave(node *web.Node, subject Subject, cluster string, taken map[string]int) (drainMove, error) {
-	move := drainMove{Deployment: subject.Deployment.Key, To: []string{}}
+func leave(node *web.Node, subject Subject, cluster string, taken map[string]int) (model.DrainMove, error) {
+	move := model.DrainMove{Deployment: subject.Deployment.Key, To: []string{}}
 	in := Input(node, subject)
 	in.Clusters = slices.Clone(in.Clusters)
 	for i := range in.Clusters {
@@ -130,7 +111,7 @@ func leave(node *web.Node, subject Subject, cluster string, taken map[string]int
 	case err != nil:
 		return move, fmt.Errorf("plan deployment %q: %w", subject.Deployment.Key, err)
 	case made.Everywhere():
-		if _, held := Keep(node, made, subject, in.Clusters).StakeIn(cluster); held {
+		if _, held := Keep(made, subject, in.Clusters).StakeIn(cluster); held {
 			move.Stays = "its objects there would be lost"
 		}
 		return move, nil

@@ -61,7 +61,7 @@ type groupRollout struct {
 // outlook is what the answers of all members say about their rollout.
 type outlook struct {
 	group *model.GroupPlan
-	waves []rollout.Wave
+	waves []model.Wave
 	held  []string
 }
 
@@ -89,7 +89,7 @@ func (g *groupRollout) add(node *web.Node, s Subject) {
 	var kept *plan.Plan
 	if d.err == nil {
 		s.Have = plan.Adopt(d.made, s.Have)
-		kept = new(Keep(node, d.made, s, d.in.Clusters))
+		kept = new(Keep(d.made, s, d.in.Clusters))
 	}
 	g.members = append(g.members, rolloutSubject(node, s, d.in, kept))
 }

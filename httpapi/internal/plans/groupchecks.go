@@ -54,7 +54,7 @@ func GroupProblems(node *web.Node, r storage.Reader, set manifest.Set) (warnings
 	for i := range set.Deployments {
 		if d := &set.Deployments[i]; d.Group() != "" {
 			touched[d.PackageName] = true
-			if err := refuseJoin(node, r, d); err != nil {
+			if err := refuseJoin(r, d); err != nil {
 				return nil, err
 			}
 		}
@@ -77,16 +77,9 @@ func GroupProblems(node *web.Node, r storage.Reader, set manifest.Set) (warnings
 	return warnings, nil
 }
 
-// refuseJoin refuses a member while some node would ignore its group. It also refuses a running deployment that has not
+// refuseJoin refuses to add a running deployment to a group if it has not
 // passed with placement.everywhere, because the group's first revision has the good content of each member.
-func refuseJoin(node *web.Node, r storage.Reader, d *model.Deployment) error {
-	put, err := storage.NewPutDeployment(*d, storage.Upsert, 0)
-	if err == nil {
-		err = node.CheckNewFields(put)
-	}
-	if err != nil {
-		return err
-	}
+func refuseJoin(r storage.Reader, d *model.Deployment) error {
 	stored, _, err := web.ReadDeployment(r, d.Key)
 	if err != nil || stored.Revision == 0 || stored.Group() != "" {
 		return err

@@ -27,7 +27,7 @@ func rolloutSubject(node *web.Node, s Subject, in plan.Input, made *plan.Plan) r
 		Defaults: rollout.Defaults{Deadline: time.Hour}, // no time passes in a preview
 		PlanGood: func(good model.Revision) (plan.Plan, error) {
 			again, err := plan.MakeAgain(in, good, made, func(names []string) []plan.Cluster { return named(in.Clusters, names) })
-			return Keep(node, again, s, in.Clusters), err
+			return Keep(again, s, in.Clusters), err
 		},
 		Site: func(cluster string) rollout.Site {
 			info, exists := node.Clusters.Cluster(cluster)
@@ -119,7 +119,7 @@ func named(clusters []plan.Cluster, names []string) []plan.Cluster {
 }
 
 // foresee returns the waves of a rollout, and the clusters that are in none.
-func foresee(s rollout.Situation) (waves []rollout.Wave, held []string) {
+func foresee(s rollout.Situation) (waves []model.Wave, held []string) {
 	if s.Previous != nil && s.Previous.Reason == model.RolloutClustersDiffer {
 		// Only the leader can compare these files with what the clusters run.
 		return nil, []string{"paused since a restore or an import, unless these files match what its clusters run; then no unit changes"}

@@ -37,8 +37,6 @@ type Subject struct {
 	Before  *model.Revision
 	// Have lists the recorded units.
 	Have []model.UnitStatus
-	// format is the format version of the state.
-	format int
 	Would  string
 	// Lose is the hint on how to allow the loss of objects for a change that is not stored yet. It
 	// is empty for a stored change.
@@ -112,9 +110,6 @@ func readAlone(r storage.Reader, key string) (Subject, error) {
 	s.Deployment = d
 	if pkg != nil {
 		s.pkg = *pkg
-	}
-	if s.format, err = storage.FormatOfContent(r); err != nil {
-		return s, err
 	}
 	if s.history, err = readHistory(r, &d); err != nil {
 		return s, err

@@ -115,12 +115,9 @@ type Deps struct {
 	// the dispatcher would use, so that a dry run matches the real plan. If nil, plans are not
 	// available.
 	PlanInput func(d model.Deployment, p model.Package) plan.Input
-	// Understood refuses a command that some node could not read, so that a plan shows what has to
-	// wait for an upgrade. If nil, all nodes can read all commands.
-	Understood func(storage.Command) error
-	// KnowFields returns an error that names a node without the fields whose tag "since" has this
-	// value. If nil, all nodes have all fields.
-	KnowFields func(since string) error
+	// AllUpgraded returns an error that names the nodes of the previous release, so that a dry run refuses what the
+	// store would refuse. It is nil if there are no other nodes.
+	AllUpgraded func() error
 	// NewMachine creates the state machine (fsm.NewMachine) that a dry run applies to a view of the
 	// state. If nil, dry runs are not available.
 	NewMachine func() storage.Machine
@@ -196,7 +193,7 @@ func (withoutClusters) Refresh(_ context.Context, name string) (model.ClusterHea
 
 // ClusterMissing returns the error for a cluster that is not registered.
 func ClusterMissing(name string) error {
-	return FrozenError(model.CodeNotFound, model.ReasonNoSuchCluster, name)
+	return model.Errorf(model.CodeNotFound, "cluster %q does not exist", name).Because(model.ReasonNoSuchCluster)
 }
 
 // ClusterAdmin manages the servers of the control plane itself. Errors are *model.Error.

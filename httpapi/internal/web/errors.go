@@ -27,9 +27,9 @@ func InvalidField(field, format string, args ...any) error {
 	return model.Invalid([]model.Problem{{Path: field, Message: message}})
 }
 
-// FrozenError returns an error whose sentence the clients of earlier releases decide by.
-func FrozenError(code model.Code, reason string, args ...any) *model.Error {
-	return &model.Error{Code: code, Reason: reason, Message: model.Sentence(reason, args...)}
+// NoSuchPath returns the error for a path that has no route.
+func NoSuchPath(path []byte) *model.Error {
+	return model.Errorf(model.CodeNotFound, "no such path: %s", Printable(path)).Because(model.ReasonNoSuchPath)
 }
 
 // AsModelError converts any handler error into the error that the client sees. An error without a
@@ -98,8 +98,8 @@ func AppendError(dst []byte, code int, message string, e *model.Error, cause err
 	dst = AppendText(dst, message, hide)
 	dst = append(dst, `,"code":`...)
 	dst = AppendText(dst, string(e.Code), hide)
-	if reason := model.ReasonOf(e); reason != "" {
-		dst = AppendText(append(dst, `,"reason":`...), reason, hide)
+	if e.Reason != "" {
+		dst = AppendText(append(dst, `,"reason":`...), e.Reason, hide)
 	}
 	if len(e.Subjects) > 0 {
 		dst = append(dst, `,"subjects":[`...)

@@ -3,6 +3,7 @@ package web
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -259,20 +260,22 @@ func (rq Request) Foreign(cmd storage.Command) error {
 			readable, theirs = !rq.Node.IsTenant(CallerOf(rq.Ctx)) || SeesProject(CallerOf(rq.Ctx).Projects, project), !storage.InProjects(limit, project)
 			return err
 		})
+		refuse := func(code model.Code, format string, args ...any) error {
+			return &model.Error{Code: code, Document: kind + "/" + name, Message: model.About(kind, name) + " " + fmt.Sprintf(format, args...)}
+		}
 		switch wanted := rq.Ctx.Request.Header.Peek(HeaderProject); {
 		case err != nil:
 			return err
 		case !theirs:
 			continue
 		case readable && len(wanted) > 0:
-			return model.Errorf(model.CodeForbidden, "%s is in a project that this request may not change: it is in %s, and the request is limited to %s by --project, OPRC_PROJECT or the header %s",
-				model.About(kind, name), cmp.Or(project, model.DefaultProject), wanted, HeaderProject)
+			return refuse(model.CodeForbidden, "is in a project that this request may not change: it is in %s, and the request is limited to %s by --project, OPRC_PROJECT or the header %s", cmp.Or(project, model.DefaultProject), wanted, HeaderProject)
 		case readable:
-			return model.Errorf(model.CodeForbidden, "%s is in a project that this request may not change: that needs the role %s there", model.About(kind, name), model.RoleDeveloper)
+			return refuse(model.CodeForbidden, "is in a project that this request may not change: that needs the role %s there", model.RoleDeveloper)
 		case makes:
-			return model.Errorf(model.CodeConflict, "%s cannot be created: the name is taken", model.About(kind, name))
+			return refuse(model.CodeConflict, "cannot be created: the name is taken")
 		}
-		return model.Errorf(model.CodeNotFound, "%s does not exist", model.About(kind, name))
+		return refuse(model.CodeNotFound, "does not exist")
 	}
 	return model.Errorf(model.CodeConflict, "another request changed this at the same time; nothing was changed: try again")
 }

@@ -69,9 +69,6 @@ func (rq Request) Apply(cmd storage.Command, id string) (storage.Result, error) 
 	if err := rq.Node.Started(); err != nil {
 		return storage.Result{}, err
 	}
-	if err := rq.Node.CheckNewFields(cmd); err != nil {
-		return storage.Result{}, err
-	}
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
 	defer ctx.Release()
 	rq.IsAbout(NameOf(cmd))
@@ -190,4 +187,12 @@ func (rq Request) countWrite(res storage.Result) {
 	if rq.Route != nil && IsEditable(rq.Route.Resource) {
 		rq.Node.Trends.Edited()
 	}
+}
+
+// CheckLevel returns the error with which the store would refuse a command during a rolling upgrade.
+func (n *Node) CheckLevel(cmd storage.Command) error {
+	if n.AllUpgraded == nil {
+		return nil
+	}
+	return storage.CheckLevel(storage.Request{Command: cmd}, n.AllUpgraded)
 }

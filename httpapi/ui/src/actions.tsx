@@ -55,27 +55,15 @@ export async function change(document: string, action: string, shown: { resource
   );
 }
 
-/** No document has this version. */
-const noVersion = "9223372036854775807";
-
-/**
- * Asks what a write would do. During an upgrade a node of an earlier release may get the
- * question, which would do it: so it looks for a version that is not there, and does nothing.
- */
+/** Asks what a write would do. */
 export async function preview<T>(method: string, path: string, body?: unknown, warn?: (texts: string[]) => void): Promise<T> {
-  try {
-    const response = await send(path + (path.includes("?") ? "&" : "?") + "dry_run=true", {
-      method,
-      headers: { "If-Match": `"${noVersion}"`, "Content-Type": "application/json" },
-      body: body === undefined ? null : JSON.stringify(body),
-    });
-    warn?.([...(response.headers.get("Warning") ?? "").matchAll(/"([^"]*)"/g)].map((quoted) => quoted[1]!));
-    return (await response.json()) as T;
-  } catch (error) {
-    const failure = words(error);
-    if (!failure.message.includes(noVersion)) throw failure;
-    throw new ApiError("The node that answered runs an older release and cannot preview this. Nothing was changed.", 412, failure.requestId);
-  }
+  const response = await send(path + (path.includes("?") ? "&" : "?") + "dry_run=true", {
+    method,
+    headers: { "Content-Type": "application/json" },
+    body: body === undefined ? null : JSON.stringify(body),
+  });
+  warn?.([...(response.headers.get("Warning") ?? "").matchAll(/"([^"]*)"/g)].map((quoted) => quoted[1]!));
+  return (await response.json()) as T;
 }
 
 /**

@@ -24,7 +24,7 @@ export function clockText({ clock_ahead_seconds: ahead }: Vitals): string {
   return (off < 120 ? counted(off, "second") : counted(Math.round(off / 60), "minute")) + (ahead < 0 ? " behind" : " ahead");
 }
 
-/** The node decides a cluster's worst trouble. One of release 0.11 tells only of its health. */
+/** The node decides a cluster's worst trouble. */
 export const stateOf = ({ health: h }: Cluster): string => (h.status === "Unhealthy" && h.agent && !h.agent.connected ? "Offline" : (h.trouble?.state ?? h.status));
 
 /** Why a cluster needs attention, or "". */

@@ -102,8 +102,7 @@ function useLog(question: string): Log {
   const portionBefore = async (before: PlatformEvent[]): Promise<{ question: string; shown: PlatformEvent[]; more: boolean }> => {
     const oldest = before[before.length - 1];
     const part = await fresh<PlatformEvent[]>(`/api/v1/events?limit=${portion}${oldest ? "&before=" + oldest.sequence : ""}${question && "&" + question}`);
-    // During an upgrade a node of an earlier release may answer, which begins with the newest each time.
-    const found = part.body.reverse().filter((e) => !oldest || e.sequence < oldest.sequence);
+    const found = part.body.reverse();
     return { question, shown: [...before, ...found], more: found.length === portion };
   };
 

@@ -16,20 +16,19 @@ function parse(text: string, before: Labels): Labels | null {
   return Object.fromEntries(pairs.map((pair) => [pair[1], pair[2]]));
 }
 
-/** Asks the node what new labels would cause. A node of release 0.10 gives no effects. */
-async function readEffects(cluster: string, labels: Labels): Promise<ClusterEffects | undefined> {
+/** Asks the node what new labels would cause. */
+async function readEffects(cluster: string, labels: Labels): Promise<ClusterEffects> {
   const { body } = await read<Cluster>(clusterPath(cluster));
   const response = await send("/api/v1/apply?dry_run=true", {
     method: "POST",
     headers: { "Content-Type": "application/json" },
     body: JSON.stringify({ clusters: [{ ...body, labels }] }),
   });
-  return ((await response.json()) as Applied).things[0]?.effects;
+  return ((await response.json()) as Applied).things[0]!.effects!;
 }
 
 /** Says which deployments would come to a cluster, and which would leave it. */
-function Effects({ of }: { of: ClusterEffects | undefined }) {
-  if (!of) return <p class="note">This node runs an older release, so it can't say which deployments would leave this cluster.</p>;
+function Effects({ of }: { of: ClusterEffects }) {
   return (
     <>
       {of.comes && <p class="note">These deployments would come to this cluster: {of.comes.join(", ")}.</p>}
@@ -65,7 +64,7 @@ export function LabelDialog({ cluster, close }: { cluster: Cluster; close: () =>
       close={close}
       ready
       held={changes.length === 0 || !preview}
-      act={{ name: "Save the labels", kind: "clusters", destroys: preview?.effects?.leaves !== undefined, run: save }}
+      act={{ name: "Save the labels", kind: "clusters", destroys: preview?.effects.leaves !== undefined, run: save }}
     >
       <p>Write one KEY=VALUE on each line. A deployment that runs everywhere comes to this cluster if the labels fit its selector.</p>
       <textarea class="labels" aria-label="Labels" rows={5} spellcheck={false} value={text} onInput={(e) => setText(e.currentTarget.value)} />

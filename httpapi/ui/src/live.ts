@@ -181,7 +181,7 @@ async function readLists(): Promise<number> {
   return Math.min(found.index, told.index);
 }
 
-/** Reads the deployments. One answer has them all, unless an older node gives it. */
+/** Reads the deployments. */
 async function readDeployments(): Promise<{ byKey: Map<string, Summary>; more: boolean; index: number }> {
   const byKey = new Map<string, Summary>();
   let index = Infinity;
@@ -359,8 +359,6 @@ async function pollSession(): Promise<void> {
   } catch (error) {
     // A user without a role must be able to sign out.
     if (words(error).status === 403) signedIn.set(true);
-    // A node of an earlier release cannot tell, and refuses what is not allowed.
-    if (words(error).status === 404) session.set(session.value ?? { principal: "", role: "", needs: {} });
   }
 }
 

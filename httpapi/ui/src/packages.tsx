@@ -64,13 +64,7 @@ export function Packages() {
 export async function readPackages(question: Record<string, string>): Promise<{ list: PackageSummary[]; next: string }> {
   const given = Object.entries(question).filter(([, value]) => value !== "");
   const page = await read<PackageSummary[]>("/api/v1/packages?" + new URLSearchParams([["view", "summary"], ["limit", String(portion)], ...given]));
-  return { list: page.body.map(summarized), next: new URLSearchParams(page.next).get("cursor") ?? "" };
-}
-
-/** During an upgrade a node of an earlier release may answer: with whole packages. */
-function summarized(p: PackageSummary): PackageSummary {
-  const classes = (p.classes ?? []) as (string | { key: string })[];
-  return { ...p, classes: classes.map((c) => (typeof c === "string" ? c : c.key)), dependencies: p.dependencies ?? [] };
+  return { list: page.body, next: new URLSearchParams(page.next).get("cursor") ?? "" };
 }
 
 export interface Tally {

@@ -42,7 +42,7 @@ export const awaiting: Look = { word: "Needs approval", sign: "pause", tone: "bu
 /** A wait for an approval needs a user, but is no fault. */
 export const lookOfDeployment = (d: Summary): Look => (d.awaits_approval ? awaiting : d.rolled_back && d.state === "degraded" ? rolledBack : stateLooks[d.state]);
 
-/** The node judges a unit. One of release 0.12 sends only the phase. */
+/** The node judges a unit. */
 export const lookOfUnit = ({ phase, verdict }: Unit): Look => lookOf(verdict?.reason && phase !== "DOWN" ? verdict.level : phase);
 
 export const messageOf = (u: Unit): string => [u.verdict?.message || u.last_error || u.message, u.verdict?.next].filter(Boolean).join("; run ");

@@ -15,7 +15,7 @@ import type { State, ResourceNode } from "./types";
  */
 export function Resources({ path, versions, said = "", drawn = false }: { path: string; versions: unknown[]; said?: string; drawn?: boolean }) {
   const { value, error, retry } = useFollowed<ResourceNode>(path + "/tree", versions);
-  // A node of an earlier release has no trees. The tables below say nearly as much.
+  // The page itself reports a resource that is gone.
   const failure = error && error.status !== 404 && <Failure error={error} retry={retry} />;
   if (!value) return error ? <>{failure}</> : <Loading />;
   const rollouts = rolloutsIn(value).filter((d) => !drawn || d.rollout!.phase !== "Complete");

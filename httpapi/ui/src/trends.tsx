@@ -35,7 +35,6 @@ export function LastHour() {
   const { value, error } = useFollowed<Trends>("/api/v1/trends", [useNow(10)]);
   const news = useStore(events);
   const [pointed, setPointed] = useState(-1);
-  if (error?.status === 404) return null; // a node of an earlier release
   const minutes = withFigures(value?.minutes ?? []);
   const edited = pointed < 0 ? minutes.filter((m) => m.edits).at(-1) : minutes[pointed];
   return (

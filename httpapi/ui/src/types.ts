@@ -38,7 +38,7 @@ export interface SiteCounts extends Partial<Record<SiteState, number>> {
   total: number;
   running: number;
   queued?: number;
-  /** The sites that answer, are not failing, and run any revision. Release 0.9 does not count them. */
+  /** The sites that answer, are not failing, and run any revision. */
   serving?: number;
   worst?: { cluster: string; state: SiteState; why: string }[];
 }

@@ -48,8 +48,7 @@ type Peer struct {
 	Name string
 	// Voter is true if the node counts towards a majority.
 	Voter bool
-	// Dial connects to the node's Store.Serve. It is nil if the node runs an older release, or has
-	// no port for other nodes.
+	// Dial connects to the node's Store.Serve. It is nil over etcd, where nodes have no port for each other.
 	Dial func(ctx context.Context) (net.Conn, error)
 	// Download replaces Dial for such a node. It returns ErrMissing if the node lacks the module.
 	Download func(ctx context.Context, id string) (module io.ReadCloser, size int64, err error)
@@ -66,7 +65,7 @@ func (p Peer) named(err error) error {
 // call sends a request and reads the first answer. The link closes when ctx is done.
 func (p Peer) call(ctx context.Context, request message) (*link, message, error) {
 	if p.Dial == nil {
-		return nil, message{}, errors.New("it runs an older release")
+		return nil, message{}, errors.New("it has no port for other nodes")
 	}
 	conn, err := p.Dial(ctx)
 	if err != nil {

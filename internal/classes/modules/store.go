@@ -109,8 +109,8 @@ func (s *Store) keepHere(id string) bool {
 }
 
 // Put stores a module of the given size, or of unknown size if that is negative. It returns the
-// size once a majority of the voters has synced the module. While a node of an older release runs,
-// this node's copy is enough. Errors: those of Folder.Put, disk_full, unavailable.
+// size once a majority of the voters has synced the module.
+// Errors: those of Folder.Put, disk_full, unavailable.
 func (s *Store) Put(ctx context.Context, id string, size int64, module io.Reader) (int64, error) {
 	size, err := s.putHere(id, size, module)
 	if err != nil {
@@ -118,9 +118,6 @@ func (s *Store) Put(ctx context.Context, id string, size int64, module io.Reader
 	}
 	s.named.found(id, true)
 	peers, voter := s.deps.Peers()
-	if slices.ContainsFunc(peers, func(p Peer) bool { return p.Voter && p.Dial == nil }) {
-		return size, nil
-	}
 	lacking, failures := s.majority(ctx, peers, voter, true, func(ctx context.Context, p Peer) error {
 		file, size, err := s.OpenHere(id)
 		if err != nil {

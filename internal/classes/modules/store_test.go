@@ -27,9 +27,9 @@ type node struct {
 	*Store
 	// A node that is down refuses calls. A frozen one accepts them, and never answers.
 	down, frozen atomic.Bool
-	// older and learner say what the others know about it.
-	older, learner bool
-	calls          atomic.Int64
+	// overEtcd and learner say what the others know about it.
+	overEtcd, learner bool
+	calls             atomic.Int64
 	// syncTime is how long its disk takes for a module.
 	syncTime time.Duration
 }
@@ -61,7 +61,7 @@ func nodes(t *testing.T, count int) []*node {
 	peer := func(i int) Peer {
 		n := all[i]
 		p := Peer{Name: "n" + strconv.Itoa(i), Voter: !n.learner}
-		if n.older {
+		if n.overEtcd {
 			p.Download = func(_ context.Context, id string) (io.ReadCloser, int64, error) { return n.OpenHere(id) }
 			return p
 		}
@@ -150,8 +150,6 @@ func TestPutNeedsAMajority(t *testing.T) {
 		n[1].down.Store(false)
 		n[1].room.limit = 1
 		wantCode(t, "without room on the other voter", n[0].put("b"), model.CodeDiskFull)
-		n[2].older = true
-		wantCode(t, "beside an older release", n[0].put("b"), "")
 	})
 }
 
@@ -182,7 +180,7 @@ func TestOpenAsksAllNodesAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := nodes(t, 4)
 		n[1].frozen.Store(true)
-		n[3].older = true
+		n[3].overEtcd = true
 		n[2].keep(t, "a")
 		n[3].keep(t, "old")
 		begun := time.Now()

@@ -44,7 +44,7 @@ type Thing struct {
 	Diff       string               `json:"diff"`
 	Effects    model.ClusterEffects `json:"effects"`
 	// Plan is that of a deployment, as far as the batch has asked for it.
-	Plan *Plan `json:"plan"`
+	Plan *model.Plan `json:"plan"`
 	// Others are the deployments of a package that the batch lacks. Omitted counts those that have no plan.
 	Others  []Follower `json:"others"`
 	Omitted int        `json:"omitted"`
@@ -64,7 +64,7 @@ func (t *Thing) Changes() bool {
 
 // Follower is a deployment whose package is written. Its Would is empty if it was not planned.
 type Follower struct {
-	Plan
+	model.Plan
 	Generation uint64 `json:"generation"`
 }
 

@@ -183,8 +183,7 @@ func metricNames(tr *tree) map[string]string {
 // found by searching for them.
 func TestMetricsAreDocumented(t *testing.T) {
 	t.Parallel()
-	// These measure nothing, so the manual must not have them. The program must, for old dashboards.
-	documented := map[string]bool{"oprc_cluster_reads_lease_total": true, "oprc_cluster_write_limit_bytes": true}
+	documented := map[string]bool{}
 	for _, m := range metricRowPattern.FindAllStringSubmatch(document(t, "metrics.md"), -1) {
 		if documented[m[1]] {
 			t.Errorf("docs/metrics.md has two rows for %s", m[1])

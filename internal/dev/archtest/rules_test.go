@@ -328,16 +328,13 @@ var exemptions = []exemption{}
 // Everything else decides by reasons. wordsAnywhere are the rooms whose job it is to check words.
 var (
 	readsWords = map[string]string{
-		"model/frozen.go":                       "our earlier releases",
+		"model/storedtext.go":                   "stored data that has no reason",
 		"cmd/oprc-pm/internal/cli/arguments.go": "strconv",
 		"crm/grpc_errors.go":                    "gRPC",
 		"crm/kube/modulelog.go":                 "the data grid's log",
 		"crm/kube/foreign.go":                   "Kubernetes and the data grid",
 		"model/yaml_fault.go":                   "the YAML library",
 		"storage/etcd/errors.go":                "etcd and gRPC",
-		"model/decode.go":                       "the same pass of the validation; it only adds a hint",
-		"internal/objects/grids/shards.go":      "the data grid's errors; it only avoids naming a cluster twice",
-		"crm/platform_client.go":                "package kube; it only avoids naming Kubernetes twice",
 	}
 	wordsAnywhere = []string{"internal/dev/...", "bench", "storage/storagetest", "internal/sim/..."}
 )

@@ -103,7 +103,7 @@ func (d *direction) carry(ctx context.Context, to, from net.Conn) {
 	_ = to.Close()
 }
 
-// Fault: a site has the guard of 0.11, and a slow link, which breaks in the middle of a module.
+// Fault: a site has a guard that serves no objects, and a slow link, which breaks in the middle of a module.
 // Expected: the download resumes, one export passes at a time, and the site is never Unhealthy.
 func TestASlowSite(t *testing.T) {
 	t.Parallel()
@@ -112,7 +112,7 @@ func TestASlowSite(t *testing.T) {
 		moduleBytes, objects = 11_000_000, 2000
 	}
 	s := newSites(t, 1, "")
-	noError(t, s.edge.SetFaults(`{"guard_image": "oprc-pm:0.11"}`))
+	noError(t, s.edge.SetFaults(`{"guard_image": "oprc-pm:outdated"}`))
 	link := newUplink(t, s.Nodes[0].Addrs.HTTP)
 	agent := startAgent(t, s.edge, s.join(t, "edge"), "127.0.0.1:0", "http://"+link.addr)
 	s.awaitAgent(t, time.Time{})

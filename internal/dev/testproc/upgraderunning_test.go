@@ -433,7 +433,7 @@ func TestSitesOf011(t *testing.T) {
 		r.wantOutput(t, "objects export "+member+" --cluster shop-1", "o1 of shop-1")
 		r.wantOutput(t, "objects export "+member+" --cluster shop-1 --from-backup before-3", "o1 of shop-1")
 	}
-	r.wantOutput(t, "describe deployment desk", "run an agent of release 0.12 or later there or set agents.image, and then oprc-pm rollout restart desk --cluster shop-1")
+	r.wantOutput(t, "describe deployment desk", "run an agent there or set agents.image, and then oprc-pm rollout restart desk --cluster shop-1")
 	r.wantChanged(t, "after the start")
 
 	r.run(t, "clusters", "window", "always", "--cluster", "shop-3")

@@ -34,6 +34,8 @@ type Admission struct {
 	cluster, tunnel, namespace string
 	// authorities is the value of storage.Site.Authorities.
 	authorities string
+	// isOutdated means that the agent is older than the previous release, so its tunnel serves only its upgrade.
+	isOutdated bool
 }
 
 // pacing keeps one site from filling the log of the store. An agent's own backoff stays below the first rate.
@@ -88,7 +90,7 @@ func (h *Hub) Admit(ctx context.Context, hello tunnel.Hello, tokenHash string) (
 		site.NextRestore = nil
 	}
 	site.Namespace, site.NamespaceUID, site.Process, site.Version, site.Trouble = a.Namespace, a.NamespaceUID, a.Process, a.Version, ""
-	site.Tunnel, site.ConnectedAt, site.Node, site.Epoch = rand.Text(), time.Now().UTC(), h.deps.Node, h.holding(a.Cluster).Epoch
+	site.Tunnel, site.ConnectedAt, site.Node = rand.Text(), time.Now().UTC(), h.deps.Node
 	if err := h.store(ctx, a.Cluster, site); err != nil {
 		return Admission{}, err
 	}
@@ -96,7 +98,7 @@ func (h *Hub) Admit(ctx context.Context, hello tunnel.Hello, tokenHash string) (
 		message := fmt.Sprintf("a new agent of release %s has connected from namespace %s", a.Version, a.Namespace)
 		h.recordEvent(ctx, h.pacingOf(a.Cluster).starts, model.Event{Type: model.EventNormal, Name: a.Cluster, Reason: EventConnected, Message: message})
 	}
-	return Admission{a.Cluster, site.Tunnel, a.Namespace, site.Authorities}, nil
+	return Admission{a.Cluster, site.Tunnel, a.Namespace, site.Authorities, storage.IsOutdatedVersion(a.Version)}, nil
 }
 
 // Hear checks the token of a caller with tunnel.ReportProtocol, and records the trouble that it tells of.

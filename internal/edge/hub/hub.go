@@ -5,7 +5,6 @@ package hub
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"log/slog"
 	"maps"
 	"net"
@@ -63,8 +62,6 @@ type Hub struct {
 
 	// mu guards the fields below.
 	mu sync.Mutex
-	// epoch changes when the node drops all tunnels.
-	epoch string
 	// held has at most one tunnel for each cluster.
 	held map[string]*held
 	// pacing has an entry for each cluster whose token was shown here.
@@ -76,9 +73,11 @@ type Hub struct {
 // held is one tunnel.
 type held struct {
 	id, namespace string
-	client        *http.ClientConn
-	meter         *meter
-	drop          context.CancelFunc
+	// isOutdated is as in Admission.
+	isOutdated bool
+	client     *http.ClientConn
+	meter      *meter
+	drop       context.CancelFunc
 	// retrust asks for the authorities to be sent again.
 	retrust chan struct{}
 	// record is the site's record as sweep last found it to name this tunnel. Only sweep uses it.
@@ -87,7 +86,7 @@ type held struct {
 
 // NewHub returns a hub without tunnels. It does no I/O.
 func NewHub(deps Deps) *Hub {
-	h := &Hub{deps: deps, epoch: rand.Text(), held: map[string]*held{}, pacing: map[string]*pacing{}, kubectl: map[string]kubectlUse{}}
+	h := &Hub{deps: deps, held: map[string]*held{}, pacing: map[string]*pacing{}, kubectl: map[string]kubectlUse{}}
 	h.life, h.end = context.WithCancel(context.Background())
 	h.relay, h.strangers = tunnel.NewTransport(h.dialRelay), make(chan struct{}, maxStrangers)
 	h.relay.HTTP2.SendPingTimeout, h.relay.HTTP2.PingTimeout = relayPingAfter, relayPingTimeout
@@ -160,7 +159,6 @@ func (t *held) check(r storage.Reader, cluster string) error {
 func (h *Hub) dropAll() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.epoch = rand.Text()
 	for _, t := range h.held {
 		t.drop()
 	}
@@ -185,7 +183,7 @@ func (h *Hub) Hold(admitted Admission, conn net.Conn, key string) {
 	if err != nil {
 		return
 	}
-	t := &held{meter: metered, id: admitted.tunnel, namespace: admitted.namespace, client: client, drop: drop, retrust: make(chan struct{}, 1)}
+	t := &held{meter: metered, id: admitted.tunnel, namespace: admitted.namespace, isOutdated: admitted.isOutdated, client: client, drop: drop, retrust: make(chan struct{}, 1)}
 	h.add(admitted.cluster, t)
 	defer h.remove(admitted.cluster, t)
 	trust, consent := time.NewTimer(h.sendTrust(ctx, &admitted, client)), time.NewTimer(0)
@@ -224,11 +222,11 @@ func (h *Hub) remove(cluster string, t *held) {
 	}
 }
 
-// tunnelOf returns the tunnel of a cluster at this node, or nil, and the node's epoch.
-func (h *Hub) tunnelOf(cluster string) (*held, string) {
+// tunnelOf returns the tunnel of a cluster at this node, or nil.
+func (h *Hub) tunnelOf(cluster string) *held {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.held[cluster], h.epoch
+	return h.held[cluster]
 }
 
 // Await waits until this node holds the tunnels of some clusters, for askTimeout at most. It returns false if ctx has
@@ -238,7 +236,7 @@ func (h *Hub) Await(ctx context.Context, clusters []string) bool {
 	patient, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	isMissing := func(cluster string) bool {
-		t, _ := h.tunnelOf(cluster)
+		t := h.tunnelOf(cluster)
 		return t == nil
 	}
 	for patient.Err() == nil && slices.ContainsFunc(clusters, isMissing) {

@@ -28,7 +28,7 @@ const (
 // RoundTrip sends a request to the agent of the cluster that is the request's host. It never repeats a request
 // that may have arrived.
 func (h *Hub) RoundTrip(r *http.Request) (*http.Response, error) {
-	if t, _ := h.tunnelOf(r.Host); t != nil {
+	if t := h.tunnelOf(r.Host); t != nil {
 		return t.roundTrip(r)
 	}
 	site, err := h.record(r.Context(), r.Host)
@@ -42,12 +42,19 @@ func (t *held) roundTrip(r *http.Request) (*http.Response, error) {
 	switch checked := r.Header.Get(tunnel.KubectlHeader); {
 	case t == nil, checked != "" && checked != t.id:
 		return nil, tunnel.ErrNoAgent
+	case t.isOutdated && (checked != "" || !servesUpgrade(r.URL.Path)):
+		return nil, tunnel.ErrOutdated
 	case checked == "" && t.isOutside(r.URL.Path):
 		return nil, tunnel.NotSentError("the cluster's kubernetes.namespace is not that of its agent")
 	case t.client.InFlight() >= maxStreams:
 		return nil, tunnel.ErrBusy
 	}
 	return t.client.RoundTrip(r)
+}
+
+// servesUpgrade reports whether the upgrade of an agent needs requests to a path.
+func servesUpgrade(path string) bool {
+	return path == tunnel.PingPath || path == tunnel.GuardPath || strings.HasPrefix(path, tunnel.KubernetesPath+"/")
 }
 
 // isOutside reports whether a path names another namespace than the agent's. An operator can write any namespace into
@@ -132,7 +139,7 @@ func (h *Hub) pass(w http.ResponseWriter, r *http.Request) {
 	if r.ContentLength == 0 {
 		out.Body = nil
 	}
-	t, _ := h.tunnelOf(r.Host)
+	t := h.tunnelOf(r.Host)
 	response, err := t.roundTrip(out)
 	if why, is := errors.AsType[tunnel.NotSentError](err); is {
 		w.Header().Set(notSentHeader, string(why))

@@ -20,15 +20,13 @@ const (
 // holding is what a node says about the tunnel of one cluster.
 type holding struct {
 	Holds bool `json:"holds"`
-	// Epoch is for a leader of release 0.13, which compares it with the site's record.
-	Epoch string `json:"epoch"`
 	// Busy means that a transfer is arriving.
 	Busy bool `json:"busy,omitempty"`
 }
 
 func (h *Hub) holding(cluster string) holding {
-	t, epoch := h.tunnelOf(cluster)
-	return holding{t != nil, epoch, t != nil && t.meter.isBusy()}
+	t := h.tunnelOf(cluster)
+	return holding{t != nil, t != nil && t.meter.isBusy()}
 }
 
 func (h *Hub) answerHolding(w http.ResponseWriter, cluster string) {

@@ -4,7 +4,7 @@ import "github.com/oprc/oprc-pm/model"
 
 // A guard runs the image of an agent, so the rule of protocol.go holds here too: later releases may only add.
 
-// GuardPath answers a GET with a GuardImage. An agent of release 0.10 or earlier answers 404.
+// GuardPath answers a GET with a GuardImage. An outdated agent may answer 404.
 const GuardPath = "/guard"
 
 // GuardImage is the image of the running agent, which has the commands of a guard. It is empty outside a pod.
@@ -12,7 +12,7 @@ const GuardPath = "/guard"
 type GuardImage struct {
 	Image       string           `json:"image,omitempty"`
 	PullSecrets []map[string]any `json:"pull_secrets,omitempty"`
-	// ServesObjects means that the image has the command guard objects. That of release 0.11 lacks it.
+	// ServesObjects means that the image has the command guard objects.
 	ServesObjects bool `json:"serves_objects,omitempty"`
 	// WatchesUpgrades means that it has the command agent upgrade.
 	WatchesUpgrades bool `json:"watches_upgrades,omitempty"`
@@ -36,26 +36,25 @@ type GuardReport struct {
 	Held  int64           `json:"held"`
 	// VolumeID is random, and changes only if the volume has lost its files. It is empty if it is unknown.
 	VolumeID string `json:"volume_id,omitempty"`
-	// KnowsMarks means that the guard serves and restores the objects of model.Object.IsMarked. That of release 0.12 does not.
+	// KnowsMarks means that the guard serves and restores the objects of model.Object.IsMarked. Only the previous release reads it.
 	KnowsMarks bool `json:"knows_marks,omitempty"`
-	// KnowsChanges means that it reads changes, as it does from release 0.13 on.
+	// KnowsChanges means that the guard speaks the whole protocol of package guarded. Without it, no objects go through the guard.
 	KnowsChanges bool `json:"knows_changes,omitempty"`
 	// Written stays the same only while the data grid writes nothing. It is empty just after a write, and on a volume
 	// whose changes were never collected.
 	Written string `json:"written,omitempty"`
 }
 
-// VitalsPath answers a GET with Vitals, in less than 1 KB. An agent of release 0.10 or earlier answers 404.
+// VitalsPath answers a GET with Vitals, in less than 1 KB.
 const VitalsPath = "/vitals"
 
 // Vitals is what an agent has gathered at its site.
 type Vitals struct {
 	// Disk and EvictedFor are those of model.SiteVitals. Partial means that some guard has not answered.
-	Disk       *model.SiteDisk `json:"disk,omitempty"`
-	EvictedFor string          `json:"evicted_for,omitempty"`
-	Partial    bool            `json:"partial,omitempty"`
-	// Images is empty in release 0.11.
-	Images model.SiteImages `json:"images,omitzero"`
+	Disk       *model.SiteDisk  `json:"disk,omitempty"`
+	EvictedFor string           `json:"evicted_for,omitempty"`
+	Partial    bool             `json:"partial,omitempty"`
+	Images     model.SiteImages `json:"images,omitzero"`
 	// Guards is a digest of the Disk in all reports, or 0 without guards. So its size does not grow with the units.
 	Guards uint64 `json:"guards,omitempty"`
 	// Written has GuardReport.Written by claim, unless that is empty. So an idle site is not asked for its changes.

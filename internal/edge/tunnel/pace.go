@@ -80,7 +80,7 @@ func (p *pacer) nextRound() {
 	select {
 	case <-p.pong:
 	case <-p.closed:
-	case <-time.After(pingTimeout): // a node of 0.12 may drop a pong
+	case <-time.After(pingTimeout): // a lost pong must not stop the transfer
 	}
 	p.trip = min(p.trip, time.Since(asked))
 	growth := min(2, (p.trip+roundTime).Seconds()/time.Since(p.began).Seconds())

@@ -12,8 +12,7 @@ const (
 	Path = "/api/v1/tunnel"
 	// AgentProtocol is the subprotocol of an agent's WebSocket.
 	AgentProtocol = "agent.v1.oprc-pm"
-	// ReportProtocol opens no tunnel: the node checks the token, reads Hello.Trouble, and closes the WebSocket. Nodes of
-	// release 0.11 refuse it.
+	// ReportProtocol opens no tunnel: the node checks the token, reads Hello.Trouble, and closes the WebSocket.
 	ReportProtocol = "report.v1.oprc-pm"
 	// RelayProtocol is the subprotocol between nodes that have no port for each other.
 	RelayProtocol = "relay.v1.oprc-pm"
@@ -74,7 +73,7 @@ type Module struct {
 	Percent int `json:"percent,omitempty"`
 	// Failure is why the last attempt to fetch the module failed.
 	Failure string `json:"failure,omitempty"`
-	// Unusable means that the control plane lacks the module, or has sent other bytes. Release 0.11 never says so.
+	// Unusable means that the control plane lacks the module, or has sent other bytes.
 	Unusable bool `json:"unusable,omitempty"`
 }
 

@@ -22,9 +22,10 @@ func (e NotSentError) Error() string { return string(e) }
 
 // The reasons for which a request is not sent.
 const (
-	ErrNoAgent NotSentError = "the site's agent is not connected"
-	ErrNoCRM   NotSentError = "the agent can't reach the CRM; its log says why"
-	ErrBusy    NotSentError = "too many requests to the site are open"
+	ErrNoAgent  NotSentError = "the site's agent is not connected"
+	ErrNoCRM    NotSentError = "the agent can't reach the CRM; its log says why"
+	ErrOutdated NotSentError = "the site's agent is too old for this release, so it can only be upgraded; run oprc-pm clusters upgrade"
+	ErrBusy     NotSentError = "too many requests to the site are open"
 )
 
 // ErrUnknownPath is the answer of an agent that is older than a request.

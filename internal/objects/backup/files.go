@@ -43,7 +43,7 @@ import (
 //
 // The receipt is written last, and a backup without one does not exist. Its name has all that a list shows, so
 // a list reads no file. LIFE tells deployments with the same key apart. Every later release must read this layout.
-// A new mark is a further file, because release 0.9 removes a backup whose receipt has a name that it does not know.
+// A new mark is a further file, because a release must not have to understand a new name of a receipt.
 // No release looks for the control plane's own backups in subfolders.
 const (
 	rootFolder = "objects"

@@ -33,7 +33,7 @@ func (s *Service) ReadChanges(ctx context.Context, d *model.Deployment, all []mo
 	if err := m.chooseWay(ctx, g); err != nil {
 		return err
 	}
-	if g.guard == nil || !g.knowsChanges {
+	if g.guard == nil {
 		return objects.ErrNoChanges
 	}
 	each := read.Each

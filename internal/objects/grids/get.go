@@ -21,7 +21,7 @@ func (m *Map) Get(ctx context.Context, name ShardName, id string) (o model.Objec
 	}
 	normal, invalid := model.ObjectID(id)
 	if normal != id {
-		if o, found, err = m.getFromFiles(ctx, g, name, id); invalid != nil && !g.knowsMarks {
+		if o, found, err = m.getFromFiles(ctx, g, name, id); invalid != nil && !g.servesObjects {
 			return o, false, cmp.Or(err, model.Invalid([]model.Problem{{Path: "id", Message: invalid.Error()}}))
 		}
 		if found || invalid != nil {
@@ -37,9 +37,9 @@ func (m *Map) Get(ctx context.Context, name ShardName, id string) (o model.Objec
 	return o, found, err
 }
 
-// getFromFiles finds nothing unless the data grid has a guard that knows marks.
+// getFromFiles finds nothing unless the data grid has a guard that serves objects.
 func (m *Map) getFromFiles(ctx context.Context, g *Grid, name ShardName, id string) (model.Object, bool, error) {
-	if err := m.chooseWay(ctx, g); err != nil || !g.knowsMarks {
+	if err := m.chooseWay(ctx, g); err != nil || !g.servesObjects {
 		return model.Object{}, false, err
 	}
 	return g.guard.Get(ctx, g.locate(name), id, m.Large.admit)

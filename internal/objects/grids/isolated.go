@@ -75,15 +75,15 @@ func (m *Map) RequireMarks(ctx context.Context) error {
 	g := m.grids[0]
 	m.needsMarks = true
 	switch err := m.chooseWay(ctx, g); {
-	case err != nil, g.guard != nil && g.knowsMarks:
+	case err != nil, g.guard != nil:
 		return err
-	case g.GuardIsDown, g.knowsMarks:
+	case g.GuardIsDown, g.servesObjects:
 		return model.Errorf(model.CodeClusterUnavailable, "the guard of the isolated data grid does not serve its objects")
 	}
 	return errNoSpool
 }
 
-var errNoSpool = model.Errorf(model.CodeInvalid, "the backup has ids or large entries that only a guard of release 0.13 or later can write, and none serves this volume; "+
+var errNoSpool = model.Errorf(model.CodeInvalid, "the backup has ids or large entries that only a guard can write, and none serves this volume; "+
 	"upgrade the agent and run oprc-pm rollout restart, or bring the other objects back with oprc-pm objects import --from-backup")
 
 // Digest returns the digest of all objects of an isolated data grid. It tells counted of its progress.

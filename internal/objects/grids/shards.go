@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/oprc/oprc-pm/internal/objects"
@@ -112,11 +111,11 @@ func (g *Grid) holdsAll() bool {
 // failure explains an error of a data grid, and names its cluster.
 func (g *Grid) failure(err error) error {
 	err = g.Explain(err)
-	name := "cluster " + g.Unit.Cluster
-	if known, is := errors.AsType[*model.Error](err); is && !strings.Contains(known.Message, name) {
-		return &model.Error{Code: known.Code, Reason: known.Reason, Message: name + ": " + known.Message, Err: err}
+	known, is := errors.AsType[*model.Error](err)
+	if !is || known.Document == "cluster/"+g.Unit.Cluster || errors.As(err, new(*model.ClusterFailure)) {
+		return err
 	}
-	return err
+	return &model.Error{Code: known.Code, Reason: known.Reason, Message: "cluster " + g.Unit.Cluster + ": " + known.Message, Err: err}
 }
 
 // offerOther adds the way around a data grid that has failed, if another one holds every partition.

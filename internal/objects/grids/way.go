@@ -23,10 +23,10 @@ const smallVolume = 16 << 20
 type way struct {
 	isChosen bool
 	// guard is nil if the calls go to the data grid. The rest is from the guard's report.
-	guard                             *guarded.Client
-	wasFull, knowsMarks, knowsChanges bool
-	held                              int64
-	ledger, written                   string
+	guard                  *guarded.Client
+	wasFull, servesObjects bool
+	held                   int64
+	ledger, written        string
 	// volumeID is also set if the guard serves no objects.
 	volumeID string
 }
@@ -49,8 +49,8 @@ func (m *Map) chooseWay(ctx context.Context, g *Grid) error {
 	if !report.Disk.ServesObjects {
 		return conn.Close()
 	}
-	g.wasFull, g.knowsMarks, g.held, g.ledger = report.Disk.Full != "", report.KnowsMarks, report.Held, report.Disk.Published
-	g.knowsChanges, g.written = report.KnowsChanges, report.Written
+	g.wasFull, g.servesObjects, g.held, g.ledger = report.Disk.Full != "", true, report.Held, report.Disk.Published
+	g.written = report.Written
 	g.guard = guarded.Connect(conn, guarded.Config{
 		SendsLittle: m.readsChanges,
 		Slow: func() {
@@ -95,7 +95,7 @@ func (m *Map) closeGuard(g *Grid) {
 
 // locate describes a shard to the guard.
 func (g *Grid) locate(name ShardName) guarded.Shard {
-	shard := guarded.Shard{Collection: name.Collection, Partition: name.Partition, Port: g.Port, Process: g.Process, WasFull: g.wasFull, Marks: g.knowsMarks}
+	shard := guarded.Shard{Collection: name.Collection, Partition: name.Partition, Port: g.Port, Process: g.Process, WasFull: g.wasFull, Marks: true}
 	for _, c := range g.Collections {
 		if c.Name == name.Collection {
 			shard.Folder = c.Folders[name.Partition]

@@ -77,7 +77,7 @@ func (c *Client) Export(ctx context.Context, e *Export, shard int) error {
 			}
 		}
 		hashing.Wait()
-		var at reached // a guard of release 0.12 sends null
+		var at reached
 		if err := cmp.Or(r.tell(kindVanished, r.vanished.ids), r.expectJSON(kindAnswer, &at)); err != nil {
 			return err
 		}
@@ -194,8 +194,7 @@ func (r *receiver) receiveChanges(ctx context.Context, i int) ([]byte, error) {
 				r.e.Lacks(r.Shard.Collection, r.Shard.Partition, o.ID, printable(o.Why))
 			}
 			if r.missing++; r.missing > mostMissing {
-				err = model.Errorf(model.CodeClusterFailed, "more than %d objects cannot be read, such as %.200q (%s); "+
-					"if the guard is older than release 0.13, upgrade the agent and run oprc-pm rollout restart", mostMissing, o.ID, printable(o.Why))
+				err = model.Errorf(model.CodeClusterFailed, "more than %d objects cannot be read, such as %.200q (%s)", mostMissing, o.ID, printable(o.Why))
 			}
 		}
 		if err != nil {

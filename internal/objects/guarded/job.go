@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 
 	"github.com/oprc/oprc-pm/internal/objects"
@@ -26,21 +25,11 @@ type job struct {
 }
 
 // isObject reports whether the node counts what the files hold under an id as an object.
-func (j *job) isObject(o Stored) bool { return o.Exists || j.Shard.Marks && o.EntryCount > 0 }
-
-// scan visits the ids of a span that the node expects. Release 0.12 matches a prefix only as it is written.
-func (j *job) scan(ctx context.Context, span Span, visit func(Stored) error) error {
-	return scan(ctx, j.files, span, func(o Stored) error {
-		if !j.Shard.Marks && !strings.HasPrefix(o.ID, span.Prefix) {
-			return nil
-		}
-		return visit(o)
-	})
-}
+func (j *job) isObject(o Stored) bool { return o.Exists || o.EntryCount > 0 }
 
 func (j *job) list(ctx context.Context) error {
 	var page []model.ObjectSummary
-	if err := j.scan(ctx, j.Span, func(o Stored) error {
+	if err := scan(ctx, j.files, j.Span, func(o Stored) error {
 		if j.isObject(o) && model.CheckExactID(o.ID) == nil {
 			page = append(page, model.ObjectSummary{ID: o.ID, Version: o.Version, Entries: o.EntryCount})
 		}
@@ -71,9 +60,9 @@ func (j *job) get(ctx context.Context) error {
 
 // each visits the objects of a span. For one that can't be read, it passes only the id, and says why.
 func (j *job) each(ctx context.Context, span Span, visit func(o model.Object, why string) error) error {
-	return j.scan(ctx, span, func(o Stored) error {
+	return scan(ctx, j.files, span, func(o Stored) error {
 		err := j.read(ctx, o, visit)
-		if err == nil && o.IsContinued && j.Shard.Marks {
+		if err == nil && o.IsContinued {
 			return visit(model.Object{ID: o.ID}, "a longer id has a zero byte at this place")
 		}
 		return err
@@ -91,8 +80,6 @@ func (j *job) read(ctx context.Context, o Stored, visit func(o model.Object, why
 		return nil
 	case badID != nil:
 		return visit(o.Object, badID.Error())
-	case o.ExactID && !j.Shard.Marks:
-		return visit(o.Object, objects.Unaddressable)
 	case o.IsTooLarge:
 		return visit(o.Object, fmt.Sprintf("the object has more than %d bytes", model.MaxObjectBytes))
 	case o.ExactID: // the data grid would answer for another id
@@ -163,7 +150,7 @@ func (j *job) write(ctx context.Context) (err error) {
 func (j *job) load(ctx context.Context, batch []model.Object) (model.ImportResult, error) {
 	var called, spooled []model.Object
 	for _, o := range batch {
-		if j.Shard.Marks && objects.NeedsSpool(o) {
+		if objects.NeedsSpool(o) {
 			spooled = append(spooled, o)
 		} else {
 			called = append(called, o)

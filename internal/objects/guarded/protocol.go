@@ -36,7 +36,7 @@ const (
 // The operations of a request.
 const opList, opGet, opExport, opDigest, opImport, opLoad = "list", "get", "export", "digest", "import", "load"
 
-// opChanges needs a guard whose report has KnowsChanges.
+// opChanges reads the changes of a shard.
 const opChanges = "changes"
 
 // These are the steps of a delivery.
@@ -72,7 +72,7 @@ type Shard struct {
 	Process string `json:"process"`
 	// WasFull means that the volume has been full, so a journal may be torn.
 	WasFull bool `json:"was_full,omitempty"`
-	// Marks means that both ends know the lines of model.Object.IsMarked, the request get and the spool. Release 0.12 does not.
+	// Marks is always true. Without it, a guard of the previous release leaves out the objects of model.Object.IsMarked.
 	Marks bool `json:"marks,omitempty"`
 }
 

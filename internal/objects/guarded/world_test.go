@@ -22,7 +22,7 @@ import (
 
 // shards are those of each export. Their folders are the keys of world.files and world.served. Only the last one
 // asks for marks.
-var shards = []Shard{{Collection: "a", Folder: "a0"}, {Collection: "a", Partition: 1, Folder: "a1"}, {Collection: "b", Folder: "b0", Marks: true}}
+var shards = []Shard{{Collection: "a", Folder: "a0"}, {Collection: "a", Partition: 1, Folder: "a1"}, {Collection: "b", Folder: "b0"}}
 
 // world is a guard in synthetic time, whose files and data grid a test can set apart.
 type world struct {

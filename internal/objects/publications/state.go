@@ -183,7 +183,7 @@ func (s *State) cause(p *storage.Publication, at *site) (_ model.DeliveryReason,
 	case at.Phase != model.UnitRunning || at.Disk.Reason == model.ReasonGuardSilent:
 		return model.DeliveryNotRunning, "the data grid or its guard does not run; see oprc-pm describe cluster " + at.Cluster
 	}
-	return model.DeliveryNoGuard, fmt.Sprintf("the data grid has no guard that takes deliveries; give the site an agent of release 0.12 or later "+
+	return model.DeliveryNoGuard, fmt.Sprintf("the data grid has no guard that takes deliveries; give the site an up-to-date agent "+
 		"(oprc-pm clusters upgrade, or clusters join), and run oprc-pm rollout restart %s --cluster %s", s.key, at.Cluster)
 }
 

@@ -126,5 +126,5 @@ func (w *world) rollBack() {
 		target, _, err = storage.DecodeRevision(r, key, d.Revision-1)
 		return err
 	})
-	w.putDeployment(target.Restore(&d, true))
+	w.putDeployment(target.Restore(&d))
 }

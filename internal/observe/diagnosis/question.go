@@ -14,8 +14,6 @@ const (
 	// go to the leader, which sends the events.
 	AboutWebhooks    = "webhooks"
 	AboutWebhookTest = "webhook-test"
-	// AboutModule is a module of a script, if the node has it.
-	AboutModule = "module"
 	// AboutPruning has the node remove the modules that nothing names.
 	AboutPruning = "prune-modules"
 	// AboutTrends is the node's figures of the last hour.

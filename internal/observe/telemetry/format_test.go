@@ -31,9 +31,6 @@ func TestDocument(t *testing.T) {
 	var want strings.Builder
 	want.WriteString(intro + head)
 	for _, m := range table {
-		if m.Help == retired {
-			continue
-		}
 		labels := ""
 		if m.Labels != "" {
 			labels = m.Labels + " "

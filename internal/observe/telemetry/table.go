@@ -46,14 +46,12 @@ var table = []Metric{
 	{"oprc_cluster_proposals_total", Counter, "", "Commands accepted as leader."},
 	{"oprc_cluster_read_rounds_total", Counter, "", "Rounds to confirm leadership for reads."},
 	{"oprc_cluster_read_waiters_total", Counter, "", "Reads that waited for a round."},
-	{"oprc_cluster_reads_lease_total", Counter, "", retired},
 	{"oprc_cluster_reads_single_voter_total", Counter, "", "Reads without a round, on the only voter."},
 	{"oprc_cluster_reads_vouched_total", Counter, "", "Followers' reads without a round, because follower and leader were a majority."},
 	{"oprc_cluster_rpc_requests_total", Counter, "", "Calls served for peers."},
 	{"oprc_cluster_snapshots_sent_total", Counter, "", "Snapshot transfers started. If it keeps growing, a node can't catch up."},
 	{"oprc_cluster_term", Gauge, "", "Raft term of this node."},
 	{"oprc_cluster_unknown_outcomes_total", Counter, "", "Writes answered with `unknown_outcome`."},
-	{"oprc_cluster_write_limit_bytes", Gauge, "", retired},
 	{"oprc_cluster_write_queue_commands", Gauge, "", "Commands waiting or in flight on the leader."},
 	{"oprc_crm_agent_connected", Gauge, "`cluster`", "1 if the site's agent is connected, else 0. Only on the leader, and only for clusters with an agent."},
 	{"oprc_crm_call_duration_seconds", Histogram, "`cluster`", "Duration of CRM calls."},
@@ -157,6 +155,3 @@ var table = []Metric{
 	{"oprc_webhook_lost_events_total", Counter, "`webhook`", "Events displaced by newer ones before delivery, or refused for a day."},
 	{"oprc_webhook_waiting_seconds", Gauge, "`webhook`", "Age of the oldest undelivered event; 0 without one, and on followers."},
 }
-
-// retired describes a metric that measures nothing. It stays for the dashboards that use it, and is not in the manual.
-const retired = "Deprecated, and always 0."

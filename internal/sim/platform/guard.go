@@ -60,7 +60,7 @@ func (g Process) Guard() (disk model.UnitDisk, space model.DiskSpace, volumeID s
 		default:
 			disk.Reason = model.ReasonNotMarked
 		}
-		disk.ServesObjects = !g.hasGuardOf("0.11")
+		disk.ServesObjects = true
 		switch g.cluster.volumes() {
 		case DiskFull:
 			disk.Full, space = model.FullNow, model.DiskSpace{Used: 100 << 30}
@@ -74,14 +74,11 @@ func (g Process) Guard() (disk model.UnitDisk, space model.DiskSpace, volumeID s
 	return disk, space, volumeID, err
 }
 
-// hasGuardOf reports whether the guard has an earlier release. The tag of its image says so.
-func (g Process) hasGuardOf(release string) bool {
+// GuardIsOutdated reports whether the guard's image has the tag outdated. Such a guard does not report knows_changes.
+func (g Process) GuardIsOutdated() bool {
 	containers := g.pod.set.spec.Containers
-	return strings.HasSuffix(containers[len(containers)-1].Image, ":"+release)
+	return strings.HasSuffix(containers[len(containers)-1].Image, ":outdated")
 }
-
-// GuardKnowsMarks reports whether the guard is newer than release 0.12.
-func (g Process) GuardKnowsMarks() bool { return !g.hasGuardOf("0.11") && !g.hasGuardOf("0.12") }
 
 // SetLedger replaces what the guard reports about publications.
 func (g Process) SetLedger(text string) error {

@@ -5,12 +5,11 @@ import (
 	"slices"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/model"
 )
 
 // printSecrets says which Secrets the units of a plan need, and in which clusters.
-func (p commands) printSecrets(d plans.Plan) {
+func (p commands) printSecrets(d model.Plan) {
 	clusters := map[string][]string{}
 	for _, u := range d.Units {
 		for _, f := range u.Functions {

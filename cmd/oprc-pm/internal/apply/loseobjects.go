@@ -17,7 +17,7 @@ import (
 
 // warnOfStakes warns if a change is on hold because it would lose objects, and lists the user's
 // options.
-func (p commands) warnOfStakes(d plans.Plan) {
+func (p commands) warnOfStakes(d model.Plan) {
 	if d.Waits != "" {
 		_, _ = fmt.Fprintf(p.Err, "warning: deployment/%s waits: %s\n", d.ID, cli.Cell(d.Waits))
 		for _, way := range d.Ways {
@@ -47,7 +47,7 @@ func (p commands) warnOfAllStakes(found planSet) {
 }
 
 // tellOthers names the deployments outside the files that would change with their package.
-func (p commands) tellOthers(pkg plans.Package) {
+func (p commands) tellOthers(pkg model.PackagePlan) {
 	if pkg.Would != "update" {
 		return
 	}
@@ -62,7 +62,7 @@ func (p commands) tellOthers(pkg plans.Package) {
 }
 
 // tellWaves prints the waves and the holds of a deployment or a group. changes and is are the verbs for them.
-func (p commands) tellWaves(subject string, d plans.Plan, changes, is string) {
+func (p commands) tellWaves(subject string, d model.Plan, changes, is string) {
 	if len(d.Waves) > 0 {
 		p.Errorf("%s %s in waves: %s\n", subject, changes, progress.WavesText(d.Waves))
 	}
@@ -85,8 +85,7 @@ func (p commands) tellStakes(ctx context.Context, c *client.Client, sent *Sent, 
 }
 
 // TellStakes reports which of the applied deployments are on hold because their change would lose
-// objects, or because their secrets can't be set. With lose it allows the loss. A server that can't
-// report this is an older one, whose dispatcher never holds a change.
+// objects, or because their secrets can't be set. With lose it allows the loss.
 func TellStakes(ctx context.Context, env *cli.Env, c *client.Client, applied []progress.Applied, lose bool) error {
 	p := commands{env}
 
@@ -100,8 +99,7 @@ func TellStakes(ctx context.Context, env *cli.Env, c *client.Client, applied []p
 			continue
 		case err != nil:
 			return fmt.Errorf("plan deployment/%s: %w", applied[i].Key, err)
-		case planned.Reason == plan.ReasonInvalidSecrets, planned.Reason == plan.ReasonObjectsInMemory, planned.Reason == model.ReasonNoVolume,
-			planned.Reason != "" && model.Quotes(planned.Message, model.ReasonSecretsNeedAccess):
+		case planned.Reason == plan.ReasonInvalidSecrets, planned.Reason == plan.ReasonObjectsInMemory, planned.Reason == model.ReasonNoVolume, planned.NeedsAccess:
 			_, _ = fmt.Fprintf(p.Err, "warning: deployment/%s cannot be placed (%s): %s\n", planned.ID, cli.Cell(planned.Reason), cli.Cell(planned.Message))
 		case planned.Waits == "":
 		case !lose, len(planned.Ways) == 0: // without ways it does not wait for objects

@@ -93,18 +93,18 @@ func (p commands) plan(ctx context.Context, names []string, o planOptions) error
 
 // planSet is the machine-readable output of plan.
 type planSet struct {
-	Packages    []plans.Package `json:"packages"`
-	Deployments []plans.Plan    `json:"deployments"`
+	Packages    []model.PackagePlan `json:"packages"`
+	Deployments []model.Plan        `json:"deployments"`
 }
 
 func (s planSet) changed() bool {
-	return slices.ContainsFunc(s.Deployments, plans.Plan.Changed) || slices.ContainsFunc(s.Packages, func(p plans.Package) bool {
-		return p.Would != "nothing" || slices.ContainsFunc(p.Deployments, plans.Plan.Changed)
+	return slices.ContainsFunc(s.Deployments, model.Plan.Changed) || slices.ContainsFunc(s.Packages, func(p model.PackagePlan) bool {
+		return p.Would != "nothing" || slices.ContainsFunc(p.Deployments, model.Plan.Changed)
 	})
 }
 
 // all returns the plans of the deployments in the files, and then those of the packages' other deployments.
-func (s planSet) all() []plans.Plan {
+func (s planSet) all() []model.Plan {
 	all := slices.Clone(s.Deployments)
 	for _, pkg := range s.Packages {
 		all = append(all, pkg.Deployments...)
@@ -129,14 +129,14 @@ var wouldOf = map[string]string{"created": "create", "updated": "update", "uncha
 
 // plansIn collects the plans in the answers of a dry run.
 func plansIn(answers []plans.Applied) planSet {
-	found := planSet{Packages: []plans.Package{}, Deployments: []plans.Plan{}}
+	found := planSet{Packages: []model.PackagePlan{}, Deployments: []model.Plan{}}
 	for _, answer := range answers {
 		for i := range answer.Things {
 			switch t := &answer.Things[i]; {
 			case t.Plan != nil:
 				found.Deployments = append(found.Deployments, *t.Plan)
 			case t.Kind == manifest.KindPackage && wouldOf[t.Outcome] != "":
-				pkg := plans.Package{ID: t.Name, Would: wouldOf[t.Outcome], Deployments: []plans.Plan{}, Omitted: t.Omitted}
+				pkg := model.PackagePlan{ID: t.Name, Would: wouldOf[t.Outcome], Deployments: []model.Plan{}, Omitted: t.Omitted}
 				for _, other := range t.Others {
 					if other.Would != "" {
 						pkg.Deployments = append(pkg.Deployments, other.Plan)
@@ -196,14 +196,14 @@ func wouldText(would string) string {
 	return "nothing would change"
 }
 
-func (p commands) printChanges(d plans.Plan, wide bool) {
+func (p commands) printChanges(d model.Plan, wide bool) {
 	plantable.Print(p.Env, d, wide)
 	if d.Group == nil && len(d.Changes) > 0 {
 		p.printWaves(d)
 	}
 }
 
-func (p commands) printWaves(d plans.Plan) {
+func (p commands) printWaves(d model.Plan) {
 	if len(d.Waves) > 0 {
 		p.Printf("  waves: %s\n", progress.WavesText(d.Waves))
 	}
@@ -246,7 +246,7 @@ func (s *submission) dryRun(ctx context.Context) error {
 
 // dryRunDeployment prints what apply would do to a deployment, and warns if it would not run as
 // specified. The same files may supply what it lacks.
-func (p commands) dryRunDeployment(d plans.Plan, set *manifest.Targets) {
+func (p commands) dryRunDeployment(d model.Plan, set *manifest.Targets) {
 	p.Printf("deployment/%s: %s (dry run)\n", d.ID, wouldText(d.Would))
 	switch {
 	case set.Supplies(d.UnknownEnvs):

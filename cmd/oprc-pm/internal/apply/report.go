@@ -34,7 +34,7 @@ type report struct {
 	// outcomes has that of each package, and packages the package of each deployment.
 	outcomes, packages map[string]string
 	// rolling holds the plans of the deployments whose units change with their package.
-	rolling []plans.Plan
+	rolling []model.Plan
 }
 
 // apply stores the set and prints the result for each document.
@@ -115,7 +115,7 @@ func (r *report) tellDeployment(t *plans.Thing, result client.WriteResult, index
 	}
 }
 
-func (r *report) tellRolling(planned plans.Plan) {
+func (r *report) tellRolling(planned model.Plan) {
 	if r.rolling = append(r.rolling, planned); planned.Group == nil {
 		r.p.tellWaves("deployment/"+planned.ID, planned, "changes", "is")
 	}

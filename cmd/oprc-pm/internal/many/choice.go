@@ -143,6 +143,8 @@ func (c *Choice) Sites(ctx context.Context, env *cli.Env, server *client.Client)
 		case agent == nil && c.Cluster != "":
 			return nil, model.Errorf(model.CodeNotFound, "cluster %s has no agent", cluster.Name)
 		case agent == nil:
+		case agent.Connected && cluster.Health.Reason == model.ReasonAgentOutdated:
+			g.Clusters = append(g.Clusters, cluster.Name)
 		case !agent.Connected, cluster.Health.IsSilent(), cluster.Health.Status == model.ClusterUnhealthy, cluster.Health.Status == model.ClusterUnknown:
 			g.Offline = append(g.Offline, cluster.Name)
 		default:

@@ -183,11 +183,6 @@ func (p commands) runPublish(ctx context.Context, c *client.Client, o *publishin
 // list returns the named publication if it exists, or all if none is named.
 func (o *publishing) list(ctx context.Context, c *client.Client) ([]model.PublicationStatus, error) {
 	all, err := c.Publications(ctx, o.key)
-	if client.NotFound(err) {
-		if _, unknown := c.GetDeployment(ctx, o.key); unknown == nil {
-			return nil, model.Errorf(model.CodeFailedPrecondition, "objects publish needs release 0.12 or a later one on every node; nothing was changed")
-		}
-	}
 	return slices.DeleteFunc(all, func(p model.PublicationStatus) bool { return o.name != "" && p.Name != o.name }), err
 }
 
@@ -286,7 +281,7 @@ func (p commands) followVersion(ctx context.Context, c *client.Client, o *publis
 // doubts are the command's to judge.
 func (p commands) previewAndSend(ctx context.Context, o *publishing, hasDoubts bool, send func(dryRun bool) (model.PublishResult, error)) (result model.PublishResult, err error) {
 	asks := !o.yes && p.IsInteractive()
-	previews := asks || o.strict || hasDoubts || o.asked(nil, false).NeedsPreview()
+	previews := asks || o.strict || hasDoubts
 	err = p.Allowing(ctx, &o.allowed, func() (err error) {
 		result, err = send(o.dryRun || previews)
 		return err
@@ -294,8 +289,6 @@ func (p commands) previewAndSend(ctx context.Context, o *publishing, hasDoubts b
 	switch {
 	case err != nil:
 		return result, err
-	case o.strict && result.Entries == nil:
-		return result, model.Errorf(model.CodeFailedPrecondition, "--strict needs release 0.13 or a later one on the node; nothing was published")
 	case o.strict && len(result.Warnings) > 0:
 		return result, cli.Usagef("nothing was published, because of %s; correct the selector, or publish once without --strict", model.Counted(len(result.Warnings), "warning"))
 	case o.dryRun, !previews, result.Unchanged:

@@ -188,7 +188,7 @@ func (p commands) replaceToken(ctx context.Context, c *client.Client, asked mode
 		return fmt.Errorf("replace the token of cluster/%s: %w", m.Cluster, err)
 	}
 	p.tellJoined(m.Cluster, asked, m.JoinTicket)
-	p.Errorf("cluster/%s keeps its old token until its agent reconnects with this Secret, within two minutes; restart an agent that is older than 0.12\n", m.Cluster)
+	p.Errorf("cluster/%s keeps its old token until its agent reconnects with this Secret, within two minutes\n", m.Cluster)
 	return m.Write(p.Out)
 }
 

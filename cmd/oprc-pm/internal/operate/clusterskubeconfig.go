@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"os"
 	"os/exec"
@@ -54,12 +52,12 @@ the control plane.`,
 				}
 				return json.NewEncoder(p.Out).Encode(kube.ExecCredential(token))
 			}
-			return p.WithClient(func(c *client.Client) error { return p.printKubeconfig(cmd.Context(), c, token) })
+			return p.WithClient(func(c *client.Client) error { return p.printKubeconfig(cmd.Context(), c) })
 		},
 	})
 }
 
-func (p commands) printKubeconfig(ctx context.Context, c *client.Client, token string) (err error) {
+func (p commands) printKubeconfig(ctx context.Context, c *client.Client) (err error) {
 	k := kube.SitesKubeconfig{Server: cli.ServerName(p.Servers[0])}
 	if !strings.HasPrefix(k.Server, "https://") || strings.Contains(k.Server, "@") {
 		return cli.Usagef("--server must be an https:// URL without a password, because kubectl sends no token in plain HTTP")
@@ -77,25 +75,11 @@ func (p commands) printKubeconfig(ctx context.Context, c *client.Client, token s
 	if k.Namespaces, err = p.consentingSites(ctx, c); err != nil {
 		return err
 	}
-	k.NamesSites = !refusesSiteCredential(ctx, c, slices.Min(slices.Collect(maps.Keys(k.Namespaces))), token)
-	if !k.NamesSites {
-		p.Errorf("warning: the control plane takes no credential for one site, so a site could lead kubectl to another; upgrade the nodes, and write this file again\n")
-	}
 	text, err := k.YAML()
 	if err == nil {
 		_, err = p.Out.Write(text)
 	}
 	return err
-}
-
-// refusesSiteCredential reports whether the node refuses identity.ForSite, as one of 0.12 does. A site can't fake that,
-// because no node passes its status 401 on. The code in the body may come from the site.
-func refusesSiteCredential(ctx context.Context, c *client.Client, site, token string) bool {
-	request := versionRequest(site)
-	request.Header = http.Header{"Authorization": {"Bearer " + identity.ForSite(site, token)}}
-	_, err := c.Do(ctx, request)
-	refusal, isAnswer := errors.AsType[*client.Error](err)
-	return isAnswer && refusal.Status == http.StatusUnauthorized
 }
 
 // versionRequest is a short question for a site's Kubernetes.

@@ -48,7 +48,7 @@ again at any time. It skips the sites that have the image.
 
 ` + many.WavesHelp + many.Help,
 		Example: `  oprc-pm clusters upgrade --all-clusters
-  oprc-pm clusters upgrade --cluster shop-1 --image registry.example.com/oprc-pm:0.12.0`,
+  oprc-pm clusters upgrade --cluster shop-1 --image registry.example.com/oprc-pm:1.0.0`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return p.WithClient(func(c *client.Client) error { return p.upgradeAgents(cmd.Context(), c, image, &choice) })
@@ -56,7 +56,7 @@ again at any time. It skips the sites that have the image.
 	})
 	cmd.Flags().StringVar(&choice.Cluster, "cluster", "", "the site with this `NAME`")
 	choice.Flags(cmd)
-	cmd.Flags().StringVar(&image, "image", "", "`IMAGE` of oprc-pm 0.12 or later; only an admin may choose it (default: the nodes' setting agents.image)")
+	cmd.Flags().StringVar(&image, "image", "", "`IMAGE` of oprc-pm; only an admin may choose it (default: the nodes' setting agents.image)")
 	return cmd
 }
 
@@ -104,7 +104,7 @@ func (p commands) surveyAgents(ctx context.Context, c *client.Client, g *many.Gr
 		switch code := model.CodeOf(err); {
 		case isUnreached(err):
 			return many.ErrOffline
-		case code == model.CodeForbidden, code == model.CodeInvalid, model.ReasonOf(err) == model.ReasonNoSuchPath:
+		case code == model.CodeForbidden, code == model.CodeInvalid:
 			refusal = fmt.Errorf("upgrade the agents: %w", err) // it is the same for all sites
 			return nil
 		case err != nil:

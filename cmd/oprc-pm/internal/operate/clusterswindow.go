@@ -71,7 +71,7 @@ func (p commands) setWindows(ctx context.Context, c *client.Client, window strin
 	return nil
 }
 
-// errNoPrevious means that a cluster was frozen from its start, or that a node before 0.13 has written it.
+// errNoPrevious means that a cluster was frozen from its start, so that no previous window is stored.
 var errNoPrevious = errors.New("their previous window is not known")
 
 func setWindow(ctx context.Context, c *client.Client, name, window string) (none client.WriteResult, _ error) {

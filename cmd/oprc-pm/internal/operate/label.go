@@ -2,7 +2,6 @@ package operate
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -156,7 +155,7 @@ func (p commands) confirmLabels(ctx context.Context, c *client.Client, changed [
 		clusters[i] = cluster
 	}
 	someLeave, err := p.PreviewClusters(ctx, c, clusters)
-	if errors.Is(err, client.ErrNoEffects) || model.CodeOf(err) == model.CodeForbidden {
+	if model.CodeOf(err) == model.CodeForbidden {
 		someLeave, err = p.tellDepartures(ctx, c, changed)
 	}
 	switch {
@@ -168,8 +167,8 @@ func (p commands) confirmLabels(ctx context.Context, c *client.Client, changed [
 	return p.Confirm("no label was changed")
 }
 
-// tellDepartures prints the deployments that would leave a cluster, without a preview. A node of release 0.10 has
-// none, and a viewer may not ask for one.
+// tellDepartures prints the deployments that would leave a cluster, without a preview,
+// which a viewer may not ask for.
 func (p commands) tellDepartures(ctx context.Context, c *client.Client, changed []relabelled) (someLeave bool, _ error) {
 	deployments, err := c.ListDeployments(ctx, nil)
 	if err != nil {

@@ -129,9 +129,6 @@ func (p commands) restartFunctions(ctx context.Context, c *client.Client, keys [
 	r := functionRestart{p: p, c: c, refused: map[restartPlace]bool{}, said: map[restartPlace]string{}, waiting: map[string][]string{}}
 	if cluster != "" {
 		r.query = url.Values{"cluster": {cluster}}
-		if err := r.requireOneCluster(ctx, keys); err != nil {
-			return err
-		}
 	}
 	var failures []string
 	for _, key := range keys {
@@ -151,20 +148,6 @@ func (p commands) restartFunctions(ctx context.Context, c *client.Client, keys [
 		failures = append(failures, err.Error())
 	}
 	return many.Unchanged(errors.New("not all functions were restarted: " + strings.Join(failures, "; ")))
-}
-
-// requireOneCluster refuses a node of release 0.9, which would ignore the cluster and restart the functions in all.
-func (r *functionRestart) requireOneCluster(ctx context.Context, keys []string) error {
-	for _, key := range keys {
-		restart, err := client.Get[model.FunctionRestart](ctx, r.c, client.Resource(client.Deployments, key, client.RestartFunctions), r.query)
-		if err != nil {
-			return fmt.Errorf("restart the functions of deployment/%s: %w", key, err)
-		}
-		if slices.ContainsFunc(restart.Clusters, func(one model.ClusterRestart) bool { return one.Cluster != r.query.Get("cluster") }) {
-			return model.Errorf(model.CodeFailedPrecondition, "--cluster needs release 0.10 on the node; nothing was restarted")
-		}
-	}
-	return nil
 }
 
 // begin asks for the restart, and returns why clusters did not accept it. The request may be sent

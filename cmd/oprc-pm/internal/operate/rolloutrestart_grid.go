@@ -64,10 +64,6 @@ func (p commands) restartOne(ctx context.Context, c *client.Client, key string, 
 // prepare does what a new image needs while the old pod still serves: the pull, and then the backup.
 func (r *gridRestart) prepare(ctx context.Context, ifDue bool) error {
 	switch err := r.awaitPull(ctx); {
-	case model.ReasonOf(err) == model.ReasonNoSuchPath && ifDue:
-		return model.Errorf(model.CodeFailedPrecondition, "--if-due needs release 0.12 on the node; nothing was restarted")
-	case model.ReasonOf(err) == model.ReasonNoSuchPath:
-		return nil
 	case err != nil:
 		return fmt.Errorf("restart deployment/%s: %w", r.place.key, err)
 	case ifDue && !r.plan.Due:

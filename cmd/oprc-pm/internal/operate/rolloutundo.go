@@ -149,12 +149,12 @@ func (p commands) previewUndo(ctx context.Context, c *client.Client, key string,
 	if err != nil {
 		return fmt.Errorf("undo deployment/%s: %w", key, err)
 	}
-	all, restored := append([]plans.Rollback{planned}, planned.Others...), map[string]*model.Deployment{}
+	all, restored := append([]model.Plan{planned}, planned.Others...), map[string]*model.Deployment{}
 	for _, one := range all {
 		restored[one.ID] = one.Restores
 	}
 	subject := subjectOf(key, d.Group(), slices.Sorted(maps.Keys(restored)))
-	if !slices.ContainsFunc(all, func(one plans.Rollback) bool { return one.Would == "update" }) { // the documents stay
+	if !slices.ContainsFunc(all, func(one model.Plan) bool { return one.Would == "update" }) { // the documents stay
 		p.Printf("%s unchanged: it is at revision %d (dry run)\n", subject, planned.Revision)
 		return nil
 	}

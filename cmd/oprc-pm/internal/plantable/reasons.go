@@ -5,14 +5,13 @@ import (
 	"strings"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/model"
 )
 
 // This file prints the lines above the table.
 
 // PrintProblems says why a plan is missing, falls short or waits.
-func PrintProblems(p *cli.Env, d plans.Plan) {
+func PrintProblems(p *cli.Env, d model.Plan) {
 	if d.Reason == model.ReasonWithdrawn {
 		p.Printf("  withdrawn: %s\n", cli.Cell(d.Message))
 	} else if d.Reason != "" {
@@ -45,7 +44,7 @@ func PrintProblems(p *cli.Env, d plans.Plan) {
 func Indented(way string) string { return strings.ReplaceAll(cli.Message(way), "\n", "\n     ") }
 
 // PrintRequirements says how many clusters and replicas a plan needs.
-func PrintRequirements(p *cli.Env, d plans.Plan) {
+func PrintRequirements(p *cli.Env, d model.Plan) {
 	r := d.Requirements
 	if len(d.Units) == 0 {
 		return

@@ -9,15 +9,14 @@ import (
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/revisiontext"
-	"github.com/oprc/oprc-pm/crm/plan"
-	"github.com/oprc/oprc-pm/internal/client/plans"
+	"github.com/oprc/oprc-pm/model"
 )
 
 // maxUnselected is how many of the clusters without a unit are shown, except with -o wide.
 const maxUnselected = 20
 
 // Print prints the table of a plan, unless it has no rows.
-func Print(env *cli.Env, d plans.Plan, wide bool) {
+func Print(env *cli.Env, d model.Plan, wide bool) {
 	rows, others := unitRows(d), otherRows(d)
 	shown := len(others)
 	if !wide {
@@ -43,12 +42,12 @@ type row struct {
 type place struct{ cluster, unit string }
 
 // unitRows returns a row for each change. A unit and the one that it replaces in its cluster share a row.
-func unitRows(d plans.Plan) (rows []row) {
-	verdicts := map[string]plan.Verdict{}
+func unitRows(d model.Plan) (rows []row) {
+	verdicts := map[string]model.ClusterVerdict{}
 	for _, v := range d.Verdicts {
 		verdicts[v.Cluster] = v
 	}
-	changes, isReplaced := map[place]plan.Change{}, map[place]bool{}
+	changes, isReplaced := map[place]model.PlanChange{}, map[place]bool{}
 	for _, c := range d.Changes {
 		changes[place{c.Cluster, c.Unit}], isReplaced[place{c.Cluster, c.Replaces}] = c, true
 	}
@@ -72,7 +71,7 @@ func unitRows(d plans.Plan) (rows []row) {
 }
 
 // otherRows returns a row for each cluster without a change: the selected ones first, then the best.
-func otherRows(d plans.Plan) []row {
+func otherRows(d model.Plan) []row {
 	hasChange := map[string]bool{}
 	for _, c := range d.Changes {
 		hasChange[c.Cluster] = true

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/internal/client/plans"
+	"github.com/oprc/oprc-pm/model"
 )
 
 // Each cluster has one row. Those with units come first, and of the others only the best are shown.
@@ -25,7 +25,7 @@ func TestPrint(t *testing.T) {
 	for i := range 30 {
 		text += fmt.Sprintf(`,{"cluster":"x%02d","reasons":["not eligible"]}`, i)
 	}
-	var d plans.Plan
+	var d model.Plan
 	if err := json.Unmarshal([]byte(text+"]}"), &d); err != nil {
 		t.Fatal(err)
 	}

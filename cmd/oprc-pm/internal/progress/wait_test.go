@@ -91,13 +91,13 @@ func TestWaitingEndsWithoutAPlan(t *testing.T) {
 
 func TestWhyUnhealthy(t *testing.T) {
 	t.Parallel()
-	for message, want := range map[string]string{
-		"":                                   "no node has probed it yet",
-		"cannot connect: connection refused": "cannot connect to http://crm:1: connection refused",
-		"it speaks gRPC, not HTTP":           "it speaks gRPC, not HTTP",
+	for want, health := range map[string]model.ClusterHealth{
+		"no node has probed it yet":                        {},
+		"http://crm:1: cannot connect: connection refused": {Reason: model.ReasonProbeFailed, Message: "cannot connect: connection refused"},
+		"the CRM refuses our token":                        {Reason: "CallerRefused", Message: "the CRM refuses our token"},
 	} {
-		if got := whyUnhealthy(model.Cluster{BaseURL: "http://crm:1", Health: &model.ClusterHealth{Message: message}}); got != want {
-			t.Errorf("%q: got %q, want %q", message, got, want)
+		if got := whyUnhealthy(model.Cluster{BaseURL: "http://crm:1", Health: &health}); got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

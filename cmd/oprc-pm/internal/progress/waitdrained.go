@@ -11,7 +11,6 @@ import (
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
-	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/model"
@@ -132,7 +131,7 @@ func (w *drainWait) staysFor(ctx context.Context, key string) (string, error) {
 	if slices.Contains(planned.Stranded, w.name) {
 		return planned.Stays, nil
 	}
-	if slices.ContainsFunc(planned.Changes, func(c plan.Change) bool { return c.Waits && c.Cluster == w.name }) {
+	if slices.ContainsFunc(planned.Changes, func(c model.PlanChange) bool { return c.Waits && c.Cluster == w.name }) {
 		return planned.Waits + "; describe deployment " + key + " shows your options", nil
 	}
 	return "", nil

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
@@ -57,8 +56,8 @@ func whyUnhealthy(c model.Cluster) string {
 	if c.Health == nil || c.Health.Message == "" {
 		return "no node has probed it yet"
 	}
-	if noWay := model.Sentence(model.ReasonCannotConnect); model.Quotes(c.Health.Message, model.ReasonCannotConnect) {
-		return strings.Replace(c.Health.Message, noWay, noWay+" to "+c.BaseURL, 1)
+	if c.Health.Reason == model.ReasonProbeFailed && !model.IsSiteURL(c.BaseURL) {
+		return c.BaseURL + ": " + c.Health.Message
 	}
 	return c.Health.Message
 }

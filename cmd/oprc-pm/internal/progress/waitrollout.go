@@ -208,14 +208,14 @@ func (r *rollout) caughtUp(ctx context.Context, key string) (bool, error) {
 	return true, nil
 }
 
-// runs reports whether a deployment's rollout is complete. A node of release 0.8 says RUNNING during a soak.
+// runs reports whether a deployment's rollout is complete.
 func runs(d model.Deployment) bool {
 	isInPlace := d.Condition == model.DeploymentRunning || d.IsWithdrawn() || len(d.RolloutStatus.ExcusedClusters()) > 0
 	return isInPlace && d.ObservedGeneration >= d.Generation && (d.RolloutStatus == nil || d.RolloutStatus.Phase == model.RolloutComplete)
 }
 
 // isAhead reports whether a plan has changes that the rollout of a deployment does not cover yet.
-func isAhead(ctx context.Context, c *client.Client, planned plans.Plan, d model.Deployment) (bool, error) {
+func isAhead(ctx context.Context, c *client.Client, planned model.Plan, d model.Deployment) (bool, error) {
 	if !slices.ContainsFunc(planned.Changes, comes) {
 		return false, nil
 	}
@@ -225,7 +225,7 @@ func isAhead(ctx context.Context, c *client.Client, planned plans.Plan, d model.
 }
 
 // comes reports whether a change will start something that is not running yet.
-func comes(c plan.Change) bool {
+func comes(c model.PlanChange) bool {
 	return c.Action == plan.ChangeCreate || c.Action == plan.ChangeReplace || c.Action == plan.ChangeInPlace
 }
 
@@ -238,7 +238,7 @@ func (r *rollout) outdated(ctx context.Context, failure error) bool {
 	if failed, is := errors.AsType[*moduleError](failure); is {
 		u := failed.unit
 		planned, err := plans.Get(ctx, r.c, u.DeploymentKey)
-		return err == nil && planned.Reason == "" && !slices.ContainsFunc(planned.Changes, func(c plan.Change) bool {
+		return err == nil && planned.Reason == "" && !slices.ContainsFunc(planned.Changes, func(c model.PlanChange) bool {
 			return c.Cluster == u.Cluster && c.Unit == u.ID && c.Action == plan.ChangeKeep
 		})
 	}
@@ -250,7 +250,7 @@ func (r *rollout) outdated(ctx context.Context, failure error) bool {
 		return true
 	}
 	planned, err := plans.Get(ctx, r.c, down.key)
-	return err == nil && slices.ContainsFunc(planned.Changes, func(c plan.Change) bool {
+	return err == nil && slices.ContainsFunc(planned.Changes, func(c model.PlanChange) bool {
 		phase := r.units[down.key][c.Cluster+"/"+c.Unit].Phase
 		unseen := phase == "" && c.Action == plan.ChangeKeep // the stream lags behind the plan
 		return comes(c) || unseen || phase == model.UnitPending || phase == model.UnitDeploying

@@ -115,10 +115,10 @@ func (e *rewordedError) Unwrap() error { return e.err }
 // once the user has created that, so the wait goes on. The deployment and its units arrive one by
 // one, so either may be the one that says it.
 func (r *rollout) awaitsSecret(d model.Deployment) bool {
-	awaits := d.UnitReason() == model.ReasonSecretMissing
+	awaits := d.Status != nil && d.Status.UnitReason == model.ReasonSecretMissing
 	for _, u := range r.units[d.Key] {
 		if u.Phase == model.UnitDown {
-			if u.LastError != "" || u.WithReason().Reason != model.ReasonSecretMissing {
+			if u.LastError != "" || u.Reason != model.ReasonSecretMissing {
 				return false
 			}
 			awaits = true
@@ -129,8 +129,7 @@ func (r *rollout) awaitsSecret(d model.Deployment) bool {
 
 // blamesSecret reports whether a unit's text says how to create a Secret.
 func blamesSecret(u model.UnitStatus) bool {
-	reason := u.WithReason().Reason
-	return u.LastError == "" && (reason == model.ReasonSecretMissing || reason == model.ReasonPullSecretSuspected)
+	return u.LastError == "" && (u.Reason == model.ReasonSecretMissing || u.Reason == model.ReasonPullSecretSuspected)
 }
 
 // namesSecrets reports whether any function of a revision's deployment has a Secret in any cluster.

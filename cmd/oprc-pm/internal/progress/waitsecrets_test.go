@@ -20,7 +20,7 @@ func TestWaitGoesOnWhileDownForSecret(t *testing.T) {
 	r.reset()
 	var d model.Deployment
 	d.Key, d.Condition = "D", model.DeploymentDown
-	unit := model.UnitStatus{DeploymentKey: "D", Cluster: "east", Phase: model.UnitDown, Message: lacksDB}
+	unit := model.UnitStatus{DeploymentKey: "D", Cluster: "east", Phase: model.UnitDown, Reason: model.ReasonSecretMissing, Message: lacksDB}
 	r.deployments["D"], r.units["D"] = d, map[string]model.UnitStatus{"east/u": unit}
 	r.secrets.note(unit)
 	if done, err := r.outcome(); done {
@@ -41,7 +41,8 @@ func TestWaitGoesOnWhileDownForSecret(t *testing.T) {
 	testtext.Equal(t, r.secrets.explain(errors.New("east says "+lacksDB+"; more")).Error(),
 		"east says f: the Secret oaas.shop.db does not exist; more\ndeployment/D in east, west: "+strings.Replace(lacksDB, "run ", "run\n  ", 1))
 	// The user has created the Secret, and something else is wrong.
-	unit.Message, other.Message = "container crashed", ""
+	unit.Reason, unit.Message = "", "container crashed"
+	other.Reason, other.Message = "", ""
 	r.secrets.note(other)
 	r.secrets.note(unit)
 	testtext.Equal(t, r.secrets.explain(errors.New("down")).Error(), "down")
@@ -57,7 +58,7 @@ func TestWaitEndsWhenImageIsNotPulled(t *testing.T) {
 	r.reset()
 	var d model.Deployment
 	d.Key, d.Condition = "D", model.DeploymentDown
-	unit := model.UnitStatus{DeploymentKey: "D", Cluster: "east", Phase: model.UnitDown, Message: why + " " + command}
+	unit := model.UnitStatus{DeploymentKey: "D", Cluster: "east", Phase: model.UnitDown, Reason: model.ReasonPullSecretSuspected, Message: why + " " + command}
 	r.deployments["D"], r.units["D"] = d, map[string]model.UnitStatus{"east/u": unit}
 	r.secrets.note(unit)
 	const end = "\ndeployment/D in east: " + why + "\n  " + command

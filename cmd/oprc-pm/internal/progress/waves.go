@@ -5,12 +5,11 @@ import (
 	"strings"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/model"
 )
 
 // WavesText lists waves in their order, with their times if they have any.
-func WavesText(waves []plans.Wave) string {
+func WavesText(waves []model.Wave) string {
 	const enough = 10
 	var parts []string
 	for i, wave := range waves {

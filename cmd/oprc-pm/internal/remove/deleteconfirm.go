@@ -59,7 +59,7 @@ func countSites(d model.Deployment, clusters []model.ClusterInfo) (count int) {
 func (d *deletion) tellStop(ctx context.Context, key string, sites int) {
 	d.p.Errorf("deployment/%s would stop at %d sites at once, whatever their windows say\n", key, sites)
 	publications, err := d.c.Publications(ctx, key)
-	if err != nil && model.ReasonOf(err) != model.ReasonNoSuchPath { // an older node has none
+	if err != nil {
 		d.p.Errorf("  its publications would end, if it has any: %s\n", cli.Cell(err.Error()))
 	}
 	for _, publication := range publications {

@@ -93,7 +93,7 @@ func (e *earlierTargets) resolve(ctx context.Context, t show.Target, conflict er
 	return nil
 }
 
-func (d *deletion) printPreview(name string, isCluster bool, planned plans.Deletion) {
+func (d *deletion) printPreview(name string, isCluster bool, planned model.DeletionPlan) {
 	d.p.Printf("%s deleted (dry run)\n", name)
 	for _, key := range planned.Deployments {
 		d.p.Printf("  deployment/%s goes with it\n", key)

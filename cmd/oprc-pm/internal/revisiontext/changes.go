@@ -45,7 +45,7 @@ func OfRollback(from, to model.Revision) ([]string, error) {
 
 // changesOf returns the changes of all fields but codeFields.
 func changesOf(before, after model.Revision) (changes, error) {
-	withClass := before.Class != nil && after.Class != nil // release 0.9 stored none
+	withClass := before.Class != nil && after.Class != nil // old revisions were stored without their class
 	old, err := fieldsOf(before, withClass)
 	if err != nil {
 		return nil, err

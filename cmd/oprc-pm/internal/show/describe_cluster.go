@@ -72,10 +72,6 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 // timeline lists the newest events that happened in a cluster, and those of a group once.
 func (d *description) timeline(ctx context.Context, cluster string) error {
 	events, err := d.c.ListEvents(ctx, url.Values{"cluster": {cluster}, "limit": {strconv.Itoa(shownEvents)}})
-	if slices.ContainsFunc(events, func(e model.Event) bool { return !slices.Contains(e.Where(), cluster) }) {
-		// A node of release 0.10 ignores the parameter. It can only select the events about the cluster itself.
-		events, err = d.c.ListEvents(ctx, url.Values{"kind": {model.EventAboutCluster}, "name": {cluster}, "limit": {strconv.Itoa(shownEvents)}})
-	}
 	if err != nil && !client.NotFound(err) {
 		return err
 	}

@@ -35,16 +35,16 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 		return err
 	}
 	methods, err := d.c.Methods(ctx, dep.Key)
-	if code := model.CodeOf(err); err != nil && code != model.CodeInvalid && code != model.CodeNotFound { // release 0.7 has no such view
+	if code := model.CodeOf(err); err != nil && code != model.CodeInvalid && code != model.CodeNotFound {
 		return err
 	}
 	var restores []model.ObjectRestore
 	var published []model.PublicationStatus
 	if dep.VolumeClaim != "" {
-		if published, err = d.c.Publications(ctx, dep.Key); err != nil && !client.NotFound(err) { // release 0.11 has no such route
+		if published, err = d.c.Publications(ctx, dep.Key); err != nil && !client.NotFound(err) {
 			return err
 		}
-		if restores, err = d.c.ObjectRestores(ctx, dep.Key, ""); err != nil && !client.NotFound(err) { // release 0.9 has no such route
+		if restores, err = d.c.ObjectRestores(ctx, dep.Key, ""); err != nil && !client.NotFound(err) {
 			return err
 		}
 	}
@@ -147,7 +147,7 @@ func (d *description) unitSections(ctx context.Context, dep model.Deployment, un
 }
 
 // deploymentFields prints the settings and state of a deployment.
-func (d *description) deploymentFields(dep model.Deployment, units []model.UnitStatus, cause string, planned plans.Plan, methods []model.Method) {
+func (d *description) deploymentFields(dep model.Deployment, units []model.UnitStatus, cause string, planned model.Plan, methods []model.Method) {
 	ways, warning := planned.Ways, planned.Warning
 	lastError, availability := "", ""
 	if dep.Status != nil {
@@ -219,7 +219,7 @@ func placesText(places []model.PlacedCluster) string {
 
 // placementSection lists where the deployment is placed, where it must not be,
 // and why.
-func (d *description) placementSection(dep model.Deployment, planned plans.Plan) {
+func (d *description) placementSection(dep model.Deployment, planned model.Plan) {
 	why := map[string]string{}
 	for _, v := range planned.Verdicts {
 		why[v.Cluster] = strings.Join(v.Reasons, "; ")

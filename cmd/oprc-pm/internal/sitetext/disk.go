@@ -120,7 +120,7 @@ func volumeAdvice(h model.ClusterHealth, u model.UnitStatus) (why string, steps 
 			"# set agents.image on the nodes; if the deployment is older than release 1.0, run oprc-pm clusters join " + u.Cluster + ", and apply the output", restart,
 		}
 	case h.Vitals == nil || h.Vitals.Disk == nil:
-		return "it has no guard", []string{"# unless the agent runs release 0.11 or later in a pod, upgrade it; see Upgrade the agents in docs/maintenance.md", restart}
+		return "it has no guard", []string{"# only an agent that runs in a pod provides an image for guards; see docs/sites.md", restart}
 	case h.Vitals.DiskLow:
 		return "it has no guard, and its volume may have been full", RescueSteps(u)
 	}

@@ -20,8 +20,8 @@ func Reading(units []model.UnitStatus) (how string, isSlow bool) {
 	}
 	switch {
 	case len(clusters) > 0:
-		return fmt.Sprintf(slow, " in "+model.NameList(slices.Compact(clusters)), "a guard reads the files if it has the data grid's user: run an agent of release 0.12 "+
-			"or later there or set agents.image, and then oprc-pm rollout restart "+units[0].DeploymentKey+" --cluster "+clusters[0]), true
+		return fmt.Sprintf(slow, " in "+model.NameList(slices.Compact(clusters)), "a guard reads the files if it has the data grid's user: run an agent "+
+			"there or set agents.image, and then oprc-pm rollout restart "+units[0].DeploymentKey+" --cluster "+clusters[0]), true
 	case len(volumes) > 0:
 		return "are read from the files by the guard, and a backup sends only the differences", false
 	case slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Served }):

@@ -17,7 +17,7 @@ const shortTable, mostRecapped = 20, 10
 func Reason(c model.ClusterInfo) string {
 	h := c.Health
 	reason := strings.TrimSuffix(h.Reason+": "+h.Message, ": ")
-	switch trouble := cmp.Or(h.Trouble, model.WorstTrouble(c.Name, h, nil)); { // a node of 0.11 sends none
+	switch trouble := h.Trouble; {
 	case h.Eviction() != "", trouble.Why != "" && trouble.Why == reason:
 		return trouble.Why
 	case trouble.State == model.ClusterFailing, trouble.State == model.ClusterWarning:

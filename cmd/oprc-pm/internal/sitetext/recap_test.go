@@ -11,9 +11,9 @@ func TestRecapOfALongTable(t *testing.T) {
 	t.Parallel()
 	const (
 		well   = `"health": {"status": "Healthy"}`
-		lost   = `"health": {"status": "Unhealthy", "reason": "ProbeFailed"}`
+		lost   = `"health": {"status": "Unhealthy", "reason": "ProbeFailed", "trouble": {"state": "Unhealthy", "why": "ProbeFailed"}}`
 		frozen = `"window": "never", ` + well
-		full   = `"health": {"status": "Healthy", "vitals": {"attention": "the disk is 85 % full"}}`
+		full   = `"health": {"status": "Healthy", "vitals": {"attention": "the disk is 85 % full"}, "trouble": {"state": "Warning", "why": "the disk is 85 % full"}}`
 	)
 	var recap Recap
 	after := func(count int, members string) string {

@@ -4,7 +4,6 @@ package tree
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -82,10 +81,7 @@ func readTree(ctx context.Context, c *client.Client, name string, collections []
 			return root, err
 		}
 	}
-	switch {
-	case model.ReasonOf(err) == model.ReasonNoSuchPath:
-		return root, fmt.Errorf("the server runs an older release, which has no trees; use oprc-pm describe: %w", err)
-	case len(collections) > 1:
+	if len(collections) > 1 {
 		return root, model.Errorf(model.CodeNotFound, "there is no deployment and no package %q", name)
 	}
 	return root, err
