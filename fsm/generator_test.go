@@ -307,8 +307,8 @@ func (g *generator) record() storage.Command {
 			continue
 		}
 		c.Put = append(c.Put, model.UnitStatus{
-			ID: g.name("u", 2), DeploymentKey: c.Deployment, Cluster: cluster, Generation: c.Generation,
-			Phase: model.UnitRunning, Attempts: g.Uint32N(2), LastTransitionTime: noon,
+			ID: g.name("u", 2), DeploymentKey: c.Deployment, Cluster: cluster, Generation: c.Generation, Phase: model.UnitRunning, LastTransitionTime: noon,
+			UnitCall: model.UnitCall{Attempts: g.Uint32N(2)},
 		})
 	}
 	if g.IntN(2) == 0 {

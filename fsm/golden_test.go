@@ -127,8 +127,8 @@ func goldenProposals() map[string]storage.Proposal {
 		"record_unit_status": propose(storage.RecordUnitStatus{
 			Deployment: "shop-eu", Generation: 2, Forget: true,
 			Put: []model.UnitStatus{{
-				ID: "u1", DeploymentKey: "shop-eu", Cluster: "east", Generation: 2, Phase: model.UnitRunning, CRMID: "c",
-				Message: "m", LastError: "e", Attempts: 3, LastTransitionTime: at,
+				ID: "u1", DeploymentKey: "shop-eu", Cluster: "east", Generation: 2, Phase: model.UnitRunning, LastTransitionTime: at,
+				UnitCall: model.UnitCall{CRMID: "c", Message: "m", LastError: "e", Attempts: 3},
 			}},
 			Remove:   []storage.UnitRef{{Cluster: "west", Unit: "u0"}},
 			Observed: &model.DeploymentObserved{ObservedGeneration: 2, Condition: model.DeploymentRunning},
@@ -159,8 +159,8 @@ func goldenProposals() map[string]storage.Proposal {
 			Units: storage.RecordUnitStatus{
 				Deployment: "shop-eu", Generation: 1,
 				Put: []model.UnitStatus{{
-					ID: "cart-1a2b3c4d", DeploymentKey: "shop-eu", Cluster: "east", Generation: 1, Phase: model.UnitRunning, CRMID: "cart-1a2b3c4d",
-					Message: model.AdoptedMessage, LastTransitionTime: at, Adoption: model.AdoptionOpen,
+					ID: "cart-1a2b3c4d", DeploymentKey: "shop-eu", Cluster: "east", Generation: 1, Phase: model.UnitRunning, LastTransitionTime: at, Adoption: model.AdoptionOpen,
+					UnitCall: model.UnitCall{CRMID: "cart-1a2b3c4d", Message: model.AdoptedMessage},
 				}},
 				Remove:   []storage.UnitRef{{Cluster: "west", Unit: "u0"}},
 				Observed: &model.DeploymentObserved{Condition: model.DeploymentRunning, PlacedOn: []model.PlacedCluster{{Cluster: "east", NodeIDs: []uint64{91}}}},
@@ -216,8 +216,8 @@ func goldenRecord(at time.Time) storage.RecordUnitStatus {
 	return storage.RecordUnitStatus{
 		Deployment: "shop-eu", Generation: 2,
 		Put: []model.UnitStatus{{
-			ID: "u1", DeploymentKey: "shop-eu", Cluster: "east", Generation: 2, Phase: model.UnitPending, LastError: "refused",
-			Attempts: 3, LastTransitionTime: at, NextRetryAt: &at, Revision: 4,
+			ID: "u1", DeploymentKey: "shop-eu", Cluster: "east", Generation: 2, Phase: model.UnitPending, LastTransitionTime: at, Revision: 4,
+			UnitCall: model.UnitCall{LastError: "refused", Attempts: 3, NextRetryAt: &at},
 		}},
 		Remove: []storage.UnitRef{{Cluster: "west", Unit: "u0"}},
 		Observed: &model.DeploymentObserved{

@@ -19,8 +19,8 @@ func observed(generation uint64, condition model.DeploymentCondition) *model.Dep
 
 func unit(id, deployment, cluster, crmID string, generation uint64, phase model.UnitPhase) model.UnitStatus {
 	return model.UnitStatus{
-		ID: id, DeploymentKey: deployment, Cluster: cluster, CRMID: crmID, Generation: generation, Phase: phase,
-		LastTransitionTime: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC),
+		ID: id, DeploymentKey: deployment, Cluster: cluster, Generation: generation, Phase: phase, LastTransitionTime: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC),
+		UnitCall: model.UnitCall{CRMID: crmID},
 	}
 }
 

@@ -220,7 +220,7 @@ func TestDryRunOfAPackage(t *testing.T) {
 	for _, key := range []string{"runs", "idle"} {
 		plan := decode[planned](t, a.must(a.get(deps+"/"+key+"/plan"), 200).body)
 		a.apply(storage.RecordUnitStatus{Deployment: key, Generation: 1, Put: []model.UnitStatus{
-			{ID: plan.Units[0].ID, DeploymentKey: key, Cluster: plan.Units[0].TargetCluster, Generation: 1, Phase: model.UnitRunning, CRMID: plan.Units[0].ID},
+			{ID: plan.Units[0].ID, DeploymentKey: key, Cluster: plan.Units[0].TargetCluster, Generation: 1, Phase: model.UnitRunning, UnitCall: model.UnitCall{CRMID: plan.Units[0].ID}},
 		}})
 	}
 	type packagePlan struct {

@@ -27,7 +27,7 @@ func TestLoseObjects(t *testing.T) {
 	}
 	unit := first.Units[0].ID
 	a.apply(storage.RecordUnitStatus{Deployment: "d", Generation: 1, Put: []model.UnitStatus{
-		{ID: unit, CRMID: unit, DeploymentKey: "d", Cluster: "real", Generation: 1, Phase: model.UnitRunning},
+		{ID: unit, DeploymentKey: "d", Cluster: "real", Generation: 1, Phase: model.UnitRunning, UnitCall: model.UnitCall{CRMID: unit}},
 	}})
 	if got := decode[map[string]any](t, a.must(a.do(call{"POST", deps + "/d/lose-objects", "", nil}), 200).body); got["status"] != "unchanged" {
 		t.Errorf("allowed where nothing is lost: got %v, want unchanged", got)

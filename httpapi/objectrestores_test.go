@@ -20,7 +20,9 @@ func (*objectGrids) ClaimsForRestore(_ context.Context, u model.UnitStatus) (mod
 func (w *objectOwners) withVolume() (restore string) {
 	w.Helper()
 	unit := model.UnitStatus{
-		ID: ownWord + "-u", CRMID: "u", DeploymentKey: ownWord + "-d", Cluster: "east", Phase: model.UnitRunning, Revision: 1, Served: true, Volume: &model.UnitVolume{Claim: "c"},
+		ID: ownWord + "-u", DeploymentKey: ownWord + "-d", Cluster: "east", Phase: model.UnitRunning, Revision: 1,
+		UnitCall:    model.UnitCall{CRMID: "u", Served: true},
+		UnitStorage: model.UnitStorage{Volume: &model.UnitVolume{Claim: "c"}},
 	}
 	if _, err := w.store.Apply(w.Context(), storage.Request{Command: storage.RecordUnitStatus{Deployment: unit.DeploymentKey, Generation: 1, Put: []model.UnitStatus{unit}}}); err != nil {
 		w.Fatal(err)

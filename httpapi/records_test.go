@@ -199,7 +199,7 @@ func TestDeploymentStatus(t *testing.T) {
 		decode[any](t, a.must(a.get(statusPath+"/shop.K"), 200).body))
 	at := time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC)
 	a.apply(storage.RecordUnitStatus{Deployment: "shop.K", Generation: 1, Put: []model.UnitStatus{
-		{ID: "k-7", DeploymentKey: "shop.K", Cluster: "edge-1", Generation: 1, Phase: model.UnitDown, CRMID: "cart-k3x9a0bz", LastTransitionTime: at},
+		{ID: "k-7", DeploymentKey: "shop.K", Cluster: "edge-1", Generation: 1, Phase: model.UnitDown, LastTransitionTime: at, UnitCall: model.UnitCall{CRMID: "cart-k3x9a0bz"}},
 	}, Observed: &model.DeploymentObserved{ObservedGeneration: 1, Condition: model.DeploymentDown,
 		Status: &model.DeploymentStatusSummary{ReplicationFactor: 1, LastError: "image cannot be pulled"}}})
 	subset(t, "down", map[string]any{"id": "shop.K", "status": "Down", "phase": "DOWN", "message": "image cannot be pulled",
@@ -231,7 +231,7 @@ func TestUnitsAreFoundByTheirDeployment(t *testing.T) {
 	// Only the CRM's id of what is asked about is known there.
 	a.apply(storage.RecordUnitStatus{Deployment: "shop.K", Generation: 1, Put: []model.UnitStatus{
 		{ID: "k-goes", DeploymentKey: "shop.K", Cluster: "edge-1", Generation: 3, Phase: model.UnitDeleting},
-		{ID: "k-new", DeploymentKey: "shop.K", Cluster: "edge-1", Generation: 2, Phase: model.UnitRunning, CRMID: "cart-k3x9a0bz"},
+		{ID: "k-new", DeploymentKey: "shop.K", Cluster: "edge-1", Generation: 2, Phase: model.UnitRunning, UnitCall: model.UnitCall{CRMID: "cart-k3x9a0bz"}},
 		{ID: "k-old", DeploymentKey: "shop.K", Cluster: "edge-1", Generation: 1, Phase: model.UnitRunning},
 		{ID: "k-gone", DeploymentKey: "shop.K", Cluster: "edge-2", Generation: 1, Phase: model.UnitRunning},
 	}})

@@ -85,7 +85,7 @@ func TestDeployScriptSaysThatItWaits(t *testing.T) {
 
 	unit := decode[struct{ Units []model.DeploymentUnit }](t, a.must(a.get(deps+"/shop-K/plan"), 200).body).Units[0]
 	a.apply(storage.RecordUnitStatus{Deployment: "shop-K", Generation: unit.Generation, Put: []model.UnitStatus{
-		{ID: unit.ID, CRMID: unit.ID, DeploymentKey: "shop-K", Cluster: "real", Generation: unit.Generation, Phase: model.UnitRunning},
+		{ID: unit.ID, DeploymentKey: "shop-K", Cluster: "real", Generation: unit.Generation, Phase: model.UnitRunning, UnitCall: model.UnitCall{CRMID: unit.ID}},
 	}})
 	if got := a.deployScript("1", named, 200); !got.Success {
 		t.Errorf("the same source again: %+v", got)

@@ -6,8 +6,8 @@ func TestWorstTrouble(t *testing.T) {
 	t.Parallel()
 	healthy := ClusterHealth{Status: ClusterHealthy}
 	filling := ClusterHealth{Status: ClusterHealthy, Vitals: &SiteVitals{Attention: "the disk fills"}}
-	down := UnitStatus{Phase: UnitDown, Reason: ReasonSecretMissing, Trouble: "Secret bank is missing"}.Ailment()
-	unsaved := UnitStatus{Phase: UnitRunning, BackupFailure: "no room"}.Ailment()
+	down := UnitStatus{Phase: UnitDown, UnitCall: UnitCall{Reason: ReasonSecretMissing}, UnitRollout: UnitRollout{Trouble: "Secret bank is missing"}}.Ailment()
+	unsaved := UnitStatus{Phase: UnitRunning, UnitProtection: UnitProtection{BackupFailure: "no room"}}.Ailment()
 	for _, c := range []struct {
 		health   ClusterHealth
 		ailments []string

@@ -99,28 +99,18 @@ const (
 // UnitStatus is the replicated record of one unit: the intent before the first
 // call, the outcome after it. A record exists as long as the unit may exist in
 // its cluster.
+//
+// Its own fields say which unit it is, and what that is meant to run. The rest is grouped by owner, in embedded parts
+// whose members are at the top level of the JSON object.
 type UnitStatus struct {
-	ID            string    `json:"id"`
-	DeploymentKey string    `json:"deployment_key"`
-	Cluster       string    `json:"cluster"`
-	Generation    uint64    `json:"generation"`
-	Phase         UnitPhase `json:"phase"`
-	// CRMID is the id by which the CRM knows the unit. It is empty until the CRM has responded.
-	CRMID              string    `json:"crm_id,omitempty"`
-	Message            string    `json:"message,omitempty"`
-	LastError          string    `json:"last_error,omitempty"`
-	Attempts           uint32    `json:"attempts,omitempty"`
+	ID                 string    `json:"id"`
+	DeploymentKey      string    `json:"deployment_key"`
+	Cluster            string    `json:"cluster"`
+	Generation         uint64    `json:"generation"`
+	Phase              UnitPhase `json:"phase"`
 	LastTransitionTime time.Time `json:"last_transition_time"`
-	// Reason is the code of Message, if it has one. Part is the kind of the part that it concerns, and
-	// Function is the key of that part if it is a function.
-	Reason   string       `json:"reason,omitempty"`
-	Part     ResourceKind `json:"part,omitempty"`
-	Function string       `json:"function,omitempty"`
-	// NextRetryAt is when the last failed call is retried, or nil if none failed.
-	NextRetryAt *time.Time `json:"next_retry_at,omitempty"`
 	// Revision of the deployment that the unit belongs to.
 	Revision uint64 `json:"revision,omitempty"`
-
 	// StandsFor identifies the desired content of the unit, as in DeploymentUnit.
 	StandsFor string `json:"stands_for,omitempty"`
 	// Runs identifies the unit's previous content until its cluster has accepted the change to
@@ -134,35 +124,31 @@ type UnitStatus struct {
 	// Copies: the data grid replicates its objects to the data grids of the deployment's other
 	// units.
 	Copies bool `json:"copies,omitempty"`
-	// Volume is where the data grid keeps its objects; nil means in memory.
-	Volume *UnitVolume `json:"volume,omitempty"`
-	// Claim is set if a restore has moved the data grid to another claim than that of Volume; see LiveClaim.
-	Claim string `json:"claim,omitempty"`
-	// VolumeID is the id that a guard last found on the live claim. Another one there means that the files were lost.
-	VolumeID string `json:"volume_id,omitempty"`
-	// EmptiedAt is when the leader last saw that, in milliseconds since 1970. A restore clears it, and so does the
-	// decision whether that has left a Loss.
-	EmptiedAt int64 `json:"emptied_at,omitempty"`
-	// StartedEmpty: that was less than EmptyStartPeriod ago.
-	StartedEmpty bool `json:"started_empty,omitempty"`
-	// Losses counts the open losses of the unit's site.
-	Losses int `json:"losses,omitempty"`
-	// InheritsClaim: an earlier unit has served from the claim. Until this one does, the facts about the claim are from that one.
-	InheritsClaim bool `json:"inherits_claim,omitempty"`
-	// RuntimeGeneration is a generation that the unit's ClassRuntime has had. WentBack is when the site last returned
-	// with an earlier one, or with an earlier unit, in milliseconds since 1970.
-	RuntimeGeneration int64 `json:"runtime_generation,omitempty"`
-	WentBack          int64 `json:"went_back,omitempty"`
-	// BackupFailure is why the scheduled backups of this cluster have begun to fail, or "".
-	BackupFailure string `json:"backup_failure,omitempty"`
-	// NotBackedUp is the reason why a running unit on a volume gets no backups, unless its deployment has opted out.
-	NotBackedUp string `json:"not_backed_up,omitempty"`
-	// LacksVolume means that a running unit has its objects in memory, because it could not get its default volume.
-	LacksVolume bool `json:"lacks_volume,omitempty"`
-	// Delivery is set while a publication does not reach this cluster.
-	Delivery DeliveryTrouble `json:"delivery,omitzero"`
-	// Disk says what a power cut would lose, and whether the volume is full. It changes no phase.
-	Disk UnitDisk `json:"disk,omitzero"`
+	// Verification is set after a restore, and if the unit was found without a record.
+	Verification Verification `json:"verification,omitzero"`
+	// Adoption is set only on units that are still being taken over.
+	Adoption Adoption `json:"adoption,omitempty"`
+
+	UnitCall
+	UnitRollout
+	UnitStorage
+	UnitProtection
+}
+
+// UnitCall is the part of a UnitStatus that calls to the unit's cluster have found out.
+type UnitCall struct {
+	// CRMID is the id by which the CRM knows the unit. It is empty until the CRM has responded.
+	CRMID     string `json:"crm_id,omitempty"`
+	Message   string `json:"message,omitempty"`
+	LastError string `json:"last_error,omitempty"`
+	Attempts  uint32 `json:"attempts,omitempty"`
+	// Reason is the code of Message, if it has one. Part is the kind of the part that it concerns, and
+	// Function is the key of that part if it is a function.
+	Reason   string       `json:"reason,omitempty"`
+	Part     ResourceKind `json:"part,omitempty"`
+	Function string       `json:"function,omitempty"`
+	// NextRetryAt is when the last failed call is retried, or nil if none failed.
+	NextRetryAt *time.Time `json:"next_retry_at,omitempty"`
 	// Served: the unit has run at some point, so its data grid may hold objects.
 	Served bool `json:"served,omitempty"`
 	// GridPod identifies the data grid's process when the unit was last seen running. A different
@@ -172,6 +158,19 @@ type UnitStatus struct {
 	Images UnitImages `json:"images,omitzero"`
 	// Modules tells whether the data grid has loaded its WebAssembly modules, if it has any.
 	Modules UnitModules `json:"modules,omitzero"`
+	// OldPods: the unit runs, but a stopping pod of its previous content may still answer calls.
+	OldPods bool `json:"old_pods,omitempty"`
+	// Stuck: the unit is DEPLOYING, and a pod can't start without help. Message says why.
+	Stuck bool `json:"stuck,omitempty"`
+	// GatewayFailure says why calls through the cluster's gateway don't reach the unit. It changes no phase.
+	GatewayFailure string `json:"gateway_failure,omitempty"`
+	// NeedsUplink is set at a site if the unit would not start offline. It is a pointer so that UnitStatus stays
+	// comparable; see OfflineObstacles.
+	NeedsUplink *[]OfflineObstacle `json:"needs_uplink,omitempty"`
+}
+
+// UnitRollout is the part of a UnitStatus that says how far the unit is in a rollout.
+type UnitRollout struct {
 	// InWave: the unit has changed, and its wave has yet to pass its soak and check.
 	InWave bool `json:"in_wave,omitempty"`
 	// Unchecked: the unit has caught up with the good revision, and has yet to run and to pass the check of that revision.
@@ -188,10 +187,6 @@ type UnitStatus struct {
 	ChangedFrom uint64 `json:"changed_from,omitempty"`
 	// Setback is set until the site's next change begins.
 	Setback Setback `json:"setback,omitzero"`
-	// OldPods: the unit runs, but a stopping pod of its previous content may still answer calls.
-	OldPods bool `json:"old_pods,omitempty"`
-	// Stuck: the unit is DEPLOYING, and a pod can't start without help. Message says why.
-	Stuck bool `json:"stuck,omitempty"`
 	// Untried: the deployment runs everywhere, and has not run at this site since the site matched.
 	Untried bool `json:"untried,omitempty"`
 	// Successor is the content that the cluster gets when this unit is gone. It is set only while a unit is
@@ -200,18 +195,47 @@ type UnitStatus struct {
 	// OldRevision is set if a change was admitted in its cluster's window, and is revoked if that closes before the
 	// change has begun. It is the revision that serves until then.
 	OldRevision uint64 `json:"old_revision,omitempty"`
+}
+
+// UnitStorage is the part of a UnitStatus that describes the unit's volume.
+type UnitStorage struct {
+	// Volume is where the data grid keeps its objects; nil means in memory.
+	Volume *UnitVolume `json:"volume,omitempty"`
+	// Claim is set if a restore has moved the data grid to another claim than that of Volume; see LiveClaim.
+	Claim string `json:"claim,omitempty"`
+	// VolumeID is the id that a guard last found on the live claim. Another one there means that the files were lost.
+	VolumeID string `json:"volume_id,omitempty"`
+	// InheritsClaim: an earlier unit has served from the claim. Until this one does, the facts about the claim are from that one.
+	InheritsClaim bool `json:"inherits_claim,omitempty"`
+	// RuntimeGeneration is a generation that the unit's ClassRuntime has had. WentBack is when the site last returned
+	// with an earlier one, or with an earlier unit, in milliseconds since 1970.
+	RuntimeGeneration int64 `json:"runtime_generation,omitempty"`
+	WentBack          int64 `json:"went_back,omitempty"`
+	// LacksVolume means that a running unit has its objects in memory, because it could not get its default volume.
+	LacksVolume bool `json:"lacks_volume,omitempty"`
 	// SiteReplaced is the time of the last join with --replace after which the unit was seen on its volume, in
 	// milliseconds since 1970.
 	SiteReplaced int64 `json:"site_replaced,omitempty"`
-	// GatewayFailure says why calls through the cluster's gateway don't reach the unit. It changes no phase.
-	GatewayFailure string `json:"gateway_failure,omitempty"`
-	// NeedsUplink is set at a site if the unit would not start offline. It is a pointer so that UnitStatus stays
-	// comparable; see OfflineObstacles.
-	NeedsUplink *[]OfflineObstacle `json:"needs_uplink,omitempty"`
-	// Verification is set after a restore, and if the unit was found without a record.
-	Verification Verification `json:"verification,omitzero"`
-	// Adoption is set only on units that are still being taken over.
-	Adoption Adoption `json:"adoption,omitempty"`
+}
+
+// UnitProtection is the part of a UnitStatus that says how safe the unit's objects are. The guard, the backups and
+// the publications report to it.
+type UnitProtection struct {
+	// EmptiedAt is when the leader last saw that the volume had lost its files, in milliseconds since 1970. It is cleared by
+	// a restore, or once the leader has decided whether objects were lost.
+	EmptiedAt int64 `json:"emptied_at,omitempty"`
+	// StartedEmpty: the volume lost its files less than EmptyStartPeriod ago.
+	StartedEmpty bool `json:"started_empty,omitempty"`
+	// Losses counts the open losses of the unit's site.
+	Losses int `json:"losses,omitempty"`
+	// BackupFailure is why the scheduled backups of this cluster have begun to fail, or "".
+	BackupFailure string `json:"backup_failure,omitempty"`
+	// NotBackedUp is the reason why a running unit on a volume gets no backups, unless its deployment has opted out.
+	NotBackedUp string `json:"not_backed_up,omitempty"`
+	// Delivery is set while a publication does not reach this cluster.
+	Delivery DeliveryTrouble `json:"delivery,omitzero"`
+	// Disk says what a power cut would lose, and whether the volume is full. It changes no phase.
+	Disk UnitDisk `json:"disk,omitzero"`
 }
 
 // EmptyStartPeriod is how long a start on an empty volume is told: it outlasts a long weekend. It must end, because

@@ -240,7 +240,7 @@ func (u UnitStatus) Verdict() UnitVerdict {
 	defer judged.Put(held)
 	*held = u
 	if u.Phase == UnitDeleting && u.Successor == "" { // only its deletion still matters
-		*held = UnitStatus{Phase: u.Phase, Message: u.Message, LastError: u.LastError}
+		*held = UnitStatus{Phase: u.Phase, UnitCall: UnitCall{Message: u.Message, LastError: u.LastError}}
 	}
 	return verdictOf(held)
 }

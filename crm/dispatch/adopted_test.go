@@ -37,8 +37,8 @@ func (w *world) found(ids map[string]string, clusters ...string) {
 			w.t.Fatal(err)
 		}
 		c.Units.Put = append(c.Units.Put, model.UnitStatus{
-			ID: id, CRMID: id, DeploymentKey: d.Key, Cluster: cluster, Generation: 1, Phase: model.UnitRunning,
-			Message: model.AdoptedMessage, Adoption: model.AdoptionOpen,
+			ID: id, DeploymentKey: d.Key, Cluster: cluster, Generation: 1, Phase: model.UnitRunning, Adoption: model.AdoptionOpen,
+			UnitCall: model.UnitCall{CRMID: id, Message: model.AdoptedMessage},
 		})
 	}
 	w.apply(c)
@@ -136,7 +136,8 @@ func TestUnitsTakenOverInUnregisteredClusters(t *testing.T) {
 		w.found(map[string]string{"a": "cart-1a2b3c4d", "b": "cart-5e6f7a8b"}, "a", "b")
 		w.apply(storage.DeleteCluster{Name: "b", Force: true})
 		again := storage.RecordUnitStatus{Deployment: "cart", Put: []model.UnitStatus{{
-			ID: "cart-5e6f7a8b", CRMID: "cart-5e6f7a8b", DeploymentKey: "cart", Cluster: "b", Phase: model.UnitRunning, Adoption: model.AdoptionOpen,
+			ID: "cart-5e6f7a8b", DeploymentKey: "cart", Cluster: "b", Phase: model.UnitRunning, Adoption: model.AdoptionOpen,
+			UnitCall: model.UnitCall{CRMID: "cart-5e6f7a8b"},
 		}}}
 		d, err := storage.NewPutDeployment(cart("a", "b"), storage.Upsert, 0)
 		if err != nil {

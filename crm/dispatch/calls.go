@@ -59,75 +59,103 @@ type expectation struct {
 // dispatch queues the calls that are due, and returns the time until the next one. The intent of each call must
 // already be recorded. schedule.State.WaitsFor lists the reasons why a call is not due, and what ends each wait.
 func (r *run) dispatch(ctx context.Context, in *decision.Input, decided *decision.Decision) (again time.Duration) {
-	d, units, due := &in.Stored.Deployment, decided.Units, in.Desired.DueUnits()
-	wanted := make(map[storage.UnitRef]*model.DeploymentUnit, len(due))
+	key, units, due := in.Stored.Deployment.Key, decided.Units, in.Desired.DueUnits()
+	pass := dispatchPass{in: in, decided: decided, wanted: make(map[storage.UnitRef]*model.DeploymentUnit, len(due)), changing: map[string]bool{}}
 	for i := range due {
-		wanted[storage.UnitRef{Cluster: due[i].TargetCluster, Unit: due[i].ID}] = &due[i]
+		pass.wanted[storage.UnitRef{Cluster: due[i].TargetCluster, Unit: due[i].ID}] = &due[i]
 	}
 	known, polled := make([]bool, len(units)), make([]bool, len(units))
 	for i := range units {
 		known[i] = in.Known(units[i].Cluster)
 		polled[i] = r.dispatcher.isPolled(units[i].Cluster) || in.AllCapabilities(units[i].Cluster).Seen()
 	}
-	leaving, successors, late := in.Leaving(units)
+	pass.leaving, pass.successors, pass.late = in.Leaving(units)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	k, changing, busy := r.cacheOf(d.Key), map[string]bool{}, false
-	for i, t := range r.see(d.Key, in.Stored.Units, units, time.Now()) {
-		record := &units[i]
-		unit := wanted[storage.RefOf(*record)]
-		isWanted := unit != nil && unit.Content() == record.Content() // or the rollout has not reached this unit
-		call := decision.NextCall(*record, isWanted, polled[i])
-		busy = busy || t.schedule.IsBusy() || call != "" && !decision.IsSettled(*record)
-		leaves := leaving[storage.RefOf(*record)] && (call == decision.CallStatus || call == decision.CallDelete && !t.schedule.IsDeletionTimed())
-		need := schedule.Need{
-			Call: call, IsKnown: known[i], HasResult: t.result != nil,
-			MayCall:         r.mayCall(record.Cluster), // not in.Open, or the cluster's return since then would wake nobody
-			IsHeld:          !decision.OnlyReads(call) && in.Doubts.Holds(record.Cluster),
-			Compares:        leaves && len(successors) > 0,
-			LacksSuccessors: leaves && len(successors) == 0 && call == decision.CallDelete && late,
-			HasChanged:      t.schedule.Rests() && !t.expected.holds(d, record, isWanted),
-		}
-		q := queuedCall{purpose: callPurpose{
-			call: call, content: record.Content(), generation: d.Generation, began: record.LastTransitionTime.UnixNano(),
-			wanted: isWanted, allowed: need.IsKnown && need.MayCall && !need.IsHeld,
-		}}
-		if call != "" && !isRoutine(call, record, leaves) {
-			q.change, changing[record.Cluster] = r.changeIn(k, record), true
-		}
-		q.Priority = priorityOf(decided, record, t, q.change)
-		if t.queued != nil && (t.queued.purpose != q.purpose || t.queued.Priority > q.Priority) {
-			r.withdraw(t)
-		}
-		now := r.advance(t, need)
-		switch t.schedule.WaitsFor(need, now) {
-		case schedule.Cluster:
-			r.await(record.Cluster, d.Key)
-		case schedule.Delay:
-			again = decision.Sooner(again, t.schedule.Due().Sub(now))
-		case schedule.Nothing:
-			c := unitCall{call: call, record: *record, cache: t}
-			if isWanted {
-				c.unit = *unit
-			}
-			if need.Compares {
-				c.successors = successors
-			}
-			r.startCall(ctx, r.newCall(in, units, c, now), new(q))
-		}
+	pass.cache = r.cacheOf(key)
+	for i, t := range r.see(key, in.Stored.Units, units, time.Now()) {
+		again = decision.Sooner(again, r.dispatchUnit(ctx, &pass, &units[i], t, known[i], polled[i]))
 	}
-	for cluster, c := range k.changes {
-		if !changing[cluster] {
-			delete(k.changes, cluster)
+	for cluster, c := range pass.cache.changes {
+		if !pass.changing[cluster] {
+			delete(pass.cache.changes, cluster)
 		} else if left := queuedAfter - c.delay(r.clock()); !c.begun && c.waiting > 0 && left > 0 {
 			again = decision.Sooner(again, left)
 		}
 	}
-	if kept, _ := r.planner.keptFor(d.Key); !busy && !kept.servesLooks(again) {
-		r.planner.forget(d.Key)
-		r.records.dropLoaded(d.Key)
+	if kept, _ := r.planner.keptFor(key); !pass.isBusy && !kept.servesLooks(again) {
+		r.planner.forget(key)
+		r.records.dropLoaded(key)
 	}
 	return again
+}
+
+// dispatchPass holds what one call of dispatch shares among the units of a deployment.
+type dispatchPass struct {
+	in      *decision.Input
+	decided *decision.Decision
+	cache   *deploymentCache
+	wanted  map[storage.UnitRef]*model.DeploymentUnit
+	// leaving, successors and late are the results of decision.Input.Leaving.
+	leaving    map[storage.UnitRef]bool
+	successors []model.UnitStatus
+	late       bool
+	// changing collects the clusters that have a change to make. isBusy becomes true if some unit has work left.
+	changing map[string]bool
+	isBusy   bool
+}
+
+// dispatchUnit queues the next call of one unit if that is due. Otherwise it returns how long the call is delayed, or 0 if
+// it waits for something else. The caller holds mu.
+func (r *run) dispatchUnit(ctx context.Context, pass *dispatchPass, record *model.UnitStatus, t *unitCache, isKnown, isPolled bool) time.Duration {
+	d, unit := &pass.in.Stored.Deployment, pass.wanted[storage.RefOf(*record)]
+	isWanted := unit != nil && unit.Content() == record.Content() // or the rollout has not reached this unit
+	call := decision.NextCall(*record, isWanted, isPolled)
+	pass.isBusy = pass.isBusy || t.schedule.IsBusy() || call != "" && !decision.IsSettled(*record)
+	need, leaves := pass.needOf(call, record, t, isWanted)
+	need.IsKnown = isKnown
+	need.MayCall = r.mayCall(record.Cluster) // not in.Open, or the cluster's return since then would wake nobody
+	q := queuedCall{purpose: callPurpose{
+		call: call, content: record.Content(), generation: d.Generation, began: record.LastTransitionTime.UnixNano(),
+		wanted: isWanted, allowed: need.IsKnown && need.MayCall && !need.IsHeld,
+	}}
+	if call != "" && !isRoutine(call, record, leaves) {
+		q.change, pass.changing[record.Cluster] = r.changeIn(pass.cache, record), true
+	}
+	q.Priority = priorityOf(pass.decided, record, t, q.change)
+	if t.queued != nil && (t.queued.purpose != q.purpose || t.queued.Priority > q.Priority) {
+		r.withdraw(t)
+	}
+	now := r.advance(t, need)
+	switch t.schedule.WaitsFor(need, now) {
+	case schedule.Cluster:
+		r.await(record.Cluster, d.Key)
+	case schedule.Delay:
+		return t.schedule.Due().Sub(now)
+	case schedule.Nothing:
+		c := unitCall{call: call, record: *record, cache: t}
+		if isWanted {
+			c.unit = *unit
+		}
+		if need.Compares {
+			c.successors = pass.successors
+		}
+		r.startCall(ctx, r.newCall(pass.in, pass.decided.Units, c, now), new(q))
+	}
+	return 0
+}
+
+// needOf describes a unit's next call to its schedule, except for the state of the cluster. leaves means that the call is
+// part of moving the unit's objects to other clusters.
+func (pass *dispatchPass) needOf(call string, record *model.UnitStatus, t *unitCache, isWanted bool) (need schedule.Need, leaves bool) {
+	leaves = pass.leaving[storage.RefOf(*record)] && (call == decision.CallStatus || call == decision.CallDelete && !t.schedule.IsDeletionTimed())
+	return schedule.Need{
+		Call: call, HasResult: t.result != nil,
+		IsHeld:          !decision.OnlyReads(call) && pass.in.Doubts.Holds(record.Cluster),
+		Compares:        leaves && len(pass.successors) > 0,
+		LacksSuccessors: leaves && len(pass.successors) == 0 && call == decision.CallDelete && pass.late,
+		HasChanged:      t.schedule.Rests() && !t.expected.holds(&pass.in.Stored.Deployment, record, isWanted),
+	}, leaves
 }
 
 // holds reports whether a running unit is still to be as its last look expected.

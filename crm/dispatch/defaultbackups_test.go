@@ -35,7 +35,7 @@ func TestWhichDeploymentsAreBackedUpByDefault(t *testing.T) {
 		x := &backups{scope: &scope{deps: Deps{DestinationTrouble: func() string { return c.trouble }}}}
 		d := model.Deployment{Backup: c.written}
 		d.Defaults.Safe, d.BackupStatus.ByDefault = !c.older, c.begun
-		units := []model.UnitStatus{{Phase: model.UnitRunning, Disk: model.UnitDisk{ServesObjects: !c.unguarded}}}
+		units := []model.UnitStatus{{Phase: model.UnitRunning, UnitProtection: model.UnitProtection{Disk: model.UnitDisk{ServesObjects: !c.unguarded}}}}
 		if !c.inMemory {
 			d.VolumeClaim, units[0].Volume = "claim", &model.UnitVolume{Claim: "claim"}
 		}

@@ -434,7 +434,7 @@ func TestReplacementsBackOff(t *testing.T) {
 	t.Parallel()
 	r := (&Dispatcher{cfg: DefaultConfig()}).newRun(t.Context(), 1)
 	for retries, wait := range map[uint32]time.Duration{0: 10 * time.Second, 2: 40 * time.Second, 100: 5 * time.Minute} {
-		record := model.UnitStatus{Modules: model.UnitModules{State: model.ModulesFailed, GridPod: "p/0", DeadMethods: "all", NeverRan: true, Retries: retries}}
+		record := model.UnitStatus{UnitCall: model.UnitCall{Modules: model.UnitModules{State: model.ModulesFailed, GridPod: "p/0", DeadMethods: "all", NeverRan: true, Retries: retries}}}
 		cache, now := &unitCache{}, time.Now()
 		if r.replacementDue(cache, record, now) || r.replacementDue(cache, record, now.Add(wait-1)) || !r.replacementDue(cache, record, now.Add(wait)) {
 			t.Errorf("after %d retries: want the next after %v", retries, wait)

@@ -113,7 +113,7 @@ func putDeployment(t testing.TB, key, pkg, class string) storage.PutDeployment {
 
 func unit(deployment, cluster, id, crmID string, phase model.UnitPhase) model.UnitStatus {
 	return model.UnitStatus{
-		ID: id, DeploymentKey: deployment, Cluster: cluster, Generation: 1, Phase: phase, CRMID: crmID, LastTransitionTime: noon,
+		ID: id, DeploymentKey: deployment, Cluster: cluster, Generation: 1, Phase: phase, LastTransitionTime: noon, UnitCall: model.UnitCall{CRMID: crmID},
 	}
 }
 

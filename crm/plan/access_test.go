@@ -68,7 +68,7 @@ func TestNothingIsAtStakeForABlockedUnit(t *testing.T) {
 		in := input(cart("a"), cluster("a", noAccess), cluster("b", noAccess))
 		first := mustMake(t, in)
 		id := first.Units[0].ID
-		have := []model.UnitStatus{{ID: id, CRMID: id, Cluster: "a", Phase: model.UnitRunning, Stateful: true, Grid: GridOf(first.Units[0])}}
+		have := []model.UnitStatus{{ID: id, Cluster: "a", Phase: model.UnitRunning, Stateful: true, Grid: GridOf(first.Units[0]), UnitCall: model.UnitCall{CRMID: id}}}
 		in = again(in, first)
 		in.Package.Functions[0].Secrets, in.Deployment.TargetEnvs = []string{"db"}, []string{target}
 		p := keepIn(in, mustMake(t, in), have)

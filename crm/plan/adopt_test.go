@@ -14,7 +14,7 @@ func TestAdopt(t *testing.T) {
 	const ours, theirs = "cart-abcdefghij234567", "cart-1a2b3c4d"
 	p := Plan{Stateful: true, Units: []model.DeploymentUnit{{ID: ours, ClassKey: "Cart", TargetCluster: "a", Generation: 3}}}
 	record := func(cluster, id, crmID string, adoption model.Adoption, standsFor string) model.UnitStatus {
-		return model.UnitStatus{ID: id, CRMID: crmID, Cluster: cluster, Phase: model.UnitRunning, Adoption: adoption, StandsFor: standsFor, Generation: 3}
+		return model.UnitStatus{ID: id, Cluster: cluster, Phase: model.UnitRunning, Adoption: adoption, StandsFor: standsFor, Generation: 3, UnitCall: model.UnitCall{CRMID: crmID}}
 	}
 	p.Vacant = []model.DeploymentUnit{{ID: "cart-vacantvacant2222", TargetCluster: "c", Generation: 3}}
 	pending := model.UnitStatus{ID: ours, Cluster: "a", Phase: model.UnitPending, Generation: 3}

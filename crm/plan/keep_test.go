@@ -34,7 +34,8 @@ func TestKeepLongIDs(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			record := model.UnitStatus{
-				ID: test.id, CRMID: test.crmID, StandsFor: test.runs, Cluster: "a", Phase: model.UnitRunning, Stateful: true, Grid: GridOf(unit),
+				ID: test.id, StandsFor: test.runs, Cluster: "a", Phase: model.UnitRunning, Stateful: true, Grid: GridOf(unit),
+				UnitCall: model.UnitCall{CRMID: test.crmID},
 			}
 			got := Keep(Plan{Stateful: true, Units: []model.DeploymentUnit{unit}}, []model.UnitStatus{record}, func(string) Capabilities { return test.of })
 			switch id := got.Units[0].ID; {
@@ -72,7 +73,7 @@ func TestWays(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			record := model.UnitStatus{ID: "old", CRMID: "old", Cluster: "a", Phase: model.UnitRunning, Stateful: true, Grid: test.grid}
+			record := model.UnitStatus{ID: "old", Cluster: "a", Phase: model.UnitRunning, Stateful: true, Grid: test.grid, UnitCall: model.UnitCall{CRMID: "old"}}
 			kept := Keep(Plan{Deployment: "cart", Stateful: true, Units: []model.DeploymentUnit{unit}}, []model.UnitStatus{record}, func(string) Capabilities { return test.of })
 			if got := kept.Ways("", model.BoundClaim{}); !slices.Equal(got, test.want) {
 				t.Errorf("got %q, want %q", got, test.want)

@@ -92,7 +92,7 @@ func TestAdoptedUnitsGetTheirSecrets(t *testing.T) {
 	t.Parallel()
 	in := secretInput("db")
 	p := mustMake(t, in)
-	have := Adopt(p, []model.UnitStatus{{ID: "cart-1a2b", CRMID: "cart-1a2b", Cluster: "a", Phase: model.UnitRunning, Adoption: model.AdoptionOpen}})
+	have := Adopt(p, []model.UnitStatus{{ID: "cart-1a2b", Cluster: "a", Phase: model.UnitRunning, Adoption: model.AdoptionOpen, UnitCall: model.UnitCall{CRMID: "cart-1a2b"}}})
 	p = Keep(p, have, func(string) Capabilities { return in.Clusters[0].Capabilities })
 	if got := Compare(p, have)[0]; got.Action != ChangeInPlace || got.Unit != "cart-1a2b" {
 		t.Errorf("got %+v, want a change in place", got)

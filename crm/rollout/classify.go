@@ -39,18 +39,7 @@ func (s *Subject) clusters(found *Situation, noGood Hold) []Cluster {
 // classify sets the fields of a cluster that follow from its records and the two plans.
 func (s *Subject) classify(c *Cluster, found *Situation) {
 	there := plan.UnitsIn(s.Units, c.Name)
-	for i := range there {
-		wasRevoked := there[i].Phase == model.UnitDeploying && there[i].Reason == model.ReasonWindowClosed
-		c.Serves = c.Serves || there[i].Phase == model.UnitRunning || wasRevoked
-		c.MayHoldObjects = c.MayHoldObjects || mayHoldObjects(&there[i])
-		if needsFix(&there[i], found.Policy.Good) {
-			c.DownIn = s.timeToRecover(&there[i], found)
-			c.Down = c.Down || c.DownIn == 0
-		}
-		if full := there[i].Fullness(); full != "" {
-			c.Full, c.Link = full, Offline
-		}
-	}
+	s.classifyUnits(c, there, found)
 	old := newestServing(there)
 	if old != nil && isBroken(old) {
 		c.Broken, c.Down, c.Link = c.online(), false, Offline
@@ -64,6 +53,27 @@ func (s *Subject) classify(c *Cluster, found *Situation) {
 		c.Unchanged = s.Plan != nil && good.UnitIn(c.Name).Content() == s.Plan.UnitIn(c.Name).Content()
 		c.SameAsGood = c.Unchanged
 	}
+	s.classifyContent(c, there, old, found)
+}
+
+// classifyUnits sets the fields of a cluster that say whether its units serve, are down, or have a full volume.
+func (s *Subject) classifyUnits(c *Cluster, there []model.UnitStatus, found *Situation) {
+	for i := range there {
+		wasRevoked := there[i].Phase == model.UnitDeploying && there[i].Reason == model.ReasonWindowClosed
+		c.Serves = c.Serves || there[i].Phase == model.UnitRunning || wasRevoked
+		c.MayHoldObjects = c.MayHoldObjects || mayHoldObjects(&there[i])
+		if needsFix(&there[i], found.Policy.Good) {
+			c.DownIn = s.timeToRecover(&there[i], found)
+			c.Down = c.Down || c.DownIn == 0
+		}
+		if full := there[i].Fullness(); full != "" {
+			c.Full, c.Link = full, Offline
+		}
+	}
+}
+
+// classifyContent sets the fields of a cluster that say which revision it has. old is its newest unit that serves, or nil.
+func (s *Subject) classifyContent(c *Cluster, there []model.UnitStatus, old *model.UnitStatus, found *Situation) {
 	switch update := found.Policy.Revision; {
 	case s.has(c, s.Plan, c.UpdateHold, update, found.Policy.Passed):
 		c.Former = s.formerOf(c, found)

@@ -21,7 +21,7 @@ func placesFrom(text string) []Cluster {
 		state := strings.TrimRight(word, "!?~")
 		c := map[string]Cluster{
 			"stale": {Has: HasOther, Serves: true}, "moving": {Has: HasUpdate}, "fresh": {Has: HasUpdate, State: Running, Serves: true},
-			"refused": {Has: HasUpdate, State: Refused, Unit: &model.UnitStatus{LastError: "deploy: no"}},
+			"refused": {Has: HasUpdate, State: Refused, Unit: &model.UnitStatus{UnitCall: model.UnitCall{LastError: "deploy: no"}}},
 		}[state]
 		c.Name, c.Serves = name, (c.Serves || strings.Contains(word, "!")) && !strings.Contains(word, "?")
 		if strings.Contains(word, "~") {

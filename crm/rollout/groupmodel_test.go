@@ -271,8 +271,9 @@ func (s *state) records() []model.UnitStatus {
 	for _, i := range groupSites {
 		u := s.sites[i]
 		record := model.UnitStatus{
-			ID: "unit", CRMID: "unit", Cluster: siteNames[i], StandsFor: strconv.Itoa(int(s.revisions[u.revision].image)), Phase: model.UnitDeploying,
-			Revision: uint64(u.revision), OldRevision: uint64(u.old), InWave: u.inWave, Untried: u.untried, Stuck: u.state == Failing,
+			ID: "unit", Cluster: siteNames[i], StandsFor: strconv.Itoa(int(s.revisions[u.revision].image)), Phase: model.UnitDeploying, Revision: uint64(u.revision),
+			UnitCall:    model.UnitCall{CRMID: "unit", Stuck: u.state == Failing},
+			UnitRollout: model.UnitRollout{OldRevision: uint64(u.old), InWave: u.inWave, Untried: u.untried},
 		}
 		switch {
 		case u.revision == 0:

@@ -68,7 +68,7 @@ func TestClustersAreClassifiedByContent(t *testing.T) {
 	t.Parallel()
 	const pending, deploying, running, down, deleting = model.UnitPending, model.UnitDeploying, model.UnitRunning, model.UnitDown, model.UnitDeleting
 	unit := func(id string, revision uint64, phase model.UnitPhase) model.UnitStatus {
-		return model.UnitStatus{ID: id, CRMID: map[bool]string{false: id}[phase == pending], Cluster: "a", Revision: revision, Phase: phase}
+		return model.UnitStatus{ID: id, Cluster: "a", Revision: revision, Phase: phase, UnitCall: model.UnitCall{CRMID: map[bool]string{false: id}[phase == pending]}}
 	}
 	with := func(u model.UnitStatus, change func(*model.UnitStatus)) model.UnitStatus { change(&u); return u }
 	type units = []model.UnitStatus

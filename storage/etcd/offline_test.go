@@ -77,8 +77,8 @@ func recordUnit(t *testing.T, s storage.Store, key, pkg string) {
 	apply(t, s, storage.RecordUnitStatus{
 		Deployment: key, Generation: stamp.Generation,
 		Put: []model.UnitStatus{{
-			ID: "u1", CRMID: "u1", DeploymentKey: key, Cluster: "edge-1", Generation: stamp.Generation,
-			Phase: model.UnitRunning, LastTransitionTime: time.Now().UTC(),
+			ID: "u1", DeploymentKey: key, Cluster: "edge-1", Generation: stamp.Generation, Phase: model.UnitRunning, LastTransitionTime: time.Now().UTC(),
+			UnitCall: model.UnitCall{CRMID: "u1"},
 		}},
 		Revision: &model.Revision{Revision: 1, DeploymentKey: key, Generation: stamp.Generation, CreatedAt: time.Now().UTC(), Deployment: d},
 	})

@@ -116,8 +116,8 @@ func takeOverUnit(r storage.Reader, c *storage.RecordUnitStatus, cluster, id str
 		return err
 	}
 	taken := model.UnitStatus{
-		ID: id, CRMID: id, DeploymentKey: c.Deployment, Cluster: cluster, Generation: c.Generation,
-		Phase: model.UnitRunning, LastTransitionTime: now, Message: model.AdoptedMessage,
+		ID: id, DeploymentKey: c.Deployment, Cluster: cluster, Generation: c.Generation, Phase: model.UnitRunning, LastTransitionTime: now,
+		UnitCall: model.UnitCall{CRMID: id, Message: model.AdoptedMessage},
 	}
 	for _, u := range present {
 		switch {

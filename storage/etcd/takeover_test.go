@@ -122,7 +122,7 @@ func TestMappingsFollowTheRecords(t *testing.T) {
 	apply(t, node, must(storage.NewPutPackage(model.Package{Name: "shop", Classes: []model.Class{{Key: "Cart"}}}, storage.Upsert, 0)))
 	apply(t, node, must(storage.NewPutDeployment(model.Deployment{Key: "ours", PackageName: "shop", ClassKey: "Cart"}, storage.Upsert, 0)))
 	unit := func(id, crmID string, phase model.UnitPhase) model.UnitStatus {
-		return model.UnitStatus{ID: id, CRMID: crmID, DeploymentKey: "ours", Cluster: "edge-1", Generation: 1, Phase: phase}
+		return model.UnitStatus{ID: id, DeploymentKey: "ours", Cluster: "edge-1", Generation: 1, Phase: phase, UnitCall: model.UnitCall{CRMID: crmID}}
 	}
 	record := func(put []model.UnitStatus, remove ...string) {
 		c := storage.RecordUnitStatus{Deployment: "ours", Generation: 1, Put: put}
@@ -188,8 +188,8 @@ func TestUnitsThatAnEarlierReleaseTookOver(t *testing.T) {
 	apply(t, before, must(storage.NewPutPackage(model.Package{Name: "shop", Classes: []model.Class{{Key: "Cart"}}}, storage.Upsert, 0)))
 	apply(t, before, must(storage.NewPutDeployment(model.Deployment{Key: "cart", PackageName: "shop", ClassKey: "Cart"}, storage.Upsert, 0)))
 	apply(t, before, storage.RecordUnitStatus{Deployment: "cart", Generation: 1, Put: []model.UnitStatus{
-		{ID: "cart-1a2b3c4d", CRMID: "cart-1a2b3c4d", DeploymentKey: "cart", Cluster: "edge-1", Generation: 1, Phase: model.UnitRunning, Message: model.AdoptedMessage},
-		{ID: "cart-abcdefghij234567", DeploymentKey: "cart", Cluster: "edge-1", Generation: 1, Phase: model.UnitPending, LastError: "deploy: no answer", Attempts: 7},
+		{ID: "cart-1a2b3c4d", DeploymentKey: "cart", Cluster: "edge-1", Generation: 1, Phase: model.UnitRunning, UnitCall: model.UnitCall{CRMID: "cart-1a2b3c4d", Message: model.AdoptedMessage}},
+		{ID: "cart-abcdefghij234567", DeploymentKey: "cart", Cluster: "edge-1", Generation: 1, Phase: model.UnitPending, UnitCall: model.UnitCall{LastError: "deploy: no answer", Attempts: 7}},
 	}})
 	if err := before.Close(); err != nil {
 		t.Fatal(err)

@@ -110,8 +110,7 @@ func (s desiredStep) wanted() (units map[storage.UnitRef]*model.DeploymentUnit, 
 
 // move computes the next state of one record.
 func (s desiredStep) move(record model.UnitStatus, wanted map[storage.UnitRef]*model.DeploymentUnit, selected map[string]bool, kept map[string]string, now time.Time) model.UnitStatus {
-	unit, p := wanted[storage.RefOf(record)], s.PlanIn(record.Cluster)
-	isWanted := unit != nil
+	unit := wanted[storage.RefOf(record)]
 	switch {
 	case s.Deleting:
 		return enter(record, model.UnitDeleting, "deployment is deleted", now)
@@ -122,33 +121,51 @@ func (s desiredStep) move(record model.UnitStatus, wanted map[storage.UnitRef]*m
 	case s.Unplanned && s.Earlier[record.Cluster] == nil:
 		return record
 	case s.withdraw:
-		isWanted = isWanted && record.Content() == unit.Content()
-		if isWanted && record.Runs != "" && plan.CouldServe(record) {
-			return takeBack(record, now)
-		}
-		if (isWanted || !plan.CouldServe(record)) && !s.holdsObjects(record) {
-			return enter(record, model.UnitDeleting, fmt.Sprintf("revision %d was given up", s.revision), now)
-		}
-		return record
-	case isWanted:
-		if stake, _ := p.StakeIn(record.Cluster); (stake.Claim != "" || p.HoldsAll()) && record.Phase == model.UnitDeleting {
-			return record // its pod would compete for the volume
-		}
-		if record.Phase == model.UnitDeleting && s.start[record.Cluster] {
-			return enter(record, model.UnitPending, "wanted again", now)
-		}
-		return s.settle(record, *unit, now)
-	case record.Runs != "" && (plan.IsRefused(record) || plan.CouldServe(record) && p.Spares(record.Cluster)):
+		return s.moveWithdrawn(record, unit != nil && record.Content() == unit.Content(), now)
+	case unit != nil:
+		return s.moveWanted(record, unit, now)
+	case record.Runs != "" && (plan.IsRefused(record) || plan.CouldServe(record) && s.PlanIn(record.Cluster).Spares(record.Cluster)):
 		// Without its change the unit is polled again, so it is seen to serve.
 		return s.move(takeBack(record, now), wanted, selected, kept, now)
+	}
+	return s.moveUnwanted(record, selected[record.Cluster], kept[record.Cluster] == record.ID, now)
+}
+
+// moveWithdrawn is move while a revision that was given up is removed. hasContent means that the unit has its content.
+func (s desiredStep) moveWithdrawn(record model.UnitStatus, hasContent bool, now time.Time) model.UnitStatus {
+	if hasContent && record.Runs != "" && plan.CouldServe(record) {
+		return takeBack(record, now)
+	}
+	if (hasContent || !plan.CouldServe(record)) && !s.holdsObjects(record) {
+		return enter(record, model.UnitDeleting, fmt.Sprintf("revision %d was given up", s.revision), now)
+	}
+	return record
+}
+
+// moveWanted is move for a record whose unit is in the plan.
+func (s desiredStep) moveWanted(record model.UnitStatus, unit *model.DeploymentUnit, now time.Time) model.UnitStatus {
+	p := s.PlanIn(record.Cluster)
+	if stake, _ := p.StakeIn(record.Cluster); (stake.Claim != "" || p.HoldsAll()) && record.Phase == model.UnitDeleting {
+		return record // its pod would compete for the volume
+	}
+	if record.Phase == model.UnitDeleting && s.start[record.Cluster] {
+		return enter(record, model.UnitPending, "wanted again", now)
+	}
+	return s.settle(record, *unit, now)
+}
+
+// moveUnwanted is move for a record whose unit is not in the plan. isSelected means that the plan has another unit in
+// that cluster, and isKept that this unit must serve for now.
+func (s desiredStep) moveUnwanted(record model.UnitStatus, isSelected, isKept bool, now time.Time) model.UnitStatus {
+	switch p := s.PlanIn(record.Cluster); {
 	case atStake(p.Stakes, record), atStake(p.Leaving, record):
 		record.Runs = "" // the change in progress is no longer wanted
 		return record
-	case slices.Contains(p.UnknownEnvs, record.Cluster), kept[record.Cluster] == record.ID, !s.known(record.Cluster), p.Spares(record.Cluster):
+	case slices.Contains(p.UnknownEnvs, record.Cluster), isKept, !s.known(record.Cluster), p.Spares(record.Cluster):
 		return record
-	case selected[record.Cluster] && !s.start[record.Cluster] && plan.ServedOnVolume(record):
+	case isSelected && !s.start[record.Cluster] && plan.ServedOnVolume(record):
 		return record // the unit is lost, but its record says which objects the claim has
-	case selected[record.Cluster]:
+	case isSelected:
 		return enter(record, model.UnitDeleting, "replaced", now)
 	case p.Everywhere() && p.HoldsAll():
 		return record

@@ -497,7 +497,7 @@ func TestUnreachableClusterKeepsReasonsThatDecide(t *testing.T) {
 	for reason, want := range map[string]string{
 		model.ReasonMachineLost: model.ReasonMachineLost, model.ReasonObjectsCarried: model.ReasonObjectsCarried, "": model.ReasonWaitingForCluster,
 	} {
-		if got := step.note(model.UnitStatus{Phase: model.UnitDeleting, Reason: reason}).Reason; got != want {
+		if got := step.note(model.UnitStatus{Phase: model.UnitDeleting, UnitCall: model.UnitCall{Reason: reason}}).Reason; got != want {
 			t.Errorf("got %q for %q, want %q", got, reason, want)
 		}
 	}

@@ -66,10 +66,9 @@ func (p Pending) addFound(s Stored, units []model.UnitStatus, now time.Time) []m
 			continue
 		}
 		units = append(units, model.UnitStatus{
-			ID: note.Unit, CRMID: note.Unit, DeploymentKey: d.Key, Cluster: ref.Cluster,
-			Generation: d.Generation, Revision: d.Revision, Phase: model.UnitDeploying, Message: foundText, LastTransitionTime: now,
-			Grid: note.Grid, Stateful: note.Stateful, Copies: note.Copies, Served: note.Stateful, Volume: note.Volume,
-			Verification: model.Verification{State: model.Unverified},
+			ID: note.Unit, DeploymentKey: d.Key, Cluster: ref.Cluster, Generation: d.Generation, Revision: d.Revision, Phase: model.UnitDeploying, LastTransitionTime: now, Grid: note.Grid, Stateful: note.Stateful, Copies: note.Copies, Verification: model.Verification{State: model.Unverified},
+			UnitCall:    model.UnitCall{CRMID: note.Unit, Message: foundText, Served: note.Stateful},
+			UnitStorage: model.UnitStorage{Volume: note.Volume},
 		})
 		if last := s.lastSeenIn(ref.Cluster); last != nil && p.Results[storage.RefOf(*last)].Found != nil {
 			goBack(&units[len(units)-1], last, now)

@@ -162,67 +162,6 @@ func failureText(o Result) string {
 	return o.Call + ": " + crm.Printable(o.Err.Error())
 }
 
-// applyCondition copies the verdict of a status call into the record. For a unit that is not
-// running, it keeps the first message and replaces it only with Result.ReplacesMessage: a constantly
-// changing message must not cause a write each time.
-func applyCondition(record model.UnitStatus, o Result, now time.Time) model.UnitStatus {
-	before := record
-	if o.Modules != (model.UnitModules{}) {
-		record.Modules = o.Modules
-	}
-	if record.Volume != nil && o.Generation != 0 {
-		// A newer generation alone is not worth a write.
-		if o.Generation < record.RuntimeGeneration {
-			record.RuntimeGeneration, record.WentBack = o.Generation, now.UnixMilli()
-		} else if o.Phase == model.UnitRunning && before.Phase != o.Phase {
-			record.RuntimeGeneration = o.Generation
-		}
-	}
-	if o.Disk != nil {
-		record.Disk = *o.Disk
-	}
-	// A new verdict replaces the message at once, but a running unit keeps one that has another source.
-	news := record.Modules != before.Modules && (o.Phase != model.UnitRunning || before.Message == "" || before.Message == before.Modules.Message)
-	record.Modules.NeverRan = record.Modules.NeverRan && o.Phase != model.UnitRunning
-	record.Untried = record.Untried && o.Phase != model.UnitRunning
-	// Modules can keep a unit from running that has served for long, such as an adopted one.
-	mayHaveRun := record.Modules.GridPod != "" && !record.Modules.NeverRan
-	record.Served = record.Served || record.Stateful && (record.Phase == model.UnitRunning || o.Phase == model.UnitRunning || mayHaveRun)
-	if record.Volume != nil && o.Process != "" {
-		news = news || o.Process != record.GridPod      // the message says whether the new process is verified
-		record.Served, record.GridPod = true, o.Process // the data grid accepts writes, even if the functions are not running
-		record.SiteReplaced, record.Claim = o.SiteReplaced, ""
-		if o.Claim == model.OtherClaim(record.Volume.Claim) {
-			record.Claim = o.Claim
-		}
-		// While the guard is silent, the last id stays, unless the volume is expected to be another one.
-		if o.VolumeID != "" || record.Claim != before.Claim || record.SiteReplaced != before.SiteReplaced {
-			record.VolumeID = o.VolumeID
-		}
-		record.EmptiedAt = emptiedAt(&before, &record, now)
-	}
-	// A restart is reported at once, although the modules may take minutes to load, or never do.
-	if o.Process != "" && (o.Phase == model.UnitRunning || record.GridPod != "" && o.Modules.GridPod == o.Process) {
-		record.GridPod = o.Process
-	}
-	if o.Process != "" && o.Process == record.GridPod {
-		record.Images = o.Images
-	}
-	if o.Phase == "" {
-		return record // unknown to the CRM or to us: keep the last known state
-	}
-	// An earlier release may have recorded the same message without its reason.
-	news = news || o.Phase != before.Phase || o.Message == before.Message ||
-		o.Phase != model.UnitRunning && HasMessage(o) && (before.Message == "" || o.ReplacesMessage || o.Stuck && !before.Stuck)
-	record = enter(record, o.Phase, "", now)
-	if news {
-		record.Reason, record.Message, record.Part, record.Function = o.Reason, o.Message, o.Part, o.Function
-	}
-	// A pod that stops later is part of no change.
-	record.Stuck, record.OldPods = o.Stuck, o.OldPods && o.Phase == model.UnitRunning && (before.OldPods || before.Phase != o.Phase)
-	return record.WithReason() // as it will be read
-}
-
 // HasMessage reports whether a message adds anything to its phase.
 func HasMessage(o Result) bool { return o.Message != "" && !o.Echo }
 
@@ -286,15 +225,4 @@ func applySighting(record model.UnitStatus, seen *Sighting, now time.Time) (next
 		record.Verification = model.Verification{State: model.Differs, Functions: seen.Functions}
 	}
 	return record, false
-}
-
-// emptiedAt returns model.UnitStatus.EmptiedAt for a record whose claim and volume were just seen.
-func emptiedAt(before, record *model.UnitStatus, now time.Time) int64 {
-	switch {
-	case record.Claim != before.Claim && record.SiteReplaced == before.SiteReplaced: // a restore has switched the claims
-		return 0
-	case before.VolumeID != "" && record.VolumeID != before.VolumeID:
-		return now.UnixMilli()
-	}
-	return before.EmptiedAt
 }

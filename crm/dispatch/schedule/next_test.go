@@ -178,9 +178,9 @@ func TestNext(t *testing.T) {
 		"an unseen data grid stops":               {story(unseenEnd), 35 * second},
 		"an unseen data grid is waited for once":  {story(unseenEnd, pause(35*second), unseenEnd), 0},
 		"a new leader spreads its looks":          {inherited(model.UnitStatus{Phase: model.UnitRunning}), 15 * second},
-		"a new leader awaits old pods":            {inherited(model.UnitStatus{Phase: model.UnitRunning, OldPods: true}), 0},
-		"a new leader keeps to a recorded retry":  {inherited(model.UnitStatus{Phase: model.UnitPending, Attempts: 10, NextRetryAt: new(begin.Add(7 * second))}), 7 * second},
-		"a new leader distrusts a far retry":      {inherited(model.UnitStatus{Phase: model.UnitPending, Attempts: 2, NextRetryAt: new(begin.Add(time.Hour))}), 400 * ms},
+		"a new leader awaits old pods":            {inherited(model.UnitStatus{Phase: model.UnitRunning, UnitCall: model.UnitCall{OldPods: true}}), 0},
+		"a new leader keeps to a recorded retry":  {inherited(model.UnitStatus{Phase: model.UnitPending, UnitCall: model.UnitCall{Attempts: 10, NextRetryAt: new(begin.Add(7 * second))}}), 7 * second},
+		"a new leader distrusts a far retry":      {inherited(model.UnitStatus{Phase: model.UnitPending, UnitCall: model.UnitCall{Attempts: 2, NextRetryAt: new(begin.Add(time.Hour))}}), 400 * ms},
 		"a new leader expects a late deploy call": {story(inherited(model.UnitStatus{Phase: model.UnitDeleting}), gone), 10 * second},
 
 		"one idle look":                    {story(idleLook), interval},

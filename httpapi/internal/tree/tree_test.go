@@ -53,7 +53,7 @@ func lines(node model.ResourceNode) []string {
 func TestDeployment(t *testing.T) {
 	t.Parallel()
 	unit := func(cluster string, phase model.UnitPhase, message string) model.UnitStatus {
-		return model.UnitStatus{ID: "u", Cluster: cluster, Phase: phase, Message: message, Revision: 2}
+		return model.UnitStatus{ID: "u", Cluster: cluster, Phase: phase, Revision: 2, UnitCall: model.UnitCall{Message: message}}
 	}
 	onVolume := unit("a", model.UnitRunning, "")
 	onVolume.Volume = &model.UnitVolume{Claim: "cart-data"}
@@ -83,9 +83,9 @@ func TestCulprit(t *testing.T) {
 	two := append(one, function("list", "add:10"))
 	platform := model.UnitStatus{Grid: "g", Phase: model.UnitDown}
 	blaming := func(part model.ResourceKind, function string) model.UnitStatus {
-		return model.UnitStatus{Phase: model.UnitDown, Message: "any words", Part: part, Function: function}
+		return model.UnitStatus{Phase: model.UnitDown, UnitCall: model.UnitCall{Message: "any words", Part: part, Function: function}}
 	}
-	volume := model.UnitStatus{Grid: "g", Phase: model.UnitDown, Volume: &model.UnitVolume{Claim: "cart-data"}}
+	volume := model.UnitStatus{Grid: "g", Phase: model.UnitDown, UnitStorage: model.UnitStorage{Volume: &model.UnitVolume{Claim: "cart-data"}}}
 	for _, c := range []struct {
 		unit      model.UnitStatus
 		functions []model.FunctionDeploymentSpec
@@ -100,7 +100,7 @@ func TestCulprit(t *testing.T) {
 		{model.UnitStatus{Phase: model.UnitDown}, one, "quota exceeded", -1},
 		{model.UnitStatus{Phase: model.UnitDown}, two, `image "add:10" not found`, 1},
 		{volume, one, "claim cart-data is not bound", 2},
-		{model.UnitStatus{Phase: model.UnitRunning, Volume: volume.Volume, Disk: model.UnitDisk{Full: model.FullNow}}, one, "any words", 2},
+		{model.UnitStatus{Phase: model.UnitRunning, UnitStorage: model.UnitStorage{Volume: volume.Volume}, UnitProtection: model.UnitProtection{Disk: model.UnitDisk{Full: model.FullNow}}}, one, "any words", 2},
 		{volume, one, "its successor has taken over the volume", -1},
 		{platform, one, "", -1},
 	} {

@@ -118,7 +118,7 @@ func TestTheLayoutOfFiles(t *testing.T) {
 func TestWhichClustersNeedABackup(t *testing.T) {
 	t.Parallel()
 	type units = []model.UnitStatus
-	copies, volume := units{{Cluster: "a", Served: true, Copies: true}, {Cluster: "b", Served: true, Copies: true}}, &model.UnitVolume{}
+	copies, volume := units{{Cluster: "a", Copies: true, UnitCall: model.UnitCall{Served: true}}, {Cluster: "b", Copies: true, UnitCall: model.UnitCall{Served: true}}}, &model.UnitVolume{}
 	for name, c := range map[string]struct {
 		units      units
 		replicated model.ConditionStatus
@@ -126,9 +126,9 @@ func TestWhichClustersNeedABackup(t *testing.T) {
 	}{
 		"copies":                   {copies, model.ConditionUnknown, []string{""}},
 		"routers without a link":   {copies, model.ConditionFalse, []string{"a", "b"}},
-		"a new deployment":         {units{{Cluster: "a", Volume: volume, Revision: 1}}, "", nil},
-		"a new site":               {units{{Cluster: "a", Volume: volume, Revision: 2, Untried: true}}, "", nil},
-		"the handover of a volume": {units{{Cluster: "a", Volume: volume, Revision: 2}}, "", []string{"a"}},
+		"a new deployment":         {units{{Cluster: "a", Revision: 1, UnitStorage: model.UnitStorage{Volume: volume}}}, "", nil},
+		"a new site":               {units{{Cluster: "a", Revision: 2, UnitStorage: model.UnitStorage{Volume: volume}, UnitRollout: model.UnitRollout{Untried: true}}}, "", nil},
+		"the handover of a volume": {units{{Cluster: "a", Revision: 2, UnitStorage: model.UnitStorage{Volume: volume}}}, "", []string{"a"}},
 	} {
 		s := Subject{Units: c.units}
 		s.Conditions = []model.Condition{{Type: model.ConditionReplicated, Status: c.replicated}}

@@ -31,7 +31,7 @@ func TestTheIndexFollowsTheLifeOfAShop(t *testing.T) {
 	inChain(t, 1, 3, "24h", func(c *chain) {
 		c.pass(3 * time.Minute)
 		c.apply(storage.PutCluster{Name: "new", Document: []byte(`"name":"new"`), ManagedBy: model.ManagedByAPI})
-		unit := model.UnitStatus{ID: "u", Cluster: "new", CRMID: "u", Phase: model.UnitDeploying, Volume: &model.UnitVolume{Claim: "c"}}
+		unit := model.UnitStatus{ID: "u", Cluster: "new", Phase: model.UnitDeploying, UnitCall: model.UnitCall{CRMID: "u"}, UnitStorage: model.UnitStorage{Volume: &model.UnitVolume{Claim: "c"}}}
 		opened := time.Now()
 		c.recordUnits(storage.RecordUnitStatus{Put: []model.UnitStatus{unit}})
 		if got := c.recordOf("new"); got.Since.Sub(opened).Abs() > 10*time.Second || !got.CompleteUntil.IsZero() || !got.LeftAt.IsZero() {

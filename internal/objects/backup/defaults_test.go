@@ -13,9 +13,9 @@ import (
 func TestTheDefaultReadsOnlyThroughGuards(t *testing.T) {
 	t.Parallel()
 	s := Subject{Units: []model.UnitStatus{
-		{Cluster: "a", Disk: model.UnitDisk{ServesObjects: true}},
-		{Cluster: "b", Disk: model.UnitDisk{Reason: model.ReasonGuardDropped}},
-		{Cluster: "c", Disk: model.UnitDisk{Reason: model.ReasonGuardSilent}},
+		{Cluster: "a", UnitProtection: model.UnitProtection{Disk: model.UnitDisk{ServesObjects: true}}},
+		{Cluster: "b", UnitProtection: model.UnitProtection{Disk: model.UnitDisk{Reason: model.ReasonGuardDropped}}},
+		{Cluster: "c", UnitProtection: model.UnitProtection{Disk: model.UnitDisk{Reason: model.ReasonGuardSilent}}},
 		{Cluster: "d"},
 	}}
 	for i := range s.Units {

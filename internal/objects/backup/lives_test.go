@@ -99,7 +99,7 @@ func (l *lives) shops() []string { return slices.Sorted(maps.Keys(l.open)) }
 func (l *lives) drawShop() string { return l.shops()[l.random.IntN(len(l.open))] }
 
 func unitAt(site string, phase model.UnitPhase) model.UnitStatus {
-	return model.UnitStatus{ID: "u", CRMID: "u", Cluster: site, Phase: phase, Volume: &model.UnitVolume{Claim: "c"}}
+	return model.UnitStatus{ID: "u", Cluster: site, Phase: phase, UnitCall: model.UnitCall{CRMID: "u"}, UnitStorage: model.UnitStorage{Volume: &model.UnitVolume{Claim: "c"}}}
 }
 
 // openShop brings a closed shop back, or opens a new one. It goes offline before the leader has seen its unit run.

@@ -48,7 +48,7 @@ func (a *Archive) SaveReplaced(ctx context.Context, restore *storage.ObjectResto
 	if err := a.Configured(); err != nil {
 		return model.ObjectBackup{}, err
 	}
-	s := &Subject{Owner: restore.Owner, Units: []model.UnitStatus{{Cluster: restore.Cluster, Volume: &restore.Volume}}}
+	s := &Subject{Owner: restore.Owner, Units: []model.UnitStatus{{Cluster: restore.Cluster, UnitStorage: model.UnitStorage{Volume: &restore.Volume}}}}
 	s.Key, s.Project, s.CreatedAt = restore.Deployment, restore.Project, &restore.Created
 	b, _, err := a.backUp(ctx, s, model.ObjectBackup{Cluster: restore.Cluster, Requested: true, Replaced: true}, a.Destinations, export)
 	if len(b.destinations) > 0 {

@@ -9,12 +9,12 @@ import (
 
 func TestCallsGoToTheUnitThatServes(t *testing.T) {
 	t.Parallel()
-	old := model.UnitStatus{ID: "old", Cluster: "a", Generation: 1, Phase: model.UnitRunning, Served: true}
+	old := model.UnitStatus{ID: "old", Cluster: "a", Generation: 1, Phase: model.UnitRunning, UnitCall: model.UnitCall{Served: true}}
 	next := model.UnitStatus{ID: "new", Cluster: "a", Generation: 2, Phase: model.UnitDeploying}
 	in := func(u model.UnitStatus, phase model.UnitPhase) model.UnitStatus { u.Phase = phase; return u }
 	// The new unit has taken over the volume and does not run. The record of the old one lags.
-	first := model.UnitStatus{ID: "old", Cluster: "a", Revision: 1, Phase: model.UnitRunning, Served: true, Volume: &model.UnitVolume{}}
-	heir := model.UnitStatus{ID: "new", Cluster: "a", Revision: 2, Phase: model.UnitDown, Served: true, Volume: first.Volume}
+	first := model.UnitStatus{ID: "old", Cluster: "a", Revision: 1, Phase: model.UnitRunning, UnitCall: model.UnitCall{Served: true}, UnitStorage: model.UnitStorage{Volume: &model.UnitVolume{}}}
+	heir := model.UnitStatus{ID: "new", Cluster: "a", Revision: 2, Phase: model.UnitDown, UnitCall: model.UnitCall{Served: true}, UnitStorage: model.UnitStorage{Volume: first.Volume}}
 	far := model.UnitStatus{ID: "far", Cluster: "b", Phase: model.UnitRunning}
 	for _, c := range []struct {
 		units         []model.UnitStatus
@@ -42,7 +42,7 @@ func TestUnitsThatHoldShards(t *testing.T) {
 	t.Parallel()
 	// The deployment moves from a to b and c. The unit in d is being deleted.
 	units := []model.UnitStatus{
-		{Cluster: "a", Phase: model.UnitDown, Served: true}, {Cluster: "b", Phase: model.UnitDeploying}, {Cluster: "c", Phase: model.UnitRunning}, {Cluster: "d", Phase: model.UnitDeleting},
+		{Cluster: "a", Phase: model.UnitDown, UnitCall: model.UnitCall{Served: true}}, {Cluster: "b", Phase: model.UnitDeploying}, {Cluster: "c", Phase: model.UnitRunning}, {Cluster: "d", Phase: model.UnitDeleting},
 	}
 	for _, c := range []struct {
 		condition     model.DeploymentCondition

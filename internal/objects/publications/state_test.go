@@ -35,7 +35,7 @@ func TestWhenAMarkCounts(t *testing.T) {
 		"etcd has lost a version":     {change: func(_ *site, p *storage.Publication) { p.Stamp-- }, want: model.DeliverySuspended},
 	} {
 		p := &storage.Publication{Publication: model.Publication{Name: "p"}, Stamp: 7}
-		at := &site{UnitStatus: model.UnitStatus{Cluster: "a", Volume: &model.UnitVolume{Claim: "c"}}}
+		at := &site{UnitStatus: model.UnitStatus{Cluster: "a", UnitStorage: model.UnitStorage{Volume: &model.UnitVolume{Claim: "c"}}}}
 		at.Disk = model.UnitDisk{ServesObjects: true, Published: fmt.Sprintf(`{"marks":[{"id":%q,"stamp":7,"name":"p"}]}`, at.markID(p))}
 		if c.change != nil {
 			c.change(at, p)

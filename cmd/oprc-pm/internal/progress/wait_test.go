@@ -37,8 +37,8 @@ func TestWaitingNamesWhatIsToBlame(t *testing.T) {
 	down.Conditions = []model.Condition{{Type: "Dispatched", Status: model.ConditionFalse, Message: "not yet begun in y"}}
 	r.deployments = map[string]model.Deployment{"a": running, "b": down}
 	r.units = map[string]map[string]model.UnitStatus{"b": {
-		"x/old": {ID: "old", Cluster: "x", Phase: model.UnitRunning, Message: "Available"},
-		"x/new": {ID: "new", Cluster: "x", Phase: model.UnitDown, Message: "no such image"},
+		"x/old": {ID: "old", Cluster: "x", Phase: model.UnitRunning, UnitCall: model.UnitCall{Message: "Available"}},
+		"x/new": {ID: "new", Cluster: "x", Phase: model.UnitDown, UnitCall: model.UnitCall{Message: "no such image"}},
 	}}
 	testtext.Equal(t, strings.Join(r.waiting(), "; "), "deployment/b is DOWN: x: no such image")
 	r.behind["a"] = true
@@ -148,8 +148,8 @@ func TestWaitPrintsALineWhenTheReasonChanges(t *testing.T) {
 		d.Generation, d.ObservedGeneration, d.Condition = 1, 1, step.condition
 		r.deployments["D"] = d
 		r.units["D"] = map[string]model.UnitStatus{
-			"a/u": {Cluster: "a", Phase: model.UnitPhase(step.phaseA), Message: step.whyA},
-			"b/u": {Cluster: "b", Phase: model.UnitPhase(step.phaseB), Message: step.whyB},
+			"a/u": {Cluster: "a", Phase: model.UnitPhase(step.phaseA), UnitCall: model.UnitCall{Message: step.whyA}},
+			"b/u": {Cluster: "b", Phase: model.UnitPhase(step.phaseB), UnitCall: model.UnitCall{Message: step.whyB}},
 		}
 		r.show()
 	}

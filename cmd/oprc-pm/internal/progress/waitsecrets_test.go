@@ -20,7 +20,7 @@ func TestWaitGoesOnWhileDownForSecret(t *testing.T) {
 	r.reset()
 	var d model.Deployment
 	d.Key, d.Condition = "D", model.DeploymentDown
-	unit := model.UnitStatus{DeploymentKey: "D", Cluster: "east", Phase: model.UnitDown, Reason: model.ReasonSecretMissing, Message: lacksDB}
+	unit := model.UnitStatus{DeploymentKey: "D", Cluster: "east", Phase: model.UnitDown, UnitCall: model.UnitCall{Reason: model.ReasonSecretMissing, Message: lacksDB}}
 	r.deployments["D"], r.units["D"] = d, map[string]model.UnitStatus{"east/u": unit}
 	r.secrets.note(unit)
 	if done, err := r.outcome(); done {
@@ -31,7 +31,7 @@ func TestWaitGoesOnWhileDownForSecret(t *testing.T) {
 	if got := screen.String(); strings.Count(got, "kubectl") != 1 || !strings.Contains(got, "KEY=VALUE\n\x1b[?7l") {
 		t.Errorf("a terminal got %q, want the command once, above the table", got)
 	}
-	r.units["D"]["west/u"] = model.UnitStatus{Phase: model.UnitDown, Message: "container crashed"}
+	r.units["D"]["west/u"] = model.UnitStatus{Phase: model.UnitDown, UnitCall: model.UnitCall{Message: "container crashed"}}
 	if done, _ := r.outcome(); !done {
 		t.Error("the wait goes on although a container crashed")
 	}
@@ -58,7 +58,7 @@ func TestWaitEndsWhenImageIsNotPulled(t *testing.T) {
 	r.reset()
 	var d model.Deployment
 	d.Key, d.Condition = "D", model.DeploymentDown
-	unit := model.UnitStatus{DeploymentKey: "D", Cluster: "east", Phase: model.UnitDown, Reason: model.ReasonPullSecretSuspected, Message: why + " " + command}
+	unit := model.UnitStatus{DeploymentKey: "D", Cluster: "east", Phase: model.UnitDown, UnitCall: model.UnitCall{Reason: model.ReasonPullSecretSuspected, Message: why + " " + command}}
 	r.deployments["D"], r.units["D"] = d, map[string]model.UnitStatus{"east/u": unit}
 	r.secrets.note(unit)
 	const end = "\ndeployment/D in east: " + why + "\n  " + command

@@ -22,12 +22,12 @@ func TestTheStepsForASite(t *testing.T) {
 	var c model.ClusterInfo
 	c.Name, c.Health.OfflineStart = "shop-1", &model.OfflineStart{Obstacles: *pulls(model.ReasonPlatformPullsImage, "gateway")}
 	table, got := Obstacles(c, "oaas", []model.UnitStatus{
-		{DeploymentKey: "till", Volume: &model.UnitVolume{}, Stateful: true, NeedsUplink: pulls(model.ReasonDataGridPullsImage, "t")},
-		{DeploymentKey: "cart", Stateful: true, NeedsUplink: pulls(model.ReasonDataGridPullsImage, "c")},
-		{DeploymentKey: "echo", NeedsUplink: pulls(model.ReasonDataGridPullsImage, "e;\nreboot")},
-		{DeploymentKey: "scan", NeedsUplink: pulls(model.ReasonFunctionPullsImage, "s-0", "s-1")},
-		{DeploymentKey: "last", NeedsUplink: &[]model.OfflineObstacle{{Reason: model.ReasonDataGridPullsImage, Workload: "l", Needs: "odgm:latest"}}},
-		{DeploymentKey: "gone", Phase: model.UnitDeleting, NeedsUplink: pulls(model.ReasonDataGridPullsImage, "g")},
+		{DeploymentKey: "till", Stateful: true, UnitStorage: model.UnitStorage{Volume: &model.UnitVolume{}}, UnitCall: model.UnitCall{NeedsUplink: pulls(model.ReasonDataGridPullsImage, "t")}},
+		{DeploymentKey: "cart", Stateful: true, UnitCall: model.UnitCall{NeedsUplink: pulls(model.ReasonDataGridPullsImage, "c")}},
+		{DeploymentKey: "echo", UnitCall: model.UnitCall{NeedsUplink: pulls(model.ReasonDataGridPullsImage, "e;\nreboot")}},
+		{DeploymentKey: "scan", UnitCall: model.UnitCall{NeedsUplink: pulls(model.ReasonFunctionPullsImage, "s-0", "s-1")}},
+		{DeploymentKey: "last", UnitCall: model.UnitCall{NeedsUplink: &[]model.OfflineObstacle{{Reason: model.ReasonDataGridPullsImage, Workload: "l", Needs: "odgm:latest"}}}},
+		{DeploymentKey: "gone", Phase: model.UnitDeleting, UnitCall: model.UnitCall{NeedsUplink: pulls(model.ReasonDataGridPullsImage, "g")}},
 	})
 	want := []string{
 		"helm upgrade crm OaaS-IoT/k8s/charts/oprc-crm -n oaas --reuse-values --set gateway.image.pullPolicy=IfNotPresent",
