@@ -26,7 +26,7 @@ func idToken(t *testing.T, p *testissuer.Provider, more string) string {
 }
 
 // login presents an issuer's token, and returns the status and the token that the server issued.
-func (g *guardedServer) login(word string) (status int, got auth.TokenAnswer) {
+func (g *guardedServer) login(word string) (status int, got model.TokenInfo) {
 	g.Helper()
 	ctx := g.call("POST", auth.LoginPath, "", nearby, fmt.Sprintf(`{"id_token":%q}`, word))
 	if ctx.Response.StatusCode() == 200 {
@@ -60,10 +60,10 @@ func TestLoginTokenStandsForThePerson(t *testing.T) {
 		t.Fatalf("status %d: %+v", status, login)
 	}
 	p.Down.Store(true)
-	if got := g.status("GET", "/api/v1/packages", login.Token); got != 200 {
+	if got := g.status("GET", "/api/v1/packages", login.Secret); got != 200 {
 		t.Errorf("the group's right: status %d", got)
 	}
-	if got := g.status("DELETE", "/api/v1/packages/x", login.Token); got != 403 {
+	if got := g.status("DELETE", "/api/v1/packages/x", login.Secret); got != 403 {
 		t.Errorf("no right: status %d", got)
 	}
 	if got := g.status("POST", "/api/v1/access/tokens/"+login.ID+"/rotate", admin); got != 403 {
@@ -71,10 +71,10 @@ func TestLoginTokenStandsForThePerson(t *testing.T) {
 	}
 	own := model.Grant{Principal: "corp:ann", Role: model.RoleDeveloper, Project: model.AllProjects}
 	g.grant(own)
-	if got := g.status("DELETE", auth.LoginPath, login.Token); got != 200 {
+	if got := g.status("DELETE", auth.LoginPath, login.Secret); got != 200 {
 		t.Errorf("sign out: status %d", got)
 	}
-	if got := g.status("GET", "/api/v1/packages", login.Token); got != 401 {
+	if got := g.status("GET", "/api/v1/packages", login.Secret); got != 401 {
 		t.Errorf("after signing out: status %d", got)
 	}
 	if list := g.call("GET", "/api/v1/access/grants", "Bearer "+admin, nearby, "").Response.Body(); !strings.Contains(string(list), own.ID()) {
@@ -145,7 +145,7 @@ func TestTenLogins(t *testing.T) {
 		if status != 200 {
 			t.Fatalf("status %d", status)
 		}
-		tokens = append(tokens, login.Token)
+		tokens = append(tokens, login.Secret)
 	}
 	good := 0
 	for _, token := range tokens {
@@ -156,7 +156,7 @@ func TestTenLogins(t *testing.T) {
 	if last := tokens[len(tokens)-1]; good != auth.MaxLogins || g.status("GET", "/api/v1/packages", last) != 200 {
 		t.Errorf("%d tokens are good, or the last is not", good)
 	}
-	if got := g.status("GET", "/api/v1/packages", other.Token); got != 200 {
+	if got := g.status("GET", "/api/v1/packages", other.Secret); got != 200 {
 		t.Errorf("that of somebody else: status %d", got)
 	}
 	last := tokens[len(tokens)-1]

@@ -22,11 +22,7 @@ var documentOptions = json.JoinOptions(
 func EncodePackage(p Package) ([]byte, error) {
 	p.Meta = Meta{}
 	p.Deployments = nil
-	line, err := encodeMembers(&p)
-	if err != nil {
-		return nil, fmt.Errorf("encode package: %w", err)
-	}
-	return line, nil
+	return encodeMembers("package", &p)
 }
 
 // EncodeDeployment is EncodePackage for a deployment; the observed state is left
@@ -34,40 +30,24 @@ func EncodePackage(p Package) ([]byte, error) {
 func EncodeDeployment(d Deployment) ([]byte, error) {
 	d.Meta = Meta{}
 	d.DeploymentObserved = DeploymentObserved{}
-	line, err := encodeMembers(&d)
-	if err != nil {
-		return nil, fmt.Errorf("encode deployment: %w", err)
-	}
-	return line, nil
+	return encodeMembers("deployment", &d)
 }
 
 // EncodeRuntimeState is EncodePackage for a runtime state.
 func EncodeRuntimeState(s RuntimeState) ([]byte, error) {
 	s.Meta, s.RuntimeObserved = Meta{}, RuntimeObserved{}
-	line, err := encodeMembers(&s)
-	if err != nil {
-		return nil, fmt.Errorf("encode runtime state: %w", err)
-	}
-	return line, nil
+	return encodeMembers("runtime state", &s)
 }
 
 // EncodeCluster is EncodePackage for a cluster. ManagedBy is part of the line.
 func EncodeCluster(c Cluster) ([]byte, error) {
 	c.Meta, c.Health, c.Units = Meta{}, nil, nil
-	line, err := encodeMembers(&c)
-	if err != nil {
-		return nil, fmt.Errorf("encode cluster: %w", err)
-	}
-	return line, nil
+	return encodeMembers("cluster", &c)
 }
 
 // EncodeClusterHealth encodes a cluster's health as a JSON object for storage.
 func EncodeClusterHealth(h ClusterHealth) ([]byte, error) {
-	object, err := json.Marshal(&h, documentOptions)
-	if err != nil {
-		return nil, fmt.Errorf("encode cluster health: %w", err)
-	}
-	return object, nil
+	return encodeObject("cluster health", &h)
 }
 
 // EncodeRevision encodes a revision as a JSON object for storage. It keeps only the user-written
@@ -75,11 +55,7 @@ func EncodeClusterHealth(h ClusterHealth) ([]byte, error) {
 func EncodeRevision(r Revision) ([]byte, error) {
 	r.Deployment.Meta = Meta{}
 	r.Deployment.DeploymentObserved = DeploymentObserved{}
-	object, err := json.Marshal(&r, documentOptions)
-	if err != nil {
-		return nil, fmt.Errorf("encode revision: %w", err)
-	}
-	return object, nil
+	return encodeObject("revision", &r)
 }
 
 // EncodeEvent encodes an event as a JSON object for storage, with the sequence as the first member.
@@ -88,96 +64,77 @@ func EncodeEvent(e Event) ([]byte, error) {
 	for _, text := range []*string{&e.Kind, &e.Name, &e.Reason, &e.Message, &e.Cluster, &e.Unit} {
 		*text = strings.ToValidUTF8(*text, "\uFFFD")
 	}
-	object, err := json.Marshal(&e, documentOptions)
+	return encodeObject("event", &e)
+}
+
+// encodeObject encodes a struct. what names it in an error.
+func encodeObject(what string, v any) ([]byte, error) {
+	object, err := json.Marshal(v, documentOptions)
 	if err != nil {
-		return nil, fmt.Errorf("encode event: %w", err)
+		return nil, fmt.Errorf("encode %s: %w", what, err)
 	}
 	return object, nil
 }
 
-// encodeMembers encodes a struct and strips the braces. All system fields are omitted when zero, so
+// encodeMembers is encodeObject without the braces. All system fields are omitted when zero, so
 // they leave no trace.
-func encodeMembers(v any) ([]byte, error) {
-	object, err := json.Marshal(v, documentOptions)
+func encodeMembers(what string, v any) ([]byte, error) {
+	object, err := encodeObject(what, v)
 	if err != nil {
 		return nil, err
 	}
 	return object[1 : len(object)-1], nil
 }
 
+// parseStored decodes a stored document, and passes it to complete unless that is nil. what names it in an error.
+func parseStored[T any](what string, doc []byte, complete func(*T)) (none T, _ error) {
+	var v T
+	if err := json.Unmarshal(doc, &v); err != nil {
+		return none, fmt.Errorf("parse stored %s: %w", what, err)
+	}
+	if complete != nil {
+		complete(&v)
+	}
+	return v, nil
+}
+
 // ParsePackage decodes a stored document, including system fields. It ignores unknown fields, which
 // a newer release may have written.
 func ParsePackage(doc []byte) (Package, error) {
-	var p Package
-	if err := json.Unmarshal(doc, &p); err != nil {
-		return Package{}, fmt.Errorf("parse stored package: %w", err)
-	}
-	p.SetDefaults()
-	return p, nil
+	return parseStored("package", doc, (*Package).SetDefaults)
 }
 
 // ParseDeployment is ParsePackage for a deployment.
 func ParseDeployment(doc []byte) (Deployment, error) {
-	var d Deployment
-	if err := json.Unmarshal(doc, &d); err != nil {
-		return Deployment{}, fmt.Errorf("parse stored deployment: %w", err)
-	}
-	d.SetDefaults()
-	return d, nil
+	return parseStored("deployment", doc, (*Deployment).SetDefaults)
 }
 
 // ParseRuntimeState is ParsePackage for a runtime state.
 func ParseRuntimeState(doc []byte) (RuntimeState, error) {
-	var s RuntimeState
-	if err := json.Unmarshal(doc, &s); err != nil {
-		return RuntimeState{}, fmt.Errorf("parse stored runtime state: %w", err)
-	}
-	return s, nil
+	return parseStored[RuntimeState]("runtime state", doc, nil)
 }
 
 // ParseUnit decodes a stored unit record.
 func ParseUnit(doc []byte) (UnitStatus, error) {
-	var u UnitStatus
-	if err := json.Unmarshal(doc, &u); err != nil {
-		return UnitStatus{}, fmt.Errorf("parse stored unit: %w", err)
-	}
-	return u.WithReason(), nil
+	return parseStored("unit", doc, func(u *UnitStatus) { *u = u.WithReason() })
 }
 
 // ParseCluster is ParsePackage for a cluster.
 func ParseCluster(doc []byte) (Cluster, error) {
-	var c Cluster
-	if err := json.Unmarshal(doc, &c); err != nil {
-		return Cluster{}, fmt.Errorf("parse stored cluster: %w", err)
-	}
-	c.SetDefaults()
-	return c, nil
+	return parseStored("cluster", doc, (*Cluster).SetDefaults)
 }
 
 // ParseClusterHealth decodes the recorded health of a cluster.
 func ParseClusterHealth(doc []byte) (ClusterHealth, error) {
-	var h ClusterHealth
-	if err := json.Unmarshal(doc, &h); err != nil {
-		return ClusterHealth{}, fmt.Errorf("parse stored cluster health: %w", err)
-	}
-	return h, nil
+	return parseStored[ClusterHealth]("cluster health", doc, nil)
 }
 
 // ParseRevision decodes a stored revision.
 func ParseRevision(doc []byte) (Revision, error) {
-	var r Revision
-	if err := json.Unmarshal(doc, &r); err != nil {
-		return Revision{}, fmt.Errorf("parse stored revision: %w", err)
-	}
-	r.Deployment.SetDefaults()
-	return r, nil
+	return parseStored("revision", doc, func(r *Revision) { r.Deployment.SetDefaults() })
 }
 
 // ParseEvent decodes a stored event.
 func ParseEvent(doc []byte) (Event, error) {
-	var e Event
-	if err := json.Unmarshal(doc, &e); err != nil {
-		return Event{}, fmt.Errorf("parse stored event: %w", err)
-	}
-	return e, nil
+	return parseStored[Event]("event", doc, nil)
 }

@@ -1,10 +1,7 @@
 package model
 
 import (
-	"fmt"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 // Script is the source code of a class and its builds.
@@ -31,18 +28,10 @@ const MaxScriptBuilds = 20
 // EncodeScript is EncodePackage for a script.
 func EncodeScript(s Script) ([]byte, error) {
 	s.Meta = Meta{}
-	line, err := encodeMembers(&s)
-	if err != nil {
-		return nil, fmt.Errorf("encode script: %w", err)
-	}
-	return line, nil
+	return encodeMembers("script", &s)
 }
 
 // ParseScript decodes a stored script.
 func ParseScript(doc []byte) (Script, error) {
-	var s Script
-	if err := json.Unmarshal(doc, &s); err != nil {
-		return Script{}, fmt.Errorf("parse stored script: %w", err)
-	}
-	return s, nil
+	return parseStored[Script]("script", doc, nil)
 }

@@ -30,14 +30,7 @@ func (r *yamlReader) explain(err error) error {
 	return unreadable(line, "malformed YAML: %s", fault)
 }
 
-// YAMLFault describes an error of the YAML parser: its position in text and its most likely cause.
-// It quotes only the character at which the parser failed.
-func YAMLFault(text []byte, err error) string {
-	_, fault := locateYAMLFault(text, err)
-	return fault
-}
-
-// locateYAMLFault is YAMLFault, and also returns the line, or 0.
+// locateYAMLFault describes an error of the YAML parser in the user's terms. It also returns the line, or 0.
 func locateYAMLFault(text []byte, err error) (int, string) {
 	var fault *yaml.LoadError
 	if !errors.As(err, &fault) {

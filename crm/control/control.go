@@ -29,11 +29,7 @@ import (
 )
 
 // Store is the part of storage.Store that the components use.
-type Store interface {
-	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
-	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
-	Watch(ctx context.Context, opts storage.WatchOptions) (storage.Watcher, error)
-}
+type Store = storage.WatchingStore
 
 // Fleet gives access to the CRMs of all clusters, like crm.Fleet.
 type Fleet interface {

@@ -20,11 +20,7 @@ import (
 )
 
 // Store is the part of storage.Store that the dispatcher uses.
-type Store interface {
-	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
-	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
-	Watch(ctx context.Context, opts storage.WatchOptions) (storage.Watcher, error)
-}
+type Store = storage.WatchingStore
 
 // Fleet gives access to the clusters. It is the part of crm.Fleet that the dispatcher uses.
 type Fleet interface {

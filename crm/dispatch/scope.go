@@ -59,11 +59,9 @@ func (s *scope) view(ctx context.Context, fn func(storage.Reader) error) (index 
 
 // readSite returns the record of a cluster's site, or the zero value.
 func (s *scope) readSite(ctx context.Context, cluster string) (site storage.Site, err error) {
-	_, err = s.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) error {
-		site, err = storage.ReadSite(reader, cluster)
-		return err
+	return storage.Query(ctx, s.deps.Store, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) (storage.Site, error) {
+		return storage.ReadSite(reader, cluster)
 	})
-	return site, err
 }
 
 // capabilitiesOf returns how a cluster's CRM handles units, or the zero value if the cluster does not

@@ -18,10 +18,7 @@ import (
 )
 
 // Store provides the recorded state and stores events.
-type Store interface {
-	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
-	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
-}
+type Store = storage.ViewApplier
 
 // Fleet gives access to the CRMs.
 type Fleet interface {

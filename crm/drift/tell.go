@@ -3,9 +3,7 @@ package drift
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/oprc/oprc-pm/model"
@@ -128,29 +126,15 @@ func (l *comparer) event(kind model.EventType, reason, unit, format string, args
 func (l *comparer) toldBefore(ctx context.Context) (map[string]model.Event, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.StoreTimeout)
 	defer cancel()
-	var told map[string]model.Event
-	_, err := l.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) error {
-		told = map[string]model.Event{}
-		return storage.ByEventSubject.Scan(reader, model.EventAboutCluster+"/"+l.name, "", func(name string) (bool, error) {
-			sequence, err := strconv.ParseUint(name, 10, 64)
-			if err != nil {
-				return false, fmt.Errorf("read index of events: %w", err)
-			}
-			data, err := reader.Get(storage.StoredEventKey(sequence))
-			if err != nil || data == nil {
-				return err == nil, err
-			}
-			var event model.Event
-			if err := json.Unmarshal(data, &event); err != nil {
-				return false, fmt.Errorf("decode event %d: %w", sequence, err)
-			}
+	return storage.Query(ctx, l.deps.Store, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) (map[string]model.Event, error) {
+		told := map[string]model.Event{}
+		return told, storage.ListEvents(reader, storage.EventQuery{Kind: model.EventAboutCluster, Name: l.name}, func(event model.Event, _ []byte) (bool, error) {
 			if isOurs(event.Reason) {
 				told[cmp.Or(event.Unit, event.Reason)] = event
 			}
 			return true, nil
 		})
 	})
-	return told, err
 }
 
 func isOurs(reason string) bool {

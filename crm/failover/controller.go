@@ -18,11 +18,7 @@ import (
 )
 
 // Store is where failover reads its facts and records its events.
-type Store interface {
-	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
-	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
-	Watch(ctx context.Context, opts storage.WatchOptions) (storage.Watcher, error)
-}
+type Store = storage.WatchingStore
 
 // Inventory reports the state of the clusters.
 type Inventory interface {

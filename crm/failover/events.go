@@ -3,10 +3,8 @@ package failover
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/oprc/oprc-pm/model"
@@ -73,23 +71,12 @@ func (r *run) record(ctx context.Context, events ...model.Event) {
 // is one.
 func newest(ctx context.Context, store Store, cluster string, accept func(model.Event) bool) (found model.Event, exists bool, err error) {
 	_, err = store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) error {
-		return storage.ByEventSubject.Scan(reader, model.EventAboutCluster+"/"+cluster, "", func(name string) (bool, error) {
-			sequence, err := strconv.ParseUint(name, 10, 64)
-			if err != nil {
-				return false, fmt.Errorf("read index of events: %w", err)
-			}
-			data, err := reader.Get(storage.StoredEventKey(sequence))
-			if err != nil || data == nil {
-				return err == nil, err
-			}
-			var event model.Event
-			if err := json.Unmarshal(data, &event); err != nil {
-				return false, fmt.Errorf("decode event %d: %w", sequence, err)
-			}
+		query := storage.EventQuery{Kind: model.EventAboutCluster, Name: cluster, NewestFirst: true}
+		return storage.ListEvents(reader, query, func(event model.Event, _ []byte) (bool, error) {
 			if accept(event) {
 				found, exists = event, true
 			}
-			return true, nil
+			return !exists, nil
 		})
 	})
 	return found, exists, err

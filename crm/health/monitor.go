@@ -17,10 +17,7 @@ import (
 )
 
 // Store is the part of storage.Store that a Monitor uses.
-type Store interface {
-	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
-	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
-}
+type Store = storage.ViewApplier
 
 // Fleet finds the client of a cluster.
 type Fleet interface {

@@ -52,10 +52,8 @@ func (r *run) runRecorder(ctx context.Context) {
 func (r *run) keepOlderEvents(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, r.m.cfg.StoreTimeout)
 	defer cancel()
-	needed := false
-	_, err := r.m.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) (err error) {
-		needed, err = storage.NeedsOlderEvents(reader, r.m.now())
-		return err
+	needed, err := storage.Query(ctx, r.m.deps.Store, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) (bool, error) {
+		return storage.NeedsOlderEvents(reader, r.m.now())
 	})
 	if err == nil && needed {
 		_, err = r.m.deps.Store.Apply(ctx, storage.Request{Command: storage.KeepOlderEvents{}, LeaderTerm: r.term})

@@ -16,10 +16,7 @@ import (
 )
 
 // Store holds the runtime states.
-type Store interface {
-	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
-	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
-}
+type Store = storage.ViewApplier
 
 // Inventory provides the recorded clusters and units.
 type Inventory interface {

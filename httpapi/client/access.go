@@ -59,27 +59,7 @@ func (s Grants) Delete(ctx context.Context, id string) (Grant, error) {
 type Tokens struct{ c *Client }
 
 // Token describes a token.
-type Token struct {
-	ID   string `json:"id"`
-	Name string `json:"name"`
-	// Principal is the token's name in grants.
-	Principal string `json:"principal"`
-	// Roles holds the roles for all projects, and Projects the roles in single projects.
-	Roles    []model.Role          `json:"roles"`
-	Projects map[string]model.Role `json:"projects"`
-	// Project is the project that the token was created for. The token gets no role elsewhere.
-	Project   string    `json:"project"`
-	ExpiresAt time.Time `json:"expires_at"`
-	// Rotating is true while the previous secret is still valid.
-	Rotating  bool                 `json:"rotating"`
-	ManagedBy model.ClusterManager `json:"managed_by"`
-	CreatedAt time.Time            `json:"created_at"`
-	CreatedBy string               `json:"created_by"`
-	// Secret is the token itself. It is returned only to the caller that creates it.
-	Secret string `json:"token"`
-	// Warning explains, after Login, why the user's groups are unknown.
-	Warning string `json:"warning"`
-}
+type Token = model.TokenInfo
 
 // NewToken describes a token to create.
 type NewToken struct {

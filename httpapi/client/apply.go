@@ -112,25 +112,10 @@ type RehearsedUnit struct {
 }
 
 // Shortage is a deployment that runs in fewer clusters than desired.
-type Shortage struct {
-	Deployment string `json:"deployment"`
-	Running    int    `json:"running"`
-	Wanted     int    `json:"wanted"`
-	Reason     string `json:"reason"`
-	// Before is true if this was already the case before the change.
-	Before bool `json:"before"`
-}
+type Shortage = model.Shortage
 
 // Unfinished is a deployment that will not reach its desired state without help.
-type Unfinished struct {
-	Deployment string `json:"deployment"`
-	Reason     string `json:"reason"`
-	Message    string `json:"message"`
-	// Before is true if this was already the case before the change.
-	Before bool `json:"before"`
-	// Group is set if the rollout of the deployment's group is stuck.
-	Group *model.GroupPlan `json:"group,omitempty"`
-}
+type Unfinished = model.UnfinishedRollout
 
 // rehearsalTime is a node's time limit for a rehearsal.
 const rehearsalTime = 10 * time.Minute

@@ -29,19 +29,7 @@ func (c *Client) Session(ctx context.Context) (Session, error) {
 }
 
 // Issuer is an identity provider where users sign in.
-type Issuer struct {
-	Name string `json:"name"`
-	URL  string `json:"url"`
-	// ClientID and Scopes are the values that a program sends to the issuer.
-	ClientID string   `json:"client_id"`
-	Scopes   []string `json:"scopes"`
-	// ClientSecret is for issuers that require one from desktop programs.
-	ClientSecret string `json:"client_secret"`
-	// GroupsClaim is the claim that lists a user's groups.
-	GroupsClaim string `json:"groups_claim"`
-	// Refusal explains why a sign-in would be refused now.
-	Refusal string `json:"refusal"`
-}
+type Issuer = model.SignInIssuer
 
 // Issuers returns the issuers where users can sign in.
 func (c *Client) Issuers(ctx context.Context) iter.Seq2[Issuer, error] {

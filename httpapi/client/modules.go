@@ -6,6 +6,8 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+
+	"github.com/oprc/oprc-pm/model"
 )
 
 // Modules has the calls for WebAssembly modules. The id of a module is the SHA-256 of its bytes, in
@@ -13,13 +15,7 @@ import (
 type Modules struct{ c *Client }
 
 // ModuleStatus describes a module, which may not be uploaded yet.
-type ModuleStatus struct {
-	ID string `json:"id"`
-	// URL is the module's wasm_module_url.
-	URL string `json:"url"`
-	// Stored is true if a majority of the nodes has the module.
-	Stored bool `json:"stored"`
-}
+type ModuleStatus = model.ModuleStatus
 
 // Status returns the URL of a module, and whether it is stored. It fails with failed_precondition
 // if the control plane cannot give modules a lasting URL yet.

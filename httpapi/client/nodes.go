@@ -10,6 +10,7 @@ import (
 	"time"
 
 	core "github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/model"
 )
 
 // Nodes has the calls for the servers of the control plane itself. "This node" means the node that
@@ -148,14 +149,7 @@ func (s Nodes) Compact(ctx context.Context) (Compaction, error) {
 }
 
 // PrunedModules tells which modules a node has removed, or would remove.
-type PrunedModules struct {
-	Node string `json:"node"`
-	// Modules are their ids, and Bytes is their total size.
-	Modules []string `json:"modules"`
-	Bytes   int64    `json:"bytes"`
-	// Spared counts the modules that nothing names, and that are not a day old yet.
-	Spared int `json:"spared"`
-}
+type PrunedModules = model.PrunedModules
 
 // PruneModules has a node remove the modules that nothing names and that are older than a day. An empty
 // name means this node.

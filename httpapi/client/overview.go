@@ -69,30 +69,10 @@ type Summary struct {
 }
 
 // FailoverSummary reports whether deployments are moved away from lost clusters.
-type FailoverSummary struct {
-	// Braked is true if most clusters appear lost, so nothing is moved. The next fields say since
-	// when, and why.
-	Braked  bool       `json:"braked"`
-	Since   *time.Time `json:"since"`
-	Message string     `json:"message"`
-}
+type FailoverSummary = model.FailoverSummary
 
 // BackupSummary reports the age of the newest backup.
-type BackupSummary struct {
-	Scheduled bool `json:"scheduled"`
-	// Destinations lists where backups are stored. If it is empty, no backup can be created.
-	Destinations []string `json:"destinations"`
-	// ClusterID is the id of this control plane.
-	ClusterID   string     `json:"cluster_id"`
-	NewestAt    *time.Time `json:"newest_at"`
-	NewestBytes int64      `json:"newest_bytes"`
-	// NextAt is when the next backup is due; nil means now.
-	NextAt *time.Time `json:"next_at"`
-	// Running is the backup that the responding node is creating.
-	Running      *model.RunningBackup `json:"running"`
-	LastError    string               `json:"last_error"`
-	FailingSince *time.Time           `json:"failing_since"`
-}
+type BackupSummary = model.BackupSummary
 
 // Summary returns the platform-wide state.
 func (c *Client) Summary(ctx context.Context, opts ...Option) (Summary, error) {

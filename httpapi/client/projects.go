@@ -41,17 +41,7 @@ func (s Projects) Delete(ctx context.Context, name string) (model.Project, error
 }
 
 // ProjectMove describes what was moved into a project, or would be.
-type ProjectMove struct {
-	Project string `json:"project"`
-	// Status is updated or unchanged. A plan sets Would instead: update or nothing.
-	Status string `json:"status"`
-	Would  string `json:"would"`
-	// Packages lists the moved packages, and Deployments the deployments that moved with them.
-	Packages    []string `json:"packages"`
-	Deployments []string `json:"deployments"`
-	// Secrets has the new full names for each moved deployment that uses Secrets.
-	Secrets map[string][]string `json:"secrets,omitempty"`
-}
+type ProjectMove = model.ProjectMove
 
 // Move moves packages into a project, with everything that belongs to them. Running units are not
 // affected, except that functions with secrets are rolled out with the Secrets of that project.

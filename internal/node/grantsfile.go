@@ -76,11 +76,7 @@ func (s *Service) warnNoAdmin(ctx context.Context) {
 	if s.cfg.Auth.Mode != config.AuthEnforce {
 		return
 	}
-	held := false
-	_, err := s.backend.store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
-		held, err = storage.HoldsAccess(r)
-		return err
-	})
+	held, err := storage.Query(ctx, s.backend.store, storage.ReadOptions{Consistency: storage.Stale}, storage.HoldsAccess)
 	if err == nil && !held {
 		// Creating the first admin would prevent restoring the tokens of a backup.
 		s.logger.Warn("no admin exists yet, so every request is refused: restore a backup if there is one, or else make an admin, on this machine",

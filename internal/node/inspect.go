@@ -137,10 +137,8 @@ const reportedEvents = 1000
 func (s *Service) writeEvents(ctx context.Context, w io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, describePatience)
 	defer cancel()
-	var events []model.Event
-	_, err := s.backend.store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
-		events, err = storage.DecodeEvents(r, storage.EventQuery{NewestFirst: true, Limit: reportedEvents})
-		return err
+	events, err := storage.Query(ctx, s.backend.store, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) ([]model.Event, error) {
+		return storage.DecodeEvents(r, storage.EventQuery{NewestFirst: true, Limit: reportedEvents})
 	})
 	if err != nil {
 		return err

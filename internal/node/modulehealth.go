@@ -44,11 +44,8 @@ func (s *Service) roomWarning() string {
 // pruneModules removes this node's modules that nothing names. The read is linearizable, because a node
 // that is behind would remove the module of a new document.
 func (s *Service) pruneModules(ctx context.Context, dryRun bool) ([]byte, error) {
-	var names modules.Names
-	if _, err := s.backend.store.View(ctx, storage.ReadOptions{Consistency: storage.Linearizable}, func(r storage.Reader) (err error) {
-		names, err = modules.Read(r)
-		return err
-	}); err != nil {
+	names, err := storage.Query(ctx, s.backend.store, storage.ReadOptions{Consistency: storage.Linearizable}, modules.Read)
+	if err != nil {
 		return nil, err
 	}
 	pruned, err := s.modules.Prune(names, dryRun)

@@ -29,9 +29,6 @@ type Reader struct {
 // files are read as they were written. A user's file goes through model.NewTextReader first.
 func NewReader(r io.Reader) *Reader { return &Reader{split: newSplitter(r)} }
 
-// Line is the line on which the latest object begins.
-func (r *Reader) Line() int { return int(r.at.line) }
-
 // Header returns the first line of an export once Next has passed it, or nil for a plain file.
 func (r *Reader) Header() *Header { return r.header }
 

@@ -13,9 +13,9 @@ type Report struct {
 	At    time.Time `json:"at"`
 	Steps []Step    `json:"steps"`
 	// Short lists the deployments that end up running in too few clusters.
-	Short []Shortage `json:"short"`
+	Short []model.Shortage `json:"short"`
 	// Unfinished lists the deployments that do not reach their desired state without help.
-	Unfinished []Unfinished `json:"unfinished"`
+	Unfinished []model.UnfinishedRollout `json:"unfinished"`
 	// Harm means that objects are lost, a deployment is newly short or unfinished, or a step did
 	// not settle.
 	Harm bool `json:"harm"`
@@ -85,32 +85,9 @@ type LostObjects struct {
 	Reason     string `json:"reason"`
 }
 
-// Shortage is a deployment that runs in only Running of the Wanted clusters.
-type Shortage struct {
-	Deployment string `json:"deployment"`
-	Running    int    `json:"running"`
-	Wanted     int    `json:"wanted"`
-	Reason     string `json:"reason,omitempty"`
-	// Before means that the shortage already existed before the rehearsal.
-	Before bool `json:"before,omitempty"`
-}
-
-// Unfinished is a deployment that is stuck until a user acts: its latest revision does not run
-// everywhere, or it cannot leave a cluster.
-type Unfinished struct {
-	Deployment string `json:"deployment"`
-	// Reason is the reason of its Progressing condition (ObjectsAtStake, Failed, RolledBack,
-	// Paused) or its Planned condition (Stranded). It is Group if the members of a group disagree.
-	Reason  string `json:"reason"`
-	Message string `json:"message,omitempty"`
-	Before  bool   `json:"before,omitempty"`
-	// Group is set if the rollout of the deployment's group is stuck. Each member then has an entry.
-	Group *model.GroupPlan `json:"group,omitempty"`
-}
-
 // judge compares the final state with the initial one and records the result.
 func (r *Report) judge(first, last picture) {
-	r.Short, r.Unfinished = []Shortage{}, []Unfinished{}
+	r.Short, r.Unfinished = []model.Shortage{}, []model.UnfinishedRollout{}
 	before := first.byKey()
 	for _, d := range last.deployments {
 		if d.DeletionRequestedAt != nil || d.IsWithdrawn() { // neither is meant to run
@@ -131,7 +108,7 @@ func (r *Report) judge(first, last picture) {
 			if !stuck(c) || isShort && c.Reason == model.ReasonStranded {
 				continue
 			}
-			u := Unfinished{Deployment: d.Key, Reason: c.Reason, Message: c.Message}
+			u := model.UnfinishedRollout{Deployment: d.Key, Reason: c.Reason, Message: c.Message}
 			if kind == model.ConditionProgressing {
 				u.Group = last.groupOf(d)
 				if s := d.RolloutStatus; s != nil && s.Cause == model.CauseGroup {
@@ -164,14 +141,14 @@ func WaitsForUser(reason string) bool {
 }
 
 // shortage reports whether a deployment runs in too few clusters.
-func (p picture) shortage(d *model.Deployment) (short Shortage, is bool) {
+func (p picture) shortage(d *model.Deployment) (short model.Shortage, is bool) {
 	running := map[string]bool{}
 	for _, u := range p.units[d.Key] {
 		if (u.Phase == model.UnitRunning || u.Runs != "") && p.answers(u.Cluster) {
 			running[u.Cluster] = true
 		}
 	}
-	short = Shortage{Deployment: d.Key, Running: len(running), Wanted: len(d.PlacedOn)}
+	short = model.Shortage{Deployment: d.Key, Running: len(running), Wanted: len(d.PlacedOn)}
 	planned := conditionOf(d, model.ConditionPlanned)
 	if planned.Status == model.ConditionFalse {
 		// It needs at least one more cluster than it has.

@@ -111,9 +111,6 @@ func (d Documents) apply(ctx context.Context, store applier) error {
 	return nil
 }
 
-// At returns the time of the state.
-func (s *State) At() time.Time { return s.at }
-
 // GetCluster returns a stored cluster, or a not_found error.
 func (s *State) GetCluster(_ context.Context, name string) (model.Cluster, error) {
 	return stored(s.tree, storage.ClusterKey(name), model.ParseCluster)

@@ -45,9 +45,6 @@ type Decision struct {
 	Again time.Duration
 }
 
-// Decide is Group.Decide for a deployment that is in no group.
-func Decide(in Input) Decision { return Group{in}.Decide()[0] }
-
 // decideWithPlan carries out a deployment's share of the rollout's decision.
 func (in Input) decideWithPlan(roll rolled) Decision {
 	old, places := in.Stored.Deployment, roll.places

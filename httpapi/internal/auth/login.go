@@ -77,7 +77,7 @@ func (room *Room) Login(rq web.Request) error {
 
 // signIn creates a login token for the user that an issuer identifies. From then on, that user is
 // the request's caller.
-func (room *Room) signIn(rq web.Request, shown issuers.Tokens) (answer TokenAnswer, err error) {
+func (room *Room) signIn(rq web.Request, shown issuers.Tokens) (answer model.TokenInfo, err error) {
 	if err := refusesSignIn(rq); err != nil {
 		return answer, err
 	}
@@ -111,7 +111,7 @@ func (room *Room) signIn(rq web.Request, shown issuers.Tokens) (answer TokenAnsw
 			return nil, err
 		}
 		answer = newTokenAnswer(t, nil)
-		answer.Token = token
+		answer.Secret = token
 		if caller.Role != "" {
 			answer.Roles = append(answer.Roles, caller.Role)
 		}

@@ -21,29 +21,8 @@ const (
 	keptExpired = 30 * 24 * time.Hour
 )
 
-// TokenAnswer is a token as it is listed, without anything that could reveal its secret.
-type TokenAnswer struct {
-	ID        string `json:"id"`
-	Name      string `json:"name"`
-	Principal string `json:"principal"`
-	// Roles holds the roles for all projects, and Projects the roles in single projects.
-	Roles    []model.Role          `json:"roles"`
-	Projects map[string]model.Role `json:"projects,omitempty"`
-	// Project is the project whose admins may change the token.
-	Project   string               `json:"project,omitempty"`
-	ExpiresAt time.Time            `json:"expires_at"`
-	Rotating  bool                 `json:"rotating"`
-	ManagedBy model.ClusterManager `json:"managed_by,omitempty"`
-	CreatedAt time.Time            `json:"created_at"`
-	CreatedBy string               `json:"created_by"`
-	// Token is the secret. It is returned only once, to the caller that requested it.
-	Token string `json:"token,omitempty"`
-	// Warning tells a user who signed in why their groups are unknown.
-	Warning string `json:"warning,omitempty"`
-}
-
-func newTokenAnswer(t model.AccessToken, grants []model.Grant) TokenAnswer {
-	a := TokenAnswer{
+func newTokenAnswer(t model.AccessToken, grants []model.Grant) model.TokenInfo {
+	a := model.TokenInfo{
 		ID: t.ID, Name: t.Name, Principal: t.Principal(), Roles: []model.Role{}, Project: t.Project, ExpiresAt: t.ExpiresAt,
 		Rotating: len(t.Secrets) > 1, ManagedBy: t.ManagedBy, CreatedAt: t.CreatedAt, CreatedBy: t.CreatedBy,
 	}
@@ -71,7 +50,7 @@ func rolesIn(projects map[string]access.Set) map[string]model.Role {
 
 // ListTokens answers GET /api/v1/access/tokens.
 func ListTokens(rq web.Request) error {
-	list := []TokenAnswer{}
+	list := []model.TokenInfo{}
 	err := rq.Read(func(r storage.Reader) error {
 		list = list[:0]
 		caller, err := callerIn(rq, r)
@@ -128,7 +107,7 @@ func CreateToken(rq web.Request) error {
 			return model.Invalid(problems)
 		}
 	}
-	var answer TokenAnswer
+	var answer model.TokenInfo
 	err = changeAccessAs(rq, func(r storage.Reader, seen uint64, by *identity.Caller) (storage.Command, error) {
 		if !governs(by, wanted.Project) {
 			return nil, model.Errorf(model.CodeForbidden, "%s cannot create tokens %s", by.Principal, whereHolds(wanted.Project))
@@ -165,7 +144,7 @@ func CreateToken(rq web.Request) error {
 			put.Records, grants = append(put.Records, record), []model.Grant{g}
 		}
 		answer = newTokenAnswer(t, grants)
-		answer.Token = token
+		answer.Secret = token
 		return put, nil
 	})
 	if err != nil {
@@ -176,7 +155,7 @@ func CreateToken(rq web.Request) error {
 }
 
 // answerSecret sends a response that must not be cached.
-func answerSecret(rq web.Request, answer TokenAnswer) error {
+func answerSecret(rq web.Request, answer model.TokenInfo) error {
 	rq.Ctx.Response.Header.Set("Cache-Control", "no-store")
 	return rq.AnswerValue(answer)
 }
@@ -229,7 +208,7 @@ func recordsOf(r storage.Reader, t model.AccessToken) ([]string, error) {
 
 // RotateToken gives a token a second secret. The previous secret stays valid for another day.
 func RotateToken(rq web.Request) error {
-	var answer TokenAnswer
+	var answer model.TokenInfo
 	err := changeToken(rq, func(r storage.Reader, seen uint64, t model.AccessToken) (storage.Command, error) {
 		if t.Person != "" {
 			return nil, model.Errorf(model.CodeForbidden, "this is a login token of %s, who must sign in again to get a new one (oprc-pm login)", t.Person)
@@ -243,7 +222,7 @@ func RotateToken(rq web.Request) error {
 			return nil, err
 		}
 		answer = newTokenAnswer(t, grants)
-		answer.Token = token
+		answer.Secret = token
 		record, err := storage.NewTokenRecord(t)
 		return storage.PutAccess{Seen: seen, Records: []storage.AccessRecord{record}}, err
 	})
@@ -255,7 +234,7 @@ func RotateToken(rq web.Request) error {
 
 // RevokeToken answers DELETE /api/v1/access/tokens/{id}.
 func RevokeToken(rq web.Request) error {
-	var answer TokenAnswer
+	var answer model.TokenInfo
 	err := changeToken(rq, func(r storage.Reader, seen uint64, t model.AccessToken) (storage.Command, error) {
 		answer = newTokenAnswer(t, nil)
 		keys, err := recordsOf(r, t)

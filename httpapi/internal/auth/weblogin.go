@@ -105,7 +105,7 @@ func (room *Room) FinishLogin(rq web.Request, name string) error {
 	if login.Warning != "" {
 		rq.SetCookie(web.WarningCookie, url.PathEscape(login.Warning), time.Minute, fasthttp.CookieSameSiteLaxMode)
 	}
-	rq.SetCookie(web.LoginCookie, login.Token, identity.LoginLifetime, fasthttp.CookieSameSiteStrictMode)
+	rq.SetCookie(web.LoginCookie, login.Secret, identity.LoginLifetime, fasthttp.CookieSameSiteStrictMode)
 	goTo(rq, origin(rq)+rq.Node.ConsoleBelow()+"/"+attempt.Page)
 	return nil
 }

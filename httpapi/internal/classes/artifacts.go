@@ -154,13 +154,6 @@ func (d *download) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// artifactStatus tells a client what to put into a document, and whether to upload first.
-type artifactStatus struct {
-	ID     string `json:"id"`
-	URL    string `json:"url"`
-	Stored bool   `json:"stored"`
-}
-
 // GetArtifactStatus returns a module's URL, and whether a majority of the nodes has it.
 func GetArtifactStatus(rq web.Request) error {
 	id, err := moduleID(rq)
@@ -177,7 +170,7 @@ func GetArtifactStatus(rq web.Request) error {
 	}
 	ctx := rq.Deadline(rq.Node.Live.Load().RequestTimeout)
 	defer ctx.Release()
-	return rq.AnswerValue(artifactStatus{ID: id, URL: urlOf(rq.Node, id), Stored: rq.Node.Modules.Stored(ctx, id)})
+	return rq.AnswerValue(model.ModuleStatus{ID: id, URL: urlOf(rq.Node, id), Stored: rq.Node.Modules.Stored(ctx, id)})
 }
 
 // PutArtifact stores a module that was built elsewhere, under its hash.

@@ -192,11 +192,7 @@ func openBatches(ctx context.Context, rq web.Request, m *grids.Map, batches []*s
 // confirmStaying reads the deployment again, and refuses the data grids of an import if the dispatcher
 // may end them without asking. Their objects would be lost in silence.
 func confirmStaying(rq web.Request, m *grids.Map) error {
-	var subject plans.Subject
-	_, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
-		subject, err = plans.ReadSubject(r, m.Deployment.Key)
-		return err
-	})
+	subject, err := web.Query(rq, func(r storage.Reader) (plans.Subject, error) { return plans.ReadSubject(r, m.Deployment.Key) })
 	rq.Ctx.Response.Header.DelBytes(web.HeaderIndex) // the audit log would take it for the index of a change
 	if err != nil {
 		return err

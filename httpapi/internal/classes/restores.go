@@ -175,11 +175,8 @@ func restoresOf(rq web.Request, d *model.Deployment) (found []storage.ObjectRest
 
 // ListRestores lists the newest restore of a deployment in each cluster.
 func ListRestores(rq web.Request, key string) error {
-	var d model.Deployment
-	if _, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
-		d, err = web.ExistingDeployment(r, key)
-		return err
-	}); err != nil {
+	d, err := web.Query(rq, func(r storage.Reader) (model.Deployment, error) { return web.ExistingDeployment(r, key) })
+	if err != nil {
 		return err
 	}
 	found, err := restoresOf(rq, &d)

@@ -101,11 +101,8 @@ func asOne(part []storage.Command) storage.Command {
 func storeTogether(rq web.Request, cmd storage.PutPackage, embedded []storage.PutDeployment, key string, pre web.Precondition) error {
 	// A write of several documents has one result, and the leader changes them again at once. So the
 	// outcome of each comes from a comparison before the write.
-	var expected []expectation
-	if _, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
-		expected, err = expect(r, cmd, embedded)
-		return err
-	}); err != nil {
+	expected, err := web.Query(rq, func(r storage.Reader) ([]expectation, error) { return expect(r, cmd, embedded) })
+	if err != nil {
 		return err
 	}
 	parts, err := partsOf(cmd, embedded, expected)

@@ -12,20 +12,6 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// moveAnswer is the result, or the predicted result, of moving packages into a project.
-type moveAnswer struct {
-	Project string `json:"project"`
-	// Status is updated, or unchanged if all packages were already in the project. A dry run sets
-	// Would instead.
-	Status   string   `json:"status,omitempty"`
-	Would    string   `json:"would,omitempty"`
-	Packages []string `json:"packages"`
-	// Deployments move with their packages.
-	Deployments []string `json:"deployments"`
-	// Secrets has the new full names for each deployment that uses Secrets and changes its project.
-	Secrets map[string][]string `json:"secrets,omitempty"`
-}
-
 // maxMovedPackages limits how many packages one request moves.
 const maxMovedPackages = 1000
 
@@ -51,11 +37,11 @@ func MovePackages(rq web.Request, project string) error {
 		return web.InvalidField("packages", "packages must name 1 to %d packages", maxMovedPackages)
 	}
 	command := storage.MovePackages{Names: names, Project: project}
-	answer := moveAnswer{Project: project, Packages: names}
+	answer := model.ProjectMove{Project: project, Packages: names}
 	if dryRun {
 		return dryRunMove(rq, command, answer)
 	}
-	if _, err := rq.View(storage.ReadOptions{}, answer.addSecrets); err != nil {
+	if _, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) error { return addSecrets(&answer, r) }); err != nil {
 		return err
 	}
 	result, err := rq.Apply(command, web.RequestID(key, ""))
@@ -63,13 +49,13 @@ func MovePackages(rq web.Request, project string) error {
 		return err
 	}
 	answer.Status = web.OutcomeWord(result.Outcome)
-	if _, err := rq.View(storage.ReadOptions{Consistency: storage.Stale, MinIndex: result.Index}, answer.addDeployments); err != nil {
+	if _, err := rq.View(storage.ReadOptions{Consistency: storage.Stale, MinIndex: result.Index}, func(r storage.Reader) error { return addDeployments(&answer, r) }); err != nil {
 		return err
 	}
 	return rq.AnswerValue(answer)
 }
 
-func dryRunMove(rq web.Request, command storage.MovePackages, answer moveAnswer) error {
+func dryRunMove(rq web.Request, command storage.MovePackages, answer model.ProjectMove) error {
 	if err := rq.CheckSpelling(); err != nil {
 		return err
 	}
@@ -82,16 +68,16 @@ func dryRunMove(rq web.Request, command storage.MovePackages, answer moveAnswer)
 			return err
 		}
 		answer.Would = wouldWord(results[0].Outcome)
-		if err := answer.addSecrets(r); err != nil {
+		if err := addSecrets(&answer, r); err != nil {
 			return err
 		}
-		return answer.addDeployments(r)
+		return addDeployments(&answer, r)
 	})
 	return rq.AnswerResult(answer, err)
 }
 
 // addDeployments lists the deployments of the packages.
-func (a *moveAnswer) addDeployments(r storage.Reader) error {
+func addDeployments(a *model.ProjectMove, r storage.Reader) error {
 	a.Deployments = []string{}
 	for _, name := range a.Packages {
 		err := storage.ByPackage.Scan(r, name, "", func(key string) (bool, error) {
@@ -106,7 +92,7 @@ func (a *moveAnswer) addDeployments(r storage.Reader) error {
 }
 
 // addSecrets lists the Secrets that the deployments will use. r is the state before the move.
-func (a *moveAnswer) addSecrets(r storage.Reader) error {
+func addSecrets(a *model.ProjectMove, r storage.Reader) error {
 	a.Secrets = map[string][]string{}
 	for _, name := range a.Packages {
 		document, err := r.Get(storage.PackageKey(name))

@@ -172,11 +172,7 @@ func RevokeAgent(rq web.Request, name string) error {
 // whether there is one.
 func changeSite(rq web.Request, name string, change func(*storage.Site) bool) error {
 	for attempt := 1; ; attempt++ {
-		var site storage.Site
-		_, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
-			site, err = storage.ReadSite(r, name)
-			return err
-		})
+		site, err := web.Query(rq, func(r storage.Reader) (storage.Site, error) { return storage.ReadSite(r, name) })
 		if err != nil || !change(&site) {
 			return err
 		}

@@ -14,10 +14,5 @@ func leftBehind(rq web.Request, c model.Cluster) (string, error) {
 	if err != nil || !found {
 		return "", err
 	}
-	var warning string
-	_, err = rq.View(storage.ReadOptions{}, func(r storage.Reader) error {
-		warning, err = documents.LeftBehind(r, present, c)
-		return err
-	})
-	return warning, err
+	return web.Query(rq, func(r storage.Reader) (string, error) { return documents.LeftBehind(r, present, c) })
 }

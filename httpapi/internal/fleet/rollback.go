@@ -194,11 +194,6 @@ func (g group) restore(targets []target) error {
 	return nil
 }
 
-func (t target) runsDeclaredClass() bool {
-	declared, _ := t.Deployment.ClassIn(t.pkg)
-	return t.Runs(declared)
-}
-
 // asksFor reports whether the member's document has the content of a target already.
 func (m member) asksFor(to target) (bool, error) {
 	if to.Withdrawn || m.IsWithdrawn() {

@@ -18,11 +18,8 @@ func LiftWindows(rq web.Request, key string) error {
 	if rq.Node.PlanInput == nil {
 		return plans.ErrNoPlans()
 	}
-	var subject plans.Subject
-	if _, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
-		subject, err = plans.ReadSubject(r, key)
-		return err
-	}); err != nil {
+	subject, err := web.Query(rq, func(r storage.Reader) (plans.Subject, error) { return plans.ReadSubject(r, key) })
+	if err != nil {
 		return err
 	}
 	revision, err := presentRevision(rq.Node, subject)

@@ -14,46 +14,19 @@ import (
 
 // platformSummary is the platform-wide state that belongs to no single document.
 type platformSummary struct {
-	Failover failoverSummary `json:"failover"`
-	Backup   backupSummary   `json:"backup"`
-}
-
-type failoverSummary struct {
-	// Braked is true if most clusters appear lost, so nothing is evicted.
-	Braked bool `json:"braked"`
-	// Since and Message come from the event that reported it.
-	Since   *time.Time `json:"since,omitempty"`
-	Message string     `json:"message,omitempty"`
-}
-
-type backupSummary struct {
-	// Scheduled is true if backups are created automatically.
-	Scheduled bool `json:"scheduled"`
-	// Destinations lists where backups are stored. If it is empty, no backup can be created.
-	Destinations []string `json:"destinations"`
-	// ClusterID distinguishes this control plane's backups from others at the same destination.
-	ClusterID string `json:"cluster_id,omitempty"`
-	// NewestAt is when this control plane's newest backup was created, and NextAt is when the next
-	// is due. NextAt is unset if a backup is due now.
-	NewestAt    *time.Time `json:"newest_at,omitempty"`
-	NewestBytes int64      `json:"newest_bytes,omitempty"`
-	NextAt      *time.Time `json:"next_at,omitempty"`
-	// Running is the backup that the responding node is creating.
-	Running *model.RunningBackup `json:"running,omitempty"`
-	// LastError explains why backups have failed since FailingSince, or why their state is unknown.
-	LastError    string     `json:"last_error,omitempty"`
-	FailingSince *time.Time `json:"failing_since,omitempty"`
+	Failover model.FailoverSummary `json:"failover"`
+	Backup   model.BackupSummary   `json:"backup"`
 }
 
 // Summary returns an operator's overview of the whole platform.
 func (room *Room) Summary(rq web.Request) error {
 	var answer platformSummary
 	err := rq.Read(func(r storage.Reader) error {
-		answer.Failover = failoverSummary{}
+		answer.Failover = model.FailoverSummary{}
 		newest, err := newestEvent(r, storage.EventQuery{Kind: model.EventAboutCluster, Name: model.AllClusters},
 			model.EventFailoverBraked, model.EventFailoverResumed)
 		if err == nil && newest != nil && newest.Reason == model.EventFailoverBraked {
-			answer.Failover = failoverSummary{Braked: true, Since: &newest.At, Message: newest.Message}
+			answer.Failover = model.FailoverSummary{Braked: true, Since: &newest.At, Message: newest.Message}
 		}
 		return err
 	})
@@ -93,14 +66,14 @@ const (
 type backupsSeen struct {
 	mu   sync.Mutex
 	at   time.Time
-	last backupSummary
+	last model.BackupSummary
 }
 
 // look returns the state of the backups. Concurrent callers wait for the running check and share
 // its result.
-func (b *backupsSeen) look(node *web.Node) (backupSummary, error) {
+func (b *backupsSeen) look(node *web.Node) (model.BackupSummary, error) {
 	if node.Snapshots == nil {
-		return backupSummary{Destinations: []string{}}, nil
+		return model.BackupSummary{Destinations: []string{}}, nil
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -126,10 +99,10 @@ func (b *backupsSeen) forget() {
 	b.at = time.Time{}
 }
 
-// judge computes the age of this control plane's backups from the list of all backups, newest
+// summarizeBackups computes the age of this control plane's backups from the list of all backups, newest
 // first. Other control planes may use the same destination. A backup dated in the future comes from
 // a clock that was ahead, and the schedule ignores it.
-func (b *backupSummary) judge(list []model.StoredBackup, interval time.Duration) {
+func summarizeBackups(b *model.BackupSummary, list []model.StoredBackup, interval time.Duration) {
 	newest, soon := map[string]time.Time{}, time.Now().Add(time.Minute)
 	var oldest time.Time // the oldest among each destination's newest backup
 	for _, stored := range list {
@@ -148,9 +121,9 @@ func (b *backupSummary) judge(list []model.StoredBackup, interval time.Duration)
 	}
 }
 
-func lookAtBackups(ctx context.Context, node *web.Node) (backupSummary, error) {
+func lookAtBackups(ctx context.Context, node *web.Node) (model.BackupSummary, error) {
 	interval := node.Snapshots.Interval()
-	seen := backupSummary{
+	seen := model.BackupSummary{
 		Scheduled: interval > 0, Destinations: append([]string{}, node.Snapshots.Destinations()...), ClusterID: node.Store.Status().ClusterID,
 	}
 	list, err := node.Snapshots.List(ctx)
@@ -162,7 +135,7 @@ func lookAtBackups(ctx context.Context, node *web.Node) (backupSummary, error) {
 	case err != nil:
 		seen.LastError = err.Error()
 	default:
-		seen.judge(list, interval)
+		summarizeBackups(&seen, list, interval)
 	}
 	// The timeout above was only for the backup destination. This read is local.
 	_, err = node.Store.View(node.Base, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {

@@ -251,6 +251,15 @@ func (rq Request) View(opts storage.ReadOptions, fn func(storage.Reader) error) 
 	return info, err
 }
 
+// Query is storage.Query for a linearizable View.
+func Query[T any](rq Request, read func(storage.Reader) (T, error)) (result T, _ error) {
+	_, err := rq.View(storage.ReadOptions{}, func(r storage.Reader) (err error) {
+		result, err = read(r)
+		return err
+	})
+	return result, err
+}
+
 // Read is View with the options that the query asks for.
 func (rq Request) Read(fn func(storage.Reader) error) error {
 	opts, err := rq.ReadOptions()

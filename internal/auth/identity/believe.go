@@ -80,9 +80,5 @@ const serialBase = 16
 
 // admit looks up a caller's rights in this node's local state.
 func (g *Guard) admit(ctx context.Context, who Caller) (c *Caller, err error) {
-	_, failed := g.store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
-		c, err = g.judge(r, who)
-		return err
-	})
-	return c, failed
+	return storage.Query(ctx, g.store, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (*Caller, error) { return g.judge(r, who) })
 }

@@ -42,10 +42,7 @@ func (c *Caller) Warning(now time.Time) string {
 
 // Expiring returns the tokens that are in their last two weeks, as far as this node knows. The first expires first.
 func Expiring(ctx context.Context, store Viewer, now time.Time) (tokens []model.AccessToken, _ error) {
-	_, err := store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
-		tokens, err = storage.ListTokens(r)
-		return err
-	})
+	tokens, err := storage.Query(ctx, store, storage.ReadOptions{Consistency: storage.Stale}, storage.ListTokens)
 	tokens = slices.DeleteFunc(tokens, func(t model.AccessToken) bool { return now.Before(warnsFrom(t)) || !now.Before(t.ExpiresAt) })
 	slices.SortFunc(tokens, func(a, b model.AccessToken) int { return a.ExpiresAt.Compare(b.ExpiresAt) })
 	return tokens, err

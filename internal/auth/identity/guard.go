@@ -58,9 +58,7 @@ func Refused(err error) bool {
 }
 
 // Viewer is the part of a storage.Store that a Guard reads.
-type Viewer interface {
-	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
-}
+type Viewer = storage.Viewer
 
 // settled is a Viewer that knows the index of the last change of rights, without opening a view. It
 // returns 0 while rights are changing. Any other index is at least as new as that of every open
@@ -125,11 +123,7 @@ func (g *Guard) forget(h Hash) {
 
 // HasNoAdmin reports whether there are no tokens and no roles yet, as far as this node knows.
 func (g *Guard) HasNoAdmin(ctx context.Context) bool {
-	held := false
-	_, err := g.store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
-		held, err = storage.HoldsAccess(r)
-		return err
-	})
+	held, err := storage.Query(ctx, g.store, storage.ReadOptions{Consistency: storage.Stale}, storage.HoldsAccess)
 	return err == nil && !held
 }
 

@@ -11,25 +11,9 @@ import (
 	"slices"
 
 	"golang.org/x/oauth2"
-)
 
-// Door describes how users sign in at an issuer. Nodes publish it to everyone.
-type Door struct {
-	// Name is the issuer's name.
-	Name string `json:"name"`
-	URL  string `json:"url"`
-	// ClientID is the client id that `oprc-pm login` uses at the issuer.
-	ClientID string `json:"client_id"`
-	// ClientSecret is for issuers that require one even from programs that can't keep it secret
-	// (RFC 8252 8.5).
-	ClientSecret string   `json:"client_secret,omitempty"`
-	Scopes       []string `json:"scopes"`
-	// GroupsClaim is the claim that lists the groups. If the ID token lacks it, the node needs the
-	// access token.
-	GroupsClaim string `json:"groups_claim,omitempty"`
-	// Refusal explains why the node would refuse a sign-in now.
-	Refusal string `json:"refusal,omitempty"`
-}
+	"github.com/oprc/oprc-pm/model"
+)
 
 // Tokens are the tokens that an issuer returns for a sign-in.
 type Tokens struct {
@@ -62,7 +46,7 @@ func NewAttempt(redirect string) Attempt {
 }
 
 // NewFlow fetches the sign-in endpoints of a door's issuer.
-func NewFlow(ctx context.Context, door Door, client *http.Client) (*Flow, error) {
+func NewFlow(ctx context.Context, door model.SignInIssuer, client *http.Client) (*Flow, error) {
 	a, err := announced(ctx, client, door.URL)
 	if err != nil {
 		return nil, err

@@ -16,19 +16,19 @@ import (
 const scopeOpenID = "openid"
 
 // Doors lists the issuers where users can sign in, by name.
-func (s *Set) Doors() []Door {
-	doors := []Door{}
+func (s *Set) Doors() []model.SignInIssuer {
+	doors := []model.SignInIssuer{}
 	for _, i := range s.byURL {
 		if i.cfg.ClientID != "" {
 			doors = append(doors, i.door(cmp.Or(i.cfg.CLIClientID, i.cfg.ClientID), i.cfg.CLIClientSecret.Reveal()))
 		}
 	}
-	slices.SortFunc(doors, func(a, b Door) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(doors, func(a, b model.SignInIssuer) int { return strings.Compare(a.Name, b.Name) })
 	return doors
 }
 
-func (i *issuer) door(client, secret string) Door {
-	return Door{
+func (i *issuer) door(client, secret string) model.SignInIssuer {
+	return model.SignInIssuer{
 		Name: i.name, URL: i.cfg.URL, ClientID: client, ClientSecret: secret,
 		Scopes: append([]string{scopeOpenID}, i.cfg.Scopes...), GroupsClaim: i.cfg.GroupsClaim,
 	}

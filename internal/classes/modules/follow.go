@@ -49,11 +49,8 @@ func (s *Store) follow(ctx context.Context, store storage.Store) error {
 		return err
 	}
 	defer watcher.Close()
-	var names Names
-	if _, err := store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
-		names, err = Read(r)
-		return err
-	}); err != nil {
+	names, err := storage.Query(ctx, store, storage.ReadOptions{Consistency: storage.Stale}, Read)
+	if err != nil {
 		return err
 	}
 	present, _ := s.Sizes() // if the folder cannot be read, each check says why

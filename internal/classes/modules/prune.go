@@ -7,26 +7,18 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"github.com/oprc/oprc-pm/model"
 )
 
 // PruneAge is how long a module that nothing names is spared, counted from when a client last uploaded it
 // or asked for its status. The document that names it comes later than the upload.
 const PruneAge = 24 * time.Hour
 
-// Pruned tells which modules a node has removed, or would remove.
-type Pruned struct {
-	Node string `json:"node"`
-	// Modules are their ids, and Bytes is their total size.
-	Modules []string `json:"modules"`
-	Bytes   int64    `json:"bytes"`
-	// Spared counts the modules that nothing names, and that are younger than PruneAge.
-	Spared int `json:"spared"`
-}
-
 // Prune removes this node's modules that nothing names and that are older than PruneAge. names must come
 // from a linearizable read.
-func (s *Store) Prune(names Names, dryRun bool) (Pruned, error) {
-	pruned := Pruned{Modules: []string{}}
+func (s *Store) Prune(names Names, dryRun bool) (model.PrunedModules, error) {
+	pruned := model.PrunedModules{Modules: []string{}}
 	sizes, err := s.cfg.Folder.Sizes()
 	for _, id := range slices.Sorted(maps.Keys(sizes)) {
 		info, gone := os.Stat(s.cfg.Folder.path(id))

@@ -28,10 +28,7 @@ const (
 )
 
 // Store is the part of storage.Store that a Hub uses.
-type Store interface {
-	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
-	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
-}
+type Store = storage.ViewApplier
 
 // Deps holds the dependencies of a Hub.
 type Deps struct {
@@ -247,11 +244,7 @@ func (h *Hub) Await(ctx context.Context, clusters []string) bool {
 
 // record reads a site's record from this node's copy of the state.
 func (h *Hub) record(ctx context.Context, cluster string) (site storage.Site, err error) {
-	_, err = h.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
-		site, err = storage.ReadSite(r, cluster)
-		return err
-	})
-	return site, err
+	return storage.Query(ctx, h.deps.Store, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (storage.Site, error) { return storage.ReadSite(r, cluster) })
 }
 
 // store replaces a site's record, which must come from storage.ReadSite.
@@ -267,11 +260,7 @@ func (h *Hub) store(ctx context.Context, cluster string, site storage.Site) erro
 func (h *Hub) amend(ctx context.Context, cluster, tunnel string, change func(*storage.Site)) error {
 	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
 	defer cancel()
-	var site storage.Site
-	_, err := h.deps.Store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) (err error) {
-		site, err = storage.ReadSite(r, cluster)
-		return err
-	})
+	site, err := storage.Query(ctx, h.deps.Store, storage.ReadOptions{}, func(r storage.Reader) (storage.Site, error) { return storage.ReadSite(r, cluster) })
 	if err != nil || site.Tunnel != tunnel {
 		return err
 	}

@@ -26,11 +26,7 @@ const (
 // awaitsDocuments reports whether the control plane has nothing to back up, and has never had a backup. It also
 // does that if it can't tell.
 func (m *Manager) awaitsDocuments(ctx context.Context) bool {
-	what := ""
-	_, err := m.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
-		what, err = storage.HoldsDocuments(r)
-		return err
-	})
+	what, err := storage.Query(ctx, m.deps.Store, storage.ReadOptions{Consistency: storage.Stale}, storage.HoldsDocuments)
 	return err != nil || what == "" && !slices.ContainsFunc(m.deps.Destinations, func(d destination.Destination) bool {
 		files, _ := d.List(ctx) // a failure matters only when there is something to back up
 		return slices.ContainsFunc(files, m.isOwn)

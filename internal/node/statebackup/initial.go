@@ -56,11 +56,7 @@ func (m *Manager) Undecided(ctx context.Context) string {
 }
 
 func (m *Manager) firstStart(ctx context.Context, consistency storage.Consistency) (first bool, err error) {
-	_, err = m.deps.Store.View(ctx, storage.ReadOptions{Consistency: consistency}, func(r storage.Reader) (err error) {
-		first, err = FirstStart(r)
-		return err
-	})
-	return first, err
+	return storage.Query(ctx, m.deps.Store, storage.ReadOptions{Consistency: consistency}, FirstStart)
 }
 
 // Hold blocks until a leader may start its work, which is once the control plane has its initial

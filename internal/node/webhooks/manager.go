@@ -36,9 +36,7 @@ const (
 
 // Store is the part of a storage.Store that events come from.
 type Store interface {
-	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
-	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
-	Watch(ctx context.Context, opts storage.WatchOptions) (storage.Watcher, error)
+	storage.WatchingStore
 	Status() storage.Status
 }
 

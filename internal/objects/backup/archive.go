@@ -14,11 +14,7 @@ import (
 )
 
 // Store is the part of storage.Store that this package uses.
-type Store interface {
-	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
-	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
-	Watch(ctx context.Context, opts storage.WatchOptions) (storage.Watcher, error)
-}
+type Store = storage.WatchingStore
 
 // Archive makes, lists and reads backups. It is safe for concurrent use, also by several nodes. The zero value has
 // no destination; with one, all fields are required.

@@ -270,9 +270,7 @@ func volumeMarkOf(id string, v *model.UnitVolume) volumeMark {
 func hashOfVolume(text string) string { return fmt.Sprintf("%.6x", sha256.Sum256([]byte(text))) }
 
 func (a *Archive) lastRestore(ctx context.Context, key, cluster string) (restore storage.ObjectRestore, _ error) {
-	_, err := a.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
-		restore, err = storage.ReadObjectRestore(r, key, cluster)
-		return err
+	return storage.Query(ctx, a.Store, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (storage.ObjectRestore, error) {
+		return storage.ReadObjectRestore(r, key, cluster)
 	})
-	return restore, err
 }

@@ -57,11 +57,7 @@ func (s *Subject) unitIn(cluster string) model.UnitStatus {
 
 // subject is readSubject on this node's copy of the state.
 func (a *Archive) subject(ctx context.Context, key string) (s Subject, err error) {
-	_, err = a.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
-		s, err = readSubject(r, key)
-		return err
-	})
-	return s, err
+	return storage.Query(ctx, a.Store, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (Subject, error) { return readSubject(r, key) })
 }
 
 // readSubject reads a deployment. Its key is empty if it does not exist.

@@ -125,11 +125,8 @@ func (d *delivery) count(ctx context.Context) (all int, _ error) {
 func (d *delivery) begin(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	var s *State
-	if _, err := d.Archive.Store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) (err error) {
-		s, err = Read(r, d.key, d.at.Cluster)
-		return err
-	}); err != nil || len(s.sites) == 0 {
+	s, err := storage.Query(ctx, d.Archive.Store, storage.ReadOptions{}, func(r storage.Reader) (*State, error) { return Read(r, d.key, d.at.Cluster) })
+	if err != nil || len(s.sites) == 0 {
 		return cmp.Or(err, errOutdated)
 	}
 	var keep []string

@@ -69,9 +69,5 @@ func lease(ctx context.Context, store backup.Store, key string, clusters []strin
 }
 
 func readRecord(ctx context.Context, store backup.Store, key string) (record storage.Publications, _ error) {
-	_, err := store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) (err error) {
-		record, err = storage.ReadPublications(r, key)
-		return err
-	})
-	return record, err
+	return storage.Query(ctx, store, storage.ReadOptions{}, func(r storage.Reader) (storage.Publications, error) { return storage.ReadPublications(r, key) })
 }

@@ -73,11 +73,7 @@ func (w *worker) run(ctx context.Context) {
 func (w *worker) read(ctx context.Context, opts storage.ReadOptions) (f facts, err error) {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	_, err = w.Archive.Store.View(ctx, opts, func(r storage.Reader) (err error) {
-		f, err = readFacts(r, w.key, w.cluster)
-		return err
-	})
-	return f, err
+	return storage.Query(ctx, w.Archive.Store, opts, func(r storage.Reader) (facts, error) { return readFacts(r, w.key, w.cluster) })
 }
 
 // attempt works on the recorded step, and pauses if that has to wait. It stops early if the step is overtaken.

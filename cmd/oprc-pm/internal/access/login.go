@@ -61,7 +61,7 @@ func (p commands) login(ctx context.Context, o loginOptions) error {
 		return p.KeptErr // fail before the user signs in for nothing
 	}
 	path := client.Resource("login")
-	var doors []issuers.Door
+	var doors []model.SignInIssuer
 	if err := p.Ask(ctx, http.MethodGet, path, nil, &doors); err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (p commands) login(ctx context.Context, o loginOptions) error {
 	return nil
 }
 
-func chooseDoor(doors []issuers.Door, name string) (issuers.Door, error) {
+func chooseDoor(doors []model.SignInIssuer, name string) (model.SignInIssuer, error) {
 	var names []string
 	for _, d := range doors {
 		if names = append(names, d.Name); d.Name == name {
@@ -110,17 +110,17 @@ func chooseDoor(doors []issuers.Door, name string) (issuers.Door, error) {
 	}
 	switch {
 	case len(doors) == 0:
-		return issuers.Door{}, cli.Usagef("the server has no issuer to sign in with (auth.issuers, client_id); use a token")
+		return model.SignInIssuer{}, cli.Usagef("the server has no issuer to sign in with (auth.issuers, client_id); use a token")
 	case name != "":
-		return issuers.Door{}, cli.Usagef("--issuer must be %s, not %q", strings.Join(names, " or "), name)
+		return model.SignInIssuer{}, cli.Usagef("--issuer must be %s, not %q", strings.Join(names, " or "), name)
 	case len(doors) > 1:
-		return issuers.Door{}, cli.Usagef("there are several issuers: give --issuer %s", strings.Join(names, " or "))
+		return model.SignInIssuer{}, cli.Usagef("there are several issuers: give --issuer %s", strings.Join(names, " or "))
 	}
 	return doors[0], nil
 }
 
 // signIn authenticates the user with the issuer and returns the issuer's tokens.
-func (p commands) signIn(ctx context.Context, door issuers.Door, device bool) (issuers.Tokens, error) {
+func (p commands) signIn(ctx context.Context, door model.SignInIssuer, device bool) (issuers.Tokens, error) {
 	trusted, err := p.issuerTLS()
 	if err != nil {
 		return issuers.Tokens{}, err

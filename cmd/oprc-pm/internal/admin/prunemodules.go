@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -47,7 +46,7 @@ func (p commands) pruneModules(ctx context.Context, dryRun bool) error {
 		}
 		var failed error
 		p.AskNodes(ctx, c, nodes, request, func(m storage.Member, body []byte, err error) {
-			var pruned modules.Pruned
+			var pruned model.PrunedModules
 			if err == nil {
 				err = json.Unmarshal(body, &pruned)
 			}

@@ -72,7 +72,7 @@ func (p commands) printOutcome(r rehearse.Report, all bool) {
 	}
 	stuck := cli.Table{Header: []string{"DEPLOYMENT", "STATE", "SINCE BEFORE", "WHY"}}
 	for i, d := range r.Unfinished {
-		if slices.ContainsFunc(r.Unfinished[:i], func(earlier rehearse.Unfinished) bool { return isSameHold(d, earlier) }) {
+		if slices.ContainsFunc(r.Unfinished[:i], func(earlier model.UnfinishedRollout) bool { return isSameHold(d, earlier) }) {
 			continue
 		}
 		name := d.Deployment
@@ -94,7 +94,7 @@ func (p commands) printOutcome(r rehearse.Report, all bool) {
 }
 
 // isSameHold reports whether two members of a group wait for the same thing.
-func isSameHold(a, b rehearse.Unfinished) bool {
+func isSameHold(a, b model.UnfinishedRollout) bool {
 	return a.Group.Is(b.Group) && a.Reason == b.Reason && a.Message == b.Message
 }
 

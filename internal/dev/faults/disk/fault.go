@@ -123,10 +123,3 @@ func (d *Disk) Hits() int {
 	defer d.mu.Unlock()
 	return d.hits
 }
-
-// Count returns the number of operations of one kind.
-func (d *Disk) Count(op Op) int {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.ops[op]
-}
