@@ -22,34 +22,16 @@ func (e *env) accessRecords(id string) []storage.AccessRecord {
 	return []storage.AccessRecord{token, grant}
 }
 
-func (e *env) accessIndex() (index uint64) {
+func (e *env) accessIndex() uint64 {
 	e.Helper()
-	e.view(func(r storage.Reader) (err error) {
-		index, err = storage.AccessIndex(r)
-		return err
-	})
-	return index
-}
-
-func (e *env) auditHashes() (n int) {
-	e.Helper()
-	e.view(func(r storage.Reader) error {
-		hashes, err := storage.ListAuditHashes(r)
-		n = len(hashes)
-		return err
-	})
-	return n
+	return read(e, storage.AccessIndex)
 }
 
 func (e *env) tokens() (ids []string) {
 	e.Helper()
-	e.view(func(r storage.Reader) error {
-		tokens, err := storage.ListTokens(r)
-		for _, t := range tokens {
-			ids = append(ids, t.ID)
-		}
-		return err
-	})
+	for _, t := range read(e, storage.ListTokens) {
+		ids = append(ids, t.ID)
+	}
 	return ids
 }
 
@@ -75,11 +57,7 @@ func testAccess(e *env) {
 	e.outcome(storage.Created, storage.RecordAuditHash{Node: "n1", Sequence: 9, Hash: "canary"})
 	same(e, "access index after an audit hash", ended.Index, e.accessIndex())
 	same(e, "content", content, e.content())
-	e.view(func(r storage.Reader) error {
-		format, err := storage.Format(r)
-		same(e, "format", storage.AccessFormat, format)
-		return err
-	})
+	same(e, "format", storage.AccessFormat, read(e, storage.Format))
 	last := e.accept(e.put(pkg{name: e.name("last")}))
 	for _, event := range e.until(w, last.Index) {
 		if event.Kind != storage.KindPackage && event.Kind != storage.KindEvent {
@@ -99,7 +77,7 @@ func testAccess(e *env) {
 		e.restoreAccess(file, access)
 		same(e, "tokens after a restore", []string(nil), e.tokens())
 		same(e, "access index after a restore", revoked, e.accessIndex())
-		same(e, "audit hashes after a restore", 1, e.auditHashes())
+		same(e, "audit hashes after a restore", 1, len(read(e, storage.ListAuditHashes)))
 	}
 
 	open := e.suite.env(e.T, e.open(e.T))

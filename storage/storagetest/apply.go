@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -65,8 +66,7 @@ func (e *env) reject(want model.Code, c storage.Command) storage.Result {
 	if result.Code != want || result.Outcome != storage.Rejected || result.Index == 0 || result.Message == "" {
 		e.Errorf("apply %T: got result %+v, want code %s, a message and an index", c, result, want)
 	}
-	var rejection *model.Error
-	if errors.As(err, &rejection) && (rejection.Message != result.Message || !cmp.Equal(rejection.Problems, result.Problems)) {
+	if rejection, ok := errors.AsType[*model.Error](err); ok && (rejection.Message != result.Message || !cmp.Equal(rejection.Problems, result.Problems)) {
 		e.Errorf("apply %T: got error %+v, want that of result %+v", c, rejection, result)
 	}
 	return result
@@ -78,6 +78,16 @@ func (e *env) rejectField(want model.Code, path string, c storage.Command) {
 	result := e.reject(want, c)
 	if len(result.Problems) != 1 || result.Problems[0].Path != path {
 		e.Errorf("apply %T: got problems %+v, want one of field %s", c, result.Problems, path)
+	}
+}
+
+// wantMentioned checks that the message of a rejection has all of the texts.
+func (e *env) wantMentioned(result storage.Result, texts ...string) {
+	e.Helper()
+	for _, text := range texts {
+		if !strings.Contains(result.Message, text) {
+			e.Errorf("message: got %q, want it to mention %s", result.Message, text)
+		}
 	}
 }
 
@@ -100,16 +110,23 @@ func (e *env) view(fn func(r storage.Reader) error) storage.ReadInfo {
 	return info
 }
 
+// read returns what fn finds in the newest state.
+func read[T any](e *env, fn func(r storage.Reader) (T, error)) (found T) {
+	e.Helper()
+	e.view(func(r storage.Reader) (err error) {
+		found, err = fn(r)
+		return err
+	})
+	return found
+}
+
 // get returns a copy of the value at key, or nil if there is none.
 func (e *env) get(key []byte) []byte {
 	e.Helper()
-	var value []byte
-	e.view(func(r storage.Reader) error {
-		got, err := r.Get(key)
-		value = bytes.Clone(got)
-		return err
+	return read(e, func(r storage.Reader) ([]byte, error) {
+		value, err := r.Get(key)
+		return bytes.Clone(value), err
 	})
-	return value
 }
 
 // stamp returns the stamp of the document at key, which must exist.
@@ -157,9 +174,7 @@ func (e *env) wantIndexed(index storage.Index, term string, want ...string) {
 			return true, nil
 		})
 	})
-	if diff := cmp.Diff(want, got); diff != "" {
-		e.Errorf("index %s%s (-want +got):\n%s", index, term, diff)
-	}
+	same(e, "index "+string(index)+term, want, got)
 }
 
 // eventually polls until ok returns true. Use it for promises of a store that have no deadline.

@@ -1,7 +1,6 @@
 package storagetest
 
 import (
-	"strings"
 	"time"
 
 	"github.com/oprc/oprc-pm/model"
@@ -141,9 +140,7 @@ func testDeleteUsedCluster(e *env) {
 	e.withUnit(d, 1)
 	ref := e.withUnit(d, 1)
 	result := e.reject(model.CodeConflict, storage.DeleteCluster{Name: c.name})
-	if !strings.Contains(result.Message, "2 units") {
-		e.Errorf("message: got %q, want it to count the units", result.Message)
-	}
+	e.wantMentioned(result, "2 units")
 	e.accept(storage.RecordUnitStatus{Deployment: d.key, Generation: 1, Remove: []storage.UnitRef{ref}})
 	e.reject(model.CodeConflict, storage.DeleteCluster{Name: c.name})
 	e.accept(storage.DeleteDeployment{Key: d.key})

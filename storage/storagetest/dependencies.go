@@ -1,8 +1,6 @@
 package storagetest
 
 import (
-	"strings"
-
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -43,11 +41,7 @@ func testDependencyCycle(e *env) {
 	}
 	a.depends = []string{c.name}
 	result := e.reject(model.CodeInvalid, e.put(a))
-	for _, name := range []string{a.name, c.name} {
-		if !strings.Contains(result.Message, name) {
-			e.Errorf("message of a cycle: got %q, want it to name %s", result.Message, name)
-		}
-	}
+	e.wantMentioned(result, a.name, c.name)
 	e.wantIndexed(storage.ByDependency, a.name, b.name, c.name)
 	e.wantIndexed(storage.ByDependency, c.name)
 
@@ -64,9 +58,7 @@ func testDependants(e *env) {
 	e.wantIndexed(storage.ByDependency, base.name, user.name)
 	for _, cascade := range []bool{false, true} {
 		result := e.reject(model.CodeConflict, storage.DeletePackage{Name: base.name, Cascade: cascade})
-		if !strings.Contains(result.Message, user.name) {
-			e.Errorf("message: got %q, want it to name %s", result.Message, user.name)
-		}
+		e.wantMentioned(result, user.name)
 	}
 	user.depends = nil
 	e.accept(e.put(user))
@@ -85,9 +77,7 @@ func testDependants(e *env) {
 func testNoCascade(e *env) {
 	p, d, _ := e.deployed()
 	result := e.reject(model.CodeConflict, storage.DeletePackage{Name: p.name})
-	if !strings.Contains(result.Message, d.key) {
-		e.Errorf("message: got %q, want it to name %s", result.Message, d.key)
-	}
+	e.wantMentioned(result, d.key)
 	e.accept(storage.DeleteDeployment{Key: d.key})
 	e.outcome(storage.Deleted, storage.DeletePackage{Name: p.name})
 }
@@ -138,11 +128,7 @@ func testClassVanishesByForce(e *env) {
 	p.classes = []string{"side"}
 	put := e.put(p)
 	result := e.reject(model.CodeConflict, put)
-	for _, name := range []string{"main", d.key} {
-		if !strings.Contains(result.Message, name) {
-			e.Errorf("message: got %q, want it to name %s", result.Message, name)
-		}
-	}
+	e.wantMentioned(result, "main", d.key)
 	put.Force = true
 	e.outcome(storage.Updated, put)
 	e.outcome(storage.Unchanged, put)

@@ -29,12 +29,10 @@ func (e *env) put(p pkg) storage.PutPackage {
 		document.Classes = append(document.Classes, model.Class{Key: class})
 	}
 	document.SetDefaults()
-	line, err := model.EncodePackage(document)
+	c, err := storage.NewPutPackage(document, p.mode, p.ifMatch)
 	if err != nil {
-		e.Fatalf("encode package: %v", err)
+		e.Fatal(err)
 	}
-	c := storage.PutPackage{Name: p.name, Mode: p.mode, IfMatch: p.ifMatch, Document: line}
-	c.Tags, c.Dependencies, c.Classes = document.IndexTerms()
 	return c
 }
 
@@ -56,14 +54,17 @@ func (e *env) deploy(d deployment) storage.PutDeployment {
 		document.NFRRequirements.MinThroughputRPS = &d.rps
 	}
 	document.SetDefaults()
-	line, err := model.EncodeDeployment(document)
+	return e.putOf(document, d.mode, d.ifMatch)
+}
+
+// putOf returns the command that stores a deployment as it is.
+func (e *env) putOf(d model.Deployment, mode storage.PutMode, ifMatch uint64) storage.PutDeployment {
+	e.Helper()
+	c, err := storage.NewPutDeployment(d, mode, ifMatch)
 	if err != nil {
-		e.Fatalf("encode deployment: %v", err)
+		e.Fatal(err)
 	}
-	return storage.PutDeployment{
-		Key: d.key, Mode: d.mode, IfMatch: d.ifMatch, Document: line,
-		Package: d.pkg, Class: d.class, Environments: document.Environments(),
-	}
+	return c
 }
 
 // deployed stores a package with the class "main" and a deployment of it, and

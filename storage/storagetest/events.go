@@ -28,12 +28,7 @@ func about(name, reason string) model.Event {
 
 func (e *env) events(q storage.EventQuery) []model.Event {
 	e.Helper()
-	var events []model.Event
-	e.view(func(r storage.Reader) (err error) {
-		events, err = storage.DecodeEvents(r, q)
-		return err
-	})
-	return events
+	return read(e, func(r storage.Reader) ([]model.Event, error) { return storage.DecodeEvents(r, q) })
 }
 
 // reasons returns the reasons of a deployment's events, oldest first.

@@ -9,11 +9,7 @@ import (
 func testGroupRaisesFormat(e *env) {
 	e.accept(storage.PutPackage{Name: "p", Document: []byte(`"name":"p","classes":[{"key":"C"}]`), Classes: []string{"C"}})
 	d := model.Deployment{Key: "d", PackageName: "p", ClassKey: "C", Placement: &model.Placement{Everywhere: true}, Rollout: &model.Rollout{Group: "shop"}}
-	put, err := storage.NewPutDeployment(d, storage.Upsert, 0)
-	if err != nil {
-		e.Fatalf("encode deployment: %v", err)
-	}
-	e.accept(put)
+	e.accept(e.putOf(d, storage.Upsert, 0))
 	_, header := e.save()
 	same(e, "format of the backup", storage.OlderEventsFormat, header.Format)
 }

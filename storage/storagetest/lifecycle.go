@@ -70,8 +70,7 @@ func testSlowWatcher(e *env) {
 	w := e.watch(storage.WatchOptions{Since: start})
 	e.overflow()
 	_, index, err := w.Next(e.ctx)
-	var compacted *storage.CompactedError
-	if !errors.As(err, &compacted) || compacted.Since != start || index != start {
+	if compacted, ok := errors.AsType[*storage.CompactedError](err); !ok || compacted.Since != start || index != start {
 		e.Errorf("next of a watcher that fell behind: got index %d, error %v, want %d and a *CompactedError since it", index, err, start)
 	}
 }

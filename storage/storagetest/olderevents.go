@@ -19,11 +19,8 @@ func testOlderEvents(e *env) {
 		}
 	}
 	needs := func(what string, after time.Duration, want bool) {
-		e.view(func(r storage.Reader) error {
-			got, err := storage.NeedsOlderEvents(r, often.At.Add(after))
-			same(e, what, want, got)
-			return err
-		})
+		got := read(e, func(r storage.Reader) (bool, error) { return storage.NeedsOlderEvents(r, often.At.Add(after)) })
+		same(e, what, want, got)
 	}
 	e.accept(storage.RecordEvents{Events: []model.Event{about("d", "First"), about("d", "Second")}})
 	needs("the need with few events", 0, false)

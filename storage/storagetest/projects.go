@@ -38,11 +38,7 @@ func testProjects(e *env) {
 		records = append(records, record)
 	}
 	first := e.accept(storage.PutAccess{Records: records})
-	e.view(func(r storage.Reader) error {
-		format, err := storage.Format(r)
-		same(e, "format", storage.ProjectsFormat, format)
-		return err
-	})
+	same(e, "format", storage.ProjectsFormat, read(e, storage.Format))
 	e.register("east")
 	e.in("shop", e.put(pkg{name: "p", classes: []string{"main"}}))
 	e.in("shop", e.deploy(deployment{key: "d", pkg: "p", class: "main"}))
@@ -115,9 +111,6 @@ func testBounds(e *env) {
 		}
 	})
 	same(e, "accepted packages", limits.Packages, made.Load())
-	e.view(func(r storage.Reader) error {
-		held, err := storage.ReadUsage(r, "shop")
-		same(e, "counted packages", limits.Packages, held.Packages)
-		return err
-	})
+	held := read(e, func(r storage.Reader) (model.ProjectUsage, error) { return storage.ReadUsage(r, "shop") })
+	same(e, "counted packages", limits.Packages, held.Packages)
 }

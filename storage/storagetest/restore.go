@@ -162,13 +162,9 @@ func testRestoreFresh(e *env) {
 	if len(own) > 0 && bytes.Equal(own, id) {
 		e.Errorf("two clusters have the id %s", own)
 	}
-	fresh.view(func(r storage.Reader) error {
-		base, err := storage.TermBase(r)
-		if base <= h.Term {
-			e.Errorf("term base after the restore: %d, want more than term %d of the backup", base, h.Term)
-		}
-		return err
-	})
+	if base := read(fresh, storage.TermBase); base <= h.Term {
+		e.Errorf("term base after the restore: %d, want more than term %d of the backup", base, h.Term)
+	}
 	// Writes continue from the restored state.
 	p.version = "2"
 	if result := fresh.accept(fresh.put(p)); result.ResourceVersion <= h.Index {

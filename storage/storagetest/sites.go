@@ -26,18 +26,11 @@ func testSites(e *env) {
 
 	restore := func(e *env, file []byte, tokens ...string) {
 		e.restoreAccess(file, false)
-		e.view(func(r storage.Reader) error {
-			for i, name := range names {
-				got, err := storage.ReadSite(r, name)
-				if err != nil {
-					return err
-				}
-				same(e, "token of "+name, tokens[i], got.Token)
-			}
-			format, err := storage.Format(r)
-			same(e, "format", storage.SitesFormat, format)
-			return err
-		})
+		for i, name := range names {
+			got := read(e, func(r storage.Reader) (storage.Site, error) { return storage.ReadSite(r, name) })
+			same(e, "token of "+name, tokens[i], got.Token)
+		}
+		same(e, "format", storage.SitesFormat, read(e, storage.Format))
 	}
 	restore(e, empty, "", "old", "new")
 	restore(e, file, "", "old", "new")

@@ -8,8 +8,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/oprc/oprc-pm/storage"
 )
 
@@ -92,9 +90,7 @@ func wantPairs(t *testing.T, d TxDriver, want ...string) {
 	t.Helper()
 	view(t, d, func(r storage.Reader) error {
 		got, err := pairsOf(r, nil, nil)
-		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("pairs (-want +got):\n%s", diff)
-		}
+		same(t, "pairs", want, got)
 		return err
 	})
 }
@@ -137,9 +133,7 @@ func testScanIsOrdered(t *testing.T, d TxDriver) {
 			got = append(got, string(key))
 			return true, nil
 		})
-		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("keys (-want +got):\n%s", diff)
-		}
+		same(t, "keys", want, got)
 		return err
 	})
 }
@@ -166,9 +160,7 @@ func testScanBounds(t *testing.T, d TxDriver) {
 				end = []byte(tt.end)
 			}
 			got, err := pairsOf(r, []byte(tt.start), end)
-			if diff := cmp.Diff(tt.want, got); diff != "" {
-				t.Errorf("scan [%q, %q) (-want +got):\n%s", tt.start, tt.end, diff)
-			}
+			same(t, fmt.Sprintf("scan [%q, %q)", tt.start, tt.end), tt.want, got)
 			return err
 		})
 	}
@@ -200,9 +192,7 @@ func testScanPrefix(t *testing.T, d TxDriver) {
 				got = append(got, string(key), string(value))
 				return true, nil
 			})
-			if diff := cmp.Diff(tt.want, got); diff != "" {
-				t.Errorf("prefix %q (-want +got):\n%s", tt.prefix, diff)
-			}
+			same(t, fmt.Sprintf("prefix %q", tt.prefix), tt.want, got)
 			return err
 		})
 	}
@@ -223,9 +213,7 @@ func testScanStops(t *testing.T, d TxDriver) {
 		if !errors.Is(err, want) {
 			t.Errorf("scan: got error %v, want %v", err, want)
 		}
-		if diff := cmp.Diff([]string{"a"}, seen); diff != "" {
-			t.Errorf("keys seen with error %v (-want +got):\n%s", want, diff)
-		}
+		same(t, fmt.Sprintf("keys seen with error %v", want), []string{"a"}, seen)
 	}
 }
 
@@ -236,9 +224,7 @@ func testOwnWrites(t *testing.T, d TxDriver) {
 			return err
 		}
 		got, err := pairsOf(tx, nil, nil)
-		if diff := cmp.Diff([]string{"b", "2", "c", "33"}, got); diff != "" {
-			t.Errorf("scan inside the transaction (-want +got):\n%s", diff)
-		}
+		same(t, "scan inside the transaction", []string{"b", "2", "c", "33"}, got)
 		if value, err := tx.Get([]byte("a")); value != nil || err != nil {
 			t.Errorf("get of what was deleted: got %q, %v, want nil", value, err)
 		}
@@ -339,9 +325,7 @@ func testViewIsolation(t *testing.T, d TxDriver) {
 			isOpen()
 			<-written
 			got, err := pairsOf(r, nil, nil)
-			if diff := cmp.Diff([]string{"a", "1", "b", "1"}, got); diff != "" {
-				t.Errorf("beside the write (-want +got):\n%s", diff)
-			}
+			same(t, "beside the write", []string{"a", "1", "b", "1"}, got)
 			return err
 		})
 		if err != nil {

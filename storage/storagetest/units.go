@@ -22,12 +22,7 @@ var runtimeStateTests = []storeTest{
 
 func (e *env) units(deployment string) []model.UnitStatus {
 	e.Helper()
-	var units []model.UnitStatus
-	e.view(func(r storage.Reader) (err error) {
-		units, err = storage.DecodeUnits(r, deployment)
-		return err
-	})
-	return units
+	return read(e, func(r storage.Reader) ([]model.UnitStatus, error) { return storage.DecodeUnits(r, deployment) })
 }
 
 func testRecordUnits(e *env) {

@@ -170,13 +170,11 @@ func testWatchResume(e *env) {
 	}
 	last := indexes[n-1]
 	for i := range n - 1 {
-		var want []uint64
-		want = append(want, indexes[i+1:]...)
 		var got []uint64
 		for _, event := range short(e.until(e.watch(storage.WatchOptions{Since: indexes[i]}), last), p.name) {
 			got = append(got, event.Index)
 		}
-		same(e, fmt.Sprintf("indexes of the events since %d", indexes[i]), want, got)
+		same(e, fmt.Sprintf("indexes of the events since %d", indexes[i]), indexes[i+1:], got)
 	}
 	// Watch from an index that has not been reached yet.
 	ahead := e.watch(storage.WatchOptions{Since: last + 1})
