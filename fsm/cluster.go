@@ -2,10 +2,7 @@ package fsm
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -25,7 +22,7 @@ func (a *applier) putCluster(p storage.Proposal, c storage.PutCluster) (storage.
 		return a.unchanged(old), nil
 	}
 	if old.exists() && c.ManagedBy != model.ManagedByConfig {
-		manager, err := clusterManager(old.raw)
+		manager, err := decodeMember[model.ClusterManager](old.raw, "managed_by")
 		if err != nil {
 			return storage.Result{}, fmt.Errorf("read cluster %s: %w", c.Name, err)
 		}
@@ -39,23 +36,6 @@ func (a *applier) putCluster(p storage.Proposal, c storage.PutCluster) (storage.
 		return storage.Result{}, err
 	}
 	return result, a.tellService(p, c.Name, serviceOf(old.user), serviceOf(c.Document))
-}
-
-// clusterManager reads the manager of a stored cluster.
-func clusterManager(document []byte) (model.ClusterManager, error) {
-	var manager model.ClusterManager
-	var failed error
-	err := members(document, func(name string, value jsontext.Value) bool {
-		if name != "managed_by" {
-			return true
-		}
-		failed = json.Unmarshal(value, &manager)
-		return false
-	})
-	if err == nil {
-		err = failed
-	}
-	return manager, err
 }
 
 func (a *applier) deleteCluster(p storage.Proposal, c storage.DeleteCluster) (storage.Result, error) {
@@ -117,14 +97,7 @@ func countUnits(units []placedUnit) string {
 			deployments++
 		}
 	}
-	return fmt.Sprintf("%d %s of %d %s", len(units), plural(len(units), "unit"), deployments, plural(deployments, "deployment"))
-}
-
-func plural(n int, word string) string {
-	if n == 1 {
-		return word
-	}
-	return word + "s"
+	return model.Counted(len(units), "unit") + " of " + model.Counted(deployments, "deployment")
 }
 
 // maxDroppedEvents limits how many deployments get their own event when their cluster is removed,

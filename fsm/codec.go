@@ -230,9 +230,12 @@ func appendCommand(b []byte, command storage.Command) (k kind, key string, _ []b
 	case storage.DeleteCluster:
 		b = binary.AppendUvarint(b, c.IfMatch)
 		return kindDeleteCluster, c.Name, appendBool(b, c.Force), nil
-	case storage.StageRestore, storage.AbortRestore, storage.CommitRestore:
-		k, key, b = appendRestore(b, c)
-		return k, key, b, nil
+	case storage.StageRestore:
+		return kindStageRestore, c.ID, appendText(binary.AppendUvarint(b, uint64(c.Part)), c.Data), nil
+	case storage.AbortRestore:
+		return kindAbortRestore, c.ID, b, nil
+	case storage.CommitRestore:
+		return commitKind(c.Format), c.ID, appendCommit(b, c), nil
 	case storage.PutAccess, storage.DeleteAccess, storage.MovePackages:
 		k, b = appendAccess(b, c)
 		return k, "", b, nil
@@ -313,11 +316,8 @@ func DecodeProposal(b []byte) (storage.Proposal, error) {
 	if d.err == nil {
 		p.Command = d.command(k, key)
 	}
-	if d.err == nil && len(d.rest) > 0 {
-		d.err = fmt.Errorf("%d bytes too many", len(d.rest))
-	}
-	if d.err != nil {
-		return storage.Proposal{}, fmt.Errorf("decode proposal of kind %d: %w", k, d.err)
+	if err := d.finish(); err != nil {
+		return storage.Proposal{}, fmt.Errorf("decode proposal of kind %d: %w", k, err)
 	}
 	return p, nil
 }
@@ -345,11 +345,10 @@ func PeekKey(encoded []byte) string {
 		return string(storage.EventSequenceKey)
 	case kindRecordSent:
 		return string(storage.EventsSentKey)
-	}
-	switch {
-	case k == kindPutAccess || k == kindDeleteAccess:
+	case kindPutAccess, kindDeleteAccess:
 		return string(storage.AccessIndexKey)
-	case key == "":
+	}
+	if key == "" {
 		return ""
 	}
 	switch k {
@@ -427,9 +426,13 @@ func (d *decoder) command(k kind, key string) storage.Command {
 		return storage.PutPublications{Deployment: key, Before: d.text(), Document: d.text(), Events: d.events()}
 	case kindDeleteCluster:
 		return storage.DeleteCluster{Name: key, IfMatch: d.uvarint(), Force: d.bool()}
-	case kindStageRestore, kindAbortRestore, kindCommitRestore, kindCommitNewerRestore, kindCommitProjectsRestore, kindCommitSitesRestore, kindCommitPinnedRestore, kindCommitOlderEventsRestore,
+	case kindStageRestore:
+		return storage.StageRestore{ID: key, Part: d.uint32(), Data: d.text()}
+	case kindAbortRestore:
+		return storage.AbortRestore{ID: key}
+	case kindCommitRestore, kindCommitNewerRestore, kindCommitProjectsRestore, kindCommitSitesRestore, kindCommitPinnedRestore, kindCommitOlderEventsRestore,
 		kindCommitPublicationsRestore, kindCommitDefaultsRestore:
-		return d.restore(k, key)
+		return d.commit(k, key)
 	case kindPutAccess, kindDeleteAccess:
 		return d.access(k)
 	default:

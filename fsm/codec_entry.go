@@ -58,11 +58,8 @@ func UnpackEntry(data []byte) ([]storage.Proposal, error) {
 		}
 		proposals = append(proposals, p)
 	}
-	if d.err != nil {
-		return nil, fmt.Errorf("decode log entry: %w", d.err)
-	}
-	if len(d.rest) > 0 {
-		return nil, fmt.Errorf("decode log entry: %d bytes too many", len(d.rest))
+	if err := d.finish(); err != nil {
+		return nil, fmt.Errorf("decode log entry: %w", err)
 	}
 	return proposals, nil
 }

@@ -12,10 +12,6 @@ func extended(c storage.EncodedRecord) bool {
 	return c.Revision != nil || c.KeepRevisionsFrom != 0 || len(c.Events) > 0
 }
 
-// createdSize is the length of the timestamp at the end of a kindRecordCreated. The rest is the
-// encoding of a kindRecordDeployment.
-const createdSize = 8
-
 // appendAnyRecord chooses the encoding that the most releases know.
 func appendAnyRecord(b []byte, c storage.EncodedRecord) (kind, []byte) {
 	b = appendRecord(b, c)

@@ -38,11 +38,8 @@ func AppendResult(dst []byte, r storage.Result) []byte {
 func DecodeResult(b []byte) (storage.Result, error) {
 	d := decoder{rest: b}
 	r := d.result()
-	if d.err == nil && len(d.rest) > 0 {
-		d.err = fmt.Errorf("%d bytes too many", len(d.rest))
-	}
-	if d.err != nil {
-		return storage.Result{}, fmt.Errorf("decode result: %w", d.err)
+	if err := d.finish(); err != nil {
+		return storage.Result{}, fmt.Errorf("decode result: %w", err)
 	}
 	return r, nil
 }

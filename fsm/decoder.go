@@ -47,6 +47,14 @@ func (d *decoder) fail(err error) {
 	}
 }
 
+// finish returns the first error. Input that is left over is an error too.
+func (d *decoder) finish() error {
+	if len(d.rest) > 0 {
+		d.fail(fmt.Errorf("%d bytes too many", len(d.rest)))
+	}
+	return d.err
+}
+
 func (d *decoder) byte() byte {
 	if len(d.rest) == 0 {
 		d.fail(errTruncated)

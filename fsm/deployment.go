@@ -106,8 +106,7 @@ func (a *applier) checkOwner(c storage.PutDeployment, old stored) (*storage.Resu
 	if err != nil || owner == nil {
 		return nil, err
 	}
-	r, _ := a.rejectField(model.CodeConflict, "package_name", "deployment %q belongs to package %q, not to %q", c.Key, terms.pkg, c.Package)
-	return &r, nil
+	return a.rejectionOfField(model.CodeConflict, "package_name", "deployment %q belongs to package %q, not to %q", c.Key, terms.pkg, c.Package), nil
 }
 
 // reindexDeployment moves the index entries of a deployment to new terms.
@@ -153,7 +152,7 @@ func (a *applier) markDeleted(name string, at time.Time) (storage.Result, error)
 	if err != nil {
 		return storage.Result{}, err
 	}
-	units, err := a.hasUnits(name)
+	units, err := storage.HoldsPrefix(a.tx, storage.UnitsOf(name))
 	if err != nil {
 		return storage.Result{}, err
 	}
@@ -182,15 +181,6 @@ func (a *applier) forget(name string, old stored) error {
 		return err
 	}
 	return a.remove(storage.KindDeployment, name, storage.DeploymentKey(name))
-}
-
-func (a *applier) hasUnits(deployment string) (bool, error) {
-	found := false
-	err := storage.ScanPrefix(a.tx, storage.UnitsOf(deployment), func(_, _ []byte) (bool, error) {
-		found = true
-		return false, nil
-	})
-	return found, err
 }
 
 // deletionMark is the first observed member of a deployment that is being
@@ -224,22 +214,16 @@ type deploymentIndexTerms struct {
 // deploymentTerms reads the head of a stored deployment.
 func deploymentTerms(document []byte) (deploymentIndexTerms, error) {
 	var terms deploymentIndexTerms
-	var failed error
-	err := members(document, func(name string, value jsontext.Value) bool {
+	err := members(document, func(name string, value jsontext.Value) (more bool, err error) {
 		switch name {
 		case "package_name":
-			failed = json.Unmarshal(value, &terms.pkg)
+			err = json.Unmarshal(value, &terms.pkg)
 		case "class_key":
-			failed = json.Unmarshal(value, &terms.class)
+			err = json.Unmarshal(value, &terms.class)
 		case "target_envs":
-			terms.environments, failed = sortedTexts(value)
-		case "nfr_requirements":
-			return false
+			terms.environments, err = sortedTexts(value)
 		}
-		return failed == nil
+		return name != "nfr_requirements", err
 	})
-	if err == nil {
-		err = failed
-	}
 	return terms, err
 }

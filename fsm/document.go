@@ -92,6 +92,12 @@ func (a *applier) rejection(code model.Code, format string, args ...any) *storag
 	return &r
 }
 
+// rejectionOfField is rejection for a rule about one field.
+func (a *applier) rejectionOfField(code model.Code, path, format string, args ...any) *storage.Result {
+	r, _ := a.rejectField(code, path, format, args...)
+	return &r
+}
+
 // nextStamp returns the stamp of a document whose user line is changing.
 func (a *applier) nextStamp(old stored, at time.Time) storage.Stamp {
 	s := storage.Stamp{ResourceVersion: a.index, Generation: 1, CreatedAt: at, UpdatedAt: at}
@@ -147,8 +153,8 @@ func (a *applier) reindex(index storage.Index, name string, before, after []stri
 }
 
 // members calls fn for the top-level members of a JSON object until fn returns
-// false. value is valid during the call.
-func members(object []byte, fn func(name string, value jsontext.Value) bool) error {
+// false or an error. value is valid during the call.
+func members(object []byte, fn func(name string, value jsontext.Value) (bool, error)) error {
 	d := jsontext.NewDecoder(bytes.NewBuffer(object))
 	if _, err := d.ReadToken(); err != nil {
 		return err
@@ -163,11 +169,22 @@ func members(object []byte, fn func(name string, value jsontext.Value) bool) err
 		if err != nil {
 			return err
 		}
-		if !fn(key, value) {
-			return nil
+		if more, err := fn(key, value); err != nil || !more {
+			return err
 		}
 	}
 	return nil
+}
+
+// decodeMember decodes one top-level member of a JSON object, and reads no further. An absent member gives the zero value.
+func decodeMember[T any](object []byte, wanted string) (member T, err error) {
+	err = members(object, func(name string, value jsontext.Value) (bool, error) {
+		if name != wanted {
+			return true, nil
+		}
+		return false, json.Unmarshal(value, &member)
+	})
+	return member, err
 }
 
 // sortedTexts decodes an array of texts into a sorted set.

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"strconv"
@@ -138,18 +137,16 @@ type eventHead struct{ kind, name, reason string }
 // readEventHead reads no further than the reason, which follows the kind and the name.
 func readEventHead(document []byte) (eventHead, error) {
 	var head eventHead
-	var failed error
-	err := members(document, func(member string, value jsontext.Value) bool {
+	err := members(document, func(member string, value jsontext.Value) (bool, error) {
 		switch member {
 		case "kind":
-			failed = json.Unmarshal(value, &head.kind)
+			return true, json.Unmarshal(value, &head.kind)
 		case "name":
-			failed = json.Unmarshal(value, &head.name)
+			return true, json.Unmarshal(value, &head.name)
 		case "reason":
-			failed = json.Unmarshal(value, &head.reason)
-			return false
+			return false, json.Unmarshal(value, &head.reason)
 		}
-		return failed == nil
+		return true, nil
 	})
-	return head, cmp.Or(err, failed)
+	return head, err
 }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"fmt"
 	"strconv"
 
@@ -293,4 +294,30 @@ func (a *applier) put(kind storage.Kind, name string, key, document []byte) erro
 func (a *applier) remove(kind storage.Kind, name string, key []byte) error {
 	a.events = append(a.events, storage.Event{Index: a.index, Type: storage.EventDelete, Kind: kind, Key: name, Project: a.project})
 	return a.tx.Delete(key)
+}
+
+// deleteWhere deletes the pairs under prefix that match, without announcing it.
+func (a *applier) deleteWhere(prefix []byte, match func(key, value []byte) (bool, error)) error {
+	var keys [][]byte
+	err := storage.ScanPrefix(a.tx, prefix, func(key, value []byte) (bool, error) {
+		matches, err := match(key, value)
+		if matches {
+			keys = append(keys, bytes.Clone(key))
+		}
+		return true, err
+	})
+	if err != nil {
+		return err
+	}
+	for _, key := range keys {
+		if err := a.tx.Delete(key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// deleteAll deletes all pairs under prefix, without announcing it.
+func (a *applier) deleteAll(prefix []byte) error {
+	return a.deleteWhere(prefix, func(_, _ []byte) (bool, error) { return true, nil })
 }

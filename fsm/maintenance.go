@@ -25,14 +25,14 @@ func serviceOf(userLine []byte) service {
 	object := make([]byte, 0, len(userLine)+2)
 	object = append(append(append(object, '{'), userLine...), '}')
 	var cordoned, draining bool
-	err := members(object, func(name string, value jsontext.Value) bool {
+	err := members(object, func(name string, value jsontext.Value) (bool, error) {
 		switch name {
 		case "cordoned":
-			return json.Unmarshal(value, &cordoned) == nil
+			return json.Unmarshal(value, &cordoned) == nil, nil
 		case "draining":
-			return json.Unmarshal(value, &draining) == nil
+			return json.Unmarshal(value, &draining) == nil, nil
 		}
-		return true
+		return true, nil
 	})
 	switch {
 	case err != nil:

@@ -1,12 +1,8 @@
 package fsm
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -154,7 +150,7 @@ func (a *applier) moveStates(deployments []string, from, to string) error {
 		if storage.ProjectOf(document) != from {
 			return true, nil
 		}
-		deployment, err := deploymentOfState(document)
+		deployment, err := decodeMember[string](document, "deployment_id")
 		if _, ours := slices.BinarySearch(deployments, deployment); ours {
 			names = append(names, string(key[len(storage.RuntimeStatePrefix):]))
 		}
@@ -169,21 +165,6 @@ func (a *applier) moveStates(deployments []string, from, to string) error {
 		}
 	}
 	return nil
-}
-
-// deploymentOfState reads which deployment a runtime state belongs to.
-func deploymentOfState(document []byte) (deployment string, err error) {
-	var failed error
-	err = members(document, func(name string, value jsontext.Value) bool {
-		if name == "deployment_id" {
-			failed = json.Unmarshal(value, &deployment)
-		}
-		return name != "deployment_id"
-	})
-	if err == nil {
-		err = failed
-	}
-	return strings.Clone(deployment), err
 }
 
 // restamp moves a document to another project and returns its previous project.
@@ -227,12 +208,8 @@ func (a *applier) moveEvents(kind, name, from, to string) error {
 // closeEvents restricts the events of a deleted project to users who may read everything, because
 // another team may reuse the name.
 func (a *applier) closeEvents(project string) error {
-	var told []string
-	err := storage.ScanPrefix(a.tx, []byte(storage.StoredEventPrefix), func(key, document []byte) (bool, error) {
-		if storage.ProjectOfEvent(document) == project {
-			told = append(told, string(key[len(storage.StoredEventPrefix):]))
-		}
-		return true, nil
+	told, err := storage.NamesWhere(a.tx, storage.StoredEventPrefix, func(document []byte) bool {
+		return storage.ProjectOfEvent(document) == project
 	})
 	if err != nil {
 		return err

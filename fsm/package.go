@@ -66,24 +66,21 @@ func deref(r *storage.Result) storage.Result {
 func (a *applier) checkDependencies(c storage.PutPackage, before []string, project string) (*storage.Result, error) {
 	for _, dependency := range c.Dependencies {
 		if dependency == c.Name {
-			r, _ := a.rejectField(model.CodeInvalid, "dependencies", "package %q depends on itself", c.Name)
-			return &r, nil
+			return a.rejectionOfField(model.CodeInvalid, "dependencies", "package %q depends on itself", c.Name), nil
 		}
 		document, err := a.tx.Get(storage.PackageKey(dependency))
 		if err != nil {
 			return nil, err
 		}
 		if document == nil {
-			r, _ := a.rejectField(model.CodeInvalid, "dependencies", "package %q does not exist", dependency)
-			return &r, nil
+			return a.rejectionOfField(model.CodeInvalid, "dependencies", "package %q does not exist", dependency), nil
 		}
 		if !mayUse(project, document) {
 			there := "does not exist"
 			if a.from.Projects == "" {
 				there = "is in another project, and not in " + model.SharedProject
 			}
-			r, _ := a.rejectField(model.CodeInvalid, "dependencies", "package %q %s", dependency, there)
-			return &r, nil
+			return a.rejectionOfField(model.CodeInvalid, "dependencies", "package %q %s", dependency, there), nil
 		}
 	}
 	if !slices.ContainsFunc(c.Dependencies, func(d string) bool { return !slices.Contains(before, d) }) {
@@ -97,8 +94,7 @@ func (a *applier) checkDependencies(c storage.PutPackage, before []string, proje
 		// Keep the message short, because it is stored and replicated.
 		path = append(append(path[:maxShownCycle-2:maxShownCycle-2], "..."), path[len(path)-2:]...)
 	}
-	r, _ := a.rejectField(model.CodeInvalid, "dependencies", "would make a cycle: %s", strings.Join(path, " -> "))
-	return &r, nil
+	return a.rejectionOfField(model.CodeInvalid, "dependencies", "would make a cycle: %s", strings.Join(path, " -> ")), nil
 }
 
 // maxShownCycle bounds how many packages of a cycle a message names.
@@ -195,8 +191,7 @@ func (a *applier) checkClassesOfDeployments(c storage.PutPackage) (*storage.Resu
 	if more := len(classes) - len(lost); more > 0 {
 		lost = append(lost, fmt.Sprintf("and %d more classes", more))
 	}
-	r, _ := a.rejectField(model.CodeConflict, "classes", "%s", strings.Join(lost, "; "))
-	return &r, nil
+	return a.rejectionOfField(model.CodeConflict, "classes", "%s", strings.Join(lost, "; ")), nil
 }
 
 // someOf lists the first few names, and the number of the rest. Messages must be short, because
@@ -311,24 +306,21 @@ func packageTerms(document []byte) (indexTerms, error) {
 // decodeTerms is the general form of packageTerms, which works for every document.
 func decodeTerms(document []byte) (indexTerms, error) {
 	var terms indexTerms
-	var failed error
-	err := members(document, func(name string, value jsontext.Value) bool {
+	err := members(document, func(name string, value jsontext.Value) (more bool, err error) {
 		switch name {
 		case "metadata":
 			var metadata struct{ Tags json.RawMessage }
-			if failed = json.Unmarshal(value, &metadata); failed == nil && metadata.Tags != nil {
-				terms.tags, failed = sortedTexts(metadata.Tags)
+			if err := json.Unmarshal(value, &metadata); err != nil || metadata.Tags == nil {
+				return true, err
 			}
+			terms.tags, err = sortedTexts(metadata.Tags)
 		case "dependencies":
-			terms.dependencies, failed = sortedTexts(value)
+			terms.dependencies, err = sortedTexts(value)
 		case "classes", "functions":
-			return false
+			return false, nil
 		}
-		return failed == nil
+		return true, err
 	})
-	if err == nil {
-		err = failed
-	}
 	return terms, err
 }
 
@@ -338,21 +330,10 @@ var declaredClasses = storage.DocumentCache[map[string]bool]{Decode: classesOf}
 
 // classesOf returns the keys of the classes that a stored package declares.
 func classesOf(document []byte) (map[string]bool, error) {
+	classes, err := decodeMember[[]struct{ Key string }](document, "classes")
 	found := map[string]bool{}
-	var failed error
-	err := members(document, func(name string, value jsontext.Value) bool {
-		if name != "classes" {
-			return true
-		}
-		var classes []struct{ Key string }
-		failed = json.Unmarshal(value, &classes)
-		for _, c := range classes {
-			found[c.Key] = true
-		}
-		return false
-	})
-	if err == nil {
-		err = failed
+	for _, c := range classes {
+		found[c.Key] = true
 	}
 	return found, err
 }

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -132,10 +131,9 @@ func (a *applier) checkGrowth(project string, before, after model.ProjectUsage) 
 		if bound.limit == 0 || bound.after <= bound.before || bound.after <= bound.limit {
 			continue
 		}
-		r, _ := a.rejectField(model.CodeForbidden, "limits."+bound.what+"s",
+		return a.rejectionOfField(model.CodeForbidden, "limits."+bound.what+"s",
 			"project %q has %s and may have %d; with this it would have %d: delete some, or let an admin of the platform raise the bound (oprc-pm project set %s --max-%ss)",
-			project, model.Counted(int(bound.before), bound.what), bound.limit, bound.after, project, bound.what)
-		return &r, nil
+			project, model.Counted(int(bound.before), bound.what), bound.limit, bound.after, project, bound.what), nil
 	}
 	return nil, nil
 }
@@ -166,34 +164,20 @@ func (a *applier) checkProjectRemoval(record string) (*storage.Result, error) {
 // may reuse the project's name, and must not read them. Scripts of an existing package are in that
 // package's project.
 func (a *applier) removeScripts(project string) error {
-	var keys [][]byte
-	err := storage.ScanPrefix(a.tx, []byte(storage.ScriptPrefix), func(key, document []byte) (bool, error) {
+	return a.deleteWhere([]byte(storage.ScriptPrefix), func(key, document []byte) (bool, error) {
 		if storage.ProjectOf(document) != project {
-			return true, nil
+			return false, nil
 		}
 		pkg, _, _ := strings.Cut(string(key[len(storage.ScriptPrefix):]), "/")
 		owner, err := a.tx.Get(storage.PackageKey(pkg))
-		if owner == nil {
-			keys = append(keys, bytes.Clone(key))
-		}
-		return true, err
+		return owner == nil, err
 	})
-	for _, key := range keys {
-		if err == nil {
-			err = a.tx.Delete(key)
-		}
-	}
-	return err
 }
 
 // removeStates removes the runtime states of a deleted project, because users cannot remove them.
 func (a *applier) removeStates(project string) error {
-	var names []string
-	err := storage.ScanPrefix(a.tx, []byte(storage.RuntimeStatePrefix), func(key, document []byte) (bool, error) {
-		if storage.ProjectOf(document) == project {
-			names = append(names, string(key[len(storage.RuntimeStatePrefix):]))
-		}
-		return true, nil
+	names, err := storage.NamesWhere(a.tx, storage.RuntimeStatePrefix, func(document []byte) bool {
+		return storage.ProjectOf(document) == project
 	})
 	if err != nil {
 		return err

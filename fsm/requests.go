@@ -257,11 +257,8 @@ func decodeRequests(value []byte) ([]remembered, error) {
 			break
 		}
 	}
-	if d.err == nil && len(d.rest) > 0 {
-		d.err = fmt.Errorf("%d bytes too many", len(d.rest))
-	}
-	if d.err != nil {
-		return nil, fmt.Errorf("decode request table: %w", d.err)
+	if err := d.finish(); err != nil {
+		return nil, fmt.Errorf("decode request table: %w", err)
 	}
 	return requests, nil
 }

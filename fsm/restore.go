@@ -19,7 +19,8 @@ func (a *applier) stageRestore(c storage.StageRestore) (storage.Result, error) {
 		return a.reject(model.CodeInvalid, "a part of a restore has 1 to %d bytes, this one %d", storage.RestorePartBytes, len(c.Data))
 	}
 	if c.Part == 0 {
-		if err := a.dropParts(func(key []byte) bool { return !bytes.HasPrefix(key, storage.RestorePartsOf(c.ID)) }); err != nil {
+		ofAnother := func(key, _ []byte) (bool, error) { return !bytes.HasPrefix(key, storage.RestorePartsOf(c.ID)), nil }
+		if err := a.deleteWhere([]byte(storage.RestorePrefix), ofAnother); err != nil {
 			return storage.Result{}, err
 		}
 	}
@@ -27,28 +28,7 @@ func (a *applier) stageRestore(c storage.StageRestore) (storage.Result, error) {
 }
 
 func (a *applier) abortRestore(c storage.AbortRestore) (storage.Result, error) {
-	return storage.Result{Index: a.index, Outcome: storage.Deleted},
-		a.dropParts(func(key []byte) bool { return bytes.HasPrefix(key, storage.RestorePartsOf(c.ID)) })
-}
-
-// dropParts removes the staged parts that match.
-func (a *applier) dropParts(match func(key []byte) bool) error {
-	var keys [][]byte
-	err := storage.ScanPrefix(a.tx, []byte(storage.RestorePrefix), func(key, _ []byte) (bool, error) {
-		if match(key) {
-			keys = append(keys, bytes.Clone(key))
-		}
-		return true, nil
-	})
-	if err != nil {
-		return err
-	}
-	for _, key := range keys {
-		if err := a.tx.Delete(key); err != nil {
-			return err
-		}
-	}
-	return nil
+	return storage.Result{Index: a.index, Outcome: storage.Deleted}, a.deleteAll(storage.RestorePartsOf(c.ID))
 }
 
 func (a *applier) commitRestore(c storage.CommitRestore) (storage.Result, error) {
@@ -60,11 +40,8 @@ func (a *applier) commitRestore(c storage.CommitRestore) (storage.Result, error)
 		return storage.Result{Index: last.Index, Outcome: storage.Updated, Duplicate: true}, nil
 	}
 	header, rejected, err := a.checkRestore(c)
-	if err != nil {
-		return storage.Result{}, err
-	}
-	if rejected != nil {
-		return *rejected, nil
+	if rejected != nil || err != nil {
+		return deref(rejected), err
 	}
 	base, err := storage.TermBase(a.tx)
 	if err != nil {
@@ -94,7 +71,7 @@ func (a *applier) commitRestore(c storage.CommitRestore) (storage.Result, error)
 	if err := a.tx.Put(storage.TermBaseKey, strconv.AppendUint(nil, base, 10)); err != nil {
 		return storage.Result{}, err
 	}
-	return storage.Result{Index: a.index, Outcome: storage.Updated}, a.dropParts(func([]byte) bool { return true })
+	return storage.Result{Index: a.index, Outcome: storage.Updated}, a.deleteAll([]byte(storage.RestorePrefix))
 }
 
 // checkRestore runs all checks before the first write: the file is intact, is the intended one, and
@@ -183,11 +160,7 @@ func isKept(key []byte) bool {
 // keepFormat raises the format after a restore, which may bring that of a backup without keptRecords.
 func (a *applier) keepFormat() error {
 	for _, kind := range keptRecords {
-		found := false
-		err := storage.ScanPrefix(a.tx, []byte(kind.prefix), func(_, _ []byte) (bool, error) {
-			found = true
-			return false, nil
-		})
+		found, err := storage.HoldsPrefix(a.tx, []byte(kind.prefix))
 		if err == nil && found {
 			_, err = a.raiseFormatTo(kind.format)
 		}

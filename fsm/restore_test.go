@@ -226,7 +226,8 @@ func TestFencesGrowOverRestores(t *testing.T) {
 		c.Force = true
 		target.must(c)
 		target.view(func(r storage.Reader) error {
-			fence, err := storage.Fence(r, 1)
+			base, err := storage.TermBase(r)
+			fence := base + 1
 			if fence <= last || fence <= 90 {
 				t.Errorf("restore %d: a leader's fence is %d, want more than %d", i, fence, last)
 			}

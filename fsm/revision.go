@@ -103,11 +103,11 @@ func revisionName(key []byte) string { return string(key[len(storage.RevisionPre
 // of the record.
 func wasGood(record []byte) (bool, error) {
 	good := false
-	err := members(record, func(name string, value jsontext.Value) bool {
+	err := members(record, func(name string, value jsontext.Value) (bool, error) {
 		if name == "good_since" {
 			good = value.Kind() != jsontext.KindNull
 		}
-		return name != "good_since" && name != "deployment"
+		return name != "good_since" && name != "deployment", nil
 	})
 	return good, err
 }

@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"bytes"
-
 	"github.com/oprc/oprc-pm/storage"
 )
 
@@ -39,16 +37,4 @@ func (a *applier) putScript(p storage.Proposal, c storage.PutScript) (storage.Re
 }
 
 // dropScripts removes the scripts of a deleted package, because another package may reuse the name.
-func (a *applier) dropScripts(pkg string) error {
-	var keys [][]byte
-	err := storage.ScanPrefix(a.tx, storage.ScriptKey(pkg, ""), func(key, _ []byte) (bool, error) {
-		keys = append(keys, bytes.Clone(key))
-		return true, nil
-	})
-	for _, key := range keys {
-		if err == nil {
-			err = a.tx.Delete(key)
-		}
-	}
-	return err
-}
+func (a *applier) dropScripts(pkg string) error { return a.deleteAll(storage.ScriptKey(pkg, "")) }

@@ -124,11 +124,8 @@ func (d *decoder) part(allowed ...kind) storage.Command {
 		return nil
 	}
 	command := part.command(k, key)
-	if part.err == nil && len(part.rest) > 0 {
-		part.err = fmt.Errorf("%d bytes too many", len(part.rest))
-	}
-	if part.err != nil {
-		d.fail(part.err)
+	if err := part.finish(); err != nil {
+		d.fail(err)
 	}
 	return command
 }

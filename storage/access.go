@@ -2,8 +2,6 @@ package storage
 
 import (
 	"bytes"
-	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/oprc/oprc-pm/model"
@@ -20,17 +18,7 @@ var AccessIndexKey = []byte("system/access_index")
 
 // AccessIndex returns the index at which anyone's rights last changed, or 0 if there never were
 // any. Creating a token changes no rights.
-func AccessIndex(r Reader) (uint64, error) {
-	value, err := r.Get(AccessIndexKey)
-	if err != nil || value == nil {
-		return 0, err
-	}
-	index, err := strconv.ParseUint(string(value), 10, 64)
-	if err != nil {
-		return 0, fmt.Errorf("read %s: %w", AccessIndexKey, err)
-	}
-	return index, nil
-}
+func AccessIndex(r Reader) (uint64, error) { return readNumber(r, AccessIndexKey) }
 
 // HoldsAccess reports whether access control is set up in the state.
 func HoldsAccess(r Reader) (bool, error) {
@@ -61,33 +49,18 @@ func IsLogin(key, value []byte) bool {
 }
 
 // ReadToken returns a token, and false when there is none of that id.
-func ReadToken(r Reader, id string) (t model.AccessToken, ok bool, err error) {
-	value, err := r.Get([]byte(AccessPrefix + tokenRecords + id))
-	if err != nil || value == nil {
-		return t, false, err
-	}
-	t, err = model.ParseAccessToken(value)
-	return t, err == nil, err
+func ReadToken(r Reader, id string) (model.AccessToken, bool, error) {
+	return readRecord(r, []byte(AccessPrefix+tokenRecords+id), model.ParseAccessToken)
 }
 
 // ListTokens returns all tokens, sorted by id.
-func ListTokens(r Reader) (tokens []model.AccessToken, err error) {
-	err = ScanPrefix(r, []byte(AccessPrefix+tokenRecords), func(_, value []byte) (bool, error) {
-		t, err := model.ParseAccessToken(value)
-		tokens = append(tokens, t)
-		return true, err
-	})
-	return tokens, err
+func ListTokens(r Reader) ([]model.AccessToken, error) {
+	return listRecords(r, AccessPrefix+tokenRecords, model.ParseAccessToken)
 }
 
 // ListGrants returns all grants.
-func ListGrants(r Reader) (grants []model.Grant, err error) {
-	err = ScanPrefix(r, []byte(AccessPrefix+grantRecords), func(_, value []byte) (bool, error) {
-		g, err := model.ParseGrant(value)
-		grants = append(grants, g)
-		return true, err
-	})
-	return grants, err
+func ListGrants(r Reader) ([]model.Grant, error) {
+	return listRecords(r, AccessPrefix+grantRecords, model.ParseGrant)
 }
 
 // NewGrantRecord creates the record of a grant.

@@ -31,7 +31,7 @@ import "fmt"
 //	system/cluster_id                     text, minted by the first entry
 //	system/event_sequence                 decimal text: the sequence of the newest event
 //	system/event_sequence_sent            JSON: how far events were sent to each webhook, see EventsSent
-//	system/term_base                      decimal text: what is added to terms for CRMs, see Fence
+//	system/term_base                      decimal text: what is added to terms for CRMs, see TermBase
 //	system/restored                       JSON of Restored: the newest restore
 //	system/format                         decimal text: the format of the state, see Format
 //	restores/ID/PART(10)                  a slice of a backup that is to be restored
@@ -75,7 +75,7 @@ var EventSequenceKey = []byte("system/event_sequence")
 // ClusterIDKey holds the cluster's id.
 var ClusterIDKey = []byte("system/cluster_id")
 
-// TermBaseKey holds what Fence adds to terms.
+// TermBaseKey holds what is added to terms for CRMs.
 var TermBaseKey = []byte("system/term_base")
 
 // RestoredKey holds the record of the newest restore.
@@ -162,14 +162,7 @@ func (x Index) Key(term, name string) []byte {
 }
 
 // Holds reports whether there is a document under term.
-func (x Index) Holds(r Reader, term string) (held bool, err error) {
-	prefix := x.Key(term, "")
-	err = r.Scan(prefix, PrefixEnd(prefix), func(_, _ []byte) (bool, error) {
-		held = true
-		return false, nil
-	})
-	return held, err
-}
+func (x Index) Holds(r Reader, term string) (bool, error) { return HoldsPrefix(r, x.Key(term, "")) }
 
 // Scan calls fn with the name of every document under term that sorts at or
 // after from, in order.

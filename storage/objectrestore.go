@@ -45,11 +45,8 @@ type ObjectRestore struct {
 
 // ReadObjectRestore returns a record, or the zero value.
 func ReadObjectRestore(r Reader, deployment, cluster string) (ObjectRestore, error) {
-	value, err := r.Get(ObjectRestoreKey(deployment, cluster))
-	if err != nil || value == nil {
-		return ObjectRestore{}, err
-	}
-	return parseObjectRestore(value)
+	record, _, err := readRecord(r, ObjectRestoreKey(deployment, cluster), parseObjectRestore)
+	return record, err
 }
 
 func parseObjectRestore(value []byte) (record ObjectRestore, _ error) {

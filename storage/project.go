@@ -106,13 +106,8 @@ func ProjectOfRecord(key string) (name string, is bool) {
 }
 
 // ReadProject returns a project that was created or given limits, and false if there is none.
-func ReadProject(r Reader, name string) (p model.Project, there bool, err error) {
-	record, err := r.Get([]byte(AccessPrefix + projectRecords + name))
-	if err != nil || record == nil {
-		return p, false, err
-	}
-	p, err = model.ParseProject(record)
-	return p, err == nil, err
+func ReadProject(r Reader, name string) (model.Project, bool, error) {
+	return readRecord(r, []byte(AccessPrefix+projectRecords+name), model.ParseProject)
 }
 
 // LimitsOf returns the limits of a project; "" is the default project.
@@ -141,11 +136,6 @@ func HasProject(r Reader, name string) (bool, error) {
 }
 
 // ListProjects returns all projects that were created, sorted by name.
-func ListProjects(r Reader) (projects []model.Project, err error) {
-	err = ScanPrefix(r, []byte(AccessPrefix+projectRecords), func(_, value []byte) (bool, error) {
-		p, err := model.ParseProject(value)
-		projects = append(projects, p)
-		return true, err
-	})
-	return projects, err
+func ListProjects(r Reader) ([]model.Project, error) {
+	return listRecords(r, AccessPrefix+projectRecords, model.ParseProject)
 }

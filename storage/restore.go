@@ -1,9 +1,6 @@
 package storage
 
 import (
-	"encoding/json"
-	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/oprc/oprc-pm/model"
@@ -34,16 +31,7 @@ func RestoreToVerify(r Reader) (uint64, error) {
 }
 
 // ReadRestored returns the newest restore, if there was one.
-func ReadRestored(r Reader) (restored Restored, ok bool, err error) {
-	value, err := r.Get(RestoredKey)
-	if err != nil || value == nil {
-		return restored, false, err
-	}
-	if err := json.Unmarshal(value, &restored); err != nil {
-		return restored, false, fmt.Errorf("read %s: %w", RestoredKey, err)
-	}
-	return restored, true, nil
-}
+func ReadRestored(r Reader) (Restored, bool, error) { return readJSON[Restored](r, RestoredKey) }
 
 // ReplacesState reports whether a change is a restore. The whole state was then replaced, and a
 // leader run that began earlier must stop.
@@ -71,26 +59,10 @@ func MinIndex(proposals []Proposal) uint64 {
 	return index
 }
 
-// TermBase is what Fence adds to terms: 0 as long as nothing was restored.
-func TermBase(r Reader) (uint64, error) {
-	value, err := r.Get(TermBaseKey)
-	if err != nil || value == nil {
-		return 0, err
-	}
-	base, err := strconv.ParseUint(string(value), 10, 64)
-	if err != nil {
-		return 0, fmt.Errorf("read %s: %w", TermBaseKey, err)
-	}
-	return base, nil
-}
-
-// Fence returns the number that the leader run of a term sends to CRMs. The term alone is not
-// enough: the cluster that a backup is restored into may have lower terms than the original
-// cluster, and CRMs that knew the original would refuse all calls.
-func Fence(r Reader, term uint64) (uint64, error) {
-	base, err := TermBase(r)
-	return base + term, err
-}
+// TermBase is what a leader adds to the term that it sends to CRMs: 0 as long as nothing was restored. The term alone
+// is not enough: the cluster that a backup is restored into may have lower terms than the original cluster, and CRMs
+// that knew the original would refuse all calls.
+func TermBase(r Reader) (uint64, error) { return readNumber(r, TermBaseKey) }
 
 // MaxSeenTerm is the highest term that is accepted from a CRM. No cluster reaches it, and numbers
 // derived from it can still be read as JSON by other programs.

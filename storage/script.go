@@ -21,15 +21,10 @@ func (PutScript) command() {}
 func ScriptKey(pkg, class string) []byte { return []byte(ScriptPrefix + pkg + "/" + class) }
 
 // ListScripts returns the scripts of a package or, for "", all.
-func ListScripts(r Reader, pkg string) (scripts []model.Script, err error) {
+func ListScripts(r Reader, pkg string) ([]model.Script, error) {
 	prefix := ScriptPrefix
 	if pkg != "" {
 		prefix += pkg + "/"
 	}
-	err = ScanPrefix(r, []byte(prefix), func(_, document []byte) (bool, error) {
-		s, err := model.ParseScript(document)
-		scripts = append(scripts, s)
-		return true, err
-	})
-	return scripts, err
+	return listRecords(r, prefix, model.ParseScript)
 }

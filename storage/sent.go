@@ -1,10 +1,5 @@
 package storage
 
-import (
-	"encoding/json"
-	"fmt"
-)
-
 // EventsSentKey holds how far events were sent to each webhook. It has EventSequenceKey as a
 // prefix, because releases that do not know it still copy all keys with that prefix from a shared
 // etcd.
@@ -22,13 +17,6 @@ type Sent struct {
 
 // EventsSent returns how far events were sent, by the names of webhooks.
 func EventsSent(r Reader) (map[string]uint64, error) {
-	value, err := r.Get(EventsSentKey)
-	if err != nil || value == nil {
-		return nil, err
-	}
-	var sent map[string]uint64
-	if err := json.Unmarshal(value, &sent); err != nil {
-		return nil, fmt.Errorf("read %s: %w", EventsSentKey, err)
-	}
-	return sent, nil
+	sent, _, err := readJSON[map[string]uint64](r, EventsSentKey)
+	return sent, err
 }

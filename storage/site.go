@@ -74,26 +74,16 @@ func ParseSite(cluster string, value []byte) (site Site, _ error) {
 }
 
 // SiteNames returns the clusters that have a site's record. Some may have been deleted since.
-func SiteNames(r Reader) (names []string, _ error) {
-	err := ScanPrefix(r, []byte(SitePrefix), func(key, _ []byte) (bool, error) {
-		names = append(names, string(key[len(SitePrefix):]))
-		return true, nil
-	})
-	return names, err
+func SiteNames(r Reader) ([]string, error) {
+	return NamesWhere(r, SitePrefix, func([]byte) bool { return true })
 }
 
 // wishMark is in the record of a site with Restore. Quotes are escaped in text, so it never matches there.
 var wishMark = []byte(`"restore":[`)
 
 // SitesWithWishes returns the clusters whose records have Restore.
-func SitesWithWishes(r Reader) (names []string, _ error) {
-	err := ScanPrefix(r, []byte(SitePrefix), func(key, value []byte) (bool, error) {
-		if bytes.Contains(value, wishMark) {
-			names = append(names, string(key[len(SitePrefix):]))
-		}
-		return true, nil
-	})
-	return names, err
+func SitesWithWishes(r Reader) ([]string, error) {
+	return NamesWhere(r, SitePrefix, func(value []byte) bool { return bytes.Contains(value, wishMark) })
 }
 
 // WishesAt returns Site.Restore. It decodes no other record, because callers ask for each site of a fleet.

@@ -37,15 +37,9 @@ func CountsUsage(r Reader) (bool, error) {
 }
 
 // ReadUsage returns a project's counted usage; "" is the default project.
-func ReadUsage(r Reader, project string) (u model.ProjectUsage, err error) {
-	value, err := r.Get(usageKey(project))
-	if err != nil || value == nil {
-		return u, err
-	}
-	if err := json.Unmarshal(value, &u); err != nil {
-		return u, fmt.Errorf("read %s: %w", usageKey(project), err)
-	}
-	return u, nil
+func ReadUsage(r Reader, project string) (model.ProjectUsage, error) {
+	u, _, err := readJSON[model.ProjectUsage](r, usageKey(project))
+	return u, err
 }
 
 // PutUsage writes a project's usage.

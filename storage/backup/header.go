@@ -39,7 +39,7 @@ type Header struct {
 	// Index of the state, and the term of the newest leader at that time.
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
-	// TermBase is what that cluster adds to terms for CRMs (storage.Fence).
+	// TermBase is what that cluster adds to terms for CRMs (storage.TermBase).
 	TermBase uint64 `json:"term_base"`
 	// Digest covers all pairs; ContentDigest leaves out the cluster's own keys.
 	Digest        string `json:"digest"`

@@ -107,16 +107,12 @@ func (r removal) meant(tree storage.Reader, key string) (bool, error) {
 }
 
 // hasUnits reports whether a document has recorded units. A package has none.
-func hasUnits(tree storage.Reader, key string) (found bool, err error) {
+func hasUnits(tree storage.Reader, key string) (bool, error) {
 	deployment, ok := strings.CutPrefix(key, storage.DeploymentPrefix)
 	if !ok {
 		return false, nil
 	}
-	err = storage.ScanPrefix(tree, storage.UnitsOf(deployment), func(_, _ []byte) (bool, error) {
-		found = true
-		return false, nil
-	})
-	return found, err
+	return storage.HoldsPrefix(tree, storage.UnitsOf(deployment))
 }
 
 // packageInUse reports whether another package depends on the package, or a deployment that is not

@@ -153,15 +153,10 @@ func (v *Survey) read(r storage.Reader, l *loaded, now time.Time) error {
 // FinishTrial declares that no legacy package manager will come back. The nodes then delete the
 // keys that they kept for it.
 func FinishTrial(ctx context.Context, cfg Config) error {
-	if err := cfg.Validate(); err != nil {
-		return err
-	}
-	s := newStore(cfg, Deps{})
-	err := s.dial(ctx)
-	if err == nil {
+	return withClient(ctx, cfg, func(s *Store) error {
 		request, cancel := s.attempt(ctx)
-		_, err = s.client.Put(request, s.keys.of(trialKey), trialOver)
-		cancel()
-	}
-	return errors.Join(err, s.disconnect())
+		defer cancel()
+		_, err := s.client.Put(request, s.keys.of(trialKey), trialOver)
+		return err
+	})
 }
