@@ -95,8 +95,7 @@ func (n *Node) servePropose(ctx context.Context, _ string, payload []byte, respo
 
 // withHint adds the current leader to a refusal.
 func (n *Node) withHint(err error) error {
-	var failed *attemptError
-	if errors.As(err, &failed) && !failed.proposed && failed.hint == "" {
+	if failed, ok := errors.AsType[*attemptError](err); ok && !failed.proposed && failed.hint == "" {
 		return &attemptError{err: failed.err, hint: n.leaderID()}
 	}
 	return err

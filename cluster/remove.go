@@ -22,8 +22,7 @@ func (n *Node) askLeader(ctx context.Context, kind frameType, payload []byte) ([
 		if err == nil {
 			return b, nil
 		}
-		var remote *remoteError
-		if errors.As(err, &remote) && remote.code != remoteNotLeader && remote.code != remoteBusy {
+		if remote, ok := errors.AsType[*remoteError](err); ok && remote.code != remoteNotLeader && remote.code != remoteBusy {
 			return nil, unavailable(err, "the leader refused: %s", remote.message)
 		}
 		select {

@@ -151,8 +151,7 @@ func atEnd(in *bufio.Reader) error {
 // badPairs distinguishes damage from a read error. The decompressor's own errors and an early end
 // count as damage.
 func badPairs(err error) error {
-	var files *fsError
-	if errors.As(err, &files) {
+	if files, ok := errors.AsType[*fsError](err); ok {
 		return fmt.Errorf("read pairs: %w", files.err)
 	}
 	return damaged("its pairs cannot be read: %v", err)

@@ -197,8 +197,7 @@ func stageAndCommit(ctx context.Context, store Target, file io.ReadSeeker, c sto
 // outcomeOf converts a staging error. It does not matter whether the part was stored: either way,
 // nothing was restored.
 func outcomeOf(err error) error {
-	var known *model.Error
-	if errors.As(err, &known) && known.Code == model.CodeUnknownOutcome {
+	if known, ok := errors.AsType[*model.Error](err); ok && known.Code == model.CodeUnknownOutcome {
 		return &model.Error{Code: model.CodeUnavailable, Message: known.Message + "; nothing was restored", Err: known}
 	}
 	return err

@@ -48,8 +48,7 @@ func (e *DiskError) Unwrap() error { return e.Err }
 // reason returns the system's error, without the operation and the path that the standard library
 // adds.
 func reason(err error) error {
-	var errno syscall.Errno
-	if errors.As(err, &errno) {
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return errno
 	}
 	return err
