@@ -72,7 +72,7 @@ rights than your own. With --project the role applies only in that project.`,
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		g := p.grantOf(args[0], args[1])
-		if err := p.Access(cmd.Context(), http.MethodPost, []string{"grants"}, map[string]any{"role": g.Role, "principal": g.Principal, "group": g.Group, "project": p.Project}, &g); err != nil {
+		if err := p.Ask(cmd.Context(), http.MethodPost, client.Resource("access", "grants"), map[string]any{"role": g.Role, "principal": g.Principal, "group": g.Group, "project": p.Project}, &g); err != nil {
 			return fmt.Errorf("access grant: %w", err)
 		}
 		p.Printf("%s is %s%s\n", g.Subject(), g.Role, where(g))
@@ -92,7 +92,7 @@ the change is in effect on all nodes. To revoke the token itself, use token revo
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		g := p.grantOf(args[0], args[1])
-		if err := p.Access(cmd.Context(), http.MethodDelete, []string{"grants", g.ID()}, nil, nil); err != nil {
+		if err := p.Ask(cmd.Context(), http.MethodDelete, client.Resource("access", "grants", g.ID()), nil, nil); err != nil {
 			if client.NotFound(err) {
 				return cli.ExitWith(cli.ExitNotFound, fmt.Errorf("access revoke: %s is not %s%s", g.Subject(), g.Role, where(g)))
 			}
@@ -125,43 +125,29 @@ func (p commands) grantOf(role, who string) model.Grant {
 }
 
 func (p commands) accessListCommand() *cobra.Command {
-	var output string
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List who has which role",
 		Example: `  oprc-pm access list
   oprc-pm access list -o json`,
-		Args: cli.UsageArgs(cobra.NoArgs),
 	}
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		var grants []cli.Grant
-		if err := p.Access(cmd.Context(), http.MethodGet, []string{"grants"}, nil, &grants); err != nil {
-			return fmt.Errorf("access list: %w", err)
-		}
-		if output == cli.OutputJSON || output == cli.OutputYAML {
-			return p.PrintStructured(output, grants)
-		}
-		t := cli.Table{Header: []string{"WHO", "ROLE", "AGE", "BY"}}
-		for _, g := range grants {
-			by := g.CreatedBy
-			if g.ManagedBy == model.ManagedByConfig {
-				by = "auth.grants_file"
-			}
-			who := g.Principal
-			if g.Group != "" {
-				who = groupPrefix + g.Group
-			}
-			role := string(g.Role)
-			if g.Project != model.AllProjects {
-				role += where(g.Grant)
-			}
-			t.Rows = append(t.Rows, []string{who, role, cli.Age(p.Now(), &g.CreatedAt), by})
-		}
-		t.Write(p.Out)
-		return nil
+	return cli.ListCommand(p.Env, cmd, client.Resource("access", "grants"), []string{"WHO", "ROLE", "AGE", "BY"}, p.grantRow)
+}
+
+func (p commands) grantRow(g cli.Grant) []string {
+	by := g.CreatedBy
+	if g.ManagedBy == model.ManagedByConfig {
+		by = "auth.grants_file"
 	}
-	p.OutputFlag(cmd, &output)
-	return p.OwnerFlags(cmd)
+	who := g.Principal
+	if g.Group != "" {
+		who = groupPrefix + g.Group
+	}
+	role := string(g.Role)
+	if g.Project != model.AllProjects {
+		role += where(g.Grant)
+	}
+	return []string{who, role, cli.Age(p.Now(), &g.CreatedAt), by}
 }
 
 // issuedToken is a token as the server returns it. The secret, Token, is returned only once.

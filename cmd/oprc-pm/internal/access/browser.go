@@ -77,7 +77,7 @@ func (p commands) browserLogin(ctx context.Context, flow *issuers.Flow) (tokens 
 		}
 	}()
 	address := flow.URL(attempt)
-	_, _ = fmt.Fprintf(p.Err, "Sign in at\n  %s\n", address)
+	p.Errorf("Sign in at\n  %s\n", address)
 	p.openBrowser(ctx, address)
 	select {
 	case got := <-results:

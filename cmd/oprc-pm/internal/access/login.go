@@ -96,7 +96,7 @@ func (p commands) login(ctx context.Context, o loginOptions) error {
 		p.Warn(t.Principal, t.Warning)
 	}
 	if len(t.Roles)+len(t.Projects) == 0 {
-		_, _ = fmt.Fprintf(p.Err, "%s has no role yet: an admin can give one (oprc-pm access grant viewer %s)\n", t.Principal, shell.Quote(t.Principal))
+		p.Errorf("%s has no role yet: an admin can give one (oprc-pm access grant viewer %s)\n", t.Principal, shell.Quote(t.Principal))
 	}
 	return nil
 }
@@ -135,7 +135,7 @@ func (p commands) signIn(ctx context.Context, door model.SignInIssuer, device bo
 		return p.browserLogin(ctx, flow)
 	}
 	return flow.Device(ctx, func(url, code string) {
-		_, _ = fmt.Fprintf(p.Err, "Open %s in any browser, and enter or confirm the code %s\n", url, code)
+		p.Errorf("Open %s in any browser, and enter or confirm the code %s\n", url, code)
 	})
 }
 

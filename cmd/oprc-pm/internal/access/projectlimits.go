@@ -62,10 +62,7 @@ func (p commands) setLimits(ctx context.Context, name string, f limitFlags) erro
 	case name != model.DefaultProject:
 		return cli.ExitWith(cli.ExitNotFound, fmt.Errorf("project %q does not exist", name))
 	}
-	limits := model.ProjectLimits{}
-	if project.Limits != nil {
-		limits = *project.Limits
-	}
+	limits := cli.Optional(project.Limits)
 	if err := f.set(&limits); err != nil {
 		return err
 	}

@@ -49,46 +49,19 @@ packages of all projects can depend on its packages.`,
 }
 
 func (p commands) projectListCommand() *cobra.Command {
-	var output string
 	cmd := &cobra.Command{
 		Use:     "list",
 		Short:   "List projects, and how full they are",
 		Long:    `List the projects that you can read, with their usage. A limit is shown after a slash.`,
 		Example: `  oprc-pm project list`,
-		Args:    cli.UsageArgs(cobra.NoArgs),
 	}
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		var projects []model.Project
-		if err := p.Ask(cmd.Context(), http.MethodGet, client.Resource("projects"), nil, &projects); err != nil {
-			return fmt.Errorf("project list: %w", err)
-		}
-		if output == cli.OutputJSON || output == cli.OutputYAML {
-			return p.PrintStructured(output, projects)
-		}
-		t := cli.Table{Header: []string{"NAME", "PACKAGES", "DEPLOYMENTS", "SIZE", "AGE", "BY"}}
-		for _, project := range projects {
-			t.Rows = append(t.Rows, p.projectRow(project))
-		}
-		t.Write(p.Out)
-		return nil
-	}
-	p.OutputFlag(cmd, &output)
-	return p.OwnerFlags(cmd)
+	return cli.ListCommand(p.Env, cmd, client.Resource("projects"), []string{"NAME", "PACKAGES", "DEPLOYMENTS", "SIZE", "AGE", "BY"}, p.projectRow)
 }
 
 // projectRow returns the table row of a project.
 func (p commands) projectRow(project model.Project) []string {
-	used, limits := model.ProjectUsage{}, model.ProjectLimits{}
-	if project.Usage != nil {
-		used = *project.Usage
-	}
-	if project.Limits != nil {
-		limits = *project.Limits
-	}
-	made := "-"
-	if !project.CreatedAt.IsZero() {
-		made = cli.Age(p.Now(), &project.CreatedAt)
-	}
+	used, limits := cli.Optional(project.Usage), cli.Optional(project.Limits)
+	made := cli.Cell(cli.Age(p.Now(), &project.CreatedAt))
 	return []string{
 		project.Name, full(used.Packages, limits.Packages, cli.UintText), full(used.Deployments, limits.Deployments, cli.UintText),
 		full(used.Bytes, limits.Bytes, humanize.IBytes), made, cli.Cell(project.CreatedBy),

@@ -71,35 +71,21 @@ auth.grants_file, so that an installation has an admin from its first start.`,
 }
 
 func (p commands) tokenListCommand() *cobra.Command {
-	var output string
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the tokens, without their secrets",
 		Example: `  oprc-pm token list
   oprc-pm token list -o json`,
-		Args: cli.UsageArgs(cobra.NoArgs),
 	}
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		var tokens []issuedToken
-		if err := p.Access(cmd.Context(), http.MethodGet, []string{"tokens"}, nil, &tokens); err != nil {
-			return fmt.Errorf("token list: %w", err)
-		}
-		if output == cli.OutputJSON || output == cli.OutputYAML {
-			return p.PrintStructured(output, tokens)
-		}
-		t := cli.Table{Header: []string{"ID", "NAME", "ROLES", "ENDS", "AGE", "BY"}}
-		for _, token := range tokens {
-			ends := "expired"
-			if left := token.ExpiresAt.Sub(p.Now()); left > 0 {
-				ends = "in " + cli.HumanDuration(left)
-			}
-			t.Rows = append(t.Rows, []string{token.ID, token.Name, joinRoles(token.Roles, token.Projects), ends, cli.Age(p.Now(), &token.CreatedAt), token.CreatedBy})
-		}
-		t.Write(p.Out)
-		return nil
+	return cli.ListCommand(p.Env, cmd, client.Resource("access", "tokens"), []string{"ID", "NAME", "ROLES", "ENDS", "AGE", "BY"}, p.tokenRow)
+}
+
+func (p commands) tokenRow(t issuedToken) []string {
+	ends := "expired"
+	if left := t.ExpiresAt.Sub(p.Now()); left > 0 {
+		ends = "in " + cli.HumanDuration(left)
 	}
-	p.OutputFlag(cmd, &output)
-	return p.OwnerFlags(cmd)
+	return []string{t.ID, t.Name, joinRoles(t.Roles, t.Projects), ends, cli.Age(p.Now(), &t.CreatedAt), t.CreatedBy}
 }
 
 func joinRoles(roles []model.Role, projects map[string]model.Role) string {
@@ -141,7 +127,7 @@ for reads with ?consistency=stale.`,
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var t issuedToken
-		if err := p.Access(cmd.Context(), http.MethodDelete, []string{"tokens", tokenID(args[0])}, nil, &t); err != nil {
+		if err := p.Ask(cmd.Context(), http.MethodDelete, client.Resource("access", "tokens", tokenID(args[0])), nil, &t); err != nil {
 			return fmt.Errorf("token revoke: %w", err)
 		}
 		p.Printf("%s is revoked, with its roles in all projects\n", t.Principal)
@@ -187,7 +173,7 @@ func (p commands) writeGrants(path, name, role string, lifetime time.Duration) e
 // The explanation goes to standard error.
 func (p commands) printToken(t issuedToken) {
 	p.Printf("%s\n", t.Token)
-	_, _ = fmt.Fprintf(p.Err, "%s is valid until %s, and %s. It is shown only now: keep it as a secret.\n",
+	p.Errorf("%s is valid until %s, and %s. It is shown only now: keep it as a secret.\n",
 		t.Principal, t.ExpiresAt.UTC().Format("2006-01-02"), t.scope())
 }
 

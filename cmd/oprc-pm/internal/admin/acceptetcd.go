@@ -1,7 +1,7 @@
 package admin
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -68,26 +68,15 @@ func (p commands) acceptEtcd(cmd *cobra.Command, o acceptOptions) error {
 	if err != nil {
 		return err
 	}
-	report, err := p.accept(cmd.Context(), ec, o.yes)
+	report, err := etcd.Accept(cmd.Context(), ec, etcd.Deps{Machine: fsm.NewMachine()}, o.yes)
+	if errors.Is(err, etcd.ErrNodesRun) {
+		err = cli.ExitWith(cli.ExitConflict, err)
+	}
 	if err != nil {
 		return fmt.Errorf("cluster accept-etcd: %w", err)
 	}
-	if err := p.PrintReport(o.output, report, func() { p.printAcceptance(report) }); err != nil {
-		return err
-	}
-	if !report.Fits && !report.Done {
-		return cli.ExitWith(cli.ExitConflict, cli.ErrSilent)
-	}
-	return nil
-}
-
-// accept maps the errors that a user can act on to their exit codes.
-func (p commands) accept(ctx context.Context, ec etcd.Config, do bool) (etcd.Acceptance, error) {
-	report, err := etcd.Accept(ctx, ec, etcd.Deps{Machine: fsm.NewMachine()}, do)
-	if errors.Is(err, etcd.ErrNodesRun) {
-		return report, cli.ExitWith(cli.ExitConflict, err)
-	}
-	return report, err
+	err = p.PrintReport(o.output, report, func() { p.printAcceptance(report) })
+	return cmp.Or(err, cli.ExitIf(!report.Fits && !report.Done, cli.ExitConflict))
 }
 
 // maxShownChanges is how many changes are shown as text; -o json has all.
@@ -129,7 +118,7 @@ func (p commands) printAcceptance(r etcd.Acceptance) {
 // shown returns the part of a list that is printed as text.
 func shown[T any](p commands, list []T) []T {
 	if len(list) > maxShownChanges {
-		_, _ = fmt.Fprintf(p.Err, "showing %d of %d, -o json shows all\n", maxShownChanges, len(list))
+		p.Errorf("showing %d of %d, -o json shows all\n", maxShownChanges, len(list))
 		return list[:maxShownChanges]
 	}
 	return list

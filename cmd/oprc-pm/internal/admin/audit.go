@@ -66,7 +66,7 @@ func (p commands) knownHeads(ctx context.Context, dir string) (heads []audit.Hea
 		}
 	}
 	if len(heads) == 0 {
-		_, _ = fmt.Fprintf(p.Err, "The control plane has no hash of the audit log of node %q yet; it gets one every hour.\n", node)
+		p.Errorf("The control plane has no hash of the audit log of node %q yet; it gets one every hour.\n", node)
 	}
 	return heads, nil
 }

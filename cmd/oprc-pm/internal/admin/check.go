@@ -44,10 +44,8 @@ func (p commands) check(dir, output string, positions bool) error {
 		err = p.PrintStructured(cli.OutputJSON, report.Position)
 	case positions:
 		err = p.PrintStructured(output, report.Position)
-	case output == cli.OutputJSON || output == cli.OutputYAML:
-		err = p.PrintStructured(output, report)
 	default:
-		p.printCheck(report)
+		err = p.PrintReport(output, report, func() { p.printCheck(report) })
 	}
 	if err == nil && len(report.Problems) > 0 {
 		err = cli.ExitWith(cli.ExitFailure, cli.ErrSilent)
@@ -60,7 +58,7 @@ func (p commands) check(dir, output string, positions bool) error {
 
 func (p commands) complain(report datadir.CheckReport) {
 	for _, problem := range report.Problems {
-		_, _ = fmt.Fprintf(p.Err, "problem: %s: %s\n", problem.File, problem.Problem)
+		p.Errorf("problem: %s: %s\n", problem.File, problem.Problem)
 	}
 }
 
@@ -92,7 +90,6 @@ func (p commands) printCheck(r datadir.CheckReport) {
 }
 
 func (p commands) clusterRejoinCommand() *cobra.Command {
-	var dir, output string
 	var force bool
 	cmd := &cobra.Command{
 		Use:   "rejoin",
@@ -105,20 +102,13 @@ member of that name.
 If the directory lists no other voter, the command refuses, because this may be the only
 copy of the data. Restore a backup, or use --force if other voters do exist.`,
 		Example: `  oprc-pm cluster rejoin --data-dir /var/lib/oprc-pm`,
-		Args:    cli.UsageArgs(cobra.NoArgs),
-		RunE: func(_ *cobra.Command, _ []string) error {
-			return p.setAside("rejoin", dir, output, func() (datadir.SetAside, error) { return datadir.Rejoin(dir, force) },
-				"start the node with --join and the address of another node, so that it does not found a cluster of its own")
-		},
 	}
-	cmd.Flags().StringVar(&dir, "data-dir", "", "`DIR` of the stopped node (required)")
 	cmd.Flags().BoolVar(&force, "force", false, "proceed even if no other voter is known")
-	p.OutputFlag(cmd, &output)
-	return cmd
+	rejoin := func(dir string) (datadir.SetAside, error) { return datadir.Rejoin(dir, force) }
+	return p.setAsideCommand(cmd, rejoin, "start the node with --join and the address of another node, so that it does not found a cluster of its own")
 }
 
 func (p commands) clusterRebuildCommand() *cobra.Command {
-	var dir, output string
 	cmd := &cobra.Command{
 		Use:   "rebuild",
 		Short: "Move a stopped node's damaged state file aside, so that it is rebuilt",
@@ -127,27 +117,28 @@ directory. At the next start the node rebuilds the file from its own newest snap
 log. No acknowledged write is lost. The command refuses if the snapshot or the log is
 damaged too.`,
 		Example: `  oprc-pm cluster rebuild --data-dir /var/lib/oprc-pm`,
-		Args:    cli.UsageArgs(cobra.NoArgs),
-		RunE: func(_ *cobra.Command, _ []string) error {
-			return p.setAside("rebuild", dir, output, func() (datadir.SetAside, error) { return datadir.Rebuild(dir) }, "start the node")
-		},
+	}
+	return p.setAsideCommand(cmd, datadir.Rebuild, "start the node")
+}
+
+// setAsideCommand fills in rejoin or rebuild. next tells the user what to do afterwards.
+func (p commands) setAsideCommand(cmd *cobra.Command, do func(dir string) (datadir.SetAside, error), next string) *cobra.Command {
+	var dir, output string
+	cmd.Args = cli.UsageArgs(cobra.NoArgs)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if dir == "" {
+			return cli.Usagef("--data-dir must be given")
+		}
+		result, err := do(dir)
+		if errors.Is(err, datadir.ErrOnlyCopy) {
+			return cli.ExitWith(cli.ExitConflict, fmt.Errorf("cluster %s: %w", cmd.Name(), err))
+		}
+		if err != nil {
+			return cli.Damaged(fmt.Errorf("cluster %s: %w", cmd.Name(), err))
+		}
+		return p.PrintReport(output, result, func() { p.Printf("moved to %s: %v\n%s\n", result.To, result.Moved, next) })
 	}
 	cmd.Flags().StringVar(&dir, "data-dir", "", "`DIR` of the stopped node (required)")
 	p.OutputFlag(cmd, &output)
 	return cmd
-}
-
-// setAside runs rejoin or rebuild and prints the result.
-func (p commands) setAside(verb, dir, output string, do func() (datadir.SetAside, error), next string) error {
-	if dir == "" {
-		return cli.Usagef("--data-dir must be given")
-	}
-	result, err := do()
-	if errors.Is(err, datadir.ErrOnlyCopy) {
-		return cli.ExitWith(cli.ExitConflict, fmt.Errorf("cluster %s: %w", verb, err))
-	}
-	if err != nil {
-		return cli.Damaged(fmt.Errorf("cluster %s: %w", verb, err))
-	}
-	return p.PrintReport(output, result, func() { p.Printf("moved to %s: %v\n%s\n", result.To, result.Moved, next) })
 }

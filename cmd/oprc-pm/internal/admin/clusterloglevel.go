@@ -2,9 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -12,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -39,7 +35,7 @@ at once.`,
 			if !slices.Contains(logLevels, level) {
 				return cli.Usagef("the level is one of %s, not %q", strings.Join(logLevels, ", "), args[0])
 			}
-			return p.WithClient(func(c *client.Client) error { return p.changeLogLevels(cmd.Context(), c, level, node, span) })
+			return p.changeLogLevels(cmd.Context(), level, node, span)
 		},
 	})
 	cmd.Flags().DurationVar(&span, "for", span, "how long the level applies, at most 24h")
@@ -47,33 +43,13 @@ at once.`,
 	return cmd
 }
 
-func (p commands) changeLogLevels(ctx context.Context, c *client.Client, level, node string, span time.Duration) error {
-	nodes, err := cli.MembersNamed(ctx, c, node)
-	if err != nil {
-		return fmt.Errorf("cluster log-level: %w", err)
-	}
-	request := func(id string) client.Request {
-		body, _ := json.Marshal(map[string]string{"level": level, "for": span.String(), "node": id}) // strings only, so it can't fail
-		return client.Request{Method: http.MethodPost, Path: client.Resource("cluster", "log-level"), Body: body, Once: true}
-	}
-	var failed error
-	p.AskNodes(ctx, c, nodes, request, func(m storage.Member, body []byte, err error) {
-		var now diagnosis.LogLevel
-		if err == nil {
-			err = json.Unmarshal(body, &now)
-		}
-		switch {
-		case err != nil:
-			failed = err
-			_, _ = fmt.Fprint(p.Err, cli.Message(fmt.Sprintf("node/%s keeps its log level: %v", m.Name, err))+"\n")
-		case now.Until == nil:
+func (p commands) changeLogLevels(ctx context.Context, level, node string, span time.Duration) error {
+	body := map[string]any{"level": level, "for": span.String()}
+	return postToNodes(ctx, p, "log-level", node, body, "keeps its log level", func(m storage.Member, now diagnosis.LogLevel) {
+		if now.Until == nil {
 			p.Printf("node/%s logs at level %s, as its settings say\n", m.Name, now.Level)
-		default:
-			p.Printf("node/%s logs at level %s until %s\n", m.Name, now.Level, now.Until.Local().Format(time.TimeOnly))
+			return
 		}
+		p.Printf("node/%s logs at level %s until %s\n", m.Name, now.Level, now.Until.Local().Format(time.TimeOnly))
 	})
-	if failed != nil {
-		return cli.ExitWith(cli.ExitCode(ctx, failed), cli.ErrSilent)
-	}
-	return nil
 }

@@ -122,7 +122,7 @@ func (p commands) collectReports(ctx context.Context, c *client.Client, nodes []
 const reportPatience = 30 * time.Second
 
 func (p commands) progress(format string, args ...any) {
-	_, _ = fmt.Fprintf(p.Err, "%s\n", cli.Message(fmt.Sprintf(format, args...)))
+	p.Errorf("%s\n", cli.Message(fmt.Sprintf(format, args...)))
 }
 
 // debugArchive is a compressed tar. It is built in memory, because its content is small.

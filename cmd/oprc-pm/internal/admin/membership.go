@@ -5,9 +5,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -74,7 +76,7 @@ func (p commands) printHealth(state storage.ClusterState) {
 		p.Printf("\n%s, failure tolerance %d; their store answers\n", model.Counted(len(state.Servers), "node"), state.FailureTolerance)
 	}
 	for _, warning := range state.Warnings {
-		_, _ = fmt.Fprintf(p.Err, "warning: %s\n", cli.Message(warning))
+		p.Errorf("warning: %s\n", cli.Message(warning))
 	}
 }
 
@@ -114,11 +116,7 @@ func (p commands) clusterTransferCommand() *cobra.Command {
 		Args:              cli.UsageArgs(cobra.MaximumNArgs(1)),
 		ValidArgsFunction: show.CompleteNames(p.Env, client.Members),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			to := ""
-			if len(args) > 0 {
-				to = args[0]
-			}
-			return p.administer(cmd.Context(), []string{"transfer-leader"}, nil, map[string]any{"to": to})
+			return p.administer(cmd.Context(), []string{"transfer-leader"}, nil, map[string]any{"to": strings.Join(args, "")})
 		},
 	})
 }
@@ -180,6 +178,40 @@ func (p commands) administer(ctx context.Context, path []string, query url.Value
 			p.Printf("leadership %s to %s\n", outcome.Status, outcome.Leader)
 		default:
 			p.Printf("leadership %s\n", outcome.Status)
+		}
+		return nil
+	})
+}
+
+// postToNodes sends the request of a subcommand of cluster to the named node, or to all for "". It adds each node's id to
+// body, and calls tell with each answer. A node that fails does not stop the others, and failure says what that means for it.
+func postToNodes[T any](ctx context.Context, p commands, verb, node string, body map[string]any, failure string, tell func(storage.Member, T)) error {
+	return p.WithClient(func(c *client.Client) error {
+		nodes, err := cli.MembersNamed(ctx, c, node)
+		if err != nil {
+			return fmt.Errorf("cluster %s: %w", verb, err)
+		}
+		request := func(id string) client.Request {
+			own := maps.Clone(body) // the nodes are asked concurrently
+			own["node"] = id
+			text, _ := json.Marshal(own) // strings and truth values can't fail
+			return client.Request{Method: http.MethodPost, Path: client.Resource("cluster", verb), Body: text, Once: true}
+		}
+		var failed error
+		p.AskNodes(ctx, c, nodes, request, func(m storage.Member, text []byte, err error) {
+			var answer T
+			if err == nil {
+				err = json.Unmarshal(text, &answer)
+			}
+			if err != nil {
+				failed = err
+				p.progress("node/%s %s: %v", m.Name, failure, err)
+				return
+			}
+			tell(m, answer)
+		})
+		if failed != nil {
+			return cli.ExitWith(cli.ExitCode(ctx, failed), cli.ErrSilent)
 		}
 		return nil
 	})

@@ -2,15 +2,12 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"net/http"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -35,41 +32,18 @@ If a node does not answer, the others go on, and the command fails. Repeat it la
 }
 
 func (p commands) pruneModules(ctx context.Context, dryRun bool) error {
-	return p.WithClient(func(c *client.Client) error {
-		nodes, err := cli.MembersNamed(ctx, c, "")
-		if err != nil {
-			return fmt.Errorf("cluster prune-modules: %w", err)
+	body := map[string]any{"dry_run": dryRun}
+	return postToNodes(ctx, p, "prune-modules", "", body, "may still have its modules", func(m storage.Member, pruned model.PrunedModules) {
+		verb, spared := "removed", ""
+		if dryRun {
+			verb = "would remove"
 		}
-		request := func(id string) client.Request {
-			body, _ := json.Marshal(map[string]any{"node": id, "dry_run": dryRun}) // these types can't fail
-			return client.Request{Method: http.MethodPost, Path: client.Resource("cluster", "prune-modules"), Body: body, Once: true}
+		if pruned.Spared > 0 {
+			spared = fmt.Sprintf(", and keeps %d more until they are a day old", pruned.Spared)
 		}
-		var failed error
-		p.AskNodes(ctx, c, nodes, request, func(m storage.Member, body []byte, err error) {
-			var pruned model.PrunedModules
-			if err == nil {
-				err = json.Unmarshal(body, &pruned)
-			}
-			if err != nil {
-				failed = err
-				p.Errorf("%s\n", cli.Message(fmt.Sprintf("node/%s may still have its modules: %v", m.Name, err)))
-				return
-			}
-			verb, spared := "removed", ""
-			if dryRun {
-				verb = "would remove"
-			}
-			if pruned.Spared > 0 {
-				spared = fmt.Sprintf(", and keeps %d more until they are a day old", pruned.Spared)
-			}
-			p.Printf("node/%s %s %s (%s)%s\n", m.Name, verb, model.Counted(len(pruned.Modules), "module"), humanize.IBytes(uint64(pruned.Bytes)), spared)
-			for _, id := range pruned.Modules {
-				p.Printf("  %s\n", id)
-			}
-		})
-		if failed != nil {
-			return cli.ExitWith(cli.ExitCode(ctx, failed), cli.ErrSilent)
+		p.Printf("node/%s %s %s (%s)%s\n", m.Name, verb, model.Counted(len(pruned.Modules), "module"), humanize.IBytes(uint64(pruned.Bytes)), spared)
+		for _, id := range pruned.Modules {
+			p.Printf("  %s\n", id)
 		}
-		return nil
 	})
 }

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -79,16 +80,12 @@ func (p commands) recoverCluster(o recoverOptions) error {
 		options.Others = append(options.Others, position)
 	}
 	report, err := datadir.Recover(options)
-	if err != nil && !errors.Is(err, datadir.ErrObjections) {
+	refused := errors.Is(err, datadir.ErrObjections)
+	if err != nil && !refused {
 		return cli.Damaged(fmt.Errorf("cluster recover: %w", err))
 	}
-	if perr := p.PrintReport(o.output, report, func() { p.printRecovery(report, err != nil) }); perr != nil {
-		return perr
-	}
-	if err != nil {
-		return cli.ExitWith(cli.ExitConflict, cli.ErrSilent)
-	}
-	return nil
+	err = p.PrintReport(o.output, report, func() { p.printRecovery(report, refused) })
+	return cmp.Or(err, cli.ExitIf(refused, cli.ExitConflict))
 }
 
 // positionFrom reads the end position of a log, from a data directory or a JSON file.
@@ -158,8 +155,5 @@ func peersText(peers []datadir.Peer) string {
 		}
 		texts = append(texts, text)
 	}
-	if len(texts) == 0 {
-		return "(none)"
-	}
-	return strings.Join(texts, ", ")
+	return cmp.Or(strings.Join(texts, ", "), "(none)")
 }

@@ -216,9 +216,7 @@ func (p commands) snapshotRestore(ctx context.Context, file, name string, force,
 		if !asks && h.Documents["deployment"] > 0 {
 			p.Errorf("%s\n", cli.WhereClustersDiffer)
 		}
-		for _, warning := range client.MetaOf(response.Header).Warnings {
-			p.Warn(name, warning)
-		}
+		p.Warn(name, client.MetaOf(response.Header).Warnings...)
 		if unrestored != nil {
 			return fmt.Errorf("the documents are restored, but not every module: %w", unrestored)
 		}
@@ -251,10 +249,7 @@ func documentsText(documents map[string]uint64) string {
 			parts = append(parts, model.Counted(int(n), strings.ReplaceAll(kind, "_", " ")))
 		}
 	}
-	if len(parts) == 0 {
-		return "no documents"
-	}
-	return strings.Join(parts, ", ")
+	return cmp.Or(strings.Join(parts, ", "), "no documents")
 }
 
 func (p commands) snapshotInspectCommand() *cobra.Command {
@@ -314,57 +309,45 @@ func (p commands) snapshotInspect(file, output string) error {
 }
 
 func (p commands) snapshotListCommand() *cobra.Command {
-	var output string
-	cmd := p.ClientFlags(&cobra.Command{
+	request := client.Request{Method: http.MethodGet, Path: client.Resource("cluster", "snapshots")}
+	return p.backupsCommand(request, &cobra.Command{
 		Use:   "list",
 		Short: "List the scheduled backups, the newest first",
 		Long: `List the scheduled backups in the backup location of the node at --server
 (backup.directory, backup.s3).`,
 		Example: `  oprc-pm cluster snapshot list
   oprc-pm cluster snapshot list -o json`,
-		Args: cli.UsageArgs(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return p.snapshots(cmd.Context(), client.Request{Method: http.MethodGet, Path: client.Resource("cluster", "snapshots")}, output)
-		},
 	})
-	p.OutputFlag(cmd, &output)
-	return cmd
 }
 
 func (p commands) snapshotRunCommand() *cobra.Command {
-	var output string
-	cmd := p.ClientFlags(&cobra.Command{
+	request := client.Request{Method: http.MethodPost, Path: client.Resource("cluster", "snapshots", "run"), Wait: restoreWait, Once: true}
+	return p.backupsCommand(request, &cobra.Command{
 		Use:   "run",
 		Short: "Run the scheduled backup now",
 		Long: `Make the node at --server run its scheduled backup now: write a backup to the backup
 location, read it back, and remove old backups. This also begins the hourly backups, if
 they wait because the newest backup there is of another control plane.`,
 		Example: `  oprc-pm cluster snapshot run`,
-		Args:    cli.UsageArgs(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return p.snapshots(cmd.Context(), client.Request{
-				Method: http.MethodPost, Path: client.Resource("cluster", "snapshots", "run"), Wait: restoreWait, Once: true,
-			}, output)
-		},
 	})
-	p.OutputFlag(cmd, &output)
-	return cmd
 }
 
-func (p commands) snapshots(ctx context.Context, request client.Request, output string) error {
-	return p.WithClient(func(c *client.Client) error {
-		list, err := client.Answer[[]model.StoredBackup](ctx, c, request)
-		if err != nil {
-			return fmt.Errorf("snapshots: %w", err)
-		}
-		if output == cli.OutputJSON || output == cli.OutputYAML {
-			return p.PrintStructured(output, list)
-		}
-		t := cli.Table{Header: []string{"NAME", "INDEX", "SIZE", "AGE", "DESTINATION"}}
-		for _, b := range list {
-			t.Rows = append(t.Rows, []string{b.Name, strconv.FormatUint(b.Index, 10), strconv.FormatInt(b.Size, 10), cli.Age(p.Now(), &b.CreatedAt), b.Destination})
-		}
-		t.Write(p.Out)
-		return nil
-	})
+// backupsCommand fills in a command that sends a request, and prints the scheduled backups in its answer.
+func (p commands) backupsCommand(request client.Request, cmd *cobra.Command) *cobra.Command {
+	var output string
+	cmd.Args = cli.UsageArgs(cobra.NoArgs)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return p.WithClient(func(c *client.Client) error {
+			list, err := client.Answer[[]model.StoredBackup](cmd.Context(), c, request)
+			if err != nil {
+				return fmt.Errorf("snapshots: %w", err)
+			}
+			t := cli.TableOf(list, []string{"NAME", "INDEX", "SIZE", "AGE", "DESTINATION"}, func(b model.StoredBackup) []string {
+				return []string{b.Name, cli.UintText(b.Index), strconv.FormatInt(b.Size, 10), cli.Age(p.Now(), &b.CreatedAt), b.Destination}
+			})
+			return p.PrintReport(output, list, func() { t.Write(p.Out) })
+		})
+	}
+	p.OutputFlag(cmd, &output)
+	return p.ClientFlags(cmd)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -27,7 +26,6 @@ nodes' settings (webhooks).`,
 }
 
 func (p commands) webhookListCommand() *cobra.Command {
-	var output string
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "Show the delivery status of each webhook",
@@ -37,26 +35,11 @@ and why delivery fails. LOST counts events that were dropped to make room for ne
 before they were delivered.`,
 		Example: `  oprc-pm webhook list
   oprc-pm webhook list -o json`,
-		Args: cli.UsageArgs(cobra.NoArgs),
 	}
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		webhooks, err := p.webhooks(cmd.Context())
-		if err != nil {
-			return fmt.Errorf("webhook list: %w", err)
-		}
-		if output == cli.OutputJSON || output == cli.OutputYAML {
-			return p.PrintStructured(output, webhooks)
-		}
-		t := cli.Table{Header: []string{"NAME", "TARGET", "DELIVERED", "LAST", "WAITING", "LOST", "WHY"}}
-		for _, w := range webhooks {
-			t.Rows = append(t.Rows, []string{w.Name, w.Target, strconv.FormatUint(w.Delivered, 10), cli.Age(p.Now(), w.LastDelivered),
-				cli.Age(p.Now(), w.WaitingSince), strconv.FormatUint(w.Lost, 10), w.Error})
-		}
-		t.Write(p.Out)
-		return nil
-	}
-	p.OutputFlag(cmd, &output)
-	return p.OwnerFlags(cmd)
+	header := []string{"NAME", "TARGET", "DELIVERED", "LAST", "WAITING", "LOST", "WHY"}
+	return cli.ListCommand(p.Env, cmd, client.Resource("webhooks"), header, func(w model.WebhookStatus) []string {
+		return []string{w.Name, w.Target, cli.UintText(w.Delivered), cli.Age(p.Now(), w.LastDelivered), cli.Age(p.Now(), w.WaitingSince), cli.UintText(w.Lost), w.Error}
+	})
 }
 
 func (p commands) webhooks(ctx context.Context) (webhooks []model.WebhookStatus, err error) {

@@ -87,10 +87,7 @@ func (i *images) put(m *model.Manifest) {
 }
 
 func (i *images) set(function string, config **model.ProvisionConfig) {
-	var changed model.ProvisionConfig
-	if *config != nil {
-		changed = **config
-	}
+	changed := cli.Optional(*config)
 	if changed.WasmModuleURL != nil {
 		return
 	}

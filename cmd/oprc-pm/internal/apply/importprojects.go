@@ -33,7 +33,7 @@ func (p commands) beginProjects(ctx context.Context, wanted []model.DescribedPro
 		return d, nil
 	}
 	var given []cli.Grant // read first, because it requires the same role as everything that follows
-	if err := p.Access(ctx, http.MethodGet, []string{"grants"}, nil, &given); err != nil {
+	if err := p.Ask(ctx, http.MethodGet, client.Resource("access", "grants"), nil, &given); err != nil {
 		return nil, fmt.Errorf("read roles: %w", err)
 	}
 	var present []model.Project
@@ -41,7 +41,7 @@ func (p commands) beginProjects(ctx context.Context, wanted []model.DescribedPro
 		return nil, fmt.Errorf("read projects: %w", err)
 	}
 	for _, project := range present {
-		d.limits[project.Name] = limitsOf(project.Limits)
+		d.limits[project.Name] = cli.Optional(project.Limits)
 	}
 	for _, project := range wanted {
 		if err := d.begin(ctx, project, given); err != nil {
@@ -57,10 +57,10 @@ func (d *describedProjects) begin(ctx context.Context, wanted model.DescribedPro
 	switch {
 	case !there:
 		status = "created"
-	case before != limitsOf(wanted.Limits):
+	case before != cli.Optional(wanted.Limits):
 		status = "updated"
 	}
-	if wider := widerLimits(before, limitsOf(wanted.Limits)); !there || wider != before {
+	if wider := widerLimits(before, cli.Optional(wanted.Limits)); !there || wider != before {
 		if err := d.put(ctx, wanted, wider); err != nil {
 			return err
 		}
@@ -73,7 +73,7 @@ func (d *describedProjects) begin(ctx context.Context, wanted model.DescribedPro
 		if status == "unchanged" {
 			status = "updated"
 		}
-		if err := d.p.Access(ctx, http.MethodPost, []string{"grants"}, map[string]any{"role": g.Role, "principal": g.Principal, "group": g.Group, "project": wanted.Name}, nil); err != nil {
+		if err := d.p.Ask(ctx, http.MethodPost, client.Resource("access", "grants"), map[string]any{"role": g.Role, "principal": g.Principal, "group": g.Group, "project": wanted.Name}, nil); err != nil {
 			return err
 		}
 	}
@@ -84,7 +84,7 @@ func (d *describedProjects) begin(ctx context.Context, wanted model.DescribedPro
 // bound sets the imported limits on all projects, after all documents are stored.
 func (d *describedProjects) bound(ctx context.Context) error {
 	for _, wanted := range d.wanted {
-		limits := limitsOf(wanted.Limits)
+		limits := cli.Optional(wanted.Limits)
 		if d.limits[wanted.Name] == limits {
 			continue
 		}
@@ -102,13 +102,6 @@ func (d *describedProjects) put(ctx context.Context, project model.DescribedProj
 		body["created_at"] = project.CreatedAt
 	}
 	return d.p.Ask(ctx, http.MethodPut, client.Resource("projects", project.Name), body, nil)
-}
-
-func limitsOf(limits *model.ProjectLimits) model.ProjectLimits {
-	if limits == nil {
-		return model.ProjectLimits{}
-	}
-	return *limits
 }
 
 // widerLimits returns limits that allow whatever a or b allows.

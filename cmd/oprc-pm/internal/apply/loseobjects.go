@@ -19,9 +19,9 @@ import (
 // options.
 func (p commands) warnOfStakes(d model.Plan) {
 	if d.Waits != "" {
-		_, _ = fmt.Fprintf(p.Err, "warning: deployment/%s waits: %s\n", d.ID, cli.Cell(d.Waits))
+		p.Errorf("warning: deployment/%s waits: %s\n", d.ID, cli.Cell(d.Waits))
 		for _, way := range d.Ways {
-			_, _ = fmt.Fprintf(p.Err, "  %s\n", plantable.Indented(way))
+			p.Errorf("  %s\n", plantable.Indented(way))
 		}
 	}
 }
@@ -100,7 +100,7 @@ func TellStakes(ctx context.Context, env *cli.Env, c *client.Client, applied []p
 		case err != nil:
 			return fmt.Errorf("plan deployment/%s: %w", applied[i].Key, err)
 		case planned.Reason == plan.ReasonInvalidSecrets, planned.Reason == plan.ReasonObjectsInMemory, planned.Reason == model.ReasonNoVolume, planned.NeedsAccess:
-			_, _ = fmt.Fprintf(p.Err, "warning: deployment/%s cannot be placed (%s): %s\n", planned.ID, cli.Cell(planned.Reason), cli.Cell(planned.Message))
+			p.Errorf("warning: deployment/%s cannot be placed (%s): %s\n", planned.ID, cli.Cell(planned.Reason), cli.Cell(planned.Message))
 		case planned.Waits == "":
 		case !lose, len(planned.Ways) == 0: // without ways it does not wait for objects
 			p.warnOfStakes(planned)

@@ -32,17 +32,20 @@ type Manifests struct {
 
 // loadManifests reads files, directories (their .yml, .yaml and .json files, not recursively), URLs
 // and - for standard input. It reports the problems of all files together.
-func (p commands) loadManifests(ctx context.Context, paths []string, o loadOptions) (Manifests, error) {
-	if len(paths) == 0 {
+//
+// stored defers the check of values that no cluster can run, because the stored document may already have them.
+// modules collects the files that documents name by a path. If it is nil, paths stay as they are.
+func (p commands) loadManifests(ctx context.Context, from Source, stored bool, modules *moduleFiles) (Manifests, error) {
+	if len(from.Files) == 0 {
 		return Manifests{}, cli.Usagef("-f FILE is missing; - reads standard input")
 	}
-	images, err := newImages(o.images)
+	images, err := newImages(from.images)
 	if err != nil {
 		return Manifests{}, err
 	}
-	set := Manifests{images: images, Modules: o.modules}
+	set := Manifests{images: images, Modules: modules}
 	var problems []model.Problem
-	for _, path := range paths {
+	for _, path := range from.Files {
 		files, err := manifestFiles(path)
 		if err != nil {
 			return Manifests{}, err
@@ -55,7 +58,7 @@ func (p commands) loadManifests(ctx context.Context, paths []string, o loadOptio
 			found, err := model.DecodeManifestsToApply(data, formatOf(file))
 			problems = append(problems, inFile(file, err)...)
 			for _, m := range found {
-				problems = append(problems, p.unknownFields(&set.unknown, file, m, o.strict)...)
+				problems = append(problems, p.unknownFields(&set.unknown, file, m, from.Strict)...)
 				if len(m.Projects) > 0 {
 					problems = append(problems, model.Problem{Path: fmt.Sprintf("%s: document %d", fileName(file), m.Index), Message: "describes projects, which only oprc-pm import accepts"})
 				}
@@ -67,7 +70,7 @@ func (p commands) loadManifests(ctx context.Context, paths []string, o loadOptio
 			}
 		}
 	}
-	if !o.stored {
+	if !stored {
 		for _, doubt := range set.Doubts {
 			problems = append(problems, set.Modules.explain(doubt.Problems)...)
 		}
@@ -77,7 +80,7 @@ func (p commands) loadManifests(ctx context.Context, paths []string, o loadOptio
 		return Manifests{}, err
 	}
 	if set.Empty() {
-		return Manifests{}, cli.Usagef("%s: contains no package, deployment or cluster", strings.Join(paths, ", "))
+		return Manifests{}, cli.Usagef("%s: contains no package, deployment or cluster", strings.Join(from.Files, ", "))
 	}
 	if err := images.check(); err != nil {
 		return Manifests{}, err

@@ -178,16 +178,3 @@ func formatOf(path string) model.Format {
 	}
 	return model.YAML
 }
-
-// loadOptions control how files are read.
-type loadOptions struct {
-	// strict makes unknown fields an error instead of a warning.
-	strict bool
-	// stored defers the check of values that no cluster can run, because the stored document may
-	// already have them.
-	stored bool
-	// images are the values of --image.
-	images []string
-	// modules collects the files that documents name by a path. If it is nil, paths stay as they are.
-	modules *moduleFiles
-}

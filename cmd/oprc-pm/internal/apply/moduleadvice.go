@@ -30,9 +30,7 @@ func (p commands) adviseOnModules(ctx context.Context, c *client.Client, set Man
 		}
 		for _, place := range slices.Sorted(maps.Keys(d.EnvOverrides)) {
 			override := d.EnvOverrides[place]
-			for _, text := range override.IgnoredByModules(functions) {
-				p.Warn("deployment/"+d.Key+": env_overrides."+place, text)
-			}
+			p.Warn("deployment/"+d.Key+": env_overrides."+place, override.IgnoredByModules(functions)...)
 		}
 	}
 	p.EndWarnings()

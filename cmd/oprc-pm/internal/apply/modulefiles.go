@@ -161,9 +161,6 @@ func (s *moduleFiles) Locate(ctx context.Context, c *client.Client) error {
 			continue
 		}
 		url, stored, err := c.ModuleStatus(ctx, f.id)
-		if client.NotFound(err) {
-			err = model.Errorf(model.CodeFailedPrecondition, "the server's release takes no path as wasm_module_url: upgrade it, or give a URL")
-		}
 		if err != nil {
 			return fmt.Errorf("module %s: %w", f.path, err)
 		}

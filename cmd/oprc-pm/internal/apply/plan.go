@@ -252,9 +252,9 @@ func (p commands) dryRunDeployment(d model.Plan, set *manifest.Targets) {
 	case set.Supplies(d.UnknownEnvs):
 		// The files supply these clusters, but the plan was made without them.
 	case d.Reason != "":
-		_, _ = fmt.Fprintf(p.Err, "warning: deployment/%s cannot be placed (%s): %s\n", d.ID, cli.Cell(d.Reason), cli.Cell(d.Message))
+		p.Errorf("warning: deployment/%s cannot be placed (%s): %s\n", d.ID, cli.Cell(d.Reason), cli.Cell(d.Message))
 	case d.Shortfall != "":
-		_, _ = fmt.Fprintf(p.Err, "warning: deployment/%s would run in fewer clusters than needed: %s\n", d.ID, cli.Cell(d.Shortfall))
+		p.Errorf("warning: deployment/%s would run in fewer clusters than needed: %s\n", d.ID, cli.Cell(d.Shortfall))
 	}
 	p.warnOfStakes(d)
 }

@@ -35,7 +35,7 @@ func SourceFlags(cmd *cobra.Command, s *Source) {
 // LoadStored reads files whose documents may be stored already, and so may have values that no cluster
 // can run.
 func LoadStored(ctx context.Context, env *cli.Env, files []string) (Manifests, error) {
-	return commands{env}.loadManifests(ctx, files, loadOptions{stored: true})
+	return commands{env}.loadManifests(ctx, Source{Files: files}, true, nil)
 }
 
 // LoadSource is load for a command that may ask no server. It also reports the mistakes that the files show by themselves.
@@ -54,11 +54,11 @@ func LoadSource(ctx context.Context, env *cli.Env, s Source, stored bool) (Manif
 
 // load reads a whole source. Modules that it names by a path get their real URLs only from moduleFiles.Locate.
 func (p commands) load(ctx context.Context, s Source, stored bool) (Manifests, error) {
-	o := loadOptions{strict: s.Strict, stored: stored, images: s.images}
+	var modules *moduleFiles
 	if p.Getenv(aside.Variable) == "" { // a client of the API may not name files of the node
-		o.modules = &moduleFiles{}
+		modules = &moduleFiles{}
 	}
-	set, err := p.loadManifests(ctx, s.Files, o)
+	set, err := p.loadManifests(ctx, s, stored, modules)
 	p.EndWarnings()
 	set.allowed = s.Allowed
 	return set, err
@@ -92,18 +92,12 @@ func TellNamed(ctx context.Context, env *cli.Env, c manifest.Stored, functions m
 // whose response would carry the warning.
 func WarnIneffective(env *cli.Env, set Manifests) {
 	for i := range set.Clusters {
-		for _, text := range set.Clusters[i].Ineffective() {
-			env.Warn("cluster/"+set.Clusters[i].Name, text)
-		}
+		env.Warn("cluster/"+set.Clusters[i].Name, set.Clusters[i].Ineffective()...)
 	}
 	for i := range set.Packages {
-		for _, text := range set.Packages[i].Ineffective() {
-			env.Warn("package/"+set.Packages[i].Name, text)
-		}
+		env.Warn("package/"+set.Packages[i].Name, set.Packages[i].Ineffective()...)
 	}
 	for i := range set.Deployments {
-		for _, text := range set.Deployments[i].Ineffective() {
-			env.Warn("deployment/"+set.Deployments[i].Key, text)
-		}
+		env.Warn("deployment/"+set.Deployments[i].Key, set.Deployments[i].Ineffective()...)
 	}
 }

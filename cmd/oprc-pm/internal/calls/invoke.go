@@ -115,16 +115,8 @@ func (p commands) readPayload(data string) ([]byte, error) {
 	return payload, nil
 }
 
-func callMethod(ctx context.Context, c *client.Client, key string, call model.Call) (model.CallResult, error) {
-	response, err := c.Do(ctx, client.InvokeRequest(key, call))
-	if err != nil {
-		return model.CallResult{}, err
-	}
-	return response.CallResult()
-}
-
 func (p commands) invoke(ctx context.Context, c *client.Client, key string, call model.Call) error {
-	result, err := callMethod(ctx, c, key, call)
+	result, err := cli.CallMethod(ctx, c, key, call)
 	if err != nil {
 		return fmt.Errorf("invoke %s of deployment/%s: %w", call.Method, key, err)
 	}

@@ -44,7 +44,7 @@ func (p commands) invokeMany(ctx context.Context, c *client.Client, key string, 
 	g.Each(ctx, callsAtOnce, func(env *cli.Env, cluster string) error {
 		there := call
 		there.Cluster = cluster
-		result, err := callMethod(ctx, c, key, there)
+		result, err := cli.CallMethod(ctx, c, key, there)
 		line := lineOf(cluster, result, err)
 		if err := line.print(env); err != nil {
 			return err

@@ -13,7 +13,5 @@ type commands struct{ *cli.Env }
 
 // Commands returns the top-level commands of this package.
 func Commands(env *cli.Env) []*cobra.Command {
-	p := commands{env}
-
-	return []*cobra.Command{p.tlsCommand()}
+	return []*cobra.Command{commands{env}.tlsCommand()}
 }

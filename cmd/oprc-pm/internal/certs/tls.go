@@ -251,10 +251,7 @@ func (p commands) tlsInspect(paths []string) error {
 		}
 	}
 	t.Write(p.Out)
-	if due {
-		return cli.ExitWith(cli.ExitFailure, cli.ErrSilent)
-	}
-	return nil
+	return cli.ExitIf(due, cli.ExitFailure)
 }
 
 // left formats the remaining validity of a certificate.

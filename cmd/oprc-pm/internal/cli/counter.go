@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"sync"
 	"time"
 )
 
@@ -42,5 +43,27 @@ func (c *Counter) Clear() {
 	if c != nil && c.shown {
 		c.shown = false
 		_, _ = io.WriteString(c.out, "\x1b[K")
+	}
+}
+
+// Every calls report at a pace, on a goroutine of its own. stop returns after the last call has ended.
+func Every(pace time.Duration, report func()) (stop func()) {
+	done := make(chan struct{})
+	var reporting sync.WaitGroup
+	reporting.Go(func() {
+		ticker := time.NewTicker(pace)
+		defer ticker.Stop()
+		for {
+			select {
+			case <-ticker.C:
+				report()
+			case <-done:
+				return
+			}
+		}
+	})
+	return func() {
+		close(done)
+		reporting.Wait()
 	}
 }

@@ -81,6 +81,15 @@ type Table struct {
 	Rows   [][]string
 }
 
+// TableOf returns a table with one row for each item.
+func TableOf[T any](items []T, header []string, row func(T) []string) Table {
+	t := Table{Header: header}
+	for _, item := range items {
+		t.Rows = append(t.Rows, row(item))
+	}
+	return t
+}
+
 const columnGap = 3
 
 // Write prints the table with each column as wide as its widest cell.
@@ -122,12 +131,12 @@ func (t Table) WriteWidths(w io.Writer, widths []int, header bool) {
 	_, _ = w.Write(text.Bytes())
 }
 
-// Optional returns *text, or "" if text is nil.
-func Optional(text *string) string {
-	if text == nil {
-		return ""
+// Optional returns *value, or the zero value if value is nil.
+func Optional[T any](value *T) (zero T) {
+	if value == nil {
+		return zero
 	}
-	return *text
+	return *value
 }
 
 // Age formats the time since t.
@@ -165,7 +174,7 @@ func HumanDuration(d time.Duration) string {
 	return strconv.FormatInt(days/365, 10) + "y"
 }
 
-// PrintIndented prints a table under a plan.
+// PrintIndented prints a line break, and then a table that belongs to the text above it.
 func (p *Env) PrintIndented(t Table) {
 	var text strings.Builder
 	t.Write(&text)

@@ -32,9 +32,14 @@ type sameWarning struct {
 	named []string
 }
 
-// Warn prints a warning about a resource, or about a document in a file.
-func (p *Env) Warn(about, text string) {
-	text = Message(text)
+// Warn prints warnings about a resource, or about a document in a file.
+func (p *Env) Warn(about string, texts ...string) {
+	for _, text := range texts {
+		p.warnUnlessRepeated(about, Message(text))
+	}
+}
+
+func (p *Env) warnUnlessRepeated(about, text string) {
 	same := p.Warned.more[text]
 	if same == nil {
 		if p.Warned.more == nil {
@@ -51,7 +56,7 @@ func (p *Env) Warn(about, text string) {
 }
 
 func (p *Env) warnOne(about, text string) {
-	_, _ = fmt.Fprintf(p.Err, "warning: %s: %s\n", Message(about), text)
+	p.Errorf("warning: %s: %s\n", Message(about), text)
 }
 
 // EndWarnings prints the summary of repeated warnings.
@@ -63,7 +68,7 @@ func (p *Env) EndWarnings() {
 				p.warnOne(about, text)
 			}
 		default:
-			_, _ = fmt.Fprintf(p.Err, "warning: %d more (%s, …): %s\n", same.count, Message(strings.Join(same.named, ", ")), text)
+			p.Errorf("warning: %d more (%s, …): %s\n", same.count, Message(strings.Join(same.named, ", ")), text)
 		}
 	}
 	p.Warned = warnings{Ended: append(p.Warned.Ended, p.Warned.order...)}
@@ -79,8 +84,6 @@ func warnOnce(w io.Writer) func(text string) {
 
 // PrintWritten prints the result of a write, after its warnings.
 func (p *Env) PrintWritten(kind, name string, result client.WriteResult) {
-	for _, warning := range result.Warnings {
-		p.Warn(kind+"/"+name, warning)
-	}
+	p.Warn(kind+"/"+name, result.Warnings...)
 	p.Printf("%s/%s %s\n", kind, name, result.Status)
 }

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/deploy/examples"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/objects/sheet"
@@ -120,11 +121,7 @@ func deployTill(ctx context.Context, api *client.Client) error {
 
 func sell(ctx context.Context, api *client.Client, s *shop) error {
 	for i := range receipts {
-		response, err := api.Do(ctx, client.InvokeRequest(till, model.Call{Cluster: s.name, Method: sale, Object: fmt.Sprint("r-", i+1)}))
-		if err != nil {
-			return err
-		}
-		result, err := response.CallResult()
+		result, err := cli.CallMethod(ctx, api, till, model.Call{Cluster: s.name, Method: sale, Object: fmt.Sprint("r-", i+1)})
 		if err != nil {
 			return err
 		}

@@ -159,9 +159,8 @@ func (p commands) listBackups(ctx context.Context, c *client.Client, key, output
 	if state := d.ObjectsKept(); state.Status == model.ConditionFalse {
 		warnings = append(warnings, state.Message)
 	}
-	for _, text := range append(warnings, slowBackups(ctx, c, key, backups)...) {
-		p.Warn("deployment/"+key, text)
-	}
+	warnings = append(warnings, slowBackups(ctx, c, key, backups)...)
+	p.Warn("deployment/"+key, warnings...)
 	return nil
 }
 
@@ -251,8 +250,6 @@ func (p commands) fetchBackup(ctx context.Context, c *client.Client, im *objectI
 	if export.BackupID != "" && export.BackupID != im.backup {
 		p.Errorf("deployment/%s: %s fetched%s\n", im.key, model.Counted(int(export.count.Load()), "object"), export.origin(p.Now()))
 	}
-	for _, text := range export.Warnings {
-		p.Warn("deployment/"+im.key, text)
-	}
+	p.Warn("deployment/"+im.key, export.Warnings...)
 	return file, nil
 }

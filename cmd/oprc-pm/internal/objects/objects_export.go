@@ -113,9 +113,7 @@ func (p commands) exportObjects(ctx context.Context, c *client.Client, export *o
 	p.Errorf("deployment/%s: %s exported%s (%s in %s)%s\n", key, model.Counted(int(export.count.Load()), "object"), where,
 		humanize.IBytes(export.bytes.Load()), p.Now().Sub(begun).Round(10*time.Millisecond), export.origin(p.Now()))
 	p.WarnOfSuffix(file)
-	for _, text := range export.Warnings {
-		p.Warn("deployment/"+key, text)
-	}
+	p.Warn("deployment/"+key, export.Warnings...)
 	if export.marked > 0 {
 		p.Warn("deployment/"+key, fmt.Sprintf(`the export is whole, but an import skips %s with "exact_id" or "hidden", such as %.100q. `+
 			"Only objects restore brings those back, from a backup", model.Counted(export.marked, "object"), export.lastMarked))

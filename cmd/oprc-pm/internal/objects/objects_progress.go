@@ -2,7 +2,6 @@ package objects
 
 import (
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
@@ -19,25 +18,12 @@ func (p commands) showProgress(text func() string) (end func()) {
 		return func() {}
 	}
 	const eraseRest = "\x1b[K"
-	out, begun, done := cli.Unescaping(p.Err), p.Now(), make(chan struct{})
+	out, begun := cli.Unescaping(p.Err), p.Now()
 	draw := func() { fmt.Fprintf(out, "\r%s, %s%s", text(), cli.HumanDuration(p.Now().Sub(begun)), eraseRest) }
 	draw() // before the work begins, however late the goroutine starts
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		ticker := time.NewTicker(progressPace)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-ticker.C:
-				draw()
-			case <-done:
-				fmt.Fprint(out, "\r"+eraseRest)
-				return
-			}
-		}
-	})
+	stop := cli.Every(progressPace, draw)
 	return func() {
-		close(done)
-		wg.Wait()
+		stop()
+		fmt.Fprint(out, "\r"+eraseRest)
 	}
 }

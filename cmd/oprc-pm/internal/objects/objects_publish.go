@@ -150,8 +150,6 @@ func (p commands) runPublish(ctx context.Context, c *client.Client, o *publishin
 		return p.publishFile(ctx, c, o)
 	case o.name != "" && len(all) == 0:
 		return o.notFound()
-	case (o.history || o.undo) && all[0].History == nil:
-		return model.Errorf(model.CodeFailedPrecondition, "--history and --undo need release 0.14 or a later one on the node; nothing was changed")
 	case o.history:
 		return p.PrintReport(o.output, all[0].History, func() { historyTable(all[0].History, p.Now()).Write(p.Out) })
 	case o.undo:

@@ -49,11 +49,9 @@ func (p commands) listObjects(ctx context.Context, key string, query model.Objec
 			if err != nil {
 				return fmt.Errorf("list the objects of deployment/%s: %w", key, err)
 			}
-			raws := make([]json.RawMessage, len(page.Objects))
-			for i, o := range page.Objects {
-				if raws[i], err = json.Marshal(o); err != nil {
-					return fmt.Errorf("encode output: %w", err)
-				}
+			raws, err := show.Documents(page.Objects)
+			if err != nil {
+				return err
 			}
 			list.Kind.Tabulate = show.Tabulate(objectColumns(page.Collections))
 			if err := list.Add(raws); err != nil {

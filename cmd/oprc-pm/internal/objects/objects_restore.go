@@ -167,9 +167,7 @@ func (p commands) requestRestore(ctx context.Context, c *client.Client, o object
 	if err != nil || r.ID != "" {
 		return r, err
 	}
-	for _, text := range warnings {
-		p.Warn("deployment/"+o.keys[0], text)
-	}
+	p.Warn("deployment/"+o.keys[0], warnings...)
 	if r.Step.HasEnded() { // the site has no loss
 		return r, nil
 	}

@@ -67,19 +67,14 @@ nodes that run outside that Kubernetes.`,
 // printAccess prints the Kubernetes objects to standard output, which is often piped to kubectl,
 // and the instructions to standard error.
 func (p commands) printAccess(cluster model.Cluster, namespace, account string, noPolicy bool) {
-	if namespace == "" && cluster.Kubernetes != nil {
-		namespace = cluster.Kubernetes.Namespace
-	}
-	if namespace == "" {
-		_, namespace = crm.ServiceOf(cluster.BaseURL)
-	}
-	namespace = cmp.Or(namespace, cluster.Name)
+	_, inURL := crm.ServiceOf(cluster.BaseURL)
+	namespace = cmp.Or(namespace, cli.Optional(cluster.Kubernetes).Namespace, inURL, cluster.Name)
 	home, name, elsewhere := strings.Cut(account, "/")
 	if !elsewhere {
 		home, name = namespace, account
 	}
 	p.Printf("# What oprc-pm needs in the Kubernetes of cluster %s\n%s", cluster.Name, kube.RoleYAML(namespace, account))
-	_, _ = fmt.Fprintf(p.Err, `
+	p.Errorf(`
 Give these rights to kubectl apply -f - in the Kubernetes of %[1]s. Service account %[2]s/%[3]s
 can then change units in namespace %[4]s.
 

@@ -184,26 +184,15 @@ func (p commands) runRehearsal(ctx context.Context, state *rehearse.State, cfg r
 		text := fmt.Sprintf("%s: %s later", step, cli.HumanDuration(passed))
 		stage.Store(&text)
 	}
-	ended, told := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(told)
-		ticker := time.NewTicker(progressEvery)
-		defer ticker.Stop()
-		for last := ""; ; {
-			select {
-			case <-ended:
-				return
-			case <-ticker.C:
-			}
-			if text := stage.Load(); text != nil && *text != last {
-				last = *text
-				p.Errorf("%s\n", last)
-			}
+	last := ""
+	stop := cli.Every(progressEvery, func() {
+		if text := stage.Load(); text != nil && *text != last {
+			last = *text
+			p.Errorf("%s\n", last)
 		}
-	}()
+	})
 	report, err := rehearse.Run(ctx, state, cfg, plan)
-	close(ended)
-	<-told
+	stop()
 	if ctx.Err() != nil {
 		err = errors.Join(ctx.Err(), err)
 	}

@@ -142,13 +142,9 @@ func (r *gridRestart) call(ctx context.Context, check *model.RolloutCheck) error
 	if check == nil {
 		return nil
 	}
-	request := client.InvokeRequest(r.place.key, model.Call{Method: check.Method, Object: check.Object, Cluster: r.place.cluster, Payload: []byte(check.Data)})
+	call := model.Call{Method: check.Method, Object: check.Object, Cluster: r.place.cluster, Payload: []byte(check.Data)}
 	for tries := 1; ; tries++ {
-		var result model.CallResult
-		response, err := r.c.Do(ctx, request)
-		if err == nil {
-			result, err = response.CallResult()
-		}
+		result, err := cli.CallMethod(ctx, r.c, r.place.key, call)
 		if err == nil && result.Status != model.CallOkay {
 			err = fmt.Errorf("%s: %.200s", result.Status, result.Message())
 		}

@@ -56,11 +56,7 @@ func (p commands) rolloutHistory(ctx context.Context, c *client.Client, key, out
 	if err != nil {
 		return err
 	}
-	kind, err := show.KindByName(client.Revisions)
-	if err != nil {
-		return err
-	}
-	if err := show.PrintRows(p.Env, kind, rows, output); err != nil {
+	if err := show.PrintRows(p.Env, show.KindOf(client.Revisions), rows, output); err != nil {
 		return err
 	}
 	if t := revisiontext.Rejections(members.SeenFrom(key), p.Now()); len(t.Rows) > 0 {
@@ -201,9 +197,7 @@ func (p commands) rolloutUndo(ctx context.Context, c *client.Client, key string,
 		}
 		p.Errorf("%s Put the good version into your files first.\n", pinText(result))
 	}
-	for _, warning := range result.Warnings {
-		p.Warn("deployment/"+key, warning)
-	}
+	p.Warn("deployment/"+key, result.Warnings...)
 	if wait == 0 {
 		return nil
 	}

@@ -283,9 +283,7 @@ func (r *rollout) lacksRevision(ctx context.Context, rel release) bool {
 // unplanned returns why a deployment has no plan, which leaves its units unchanged. It returns ""
 // if there is a plan, or may be one once the clusters are probed.
 func unplanned(d model.Deployment) string {
-	if !slices.ContainsFunc(d.Conditions, func(c model.Condition) bool {
-		return c.Type == model.ConditionProgressing && c.Reason == model.ReasonNotPlanned
-	}) {
+	if !revisiontext.IsHeldBy(d, model.ReasonNotPlanned) {
 		return ""
 	}
 	for _, c := range d.Conditions {

@@ -206,13 +206,13 @@ func (r *rollout) warnOfConditions(d model.Deployment) {
 		switch {
 		case c.Status != model.ConditionFalse:
 		case c.Type == model.ConditionPlanned:
-			_, _ = fmt.Fprintf(r.p.Err, "warning: deployment/%s runs, but not as asked for (%s): %s\n", d.Key, cli.Cell(c.Reason), cli.Cell(c.Message))
+			r.p.Errorf("warning: deployment/%s runs, but not as asked for (%s): %s\n", d.Key, cli.Cell(c.Reason), cli.Cell(c.Message))
 		case c.Type == model.ConditionPersistent && !slices.Contains(r.p.Warned.Ended, cli.Message(c.Message)):
 			r.p.Warn("deployment/"+d.Key, c.Message) // some causes show only once the data grid has started
 		case c.Type == model.ConditionReplicated:
 			r.p.Warn("deployment/"+d.Key, c.Message)
 		case c.Type == model.ConditionReachable:
-			_, _ = fmt.Fprintf(r.p.Err, "warning: deployment/%s runs as far as is known: %s\n", d.Key, cli.Cell(c.Message))
+			r.p.Errorf("warning: deployment/%s runs as far as is known: %s\n", d.Key, cli.Cell(c.Message))
 		}
 	}
 }

@@ -62,7 +62,7 @@ there are then forgotten, not stopped.
   oprc-pm delete cluster edge-7
   oprc-pm delete -f deploy/examples/echo.yml --ignore-not-found`,
 		Args:              cli.UsageArgs(cobra.ArbitraryArgs),
-		ValidArgsFunction: show.CompleteTargets(p.Env, func(k *show.Kind) bool { return deletable(k) }),
+		ValidArgsFunction: show.CompleteTargets(p.Env, deletable),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.delete(cmd.Context(), args, o)
 		},
@@ -155,27 +155,16 @@ func (p commands) targetsOfFiles(ctx context.Context, files []string) (targets [
 	if err != nil {
 		return nil, nil, err
 	}
-	packages, err := show.KindByName(client.Packages)
-	if err != nil {
-		return nil, nil, err
-	}
-	deployments, err := show.KindByName(client.Deployments)
-	if err != nil {
-		return nil, nil, err
-	}
 	owners = map[string]string{}
 	for _, d := range set.Deployments {
-		targets, owners[d.Key] = append(targets, show.Target{Kind: deployments, Name: d.Key}), d.PackageName
+		targets = append(targets, show.Target{Kind: show.KindOf(client.Deployments), Name: d.Key})
+		owners[d.Key] = d.PackageName
 	}
 	for _, pkg := range slices.Backward(set.Packages) {
-		targets = append(targets, show.Target{Kind: packages, Name: pkg.Name})
-	}
-	clusters, err := show.KindByName(client.Clusters)
-	if err != nil {
-		return nil, nil, err
+		targets = append(targets, show.Target{Kind: show.KindOf(client.Packages), Name: pkg.Name})
 	}
 	for _, cluster := range set.Clusters {
-		targets = append(targets, show.Target{Kind: clusters, Name: cluster.Name})
+		targets = append(targets, show.Target{Kind: show.KindOf(client.Clusters), Name: cluster.Name})
 	}
 	return targets, owners, nil
 }
@@ -221,7 +210,7 @@ func (d *deletion) tell(t show.Target, lost loss, result client.WriteResult, err
 	var foreign *apply.ForeignError
 	switch {
 	case errors.As(err, &foreign):
-		_, _ = fmt.Fprintf(d.p.Err, "%s stays: it belongs to package %s\n", name, foreign.Owner)
+		d.p.Errorf("%s stays: it belongs to package %s\n", name, foreign.Owner)
 		return nil
 	case client.NotFound(err) && d.o.ignoreNotFound:
 		if d.o.cluster != "" && model.ReasonOf(err) == model.ReasonNoSuchCluster {
@@ -255,7 +244,7 @@ func (d *deletion) tell(t show.Target, lost loss, result client.WriteResult, err
 	}
 	if t.Kind.Collection == client.Clusters && result.Message != "" {
 		// Without a warning there is no message.
-		_, _ = fmt.Fprintf(d.p.Err, "warning: %s: %s\n", name, cli.Cell(result.Message))
+		d.p.Errorf("warning: %s: %s\n", name, cli.Cell(result.Message))
 	}
 	return nil
 }

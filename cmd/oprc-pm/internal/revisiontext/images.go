@@ -48,11 +48,11 @@ func ShortNames(references []string) string {
 func imageChanges(before, after model.Revision) (texts []string) {
 	old := map[string]string{}
 	for _, f := range before.Deployment.Functions {
-		old[f.FunctionKey] = codeOf(f)
+		old[f.FunctionKey] = CodeOf(f.ProvisionConfig)
 	}
 	for _, f := range after.Deployment.Functions {
 		from, existed := old[f.FunctionKey]
-		to := codeOf(f)
+		to := CodeOf(f.ProvisionConfig)
 		if !existed || from == to {
 			continue
 		}
@@ -66,11 +66,12 @@ func imageChanges(before, after model.Revision) (texts []string) {
 	return texts
 }
 
-func codeOf(f model.FunctionDeploymentSpec) string {
-	if f.ProvisionConfig == nil {
+// CodeOf returns the image or the module that a function runs, or "" if it names none.
+func CodeOf(config *model.ProvisionConfig) string {
+	if config == nil {
 		return ""
 	}
-	return cmp.Or(cli.Optional(f.ProvisionConfig.ContainerImage), cli.Optional(f.ProvisionConfig.WasmModuleURL))
+	return cmp.Or(cli.Optional(config.ContainerImage), cli.Optional(config.WasmModuleURL))
 }
 
 var digest = regexp.MustCompile(`([0-9a-f]{12})[0-9a-f]{20,}`)

@@ -103,15 +103,14 @@ func unplannedChange(d model.Deployment) bool {
 }
 
 // WaitsForObjects reports whether a deployment's change is on hold because it would lose objects.
-func WaitsForObjects(d model.Deployment) bool {
-	return slices.ContainsFunc(d.Conditions, func(c model.Condition) bool {
-		return c.Type == model.ConditionProgressing && c.Reason == model.ReasonObjectsAtStake
-	})
-}
+func WaitsForObjects(d model.Deployment) bool { return IsHeldBy(d, model.ReasonObjectsAtStake) }
 
 // WaitsForAccess reports whether a deployment's change is on hold because a cluster can't set secrets.
-func WaitsForAccess(d model.Deployment) bool {
+func WaitsForAccess(d model.Deployment) bool { return IsHeldBy(d, model.ReasonSecretsNeedAccess) }
+
+// IsHeldBy reports whether the condition Progressing of a deployment has this reason.
+func IsHeldBy(d model.Deployment, reason string) bool {
 	return slices.ContainsFunc(d.Conditions, func(c model.Condition) bool {
-		return c.Type == model.ConditionProgressing && c.Reason == model.ReasonSecretsNeedAccess
+		return c.Type == model.ConditionProgressing && c.Reason == reason
 	})
 }

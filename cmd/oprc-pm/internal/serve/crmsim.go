@@ -4,13 +4,14 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -214,7 +215,7 @@ func (o *simOptions) runPlatform(ctx context.Context) error {
 		}
 		l, err := node.ListenTCP(ctx, net.JoinHostPort(host, strconv.FormatUint(port, 10)))
 		if err != nil {
-			return errors.Join(err, closeAll(listener, grpc))
+			return errors.Join(err, listener.Close(), closeAll(slices.Collect(maps.Values(grpc))...))
 		}
 		grpc[name], addrs[name] = l, l.Addr().String()
 		access[i] = farm.Add(name).KubeAccess(o.scheme() + listener.Addr().String() + "/c/" + name)
@@ -226,17 +227,20 @@ func (o *simOptions) runPlatform(ctx context.Context) error {
 		err = o.writeReady(addrs)
 	}
 	if err != nil {
-		return errors.Join(err, closeAll(listener, grpc))
+		return errors.Join(err, listener.Close(), closeAll(slices.Collect(maps.Values(grpc))...))
 	}
 	return farm.RunAll(ctx, listener, grpc)
 }
 
-func closeAll(first net.Listener, others map[string]net.Listener) error {
-	err := first.Close()
-	for _, l := range others {
-		err = errors.Join(err, l.Close())
+// closeAll closes the listeners that are not nil.
+func closeAll(listeners ...net.Listener) error {
+	var errs []error
+	for _, l := range listeners {
+		if l != nil {
+			errs = append(errs, l.Close())
+		}
 	}
-	return err
+	return errors.Join(errs...)
 }
 
 // secure loads the credentials that callers must send, and the TLS files.
@@ -309,15 +313,7 @@ func (o *simOptions) open(ctx context.Context) (e sim.Endpoints, err error) {
 	return e, err
 }
 
-func closeEndpoints(e sim.Endpoints) error {
-	var errs []error
-	for _, l := range []net.Listener{e.HTTP, e.GRPC, e.Control} {
-		if l != nil {
-			errs = append(errs, l.Close())
-		}
-	}
-	return errors.Join(errs...)
-}
+func closeEndpoints(e sim.Endpoints) error { return closeAll(e.HTTP, e.GRPC, e.Control) }
 
 // announce reports the addresses of the endpoints.
 func (o *simOptions) announce(e sim.Endpoints) error {
@@ -332,13 +328,6 @@ func (o *simOptions) announce(e sim.Endpoints) error {
 
 // writeReady writes the ready file atomically.
 func (o *simOptions) writeReady(addrs map[string]any) error {
-	if o.readyFile == "" {
-		return nil
-	}
 	addrs["pid"] = os.Getpid()
-	data, err := json.Marshal(addrs)
-	if err != nil {
-		return fmt.Errorf("encode ready file: %w", err)
-	}
-	return writeReadyFile(o.readyFile, data)
+	return writeReadyFile(o.readyFile, addrs)
 }

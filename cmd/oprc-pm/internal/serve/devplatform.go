@@ -93,9 +93,6 @@ func startPlatform(ctx context.Context, dataDir, httpAddr string, logger *slog.L
 
 // configure adds the clusters to a node's configuration.
 func (s *Simulators) configure(cfg *config.Config) {
-	if s.kubeconfig != "" { // its data grids hold objects
-		cfg.Backup.Directory = filepath.Join(filepath.Dir(s.kubeconfig), "backups")
-	}
 	for name, url := range s.URLs {
 		cluster := config.DefaultCRMCluster()
 		cluster.BaseURL = url

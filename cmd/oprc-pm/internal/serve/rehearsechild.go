@@ -1,11 +1,9 @@
 package serve
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"runtime/metrics"
 	"strings"
@@ -103,5 +101,5 @@ func lastWords(stderr []byte) string {
 	if text == "" {
 		return "it printed nothing"
 	}
-	return fmt.Sprint(strings.TrimPrefix(strings.TrimSpace(string(bytes.ToValidUTF8([]byte(text), nil))), "error: "))
+	return strings.TrimPrefix(strings.TrimSpace(strings.ToValidUTF8(text, "")), "error: ")
 }

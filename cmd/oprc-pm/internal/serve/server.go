@@ -133,14 +133,8 @@ func StartService(ctx context.Context, network node.Network, cfg config.Config, 
 // is one, and calls ready, if that is not nil. An error from either stops the node.
 func Run(ctx context.Context, env *cli.Env, s *node.Service, readyFile string, ready func(ctx context.Context) error) error {
 	err := s.Run(ctx, func() error {
-		if readyFile != "" {
-			data, err := json.Marshal(Readiness{Addresses: s.Addresses(), PID: os.Getpid()})
-			if err != nil {
-				return fmt.Errorf("encode ready file: %w", err)
-			}
-			if err := writeReadyFile(readyFile, data); err != nil {
-				return err
-			}
+		if err := writeReadyFile(readyFile, Readiness{Addresses: s.Addresses(), PID: os.Getpid()}); err != nil {
+			return err
 		}
 		if ready == nil {
 			return nil
@@ -153,8 +147,15 @@ func Run(ctx context.Context, env *cli.Env, s *node.Service, readyFile string, r
 	return err
 }
 
-// writeReadyFile writes one line of JSON atomically.
-func writeReadyFile(path string, data []byte) error {
+// writeReadyFile writes one line of JSON atomically, unless path is empty.
+func writeReadyFile(path string, content any) error {
+	if path == "" {
+		return nil
+	}
+	data, err := json.Marshal(content)
+	if err != nil {
+		return fmt.Errorf("encode ready file: %w", err)
+	}
 	if err := namedfile.Write(path, 0o644, namedfile.Bytes(append(data, '\n'))); err != nil {
 		return fmt.Errorf("write ready file: %w", err)
 	}

@@ -42,12 +42,7 @@ var deploymentColumns = []Column[model.Deployment]{
 	{"GENERATION", true, func(d model.Deployment, _ time.Time) string { return cli.UintText(d.Generation) }},
 	{"OBSERVED", true, func(d model.Deployment, _ time.Time) string { return cli.UintText(d.ObservedGeneration) }},
 	{"RESOURCE VERSION", true, func(d model.Deployment, _ time.Time) string { return cli.UintText(d.ResourceVersion) }},
-	{"LAST ERROR", true, func(d model.Deployment, _ time.Time) string {
-		if d.Status == nil {
-			return ""
-		}
-		return d.Status.LastError
-	}},
+	{"LAST ERROR", true, func(d model.Deployment, _ time.Time) string { return cli.Optional(d.Status).LastError }},
 	{"WHY", true, func(d model.Deployment, _ time.Time) string { return d.Summary().Why }},
 	{"CHANGED BY", true, func(d model.Deployment, _ time.Time) string { return senderName(d.ChangedBy) }},
 	{"PINNED TO", true, func(d model.Deployment, _ time.Time) string {
@@ -168,12 +163,7 @@ var classColumns = []Column[model.Class]{
 		}
 		return cli.Shorten(strings.Join(names, ","), 60)
 	}},
-	{"CONSISTENCY", false, func(c model.Class, _ time.Time) string {
-		if c.StateSpec == nil {
-			return ""
-		}
-		return string(c.StateSpec.ConsistencyModel)
-	}},
+	{"CONSISTENCY", false, func(c model.Class, _ time.Time) string { return string(cli.Optional(c.StateSpec).ConsistencyModel) }},
 	{"DESCRIPTION", true, func(c model.Class, _ time.Time) string { return cli.Shorten(cli.Optional(c.Description), 60) }},
 }
 
@@ -186,23 +176,14 @@ type functionRow struct {
 var functionColumns = []Column[functionRow]{
 	{"KEY", false, func(f functionRow, _ time.Time) string { return f.Key }},
 	{"TYPE", false, func(f functionRow, _ time.Time) string { return string(f.FunctionType) }},
-	{"IMAGE", false, func(f functionRow, _ time.Time) string {
-		if f.ProvisionConfig == nil {
-			return ""
-		}
-		return cmp.Or(cli.Optional(f.ProvisionConfig.ContainerImage), cli.Optional(f.ProvisionConfig.WasmModuleURL))
-	}},
+	{"IMAGE", false, func(f functionRow, _ time.Time) string { return revisiontext.CodeOf(f.ProvisionConfig) }},
 	{"DESCRIPTION", true, func(f functionRow, _ time.Time) string { return cli.Shorten(cli.Optional(f.Description), 60) }},
 	{"PACKAGE", true, func(f functionRow, _ time.Time) string { return f.Package }},
 }
 
 var memberColumns = []Column[storage.Member]{
-	{"NAME", false, func(m storage.Member, _ time.Time) string {
-		if m.Name == "" {
-			return m.ClusterAddr // the node could not report it
-		}
-		return m.Name
-	}},
+	// A node that could not report its name is shown by its address.
+	{"NAME", false, func(m storage.Member, _ time.Time) string { return cmp.Or(m.Name, m.ClusterAddr) }},
 	{"ROLE", false, func(m storage.Member, _ time.Time) string {
 		if !m.Alive {
 			return "" // unknown

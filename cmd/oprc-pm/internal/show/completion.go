@@ -103,11 +103,7 @@ func CompleteNames(env *cli.Env, collection string) cobra.CompletionFunc {
 	p := commands{env}
 
 	return func(cmd *cobra.Command, _ []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-		k, err := KindByName(collection)
-		if err != nil {
-			return nil, cobra.ShellCompDirectiveNoFileComp
-		}
-		return p.resourceNames(cmd.Context(), k, ""), cobra.ShellCompDirectiveNoFileComp
+		return p.resourceNames(cmd.Context(), KindOf(collection), ""), cobra.ShellCompDirectiveNoFileComp
 	}
 }
 

@@ -125,15 +125,18 @@ func (d *description) fields(pairs ...string) {
 
 // section prints an indented table with a title, or "none" if it is empty.
 func (d *description) section(title string, t cli.Table) {
-	d.p.Printf("\n%s:\n", title)
+	d.p.Printf("\n%s:", title)
 	if len(t.Rows) == 0 {
-		d.p.Printf("  none\n")
+		d.p.Printf("\n  none\n")
 		return
 	}
-	var text strings.Builder
-	t.Write(&text)
-	for line := range strings.Lines(text.String()) {
-		d.p.Printf("  %s", line)
+	d.p.PrintIndented(t)
+}
+
+// sectionIfAny is section for a table that is left out if it is empty.
+func (d *description) sectionIfAny(title string, t cli.Table) {
+	if len(t.Rows) > 0 {
+		d.section(title, t)
 	}
 }
 
@@ -174,11 +177,9 @@ func (d *description) describePackage(ctx context.Context, pkg model.Package) er
 		}
 	}
 	d.section("Classes", classes)
-	functions, err := tableOf(pkg.Functions, functionColumns, d.now)
-	if err != nil {
+	if err := sectionOf(d, "Functions", pkg.Functions, functionColumns); err != nil {
 		return err
 	}
-	d.section("Functions", functions)
 	d.packageSecrets(pkg)
 	return d.deploymentsSection(ctx, "Deployments", url.Values{"package_name": {pkg.Name}})
 }
@@ -189,23 +190,19 @@ func (d *description) deploymentsSection(ctx context.Context, title string, quer
 	if err != nil {
 		return err
 	}
-	t, err := tableOf(deployments, deploymentColumns, d.now)
+	return sectionOf(d, title, deployments, deploymentColumns)
+}
+
+// sectionOf prints a section with the table that get would print for these values.
+func sectionOf[V, T any](d *description, title string, values []V, columns []Column[T]) error {
+	raws, err := Documents(values)
+	if err != nil {
+		return err
+	}
+	t, err := Tabulate(columns)(raws, false, d.now)
 	if err != nil {
 		return err
 	}
 	d.section(title, t)
 	return nil
-}
-
-// tableOf builds the table that get would print for these values.
-func tableOf[V, T any](values []V, columns []Column[T], now time.Time) (cli.Table, error) {
-	raws := make([]json.RawMessage, len(values))
-	for i, v := range values {
-		raw, err := json.Marshal(v)
-		if err != nil {
-			return cli.Table{}, fmt.Errorf("encode document: %w", err)
-		}
-		raws[i] = raw
-	}
-	return Tabulate(columns)(raws, false, now)
 }

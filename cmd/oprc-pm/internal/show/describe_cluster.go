@@ -46,18 +46,14 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 		"Environments", strings.Join(c.Environments, ", "), "Weight", weightText(c), "Capacity", capacity,
 		"Managed by", string(c.ManagedBy), "CRM version", cli.Optional(h.CRMVersion), "CRM image", h.Images().CRM, "Name in CRM", h.ClusterName)
 
-	t, err := tableOf(rows, unitColumns, d.now)
-	if err != nil {
+	if err := sectionOf(d, "Units", rows, unitColumns); err != nil {
 		return err
 	}
-	d.section("Units", t)
-	if images := sitetext.Images(h.Images(), units); len(images.Rows) > 0 {
-		d.section("Images", images)
-	}
-	if volumes, steps := sitetext.Volumes(c.ClusterInfo, units); len(volumes.Rows) > 0 {
-		if d.section("Volumes", volumes); len(steps) > 0 {
-			d.p.Printf("\nSteps that protect the writes:\n  %s\n", strings.Join(steps, "\n  "))
-		}
+	d.sectionIfAny("Images", sitetext.Images(h.Images(), units))
+	volumes, steps := sitetext.Volumes(c.ClusterInfo, units)
+	d.sectionIfAny("Volumes", volumes)
+	if len(steps) > 0 {
+		d.p.Printf("\nSteps that protect the writes:\n  %s\n", strings.Join(steps, "\n  "))
 	}
 	if obstacles, steps := sitetext.Obstacles(c.ClusterInfo, c.Kubernetes.Namespace, units); len(steps) > 0 {
 		d.section("Containers that could not start offline", obstacles)

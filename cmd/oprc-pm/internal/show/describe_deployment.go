@@ -53,15 +53,10 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 		return err
 	}
 	d.deploymentFields(withLiveClaim(dep, units), units, revision.Cause, planned, methods)
-	unlessEmpty := func(title string, t cli.Table) {
-		if len(t.Rows) > 0 {
-			d.section(title, t)
-		}
-	}
-	unlessEmpty(revisiontext.RejectedTitle, revisiontext.Rejections(revisions, d.now))
-	unlessEmpty("Publications", sitetext.Publications(published, d.now))
-	unlessEmpty("Sites that lack published objects", sitetext.Deliveries(published, 10))
-	unlessEmpty("Restores", sitetext.Restores(restores, d.now))
+	d.sectionIfAny(revisiontext.RejectedTitle, revisiontext.Rejections(revisions, d.now))
+	d.sectionIfAny("Publications", sitetext.Publications(published, d.now))
+	d.sectionIfAny("Sites that lack published objects", sitetext.Deliveries(published, 10))
+	d.sectionIfAny("Restores", sitetext.Restores(restores, d.now))
 	d.damageSection(ctx, units)
 	if dep.Sites() != nil {
 		d.sitesSection(dep)
@@ -134,15 +129,11 @@ func (d *description) unitSections(ctx context.Context, dep model.Deployment, un
 	if !healthy(dep) || slices.ContainsFunc(units, func(u model.UnitStatus) bool {
 		return u.Phase != model.UnitRunning || UnitText(u) != "" || !slices.ContainsFunc(replicas.Rows, func(row []string) bool { return slices.Contains(row, u.ID) })
 	}) {
-		t, err := tableOf(units, unitDetailColumns, d.now)
-		if err != nil {
+		if err := sectionOf(d, "Units", units, unitDetailColumns); err != nil {
 			return err
 		}
-		d.section("Units", t)
 	}
-	if len(replicas.Rows) > 0 {
-		d.section("Replicas", replicas)
-	}
+	d.sectionIfAny("Replicas", replicas)
 	return nil
 }
 
@@ -253,22 +244,15 @@ func (d *description) placementSection(dep model.Deployment, planned model.Plan)
 
 // methodsSection lists the methods of a deployment, and where the platform's gateway takes them.
 func (d *description) methodsSection(methods []model.Method) {
-	if len(methods) == 0 {
-		return
-	}
 	t := cli.Table{Header: []string{"NAME", "STATELESS", "POST TO THE GATEWAY"}}
 	for _, m := range methods {
-		stateless := "no"
-		if m.Stateless {
-			stateless = "yes"
-		}
 		where := cmp.Or(m.GatewayURL, m.GatewayPath)
 		if m.Waits {
 			where = "(does not run yet: it comes with the change that waits)"
 		}
-		t.Rows = append(t.Rows, []string{cli.Cell(m.Name), stateless, cli.Cell(where)})
+		t.Rows = append(t.Rows, []string{cli.Cell(m.Name), cli.YesNo(m.Stateless), cli.Cell(where)})
 	}
-	d.section("Methods", t)
+	d.sectionIfAny("Methods", t)
 }
 
 // Limits for the queries that describe sends to clusters about pending units.

@@ -13,7 +13,7 @@ import (
 func WithReplicas() url.Values { return url.Values{"replicas": {"true"}} }
 
 // replicasTable lists the pods of each function. It is empty if no Kubernetes answers, or if
-// the server has no trees.
+// the tree can't be read.
 func (d *description) replicasTable(ctx context.Context, key string) cli.Table {
 	root, err := client.Get[model.ResourceNode](ctx, d.c, client.Resource(client.Deployments, key, "tree"), WithReplicas())
 	if err != nil {

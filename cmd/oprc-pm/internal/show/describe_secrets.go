@@ -29,9 +29,7 @@ func (t *secretsTable) add(function string, secrets, pullSecrets []string, more 
 
 // print prints the section, unless it is empty. more holds the titles of further columns.
 func (t *secretsTable) print(d *description, more ...string) {
-	if len(t.rows) > 0 {
-		d.section("Secrets", cli.Table{Header: append([]string{"NAME", "IN KUBERNETES", "FOR", "FUNCTION"}, more...), Rows: t.rows})
-	}
+	d.sectionIfAny("Secrets", cli.Table{Header: append([]string{"NAME", "IN KUBERNETES", "FOR", "FUNCTION"}, more...), Rows: t.rows})
 }
 
 func (d *description) packageSecrets(pkg model.Package) {

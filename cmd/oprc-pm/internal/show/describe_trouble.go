@@ -35,9 +35,7 @@ func (d *description) troubleSection(ctx context.Context, dep model.Deployment, 
 				sitetext.Consequence(dep, units, c.Name, status)})
 		}
 	}
-	if len(t.Rows) > 0 {
-		d.section("Clusters in trouble (their units are shown as last seen)", t)
-	}
+	d.sectionIfAny("Clusters in trouble (their units are shown as last seen)", t)
 	return nil
 }
 
@@ -47,9 +45,7 @@ func (d *description) sitesSection(dep model.Deployment) {
 	for _, site := range dep.Sites().Worst {
 		t.Rows = append(t.Rows, []string{cli.Cell(site.Cluster), cli.Cell(string(site.State)), cli.Cell(site.Why)})
 	}
-	if len(t.Rows) > 0 {
-		d.section("Worst sites (oprc-pm get units --deployment "+dep.Key+" lists all units)", t)
-	}
+	d.sectionIfAny("Worst sites (oprc-pm get units --deployment "+dep.Key+" lists all units)", t)
 }
 
 // damageSection says how old the backups are that would replace damaged shards.
@@ -71,7 +67,5 @@ func (d *description) damageSection(ctx context.Context, units []model.UnitStatu
 		}
 		t.Rows = append(t.Rows, []string{cli.Cell(u.Cluster), cli.Cell(age), cli.Cell(command)})
 	}
-	if len(t.Rows) > 0 {
-		d.section("Damaged volumes", t)
-	}
+	d.sectionIfAny("Damaged volumes", t)
 }

@@ -1,9 +1,7 @@
 package show
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/url"
 	"slices"
@@ -200,10 +198,10 @@ func (p commands) warnMore(k *Kind, limit int) {
 		text = "there are older ones"
 	}
 	if limit == 0 {
-		_, _ = fmt.Fprintf(p.Err, "%s; --limit shows more than %d\n", text, k.newest)
+		p.Errorf("%s; --limit shows more than %d\n", text, k.newest)
 		return
 	}
-	_, _ = fmt.Fprintf(p.Err, "%s; --limit %d was reached\n", text, limit)
+	p.Errorf("%s; --limit %d was reached\n", text, limit)
 }
 
 // warnFailed names the clusters that are missing from a list.
@@ -211,11 +209,11 @@ func (p commands) warnFailed(failed []client.FailedCluster) {
 	for _, f := range failed {
 		switch f.Class {
 		case "": // a count, not a name
-			_, _ = fmt.Fprintf(p.Err, "warning: %s clusters did not answer; what they hold is missing here\n", cli.Cell(f.Name))
+			p.Errorf("warning: %s clusters did not answer; what they hold is missing here\n", cli.Cell(f.Name))
 		case "truncated":
-			_, _ = fmt.Fprintf(p.Err, "warning: cluster %s holds more than is listed here\n", cli.Cell(f.Name))
+			p.Errorf("warning: cluster %s holds more than is listed here\n", cli.Cell(f.Name))
 		default:
-			_, _ = fmt.Fprintf(p.Err, "warning: cluster %s did not answer (%s); what it holds is missing here\n", cli.Cell(f.Name), failureText(f.Class))
+			p.Errorf("warning: cluster %s did not answer (%s); what it holds is missing here\n", cli.Cell(f.Name), failureText(f.Class))
 		}
 	}
 }
@@ -251,7 +249,7 @@ func (p commands) warnOld(m client.Meta) {
 	case m.LastContact < 0:
 		_, _ = fmt.Fprintln(p.Err, "warning: the node that answered has not heard from a leader yet; this may be out of date")
 	case m.LastContact > oldAfter:
-		_, _ = fmt.Fprintf(p.Err, "warning: the node that answered last heard from the leader %s ago; this may be out of date\n", cli.HumanDuration(m.LastContact))
+		p.Errorf("warning: the node that answered last heard from the leader %s ago; this may be out of date\n", cli.HumanDuration(m.LastContact))
 	}
 }
 
@@ -281,17 +279,4 @@ func groupTargets(targets []Target) []targetGroup {
 		}
 	}
 	return groups
-}
-
-// compactJSON puts a document on one line.
-func compactJSON(v any) ([]byte, error) {
-	data, err := json.Marshal(v)
-	if err != nil {
-		return nil, fmt.Errorf("encode output: %w", err)
-	}
-	var line bytes.Buffer
-	if err := json.Compact(&line, data); err != nil {
-		return nil, fmt.Errorf("encode output: %w", err)
-	}
-	return line.Bytes(), nil
 }

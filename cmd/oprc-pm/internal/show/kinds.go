@@ -142,6 +142,11 @@ func KindByName(name string) (*Kind, error) {
 	return nil, cli.Usagef("there is no kind %q; the kinds are %s", name, strings.Join(names, ", "))
 }
 
+// KindOf is KindByName for a name that is a constant of the program.
+func KindOf(plural string) *Kind {
+	return Kinds[slices.IndexFunc(Kinds, func(k *Kind) bool { return k.Name == plural })]
+}
+
 // KindNames returns the plurals of the kinds that pass.
 func KindNames(pass func(*Kind) bool) []string {
 	var names []string
@@ -226,17 +231,10 @@ func matchBy[T any](match func(T, url.Values) bool) func(json.RawMessage, url.Va
 
 // keyOf returns a function that reads one member of a document.
 func keyOf(member string) func(json.RawMessage) string {
-	return func(raw json.RawMessage) string {
-		var object map[string]json.RawMessage
-		if json.Unmarshal(raw, &object) != nil {
-			return ""
-		}
-		var name string
-		if json.Unmarshal(object[member], &name) != nil {
-			return ""
-		}
+	return keyBy(func(object map[string]json.RawMessage) (name string) {
+		_ = json.Unmarshal(object[member], &name) // a member that is missing, or is no text, names nothing
 		return name
-	}
+	})
 }
 
 // Column is one column of a kind's table.

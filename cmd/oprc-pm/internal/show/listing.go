@@ -35,40 +35,43 @@ type Listing struct {
 
 // PrintList prints the documents of a kind that a query selects, for commands other than get.
 func PrintList(ctx context.Context, env *cli.Env, kindName string, query url.Values, output string) error {
-	p := commands{env}
-
-	return p.WithClient(func(c *client.Client) error {
-		k, err := KindByName(kindName)
-		if err != nil {
-			return err
-		}
+	return env.WithClient(func(c *client.Client) error {
+		k := KindOf(kindName)
 		found, err := fetch(ctx, c, targetGroup{kind: k}, query, 0)
 		if err != nil {
 			return err
 		}
-		list := &Listing{Env: p.Env, Kind: k, Output: output}
-		if err := list.Add(found.Items); err != nil {
-			return err
-		}
-		list.End()
-		return nil
+		return printAll(env, k, found.Items, output)
 	})
 }
 
 // PrintRows prints rows that a command has made itself, in the table of a kind or as JSON or YAML.
-func PrintRows[T any](env *cli.Env, kind *Kind, rows []T, output string) (err error) {
-	raws := make([]json.RawMessage, len(rows))
-	for i := range rows {
-		if raws[i], err = json.Marshal(rows[i]); err != nil {
-			return fmt.Errorf("encode output: %w", err)
-		}
+func PrintRows[T any](env *cli.Env, kind *Kind, rows []T, output string) error {
+	raws, err := Documents(rows)
+	if err != nil {
+		return err
 	}
+	return printAll(env, kind, raws, output)
+}
+
+func printAll(env *cli.Env, kind *Kind, raws []json.RawMessage, output string) error {
 	list := &Listing{Env: env, Kind: kind, Output: output}
 	if err := list.Add(raws); err != nil {
 		return err
 	}
 	list.End()
 	return nil
+}
+
+// Documents encodes rows, because listings and tables take JSON.
+func Documents[T any](rows []T) (_ []json.RawMessage, err error) {
+	raws := make([]json.RawMessage, len(rows))
+	for i := range rows {
+		if raws[i], err = json.Marshal(rows[i]); err != nil {
+			return nil, fmt.Errorf("encode output: %w", err)
+		}
+	}
+	return raws, nil
 }
 
 // Add prints some more documents.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net/url"
 	"slices"
@@ -209,9 +210,9 @@ func (w *watcher) removed(change client.Change) error {
 func (w *watcher) print(changes ...client.Change) error {
 	if w.output == cli.OutputJSON {
 		for _, change := range changes {
-			line, err := compactJSON(change)
+			line, err := json.Marshal(change)
 			if err != nil {
-				return err
+				return fmt.Errorf("encode output: %w", err)
 			}
 			w.p.Printf("%s\n", line)
 		}

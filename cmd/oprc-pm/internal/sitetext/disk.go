@@ -1,7 +1,6 @@
 package sitetext
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -34,7 +33,7 @@ func Clock(h model.ClusterHealth) string {
 
 // Attention returns what the vitals of a site ask a person to do, or "".
 func Attention(h model.ClusterHealth) string {
-	return cmp.Or(h.Vitals, &model.SiteVitals{}).Attention
+	return cli.Optional(h.Vitals).Attention
 }
 
 // onVolumes returns the wanted units that have served from a volume.

@@ -115,35 +115,40 @@ func (p commands) takeoverConfig(file string) (config.Config, etcd.Config, error
 }
 
 func (p commands) takeoverPlan(cmd *cobra.Command, file, output string, back bool) error {
-	cfg, ec, err := p.takeoverConfig(file)
+	report, _, err := p.surveyUnits(cmd.Context(), "plan", file, back)
 	if err != nil {
-		return err
-	}
-	survey, err := etcd.Look(cmd.Context(), ec, etcd.Deps{Machine: fsm.NewMachine()})
-	if err != nil {
-		return fmt.Errorf("takeover plan: %w", err)
-	}
-	report := newTakeoverReport(survey)
-	if back {
-		report.planBack(survey)
-	} else if err := p.planForth(cmd.Context(), cfg, survey, &report); err != nil {
 		return err
 	}
 	err = p.PrintReport(output, report, func() { p.printTakeover(report) })
 	return cmp.Or(err, cli.ExitIf(report.Decide, cli.ExitConflict))
 }
 
-func (p commands) planForth(ctx context.Context, cfg config.Config, survey etcd.Survey, report *takeoverReport) error {
+// surveyUnits reads the settings in a file, and returns what would happen to each unit, and how to reach etcd. verb is the
+// subcommand that asks. With back it plans the way back, which asks no cluster.
+func (p commands) surveyUnits(ctx context.Context, verb, file string, back bool) (report takeoverReport, _ etcd.Config, _ error) {
+	cfg, ec, err := p.takeoverConfig(file)
+	if err != nil {
+		return report, ec, err
+	}
+	survey, err := etcd.Look(ctx, ec, etcd.Deps{Machine: fsm.NewMachine()})
+	if err != nil {
+		return report, ec, fmt.Errorf("takeover %s: %w", verb, err)
+	}
+	report = newTakeoverReport(survey)
+	if back {
+		report.planBack(survey)
+		return report, ec, nil
+	}
 	cc, err := node.CRMConfig(cfg)
 	if err != nil {
-		return err
+		return report, ec, err
 	}
 	clusters, err := askClusters(ctx, cc, node.ControlConfig(cfg, nil).Guessed)
 	if err != nil {
-		return err
+		return report, ec, err
 	}
 	report.planForth(survey, clusters)
-	return nil
+	return report, ec, nil
 }
 
 func (p commands) printTakeover(r takeoverReport) {

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage/etcd"
@@ -37,16 +36,8 @@ Settings are read as in oprc-pm server.`,
 }
 
 func (p commands) takeoverClaim(ctx context.Context, file, deployment, unit string) error {
-	cfg, ec, err := p.takeoverConfig(file)
+	report, ec, err := p.surveyUnits(ctx, "claim", file, false)
 	if err != nil {
-		return err
-	}
-	survey, err := etcd.Look(ctx, ec, etcd.Deps{Machine: fsm.NewMachine()})
-	if err != nil {
-		return fmt.Errorf("takeover claim: %w", err)
-	}
-	report := newTakeoverReport(survey)
-	if err := p.planForth(ctx, cfg, survey, &report); err != nil {
 		return err
 	}
 	at := slices.IndexFunc(report.Units, func(u takeoverUnit) bool { return u.Unit == unit })
