@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // binding holds the state of one run of the binder, which copies a tree of nodes into Go values and
@@ -20,7 +22,7 @@ type binding struct {
 }
 
 // bindFunc copies a node into a settable value, or reports why it cannot.
-type bindFunc func(b *binding, n *node, v reflect.Value)
+type bindFunc func(b *binding, n *decode.Node, v reflect.Value)
 
 // enum is a string type that allows only certain values.
 type enum interface{ allowed() []string }
@@ -98,8 +100,8 @@ func makeBinder(t reflect.Type) bindFunc {
 func makeOptionalBinder(t reflect.Type) bindFunc {
 	element := t.Elem()
 	bind := binderOf(element)
-	return func(b *binding, n *node, v reflect.Value) {
-		if n.kind == nodeNull {
+	return func(b *binding, n *decode.Node, v reflect.Value) {
+		if n.Kind == decode.Null {
 			return
 		}
 		before := b.count()
@@ -116,21 +118,21 @@ func makeOptionalBinder(t reflect.Type) bindFunc {
 func makeListBinder(t reflect.Type) bindFunc {
 	bind := binderOf(t.Elem())
 	ofText := t.Elem().Kind() == reflect.String
-	return func(b *binding, n *node, v reflect.Value) {
+	return func(b *binding, n *decode.Node, v reflect.Value) {
 		switch {
-		case n.kind == nodeNull && n.plain:
+		case n.Kind == decode.Null && n.Plain:
 			return
-		case n.kind != nodeList:
-			b.report("must be a list, got %s", n.describe())
+		case n.Kind != decode.List:
+			b.report("must be a list, got %s", n.Describe())
 			return
-		case len(n.items) > maxItems:
-			b.report("must not have more than %d items, got %d", maxItems, len(n.items))
+		case len(n.Items) > decode.MaxItems:
+			b.report("must not have more than %d items, got %d", decode.MaxItems, len(n.Items))
 			return
 		}
-		list := reflect.MakeSlice(t, len(n.items), len(n.items))
-		for i := range n.items {
+		list := reflect.MakeSlice(t, len(n.Items), len(n.Items))
+		for i := range n.Items {
 			b.enterIndex(i)
-			if item := &n.items[i]; ofText && item.kind == nodeNull && item.plain {
+			if item := &n.Items[i]; ofText && item.Kind == decode.Null && item.Plain {
 				b.report("%s", cmp.Or(ambiguousText(item, true), "must not be empty"))
 			} else {
 				bind(b, item, list.Index(i))
@@ -143,19 +145,19 @@ func makeListBinder(t reflect.Type) bindFunc {
 
 func makeMapBinder(t reflect.Type) bindFunc {
 	bind := binderOf(t.Elem())
-	return func(b *binding, n *node, v reflect.Value) {
+	return func(b *binding, n *decode.Node, v reflect.Value) {
 		if !b.wantObject(n) {
 			return
 		}
-		object := reflect.MakeMapWithSize(t, len(n.items))
-		for i, name := range n.names {
+		object := reflect.MakeMapWithSize(t, len(n.Items))
+		for i, name := range n.Names {
 			b.enter(name)
 			key := reflect.ValueOf(name)
 			if object.MapIndex(key).IsValid() {
 				b.report("is given twice")
 			}
 			element := reflect.New(t.Elem()).Elem()
-			bind(b, &n.items[i], element)
+			bind(b, &n.Items[i], element)
 			object.SetMapIndex(key, element)
 			b.leave()
 		}
@@ -164,13 +166,13 @@ func makeMapBinder(t reflect.Type) bindFunc {
 }
 
 // bindTextMap binds a map of strings, the most common map type in packages.
-func bindTextMap(b *binding, n *node, v reflect.Value) {
+func bindTextMap(b *binding, n *decode.Node, v reflect.Value) {
 	if !b.wantObject(n) {
 		return
 	}
-	object := make(map[string]string, len(n.items))
-	for i, name := range n.names {
-		item := &n.items[i]
+	object := make(map[string]string, len(n.Items))
+	for i, name := range n.Names {
+		item := &n.Items[i]
 		text, ok := textOf(item)
 		problem := ambiguousText(item, false)
 		if !ok {
@@ -189,15 +191,15 @@ func bindTextMap(b *binding, n *node, v reflect.Value) {
 
 // wantObject reports whether n is an object that may be bound. A bare null of
 // YAML stands for an empty one and needs no binding.
-func (b *binding) wantObject(n *node) bool {
+func (b *binding) wantObject(n *decode.Node) bool {
 	switch {
-	case n.kind == nodeNull && n.plain:
+	case n.Kind == decode.Null && n.Plain:
 		return false
-	case n.kind != nodeObject:
-		b.report("must be an object, got %s", n.describe())
+	case n.Kind != decode.Object:
+		b.report("must be an object, got %s", n.Describe())
 		return false
-	case len(n.items) > maxItems:
-		b.report("must not have more than %d fields, got %d", maxItems, len(n.items))
+	case len(n.Items) > decode.MaxItems:
+		b.report("must not have more than %d fields, got %d", decode.MaxItems, len(n.Items))
 		return false
 	}
 	return true
@@ -232,17 +234,17 @@ func indexFields(fields []field) map[string]int {
 func makeStructBinder(t reflect.Type) bindFunc {
 	fields := fieldsOf(t)
 	byName := indexFields(fields)
-	return func(b *binding, n *node, v reflect.Value) {
+	return func(b *binding, n *decode.Node, v reflect.Value) {
 		if b.wantObject(n) {
 			b.bindFields(fields, byName, n, v)
 		}
 	}
 }
 
-func (b *binding) bindFields(fields []field, byName map[string]int, n *node, v reflect.Value) {
+func (b *binding) bindFields(fields []field, byName map[string]int, n *decode.Node, v reflect.Value) {
 	var seen uint64
 	var unknown map[string]bool
-	for i, name := range n.names {
+	for i, name := range n.Names {
 		at, known := byName[name]
 		b.enter(name)
 		switch {
@@ -258,13 +260,13 @@ func (b *binding) bindFields(fields []field, byName map[string]int, n *node, v r
 			}
 			unknown[name] = true
 			b.noteUnknown()
-			n.items[i].forget()
+			n.Items[i].Forget()
 		default:
 			seen |= 1 << at
 			if f := fields[at]; !f.ignored {
-				f.bind(b, &n.items[i], v.Field(f.index))
+				f.bind(b, &n.Items[i], v.Field(f.index))
 			} else {
-				n.items[i].forget()
+				n.Items[i].Forget()
 			}
 		}
 		b.leave()

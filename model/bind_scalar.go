@@ -9,55 +9,47 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // textOf returns the text of a scalar that is acceptable as a string: a string, or any unquoted
 // YAML scalar exactly as written.
-func textOf(n *node) (string, bool) {
-	if n.kind == nodeText || (n.plain && n.kind < nodeText) {
-		return n.text, true
+func textOf(n *decode.Node) (string, bool) {
+	if n.Kind == decode.String || (n.Plain && n.Kind < decode.String) {
+		return n.Text, true
 	}
 	return "", false
 }
 
 // notText explains why a value is not acceptable as a string.
-func notText(n *node) string {
-	if n.kind == nodeNumber || n.kind == nodeBool {
-		return fmt.Sprintf("must be text, got %s: put it in quotes", n.describe())
+func notText(n *decode.Node) string {
+	if n.Kind == decode.Number || n.Kind == decode.Bool {
+		return fmt.Sprintf("must be text, got %s: put it in quotes", n.Describe())
 	}
-	return "must be text, got " + n.describe()
+	return "must be text, got " + n.Describe()
 }
 
 // ambiguousText describes the problem with an unquoted scalar that may or may not be meant
 // literally, or returns "". If prose is set, typographic quotes are allowed.
-func ambiguousText(n *node, prose bool) string {
+func ambiguousText(n *decode.Node, prose bool) string {
 	switch {
-	case !n.plain:
+	case !n.Plain:
 		return ""
-	case n.kind == nodeNull && strings.HasPrefix(n.text, "#"):
-		return fmt.Sprintf(`is a comment to YAML: write %q for the text, or "" for an empty one`, cut(n.text))
-	case n.kind == nodeNull && n.text != "":
-		return fmt.Sprintf(`is null for some and text for others: write %q for the text, or "" for an empty one`, n.text)
-	case inTypographicQuotes(n.text) && !(prose && strings.Contains(n.text, " ")):
-		return fmt.Sprintf(`is in typographic quotes, which are part of the text: use " in place of them, got %s`, cut(n.text))
+	case n.Kind == decode.Null && strings.HasPrefix(n.Text, "#"):
+		return fmt.Sprintf(`is a comment to YAML: write %q for the text, or "" for an empty one`, decode.Shorten(n.Text))
+	case n.Kind == decode.Null && n.Text != "":
+		return fmt.Sprintf(`is null for some and text for others: write %q for the text, or "" for an empty one`, n.Text)
+	case decode.InTypographicQuotes(n.Text) && !(prose && strings.Contains(n.Text, " ")):
+		return fmt.Sprintf(`is in typographic quotes, which are part of the text: use " in place of them, got %s`, decode.Shorten(n.Text))
 	}
 	return ""
 }
 
-const typographicQuotes = "\u2018\u2019\u201a\u201b\u201c\u201d\u201e\u201f\u00ab\u00bb"
-
-// inTypographicQuotes reports whether text is enclosed in the quotes that word processors write.
-func inTypographicQuotes(text string) bool {
-	first, size := utf8.DecodeRuneInString(text)
-	last, _ := utf8.DecodeLastRuneInString(text)
-	return len(text) > size && strings.ContainsRune(typographicQuotes, first) && strings.ContainsRune(typographicQuotes, last)
-}
-
-func bindText(b *binding, n *node, v reflect.Value) {
+func bindText(b *binding, n *decode.Node, v reflect.Value) {
 	text, ok := textOf(n)
 	switch problem := ambiguousText(n, true); {
-	case n.kind == nodeNull && n.plain:
+	case n.Kind == decode.Null && n.Plain:
 		// An absent value.
 	case !ok:
 		b.report("%s", notText(n))
@@ -69,18 +61,18 @@ func bindText(b *binding, n *node, v reflect.Value) {
 }
 
 func makeEnumBinder(allowed []string, anyCase bool) bindFunc {
-	return func(b *binding, n *node, v reflect.Value) {
+	return func(b *binding, n *decode.Node, v reflect.Value) {
 		text, ok := textOf(n)
 		at := slices.IndexFunc(allowed, func(value string) bool {
 			return value == text || anyCase && strings.EqualFold(value, text)
 		})
 		switch {
-		case n.kind == nodeNull && n.plain:
+		case n.Kind == decode.Null && n.Plain:
 			// An absent value.
 		case !ok:
-			b.report("must be one of %s, got %s", strings.Join(allowed, ", "), n.describe())
+			b.report("must be one of %s, got %s", strings.Join(allowed, ", "), n.Describe())
 		case at < 0:
-			b.report("must be one of %s, got %s", strings.Join(allowed, ", "), echo(text))
+			b.report("must be one of %s, got %s", strings.Join(allowed, ", "), decode.Quote(text))
 		default:
 			v.SetString(allowed[at])
 		}
@@ -88,60 +80,60 @@ func makeEnumBinder(allowed []string, anyCase bool) bindFunc {
 }
 
 // bindNumberText is for text that may also be given as a number: 30 for "30".
-func bindNumberText(b *binding, n *node, v reflect.Value) {
+func bindNumberText(b *binding, n *decode.Node, v reflect.Value) {
 	switch {
-	case n.kind != nodeNumber:
+	case n.Kind != decode.Number:
 		bindText(b, n, v)
 	case !b.leadingZero(n):
-		v.SetString(n.text)
+		v.SetString(n.Text)
 	}
 }
 
-func bindBool(b *binding, n *node, v reflect.Value) {
-	scalar := n.kind == nodeBool || n.kind == nodeText && !n.plain // templates write "true" in quotes
+func bindBool(b *binding, n *decode.Node, v reflect.Value) {
+	scalar := n.Kind == decode.Bool || n.Kind == decode.String && !n.Plain // templates write "true" in quotes
 	switch {
-	case scalar && strings.EqualFold(n.text, "true"):
+	case scalar && strings.EqualFold(n.Text, "true"):
 		v.SetBool(true)
-	case !scalar || !strings.EqualFold(n.text, "false"):
-		b.report("must be true or false, got %s", n.describe())
+	case !scalar || !strings.EqualFold(n.Text, "false"):
+		b.report("must be true or false, got %s", n.Describe())
 	}
 }
 
 // number returns the text of a number. It accepts quoted numbers: templates and spreadsheets write
 // them, and they are unambiguous.
-func (b *binding) number(n *node, wanted string) (text string, ok bool) {
-	if n.kind != nodeNumber && (n.kind != nodeText || n.plain || !isNumber(n.text)) {
-		b.report("must be %s, got %s", wanted, n.describe())
+func (b *binding) number(n *decode.Node, wanted string) (text string, ok bool) {
+	if n.Kind != decode.Number && (n.Kind != decode.String || n.Plain || !isNumber(n.Text)) {
+		b.report("must be %s, got %s", wanted, n.Describe())
 		return "", false
 	}
-	return n.text, !b.leadingZero(n)
+	return n.Text, !b.leadingZero(n)
 }
 
 // leadingZero rejects numbers with a leading zero, because YAML parsers disagree on whether it
 // means octal.
-func (b *binding) leadingZero(n *node) bool {
-	digits := strings.TrimLeft(n.text, "+-")
+func (b *binding) leadingZero(n *decode.Node) bool {
+	digits := strings.TrimLeft(n.Text, "+-")
 	if len(digits) < 2 || digits[0] != '0' || digits[1]-'0' > 9 {
 		return false
 	}
-	b.report("must not begin with 0, which makes an octal number of it for some, got %s", cut(n.text))
+	b.report("must not begin with 0, which makes an octal number of it for some, got %s", decode.Shorten(n.Text))
 	return true
 }
 
-func bindUint(b *binding, n *node, v reflect.Value) {
+func bindUint(b *binding, n *decode.Node, v reflect.Value) {
 	text, ok := b.number(n, "a whole number")
 	if !ok {
 		return
 	}
 	limit := uint64(math.MaxUint64) >> (64 - v.Type().Bits())
-	value, err := parseUint(text, n.plain)
+	value, err := parseUint(text, n.Plain)
 	switch {
 	case strings.HasPrefix(text, "-") && strings.Trim(text, "-0.") != "":
-		b.report("must not be negative, got %s", cut(text))
+		b.report("must not be negative, got %s", decode.Shorten(text))
 	case errors.Is(err, strconv.ErrRange), err == nil && value > limit:
-		b.report("must be at most %d, got %s", limit, cut(text))
+		b.report("must be at most %d, got %s", limit, decode.Shorten(text))
 	case err != nil:
-		b.report("must be a whole number, got %s", cut(text))
+		b.report("must be a whole number, got %s", decode.Shorten(text))
 	default:
 		v.SetUint(value)
 	}
@@ -194,35 +186,35 @@ func isNumber(text string) bool {
 	return err == nil || errors.Is(err, strconv.ErrRange)
 }
 
-func bindFloat(b *binding, n *node, v reflect.Value) {
+func bindFloat(b *binding, n *decode.Node, v reflect.Value) {
 	text, ok := b.number(n, "a number")
 	if !ok {
 		return
 	}
 	if strings.Trim(text, "+-.0123456789eE") != "" {
-		b.report("must be a decimal number, got %s", cut(text))
+		b.report("must be a decimal number, got %s", decode.Shorten(text))
 		return
 	}
 	value, err := strconv.ParseFloat(text, 64)
 	switch {
 	case errors.Is(err, strconv.ErrRange):
-		b.report("is out of range: %s", cut(text))
+		b.report("is out of range: %s", decode.Shorten(text))
 	case err != nil:
-		b.report("must be a decimal number, got %s", cut(text))
+		b.report("must be a decimal number, got %s", decode.Shorten(text))
 	default:
 		v.SetFloat(value)
 	}
 }
 
-func bindTime(b *binding, n *node, v reflect.Value) {
+func bindTime(b *binding, n *decode.Node, v reflect.Value) {
 	text, ok := textOf(n)
 	if !ok {
-		b.report("must be an RFC 3339 time, got %s", n.describe())
+		b.report("must be an RFC 3339 time, got %s", n.Describe())
 		return
 	}
 	at, err := parseTime(text)
 	if err != nil {
-		b.report("must be an RFC 3339 time such as 2006-01-02T15:04:05Z, got %s", echo(text))
+		b.report("must be an RFC 3339 time such as 2006-01-02T15:04:05Z, got %s", decode.Quote(text))
 		return
 	}
 	v.Set(reflect.ValueOf(at))

@@ -84,10 +84,3 @@ func (c *textChecker) refusal(b byte) error {
 	}
 	return err.Because(ReasonWrongEncoding)
 }
-
-// positionOf returns the 1-based line and column (in characters) of an offset.
-func positionOf(text []byte, offset int) (line, column int) {
-	before := text[:min(max(offset, 0), len(text))]
-	lineStart := bytes.LastIndexByte(before, '\n') + 1
-	return bytes.Count(before, []byte{'\n'}) + 1, utf8.RuneCount(before[lineStart:]) + 1
-}

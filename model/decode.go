@@ -1,10 +1,11 @@
 package model
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"reflect"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // Format is the syntax of a document.
@@ -99,7 +100,7 @@ func decodeDocument(data []byte, f Format, target any, check func() problems) ([
 
 // bindDocument binds a whole document and validates the result. Values that could not be bound are
 // not validated, so no problem is reported twice.
-func (b *binding) bindDocument(root *node, target any, check func() problems) {
+func (b *binding) bindDocument(root *decode.Node, target any, check func() problems) {
 	v := reflect.ValueOf(target).Elem()
 	b.document = v.Type()
 	binderOf(b.document)(b, root, v)
@@ -122,76 +123,29 @@ func (b *binding) bindDocument(root *node, target any, check func() problems) {
 	}
 }
 
-// reader yields the documents of an input, and then io.EOF.
-type reader interface {
-	next() (part, error)
-}
-
-// part is a document, or some elements of a top-level list whose elements are documents. Such a
-// list comes in several parts if it is long, so that it is never in memory as a whole.
-type part struct {
-	root *node
-	// line is where root begins.
-	line int
-	// resumed means that the part, or the error in its place, belongs to the previous part's list.
-	resumed bool
-}
-
 // newReader reads data in any supported encoding. If each is set, every element of a top-level list
 // is a document with its own limits.
-func newReader(data []byte, f Format, each bool) (reader, error) {
+func newReader(data []byte, f Format, each bool) (decode.Reader, error) {
 	text, err := Text(data)
 	if err != nil {
 		return nil, err
 	}
 	if f == JSON {
-		return newJSONReader(text, newBudget(), each), nil
+		return decode.OpenJSON(text, each, knownNames()), nil
 	}
-	isJSON, fault := judgeJSON(text)
-	if isJSON {
-		r := newJSONReader(text, newBudget(), each)
-		r.plain = true
-		return r, nil
-	}
-	source := newYAMLSource(text)
-	cut := uncut(source.text)
-	if len(text) > SmallInput || bytes.Contains(text, []byte("%TAG")) {
-		cut = cutYAML(source.text, each, pieceTokens, maxValues)
-	}
-	r, err := newYAMLReader(source, cut, each, fault)
-	if err != nil {
-		return nil, err
-	}
-	r.anySpace = f == OldExport
-	return r, nil
-}
-
-// judgeJSON reports whether YAML input is JSON. JSON is valid YAML, but YAML parsers do not accept
-// all of it. If the input only looks like JSON, fault is its syntax error.
-func judgeJSON(text []byte) (isJSON bool, fault error) {
-	first := bytes.TrimLeft(text, " \t\r\n")
-	if len(first) == 0 || first[0] != '{' && first[0] != '[' {
-		return false, nil
-	}
-	if fault = checkJSON(text); fault == nil {
-		return true, nil
-	}
-	if inner := bytes.TrimLeft(first, "{[ \t\r\n"); len(inner) == 0 || inner[0] != '"' {
-		return false, nil
-	}
-	return false, fault
+	return decode.OpenYAML(text, decode.YAMLOptions{Each: each, IsLarge: len(text) > SmallInput, AnySpace: f == OldExport, Known: knownNames()})
 }
 
 // readOne reads an input that must hold exactly one document, an object.
-func readOne(data []byte, f Format) (*node, error) {
+func readOne(data []byte, f Format) (*decode.Node, error) {
 	documents, err := newReader(data, f, false)
 	if err != nil {
 		return nil, err
 	}
-	var root *node
+	var root *decode.Node
 	for count := 0; ; count++ {
-		found, err := documents.next()
-		n := found.root
+		found, err := documents.Next()
+		n := found.Root
 		switch {
 		case errors.Is(err, io.EOF) && root == nil:
 			return nil, Errorf(CodeInvalid, "the body is empty")
@@ -199,12 +153,12 @@ func readOne(data []byte, f Format) (*node, error) {
 			return root, nil
 		case err != nil:
 			return nil, err
-		case f != JSON && n.kind == nodeNull && n.text == "" && count < maxDocuments:
+		case f != JSON && n.Kind == decode.Null && n.Text == "" && count < maxDocuments:
 			// "---" before or after the document creates empty documents.
 		case root != nil:
 			return nil, Errorf(CodeInvalid, "must hold one document, there is more after it")
-		case n.kind != nodeObject:
-			return nil, Errorf(CodeInvalid, "must be an object, got %s", n.describe())
+		case n.Kind != decode.Object:
+			return nil, Errorf(CodeInvalid, "must be an object, got %s", n.Describe())
 		default:
 			root = n
 		}
@@ -213,8 +167,34 @@ func readOne(data []byte, f Format) (*node, error) {
 
 // problemOf converts a reader's error into a problem of the whole document.
 func problemOf(err error) Problem {
+	if e, is := errors.AsType[*decode.Error](err); is {
+		return Problem{Message: e.Message, Line: e.Line}
+	}
 	if e, is := errors.AsType[*Error](err); is {
 		return Problem{Message: e.Message, Line: e.Line}
 	}
 	return Problem{Message: err.Error()}
+}
+
+// Tree is a YAML value as it was written. It is for settings and other files that have their own rules.
+type Tree = decode.Tree
+
+// TreeKind is the kind of a Tree.
+type TreeKind = decode.TreeKind
+
+// The kinds of values.
+const TreeScalar, TreeList, TreeObject = decode.TreeScalar, decode.TreeList, decode.TreeObject
+
+// ReadTree reads a text that holds at most one YAML document, and returns nil if it holds none. It
+// accepts the same syntax as the document decoders, in the encodings of Text.
+func ReadTree(data []byte) (*Tree, error) {
+	text, err := Text(data)
+	if err != nil {
+		return nil, err
+	}
+	tree, err := decode.ReadTree(text)
+	if e, is := errors.AsType[*decode.Error](err); is {
+		return nil, unreadable(e.Line, "%s", e.Message)
+	}
+	return tree, err
 }

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // Duration is a length of time as text: 90s, 5m, 1h30m, or a bare number of
@@ -37,7 +39,7 @@ func (d Duration) parse() (time.Duration, error) {
 	}
 	value, err := time.ParseDuration(string(d))
 	if err != nil || value < 0 {
-		return 0, fmt.Errorf("must be a duration such as 30s or 5m, got %s", echo(string(d)))
+		return 0, fmt.Errorf("must be a duration such as 30s or 5m, got %s", decode.Quote(string(d)))
 	}
 	return value, nil
 }

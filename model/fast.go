@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"sync"
 	"unicode/utf8"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // Documents arrive in large numbers, and nearly all are valid. The fast path decodes those in one
@@ -15,14 +17,14 @@ import (
 
 // maxFastBytes limits the input of the fast path. A value needs at least two bytes, including its
 // comma, so such a document cannot exceed maxValues.
-const maxFastBytes = 2*maxValues - 1
+const maxFastBytes = 2*decode.MaxValues - 1
 
 // maxKeptBytes is the size of the largest document whose working memory is reused.
 const maxKeptBytes = 64 << 10
 
 // fastDecoder is the fast path's working memory.
 type fastDecoder struct {
-	scanner
+	decode.Scanner
 	check checker
 	// texts is a block of memory from which optional strings are allocated.
 	texts []string
@@ -43,16 +45,16 @@ func decodeFast[T any](data []byte, v *T, check func(*checker, *T)) bool {
 	}
 	d := fastDecoders.Get().(*fastDecoder)
 	// This is the only copy: the strings in v are substrings of it.
-	d.scanner = scanner{text: string(data)}
+	d.Scanner = decode.Scanner{Text: string(data)}
 	readers()[reflect.TypeFor[T]()](d, reflect.ValueOf(v).Elem())
-	d.end()
-	if d.gone {
+	d.End()
+	if d.Gone {
 		return false // d is not reused, because it holds leftovers
 	}
 	check(&d.check, v)
 	good := d.check.count() == 0
 	if good && len(data) <= maxKeptBytes {
-		d.scanner, d.texts = scanner{}, nil
+		d.Scanner, d.texts = decode.Scanner{}, nil
 		fastDecoders.Put(d)
 	}
 	return good
@@ -85,7 +87,7 @@ func makeReader(t reflect.Type) readFunc {
 	}
 	switch t.Kind() {
 	case reflect.String:
-		return func(d *fastDecoder, v reflect.Value) { v.SetString(d.string()) }
+		return func(d *fastDecoder, v reflect.Value) { v.SetString(d.String()) }
 	case reflect.Bool:
 		return readBool
 	case reflect.Uint16, reflect.Uint32, reflect.Uint64:
@@ -101,7 +103,7 @@ func makeReader(t reflect.Type) readFunc {
 	case reflect.Struct:
 		return makeStructReader(t)
 	default:
-		return func(d *fastDecoder, _ reflect.Value) { d.fail() }
+		return func(d *fastDecoder, _ reflect.Value) { d.Fail() }
 	}
 }
 
@@ -121,23 +123,23 @@ func makeStructReader(t reflect.Type) readFunc {
 	}
 	return func(d *fastDecoder, v reflect.Value) {
 		var met uint64
-		for at, more := 0, d.begin('{', '}'); more; at, more = at+1, d.more('}') {
+		for at, more := 0, d.Begin('{', '}'); more; at, more = at+1, d.More('}') {
 			known := true
-			if name := d.name(); at >= len(fields) || fields[at].name != name {
+			if name := d.Name(); at >= len(fields) || fields[at].name != name {
 				at, known = byName[name]
 			}
 			switch {
 			case !known || met&(1<<at) != 0:
-				d.fail()
+				d.Fail()
 			case fields[at].ignored:
-				d.skip(0)
+				d.Skip(0)
 			default:
 				read[at](d, v.Field(fields[at].index))
 			}
 			met |= 1 << at
 		}
 		if met&required != required {
-			d.fail()
+			d.Fail()
 		}
 	}
 }
@@ -145,7 +147,7 @@ func makeStructReader(t reflect.Type) readFunc {
 func makeOptionalReader(element reflect.Type) readFunc {
 	read := makeReader(element)
 	return func(d *fastDecoder, v reflect.Value) {
-		if !d.null() {
+		if !d.Null() {
 			v.Set(reflect.New(element))
 			read(d, v.Elem())
 		}
@@ -156,9 +158,9 @@ func makeListReader(t reflect.Type) readFunc {
 	read, empty := makeReader(t.Elem()), reflect.MakeSlice(t, 0, 0)
 	return func(d *fastDecoder, v reflect.Value) {
 		v.Set(empty)
-		for i, more := 0, d.begin('[', ']'); more; i, more = i+1, d.more(']') {
-			if i == maxItems {
-				d.fail()
+		for i, more := 0, d.Begin('[', ']'); more; i, more = i+1, d.More(']') {
+			if i == decode.MaxItems {
+				d.Fail()
 				return
 			}
 			if i == v.Cap() {
@@ -175,10 +177,10 @@ func makeMapReader(t reflect.Type) readFunc {
 	read := makeReader(t.Elem())
 	return func(d *fastDecoder, v reflect.Value) {
 		v.Set(reflect.MakeMap(t))
-		for more := d.begin('{', '}'); more; more = d.more('}') {
-			key := reflect.ValueOf(d.name())
-			if v.MapIndex(key).IsValid() || v.Len() == maxItems {
-				d.fail()
+		for more := d.Begin('{', '}'); more; more = d.More('}') {
+			key := reflect.ValueOf(d.Name())
+			if v.MapIndex(key).IsValid() || v.Len() == decode.MaxItems {
+				d.Fail()
 				return
 			}
 			element := reflect.New(t.Elem()).Elem()
@@ -190,13 +192,13 @@ func makeMapReader(t reflect.Type) readFunc {
 
 func (d *fastDecoder) textMap() map[string]string {
 	base := len(d.pairs)
-	for more := d.begin('{', '}'); more; more = d.more('}') {
-		key := d.name()
-		d.pairs = append(d.pairs, pair{key, d.string()})
+	for more := d.Begin('{', '}'); more; more = d.More('}') {
+		key := d.Name()
+		d.pairs = append(d.pairs, pair{key, d.String()})
 	}
 	pairs := d.pairs[base:]
-	if len(pairs) > maxItems || d.gone {
-		d.fail()
+	if len(pairs) > decode.MaxItems || d.Gone {
+		d.Fail()
 		return nil
 	}
 	texts := make(map[string]string, len(pairs))
@@ -204,7 +206,7 @@ func (d *fastDecoder) textMap() map[string]string {
 		texts[p.key] = p.value
 	}
 	if len(texts) != len(pairs) {
-		d.fail()
+		d.Fail()
 	}
 	clear(pairs)
 	d.pairs = d.pairs[:base]

@@ -7,8 +7,8 @@ import (
 )
 
 func readOptionalText(d *fastDecoder, v reflect.Value) {
-	if !d.null() {
-		v.Set(reflect.ValueOf(d.hold(d.string())))
+	if !d.Null() {
+		v.Set(reflect.ValueOf(d.hold(d.String())))
 	}
 }
 
@@ -24,52 +24,52 @@ func (d *fastDecoder) hold(text string) *string {
 
 // readNumberText reads a text that may also be given as a number.
 func readNumberText(d *fastDecoder, v reflect.Value) {
-	if c := d.peek(); c == '-' || c-'0' <= 9 {
-		v.SetString(d.number())
+	if c := d.Peek(); c == '-' || c-'0' <= 9 {
+		v.SetString(d.Number())
 	} else {
-		v.SetString(d.string())
+		v.SetString(d.String())
 	}
 }
 
 // makeEnumReader returns a reader that accepts the allowed values in their exact spelling.
 func makeEnumReader(allowed []string) readFunc {
 	return func(d *fastDecoder, v reflect.Value) {
-		text := d.string()
+		text := d.String()
 		if !slices.Contains(allowed, text) {
-			d.fail()
+			d.Fail()
 		}
 		v.SetString(text)
 	}
 }
 
 func readBool(d *fastDecoder, v reflect.Value) {
-	if d.literal("true") {
+	if d.Literal("true") {
 		v.SetBool(true)
-	} else if !d.literal("false") {
-		d.fail()
+	} else if !d.Literal("false") {
+		d.Fail()
 	}
 }
 
 func readUint(d *fastDecoder, v reflect.Value) {
-	value, err := strconv.ParseUint(d.number(), 10, 64)
+	value, err := strconv.ParseUint(d.Number(), 10, 64)
 	if err != nil || v.OverflowUint(value) {
-		d.fail()
+		d.Fail()
 	}
 	v.SetUint(value)
 }
 
 func readFloat(d *fastDecoder, v reflect.Value) {
-	value, err := strconv.ParseFloat(d.number(), 64)
+	value, err := strconv.ParseFloat(d.Number(), 64)
 	if err != nil {
-		d.fail()
+		d.Fail()
 	}
 	v.SetFloat(value)
 }
 
 func readTime(d *fastDecoder, v reflect.Value) {
-	at, err := parseTime(d.string())
+	at, err := parseTime(d.String())
 	if err != nil {
-		d.fail()
+		d.Fail()
 	}
 	v.Set(reflect.ValueOf(at))
 }

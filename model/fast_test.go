@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // unchecked takes every value, so that what is bound is compared whatever it holds.
@@ -137,12 +139,12 @@ func TestFastAtTheLimits(t *testing.T) {
 		body  string
 		taken bool
 	}{
-		"items":         {`{"dependencies":` + list(maxItems, `"a"`) + `}`, true},
-		"items_more":    {`{"dependencies":` + list(maxItems+1, `"a"`) + `}`, false},
-		"ignored_items": {`{"generation":` + list(maxItems+1, `0`) + `}`, true},
+		"items":         {`{"dependencies":` + list(decode.MaxItems, `"a"`) + `}`, true},
+		"items_more":    {`{"dependencies":` + list(decode.MaxItems+1, `"a"`) + `}`, false},
+		"ignored_items": {`{"generation":` + list(decode.MaxItems+1, `0`) + `}`, true},
 		"bytes":         {`{"name":"` + strings.Repeat("x", maxFastBytes-len(`{"name":""}`)) + `"}`, true},
 		"bytes_more":    {`{"name":"` + strings.Repeat("x", maxFastBytes-len(`{"name":""}`)+1) + `"}`, false},
-		"values":        {`{"generation":` + list(maxValues-16, "0") + `}`, true},
+		"values":        {`{"generation":` + list(decode.MaxValues-16, "0") + `}`, true},
 		"port":          {`{"functions":[{"provision_config":{"port":65535}}]}`, true},
 		"port_more":     {`{"functions":[{"provision_config":{"port":65536}}]}`, false},
 		"nothing":       {``, false},
@@ -152,8 +154,8 @@ func TestFastAtTheLimits(t *testing.T) {
 		"twice":         {`{"name":"a","name":"a"}`, false},
 		"map_twice":     {`{"functions":[{"config":{"a":"1","a":"2"}}]}`, false},
 		"numbers_twice": {`{"deployments":[{"odgm":{"env_node_ids":{"a":[1],"a":[2]}}}]}`, false},
-		"skipped":       {`{"generation":` + strings.Repeat("[", maxSkipped) + strings.Repeat("]", maxSkipped) + `}`, true},
-		"skipped_deep":  {`{"generation":` + strings.Repeat("[", maxDepth) + strings.Repeat("]", maxDepth) + `}`, false},
+		"skipped":       {`{"generation":` + strings.Repeat("[", decode.MaxSkipped) + strings.Repeat("]", decode.MaxSkipped) + `}`, true},
+		"skipped_deep":  {`{"generation":` + strings.Repeat("[", decode.MaxDepth) + strings.Repeat("]", decode.MaxDepth) + `}`, false},
 		"zero_byte":     {"{}\x00", false},
 		"comma":         {`{"name":"a",}`, false},
 		"list_comma":    {`{"dependencies":["a",]}`, false},
@@ -180,7 +182,7 @@ func TestPlainEnd(t *testing.T) {
 				if want {
 					end = at
 				}
-				if got := plainEnd(text, 0); got != end {
+				if got := decode.PlainEnd(text, 0); got != end {
 					t.Fatalf("%q: got %d, want %d", text, got, end)
 				}
 			}

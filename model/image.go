@@ -3,6 +3,8 @@ package model
 import (
 	"cmp"
 	"strings"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // Image references have the syntax that container runtimes use: [HOST[:PORT]/]PATH[:TAG][@DIGEST].
@@ -24,7 +26,7 @@ func ImageProblem(reference string) string {
 	}
 	for _, r := range reference {
 		if r <= ' ' || r > '~' || strings.ContainsRune(`"'<>{}$`, r) {
-			return "must not hold " + cmp.Or(oddSpace(r), echo(string(r)))
+			return "must not hold " + cmp.Or(decode.OddSpace(r), decode.Quote(string(r)))
 		}
 	}
 	if strings.Contains(reference, "://") {

@@ -43,21 +43,8 @@ const (
 	// The values of a larger one are counted before it is parsed as YAML.
 	SmallInput = 64 << 10
 
-	// maxItems is the length of the longest list that is decoded at all. It equals the largest
-	// limit above, so a longer list is rejected before memory is allocated for it.
-	maxItems = 10_000
-	// maxDepth bounds how deep lists and objects nest.
-	maxDepth = 64
-	// maxValues bounds the values of a document, after the expansion of YAML
-	// aliases.
-	maxValues = 300_000
-	// maxExpandedBytes bounds the text of a document after the expansion of
-	// YAML aliases.
-	maxExpandedBytes = 32 << 20
 	// maxDocuments bounds the documents of one file.
 	maxDocuments = 1_000
 	// maxProblems bounds how many problems and unknown fields are listed.
 	maxProblems = 100
-	// maxEcho bounds how much of the input a message repeats, in bytes.
-	maxEcho = 64
 )

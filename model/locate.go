@@ -6,28 +6,30 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // locate adds the position of the offending value to a problem. For a missing value, it adds the
 // position of the enclosing one.
-func (n *node) locate(p Problem) Problem {
-	found := n.find(p.Path)
-	p.Line = int(found.line)
+func locate(n *decode.Node, p Problem) Problem {
+	found := findNode(n, p.Path)
+	p.Line = int(found.Line)
 	switch {
-	case found.line == 0:
-	case found.column == 0:
-		p.Message += fmt.Sprintf(" (line %d)", found.line)
+	case found.Line == 0:
+	case found.Column == 0:
+		p.Message += fmt.Sprintf(" (line %d)", found.Line)
 	default:
-		p.Message += fmt.Sprintf(" (line %d, column %d)", found.line, found.column)
+		p.Message += fmt.Sprintf(" (line %d, column %d)", found.Line, found.Column)
 	}
 	return p
 }
 
-// find follows a path, in the syntax of problems.path, as far as it exists.
-func (n *node) find(path string) *node {
+// findNode follows a path, in the syntax of problems.path, as far as it exists.
+func findNode(n *decode.Node, path string) *decode.Node {
 	for path != "" {
-		var next *node
-		if next, path = n.step(path); next == nil {
+		var next *decode.Node
+		if next, path = followStep(n, path); next == nil {
 			return n
 		}
 		n = next
@@ -35,17 +37,17 @@ func (n *node) find(path string) *node {
 	return n
 }
 
-// step follows the first part of a path. It returns nil if that part does not exist.
-func (n *node) step(path string) (next *node, rest string) {
+// followStep follows the first part of a path. It returns nil if that part does not exist.
+func followStep(n *decode.Node, path string) (next *decode.Node, rest string) {
 	first, rest := cutStep(path)
 	if first.isIndex {
-		if first.index < 0 || n.kind != nodeList || first.index >= len(n.items) {
+		if first.index < 0 || n.Kind != decode.List || first.index >= len(n.Items) {
 			return nil, ""
 		}
-		return &n.items[first.index], rest
+		return &n.Items[first.index], rest
 	}
-	if next = n.member(first.name); next == nil {
-		next = n.member(otherNames()[first.name])
+	if next = n.Member(first.name); next == nil {
+		next = n.Member(otherNames()[first.name])
 	}
 	return next, rest
 }
@@ -71,19 +73,6 @@ func cutStep(path string) (first step, rest string) {
 		end = len(path)
 	}
 	return step{name: path[:end]}, path[end:]
-}
-
-// member returns the last value that an object has under a name, or nil.
-func (n *node) member(name string) *node {
-	if n.kind != nodeObject {
-		return nil
-	}
-	for i := len(n.names) - 1; i >= 0; i-- {
-		if n.names[i] == name {
-			return &n.items[i]
-		}
-	}
-	return nil
 }
 
 // otherNames maps the name of a field to an alternative name that input may use.

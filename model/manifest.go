@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // Manifest is one document of a file that a user applies: a package with its embedded deployments,
@@ -40,7 +42,7 @@ type Manifest struct {
 
 	// root is the node that the document was read from, prefix is its path in a list, and bound is
 	// the type that it was decoded as.
-	root   *node
+	root   *decode.Node
 	prefix string
 	bound  reflect.Type
 }
@@ -60,10 +62,10 @@ func (m Manifest) LineOf(path string) int {
 	if inside, ok := strings.CutPrefix(path, m.prefix); ok {
 		path = inside
 	}
-	if list, inside, ok := strings.Cut(path, "[0]"); ok && m.root.member(list) == nil {
+	if list, inside, ok := strings.Cut(path, "[0]"); ok && m.root.Member(list) == nil {
 		path = inside // the document is the only one
 	}
-	return int(m.root.find(path).line)
+	return int(findNode(m.root, path).Line)
 }
 
 // deploymentSet is a document with only a name, optional metadata, and deployments of a package
@@ -143,32 +145,32 @@ func decodeManifests(data []byte, f Format, admit func(Manifest) error) ([]Manif
 	// index is the number of the document, and passed the number of elements in its earlier parts.
 	index, passed := 0, 0
 	for all.count() <= maxProblems {
-		next, err := documents.next()
+		next, err := documents.Next()
 		if errors.Is(err, io.EOF) {
 			break
 		}
-		if !next.resumed {
+		if !next.Resumed {
 			index, passed = index+1, 0
 		}
 		if err != nil {
 			all.add(inDocument(index, problemOf(err)))
 			break
 		}
-		if next.root.kind == nodeNull || next.root.isJSONSchema() {
+		if next.Root.Kind == decode.Null || isJSONSchema(next.Root) {
 			continue
 		}
-		for _, one := range next.root.documents(passed) {
+		for _, one := range documentsIn(next.Root, passed) {
 			passed++
 			m, found := decodeManifest(one.root)
-			m.Line, m.Index, m.root, m.prefix = next.line, index, one.root, one.prefix
+			m.Line, m.Index, m.root, m.prefix = next.Line, index, one.root, one.prefix
 			if one.prefix != "" {
-				m.Line = int(one.root.line)
+				m.Line = int(one.root.Line)
 			}
 			for i, path := range m.Unknown {
 				m.Unknown[i] = joinPath(one.prefix, path)
 			}
 			for _, p := range found {
-				p = one.root.locate(p)
+				p = locate(one.root, p)
 				p.Path = joinPath(one.prefix, p.Path)
 				if p = inDocument(index, p); p.Unrunnable {
 					m.Unrunnable = append(m.Unrunnable, p)
@@ -198,30 +200,30 @@ func decodeManifests(data []byte, f Format, admit func(Manifest) error) ([]Manif
 }
 
 // isJSONSchema reports whether a document is a JSON Schema, which users save beside their files for editors.
-func (n *node) isJSONSchema() bool {
-	named := n.member("$schema")
-	return named != nil && strings.Contains(named.text, "://json-schema.org/") && n.has("definitions")
+func isJSONSchema(n *decode.Node) bool {
+	named := n.Member("$schema")
+	return named != nil && strings.Contains(named.Text, "://json-schema.org/") && n.Has("definitions")
 }
 
 // element is a document nested in another one, with its path there.
 type element struct {
-	root   *node
+	root   *decode.Node
 	prefix string
 }
 
-// documents returns the document itself or, if it is a list, its elements. Reading several
+// documentsIn returns the document itself or, if it is a list, its elements. Reading several
 // resources produces such a list. first is the index of the first element.
-func (n *node) documents(first int) []element {
+func documentsIn(n *decode.Node, first int) []element {
 	list, prefix := n, ""
-	if items := n.member("items"); items != nil && items.kind == nodeList && !n.has("name") && !n.has("key") {
+	if items := n.Member("items"); items != nil && items.Kind == decode.List && !n.Has("name") && !n.Has("key") {
 		list, prefix = items, "items"
 	}
-	if list.kind != nodeList {
+	if list.Kind != decode.List {
 		return []element{{root: n}}
 	}
-	elements := make([]element, len(list.items))
-	for i := range list.items {
-		elements[i] = element{root: &list.items[i], prefix: fmt.Sprintf("%s[%d]", prefix, first+i)}
+	elements := make([]element, len(list.Items))
+	for i := range list.Items {
+		elements[i] = element{root: &list.Items[i], prefix: fmt.Sprintf("%s[%d]", prefix, first+i)}
 	}
 	return elements
 }
@@ -245,13 +247,13 @@ func inDocument(index int, p Problem) Problem {
 
 // decodeManifest detects the kind of a document and decodes it. The field that packages and
 // deployments share (functions) is considered last.
-func decodeManifest(root *node) (Manifest, []Problem) {
+func decodeManifest(root *decode.Node) (Manifest, []Problem) {
 	hasAny := func(names ...string) bool {
-		return slices.ContainsFunc(names, root.has)
+		return slices.ContainsFunc(names, root.Has)
 	}
 	switch {
-	case root.kind != nodeObject:
-		return Manifest{}, []Problem{{Message: "must be an object, got " + root.describe()}}
+	case root.Kind != decode.Object:
+		return Manifest{}, []Problem{{Message: "must be an object, got " + root.Describe()}}
 	case hasAny("classes", "version", "dependencies", "disabled"):
 		return packageManifest(root)
 	case hasAny("clusters"):
@@ -267,7 +269,7 @@ func decodeManifest(root *node) (Manifest, []Problem) {
 	case hasAny("base_url", "url"):
 		return clusterManifest(root)
 	case hasAny("deployment_id"):
-		return runtimeStateManifest(&node{kind: nodeObject, names: []string{"runtime_states"}, items: []node{{kind: nodeList, items: []node{*root}}}})
+		return runtimeStateManifest(&decode.Node{Kind: decode.Object, Names: []string{"runtime_states"}, Items: []decode.Node{{Kind: decode.List, Items: []decode.Node{*root}}}})
 	case hasAny("deployments") && !hasAny("functions"):
 		return deploymentSetManifest(root)
 	case hasAny("key", "package_name", "class_key"):
@@ -283,12 +285,12 @@ func decodeManifest(root *node) (Manifest, []Problem) {
 // typos, or fields of a later release.
 const foreignScalars = 3
 
-// foreign lists the members of a document that has a name but is not a package, such as an event,
+// foreignKind lists the members of a document that has a name but is not a package, such as an event,
 // or another program's settings in a folder of packages. It returns "" for all other documents.
-func (n *node) foreign() string {
+func foreignKind(n *decode.Node) string {
 	var unknown []string
 	content := false
-	for i, name := range n.names {
+	for i, name := range n.Names {
 		switch name {
 		case "name", "version", "metadata":
 			continue
@@ -297,9 +299,9 @@ func (n *node) foreign() string {
 			return ""
 		}
 		unknown = append(unknown, name)
-		content = content || len(n.items[i].items) > 0
+		content = content || len(n.Items[i].Items) > 0
 	}
-	if !n.has("name") || !content && len(unknown) < foreignScalars {
+	if !n.Has("name") || !content && len(unknown) < foreignScalars {
 		return ""
 	}
 	return NameList(unknown)
@@ -320,8 +322,8 @@ func (b *binding) manifest(m Manifest) (Manifest, []Problem) {
 	return m, b.result()
 }
 
-func packageManifest(root *node) (Manifest, []Problem) {
-	if foreign := root.foreign(); foreign != "" {
+func packageManifest(root *decode.Node) (Manifest, []Problem) {
+	if foreign := foreignKind(root); foreign != "" {
 		// Applying it would create an empty package, or empty an existing one.
 		return Manifest{}, []Problem{{Message: "is no package, though it has a name: packages have classes and functions, and this has " + foreign}}
 	}
@@ -331,13 +333,13 @@ func packageManifest(root *node) (Manifest, []Problem) {
 		p.SetDefaults()
 		return p.check()
 	})
-	p.Project = root.projectSaid()
+	p.Project = projectSaid(root)
 	m := Manifest{Package: &p, Deployments: p.Deployments}
 	p.Deployments = []Deployment{}
 	return b.manifest(m)
 }
 
-func deploymentSetManifest(root *node) (Manifest, []Problem) {
+func deploymentSetManifest(root *decode.Node) (Manifest, []Problem) {
 	var set deploymentSet
 	var b binding
 	b.bindDocument(root, &set, func() problems {
@@ -352,7 +354,7 @@ func deploymentSetManifest(root *node) (Manifest, []Problem) {
 	return b.manifest(Manifest{Deployments: set.Deployments})
 }
 
-func deploymentManifest(root *node) (Manifest, []Problem) {
+func deploymentManifest(root *decode.Node) (Manifest, []Problem) {
 	var d Deployment
 	var b binding
 	b.bindDocument(root, &d, func() problems {
@@ -362,7 +364,7 @@ func deploymentManifest(root *node) (Manifest, []Problem) {
 	return b.manifest(Manifest{Deployments: []Deployment{d}})
 }
 
-func clusterManifest(root *node) (Manifest, []Problem) {
+func clusterManifest(root *decode.Node) (Manifest, []Problem) {
 	var cluster Cluster
 	var b binding
 	b.bindDocument(root, &cluster, func() problems {
@@ -372,7 +374,7 @@ func clusterManifest(root *node) (Manifest, []Problem) {
 	return b.manifest(Manifest{Clusters: []Cluster{cluster}})
 }
 
-func clusterSetManifest(root *node) (Manifest, []Problem) {
+func clusterSetManifest(root *decode.Node) (Manifest, []Problem) {
 	var set clusterSet
 	var b binding
 	b.bindDocument(root, &set, func() problems {
@@ -386,7 +388,7 @@ func clusterSetManifest(root *node) (Manifest, []Problem) {
 	return b.manifest(Manifest{Clusters: set.Clusters})
 }
 
-func runtimeStateManifest(root *node) (Manifest, []Problem) {
+func runtimeStateManifest(root *decode.Node) (Manifest, []Problem) {
 	var set runtimeStateSet
 	var b binding
 	b.bindDocument(root, &set, func() problems {
@@ -400,15 +402,15 @@ func runtimeStateManifest(root *node) (Manifest, []Problem) {
 		}
 		return all
 	})
-	if list := root.member("runtime_states"); list != nil {
-		for i := range min(len(list.items), len(set.RuntimeStates)) {
-			set.RuntimeStates[i].Project = list.items[i].projectSaid()
+	if list := root.Member("runtime_states"); list != nil {
+		for i := range min(len(list.Items), len(set.RuntimeStates)) {
+			set.RuntimeStates[i].Project = projectSaid(&list.Items[i])
 		}
 	}
 	return b.manifest(Manifest{RuntimeStates: set.RuntimeStates})
 }
 
-func projectManifest(root *node) (Manifest, []Problem) {
+func projectManifest(root *decode.Node) (Manifest, []Problem) {
 	var set projectSet
 	var b binding
 	b.bindDocument(root, &set, func() problems {
@@ -424,9 +426,9 @@ func projectManifest(root *node) (Manifest, []Problem) {
 }
 
 // projectSaid returns the project that a document declares, or "". Only import uses it.
-func (n *node) projectSaid() string {
-	if said := n.member("project"); said != nil && said.kind < nodeList && said.kind != nodeNull {
-		return said.text
+func projectSaid(n *decode.Node) string {
+	if said := n.Member("project"); said != nil && said.Kind < decode.List && said.Kind != decode.Null {
+		return said.Text
 	}
 	return ""
 }

@@ -3,13 +3,14 @@ package model
 import (
 	"bytes"
 	"fmt"
-	"math"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json"
 	"go.yaml.in/yaml/v4"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // MarshalYAML encodes v as readable YAML, with the fields, names and order of its JSON form. It
@@ -20,14 +21,14 @@ func MarshalYAML(v any) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode as JSON: %w", err)
 	}
-	whole, err := newJSONReader(data, budget{values: math.MaxInt, bytes: math.MaxInt}, false).next()
+	whole, err := decode.ReadOwnJSON(data)
 	if err != nil {
 		return nil, fmt.Errorf("read back JSON: %w", err)
 	}
 	var out bytes.Buffer
 	encoder := yaml.NewEncoder(&out)
 	encoder.SetIndent(2)
-	if err := encoder.Encode(yamlNode(whole.root)); err != nil {
+	if err := encoder.Encode(yamlNode(whole.Root)); err != nil {
 		return nil, fmt.Errorf("write YAML: %w", err)
 	}
 	if err := encoder.Close(); err != nil {
@@ -58,26 +59,26 @@ func escapeDirections(text []byte) []byte {
 	return escaped
 }
 
-func yamlNode(n *node) *yaml.Node {
-	switch n.kind {
-	case nodeNull:
+func yamlNode(n *decode.Node) *yaml.Node {
+	switch n.Kind {
+	case decode.Null:
 		return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null", Value: "null"}
-	case nodeBool:
-		return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!bool", Value: n.text}
-	case nodeNumber:
-		return yamlNumber(n.text)
-	case nodeText:
-		return yamlText(n.text)
-	case nodeList:
+	case decode.Bool:
+		return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!bool", Value: n.Text}
+	case decode.Number:
+		return yamlNumber(n.Text)
+	case decode.String:
+		return yamlText(n.Text)
+	case decode.List:
 		y := &yaml.Node{Kind: yaml.SequenceNode, Tag: "!!seq"}
-		for i := range n.items {
-			y.Content = append(y.Content, yamlNode(&n.items[i]))
+		for i := range n.Items {
+			y.Content = append(y.Content, yamlNode(&n.Items[i]))
 		}
 		return compactIfEmpty(y)
 	default:
 		y := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map"}
-		for i := range n.items {
-			y.Content = append(y.Content, yamlText(n.names[i]), yamlNode(&n.items[i]))
+		for i := range n.Items {
+			y.Content = append(y.Content, yamlText(n.Names[i]), yamlNode(&n.Items[i]))
 		}
 		return compactIfEmpty(y)
 	}
@@ -123,7 +124,7 @@ func isPrintable(text string) bool {
 // time, a boolean or null.
 func isAmbiguous(text string) bool {
 	// Unusual spaces count as text only inside quotes.
-	if text == "" || oddSpaceIn(text) != "" {
+	if text == "" || decode.OddSpaceIn(text) != "" {
 		return true
 	}
 	if strings.IndexByte("+-.0123456789", text[0]) >= 0 {

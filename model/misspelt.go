@@ -6,7 +6,10 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode/utf8"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // dashes are the characters that users and autocorrection write for the "-" of a list.
@@ -31,7 +34,7 @@ func misspelling(name string, byName map[string]int) string {
 		return ""
 	}
 	bare := strings.TrimLeft(strings.Map(func(c rune) rune {
-		if oddSpace(c) != "" || strings.ContainsRune(typographicQuotes, c) {
+		if decode.OddSpace(c) != "" || strings.ContainsRune(decode.TypographicQuotes, c) {
 			return -1
 		}
 		return c
@@ -39,7 +42,7 @@ func misspelling(name string, byName map[string]int) string {
 	if _, known := byName[bare]; !known {
 		return ""
 	}
-	if space := oddSpaceIn(name); space != "" {
+	if space := decode.OddSpaceIn(name); space != "" {
 		return "it has " + space
 	}
 	return "it has typographic quotes"
@@ -132,4 +135,35 @@ func habitHint(t reflect.Type, name string) string {
 		return ", did you mean config?"
 	}
 	return ""
+}
+
+// knownNames maps the quoted name of every field of every document to the unquoted name.
+var knownNames = sync.OnceValue(func() map[string]string {
+	names := make(map[string]string)
+	for _, t := range documentTypes {
+		collectNames(t, names)
+	}
+	return names
+})
+
+var documentTypes = []reflect.Type{
+	reflect.TypeFor[Package](), reflect.TypeFor[Deployment](), reflect.TypeFor[RuntimeState](),
+	reflect.TypeFor[Cluster](),
+}
+
+func collectNames(t reflect.Type, names map[string]string) {
+	if t == timeType {
+		return
+	}
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Map:
+		collectNames(t.Elem(), names)
+	case reflect.Struct:
+		for i := range t.NumField() {
+			if name := memberOf(t.Field(i)); name != "" {
+				names[strconv.Quote(name)] = name
+			}
+			collectNames(t.Field(i).Type, names)
+		}
+	}
 }

@@ -1,6 +1,10 @@
 package model
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
+)
 
 // A wasm_module_url without a scheme is the path of a file on the author's machine. No data grid
 // can load it, so the command line uploads the file and replaces the path by a URL.
@@ -12,7 +16,7 @@ func ModulePathProblem(address string) string {
 	if address == "" || strings.Contains(first, ":") || strings.Contains(address, "://") {
 		return ""
 	}
-	return "must be a URL, got the path " + echo(address) + ": only oprc-pm apply -f FILE uploads the module at a path"
+	return "must be a URL, got the path " + decode.Quote(address) + ": only oprc-pm apply -f FILE uploads the module at a path"
 }
 
 // Modules returns every provision config of a document that has a wasm_module_url.

@@ -14,6 +14,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // MaxObjectLineBytes limits the JSON form of an object. Escapes can double the size of a value.
@@ -202,7 +204,7 @@ func (o *Object) UnmarshalJSON(data []byte) error {
 			err = errors.New("not valid UTF-8: save the file as UTF-8")
 		}
 	}
-	line, _ := positionOf(data, int(at))
+	line, _ := decode.PositionOf(data, int(at))
 	return Invalid([]Problem{{Message: err.Error(), Line: line}})
 }
 

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // BackupPolicy asks the control plane to back up the objects of a deployment.
@@ -59,7 +61,7 @@ func (c *checker) backup(p *BackupPolicy) {
 			c.reportAt("interval", "%s, such as 24h", requiredText)
 		}
 	} else if _, err := p.Interval.parse(); err != nil {
-		c.reportAt("interval", "must be a number of hours, such as 24h or 168h, got %s", echo(string(p.Interval)))
+		c.reportAt("interval", "must be a number of hours, such as 24h or 168h, got %s", decode.Quote(string(p.Interval)))
 	} else if length, ok := c.duration("interval", &p.Interval); ok && length < MinBackupInterval {
 		c.reportAt("interval", "must be at least 1h, got %s", p.Interval)
 	}

@@ -3,6 +3,8 @@ package model
 import (
 	"maps"
 	"reflect"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // EnvOverride holds a deployment's function settings for a single cluster or environment.
@@ -134,7 +136,7 @@ func (c *checker) functionOverrides(functions []FunctionOverride) {
 		c.enterIndex(i)
 		c.name("function_key", f.FunctionKey)
 		if f.FunctionKey != "" && !keys.add(f.FunctionKey) {
-			c.reportAt("function_key", "%s is used a second time", echo(f.FunctionKey))
+			c.reportAt("function_key", "%s is used a second time", decode.Quote(f.FunctionKey))
 		}
 		c.override(f.ProvisionConfig, f.Config)
 		c.secrets(f.ProvisionConfig, f.Secrets, f.PullSecrets)

@@ -1,6 +1,10 @@
 package model
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
+)
 
 // PackageOrder sorts packages so that each comes after its dependencies, and otherwise keeps their
 // order. It ignores dependencies on packages that are not in the list. It fails with CodeInvalid if
@@ -15,7 +19,7 @@ func PackageOrder(packages []Package) ([]Package, error) {
 	for i := range packages {
 		name := packages[i].Name
 		if _, twice := o.byName[name]; twice {
-			return nil, Errorf(CodeInvalid, "package %s is given twice", echo(name))
+			return nil, Errorf(CodeInvalid, "package %s is given twice", decode.Quote(name))
 		}
 		o.byName[name] = i
 	}

@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"unicode/utf8"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // step is one part of a path: a member name, or an index when name is empty and
@@ -93,7 +94,7 @@ func (ps *problems) path() string {
 		default:
 			// Use ASCII, because paths of unknown fields go into a header.
 			b.WriteByte('[')
-			b.WriteString(strconv.QuoteToASCII(cut(s.name)))
+			b.WriteString(strconv.QuoteToASCII(decode.Shorten(s.name)))
 			b.WriteByte(']')
 		}
 	}
@@ -102,7 +103,7 @@ func (ps *problems) path() string {
 
 // isPlainMember reports whether a member name can appear in a path without quotes.
 func isPlainMember(name string) bool {
-	if name == "" || len(name) > maxEcho {
+	if name == "" || len(name) > decode.MaxQuoted {
 		return false
 	}
 	for i := range len(name) {
@@ -111,20 +112,6 @@ func isPlainMember(name string) bool {
 		}
 	}
 	return true
-}
-
-// echo quotes a piece of input for a message, truncated so that it cannot dominate the message.
-func echo(text string) string { return strconv.Quote(cut(text)) }
-
-func cut(text string) string {
-	if len(text) <= maxEcho {
-		return text
-	}
-	end := maxEcho
-	for end > 0 && !utf8.RuneStart(text[end]) {
-		end--
-	}
-	return text[:end] + "..."
 }
 
 // within reports whether path is ancestor itself or lies below it.

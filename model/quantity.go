@@ -7,6 +7,8 @@ import (
 	"math/big"
 	"strconv"
 	"strings"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // maxQuantityLength bounds the text of a quantity, in bytes.
@@ -34,11 +36,11 @@ func ParseQuantity(q Quantity) (milli int64, err error) {
 	}
 	digits, scale, unit, err := splitQuantity(string(q))
 	if err != nil {
-		return 0, fmt.Errorf("%w, got %s", err, echo(string(q)))
+		return 0, fmt.Errorf("%w, got %s", err, decode.Quote(string(q)))
 	}
 	value, ok := new(big.Int).SetString(digits, 10)
 	if !ok {
-		return 0, fmt.Errorf("%w, got %s", errQuantitySyntax, echo(string(q)))
+		return 0, fmt.Errorf("%w, got %s", errQuantitySyntax, decode.Quote(string(q)))
 	}
 	value.Lsh(value, uint(unit.two))
 	thousandths := unit.ten + 3 - scale
@@ -49,7 +51,7 @@ func ParseQuantity(q Quantity) (milli int64, err error) {
 		value = divideAwayFromZero(value, power)
 	}
 	if !value.IsInt64() {
-		return 0, fmt.Errorf("is out of range: %s", echo(string(q)))
+		return 0, fmt.Errorf("is out of range: %s", decode.Quote(string(q)))
 	}
 	return value.Int64(), nil
 }

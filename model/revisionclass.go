@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // PinnedClass returns the class that a rollback restored, or nil if the deployment follows the class of
@@ -52,7 +54,7 @@ func (c *checker) pinnedClass(d *Deployment) {
 	c.enter("pinned_class")
 	defer c.leave()
 	if class.Key != d.ClassKey {
-		c.reportAt("key", "must be the deployment's class_key, got %s; remove pinned_class and return_to to follow the package", echo(class.Key))
+		c.reportAt("key", "must be the deployment's class_key, got %s; remove pinned_class and return_to to follow the package", decode.Quote(class.Key))
 	}
 	c.classContent(class, &seen{unknown: true})
 }

@@ -3,6 +3,8 @@ package model
 import (
 	"fmt"
 	"slices"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 const (
@@ -69,7 +71,7 @@ func (d *Deployment) CheckProblem(p *Package) *Problem {
 	case len(names) == 0:
 		return problem("method", "class %s has no methods", d.ClassKey)
 	case method == nil:
-		return problem("method", "class %s has no method %s; it has %s", d.ClassKey, echo(check.Method), NameList(names))
+		return problem("method", "class %s has no method %s; it has %s", d.ClassKey, decode.Quote(check.Method), NameList(names))
 	case modules && !d.runsModule(p, method.FunctionKey):
 		return problem("method", "method %s runs in a container, and its class also has modules, so only the platform's gateway can call it: choose a method of a module", method.Name)
 	case method.Stateless && check.Object != "":

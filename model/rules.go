@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // checker walks a document and reports every rule it breaks. Each method below checks one member of
@@ -31,11 +33,11 @@ func nameProblem(value string) string {
 	case len(value) > MaxNameLength:
 		return "must be at most " + strconv.Itoa(MaxNameLength) + " characters, got " + strconv.Itoa(len(value))
 	case value == "." || value == "..":
-		return "must not be " + echo(value) + ", which cannot be addressed in a URL"
+		return "must not be " + decode.Quote(value) + ", which cannot be addressed in a URL"
 	}
 	for i := range len(value) {
 		if c := value[i]; !isAlphanumeric(c) && c != '.' && c != '_' && c != '-' {
-			return "may only hold letters, digits, '.', '_' and '-', got " + echo(value)
+			return "may only hold letters, digits, '.', '_' and '-', got " + decode.Quote(value)
 		}
 	}
 	return ""
@@ -52,7 +54,7 @@ func environmentProblem(value string) string {
 	}
 	for i := range len(value) {
 		if c := value[i]; !isAlphanumeric(c) && c != '_' && c != '-' {
-			return "may only hold letters, digits, '_' and '-', got " + echo(value)
+			return "may only hold letters, digits, '_' and '-', got " + decode.Quote(value)
 		}
 	}
 	return ""
@@ -78,7 +80,7 @@ func lineProblem(value string, limit int) string {
 	}
 	for i := range len(value) {
 		if value[i] < ' ' || value[i] == 0x7f {
-			return "must not hold control characters, got " + echo(value)
+			return "must not hold control characters, got " + decode.Quote(value)
 		}
 	}
 	return ""
@@ -111,7 +113,7 @@ func (c *checker) oneOf(member, value string, allowed []string) {
 	case value == "":
 		c.reportAt(member, requiredText)
 	case !slices.Contains(allowed, value):
-		c.reportAt(member, "must be one of %s, got %s", strings.Join(allowed, ", "), echo(value))
+		c.reportAt(member, "must be one of %s, got %s", strings.Join(allowed, ", "), decode.Quote(value))
 	}
 }
 
@@ -142,7 +144,7 @@ func (c *checker) timestamp(member string, value *string) {
 		return
 	}
 	if _, err := parseTime(*value); err != nil {
-		c.reportAt(member, "must be an RFC 3339 time such as 2006-01-02T15:04:05Z, got %s", echo(*value))
+		c.reportAt(member, "must be an RFC 3339 time such as 2006-01-02T15:04:05Z, got %s", decode.Quote(*value))
 	}
 }
 
@@ -179,7 +181,7 @@ func (c *checker) eachOnce(member string, values []string, limit int, problem fu
 			return message
 		}
 		if !met.add(value) {
-			return "names " + echo(value) + " a second time"
+			return "names " + decode.Quote(value) + " a second time"
 		}
 		return ""
 	})

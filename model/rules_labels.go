@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // Labels follow the Kubernetes rules, so that the labels of a cluster's nodes can be copied: a key
@@ -23,7 +25,7 @@ func labelNameProblem(value string) string {
 		c := value[i]
 		inner := i > 0 && i < len(value)-1 && (c == '-' || c == '_' || c == '.')
 		if !isAlphanumeric(c) && !inner {
-			return "may only hold letters and digits, and '-', '_' and '.' between them, got " + echo(value)
+			return "may only hold letters and digits, and '-', '_' and '.' between them, got " + decode.Quote(value)
 		}
 	}
 	return ""
@@ -41,7 +43,7 @@ func labelKeyProblem(key string) string {
 	case name == "":
 		return "must not be empty"
 	case prefixed && !isDNSSubdomain(prefix):
-		return "must have a DNS name before the '/', got " + echo(key)
+		return "must have a DNS name before the '/', got " + decode.Quote(key)
 	}
 	return labelNameProblem(name)
 }
@@ -146,7 +148,7 @@ func (c *checker) share(member string, s *Share) {
 	count, err := strconv.Atoi(digits)
 	switch {
 	case err != nil || strings.Trim(digits, "0123456789") != "":
-		c.reportAt(member, "must be a number such as 2 or a percentage such as 25%%, got %s", echo(string(*s)))
+		c.reportAt(member, "must be a number such as 2 or a percentage such as 25%%, got %s", decode.Quote(string(*s)))
 	case count < 1 || count > highest:
 		c.reportAt(member, "must be between 1 and %d, got %s", highest, *s)
 	}

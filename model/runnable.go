@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // The platform's CRM turns some values into Kubernetes objects. If they break the rules of
@@ -89,7 +91,7 @@ func (c *checker) attributes(member string, attributes map[string]string) {
 		if strings.ContainsAny(name, ",=") {
 			c.unrunnable(name, `the name must not hold "," or "=", which part attributes`)
 		} else if strings.Contains(attributes[name], ",") {
-			c.unrunnable(name, `must not hold ",", which parts attributes: write %%2C, got %s`, echo(attributes[name]))
+			c.unrunnable(name, `must not hold ",", which parts attributes: write %%2C, got %s`, decode.Quote(attributes[name]))
 		}
 	}
 }
@@ -104,10 +106,10 @@ func (c *checker) classLabel(d *Deployment) {
 		return
 	}
 	if !isAlphanumeric(d.PackageName[0]) {
-		c.unrunnable("package_name", "must begin with a letter or a digit to be deployed, got %s", echo(d.PackageName))
+		c.unrunnable("package_name", "must begin with a letter or a digit to be deployed, got %s", decode.Quote(d.PackageName))
 	}
 	if !isAlphanumeric(d.ClassKey[len(d.ClassKey)-1]) {
-		c.unrunnable("class_key", "must end with a letter or a digit to be deployed, got %s", echo(d.ClassKey))
+		c.unrunnable("class_key", "must end with a letter or a digit to be deployed, got %s", decode.Quote(d.ClassKey))
 	}
 }
 
@@ -132,15 +134,15 @@ func (c *checker) module(address *string) {
 	u, err := url.Parse(*address)
 	switch known := slices.Contains([]string{"http", "https", "oci", "oci+http", "file"}, scheme); {
 	case !known || rest == "":
-		c.unrunnable("wasm_module_url", "must begin with http://, https://, oci://, oci+http:// or file://, got %s", echo(*address))
+		c.unrunnable("wasm_module_url", "must begin with http://, https://, oci://, oci+http:// or file://, got %s", decode.Quote(*address))
 	case strings.ContainsFunc(*address, notInURL), err != nil, scheme != "file" && u.Hostname() == "":
-		c.unrunnable("wasm_module_url", "must be a URL such as https://example.org/find.wasm, got %s", echo(*address))
+		c.unrunnable("wasm_module_url", "must be a URL such as https://example.org/find.wasm, got %s", decode.Quote(*address))
 	}
 }
 
 // notInURL reports whether r is a character that gets into a URL only by mistake.
 func notInURL(r rune) bool {
-	return r <= ' ' || strings.ContainsRune(`"<>{}|\^`+"`", r) || strings.ContainsRune(typographicQuotes, r) || oddSpace(r) != "" || r == utf8.RuneError
+	return r <= ' ' || strings.ContainsRune(`"<>{}|\^`+"`", r) || strings.ContainsRune(decode.TypographicQuotes, r) || decode.OddSpace(r) != "" || r == utf8.RuneError
 }
 
 // image checks the reference to a container image.
@@ -151,6 +153,6 @@ func (c *checker) image(reference *string) {
 	if message := lineProblem(*reference, MaxLineLength); message != "" {
 		c.reportAt("container_image", "%s", message)
 	} else if message := ImageProblem(*reference); message != "" {
-		c.unrunnable("container_image", "%s, got %s", message, echo(*reference))
+		c.unrunnable("container_image", "%s, got %s", message, decode.Quote(*reference))
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // Validate returns every rule that the cluster breaks. Call SetDefaults first.
@@ -37,7 +39,7 @@ func (c *checker) clusters(clusters []Cluster) {
 		c.enterIndex(i)
 		c.cluster(&clusters[i])
 		if name := clusters[i].Name; name != "" && !names.add(name) {
-			c.reportAt("name", "%s is used a second time", echo(name))
+			c.reportAt("name", "%s is used a second time", decode.Quote(name))
 		}
 		c.leave()
 	}
@@ -74,7 +76,7 @@ func (c *checker) cluster(k *Cluster) {
 	c.clusterKubernetes(k.Kubernetes)
 	c.eachOnce("detected", k.Detected, MaxEntries, func(member string) string {
 		if member != DetectedProtocol && member != DetectedKubernetes {
-			return "must be protocol or kubernetes, is " + echo(member)
+			return "must be protocol or kubernetes, is " + decode.Quote(member)
 		}
 		return ""
 	})
@@ -148,7 +150,7 @@ func (c *checker) clusterKubernetes(k *ClusterKubernetes) {
 	c.enter("kubernetes")
 	defer c.leave()
 	if k.Namespace != "" && !namespaceForm.MatchString(k.Namespace) {
-		c.reportAt("namespace", "must be the name of a namespace, of at most 63 letters a-z, digits and -, is %s", echo(k.Namespace))
+		c.reportAt("namespace", "must be the name of a namespace, of at most 63 letters a-z, digits and -, is %s", decode.Quote(k.Namespace))
 	}
 	c.line("context", k.Context)
 }
@@ -186,10 +188,10 @@ func certificatesProblem(text string) string {
 		case block == nil:
 			return ""
 		case block.Type != "CERTIFICATE":
-			return "must hold certificates only, got " + echo(block.Type)
+			return "must hold certificates only, got " + decode.Quote(block.Type)
 		}
 		if _, err := x509.ParseCertificate(block.Bytes); err != nil {
-			return "holds a certificate that cannot be read: " + cut(err.Error())
+			return "holds a certificate that cannot be read: " + decode.Shorten(err.Error())
 		}
 	}
 }

@@ -1,5 +1,7 @@
 package model
 
+import "github.com/oprc/oprc-pm/model/internal/decode"
+
 // Validate returns every rule that the deployment breaks by itself. Whether its package and class
 // exist is checked when the change is committed. Call SetDefaults first.
 func (d *Deployment) Validate() []Problem {
@@ -27,7 +29,7 @@ func (c *checker) deployments(deployments []Deployment, packageName string, clas
 		c.enterIndex(i)
 		c.deployment(d)
 		if d.Key != "" && !keys.add(d.Key) {
-			c.reportAt("key", "%s is used a second time", echo(d.Key))
+			c.reportAt("key", "%s is used a second time", decode.Quote(d.Key))
 		}
 		if d.PackageName == packageName && classes.lacks(d.ClassKey) && nameProblem(d.ClassKey) == "" {
 			c.notDefined("class_key", "class", d.ClassKey, classes)

@@ -1,6 +1,10 @@
 package model
 
-import "math"
+import (
+	"math"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
+)
 
 // Validate returns every rule that the package breaks by itself. Rules that involve other documents
 // (dependencies exist, no cycle) are checked when the change is committed. Call SetDefaults first.
@@ -85,7 +89,7 @@ func (c *checker) uniqueName(member, value string, siblings *seen) {
 	if message := nameProblem(value); message != "" {
 		c.reportAt(member, "%s", message)
 	} else if !siblings.add(value) {
-		c.reportAt(member, "%s is used a second time", echo(value))
+		c.reportAt(member, "%s is used a second time", decode.Quote(value))
 	}
 }
 
@@ -236,7 +240,7 @@ func (c *checker) notDefined(member, noun, name string, defined *seen) {
 	if names := defined.names(); len(names) > 0 && c.count() < enough {
 		known = "; known: " + KnownNames(name, names)
 	}
-	c.reportAt(member, "%s %s is not defined in this package%s", noun, echo(name), known)
+	c.reportAt(member, "%s %s is not defined in this package%s", noun, decode.Quote(name), known)
 }
 
 func parameterProblem(parameter string) string { return lineProblem(parameter, MaxLineLength) }

@@ -1,5 +1,7 @@
 package model
 
+import "github.com/oprc/oprc-pm/model/internal/decode"
+
 func (c *checker) placement(d *Deployment) {
 	p := d.Placement
 	if p == nil {
@@ -52,7 +54,7 @@ func (c *checker) spread(constraints []SpreadConstraint) {
 		s := &constraints[i]
 		c.enterIndex(i)
 		if c.labelKey("label", s.Label) && !met.add(s.Label) {
-			c.reportAt("label", "%s is used a second time", echo(s.Label))
+			c.reportAt("label", "%s is used a second time", decode.Quote(s.Label))
 		}
 		c.between("max_skew", s.MaxSkew, 1, MaxTargetEnvironments)
 		c.leave()
@@ -95,7 +97,7 @@ func (c *checker) qualifiedClass(member, value string) {
 	}
 	for i := range len(value) {
 		if b := value[i]; !isAlphanumeric(b) && b != '.' && b != '_' && b != '-' {
-			c.reportAt(member, "must be CLASS or PACKAGE.CLASS, got %s", echo(value))
+			c.reportAt(member, "must be CLASS or PACKAGE.CLASS, got %s", decode.Quote(value))
 			return
 		}
 	}
@@ -133,7 +135,7 @@ func (c *checker) failover(d *Deployment) {
 			return message
 		}
 		if targets.has(name) {
-			return "must not be one of target_envs, got " + echo(name)
+			return "must not be one of target_envs, got " + decode.Quote(name)
 		}
 		return ""
 	})

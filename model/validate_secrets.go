@@ -3,6 +3,8 @@ package model
 import (
 	"strconv"
 	"strings"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 const (
@@ -39,11 +41,11 @@ func secretProblem(name string) string {
 	case name == "":
 		return "must not be empty"
 	case prefixed && ValidProject(project) && IsSecretName(short):
-		return "write " + echo(short) + ", not " + echo(name) + ": the control plane adds " + SecretPrefix + "PROJECT. with the package's own project"
+		return "write " + decode.Quote(short) + ", not " + decode.Quote(name) + ": the control plane adds " + SecretPrefix + "PROJECT. with the package's own project"
 	case len(name) > maxSecretLength:
 		return "must be at most " + strconv.Itoa(maxSecretLength) + " characters, got " + strconv.Itoa(len(name))
 	}
-	return "may only hold lower case letters, digits and '-', and must not begin or end with '-', got " + echo(name)
+	return "may only hold lower case letters, digits and '-', and must not begin or end with '-', got " + decode.Quote(name)
 }
 
 // IsSecretName reports whether name can be the short name of a Secret: a DNS label.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
 )
 
 // VolumeSpec describes the volume of a class with state_spec.persistent.
@@ -105,7 +107,7 @@ func (c *checker) volume(d *Deployment) {
 	}
 	c.oneOf("sync", string(cmp.Or(v.Sync, SyncAlways)), volumeSyncs)
 	if v.StorageClass != nil && !storageClassName.MatchString(*v.StorageClass) {
-		c.reportAt("storage_class", "must be a name from kubectl get storageclasses, got %s", echo(*v.StorageClass))
+		c.reportAt("storage_class", "must be a name from kubectl get storageclasses, got %s", decode.Quote(*v.StorageClass))
 	}
 }
 

@@ -10,8 +10,13 @@ import (
 	"strings"
 	"sync"
 	"time"
-	_ "time/tzdata" // the image has no zones
+
+	"github.com/oprc/oprc-pm/model/internal/decode"
+
+	_ "time/tzdata"
 )
+
+// the image has no zones
 
 // WindowExample is a window as users write it.
 const WindowExample = "Mon-Fri 01:00-05:00 Europe/Oslo"
@@ -46,7 +51,7 @@ func ParseWindow(text string) (w *Window, err error) {
 	case strings.EqualFold(plain, WindowNever):
 		w = &Window{}
 	case parts == nil:
-		err = fmt.Errorf("is %s", echo(text))
+		err = fmt.Errorf("is %s", decode.Quote(text))
 	default:
 		w, err = newWindow(parts[1], parts[2], parts[3], parts[4])
 	}
@@ -95,7 +100,7 @@ func parseDays(text string) (days [7]bool, _ error) {
 		names := strings.Split(item, "-")
 		first, last := weekday(names[0]), weekday(names[len(names)-1])
 		if first < 0 || last < 0 || len(names) > 2 {
-			return days, fmt.Errorf("has %s, which is no day and no range of days", echo(item))
+			return days, fmt.Errorf("has %s, which is no day and no range of days", decode.Quote(item))
 		}
 		for days[last] = true; first != last; first = (first + 1) % 7 {
 			days[first] = true
@@ -139,7 +144,7 @@ func parseZone(name string) (*time.Location, error) {
 			return time.FixedZone(strings.ReplaceAll(upper, " ", ""), (hours*60+minutes)*60), nil
 		}
 	case area == "etc":
-		return nil, fmt.Errorf("has the zone %s, whose sign is the reverse of the usual one; use an offset such as UTC+1, or a city", echo(name))
+		return nil, fmt.Errorf("has the zone %s, whose sign is the reverse of the usual one; use an offset such as UTC+1, or a city", decode.Quote(name))
 	case hasArea && slices.Contains(zoneAreas, area):
 		if zone := cmp.Or(loadZone(name), loadZone(zoneSpelling(name))); zone != nil {
 			return zone, nil
@@ -147,10 +152,10 @@ func parseZone(name string) (*time.Location, error) {
 	}
 	for abbreviations, meant := range zonesMeant {
 		if slices.Contains(strings.Fields(abbreviations), upper) {
-			return nil, fmt.Errorf("has the zone %s, which does not say when clocks change; use the name of a city, such as %s", echo(name), meant)
+			return nil, fmt.Errorf("has the zone %s, which does not say when clocks change; use the name of a city, such as %s", decode.Quote(name), meant)
 		}
 	}
-	return nil, fmt.Errorf("has the unknown time zone %s", echo(name))
+	return nil, fmt.Errorf("has the unknown time zone %s", decode.Quote(name))
 }
 
 // zoneSpelling returns a zone's name in the letter case that nearly all names have.

@@ -45,7 +45,8 @@ var rooms = []room{
 	{path: "internal/node", about: "a node assembled from its settings: ports, store, log, reload, and the order of start and shutdown", mayImport: []string{"internal/objects/publications", "crm/health", "internal/objects/backup", "internal/objects/restore", "crm/lag", "crm/plan", "crm/kube", "internal/edge/hub", "cluster", "cluster/datadir", "crm", "crm/control", "crm/drift", "crm/inventory", "crm/relay", "fsm", "httpapi", "internal/observe/audit", "internal/destination", "internal/node/statebackup", "internal/config", "internal/observe/diagnosis", "internal/auth/identity", "internal/auth/issuers", "internal/classes/modules", "internal/auth/ownersocket", "internal/auth/pki", "internal/auth/secretfile", "internal/shell", "internal/observe/tracing", "internal/observe/trend", "internal/wait", "internal/node/webhooks", "model", "storage", "storage/etcd", "storage/memory", "internal/objects/grids"}},
 	{path: "deploy/examples", about: "the example that the program has with it"},
 	{path: "deploy/examples/checkout/tills", about: "sells at the example checkout, and audits its books"},
-	{path: "model", about: "the vocabulary: types, defaults, validation, JSON and YAML; no I/O, clock or randomness", mayImport: []string{"internal/shell"}},
+	{path: "model", about: "the vocabulary: types, defaults, validation, JSON and YAML; no I/O, clock or randomness", mayImport: []string{"internal/shell", "model/internal/decode"}},
+	{path: "model/internal/decode", about: "the syntax of JSON and YAML, without any type of the model"},
 	{path: "storage", about: "the contracts `Tx` and `Store`, commands as data, events, the key space, documents", mayImport: []string{"model"}},
 	{path: "storage/bolt", about: "the driver under the FSM: one bbolt file that knows its applied index", mayImport: []string{"storage/dirsync", "storage", "model"}},
 	{path: "storage/memory", about: "the driver for tests and throw-away nodes", mayImport: []string{"storage", "model"}},
@@ -218,8 +219,8 @@ var libraries = []library{
 	{module: "github.com/spf13/pflag", rooms: []string{"cmd/oprc-pm/..."}},
 	{module: "github.com/dustin/go-humanize", rooms: []string{"internal/config", "cmd/oprc-pm/..."}},
 	{module: "github.com/pelletier/go-toml/v2", rooms: []string{"internal/config"}},
-	{module: "go.yaml.in/yaml/v4", rooms: []string{"model", "internal/config"}, inTests: true},
-	{module: "github.com/go-json-experiment/json", rooms: []string{"internal/objects/sheet", "model", "storage", "fsm", "httpapi/internal/...", "crm/kube", "internal/sim"}, inTests: true},
+	{module: "go.yaml.in/yaml/v4", rooms: []string{"model", "model/internal/decode", "internal/config"}, inTests: true},
+	{module: "github.com/go-json-experiment/json", rooms: []string{"internal/objects/sheet", "model", "model/internal/decode", "storage", "fsm", "httpapi/internal/...", "crm/kube", "internal/sim"}, inTests: true},
 	{module: "google.golang.org/grpc", rooms: []string{"crm", "crm/crmpb", "crm/kube", "internal/sim", "storage/etcd"}, inTests: true},
 	{module: "google.golang.org/protobuf", rooms: []string{"crm", "crm/gridwire", "crm/crmpb", "crm/kube", "internal/sim", "internal/dev/testotlp"}, inTests: true},
 	{module: "k8s.io/client-go", rooms: []string{"crm/kube", "internal/gitops", "cmd/oprc-pm/internal/show"}},
@@ -260,7 +261,7 @@ const (
 	whyModel    = "the model must give the same document on every node and do no I/O"
 )
 
-var pureRooms = []string{"fsm", "storage", "model"}
+var pureRooms = []string{"fsm", "storage", "model", "model/internal/decode"}
 
 // decisionRooms hold the dispatcher's decisions: what a deployment needs, and when a unit is next called.
 var decisionRooms = []string{"crm/dispatch/decision", "crm/dispatch/schedule", "crm/rollout", "crm/status", "crm/unitphase"}
@@ -282,7 +283,7 @@ var bans = []ban{
 	{symbol: "math/rand.*", in: pureRooms, why: whyReplica},
 	{symbol: "math/rand/v2.*", in: pureRooms, why: whyReplica},
 	{symbol: "crypto/rand.*", in: pureRooms, why: whyReplica},
-	{symbol: "os.*", in: []string{"model", "storage"}, why: whyModel},
+	{symbol: "os.*", in: []string{"model", "model/internal/decode", "storage"}, why: whyModel},
 	{symbol: "net.*", in: pureRooms, why: whyModel},
 	{symbol: "net/http.*", in: pureRooms, why: whyModel},
 	{symbol: "net.*", in: []string{"internal/rehearse"}, why: whyRehearsal},
@@ -333,7 +334,7 @@ var (
 		"crm/grpc_errors.go":                    "gRPC",
 		"crm/kube/modulelog.go":                 "the data grid's log",
 		"crm/kube/foreign.go":                   "Kubernetes and the data grid",
-		"model/yaml_fault.go":                   "the YAML library",
+		"model/internal/decode/yaml_fault.go":   "the YAML library",
 		"storage/etcd/errors.go":                "etcd and gRPC",
 	}
 	wordsAnywhere = []string{"internal/dev/...", "bench", "storage/storagetest", "internal/sim/..."}

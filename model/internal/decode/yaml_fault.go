@@ -1,4 +1,4 @@
-package model
+package decode
 
 import (
 	"bytes"
@@ -27,7 +27,7 @@ func (r *yamlReader) explain(err error) error {
 		return refusal
 	}
 	line, fault := locateYAMLFault(r.text, err)
-	return unreadable(line, "malformed YAML: %s", fault)
+	return errorAt(line, "malformed YAML: %s", fault)
 }
 
 // locateYAMLFault describes an error of the YAML parser in the user's terms. It also returns the line, or 0.
@@ -43,14 +43,14 @@ func locateYAMLFault(text []byte, err error) (int, string) {
 		if at < 0 {
 			return 0, message
 		}
-		line, column = positionOf(text, at)
-		message = fmt.Sprintf("control characters are not allowed, got %s", echo(string(text[at:at+1])))
+		line, column = PositionOf(text, at)
+		message = fmt.Sprintf("control characters are not allowed, got %s", Quote(string(text[at:at+1])))
 	}
 	if hint := faultHint(message, restOfLine(text, line, column)); hint != "" {
 		message = hint
 	}
 	if len(bytes.TrimSpace(textFrom(text, line))) == 0 {
-		line, column = positionOf(text, len(bytes.TrimRight(text, " \t\r\n")))
+		line, column = PositionOf(text, len(bytes.TrimRight(text, " \t\r\n")))
 		message = "the text ends too early"
 	}
 	if start := fault.ContextMark.Line; start > 0 && start != line && strings.Contains(fault.ContextMsg, "quoted") {

@@ -1,13 +1,10 @@
-package model
+package decode
 
 import (
 	"bytes"
 	"errors"
 	"io"
-	"reflect"
 	"slices"
-	"strconv"
-	"sync"
 
 	"github.com/go-json-experiment/json/jsontext"
 )
@@ -20,6 +17,8 @@ type jsonReader struct {
 	limits, budget budget
 	// each applies the limits separately to every element of a top-level list.
 	each bool
+	// known maps quoted names of members to the names, so that reading those allocates nothing.
+	known map[string]string
 	// inList is set between two parts of such a list.
 	inList bool
 	// plain means that the input was given as YAML, where any scalar is acceptable as a string.
@@ -29,20 +28,20 @@ type jsonReader struct {
 	seen, line, lineStart int
 	// items and names of the lists and objects that are being read, innermost
 	// last. Each is copied out once its length is known.
-	items []node
+	items []Node
 	names []string
 }
 
-func newJSONReader(data []byte, limits budget, each bool) *jsonReader {
+func newJSONReader(data []byte, limits budget, each bool, known map[string]string) *jsonReader {
 	// Duplicate names are allowed here: the binder reports them with their path, together with all
 	// other problems.
 	decoder := jsontext.NewDecoder(bytes.NewBuffer(data), jsontext.AllowDuplicateNames(true))
-	return &jsonReader{data: data, decoder: decoder, limits: limits, each: each, line: 1}
+	return &jsonReader{data: data, decoder: decoder, limits: limits, each: each, known: known, line: 1}
 }
 
 // checkJSON returns the JSON syntax error in text, or nil.
 func checkJSON(text []byte) error {
-	r := newJSONReader(text, budget{}, false)
+	r := newJSONReader(text, budget{}, false, nil)
 	for {
 		switch err := r.decoder.SkipValue(); {
 		case errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF):
@@ -53,8 +52,8 @@ func checkJSON(text []byte) error {
 	}
 }
 
-// next implements reader.
-func (r *jsonReader) next() (part, error) {
+// Next implements reader.
+func (r *jsonReader) Next() (part, error) {
 	if r.inList {
 		return r.element(true)
 	}
@@ -73,19 +72,19 @@ func (r *jsonReader) next() (part, error) {
 		return r.element(false)
 	}
 	n, err := r.value(0)
-	return part{root: &n, line: int(n.line)}, r.explain(err)
+	return part{Root: &n, Line: int(n.Line)}, r.explain(err)
 }
 
 // element returns the next element of a top-level list as a part. The last part is empty.
 func (r *jsonReader) element(resumed bool) (part, error) {
-	found := part{root: &node{kind: nodeList}, resumed: resumed}
+	found := part{Root: &Node{Kind: List}, Resumed: resumed}
 	if r.inList = r.decoder.PeekKind() != jsontext.KindEndArray; !r.inList {
 		_, err := r.decoder.ReadToken()
 		return found, r.explain(err)
 	}
 	r.budget = r.limits
 	n, err := r.value(1)
-	found.root.items = []node{n}
+	found.Root.Items = []Node{n}
 	return found, r.explain(err)
 }
 
@@ -105,32 +104,32 @@ func (r *jsonReader) here() (line, column int) {
 }
 
 // value reads one value; depth is the number of lists and objects around it.
-func (r *jsonReader) value(depth int) (node, error) {
+func (r *jsonReader) value(depth int) (Node, error) {
 	line, column := r.here()
 	n, err := r.bareValue(depth)
 	n.at(line, column)
 	return n, err
 }
 
-func (r *jsonReader) bareValue(depth int) (node, error) {
+func (r *jsonReader) bareValue(depth int) (Node, error) {
 	token, err := r.decoder.ReadToken()
 	if err != nil {
-		return node{}, err
+		return Node{}, err
 	}
 	if err := r.budget.spend(0); err != nil {
-		return node{}, err
+		return Node{}, err
 	}
 	switch token.Kind() {
 	case jsontext.KindNull:
-		return node{kind: nodeNull, text: "null", plain: r.plain}, nil
+		return Node{Kind: Null, Text: "null", Plain: r.plain}, nil
 	case jsontext.KindTrue:
-		return node{kind: nodeBool, text: "true", plain: r.plain}, nil
+		return Node{Kind: Bool, Text: "true", Plain: r.plain}, nil
 	case jsontext.KindFalse:
-		return node{kind: nodeBool, text: "false", plain: r.plain}, nil
+		return Node{Kind: Bool, Text: "false", Plain: r.plain}, nil
 	case jsontext.KindNumber:
-		return node{kind: nodeNumber, text: token.String(), plain: r.plain}, nil
+		return Node{Kind: Number, Text: token.String(), Plain: r.plain}, nil
 	case jsontext.KindString:
-		return node{kind: nodeText, text: token.String()}, nil
+		return Node{Kind: String, Text: token.String()}, nil
 	case jsontext.KindBeginArray:
 		return r.list(depth + 1)
 	default:
@@ -138,42 +137,42 @@ func (r *jsonReader) bareValue(depth int) (node, error) {
 	}
 }
 
-func (r *jsonReader) list(depth int) (node, error) {
+func (r *jsonReader) list(depth int) (Node, error) {
 	if err := nest(depth); err != nil {
-		return node{}, err
+		return Node{}, err
 	}
 	base := len(r.items)
 	for r.decoder.PeekKind() != jsontext.KindEndArray {
 		item, err := r.value(depth)
 		if err != nil {
-			return node{}, err
+			return Node{}, err
 		}
 		r.push(item)
 	}
-	n := node{kind: nodeList, items: slices.Clone(r.items[base:])}
+	n := Node{Kind: List, Items: slices.Clone(r.items[base:])}
 	r.items = r.items[:base]
 	_, err := r.decoder.ReadToken()
 	return n, err
 }
 
-func (r *jsonReader) object(depth int) (node, error) {
+func (r *jsonReader) object(depth int) (Node, error) {
 	if err := nest(depth); err != nil {
-		return node{}, err
+		return Node{}, err
 	}
 	base, nameBase := len(r.items), len(r.names)
 	for r.decoder.PeekKind() != jsontext.KindEndObject {
 		name, err := r.name()
 		if err != nil {
-			return node{}, err
+			return Node{}, err
 		}
 		item, err := r.value(depth)
 		if err != nil {
-			return node{}, err
+			return Node{}, err
 		}
 		r.names = append(r.names, name)
 		r.push(item)
 	}
-	n := node{kind: nodeObject, items: slices.Clone(r.items[base:]), names: slices.Clone(r.names[nameBase:])}
+	n := Node{Kind: Object, Items: slices.Clone(r.items[base:]), Names: slices.Clone(r.names[nameBase:])}
 	r.items, r.names = r.items[:base], r.names[:nameBase]
 	_, err := r.decoder.ReadToken()
 	return n, err
@@ -181,55 +180,24 @@ func (r *jsonReader) object(depth int) (node, error) {
 
 // push adds to items. It doubles their room: append alone would leave four times their size as
 // garbage on the way to the limit.
-func (r *jsonReader) push(item node) {
+func (r *jsonReader) push(item Node) {
 	if len(r.items) == cap(r.items) {
 		r.items = slices.Grow(r.items, min(len(r.items), r.budget.values))
 	}
 	r.items = append(r.items, item)
 }
 
-// name reads the name of a member. It does not allocate for names that the model knows.
+// name reads the name of a member.
 func (r *jsonReader) name() (string, error) {
 	quoted, err := r.decoder.ReadValue()
 	if err != nil {
 		return "", err
 	}
-	if name, known := knownNames()[string(quoted)]; known {
+	if name, known := r.known[string(quoted)]; known {
 		return name, nil
 	}
 	name, err := jsontext.AppendUnquote(nil, quoted)
 	return string(name), err
-}
-
-// knownNames maps the quoted name of every field of every document to the unquoted name.
-var knownNames = sync.OnceValue(func() map[string]string {
-	names := make(map[string]string)
-	for _, t := range documentTypes {
-		collectNames(t, names)
-	}
-	return names
-})
-
-var documentTypes = []reflect.Type{
-	reflect.TypeFor[Package](), reflect.TypeFor[Deployment](), reflect.TypeFor[RuntimeState](),
-	reflect.TypeFor[Cluster](),
-}
-
-func collectNames(t reflect.Type, names map[string]string) {
-	if t == timeType {
-		return
-	}
-	switch t.Kind() {
-	case reflect.Pointer, reflect.Slice, reflect.Map:
-		collectNames(t.Elem(), names)
-	case reflect.Struct:
-		for i := range t.NumField() {
-			if name := memberOf(t.Field(i)); name != "" {
-				names[strconv.Quote(name)] = name
-			}
-			collectNames(t.Field(i).Type, names)
-		}
-	}
 }
 
 // explain adds the position to a tokenizer error.
@@ -237,14 +205,14 @@ func (r *jsonReader) explain(err error) error {
 	var syntactic *jsontext.SyntacticError
 	switch {
 	case errors.As(err, &syntactic):
-		line, column := positionOf(r.data, int(syntactic.ByteOffset))
+		line, column := PositionOf(r.data, int(syntactic.ByteOffset))
 		if errors.Is(err, io.ErrUnexpectedEOF) {
-			return unreadable(line, "malformed JSON: ends too early, at line %d, column %d", line, column)
+			return errorAt(line, "malformed JSON: ends too early, at line %d, column %d", line, column)
 		}
-		return unreadable(line, "malformed JSON at line %d, column %d: %v", line, column, syntactic.Err)
+		return errorAt(line, "malformed JSON at line %d, column %d: %v", line, column, syntactic.Err)
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
-		line, column := positionOf(r.data, len(r.data))
-		return unreadable(line, "malformed JSON: ends too early, at line %d, column %d", line, column)
+		line, column := PositionOf(r.data, len(r.data))
+		return errorAt(line, "malformed JSON: ends too early, at line %d, column %d", line, column)
 	default:
 		return err
 	}

@@ -1,4 +1,4 @@
-package model
+package decode
 
 import (
 	"bytes"
@@ -16,9 +16,9 @@ import (
 // does not treat as white space. A line indented with them, or a name that ends with one, looks
 // normal but means something else, so it is rejected.
 
-// oddSpace describes a character that looks like a space or is invisible, but counts as text. It
+// OddSpace describes a character that looks like a space or is invisible, but counts as text. It
 // returns "" for all other characters.
-func oddSpace(c rune) string {
+func OddSpace(c rune) string {
 	switch {
 	case c < 0x80:
 		return ""
@@ -34,10 +34,10 @@ func oddSpace(c rune) string {
 	return ""
 }
 
-// oddSpaceIn describes the first odd space in text.
-func oddSpaceIn(text string) string {
+// OddSpaceIn describes the first odd space in text.
+func OddSpaceIn(text string) string {
 	for _, c := range text {
-		if name := oddSpace(c); name != "" {
+		if name := OddSpace(c); name != "" {
 			return name
 		}
 	}
@@ -48,12 +48,12 @@ func oddSpaceIn(text string) string {
 // syntax: at the start or end, after the dash of a list item, before a comment mark, or after the
 // colon of a field.
 func misplacedSpace(text string, isName bool) string {
-	if strings.IndexFunc(text, func(c rune) bool { return oddSpace(c) != "" }) < 0 {
+	if strings.IndexFunc(text, func(c rune) bool { return OddSpace(c) != "" }) < 0 {
 		return ""
 	}
 	before := rune(0)
 	for i, c := range text {
-		name := oddSpace(c)
+		name := OddSpace(c)
 		rest := text[i+utf8.RuneLen(c):]
 		if name != "" && (strings.Trim(text[:i], "-") == "" || rest == "" || rest[0] == '#' || isName && before == ':') {
 			return name
@@ -80,7 +80,7 @@ func (o *oddIndentations) next() indentation {
 	for line := range bytes.Lines(o.rest) {
 		o.rest, o.line = o.rest[len(line):], o.line+1
 		rest := bytes.TrimLeft(line, " \t")
-		if c, _ := utf8.DecodeRune(rest); oddSpace(c) != "" {
+		if c, _ := utf8.DecodeRune(rest); OddSpace(c) != "" {
 			return indentation{line: o.line, column: len(line) - len(rest) + 1, space: c}
 		}
 	}
@@ -117,7 +117,7 @@ func checkIndentation(text []byte, cut yamlCut) error {
 	if end, _ := faultPosition(err); at.line == 0 || inText || !errors.Is(err, io.EOF) && at.line > max(end, 1) {
 		return nil // the last case: the parser did not get this far
 	}
-	return unreadable(at.line, "malformed YAML: line %d begins with %s, which is no indentation: put spaces in its place", at.line, oddSpace(at.space))
+	return errorAt(at.line, "malformed YAML: line %d begins with %s, which is no indentation: put spaces in its place", at.line, OddSpace(at.space))
 }
 
 // isBefore reports whether a scalar begins at or before an indentation.
@@ -134,9 +134,9 @@ func oddSpaceHint(text []byte, line int) string {
 		if number > line {
 			break
 		}
-		at := bytes.IndexFunc(one, func(c rune) bool { return oddSpace(c) != "" })
+		at := bytes.IndexFunc(one, func(c rune) bool { return OddSpace(c) != "" })
 		if at >= 0 && number >= line-1 {
-			return fmt.Sprintf(" (line %d has %s at column %d: put a space in its place)", number, oddSpaceIn(string(one)), utf8.RuneCount(one[:at])+1)
+			return fmt.Sprintf(" (line %d has %s at column %d: put a space in its place)", number, OddSpaceIn(string(one)), utf8.RuneCount(one[:at])+1)
 		}
 	}
 	return ""

@@ -1,4 +1,4 @@
-package model
+package decode
 
 import (
 	"errors"
@@ -34,14 +34,9 @@ const (
 	TreeObject
 )
 
-// ReadTree reads a text that holds at most one YAML document, and returns nil if it holds none. It
-// accepts the same syntax as the document decoders, in the encodings of Text.
-func ReadTree(data []byte) (*Tree, error) {
-	text, err := Text(data)
-	if err != nil {
-		return nil, err
-	}
-	_, fault := judgeJSON(text)
+// ReadTree reads a text that holds at most one YAML document, and returns nil if it holds none.
+func ReadTree(text []byte) (*Tree, error) {
+	_, fault := detectJSON(text)
 	// Settings come from the operator and have no limit on their values, so they are not counted.
 	source := newYAMLSource(text)
 	r, err := newYAMLReader(source, uncut(source.text), false, fault)
@@ -63,7 +58,7 @@ func ReadTree(data []byte) (*Tree, error) {
 		case next.Null && next.Text == "":
 			// "---" before or after the document creates empty documents.
 		case root != nil:
-			return nil, Errorf(CodeInvalid, "line %d: there is more than one YAML document", next.Line)
+			return nil, errorAt(0, "line %d: there is more than one YAML document", next.Line)
 		default:
 			root = next
 		}
@@ -115,10 +110,10 @@ func (r *yamlReader) treeScalar(y *yaml.Node, t *Tree) error {
 		return malformed(y, quoteHint("!")) // the word may be a password
 	}
 	n, err := r.scalar(y, true) // reject an unusual space after a colon: settings are not free text
-	if err == nil && n.plain && inTypographicQuotes(n.text) {
+	if err == nil && n.Plain && InTypographicQuotes(n.Text) {
 		err = malformed(y, `the text is in typographic quotes, which are part of it: use " in place of them`)
 	}
-	t.Text, t.Plain, t.Null = n.text, n.plain, n.kind == nodeNull
+	t.Text, t.Plain, t.Null = n.Text, n.Plain, n.Kind == Null
 	return err
 }
 

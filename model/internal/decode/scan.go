@@ -1,4 +1,4 @@
-package model
+package decode
 
 import (
 	"math/bits"
@@ -7,26 +7,26 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// scanner reads JSON from left to right. It gives up on any invalid or unusual input, and the
+// Scanner reads JSON from left to right. It gives up on any invalid or unusual input, and the
 // careful reader (jsonReader) then reports the problem. So a scanner needs neither messages nor
 // positions. It may reject any input, but it must never accept input that the careful reader
 // rejects.
 //
 // After giving up it is positioned at the end of the text, so loops over it terminate without an
 // error check.
-type scanner struct {
-	text string
+type Scanner struct {
+	Text string
 	at   int
-	gone bool
+	Gone bool
 }
 
-// fail gives up.
-func (s *scanner) fail() { s.gone, s.at = true, len(s.text) }
+// Fail gives up.
+func (s *Scanner) Fail() { s.Gone, s.at = true, len(s.Text) }
 
-// peek returns the next byte that is not white space, or 0 at the end.
-func (s *scanner) peek() byte {
-	for s.at < len(s.text) {
-		switch c := s.text[s.at]; c {
+// Peek returns the next byte that is not white space, or 0 at the end.
+func (s *Scanner) Peek() byte {
+	for s.at < len(s.Text) {
+		switch c := s.Text[s.at]; c {
 		case ' ', '\t', '\r', '\n':
 			s.at++
 		default:
@@ -36,107 +36,107 @@ func (s *scanner) peek() byte {
 	return 0
 }
 
-// begin enters a list or an object and reports whether it has any elements.
-func (s *scanner) begin(opening, closing byte) bool {
-	if s.peek() != opening {
-		s.fail()
+// Begin enters a list or an object and reports whether it has any elements.
+func (s *Scanner) Begin(opening, closing byte) bool {
+	if s.Peek() != opening {
+		s.Fail()
 		return false
 	}
 	s.at++
-	if s.peek() == closing {
+	if s.Peek() == closing {
 		s.at++
 		return false
 	}
-	return !s.gone
+	return !s.Gone
 }
 
-// more advances past an element and reports whether another one follows.
-func (s *scanner) more(closing byte) bool {
-	switch s.peek() {
+// More advances past an element and reports whether another one follows.
+func (s *Scanner) More(closing byte) bool {
+	switch s.Peek() {
 	case ',':
 		s.at++
 		return true
 	case closing:
 		s.at++
 	default:
-		s.fail()
+		s.Fail()
 	}
 	return false
 }
 
-// end checks that nothing but white space is left.
-func (s *scanner) end() {
-	if s.peek() != 0 || s.at < len(s.text) {
-		s.fail()
+// End checks that nothing but white space is left.
+func (s *Scanner) End() {
+	if s.Peek() != 0 || s.at < len(s.Text) {
+		s.Fail()
 	}
 }
 
-// name reads the name of a member and the colon after it. It gives up on an
+// Name reads the name of a member and the colon after it. It gives up on an
 // escaped name, which nobody writes.
-func (s *scanner) name() string {
+func (s *Scanner) Name() string {
 	name, escaped := s.quoted()
-	if escaped || s.peek() != ':' {
-		s.fail()
+	if escaped || s.Peek() != ':' {
+		s.Fail()
 		return ""
 	}
 	s.at++
 	return name
 }
 
-// string reads a string. Without escapes, the result is a substring of the input and needs no
+// String reads a string. Without escapes, the result is a substring of the input and needs no
 // allocation.
-func (s *scanner) string() string {
+func (s *Scanner) String() string {
 	start := s.at
 	text, escaped := s.quoted()
 	if !escaped {
 		return text
 	}
-	quoted := strings.TrimLeft(s.text[start:s.at], " \t\r\n")
+	quoted := strings.TrimLeft(s.Text[start:s.at], " \t\r\n")
 	plain, err := jsontext.AppendUnquote(make([]byte, 0, len(quoted)), quoted)
 	if err != nil {
-		s.fail()
+		s.Fail()
 	}
 	return string(plain)
 }
 
 // quoted reads a string and returns the text between the quotes and whether it has escapes. It does
 // not check the escapes.
-func (s *scanner) quoted() (inner string, escaped bool) {
-	if s.peek() != '"' {
-		s.fail()
+func (s *Scanner) quoted() (inner string, escaped bool) {
+	if s.Peek() != '"' {
+		s.Fail()
 		return "", false
 	}
 	s.at++
 	for start, i := s.at, s.at; ; {
-		i = plainEnd(s.text, i)
+		i = PlainEnd(s.Text, i)
 		switch {
-		case i < len(s.text) && s.text[i] == '"':
+		case i < len(s.Text) && s.Text[i] == '"':
 			s.at = i + 1
-			return s.text[start:i], escaped
-		case i+1 < len(s.text) && s.text[i] == '\\':
+			return s.Text[start:i], escaped
+		case i+1 < len(s.Text) && s.Text[i] == '\\':
 			escaped = true
 			i += 2
 		default:
-			s.fail()
+			s.Fail()
 			return "", false
 		}
 	}
 }
 
-// literal consumes a literal if it comes next. It does not check what follows.
-func (s *scanner) literal(text string) bool {
-	if s.peek() != text[0] || !strings.HasPrefix(s.text[s.at:], text) {
+// Literal consumes a literal if it comes next. It does not check what follows.
+func (s *Scanner) Literal(text string) bool {
+	if s.Peek() != text[0] || !strings.HasPrefix(s.Text[s.at:], text) {
 		return false
 	}
 	s.at += len(text)
 	return true
 }
 
-func (s *scanner) null() bool { return s.literal("null") }
+func (s *Scanner) Null() bool { return s.Literal("null") }
 
-// number reads a number as it is written.
-func (s *scanner) number() string {
-	s.peek()
+// Number reads a number as it is written.
+func (s *Scanner) Number() string {
+	s.Peek()
 	start := s.at
 	s.take('-')
 	if !s.take('0') {
@@ -149,14 +149,14 @@ func (s *scanner) number() string {
 		_ = s.take('+') || s.take('-')
 		s.digits()
 	}
-	if s.gone {
+	if s.Gone {
 		return ""
 	}
-	return s.text[start:s.at]
+	return s.Text[start:s.at]
 }
 
-func (s *scanner) take(c byte) bool {
-	if s.at < len(s.text) && s.text[s.at] == c {
+func (s *Scanner) take(c byte) bool {
+	if s.at < len(s.Text) && s.Text[s.at] == c {
 		s.at++
 		return true
 	}
@@ -164,44 +164,44 @@ func (s *scanner) take(c byte) bool {
 }
 
 // digits reads one digit or more.
-func (s *scanner) digits() {
+func (s *Scanner) digits() {
 	start := s.at
-	for s.at < len(s.text) && s.text[s.at]-'0' <= 9 {
+	for s.at < len(s.Text) && s.Text[s.at]-'0' <= 9 {
 		s.at++
 	}
 	if s.at == start {
-		s.fail()
+		s.Fail()
 	}
 }
 
-// maxSkipped limits the nesting of skipped values. It is well below maxDepth, so the enclosing
+// MaxSkipped limits the nesting of skipped values. It is well below maxDepth, so the enclosing
 // levels need not be counted.
-const maxSkipped = 16
+const MaxSkipped = 16
 
-// skip discards a value. depth is its nesting level within the skipped value.
-func (s *scanner) skip(depth int) {
-	if depth > maxSkipped {
-		s.fail()
+// Skip discards a value. depth is its nesting level within the skipped value.
+func (s *Scanner) Skip(depth int) {
+	if depth > MaxSkipped {
+		s.Fail()
 		return
 	}
-	switch s.peek() {
+	switch s.Peek() {
 	case '{':
-		for more := s.begin('{', '}'); more; more = s.more('}') {
-			s.name()
-			s.skip(depth + 1)
+		for more := s.Begin('{', '}'); more; more = s.More('}') {
+			s.Name()
+			s.Skip(depth + 1)
 		}
 	case '[':
-		for more := s.begin('[', ']'); more; more = s.more(']') {
-			s.skip(depth + 1)
+		for more := s.Begin('[', ']'); more; more = s.More(']') {
+			s.Skip(depth + 1)
 		}
 	case '"':
-		s.string()
+		s.String()
 	case 't', 'f', 'n':
-		if !s.literal("true") && !s.literal("false") && !s.null() {
-			s.fail()
+		if !s.Literal("true") && !s.Literal("false") && !s.Null() {
+			s.Fail()
 		}
 	default:
-		s.number()
+		s.Number()
 	}
 }
 
@@ -211,10 +211,10 @@ const (
 	highBits = 0x8080808080808080
 )
 
-// plainEnd returns the index of the first byte from start on that needs escaping in a JSON string
+// PlainEnd returns the index of the first byte from start on that needs escaping in a JSON string
 // (a quote, a backslash or a control character), or the length of text. It checks eight bytes at a
 // time.
-func plainEnd(text string, start int) int {
+func PlainEnd(text string, start int) int {
 	i := start
 	for ; i+8 <= len(text); i += 8 {
 		word := uint64(text[i]) | uint64(text[i+1])<<8 | uint64(text[i+2])<<16 | uint64(text[i+3])<<24 |

@@ -1,4 +1,4 @@
-package model
+package decode
 
 import (
 	"bytes"
@@ -122,15 +122,15 @@ func cutYAML(text []byte, each bool, size, limit int) yamlCut {
 		}
 		switch {
 		case c.values > limit:
-			return c.refuse(unreadable(at.line, "more than %d values (line %d)", limit, at.line))
-		case c.expanded > maxValues:
-			return c.refuse(unreadable(at.line, "more than %d values (line %d)", maxValues, at.line))
+			return c.refuse(errorAt(at.line, "more than %d values (line %d)", limit, at.line))
+		case c.expanded > MaxValues:
+			return c.refuse(errorAt(at.line, "more than %d values (line %d)", MaxValues, at.line))
 		case c.repeated > maxExpandedBytes:
-			return c.refuse(unreadable(at.line, "%%TAG directives add more than %d bytes of text (line %d)", maxExpandedBytes, at.line))
+			return c.refuse(errorAt(at.line, "%%TAG directives add more than %d bytes of text (line %d)", maxExpandedBytes, at.line))
 		case c.surplus > maxSurplus:
 			// The library gets the text up to here, because it can say what is wrong.
 			c.pieces[len(c.pieces)-1].end = at.at
-			c.pieces = append(c.pieces, yamlPiece{refusal: unreadable(at.line, "malformed YAML before line %d", at.line)})
+			c.pieces = append(c.pieces, yamlPiece{refusal: errorAt(at.line, "malformed YAML before line %d", at.line)})
 			return c.yamlCut
 		}
 	}
@@ -179,7 +179,7 @@ func (c *cutter) content(kind, before byte, depth int, at yamlPlace) {
 	c.comments = 0
 	switch {
 	case kind == '*' && c.aliased != nil:
-		if c.aliased[string(s.text[at.at+1:s.at])] = true; len(c.aliased) > maxItems {
+		if c.aliased[string(s.text[at.at+1:s.at])] = true; len(c.aliased) > MaxItems {
 			c.aliased = nil
 		}
 	case kind == '!' && len(c.prefixes) > 0:
@@ -220,7 +220,7 @@ func (c *cutter) followAnchors(kind, before byte, depth int, at yamlPlace) {
 		c.expanded += c.sizes[string(s.text[at.at+1:s.at])]
 	case '&':
 		name := string(s.text[at.at+1 : s.at])
-		if delete(c.sizes, name); (c.anchor.name == "" || c.anchor.name == name) && len(c.sizes) < maxItems {
+		if delete(c.sizes, name); (c.anchor.name == "" || c.anchor.name == name) && len(c.sizes) < MaxItems {
 			c.anchor = openAnchor{name: name, line: at.line, depth: depth, indent: s.indent()}
 		}
 	}

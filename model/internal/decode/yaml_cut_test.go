@@ -1,4 +1,4 @@
-package model
+package decode
 
 import (
 	"errors"
@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/google/go-cmp/cmp"
 	"go.yaml.in/yaml/v4"
@@ -97,8 +98,8 @@ var lineBreak = regexp.MustCompile("\r\n|[\r\n\u0085\u2028\u2029]")
 // the count of its values with the true one. It reports whether the text is well-formed.
 func checkPieces(t *testing.T, text string) (wellFormed bool) {
 	t.Helper()
-	data, err := Text([]byte(text))
-	if err != nil || strings.ContainsFunc(string(data), func(c rune) bool { return isControl(c) || 0x7f <= c && c < 0xa0 && c != 0x85 || c == 0xfeff }) {
+	data := []byte(text)
+	if !utf8.Valid(data) || strings.ContainsFunc(text, func(c rune) bool { return isControl(c) || 0x7f <= c && c < 0xa0 && c != 0x85 || c == 0xfeff }) {
 		return false // the library refuses these characters, but does not see a blanked comment
 	}
 	lines := lineBreak.Split(string(data)+"\n", -1)
@@ -111,7 +112,7 @@ func checkPieces(t *testing.T, text string) (wellFormed bool) {
 			}
 			return document.Content[0], false, nil
 		}, lines, each)
-		cut := cutYAML(data, each, 1, maxValues)
+		cut := cutYAML(data, each, 1, MaxValues)
 		got, _, _, err := parsedValues(newYAMLParser(cut).next, lines, each)
 		if (err == nil) != (wantErr == nil) {
 			t.Fatalf("%q in pieces: got error %v, want %v", text, err, wantErr)

@@ -1,4 +1,4 @@
-package model
+package decode
 
 import (
 	"errors"
@@ -36,37 +36,37 @@ func newYAMLReader(source yamlSource, cut yamlCut, each bool, asJSON error) (*ya
 	return &yamlReader{yamlSource: source, parser: newYAMLParser(cut), each: each, expanded: newBudget(), asJSON: asJSON}, nil
 }
 
-// next implements reader. An empty document is a null.
-func (r *yamlReader) next() (part, error) {
+// Next implements reader. An empty document is a null.
+func (r *yamlReader) Next() (part, error) {
 	r.budget = newBudget()
 	root, resumed, err := r.parser.next()
 	if errors.Is(err, io.EOF) {
 		return part{}, io.EOF
 	} else if err != nil {
-		return part{resumed: resumed}, r.explain(err)
+		return part{Resumed: resumed}, r.explain(err)
 	}
 	n, err := r.convert(root, 0, false)
-	return part{root: &n, line: root.Line, resumed: resumed}, err
+	return part{Root: &n, Line: root.Line, Resumed: resumed}, err
 }
 
 // convert turns a parsed value into a node and follows aliases. depth counts the enclosing lists,
 // objects and aliases, so a recursive alias stops at the depth limit. again is set if an alias
 // repeats the value.
-func (r *yamlReader) convert(y *yaml.Node, depth int, again bool) (node, error) {
+func (r *yamlReader) convert(y *yaml.Node, depth int, again bool) (Node, error) {
 	err := r.budget.spend(len(y.Value))
 	if err == nil && again {
 		err = r.expanded.spend(len(y.Value))
 	}
 	if err != nil {
-		return node{}, atLine(y, err)
+		return Node{}, atLine(y, err)
 	}
 	if y.Kind != yaml.ScalarNode {
 		depth++
 	}
 	if err := nest(depth); err != nil {
-		return node{}, atLine(y, err)
+		return Node{}, atLine(y, err)
 	}
-	var n node
+	var n Node
 	switch y.Kind {
 	case yaml.AliasNode:
 		n, err = r.convert(y.Alias, depth, true)
@@ -84,80 +84,80 @@ func (r *yamlReader) convert(y *yaml.Node, depth int, again bool) (node, error) 
 }
 
 // scalar reads a scalar, or the name of a field.
-func (r *yamlReader) scalar(y *yaml.Node, isName bool) (node, error) {
+func (r *yamlReader) scalar(y *yaml.Node, isName bool) (Node, error) {
 	value, whole := r.original(y)
 	if !whole {
-		return node{}, malformed(y, "the text has an escape that is half of a character")
+		return Node{}, malformed(y, "the text has an escape that is half of a character")
 	}
 	if !utf8.ValidString(value) {
-		return node{}, malformed(y, "text is not valid UTF-8")
+		return Node{}, malformed(y, "text is not valid UTF-8")
 	}
-	n := node{text: value, plain: y.Style&^yaml.FlowStyle == 0}
-	if space := misplacedSpace(value, isName); n.plain && space != "" && !r.anySpace {
-		return node{}, malformed(y, "the text has "+space+" where one of YAML's would mean something: put a space in its place, or the text in quotes")
+	n := Node{Text: value, Plain: y.Style&^yaml.FlowStyle == 0}
+	if space := misplacedSpace(value, isName); n.Plain && space != "" && !r.anySpace {
+		return Node{}, malformed(y, "the text has "+space+" where one of YAML's would mean something: put a space in its place, or the text in quotes")
 	}
 	switch y.ShortTag() {
 	case "!!null":
 		if y.Anchor != "" && value == "" { // an anchor without a value
-			return node{}, malformed(y, quoteHint("&"))
+			return Node{}, malformed(y, quoteHint("&"))
 		}
-		n.kind = nodeNull
+		n.Kind = Null
 	case "!!bool":
-		n.kind = nodeBool
+		n.Kind = Bool
 	case "!!int", "!!float":
-		n.kind = nodeNumber
+		n.Kind = Number
 	case "!!str", "!!timestamp", "!!merge":
-		n.kind = nodeText
+		n.Kind = String
 	default:
 		hint := ""
 		if !strings.HasPrefix(y.Tag, "!!") {
 			hint = ": " + quoteHint("!")
 		}
-		return node{}, unreadable(y.Line, "line %d: the tag %s is not supported%s", y.Line, echo(y.Tag), hint)
+		return Node{}, errorAt(y.Line, "line %d: the tag %s is not supported%s", y.Line, Quote(y.Tag), hint)
 	}
 	return n, nil
 }
 
-func (r *yamlReader) list(y *yaml.Node, depth int, again bool) (node, error) {
-	n := node{kind: nodeList, items: make([]node, 0, len(y.Content))}
+func (r *yamlReader) list(y *yaml.Node, depth int, again bool) (Node, error) {
+	n := Node{Kind: List, Items: make([]Node, 0, len(y.Content))}
 	for _, element := range y.Content {
 		if r.each && depth == 1 {
 			r.budget = newBudget()
 		}
 		item, err := r.convert(element, depth, again)
 		if err != nil {
-			return node{}, err
+			return Node{}, err
 		}
-		n.items = append(n.items, item)
+		n.Items = append(n.Items, item)
 	}
 	return n, nil
 }
 
-func (r *yamlReader) object(y *yaml.Node, depth int, again bool) (node, error) {
-	n := node{kind: nodeObject, items: make([]node, 0, len(y.Content)/2), names: make([]string, 0, len(y.Content)/2)}
-	var merged []node
+func (r *yamlReader) object(y *yaml.Node, depth int, again bool) (Node, error) {
+	n := Node{Kind: Object, Items: make([]Node, 0, len(y.Content)/2), Names: make([]string, 0, len(y.Content)/2)}
+	var merged []Node
 	for i := 0; i+1 < len(y.Content); i += 2 {
 		item, err := r.convert(y.Content[i+1], depth, again)
 		if err != nil {
-			return node{}, err
+			return Node{}, err
 		}
 		if y.Content[i].ShortTag() == "!!merge" {
 			sources, err := mergeSources(y.Content[i], item)
 			if err != nil {
-				return node{}, err
+				return Node{}, err
 			}
 			merged = append(merged, sources...)
 			continue
 		}
 		name, err := r.memberName(y.Content[i])
 		if err != nil {
-			return node{}, err
+			return Node{}, err
 		}
-		if item.kind == nodeNull && item.text == "" {
-			item.text = swallowed(y.Content[i])
+		if item.Kind == Null && item.Text == "" {
+			item.Text = swallowed(y.Content[i])
 		}
-		n.names = append(n.names, name)
-		n.items = append(n.items, item)
+		n.Names = append(n.Names, name)
+		n.Items = append(n.Items, item)
 	}
 	n.merge(merged)
 	return n, nil
@@ -181,7 +181,7 @@ func (r *yamlReader) memberName(y *yaml.Node) (string, error) {
 		return "", malformed(y, "the name of a field must be text")
 	}
 	n, err := r.scalar(y, true)
-	return n.text, err
+	return n.Text, err
 }
 
 func (r *yamlReader) aliasedName(y *yaml.Node) (string, error) {
@@ -197,13 +197,13 @@ func (r *yamlReader) aliasedName(y *yaml.Node) (string, error) {
 }
 
 // mergeSources returns the objects that a "<<" member brings in.
-func mergeSources(y *yaml.Node, n node) ([]node, error) {
-	sources := []node{n}
-	if n.kind == nodeList {
-		sources = n.items
+func mergeSources(y *yaml.Node, n Node) ([]Node, error) {
+	sources := []Node{n}
+	if n.Kind == List {
+		sources = n.Items
 	}
 	for _, source := range sources {
-		if source.kind != nodeObject {
+		if source.Kind != Object {
 			return nil, malformed(y, "<< must be given an object or a list of objects")
 		}
 	}
@@ -212,33 +212,33 @@ func mergeSources(y *yaml.Node, n node) ([]node, error) {
 
 // merge adds the members of other objects that n does not have; the first
 // source that has a member wins.
-func (n *node) merge(sources []node) {
+func (n *Node) merge(sources []Node) {
 	if len(sources) == 0 {
 		return
 	}
-	have := make(map[string]bool, len(n.names))
-	for _, name := range n.names {
+	have := make(map[string]bool, len(n.Names))
+	for _, name := range n.Names {
 		have[name] = true
 	}
 	for _, source := range sources {
-		for i, name := range source.names {
+		for i, name := range source.Names {
 			if !have[name] {
 				have[name] = true
-				n.names = append(n.names, name)
-				n.items = append(n.items, source.items[i])
+				n.Names = append(n.Names, name)
+				n.Items = append(n.Items, source.Items[i])
 			}
 		}
 	}
 }
 
 func malformed(y *yaml.Node, what string) error {
-	return unreadable(y.Line, "malformed YAML: line %d, column %d: %s", y.Line, y.Column, what)
+	return errorAt(y.Line, "malformed YAML: line %d, column %d: %s", y.Line, y.Column, what)
 }
 
 // atLine adds the line number to an error about an exceeded limit.
 func atLine(y *yaml.Node, err error) error {
 	if e, ok := errors.AsType[*Error](err); ok {
-		return &Error{Code: e.Code, Message: fmt.Sprintf("%s (line %d)", e.Message, y.Line), Line: y.Line}
+		return &Error{Message: fmt.Sprintf("%s (line %d)", e.Message, y.Line), Line: y.Line}
 	}
 	return err
 }
